@@ -80,6 +80,7 @@ func (q *compositeQuery) run(method queryStep) (Outcome, error) {
 	for resume := out.Status == NoReply; err == nil && resume && len(q.calls) > 0; {
 		call := q.calls[0]
 		q.calls[0], q.calls = Call{}, q.calls[1:]
+		q.env.QueuedBytes -= uint64(len(call.Method) + len(call.Arg))
 		var callback queryStep
 		switch callback, err = q.await(call); {
 		case err != nil:
@@ -110,7 +111,10 @@ func (q *compositeQuery) execute(s queryStep) (Outcome, error) {
 	out, err := q.in.run(s.target, s.x)
 	q.steps++
 	q.spent, q.own = q.spent+out.Fuel, q.own+out.Fuel
-	q.calls = append(q.calls, out.Calls...)
+	for _, call := range out.Calls {
+		q.calls = append(q.calls, call)
+		q.env.QueuedBytes += uint64(len(call.Method) + len(call.Arg))
+	}
 	if out.Status == NoReply && q.aligned() {
 		q.keep(s, out.Fuel)
 	}

@@ -21,7 +21,7 @@ type Limits struct {
 	Fuel        uint64
 	InstallFuel uint64
 	// ReplyBytes bounds a reply, the message of a reject and the argument of a call to another canister: 1 byte to 64
-	// MiB.
+	// MiB. Env.QueryReplyBytes and Env.CallBytes may allow more.
 	ReplyBytes uint64
 	// StackUnits bounds the depth of the Wasm call stack, as the sum of the weights of the active functions. A weight
 	// is an engine-independent estimate of a frame's size (see program/weight.go). The range is 1024 to

@@ -120,7 +120,7 @@ func (w *roundWork) bootstrap(i int) error {
 	}
 	s := &w.next
 	if s.Round == 1 && i == 0 {
-		s.Limits = defaultLimits(c.Rules)
+		s.Limits, s.sizes = defaultLimits(c.Rules), defaultSizes(c.Rules)
 	}
 	if s.Rules < Rules4 && c.Rules >= Rules4 {
 		w.enterRules4()

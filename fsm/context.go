@@ -67,6 +67,7 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 		env.Controllers = withoutAnonymous(env.Controllers)
 	}
 	env.CallsLeft = max(t.round.next.Limits.Calls, uint64(len(t.record.Calls))) - uint64(len(t.record.Calls))
+	env.QueuedBytes = t.callBytes
 	m, at := t.round.machine, siteOf(t.record.Name, &in)
 	m.activity.begin(at)
 	defer m.activity.end(at)
@@ -105,6 +106,7 @@ func (t *turn) issue(c *callContext, call *canister.Call) {
 		from.Deadline = t.round.next.Time + int64(call.TimeoutSeconds)*int64(time.Second)
 	}
 	c.Outstanding++
+	t.callBytes += uint64(len(call.Method) + len(call.Arg))
 	t.record.addCall(&outCall{ID: id, Context: c.ID, OnReply: callbackOf(call.OnReply), OnReject: callbackOf(call.OnReject),
 		OnCleanup: cleanupOf(call.OnCleanup), Deadline: from.Deadline})
 	t.outbox = append(t.outbox, envelope{callee: call.Callee, item: &queued{Origin: from, Method: call.Method, Data: call.Arg}})

@@ -14,7 +14,8 @@ type Limits struct {
 
 	// Canister bounds one canister and one execution.
 	Canister canister.Limits
-	// ArgBytes bounds an argument, at most MaxArgBytes.
+	// ArgBytes bounds an argument, at most MaxArgBytes. In a cluster bootstrapped under Rules5 or later, a canister's
+	// call may carry 10 MiB and a query may reply 3 MiB, unless ArgBytes or Canister.ReplyBytes was lowered.
 	ArgBytes uint64
 	// ModuleBytes bounds a module to install, at most MaxModuleBytes.
 	ModuleBytes uint64
@@ -47,7 +48,7 @@ type Limits struct {
 func DefaultLimits() Limits {
 	return Limits{
 		Canister:          canister.DefaultLimits(),
-		ArgBytes:          2 << 20,
+		ArgBytes:          defaultMessageBytes,
 		ModuleBytes:       32 << 20,
 		Canisters:         1024,
 		Sessions:          16384,

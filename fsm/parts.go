@@ -48,6 +48,7 @@ func (s *State) parts() []namedPart {
 		{"keys", &s.secret},
 		{"outcalls", &s.outcalls},
 		{"requests", &s.requests},
+		{"sizes", &s.sizes},
 		{"specified ids", &s.specified},
 		{"stop deadlines", &s.stops},
 	}

@@ -81,9 +81,10 @@ func (w *roundWork) deliverCall(e envelope) (code uint32, reason string) {
 		return codeDestination, fmt.Sprintf("there is no canister %s", canister.PrincipalText(e.callee))
 	}
 	limits, callee := &w.next.Limits, w.turn(CanisterID(id))
+	argBytes := max(limits.ArgBytes, w.next.sizes.under(limits.ArgBytes).Call)
 	switch {
-	case uint64(len(e.item.Data)) > limits.ArgBytes:
-		return codeFatal, fmt.Sprintf("argument is %d bytes long, the cluster allows %d", len(e.item.Data), limits.ArgBytes)
+	case uint64(len(e.item.Data)) > argBytes:
+		return codeFatal, fmt.Sprintf("argument is %d bytes long, the cluster allows %d", len(e.item.Data), argBytes)
 	case callee.record.requests >= limits.QueueMessages:
 		return codeTransient, fmt.Sprintf("%d calls wait at canister %q, as many as the cluster allows", callee.record.requests, callee.record.Name)
 	case w.queueBytes+e.item.bytes() > limits.CallBytes:

@@ -57,6 +57,8 @@ const (
 	//	stop requests time out             stops.go
 	//	composite queries: depth, traps    composite.go, canister/composite.go
 	//	who gets a data certificate        canister/systemapi/certificate.go
+	//	sizes of a new cluster             sizes.go
+	//	calls that one execution queues    canister/systemapi/call.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

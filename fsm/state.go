@@ -29,12 +29,13 @@ type State struct {
 	sessions  sessionTable
 	canisters []*canisterRecord // ascending by ID
 
-	// The following fields are the cluster-wide state added in Rules4. Each implements the interface part (parts.go).
+	// The following fields are the cluster-wide state added since Rules4. Each implements the interface part (parts.go).
 	supply    cycleSupply
 	requests  requestTable
 	specified specifiedIDs
 	secret    keySecret
 	outcalls  outcallTable
+	sizes     largerSizes
 	stops     stopDeadlines // from Rules5 on
 }
 

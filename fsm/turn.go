@@ -22,6 +22,8 @@ type turn struct {
 	executions uint64
 	// fuel is the sum used by all executions.
 	fuel uint64
+	// callBytes is the size of the calls made in this turn, for canister.Env.QueuedBytes.
+	callBytes uint64
 	// burned is the amount of cycles destroyed in this turn that collect has not yet added to the cluster's total.
 	burned Cycles
 	// outbox holds outgoing calls and responses, and answered holds answers to clients, both in creation order.
@@ -238,6 +240,7 @@ func (w *roundWork) env(c *canisterRecord, caller []byte, number uint64) caniste
 
 // env returns the environment for an execution of canister c in state s, without the fields that only rounds set.
 func (c *canisterRecord) env(s *State, caller []byte) canister.Env {
+	sizes := s.sizes.under(c.Limits.ReplyBytes)
 	return canister.Env{
 		Canister:    uint64(c.ID),
 		Round:       uint64(s.Round),
@@ -252,6 +255,9 @@ func (c *canisterRecord) env(s *State, caller []byte) canister.Env {
 		ClusterRules: uint64(s.Rules),
 		Balance:      c.Cycles,
 		Variables:    c.settings().Variables,
+
+		QueryReplyBytes: sizes.QueryReply,
+		CallBytes:       sizes.Call,
 	}
 }
 

@@ -2,13 +2,17 @@ package systemapi
 
 import "bytes"
 
-// Limits on the outgoing calls that one execution can make. A call that exceeds maxCalls or maxCallsBytes is not
-// queued, and ic0.call_perform reports that. A method name that is too long traps in ic0.call_new.
+// Limits on the outgoing calls that one execution can make. A call that exceeds them is not queued (see
+// hasRoom), and ic0.call_perform reports that. A method name that is too long traps in ic0.call_new.
 const (
-	maxCalls      = 500
+	maxCalls      = 500      // from alignedRules on, for each callee
 	maxCallsBytes = 16 << 20 // total size of the arguments and method names
 	maxMethodName = 20_000   // length of a method name, in bytes
 )
+
+// maxQueuedBytes bounds the memory that a canister's large calls take before they are delivered. From alignedRules on,
+// a call may exceed maxCallsBytes or Limits.ReplyBytes while it fits into this total with Env.QueuedBytes.
+const maxQueuedBytes = 128 << 20
 
 // cannotQueue is the result of call_perform for a call that is not queued: reject code SYS_TRANSIENT.
 const cannotQueue = 2
@@ -57,7 +61,8 @@ func (h *Host) callDataAppend(a []uint64) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if err := h.fits("ic0.call_data_append: an argument", len(call.Arg), a[1]); err != nil {
+	limit := max(h.limits.ReplyBytes, h.x.Env.CallBytes-min(h.x.Env.CallBytes, uint64(len(call.Method))))
+	if err := fits("ic0.call_data_append: an argument", len(call.Arg), a[1], limit); err != nil {
 		return 0, err
 	}
 	mem, err := h.bytes(a[0], a[1])
@@ -88,14 +93,42 @@ func (h *Host) callPerform([]uint64) (uint64, error) {
 	}
 	h.call = nil
 	size := uint64(len(call.Arg) + len(call.Method))
-	if uint64(len(h.effects.Calls)) >= min(maxCalls, h.x.Env.CallsLeft) || h.callBytes+size > maxCallsBytes {
+	if !h.hasRoom(call, size) {
 		return cannotQueue, nil
 	}
 	if full := h.x.Env.QueueFull; full != nil && full(call) {
 		return cannotQueue, nil
 	}
 	h.callBytes += size
+	if h.callsTo != nil {
+		h.callsTo[string(call.Callee)]++
+	}
 	h.cyclesSent = h.cyclesSent.Add(call.Cycles)
 	h.effects.Calls = append(h.effects.Calls, *call)
 	return 0, nil
+}
+
+// hasRoom reports whether the execution may queue one more call, of the given size.
+func (h *Host) hasRoom(call *Call, size uint64) bool {
+	aligned, calls, total := h.limits.Rules >= alignedRules, len(h.effects.Calls), h.callBytes+size
+	switch {
+	case uint64(calls) >= h.x.Env.CallsLeft:
+		return false
+	case calls >= maxCalls && (!aligned || h.queuedFor(call.Callee) >= maxCalls):
+		return false
+	case total <= maxCallsBytes && uint64(len(call.Arg)) <= h.limits.ReplyBytes:
+		return true
+	}
+	return aligned && h.x.Env.QueuedBytes+total <= maxQueuedBytes
+}
+
+// queuedFor returns the number of calls to callee that the execution has queued.
+func (h *Host) queuedFor(callee []byte) int {
+	if h.callsTo == nil {
+		h.callsTo = map[string]int{}
+		for _, c := range h.effects.Calls {
+			h.callsTo[string(c.Callee)]++
+		}
+	}
+	return h.callsTo[string(callee)]
 }

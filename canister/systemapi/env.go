@@ -20,6 +20,11 @@ type Env struct {
 	Balance      Cycles     // cycles at the start, including the refund that a callback receives
 	Variables    []Variable // environment variables, sorted by name
 
+	// QueryReplyBytes bounds the reply of a query method that is not replicated, and CallBytes a call's method name and
+	// argument together. Each applies only where it allows more than Limits.ReplyBytes.
+	QueryReplyBytes, CallBytes uint64
+	// QueuedBytes is the size of the calls that earlier executions of this round or composite query have queued.
+	QueuedBytes uint64
 	// NoCertificate marks a query that gets no data certificate from rule set 5 on: an outcall's transform, or a callee
 	// of a composite query other than the canister that the client queried.
 	NoCertificate bool

@@ -43,6 +43,7 @@ type Host struct {
 	effects   Effects
 	call      *Call // the outgoing call between call_new and call_perform
 	callBytes uint64
+	callsTo   map[string]int // the number of effects.Calls by callee; nil until queuedFor needs it
 	random    *rand.ChaCha8
 	words     words
 	unlogged  []byte // output that is not logged yet because its line is incomplete

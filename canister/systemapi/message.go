@@ -19,15 +19,24 @@ func (h *Host) self() []byte {
 
 func (h *Host) answered() bool { return h.x.Answered || h.effects.Answer != NoAnswer }
 
-// fits returns a trap if have+piece exceeds Limits.ReplyBytes. have is the current size of a reply or call argument,
+// replyLimit returns the maximum size of the execution's reply or reject message. As in the Internet Computer's replica,
+// the callbacks of a composite query have the limit of an update.
+func (h *Host) replyLimit() uint64 {
+	if h.x.Occasion&(InQuery|InCompositeQuery) == 0 {
+		return h.limits.ReplyBytes
+	}
+	return max(h.limits.ReplyBytes, h.x.Env.QueryReplyBytes)
+}
+
+// fits returns a trap if have+piece exceeds limit. have is the current size of a reply or call argument,
 // and piece is the number of bytes to append. what names the data in the trap's text.
-func (h *Host) fits(what string, have int, piece uint64) error {
+func fits(what string, have int, piece, limit uint64) error {
 	sum, carry := bits.Add64(uint64(have), piece, 0)
 	switch {
 	case carry != 0:
-		return trapf("%s of %d bytes and %d more, the limit is %d", what, have, piece, h.limits.ReplyBytes)
-	case sum > h.limits.ReplyBytes:
-		return trapf("%s of %d bytes, the limit is %d", what, sum, h.limits.ReplyBytes)
+		return trapf("%s of %d bytes and %d more, the limit is %d", what, have, piece, limit)
+	case sum > limit:
+		return trapf("%s of %d bytes, the limit is %d", what, sum, limit)
 	}
 	return nil
 }
@@ -36,7 +45,7 @@ func (h *Host) msgReplyDataAppend(a []uint64) (uint64, error) {
 	if h.answered() {
 		return 0, trapf("ic0.msg_reply_data_append: the message has been answered")
 	}
-	if err := h.fits("ic0.msg_reply_data_append: a reply", len(h.effects.Reply), a[1]); err != nil {
+	if err := fits("ic0.msg_reply_data_append: a reply", len(h.effects.Reply), a[1], h.replyLimit()); err != nil {
 		return 0, err
 	}
 	mem, err := h.bytes(a[0], a[1])
@@ -59,8 +68,8 @@ func (h *Host) msgReject(a []uint64) (uint64, error) {
 	if h.answered() {
 		return 0, trapf("ic0.msg_reject: the message has been answered")
 	}
-	if a[1] > h.limits.ReplyBytes {
-		return 0, trapf("ic0.msg_reject: a message of %d bytes, the limit is %d", a[1], h.limits.ReplyBytes)
+	if a[1] > h.replyLimit() {
+		return 0, trapf("ic0.msg_reject: a message of %d bytes, the limit is %d", a[1], h.replyLimit())
 	}
 	text, err := h.utf8(a[0], a[1], "ic0.msg_reject: the message")
 	if err != nil {

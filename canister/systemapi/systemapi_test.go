@@ -206,6 +206,36 @@ func TestCallsAreBounded(t *testing.T) {
 	}
 }
 
+// From rule set 5 on, the number of calls is limited for each callee, and large calls share maxQueuedBytes.
+func TestCallsAreBounded_ByCalleeAndRound(t *testing.T) {
+	for _, c := range []struct {
+		name                      string
+		callees, argument, queued uint64
+		accepted4, accepted5      int
+	}{
+		{name: "one callee", callees: 1, accepted4: 500, accepted5: 500},
+		{name: "two callees", callees: 2, accepted4: 500, accepted5: 1000},
+		{name: "calls left", callees: 3, accepted4: 500, accepted5: 1024},
+		{name: "many bytes", callees: 1, argument: 2 << 20, queued: maxQueuedBytes - 20<<20, accepted4: 8, accepted5: 10},
+		{name: "a full round", callees: 1, argument: 2 << 20, queued: maxQueuedBytes, accepted4: 8, accepted5: 8},
+		{name: "large calls", callees: 1, argument: 3 << 20, queued: maxQueuedBytes - 7<<20, accepted5: 2},
+	} {
+		for rules, want := range map[uint64]int{4: c.accepted4, 5: c.accepted5} {
+			h := NewHost(&machine{mem: make([]byte, 3<<20), fuel: 1e12}, Limits{Rules: rules, ReplyBytes: 2 << 20})
+			env := Env{CallsLeft: 1024, CallBytes: 10 << 20, QueuedBytes: c.queued}
+			h.Start(Execution{Occasion: InUpdate, Fuel: 1e12, Env: env}, nil)
+			for i := range uint64(want + 3) {
+				dispatch(t, h, "call_new", 0, i%c.callees, 0, 0, 1, 2, 3, 4)
+				dispatch(t, h, "call_data_append", 0, c.argument)
+				dispatch(t, h, "call_perform")
+			}
+			if got := len(h.Effects().Calls); got != want {
+				t.Errorf("%s under rule set %d: %d calls, want %d", c.name, rules, got, want)
+			}
+		}
+	}
+}
+
 // TestControllersAreWholePrincipals: a principal does not match another of which it is a prefix.
 func TestControllersAreWholePrincipals(t *testing.T) {
 	h := NewHost(&machine{mem: []byte("alicebob"), fuel: 1e9}, Limits{})

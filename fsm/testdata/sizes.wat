@@ -1,0 +1,40 @@
+;; Sends messages of any size up to 12 MiB. The argument of reply and forward is the size, as 4 bytes.
+(module
+  (import "ic0" "msg_arg_data_size" (func $arg_size (result i32)))
+  (import "ic0" "msg_arg_data_copy" (func $arg_copy (param i32 i32 i32)))
+  (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
+  (import "ic0" "msg_reply" (func $reply))
+  (import "ic0" "msg_reject" (func $reject (param i32 i32)))
+  (import "ic0" "msg_reject_msg_size" (func $text_size (result i32)))
+  (import "ic0" "msg_reject_msg_copy" (func $text_copy (param i32 i32 i32)))
+  (import "ic0" "canister_self_copy" (func $self_copy (param i32 i32 i32)))
+  (import "ic0" "call_new" (func $call_new (param i32 i32 i32 i32 i32 i32 i32 i32)))
+  (import "ic0" "call_data_append" (func $call_append (param i32 i32)))
+  (import "ic0" "call_perform" (func $call_perform (result i32)))
+  (memory 192)
+  (table funcref (elem $on_reply $on_reject))
+  (data (i32.const 32) "measure")
+
+  (func $size (result i32)
+    (call $arg_copy (i32.const 0) (i32.const 0) (i32.const 4))
+    (i32.load (i32.const 0)))
+  (func $answer (param i32)
+    (i64.store (i32.const 0) (i64.extend_i32_u (local.get 0)))
+    (call $append (i32.const 0) (i32.const 8))
+    (call $reply))
+  (func $on_reply (param i32) (call $answer (call $size)))
+  (func $on_reject (param i32)
+    (call $text_copy (i32.const 64) (i32.const 0) (call $text_size))
+    (call $reject (i32.const 64) (call $text_size)))
+
+  (func (export "canister_query reply") (call $append (i32.const 0) (call $size)) (call $reply))
+  (func (export "canister_query measure") (call $answer (call $arg_size)))
+
+  ;; Calls its own method measure, and replies as that does. It traps if the call cannot be queued.
+  (func $forward
+    (call $self_copy (i32.const 16) (i32.const 0) (i32.const 10))
+    (call $call_new (i32.const 16) (i32.const 10) (i32.const 32) (i32.const 7) (i32.const 0) (i32.const 0) (i32.const 1) (i32.const 0))
+    (call $call_append (i32.const 0) (call $size))
+    (if (call $call_perform) (then unreachable)))
+  (func (export "canister_update forward") (call $forward))
+  (func (export "canister_composite_query compose") (call $forward)))
