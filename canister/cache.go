@@ -103,6 +103,10 @@ func (e *Engine) cacheKey(p *Program) cacheKey {
 	// Module must still hold a Program with the right ones.
 	fmt.Fprintf(h, "lockstep/compiled/5\n%s %d\n%s\n%d %d %d\n", engineVersion, program.MeterVersion, p.Hash,
 		p.Config.MemoryPages, p.Config.StackUnits, p.Config.BulkUnits)
+	// Earlier rule sets share one fuel counter, so p.Wasm covers all their differences.
+	if p.Config.Rules >= program.TrapFuelRules {
+		fmt.Fprintf(h, "rules %d\n", p.Config.Rules)
+	}
 	if e.config.Probes {
 		fmt.Fprintf(h, "probes %d\n", program.ProbeVersion)
 	}

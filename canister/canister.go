@@ -21,7 +21,7 @@ func (c Config) check(m *Module) error {
 		return fmt.Errorf("module %s was prepared under other limits: %d pages and %d units of stack, not %d and %d",
 			m.Program.Hash, have.MemoryPages, have.StackUnits, want.MemoryPages, want.StackUnits)
 	}
-	if have.BulkUnits != want.BulkUnits {
+	if have.BulkUnits != want.BulkUnits || (have.Rules < program.TrapFuelRules) != (want.Rules < program.TrapFuelRules) {
 		return fmt.Errorf("module %s was prepared under other rules than %d", m.Program.Hash, c.Rules)
 	}
 	return nil

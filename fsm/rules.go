@@ -59,6 +59,7 @@ const (
 	//	who gets a data certificate        canister/systemapi/certificate.go
 	//	sizes of a new cluster             sizes.go
 	//	calls that one execution queues    canister/systemapi/call.go
+	//	fuel used before a trap            canister/program/meter_unsaved.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

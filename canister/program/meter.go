@@ -21,7 +21,7 @@ const (
 
 	// MeterVersion is the version of the fuel instrumentation. It must change whenever code that was compiled from
 	// Metered's earlier output may no longer be used. It is part of the cache key of compiled code, but not of the
-	// replicated state: all versions count the same fuel.
+	// replicated state: all versions count the same fuel under one rule set.
 	MeterVersion = 2
 )
 

@@ -15,6 +15,8 @@ import (
 //     memory access that is out of bounds at any address. Other traps report the count that was stored last.
 //  4. It stops if no fuel remains at its entry or at the head of a loop.
 //
+// Rule set 5 adds stores to those of point 3 (meter_unsaved.go).
+//
 // The body keeps its label indices:
 //
 //	block                    ;; the target of failed checks
@@ -40,6 +42,7 @@ type meteredFunc struct {
 	labels uint32   // branch depth of the block that a failed fuel check jumps out of
 	dead   bool     // nothing is reachable before the next else or end
 
+	unsaved  *unsavedFuel    // nil before TrapFuelRules
 	segments map[uint32]bool // the data segments that the function uses without a helper
 	probes   *probedFunc     // nil without probes
 }
@@ -52,14 +55,17 @@ func (f *meteredFunc) write(typ FuncType) []byte {
 	}
 	f.out = append(f.out, opBlock, blockVoid)
 	f.load()
-	f.owed = 1
+	f.owed, f.unsaved = 1, newUnsavedFuel(f.meter.p.Config.Rules)
 	f.check()
 	f.out = f.meter.appendBlock(f.out, typ.Results)
 	for f.labels = 1; f.r.left() > 0; {
+		if f.unsaved.due() && !f.dead {
+			f.store()
+		}
 		// Padding that only costs fuel: charge for it, but do not emit it.
 		if bytes.HasPrefix(f.r.data[f.r.pos:], spent) {
 			f.r.pos += len(spent)
-			f.owed++
+			f.spend()
 			continue
 		}
 		var in instruction
@@ -119,13 +125,13 @@ func (f *meteredFunc) before(in *instruction) {
 	case opUnreachable, opReturn:
 		f.store()
 	case opIf, opBr, opBrIf, opBrTable:
-		f.owed++
+		f.spend()
 		f.update()
 	case opCall, opCallIndirect, opReturnCall, opReturnCallIndirect:
-		f.owed++
+		f.spend()
 		f.store()
 	default:
-		f.owed++
+		f.spend()
 		if size := in.accessSize(); size > 0 {
 			f.beforeAccess(in, size)
 		}
@@ -135,12 +141,16 @@ func (f *meteredFunc) before(in *instruction) {
 // after emits the code that must follow an instruction: a fuel check at the top of a loop, a reload of the fuel counter
 // after a call, or a copy of the result of memory.grow. It also tracks block nesting and unreachable code.
 func (f *meteredFunc) after(in *instruction) {
+	f.unsaved.step(in, f.r.data)
 	switch in.op {
 	case opBlock, opIf:
 		f.labels++
 	case opLoop:
 		f.labels++
 		f.check()
+		if f.unsaved != nil {
+			f.store()
+		}
 	case opEnd:
 		f.labels--
 		f.dead, f.owed = false, 0
@@ -183,6 +193,12 @@ func (f *meteredFunc) beforeAccess(in *instruction, size uint64) {
 func (f *meteredFunc) get(v variable) { f.out = appendU32(append(f.out, v.get), v.index) }
 func (f *meteredFunc) set(v variable) { f.out = appendU32(append(f.out, v.set), v.index) }
 
+// spend adds the cost of one instruction to f.owed.
+func (f *meteredFunc) spend() {
+	f.owed++
+	f.unsaved.spend()
+}
+
 // update emits code that subtracts f.owed, the cost of the instructions since the last update, from the remaining fuel.
 func (f *meteredFunc) update() {
 	if f.owed == 0 {
@@ -203,6 +219,7 @@ func (f *meteredFunc) store() {
 	f.update()
 	f.get(f.count)
 	f.set(f.meter.fuel)
+	f.unsaved.saved()
 }
 
 func (f *meteredFunc) check() {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -117,4 +118,40 @@ func TestBatcher_StopPassesFullQueue(t *testing.T) {
 	r.expect("stop")
 	r.send("stop")
 	r.expect("spin stop") // and slow messages do not starve
+}
+
+// A method that works and then traps is estimated by its work, not as free.
+func TestMethodCosts_WorkBeforeATrap(t *testing.T) {
+	engine, err := canister.NewEngine(canister.EngineConfig{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer engine.Close()
+	module, err := canister.ParseWAT([]byte(`(module (func (export "canister_update burn") (local $n i32)
+	  (local.set $n (i32.const 1000000))
+	  (loop (br_if 0 (local.tee $n (i32.sub (local.get $n) (i32.const 1)))))
+	  (drop (i32.div_u (i32.const 1) (local.get $n)))))`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	burn := fsm.Message{Kind: fsm.KindUpdate, Canister: "c", Method: "burn"}
+	for rules, want := range map[fsm.Rules]time.Duration{fsm.Rules4: 0, fsm.Rules5: time.Second} {
+		m, err := fsm.New(fsm.Config{Engine: engine})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer m.Close()
+		var result *fsm.RoundResult
+		for i, msg := range []fsm.Message{fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: rules}.Message(),
+			{Kind: fsm.KindInstall, Canister: "c", Module: module}, burn} {
+			if result, err = m.ApplyRound(uint64(i+1), &fsm.Round{Messages: []fsm.Message{msg}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		costs := methodCosts{}
+		costs.learn([]*Proposal{newProposal(burn)}, result, time.Second)
+		if got := costs.estimate(&burn).Round(time.Millisecond); got != want {
+			t.Errorf("rule set %d: estimate %v after a round of a second, want %v", rules, got, want)
+		}
+	}
 }
