@@ -133,7 +133,7 @@ func TestWrongImports(t *testing.T) {
 	for _, wide := range []bool{false, true} {
 		for _, f := range systemapi.Funcs(wide) {
 			for i, typ := range otherTypes(f.Type) {
-				said := refusalOf(t, wat(t, importing(f, typ, wide)), 2)
+				said := refusalOf(t, wat(t, importing(f, typ, wide)), 5)
 				if want := fmt.Sprintf("%s.%s is %s, not %s", f.Module, f.Name, f.Type, typ); !strings.Contains(said, want) {
 					t.Errorf("type %d: refused as %q, want it to say %q", i, said, want)
 				}

@@ -139,6 +139,12 @@ const (
 // bytes returns the size charged against Limits.CallBytes.
 func (q *queued) bytes() uint64 { return uint64(len(q.Data) + len(q.Text) + len(q.Method)) }
 
+// expired reports whether q is a call whose deadline has come at the given time. Its caller then gets a timeout from
+// expire, so the call needs no response.
+func (q *queued) expired(time int64) bool {
+	return !q.Response && q.Origin.Deadline != 0 && q.Origin.Deadline <= time
+}
+
 func rejection(call callID, code uint32, text string) *queued {
 	return &queued{Response: true, Call: call, Code: code, Text: text}
 }

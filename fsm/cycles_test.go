@@ -143,7 +143,8 @@ func TestCycles_AsTheCanisterSeesThem(t *testing.T) {
 
 func TestCycles_OfALateResponseAreLost(t *testing.T) {
 	r := puppets4(t, "a", "b")
-	pending := r.one(run("a", within(1)+pay(2, accept(30)+reply(""))))
+	pending := r.one(run("a", within(1)+pay(2, accept(30)+ask(2, reply("")))))
+	r.apply(&Round{}) // b takes the call in time
 	done := r.apply(&Round{Time: int64(time.Minute)}).Completed
 	if len(done) != 1 || done[0].Ref != pending.Ref {
 		t.Fatalf("completed %+v", done)

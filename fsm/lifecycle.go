@@ -200,6 +200,9 @@ func (w *roundWork) newLive(record *canisterRecord, c *command) (*canister.Canis
 		return fail(w.refusal("%s", refusal), err)
 	}
 	env := w.env(record, c.from.Caller, c.number)
+	if w.next.Rules >= Rules5 { // canister_init sees the new version, and not the timer of an earlier module
+		env.Version, env.Timer = env.Version+1, 0
+	}
 	live, outcome, err := canister.Install(config, module, env, c.arg)
 	if err != nil {
 		return fail(Result{}, err)

@@ -60,6 +60,9 @@ const (
 	//	sizes of a new cluster             sizes.go
 	//	calls that one execution queues    canister/systemapi/call.go
 	//	fuel used before a trap            canister/program/meter_unsaved.go
+	//	expired calls are not delivered    turn.takeQueue
+	//	version and timer in canister_init roundWork.newLive
+	//	new imports, names of methods      canister/systemapi/func.go, call.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

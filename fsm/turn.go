@@ -103,7 +103,12 @@ func (t *turn) takeQueue() error {
 		if fuel >= limits.TurnFuel {
 			break
 		}
-		used, err := t.take(t.record.pop())
+		q := t.record.pop()
+		if t.round.next.Rules >= Rules5 && q.expired(t.round.next.Time) {
+			t.burned = t.burned.Add(q.Origin.Cycles) // like the refund of a late response
+			continue
+		}
+		used, err := t.take(q)
 		if err != nil {
 			return err
 		}

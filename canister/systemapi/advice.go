@@ -30,8 +30,8 @@ var advices = []struct{ module, name, advice string }{
 func ImportAdvice(module, name string, isWide bool) string {
 	key := importName{module, name}
 	switch {
-	case isEmscripten(module, name):
-		// No hint. These imports are unknown only under rule sets before emscriptenRules.
+	case addedIn(module, name) != 0:
+		// These imports are unknown only under older rule sets, whose refusals must keep their texts.
 	case isWide && narrow.index[key] != nil && module == "ic0":
 		return "only modules with a 32-bit memory have it"
 	case isWide && narrow.index[key] != nil:

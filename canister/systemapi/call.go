@@ -1,6 +1,9 @@
 package systemapi
 
-import "bytes"
+import (
+	"bytes"
+	"strings"
+)
 
 // Limits on the outgoing calls that one execution can make. A call that exceeds them is not queued (see
 // hasRoom), and ic0.call_perform reports that. A method name that is too long traps in ic0.call_new.
@@ -27,12 +30,21 @@ func (h *Host) callNew(a []uint64) (uint64, error) {
 	if a[3] > maxMethodName {
 		return 0, trapf("ic0.call_new: a method's name of %d bytes, the limit is %d", a[3], maxMethodName)
 	}
-	name, err := h.utf8(a[2], a[3], "ic0.call_new: the method's name")
+	name, err := h.calledMethod(a[2], a[3])
 	if err != nil {
 		return 0, err
 	}
 	h.call = &Call{Callee: bytes.Clone(callee), Method: name, OnReply: Callback{a[4], a[5]}, OnReject: Callback{a[6], a[7]}}
 	return 0, nil
+}
+
+// calledMethod reads the method name of a call. From alignedRules on, invalid UTF-8 is replaced and does not trap.
+func (h *Host) calledMethod(ptr, size uint64) (string, error) {
+	if h.limits.Rules < alignedRules {
+		return h.utf8(ptr, size, "ic0.call_new: the method's name")
+	}
+	mem, err := h.bytes(ptr, size)
+	return strings.ToValidUTF8(string(mem), "\uFFFD"), err
 }
 
 // begun returns the outgoing call that ic0.call_new has started, or a trap if there is none. caller is the name of the

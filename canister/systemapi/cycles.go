@@ -111,6 +111,14 @@ func free(first int) func(*Host, []uint64) (uint64, error) {
 	return func(h *Host, a []uint64) (uint64, error) { return 0, h.putCycles(a[first], Cycles{}) }
 }
 
+// outcallCost implements ic0.cost_http_request_v2. The cost is 0, so it does not decode the parameters.
+func (h *Host) outcallCost(a []uint64) (uint64, error) {
+	if _, err := h.bytes(a[0], a[1]); err != nil {
+		return 0, err
+	}
+	return 0, h.putCycles(a[2], Cycles{})
+}
+
 func noMint(*Host, []uint64) (uint64, error) {
 	return 0, trapf("ic0.mint_cycles128: only the cycles minting canister may mint")
 }

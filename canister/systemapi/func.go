@@ -100,15 +100,23 @@ func ImportType(module, name string, wide bool) (program.FuncType, bool) {
 
 // Imports returns a function like ImportType that knows only the host functions available under the given rule set.
 func Imports(rules uint64) func(module, name string, wide bool) (program.FuncType, bool) {
-	if rules >= emscriptenRules {
-		return ImportType
-	}
 	return func(module, name string, wide bool) (program.FuncType, bool) {
-		if isEmscripten(module, name) {
+		if rules < addedIn(module, name) {
 			return program.FuncType{}, false
 		}
 		return ImportType(module, name, wide)
 	}
+}
+
+// addedIn returns the rule set that added a host function, or 0 for the original ones.
+func addedIn(module, name string) uint64 {
+	switch {
+	case isEmscripten(module, name):
+		return emscriptenRules
+	case module == "ic0" && (name == "subnet_self_node_count" || name == "cost_http_request_v2"):
+		return alignedRules
+	}
+	return 0
 }
 
 // ImportWaits reports whether the named host function can sleep, which advances the canister's clock.

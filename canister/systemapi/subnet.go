@@ -25,3 +25,7 @@ func (h *Host) subnet() []byte {
 	}
 	return nil
 }
+
+// nodeCount implements ic0.subnet_self_node_count. The cluster's members are not part of the replicated state, so it
+// reports the size of an ordinary subnet of the Internet Computer.
+func nodeCount(*Host, []uint64) (uint64, error) { return 13, nil }

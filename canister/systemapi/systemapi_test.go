@@ -36,11 +36,11 @@ var allowed = map[string]string{
 	"performance_counter is_controller in_replicated_execution cost_call debug_print trap": "* s",
 	"mint_cycles128": "U Ry Rt T",
 
-	"msg_caller_info_data_copy msg_caller_info_signer_size":             "U RQ NRQ CQ Ry Rt C CRy CRt CC F",
-	"subnet_self_copy canister_liquid_cycle_balance128":                 "*",
-	"env_var_name_copy env_var_value_size env_var_value_copy":           "*",
-	"cost_create_canister cost_http_request":                            "* s",
-	"cost_sign_with_ecdsa cost_sign_with_schnorr cost_vetkd_derive_key": "* s",
+	"msg_caller_info_data_copy msg_caller_info_signer_size":                    "U RQ NRQ CQ Ry Rt C CRy CRt CC F",
+	"subnet_self_copy subnet_self_node_count canister_liquid_cycle_balance128": "*",
+	"env_var_name_copy env_var_value_size env_var_value_copy":                  "*",
+	"cost_create_canister cost_http_request cost_http_request_v2":              "* s",
+	"cost_sign_with_ecdsa cost_sign_with_schnorr cost_vetkd_derive_key":        "* s",
 }
 
 // allowed1 is what was allowed under the first rule set where it differs.
