@@ -147,7 +147,7 @@ func (w *roundWork) create(n *creation, c *command) (CanisterID, Result, error) 
 	if m.names[name] != 0 {
 		return 0, w.refusal("there is a canister %q already", name), nil
 	}
-	if uint64(len(w.next.canisters)) >= w.next.Limits.Canisters {
+	if w.next.full() {
 		return 0, w.refusal("the cluster has %d canisters, as many as it allows", len(w.next.canisters)), nil
 	}
 	record := canisterRecord{ID: id, Name: name, Controllers: n.controllers, Limits: n.limits, Life: Running,
@@ -243,7 +243,7 @@ func (w *roundWork) enterModule(c *canisterRecord, by *command, live *canister.C
 func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	record := &t.record
 	if c.conforming && record.empty() {
-		return w.refusal("canister %q has no module to upgrade: use the mode install", record.Name), nil
+		return w.refusal("canister %q has no module", record.Name), nil
 	}
 	if n := len(record.Calls); n > 0 {
 		return w.refusal("canister %q waits for %d responses, whose callbacks are functions of the module that it has now: stop it first", record.Name, n), nil

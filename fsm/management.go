@@ -3,6 +3,7 @@ package fsm
 import (
 	_ "embed"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -46,6 +47,20 @@ type request struct {
 	method string
 	arg    candid.Raw
 	data   []byte // the whole encoded argument
+	rules  Rules  // the cluster's; a query has no roundWork
+}
+
+// decode sets the request's argument from its Candid encoding.
+func (q *request) decode(data []byte) error {
+	args, err := candid.Args(data)
+	if err != nil {
+		return err
+	}
+	if len(args) == 0 {
+		return errors.New("no argument")
+	}
+	q.arg, q.data = args[0], data
+	return nil
 }
 
 // managementMethods holds the management canister's methods that exist under every rule set. If a method returns a
@@ -145,20 +160,12 @@ func (w *roundWork) managed(from *origin, method string, data []byte) (Result, e
 	}
 	run := managementMethod(method, w.next.Rules)
 	if run == nil {
-		code := uint32(codeDestination)
-		if w.next.Rules >= Rules2 {
-			code = codeReject
-		}
-		return rejected(code, "the management canister of this cluster has no method %q: %s", method, whyAbsent(method, w.next.Rules)), nil
+		return absent(*from, method, w.next.Rules), nil
 	}
-	args, err := candid.Args(data)
-	if err == nil && len(args) == 0 {
-		err = fmt.Errorf("no argument")
+	q := &request{roundWork: w, from: *from, method: method, rules: w.next.Rules}
+	if err := q.decode(data); err != nil {
+		return q.bad(err), nil
 	}
-	if err != nil {
-		return rejected(codeError, "%s: %v", method, err), nil
-	}
-	q := &request{w, *from, method, args[0], data}
 	r, err := run(q)
 	from.Cycles = q.from.Cycles
 	return r, err
@@ -166,7 +173,7 @@ func (w *roundWork) managed(from *origin, method string, data []byte) (Result, e
 
 // whyAbsent explains why the management canister does not support a method.
 func whyAbsent(method string, rules Rules) string {
-	why, all := "there is no such method", absentMethods
+	why, all := noSuchMethod, absentMethods
 	if rules >= Rules2 {
 		all = slices.Concat(all, absentMethods2)
 	}
@@ -184,9 +191,6 @@ func whyAbsent(method string, rules Rules) string {
 func rejected(code uint32, format string, args ...any) Result {
 	return Result{Status: StatusRejected, RejectCode: code, Text: fmt.Sprintf(format, args...)}
 }
-
-// bad returns the reject, with code 5 (CANISTER_ERROR), for a call whose argument is invalid.
-func (q *request) bad(err error) Result { return rejected(codeError, "%s: %v", q.method, err) }
 
 // later returns the Result for a management method that will answer in a later round. It is StatusPending if the caller
 // is a client. If the caller is a canister it is the zero Result, which sends no response yet. The method must store
@@ -321,7 +325,12 @@ func (q *request) canisterMetadata() (Result, error) {
 		section, found = sections[program.PrivateSection+name]
 	}
 	if !found {
-		return q.bad(fmt.Errorf("canister %q has no metadata %q that the caller may read", t.record.Name, name)), nil
+		err := fmt.Errorf("canister %q has no metadata %q that the caller may read", t.record.Name, name)
+		lacks := "metadata section with the name " + name
+		if t.record.empty() {
+			lacks = "Wasm module and hence no metadata is available"
+		}
+		return q.bad(reworded(err, codeReject, "The canister %s has no %s.", canister.PrincipalText(principal), lacks)), nil
 	}
 	return q.reply("(record { value = " + blobText(section) + " })"), nil
 }

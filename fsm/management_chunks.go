@@ -26,15 +26,20 @@ func (q *request) uploadChunk() (Result, error) {
 	sum := sha256.Sum256(data)
 	switch known := s.find(sum[:]) >= 0; {
 	case len(data) > chunkBytes:
-		return q.bad(fmt.Errorf("the chunk is %d bytes long, at most %d are allowed", len(data), chunkBytes)), nil
+		return q.bad(chunkError("the chunk is %d bytes long, at most %d are allowed", len(data), chunkBytes)), nil
 	case !known && len(s.list) == maxChunks:
-		return q.bad(fmt.Errorf("canister %q has %d chunks, as many as it may: clear_chunk_store", t.record.Name, maxChunks)), nil
+		return q.bad(chunkError("canister %q has %d chunks, as many as it may: clear_chunk_store", t.record.Name, maxChunks)), nil
 	case !known:
 		if *s, err = s.with(q.machine.pages, data); err != nil {
 			return Result{}, err
 		}
 	}
 	return q.reply("(" + chunkHash(sum[:]) + ")"), nil
+}
+
+// chunkError returns the error for a well-formed request that the chunk store cannot serve.
+func chunkError(format string, args ...any) error {
+	return withCode(codeError, fmt.Errorf(format, args...))
 }
 
 func chunkHash(sum []byte) string { return "record { hash = " + blobText(sum) + " }" }
@@ -146,12 +151,12 @@ func assemble(arg candid.Raw, from *chunkStore, pages *memstore.Store, limit uin
 		}
 		slot := from.find(hash)
 		if slot < 0 {
-			return nil, fmt.Errorf("there is no chunk with hash %x: upload_chunk", hash), nil
+			return nil, chunkError("there is no chunk with hash %x: upload_chunk", hash), nil
 		}
 		slots, size = append(slots, slot), size+from.list[slot].Bytes
 	}
 	if size > limit {
-		return nil, fmt.Errorf("the module is %d bytes long, the cluster allows %d", size, limit), nil
+		return nil, chunkError("the module is %d bytes long, the cluster allows %d", size, limit), nil
 	}
 	for _, slot := range slots {
 		data, err := from.read(pages, slot)
@@ -161,7 +166,7 @@ func assemble(arg candid.Raw, from *chunkStore, pages *memstore.Store, limit uin
 		module = append(module, data...)
 	}
 	if sum := sha256.Sum256(module); !bytes.Equal(sum[:], want) {
-		return nil, fmt.Errorf("wasm_module_hash: the chunks make a module with hash %x", sum), nil
+		return nil, chunkError("wasm_module_hash: the chunks make a module with hash %x", sum), nil
 	}
 	return module, nil, nil
 }

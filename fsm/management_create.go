@@ -38,7 +38,7 @@ func (q *request) createCanister() (Result, error) {
 		err = n.changeUnder(q.next.Rules, field, q.next.Limits.Canister)
 	}
 	if err == nil {
-		err = n.limits.Validate()
+		err = withCode(codeError, n.limits.Validate())
 	}
 	if err == nil && q.next.Rules >= Rules4 {
 		err = q.readEndowment(&n)
@@ -48,6 +48,9 @@ func (q *request) createCanister() (Result, error) {
 	}
 	id, r, err := q.create(&n, &command{kind: KindInstall, from: q.from, module: placeholder(q.next.Rules),
 		senderVersion: q.senderVersion()})
+	if r.Status == StatusRefused && q.rules >= Rules5 && q.next.full() {
+		r = rejected(codeFatal, "%s", r.Text)
+	}
 	if err != nil || r.Status != StatusReplied {
 		return r, err
 	}
@@ -120,6 +123,9 @@ func (p *specifiedIDs) load(encoded []byte) error {
 	return nil
 }
 
+// full reports whether the cluster has as many canisters as its limits allow.
+func (s *State) full() bool { return uint64(len(s.canisters)) >= s.Limits.Canisters }
+
 // used reports whether a canister has or had the ID.
 func (s *State) used(id CanisterID) bool {
 	_, found := slices.BinarySearch(s.specified.list, id)
@@ -134,7 +140,7 @@ func (s *State) unusedID(principal []byte) (CanisterID, error) {
 	case id == 0:
 		return 0, fmt.Errorf("%s is not a principal that a canister can have here", text)
 	case s.canister(id) != nil:
-		return 0, fmt.Errorf("canister %s exists already", text)
+		return 0, withCode(codeTransient, fmt.Errorf("canister %s exists already", text))
 	case s.used(id):
 		return 0, fmt.Errorf("canister %s was deleted, and an id is never used twice", text)
 	case len(s.specified.list) >= maxSpecifiedIDs:

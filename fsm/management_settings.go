@@ -164,7 +164,7 @@ func setLimit(settings candid.Raw, name string, limit, usual *uint64) error {
 	case n.Sign() == 0:
 		*limit = *usual
 	case !n.IsUint64():
-		return fmt.Errorf("%v is too much", n)
+		return withCode(codeError, fmt.Errorf("%v is too much", n))
 	default:
 		*limit = n.Uint64()
 		if strings.HasSuffix(name, "memory_limit") {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
 // canisterStatus implements canister_status. A canister may ask for its own status; other callers need permission to
@@ -64,14 +63,11 @@ func (s *State) queryManagement(q Query, asker CanisterID) Result {
 const statusMethod = "canister_status"
 
 func (s *State) queryStatus(q Query, asker CanisterID) Result {
-	r := request{method: q.Method}
-	args, err := candid.Args(q.Arg)
-	if err == nil && len(args) == 0 {
-		err = fmt.Errorf("no argument")
-	}
+	r := request{method: q.Method, rules: s.Rules}
+	err := r.decode(q.Arg)
 	var principal []byte
 	if err == nil {
-		principal, err = principalField(args[0], "canister_id")
+		principal, err = principalField(r.arg, "canister_id")
 	}
 	if err != nil {
 		return r.bad(err)

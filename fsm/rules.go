@@ -63,6 +63,7 @@ const (
 	//	expired calls are not delivered    turn.takeQueue
 	//	version and timer in canister_init roundWork.newLive
 	//	new imports, names of methods      canister/systemapi/func.go, call.go
+	//	reject codes of management calls   management_errors.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

@@ -93,7 +93,7 @@ func (s numberSetting) read(r candid.Raw) error {
 	}
 	value, fits := systemapi.CyclesOf(n)
 	if !fits || s.most.Less(value) {
-		return fmt.Errorf("must be at most %s", s.most)
+		return withCode(codeError, fmt.Errorf("must be at most %s", s.most))
 	}
 	*s.value = value
 	return nil

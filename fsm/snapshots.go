@@ -128,10 +128,14 @@ func (s *canisterSnapshot) text(owner CanisterID) string {
 // findSnapshot returns the position of a snapshot among the canister's.
 func (c *canisterRecord) findSnapshot(id []byte) (int, error) {
 	i := slices.IndexFunc(c.snapshots, func(s *canisterSnapshot) bool { return bytes.Equal(s.id(c.ID), id) })
-	if i < 0 {
-		return 0, fmt.Errorf("canister %q has no snapshot %.64x", c.Name, id)
+	if i >= 0 {
+		return i, nil
 	}
-	return i, nil
+	err := fmt.Errorf("canister %q has no snapshot %.64x", c.Name, id)
+	if len(id) > 8 && bytes.Equal(id[8:], canister.Principal(uint64(c.ID))) {
+		err = withCode(codeDestination, err) // any other ID is an invalid argument
+	}
+	return 0, err
 }
 
 // namedSnapshot returns the index in c.snapshots of the snapshot that the argument's snapshot_id names.
@@ -161,7 +165,8 @@ func (q *request) takeSnapshot() (Result, error) {
 	case err != nil:
 		return q.bad(err), nil
 	case c.empty():
-		return q.bad(fmt.Errorf("canister %q has no module", c.Name)), nil
+		return q.bad(reworded(fmt.Errorf("canister %q has no module", c.Name), codeReject,
+			"Failed to create snapshot for empty canister %s", canister.PrincipalText(canister.Principal(uint64(c.ID))))), nil
 	case replaced < 0 && len(c.snapshots) >= maxSnapshots:
 		return q.bad(fmt.Errorf("canister %q has %d snapshots, as many as it may: delete or replace one",
 			c.Name, maxSnapshots)), nil
@@ -244,6 +249,9 @@ func (q *request) loadSnapshot() (Result, error) {
 	}
 	source, r := q.targetAt(id[8:], false)
 	if source == nil {
+		if q.rules >= Rules5 && r.RejectCode == codeError {
+			r = rejected(codeReject, "Only a controller of the canister that snapshot %x belongs to can load it", id)
+		}
 		return r, nil
 	}
 	i, err := source.record.findSnapshot(id)
