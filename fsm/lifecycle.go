@@ -163,6 +163,9 @@ func (w *roundWork) create(n *creation, c *command) (CanisterID, Result, error) 
 	if err := w.enterModule(&record, c, live, outcome); err != nil {
 		return 0, r, err
 	}
+	if w.next.Rules >= Rules5 && record.empty() {
+		record.Version = 0
+	}
 	if n.minted {
 		w.next.supply.mint(n.cycles)
 	}
@@ -239,13 +242,14 @@ func (w *roundWork) enterModule(c *canisterRecord, by *command, live *canister.C
 }
 
 // upgrade atomically replaces a canister's module and keeps its state as described by canister.Upgrade. Outstanding
-// calls prevent it, because their callbacks are functions of the old module.
+// calls prevent it, because their callbacks are functions of the old module. A conforming upgrade goes ahead, as on the
+// Internet Computer: the callbacks then call the same table entries of the new module.
 func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	record := &t.record
 	if c.conforming && record.empty() {
 		return w.refusal("canister %q has no module", record.Name), nil
 	}
-	if n := len(record.Calls); n > 0 {
+	if n := len(record.Calls); n > 0 && !c.conforming {
 		return w.refusal("canister %q waits for %d responses, whose callbacks are functions of the module that it has now: stop it first", record.Name, n), nil
 	}
 	at := site{canister: record.Name, task: c.kind.String()}
@@ -274,14 +278,17 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	}
 	w.machine.own(live)
 	w.retire(record, false)
-	// canister_post_upgrade saw the version raised by one. With the increment in enterModule, later executions see it
-	// raised by two.
-	record.Version++
+	if !c.conforming {
+		// canister_post_upgrade saw the version raised by one. With the increment in enterModule, later executions see
+		// it raised by two.
+		record.Version++
+	}
 	return r, w.enterModule(record, c, live, outcome)
 }
 
 // reinstall atomically replaces a canister with a fresh installation under the same name and ID. Callers waiting for
-// the old canister are answered, and responses to its calls will be dropped.
+// the old canister are answered, and responses to its calls will be dropped. A conforming reinstallation keeps both,
+// unless it uninstalls the canister.
 func (w *roundWork) reinstall(t *turn, c *command) (Result, error) {
 	record := &t.record
 	live, outcome, r, err := w.newLive(record, c)
@@ -289,19 +296,28 @@ func (w *roundWork) reinstall(t *turn, c *command) (Result, error) {
 		return r, err
 	}
 	w.retire(record, true)
-	for _, context := range record.Contexts {
-		if !context.Answered {
-			t.respond(context.Origin, Result{Status: StatusRejected, RejectCode: codeReject, Fuel: context.Fuel,
-				Text: fmt.Sprintf("canister %q was installed anew", record.Name)})
-		}
+	switch {
+	case !c.conforming:
+		t.abandonCalls(fmt.Sprintf("canister %q was installed anew", record.Name))
+	case bytes.Equal(c.module, emptyModule5):
+		t.abandonCalls("Canister has been uninstalled.")
 	}
-	record.Contexts, record.Calls = nil, nil
-	t.settleStop()
 	if err := w.enterModule(record, c, live, outcome); err != nil {
 		return r, err
 	}
 	w.collect(t)
 	return r, nil
+}
+
+// abandonCalls rejects the callers that wait for the canister, and forgets the canister's outstanding calls.
+func (t *turn) abandonCalls(reason string) {
+	for _, context := range t.record.Contexts {
+		if !context.Answered {
+			t.respond(context.Origin, Result{Status: StatusRejected, RejectCode: codeReject, Fuel: context.Fuel, Text: reason})
+		}
+	}
+	t.record.Contexts, t.record.Calls = nil, nil
+	t.settleStop()
 }
 
 // retire schedules the record's Wasm instance and module bytes to be freed once no published state uses them. If

@@ -111,3 +111,71 @@ func TestInstallCode_OfTheShortestModule(t *testing.T) {
 		}
 	}
 }
+
+// A canister that upgrades or restores itself always has a call outstanding: the one that asks for it.
+func TestManagement_ReplacesCodeWhileCallsAreOutstanding(t *testing.T) {
+	module := puppet4(t, "")
+	for name, c := range map[string]struct {
+		method, fields string
+		code4          uint32
+		want           Status // the callback finds its script only if the memory is kept
+	}{
+		"upgrade":   {method: "install_code", fields: installFields(1, "upgrade", module), code4: codeError, want: StatusNoReply},
+		"reinstall": {method: "install_code", fields: installFields(1, "reinstall", module), want: StatusNoReply},
+		"load":      {method: "load_canister_snapshot", code4: codeError, want: StatusReplied},
+		"uninstall": {method: "uninstall_code", fields: id(1), want: StatusRejected},
+	} {
+		for _, rules := range []Rules{Rules4, Rules5} {
+			t.Log(name, rules)
+			r, pending := selfStopping(t, rules)
+			fields := c.fields
+			if fields == "" {
+				fields = id(1) + "; snapshot_id = " + r.take(1)
+			}
+			got := r.as(nil, c.method, fields)
+			if rules < Rules5 && c.code4 != 0 {
+				wantRejected(t, got, c.code4, "stop it first")
+				continue
+			}
+			wantStatus(t, got, StatusReplied)
+			r = r.restored(r.cfg)
+			if kept := len(r.state.canister(1).Calls) > 0; kept != (rules == Rules5 && c.want != StatusRejected) {
+				t.Fatalf("the call is kept: %t", kept)
+			} else if !kept {
+				continue
+			}
+			r.one(change(KindStart, "a")) // fails the stop, and so runs the callback
+			done := r.rest()
+			if len(done) != 1 || done[0].Ref != pending {
+				t.Fatalf("completed %+v", done)
+			}
+			wantStatus(t, done[0].Result, c.want)
+			r.wantCycles(0, 0)
+		}
+	}
+}
+
+func TestManagement_CountsVersions(t *testing.T) {
+	module := must(canister.ParseWAT([]byte(`(module
+		(import "ic0" "canister_version" (func $version (result i64)))
+		(global $seen (mut i64) (i64.const 0))
+		(func (export "canister_init") (global.set $seen (call $version))))`)))
+	for rules, want := range map[Rules]string{Rules4: "[1 2 1 4 4 6 6]", Rules5: "[0 1 1 2 3 5 6]"} {
+		r := puppetsUnder(t, rules)
+		n := r.createEmpty()
+		got := []uint64{r.state.canister(1).Version}
+		note := func(result Result) {
+			wantStatus(t, result, StatusReplied)
+			got = append(got, r.state.canister(1).Version)
+		}
+		note(r.installCode(n, "install", module))
+		got = append(got, r.state.canister(1).State.Globals[0].Lo)
+		note(r.installCode(n, "upgrade", module))
+		for _, method := range []string{"start_canister", "stop_canister", "stop_canister"} {
+			note(r.as(nil, method, id(n)))
+		}
+		if fmt.Sprint(got) != want {
+			t.Errorf("rule set %d: versions %v, want %s", rules, got, want)
+		}
+	}
+}

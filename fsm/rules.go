@@ -64,6 +64,8 @@ const (
 	//	version and timer in canister_init roundWork.newLive
 	//	new imports, names of methods      canister/systemapi/func.go, call.go
 	//	reject codes of management calls   management_errors.go
+	//	new code with outstanding calls    command.conforming, snapshots.go
+	//	canister versions                  lifecycle.go, stops.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

@@ -275,7 +275,7 @@ func (q *request) loadSnapshot() (Result, error) {
 // another canister; its pages are then copied, since canisters never share pages. As in the Internet Computer's
 // specification, the global timer is left unchanged.
 func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreign bool) (Result, error) {
-	if n := len(c.Calls); n > 0 {
+	if n := len(c.Calls); n > 0 && w.next.Rules < Rules5 {
 		return w.refusal("canister %q waits for %d responses, whose callbacks belong to its current state: "+
 			"stop it first", c.Name, n), nil
 	}

@@ -18,6 +18,7 @@ const maxStops = 64
 func (t *turn) stop(o origin) {
 	switch {
 	case t.record.Life == Stopped:
+		t.countRequest()
 		t.respond(o, done)
 		return
 	case len(t.record.Stops) >= maxStops:
@@ -26,6 +27,8 @@ func (t *turn) stop(o origin) {
 	case t.record.Life == Running:
 		t.record.Life = Stopping
 		t.record.Version++
+	default:
+		t.countRequest()
 	}
 	t.record.Stops = append(t.record.Stops, o)
 	if t.round.next.Rules >= Rules5 {
@@ -42,12 +45,21 @@ func (t *turn) start(o origin) {
 	if t.record.Life != Running {
 		t.record.Life = Running
 		t.record.Version++
+	} else {
+		t.countRequest()
 	}
 	for _, waiting := range t.record.Stops {
 		t.respond(waiting, Result{Status: StatusRejected, RejectCode: codeError, Text: fmt.Sprintf("canister %q was started again", t.record.Name)})
 	}
 	t.record.Stops = nil
 	t.respond(o, done)
+}
+
+// countRequest raises the canister's version, from Rules5 on, for a start or stop that leaves its status as it is.
+func (t *turn) countRequest() {
+	if t.round.next.Rules >= Rules5 {
+		t.record.Version++
+	}
 }
 
 // stopTimeout is how long a stop request waits from Rules5 on, in round time, as on the Internet Computer.
