@@ -170,6 +170,7 @@ func (w *roundWork) create(n *creation, c *command) (CanisterID, Result, error) 
 		w.next.supply.mint(n.cycles)
 	}
 	w.next.use(id)
+	w.noteMemorySetting(id, &n.canisterSettings)
 	w.next.putCanisters([]*canisterRecord{&record})
 	m.names[name] = id
 	return id, r, nil
@@ -361,5 +362,6 @@ func (w *roundWork) delete(t *turn) (Result, error) {
 	delete(w.turns, c.ID)
 	w.left, w.sorted = append(w.left, t), nil
 	w.next.removeCanister(c.ID)
+	w.next.memory.put(memorySetting{Canister: c.ID})
 	return Result{Status: StatusReplied, Round: w.next.Round}, nil
 }

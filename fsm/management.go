@@ -96,8 +96,16 @@ var managementMethods4 = map[string]func(*request) (Result, error){
 	"http_request":                    (*request).httpRequest,
 }
 
+// managementMethods5 are the methods added in Rules5.
+var managementMethods5 = map[string]func(*request) (Result, error){
+	"canister_metrics": (*request).canisterMetrics,
+}
+
 // managementMethod returns a method of the management canister under a rule set, or nil.
 func managementMethod(name string, rules Rules) func(*request) (Result, error) {
+	if run := managementMethods5[name]; run != nil && rules >= Rules5 {
+		return run
+	}
 	if run := managementMethods4[name]; run != nil && rules >= Rules4 {
 		return run
 	}
@@ -285,6 +293,7 @@ func (q *request) updateSettings() (Result, error) {
 		t.record.Version++
 	}
 	t.record.Controllers = s.controllers
+	q.noteMemorySetting(t.record.ID, &s)
 	t.record.changeProfile(func(p *profile) { p.Settings = s.kept })
 	// Undo any change that q.limit made to the hook's status. It must be computed once, from the new limit and the new
 	// threshold together.

@@ -18,6 +18,8 @@ type canisterSettings struct {
 	kept        keptSettings
 	// controllersGiven reports whether the request's settings included a list of controllers.
 	controllersGiven bool
+	// memoryGiven is the request's wasm_memory_limit from Rules5 on, or nil.
+	memoryGiven *uint64
 }
 
 // maxControllers is the Internet Computer's limit on the controllers of a canister.
@@ -54,6 +56,32 @@ func (s *canisterSettings) change(rules Rules, r candid.Raw, cluster canister.Li
 			return fmt.Errorf("settings: %s: %w", l.name, err)
 		}
 	}
+	if rules >= Rules5 {
+		return s.conform(r)
+	}
+	return nil
+}
+
+// conform follows the Internet Computer in two points, after change has read the settings record r: the controllers are
+// a set, and wasm_memory_limit may exceed any memory.
+func (s *canisterSettings) conform(r candid.Raw) error {
+	if s.controllersGiven {
+		var distinct [][]byte
+		for _, p := range s.controllers {
+			if !slices.ContainsFunc(distinct, func(other []byte) bool { return slices.Equal(p, other) }) {
+				distinct = append(distinct, p)
+			}
+		}
+		s.controllers = distinct
+	}
+	limit, given, err := optNumber(r, "wasm_memory_limit")
+	if err != nil || !given {
+		return err
+	}
+	if limit > maxMemorySetting {
+		return withCode(codeError, fmt.Errorf("settings: wasm_memory_limit: must be at most %d", maxMemorySetting))
+	}
+	s.memoryGiven, s.limits.MemoryBytes = &limit, min(s.limits.MemoryBytes, maxMemoryBytes)
 	return nil
 }
 

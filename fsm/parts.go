@@ -46,6 +46,7 @@ func (s *State) parts() []namedPart {
 	return []namedPart{
 		{"cycles", &s.supply},
 		{"keys", &s.secret},
+		{"memory settings", &s.memory},
 		{"outcalls", &s.outcalls},
 		{"requests", &s.requests},
 		{"sizes", &s.sizes},

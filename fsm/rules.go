@@ -66,6 +66,8 @@ const (
 	//	reject codes of management calls   management_errors.go
 	//	new code with outstanding calls    command.conforming, snapshots.go
 	//	canister versions                  lifecycle.go, stops.go
+	//	settings and status                settings_memory.go, management_settings.go, management_status.go
+	//	management methods                 managementMethods5
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

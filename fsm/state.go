@@ -36,7 +36,9 @@ type State struct {
 	secret    keySecret
 	outcalls  outcallTable
 	sizes     largerSizes
-	stops     stopDeadlines // from Rules5 on
+	// The following parts were added in Rules5.
+	stops  stopDeadlines
+	memory memorySettings
 }
 
 // Life is a canister's lifecycle state. Its numbers are those of ic0.canister_status.
