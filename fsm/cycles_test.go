@@ -137,8 +137,8 @@ func TestCycles_AsTheCanisterSeesThem(t *testing.T) {
 	wantStatus(t, r.asClient("provisional_top_up_canister", "(record { "+id(3)+"; amount = 18446744073709551616 })"), StatusReplied)
 	wantStatus(t, r.one(run(poor, replyBalance)), StatusTrapped) // it needs 65 bits
 	wantNumber(t, r.one(run(poor, burn(1)+replyBalance)), 1<<64-1)
-	wantRejected(t, r.asClient("provisional_top_up_canister", fmt.Sprintf("(record { %s; amount = %s })", id(3), maxSupply)), codeError, "2^127")
-	wantRejected(t, r.asClient("deposit_cycles", "(record { "+id(3)+" })"), codeError, "only canisters")
+	wantRejected(t, r.asClient("provisional_top_up_canister", fmt.Sprintf("(record { %s; amount = %s })", id(3), maxSupply)), r.since5(codeReject), "2^127")
+	wantRejected(t, r.asClient("deposit_cycles", "(record { "+id(3)+" })"), r.since5(codeReject), "only canisters")
 }
 
 func TestCycles_OfALateResponseAreLost(t *testing.T) {

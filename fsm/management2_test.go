@@ -58,8 +58,10 @@ func TestCodesOfMissingCallees(t *testing.T) {
 	}
 	wantStatus(t, r.asClient("create_canister", "(record {})"), StatusReplied)
 	codes(codeDestination, codeDestination)
-	wantStatus(t, r.one(testBootstrap.Message()), StatusReplied)
+	r.moveTo(Rules4)
 	codes(codeError, codeReject)
+	r.moveTo(Rules5)
+	codes(codeError, codeError)
 }
 
 // TestManagementQueries: canister_status is a query too, for controllers and the canister itself. Every other method says how it is called.
@@ -74,7 +76,7 @@ func TestManagementQueries(t *testing.T) {
 	wantReply(t, r.asClient("canister_status", "(record { "+id(1)+" })"), string(asked.Reply))
 	wantRejected(t, query("canister_status", "(record { "+id(1)+" })", canister.Principal(77)), codeError, "not a controller")
 	wantRejected(t, query("canister_status", "(record { "+id(9)+" })", nil), codeDestination, "there is no canister")
-	wantRejected(t, query("canister_status", "()", nil), codeError, "no argument")
+	wantRejected(t, query("canister_status", "()", nil), r.since5(codeReject), "no argument")
 	for _, method := range []string{"install_code", "raw_rand", "upload_chunk"} {
 		wantRejected(t, query(method, "()", nil), codeReject, "is the management canister, which manages the others: it takes "+method+" as an update, and only canister_status as a query too")
 	}

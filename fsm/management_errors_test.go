@@ -61,3 +61,11 @@ func TestManagement_UnknownMethod(t *testing.T) {
 		}
 	}
 }
+
+// since5 returns the reject code of a management call that had code 5 before Rules5, and has the given one from then on.
+func (r *replica) since5(code uint32) uint32 {
+	if r.state.Rules < Rules5 {
+		return codeError
+	}
+	return code
+}

@@ -37,7 +37,7 @@ func variables(pairs ...string) string {
 }
 
 func TestSettings_AreKeptAndShown(t *testing.T) {
-	r := puppets4(t, "a")
+	r := puppetsUnder(t, Rules4, "a")
 	status := func(r *replica) string { return r.text("canister_status", r.as(nil, "canister_status", id(1))) }
 	wantParts(t, status(r), "freezing_threshold = 2592000", "reserved_cycles_limit = 5000000000000", "cycles = 100000000000000")
 	numbers := []string{"compute_allocation = 1", "memory_allocation = 2", "freezing_threshold = 3", "log_memory_limit = 4",
@@ -125,9 +125,9 @@ func TestSpecifiedID_IsNeverUsedAgain(t *testing.T) {
 		wantStatus(t, r.as(nil, method, id(6)), StatusReplied)
 	}
 	r = r.restored(Config{Engine: r.cfg.Engine})
-	wantRejected(t, create(1), codeError, "exists already")
-	wantRejected(t, create(6), codeError, "never used twice")
-	wantRejected(t, create(0), codeError, "not a principal that a canister can have")
+	wantRejected(t, create(1), r.since5(codeTransient), "exists already")
+	wantRejected(t, create(6), r.since5(codeReject), "never used twice")
+	wantRejected(t, create(0), r.since5(codeReject), "not a principal that a canister can have")
 	for _, n := range []uint64{5, 7} {
 		wantParts(t, r.text("create", r.as(nil, "create_canister", "")), id(n))
 	}
@@ -183,7 +183,7 @@ func TestCanisterInfo_ListsTheNewestChanges(t *testing.T) {
 			t.Errorf("asked for %d: %s", asked, got)
 		}
 	}
-	wantRejected(t, r.as(nil, "canister_info", id(2)), codeError, "only canisters")
+	wantRejected(t, r.as(nil, "canister_info", id(2)), r.since5(codeReject), "only canisters")
 }
 
 // Two states that differ only in what Rules4 add are told apart by name.

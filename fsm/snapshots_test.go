@@ -67,7 +67,7 @@ func TestSnapshots_BringBackModuleAndState(t *testing.T) {
 }
 
 func TestSnapshots_Refusals(t *testing.T) {
-	r := puppets4(t, "a", "b")
+	r := puppetsUnder(t, Rules4, "a", "b")
 	r.one(run("a", fill(32)))
 	first, stranger := r.take(1), []byte{9}
 	for _, method := range []string{"take_canister_snapshot", "list_canister_snapshots"} {
@@ -222,8 +222,8 @@ func TestSnapshots_CanBeDownloaded(t *testing.T) {
 			t.Errorf("%s: %q", kind, got.Reply)
 		}
 	}
-	wantRejected(t, read("stable_memory = record { offset = 18446744073709551615; size = 2 }"), codeError, "outside")
-	wantRejected(t, read("stable_memory = record { offset = 0; size = 2000001 }"), codeError, "at once")
+	wantRejected(t, read("stable_memory = record { offset = 18446744073709551615; size = 2 }"), r.since5(codeReject), "outside")
+	wantRejected(t, read("stable_memory = record { offset = 0; size = 2000001 }"), r.since5(codeReject), "at once")
 }
 
 func TestExplorer_KeepsThePagesOfSnapshots(t *testing.T) {
