@@ -71,7 +71,11 @@ func (q *compositeQuery) on(c *canisterRecord, env canister.Env, message caniste
 	q.depth++
 	defer func() { q.atWork[c.ID]--; q.depth-- }()
 	return c.live.CompositeQuery(env, c.State, message, func(call canister.Call) (canister.Outcome, error) {
-		return q.ask(c, call)
+		outcome, err := q.ask(c, call)
+		if err != nil {
+			return outcome, err
+		}
+		return q.state.state.forCompositeCaller(outcome, &call), nil
 	})
 }
 

@@ -156,6 +156,9 @@ func (w *roundWork) manage(from origin, method string, data []byte) error {
 	if r.Status == StatusRefused {
 		r.Status, r.RejectCode = StatusRejected, codeError
 	}
+	if from.Kind == fromCanister {
+		r = w.next.forManagementCaller(r, data)
+	}
 	w.answer(from, r)
 	return nil
 }

@@ -69,7 +69,7 @@ func (w *roundWork) deliver(e envelope) error {
 		return nil
 	}
 	if code, reason := w.deliverCall(e); code != 0 {
-		w.deliverResponse(e.item.Origin.Canister, rejection(e.item.Origin.Call, code, reason).refunding(e.item.Origin))
+		w.answer(e.item.Origin, w.next.forCaller(rejected(code, "%s", reason), e.callee))
 	}
 	return nil
 }

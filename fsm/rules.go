@@ -68,6 +68,7 @@ const (
 	//	canister versions                  lifecycle.go, stops.go
 	//	settings and status                settings_memory.go, management_settings.go, management_status.go
 	//	management methods                 managementMethods5
+	//	reject texts that canisters read   rejects.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

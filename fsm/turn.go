@@ -287,6 +287,7 @@ func (t *turn) respond(o origin, r Result) {
 	case fromClient:
 		t.answered = append(t.answered, clientAnswer{o, r})
 	case fromCanister:
+		r = t.round.next.forCaller(r, canister.Principal(uint64(t.record.ID)))
 		t.outbox = append(t.outbox, envelope{to: o.Canister, item: responseOf(o.Call, r).refunding(o)})
 	}
 }

@@ -41,7 +41,7 @@ func icCalls(c *cluster) {
 	}
 	c.want(u.call("later"), counted(2))
 	c.want(u.call("whoami"), "replied "+string(alice.Principal()))
-	c.want(u.call("fail"), "rejected 5 IC0503", "unreachable")
+	c.want(u.call("fail"), "rejected 5 IC0502", "unreachable")
 	c.want(u.call("refuse"), "rejected 4 IC0406 canister is stopped")
 	c.want(u.call("mute"), "rejected 5 IC0506")
 	c.want(u.call("absent"), "rejected 5 IC0536")
@@ -237,7 +237,7 @@ func icStandIns(c *cluster) {
 	c.want(c.user(0, bob).candid(envelope.Call, minting, nil, "canister_status", "(record { canister_id = "+fourth),
 		"replied", fmt.Sprintf("%d = 1007", candid.Hash("cycles")))
 	c.want(u.candid(envelope.Call, ledger, ledger, "withdraw", `(record { amount = 1; to = principal "2vxsx-fae" })`),
-		"replied", "there is no canister")
+		"replied", "Canister 2vxsx-fae not found")
 	c.want(u.candid(envelope.Call, ledger, ledger, "withdraw", "(1)"), "uncertified 5", "invalid argument")
 	c.want(u.candid(envelope.Call, ledger, ledger, "icrc1_transfer", "()"), "uncertified 5 IC0536")
 }

@@ -33,6 +33,7 @@ for (const [name, sdk, identities] of [['@icp-sdk/core', coreAgent, coreIdentity
       replicas = new Replicas(workspace(), 2);
       await replicas.install('probe', resolve('probe.wat'));
       await replicas.install('counter', resolve('counter-enhanced.wasm'));
+      await replicas.install('failing', resolve('failing.wat'));
       host = replicas.url(3 - await replicas.leader());
     });
     after(() => replicas.stop());
@@ -63,6 +64,15 @@ for (const [name, sdk, identities] of [['@icp-sdk/core', coreAgent, coreIdentity
     test('a rejected query is signed', async () => {
       const answer = await (await connect()).query(probe, { methodName: 'absent', arg });
       assert.deepEqual([answer.status, answer.error_code], ['rejected', 'IC0536']);
+    });
+
+    test('a trap has the wording of the Internet Computer', async () => {
+      const agent = await connect(), failing = 'r7inp-6aaaa-aaaaa-aaabq-cai', tea = new TextEncoder().encode('out of tea');
+      const text = `Error from Canister ${failing}: Canister called \`ic0.trap\` with message: 'out of tea'.\n`;
+      const answer = await agent.query(failing, { methodName: 'explicit', arg: tea });
+      assert.deepEqual([answer.reject_code, answer.error_code, answer.reject_message.slice(0, text.length)], [5, 'IC0503', text]);
+      const actor = sdk.Actor.createActor(({ IDL }) => IDL.Service({ divide: IDL.Func([], [], []) }), { agent, canisterId: failing });
+      await assert.rejects(actor.divide(), /Canister trapped: integer division by 0\.[^]*IC0502/);
     });
 
     test('a data certificate verifies', async () => {

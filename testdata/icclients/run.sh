@@ -5,7 +5,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 cd "$1"
 shift
 export DO_NOT_TRACK=1 npm_config_update_notifier=false
-cp "$here"/*.js "$here"/*.json "$here/probe.wat" "$here/../guest/counter-enhanced.wasm" .
+cp "$here"/*.js "$here"/*.json "$here"/*.wat "$here/../guest/counter-enhanced.wasm" .
 if ! cmp -s package-lock.json node_modules/installed.json; then
 	npm ci --ignore-scripts --no-audit --no-fund
 	cp package-lock.json node_modules/installed.json

@@ -137,7 +137,7 @@ func (x *exchange) admit(ctx context.Context) (*fsm.Message, error) {
 	if msg.Canister == fsm.ManagementCanister {
 		err = x.leader.Precompile(ctx, msg)
 		if invalid, ok := errors.AsType[*wire.StatusError](err); ok {
-			err = &reject{codeCanisterError, invalid.Error(), errorInvalidModule}
+			err = newReject(x.failing().InvalidModule(invalid.Error()))
 		}
 		return msg, err
 	}
@@ -146,7 +146,7 @@ func (x *exchange) admit(ctx context.Context) (*fsm.Message, error) {
 		return nil, wire.Refused(err)
 	}
 	if refusal != "" {
-		return nil, &reject{codeCanisterReject, refusal, errorRejected}
+		return nil, newReject(x.failing().Inspection(refusal))
 	}
 	return msg, nil
 }
@@ -186,7 +186,7 @@ func (x *exchange) address(ctx context.Context, state *fsm.StateView, msg *fsm.M
 	case target == nil && string(x.Content.Canister) == cyclesLedger:
 		return x.addressLedger(msg)
 	}
-	if r := unavailable(target, x.Content.Canister); r != nil {
+	if r := x.unavailable(target); r != nil {
 		return r
 	}
 	msg.Canister = target.Name
@@ -203,18 +203,18 @@ func (x *exchange) checkSize(limits fsm.Limits) error {
 
 // unavailable returns the reject for a call to the canister c if it does not exist (c is nil), has no module or is not
 // running. Otherwise it returns nil.
-func unavailable(c *fsm.CanisterInfo, principal []byte) *reject {
+func (x *exchange) unavailable(c *fsm.CanisterInfo) *reject {
 	switch {
 	case c == nil:
-		return notFound(principal)
+		return notFound(x.Content.Canister)
 	case c.Program == nil:
-		return systemReject(codeCanisterError, fmt.Sprintf("canister %q has no module", c.Name))
+		return newReject(x.failing().System(codeCanisterError, fmt.Sprintf("canister %q has no module", c.Name)))
 	case c.Life != fsm.Running:
-		return systemReject(codeCanisterError, fmt.Sprintf("canister %q is %s", c.Name, c.Life))
+		return newReject(x.failing().System(codeCanisterError, fmt.Sprintf("canister %q is %s", c.Name, c.Life)))
 	}
 	return nil
 }
 
 func notFound(principal []byte) *reject {
-	return systemReject(codeDestination, "there is no canister "+canister.PrincipalText(principal))
+	return newReject(callOf(principal).System(codeDestination, "there is no canister "+canister.PrincipalText(principal)))
 }

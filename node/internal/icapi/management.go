@@ -87,8 +87,8 @@ func (x *exchange) target(state *fsm.StateView) (*fsm.CanisterInfo, error) {
 }
 
 func (x *exchange) notController(c *fsm.CanisterInfo) error {
-	return systemReject(codeCanisterError, fmt.Sprintf("%s: the caller %s is not a controller of canister %q",
-		x.Content.Method, canister.PrincipalText(x.Content.Sender), c.Name))
+	return &reject{codeCanisterError, fmt.Sprintf("Only controllers of canister %s can call ic00 method %s",
+		canister.PrincipalText(canister.Principal(uint64(c.ID))), x.Content.Method), errorNotController}
 }
 
 // admitManagement rejects the management calls that the Internet Computer rejects before they are replicated.

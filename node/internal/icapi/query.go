@@ -73,7 +73,7 @@ func (x *exchange) evaluate(ctx context.Context, state *fsm.StateView) ([]byte, 
 	if reply, found := queryStandIn(target, c); found {
 		return reply, nil
 	}
-	if r := unavailable(target, c.Canister); r != nil {
+	if r := x.unavailable(target); r != nil {
 		return nil, r
 	}
 	return x.ask(ctx, target.Name)
@@ -90,7 +90,7 @@ func (x *exchange) ask(ctx context.Context, name string) ([]byte, error) {
 	if !x.Manages() {
 		x.Mark = a.Mark(name)
 	}
-	if r := rejectOf(&a.Result, x.Manages()); r != nil {
+	if r := rejectOf(&a.Result, x.failing(), x.Manages()); r != nil {
 		return nil, r
 	}
 	return a.Reply, nil

@@ -1,10 +1,11 @@
 package icapi
 
 import (
-	"strings"
-
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 )
 
 // reject is a call's or query's failure as the interface reports it.
@@ -25,67 +26,42 @@ const (
 	codeCanisterError  = 5
 )
 
-// The error codes of rejects. The specification leaves them to the implementation. These match those of the Internet
-// Computer, because the icp tool depends on them.
+// The error codes of the rejects that this package words itself; package rejects has the others. The specification
+// leaves them to the implementation. These match those of the Internet Computer, because the icp tool depends on them.
 const (
 	errorRejected      = "IC0406"
-	errorTrapped       = "IC0503"
-	errorInvalidModule = "IC0505"
-	errorNoReply       = "IC0506"
-	errorOutOfFuel     = "IC0522"
+	errorNotController = "IC0512"
 )
 
-// systemErrors maps substrings of the state machine's own error texts to the Internet Computer's error and reject
-// codes. The texts never change within a rule set. The first match wins.
-var systemErrors = []struct {
-	words, label string
-	code         uint32
-}{
-	{"the canister has no ", "IC0536", codeCanisterError},
-	{"there is no canister ", "IC0301", codeDestination},
-	{" is not a controller", "IC0512", codeCanisterError},
-	{": stop it first", "IC0510", codeCanisterError},
-	{" is stopped", "IC0508", codeCanisterError},
-	{" is stopping", "IC0509", codeCanisterError},
-	{"Stop canister request timed out", "IC0206", 2},
-	{" was started again", "IC0511", codeCanisterError},
-	{" has no module", "IC0537", codeCanisterError},
-	{"there is a canister ", "IC0514", codeCanisterError},
-	{" upgrade option: ", "IC0504", codeCanisterError},
-	{" responses, as many as the cluster allows", "IC0201", 2},
+func newReject(r rejects.Reject) *reject { return &reject{r.Code, r.Text, r.ErrorCode} }
+
+// callOf describes a replicated call of the canister with the given principal, or a management call that names it.
+func callOf(principal []byte) rejects.Call {
+	return rejects.Call{Canister: canister.PrincipalText(principal)}
 }
 
-// systemReject converts an error text produced by the state machine to a reject. It takes the reject code and the error
-// code from the first match in systemErrors. If nothing matches, it uses the given reject code and no error code.
-func systemReject(code uint32, text string) *reject {
-	for _, e := range systemErrors {
-		if strings.Contains(text, e.words) {
-			return &reject{e.code, text, e.label}
-		}
-	}
-	return &reject{Code: code, Message: text}
+// failing describes the request for the wording of its reject.
+func (x *exchange) failing() rejects.Call {
+	call := callOf(x.effective)
+	call.Query = x.Content.Type == envelope.Query
+	return call
 }
 
 // rejectOf converts a call's final result to a reject, or returns nil if it is a reply. management is set if the
-// management canister produced it. Only the state machine's own texts are matched against systemErrors, never one that
-// a canister chose.
-func rejectOf(r *fsm.Result, management bool) *reject {
+// management canister produced it. The text of a canister's own reject stays as it is.
+func rejectOf(r *fsm.Result, call rejects.Call, management bool) *reject {
 	switch r.Status {
 	case fsm.StatusReplied:
 		return nil
 	case fsm.StatusRejected:
 		if management {
-			return systemReject(r.RejectCode, r.Text)
+			return newReject(call.System(r.RejectCode, r.Text))
 		}
 		return &reject{r.RejectCode, r.Text, errorRejected}
 	case fsm.StatusTrapped:
-		return &reject{codeCanisterError, "the canister trapped: " + r.Text, errorTrapped}
-	case fsm.StatusOutOfFuel:
-		return &reject{codeCanisterError, r.Text, errorOutOfFuel}
-	case fsm.StatusNoReply:
-		return &reject{codeCanisterError, "the canister did not reply", errorNoReply}
+		return newReject(call.Trap(r.Text))
 	}
-	return systemReject(codeCanisterError, r.Text)
+	return newReject(call.System(codeCanisterError, r.Text))
 }
 
 // statusTree returns the subtree of a request in the state tree.
@@ -102,7 +78,7 @@ func statusTree(s *fsm.RequestStatus) *certificate.Tree {
 	case s.Management && string(s.Request.Target) == cyclesLedger:
 		return status("replied", certificate.Children{"reply": certificate.Leaf(ledgerReply(&s.Result))})
 	}
-	r := rejectOf(&s.Result, s.Management)
+	r := rejectOf(&s.Result, callOf(s.Request.Effective), s.Management)
 	if r == nil {
 		return status("replied", certificate.Children{"reply": certificate.Leaf(s.Result.Reply)})
 	}

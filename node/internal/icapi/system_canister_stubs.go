@@ -107,7 +107,7 @@ func (x *exchange) addressLedger(msg *fsm.Message) error {
 // ledgerReply converts the management canister's result to the reply that the cycles ledger would give. It uses the
 // round number as the block index.
 func ledgerReply(result *fsm.Result) []byte {
-	if r := rejectOf(result, true); r != nil {
+	if r := rejectOf(result, callOf([]byte(cyclesLedger)), true); r != nil {
 		return encodeReply("failure", fmt.Sprintf("variant { Err = variant { GenericError = "+
 			"record { message = %s; error_code = %d } } }", candid.Quote([]byte(r.Message)), r.Code))
 	}

@@ -1,0 +1,91 @@
+package rejects
+
+import "fmt"
+
+// Reject is a failure in the Internet Computer's terms.
+type Reject struct {
+	// Code is the reject code.
+	Code uint32
+	// ErrorCode is a label such as IC0503, or empty if the Internet Computer has no such failure.
+	ErrorCode string
+	Text      string
+	// fromExecution is set for an error of the canister's execution, as opposed to one of routing or management.
+	fromExecution bool
+}
+
+// CallerText returns what ic0.msg_reject_msg holds in a canister whose replicated call of another canister has failed.
+// Agents, composite queries and callers of the management canister read Text instead.
+func (r Reject) CallerText() string {
+	switch {
+	case r.ErrorCode == didNotReply.String():
+		return "No response"
+	case r.fromExecution:
+		return r.ErrorCode + ": " + r.Text
+	}
+	return r.Text
+}
+
+// Call describes the call that failed.
+type Call struct {
+	// Canister is the principal, as text, of the callee or of the canister that a management call names.
+	Canister string
+	// Query is set for a query that is not replicated.
+	Query bool
+}
+
+// errorCode is the number of an error code. Its first digit is the reject code.
+type errorCode uint32
+
+const (
+	queueFull         errorCode = 201
+	stopTimeout       errorCode = 206
+	notFound          errorCode = 301
+	rejectedMessage   errorCode = 406
+	trapped           errorCode = 502
+	calledTrap        errorCode = 503
+	contractViolation errorCode = 504
+	invalidWasm       errorCode = 505
+	didNotReply       errorCode = 506
+	stopped           errorCode = 508
+	stopping          errorCode = 509
+	notStopped        errorCode = 510
+	stopCancelled     errorCode = 511
+	invalidController errorCode = 512
+	nonEmpty          errorCode = 514
+	instructionLimit  errorCode = 522
+	memoryAccessLimit errorCode = 524
+	methodNotFound    errorCode = 536
+	moduleNotFound    errorCode = 537
+)
+
+func (e errorCode) String() string { return fmt.Sprintf("IC%04d", uint32(e)) }
+
+func (e errorCode) reject(text string) Reject {
+	return Reject{Code: uint32(e / 100), ErrorCode: e.String(), Text: text}
+}
+
+const (
+	helpLink = " See documentation: https://internetcomputer.org/docs/current/references/execution-errors#"
+	trapHelp = "Consider gracefully handling failures from this canister or altering the canister to handle exceptions."
+)
+
+// helps holds the advice that follows an execution error. Suites use its first words to find the end of a message.
+var helps = map[errorCode]string{
+	trapped:        trapHelp + helpLink + "trapped",
+	calledTrap:     trapHelp + helpLink + "trapped-explicitly",
+	methodNotFound: "Check that the method being called is exported by the target canister." + helpLink + "method-not-found",
+	moduleNotFound: "Please install code to this canister before calling it." + helpLink + "wasm-module-not-found",
+	instructionLimit: "Try optimizing this method to consume fewer instructions or split the work across multiple " +
+		"messages." + helpLink + "instruction-limit-exceeded",
+}
+
+// executionError returns the reject for a failed execution. A text that ends in a full stop gets a second one before
+// the advice, as on the Internet Computer.
+func (c Call) executionError(e errorCode, text string) Reject {
+	if help := helps[e]; help != "" {
+		text += ".\n" + help
+	}
+	r := e.reject("Error from Canister " + c.Canister + ": " + text)
+	r.fromExecution = true
+	return r
+}

@@ -1,0 +1,100 @@
+package rejects
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// quoted matches a name as the verb %q writes it.
+const quoted = `"(?:[^"\\]|\\.)*"`
+
+// systemErrors lists the state machine's own failures. In a wording, ID stands for Call.Canister and $1 for the
+// pattern's group. An empty wording keeps the text.
+var systemErrors = []struct {
+	pattern   *regexp.Regexp
+	code      errorCode
+	wording   string
+	execution bool
+}{
+	{pattern: starts(`the limit of (\d+) units of fuel is used up$`), code: instructionLimit, execution: true,
+		wording: "Canister exceeded the limit of $1 instructions for single message execution."},
+	{pattern: starts(`canister ` + quoted + ` has no module(?:$| to upgrade:)`), code: moduleNotFound, execution: true,
+		wording: "Attempted to execute a message, but the canister contains no Wasm module."},
+	{pattern: starts(`the canister did not reply$`), code: didNotReply, wording: "Canister ID did not reply to the call"},
+	{pattern: starts(`there is no canister ([a-z0-9-]+)$`), code: notFound, wording: "Canister $1 not found"},
+	{pattern: starts(`there is no canister ` + quoted + `$`), code: notFound, wording: "Canister ID not found"},
+	{pattern: starts(`canister ` + quoted + ` was deleted$`), code: notFound, wording: "Canister ID not found"},
+	{pattern: starts(`canister ` + quoted + ` is stopped$`), code: stopped, wording: "Canister ID is stopped"},
+	{pattern: starts(`canister ` + quoted + ` is stopping$`), code: stopping, wording: "Canister ID is stopping"},
+	{pattern: starts(`canister ` + quoted + ` is \w+: stop it first$`), code: notStopped,
+		wording: "Canister ID must be stopped before it is deleted."},
+	{pattern: starts(`canister ` + quoted + ` was started again$`), code: stopCancelled,
+		wording: "Canister ID's stop request was cancelled."},
+	{pattern: starts(`(?:\w+: )?the caller (?:[a-z0-9-]+ )?is not a controller of `), code: invalidController,
+		wording: "Only the controllers of the canister ID can control it."},
+	{pattern: starts(`there is a canister ` + quoted + ` already$`), code: nonEmpty,
+		wording: "Canister ID cannot be installed because the canister is not empty. " +
+			"Try installing with mode='reinstall' instead."},
+	{pattern: starts(`Stop canister request timed out`), code: stopTimeout},
+	{pattern: starts(`(?:Missing|Invalid) upgrade option: `), code: contractViolation},
+	{pattern: starts(`\w+: canister ` + quoted + ` has no module$`), code: moduleNotFound},
+	{pattern: starts(`canister ` + quoted + ` waits for \d+ responses, as many as `), code: queueFull},
+	{pattern: starts(`canister ` + quoted + ` waits for \d+ responses, .*: stop it first$`), code: notStopped},
+}
+
+var (
+	noMethod    = starts(`the canister has no (update|query)(?: or query)? method (".*)`)
+	notAccepted = starts(`canister ` + quoted + ` did not accept the message(?:: (.*))?$`)
+)
+
+// System returns the reject for a failure that the state machine reports, other than a trap. An unknown text keeps its
+// wording and the given reject code.
+func (c Call) System(code uint32, text string) Reject {
+	if m := noMethod.FindStringSubmatch(text); m != nil {
+		name, err := strconv.Unquote(m[2])
+		if err != nil { // the end of a long name is cut off
+			name = m[2][1:]
+		}
+		name = strings.ToValidUTF8(name, "\uFFFD")
+		return c.executionError(methodNotFound, "Canister has no "+m[1]+" method '"+name+"'.")
+	}
+	if strings.HasPrefix(text, "module refused: ") {
+		return c.InvalidModule(text)
+	}
+	for _, e := range systemErrors {
+		m := e.pattern.FindStringSubmatch(text)
+		if m == nil {
+			continue
+		}
+		wording := strings.NewReplacer("ID", c.Canister, "$1", m[len(m)-1]).Replace(e.wording)
+		switch {
+		case e.execution:
+			return c.executionError(e.code, wording)
+		case wording == "":
+			wording = text
+		case c.Query && e.code == stopped:
+			wording += " and therefore does not have a CallContextManager"
+		}
+		return e.code.reject(wording)
+	}
+	return Reject{Code: code, Text: text}
+}
+
+// InvalidModule returns the reject for a module that cannot be installed for the given reason.
+func (c Call) InvalidModule(reason string) Reject {
+	return c.executionError(invalidWasm, "Canister's Wasm module is not valid: "+reason)
+}
+
+// Inspection returns the reject for a message that canister_inspect_message did not accept. refusal is the result of
+// fsm.Machine.Inspect.
+func (c Call) Inspection(refusal string) Reject {
+	m := notAccepted.FindStringSubmatch(refusal)
+	if m == nil || m[1] == "" {
+		return c.executionError(rejectedMessage, "Canister rejected the message")
+	}
+	if r := c.System(0, m[1]); r.ErrorCode == instructionLimit.String() {
+		return r
+	}
+	return c.Trap(m[1])
+}

@@ -1,0 +1,101 @@
+package node
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+)
+
+// Agents get the Internet Computer's wording and codes, while /v1 keeps its own texts.
+func TestICRejectTexts(t *testing.T) {
+	wat, err := os.ReadFile("../testdata/icclients/failing.wat")
+	if err != nil {
+		t.Fatal(err)
+	}
+	module, err := canister.ParseWAT(wat)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := startCluster(t, 1, nil)
+	client := c.client()
+	for _, msg := range []fsm.Message{
+		{Kind: fsm.KindInstall, Module: module}, {Kind: fsm.KindLimits, Arg: []byte("Fuel=10000000")},
+	} {
+		if r, err := client.Change(c.ctx, "failing", msg); err != nil || r.Status != fsm.StatusReplied {
+			t.Fatal(r, err)
+		}
+	}
+	const (
+		id                 = "rrkah-fqaaa-aaaaa-aaaaq-cai"
+		from               = " Error from Canister " + id + ": Canister "
+		trapped, violation = "5 IC0502" + from + "trapped: ", "5 IC0504" + from + "violated contract: "
+	)
+	called := func(message string) string {
+		return "5 IC0503" + from + "called `ic0.trap` with message: '" + message + "'.\nConsider gracefully"
+	}
+	u := c.user(0, nil)
+	send := func(kind envelope.Type, method, arg string) string {
+		r := u.Sign(probe, envelope.Content{Type: kind, Canister: probe, Method: method, Arg: []byte(arg)})
+		got := u.send(r)
+		if later := u.status(r); later != "" && later != got {
+			t.Errorf("%s: the call returns %q, read_state %q", method, got, later)
+		}
+		return got
+	}
+	const misleading = `growth was refused at the limit MemoryBytes of 1: unreachable; standard error: $1 ID`
+	for _, x := range []struct{ method, arg, want string }{
+		{"explicit", "out of tea", called("out of tea")},
+		{"explicit", "", called("")},
+		{"explicit", misleading, called(misleading)},
+		{"refuse", "the canister did not reply", "4 IC0406 the canister did not reply"},
+		{"unreachable", "", trapped + "unreachable.\n"},
+		{"divide", "", trapped + "integer division by 0.\n"},
+		{"overflow", "", trapped + "unknown\ninteger overflow.\n"},
+		{"heap", "", trapped + "heap out of bounds.\n"},
+		{"stable", "", trapped + "stable memory out of bounds.\n"},
+		{"recurse", "", trapped + "stack overflow.\n"},
+		{"twice", "", violation + "ic0.msg_reply: "},
+		{"spin", "", "5 IC0522" + from + "exceeded the limit of 10000000 instructions for single message execution."},
+		{"mute", "", "5 IC0506 Canister " + id + " did not reply to the call"},
+	} {
+		c.want(send(envelope.Call, x.method, x.arg), "rejected "+x.want)
+		c.want(send(envelope.Query, x.method, x.arg), "uncertified "+x.want)
+	}
+	c.want(u.call("mode"), "rejected "+violation+`"ic0_call_perform" cannot be executed in replicated query mode`)
+	c.want(u.query("mode"), "uncertified "+violation+`"ic0_call_perform" cannot be executed in non replicated query`)
+	c.want(u.call(`a" is stopped`), "rejected 5 IC0536"+from+`has no update method 'a" is stopped'.`)
+	c.want(u.query("none"), "uncertified 5 IC0536"+from+"has no query method 'none'.")
+	c.want(u.call("X"), "uncertified 4 IC0406"+from+"rejected the message")
+	const fuel = "the limit of 1 units of fuel is used up"
+	c.want(send(envelope.Call, "Y", fuel), "uncertified "+called(fuel))
+	if r, err := client.Update(c.ctx, "failing", "explicit", []byte("tea")); err != nil ||
+		r.Text != "canister trapped: tea" {
+		t.Errorf("over /v1: %+v, %v", r, err)
+	}
+
+	install := func(mode string, module []byte, arg string) string {
+		return u.manage(envelope.Call, "install_code",
+			fmt.Sprintf("mode = variant { %s }; wasm_module = blob %s; arg = blob %q", mode, candid.Quote(module), arg))
+	}
+	c.want(install("reinstall", module, "in init"), "rejected "+called("in init"))
+	c.want(install("upgrade", module, "afterwards"), "rejected "+called("afterwards"))
+	c.want(u.call("arm"), "replied")
+	c.want(install("upgrade", module, ""), "rejected "+called("armed"))
+	c.want(install("install", module, ""), "rejected 5 IC0514 Canister "+id+" cannot be installed because")
+	c.want(install("reinstall", module[:20], ""), "uncertified 5 IC0505", "Canister's Wasm module is not valid: ")
+	c.want(c.user(0, bob).manage(envelope.Call, "stop_canister", ""),
+		"uncertified 5 IC0512 Only controllers of canister "+id+" can call ic00 method stop_canister")
+	c.want(u.manage(envelope.Call, "delete_canister", ""), "rejected 5 IC0510 Canister "+id+" must be stopped before")
+	c.want(u.manage(envelope.Call, "stop_canister", ""), "replied")
+	c.want(u.call("mute"), "uncertified 5 IC0508 Canister "+id+" is stopped")
+	c.want(u.query("mute"), "uncertified 5 IC0508 Canister "+id+" is stopped and therefore does not have")
+	c.want(u.manage(envelope.Call, "uninstall_code", ""), "replied")
+	c.want(u.call("mute"), "uncertified 5 IC0537", "but the canister contains no Wasm module.")
+	c.want(u.manage(envelope.Call, "delete_canister", ""), "replied")
+	c.want(u.query("mute"), "uncertified 3 IC0301 Canister "+id+" not found")
+}
