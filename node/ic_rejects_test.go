@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -11,8 +12,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 )
 
-// Agents get the Internet Computer's wording and codes, while /v1 keeps its own texts.
-func TestICRejectTexts(t *testing.T) {
+// installFailing installs the canister "failing" with little fuel, and returns its module.
+func (c *cluster) installFailing(client *Client) []byte {
+	t := c.t
 	wat, err := os.ReadFile("../testdata/icclients/failing.wat")
 	if err != nil {
 		t.Fatal(err)
@@ -21,8 +23,6 @@ func TestICRejectTexts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := startCluster(t, 1, nil)
-	client := c.client()
 	for _, msg := range []fsm.Message{
 		{Kind: fsm.KindInstall, Module: module}, {Kind: fsm.KindLimits, Arg: []byte("Fuel=10000000")},
 	} {
@@ -30,6 +30,14 @@ func TestICRejectTexts(t *testing.T) {
 			t.Fatal(r, err)
 		}
 	}
+	return module
+}
+
+// Agents get the Internet Computer's wording and codes, while /v1 keeps its own texts.
+func TestICRejectTexts(t *testing.T) {
+	c := startCluster(t, 1, nil)
+	client := c.client()
+	module := c.installFailing(client)
 	const (
 		id                 = "rrkah-fqaaa-aaaaa-aaaaq-cai"
 		from               = " Error from Canister " + id + ": Canister "
@@ -98,4 +106,39 @@ func TestICRejectTexts(t *testing.T) {
 	c.want(u.call("mute"), "uncertified 5 IC0537", "but the canister contains no Wasm module.")
 	c.want(u.manage(envelope.Call, "delete_canister", ""), "replied")
 	c.want(u.query("mute"), "uncertified 3 IC0301 Canister "+id+" not found")
+}
+
+// The failures that rule set 5 adds or gives other reject codes have the Internet Computer's error codes.
+func TestICRejectCodes(t *testing.T) {
+	if fsm.NewestRules < fsm.Rules5 {
+		t.Skip("needs rule set 5")
+	}
+	c := startCluster(t, 1, nil)
+	module := c.installFailing(c.client())
+	u := c.user(0, nil)
+	upgrade := func(options string) string {
+		return fmt.Sprintf(`mode = variant { upgrade = %s }; wasm_module = blob %s; arg = blob ""`,
+			options, candid.Quote(module))
+	}
+	snapshot := func(owner uint64) string {
+		return "snapshot_id = blob " + candid.Quote(append(make([]byte, 8), canister.Principal(owner)...))
+	}
+	nested := fmt.Sprintf("%c%s\x06gather", len(probe), probe)
+	c.want(u.send(u.Sign(probe, envelope.Content{Type: envelope.Query, Canister: probe, Method: "gather",
+		Arg: []byte(strings.Repeat(nested, 8))})), "uncertified 5 IC0525 Composite query calls exceeded")
+	for _, x := range []struct{ method, fields, want string }{
+		{"install_code", upgrade("opt record { wasm_memory_persistence = opt variant { keep } }"), "rejected 5 IC0504"},
+		{"install_code", "mode = 1", "rejected 4 IC0408"},
+		{"update_settings", "settings = record { wasm_memory_limit = opt (281474976710657 : nat) }",
+			"rejected 5 IC0504"},
+		{"delete_canister_snapshot", snapshot(1), "rejected 3 IC0305"},
+		{"delete_canister_snapshot", snapshot(2), "rejected 4 IC0406"},
+		{"provisional_create_canister_with_cycles",
+			fmt.Sprintf("specified_id = opt principal %q", canister.PrincipalText(probe)), "rejected 2 IC0205"},
+		{"uninstall_code", "", "replied"},
+		{"take_canister_snapshot", "", "rejected 4 IC0406"},
+		{"install_code", upgrade("null"), "rejected 5 IC0537"},
+	} {
+		c.want(u.manage(envelope.Call, x.method, x.fields), x.want)
+	}
 }

@@ -37,10 +37,14 @@ type Call struct {
 type errorCode uint32
 
 const (
+	tooManyCanisters  errorCode = 102
 	queueFull         errorCode = 201
+	canisterExists    errorCode = 205
 	stopTimeout       errorCode = 206
 	notFound          errorCode = 301
+	snapshotNotFound  errorCode = 305
 	rejectedMessage   errorCode = 406
+	invalidPayload    errorCode = 408
 	trapped           errorCode = 502
 	calledTrap        errorCode = 503
 	contractViolation errorCode = 504
@@ -54,6 +58,7 @@ const (
 	nonEmpty          errorCode = 514
 	instructionLimit  errorCode = 522
 	memoryAccessLimit errorCode = 524
+	queryTooDeep      errorCode = 525
 	methodNotFound    errorCode = 536
 	moduleNotFound    errorCode = 537
 )

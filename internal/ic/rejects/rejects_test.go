@@ -36,6 +36,8 @@ func TestSystem(t *testing.T) {
 		want Reject
 	}{
 		{chosen, Reject{Code: 1, Text: chosen}},
+		{"the cluster has 2 canisters, as many as it allows",
+			Reject{Code: 1, ErrorCode: "IC0102", Text: "the cluster has 2 canisters, as many as it allows"}},
 		{waits, Reject{Code: 2, ErrorCode: "IC0201", Text: waits}},
 		{`canister "a\" is stopped" is stopping`, Reject{Code: 5, ErrorCode: "IC0509", Text: "Canister c is stopping"}},
 		{"Stop canister request timed out", Reject{Code: 2, ErrorCode: "IC0206", Text: "Stop canister request timed out"}},

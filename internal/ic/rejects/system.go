@@ -19,7 +19,7 @@ var systemErrors = []struct {
 }{
 	{pattern: starts(`the limit of (\d+) units of fuel is used up$`), code: instructionLimit, execution: true,
 		wording: "Canister exceeded the limit of $1 instructions for single message execution."},
-	{pattern: starts(`canister ` + quoted + ` has no module(?:$| to upgrade:)`), code: moduleNotFound, execution: true,
+	{pattern: starts(`canister ` + quoted + ` has no module$`), code: moduleNotFound, execution: true,
 		wording: "Attempted to execute a message, but the canister contains no Wasm module."},
 	{pattern: starts(`the canister did not reply$`), code: didNotReply, wording: "Canister ID did not reply to the call"},
 	{pattern: starts(`there is no canister ([a-z0-9-]+)$`), code: notFound, wording: "Canister $1 not found"},
@@ -41,6 +41,25 @@ var systemErrors = []struct {
 	{pattern: starts(`\w+: canister ` + quoted + ` has no module$`), code: moduleNotFound},
 	{pattern: starts(`canister ` + quoted + ` waits for \d+ responses, as many as `), code: queueFull},
 	{pattern: starts(`canister ` + quoted + ` waits for \d+ responses, .*: stop it first$`), code: notStopped},
+	{pattern: starts(`the calls of a composite query are nested too deeply`), code: queryTooDeep,
+		wording: "Composite query calls exceeded the maximum call depth."},
+	{pattern: starts(`Management canister has no method '`), code: methodNotFound},
+}
+
+// managementErrors gives error codes to failures of management methods whose reject code depends on the rule set or on
+// the argument. An entry applies only if its reject code is that of the failure, and keeps the text. The first match
+// wins.
+var managementErrors = []struct {
+	pattern *regexp.Regexp
+	code    errorCode
+}{
+	{starts(`the cluster has \d+ canisters, `), tooManyCanisters},
+	{starts(`\w+: (?:specified_id: )?canister [a-z0-9-]+ exists already$`), canisterExists},
+	{starts(`\w+: (?:\w+: )?canister ` + quoted + ` has no snapshot `), snapshotNotFound},
+	{starts(`\w+: (?:\w+: )?canister ` + quoted + ` has (?:no snapshot |\d+ snapshots, )`), rejectedMessage},
+	{starts(`(?:The canister [a-z0-9-]+ has no |Failed to create snapshot |Only a controller of )`), rejectedMessage},
+	{starts(`\w+: `), invalidPayload},
+	{starts(`(?:upload_chunk|install_chunked_code|\w+: settings): `), contractViolation},
 }
 
 var (
@@ -77,6 +96,11 @@ func (c Call) System(code uint32, text string) Reject {
 			wording += " and therefore does not have a CallContextManager"
 		}
 		return e.code.reject(wording)
+	}
+	for _, e := range managementErrors {
+		if r := e.code.reject(text); r.Code == code && e.pattern.MatchString(text) {
+			return r
+		}
 	}
 	return Reject{Code: code, Text: text}
 }

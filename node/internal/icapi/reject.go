@@ -54,7 +54,7 @@ func rejectOf(r *fsm.Result, call rejects.Call, management bool) *reject {
 	case fsm.StatusReplied:
 		return nil
 	case fsm.StatusRejected:
-		if management {
+		if management || r.RejectCode != codeCanisterReject {
 			return newReject(call.System(r.RejectCode, r.Text))
 		}
 		return &reject{r.RejectCode, r.Text, errorRejected}
