@@ -107,6 +107,9 @@ func TestRolesOnAFollower(t *testing.T) {
 		"POST /v1/canisters/counter/update/add": true, "POST /v1/sessions": true,
 		"POST /v1/canisters/counter/start": true,
 		"GET asks.canister.localhost/":     true,
+
+		"GET db.test/?canisterId=ryjl3-tyaaa-aaaaa-aaaba-cai": false, // plain
+		"GET db.test/?canisterId=r7inp-6aaaa-aaaaa-aaabq-cai": true,  // asks
 	} {
 		wanted := map[string]string{"": "401", "mistyped": "401", a.read: "200", a.write: "200"}
 		if needsWrite {

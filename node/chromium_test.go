@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -54,6 +55,31 @@ func TestAPageOpensInABrowser(t *testing.T) {
 	_, port, _ := strings.Cut(c.nodes[0].HTTPAddr(), ":")
 	if page := inBrowser(t, "http://page.localhost:"+port+"/"); !strings.Contains(page, "page.localhost 201") {
 		t.Errorf("%s", page)
+	}
+}
+
+// A page that is opened by the parameter canisterId never runs with the origin of /v1. The browser is redirected to the
+// canister's host or, at any other name of the node, confines the page.
+func TestAPageAtTheNodesHostCannotReachTheAPI(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts two browsers")
+	}
+	c, client := startCounting(t, 1, 0, func(cfg *Config) { cfg.AllowHosts = []string{"node.localhost"} })
+	c.site(client, "page",
+		`(record { status_code = 201 : nat16; headers = vec { record { "Content-Type"; "text/html" } };
+		body = blob "<body><script>
+		const ask = new XMLHttpRequest(); ask.open('GET', '/v1/status', false);
+		try { ask.send() } catch {}
+		document.body.append(origin + ' gets ' + ask.status)</script>" })`)
+	_, port, _ := strings.Cut(c.nodes[0].HTTPAddr(), ":")
+	id := canister.PrincipalText(canister.Principal(2))
+	for host, want := range map[string]string{
+		"127.0.0.1":      "http://" + id + ".localhost:" + port + " gets 201",
+		"node.localhost": "null gets 0",
+	} {
+		if page := inBrowser(t, "http://"+host+":"+port+"/?canisterId="+id); !strings.Contains(page, want) {
+			t.Errorf("at %s: want %q in %s", host, want, page)
+		}
 	}
 }
 

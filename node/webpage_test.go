@@ -93,6 +93,12 @@ func TestCanistersAreWebSites(t *testing.T) {
 		if _, body := get(i, "asks.localhost", "/", http.MethodGet); body != "updated" {
 			t.Errorf("replica %d, with an update: %q", i, body)
 		}
+		id := canister.PrincipalText(canister.Principal(3))
+		for host, path := range map[string]string{id + ".raw.localhost": "/", "localhost": "/?canisterId=" + id} {
+			if _, body := get(i, host, path, http.MethodGet); body != "updated" {
+				t.Errorf("replica %d, %s%s: %q", i, host, path, body)
+			}
+		}
 		if _, body := get(i, "long.localhost", "/", http.MethodGet); body != "first second" {
 			t.Errorf("replica %d, in parts: %q", i, body)
 		}

@@ -66,7 +66,7 @@ func (r *Recorder) listen(request *http.Request) listener {
 	switch path := request.URL.Path; {
 	case strings.HasPrefix(path, "/api/"):
 		return r.listenSigned(request)
-	case leaderproxy.IsSite(request.Host):
+	case leaderproxy.IsSite(request):
 		return nil
 	case path == "/v1/messages":
 		return r.listenStream(request)

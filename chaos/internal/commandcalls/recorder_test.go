@@ -89,6 +89,7 @@ func TestRequests(t *testing.T) {
 		{"POST /v1/canisters/kv?mode=upgrade Lockstep-Arg=v2", "module", 200, replied,
 			"1 update kv:upgrade(v2)|1 ok replied ok"},
 		{"DELETE /v1/canisters/kv", "", 200, replied, "1 update kv:delete()|1 ok replied ok"},
+		{"DELETE /v1/canisters/kv?canisterId=aaaaa-aa", "", 200, replied, "1 update kv:delete()|1 ok replied ok"},
 		{"GET /v1/canisters/kv/interface", "", 200, "{}", ""},
 		{"POST http://kv.localhost/v1/canisters/kv/update/put", "", 200, replied, ""},
 	} {

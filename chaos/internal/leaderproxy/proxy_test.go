@@ -113,6 +113,10 @@ func TestOnlySafeRequestsAreRepeated(t *testing.T) {
 		{page, "text503", "503 try again"},
 		{page, "die upgrade refuse ok", ok},
 		{page, "upgrade die", maybe},
+		{"POST /count?canisterId=aaaaa-aa", "die upgrade ok", ok},
+		{"GET /count?canisterId=aaaaa-aa", "upgrade die", maybe},
+		{"GET /count Referer=http://localhost/?canisterId=aaaaa-aa", "die upgrade die", maybe},
+		{update + "?canisterId=aaaaa-aa", "die", maybe},
 		{"POST /v1/canisters/kv/query/get Host=kv.localhost", "upgrade die", maybe},
 	} {
 		t.Run(c.request+" "+c.attempts, func(t *testing.T) {
@@ -179,6 +183,7 @@ func TestUnansweredCalls(t *testing.T) {
 		{"POST /v1/messages", "die", 1},
 		{"POST /api/v3/canister/aaaaa-aa/call" + hurry, "text503", 1},
 		{"GET / Host=kv.localhost" + hurry, "refuse", 1},
+		{"GET /metrics?canisterId=aaaaa-aa" + hurry, "refuse", 1},
 		{"POST /api/v3/canister/aaaaa-aa/read_state" + hurry, "text503", 0},
 		{"POST /v1/canisters/kv", "die", 1},
 		{"POST /v1/canisters/kv/stop", "die", 1},

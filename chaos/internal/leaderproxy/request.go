@@ -44,7 +44,7 @@ func classify(r *http.Request) class {
 	case icRoute.MatchString(path): // a request id runs once
 		last := parts[len(parts)-1]
 		return class{readOnly: get, once: true, call: last == "call" || last == "query"}
-	case IsSite(r.Host): // read-only as long as it carries headerQueryOnly
+	case IsSite(r): // read-only as long as it carries headerQueryOnly
 		return class{readOnly: true, call: true}
 	case path == "/v1/messages":
 		return class{stream: true}
@@ -64,8 +64,15 @@ func classify(r *http.Request) class {
 	return class{readOnly: get}
 }
 
-// IsSite reports whether a Host header names a canister's web site.
-func IsSite(host string) bool {
+// IsSite reports whether a request names a canister's web site by its host or by the parameter canisterId.
+//
+// Only a replica knows whether a Referer makes a request one for a site. Such a request is classified by its method,
+// and its update is not repeated either: every request carries headerQueryOnly at first.
+func IsSite(r *http.Request) bool {
+	if r.URL.Query().Has("canisterId") && !strings.HasPrefix(r.URL.Path, "/v1/") {
+		return true
+	}
+	host := r.Host
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}

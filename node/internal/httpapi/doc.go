@@ -18,7 +18,8 @@
 //
 // A cross-origin request that may change something gets 403, as does any request with an unknown Host. Known hosts
 // are IP addresses, localhost, the hosts of Config.Peers, the names in the certificate and Config.AllowHosts. A name
-// below localhost is a canister's web site (website.go).
+// below localhost is a canister's web site (website.go). A request to a known host can also name a canister; the
+// response is then a redirect, or is kept from acting for the node's origin (website_address.go).
 //
 // The paths of the Internet Computer's interface exist on every host. Canisters' pages and Config.AllowOrigins may make
 // cross-origin requests to those paths, but to no others (ic_auth.go). Package icapi answers such requests on the

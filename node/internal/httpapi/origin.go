@@ -82,7 +82,7 @@ func (g *originGuard) check(r *http.Request) error {
 // Internet Computer's interface.
 func (s *Server) guarded(api http.Handler) http.Handler {
 	guard := newOriginGuard(&s.cfg)
-	reading := s.readOnly(api)
+	reading, routes := s.readOnly(api), s.routes()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if route, found := icRoute(r); found {
 			s.guardIC(guard, route, w, r)
@@ -108,7 +108,16 @@ func (s *Server) guarded(api http.Handler) http.Handler {
 			})).ServeHTTP(w, r)
 			return
 		}
-		next.ServeHTTP(w, r)
+		switch id, err := guard.namedSite(r, routes); {
+		case err != nil:
+			s.failCall(w, err)
+		case id != "":
+			s.timed(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				s.serveAtNodeHost(next, id, w, r)
+			})).ServeHTTP(w, r)
+		default:
+			next.ServeHTTP(w, r)
+		}
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/big"
 	"net/http"
@@ -16,13 +17,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/access"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
-
-// Each canister has a web site at http://NAME.localhost:PORT, which browsers resolve to loopback. With TLS it is
-// https://NAME.canister.localhost:PORT. Its pages must not reach /v1, so every path goes to the canister's
-// http_request, except those of the Internet Computer's interface (ic_auth.go).
 
 //go:embed website.did
 var pageInterface string
@@ -35,9 +31,9 @@ var pageRequest = func() []*candid.Type {
 	return d.Methods["http_request"].Args
 }()
 
-// Limits on the chunks and the headers of a canister's response.
+// Limits on the calls and the headers of a canister's response.
 const (
-	maxPageParts   = 4096
+	maxPageCalls   = 2 + 4096 // a query, an update, and further chunks or ranges
 	maxPageHeaders = 1000
 )
 
@@ -48,15 +44,6 @@ const headerQueryOnly = "Lockstep-Query-Only"
 // refusals are the HTTP statuses from the /v1 API that are passed on to a browser unchanged. Each of them means that
 // the call did not run.
 var refusals = []int{http.StatusForbidden, http.StatusTooManyRequests, http.StatusServiceUnavailable}
-
-// site returns the canister whose web site the request's Host header names, as in NAME.localhost, if any.
-func (g *originGuard) site(r *http.Request) (name string, found bool) {
-	host := hostName(r.Host)
-	if name, found = strings.CutSuffix(host, access.SiteSuffix); !found || g.keys == nil {
-		name, found = strings.CutSuffix(host, ".localhost")
-	}
-	return name, found && !g.hosts[host]
-}
 
 // webPage serves a request to the web site of the named canister, by calling its http_request method through api, the
 // handler of the /v1 API. If the canister asks for an upgrade, it then calls http_request_update.
@@ -69,12 +56,12 @@ func (s *Server) webPage(api http.Handler, name string, w http.ResponseWriter, r
 	defer release()
 	queryOnly := r.Header.Get(headerQueryOnly) != ""
 	r.Header.Del(headerQueryOnly)
-	arg, err := candid.Encode(pageRequestText(r, body), pageRequest)
+	site := &site{api: api, name: name, request: r, body: body, logger: s.cfg.Logger}
+	arg, err := site.argument()
 	if err != nil {
 		s.failCall(w, wire.BadRequest("request to canister %s: %w", name, err))
 		return
 	}
-	site := site{api, name, r}
 	page, err := site.ask("query/http_request", arg, false)
 	outcome := wire.OutcomeRefused
 	if err == nil && page.upgrade && queryOnly {
@@ -88,26 +75,17 @@ func (s *Server) webPage(api http.Handler, name string, w http.ResponseWriter, r
 		s.failCall(w, err)
 		return
 	}
+	if err == nil {
+		err = site.respond(w, page)
+	}
 	if err != nil {
 		s.fail(w, http.StatusBadGateway, &wire.OutcomeError{Outcome: outcome, Err: err})
-		return
 	}
-	for _, h := range page.headers {
-		w.Header().Add(h[0], h[1])
-	}
-	markCalled(w, wire.CalledNow)
-	w.WriteHeader(page.status)
-	_, _ = w.Write(page.body) // the client may have disconnected
-	method := page.next
-	for n := 0; method != "" && page.token != nil; n++ {
-		if n == maxPageParts {
-			panic(http.ErrAbortHandler) // the response must not look complete
-		}
-		if page, err = site.ask("query/"+url.PathEscape(method), page.token, true); err != nil {
-			panic(http.ErrAbortHandler)
-		}
-		_, _ = w.Write(page.body)
-	}
+}
+
+// argument returns the argument of http_request.
+func (s *site) argument() ([]byte, error) {
+	return candid.Encode(pageRequestText(s.request, s.body), pageRequest)
 }
 
 // pageRequestText returns the argument of http_request in Candid text.
@@ -133,6 +111,9 @@ type site struct {
 	api     http.Handler
 	name    string
 	request *http.Request
+	body    []byte // of the request
+	logger  *slog.Logger
+	calls   int // made so far
 }
 
 // page is a canister's HTTP response, or one chunk of it. If next is not empty, calling that method with token returns
@@ -140,7 +121,7 @@ type site struct {
 type page struct {
 	status  int
 	upgrade bool
-	headers [][2]string
+	headers http.Header
 	body    []byte
 	next    string
 	token   []byte
@@ -149,7 +130,10 @@ type page struct {
 // ask makes one call to the canister, such as "query/http_request", and decodes the reply. The last argument is true if
 // the call fetches a further chunk from a streaming callback. The call goes through the /v1 handler, so that a follower
 // forwards it.
-func (s site) ask(call string, arg []byte, more bool) (page, error) {
+func (s *site) ask(call string, arg []byte, more bool) (page, error) {
+	if s.calls++; s.calls > maxPageCalls {
+		return page{}, fmt.Errorf("canister %s: the response needs more than %d calls", s.name, maxPageCalls)
+	}
 	path := "/v1/canisters/" + url.PathEscape(s.name) + "/" + call
 	r, err := http.NewRequestWithContext(s.request.Context(), http.MethodPost, "http://"+hostBetweenNodes+path,
 		bytes.NewReader(arg))
@@ -249,6 +233,7 @@ func readPage(reply []byte, more bool) (page page, err error) {
 }
 
 func (p *page) readHeaders(f candid.Raw) error {
+	p.headers = http.Header{}
 	list, err := f.Vec(maxPageHeaders)
 	for _, h := range list {
 		var pair [2]string
@@ -263,7 +248,7 @@ func (p *page) readHeaders(f candid.Raw) error {
 		}
 		// Drop the canister's headers for the body's length and encoding: net/http sets its own.
 		if !slices.Contains(lengthHeaders, strings.ToLower(pair[0])) {
-			p.headers = append(p.headers, pair)
+			p.headers.Add(pair[0], pair[1])
 		}
 	}
 	return err
