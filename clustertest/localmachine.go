@@ -122,7 +122,7 @@ func (m *localMachine) answer(msg *fsm.Message, seed uint64) *localAnswer {
 		}
 		s.sequence, s.answer = msg.Sequence, a
 	}
-	m.advance()
+	m.advance(msg.Canister != "")
 	r, ok := m.step(msg, seed, func(s fsm.Steering) (fsm.StepResult, error) { return m.x.Send(*msg, s) })
 	if !ok {
 		return nil
@@ -133,13 +133,16 @@ func (m *localMachine) answer(msg *fsm.Message, seed uint64) *localAnswer {
 	return a
 }
 
-// advance begins a round: it sets the programs' time, and runs their due timers and their heartbeats.
-func (m *localMachine) advance() {
+// advance begins a round: it sets the programs' time, and runs their due timers. It runs their heartbeats if beat is
+// set or a new second has begun. Heartbeats before every delivery would multiply the calls that they make.
+func (m *localMachine) advance(beat bool) {
 	if m.stopped {
 		return
 	}
 	m.keepState()
+	nextBeat := m.nextSecond()
 	m.x.Wait(max(1, time.Now().Add(m.skipped).UnixNano()-m.x.Time()))
+	beat = beat || m.x.Time() >= nextBeat
 	for i := range len(m.canisters) {
 		if i >= len(m.canisters) || m.canisters[i].Life != fsm.Running {
 			continue
@@ -148,7 +151,7 @@ func (m *localMachine) advance() {
 		if c.Timer != 0 && c.Timer <= uint64(m.x.Time()) {
 			m.runTask(c.ID, canister.EntryTimer)
 		}
-		if hasHeartbeat(c) {
+		if beat && hasHeartbeat(c) {
 			m.runTask(c.ID, canister.EntryHeartbeat)
 		}
 	}
@@ -235,7 +238,7 @@ func (m *localMachine) query(q fsm.Query, lag time.Duration) (a node.Answer, err
 	if lag == 0 {
 		age := time.Duration(time.Now().Add(m.skipped).UnixNano() - m.x.Time())
 		if m.installed.of(m.run.programs.named(q.Canister)).Go && age > maxQueryAge {
-			m.advance()
+			m.advance(false)
 			m.judgeInvariants()
 		}
 		return m.read(q, m.round)

@@ -9,14 +9,23 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
 )
 
-// nextTimer returns the time of the earliest timer, or 0.
+// nextTimer returns the time of the earliest timer or heartbeat, or 0.
 func (m *localMachine) nextTimer() (next int64) {
 	for _, c := range m.canisters {
 		if at := int64(min(c.Timer, 1<<62)); at != 0 && c.Life == fsm.Running && (next == 0 || at < next) {
 			next = at
 		}
+		if c.Life == fsm.Running && hasHeartbeat(c) && (next == 0 || m.nextSecond() < next) {
+			next = m.nextSecond()
+		}
 	}
 	return next
+}
+
+// nextSecond returns the start of the second after that of the programs' time.
+func (m *localMachine) nextSecond() int64 {
+	const second = int64(time.Second)
+	return (m.x.Time()/second + 1) * second
 }
 
 func (m *localMachine) wakeTimers() {
@@ -38,7 +47,7 @@ func (m *localMachine) runTimers() {
 			m.judgeInvariants()
 		}
 		if m.timer != 0 && m.timer <= time.Now().Add(m.skipped).UnixNano() {
-			m.advance()
+			m.advance(false)
 		}
 		if m.timer = m.nextTimer(); m.timer != 0 {
 			due = time.After(max(shortestRound, time.Until(time.Unix(0, m.timer))-m.skipped))
@@ -107,7 +116,7 @@ func (m *localMachine) deliverNext(k fsm.CallKey, seed uint64, late bool) bool {
 		return slices.IndexFunc(possible, func(d fsm.Delivery) bool { return status.Allows(k, d) })
 	}
 	if next() >= 0 {
-		m.advance()
+		m.advance(false)
 	}
 	if i := next(); i >= 0 {
 		m.step(nil, seed, func(s fsm.Steering) (fsm.StepResult, error) { return m.x.Deliver(k, possible[i], s) })

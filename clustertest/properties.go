@@ -68,7 +68,7 @@ func (m restingMachine) Query(_ context.Context, q fsm.Query) (fsm.Result, error
 func (m restingMachine) Step(context.Context) (s fsm.MachineStatus, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.advance(); m.stopped {
+	if m.advance(false); m.stopped {
 		return s, errStopped
 	}
 	s.Round, s.Time = m.round, m.x.Time()

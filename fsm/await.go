@@ -118,8 +118,8 @@ func (m *Machine) Await(ctx context.Context, ref Ref) (Answer, error) {
 }
 
 // HasWork reports whether a round without messages would do something now: a queue is not empty, or a timer, a call's
-// timeout or a low-memory hook is due. A leader proposes such rounds while there is work. Heartbeats do not count: they
-// run only in rounds that happen anyway.
+// timeout or a low-memory hook is due. A leader proposes such rounds while there is work. Heartbeats do not count: see
+// NextTimer.
 func (m *Machine) HasWork() bool {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -136,7 +136,8 @@ func (m *Machine) HasWork() bool {
 }
 
 // NextTimer returns the earliest time, in nanoseconds since 1970, at which a canister's timer fires or a call, stop or
-// HTTP outcall times out. set is false if there is none. A round at or after that time has work to do.
+// HTTP outcall times out. set is false if there is none. A round at or after that time has work to do. From Rules5 on,
+// heartbeats count as timers; before, they run only in rounds that happen anyway.
 func (m *Machine) NextTimer() (time int64, set bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -144,6 +145,9 @@ func (m *Machine) NextTimer() (time int64, set bool) {
 		return 0, false
 	}
 	time = m.current.state.stops.earlier(m.current.state.outcalls.deadline())
+	if beat := m.current.state.nextHeartbeat(); beat != 0 && (time == 0 || beat < time) {
+		time = beat
+	}
 	set = time != 0
 	for _, c := range m.current.state.canisters {
 		due := c.nextDeadline()

@@ -40,7 +40,8 @@ type Limits struct {
 	// it may have touched.
 	TurnMessages uint64
 	TurnFuel     uint64
-	// HeartbeatRounds is the number of rounds from one heartbeat to the next; 0 for no heartbeats.
+	// HeartbeatRounds is the number of rounds from one heartbeat to the next; 0 for no heartbeats. From Rules5 on,
+	// only rounds that serve a client run them by this count, and it is also the most seconds from one to the next.
 	HeartbeatRounds uint64
 }
 

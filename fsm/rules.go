@@ -69,6 +69,7 @@ const (
 	//	settings and status                settings_memory.go, management_settings.go, management_status.go
 	//	management methods                 managementMethods5
 	//	reject texts that canisters read   rejects.go
+	//	heartbeats in an idle cluster      heartbeat.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

@@ -70,11 +70,6 @@ func (w *roundWork) wakes(c *canisterRecord) bool {
 		c.hookDue(&w.next.Limits)
 }
 
-func (w *roundWork) heartbeat(c *canisterRecord) bool {
-	every := w.next.Limits.HeartbeatRounds
-	return c.Life == Running && every > 0 && uint64(w.next.Round)%every == 0 && c.live.Module().Has(canister.EntryHeartbeat)
-}
-
 // turnSteps are the steps of a canister's turn. The last two are repeated if it runs again within the round.
 var turnSteps = []func(*turn) error{(*turn).takeQueue, (*turn).runHook, (*turn).runTimer, (*turn).runHook,
 	(*turn).runHeartbeat, (*turn).runMessages, (*turn).runHook}

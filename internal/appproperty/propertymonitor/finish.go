@@ -155,7 +155,7 @@ func (r *rest) await(wait time.Duration, task string) bool {
 }
 
 // nextTask returns the time until the next timer or heartbeat of any canister runs, and a description of it. task is ""
-// if there is none.
+// if there is none. A heartbeat is taken to be a second away.
 func nextTask(s fsm.MachineStatus) (wait time.Duration, task string) {
 	now := uint64(s.Time)
 	for _, c := range s.Canisters {
@@ -163,7 +163,7 @@ func nextTask(s fsm.MachineStatus) (wait time.Duration, task string) {
 		switch {
 		case c.Life != fsm.Running:
 		case c.Heartbeat:
-			return 0, "the heartbeat of " + c.Name
+			return time.Second, "the heartbeat of " + c.Name
 		case c.Timer != 0 && (task == "" || until < wait):
 			wait, task = until, "the timer of "+c.Name
 		}
