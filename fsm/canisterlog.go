@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 )
 
 // LogRecord is a line that a canister printed in a round, or the text of a trap.
@@ -28,6 +29,7 @@ const (
 type canisterLogs struct {
 	mu   sync.Mutex
 	logs map[CanisterID]*canisterLog
+	off  bool
 }
 
 type canisterLog struct {
@@ -42,6 +44,9 @@ func (c *canisterLogs) add(id CanisterID, time int64, text string) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.off {
+		return
+	}
 	if c.logs == nil {
 		c.logs = map[CanisterID]*canisterLog{}
 	}
@@ -52,10 +57,41 @@ func (c *canisterLogs) add(id CanisterID, time int64, text string) {
 	}
 	l.records = append(l.records, LogRecord{Index: l.next, Time: time, Text: text})
 	l.next++
-	for l.bytes += len(text) + logRecordBytes; l.bytes > logBytes; l.records = l.records[1:] {
-		l.bytes -= len(l.records[0].Text) + logRecordBytes
-		l.records[0].Text = ""
+	for l.bytes += len(text) + logRecordBytes; l.bytes > logBytes; {
+		l.dropOldest()
 	}
+}
+
+func (l *canisterLog) dropOldest() {
+	l.bytes -= len(l.records[0].Text) + logRecordBytes
+	l.records[0].Text = ""
+	l.records = l.records[1:]
+}
+
+// nextIndex returns the index that the canister's next record will get.
+func (c *canisterLogs) nextIndex(id CanisterID) uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if l := c.logs[id]; l != nil {
+		return l.next
+	}
+	return 0
+}
+
+// purge removes the canister's records with an index below end. Indexes are not used again.
+func (c *canisterLogs) purge(id CanisterID, end uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for l := c.logs[id]; l != nil && len(l.records) > 0 && l.records[0].Index < end; {
+		l.dropOldest()
+	}
+}
+
+// disable empties all logs for good. An Explorer could not restore them with a state.
+func (c *canisterLogs) disable() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.logs, c.off = nil, true
 }
 
 func (c *canisterLogs) drop(id CanisterID) {
@@ -66,8 +102,9 @@ func (c *canisterLogs) drop(id CanisterID) {
 
 // Logs returns a canister's newest log records. They are not part of the state, so they may include records of rounds
 // after the view's.
-func (v *StateView) Logs(id CanisterID) []LogRecord {
-	c := &v.machine.logs
+func (v *StateView) Logs(id CanisterID) []LogRecord { return v.machine.logs.of(id) }
+
+func (c *canisterLogs) of(id CanisterID) []LogRecord {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if l := c.logs[id]; l != nil {
@@ -90,7 +127,19 @@ func (w *roundWork) logOf(id CanisterID) func(string) {
 
 // logTrap adds the outcome's text to the canister's log if the execution trapped or ran out of fuel.
 func (w *roundWork) logTrap(id CanisterID, o *canister.Outcome) {
-	if w.machine.cfg.CanisterLog != nil && (o.Status == canister.Trapped || o.Status == canister.OutOfFuel) {
-		w.machine.logs.add(id, w.next.Time, "[TRAP]: "+o.Text)
+	if w.machine.cfg.CanisterLog == nil || o.Status != canister.Trapped && o.Status != canister.OutOfFuel {
+		return
+	}
+	text := o.Text
+	if w.next.Rules >= Rules5 {
+		text = rejects.LoggedTrap(text)
+	}
+	w.machine.logs.add(id, w.next.Time, "[TRAP]: "+text)
+}
+
+// logHookTrap is like logTrap, for an installation or upgrade. Their traps are logged from Rules5 on.
+func (w *roundWork) logHookTrap(id CanisterID, o *canister.Outcome) {
+	if w.next.Rules >= Rules5 {
+		w.logTrap(id, o)
 	}
 }

@@ -82,7 +82,8 @@ func (q *compositeQuery) on(c *canisterRecord, env canister.Env, message caniste
 // ask performs one call that the canister caller makes during a composite query, and returns the callee's outcome.
 func (q *compositeQuery) ask(caller *canisterRecord, call canister.Call) (canister.Outcome, error) {
 	if len(call.Callee) == 0 {
-		r := q.state.state.queryManagement(Query{Method: call.Method, Arg: call.Arg, Caller: canister.Principal(uint64(caller.ID))}, caller.ID)
+		query := Query{Method: call.Method, Arg: call.Arg, Caller: canister.Principal(uint64(caller.ID))}
+		r := q.machine.queryManagement(&q.state.state, query, caller.ID)
 		if r.Status == StatusReplied {
 			return canister.Outcome{Status: canister.Replied, Reply: r.Reply}, nil
 		}

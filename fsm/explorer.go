@@ -30,6 +30,7 @@ type Explorer struct {
 // m's own queries do not see the effects of the Explorer's steps.
 func NewExplorer(m *Machine) *Explorer {
 	m.pages.Branch()
+	m.logs.disable()
 	e := &Explorer{m: m, first: m.state}
 	e.holdOutcalls()
 	return e

@@ -158,6 +158,7 @@ func (w *roundWork) create(n *creation, c *command) (CanisterID, Result, error) 
 	}
 	live, outcome, r, err := w.newLive(&record, c)
 	if live == nil {
+		m.logs.drop(id) // another canister will get the ID
 		return 0, r, err
 	}
 	if err := w.enterModule(&record, c, live, outcome); err != nil {
@@ -211,6 +212,7 @@ func (w *roundWork) newLive(record *canisterRecord, c *command) (*canister.Canis
 	if err != nil {
 		return fail(Result{}, err)
 	}
+	w.logHookTrap(record.ID, &outcome)
 	if live != nil {
 		w.machine.own(live)
 		w.machine.cfg.Trace.Installed(config, module, env, c.arg)
@@ -273,6 +275,7 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	if err != nil {
 		return Result{}, fmt.Errorf("round %d: upgrade canister %s: %w", w.next.Round, record.Name, err)
 	}
+	w.logHookTrap(record.ID, &outcome)
 	r := resultOf(outcome, w.next.Round)
 	if live == nil {
 		return r, nil
@@ -292,9 +295,13 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 // unless it uninstalls the canister.
 func (w *roundWork) reinstall(t *turn, c *command) (Result, error) {
 	record := &t.record
+	logged := w.machine.logs.nextIndex(record.ID)
 	live, outcome, r, err := w.newLive(record, c)
 	if live == nil {
 		return r, err
+	}
+	if w.next.Rules >= Rules5 {
+		w.machine.logs.purge(record.ID, logged)
 	}
 	w.retire(record, true)
 	switch {

@@ -48,6 +48,8 @@ const noSuchMethod = "there is no such method"
 func absent(from origin, method string, rules Rules) Result {
 	code, why := uint32(codeDestination), whyAbsent(method, rules)
 	switch {
+	case rules >= Rules5 && method == logsMethod:
+		return rejected(codeReject, "%s can be called only as a query", method)
 	case rules >= Rules5 && why == noSuchMethod && from.Kind == fromCanister:
 		return rejected(codeError, "IC0536: Management canister has no method '%s'", method)
 	case rules >= Rules5 && why == noSuchMethod:

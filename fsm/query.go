@@ -61,7 +61,7 @@ func (m *Machine) query(p *published, q Query) (result QueryResult, err error) {
 		return out, nil
 	}
 	if q.Canister == ManagementCanister {
-		out.Result = p.state.queryManagement(q, 0)
+		out.Result = m.queryManagement(&p.state, q, 0)
 		out.Round = p.state.Round
 		return out, nil
 	}

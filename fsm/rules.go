@@ -70,6 +70,7 @@ const (
 	//	management methods                 managementMethods5
 	//	reject texts that canisters read   rejects.go
 	//	heartbeats in an idle cluster      heartbeat.go
+	//	canister logs, management queries  canisterlog.go, management_query.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

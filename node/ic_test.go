@@ -247,7 +247,7 @@ func icManagement(c *cluster) {
 	for _, method := range []string{"canister_status", "stop_canister"} {
 		c.want(other.manage(envelope.Call, method, ""), "uncertified 5 IC0512")
 	}
-	c.want(other.manage(envelope.Query, "fetch_canister_logs", ""), "uncertified 5 IC0512")
+	c.want(other.manage(envelope.Query, "fetch_canister_logs", ""), "uncertified 4 IC0406")
 	c.want(owner.manage(envelope.Call, "raw_rand", ""), "uncertified 4")
 	c.want(owner.candid(envelope.Call, probe, nil, "stop_canister", "(1)"), "uncertified 4")
 	c.want(owner.manage(envelope.Call, "install_code",

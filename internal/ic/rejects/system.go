@@ -36,6 +36,7 @@ var systemErrors = []struct {
 	{pattern: starts(`there is a canister ` + quoted + ` already$`), code: nonEmpty,
 		wording: "Canister ID cannot be installed because the canister is not empty. " +
 			"Try installing with mode='reinstall' instead."},
+	{pattern: starts(`Caller [a-z0-9-]+ is not allowed to access canister logs$`), code: rejectedMessage},
 	{pattern: starts(`Stop canister request timed out`), code: stopTimeout},
 	{pattern: starts(`(?:Missing|Invalid) upgrade option: `), code: contractViolation},
 	{pattern: starts(`\w+: canister ` + quoted + ` has no module$`), code: moduleNotFound},

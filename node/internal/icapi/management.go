@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -116,10 +115,7 @@ func (x *exchange) admitManagement(ctx context.Context, state *fsm.StateView) er
 
 // queryManagement answers a query of the management canister.
 func (x *exchange) queryManagement(ctx context.Context, state *fsm.StateView) ([]byte, error) {
-	switch x.Content.Method {
-	case "fetch_canister_logs":
-		return x.fetchLogs(state)
-	case "list_canisters":
+	if x.Content.Method == "list_canisters" {
 		var ranges strings.Builder
 		for _, c := range state.Canisters() {
 			id := principalText(canister.Principal(uint64(c.ID)))
@@ -128,64 +124,4 @@ func (x *exchange) queryManagement(ctx context.Context, state *fsm.StateView) ([
 		return encodeReply("list_canisters", "record { canisters = vec { "+ranges.String()+" } }"), nil
 	}
 	return x.ask(ctx, fsm.ManagementCanister)
-}
-
-func (x *exchange) fetchLogs(state *fsm.StateView) ([]byte, error) {
-	c, err := x.target(state)
-	if err != nil {
-		return nil, err
-	}
-	if !state.MayReadLogs(c.ID, x.Content.Sender) {
-		return nil, x.notController(c)
-	}
-	keep, err := logFilter(x.Content.Arg)
-	if err != nil {
-		return nil, &reject{Code: codeCanisterReject, Message: "fetch_canister_logs: filter: " + err.Error()}
-	}
-	var records strings.Builder
-	for _, r := range state.Logs(c.ID) {
-		if keep(r) {
-			fmt.Fprintf(&records, "record { idx = %d; timestamp_nanos = %d; content = blob %s };",
-				r.Index, max(r.Time, 0), candid.Quote([]byte(r.Text)))
-		}
-	}
-	return encodeReply("fetch_canister_logs", "record { canister_log_records = vec { "+records.String()+" } }"), nil
-}
-
-// logFilter reads the optional filter of fetch_canister_logs: a half-open range of indexes or of times.
-func logFilter(arg []byte) (keep func(fsm.LogRecord) bool, err error) {
-	value, err := field(arg, "filter")
-	if err != nil {
-		return nil, err
-	}
-	filter, given, err := value.Opt()
-	if err != nil || !given {
-		return func(fsm.LogRecord) bool { return true }, err
-	}
-	by, bounds, err := filter.Case()
-	start, startErr := natField(bounds, "start")
-	end, endErr := natField(bounds, "end")
-	if err := errors.Join(err, startErr, endErr); err != nil {
-		return nil, err
-	}
-	switch by {
-	case candid.Hash("by_idx"):
-		return func(r fsm.LogRecord) bool { return start <= r.Index && r.Index < end }, nil
-	case candid.Hash("by_timestamp_nanos"):
-		return func(r fsm.LogRecord) bool { return start <= uint64(r.Time) && uint64(r.Time) < end }, nil
-	}
-	return nil, errors.New("want by_idx or by_timestamp_nanos")
-}
-
-// natField returns the natural number in the named field of a record. A number too large for uint64 is clamped.
-func natField(record candid.Raw, name string) (uint64, error) {
-	value, err := record.Field(name)
-	if err != nil {
-		return 0, err
-	}
-	n, err := value.Nat()
-	if err != nil || !n.IsUint64() {
-		return math.MaxUint64, err
-	}
-	return n.Uint64(), nil
 }
