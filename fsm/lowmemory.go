@@ -21,13 +21,18 @@ func (s hookStatus) String() string {
 // noteMemory updates the status of the low-memory hook. It must be called after the memory's size, its limit or
 // wasm_memory_threshold has changed.
 func (c *canisterRecord) noteMemory() {
-	threshold := c.settings().MemoryThreshold.Lo
 	switch {
-	case threshold == 0 || c.live.State().Memory.Size.Bytes()+threshold <= c.Limits.MemoryBytes:
+	case !c.lowOnMemory(c.live.State().Memory.Size.Bytes()):
 		c.LowMemory = hookIdle
 	case c.LowMemory == hookIdle:
 		c.LowMemory = hookReady
 	}
+}
+
+// lowOnMemory reports whether a linear memory of the given size satisfies the condition of the canister's hook.
+func (c *canisterRecord) lowOnMemory(size uint64) bool {
+	threshold := c.settings().MemoryThreshold.Lo
+	return threshold != 0 && size+threshold > c.Limits.MemoryBytes
 }
 
 // hookDue reports whether the canister's low-memory hook should run now: it is ready, and the canister is running, has

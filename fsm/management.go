@@ -98,7 +98,9 @@ var managementMethods4 = map[string]func(*request) (Result, error){
 
 // managementMethods5 are the methods added in Rules5.
 var managementMethods5 = map[string]func(*request) (Result, error){
-	"canister_metrics": (*request).canisterMetrics,
+	"canister_metrics":                  (*request).canisterMetrics,
+	"upload_canister_snapshot_metadata": (*request).uploadSnapshotMetadata,
+	"upload_canister_snapshot_data":     (*request).uploadSnapshotData,
 }
 
 // managementMethod returns a method of the management canister under a rule set, or nil.

@@ -71,6 +71,7 @@ const (
 	//	reject texts that canisters read   rejects.go
 	//	heartbeats in an idle cluster      heartbeat.go
 	//	canister logs, management queries  canisterlog.go, management_query.go
+	//	uploads of snapshots               snapshots_upload.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

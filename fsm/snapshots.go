@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/systemapi"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -76,7 +77,7 @@ type snapshotHead struct {
 	Time   int64
 	// The following fields are copied from the canister when the snapshot is taken.
 	Version       uint64
-	Module        canister.ModuleHash
+	Module        canister.ModuleHash // not a hash if the snapshot is uploaded
 	CodeBytes     uint64
 	Rules         Rules
 	Globals       []canister.Global
@@ -86,7 +87,7 @@ type snapshotHead struct {
 	LowMemory     hookStatus
 }
 
-// canisterSnapshot is a copy of a canister's module and state, made by take_canister_snapshot. It is immutable, except
+// canisterSnapshot is a copy of a canister's module and state, taken or uploaded. It is immutable, except
 // for the caches hash and deltas.
 type canisterSnapshot struct {
 	snapshotHead
@@ -167,9 +168,9 @@ func (q *request) takeSnapshot() (Result, error) {
 	case c.empty():
 		return q.bad(reworded(fmt.Errorf("canister %q has no module", c.Name), codeReject,
 			"Failed to create snapshot for empty canister %s", canister.PrincipalText(canister.Principal(uint64(c.ID))))), nil
-	case replaced < 0 && len(c.snapshots) >= maxSnapshots:
-		return q.bad(fmt.Errorf("canister %q has %d snapshots, as many as it may: delete or replace one",
-			c.Name, maxSnapshots)), nil
+	}
+	if err := c.roomForSnapshot(replaced); err != nil {
+		return q.bad(err), nil
 	}
 	state := c.live.State()
 	// Store empty data as nil. CBOR encodes nil and empty slices differently, but the canister's root treats them as
@@ -205,15 +206,29 @@ func (q *request) takeOptions(c *canisterRecord) (replaced int, uninstall bool, 
 	if err != nil {
 		return 0, false, fmt.Errorf("uninstall_code: %w", err)
 	}
-	if value, given, err = optField(q.arg, "replace_snapshot"); err != nil || !given {
-		return -1, uninstall, err
+	replaced, err = q.replacedSnapshot(c)
+	return replaced, uninstall, err
+}
+
+// replacedSnapshot returns the index in c.snapshots of the argument's replace_snapshot, or -1 if it has none.
+func (q *request) replacedSnapshot(c *canisterRecord) (int, error) {
+	value, given, err := optField(q.arg, "replace_snapshot")
+	if err != nil || !given {
+		return -1, err
 	}
 	id, err := value.Blob()
 	if err != nil {
-		return 0, false, fmt.Errorf("replace_snapshot: %w", err)
+		return 0, fmt.Errorf("replace_snapshot: %w", err)
 	}
-	replaced, err = c.findSnapshot(id)
-	return replaced, uninstall, err
+	return c.findSnapshot(id)
+}
+
+// roomForSnapshot returns an error if c may not get a new snapshot that replaces the one at the given index, or -1.
+func (c *canisterRecord) roomForSnapshot(replaced int) error {
+	if replaced < 0 && len(c.snapshots) >= maxSnapshots {
+		return fmt.Errorf("canister %q has %d snapshots, as many as it may: delete or replace one", c.Name, maxSnapshots)
+	}
+	return nil
 }
 
 func (q *request) deleteSnapshot() (Result, error) {
@@ -266,14 +281,14 @@ func (q *request) loadSnapshot() (Result, error) {
 		from = "opt " + principalText(id[8:])
 	}
 	q.noteChange(&t.record, q.from, q.senderVersion(), fmt.Sprintf("load_snapshot = record { from_canister_id = %s; "+
-		"snapshot_id = %s; canister_version = %d; taken_at_timestamp = %d; source = variant { taken_from_canister } }",
-		from, blobText(id), s.Version, uint64(s.Time)))
+		"snapshot_id = %s; canister_version = %d; taken_at_timestamp = %d; source = variant { %s } }",
+		from, blobText(id), s.Version, uint64(s.Time), s.source()))
 	return q.reply("()"), nil
 }
 
 // enterSnapshot replaces the module and state of canister c with those of snapshot s. foreign is set if s belongs to
 // another canister; its pages are then copied, since canisters never share pages. As in the Internet Computer's
-// specification, the global timer is left unchanged.
+// specification, the global timer is left unchanged, unless it was uploaded with the snapshot.
 func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreign bool) (Result, error) {
 	if n := len(c.Calls); n > 0 && w.next.Rules < Rules5 {
 		return w.refusal("canister %q waits for %d responses, whose callbacks belong to its current state: "+
@@ -291,6 +306,11 @@ func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreig
 	if err != nil || refusal != "" {
 		return w.refusal("%s", refusal), err
 	}
+	if s.uploaded() {
+		if err := s.checkUploaded(module.Program, c); err != nil {
+			return rejected(codeReject, "load_canister_snapshot: %v", err), nil
+		}
+	}
 	for kind := 0; foreign && kind < memoryKinds; kind++ {
 		if memories[kind], err = m.pages.Copy(memories[kind]); err != nil {
 			return Result{}, fmt.Errorf("round %d: copy snapshot for canister %s: %w", w.next.Round, c.Name, err)
@@ -299,6 +319,12 @@ func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreig
 	state := canister.State{Memory: memories[linearMemory], Stable: memories[stableMemory], Globals: s.Globals,
 		CertifiedData: s.CertifiedData}
 	live, err := canister.Restore(config, module, state)
+	if trap, ok := errors.AsType[systemapi.Trap](err); ok && s.uploaded() { // the module has never been instantiated
+		if foreign {
+			m.retire(nil, w.next.Round, memories.without(nil))
+		}
+		return w.refusal("module refused: %s", trap), nil
+	}
 	if err != nil {
 		return Result{}, fmt.Errorf("round %d: load snapshot into canister %s: %w", w.next.Round, c.Name, err)
 	}
@@ -306,8 +332,14 @@ func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreig
 	w.retire(c, true)
 	w.clearChunks(c)
 	c.live, c.State, c.Rules = live, state, s.Rules
-	c.Module, c.Code, c.CodeBytes = s.Module, memories[codeMemory], s.CodeBytes
+	c.Module, c.Code, c.CodeBytes = module.Program.Hash, memories[codeMemory], s.CodeBytes
 	c.chunks = chunkStore{s.Chunks, memories[chunksMemory]}
+	if s.sets(uploadHasTimer) {
+		c.Timer = s.Timer
+	}
+	if s.sets(uploadHasHook) {
+		c.LowMemory = s.LowMemory
+	}
 	c.Version++
 	c.noteMemory()
 	return done, nil

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// maxSnapshotRead bounds one read of a snapshot's data, in bytes, as on the Internet Computer.
+// maxSnapshotRead bounds one read or upload of a snapshot's data, in bytes, as on the Internet Computer.
 const maxSnapshotRead = 2_000_000
 
 // readable returns the canister that the argument's canister_id names, if its snapshot_visibility setting lets the
@@ -64,14 +64,21 @@ func (q *request) readSnapshotMetadata() (Result, error) {
 	if s.Timer != 0 {
 		timer = fmt.Sprint("active = ", s.Timer)
 	}
+	optional := func(flag byte, value string) string {
+		if s.uploaded() && !s.sets(flag) {
+			return "null"
+		}
+		return "opt variant { " + value + " }"
+	}
 	types := floatsAsBits.Methods[q.method].Results
-	data, err := candid.Encode(fmt.Sprintf(`(record { source = variant { taken_from_canister }; taken_at_timestamp = %d;
+	data, err := candid.Encode(fmt.Sprintf(`(record { source = variant { %s }; taken_at_timestamp = %d;
   wasm_module_size = %d; globals = %s; wasm_memory_size = %d; stable_memory_size = %d; wasm_chunk_store = %s;
-  canister_version = %d; certified_data = %s; global_timer = opt variant { %s };
-  on_low_wasm_memory_hook_status = opt variant { %s } })`,
-		uint64(s.Time), s.CodeBytes, vecText(s.Globals, globalText), s.memories[linearMemory].Size.Bytes(),
+  canister_version = %d; certified_data = %s; global_timer = %s;
+  on_low_wasm_memory_hook_status = %s })`,
+		s.source(), uint64(s.Time), s.CodeBytes, vecText(s.Globals, globalText), s.memories[linearMemory].Size.Bytes(),
 		s.memories[stableMemory].Size.Bytes(), vecText(s.Chunks, func(c chunk) string { return chunkHash(c.Hash[:]) }),
-		s.Version, blobText(s.CertifiedData), timer, s.LowMemory), types)
+		s.Version, blobText(s.CertifiedData), optional(uploadHasTimer, timer), optional(uploadHasHook, s.LowMemory.String())),
+		types)
 	if err != nil {
 		return Result{}, err
 	}

@@ -145,7 +145,7 @@ func (p *probe) invalidChanges(site []byte) []request {
 		snapshot("load_canister_snapshot", append(make([]byte, 8), absentPrincipal...)).fails("there is no canister"),
 		snapshot("delete_canister_snapshot", []byte("x")).with(stranger).fails("not a controller"),
 		management("list_canister_snapshots", id).with(stranger).fails("not a controller"),
-		management("upload_canister_snapshot_data", id).fails("but not uploaded"),
+		management("upload_canister_snapshot_data", id).fails("upload_canister_snapshot_data"),
 		agentRequest(nil, site, expired).refused(400, "Invalid request expiry"),
 	}
 }
