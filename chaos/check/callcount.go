@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -94,7 +95,7 @@ const maxShortReason = 120
 
 // ShortReason returns the reason, shortened to one line.
 func (c CallCount) ShortReason() string {
-	reason := strings.Join(strings.Fields(c.Reason), " ")
+	reason := strings.Join(strings.Fields(rejects.Brief(c.Reason)), " ")
 	if len(reason) > maxShortReason {
 		reason = strings.ToValidUTF8(reason[:maxShortReason], "") + "…"
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 	"github.com/lockstep-raft/lockstep/internal/text/demangle"
 )
 
@@ -143,7 +144,7 @@ func (n *narrator) effects(s *step, executions []fsm.Execution, replies bool) st
 		case o.Status == canister.OutOfFuel:
 			clauses = append(clauses, "runs out of fuel")
 		case o.Status == canister.Rejected:
-			clauses = append(clauses, "rejects: "+Shortened(o.Text))
+			clauses = append(clauses, "rejects: "+Shortened(rejects.Brief(o.Text)))
 		case o.Status == canister.Replied && replies && len(o.Reply) > 0 && string(o.Reply) != appproperty.Arg:
 			clauses = append(clauses, "replies "+n.r.valueText(n.r.idName(x.Canister), o.Reply))
 		}
@@ -220,14 +221,14 @@ func (n *narrator) delivered(s *step, d delivery) {
 			text += " after its timeout"
 		}
 		if r := &d.after.Response; len(d.result.Executions) == 0 && r.Status == fsm.StatusRejected {
-			text = name + " is rejected: " + Shortened(r.Text)
+			text = name + " is rejected: " + Shortened(rejects.Brief(r.Text))
 		}
 		text, effects = text+clause(" and ", effects), ""
 		arrow = Arrow{caller, d.canister, d.method + " " + n.r.valueText(d.canister, d.arg), "call"}
 	case actReturn:
 		text, arrow = name+" returns "+n.r.valueText(d.canister, response.Reply), n.answer(d.canister, caller, response)
 		if response.Status != fsm.StatusReplied {
-			text = name + " returns a reject: " + Shortened(response.Text)
+			text = name + " returns a reject: " + Shortened(rejects.Brief(response.Text))
 		}
 	case actDrop:
 		text = "the request " + name + " is dropped and never runs"

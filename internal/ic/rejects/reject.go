@@ -1,6 +1,12 @@
 package rejects
 
-import "fmt"
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
 
 // Reject is a failure in the Internet Computer's terms.
 type Reject struct {
@@ -93,4 +99,19 @@ func (c Call) executionError(e errorCode, text string) Reject {
 	r := e.reject("Error from Canister " + c.Canister + ": " + text)
 	r.fromExecution = true
 	return r
+}
+
+var origin = regexp.MustCompile(`(?:IC0\d{3}: )?Error from Canister [a-z0-9-]+: `)
+
+// Brief returns text without the advice and the canister's principal that an execution error has, so that a line of
+// limited length shows the cause. The error may be anywhere in text, since canisters pass on the rejects of callees.
+func Brief(text string) string {
+	if !strings.Contains(text, "Error from Canister ") {
+		return text
+	}
+	text = origin.ReplaceAllString(text, "")
+	for _, e := range slices.Backward(slices.Sorted(maps.Keys(helps))) { // the advice for trapped begins calledTrap's
+		text = strings.ReplaceAll(text, ".\n"+helps[e], "")
+	}
+	return text
 }

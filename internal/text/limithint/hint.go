@@ -37,7 +37,7 @@ var patterns = []struct {
 	unit uint64
 	hint Hint
 }{
-	{regexp.MustCompile(`the limit of (\d+) units of fuel`), 1, fuel},
+	{regexp.MustCompile(`the limit of (\d+) (?:units of fuel|instructions for single message)`), 1, fuel},
 	{regexp.MustCompile(`limit MemoryBytes of (\d+)`), 1, memory},
 	{regexp.MustCompile(`limit StableBytes of (\d+)`), 1, stable},
 	{regexp.MustCompile(`pages of 64 KiB at start, the limit is (\d+)`), wasmPage, memory},
@@ -50,7 +50,7 @@ var patterns = []struct {
 	{regexp.MustCompile(`waits for (\d+) responses, as many`), 1, Hint{Limit: "Calls", Max: 1 << 16}},
 	{regexp.MustCompile(`the cluster's queues`), 0, Hint{Limit: "CallBytes", Max: 384 << 20}},
 	{regexp.MustCompile(`session \d+ is not open`), 0, Hint{Limit: "Sessions", Max: 1 << 20}},
-	{regexp.MustCompile(`call stack exhausted`), 0, stack},
+	{regexp.MustCompile(`call stack exhausted|Canister trapped: stack overflow`), 0, stack},
 	// Before rule set 3, Lockstep's text does not say that memory could not grow. Match the texts of language runtimes
 	// instead.
 	{regexp.MustCompile(`(?i)cannot grow stable memory`), 0, stable},
