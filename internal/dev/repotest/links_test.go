@@ -131,8 +131,8 @@ func TestDocumentsNameWhatExists(t *testing.T) {
 		}
 		for _, match := range namedFile.FindAllStringSubmatch(string(text), -1) {
 			folder, _, _ := strings.Cut(match[1], "/")
-			if _, err := os.Stat(folder); err != nil {
-				continue // application/json, not a folder of ours
+			if _, err := os.Stat(folder); err != nil || folder == "dist" {
+				continue // application/json, not a folder of ours; or a file that make builds
 			}
 			named++
 			if _, err := os.Stat(match[1]); err != nil {
