@@ -216,5 +216,6 @@ func (x *exchange) unavailable(c *fsm.CanisterInfo) *reject {
 }
 
 func notFound(principal []byte) *reject {
-	return newReject(callOf(principal).System(codeDestination, "there is no canister "+canister.PrincipalText(principal)))
+	call := callOf(principal)
+	return newReject(call.System(codeDestination, "there is no canister "+call.Canister))
 }
