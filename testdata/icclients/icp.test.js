@@ -47,7 +47,7 @@ describe('cluster up', () => {
   test('logs', async () => {
     await assert.rejects(icp('canister call a subtract (8)'), /Canister called `ic0\.trap` with message: '[^]*IC0503/);
     assert.match(await icp('canister logs a'), /\[TRAP\]: .*underflow/);
-    await assert.rejects(icp('canister logs a --identity anonymous'), /IC0512/);
+    await assert.rejects(icp('canister logs a --identity anonymous'), /not allowed to access canister logs[^]*IC0406/);
     await icp('canister settings update a --log-visibility public');
     assert.match(await icp('canister logs a --identity anonymous'), /TRAP/);
   });

@@ -51,6 +51,7 @@ const (
 	snapshotNotFound  errorCode = 305
 	rejectedMessage   errorCode = 406
 	invalidPayload    errorCode = 408
+	snapshotImmutable errorCode = 409
 	trapped           errorCode = 502
 	calledTrap        errorCode = 503
 	contractViolation errorCode = 504

@@ -50,6 +50,10 @@ func TestSystem(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", c.text, got, c.want)
 		}
 	}
+	const taken = "upload_canister_snapshot_data: the snapshot was taken from the canister, and cannot be changed"
+	if got := (Call{}).System(4, taken); got.ErrorCode != "IC0409" {
+		t.Errorf("%s: got %+v", taken, got)
+	}
 	cut := Call{}.System(5, `the canister has no query method "lo`)
 	spent := Call{}.Inspection(`canister "a" did not accept the message: the limit of 9 units of fuel is used up`)
 	if !strings.Contains(cut.Text, "no query method 'lo'") || spent.ErrorCode != "IC0522" {

@@ -59,6 +59,7 @@ var managementErrors = []struct {
 	{starts(`\w+: (?:\w+: )?canister ` + quoted + ` has no snapshot `), snapshotNotFound},
 	{starts(`\w+: (?:\w+: )?canister ` + quoted + ` has (?:no snapshot |\d+ snapshots, )`), rejectedMessage},
 	{starts(`(?:The canister [a-z0-9-]+ has no |Failed to create snapshot |Only a controller of )`), rejectedMessage},
+	{starts(`\w+: the snapshot was taken from the canister, `), snapshotImmutable},
 	{starts(`\w+: `), invalidPayload},
 	{starts(`(?:upload_chunk|install_chunked_code|\w+: settings): `), contractViolation},
 }
