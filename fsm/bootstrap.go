@@ -127,6 +127,7 @@ func (w *roundWork) bootstrap(i int) error {
 	}
 	if s.Rules < Rules5 && c.Rules >= Rules5 {
 		w.timePendingStops()
+		s.startClock()
 	}
 	if s.Rules = max(s.Rules, c.Rules); c.Rules >= Rules4 {
 		s.takeSecret(&w.round.Messages[i])

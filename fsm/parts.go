@@ -48,6 +48,7 @@ func (s *State) parts() []namedPart {
 		{"keys", &s.secret},
 		{"memory settings", &s.memory},
 		{"outcalls", &s.outcalls},
+		{"request clock", &s.clock},
 		{"requests", &s.requests},
 		{"sizes", &s.sizes},
 		{"specified ids", &s.specified},

@@ -51,6 +51,7 @@ func (m *Machine) beginRound(w *roundWork, round *Round) {
 	w.machine, w.round, w.next = m, round, m.state
 	w.next.Round++
 	w.next.Time = max(w.next.Time+1, round.Time)
+	w.next.advanceClock(&m.state, round.Time)
 	w.results, w.turns = make([]Result, len(round.Messages)), make(map[CanisterID]*turn)
 	w.seed = roundSeed(m.Latest().Root, w.next.Time)
 }

@@ -13,12 +13,12 @@ import (
 type RequestID [32]byte
 
 // Request identifies an update so that it runs at most once without a session. The state remembers the request's ID and
-// result until the request expires, and refuses an expired request.
+// result until the request expires, and refuses an expired request. requestClock has the argument for wrong clocks.
 type Request struct {
 	_ struct{} `cbor:",toarray"`
 
 	ID RequestID
-	// Expiry is the round time after which the request does not run.
+	// Expiry is the time after which the request does not run; see StateInfo.AgentTime. ID must determine it.
 	Expiry int64
 	// Target is the principal of the canister that the sender called. Unless the message is for the management
 	// canister, it must match the message's canister. Effective is the effective canister ID from the request's URL.
@@ -42,6 +42,10 @@ const (
 
 // TextRequestsFull is the Result.Text of a request that is refused because the table holds MaxRequests entries.
 const TextRequestsFull = "the cluster remembers as many request IDs as it can: try again when some have expired"
+
+// textForgottenExpiry is the Result.Text of a request that is refused because it may have run and been forgotten.
+const textForgottenExpiry = "the request may have run before: the replicas' clocks have gone back, and the cluster " +
+	"has forgotten requests with this expiry; see cluster status"
 
 // expiriesPerRound limits the work of expiring requests: a round removes at most this many, plus one for each of its
 // messages.
@@ -77,15 +81,19 @@ func (w *roundWork) admitRequest(i int) bool {
 		w.copies = append(w.copies, duplicate{i, earlier})
 		return false
 	}
+	now := w.next.agentTime()
+	_, forgotten := w.next.clock.forgottenIn(r.Expiry, r.Expiry)
 	switch known := table.get(r.ID); {
 	case known != nil:
 		w.results[i] = known.Result
 		if known.Dropped {
 			w.results[i] = w.refusal("the request ran in round %d; its result is no longer kept", known.Result.Round)
 		}
-	case r.Expiry < w.next.Time || r.Expiry-w.next.Time > int64(MaxRequestLifetime):
+	case r.Expiry < now || r.Expiry-now > int64(MaxRequestLifetime):
 		w.refuse(i, fmt.Sprintf("the request expires at %d, which is not within %v after the round's time, %d",
-			r.Expiry, MaxRequestLifetime, w.next.Time))
+			r.Expiry, MaxRequestLifetime, now))
+	case forgotten:
+		w.refuse(i, textForgottenExpiry)
 	case table.count+len(w.requests) >= MaxRequests:
 		w.refuse(i, TextRequestsFull)
 	default:
@@ -115,17 +123,22 @@ func (w *roundWork) reachesTarget(i int) bool {
 // expiriesPerRound describes.
 func (w *roundWork) expireRequests() {
 	index := w.machine.requests
+	var expiries []int64
 	for range expiriesPerRound + len(w.round.Messages) {
-		if len(index.answered) == 0 || index.answered[0].until >= w.next.Time {
-			return
+		if len(index.answered) == 0 || index.answered[0].until >= w.next.retentionTime() {
+			break
 		}
 		first := index.answered.pop()
 		// Both heaps have the same order, so it can only be first in long.
 		if len(index.long) > 0 && index.long[0] == first {
 			index.long.pop()
 		}
+		if w.next.Rules >= Rules5 {
+			expiries = append(expiries, w.next.requests.record(first.id).expiry)
+		}
 		w.next.requests.remove(first.id)
 	}
+	w.next.clock.forget(expiries, w.next.agentTime())
 }
 
 // keepRequests stores the results of the requests that began or were answered in this round. The table does not depend
@@ -136,7 +149,8 @@ func (w *roundWork) keepRequests() {
 	keep := func(r RequestStatus, result Result) {
 		r.Result = result
 		if result.Status != StatusPending {
-			r.Until = max(r.Request.Expiry, w.next.Time+int64(RequestRetention))
+			now := w.next.retentionTime()
+			r.Until = max(r.Request.Expiry+(now-w.next.agentTime()), now+int64(RequestRetention))
 		}
 		table.put(&r)
 		index.add(table, table.record(r.Request.ID))

@@ -23,7 +23,8 @@ type RequestStatus struct {
 	// Result has StatusPending until the request is answered. If Dropped, its reply and text are gone.
 	Result  Result
 	Dropped bool
-	// Until is the round time after which the request may be forgotten; 0 while it is pending.
+	// Until is the time after which the request may be forgotten; 0 while it is pending. It is a round time before
+	// Rules5. From then on it counts on a clock of the table, which skips idle times and jumps.
 	Until int64
 }
 
@@ -40,13 +41,15 @@ func (r *RequestStatus) longBytes() int {
 // entries are ever read again, and every checkpoint writes all of them.
 type requestRecord struct {
 	id        RequestID
+	expiry    int64
 	until     int64
 	longBytes int
 	encoded   []byte
 }
 
 func newRequestRecord(s *RequestStatus, encoded []byte) *requestRecord {
-	return &requestRecord{id: s.Request.ID, until: s.Until, longBytes: s.longBytes(), encoded: encoded}
+	return &requestRecord{id: s.Request.ID, expiry: s.Request.Expiry, until: s.Until, longBytes: s.longBytes(),
+		encoded: encoded}
 }
 
 // requestDecoding is decMode, except that it accepts invalid UTF-8 in strings. The encoder does not check strings, so a

@@ -72,6 +72,7 @@ const (
 	//	heartbeats in an idle cluster      heartbeat.go
 	//	canister logs, management queries  canisterlog.go, management_query.go
 	//	uploads of snapshots               snapshots_upload.go
+	//	requests after a clock jump        request_clock.go
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.

@@ -35,6 +35,7 @@ type State struct {
 	specified specifiedIDs
 	secret    keySecret
 	outcalls  outcallTable
+	clock     requestClock // added in Rules5
 	sizes     largerSizes
 	// The following parts were added in Rules5.
 	stops  stopDeadlines

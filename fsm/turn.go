@@ -255,6 +255,7 @@ func (c *canisterRecord) env(s *State, caller []byte) canister.Env {
 		ClusterRules: uint64(s.Rules),
 		Balance:      c.Cycles,
 		Variables:    c.settings().Variables,
+		TimeAhead:    s.clock.Behind,
 
 		QueryReplyBytes: sizes.QueryReply,
 		CallBytes:       sizes.Call,

@@ -13,17 +13,27 @@ type StateInfo struct {
 	// Requests counts all requests that have run, and Burned the cycles that have left the cluster.
 	Requests uint64
 	Burned   Cycles
+	// AgentTime is the time that certificates carry, and against which the round checked expiries. It equals Time,
+	// except that from Rules5 on it follows a leader's clock that has fallen over five minutes behind Time.
+	AgentTime int64
 }
 
 // Info returns the state's cluster-wide values.
 func (v *StateView) Info() StateInfo {
 	s := &v.p.state
 	return StateInfo{Round: s.Round, Time: s.Time, Rules: s.Rules, Limits: s.Limits, Requests: s.requests.total,
-		Burned: s.supply.Burned}
+		Burned: s.supply.Burned, AgentTime: s.agentTime()}
 }
 
 // Request returns the status of a request, or nil if the state does not remember it.
 func (v *StateView) Request(id RequestID) *RequestStatus { return v.p.state.requests.get(id) }
+
+// ForgottenExpiries reports whether the state may have forgotten a request with an expiry between from and to. It
+// refuses new requests with such expiries, which all lie between first and last. Before Rules5, found is false.
+func (v *StateView) ForgottenExpiries(from, to int64) (first, last int64, found bool) {
+	span, found := v.p.state.clock.forgottenIn(from, to)
+	return span.First, span.Last, found
+}
 
 // CanisterInfo describes a canister to the users of the Internet Computer's HTTP interface.
 type CanisterInfo struct {

@@ -104,6 +104,9 @@ func describeReplica(s *StatusReport, r *replica) {
 	s.Raft = RaftIndexes{Last: r.raft.LastIndex(), Commit: r.raft.CommitIndex(), Applied: r.raft.AppliedIndex()}
 	s.Raft.LastTerm, s.Raft.CommitAtStart = lastTerm(r.raft.Stats()), r.guards.CommittedAtStart().Index
 	ahead, warning := r.clocks.Warning(s.Time)
+	if ahead > 0 {
+		warning += r.refusedAgents()
+	}
 	s.ClockWarning, s.TimeAhead = warning, ahead.Seconds()
 	s.Checkpoints = r.checkpointer.status()
 	s.Joining, _ = r.guards.Joining()

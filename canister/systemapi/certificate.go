@@ -21,7 +21,7 @@ func needsCertificate(call func(*Host, []uint64) (uint64, error)) func(*Host, []
 	}
 }
 
-// certificate returns the data certificate: the round's time and the certified data, signed with the well-known test
+// certificate returns the data certificate: the agents' time and the certified data, signed with the well-known test
 // key. It returns nil if the execution gets no certificate. The result is cached for the execution, since
 // signing takes far longer than the fuel charged for it.
 func (h *Host) certificate() []byte {
@@ -30,7 +30,7 @@ func (h *Host) certificate() []byte {
 		own := certificate.Map(children{"certified_data": certificate.Leaf(h.effects.CertifiedData)})
 		h.certified = certificate.Certify(certificate.Map(children{
 			"canister": certificate.Map(children{string(h.self()): own}),
-			"time":     certificate.Nat(uint64(h.x.Env.Time)),
+			"time":     certificate.Nat(uint64(h.x.Env.Time - h.x.Env.TimeAhead)),
 		}))
 	}
 	return h.certified

@@ -28,6 +28,8 @@ type Env struct {
 	// NoCertificate marks a query that gets no data certificate from rule set 5 on: an outcall's transform, or a callee
 	// of a composite query other than the canister that the client queried.
 	NoCertificate bool
+	// TimeAhead is by how many nanoseconds Time is ahead of the time in a data certificate, after a clock jump.
+	TimeAhead int64
 
 	// MaxFuel and QueueFull are hooks for fuzzing, and are zero on a replica. If MaxFuel is not 0, it caps the fuel
 	// limit of each call into the module. If QueueFull is not nil and returns true for a call, call_perform fails as if

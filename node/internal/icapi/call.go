@@ -41,7 +41,7 @@ type callResponse struct {
 	*reject
 }
 
-// run submits the call, unless the state already has its result. It returns the request's status, and the round time of
+// run submits the call, unless the state already has its result. It returns the request's status, and the agent time of
 // a state that had this status.
 func (x *exchange) run(ctx context.Context) (*fsm.RequestStatus, int64, error) {
 	msg, err := x.admit(ctx)
@@ -70,7 +70,8 @@ func (x *exchange) run(ctx context.Context) (*fsm.RequestStatus, int64, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	if a.Status == fsm.StatusRefused || x.anonymousPage() {
+	// The round's time is the agent time unless it is ahead of the clock.
+	if a.Status == fsm.StatusRefused || x.anonymousPage() || a.Time > x.leader.RoundTime().UnixNano() {
 		return x.recorded(ctx, &a)
 	}
 	return &fsm.RequestStatus{Request: *msg.Extra.Request, Management: msg.Canister == fsm.ManagementCanister,
@@ -87,14 +88,15 @@ func (x *exchange) recorded(ctx context.Context, a *wire.Answer) (*fsm.RequestSt
 	if err != nil {
 		return nil, 0, wire.Unknown(err)
 	}
-	status, time := state.Request(x.id), state.Info().Time
+	status, time := state.Request(x.id), state.Info().AgentTime
 	switch err := state.Release(); {
 	case err != nil:
 		return nil, 0, err
 	case status != nil && a.Status == fsm.StatusRefused:
 		return status, time, x.checkRepeat(status)
 	case status != nil: // the state may have dropped a long reply already
-		return &fsm.RequestStatus{Request: status.Request, Result: a.Result}, a.Time, x.checkRepeat(status)
+		return &fsm.RequestStatus{Request: status.Request, Management: status.Management, Result: a.Result}, time,
+			x.checkRepeat(status)
 	case a.Status != fsm.StatusRefused:
 		return nil, 0, wire.Unknown(errors.New("the request has run, and has expired since"))
 	case a.Text == fsm.TextRequestsFull:
@@ -123,7 +125,7 @@ func (x *exchange) admit(ctx context.Context) (*fsm.Message, error) {
 		Request:  &fsm.Request{ID: x.id, Expiry: int64(c.Expiry), Target: c.Canister, Effective: x.effective},
 		FromPage: x.fromPage,
 	}}
-	if x.known, x.knownAt = state.Request(x.id), state.Info().Time; x.known != nil {
+	if x.known, x.knownAt = state.Request(x.id), state.Info().AgentTime; x.known != nil {
 		err = x.addressRepeat(msg)
 	} else {
 		err = x.address(ctx, state, msg)
@@ -172,7 +174,8 @@ func (x *exchange) address(ctx context.Context, state *fsm.StateView, msg *fsm.M
 			"Internet Computer's interface need rule set %d: restart every replica with this release, one at a time; "+
 			"the cluster then moves by itself", info.Rules, fsm.Rules4)}
 	}
-	if err := x.checkExpiry(ctx, time.Unix(0, max(x.leader.RoundTime().UnixNano(), info.Time))); err != nil {
+	now := time.Unix(0, info.AgentTimeAt(x.leader.RoundTime().UnixNano()))
+	if err := x.checkExpiry(ctx, now); err != nil {
 		return err
 	}
 	if err := x.checkSize(info.Limits); err != nil {

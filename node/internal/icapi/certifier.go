@@ -22,14 +22,14 @@ type certifier struct {
 // batch is a set of finished calls whose statuses are certified with one signature.
 type batch struct {
 	statuses certificate.Children
-	time     int64 // the latest round time, in nanoseconds, among the states from which the statuses were read
+	time     int64 // the latest agent time, in nanoseconds, among the states from which the statuses were read
 
 	signed    chan struct{} // closed when the fields below are set
 	tree      *certificate.Tree
 	signature certificate.Signature
 }
 
-// certify returns a certificate for a request's final status. time is the round time of the state from which the status
+// certify returns a certificate for a request's final status. time is the agent time of the state from which the status
 // was read.
 func (c *certifier) certify(id envelope.Hash, status *certificate.Tree, time int64) []byte {
 	label := string(id[:])

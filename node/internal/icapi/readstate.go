@@ -70,7 +70,7 @@ type stateTree struct {
 func (x *exchange) readState(state *fsm.StateView) ([]byte, error) {
 	type children = certificate.Children
 	t := &stateTree{exchange: x, state: state, subnet: children{}, canister: children{}, metadata: children{},
-		top: children{"time": certificate.Nat(uint64(state.Info().Time))}}
+		top: children{"time": certificate.Nat(uint64(state.Info().AgentTime))}}
 	for _, labels := range x.Content.Paths {
 		path := make([]string, len(labels))
 		for i, label := range labels {

@@ -115,14 +115,16 @@ func (x *exchange) validAt(now time.Time) bool {
 }
 
 // expiryCause explains an invalid expiry. The time of rounds never goes back, so it stays ahead of clocks that were
-// corrected. A request that is valid at only one of the two times is then not the client's fault.
+// corrected. A request that is valid at only one of the two times is then not the client's fault. From rule set
+// 5 on, that concerns only short jumps.
 func (x *exchange) expiryCause(ctx context.Context) string {
 	const clocksDiffer = "check the client's clock, and those of the replicas"
 	state, err := x.leader.View(ctx, fsm.NewestRound)
 	if err != nil {
 		return clocksDiffer
 	}
-	clock, rounds := x.leader.RoundTime(), time.Unix(0, state.Info().Time)
+	clock := x.leader.RoundTime()
+	rounds := time.Unix(0, state.Info().AgentTimeAt(clock.UnixNano()))
 	ahead := rounds.Sub(clock).Round(time.Second)
 	if state.Release() != nil || ahead <= 0 || !x.validAt(clock) && !x.validAt(rounds) {
 		return clocksDiffer
@@ -169,15 +171,15 @@ func (x *exchange) current(ctx context.Context) (*fsm.StateView, error) {
 	return state, err
 }
 
-// newest returns a view of the newest state, which the caller must release, and its round. If the state's time lies
-// more than age in the past, the view is nil.
+// newest returns a view of the newest state, which the caller must release, and its round. If a new round would move
+// the agent time by more than age, forward or back, the view is nil.
 func (x *exchange) newest(ctx context.Context, age time.Duration) (*fsm.StateView, fsm.RoundNumber, error) {
 	state, err := x.leader.View(ctx, fsm.NewestRound)
 	if err != nil {
 		return nil, 0, wire.Refused(err)
 	}
 	info := state.Info()
-	if x.leader.RoundTime().Sub(time.Unix(0, info.Time)) > age {
+	if time.Duration(info.AgentTimeAt(x.leader.RoundTime().UnixNano())-info.AgentTime).Abs() > age {
 		return nil, info.Round, state.Release()
 	}
 	return state, info.Round, nil

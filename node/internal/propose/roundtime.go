@@ -105,7 +105,7 @@ func (c *Clocks) Applied(round int64) {
 		return
 	}
 	c.logger.Warn("the time of rounds is ahead of the clock and stands still until the clock has caught up: "+
-		"no timer set from now on fires before, and agents' calls that expire earlier are refused",
+		"no timer set from now on fires before; cluster status says whether agents' calls are refused",
 		"ahead", roughly(ahead))
 }
 
@@ -122,8 +122,7 @@ func (c *Clocks) Warning(round int64) (ahead time.Duration, text string) {
 	}
 	if ahead = time.Duration(round - c.now().UnixNano()); ahead > clockBound {
 		return ahead, fmt.Sprintf("the time of rounds is %s ahead of the clock and stands still until the clock "+
-			"has caught up: timers wait, and agents' calls that expire before %s are refused",
-			roughly(ahead), time.Unix(0, round).UTC().Format(time.RFC3339))
+			"has caught up: timers wait", roughly(ahead))
 	}
 	return 0, text
 }

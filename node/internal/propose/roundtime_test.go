@@ -68,7 +68,7 @@ func TestTimeOfRoundsStandsStill(t *testing.T) {
 		c.Applied(ahead + 1)
 		if by, text := c.Warning(ahead + 1); by.Round(time.Second) != time.Hour ||
 			!strings.Contains(text, "1h0m0s ahead of the clock") ||
-			!strings.Contains(text, "agents' calls that expire before 2000-01-01T01:00:00Z are refused") {
+			!strings.Contains(text, "timers wait") {
 			t.Errorf("%v: %s", by, text)
 		}
 		time.Sleep(time.Hour)
