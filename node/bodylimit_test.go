@@ -38,10 +38,7 @@ func TestFollowerBehindARaisedLimit(t *testing.T) {
 	c.agree()
 	pause.Lock()
 	defer pause.Unlock()
-	r, err := c.client(leader).Change(c.ctx, "", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("ArgBytes=3MiB")})
-	if err != nil || r.Status != fsm.StatusReplied {
-		t.Fatalf("%+v, %v", r, err)
-	}
+	c.mustChange(c.client(leader), "", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("ArgBytes=3MiB")})
 	url := "http://" + c.nodes[follower].HTTPAddr() + "/v1/canisters/counter/update/add"
 	arg := make([]byte, 3<<20)
 	for _, body := range []io.Reader{bytes.NewReader(arg), io.MultiReader(bytes.NewReader(arg))} {

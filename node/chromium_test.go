@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 // inBrowser returns the final DOM of a local page in headless Chromium, if that is installed.
@@ -91,10 +90,7 @@ const talker = `(module (import "ic0" "debug_print" (func $print (param i32 i32)
 // TestDashboardInABrowser: the page shows the replicas, the canisters and what they print, as text.
 func TestDashboardInABrowser(t *testing.T) {
 	c, client := startCounting(t, 1, 0, nil)
-	if r, err := client.Install(t.Context(), "talker", []byte(talker), nil); err != nil ||
-		r.Status != fsm.StatusReplied {
-		t.Fatalf("%+v, %v", r, err)
-	}
+	c.installModule(client, "talker", []byte(talker))
 	page := inBrowser(t, "http://"+c.nodes[0].HTTPAddr()+"/", "--virtual-time-budget=3000")
 	for _, part := range []string{"The one replica runs.", `<td>leader</td><td class="number">`,
 		`<th class="number">term`, "<td>talker</td>",

@@ -16,6 +16,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
@@ -369,25 +370,43 @@ func (c *cluster) agree() {
 	}
 }
 
-// install installs the counter.
-func (c *cluster) install(client *Client, name string) {
-	c.t.Helper()
-	r, err := client.Install(c.ctx, name, []byte(nodetest.CounterWAT), nil)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if r.Text != "" {
-		c.t.Fatalf("install: %s: %s", r.Status, r.Text)
-	}
-}
-
-// add sends updates that each add 1, in a session of their own.
-func (c *cluster) add(client *Client, name string, times int) {
+// session opens a session. On a busy machine an election can begin at any time, and leaves the outcome of a message
+// outside a session unknown. So tests write in sessions, unless such messages are their subject.
+func (c *cluster) session(client *Client) *Session {
 	c.t.Helper()
 	session, err := client.OpenSession(c.ctx)
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	return session
+}
+
+// mustChange sends a change in a session of its own, and requires a reply.
+func (c *cluster) mustChange(client *Client, name string, m fsm.Message) Response {
+	c.t.Helper()
+	r, err := c.session(client).Change(c.ctx, name, m)
+	if err != nil || r.Status != fsm.StatusReplied {
+		c.t.Fatalf("%s %s: %+v, %v", m.Kind, name, r, err)
+	}
+	return r
+}
+
+// installModule installs a Wasm binary or WAT text.
+func (c *cluster) installModule(client *Client, name string, module []byte) {
+	c.t.Helper()
+	c.mustChange(client, name, fsm.Message{Kind: fsm.KindInstall, Module: module})
+}
+
+// install installs the counter.
+func (c *cluster) install(client *Client, name string) {
+	c.t.Helper()
+	c.installModule(client, name, []byte(nodetest.CounterWAT))
+}
+
+// add sends updates that each add 1, in a session of their own.
+func (c *cluster) add(client *Client, name string, times int) {
+	c.t.Helper()
+	session := c.session(client)
 	for range times {
 		r, err := session.Update(c.ctx, name, "add", []byte{1})
 		if err != nil {

@@ -23,13 +23,8 @@ func (c *cluster) installFailing(client *Client) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, msg := range []fsm.Message{
-		{Kind: fsm.KindInstall, Module: module}, {Kind: fsm.KindLimits, Arg: []byte("Fuel=10000000")},
-	} {
-		if r, err := client.Change(c.ctx, "failing", msg); err != nil || r.Status != fsm.StatusReplied {
-			t.Fatal(r, err)
-		}
-	}
+	c.installModule(client, "failing", module)
+	c.mustChange(client, "failing", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("Fuel=10000000")})
 	return module
 }
 

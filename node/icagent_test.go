@@ -9,7 +9,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/ic/agent"
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
@@ -28,9 +27,7 @@ func (c *cluster) installProbe(client *Client) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if r, err := client.Install(c.ctx, "probe", module, nil); err != nil || r.Status != fsm.StatusReplied {
-		c.t.Fatal(r, err)
-	}
+	c.installModule(client, "probe", module)
 }
 
 // icUser sends requests to one node, and describes each outcome as a line of text.

@@ -46,26 +46,23 @@ func TestCallsTimersAndLife(t *testing.T) {
 	client := c.client()
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
 	defer cancel()
+	session := c.session(client)
 	do := func(m fsm.Message, want fsm.Status) Response {
 		t.Helper()
-		r, err := client.Change(ctx, "relay", m)
+		r, err := session.Change(ctx, "relay", m)
 		if err != nil || r.Status != want {
 			t.Fatalf("%s: %+v, error %v", m.Kind, r, err)
 		}
 		return r
 	}
 	do(fsm.Message{Kind: fsm.KindInstall, Module: []byte(relayWAT)}, fsm.StatusReplied)
-	if r, err := client.Update(ctx, "relay", "relay", nil); err != nil || nodetest.Count(r) != 1 {
+	if r, err := session.Update(ctx, "relay", "relay", nil); err != nil || nodetest.Count(r) != 1 {
 		t.Fatalf("%+v, error %v", r, err)
-	}
-	session, err := client.OpenSession(ctx)
-	if err != nil {
-		t.Fatal(err)
 	}
 	if r, err := session.Update(ctx, "relay", "relay", nil); err != nil || nodetest.Count(r) != 2 {
 		t.Fatalf("%+v, error %v", r, err)
 	}
-	if _, err := client.Update(ctx, "relay", "start", nil); err != nil {
+	if _, err := session.Update(ctx, "relay", "start", nil); err != nil {
 		t.Fatal(err)
 	}
 	c.eventually("the timer has counted", func() bool {
@@ -74,12 +71,12 @@ func TestCallsTimersAndLife(t *testing.T) {
 	})
 	do(fsm.Message{Kind: fsm.KindDelete}, fsm.StatusRefused)
 	do(fsm.Message{Kind: fsm.KindStop}, fsm.StatusReplied)
-	if r, err := client.Update(ctx, "relay", "relay", nil); err != nil || r.Status != fsm.StatusRefused {
+	if r, err := session.Update(ctx, "relay", "relay", nil); err != nil || r.Status != fsm.StatusRefused {
 		t.Fatalf("a stopped canister: %+v, error %v", r, err)
 	}
 	do(fsm.Message{Kind: fsm.KindUpgrade, Module: []byte(relayWAT)}, fsm.StatusReplied)
 	do(fsm.Message{Kind: fsm.KindStart}, fsm.StatusReplied)
-	if r, err := client.Update(ctx, "relay", "relay", nil); err != nil || nodetest.Count(r) != 1 {
+	if r, err := session.Update(ctx, "relay", "relay", nil); err != nil || nodetest.Count(r) != 1 {
 		t.Fatalf("after the upgrade: %+v, error %v", r, err)
 	}
 	do(fsm.Message{Kind: fsm.KindStop}, fsm.StatusReplied)

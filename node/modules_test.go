@@ -87,9 +87,10 @@ func applied(c *cluster) {
 func TestRoundsGoOnWhileAModuleCompiles(t *testing.T) {
 	c, grounds := startSlow(t, 3)
 	client := c.client()
-	other := make(chan error, 1)
+	session, other := c.session(client), make(chan error, 1)
 	install := func(name string) {
-		_, err := client.Install(c.ctx, name, []byte(`(module (memory 1) (func (export "canister_update x")))`), nil)
+		module := []byte(`(module (memory 1) (func (export "canister_update x")))`)
+		_, err := session.Change(c.ctx, name, fsm.Message{Kind: fsm.KindInstall, Module: module})
 		other <- err
 	}
 	for _, g := range grounds {
@@ -155,15 +156,16 @@ func TestLimitsOfACanisterCompileBeforeTheRound(t *testing.T) {
 	applied(c)
 	c.install(client, "counter")
 	applied(c)
+	session := c.session(client)
 	module := []byte(`(module (memory 1) (func (export "canister_update x")))`)
 	for i, change := range []func() (Response, error){
 		func() (Response, error) {
-			return client.Change(c.ctx, "counter", fsm.Message{
+			return session.Change(c.ctx, "counter", fsm.Message{
 				Kind: fsm.KindLimits, Arg: []byte("MemoryBytes=1048576 StackUnits=9000"),
 			})
 		},
 		func() (Response, error) {
-			return client.Change(c.ctx, "counter", fsm.Message{Kind: fsm.KindUpgrade, Module: module})
+			return session.Change(c.ctx, "counter", fsm.Message{Kind: fsm.KindUpgrade, Module: module})
 		},
 		func() (Response, error) { // the management canister's way to change a limit
 			arg, err := candid.Encode(`(record { canister_id = principal "`+
@@ -172,7 +174,7 @@ func TestLimitsOfACanisterCompileBeforeTheRound(t *testing.T) {
 			if err != nil {
 				return Response{}, err
 			}
-			return client.Update(c.ctx, fsm.ManagementCanister, "update_settings", arg)
+			return session.Update(c.ctx, fsm.ManagementCanister, "update_settings", arg)
 		},
 	} {
 		compiled := make([]uint64, len(grounds))
@@ -271,17 +273,17 @@ func TestInstallWarns(t *testing.T) {
 	c := startCluster(t, 2, nil)
 	for i, name := range []string{"one", "two"} {
 		client := c.client(i)
-		r, err := client.Change(t.Context(), name, fsm.Message{
+		r := c.mustChange(client, name, fsm.Message{
 			Kind: fsm.KindInstall, Module: []byte(`(module (func (export "add")))`),
 		})
-		if err != nil || r.Status != fsm.StatusReplied || r.Warning != fsm.NoMethods {
-			t.Errorf("%+v, error %v", r, err)
+		if r.Warning != fsm.NoMethods {
+			t.Errorf("%+v", r)
 		}
-		r, err = client.Change(t.Context(), name, fsm.Message{
+		r = c.mustChange(client, name, fsm.Message{
 			Kind: fsm.KindUpgrade, Module: []byte(`(module (func (export "canister_update add")))`),
 		})
-		if err != nil || r.Status != fsm.StatusReplied || r.Warning != "" {
-			t.Errorf("%+v, error %v", r, err)
+		if r.Warning != "" {
+			t.Errorf("%+v", r)
 		}
 	}
 }

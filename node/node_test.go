@@ -37,7 +37,7 @@ func TestThreeNodesAgree(t *testing.T) {
 	if err != nil || nodetest.Count(r) != 40 {
 		t.Fatalf("query: %+v, %v", r, err)
 	}
-	r, err = client.Update(c.ctx, "counter", "trap", nil)
+	r, err = session.Update(c.ctx, "counter", "trap", nil)
 	if err != nil || r.Status != fsm.StatusTrapped || r.Text == "" {
 		t.Fatalf("a trap is a result: %+v, %v", r, err)
 	}
@@ -227,12 +227,7 @@ func TestLimitsAreReadAsAcknowledged(t *testing.T) {
 	client := c.client()
 	change := func(want uint64) {
 		t.Helper()
-		r, err := client.Change(c.ctx, "", fsm.Message{
-			Kind: fsm.KindLimits, Arg: fmt.Appendf(nil, "Sessions=%d", want),
-		})
-		if err != nil || r.Status != fsm.StatusReplied {
-			t.Fatalf("%+v, %v", r, err)
-		}
+		c.mustChange(client, "", fsm.Message{Kind: fsm.KindLimits, Arg: fmt.Appendf(nil, "Sessions=%d", want)})
 	}
 	check := func(want uint64) {
 		t.Helper()

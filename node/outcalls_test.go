@@ -63,9 +63,7 @@ func startOutcalling(t *testing.T) *outcallCluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r, err := c.client().Install(c.ctx, "relay", module, nil); err != nil || r.Status != fsm.StatusReplied {
-		t.Fatalf("install: %+v, %v", r, err)
-	}
+	c.installModule(c.client(), "relay", module)
 	c.agree()
 	return c
 }

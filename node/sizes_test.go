@@ -21,9 +21,7 @@ func TestLargestMessages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r, err := c.client().Install(c.ctx, "sizes", module, nil); err != nil || r.Status != fsm.StatusReplied {
-		t.Fatal(r, err)
-	}
+	c.installModule(c.client(), "sizes", module)
 	check := func() {
 		t.Helper()
 		client := c.client(c.follower())

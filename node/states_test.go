@@ -101,9 +101,7 @@ func TestDamagedStateIsNotGiven(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r, err := client.Install(c.ctx, "memory", code, nil); err != nil || r.Status != fsm.StatusReplied {
-		t.Fatal(r, err)
-	}
+	c.installModule(client, "memory", code)
 	if r, err := client.Update(c.ctx, "memory", "fill", []byte("area=1500 pages=1500")); err != nil ||
 		r.Status != fsm.StatusReplied {
 		t.Fatal(r, err)

@@ -38,10 +38,7 @@ const repliesWAT = `(module
 // startReplying starts a replica with repliesWAT and returns its address.
 func startReplying(t *testing.T) string {
 	c := startCluster(t, 1, steady)
-	if r, err := c.client().Install(t.Context(), "c", []byte(repliesWAT), nil); err != nil ||
-		r.Status != fsm.StatusReplied {
-		t.Fatal(r, err)
-	}
+	c.installModule(c.client(), "c", []byte(repliesWAT))
 	return c.cfgs[0].self().HTTP
 }
 

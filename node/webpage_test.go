@@ -9,7 +9,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 // siteWAT answers http_request with %[1]s, http_request_update with its argument's method in a header-less page %[2]s,
@@ -41,10 +40,7 @@ func (c *cluster) site(client *Client, name string, answers ...string) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if r, err := client.Change(c.ctx, name, fsm.Message{Kind: fsm.KindInstall, Module: module}); err != nil ||
-		r.Status != fsm.StatusReplied {
-		c.t.Fatal(r, err)
-	}
+	c.installModule(client, name, module)
 }
 
 // A canister's site is below localhost, on every replica. An update runs where the canister asks for one, a long body

@@ -171,7 +171,8 @@ func (c *Client) QueryStale(ctx context.Context, addr string, q fsm.Query) (Resp
 	return out, err
 }
 
-// Install creates a canister from a Wasm binary or WAT text. It does not retry after an unknown outcome.
+// Install creates a canister from a Wasm binary or WAT text. It does not retry after an unknown outcome, which any
+// election can cause. [Session.Change] does.
 func (c *Client) Install(ctx context.Context, name string, module, arg []byte) (Response, error) {
 	return c.Change(ctx, name, fsm.Message{Kind: fsm.KindInstall, Module: module, Arg: arg})
 }

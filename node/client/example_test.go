@@ -6,6 +6,7 @@ import (
 	"log"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node/client"
 )
 
@@ -17,7 +18,7 @@ const greeter = `(module
   (data (i32.const 0) "hello")
   (func (export "canister_update greet") (call $append (i32.const 0) (i32.const 5)) (call $reply)))`
 
-// This example installs a canister and calls it in a session, which makes retries safe.
+// This example installs and calls a canister in a session, which makes retries safe.
 func Example() {
 	cluster := startCluster(1) // see the example of package node
 	defer cluster.stop()
@@ -29,12 +30,13 @@ func Example() {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if _, err := c.Install(ctx, "greeter", []byte(greeter), nil); err != nil {
-		log.Fatal(err)
-	}
 
 	session, err := c.OpenSession(ctx)
 	if err != nil {
+		log.Fatal(err)
+	}
+	install := fsm.Message{Kind: fsm.KindInstall, Module: []byte(greeter)}
+	if _, err := session.Change(ctx, "greeter", install); err != nil {
 		log.Fatal(err)
 	}
 	response, err := session.Update(ctx, "greeter", "greet", nil)
