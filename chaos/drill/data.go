@@ -110,7 +110,7 @@ func (r *harness) installOwn() error {
 		for taken := r.cfg.Load != nil; taken; taken = slices.Contains(users, *name) {
 			*name = "drill-" + *name
 		}
-		if err := replied(r.client.Install(ctx, *name, code, nil)); err != nil {
+		if err := replied(r.change(ctx, *name, fsm.Message{Kind: fsm.KindInstall, Module: code})); err != nil {
 			return undecided("install %s: %v", *name, err)
 		}
 	}
@@ -159,7 +159,7 @@ func (r *harness) setLimits(ctx context.Context, limits map[string]uint64) error
 	for _, name := range slices.Sorted(maps.Keys(limits)) {
 		changes = append(changes, fmt.Sprintf("%s=%d", name, limits[name]))
 	}
-	return replied(r.client.Change(ctx, "", fsm.Message{Kind: fsm.KindLimits, Arg: []byte(strings.Join(changes, " "))}))
+	return replied(r.change(ctx, "", fsm.Message{Kind: fsm.KindLimits, Arg: []byte(strings.Join(changes, " "))}))
 }
 
 // replied returns an error unless a message was answered with a reply.

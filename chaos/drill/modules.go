@@ -34,11 +34,7 @@ func (r *harness) installModule(m *workload.Module) error {
 	r.progress("installing " + m.Name)
 	ctx, cancel := context.WithTimeout(node.WithCaller(r.ctx, m.Caller), r.timeout)
 	defer cancel()
-	var response node.Response
-	session, err := r.client.OpenSession(ctx) // a session repeats the message until its outcome is known
-	if err == nil {
-		response, err = session.Change(ctx, m.Name, m.Installation())
-	}
+	response, err := r.change(ctx, m.Name, m.Installation())
 	if err != nil {
 		return fmt.Errorf("install canister %s: %w", m.Name, err)
 	}
@@ -46,6 +42,15 @@ func (r *harness) installModule(m *workload.Module) error {
 		return m.NotInstalled(response.Status, response.Text)
 	}
 	return nil
+}
+
+// change sends a change of the drill's setup in a session, which repeats it until its outcome is known.
+func (r *harness) change(ctx context.Context, name string, m fsm.Message) (node.Response, error) {
+	session, err := r.client.OpenSession(ctx)
+	if err != nil {
+		return node.Response{}, err
+	}
+	return session.Change(ctx, name, m)
 }
 
 // awaitUpdate sends messages to newly installed canisters until an update succeeds, so that the checkpoints which the
