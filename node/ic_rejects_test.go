@@ -90,7 +90,7 @@ func TestICRejectTexts(t *testing.T) {
 	c.want(u.call("arm"), "replied")
 	c.want(install("upgrade", module, ""), "rejected "+called("armed"))
 	c.want(install("install", module, ""), "rejected 5 IC0514 Canister "+id+" cannot be installed because")
-	c.want(install("reinstall", module[:20], ""), "uncertified 5 IC0505", "Canister's Wasm module is not valid: ")
+	c.want(install("reinstall", module[:20], ""), "uncertified 5 IC0505", "module is not valid: module refused: ")
 	c.want(c.user(0, bob).manage(envelope.Call, "stop_canister", ""),
 		"uncertified 5 IC0512 Only controllers of canister "+id+" can call ic00 method stop_canister")
 	c.want(u.manage(envelope.Call, "delete_canister", ""), "rejected 5 IC0510 Canister "+id+" must be stopped before")

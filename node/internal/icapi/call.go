@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -139,7 +140,7 @@ func (x *exchange) admit(ctx context.Context) (*fsm.Message, error) {
 	if msg.Canister == fsm.ManagementCanister {
 		err = x.leader.Precompile(ctx, msg)
 		if invalid, ok := errors.AsType[*wire.StatusError](err); ok {
-			err = newReject(x.failing().InvalidModule(invalid.Error()))
+			err = newReject(x.failing().InvalidModule(strings.TrimPrefix(invalid.Error(), "bad request: module: ")))
 		}
 		return msg, err
 	}
