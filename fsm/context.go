@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 )
 
 // This file runs executions within call contexts. After each execution, settle passes the canister's reply or reject,
@@ -19,6 +20,9 @@ func (t *turn) open(o origin, in canister.Input, number uint64) (uint64, error) 
 	outcome, err := t.execute(c, in, number)
 	if err != nil {
 		return 0, err
+	}
+	if outcome.Status == canister.MethodNotFound && t.callsComposite(o, in.Method) {
+		outcome.Text = rejects.CompositeAsUpdate
 	}
 	t.settle(c, outcome)
 	if o.Kind == fromClient && c.Outstanding > 0 && !c.Answered {

@@ -33,6 +33,15 @@ func (s *State) forCaller(r Result, callee []byte) Result {
 	return r
 }
 
+// callsComposite reports whether the update from o names a composite query, and its sender reads the Internet
+// Computer's wording for that: it is a canister or an agent. A client's message must be one of the current round.
+func (t *turn) callsComposite(o origin, method string) bool {
+	if t.round.next.Rules < Rules5 || !isComposite(&t.record, method) {
+		return false
+	}
+	return o.Kind != fromClient || t.round.round.Messages[o.Ref.Position].request() != nil
+}
+
 // forManagementCaller is like forCaller, for a call of the management canister with the argument arg.
 func (s *State) forManagementCaller(r Result, arg []byte) Result {
 	if s.Rules < Rules5 || r.Status == StatusReplied {

@@ -39,6 +39,8 @@ func TestRejects_AsCallersReadThem(t *testing.T) {
 		{to: callee, method: "mute", old: "5the canister did not reply", new: "5No response"},
 		{to: callee, method: "none", old: `5the canister has no update or query method "none"`,
 			new: "5IC0536: " + from + "Canister has no update method 'none'..\nCheck "},
+		{to: callee, method: "gather", old: `5the canister has no update or query method "gather"`,
+			new: "5IC0527: Composite query cannot be called in replicated mode"},
 		{to: callee, method: "refuse", arg: "the canister did not reply",
 			old: "4the canister did not reply", new: "4the canister did not reply"},
 		{to: stopped, method: "mute", old: `5canister "stopped" is stopped`,
@@ -84,6 +86,9 @@ func TestRejects_AsCallersReadThem(t *testing.T) {
 		}
 		if got := r.one(update("callee", "explicit", "tea")); got.Text != "canister trapped: tea" {
 			t.Errorf("rule set %d: a client gets %q", rules, got.Text)
+		}
+		if got := r.one(update("callee", "gather", "")); !strings.HasPrefix(got.Text, "the canister has no update ") {
+			t.Errorf("rule set %d: a client's update of a composite query gets %q", rules, got.Text)
 		}
 	}
 }

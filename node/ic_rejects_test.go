@@ -121,6 +121,7 @@ func TestICRejectCodes(t *testing.T) {
 	nested := fmt.Sprintf("%c%s\x06gather", len(probe), probe)
 	c.want(u.send(u.Sign(probe, envelope.Content{Type: envelope.Query, Canister: probe, Method: "gather",
 		Arg: []byte(strings.Repeat(nested, 8))})), "uncertified 5 IC0525 Composite query calls exceeded")
+	c.want(u.call("gather"), "rejected 5 IC0527 Composite query cannot be called in replicated mode")
 	for _, x := range []struct{ method, fields, want string }{
 		{"install_code", upgrade("opt record { wasm_memory_persistence = opt variant { keep } }"), "rejected 5 IC0504"},
 		{"install_code", "mode = 1", "rejected 4 IC0408"},

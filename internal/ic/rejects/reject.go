@@ -25,7 +25,7 @@ func (r Reject) CallerText() string {
 	switch {
 	case r.ErrorCode == didNotReply.String():
 		return "No response"
-	case r.fromExecution:
+	case r.fromExecution, r.ErrorCode == compositeAsUpdate.String():
 		return r.ErrorCode + ": " + r.Text
 	}
 	return r.Text
@@ -66,6 +66,7 @@ const (
 	instructionLimit  errorCode = 522
 	memoryAccessLimit errorCode = 524
 	queryTooDeep      errorCode = 525
+	compositeAsUpdate errorCode = 527
 	methodNotFound    errorCode = 536
 	moduleNotFound    errorCode = 537
 )

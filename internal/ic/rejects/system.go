@@ -9,6 +9,9 @@ import (
 // quoted matches a name as the verb %q writes it.
 const quoted = `"(?:[^"\\]|\\.)*"`
 
+// CompositeAsUpdate is the text of the failure of a replicated call of a composite query.
+const CompositeAsUpdate = "Composite query cannot be called in replicated mode"
+
 // systemErrors lists the state machine's own failures. In a wording, ID stands for Call.Canister and $1 for the
 // pattern's group. An empty wording keeps the text.
 var systemErrors = []struct {
@@ -44,6 +47,7 @@ var systemErrors = []struct {
 	{pattern: starts(`canister ` + quoted + ` waits for \d+ responses, .*: stop it first$`), code: notStopped},
 	{pattern: starts(`the calls of a composite query are nested too deeply`), code: queryTooDeep,
 		wording: "Composite query calls exceeded the maximum call depth."},
+	{pattern: starts(CompositeAsUpdate + `$`), code: compositeAsUpdate},
 	{pattern: starts(`Management canister has no method '`), code: methodNotFound},
 }
 
