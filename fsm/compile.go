@@ -25,21 +25,24 @@ func (m *Machine) Compile(c Code) (hash canister.ModuleHash, refusal string, err
 }
 
 // configOf returns what is needed to compile c: the cluster's limits, and the limits and rules of the canister. If
-// c.Module is nil, it sets it to the canister's current module. known is false if c.Limits is an invalid change, or a
-// change for a canister that does not exist. Nothing can then be compiled in advance.
+// c.Module is nil, it sets it to the canister's current module. known is false if c.Limits is an invalid change, a
+// change for a canister that does not exist, or one that its memory exceeds. Nothing can then be compiled in advance.
 func (m *Machine) configOf(c *Code) (cluster Limits, config canister.Config, known bool) {
 	s, record := m.compiledFor(c.Canister)
 	config.Limits, config.Rules = s.Limits.Canister, s.Rules
 	var own []byte
 	if record != nil {
 		config.Limits, own = record.Limits, record.live.Module().Program.Original
+		if c.Module != nil {
+			config.Limits = s.memory.limitsForNewCode(record)
+		}
 	}
 	if l := &config.Limits; c.Limits != "" && (own == nil || assign(canisterLimits(l), c.Limits) != nil || l.Validate() != nil) {
 		return s.Limits, config, false
 	}
 	if c.Module == nil && record != nil {
 		c.Module, config.Rules = own, record.Rules
-		return s.limitsFor(KindLimits), config, true
+		return s.limitsFor(KindLimits), config, record.State.Memory.Size.Bytes() <= config.Limits.MemoryBytes
 	}
 	return s.Limits, config, true
 }

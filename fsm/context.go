@@ -15,6 +15,10 @@ import (
 // open creates a call context for a message from o, runs its first execution, and returns the fuel used. number
 // identifies the execution within the round (canister.Env.Message).
 func (t *turn) open(o origin, in canister.Input, number uint64) (uint64, error) {
+	if r, over := t.overMemoryLimit(&in); over {
+		t.respond(o, r)
+		return 0, nil
+	}
 	c := &callContext{ID: t.record.NextContext, Origin: o, Answered: o.Kind == fromTask}
 	t.record.NextContext++
 	outcome, err := t.execute(c, in, number)
@@ -90,7 +94,7 @@ func (t *turn) execute(c *callContext, in canister.Input, number uint64) (canist
 	}
 	t.record.Version++
 	t.moveCycles(c, &outcome)
-	t.record.noteMemory()
+	t.round.noteMemory(&t.record)
 	if outcome.Timer != nil {
 		t.record.Timer = *outcome.Timer
 	}

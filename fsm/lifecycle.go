@@ -199,7 +199,7 @@ func (w *roundWork) newLive(record *canisterRecord, c *command) (*canister.Canis
 	at := site{canister: record.Name, task: c.kind.String()}
 	w.machine.activity.begin(at)
 	defer w.machine.activity.end(at)
-	config := w.machine.canisterConfig(record.Limits, w.next.Rules)
+	config := w.machine.canisterConfig(w.next.memory.limitsForNewCode(record), w.next.Rules)
 	module, refusal, err := w.machine.compile(c.module, w.next.Limits, config)
 	if err != nil || refusal != "" {
 		return fail(w.refusal("%s", refusal), err)
@@ -237,7 +237,8 @@ func (w *roundWork) enterModule(c *canisterRecord, by *command, live *canister.C
 	}
 	c.Cycles = c.Cycles.Sub(outcome.CyclesBurned)
 	w.next.supply.burn(outcome.CyclesBurned)
-	c.noteMemory()
+	w.next.memory.enforce(c)
+	w.noteMemory(c)
 	if c.profile != nil && (by.kind != KindInstall || !c.empty()) {
 		w.noteChange(c, by.from, by.senderVersion, deploymentDetails(c, by.kind))
 	}
@@ -258,7 +259,7 @@ func (w *roundWork) upgrade(t *turn, c *command) (Result, error) {
 	at := site{canister: record.Name, task: c.kind.String()}
 	w.machine.activity.begin(at)
 	defer w.machine.activity.end(at)
-	config := w.machine.canisterConfig(record.Limits, w.next.Rules)
+	config := w.machine.canisterConfig(w.next.memory.limitsForNewCode(record), w.next.Rules)
 	module, refusal, err := w.machine.compile(c.module, w.next.Limits, config)
 	if err != nil || refusal != "" {
 		return w.refusal("%s", refusal), err

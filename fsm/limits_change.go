@@ -94,7 +94,14 @@ func (w *roundWork) limitCanister(t *turn, changes string) (Result, error) {
 	if err := assign(canisterLimits(&l), changes); err != nil {
 		return w.refusal("%v", err), nil
 	}
-	return w.limit(t, l)
+	hook := t.record.LowMemory
+	r, err := w.limit(t, l)
+	if r.Status == StatusReplied && strings.Contains(changes, "MemoryBytes=") { // it overrides wasm_memory_limit
+		w.next.memory.put(memorySetting{Canister: t.record.ID})
+		t.record.LowMemory = hook
+		w.noteMemory(&t.record)
+	}
+	return r, err
 }
 
 // limit replaces a canister's limits with l. Some limits are compiled into the module, so it compiles the module again
@@ -127,6 +134,6 @@ func (w *roundWork) limit(t *turn, l canister.Limits) (Result, error) {
 	w.machine.retire(c.live, w.next.Round, []memstore.Version{})
 	c.live, c.Limits = live, l
 	c.Version++
-	c.noteMemory()
+	w.noteMemory(c)
 	return Result{Status: StatusReplied, Round: w.next.Round}, nil
 }

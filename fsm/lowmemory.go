@@ -20,9 +20,9 @@ func (s hookStatus) String() string {
 
 // noteMemory updates the status of the low-memory hook. It must be called after the memory's size, its limit or
 // wasm_memory_threshold has changed.
-func (c *canisterRecord) noteMemory() {
+func (w *roundWork) noteMemory(c *canisterRecord) {
 	switch {
-	case !c.lowOnMemory(c.live.State().Memory.Size.Bytes()):
+	case !w.lowOnMemory(c, c.live.State().Memory.Size.Bytes()):
 		c.LowMemory = hookIdle
 	case c.LowMemory == hookIdle:
 		c.LowMemory = hookReady
@@ -30,9 +30,8 @@ func (c *canisterRecord) noteMemory() {
 }
 
 // lowOnMemory reports whether a linear memory of the given size satisfies the condition of the canister's hook.
-func (c *canisterRecord) lowOnMemory(size uint64) bool {
-	threshold := c.settings().MemoryThreshold.Lo
-	return threshold != 0 && size+threshold > c.Limits.MemoryBytes
+func (w *roundWork) lowOnMemory(c *canisterRecord, size uint64) bool {
+	return size+c.settings().MemoryThreshold.Lo > w.next.memory.bound(c)
 }
 
 // hookDue reports whether the canister's low-memory hook should run now: it is ready, and the canister is running, has

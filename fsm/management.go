@@ -289,6 +289,9 @@ func (q *request) updateSettings() (Result, error) {
 	if err != nil {
 		return q.bad(err), nil
 	}
+	if s.memoryGiven != nil && s.limits.MemoryBytes < t.record.live.State().Memory.Size.Bytes() {
+		s.limits.MemoryBytes = t.record.Limits.MemoryBytes // the canister is over its limit: settings_memory.go
+	}
 	hook := t.record.LowMemory
 	if s.limits != t.record.Limits {
 		if r, err = q.limit(t, s.limits); err != nil || r.Status != StatusReplied {
@@ -303,7 +306,7 @@ func (q *request) updateSettings() (Result, error) {
 	// Undo any change that q.limit made to the hook's status. It must be computed once, from the new limit and the new
 	// threshold together.
 	t.record.LowMemory = hook
-	t.record.noteMemory()
+	q.noteMemory(&t.record)
 	if s.controllersGiven {
 		q.noteChange(&t.record, q.from, q.senderVersion(),
 			"controllers_change = record { controllers = "+vecText(s.controllers, principalText)+" }")

@@ -6,11 +6,17 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 // The setting wasm_memory_limit becomes a canister's Limits.MemoryBytes, which is whole pages up to maxMemoryBytes.
 // From Rules5 on it may be any number up to maxMemorySetting, and canister_status reports it as it was given.
+//
+// It may then also be less than the memory's size. Such a canister is over its limit: it keeps its MemoryBytes, and
+// rejects calls of update methods. That ends with a higher limit, or with new code or a snapshot that fits the setting.
 const (
 	maxMemoryBytes   = 4 << 30
 	maxMemorySetting = 1 << 48
@@ -76,6 +82,44 @@ func (p *memorySettings) of(c *canisterRecord) uint64 {
 		return p.list[at].Given
 	}
 	return c.Limits.MemoryBytes
+}
+
+// bound returns the MemoryBytes that a canister's setting asks for. It is less than c.Limits.MemoryBytes if and only if
+// the canister is over its limit.
+func (p *memorySettings) bound(c *canisterRecord) uint64 {
+	given := p.of(c)
+	if given == 0 {
+		return c.Limits.MemoryBytes
+	}
+	return min(given-given%memstore.WasmPageSize, c.Limits.MemoryBytes)
+}
+
+// limitsForNewCode returns the limits under which a canister gets its next module.
+func (p *memorySettings) limitsForNewCode(c *canisterRecord) canister.Limits {
+	l := c.Limits
+	l.MemoryBytes = p.bound(c)
+	return l
+}
+
+// enforce lowers a canister's MemoryBytes to its setting. Its instance must have been created with limitsForNewCode.
+func (p *memorySettings) enforce(c *canisterRecord) {
+	if bound := p.bound(c); bound != c.Limits.MemoryBytes {
+		p.put(memorySetting{Canister: c.ID, Given: p.of(c), Effective: bound})
+		c.Limits.MemoryBytes = bound
+	}
+}
+
+// overMemoryLimit returns the reject for in, if it calls an update method of a canister that is over its limit.
+func (t *turn) overMemoryLimit(in *canister.Input) (_ Result, over bool) {
+	c, settings := &t.record, &t.round.next.memory
+	if in.Entry != canister.EntryUpdate || settings.bound(c) == c.Limits.MemoryBytes {
+		return Result{}, false
+	}
+	if kind, _ := c.live.Module().Program.Method(in.Method); kind != program.Update {
+		return Result{}, false
+	}
+	return rejected(codeError, "canister %q has %d bytes of memory, more than its wasm_memory_limit of %d",
+		c.Name, c.live.State().Memory.Size.Bytes(), settings.of(c)), true
 }
 
 // noteMemorySetting records the wasm_memory_limit that a request has given to a canister, if any.

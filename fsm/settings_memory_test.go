@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister"
 )
 
 func (r *replica) status(n uint64) string {
@@ -65,5 +67,69 @@ func TestStatus_UnderRules5(t *testing.T) {
 			wantParts(t, r.text("canister_metrics", metrics), "instructions = 0")
 			wantRejected(t, r.as([]byte{7}, "canister_metrics", id(n)), codeError, "not a controller")
 		}
+	}
+}
+
+// overLimit returns a replica whose canister "a" has 201 pages of memory, and then got a limit of 10 000 000 bytes.
+func overLimit(t *testing.T, rules Rules) (*replica, Result) {
+	r := puppetsUnder(t, rules)
+	module := puppet(t, `(func (export "canister_update grow") (drop (memory.grow (i32.sub (i32.const 201) (memory.size)))))
+		(func (export "canister_query more") (drop (memory.grow (i32.const 1)))
+			(if (i32.ne (memory.size) (i32.const 202)) (then unreachable)) (call $reply))`)
+	wantStatus(t, r.one(Message{Kind: KindInstall, Canister: "a", Module: module}), StatusReplied)
+	wantStatus(t, r.one(Message{Kind: KindInstall, Canister: "b", Module: module}), StatusReplied)
+	r.one(update("a", "grow", ""))
+	return r, r.set(1, "wasm_memory_limit = opt 10_000_000")
+}
+
+func TestMemoryLimit_BelowTheSizeRejectsUpdates(t *testing.T) {
+	_, old := overLimit(t, Rules4)
+	wantRejected(t, old, codeError, "which is more than")
+
+	r, set := overLimit(t, Rules5)
+	wantStatus(t, set, StatusReplied)
+	r = r.restored(r.cfg)
+	wantParts(t, r.status(1), "wasm_memory_limit = 10000000 : nat")
+	const over = "13172736 bytes of memory, more than its wasm_memory_limit of 10000000"
+	wantRejected(t, r.one(run("a", count+replyCount)), codeError, over)
+	wantNumber(t, r.ends(run("b", ask(1, count+replyCount))), codeError)
+	wantStatus(t, r.one(update("a", "more", "")), StatusReplied)
+	if hook := r.state.canister(1).LowMemory; hook == hookIdle {
+		t.Errorf("the hook is %s", hook)
+	}
+	if refusal := r.Refusal(Code{Canister: "a", Limits: "MemoryBytes=0"}); refusal != "" {
+		t.Errorf("the message would not be proposed: %s", refusal)
+	}
+
+	wantStatus(t, r.set(1, "wasm_memory_limit = opt 13172736"), StatusReplied)
+	wantNumber(t, r.one(run("a", count+replyCount)), 1)
+	wantStatus(t, r.set(1, "wasm_memory_limit = opt 1"), StatusReplied)
+	wantStatus(t, r.one(limits("a", "Fuel=1000000")), StatusReplied)
+	wantRejected(t, r.one(run("a", replyCount)), codeError, "wasm_memory_limit of 1")
+	wantStatus(t, r.one(limits("a", "MemoryBytes=13172736")), StatusReplied)
+	wantNumber(t, r.one(run("a", replyCount)), 1)
+}
+
+func TestMemoryLimit_BelowTheSizeBindsNewCode(t *testing.T) {
+	large := must(canister.ParseWAT([]byte("(module (memory 153))")))
+	for _, way := range []string{"upgrade", "reinstall", "snapshot"} {
+		t.Run(way, func(t *testing.T) {
+			r, _ := overLimit(t, Rules5)
+			wantStatus(t, r.load(1, r.take(1)), StatusReplied)
+			wantRejected(t, r.one(run("a", replyCount)), codeError, "wasm_memory_limit")
+			if way == "snapshot" {
+				wantStatus(t, r.load(1, r.take(2)), StatusReplied)
+			} else {
+				wantParts(t, r.Refusal(Code{Canister: "a", Module: large}), "the limit is 152")
+				wantRejected(t, r.installCode(1, way, large), codeError, "the limit is 152")
+				wantStatus(t, r.installCode(1, way, puppet(t, "")), StatusReplied)
+			}
+			r = r.restored(r.cfg)
+			wantNumber(t, r.one(run("a", count+replyCount)), 1)
+			wantParts(t, r.status(1), "wasm_memory_limit = 10000000 : nat")
+			if c := r.state.canister(1); c.Limits.MemoryBytes != 152<<16 || c.LowMemory != hookIdle {
+				t.Errorf("limits %+v, hook %s", c.Limits, c.LowMemory)
+			}
+		})
 	}
 }

@@ -300,14 +300,19 @@ func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreig
 		return w.refusal("the snapshot has more memory or stable memory than the limits of canister %q allow",
 			c.Name), nil
 	}
-	config := m.canisterConfig(c.Limits, s.Rules)
+	limits := w.next.memory.limitsForNewCode(c)
+	fits := memories[linearMemory].Size.Bytes() <= limits.MemoryBytes
+	if !fits {
+		limits = c.Limits // the canister stays over its limit
+	}
+	config := m.canisterConfig(limits, s.Rules)
 	code := loadPages(m.pages, memories[codeMemory], s.CodeBytes)
 	module, refusal, err := m.compile(code, w.next.limitsFor(KindLimits), config)
 	if err != nil || refusal != "" {
 		return w.refusal("%s", refusal), err
 	}
 	if s.uploaded() {
-		if err := s.checkUploaded(module.Program, c); err != nil {
+		if err := w.checkUploaded(s, module.Program, c); err != nil {
 			return rejected(codeReject, "load_canister_snapshot: %v", err), nil
 		}
 	}
@@ -341,6 +346,9 @@ func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreig
 		c.LowMemory = s.LowMemory
 	}
 	c.Version++
-	c.noteMemory()
+	if fits {
+		w.next.memory.enforce(c)
+	}
+	w.noteMemory(c)
 	return done, nil
 }

@@ -269,7 +269,7 @@ func (p snapshotPart) write(pages *memstore.Store, v memstore.Version) (next, re
 }
 
 // checkUploaded returns the reason why the uploaded snapshot s, whose module is p, cannot be loaded into c, or nil.
-func (s *canisterSnapshot) checkUploaded(p *canister.Program, c *canisterRecord) error {
+func (w *roundWork) checkUploaded(s *canisterSnapshot, p *canister.Program, c *canisterRecord) error {
 	size := s.memories[linearMemory].Size.Bytes()
 	sameType := func(g canister.Global, t program.ValType) bool { return g.Type == byte(t) }
 	switch pages := size / memstore.WasmPageSize; {
@@ -279,7 +279,7 @@ func (s *canisterSnapshot) checkUploaded(p *canister.Program, c *canisterRecord)
 	case pages < p.MemoryMin || pages > p.MemoryMax:
 		return fmt.Errorf("the snapshot's memory has %d pages of 64 KiB, its module needs %d to %d",
 			pages, p.MemoryMin, p.MemoryMax)
-	case s.sets(uploadHasHook) && (s.LowMemory != hookIdle) != c.lowOnMemory(size):
+	case s.sets(uploadHasHook) && (s.LowMemory != hookIdle) != w.lowOnMemory(c, size):
 		return fmt.Errorf("the snapshot's hook status %s contradicts the canister's wasm_memory_threshold", s.LowMemory)
 	}
 	return nil

@@ -122,6 +122,9 @@ func TestICRejectCodes(t *testing.T) {
 	c.want(u.send(u.Sign(probe, envelope.Content{Type: envelope.Query, Canister: probe, Method: "gather",
 		Arg: []byte(strings.Repeat(nested, 8))})), "uncertified 5 IC0525 Composite query calls exceeded")
 	c.want(u.call("gather"), "rejected 5 IC0527 Composite query cannot be called in replicated mode")
+	c.want(u.manage(envelope.Call, "update_settings", "settings = record { wasm_memory_limit = opt (1 : nat) }"), "replied")
+	c.want(u.call("arm"), "rejected 5 IC0539", "Wasm memory limit of 1 bytes. The peak Wasm memory usage was 65536 bytes.")
+	c.want(u.manage(envelope.Call, "update_settings", "settings = record { wasm_memory_limit = opt (0 : nat) }"), "replied")
 	for _, x := range []struct{ method, fields, want string }{
 		{"install_code", upgrade("opt record { wasm_memory_persistence = opt variant { keep } }"), "rejected 5 IC0504"},
 		{"install_code", "mode = 1", "rejected 4 IC0408"},

@@ -69,6 +69,7 @@ const (
 	compositeAsUpdate errorCode = 527
 	methodNotFound    errorCode = 536
 	moduleNotFound    errorCode = 537
+	memoryLimit       errorCode = 539
 )
 
 func (e errorCode) String() string { return fmt.Sprintf("IC%04d", uint32(e)) }
@@ -90,6 +91,8 @@ var helps = map[errorCode]string{
 	moduleNotFound: "Please install code to this canister before calling it." + helpLink + "wasm-module-not-found",
 	instructionLimit: "Try optimizing this method to consume fewer instructions or split the work across multiple " +
 		"messages." + helpLink + "instruction-limit-exceeded",
+	memoryLimit: "Try checking the canister for a possible memory leak or modifying it to use more stable memory " +
+		"instead of Wasm memory." + helpLink + "wasm-memory-limit-exceeded",
 }
 
 // executionError returns the reject for a failed execution. A text that ends in a full stop gets a second one before

@@ -12,8 +12,8 @@ const quoted = `"(?:[^"\\]|\\.)*"`
 // CompositeAsUpdate is the text of the failure of a replicated call of a composite query.
 const CompositeAsUpdate = "Composite query cannot be called in replicated mode"
 
-// systemErrors lists the state machine's own failures. In a wording, ID stands for Call.Canister and $1 for the
-// pattern's group. An empty wording keeps the text.
+// systemErrors lists the state machine's own failures. In a wording, ID stands for Call.Canister and $1 and $2 for
+// the pattern's groups. An empty wording keeps the text.
 var systemErrors = []struct {
 	pattern   *regexp.Regexp
 	code      errorCode
@@ -24,6 +24,14 @@ var systemErrors = []struct {
 		wording: "Canister exceeded the limit of $1 instructions for single message execution."},
 	{pattern: starts(`canister ` + quoted + ` has no module$`), code: moduleNotFound, execution: true,
 		wording: "Attempted to execute a message, but the canister contains no Wasm module."},
+	{pattern: starts(`canister ` + quoted + ` has (\d+) bytes of memory, more than its wasm_memory_limit of (\d+)$`),
+		code: memoryLimit, execution: true,
+		wording: "Canister exceeded its current Wasm memory limit of $2 bytes. The peak Wasm memory usage was $1 bytes. " +
+			"If the canister reaches 4GiB, then it may stop functioning and may become unrecoverable. " +
+			"Please reach out to the canister owner to investigate the reason for the increased memory usage. " +
+			"It might be necessary to move data from the Wasm memory to the stable memory. " +
+			"If such high Wasm memory usage is expected and safe, then the developer can increase " +
+			"the Wasm memory limit in the canister settings."},
 	{pattern: starts(`the canister did not reply$`), code: didNotReply, wording: "Canister ID did not reply to the call"},
 	{pattern: starts(`there is no canister ([a-z0-9-]+)$`), code: notFound, wording: "Canister $1 not found"},
 	{pattern: starts(`there is no canister ` + quoted + `$`), code: notFound, wording: "Canister ID not found"},
@@ -92,7 +100,7 @@ func (c Call) System(code uint32, text string) Reject {
 		if m == nil {
 			continue
 		}
-		wording := strings.NewReplacer("ID", c.Canister, "$1", m[len(m)-1]).Replace(e.wording)
+		wording := strings.NewReplacer("ID", c.Canister, "$1", m[min(1, len(m)-1)], "$2", m[len(m)-1]).Replace(e.wording)
 		switch {
 		case e.execution:
 			return c.executionError(e.code, wording)
