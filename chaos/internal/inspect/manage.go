@@ -138,7 +138,7 @@ func (p *probe) invalidChanges(site []byte) []request {
 		change("/limits", "MemoryBytes=64 KiB").fails("bytes of memory, which is more than"),
 		change("/limits", "").fails("no limit is named"),
 		change("/limits", "Fuel=0").fails("Fuel"),
-		settings("wasm_memory_limit = opt (65536 : nat)").fails("bytes of memory, which is more than"),
+		settings("wasm_memory_limit = opt (99999999999999999999 : nat)").fails("is too much"),
 		settings("instruction_limit = opt (99999999999999999999 : nat)").fails("is too much"),
 		settings("compute_allocation = opt (101 : nat)").fails("must be at most"),
 		snapshot("load_canister_snapshot", []byte("x")).fails("too short"),
