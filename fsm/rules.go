@@ -72,6 +72,7 @@ const (
 	//	heartbeats in an idle cluster      heartbeat.go
 	//	canister logs, management queries  canisterlog.go, management_query.go
 	//	uploads of snapshots               snapshots_upload.go
+	//	globals in a snapshot's metadata   snapshots_globals.go
 	//	requests after a clock jump        request_clock.go
 	Rules5 Rules = 5
 

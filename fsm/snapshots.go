@@ -311,7 +311,15 @@ func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreig
 	if err != nil || refusal != "" {
 		return w.refusal("%s", refusal), err
 	}
+	globals := s.Globals
 	if s.uploaded() {
+		var match bool
+		if globals, match, err = s.uploadedGlobals(module.Program); err != nil {
+			return Result{}, fmt.Errorf("round %d: load snapshot into canister %s: %w", w.next.Round, c.Name, err)
+		} else if !match {
+			return rejected(codeReject, "load_canister_snapshot: the snapshot's %d globals do not match "+
+				"the exported and mutable globals of its module", len(s.Globals)), nil
+		}
 		if err := w.checkUploaded(s, module.Program, c); err != nil {
 			return rejected(codeReject, "load_canister_snapshot: %v", err), nil
 		}
@@ -321,7 +329,7 @@ func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreig
 			return Result{}, fmt.Errorf("round %d: copy snapshot for canister %s: %w", w.next.Round, c.Name, err)
 		}
 	}
-	state := canister.State{Memory: memories[linearMemory], Stable: memories[stableMemory], Globals: s.Globals,
+	state := canister.State{Memory: memories[linearMemory], Stable: memories[stableMemory], Globals: globals,
 		CertifiedData: s.CertifiedData}
 	live, err := canister.Restore(config, module, state)
 	if trap, ok := errors.AsType[systemapi.Trap](err); ok && s.uploaded() { // the module has never been instantiated

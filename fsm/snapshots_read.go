@@ -60,6 +60,10 @@ func (q *request) readSnapshotMetadata() (Result, error) {
 	if s == nil {
 		return r, nil
 	}
+	globals, err := q.listedGlobals(s)
+	if err != nil {
+		return Result{}, err
+	}
 	timer := "inactive"
 	if s.Timer != 0 {
 		timer = fmt.Sprint("active = ", s.Timer)
@@ -75,7 +79,7 @@ func (q *request) readSnapshotMetadata() (Result, error) {
   wasm_module_size = %d; globals = %s; wasm_memory_size = %d; stable_memory_size = %d; wasm_chunk_store = %s;
   canister_version = %d; certified_data = %s; global_timer = %s;
   on_low_wasm_memory_hook_status = %s })`,
-		s.source(), uint64(s.Time), s.CodeBytes, vecText(s.Globals, globalText), s.memories[linearMemory].Size.Bytes(),
+		s.source(), uint64(s.Time), s.CodeBytes, vecText(globals, globalText), s.memories[linearMemory].Size.Bytes(),
 		s.memories[stableMemory].Size.Bytes(), vecText(s.Chunks, func(c chunk) string { return chunkHash(c.Hash[:]) }),
 		s.Version, blobText(s.CertifiedData), optional(uploadHasTimer, timer), optional(uploadHasHook, s.LowMemory.String())),
 		types)

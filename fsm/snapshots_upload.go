@@ -20,8 +20,8 @@ import (
 // the new pages. Its module is validated, and compared with the metadata, only when it is loaded.
 
 const (
-	// maxSnapshotGlobals bounds the globals of an uploaded snapshot: those of a module, and its clock.
-	maxSnapshotGlobals = 1001
+	// maxSnapshotGlobals bounds the globals of an uploaded snapshot: those of a module, its clock and the counter.
+	maxSnapshotGlobals = 1002
 	// maxCertifiedBytes is the limit of ic0.certified_data_set.
 	maxCertifiedBytes = 32
 )
@@ -271,11 +271,7 @@ func (p snapshotPart) write(pages *memstore.Store, v memstore.Version) (next, re
 // checkUploaded returns the reason why the uploaded snapshot s, whose module is p, cannot be loaded into c, or nil.
 func (w *roundWork) checkUploaded(s *canisterSnapshot, p *canister.Program, c *canisterRecord) error {
 	size := s.memories[linearMemory].Size.Bytes()
-	sameType := func(g canister.Global, t program.ValType) bool { return g.Type == byte(t) }
 	switch pages := size / memstore.WasmPageSize; {
-	case !slices.EqualFunc(s.Globals, p.Globals, sameType):
-		return fmt.Errorf("the snapshot's %d globals do not match the %d mutable globals of its module",
-			len(s.Globals), len(p.Globals))
 	case pages < p.MemoryMin || pages > p.MemoryMax:
 		return fmt.Errorf("the snapshot's memory has %d pages of 64 KiB, its module needs %d to %d",
 			pages, p.MemoryMin, p.MemoryMax)
