@@ -3,16 +3,11 @@ package clustertest
 import (
 	"testing"
 	"time"
-
-	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 // A heartbeat runs once a second without clients. Its calls cause no further heartbeats, so the run comes to rest, and
 // its property is judged.
 func TestHeartbeatsWithoutClients(t *testing.T) {
-	if fsm.NewestRules < fsm.Rules5 {
-		t.Skip("needs rule set 5")
-	}
 	onBothLayers(t, func(t *testing.T, layer Layer) {
 		o := counter(layer)
 		o.Programs, o.Without = []Program{{Path: "testdata/heartbeat.wat"}}, []string{"clock"}

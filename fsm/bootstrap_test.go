@@ -123,7 +123,7 @@ func TestACanisterKeepsItsRules(t *testing.T) {
 func TestUnknownRulesStopTheMachine(t *testing.T) {
 	r := newReplica(t, Config{})
 	before := r.Latest()
-	round := &Round{Messages: []Message{Charter{Cluster: ClusterIdentity{1}, Rules: Rules5 + 1}.Message()}}
+	round := &Round{Messages: []Message{Charter{Cluster: ClusterIdentity{1}, Rules: NewestRules + 1}.Message()}}
 	data, err := round.Encode()
 	if err != nil {
 		t.Fatal(err)

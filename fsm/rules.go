@@ -49,7 +49,7 @@ const (
 	//	deposits at the cycles ledger      cyclesledger.go
 	//	management methods                 managementMethods4
 	Rules4 Rules = 4
-	// Rules5 follows the Internet Computer more closely. It is incomplete, so clusters do not adopt it.
+	// Rules5 follows the Internet Computer more closely:
 	//
 	//	cycles after an answer             canister/systemapi/cycles.go
 	//	guards of upgrades                 management_install.go, lifecycle.go
@@ -77,7 +77,7 @@ const (
 	Rules5 Rules = 5
 
 	// NewestRules is the newest rule set that this program implements.
-	NewestRules = Rules4
+	NewestRules = Rules5
 )
 
 // NewestLimits returns the default limits of a cluster bootstrapped under NewestRules.
@@ -100,7 +100,7 @@ func checkRules(rules Rules) error {
 	switch {
 	case rules == 0:
 		return fmt.Errorf("rule set 0: rule sets are numbered from %d", Rules1)
-	case rules > Rules5: // tests use Rules5 while it is incomplete; no replica announces or proposes it
+	case rules > NewestRules:
 		return &snapshot.VersionError{What: "the cluster's rule set", Version: uint64(rules), Known: fmt.Sprintf("versions %d to %d", Rules1, NewestRules)}
 	}
 	return nil

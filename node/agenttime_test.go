@@ -24,9 +24,6 @@ func (c *cluster) commitRoundAt(clock time.Time) {
 
 // The clock was a year ahead for one round. Agents work, and every kind of certificate has the corrected time.
 func TestICAfterAClockJump(t *testing.T) {
-	if fsm.NewestRules < fsm.Rules5 {
-		t.Skip("needs rule set 5")
-	}
 	c := startCluster(t, 1, nil)
 	c.installProbe(c.client())
 	u, began := c.user(0, alice), time.Now()

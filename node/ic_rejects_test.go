@@ -105,9 +105,6 @@ func TestICRejectTexts(t *testing.T) {
 
 // The failures that rule set 5 adds or gives other reject codes have the Internet Computer's error codes.
 func TestICRejectCodes(t *testing.T) {
-	if fsm.NewestRules < fsm.Rules5 {
-		t.Skip("needs rule set 5")
-	}
 	c := startCluster(t, 1, nil)
 	module := c.installFailing(c.client())
 	u := c.user(0, nil)

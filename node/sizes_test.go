@@ -5,15 +5,11 @@ import (
 	"os"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 )
 
 // The largest call and the largest reply of a query work with default limits, also after all replicas have restarted.
 func TestLargestMessages(t *testing.T) {
-	if fsm.NewestRules < fsm.Rules5 {
-		t.Skip("needs rule set 5")
-	}
 	const largestCall, largestReply = 10<<20 - uint32(len("measure")), 3 << 20
 	size := func(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
 	c := startCluster(t, 3, func(cfg *Config) { steady(cfg); cfg.CheckpointEvery = 2 })

@@ -11,7 +11,6 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 )
 
@@ -52,9 +51,6 @@ func TestUpgrades(t *testing.T) {
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
 		commit, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(env.WorkDir), "script-"), "-")
-		if commit == "ccafad55" && fsm.NewestRules < fsm.Rules5 {
-			env.T().Skip("needs rule set 5")
-		}
 		old := filepath.Join(dir, "cluster-"+commit)
 		env.Setenv("OLD", old)
 		build := exec.Command("sh", "-ec", `[ -x "$1" ] && exit; git -C ../.. archive "$0" | tar -xC "$2"; go build -C "$2" -o "$1" ./cmd/cluster`, commit, old, t.TempDir())
