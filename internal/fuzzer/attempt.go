@@ -2,7 +2,6 @@ package fuzzer
 
 import (
 	"bytes"
-	"math/big"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -13,13 +12,17 @@ import (
 type watch struct {
 	center int
 	result fsm.Result
+	// refused is set if the result is an error.
+	refused bool
 }
 
 // answered records the result of a user's call.
 func (r *runner) answered(center int, result *fsm.Result) {
+	before := r.stats.centers[center].Succeeded
 	r.stats.answered(center, result)
 	if center == r.watch.center {
 		r.watch.result = *result
+		r.watch.refused = result.Status != fsm.StatusPending && r.stats.centers[center].Succeeded == before
 	}
 }
 
@@ -29,57 +32,103 @@ type tried struct {
 	reply   []byte
 	failed  bool
 	outcome *milestone
+	path    uint32 // see coverage
+	gaps    []gap
+	// closeness says how nearly a failed call passed its last comparison of amounts, as in gap.
+	closeness float64
+}
+
+// checks says after which steps a walk checks the invariants. A check takes about as long as a call.
+type checks uint8
+
+const (
+	checkAlways  checks = iota
+	checkNothing        // the steps were checked before, or are undone at once
+	// checkSuccess leaves out most checks after a refusal, which is undone. Refusals that reach new code are checked.
+	checkSuccess
+	checkMeasured // like checkNothing, but steps that reach new code are checked
+)
+
+func (w *walker) skipsChecks() bool {
+	c := w.coverage
+	w.checksFrom = len(c.comparisons)
+	if w.unchecked && c.novelty == nothingNew {
+		return true
+	}
+	switch w.checks {
+	case checkAlways:
+		return false
+	case checkNothing:
+		return true
+	case checkMeasured:
+		c.tracing = c.tracing && c.novelty == nothingNew // the invariants' comparisons are not wanted
+		return c.novelty == nothingNew
+	}
+	return w.watch.refused && c.novelty == nothingNew && !w.generator.withProbability(10)
 }
 
 // send applies the call d and the deliveries that follow, and reports whether it failed.
-func (w *walker) send(d *draft) (failed bool, err error) {
+func (w *walker) send(d *draft, c checks) (failed bool, err error) {
 	center := d.target.center
+	defer func() { w.checks, w.coverage.tracing, w.coverage.method = checkAlways, false, 0 }()
 	if w.paused(center) {
 		return true, errCutShort
 	}
 	before := w.stats.centers[center].Succeeded
-	w.watch = watch{center: center}
+	w.watch, w.checks, w.coverage.path, w.coverage.method = watch{center: center}, c, 0, 1<<(center%32)
 	if err = w.step(d.step); err == nil && !d.target.query {
 		err = w.settle(maxSettle)
 	}
-	return w.stats.centers[center].Succeeded == before || isNegative(w.watch.result.Reply), err
+	return w.stats.centers[center].Succeeded == before || w.isNegative(w.watch.result.Reply), err
 }
 
 // isNegative reports whether a reply is false or a null option. Many methods report a refusal that way.
-func isNegative(reply []byte) bool {
+func (w *walker) isNegative(reply []byte) bool {
 	if !bytes.HasSuffix(reply, []byte{0}) || len(reply) > maxHarvestBytes {
 		return false
 	}
-	parts, err := candid.Parts(nil, reply)
-	return err == nil && len(parts) == 1 && (parts[0].Type.Kind == candid.Bool || parts[0].Type.Kind == candid.Opt)
+	parts := w.stats.messages.decode(reply).parts
+	return len(parts) == 1 && (parts[0].Type.Kind == candid.Bool || parts[0].Type.Kind == candid.Opt)
 }
 
-// askQuery runs a query, and returns its reply. It leaves the sequence as it was, since a query changes nothing.
-func (w *walker) askQuery(query *draft) (*valueList, error) {
+// askQuery runs a query, and returns the values in its reply. It leaves the sequence as it was, since a query changes
+// nothing.
+func (w *walker) askQuery(query *draft) ([]fact, error) {
 	if w.paused(query.target.center) {
 		return nil, nil
 	}
 	before := w.position
-	failed, err := w.send(query)
+	failed, err := w.send(query, checkAlways)
 	if err != nil {
 		return nil, err
 	}
 	w.position = before
 	query.record(&w.generator.valuer, !failed)
-	return (*valueList)(nil).withMessage(w.watch.result.Reply), nil
+	w.learnLinks(query, !failed)
+	return w.stats.messages.facts(w.watch.result.Reply), nil
 }
 
 // try makes the call d. If that fails, try goes back to the state w.pinned.
 func (w *walker) try(d *draft) (t tried, err error) {
-	if t.failed, err = w.send(d); err != nil {
+	c := w.coverage
+	c.tracing, c.comparisons, w.checksFrom = true, c.comparisons[:0], 0
+	if t.failed, err = w.send(d, checkSuccess); err != nil {
 		return t, err
 	}
 	t.call, t.reply, t.outcome = d, w.watch.result.Reply, w.outcomeOf(d.target, &w.watch.result, t.failed)
 	if !t.failed {
+		w.findAmountSites(c.comparisons, t)
+		t.path, t.gaps = c.path, w.gapsIn(c.comparisons[w.checksFrom:])
 		return t, nil
 	}
-	w.refusal = (*valueList)(nil).withMessage(t.reply)
-	if err = w.undo(); err == nil && w.reach(t.outcome) && len(d.decisions) > 0 {
+	for _, comparison := range slices.Backward(c.comparisons[:w.checksFrom]) {
+		if g, ok := w.gapOf(comparison); ok {
+			t.closeness = g.closeness
+			break
+		}
+	}
+	w.refusal = t.reply
+	if err = w.undo(); err == nil && w.reachError(t) {
 		t.outcome.call = d
 	}
 	return t, err
@@ -107,21 +156,21 @@ func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err e
 			return best, err
 		}
 		base = first
-	} else if known := w.rare(w.methods[m.center].outcomes); known != nil && g.withProbability(20) {
-		base = known.call
+	} else if record := &w.methods[m.center]; len(record.examples) == 0 && g.withProbability(50) {
+		if known := w.rare(record.outcomes); known != nil && known.call != nil && known.call.target == m {
+			base = known.call
+		}
 	}
 	for left := w.tries; left > 0; left-- {
-		d, err := w.newDraft(m, base, goal)
-		if err != nil {
-			return best, err
-		}
-		if best.call != nil && d.sameCall(&best.call.step) {
-			continue
-		}
-		t, err := w.try(d)
+		t, err := w.tryVariation(m, base, best, goal)
 		if err != nil {
 			return t, err
 		}
+		d := t.call
+		if d == best.call {
+			continue
+		}
+		w.learnLinks(d, !t.failed)
 		if !t.failed && d.isTrifling() && (best.call != nil || left > 1) && g.withProbability(70) {
 			d.record(&g.valuer, false)
 			if err := w.undo(); err != nil {
@@ -132,10 +181,7 @@ func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err e
 		d.record(&g.valuer, !t.failed && !d.isTrifling() || t.failed && w.isFrontier(t.outcome) && t.outcome.hits < 500)
 		advanced := best.call != nil && (!t.failed || t.outcome.beyond(best.outcome))
 		if best.call != nil {
-			// Give up sooner on an error that other arguments seldom avoid.
-			if best.outcome.escapes.add(advanced); best.outcome.escapes.estimate() < 0.04 {
-				left -= 2
-			}
+			best.outcome.escapes.add(advanced)
 		}
 		if !t.failed {
 			return t, nil
@@ -143,8 +189,12 @@ func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err e
 		if advanced {
 			left = w.tries + 1
 		}
-		if best.call == nil || advanced || t.outcome == best.outcome {
+		if best.call == nil || advanced || t.outcome == best.outcome && t.closeness >= best.closeness &&
+			!d.sameCall(&best.call.step) {
 			best = t
+		}
+		if g.Float64() > 0.2+6*best.outcome.escapes.estimate() {
+			break // other arguments seldom avoid this error
 		}
 		if base = best.call; g.withProbability(30) {
 			base = nil
@@ -156,35 +206,60 @@ func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err e
 	return best, nil
 }
 
+// tryVariation tries a call of m: one that gets the failed call best past its check, a variation of base, or a new one.
+// It returns best if it comes up with the same call.
+func (w *walker) tryVariation(m *method, base *draft, best tried, goal *history) (_ tried, err error) {
+	g, examples := &w.generator, w.methods[m.center].examples
+	if best.call != nil && g.Float64() < min(0.02+best.outcome.blame.total.estimate(), 0.6) {
+		if t, err := w.passCheck(best); err != nil || t.call != best.call {
+			return t, err
+		}
+	}
+	var example, d *draft
+	if base == nil && len(examples) > 0 && g.withProbability(w.copies) {
+		example = pick(&g.valuer, examples)
+	}
+	if example != nil && example.target == m { // the methods of created canisters share records
+		d, err = w.adapted(example, goal)
+	} else {
+		d, err = w.newDraft(m, base, goal)
+	}
+	if err != nil || best.call != nil && d.sameCall(&best.call.step) {
+		return best, err
+	}
+	return w.try(d)
+}
+
 // maxRemedies limits the remedies that one attempt applies.
-const maxRemedies = 6
+const maxRemedies = 8
 
 // attempt tries to make a successful call of m, and reports whether it did. If no variation of the call succeeds, it
 // applies remedies, which nest up to the given depth. goal, if not nil, is the failed call for which this one is a
 // remedy.
 func (w *walker) attempt(m *method, goal *history, depth int) (bool, error) {
 	g := &w.generator
-	prospect := w.prospect(m)
+	keys := w.prospectKeys(m)
 	first := w.resumed
 	w.resumed = nil
 	best, err := w.vary(m, first, goal)
 	for n, left := 0, depth; err == nil && best.failed && len(w.updates) > 0 && left > 0 && n < maxRemedies; n++ {
-		if g.Float64() > 0.15+4*best.outcome.remedies.total.estimate() {
+		if !w.insists && g.Float64() > 0.05+3*best.outcome.remedies.total.estimate() {
 			break
 		}
-		before := best.outcome
-		if best, err = w.remedy(best, goal, depth-1); best.outcome == before {
+		before := best
+		if best, err = w.remedy(best, goal, depth-1); best.outcome == before.outcome &&
+			best.closeness <= before.closeness {
 			left--
 		}
 	}
 	if err != nil {
 		return false, err
 	}
-	switch prospect.add(!best.failed || best.outcome.hits < rareHits); {
+	switch w.countAttempt(keys, !best.failed || best.outcome.hits < rareHits); {
 	case !best.failed:
 		return w.accept(best, goal != nil)
 	case goal == nil && g.withProbability(w.keptFailures): // a refusal can leave changes behind
-		_, err = w.send(best.call)
+		err = w.happen(best.call.step)
 	}
 	w.methods[m.center].failures++
 	return false, err
@@ -209,9 +284,12 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 	w.nested = append(w.nested, before)
 	defer func() { w.nested = w.nested[:len(w.nested)-1] }()
 	if option == len(w.updates) {
-		err = w.wait()
+		w.pinned = before
+		if applied, err = w.waitFor(t.call); err == nil && !applied && g.withProbability(30) {
+			applied, err = true, w.wait()
+		}
 	} else {
-		applied, err = w.attempt(w.updates[option], t.asGoal(), depth)
+		applied, err = w.attempt(w.updates[option], w.asGoal(t), depth)
 	}
 	next := t
 	if err == nil && applied {
@@ -220,8 +298,9 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 	if err != nil {
 		return t, err
 	}
-	helped := !next.failed || next.outcome.fuel > t.outcome.fuel
-	if applied || g.withProbability(30) {
+	helped := !next.failed || next.outcome.fuel > t.outcome.fuel ||
+		next.outcome == t.outcome && t.closeness > 0 && next.closeness > 1.02*t.closeness
+	if applied || option == len(w.updates) || g.withProbability(30) {
 		remedies.record(&g.valuer, option, nil, helped)
 	}
 	if helped {
@@ -236,31 +315,37 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 }
 
 // asGoal returns the caller and the values of a failed call, as a model for its remedy.
-func (t *tried) asGoal() *history {
+func (w *walker) asGoal(t tried) *history {
 	caller := fact{class: classPrincipal, encoded: appendContents(nil, classPrincipal, t.call.caller)}
-	return &history{call: t.call, facts: append(factsOf(t.call.arg), caller, caller)}
+	return &history{call: t.call, facts: append(slices.Clip(w.stats.messages.facts(t.call.arg)), caller, caller)}
 }
 
 // accept ends an attempt with the successful call t, and reports whether a successful call remains. It may first push
 // one of its integers to a limit, or make the call again without waiting for its end.
 func (w *walker) accept(t tried, isRemedy bool) (_ bool, err error) {
 	g := &w.generator
-	if t.outcome.hits < rareHits || g.withProbability(8) {
+	if t.outcome.hits < rareHits || g.withProbability(2) {
 		if t, err = w.probe(t); err != nil || t.failed {
 			return false, err
 		}
 	}
-	if g.withProbability(w.extremes) || (isRemedy || t.outcome.hits < 4*rareHits) && g.withProbability(45) {
-		if t, err = w.extreme(t); err != nil || t.failed {
-			return false, err
-		}
+	if w.extremes == 100 {
+		t, err = w.extreme(t, true)
+	} else if g.withProbability(w.extremes) || (isRemedy || t.outcome.hits < 4*rareHits) && g.withProbability(45) {
+		t, err = w.extreme(t, false)
+	}
+	if err != nil || t.failed {
+		return false, err
 	}
 	deliveries := w.trace.len() - w.pinned.trace.len() - 1
 	if w.succeeded(t); isRemedy {
 		return true, nil
 	}
 	if deliveries == 0 || !g.withProbability(w.overlaps) {
-		return true, w.look()
+		if g.withProbability(30) {
+			err = w.look()
+		}
+		return true, err
 	}
 	if err = w.undo(); err == nil {
 		err = w.step(t.call.step)
@@ -292,6 +377,7 @@ func (w *walker) probe(t tried) (tried, error) {
 		if err != nil {
 			return t, err
 		}
+		w.learnLinks(d, !next.failed)
 		if d.record(&w.generator.valuer, !next.failed); !next.failed && w.generator.withProbability(50) {
 			t = next
 		}
@@ -300,50 +386,4 @@ func (w *walker) probe(t tried) (tried, error) {
 		return t, err
 	}
 	return w.try(t.call)
-}
-
-// look asks a few queries, whose replies are values for later calls and may have peaks.
-func (w *walker) look() error {
-	for range (len(w.queries) + 2) / 3 {
-		query, err := w.newDraft(pick(&w.generator.valuer, w.queries), nil, w.history)
-		if err != nil {
-			return err
-		}
-		reply, err := w.askQuery(query)
-		if err != nil {
-			return err
-		}
-		if reply != nil {
-			w.values = w.values.withMessage(reply.message)
-			w.notePeaks(query.target, reply.facts())
-		}
-	}
-	return nil
-}
-
-// succeeded adds a successful call to the history, and counts its milestones.
-func (w *walker) succeeded(t tried) {
-	reply := (*valueList)(nil).withMessage(t.reply).facts()
-	h := &history{call: t.call, older: w.history, length: 1,
-		facts: slices.Concat((*valueList)(nil).withMessage(t.call.arg).facts(), reply)}
-	if h.older != nil {
-		h.length += h.older.length
-	}
-	w.history = h
-	for _, c := range t.call.decisions {
-		if c.integer.end > 0 && candid.Integer(c.integer.kind, c.encoded).Cmp(big.NewInt(100*trifle)) > 0 {
-			c.slot.large = true
-		}
-	}
-	w.methods[t.call.target.center].successes++
-	for i := range w.methods {
-		if m := &w.methods[i]; m.failures > 0 && w.generator.withProbability(50) {
-			m.failures--
-		}
-	}
-	if w.reach(t.outcome) && len(t.call.decisions) > 0 {
-		t.outcome.call = t.call
-	}
-	w.notePair()
-	w.notePeaks(t.call.target, reply)
 }

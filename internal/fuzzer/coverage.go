@@ -25,12 +25,26 @@ type coverage struct {
 	// countClass) that the edge has had.
 	seen  map[*canister.Module][]byte
 	total *totalCoverage
+	// origins has, for each module, the origin of each edge. discoveries counts the executions that took a new edge.
+	origins     map[*canister.Module][]origin
+	discoveries uint32
+	discovered  bool // in the current execution
+	// method is the bit of the method that a walk is calling (see origin), or 0.
+	method uint32
+	// path tells apart the ways through that method. It is the latest discovery among the edges that were taken since
+	// the walk reset it, since the edges that are found last are the most special. Edges that many methods take are
+	// libraries', and do not count.
+	path uint32
 	// novelty is the highest novelty of any execution since the worker last reset it.
 	novelty novelty
 	// While tracing is set, the operands of the comparisons that canisters execute are appended to comparisons.
 	tracing     bool
 	comparisons []program.Comparison
 }
+
+// origin says when an edge was first taken, as a value of coverage.discoveries, and which methods have taken it in
+// walks. Methods whose cost centers are equal modulo 32 share a bit.
+type origin struct{ discovery, methods uint32 }
 
 // maxTraced limits the comparisons recorded for one sequence.
 const maxTraced = 1 << 16
@@ -55,7 +69,7 @@ func (c *coverage) Observe(m *canister.Module, t program.Trace) {
 	seen := c.seen[m]
 	if seen == nil {
 		seen = make([]byte, len(t.Counters))
-		c.seen[m] = seen
+		c.seen[m], c.origins[m] = seen, make([]origin, len(seen))
 	}
 	for at := 0; at < len(seen); at += len(zeros) {
 		chunk := t.Counters[at:min(at+len(zeros), len(seen))]
@@ -64,18 +78,32 @@ func (c *coverage) Observe(m *canister.Module, t program.Trace) {
 			clear(chunk)
 		}
 	}
+	if c.discovered {
+		c.discoveries, c.discovered = c.discoveries+1, false
+	}
 }
 
 // take merges hit counters of the module m into seen, which holds the countClass bits seen so far for the same edges.
 // It raises c.novelty for a new edge or a new bit. The parameter first is the number of the edge that counters[0]
 // counts.
 func (c *coverage) take(m *canister.Module, first int, counters, seen []byte) {
+	origins := c.origins[m][first:]
 	for i := 0; i < len(counters); i++ {
 		if i%8 == 0 && i+8 <= len(counters) && binary.LittleEndian.Uint64(counters[i:]) == 0 {
 			i += 7
 			continue
 		}
 		class := countClass[counters[i]]
+		if class == 0 {
+			continue
+		}
+		o := &origins[i]
+		if o.methods |= c.method; o.discovery == 0 {
+			o.discovery, c.discovered = c.discoveries+1, true
+		}
+		if o.discovery > c.path && bits.OnesCount32(o.methods) <= 2 {
+			c.path = o.discovery
+		}
 		if class&^seen[i] == 0 {
 			continue
 		}

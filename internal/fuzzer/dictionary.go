@@ -65,7 +65,7 @@ type valueList struct {
 	message []byte
 	older   *valueList
 	length  int
-	decoded []fact // see facts
+	decoded []fact // set once the message was searched for facts
 }
 
 const (

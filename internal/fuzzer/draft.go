@@ -1,6 +1,7 @@
 package fuzzer
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math/big"
 	"slices"
@@ -15,6 +16,41 @@ type draft struct {
 	decisions []decision
 }
 
+// with returns a copy of the call in which decision i has another value. The first decision is the caller.
+func (d *draft) with(i int, encoded []byte) *draft {
+	changed, at := &draft{step: d.step, target: d.target, decisions: slices.Clone(d.decisions)}, d.decisions[i].at
+	switch changed.decisions[i].encoded = encoded; {
+	case i == 0:
+		changed.caller = contents(classPrincipal, encoded)
+	case at.end == 0:
+		changed.cycles = binary.LittleEndian.Uint64(encoded)
+	default:
+		changed.arg = slices.Concat(d.arg[:at.start], encoded, d.arg[at.end:])
+		for j := i; j < len(d.decisions); j++ {
+			if other, growth := &changed.decisions[j].at, len(changed.arg)-len(d.arg); other.end > 0 {
+				if other.end += growth; j > i {
+					other.start += growth
+				}
+			}
+		}
+	}
+	return changed
+}
+
+func (d *draft) integer(i int) *big.Int {
+	return candid.Integer(d.decisions[i].at.kind, d.decisions[i].encoded)
+}
+
+func (d *draft) withInteger(i int, n *big.Int) *draft {
+	return d.with(i, candid.AppendInteger(nil, d.decisions[i].at.kind, n))
+}
+
+// hasAmount reports whether the call has an integer in a slot for amounts.
+func (d *draft) hasAmount() bool { return slices.ContainsFunc(d.decisions, decision.isAmount) }
+
+func (c decision) isInteger() bool { return c.class == classInteger }
+func (c decision) isAmount() bool  { return c.isInteger() && c.slot.large }
+
 // decision is the option chosen for a slot, and the value that it gave. encoded is nil if the option alone decides, as
 // for the case of a variant.
 type decision struct {
@@ -23,8 +59,10 @@ type decision struct {
 	encoded []byte
 	// kept is set if the decision was copied from the draft that this one varies.
 	kept bool
-	// integer is the value's place in the argument, if it is an integer.
-	integer field
+	// class is that of the value, and at is its place in the argument. Both are zero for a record or an option alone.
+	// The caller and the cycles have no place.
+	class class
+	at    field
 }
 
 // record counts the call's result in the slots that were decided anew.
@@ -42,8 +80,8 @@ const trifle = 100
 // isTrifling reports whether the call has a tiny number in a slot for amounts. Such calls succeed easily, and lead
 // nowhere.
 func (d *draft) isTrifling() bool {
-	for _, c := range d.decisions {
-		if c.integer.end > 0 && c.slot.large && c.integer.get(d.arg).CmpAbs(big.NewInt(trifle)) <= 0 {
+	for i, c := range d.decisions {
+		if c.isAmount() && d.integer(i).CmpAbs(big.NewInt(trifle)) <= 0 {
 			return true
 		}
 	}
@@ -57,6 +95,10 @@ type drafter struct {
 	draft
 	// keep holds the decisions to copy from an earlier draft.
 	keep []decision
+	// adapts is set if keep is from another state, so that links override it.
+	adapts bool
+	// anchors are the moves from which links have taken values.
+	anchors []*history
 	// model is an earlier successful call. Several fields may be copied from it, so that they stay related.
 	model *history
 	// directed is set if the call serves the model, and so takes more from it.
@@ -92,16 +134,29 @@ func (w *walker) newDraft(m *method, base *draft, goal *history) (*draft, error)
 	return &d.draft, d.err
 }
 
+// adapted generates a call of m after the example of one that succeeded in another state.
+func (w *walker) adapted(example *draft, goal *history) (*draft, error) {
+	d := &drafter{valuer: &w.generator.valuer, w: w, model: goal, directed: goal != nil, adapts: true}
+	for _, c := range example.decisions {
+		if !d.withProbability(25) {
+			d.keep = append(d.keep, c)
+		}
+	}
+	d.generate(example.target)
+	return &d.draft, d.err
+}
+
 func (d *drafter) generate(m *method) {
 	d.target, d.step = m, step{action: actCall, canister: m.canister, method: m.name}
 	if d.model == nil {
-		d.model = d.w.recentCall()
+		d.model = d.w.recentMove()
 	}
 	root := mix(uint64(m.center), uint64(candid.Hash(m.name))) // the methods of created canisters share centers
 	if d.parent != nil {
 		d.caller = d.parent.caller
 	} else {
-		d.caller = d.decide(mix(root, pathCaller), d.favoring(callerOfModel, callerPriors[:]), d.callerFrom)
+		d.caller = contents(classPrincipal, d.decide(spot{path: mix(root, pathCaller), class: classPrincipal},
+			d.favoring(callerOfModel, callerPriors[:]), d.callerFrom))
 	}
 	if d.valuer.canister = m.canister; d.w.generator.pays(m) {
 		d.attachCycles(mix(root, pathCycles))
@@ -116,7 +171,7 @@ func (d *drafter) generate(m *method) {
 	}
 	if d.room < argumentValues/2 && !decodes(d.arg) {
 		d.arg = d.argument(m)
-		d.decisions = slices.DeleteFunc(d.decisions, func(c decision) bool { return c.integer.end > 0 })
+		d.decisions = slices.DeleteFunc(d.decisions, func(c decision) bool { return c.at.end > 0 })
 	}
 }
 
@@ -132,28 +187,43 @@ func (d *drafter) favoring(option int, priors []float64) []float64 {
 func (d *drafter) attachCycles(path uint64) {
 	if !isCanister(d.caller) {
 		d.caller = pick(d.valuer, payers)
+		d.decisions[0].encoded = appendContents(nil, classPrincipal, d.caller)
 	}
-	encoded := d.decideInteger(candid.Nat64, spot{path: path})
+	encoded := d.decideInteger(spot{path: path, class: classInteger, kind: candid.Nat64})
 	if d.cycles = binary.LittleEndian.Uint64(encoded); d.cycles == 0 || d.withProbability(20) {
 		d.cycles = d.w.generator.cycles()
+		d.decisions[len(d.decisions)-1].encoded = binary.LittleEndian.AppendUint64(nil, d.cycles)
 	}
 }
 
-// decide makes the decision of the slot with the given path, and returns its value. from returns the value that an
-// option gives, or nil if it has none now; option 0 always has one. If from is nil, only the option is chosen.
-func (d *drafter) decide(path uint64, priors []float64, from func(s *slot, option int) []byte) []byte {
-	s := d.w.slots[path]
+// optionLinked is the option of a decision that a link has made.
+const optionLinked = -1
+
+// decide makes the decision of the slot at a spot, and returns its value. from returns the value that an option gives,
+// or nil if it has none now; option 0 always has one. If from is nil, only the option is chosen.
+func (d *drafter) decide(at spot, priors []float64, from func(s *slot, option int) []byte) []byte {
+	s := d.w.slots[at.path]
 	if s == nil {
 		if s = new(slot); len(d.w.slots) < maxSlots {
-			d.w.slots[path] = s
+			d.w.slots[at.path] = s
 		}
 	}
-	if i := slices.IndexFunc(d.keep, func(c decision) bool { return c.slot == s }); i >= 0 {
-		old := d.keep[i]
-		d.decisions = append(d.decisions, decision{slot: s, option: old.option, encoded: old.encoded, kept: true})
-		return old.encoded
+	c := decision{slot: s, option: optionLinked, class: at.class, at: field{kind: at.kind}}
+	kept := slices.IndexFunc(d.keep, func(c decision) bool { return c.slot == s })
+	if c.encoded = d.served(at); c.encoded == nil && (kept < 0 || d.adapts) {
+		isCaller := len(d.decisions) == 0 && d.parent == nil
+		if f := d.linked(s); f != nil && (!isCaller || d.w.isUser(f.encoded)) {
+			c.encoded = f.encodedAs(&c)
+		}
 	}
-	c := decision{slot: s, option: s.choose(d.valuer, priors)}
+	if c.encoded == nil && kept >= 0 {
+		c.option, c.encoded, c.kept = d.keep[kept].option, d.keep[kept].encoded, true
+	}
+	if c.encoded != nil || c.kept {
+		d.decisions = append(d.decisions, c)
+		return c.encoded
+	}
+	c.option = s.choose(d.valuer, priors)
 	for tries := 0; from != nil; tries++ {
 		if c.encoded = from(s, c.option); c.encoded != nil || c.option == 0 {
 			break
@@ -166,9 +236,23 @@ func (d *drafter) decide(path uint64, priors []float64, from func(s *slot, optio
 	return c.encoded
 }
 
+// served returns the caller of the call that a directed draft serves, or nil. A remedy is mostly made by that user,
+// such as a deposit, or else for that user, such as a transfer.
+func (d *drafter) served(at spot) []byte {
+	if !d.directed || at.class != classPrincipal {
+		return nil
+	}
+	isCaller := len(d.decisions) == 0
+	if isCaller && d.withProbability(40) || !isCaller && !bytes.Equal(d.caller, d.model.call.caller) &&
+		d.withProbability(80) {
+		return d.model.caller()
+	}
+	return nil
+}
+
 // option makes a decision that has no value, and returns the option.
 func (d *drafter) option(path uint64, priors ...float64) int {
-	d.decide(path, priors, nil)
+	d.decide(spot{path: path}, priors, nil)
 	return d.decisions[len(d.decisions)-1].option
 }
 
@@ -177,9 +261,14 @@ type spot struct {
 	path  uint64
 	label uint32 // as in fact
 	depth int
+	// class and kind are those of the value, if it has a class.
+	class class
+	kind  candid.Kind
 }
 
-func (p spot) child(n int) spot { return spot{mix(p.path, uint64(n)), p.label, p.depth + 1} }
+func (p spot) child(n int) spot {
+	return spot{path: mix(p.path, uint64(n)), label: p.label, depth: p.depth + 1}
+}
 
 // appendValue appends a value of type t to the argument.
 func (d *drafter) appendValue(t *candid.Type, at spot) {
@@ -188,14 +277,21 @@ func (d *drafter) appendValue(t *candid.Type, at spot) {
 	switch c := classOf(t); {
 	case at.depth >= argumentDepth || d.room <= 0 || t.GoExamples() != nil || t.IsGoTime():
 		d.arg = d.value(d.arg, t, at.depth)
-	case c == classInteger:
+	case c == classInteger || c == classPrincipal || c == classText || c == classBlob:
 		start := len(d.arg)
-		d.arg = append(d.arg, d.decideInteger(t.Kind, at)...)
-		d.decisions[len(d.decisions)-1].integer = field{kind: t.Kind, start: start, end: len(d.arg)}
-	case c == classPrincipal:
-		d.arg = append(d.arg, d.decidePrincipal(at)...)
-	case c == classText || c == classBlob:
-		d.arg = append(d.arg, d.decideBytes(t, at)...)
+		switch at.class, at.kind = c, t.Kind; c {
+		case classInteger:
+			d.arg = append(d.arg, d.decideInteger(at)...)
+		case classPrincipal:
+			if d.parent != nil && d.withProbability(75) { // a lookup is mostly about the caller
+				d.arg = appendContents(d.arg, c, d.caller)
+				return
+			}
+			d.arg = append(d.arg, d.decidePrincipal(at)...)
+		default:
+			d.arg = append(d.arg, d.decideBytes(t, at)...)
+		}
+		d.decisions[len(d.decisions)-1].at = field{kind: t.Kind, start: start, end: len(d.arg)}
 	default:
 		d.appendComposite(t, at)
 	}
@@ -235,7 +331,7 @@ func (d *drafter) appendComposite(t *candid.Type, at spot) {
 
 // appendRecord appends a whole record of an earlier argument or reply, or else decides each field.
 func (d *drafter) appendRecord(t *candid.Type, at spot) {
-	whole := d.decide(at.path, []float64{8, 1}, func(_ *slot, option int) []byte {
+	whole := d.decide(at, []float64{8, 1}, func(_ *slot, option int) []byte {
 		if option == 0 {
 			return nil
 		}

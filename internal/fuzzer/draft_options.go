@@ -1,7 +1,6 @@
 package fuzzer
 
 import (
-	"bytes"
 	"math/big"
 	"slices"
 	"strconv"
@@ -25,29 +24,21 @@ var callerPriors = [...]float64{callerActor: 6, callerPrevious: 2, callerOfModel
 	callerNamed: 1, callerAny: 0.5}
 
 func (d *drafter) callerFrom(s *slot, option int) []byte {
-	all := d.w.generator.allCallers
 	switch option {
 	case callerActor:
-		return pick(d.valuer, d.callers)
+		return appendContents(nil, classPrincipal, pick(d.valuer, d.callers))
 	case callerPrevious:
 		return d.w.history.caller()
 	case callerOfModel:
 		return d.model.caller()
 	case callerOwner:
-		return d.r.owner()
+		return appendContents(nil, classPrincipal, d.r.owner())
 	case callerWorked:
 		return s.earlier(d.valuer)
 	case callerNamed:
-		// Only users call: the search must not pose as one of the application's canisters.
-		if f := d.recall(func(f *fact) bool { return f.class == classPrincipal }); f != nil {
-			p := contents(classPrincipal, f.encoded)
-			if slices.ContainsFunc(all, func(user []byte) bool { return bytes.Equal(user, p) }) {
-				return p
-			}
-		}
-		return nil
+		return encodedOf(d.recall(func(f *fact) bool { return f.class == classPrincipal && d.w.isUser(f.encoded) }))
 	}
-	return pick(d.valuer, all)
+	return appendContents(nil, classPrincipal, pick(d.valuer, d.w.generator.allCallers))
 }
 
 // The options that the slots for integers, principals, texts and blobs share. Those of each class follow.
@@ -72,7 +63,7 @@ func (d *drafter) factFrom(option int, c class, at spot) *fact {
 	case option == optionLabel:
 		return d.recall(labelled)
 	case option == optionRefusal:
-		facts = d.w.refusal.facts()
+		facts = d.w.stats.messages.facts(d.w.refusal)
 	case d.model != nil:
 		facts = d.model.facts
 	}
@@ -92,10 +83,7 @@ var principalPriors = [...]float64{optionGeneral: 0.5, optionWorked: 0.3, option
 	optionModel: 1, optionRefusal: 0.2, principalCaller: 2, principalActor: 6, principalCanister: 0.5}
 
 func (d *drafter) decidePrincipal(at spot) []byte {
-	if d.parent != nil && d.withProbability(75) { // a lookup is mostly about the caller
-		return appendContents(nil, classPrincipal, d.caller)
-	}
-	return d.decide(at.path, d.favoring(optionModel, principalPriors[:]), func(s *slot, option int) []byte {
+	return d.decide(at, d.favoring(optionModel, principalPriors[:]), func(s *slot, option int) []byte {
 		switch option {
 		case optionGeneral:
 			return appendContents(nil, classPrincipal, d.principal())
@@ -123,7 +111,7 @@ var bytesPriors = [...]float64{optionGeneral: 2, optionWorked: 1, optionRecent: 
 
 func (d *drafter) decideBytes(t *candid.Type, at spot) []byte {
 	c := classOf(t)
-	return d.decide(at.path, d.favoring(optionModel, bytesPriors[:]), func(s *slot, option int) []byte {
+	return d.decide(at, d.favoring(optionModel, bytesPriors[:]), func(s *slot, option int) []byte {
 		switch option {
 		case optionGeneral:
 			return d.value(nil, t, at.depth)
@@ -166,16 +154,16 @@ var integerPriors = [integerLookup]float64{optionGeneral: 1, optionWorked: 1, op
 	optionModel: 2, optionRefusal: 2, integerSmall: 2, integerShare: 2, integerAmount: 3, integerConstant: 1,
 	integerRelated: 1.5, integerSibling: 1, integerDuration: 0.6, integerDeadline: 0.6}
 
-func (d *drafter) decideInteger(k candid.Kind, at spot) []byte {
-	priors := d.w.integerPriors
+func (d *drafter) decideInteger(at spot) []byte {
+	k, priors := at.kind, d.w.integerPriors
 	if d.target.query {
 		priors = priors[:integerLookup]
 	}
-	return d.decide(at.path, d.favoring(optionModel, priors), func(s *slot, option int) []byte {
+	return d.decide(at, d.favoring(optionModel, priors), func(s *slot, option int) []byte {
 		var n *big.Int
 		switch {
 		case option == optionGeneral:
-			n = d.integer(k)
+			n = d.valuer.integer(k)
 		case option == optionWorked:
 			if encoded := s.earlier(d.valuer); encoded != nil {
 				n = d.sometimesRelated(candid.Integer(k, encoded))
@@ -246,10 +234,10 @@ func (d *drafter) sibling() (n *big.Int) {
 	if d.parent != nil {
 		of = d.parent
 	}
-	for _, c := range of.decisions {
-		if c.integer.end > 0 {
+	for i, c := range of.decisions {
+		if c.isInteger() {
 			if count++; d.IntN(count) == 0 {
-				n = candid.Integer(c.integer.kind, c.encoded)
+				n = of.draft.integer(i)
 			}
 		}
 	}
@@ -268,12 +256,12 @@ func (d *drafter) lookUp(q *method, at spot) *big.Int {
 	room, query := d.room, &drafter{valuer: d.valuer, w: d.w, parent: d}
 	query.generate(q)
 	d.room, d.valuer.canister = room, d.target.canister
-	var reply *valueList
+	var reply []fact
 	reply, d.err = d.w.askQuery(&query.draft)
 	nonzero := func(f *fact) bool { return f.class == classInteger && f.integer().Sign() != 0 }
-	f := d.among(reply.facts(), func(f *fact) bool { return f.label == at.label && nonzero(f) })
+	f := d.among(reply, func(f *fact) bool { return f.label == at.label && nonzero(f) })
 	if f == nil || d.withProbability(50) {
-		f = d.among(reply.facts(), nonzero)
+		f = d.among(reply, nonzero)
 	}
 	if f == nil {
 		return nil

@@ -17,6 +17,9 @@ type fact struct {
 	// shape identifies the type of a record (see shapeOf).
 	shape   uint64
 	encoded []byte
+	// place identifies the value's position in the calls of a method, and hash the value. Both are set only in a
+	// history.
+	place, hash uint64
 }
 
 func (f *fact) integer() *big.Int { return candid.Integer(f.kind, f.encoded) }
@@ -24,24 +27,53 @@ func (f *fact) integer() *big.Int { return candid.Integer(f.kind, f.encoded) }
 // maxFacts limits the facts that are taken from one message.
 const maxFacts = 64
 
-// facts returns the values in the newest message of l. It decodes the message once.
-func (l *valueList) facts() []fact {
-	if l == nil {
-		return nil
+// messageCache holds recently decoded messages. Most arguments and replies of a search occur many times, and decoding
+// the table of their types takes a tenth as long as a call.
+type messageCache map[string]*decoded
+
+// decoded is a Candid message. It has no parts if it is invalid, or longer than maxHarvestBytes.
+type decoded struct {
+	parts []candid.Part
+	facts []fact
+}
+
+// maxCached limits the messages in a messageCache, and maxCachedBytes the length of each.
+const (
+	maxCached      = 2048
+	maxCachedBytes = 512
+)
+
+func (c messageCache) decode(message []byte) *decoded {
+	d := c[string(message)]
+	if d != nil {
+		return d
 	}
-	if l.decoded == nil {
-		l.decoded = factsOf(l.message)
+	if d = new(decoded); len(message) <= maxHarvestBytes {
+		if parts, err := candid.Parts(nil, message); err == nil {
+			d.parts = parts
+		}
 	}
-	return l.decoded
+	if len(message) <= maxCachedBytes {
+		if len(c) >= maxCached {
+			clear(c)
+		}
+		c[string(message)] = d
+	}
+	return d
+}
+
+// facts returns the values in a message. The result is not nil, and must not be changed.
+func (c messageCache) facts(message []byte) []fact {
+	d := c.decode(message)
+	if d.facts == nil {
+		d.facts = factsOf(message, d.parts)
+	}
+	return d.facts
 }
 
 // factsOf returns the scalars and records in a message. The result is not nil.
-func factsOf(message []byte) []fact {
+func factsOf(message []byte, parts []candid.Part) []fact {
 	facts := []fact{}
-	parts, err := candid.Parts(nil, message)
-	if err != nil {
-		return facts
-	}
 	labels, children := make([]uint32, len(parts)), make([]int, len(parts))
 	for i, p := range parts {
 		if p.Parent >= 0 {
@@ -107,7 +139,10 @@ func (v *valuer) among(facts []fact, match func(*fact) bool) (chosen *fact) {
 func (v *valuer) recall(match func(*fact) bool) (chosen *fact) {
 	skip := v.logUniform(1, recentMessages/2) - 1
 	for l, i := v.r.values, 0; l != nil && i < 2*recentMessages && skip >= 0; l, i = l.older, i+1 {
-		if f := v.among(l.facts(), match); f != nil {
+		if l.decoded == nil {
+			l.decoded = v.r.stats.messages.facts(l.message)
+		}
+		if f := v.among(l.decoded, match); f != nil {
 			chosen, skip = f, skip-1
 		}
 	}

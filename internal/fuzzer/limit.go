@@ -8,42 +8,80 @@ import (
 )
 
 // extreme moves one integer of the successful call t to the greatest or least value with which the call still succeeds,
-// such as a whole balance or the most that may be borrowed, and makes that call in place of t. It returns the last call
-// that it has made.
-func (w *walker) extreme(t tried) (tried, error) {
-	g := &w.generator
-	integers := slices.DeleteFunc(slices.Clone(t.call.decisions), func(c decision) bool { return c.integer.end == 0 })
-	if len(integers) == 0 {
+// such as a whole balance or the most that may be borrowed, and makes that call in place of t. If greedy is set, it
+// raises an amount. It returns the last call that it has made.
+func (w *walker) extreme(t tried, greedy bool) (tried, error) {
+	g, call, weights := &w.generator, t.call, make([]int, len(t.call.decisions))
+	for i, c := range call.decisions {
+		if c.isAmount() {
+			weights[i] = 8
+		} else if c.isInteger() && !greedy && c.option != optionLinked {
+			weights[i] = 1
+		}
+	}
+	if slices.Max(append(weights, 0)) == 0 {
 		return t, nil
 	}
-	c, call := pick(&g.valuer, integers), t.call
-	n := c.integer.get(call.arg)
+	i, direction := g.weighted(weights), -1
+	n := call.integer(i)
 	if n.Sign() < 0 {
 		return t, nil
 	}
-	far := farthest(n, c.integer.kind, g.withProbability(55))
-	limit, bounded, err := findLimit(n, far, pick(&g.valuer, []int{7, 7, 64}), func(n *big.Int) (bool, error) {
-		if err := w.undo(); err != nil {
-			return false, err
-		}
-		failed, err := w.send(call.withInteger(c, n))
-		return !failed, err
-	})
-	if err == nil {
-		err = w.undo()
+	if greedy || g.withProbability(65) {
+		direction = 1
 	}
-	if err == nil {
-		t, err = w.try(call.withInteger(c, limit))
-	}
-	if err != nil || t.failed || !bounded || limit.Cmp(n) == 0 {
+	if err := w.undo(); err != nil {
 		return t, err
 	}
-	return w.ratchet(t, func(n *big.Int) *draft { return call.withInteger(c, n) }, limit, far.Cmp(n))
+	limit, err := w.nearestLimit(call, i, direction)
+	bounded := limit != nil
+	if err == nil && !bounded {
+		if limit = n; g.withProbability(30) {
+			far := farthest(n, call.decisions[i].at.kind, direction > 0)
+			limit, bounded, err = findLimit(n, far, pick(&g.valuer, []int{7, 7, 64}), w.passes(call, i))
+		}
+	}
+	if err == nil {
+		t, err = w.try(call.withInteger(i, limit))
+	}
+	if err != nil || t.failed || greedy || !bounded || limit.Cmp(n) == 0 {
+		return t, err
+	}
+	return w.ratchet(t, func(n *big.Int) *draft { return call.withInteger(i, n) }, limit, direction)
+}
+
+// passes returns a function that reports whether the call d succeeds with another value for integer i. The function
+// starts and ends in the state w.pinned.
+func (w *walker) passes(d *draft, i int) func(*big.Int) (bool, error) {
+	return func(n *big.Int) (bool, error) {
+		if n.Sign() < 0 {
+			return false, nil
+		}
+		failed, err := w.send(d.withInteger(i, n), checkSuccess)
+		if err == nil {
+			err = w.undo()
+		}
+		return !failed, err
+	}
+}
+
+// playGreedily is like play, but raises an amount of the call to its limit.
+func (w *walker) playGreedily(d *draft) (bool, error) {
+	w.pinned = new(w.save())
+	t, err := w.try(d)
+	if err == nil && !t.failed {
+		t, err = w.extreme(t, true)
+	}
+	if err != nil || t.failed {
+		return false, err
+	}
+	w.succeeded(t)
+	return true, nil
 }
 
 // ratchet follows the successful call t, whose integer n was at its limit, with calls that each go a little further in
-// the given direction. They succeed if a call moves its own limit, as a bounded change of a price does. with returns the
-// call for an integer. ratchet returns the last successful call.
+// the given direction. They succeed if a call moves its own limit, as a bounded change of a price does. with returns
+// the call for an integer. ratchet returns the last successful call.
 func (w *walker) ratchet(t tried, with func(*big.Int) *draft, n *big.Int, direction int) (tried, error) {
 	percent := int64(32 * direction)
 	for left := pick(&w.generator.valuer, []int{0, 3, 12, 40}); left > 0 && percent != 0; {
@@ -51,35 +89,20 @@ func (w *walker) ratchet(t tried, with func(*big.Int) *draft, n *big.Int, direct
 		if further.Quo(further, big.NewInt(100)).Cmp(n) == 0 {
 			break
 		}
-		before := w.pinned
+		before, moves := w.pinned, w.history
 		w.pinned, w.nested = new(w.save()), append(w.nested, before)
+		w.extend(t)
 		next, err := w.try(with(further))
 		if w.nested = w.nested[:len(w.nested)-1]; err != nil {
 			return t, err
 		}
 		if next.failed {
-			w.pinned, percent = before, percent/2
+			w.pinned, w.history, percent = before, moves, percent/2
 		} else {
 			t, n, left = next, further, left-1
 		}
 	}
 	return t, nil
-}
-
-// withInteger returns a copy of the call in which the integer of decision c is n.
-func (d *draft) withInteger(c decision, n *big.Int) *draft {
-	changed := &draft{step: d.step, target: d.target, decisions: slices.Clone(d.decisions)}
-	changed.arg = c.integer.set(d.arg, n)
-	growth := len(changed.arg) - len(d.arg)
-	for i := range changed.decisions {
-		switch other := &changed.decisions[i]; {
-		case other.integer == c.integer:
-			other.encoded, other.integer.end = candid.AppendInteger(nil, c.integer.kind, n), c.integer.end+growth
-		case other.integer.start > c.integer.start:
-			other.integer.start, other.integer.end = other.integer.start+growth, other.integer.end+growth
-		}
-	}
-	return changed
 }
 
 // farthest returns the end of the range, above or below n, in which a limit is searched.

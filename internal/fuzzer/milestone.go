@@ -2,7 +2,6 @@ package fuzzer
 
 import (
 	"bytes"
-	"math/big"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -13,15 +12,19 @@ import (
 // Coverage keeps only the first state that reached an edge, which is often a dead end, such as a loan without a lender.
 // So a milestone's state is replaced now and then.
 type milestone struct {
-	// hits counts the occurrences, walks the walks with one, and picks the walks that started here.
-	hits, walks, picks int
-	lastWalk           int
+	kind milestoneKind
+	// hits counts the occurrences, and picks the walks that started here. pickedAt is the value of picks when the
+	// history was last replaced by a long one.
+	hits, picks, pickedAt int
+	// short is set if the history was shortened. score is the result of scoreOf.
+	short bool
+	score float64
 	// state is nil if it was discarded to free memory.
 	state   *state
 	history *history
 	actors  [][]byte
-	// call is a call that had this outcome, and failed reports whether that is an error. state is then the state before
-	// the call. Both are set for kindOutcome.
+	// failed reports whether the milestone is an error. call is then a call that fails so in state. For a peak in a
+	// query, call is that query.
 	call   *draft
 	failed bool
 	method *methodRecord
@@ -30,8 +33,10 @@ type milestone struct {
 	// escapes counts the variations of calls with this error, and remedies the remedies for it (see walker.remedy).
 	escapes  rate
 	remedies slot
-	// peak is the greatest value so far, for kindPeak.
-	peak *big.Int
+	// blame learns which integer of a call causes this error (see walker.passCheck).
+	blame slot
+	// peak is the greatest value so far, for kindPeak and kindGap, and the greatest closeness of an error.
+	peak float64
 }
 
 // beyond reports whether the error m is more promising than the error other: it comes from a later check and is not
@@ -50,6 +55,8 @@ const (
 	kindOutcome milestoneKind = iota // a method ended in a certain way (see outcomeHash)
 	kindPair                         // one method succeeded right after another, for the same or another caller
 	kindPeak                         // an integer in a method's reply was greater than ever
+	kindPath                         // a method succeeded on a certain way through its code (see coverage.path)
+	kindGap                          // two amounts that a property compares were closer than ever
 	milestoneKinds
 )
 
@@ -72,7 +79,7 @@ func (all *milestones) find(kind milestoneKind, key uint64) *milestone {
 	key = mix(key, uint64(kind))
 	m := all.byKey[key]
 	if m == nil {
-		if m = new(milestone); len(all.byKind[kind]) < maxMilestones {
+		if m = (&milestone{kind: kind}); len(all.byKind[kind]) < maxMilestones {
 			all.byKey[key], all.byKind[kind] = m, append(all.byKind[kind], m)
 		}
 	}
@@ -98,22 +105,32 @@ func (all *milestones) discard(size int) {
 	}
 }
 
-// rare returns a random milestone of list that has a state, or nil. It prefers those that were seldom reached or
-// picked.
-func (w *walker) rare(list []*milestone) (chosen *milestone) {
+// weightedMilestone returns a random milestone of list that has a state, with a probability in proportion to its
+// weight, or nil.
+func (w *walker) weightedMilestone(list []*milestone, weight func(*milestone) float64) (chosen *milestone) {
 	sum := 0.0
 	for _, m := range list {
 		if m.state != nil {
-			weight := 1 / float64(4+2*m.walks+m.picks)
-			if weight *= weight; m.failed && !w.isFrontier(m) {
-				weight /= 10
-			}
-			if sum += weight; w.generator.Float64()*sum < weight {
+			own := weight(m)
+			if sum += own; w.generator.Float64()*sum < own {
 				chosen = m
 			}
 		}
 	}
 	return chosen
+}
+
+// rare returns a random milestone of list, or nil. It prefers those that lie deep and were seldom picked.
+func (w *walker) rare(list []*milestone) *milestone {
+	return w.weightedMilestone(list, func(m *milestone) float64 {
+		score := m.score
+		if m.kind == kindPath {
+			score *= 1 + 30/float64(20+m.hits)
+		} else if m.failed && !w.isFrontier(m) {
+			score /= 2
+		}
+		return score * score * score / float64((2+m.picks)*(2+m.picks))
+	})
 }
 
 // isFrontier reports whether an error is the latest check that a method has reached, and the method seldom passes it.
@@ -123,36 +140,36 @@ func (w *walker) isFrontier(m *milestone) bool {
 }
 
 // blocked returns the latest error of a random method that has never succeeded, or nil. It prefers rare errors.
-func (w *walker) blocked() (chosen *milestone) {
-	sum := 0.0
-	for _, m := range w.milestones.byKind[kindOutcome] {
-		if m.state != nil && m.failed && m.method.successes == 0 && w.isFrontier(m) {
-			weight := 1 / float64(10+m.walks+m.picks)
-			if sum += weight; w.generator.Float64()*sum < weight {
-				chosen = m
-			}
+func (w *walker) blocked() *milestone {
+	return w.weightedMilestone(w.milestones.byKind[kindOutcome], func(m *milestone) float64 {
+		if !m.failed || m.method.successes > 0 || !w.isFrontier(m) {
+			return 0
 		}
-	}
-	return chosen
+		return 1 / float64(10+m.picks)
+	})
 }
 
-// count counts the current walk among those in which m occurred.
-func (w *walker) count(m *milestone) {
-	if m.lastWalk != w.walks {
-		m.walks, m.lastWalk = m.walks+1, w.walks
-	}
-}
-
-// reach counts a hit of m in the current state, and reports whether m now holds that state. Shorter sequences are more
-// likely to replace the old one.
+// reach counts a hit of m in the current state, and reports whether m now holds that state. A history that was
+// shortened is mostly replaced only by one that is as short.
 func (w *walker) reach(m *milestone) bool {
-	m.hits++
-	w.count(m)
-	odds := min(m.hits, 16)
-	if m.state != nil && w.trace.size() < m.state.trace.size() {
-		odds = min(odds, 4)
+	if w.sought != nil {
+		if m != w.sought || w.reached || w.history.len() >= m.history.len() {
+			return false
+		}
+		w.reached = w.keep(m)
+		return w.reached
 	}
-	return (m.state == nil || w.generator.IntN(odds) == 0) && w.keep(m)
+	m.hits++
+	switch longer := w.history.len() - m.history.len(); {
+	case m.state == nil || longer < 0:
+		m.short = false
+	case longer == 0 && w.generator.withProbability(10):
+	case m.short && m.picks > m.pickedAt+20 && longer < 6 && w.generator.withProbability(10):
+		m.short, m.pickedAt = false, m.picks
+	default:
+		return false
+	}
+	return w.keep(m)
 }
 
 func (w *walker) keep(m *milestone) bool {
@@ -160,6 +177,7 @@ func (w *walker) keep(m *milestone) bool {
 		return false
 	}
 	m.state, m.history, m.actors = new(w.save()), w.history, w.actors
+	m.score = w.scoreOf(m)
 	return true
 }
 
@@ -192,13 +210,10 @@ func (w *walker) outcomeHash(r *fsm.Result, failed bool) uint64 {
 		}
 	}
 	addText(r.Text)
-	if len(r.Reply) > maxHarvestBytes {
-		return h
-	}
-	var err error
-	w.parts, err = candid.Parts(w.parts[:0], r.Reply)
-	for i := 0; err == nil && i < len(w.parts) && w.parts[i].Type.Kind != candid.Vec; i++ {
-		switch p := w.parts[i]; p.Type.Kind {
+	for _, p := range w.stats.messages.decode(r.Reply).parts {
+		switch p.Type.Kind {
+		case candid.Vec:
+			return h
 		case candid.Variant, candid.Opt, candid.Bool:
 			h = mix(h, uint64(r.Reply[p.Start]))
 		case candid.Text:
@@ -214,21 +229,12 @@ func (w *walker) outcomeHash(r *fsm.Result, failed bool) uint64 {
 func (w *walker) notePair() {
 	if h := w.history; h.older != nil {
 		key := mix(mix(0, uint64(h.call.target.center)), uint64(h.older.call.target.center))
-		if bytes.Equal(h.caller(), h.older.caller()) {
+		if w.methods[h.call.target.center].depth > 1 && w.methods[h.older.call.target.center].depth > 1 {
+			key = mix(key, uint64(h.older.path))
+		}
+		if bytes.Equal(h.call.caller, h.older.call.caller) {
 			key++
 		}
 		w.reach(w.milestones.find(kindPair, key))
-	}
-}
-
-// notePeaks keeps the current state for each integer in a reply of m that is greater than ever.
-func (w *walker) notePeaks(m *method, reply []fact) {
-	for i := range reply {
-		if f := &reply[i]; f.class == classInteger && f.integer().Sign() > 0 {
-			peak, n := w.milestones.find(kindPeak, mix(mix(0, uint64(m.center)), uint64(f.label))), f.integer()
-			if w.count(peak); (peak.state == nil || n.Cmp(peak.peak) > 0) && w.keep(peak) {
-				peak.peak, peak.picks, peak.walks = n, peak.picks/2, peak.walks*3/4
-			}
-		}
 	}
 }

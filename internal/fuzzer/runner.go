@@ -68,6 +68,8 @@ type runner struct {
 	executed uint64
 	// ended, if not nil, is asked before each step whether to cut the sequence short.
 	ended func() bool
+	// skipsChecks, if not nil, is asked after each step whether to leave out the check of the invariants.
+	skipsChecks func() bool
 
 	// kept returns the saved states that are still needed. The pages of all others are freed when the number of pages
 	// reaches collectAt.
@@ -220,6 +222,10 @@ func (r *runner) stepped(s *step) error {
 	r.work += (pages - min(pages, r.pages)) * pageWork
 	if r.pages = pages; pages >= r.collectAt {
 		r.collect()
+	}
+	if r.skipsChecks != nil && r.skipsChecks() {
+		r.changed, r.changedAll = r.changed[:0], false
+		return r.verdict()
 	}
 	return r.checkInvariants()
 }

@@ -15,6 +15,7 @@ type slot struct {
 	worked [][]byte
 	// large is set once a call has succeeded with a large integer in this slot.
 	large bool
+	links []link
 }
 
 // rate counts tries and their successes.
@@ -54,8 +55,10 @@ func (s *slot) choose(v *valuer, priors []float64) (chosen int) {
 
 // record counts the result of a call in which the option gave the value encoded.
 func (s *slot) record(v *valuer, option int, encoded []byte, success bool) {
-	s.options[option].add(success)
-	s.total.add(success)
+	if option != optionLinked {
+		s.options[option].add(success)
+		s.total.add(success)
+	}
 	same := func(b []byte) bool { return bytes.Equal(b, encoded) }
 	switch {
 	case !success || encoded == nil || slices.ContainsFunc(s.worked, same):

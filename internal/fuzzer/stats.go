@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 	"github.com/lockstep-raft/lockstep/internal/text/calltext"
 )
 
@@ -48,12 +49,14 @@ type stats struct {
 	succeeded uint64
 	// maskedTexts caches the results of the method masked.
 	maskedTexts map[string]string
+	messages    messageCache
 	parts       []candid.Part
 	kind        []byte
 }
 
 func newStats(t *Target) *stats {
-	return &stats{centers: make([]Counts, t.centers), faults: map[Fault]uint64{}, maskedTexts: map[string]string{}}
+	return &stats{centers: make([]Counts, t.centers), faults: map[Fault]uint64{}, maskedTexts: map[string]string{},
+		messages: messageCache{}}
 }
 
 func (s *stats) add(other *stats) {
@@ -76,7 +79,7 @@ const kindBytes = 120
 func (s *stats) masked(text string) string {
 	kind, known := s.maskedTexts[text]
 	if !known {
-		kind = particulars.ReplaceAllString(text, "#")
+		kind = particulars.ReplaceAllString(rejects.Brief(text), "#")
 		kind = kind[:min(len(kind), kindBytes)]
 		if len(s.maskedTexts) >= 256 {
 			clear(s.maskedTexts)
@@ -138,9 +141,8 @@ func (s *stats) isErr(reply []byte) bool {
 	if len(reply) > maxHarvestBytes || bytes.HasPrefix(reply, []byte("DIDL\x00")) { // no type table, so no variant
 		return false
 	}
-	var err error
-	s.parts, err = candid.Parts(s.parts[:0], reply)
-	return err == nil && calltext.IsErr(reply, s.parts)
+	s.parts = s.messages.decode(reply).parts
+	return len(s.parts) > 0 && calltext.IsErr(reply, s.parts)
 }
 
 func (s *stats) upgraded(a *app, r *fsm.Result) { s.answered(a.upgrades, r) }

@@ -9,8 +9,7 @@ type strategy struct {
 	share, stalled uint64
 	// guided is set if the strategy starts from a sequence in the corpus, and so cannot run while the corpus is empty.
 	guided bool
-	// walks is set for the strategy walk. It needs saved states, and its shares are for each update method, since an
-	// application with few methods has no deep business logic.
+	// walks is set for the strategy walk. It needs saved states, and its shares are multiplied by walker.shares.
 	walks bool
 	// work returns the cost at which one sequence of this strategy is cut short, given the worker's total cost so far.
 	// Costs are in units of fuel (see budget).
@@ -41,7 +40,7 @@ var strategies = [...]strategy{
 	{share: 18, stalled: 8, guided: true, work: short, run: (*worker).solve},
 	{share: 7, stalled: 24, work: long, run: (*worker).repeatCall},
 	{share: 7, stalled: 24, work: long, run: (*worker).longRun},
-	{share: 25, stalled: 25, guided: true, walks: true, work: short,
+	{share: 100, stalled: 100, guided: true, walks: true, work: short,
 		run: func(w *worker) error { return w.walker.walk() }},
 }
 
@@ -73,7 +72,7 @@ func (w *worker) charge(i int, work uint64) {
 		share = strategies[i].stalled
 	}
 	if strategies[i].walks {
-		share *= uint64(min(len(w.walker.updates), 15))
+		share *= w.walker.shares()
 	}
 	w.spent[i] += max(work, stepWork) / share
 }

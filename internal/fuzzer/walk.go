@@ -6,12 +6,14 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
 // Business logic refuses most random calls, and its bugs lie behind several calls that succeed: a deposit, a loan, a
 // fall of the price, a liquidation. A walk is a sequence of successful calls. For each, it varies the call until it
-// succeeds, and undoes the tries that failed (attempt.go). It learns which kinds of values each field needs (slot.go,
-// draft.go), and starts from the states of rare events (milestone.go).
+// succeeds, and undoes the tries that failed (attempt.go). It learns which values each field needs (slot.go, link.go,
+// draft.go, boundary.go), and which methods can succeed when (prospect.go). It starts from the states of rare events
+// (milestone.go, peak.go), or from edits of the histories that led to them (history.go, rework.go).
 
 // walker is the state of the strategy walk in one worker.
 type walker struct {
@@ -19,30 +21,49 @@ type walker struct {
 	style
 	milestones milestones
 	slots      map[uint64]*slot
-	prospects  map[[2]int]*rate // see prospect
+	prospects  map[uint64]rate // see prospectKeys
 	// methods is indexed by cost center (see budget).
 	methods []methodRecord
 	// queries are the queries in which integers are looked up.
 	queries []*method
-	walks   int // the number of the current walk
+	// event stands for the method of the moves that are not successful calls: waits, upgrades, rests and refusals.
+	event *method
+	// amountSites holds the places at which properties compare amounts (see gapsIn).
+	amountSites map[uint32]bool
+	// replaying is set while earlier calls are made again. They do not count as successes of their methods.
+	replaying bool
+	// sought is the milestone whose history is being shortened, or nil. reached is set once it has a shorter one.
+	sought  *milestone
+	reached bool
+	checks  checks
+	// checksFrom is the number of traced comparisons before those of the latest check of the invariants.
+	checksFrom int
+	// unchecked overrides checks for the moves that only lead up to the one that matters.
+	unchecked bool
+	// before and after are buffers for the comparisons of two runs.
+	before, after []program.Comparison
 	// updates are the update methods of the configured canisters.
 	updates []*method
 	// nested holds the state before each remedy that is being applied.
 	nested []*state
-	// history holds the successful calls of the current sequence, and actors its main users.
+	// history holds the moves of the current sequence, and actors its main users.
 	history *history
 	actors  [][]byte
 	// resumed, if not nil, is the failed call with which the next attempt begins.
 	resumed *draft
+	// insists is set while remedies are applied however seldom they have helped.
+	insists bool
 	// refusal holds the reply of the previous try, if that failed.
-	refusal *valueList
-	parts   []candid.Part
+	refusal []byte
 }
 
 // methodRecord is what walks have learned about a method.
 type methodRecord struct {
 	successes int
 	outcomes  []*milestone
+	examples  []*draft // successful calls
+	// depth is the length of the shortest history that ends with a success of the method.
+	depth int
 	// weight is the method's relative frequency in the current walk, and failures the number of its recent attempts
 	// that failed.
 	weight   float64
@@ -62,43 +83,20 @@ type style struct {
 	// The percentages of: steps that are waits; reused integers that are changed; successful calls that are pushed to a
 	// limit; calls that stay outstanding while the next one is made; and failed attempts whose last try is not undone.
 	waits, inexact, extremes, overlaps, keptFailures int
+	// copies is the percentage of new calls that follow an example.
+	copies int
 	// delays allows waits that make a failed call succeed.
 	delays bool
-}
-
-// history is an immutable list of successful calls, newest first.
-type history struct {
-	call *draft
-	// facts are the values in the call's argument and reply.
-	facts  []fact
-	older  *history
-	length int
-}
-
-func (h *history) caller() []byte {
-	if h == nil {
-		return nil
-	}
-	return h.call.caller
-}
-
-// recentCall returns a random element of the history, or nil. It prefers recent calls.
-func (w *walker) recentCall() *history {
-	h := w.history
-	if h != nil {
-		for range w.generator.logUniform(1, min(h.length, recentMessages)) - 1 {
-			h = h.older
-		}
-	}
-	return h
 }
 
 // maxLookups limits walker.queries.
 const maxLookups = 24
 
 func newWalker(of *worker) *walker {
-	w := &walker{worker: of, slots: map[uint64]*slot{}, methods: make([]methodRecord, of.Target.centers)}
-	w.milestones.byKey, w.prospects = map[uint64]*milestone{}, map[[2]int]*rate{}
+	w := &walker{worker: of, slots: map[uint64]*slot{}, methods: make([]methodRecord, of.Target.centers+1),
+		event: &method{center: of.Target.centers}, amountSites: map[uint32]bool{}}
+	w.runner.skipsChecks = w.skipsChecks
+	w.milestones.byKey, w.prospects = map[uint64]*milestone{}, map[uint64]rate{}
 	numeric := func(t *candid.Type) bool { return hasInteger(t, 0) }
 	for _, a := range w.apps {
 		for _, m := range a.last.methods {
@@ -121,6 +119,18 @@ func hasInteger(t *candid.Type, depth int) bool {
 		slices.ContainsFunc(t.Fields, func(f candid.Field) bool { return hasInteger(f.Type, depth+1) })
 }
 
+// shares returns a factor for the time that walks get. It grows with the updates that have not succeeded as a first
+// call, since an application without them has no deep business logic.
+func (w *walker) shares() uint64 {
+	deep := 0
+	for _, m := range w.updates {
+		if w.methods[m.center].depth != 1 {
+			deep++
+		}
+	}
+	return uint64(min(1+3*deep, len(w.updates)-leastWalked+1, 10))
+}
+
 // newStyle makes the random choices for the next walk.
 func (w *walker) newStyle() {
 	g := &w.generator
@@ -130,10 +140,11 @@ func (w *walker) newStyle() {
 		g.rejects, g.timeouts, g.traps = 0, 0, 0
 	}
 	w.style = style{unit: int64(math.Pow10(g.IntN(11))), integerPriors: w.integerPriors[:0],
-		tries: pick(v, []int{3, 5, 8}), depth: pick(v, []int{0, 0, 1, 1, 2}),
-		waits: g.sometimes(FaultTime, 0, 0, 4, 15), inexact: pick(v, []int{0, 25, 50}),
-		extremes: pick(v, []int{0, 10, 40}), overlaps: pick(v, []int{0, 0, 50}), keptFailures: pick(v, []int{0, 0, 50}),
-		delays: g.sometimes(FaultTime, 0, 1, 1) == 1}
+		tries: pick(v, []int{3, 5, 8}), depth: pick(v, []int{0, 1, 1, 1, 2}),
+		waits: g.sometimes(FaultTime, 0, 4, 10, 20), inexact: pick(v, []int{0, 25, 50}),
+		extremes: pick(v, []int{0, 0, 10, 40, 100}), copies: pick(v, []int{20, 60, 90}),
+		overlaps: pick(v, []int{0, 0, 50}), keptFailures: pick(v, []int{0, 0, 0, 30}),
+		delays: g.sometimes(FaultTime, 0, 1, 1, 1, 1) == 1}
 	if len(g.amounts) > 0 && g.withProbability(60) {
 		w.unit = max(pick(v, g.amounts), pick(v, g.amounts))
 	}
@@ -159,10 +170,8 @@ func (w *walker) newStyle() {
 // beginAtStart starts a walk at the initial state, with a few users.
 func (w *walker) beginAtStart() error {
 	g := &w.generator
-	if err := w.start(0); err != nil {
-		return err
-	}
-	w.history, w.actors = nil, nil
+	err := w.rewind(nil)
+	w.actors = nil
 	paid := slices.ContainsFunc(w.payments, func(p payments) bool { return p.accepted > 0 })
 	if paid && g.withProbability(70) {
 		w.actors = slices.Clone(payers)
@@ -174,96 +183,139 @@ func (w *walker) beginAtStart() error {
 		w.actors[g.IntN(len(w.actors))] = pick(&g.valuer, g.allCallers)
 	}
 	for _, a := range w.apps {
-		w.values = w.values.withMessage(a.first.module.Arg)
+		if err == nil && a.first != a.last && w.upgraded(a, w.named(a.Name)) && g.withProbability(70) {
+			err = w.happen(step{action: actUpgrade, canister: a.Name})
+		}
 	}
-	return nil
+	return err
 }
 
-// beginInCorpus starts a walk after one of the latest sequences that reached new code, which may be another strategy's.
+// beginInCorpus starts a walk with the calls and waits of one of the latest sequences that reached new code, which may
+// be another strategy's.
 func (w *walker) beginInCorpus() error {
 	e, skip := w.corpus[0], w.generator.logUniform(1, 16)
 	for i := len(w.corpus) - 1; i >= 0 && skip > 0; i-- {
-		if c := w.corpus[i]; c.novelty == newEdge && c.after != nil && c.trace.size() <= maxResumeLength {
+		if c := w.corpus[i]; c.novelty == newEdge && c.trace.size() <= maxResumeLength {
 			e, skip = c, skip-1
 		}
 	}
-	w.history, w.actors = nil, [][]byte{w.users[0].bytes, w.users[1].bytes}
+	w.actors = [][]byte{w.users[0].bytes, w.users[1].bytes}
 	for t := e.trace; t != nil && len(w.actors) < 5; t = t.before {
 		if t.action == actCall {
 			w.actors = append(w.actors, t.caller)
 		}
 	}
-	return w.goTo(e.trace, e.after)
+	err := w.rewind(nil)
+	for _, s := range e.trace.steps() {
+		s.label = 0
+		switch m := w.methodOf(&s); {
+		case err != nil || s.times > 0:
+		case s.action == actWait || s.action == actUpgrade:
+			err = w.happen(s)
+		case s.action == actCall && m != nil && !m.query:
+			_, err = w.play(&draft{step: s, target: m})
+		}
+	}
+	return err
 }
 
-// resume starts a walk at a rare milestone, or else at the initial state. It returns the milestone, or nil.
-func (w *walker) resume() (*milestone, error) {
+// pickMilestone returns the milestone at which the next walk starts, or nil.
+func (w *walker) pickMilestone() *milestone {
 	g := &w.generator
-	weights := []int{kindOutcome: 40, kindPair: 20, kindPeak: 20, milestoneKinds: 20}
-	kind := g.weighted(weights)
-	var m *milestone
-	if kind < int(milestoneKinds) {
-		m = w.rare(w.milestones.byKind[kind])
+	if blocked := w.blocked(); blocked != nil && g.withProbability(4+1000/(50+blocked.picks)) {
+		return blocked
 	}
-	if blocked := w.blocked(); blocked != nil && g.withProbability(20) {
-		m = blocked
+	kind := g.weighted([]int{kindOutcome: 15, kindPair: 35, kindPeak: 5, kindPath: 28, kindGap: 12, milestoneKinds: 5})
+	if kind == int(kindGap) && len(w.milestones.byKind[kind]) == 0 {
+		kind = int(kindPath)
 	}
-	if m == nil && len(w.corpus) > 0 && g.withProbability(25) {
-		return nil, w.beginInCorpus()
+	if kind == int(milestoneKinds) {
+		return nil
 	}
-	if m == nil {
-		return nil, w.beginAtStart()
-	}
+	return w.rare(w.milestones.byKind[kind])
+}
+
+// resume starts a walk at the milestone m, or after a rework of its history.
+func (w *walker) resume(m *milestone) (err error) {
+	g := &w.generator
 	m.picks++
-	if w.history, w.actors = m.history, m.actors; len(w.actors) < 5 && g.withProbability(25) {
+	if w.actors = m.actors; !m.short {
+		if err := w.shorten(m); err != nil {
+			return err
+		}
+	}
+	if len(w.actors) < 5 && g.withProbability(25) {
 		w.actors = append(slices.Clip(w.actors), pick(&g.valuer, w.users[:4]).bytes)
 	}
-	return m, w.goTo(m.state.trace, m.state)
+	g.callers = append(g.callers[:0], w.actors...)
+	if m.history != nil && g.withProbability(50) {
+		err = w.rework(m.history)
+	} else {
+		w.history, err = m.history, w.goTo(m.state.trace, m.state)
+	}
+	if err != nil {
+		return err
+	}
+	return w.pursue(m)
 }
 
 // walk is the strategy that builds a sequence of successful calls.
-func (w *walker) walk() error {
-	g := &w.generator
-	w.walks++
-	from, err := w.resume()
-	w.newStyle()
-	g.callers = append(g.callers[:0], w.actors...)
-	n := g.logUniform(8, 40)
-	if from != nil {
-		n = g.logUniform(2, 20)
-		if err == nil {
-			err = w.pursue(from)
-		}
+func (w *walker) walk() (err error) {
+	g, from := &w.generator, w.pickMilestone()
+	n := g.logUniform(6, 24)
+	switch w.newStyle(); {
+	case from != nil:
+		n, err = g.logUniform(2, 8), w.resume(from)
+	case len(w.corpus) > 0 && g.withProbability(15):
+		err = w.beginInCorpus()
+	default:
+		err = w.beginAtStart()
 	}
+	g.callers = append(g.callers[:0], w.actors...)
 	for i := 0; i < n && err == nil; i++ {
 		before := w.history
 		err = w.advance()
-		if h := w.history; h != before && w.methods[h.call.target.center].successes < rareHits {
+		h := w.history
+		if h != before && h.call.target != w.event && w.methods[h.call.target.center].successes < rareHits {
 			n = max(n, i+6) // build on a rare success at once
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return w.finish(g.IntN(2) * g.logUniform(1, 4))
+	return w.finish(pick(&g.valuer, []int{0, 0, 0, 0, 1, 3}))
 }
 
 // pursue begins a walk from the milestone m. After an error, it tries to get that call past it. After a peak, it tries
 // the call that led there as another user, which may raise the peak again.
 func (w *walker) pursue(m *milestone) error {
 	call, depth := m.call, 2
-	if m.peak != nil && w.history != nil {
+	if !m.failed && m.peak > 0 && w.history != nil && w.history.call.target != w.event &&
+		w.generator.withProbability(50) {
 		call, depth = w.history.call, 3
-		call = call.exchanged(call.caller, pick(&w.generator.valuer, w.actors), false)
+		call = call.exchanged(call.caller, w.newcomer(call.target), false)
 	} else if !m.failed {
 		return nil
 	}
-	if call == nil || w.paused(call.target.center) {
+	if call == nil || call.target == w.event || w.paused(call.target.center) {
 		return nil
 	}
-	w.resumed = call
+	w.resumed, w.insists = call, depth == 3 || m.method.successes == 0
+	defer func() { w.insists = false }()
 	_, err := w.attempt(call.target, nil, depth)
 	return err
+}
+
+// newcomer returns a user who has not called m in the history, if one of a few picks finds one.
+func (w *walker) newcomer(m *method) (user []byte) {
+	for range 6 {
+		user = pick(&w.generator.valuer, w.users[:4]).bytes
+		called := func(h *history) bool { return h.call.target == m && bytes.Equal(h.call.caller, user) }
+		if !slices.ContainsFunc(w.history.moves(), called) {
+			break
+		}
+	}
+	return user
 }
 
 // advance takes one step of a walk.
@@ -274,12 +326,15 @@ func (w *walker) advance() error {
 		return w.wait()
 	case g.choices[chooseUpgrade] > 0 && g.withProbability(1):
 		if s := g.upgrade(); s.action != 0 {
-			return w.step(s)
+			return w.happen(s)
 		}
 	case g.withProbability(g.choices[chooseRest]):
 		return w.step(step{action: actRest})
-	case w.history != nil && g.withProbability(12):
-		return w.repeatCalls()
+	case w.history != nil && g.withProbability(15):
+		return w.splice()
+	case w.history != nil && g.withProbability(8):
+		_, err := w.repeatMoves(nil, nil)
+		return err
 	}
 	if m := w.nextMethod(); m != nil {
 		_, err := w.attempt(m, nil, w.depth)
@@ -288,57 +343,13 @@ func (w *walker) advance() error {
 	return nil
 }
 
-// nextMethod returns an update method, or nil. It prefers those that have seldom succeeded but are likely to now, and
-// avoids those that have just failed.
-func (w *walker) nextMethod() (chosen *method) {
-	sum := 0.0
-	for m := range w.callable {
-		if r := &w.methods[m.center]; !m.query && !w.paused(m.center) {
-			weight := float64(m.weight) * r.weight * (w.prospect(m).estimate() + 0.01)
-			weight /= math.Sqrt(float64(r.successes+5)) * float64(1+r.failures*r.failures)
-			if sum += weight; w.generator.Float64()*sum < weight {
-				chosen = m
-			}
-		}
-	}
-	return chosen
-}
-
-// prospect returns the rate at which attempts of m succeed, or reach a rare error, in states like the current one.
-// States are alike if the rarest method that has succeeded in them is the same.
-func (w *walker) prospect(m *method) *rate {
-	key, fewest := [2]int{m.center, -1}, math.MaxInt
-	for h := w.history; h != nil; h = h.older {
-		if center := h.call.target.center; w.methods[center].successes < fewest {
-			key[1], fewest = center, w.methods[center].successes
-		}
-	}
-	if w.prospects[key] == nil {
-		w.prospects[key] = new(rate)
-	}
-	return w.prospects[key]
-}
-
-// wait lets time pass, and runs the timers and heartbeats.
+// wait lets time pass.
 func (w *walker) wait() error {
 	g := &w.generator
-	s := g.relevantWait()
 	if g.withProbability(15) {
-		s = g.wait()
+		return w.happen(g.wait())
 	}
-	if err := w.step(s); err != nil || g.withProbability(20) { // sometimes a call comes before the timer
-		return err
-	}
-	for i := 0; i < len(w.canisters); i++ {
-		for _, task := range []action{actTimer, actHeartbeat} {
-			if name := w.canisters[i].Name; !w.paused(w.taskCenter(name)) {
-				if err := w.step(step{action: task, canister: name}); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return w.settle(maxSettle)
+	return w.happen(g.relevantWait())
 }
 
 // maxSettle limits the deliveries after one call of a walk.
@@ -356,64 +367,4 @@ func (w *walker) settle(n int) error {
 		}
 	}
 	return nil
-}
-
-// repeatCalls makes an earlier call again, or the last few calls. Half the time two users change places in them.
-func (w *walker) repeatCalls() error {
-	g := &w.generator
-	calls := []*draft{w.recentCall().call}
-	if g.withProbability(30) {
-		calls = nil
-		for h, n := w.history, g.logUniform(2, 6); h != nil && len(calls) < n; h = h.older {
-			calls = slices.Insert(calls, 0, h.call)
-		}
-	}
-	a, b := calls[0].caller, calls[0].caller
-	if g.withProbability(50) {
-		b = pick(&g.valuer, w.actors)
-	}
-	inArguments := g.withProbability(60)
-	for range pick(&g.valuer, []int{1, 1, 1, 1, 2, 5}) {
-		for _, call := range calls {
-			again := call.exchanged(a, b, inArguments)
-			if w.paused(again.target.center) {
-				return nil
-			}
-			w.pinned = new(w.save())
-			result, err := w.try(again)
-			if err != nil || result.failed {
-				return err
-			}
-			w.succeeded(result)
-		}
-	}
-	return nil
-}
-
-// exchanged returns a copy of the call in which the users a and b have changed places as the caller, and optionally in
-// the argument.
-func (d *draft) exchanged(a, b []byte, inArgument bool) *draft {
-	other := func(p []byte) []byte {
-		switch {
-		case bytes.Equal(p, a):
-			return b
-		case bytes.Equal(p, b):
-			return a
-		}
-		return p
-	}
-	again := &draft{step: d.step, target: d.target, decisions: slices.Clone(d.decisions)}
-	if again.caller = other(d.caller); len(d.decisions) > 0 {
-		again.decisions[0].encoded = again.caller // the first decision is the caller
-	}
-	if inArgument && len(d.target.args) == 0 {
-		again.decisions = nil
-		again.arg = rewriteParts(d.arg, func(p candid.Part, encoded []byte) []byte {
-			if p.Type.Kind != candid.Principal {
-				return nil
-			}
-			return appendContents(nil, classPrincipal, other(contents(classPrincipal, encoded)))
-		})
-	}
-	return again
 }

@@ -1,27 +1,90 @@
 package fuzzer
 
 import (
+	"fmt"
 	"math/big"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
-// A transfer from an allowance must succeed, with a long memo.
 func TestWalksBuildOnSuccesses(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long searches")
 	}
-	app, users := appModule(t, "app", "long-memo/buggy"), Users(nil)
-	var err error
-	app.Arg, err = candid.Encode(`(principal "`+users["owner"]+`", vec { principal "`+users["user1"]+`" })`,
-		app.Interface.Init)
-	if err != nil {
+	users := Users(nil)
+	owner := `principal "` + users["owner"] + `"`
+	for _, tc := range []struct{ app, init, property string }{
+		// A transfer from an allowance must succeed, with a long memo.
+		{"long-memo", `(` + owner + `, vec { principal "` + users["user1"] + `" })`, "invariant_memos_are_short"},
+		// Several users act on one ticket, in a certain order.
+		{"box-office", `(` + owner + `)`, "invariant_no_more_guests_than_tickets"},
+	} {
+		app := appModule(t, "app", tc.app+"/buggy")
+		var err error
+		if app.Arg, err = candid.Encode(tc.init, app.Interface.Init); err != nil {
+			t.Fatal(err)
+		}
+		wantVerdict(t, searched(t, Config{Steps: 200_000}, app), Violation, tc.property+" is false")
+	}
+}
+
+func TestSecants(t *testing.T) {
+	// An amount x, tagged by a shift, against a balance of 5000; 3x against a minimum of 900; and a constant pair.
+	run := func(x uint64) []program.Comparison {
+		return []program.Comparison{{Site: 1, A: x << 2, B: 5000 << 2, Wide: true}, {Site: 2, A: 900, B: 3 * x},
+			{Site: 3, A: 7, B: 9}}
+	}
+	if got := fmt.Sprint(secants(run(1000), run(1031), big.NewInt(31))); got != "[4000 -700]" {
+		t.Errorf("distances %s, want [4000 -700]", got)
+	}
+}
+
+func TestLinkLift(t *testing.T) {
+	var needed, accidental link
+	for i := range 200 {
+		needed.equal.add(i%2 == 0)
+		needed.unequal.add(false)
+		accidental.equal.add(i%2 == 0)
+		accidental.unequal.add(i%2 == 0)
+	}
+	if needed.lift() < 20 || accidental.lift() != 1 {
+		t.Errorf("lift %v for a value that calls need, and %v for another", needed.lift(), accidental.lift())
+	}
+}
+
+// Shortening must end with a history that reaches the milestone again, and leave no check switched off.
+func TestShortenKeepsOnlyTheNeededMoves(t *testing.T) {
+	w := newTestWorker(t, typedTarget(t), true).walker
+	w.ended, w.until = nil, 1<<62
+	w.newStyle()
+	if err := w.beginAtStart(); err != nil {
 		t.Fatal(err)
 	}
-	wantVerdict(t, searched(t, Config{Steps: 200_000}, app), Violation, "invariant_memos_are_short is false")
+	inc := w.apps[0].last.byName["inc"]
+	for range 5 {
+		if err := w.wait(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.generator.callers = w.actors
+	if ok, err := w.attempt(inc, nil, 0); err != nil || !ok {
+		t.Fatal(ok, err)
+	}
+	m := w.milestones.byKind[kindOutcome][0]
+	before := m.history.len()
+	if err := w.shorten(m); err != nil {
+		t.Fatal(err)
+	}
+	if before < 6 || m.history.len() != 1 || m.history.call.target != inc || m.state.trace.len() != 1 {
+		t.Errorf("%d moves became %d, in %d steps; want only the call", before, m.history.len(), m.state.trace.len())
+	}
+	if w.watch.refused = true; w.skipsChecks() {
+		t.Error("invariants are no longer checked")
+	}
 }
 
 // Drafts copy and replace bytes of earlier messages. The results must still have the method's types.

@@ -86,7 +86,8 @@ type finding struct {
 }
 
 func (s *search) newWorker(index int) (*worker, error) {
-	w := &worker{search: s, index: index, coverage: &coverage{seen: map[*canister.Module][]byte{}, total: &s.coverage}}
+	w := &worker{search: s, index: index, coverage: &coverage{seen: map[*canister.Module][]byte{},
+		origins: map[*canister.Module][]origin{}, total: &s.coverage}}
 	var err error
 	if w.runner, err = s.target.newRunner(fsm.Config{Engine: s.engine, Observer: w.coverage}); err != nil {
 		return nil, err

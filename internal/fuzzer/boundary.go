@@ -1,0 +1,164 @@
+package fuzzer
+
+import (
+	"math/big"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister/program"
+)
+
+// A boundary is a value of an integer, or of the time, at which a comparison in the application changes its result: a
+// minimum deposit, a whole balance, a deadline. Two runs with different values show how the operands move, and the
+// secant through them gives the boundary. That is exact for the linear arithmetic of most business logic.
+
+// comparisonsOf makes the call d and undoes it. It appends the comparisons that the call executed to list.
+func (w *walker) comparisonsOf(list []program.Comparison, d *draft) (_ []program.Comparison, err error) {
+	c := w.coverage
+	c.tracing, c.comparisons = true, c.comparisons[:0]
+	_, err = w.send(d, checkMeasured)
+	if c.tracing, list = false, append(list, c.comparisons...); err == nil {
+		err = w.undo()
+	}
+	return list, err
+}
+
+// secants returns the distances from a value to its boundaries, in the order of the comparisons. first and second
+// are the comparisons with that value, and with delta more. Each distance is rounded towards 0.
+func secants(first, second []program.Comparison, delta *big.Int) (distances []*big.Int) {
+	gap := func(c program.Comparison) *big.Int {
+		if c.Wide {
+			return big.NewInt(int64(c.A - c.B))
+		}
+		return big.NewInt(int64(int32(c.A - c.B)))
+	}
+	pairUp(first, second, func(a, b program.Comparison) {
+		// With a large delta, small operands are the bytes of an encoding.
+		if max(a.A, a.B, b.A, b.B) < 256 && delta.BitLen() > 8 || len(distances) >= 256 {
+			return
+		}
+		distance, slope := gap(a), gap(b)
+		if slope.Sub(distance, slope).Sign() != 0 {
+			distances = append(distances, distance.Quo(distance.Mul(distance, delta), slope))
+		}
+	})
+	return distances
+}
+
+// boundariesOf returns the distances from integer i of the call d to its boundaries (see secants). It moves the integer
+// a little in the given direction. It starts and ends in the state w.pinned.
+func (w *walker) boundariesOf(d *draft, i, direction int) (_ []*big.Int, err error) {
+	n := d.integer(i)
+	delta := new(big.Int).Rsh(n, 5)
+	if delta.Sign() <= 0 {
+		delta.SetInt64(1)
+	}
+	if direction < 0 && n.Sign() > 0 {
+		delta.Neg(delta)
+	}
+	if w.before, err = w.comparisonsOf(w.before[:0], d); err == nil {
+		w.after, err = w.comparisonsOf(w.after[:0], d.withInteger(i, n.Add(n, delta)))
+	}
+	// The greatest distances come from checks for overflow.
+	return slices.DeleteFunc(secants(w.before, w.after, delta), func(n *big.Int) bool { return n.BitLen() > 58 }), err
+}
+
+// lastOf returns one of the last elements of list, which is not empty. A refused call ends soon after the comparison
+// that refused it.
+func (w *walker) lastOf(list []*big.Int) *big.Int {
+	list = slices.CompactFunc(list, func(a, b *big.Int) bool { return a.Cmp(b) == 0 })
+	return list[len(list)-min(pick(&w.generator.valuer, []int{1, 1, 1, 1, 2, 3}), len(list))]
+}
+
+// passCheck moves an integer of the failed call t to a boundary or past it, and tries that call. Each error learns
+// which integer is to blame. passCheck returns t if there is nothing to try.
+func (w *walker) passCheck(t tried) (tried, error) {
+	g, blame := &w.generator, &t.outcome.blame
+	priors := make([]float64, len(t.call.decisions))
+	for i, c := range t.call.decisions {
+		if c.isInteger() {
+			priors[i] = 1
+		}
+	}
+	if !slices.Contains(priors, 1) {
+		return t, nil
+	}
+	i, next := blame.choose(&g.valuer, priors), t
+	distances, err := w.boundariesOf(t.call, i, 1)
+	if err == nil && len(distances) > 0 {
+		distance, n := w.lastOf(distances), t.call.integer(i)
+		n.Add(n, distance)
+		past := new(big.Int).Add(n, big.NewInt(int64(distance.Sign()|1)))
+		candidates := []*big.Int{n, past, new(big.Int).Lsh(past, uint(g.logUniform(1, 8)))}
+		if distance.Sign() < 0 {
+			candidates[2].Rsh(past, uint(g.logUniform(1, 3)))
+		}
+		if g.withProbability(40) { // well inside the range first
+			candidates[0], candidates[1], candidates[2] = candidates[2], n, past
+		}
+		for _, n := range candidates {
+			if err == nil && next.outcome == t.outcome && n.Sign() >= 0 {
+				next, err = w.try(t.call.withInteger(i, n))
+			}
+		}
+	}
+	if err != nil {
+		return t, err
+	}
+	blame.record(&g.valuer, i, nil, !next.failed && !next.call.isTrifling() || next.outcome.fuel > t.outcome.fuel &&
+		next.failed)
+	return next, nil
+}
+
+// waitFor waits until a boundary of the time in the failed call d, and reports whether there is one. It starts in the
+// state w.pinned.
+func (w *walker) waitFor(d *draft) (_ bool, err error) {
+	delta := pick(&w.generator.valuer, []time.Duration{time.Minute, time.Hour, day})
+	if w.before, err = w.comparisonsOf(w.before[:0], d); err == nil {
+		w.checks = checkNothing
+		err = w.step(step{action: actWait, number: int64(delta)})
+		w.checks = checkAlways
+	}
+	if err == nil {
+		w.after, err = w.comparisonsOf(w.after[:0], d)
+	}
+	waits := slices.DeleteFunc(secants(w.before, w.after, big.NewInt(int64(delta))), func(n *big.Int) bool {
+		return n.Sign() < 0 || n.Cmp(big.NewInt(int64(4*366*day))) > 0
+	})
+	if err != nil || len(waits) == 0 {
+		return false, err
+	}
+	more := pick(&w.generator.valuer, []time.Duration{1, time.Second, time.Second, time.Minute})
+	return true, w.happen(step{action: actWait, number: w.lastOf(waits).Int64() + int64(more)})
+}
+
+// nearestLimit returns the farthest value in the given direction with which integer i of the successful call d still
+// succeeds, if that is one of the nearest boundaries. Otherwise it returns nil. It starts and ends in the state
+// w.pinned.
+func (w *walker) nearestLimit(d *draft, i, direction int) (*big.Int, error) {
+	distances, err := w.boundariesOf(d, i, -direction)
+	distances = slices.DeleteFunc(distances, func(n *big.Int) bool { return n.Sign() == -direction })
+	slices.SortFunc(distances, (*big.Int).CmpAbs)
+	distances = slices.CompactFunc(distances, func(a, b *big.Int) bool { return a.Cmp(b) == 0 })
+	passes := w.passes(d, i)
+	for _, n := range distances[:min(len(distances), 4)] {
+		ok, one := true, big.NewInt(int64(direction))
+		if n.Add(n, d.integer(i)); err == nil {
+			ok, err = passes(new(big.Int).Add(n, one))
+		}
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			continue
+		}
+		// The comparison may be strict, and rounding may have moved the boundary.
+		for _, back := range []*big.Int{{}, one, new(big.Int).Mul(one, new(big.Int).Rsh(n, 6))} {
+			if ok, err := passes(n.Sub(n, back)); err != nil || ok {
+				return n, err
+			}
+		}
+		break
+	}
+	return nil, err
+}

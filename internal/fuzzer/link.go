@@ -1,0 +1,213 @@
+package fuzzer
+
+import (
+	"bytes"
+	"hash/fnv"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+)
+
+// link says that a slot may need a value of an earlier move: the ID that create returned, or the seller that an offer
+// named. It compares the calls in which the slot had such a value with those in which it had another.
+type link struct {
+	center         int    // of the earlier move's method
+	place          uint64 // as in fact
+	equal, unequal rate
+}
+
+// maxLinks limits the links of a slot, and linkReach the moves that they look back.
+const (
+	maxLinks  = 20
+	linkReach = 32
+)
+
+// lift returns how many times as often a call succeeds with the link's value as without.
+func (l *link) lift() float64 {
+	all := (l.equal.successes + l.unequal.successes + 1) / (l.equal.tries + l.unequal.tries + 2)
+	return (l.equal.successes + 1) / (l.equal.tries + 1/all) / ((l.unequal.successes + 1) / (l.unequal.tries + 1/all))
+}
+
+// in returns the link's value in the move h, or nil.
+func (l *link) in(h *history) *fact {
+	for i := 0; h.call.target.center == l.center && i < len(h.facts); i++ {
+		if h.facts[i].place == l.place {
+			return &h.facts[i]
+		}
+	}
+	return nil
+}
+
+// source returns the newest move of h in which the link has the value with the given hash, or nil. applies reports
+// whether it has a value in any move.
+func (l *link) source(h *history, hash uint64) (_ *history, applies bool) {
+	for n := 0; h != nil && n < linkReach; h, n = h.older, n+1 {
+		if f := l.in(h); f != nil {
+			if applies = true; f.hash == hash {
+				return h, true
+			}
+		}
+	}
+	return nil, applies
+}
+
+// valueHash identifies a value. Equal integers of different types have the same hash.
+func valueHash(c class, k candid.Kind, encoded []byte) uint64 {
+	if c == classInteger {
+		n := candid.Integer(k, encoded)
+		if n.IsInt64() {
+			return mix(0, uint64(n.Int64()))
+		}
+		encoded = n.Bytes()
+	}
+	h := fnv.New64a()
+	h.Write(encoded)
+	return h.Sum64()
+}
+
+// placedFacts returns the caller of d and the values of its argument and reply, with their places and hashes.
+func (w *walker) placedFacts(d *draft, reply []fact) (facts []fact) {
+	caller := []fact{{class: classPrincipal, encoded: appendContents(nil, classPrincipal, d.caller)}}
+	for i, list := range [][]fact{caller, w.stats.messages.facts(d.arg), reply} {
+		for j, f := range list {
+			f.place = mix(mix(uint64(i), uint64(f.label)), uint64(f.class))
+			f.hash = valueHash(f.class, f.kind, f.encoded)
+			for _, earlier := range list[:j] {
+				if earlier.label == f.label && earlier.class == f.class {
+					f.place++
+				}
+			}
+			facts = append(facts, f)
+		}
+	}
+	return facts
+}
+
+// learnLinks counts the result of the call d in the links of its slots. After a success it adds the links that the
+// call's values suggest.
+func (w *walker) learnLinks(d *draft, success bool) {
+	for _, c := range d.decisions {
+		if c.class == classNone {
+			continue
+		}
+		hash := valueHash(c.class, c.at.kind, c.encoded)
+		for h, n := w.history, 0; success && h != nil && n < linkReach; h, n = h.older, n+1 {
+			for i := range h.facts {
+				if f := &h.facts[i]; f.hash == hash && f.class == c.class {
+					c.slot.addLink(link{center: h.call.target.center, place: f.place})
+				}
+			}
+		}
+		for i := range c.slot.links {
+			l := &c.slot.links[i]
+			if source, applies := l.source(w.history, hash); source != nil {
+				l.equal.add(success)
+			} else if applies {
+				l.unequal.add(success)
+			}
+		}
+	}
+}
+
+// addLink adds l, if it is new. In a full slot, it replaces a link that has proved to be of little use.
+func (s *slot) addLink(l link) {
+	if slices.ContainsFunc(s.links, func(old link) bool { return old.center == l.center && old.place == l.place }) {
+		return
+	}
+	useless := func(old link) bool { return old.unequal.tries > 50 && old.lift() < 1.5 }
+	if len(s.links) < maxLinks {
+		s.links = append(s.links, l)
+	} else if i := slices.IndexFunc(s.links, useless); i >= 0 {
+		s.links[i] = l
+	}
+}
+
+// linked returns the value that one of the slot's links gives, or nil. The more a slot depends on its links, the more
+// likely it is to get one. The slots of a draft prefer to take their values from the same move.
+func (d *drafter) linked(s *slot) *fact {
+	var chosen *link
+	sum, most := 0.0, 1.0
+	for i := range s.links {
+		l := &s.links[i]
+		lift := l.lift()
+		if _, applies := l.source(d.w.history, 0); lift <= 1.2 || !applies {
+			continue
+		}
+		weight := min(lift-1, 30) * min(lift-1, 30)
+		if d.anchorOf(l) != nil {
+			weight *= 4
+		}
+		if sum, most = sum+weight, max(most, lift); d.Float64()*sum < weight {
+			chosen = l
+		}
+	}
+	if chosen == nil || d.Float64() > 0.92*(1-1/most) {
+		return nil
+	}
+	if f := d.anchorOf(chosen); f != nil {
+		return f
+	}
+	var anchor *history
+	for h, n, count := d.w.history, 0, 0; h != nil && n < linkReach; h, n = h.older, n+1 {
+		if chosen.in(h) != nil {
+			if count++; count == 1 || d.IntN(count+1) == 0 {
+				anchor = h
+			}
+		}
+	}
+	d.anchors = append(d.anchors, anchor)
+	return chosen.in(anchor)
+}
+
+func (d *drafter) anchorOf(l *link) *fact {
+	for _, h := range d.anchors {
+		if f := l.in(h); f != nil {
+			return f
+		}
+	}
+	return nil
+}
+
+// encodedAs returns the value of f in the encoding of the decision c, or nil if c cannot have it.
+func (f *fact) encodedAs(c *decision) []byte {
+	if c.class != classInteger {
+		return f.encoded
+	}
+	if n := f.integer(); n.Sign() >= 0 || c.at.kind != candid.Nat {
+		return candid.AppendInteger(nil, c.at.kind, n)
+	}
+	return nil
+}
+
+// relinked returns the call of the move h. Each value that came from an earlier move is taken from that move's twin.
+func (r *replay) relinked(h *history) *draft {
+	d := h.call
+	for i, c := range h.call.decisions {
+		if c.class == classNone {
+			continue
+		}
+		var value *fact
+		hash, most := valueHash(c.class, c.at.kind, c.encoded), 1.2
+		for j := range c.slot.links {
+			l := &c.slot.links[j]
+			source, _ := l.source(h.older, hash)
+			if twin := r.twins[source]; twin != nil && l.lift() > most && l.in(twin) != nil {
+				value, most = l.in(twin), l.lift()
+			}
+		}
+		if value == nil || value.hash == hash {
+			continue
+		}
+		if encoded := value.encodedAs(&c); encoded != nil && (i > 0 || r.w.isUser(encoded)) {
+			d = d.with(i, encoded)
+		}
+	}
+	return d
+}
+
+// isUser reports whether the search may call as the encoded principal. It must not pose as one of the application's
+// canisters.
+func (w *walker) isUser(encoded []byte) bool {
+	equal := func(user []byte) bool { return bytes.Equal(user, contents(classPrincipal, encoded)) }
+	return slices.ContainsFunc(w.generator.allCallers, equal) || slices.ContainsFunc(payers, equal)
+}

@@ -1,0 +1,163 @@
+package fuzzer
+
+import (
+	"cmp"
+	"math"
+	"math/bits"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister/program"
+)
+
+// notePeaks keeps the current state for each integer in a reply to d that is greater than ever.
+func (w *walker) notePeaks(d *draft, reply []fact) {
+	for i := range reply {
+		f := &reply[i]
+		if f.class != classInteger {
+			continue
+		}
+		// The least integers are IDs and counts, and the greatest are timestamps and hashes.
+		if n := f.integer(); n.Sign() > 0 && n.BitLen() > 8 && n.BitLen() < 58 {
+			peak := w.milestones.find(kindPeak, mix(mix(0, uint64(d.target.center)), uint64(f.label)))
+			if w.raise(peak, float64(n.Int64())) && d.target.query {
+				peak.call = d
+			}
+		}
+	}
+}
+
+// raise keeps the current state in m if value is a new peak, and reports whether it did.
+func (w *walker) raise(m *milestone, value float64) bool {
+	if w.sought != nil {
+		return value >= m.peak && w.reach(m)
+	}
+	shorter := value == m.peak && w.history.len() < m.history.len()
+	if m.state != nil && value <= m.peak && !shorter || !w.keep(m) {
+		return false
+	}
+	m.peak, m.short = value, m.short && shorter
+	m.score = w.scoreOf(m)
+	return true
+}
+
+// gap is a comparison of two amounts in a property or a check.
+type gap struct {
+	// key identifies the place in the code, and which amount is greater.
+	key uint64
+	// closeness is the smaller amount divided by the greater.
+	closeness float64
+}
+
+// findAmountSites marks the places at which an operand is a large integer of the call t or of a recent move.
+func (w *walker) findAmountSites(comparisons []program.Comparison, t tried) {
+	if !w.generator.withProbability(25) {
+		return
+	}
+	facts := slices.Concat(w.stats.messages.facts(t.call.arg), w.stats.messages.facts(t.reply))
+	if h := w.recentMove(); h != nil {
+		facts = append(facts, h.facts...)
+	}
+	var amounts []uint64
+	for _, f := range facts {
+		if f.class != classInteger {
+			continue
+		}
+		if n := f.integer(); n.BitLen() > 16 && n.BitLen() < 56 && len(amounts) < 32 {
+			amounts = append(amounts, uint64(n.Int64()))
+		}
+	}
+	isAmount := func(operand uint64) bool { // with a few low bits for a compiler's tag
+		return slices.ContainsFunc(amounts, func(n uint64) bool {
+			shift := bits.Len64(operand) - bits.Len64(n)
+			return shift >= 0 && shift <= 4 && operand>>shift == n
+		})
+	}
+	for _, c := range comparisons {
+		if min(c.A, c.B) > 100*trifle && (isAmount(c.A) || isAmount(c.B)) {
+			w.amountSites[c.Site] = true
+		}
+	}
+}
+
+// gapOf returns the gap of c, if it compares two amounts.
+func (w *walker) gapOf(c program.Comparison) (g gap, ok bool) {
+	least, most := min(c.A, c.B), max(c.A, c.B)
+	if least <= 10*trifle || most > math.MaxInt64>>4 || !w.amountSites[c.Site] {
+		return g, false
+	}
+	key := uint64(c.Site)<<2 + uint64(1+cmp.Compare(c.A, c.B))
+	return gap{key: key, closeness: float64(least) / float64(most)}, true
+}
+
+// gapsIn returns the narrowest gap with each key. It returns nil only if there are no comparisons.
+func (w *walker) gapsIn(comparisons []program.Comparison) (gaps []gap) {
+	if len(comparisons) > 0 {
+		gaps = []gap{}
+	}
+	for _, c := range comparisons {
+		g, ok := w.gapOf(c)
+		if !ok {
+			continue
+		}
+		if i := slices.IndexFunc(gaps, func(old gap) bool { return old.key == g.key }); i < 0 {
+			gaps = append(gaps, g)
+		} else {
+			gaps[i].closeness = max(gaps[i].closeness, g.closeness)
+		}
+	}
+	return gaps
+}
+
+// reachError is like reach for the outcome of a failed call. While the call's method seldom succeeds, the outcome keeps
+// the state in which the call came closest.
+func (w *walker) reachError(t tried) bool {
+	m := t.outcome
+	if m.method.successes >= rareHits || t.closeness == m.peak {
+		return w.reach(m)
+	}
+	if w.sought == nil {
+		m.hits++
+	}
+	return w.raise(m, t.closeness)
+}
+
+// noteGaps keeps the current state for each gap that the newest move has changed, if its method has never left it so
+// narrow.
+func (w *walker) noteGaps() {
+	h, before := w.history, w.history.older
+	for before != nil && before.call.target == w.event {
+		before = before.older
+	}
+	for _, g := range h.gaps {
+		if before != nil && (before.gaps == nil || slices.Contains(before.gaps, g)) {
+			continue
+		}
+		m := w.milestones.find(kindGap, mix(mix(0, g.key), uint64(h.call.target.center)))
+		if old := m.peak; w.raise(m, g.closeness) && g.closeness > old+0.02 {
+			m.picks /= 2
+		}
+	}
+}
+
+// look asks a few queries, whose replies are values for later calls and may have peaks.
+func (w *walker) look() error {
+	for range (len(w.queries) + 2) / 3 {
+		query, err := w.newDraft(pick(&w.generator.valuer, w.queries), nil, w.history)
+		if err == nil {
+			err = w.observe(query)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *walker) observe(query *draft) error {
+	reply, err := w.askQuery(query)
+	if len(reply) > 0 {
+		w.values = w.values.withMessage(w.watch.result.Reply)
+		w.notePeaks(query, reply)
+	}
+	return err
+}

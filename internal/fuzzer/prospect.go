@@ -1,0 +1,81 @@
+package fuzzer
+
+import "math"
+
+// Most methods can succeed only in some states, and a try elsewhere is wasted. So is another success in a state where
+// the method has often succeeded. A walk cannot see states, and tells them apart by the moves that led to them.
+
+// situation stands for the states after similar histories. Only waits and the methods that need earlier moves count.
+type situation struct {
+	// last identifies the newest such call, and whether time has passed since. all identifies all such calls and the
+	// ways that they took through the code, in any order.
+	last, all uint64
+}
+
+// maxProspects limits walker.prospects.
+const maxProspects = 1 << 18
+
+func (h *history) now() situation {
+	if h == nil {
+		return situation{}
+	}
+	return h.situation
+}
+
+// afterCall returns the situation after the successful call t.
+func (w *walker) afterCall(t tried) situation {
+	s, center := w.history.now(), t.call.target.center
+	if w.methods[center].depth > 1 || s.all == 0 {
+		s.last = mix(1, uint64(center)) << 1
+		s.all += mix(s.last, uint64(t.path))
+	}
+	return s
+}
+
+// afterWait returns the situation after time has passed in s.
+func (s situation) afterWait() situation {
+	if s.last&1 == 0 {
+		s.last++
+		s.all += mix(s.last, 0)
+	}
+	return s
+}
+
+// prospectKeys returns the keys of walker.prospects for m: after the same last call, and in the same situation.
+func (w *walker) prospectKeys(m *method) [2]uint64 {
+	s := w.history.now()
+	return [2]uint64{mix(mix(0, s.last), uint64(m.center)), mix(mix(1, s.all), uint64(m.center))}
+}
+
+// countAttempt counts the result of an attempt that began with the given keys.
+func (w *walker) countAttempt(keys [2]uint64, success bool) {
+	if len(w.prospects) >= maxProspects {
+		clear(w.prospects)
+	}
+	for _, key := range keys {
+		r := w.prospects[key]
+		r.add(success)
+		w.prospects[key] = r
+	}
+}
+
+// nextMethod returns an update method, or nil. It prefers those that lie deep, are likely to succeed now, and have
+// seldom done so in this situation.
+func (w *walker) nextMethod() (chosen *method) {
+	sum := 0.0
+	for m := range w.callable {
+		r := &w.methods[m.center]
+		if m.query || w.paused(m.center) {
+			continue
+		}
+		keys := w.prospectKeys(m)
+		wide, narrow := w.prospects[keys[0]], w.prospects[keys[1]]
+		chance := (narrow.successes + 2*(wide.estimate()+0.01)) / (narrow.tries + 2)
+		weight := float64(m.weight) * r.weight * chance / math.Sqrt((narrow.successes+1)*float64(r.successes+5))
+		weight /= float64(1 + r.failures*r.failures)
+		if sum += weight; w.generator.Float64()*sum < weight {
+			chosen = m
+		}
+	}
+	return chosen
+}

@@ -1,0 +1,188 @@
+package fuzzer
+
+import (
+	"bytes"
+	"math"
+	"slices"
+)
+
+// A bug often needs an ordinary sequence with one thing changed in its middle: a new price before a refund, or a second
+// claim before the first is approved. A rework edits a history at a random move, and plays the rest of it again.
+
+// edit changes a history. The walk is at the end of the moves before rest. edit plays its own moves, and returns those
+// that remain to be played.
+type edit func(w *walker, r *replay, rest []*history) ([]*history, error)
+
+var (
+	edits = []edit{(*walker).insertCall, (*walker).insertWait, (*walker).varyCall, (*walker).repeatMoves,
+		(*walker).postpone, (*walker).insertSplice, (*walker).maximize}
+	editWeights = []int{30, 6, 18, 16, 6, 14, 10}
+)
+
+// rework plays the history h with one or two edits.
+func (w *walker) rework(h *history) error {
+	g, r, moves := &w.generator, w.newReplay(), h.moves()
+	r.repairs = pick(&g.valuer, []int{0, 100, 100})
+	at := g.IntN(len(moves))
+	if err := w.rewind(moves[at].older); err != nil {
+		return err
+	}
+	rest := moves[at:]
+	for n := pick(&g.valuer, []int{1, 1, 2}); n > 0 && len(rest) > 0; n-- {
+		var err error
+		if rest, err = edits[g.weighted(editWeights)](w, r, rest); err != nil {
+			return err
+		}
+		unedited := len(rest)
+		if n > 1 && unedited > 0 {
+			unedited = g.IntN(unedited)
+		}
+		if err := r.run(rest[:unedited]); err != nil {
+			return err
+		}
+		rest = rest[unedited:]
+	}
+	return nil
+}
+
+func (w *walker) insertCall(_ *replay, rest []*history) ([]*history, error) {
+	for before, left := w.history, 4; w.history == before && left > 0; left-- {
+		if m := w.nextMethod(); m != nil {
+			if _, err := w.attempt(m, nil, 0); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return rest, nil
+}
+
+func (w *walker) insertWait(r *replay, rest []*history) ([]*history, error) {
+	if w.cfg.Off.Has(FaultTime) {
+		return w.insertCall(r, rest)
+	}
+	return rest, w.wait()
+}
+
+// varyCall replaces the next move by a variation of it.
+func (w *walker) varyCall(r *replay, rest []*history) ([]*history, error) {
+	h := rest[0]
+	if h.call.target == w.event {
+		return w.insertWait(r, rest[1:])
+	}
+	call := r.relinked(h)
+	for range 4 {
+		d, err := w.newDraft(call.target, call, nil)
+		if err != nil {
+			return nil, err
+		}
+		if d.sameCall(&call.step) {
+			continue
+		}
+		if ok, err := w.play(d); err != nil || ok {
+			r.twins[h] = w.history
+			return rest[1:], err
+		}
+	}
+	return rest, nil
+}
+
+// repeatMoves plays an earlier move again, or the last few, or all. Mostly two users change places in them.
+func (w *walker) repeatMoves(_ *replay, rest []*history) ([]*history, error) {
+	g, r := &w.generator, w.newReplay()
+	if w.history == nil {
+		return rest, nil
+	}
+	moves := []*history{w.recentMove()}
+	if g.withProbability(40) {
+		moves = w.history.moves()
+		moves = moves[max(len(moves)-g.logUniform(2, 8), 0):]
+	}
+	a := pick(&g.valuer, moves).call.caller
+	b := a
+	if a != nil && g.withProbability(60) {
+		b = pick(&g.valuer, w.actors)
+	}
+	inArguments := g.withProbability(60)
+	r.repairs = pick(&g.valuer, []int{0, 100})
+	for range pick(&g.valuer, []int{1, 1, 1, 1, 1, 2, 4}) {
+		before := w.history
+		for _, h := range moves {
+			again := &history{call: h.call.exchanged(a, b, inArguments), older: h.older}
+			if err := r.move(again, r.relinked(again)); err != nil {
+				return nil, err
+			}
+			r.twins[h] = r.twins[again]
+		}
+		if w.history == before {
+			break
+		}
+	}
+	return rest, nil
+}
+
+// postpone puts the next move after one of the later ones.
+func (w *walker) postpone(r *replay, rest []*history) ([]*history, error) {
+	if len(rest) < 2 {
+		return w.insertCall(r, rest)
+	}
+	return slices.Insert(slices.Clone(rest[1:]), 1+w.generator.IntN(len(rest)-1), rest[0]), nil
+}
+
+func (w *walker) insertSplice(_ *replay, rest []*history) ([]*history, error) {
+	return rest, w.splice()
+}
+
+// splice plays the end of another milestone's history, with the walk's own IDs and users. That gives the steps that a
+// deep method needs, such as a pledge and a wait before a claim.
+func (w *walker) splice() error {
+	g := &w.generator
+	other := w.weightedMilestone(w.milestones.byKind[pick(&g.valuer, []milestoneKind{kindOutcome, kindPath})],
+		func(m *milestone) float64 {
+			if !m.short || m.failed || m.history.len() < 2 || m.history.length > 12 {
+				return 0
+			}
+			return m.score / math.Sqrt(float64(20+m.hits))
+		})
+	if other == nil {
+		return nil
+	}
+	r, own, moves := w.newReplay(), w.history.moves(), other.history.moves()
+	r.repairs, r.greedy = 100, g.withProbability(30)
+	from := len(moves) - g.logUniform(1, min(len(moves), 5))
+	for i, h := range moves {
+		// The earlier moves are played only if the walk has none like them.
+		j := slices.IndexFunc(own, func(o *history) bool { return o.call.target == h.call.target })
+		if j >= 0 && from > 0 {
+			r.twins[h], own = own[j], slices.Delete(own, j, j+1)
+		}
+		if i >= from || j < 0 {
+			if err := r.move(h, r.relinked(h)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// maximize makes the remaining calls move the greatest amounts that they can.
+func (w *walker) maximize(r *replay, rest []*history) ([]*history, error) {
+	r.greedy = true
+	return rest, nil
+}
+
+// exchanged returns the call with the users a and b in each other's places as the caller, and optionally in the
+// argument.
+func (d *draft) exchanged(a, b []byte, inArgument bool) *draft {
+	for i, c := range d.decisions {
+		if c.class != classPrincipal || i > 0 && !inArgument {
+			continue
+		}
+		switch p := contents(classPrincipal, c.encoded); {
+		case bytes.Equal(p, a):
+			d = d.with(i, appendContents(nil, classPrincipal, b))
+		case bytes.Equal(p, b):
+			d = d.with(i, appendContents(nil, classPrincipal, a))
+		}
+	}
+	return d
+}
