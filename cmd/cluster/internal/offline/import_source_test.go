@@ -34,7 +34,11 @@ func (s *site) storeReplica() (r storedReplica) {
 		s.stop(s.members...)
 		s.config.CheckpointEvery = uint64(phase.every)
 		s.heal()
-		s.mustWrite(phase.writes)
+		for range phase.writes {
+			// mustWrite waits in virtual time, and so for followers and checkpoints. After a burst of writes, the log
+			// need not reach back to the older checkpoint.
+			s.mustWrite(1)
+		}
 		time.Sleep(time.Second) // virtual: followers apply the last round
 	}
 	r.last = uint64(s.hosts["n2"].node.Status().Round)
