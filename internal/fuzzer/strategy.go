@@ -47,6 +47,12 @@ var strategies = [...]strategy{
 // leastWalked is the number of update methods from which the strategy walk runs.
 const leastWalked = 3
 
+// walks reports whether the strategy walk runs now. The others have the start of a search to themselves, since they
+// find shallow bugs sooner.
+func (w *worker) walks() bool {
+	return w.saves() && len(w.walker.updates) >= leastWalked && w.work > 2*stallWork
+}
+
 // stallWork is how much a worker may spend without reaching new code, in units of fuel (see budget), before it favors
 // the strategies that build large states.
 const stallWork = 500_000_000
@@ -55,7 +61,7 @@ const stallWork = 500_000_000
 // estimated by budget, relative to its share.
 func (w *worker) nextStrategy() (best int) {
 	for i, s := range strategies {
-		if s.guided && len(w.corpus) == 0 || s.walks && (!w.saves() || len(w.walker.updates) < leastWalked) {
+		if s.guided && len(w.corpus) == 0 || s.walks && !w.walks() {
 			w.spent[i] = w.spent[0]
 		} else if w.spent[i] < w.spent[best] {
 			best = i
