@@ -12,17 +12,13 @@ import (
 type watch struct {
 	center int
 	result fsm.Result
-	// refused is set if the result is an error.
-	refused bool
 }
 
 // answered records the result of a user's call.
 func (r *runner) answered(center int, result *fsm.Result) {
-	before := r.stats.centers[center].Succeeded
 	r.stats.answered(center, result)
 	if center == r.watch.center {
 		r.watch.result = *result
-		r.watch.refused = result.Status != fsm.StatusPending && r.stats.centers[center].Succeeded == before
 	}
 }
 
@@ -38,15 +34,14 @@ type tried struct {
 	closeness float64
 }
 
-// checks says after which steps a walk checks the invariants. A check takes about as long as a call.
+// checks says after which steps a walk checks the invariants. A check takes about as long as a call. Refusals are
+// checked like successes, since they can leave changes behind.
 type checks uint8
 
 const (
-	checkAlways  checks = iota
-	checkNothing        // the steps were checked before, or are undone at once
-	// checkSuccess leaves out most checks after a refusal, which is undone. Refusals that reach new code are checked.
-	checkSuccess
-	checkMeasured // like checkNothing, but steps that reach new code are checked
+	checkAlways   checks = iota
+	checkNothing         // the steps were checked before, or are undone at once
+	checkMeasured        // like checkNothing, but steps that reach new code are checked
 )
 
 func (w *walker) skipsChecks() bool {
@@ -55,16 +50,11 @@ func (w *walker) skipsChecks() bool {
 	if w.unchecked && c.novelty == nothingNew {
 		return true
 	}
-	switch w.checks {
-	case checkAlways:
-		return false
-	case checkNothing:
-		return true
-	case checkMeasured:
+	if w.checks == checkMeasured {
 		c.tracing = c.tracing && c.novelty == nothingNew // the invariants' comparisons are not wanted
 		return c.novelty == nothingNew
 	}
-	return w.watch.refused && c.novelty == nothingNew && !w.generator.withProbability(10)
+	return w.checks == checkNothing
 }
 
 // send applies the call d and the deliveries that follow, and reports whether it failed.
@@ -112,7 +102,7 @@ func (w *walker) askQuery(query *draft) ([]fact, error) {
 func (w *walker) try(d *draft) (t tried, err error) {
 	c := w.coverage
 	c.tracing, c.comparisons, w.checksFrom = true, c.comparisons[:0], 0
-	if t.failed, err = w.send(d, checkSuccess); err != nil {
+	if t.failed, err = w.send(d, checkAlways); err != nil {
 		return t, err
 	}
 	t.call, t.reply, t.outcome = d, w.watch.result.Reply, w.outcomeOf(d.target, &w.watch.result, t.failed)

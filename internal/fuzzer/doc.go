@@ -23,7 +23,7 @@
 //     order. Responses have no order. Any request may be rejected, and a bounded-wait call may time out at any time.
 //   - A generated or shrunk argument is valid Candid of the types that the interface declares (typesize.go).
 //   - An execution that the search cuts short has no outcome. It is undone, and never judged.
-//   - Only walks leave out checks of the invariants: after steps that they replay or undo (see checks).
+//   - Only walks leave out checks of the invariants: after steps that they replay or measure (see checks).
 //   - A worker's steps depend only on the Config and its number. Budgets count "work", a deterministic estimate of CPU
 //     time in units of fuel (budget.go), and never read a clock. Workers share nothing while they search.
 //   - A violation counts as confirmed only if it occurs again on a new state machine without coverage instrumentation,

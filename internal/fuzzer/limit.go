@@ -57,7 +57,7 @@ func (w *walker) passes(d *draft, i int) func(*big.Int) (bool, error) {
 		if n.Sign() < 0 {
 			return false, nil
 		}
-		failed, err := w.send(d.withInteger(i, n), checkSuccess)
+		failed, err := w.send(d.withInteger(i, n), checkAlways)
 		if err == nil {
 			err = w.undo()
 		}

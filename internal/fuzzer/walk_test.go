@@ -82,7 +82,7 @@ func TestShortenKeepsOnlyTheNeededMoves(t *testing.T) {
 	if before < 6 || m.history.len() != 1 || m.history.call.target != inc || m.state.trace.len() != 1 {
 		t.Errorf("%d moves became %d, in %d steps; want only the call", before, m.history.len(), m.state.trace.len())
 	}
-	if w.watch.refused = true; w.skipsChecks() {
+	if w.coverage.novelty = nothingNew; w.skipsChecks() {
 		t.Error("invariants are no longer checked")
 	}
 }
