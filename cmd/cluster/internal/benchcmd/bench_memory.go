@@ -105,7 +105,8 @@ func (b *benchMemory) register(c *cobra.Command) {
 	f.StringVar(&b.tracker, "tracker", string(memstore.TrackerAuto),
 		"the guests' tracker, or several with commas between them: "+cli.Trackers())
 	b.own.Register(c)
-	cli.SetUsage(c, "module", "[NAME=]FILE.wasm or .wat to measure instead of the built-in guests (repeatable)")
+	cli.SetUsage(c, "module", "[NAME=]PATH of a Go package or module to measure instead of the built-in guests "+
+		"(repeatable)")
 }
 
 // wants reports whether a part is to be measured.

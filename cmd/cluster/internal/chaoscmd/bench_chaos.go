@@ -64,7 +64,7 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		"number of generated plans that the part \"real\" runs (default 6)")
 	addApplicationFlags(c, &b.own, append(moduleFlags, "workload", "tracker", "module-cache")...)
 	cli.SetUsage(c, "module",
-		"[NAME=]FILE.wasm or .wat to measure in the part \"module\"; the other parts use built-in canisters "+
+		"[NAME=]PATH of a Go package or module to measure in the part \"module\"; the others use built-in canisters "+
 			"(repeatable)")
 	return c
 }

@@ -59,10 +59,10 @@ checked for equal roots after every round, log matching, one leader per term, du
 committed entries, exactly-once execution, linearizability, correct checkpoints, and progress after
 the faults end.
 
---sim runs the cluster in one process in virtual time, tens to hundreds of times faster than real
-time. --real runs one process per replica over TCP, with kill -9, SIGSTOP, broken, slow and
-corrupting links, failing and full disks, and corrupted or wiped data directories. By default, a
-plan is simulated if possible.
+--sim runs the cluster in one process in virtual time, usually several times faster than real time.
+--real runs one process per replica over TCP, with kill -9, SIGSTOP, broken, slow and corrupting
+links, failing and full disks, and corrupted or wiped data directories. By default, a plan is
+simulated if possible.
 
 --real --exact runs the same processes one thread at a time, in virtual time. The same seed then
 gives the same run, so --shrink needs to run each smaller plan only once.

@@ -78,7 +78,8 @@ run could not be executed.`,
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
 		"number of replicas of a new cluster; for an existing --data directory, omit it or give the same number")
 	addApplicationFlags(c, &o.own, append(moduleFlags, "no-properties", "workload")...)
-	cli.SetUsage(c, "module", "[NAME=]FILE.wasm or .wat to install (repeatable)")
+	cli.SetUsage(c, "module", "a program to install: [NAME=]PATH, where PATH is the directory of a Go package, or a "+
+		".wasm or .wat file (repeatable)")
 	cli.SetUsage(c, "workload",
 		"JSON Lines file that lists or generates the messages to send (format: docs/reference/workloads.md)")
 	f.DurationVar(&o.duration, "duration", 10*time.Second, "how long the clients run (0: until Ctrl-C)")
