@@ -124,6 +124,9 @@ func (w *walker) weightedMilestone(list []*milestone, weight func(*milestone) fl
 func (w *walker) rare(list []*milestone) *milestone {
 	return w.weightedMilestone(list, func(m *milestone) float64 {
 		score := m.score
+		if m.isAccident() {
+			return 0
+		}
 		if m.kind == kindPath {
 			score *= 1 + 30/float64(20+m.hits)
 		} else if m.failed && !w.isFrontier(m) {
@@ -131,6 +134,12 @@ func (w *walker) rare(list []*milestone) *milestone {
 		}
 		return score * score * score / float64((2+m.picks)*(2+m.picks))
 	})
+}
+
+// isAccident reports whether the walks from m have hardly ever reached it again. A path in an allocator or a garbage
+// collector is of that kind: it seems special only until other methods have taken it too.
+func (m *milestone) isAccident() bool {
+	return (m.kind == kindPath || m.kind == kindPair) && m.picks > 4+6*m.hits
 }
 
 // isFrontier reports whether an error is the latest check that a method has reached, and the method seldom passes it.
