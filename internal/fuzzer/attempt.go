@@ -112,7 +112,7 @@ func (w *walker) try(d *draft) (t tried, err error) {
 		return t, nil
 	}
 	for _, comparison := range slices.Backward(c.comparisons[:w.checksFrom]) {
-		if g, ok := w.gapOf(comparison); ok {
+		if g, ok := w.gapOf(comparison); ok && !nearlyEqual(comparison) {
 			t.closeness = g.closeness
 			break
 		}
@@ -291,7 +291,9 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 	helped := !next.failed || next.outcome.fuel > t.outcome.fuel ||
 		next.outcome == t.outcome && t.closeness > 0 && next.closeness > 1.02*t.closeness
 	if applied || option == len(w.updates) || g.withProbability(30) {
-		remedies.record(&g.valuer, option, nil, helped)
+		// A method that has moved the comparison the wrong way may move it the right way with another argument.
+		moved := next.outcome == t.outcome && next.closeness < 0.98*t.closeness
+		remedies.record(&g.valuer, option, nil, helped || moved && w.insists)
 	}
 	if helped {
 		return next, nil
@@ -321,7 +323,7 @@ func (w *walker) accept(t tried, isRemedy bool) (_ bool, err error) {
 	}
 	if w.extremes == 100 {
 		t, err = w.extreme(t, true)
-	} else if g.withProbability(w.extremes) || (isRemedy || t.outcome.hits < 4*rareHits) && g.withProbability(45) {
+	} else if isRemedy && w.insists && g.withProbability(80) || g.withProbability(w.extremes) || (isRemedy || t.outcome.hits < 4*rareHits) && g.withProbability(45) {
 		t, err = w.extreme(t, false)
 	}
 	if err != nil || t.failed {

@@ -27,7 +27,7 @@ func (w *walker) extreme(t tried, greedy bool) (tried, error) {
 	if n.Sign() < 0 {
 		return t, nil
 	}
-	if greedy || g.withProbability(65) {
+	if greedy || g.withProbability(50) || !w.insists && g.withProbability(30) {
 		direction = 1
 	}
 	if err := w.undo(); err != nil {
@@ -44,7 +44,7 @@ func (w *walker) extreme(t tried, greedy bool) (tried, error) {
 	if err == nil {
 		t, err = w.try(call.withInteger(i, limit))
 	}
-	if err != nil || t.failed || greedy || !bounded || limit.Cmp(n) == 0 {
+	if err != nil || t.failed || greedy || !bounded || !call.decisions[i].isAmount() && limit.Cmp(n) == 0 {
 		return t, err
 	}
 	return w.ratchet(t, func(n *big.Int) *draft { return call.withInteger(i, n) }, limit, direction)

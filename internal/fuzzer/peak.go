@@ -2,7 +2,6 @@ package fuzzer
 
 import (
 	"cmp"
-	"math"
 	"math/bits"
 	"slices"
 
@@ -73,16 +72,23 @@ func (w *walker) findAmountSites(comparisons []program.Comparison, t tried) {
 		})
 	}
 	for _, c := range comparisons {
-		if min(c.A, c.B) > 100*trifle && (isAmount(c.A) || isAmount(c.B)) {
+		if !nearlyEqual(c) && min(c.A, c.B) > 100*trifle && (isAmount(c.A) || isAmount(c.B)) {
 			w.amountSites[c.Site] = true
 		}
 	}
 }
 
+// nearlyEqual reports whether the operands of c differ by at most a thousandth. They are then mostly one amount in two
+// forms, as in a check for overflow.
+func nearlyEqual(c program.Comparison) bool { return max(c.A, c.B)-min(c.A, c.B) <= c.A>>10 }
+
+// maxAmountOperand excludes most timestamps, hashes and digits of big integers from gaps.
+const maxAmountOperand = 1 << 55
+
 // gapOf returns the gap of c, if it compares two amounts.
 func (w *walker) gapOf(c program.Comparison) (g gap, ok bool) {
 	least, most := min(c.A, c.B), max(c.A, c.B)
-	if least <= 10*trifle || most > math.MaxInt64>>4 || !w.amountSites[c.Site] {
+	if least <= 10*trifle || most > maxAmountOperand || !w.amountSites[c.Site] {
 		return g, false
 	}
 	key := uint64(c.Site)<<2 + uint64(1+cmp.Compare(c.A, c.B))
