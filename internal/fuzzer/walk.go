@@ -1,7 +1,6 @@
 package fuzzer
 
 import (
-	"bytes"
 	"math"
 	"slices"
 
@@ -62,6 +61,8 @@ type methodRecord struct {
 	successes int
 	outcomes  []*milestone
 	examples  []*draft // successful calls
+	// enables learns which methods succeed only because of a call of this one (see follow).
+	enables slot
 	// depth is the length of the shortest history that ends with a success of the method.
 	depth int
 	// weight is the method's relative frequency in the current walk, and failures the number of its recent attempts
@@ -286,36 +287,25 @@ func (w *walker) walk() (err error) {
 	return w.finish(pick(&g.valuer, []int{0, 0, 0, 0, 1, 3}))
 }
 
-// pursue begins a walk from the milestone m. After an error, it tries to get that call past it. After a peak, it tries
-// the call that led there as another user, which may raise the peak again.
+// pursue begins a walk from the milestone m. After an error, it tries to get that call past it. Otherwise it may search
+// chains, mostly after a peak or a gap, which an amount that is used again may raise.
 func (w *walker) pursue(m *milestone) error {
-	call, depth := m.call, 2
-	if !m.failed && m.peak > 0 && w.history != nil && w.history.call.target != w.event &&
-		w.generator.withProbability(50) {
-		call, depth = w.history.call, 3
-		call = call.exchanged(call.caller, w.newcomer(call.target), false)
-	} else if !m.failed {
-		return nil
-	}
-	if call == nil || call.target == w.event || w.paused(call.target.center) {
-		return nil
-	}
-	w.resumed, w.insists = call, depth == 3 || m.method.successes == 0
-	defer func() { w.insists = false }()
-	_, err := w.attempt(call.target, nil, depth)
-	return err
-}
-
-// newcomer returns a user who has not called m in the history, if one of a few picks finds one.
-func (w *walker) newcomer(m *method) (user []byte) {
-	for range 6 {
-		user = pick(&w.generator.valuer, w.users[:4]).bytes
-		called := func(h *history) bool { return h.call.target == m && bytes.Equal(h.call.caller, user) }
-		if !slices.ContainsFunc(w.history.moves(), called) {
-			break
+	if !m.failed {
+		if m.peak > 0 && w.generator.withProbability(60) || w.generator.withProbability(10) {
+			return w.chain()
 		}
+		return nil
 	}
-	return user
+	if m.call == nil || w.paused(m.call.target.center) {
+		return nil
+	}
+	if m.picks%25 == 0 {
+		m.peak = 0 // the closest state may be a dead end
+	}
+	w.resumed, w.insists = m.call, m.method.successes == 0
+	defer func() { w.insists = false }()
+	_, err := w.attempt(m.call.target, nil, 2)
+	return err
 }
 
 // advance takes one step of a walk.

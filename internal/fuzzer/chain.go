@@ -1,0 +1,154 @@
+package fuzzer
+
+import (
+	"bytes"
+	"slices"
+)
+
+// One call often enables the next: a withdrawal frees the tokens for a transfer, and the transfer lets its recipient
+// stake them. A chain is a sequence of calls in which each succeeds only because of the one before it. It passes one
+// amount on, from user to user. Few calls qualify, so chains can be searched depth first.
+
+// maxChainLength limits the calls of a chain, and chainWidth the methods that are tried after each.
+const (
+	maxChainLength = 5
+	chainWidth     = 4
+)
+
+// chain makes a call with the greatest amount that it can, and searches the chains that begin with it.
+func (w *walker) chain() error {
+	g, before, start := &w.generator, new(w.save()), w.history
+	defer func(extremes, overlaps, kept int) {
+		w.extremes, w.overlaps, w.keptFailures, w.nested = extremes, overlaps, kept, w.nested[:len(w.nested)-1]
+	}(w.extremes, w.overlaps, w.keptFailures)
+	w.extremes, w.overlaps, w.keptFailures, w.nested = 100, 0, 0, append(w.nested, before)
+	priors := w.provenUpdates()
+	for i, m := range w.updates {
+		priors[i] *= w.methods[m.center].enables.total.estimate()
+	}
+	for left := chainWidth; left > 0 && w.history == start && slices.Max(priors) > 0; left-- {
+		i := new(slot).choose(&g.valuer, priors)
+		priors[i] /= 4
+		if _, err := w.attempt(w.updates[i], nil, 0); err != nil {
+			return err
+		}
+	}
+	if w.history == start {
+		return nil
+	}
+	return w.follow(before, maxChainLength-1, new(g.logUniform(4, 16)))
+}
+
+// provenUpdates returns priors for w.updates: 1 for the methods that have succeeded and may be called now, else 0.
+func (w *walker) provenUpdates() []float64 {
+	priors := make([]float64, len(w.updates))
+	for i, m := range w.updates {
+		if w.methods[m.center].successes > 0 && !w.paused(m.center) {
+			priors[i] = 1
+		}
+	}
+	return priors
+}
+
+// follow searches the chains of up to length calls that continue the newest move, which was made in the state before.
+// It ends after *left successful calls. Each method learns which others it enables.
+func (w *walker) follow(before *state, length int, left *int) error {
+	here, h, priors := new(w.save()), w.history, w.provenUpdates()
+	w.nested = append(w.nested, here)
+	defer func() { w.nested = w.nested[:len(w.nested)-1] }()
+	enables := &w.methods[h.call.target.center].enables
+	for n := 0; n < chainWidth && length > 0 && *left > 0 && slices.Max(priors) > 0; n++ {
+		if w.history != h {
+			w.history = h
+			if err := w.goTo(here.trace, here); err != nil {
+				return err
+			}
+		}
+		i := enables.choose(&w.generator.valuer, priors)
+		priors[i] = 0
+		ok, err := w.playEnabled(w.updates[i], before, here)
+		if enables.record(&w.generator.valuer, i, nil, ok); ok && err == nil {
+			*left--
+			err = w.follow(here, length-1, left)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// playEnabled makes a call of m that continues the newest move, if that call fails in the state before the move and
+// succeeds in the current state, here. It reports whether it did.
+func (w *walker) playEnabled(m *method, before, here *state) (bool, error) {
+	d, err := w.continuation(m)
+	if err != nil {
+		return false, err
+	}
+	w.pinned = here
+	t, err := w.try(d)
+	if err != nil || t.failed {
+		return false, err
+	}
+	w.succeeded(t)
+	after, failed := new(w.save()), false
+	w.nested = append(w.nested, after)
+	defer func() { w.nested = w.nested[:len(w.nested)-1] }()
+	if err = w.goTo(before.trace, before); err == nil {
+		failed, err = w.send(d, checkAlways)
+	}
+	if err != nil {
+		return false, err
+	}
+	return failed, w.goTo(after.trace, after)
+}
+
+// continuation returns a call of m that passes on the amount of the newest move. Its caller is the user that the move
+// named, or else the move's caller.
+func (w *walker) continuation(m *method) (d *draft, err error) {
+	g, last := &w.generator, w.history.call
+	holder, amount := last.caller, -1
+	for i, c := range last.decisions {
+		if i > 0 && c.class == classPrincipal && w.isUser(c.encoded) {
+			holder = contents(classPrincipal, c.encoded)
+		} else if c.isAmount() && (amount < 0 || g.withProbability(50)) {
+			amount = i
+		}
+	}
+	if examples := w.methods[m.center].examples; len(examples) > 0 {
+		d, err = w.adapted(pick(&g.valuer, examples), nil)
+	} else {
+		d, err = w.newDraft(m, nil, nil)
+	}
+	if err != nil || d.cycles > 0 && !isCanister(holder) {
+		return d, err
+	}
+	for i, c := range d.decisions {
+		switch {
+		case i == 0:
+			d = d.with(i, appendContents(nil, classPrincipal, holder))
+		case c.class == classPrincipal && g.withProbability(80):
+			d = d.with(i, appendContents(nil, classPrincipal, w.otherUser(holder)))
+		case c.isAmount() && amount >= 0 && last.integer(amount).Sign() > 0:
+			d, amount = d.withInteger(i, last.integer(amount)), -1
+		}
+	}
+	return d, nil
+}
+
+// otherUser returns a user other than the given one. It prefers users who have made few calls.
+func (w *walker) otherUser(user []byte) (other []byte) {
+	least := 0
+	for tries := 0; tries < 3 || other == nil; tries++ {
+		candidate, calls := pick(&w.generator.valuer, w.users[:4]).bytes, 0
+		for h := w.history; h != nil; h = h.older {
+			if bytes.Equal(h.call.caller, candidate) {
+				calls++
+			}
+		}
+		if !bytes.Equal(candidate, user) && (other == nil || calls < least) {
+			other, least = candidate, calls
+		}
+	}
+	return other
+}
