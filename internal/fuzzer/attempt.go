@@ -39,33 +39,37 @@ type tried struct {
 type checks uint8
 
 const (
-	checkAlways   checks = iota
-	checkNothing         // the steps were checked before, or are undone at once
-	checkMeasured        // like checkNothing, but steps that reach new code are checked
+	checkAlways  checks = iota
+	checkNovel          // only after steps that reach new code: the steps are measured, or lead up to another
+	checkNothing        // the steps were checked before, or are undone at once
 )
 
 func (w *walker) skipsChecks() bool {
 	c := w.coverage
 	w.checksFrom = len(c.comparisons)
-	if w.unchecked && c.novelty == nothingNew {
-		return true
-	}
-	if w.checks == checkMeasured {
+	if w.checks == checkNovel {
 		c.tracing = c.tracing && c.novelty == nothingNew // the invariants' comparisons are not wanted
 		return c.novelty == nothingNew
 	}
 	return w.checks == checkNothing
 }
 
+// setChecks sets w.checks, and returns a function that restores it.
+func (w *walker) setChecks(c checks) (restore func()) {
+	was := w.checks
+	w.checks = c
+	return func() { w.checks = was }
+}
+
 // send applies the call d and the deliveries that follow, and reports whether it failed.
-func (w *walker) send(d *draft, c checks) (failed bool, err error) {
+func (w *walker) send(d *draft) (failed bool, err error) {
 	center := d.target.center
-	defer func() { w.checks, w.coverage.tracing, w.coverage.method = checkAlways, false, 0 }()
+	defer func() { w.coverage.tracing, w.coverage.method = false, 0 }()
 	if w.paused(center) {
 		return true, errCutShort
 	}
 	before := w.stats.centers[center].Succeeded
-	w.watch, w.checks, w.coverage.path, w.coverage.method = watch{center: center}, c, 0, 1<<(center%32)
+	w.watch, w.coverage.path, w.coverage.method = watch{center: center}, 0, 1<<(center%32)
 	if err = w.step(d.step); err == nil && !d.target.query {
 		err = w.settle(maxSettle)
 	}
@@ -88,7 +92,7 @@ func (w *walker) askQuery(query *draft) ([]fact, error) {
 		return nil, nil
 	}
 	before := w.position
-	failed, err := w.send(query, checkAlways)
+	failed, err := w.send(query)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +106,7 @@ func (w *walker) askQuery(query *draft) ([]fact, error) {
 func (w *walker) try(d *draft) (t tried, err error) {
 	c := w.coverage
 	c.tracing, c.comparisons, w.checksFrom = true, c.comparisons[:0], 0
-	if t.failed, err = w.send(d, checkAlways); err != nil {
+	if t.failed, err = w.send(d); err != nil {
 		return t, err
 	}
 	t.call, t.reply, t.outcome = d, w.watch.result.Reply, w.outcomeOf(d.target, &w.watch.result, t.failed)

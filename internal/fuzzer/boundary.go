@@ -16,7 +16,8 @@ import (
 func (w *walker) comparisonsOf(list []program.Comparison, d *draft) (_ []program.Comparison, err error) {
 	c := w.coverage
 	c.tracing, c.comparisons = true, c.comparisons[:0]
-	_, err = w.send(d, checkMeasured)
+	defer w.setChecks(checkNovel)()
+	_, err = w.send(d)
 	if c.tracing, list = false, append(list, c.comparisons...); err == nil {
 		err = w.undo()
 	}
@@ -115,9 +116,9 @@ func (w *walker) passCheck(t tried) (tried, error) {
 func (w *walker) waitFor(d *draft) (_ bool, err error) {
 	delta := pick(&w.generator.valuer, []time.Duration{time.Minute, time.Hour, day})
 	if w.before, err = w.comparisonsOf(w.before[:0], d); err == nil {
-		w.checks = checkNothing
+		restore := w.setChecks(checkNothing)
 		err = w.step(step{action: actWait, number: int64(delta)})
-		w.checks = checkAlways
+		restore()
 	}
 	if err == nil {
 		w.after, err = w.comparisonsOf(w.after[:0], d)

@@ -95,7 +95,7 @@ func (w *walker) playEnabled(m *method, before, here *state) (bool, error) {
 	w.nested = append(w.nested, after)
 	defer func() { w.nested = w.nested[:len(w.nested)-1] }()
 	if err = w.goTo(before.trace, before); err == nil {
-		failed, err = w.send(d, checkAlways)
+		failed, err = w.send(d)
 	}
 	if err != nil {
 		return false, err

@@ -131,13 +131,19 @@ func (w *walker) noteEvent(s step) {
 }
 
 // play makes the move d as it is, and reports whether it succeeded.
-func (w *walker) play(d *draft) (bool, error) {
+func (w *walker) play(d *draft) (bool, error) { return w.playMove(d, false) }
+
+// playMove is like play. If greedy is set, it raises an amount of the call to its limit, and counts that as a new call.
+func (w *walker) playMove(d *draft, greedy bool) (bool, error) {
 	if d.target == w.event {
 		return true, w.happen(d.step)
 	}
 	defer func(was bool) { w.replaying = was }(w.replaying)
-	w.pinned, w.replaying = new(w.save()), true
+	w.pinned, w.replaying = new(w.save()), w.replaying || !greedy
 	t, err := w.try(d)
+	if greedy && err == nil && !t.failed {
+		t, err = w.extreme(t, true)
+	}
 	if err != nil || t.failed {
 		return false, err
 	}
@@ -156,8 +162,7 @@ func (w *walker) rewind(h *history) error {
 	if w.history = h; h == nil {
 		return nil
 	}
-	w.checks = checkNothing
-	defer func() { w.checks = checkAlways }()
+	defer w.setChecks(checkNothing)()
 	return w.steps(h.trace.steps())
 }
 
@@ -185,13 +190,9 @@ func (r *replay) run(moves []*history) error {
 }
 
 // move plays the call d in place of the move h.
-func (r *replay) move(h *history, d *draft) (err error) {
-	w, ok := r.w, false
-	if r.greedy && d.hasAmount() {
-		ok, err = w.playGreedily(d)
-	} else {
-		ok, err = w.play(d)
-	}
+func (r *replay) move(h *history, d *draft) error {
+	w := r.w
+	ok, err := w.playMove(d, r.greedy && d.hasAmount())
 	if err == nil && !ok && d != h.call {
 		ok, err = w.play(h.call)
 	}
@@ -224,10 +225,10 @@ func (r *replay) renumber(d *draft) (bool, error) {
 // the result, and its edits (see rework) are few enough to try.
 func (w *walker) shorten(m *milestone) error {
 	m.short, w.sought, w.replaying = true, m, true
-	defer func() { w.sought, w.replaying, w.unchecked, w.nested = nil, false, false, nil }()
+	defer func() { w.sought, w.replaying, w.nested = nil, false, nil }()
 	moves := m.history.moves()
 	err := w.rewind(nil)
-	w.unchecked = true
+	defer w.setChecks(checkNovel)()
 	for _, h := range moves { // w.nested[i] becomes the state before move i
 		if w.nested = append(w.nested, new(w.save())); err == nil && h != m.history {
 			err = w.steps(h.trace.since(min(w.trace.len(), h.trace.len())))
@@ -262,7 +263,9 @@ func (w *walker) shorten(m *milestone) error {
 func (w *walker) reachAgain(m *milestone, moves []*history) error {
 	r := w.newReplay()
 	for i, h := range moves {
-		w.unchecked = i < len(moves)-2
+		if w.checks = checkAlways; i < len(moves)-2 {
+			w.checks = checkNovel
+		}
 		if err := r.move(h, r.relinked(h)); err != nil || r.twins[h] == nil {
 			return err
 		}

@@ -57,26 +57,12 @@ func (w *walker) passes(d *draft, i int) func(*big.Int) (bool, error) {
 		if n.Sign() < 0 {
 			return false, nil
 		}
-		failed, err := w.send(d.withInteger(i, n), checkAlways)
+		failed, err := w.send(d.withInteger(i, n))
 		if err == nil {
 			err = w.undo()
 		}
 		return !failed, err
 	}
-}
-
-// playGreedily is like play, but raises an amount of the call to its limit.
-func (w *walker) playGreedily(d *draft) (bool, error) {
-	w.pinned = new(w.save())
-	t, err := w.try(d)
-	if err == nil && !t.failed {
-		t, err = w.extreme(t, true)
-	}
-	if err != nil || t.failed {
-		return false, err
-	}
-	w.succeeded(t)
-	return true, nil
 }
 
 // ratchet follows the successful call t, whose integer n was at its limit, with calls that each go a little further in

@@ -139,19 +139,25 @@ func (w *worker) finish(n int) error {
 	return w.step(step{action: actRest})
 }
 
-// start begins a sequence at the initial state with n generated steps. It then usually upgrades the canisters that
-// still run their older version, since only the version under test has its properties checked.
+// start begins a sequence at the initial state with n generated steps, and upgradeOlder.
 func (w *worker) start(n int) error {
-	g := &w.generator
-	g.newProfile(0)
+	w.generator.newProfile(0)
 	if err := w.goTo(nil, &w.first); err != nil {
 		return err
 	}
-	err := w.random(n)
+	if err := w.random(n); err != nil {
+		return err
+	}
+	return w.upgradeOlder(w.step)
+}
+
+// upgradeOlder usually upgrades each canister that still runs its older version, since only the version under test has
+// its properties checked. apply applies a step.
+func (w *worker) upgradeOlder(apply func(step) error) (err error) {
 	for _, a := range w.apps {
 		if c := w.named(a.Name); err == nil && c != nil && a.release(c.Module) != a.last && w.upgraded(a, c) &&
-			g.withProbability(70) {
-			err = w.step(step{action: actUpgrade, canister: a.Name})
+			w.generator.withProbability(70) {
+			err = apply(step{action: actUpgrade, canister: a.Name})
 		}
 	}
 	return err

@@ -37,8 +37,6 @@ type walker struct {
 	checks  checks
 	// checksFrom is the number of traced comparisons before those of the latest check of the invariants.
 	checksFrom int
-	// unchecked overrides checks for the moves that only lead up to the one that matters.
-	unchecked bool
 	// before and after are buffers for the comparisons of two runs.
 	before, after []program.Comparison
 	// updates are the update methods of the configured canisters.
@@ -183,12 +181,10 @@ func (w *walker) beginAtStart() error {
 	if g.withProbability(30) {
 		w.actors[g.IntN(len(w.actors))] = pick(&g.valuer, g.allCallers)
 	}
-	for _, a := range w.apps {
-		if err == nil && a.first != a.last && w.upgraded(a, w.named(a.Name)) && g.withProbability(70) {
-			err = w.happen(step{action: actUpgrade, canister: a.Name})
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	return w.upgradeOlder(w.happen)
 }
 
 // beginInCorpus starts a walk with the calls and waits of one of the latest sequences that reached new code, which may
