@@ -19,7 +19,7 @@ const (
 // ErrorCount is one kind of error of a method. Errors are of one kind if they have the same variant, or the same text
 // apart from numbers, principals and quoted strings.
 type ErrorCount struct {
-	// Text describes the first error of the kind.
+	// Text describes the first error of the kind. It ends with "and similar" if others differ from that one.
 	Text string `json:"text"`
 	// Calls may be too low if the method has very many kinds of errors.
 	Calls uint64 `json:"calls"`
@@ -30,6 +30,8 @@ type errorTally struct {
 	kind  string
 	first fsm.Result
 	calls uint64
+	// varies is set if not all calls ended exactly like first.
+	varies bool
 	// rank is calls plus the rank of the kind that this one has replaced.
 	rank uint64
 }
@@ -38,18 +40,20 @@ type errorTally struct {
 // the errors is always among them (the Space-Saving algorithm).
 type errorTallies []errorTally
 
-// add counts calls that ended like r. A new kind replaces the one of lowest rank if the list is full.
-func (l *errorTallies) add(kind []byte, r *fsm.Result, calls uint64) {
+// add counts calls that ended like r, or only similarly if varies is set. A new kind replaces the one of lowest rank if
+// the list is full.
+func (l *errorTallies) add(kind []byte, r *fsm.Result, calls uint64, varies bool) {
 	rarest := 0
 	for i := range *l {
 		if e := &(*l)[i]; e.kind == string(kind) {
 			e.calls, e.rank = e.calls+calls, e.rank+calls
+			e.varies = e.varies || varies || r.Text != e.first.Text || !bytes.Equal(r.Reply, e.first.Reply)
 			return
 		} else if e.rank < (*l)[rarest].rank {
 			rarest = i
 		}
 	}
-	e := errorTally{kind: string(kind), calls: calls, rank: calls,
+	e := errorTally{kind: string(kind), calls: calls, rank: calls, varies: varies,
 		first: fsm.Result{Status: r.Status, Text: r.Text, Reply: bytes.Clone(r.Reply)}}
 	if len(*l) < maxErrorKinds {
 		*l = append(*l, e)
@@ -68,7 +72,10 @@ func (l errorTallies) mostCommon(m *method, d *candid.Description) (common []Err
 		if e.first.Status == fsm.StatusReplied {
 			text = "Err: " + calltext.Reply(m.name, e.first.Reply, d)
 		}
-		common = append(common, ErrorCount{Text: oneLine(Shortened(text)), Calls: e.calls})
+		if text = oneLine(Shortened(text)); e.varies {
+			text += " and similar"
+		}
+		common = append(common, ErrorCount{Text: text, Calls: e.calls})
 	}
 	return common
 }

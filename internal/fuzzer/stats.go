@@ -37,7 +37,7 @@ func (c *Counts) add(other *Counts) {
 		c.Why = other.Why
 	}
 	for _, e := range other.errors {
-		c.errors.add([]byte(e.kind), &e.first, e.calls)
+		c.errors.add([]byte(e.kind), &e.first, e.calls, e.varies)
 	}
 }
 
@@ -133,7 +133,7 @@ func (s *stats) answered(center int, r *fsm.Result) {
 	default:
 		c.Why = r.Status.String() + ": " + r.Text
 	}
-	c.errors.add(s.errorKind(r), r, 1)
+	c.errors.add(s.errorKind(r), r, 1, false)
 }
 
 // isErr reports whether a reply is a Candid variant whose tag is Err or err.

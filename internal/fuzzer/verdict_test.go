@@ -124,7 +124,8 @@ func TestMostCommonErrors(t *testing.T) {
 			s.answered(m.center, &fsm.Result{Status: fsm.StatusRejected, Text: fmt.Sprintf("order %d is closed", i)})
 		}
 	}
-	want := []ErrorCount{{"Err: Low(0)", 9}, {"rejected: order 0 is closed", 5}, {"Err: Frozen", 3}}
+	want := []ErrorCount{{"Err: Low(0) and similar", 9}, {"rejected: order 0 is closed and similar", 5},
+		{"Err: Frozen", 3}}
 	if got := s.centers[m.center].errors.mostCommon(m, app.Interface); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
