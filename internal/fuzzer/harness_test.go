@@ -16,6 +16,7 @@ import (
 // $ok replies to an update; $call calls the method pong of canister n, with the callbacks in the table.
 const prelude = `(module
 	(import "ic0" "msg_reply" (func $ok))
+	(import "ic0" "msg_reject" (func $reject (param i32 i32)))
 	(import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
 	(import "ic0" "msg_arg_data_size" (func $size (result i32)))
 	(import "ic0" "msg_arg_data_copy" (func $copy (param i32 i32 i32)))

@@ -1,6 +1,7 @@
 package fuzzer
 
 import (
+	"errors"
 	"fmt"
 	"math/big"
 	"slices"
@@ -152,5 +153,30 @@ func TestSlotPrefersTheOptionThatSucceeds(t *testing.T) {
 	}
 	if chosen[0] < 10 || chosen[0] > 200 || chosen[2] > 0 {
 		t.Errorf("chosen %v times; want the first seldom, and the last never", chosen)
+	}
+}
+
+// A refused call can leave changes behind, also on a path that has no new code.
+func TestWalksCheckInvariantsAfterRefusals(t *testing.T) {
+	app := watModule(t, "app", increment, `(func (export "canister_update refuse")
+		(global.set $y (global.get $x)) (call $reject (i32.const 110) (i32.const 4)))`,
+		`(func (export "canister_query invariant_y") (call $answer (i32.eqz (global.get $y))))`)
+	w := newTestWorker(t, newTestTarget(t, Config{}, app), true).walker
+	w.ended, w.until = nil, 1<<62
+	play := func(name string) (bool, error) {
+		call := step{action: actCall, canister: "app", method: name, caller: w.users[0].bytes}
+		return w.play(&draft{step: call, target: w.apps[0].last.byName[name]})
+	}
+	for _, name := range []string{"refuse", "refuse", "inc"} {
+		if ok, err := play(name); err != nil || ok != (name == "inc") {
+			t.Fatalf("%s: success %v, error %v", name, ok, err)
+		}
+	}
+	_, err := play("refuse")
+	if f, failed := errors.AsType[*failure](err); !failed || f.subject != "app.invariant_y" {
+		t.Errorf("error %v, want a false invariant", err)
+	}
+	if w.coverage.novelty != nothingNew {
+		t.Error("the last call reached new code")
 	}
 }
