@@ -44,6 +44,39 @@ func TestSecants(t *testing.T) {
 	}
 }
 
+// An error's closeness must come from the application's check, not from arithmetic on the amounts.
+func TestGapsIgnoreArithmetic(t *testing.T) {
+	w := newTestWorker(t, typedTarget(t), true).walker
+	const amount = 700_000_000
+	arg, err := candid.Encode(fmt.Sprintf("(%d : nat)", amount), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	comparisons := []program.Comparison{
+		{Site: 1, A: amount << 2, B: 2 * amount << 2},  // against a balance
+		{Site: 2, A: amount << 2, B: amount<<2 | 2},    // against its own tagged form
+		{Site: 1, A: 954 << 49, B: 875 << 49},          // digits of big integers
+		{Site: 3, A: 5_260_536, B: 67_108_864 + 1<<12}, // addresses
+	}
+	for range 100 { // sites are sampled
+		w.findAmountSites(comparisons, tried{call: &draft{step: step{arg: arg}}})
+	}
+	if gaps := w.gapsIn(comparisons); len(gaps) != 1 || gaps[0].closeness != 0.5 {
+		t.Errorf("gaps %v, want only that of the balance", gaps)
+	}
+}
+
+func TestWalksLeaveAccidentalPaths(t *testing.T) {
+	w := newTestWorker(t, typedTarget(t), true).walker
+	accident := &milestone{kind: kindPath, state: &w.first, score: 30, hits: 1, picks: 20}
+	repeatable := &milestone{kind: kindPath, state: &w.first, score: 3, hits: 8, picks: 20}
+	for range 20 {
+		if m := w.rare([]*milestone{accident, repeatable}); m != repeatable {
+			t.Fatalf("picked %+v", m)
+		}
+	}
+}
+
 func TestLinkLift(t *testing.T) {
 	var needed, accidental link
 	for i := range 200 {

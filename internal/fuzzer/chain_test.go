@@ -1,0 +1,60 @@
+package fuzzer
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+)
+
+// All three holders have staked their tokens and voted. The invariant breaks only if one of them unstakes most of these
+// and transfers them to a fourth user, who stakes them and votes.
+func TestChainsPassAnAmountOn(t *testing.T) {
+	if testing.Short() {
+		t.Skip("thousands of steps")
+	}
+	app, users := appModule(t, "app", "vote-again/buggy"), Users(nil)
+	check := func(err error) {
+		if t.Helper(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var err error
+	app.Arg, err = candid.Encode(fmt.Sprintf("(vec { principal %q; principal %q; principal %q })", users["user1"],
+		users["user2"], users["user3"]), app.Interface.Init)
+	check(err)
+	target := newTestTarget(t, Config{}, app)
+	voted, err := target.Parse("voted.txt", []byte(`lockstep-fuzz 1
+user1 calls app.stake (10_000_000_000)
+user2 calls app.stake (10_000_000_000)
+user3 calls app.stake (10_000_000_000)
+user1 calls app.propose (record { title = "abc"; action = variant { Motion = "" } })
+user1 calls app.vote (record { proposal = 0; choice = variant { Yes } })
+user2 calls app.vote (record { proposal = 0; choice = variant { Yes } })
+user3 calls app.vote (record { proposal = 0; choice = variant { No } })`))
+	check(err)
+	w := newTestWorker(t, target, true).walker
+	w.ended, w.until = nil, 1<<62
+	for w.executed < 10_000 { // learn how to call each method
+		check(w.walk())
+	}
+	check(w.rewind(nil))
+	for _, s := range voted.steps {
+		if ok, err := w.play(&draft{step: s, target: w.methodOf(&s)}); err != nil || !ok {
+			t.Fatalf("%s: success %v, error %v", s.method, ok, err)
+		}
+	}
+	start, moves := new(w.save()), w.history
+	w.nested = []*state{start}
+	for err == nil && w.executed < 100_000 {
+		w.newStyle()
+		w.history, w.generator.callers = moves, append(w.generator.callers[:0], w.actors...)
+		check(w.goTo(start.trace, start))
+		err = w.chain()
+	}
+	if f, failed := errors.AsType[*failure](err); !failed || f.subject != "app.invariant_no_more_votes_than_tokens" {
+		t.Errorf("error %v after %d steps, want a false invariant", err, w.executed)
+	}
+	t.Log(w.executed, "steps")
+}
