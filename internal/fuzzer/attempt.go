@@ -200,8 +200,8 @@ func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err e
 	return best, nil
 }
 
-// tryVariation tries a call of m: one that gets the failed call best past its check, a variation of base, or a new one.
-// It returns best if it comes up with the same call.
+// tryVariation tries a call of m: the failed call best moved past its check, a variation of base, or a new call. It
+// returns best if it generates the same call again.
 func (w *walker) tryVariation(m *method, base *draft, best tried, goal *history) (_ tried, err error) {
 	g, examples := &w.generator, w.methods[m.center].examples
 	if best.call != nil && g.Float64() < min(0.02+best.outcome.blame.total.estimate(), 0.6) {

@@ -134,7 +134,7 @@ func (w *walker) newDraft(m *method, base *draft, goal *history) (*draft, error)
 	return &d.draft, d.err
 }
 
-// adapted generates a call of m after the example of one that succeeded in another state.
+// adapted generates a call of m from an example, which succeeded in another state.
 func (w *walker) adapted(example *draft, goal *history) (*draft, error) {
 	d := &drafter{valuer: &w.generator.valuer, w: w, model: goal, directed: goal != nil, adapts: true}
 	for _, c := range example.decisions {

@@ -159,7 +159,7 @@ func (w *walker) blocked() *milestone {
 }
 
 // reach counts a hit of m in the current state, and reports whether m now holds that state. A history that was
-// shortened is mostly replaced only by one that is as short.
+// shortened is mostly replaced only by an equally short history.
 func (w *walker) reach(m *milestone) bool {
 	if w.sought != nil {
 		if m != w.sought || w.reached || w.history.len() >= m.history.len() {

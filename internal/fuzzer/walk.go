@@ -12,7 +12,8 @@ import (
 // fall of the price, a liquidation. A walk is a sequence of successful calls. For each, it varies the call until it
 // succeeds, and undoes the tries that failed (attempt.go). It learns which values each field needs (slot.go, link.go,
 // draft.go, boundary.go), and which methods can succeed when (prospect.go). It starts from the states of rare events
-// (milestone.go, peak.go), or from edits of the histories that led to them (history.go, rework.go).
+// (milestone.go, peak.go), or from edits of the histories that led to them (history.go, rework.go). It
+// also searches chains of calls that enable one another (chain.go).
 
 // walker is the state of the strategy walk in one worker.
 type walker struct {
