@@ -196,9 +196,6 @@ func (r *replay) move(h *history, d *draft) error {
 	if err == nil && !ok && d != h.call {
 		ok, err = w.play(h.call)
 	}
-	if err == nil && !ok && w.sought != nil {
-		ok, err = r.renumber(d)
-	}
 	if err == nil && !ok && r.repairs > 0 && w.generator.withProbability(r.repairs) {
 		w.resumed = d
 		ok, err = w.attempt(d.target, nil, 1)
@@ -207,18 +204,6 @@ func (r *replay) move(h *history, d *draft) error {
 		r.twins[h] = w.history
 	}
 	return err
-}
-
-// renumber plays the call d with a small integer lowered by one. If that is an ID, it may count a removed move.
-func (r *replay) renumber(d *draft) (bool, error) {
-	for i, c := range d.decisions {
-		if c.isInteger() && !c.isAmount() && len(c.slot.links) > 0 {
-			if n := d.integer(i); n.Sign() > 0 && n.BitLen() < 5 && c.option == optionLinked {
-				return r.w.play(d.withInteger(i, n.Sub(n, big.NewInt(1))))
-			}
-		}
-	}
-	return false, nil
 }
 
 // shorten removes the moves from the history of m that m does not need, from the last to the first. IDs stay small in

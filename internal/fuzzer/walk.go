@@ -284,11 +284,11 @@ func (w *walker) walk() (err error) {
 	return w.finish(pick(&g.valuer, []int{0, 0, 0, 0, 1, 3}))
 }
 
-// pursue begins a walk from the milestone m. After an error, it tries to get that call past it. Otherwise it may search
-// chains, mostly after a peak or a gap, which an amount that is used again may raise.
+// pursue begins a walk from the milestone m. After an error, it tries to get that call past it. After a peak or a gap,
+// it may search chains, since an amount that is used again may raise the peak.
 func (w *walker) pursue(m *milestone) error {
 	if !m.failed {
-		if m.peak > 0 && w.generator.withProbability(60) || w.generator.withProbability(10) {
+		if m.peak > 0 && w.generator.withProbability(60) {
 			return w.chain()
 		}
 		return nil
