@@ -1,6 +1,7 @@
 package fuzzer
 
 import (
+	"bytes"
 	"math/big"
 	"slices"
 
@@ -35,6 +36,18 @@ func (h *history) caller() []byte {
 		return nil
 	}
 	return appendContents(nil, classPrincipal, h.call.caller)
+}
+
+// callers returns the number of users who have called the method of the newest move, up to limit.
+func (h *history) callers(limit int) int {
+	var users [][]byte
+	for o := h; o != nil && len(users) < limit; o = o.older {
+		same := func(user []byte) bool { return bytes.Equal(user, o.call.caller) }
+		if o.call.target == h.call.target && !slices.ContainsFunc(users, same) {
+			users = append(users, o.call.caller)
+		}
+	}
+	return len(users)
 }
 
 // moves returns the elements of h, oldest first.

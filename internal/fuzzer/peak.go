@@ -128,17 +128,17 @@ func (w *walker) reachError(t tried) bool {
 }
 
 // noteGaps keeps the current state for each gap that the newest move has changed, if its method has never left it so
-// narrow.
+// narrow. The narrowest gap may be a dead end, so it keeps one state each for one, two and more callers of the method.
 func (w *walker) noteGaps() {
 	h, before := w.history, w.history.older
-	for before != nil && before.call.target == w.event {
+	for before != nil && before.call.target == w.event && before.call.action != actCall {
 		before = before.older
 	}
 	for _, g := range h.gaps {
 		if before != nil && (before.gaps == nil || slices.Contains(before.gaps, g)) {
 			continue
 		}
-		m := w.milestones.find(kindGap, mix(mix(0, g.key), uint64(h.call.target.center)))
+		m := w.milestones.find(kindGap, mix(mix(uint64(h.callers(3)), g.key), uint64(h.call.target.center)))
 		if old := m.peak; w.raise(m, g.closeness) && g.closeness > old+0.02 {
 			m.picks /= 2
 		}
