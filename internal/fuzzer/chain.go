@@ -15,6 +15,29 @@ const (
 	chainWidth     = 4
 )
 
+// chains searches chains from the current state, which is that of the peak or gap m, or a rework of it. After each
+// call they first try the method that reached m.
+func (w *walker) chains(m *milestone) error {
+	start, moves, n := new(w.save()), w.history, 1
+	if m.kind == kindGap && m.peak < 1 {
+		n = 4
+	}
+	w.nested = append(w.nested, start)
+	defer func() { w.nested, w.favored = w.nested[:len(w.nested)-1], nil }()
+	if m.history != nil {
+		w.favored = m.history.call.target
+	}
+	for {
+		if err := w.chain(); err != nil || n == 1 {
+			return err
+		}
+		w.history, n = moves, n-1
+		if err := w.goTo(start.trace, start); err != nil {
+			return err
+		}
+	}
+}
+
 // chain makes a call with the greatest amount that it can, and searches the chains that begin with it.
 func (w *walker) chain() error {
 	g, before, start := &w.generator, new(w.save()), w.history
@@ -65,6 +88,9 @@ func (w *walker) follow(before *state, length int, left *int) error {
 			}
 		}
 		i := enables.choose(&w.generator.valuer, priors)
+		if j := slices.Index(w.updates, w.favored); j >= 0 && priors[j] > 0 {
+			i = j
+		}
 		priors[i] = 0
 		ok, err := w.playEnabled(w.updates[i], before, here)
 		if enables.record(&w.generator.valuer, i, nil, ok); ok && err == nil {

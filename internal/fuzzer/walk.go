@@ -49,6 +49,8 @@ type walker struct {
 	actors  [][]byte
 	// resumed, if not nil, is the failed call with which the next attempt begins.
 	resumed *draft
+	// favored, if not nil, is the method that chains try first.
+	favored *method
 	// insists is set while remedies are applied however seldom they have helped.
 	insists bool
 	// refusal holds the reply of the previous try, if that failed.
@@ -217,6 +219,39 @@ func (w *walker) beginInCorpus() error {
 	return err
 }
 
+// beginAfterRefusal starts a walk with a refused call that is not undone. A change that the call has left behind may
+// show only in later calls, so the walk often repeats its history with the greatest amounts.
+func (w *walker) beginAfterRefusal() error {
+	m := w.weightedMilestone(w.milestones.byKind[kindOutcome], func(m *milestone) float64 {
+		if !m.failed || m.call == nil {
+			return 0
+		}
+		return m.score * m.score / math.Sqrt(float64(20+m.hits))
+	})
+	if m == nil {
+		return w.beginAtStart()
+	}
+	w.actors = m.actors
+	w.generator.callers = append(w.generator.callers[:0], w.actors...)
+	if !m.short {
+		if err := w.shorten(m); err != nil {
+			return err
+		}
+	}
+	moves := m.history.moves()
+	w.history = m.history
+	err := w.goTo(m.state.trace, m.state)
+	if err == nil {
+		err = w.happen(m.call.step)
+	}
+	if err != nil || len(moves) == 0 || w.generator.withProbability(40) {
+		return err
+	}
+	r := w.newReplay()
+	r.greedy, r.repairs = true, 100
+	return r.run(moves[len(moves)-w.generator.logUniform(1, min(len(moves), 5)):])
+}
+
 // pickMilestone returns the milestone at which the next walk starts, or nil.
 func (w *walker) pickMilestone() *milestone {
 	g := &w.generator
@@ -262,6 +297,8 @@ func (w *walker) walk() (err error) {
 	g, from := &w.generator, w.pickMilestone()
 	n := g.logUniform(6, 24)
 	switch w.newStyle(); {
+	case g.withProbability(8):
+		n, err = g.logUniform(2, 8), w.beginAfterRefusal()
 	case from != nil:
 		n, err = g.logUniform(2, 8), w.resume(from)
 	case len(w.corpus) > 0 && g.withProbability(15):
@@ -289,7 +326,7 @@ func (w *walker) walk() (err error) {
 func (w *walker) pursue(m *milestone) error {
 	if !m.failed {
 		if m.peak > 0 && w.generator.withProbability(60) {
-			return w.chain()
+			return w.chains(m)
 		}
 		return nil
 	}

@@ -213,3 +213,29 @@ func TestWalksCheckInvariantsAfterRefusals(t *testing.T) {
 		t.Error("the last call reached new code")
 	}
 }
+
+// The change that a refused call leaves behind may break an invariant only in a later call.
+func TestWalksContinueAfterRefusals(t *testing.T) {
+	app := watModule(t, "app",
+		`(func (export "canister_update inc") (global.set $x (global.get $y)) (call $ok))`,
+		`(func (export "canister_update refuse")
+			(global.set $y (i32.const 1)) (call $reject (i32.const 110) (i32.const 4)))`, xIsZero)
+	w := newTestWorker(t, newTestTarget(t, Config{}, app), true).walker
+	w.ended, w.until = nil, 1<<62
+	play := func(name string) (bool, error) {
+		call := step{action: actCall, canister: "app", method: name, caller: w.users[0].bytes}
+		return w.play(&draft{step: call, target: w.apps[0].last.byName[name]})
+	}
+	for _, name := range []string{"refuse", "inc"} { // the refusal is undone
+		if ok, err := play(name); err != nil || ok != (name == "inc") {
+			t.Fatalf("%s: success %v, error %v", name, ok, err)
+		}
+	}
+	if err := w.beginAfterRefusal(); err != nil {
+		t.Fatal(err)
+	}
+	_, err := play("inc")
+	if f, failed := errors.AsType[*failure](err); !failed || f.subject != "app.invariant_zero" {
+		t.Errorf("error %v, want a false invariant", err)
+	}
+}
