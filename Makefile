@@ -195,7 +195,7 @@ soak:
 		dist/soak/cluster drill restore --data $$backup && dist/soak/cluster drill --all --data $$backup || exit 1; \
 	done
 
-# Searches the 24 applications of testdata/apps: each buggy one with five seeds, and each fixed one for two minutes. An hour.
+# Searches the applications of testdata/apps: each buggy one with five seeds, and each fixed one for two minutes.
 .PHONY: fuzz-campaign
 fuzz-campaign:
 	LOCKSTEP_FUZZ=1 $(GO) test -v -count=1 -timeout 3h -run TestFuzzCampaign ./cmd/cluster

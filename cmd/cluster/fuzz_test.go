@@ -92,7 +92,7 @@ func TestFuzzFindsKnownBugs(t *testing.T) {
 // minutes. LOCKSTEP_FUZZ_FLAGS adds flags to the searches, such as --without=guidance.
 func TestFuzzCampaign(t *testing.T) {
 	if os.Getenv("LOCKSTEP_FUZZ") == "" {
-		t.Skip("an hour: make fuzz-campaign")
+		t.Skip("over an hour: make fuzz-campaign")
 	}
 	flags := strings.Fields(os.Getenv("LOCKSTEP_FUZZ_FLAGS"))
 	for seed := 1; seed <= 5; seed++ {
