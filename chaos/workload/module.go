@@ -93,6 +93,9 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	return m, nil
 }
 
+// AllQueries returns Queries followed by the composite queries, which cannot be called as updates.
+func (m *Module) AllQueries() []string { return slices.Concat(m.Queries, m.composites) }
+
 // IsGoPackage reports whether the module was built from a Go package.
 func (m *Module) IsGoPackage() bool { return m.goPackage }
 
@@ -103,7 +106,7 @@ func (m *Module) Describe(d *candid.Description) {
 }
 
 func (m *Module) findProperties() {
-	exports := appproperty.Exports{Updates: m.Updates, Queries: slices.Concat(m.Queries, m.composites)}
+	exports := appproperty.Exports{Updates: m.Updates, Queries: m.AllQueries()}
 	m.Properties = appproperty.Find(exports, m.Interface)
 }
 

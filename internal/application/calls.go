@@ -51,12 +51,15 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 		}
 	}
 	call.Canister, call.Method = m.Name, word
-	if all := slices.Concat(m.Updates, m.Queries); !slices.Contains(all, word) {
+	if all := slices.Concat(m.Updates, m.AllQueries()); !slices.Contains(all, word) {
 		return call, fmt.Errorf("module %s does not export the method %q; it exports %s", m.Name, word,
 			cmp.Or(strings.Join(all, ", "), "none"))
 	}
-	if query && !slices.Contains(m.Queries, word) {
+	if query && !slices.Contains(m.AllQueries(), word) {
 		return call, fmt.Errorf("method %q of module %s is an update: use --call", word, m.Name)
+	}
+	if !query && !slices.Contains(m.Updates, word) && !slices.Contains(m.Queries, word) {
+		return call, fmt.Errorf("method %q of module %s is a composite query: use --query", word, m.Name)
 	}
 	var described *candid.Method
 	if m.Interface != nil {
@@ -78,7 +81,7 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 // module does. As an exception, a sole module is returned without checking its exports.
 func exporter(modules []workload.Module, method string) (*workload.Module, error) {
 	found := slices.DeleteFunc(slices.Clone(modules), func(m workload.Module) bool {
-		return !slices.Contains(m.Updates, method) && !slices.Contains(m.Queries, method)
+		return !slices.Contains(m.Updates, method) && !slices.Contains(m.AllQueries(), method)
 	})
 	switch {
 	case len(modules) == 1:

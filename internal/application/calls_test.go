@@ -55,3 +55,18 @@ func TestParseCall(t *testing.T) {
 		}
 	}
 }
+
+func TestParseCallOfCompositeQuery(t *testing.T) {
+	m, err := workload.ParseModule("b", []byte(`(module (func (export "canister_composite_query get")))`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, modules := range [][]workload.Module{{m}, {{Name: "a", Installed: true}, m}} {
+		if call, err := parseCall("get", modules, true); err != nil || call.Canister != "b" || !call.Query {
+			t.Errorf("--query: got %+v, %v", call, err)
+		}
+		if _, err := parseCall("get", modules, false); err == nil || !strings.Contains(err.Error(), "use --query") {
+			t.Errorf("--call: got %v, want the advice to use --query", err)
+		}
+	}
+}

@@ -130,7 +130,7 @@ func (r *release) comparedQueries() []*method {
 	if len(queries) > 0 {
 		return queries
 	}
-	for _, name := range r.module.Queries {
+	for _, name := range r.module.AllQueries() {
 		if m := r.byName[name]; !isToolchains(name) && !slices.Contains(r.properties(), m) {
 			queries = append(queries, m)
 		}

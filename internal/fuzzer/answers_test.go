@@ -132,3 +132,23 @@ func TestDifferenceOfLongAnswers(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestCompositeQueriesAreCompared(t *testing.T) {
+	app := watModule(t, "app", increment, alwaysTrue, strings.Replace(count, "_query", "_composite_query", 1))
+	onlyInc := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc"}}}
+	for _, calls := range [][]workload.Call{nil, onlyInc} {
+		r := searched(t, Config{FailOn: failOnState, Calls: calls}, app)
+		wantVerdict(t, r, Violation, "the answer of app.count changes in an upgrade after 2 steps")
+	}
+}
+
+// The composite query front.get traps if its call of app.pong fails.
+func TestCompositeQueryWithFailingCallee(t *testing.T) {
+	app := watModule(t, "app", increment, alwaysTrue,
+		`(func (export "canister_query pong") (if (global.get $x) (then unreachable)) (call $answer (i32.const 1)))`)
+	front := watModule(t, "front", strings.Replace(outsideJudge, "invariant_outside", "get", 1))
+	target := newTestTarget(t, Config{FailOn: Set[Problem]{ProblemState, ProblemTrap}}, app, front)
+	const get = "user1 calls front.get"
+	wantVerdict(t, replayedText(t, target, get, "stop app", get, "upgrade front", "start app", get), Held, "")
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc", get), Violation, "front.get traps")
+}

@@ -100,7 +100,8 @@ func (r *runner) createdRelease(c *fsm.ExploredCanister) *release {
 	if r.createdReleases == nil {
 		r.createdReleases, r.createdMethods = map[moduleName]*release{}, map[moduleName]int{}
 	}
-	m := &workload.Module{Hash: p.Hash, Updates: p.Updates, Queries: p.Queries, Interface: canister.Interface(p)}
+	m := &workload.Module{Hash: p.Hash, Updates: p.Updates, Queries: slices.Concat(p.Queries, p.CompositeQueries),
+		Interface: canister.Interface(p)}
 	if m.Interface != nil {
 		r.created.addNames(m.Interface)
 	}

@@ -128,6 +128,11 @@ func isComposite(c *fsm.ExploredCanister, m *method) bool {
 	return kind == program.CompositeQuery
 }
 
+// mayCallStopped reports whether m is a composite query and some canister, which it may call, is not running.
+func (r *runner) mayCallStopped(m *method) bool {
+	return isComposite(r.named(m.canister), m) && slices.ContainsFunc(r.canisters, notRunning)
+}
+
 // checkAtRest returns the failures of the at_rest_* properties. It queries all of them even if r.only is set, because
 // any failure makes runner.rest run the timers again.
 func (r *runner) checkAtRest() (failed []*failure, err error) {
@@ -167,8 +172,7 @@ func (r *runner) check(p *method, problem Problem) (*failure, error) {
 	if err != nil || result.Status == fsm.StatusOutOfFuel {
 		count.slow = true
 	}
-	if verdict == appproperty.Fails && isComposite(r.named(p.canister), p) &&
-		slices.ContainsFunc(r.canisters, notRunning) {
+	if verdict == appproperty.Fails && r.mayCallStopped(p) {
 		// The query may have failed because it called a stopped canister. An invariant is checked again when that
 		// canister starts, like the invariants of the stopped canister itself, so this check does not count.
 		r.narrator.checked(p, appproperty.Unknown, "")

@@ -69,7 +69,9 @@ func (r *runner) query(s *step, c *fsm.ExploredCanister, m *method) error {
 	}
 	r.answered(m.center, &result)
 	r.values = r.values.withMessage(result.Reply)
-	r.observeEnd(c, m.String(), ending{result.Status == fsm.StatusTrapped, result.Fuel, result.Text})
+	// A query has no state to clean up, so a trap is a valid way to pass on the reject of a stopped callee.
+	trapped := result.Status == fsm.StatusTrapped && !r.mayCallStopped(m)
+	r.observeEnd(c, m.String(), ending{trapped, result.Fuel, result.Text})
 	r.narrator.called(s, &fsm.StepResult{Result: result})
 	return nil
 }

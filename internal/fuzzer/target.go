@@ -178,7 +178,7 @@ func (t *Target) newRelease(name string, m *workload.Module) *release {
 func (t *Target) releaseWithCenters(name string, m *workload.Module, center func(export string) int) *release {
 	set := m.Properties
 	r := &release{module: m, byName: map[string]*method{}, ignored: set.Ignored}
-	for _, export := range slices.Concat(m.Updates, m.Queries, set.Invariants, set.AtRest) {
+	for _, export := range slices.Concat(m.Updates, m.AllQueries(), set.Invariants, set.AtRest) {
 		if r.byName[export] != nil {
 			continue
 		}
