@@ -117,6 +117,15 @@ func (r *runner) createdRelease(c *fsm.ExploredCanister) *release {
 	return created
 }
 
+// groupOf returns the name under which the failures of a canister are compared. Created canisters with the same module
+// have the same bugs, so they share its hash. Any other canister keeps its name.
+func (r *runner) groupOf(name string) string {
+	if c := r.named(name); c != nil && r.app(name) == nil {
+		return string(c.Module.Program.Hash[:])
+	}
+	return name
+}
+
 // callable yields the methods that users may call in the current state.
 func (r *runner) callable(yield func(*method) bool) {
 	var copies map[*canister.Module]int

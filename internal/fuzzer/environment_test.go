@@ -93,3 +93,35 @@ func TestAttachedCyclesAreConserved(t *testing.T) {
 		}
 	}
 }
+
+// Each wallet traps when setUp lacks its argument.
+func TestCreatedCanistersShareAWarning(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles two Motoko modules")
+	}
+	w := newTestWorker(t, newTestTarget(t, Config{}, appModule(t, "app", "child-setup/fixed")), false)
+	w.bounded, w.runner.ended = false, nil
+	var warnings []*failure
+	w.runner.warn = func(f *failure) { warnings = append(warnings, f) }
+	for i, wallet := range []string{"ryjl3-tyaaa-aaaaa-aaaba-cai", "r7inp-6aaaa-aaaaa-aaabq-cai"} {
+		user := w.users[i].bytes
+		for _, s := range []step{
+			{action: actCall, caller: user, canister: "app", method: "openWallet", arg: propertyArg},
+			{action: actRest},
+			{action: actCall, caller: user, canister: wallet, method: "setUp", arg: propertyArg},
+		} {
+			if err := w.apply(s); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(warnings) != i+1 {
+			t.Fatalf("warnings %v, want %d", warnings, i+1)
+		}
+		if f := w.describe(warnings[i]); f.Canister != wallet || f.Name != wallet+"-traps" {
+			t.Errorf("the warning does not name %s: %+v", wallet, f)
+		}
+	}
+	if kept := distinct(warnings); len(kept) != 1 {
+		t.Errorf("distinct warnings %v, want one", kept)
+	}
+}

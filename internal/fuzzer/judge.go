@@ -1,6 +1,7 @@
 package fuzzer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -14,8 +15,9 @@ import (
 
 // key identifies a failure: two failures with the same key count as the same bug. Shrinking preserves the key.
 type key struct {
-	problem  Problem
-	canister string
+	problem Problem
+	// group is the canister's name, or stands for all created canisters with its module (see runner.groupOf).
+	group string
 	// detail is the property's name, or the place and kind of a warning.
 	detail string
 }
@@ -23,12 +25,16 @@ type key struct {
 // failure is a violation or a warning, with the sequence that triggers it.
 type failure struct {
 	key
+	// canister is the member of the group that failed. It may be "" for a configured canister.
+	canister string
 	// subject and reason make a sentence: "app.invariant_ok", "is false".
 	subject, reason string
 	trace           *trace
 	// fuel is the fuel used by the execution that failed. It is 0 for a violated property or a memory leak.
 	fuel uint64
 }
+
+func (f *failure) canisterName() string { return cmp.Or(f.canister, f.group) }
 
 func (f *failure) Error() string { return f.subject + " " + f.reason }
 
@@ -198,7 +204,7 @@ func (r *runner) check(p *method, problem Problem) (*failure, error) {
 func (r *runner) reportEndless() error {
 	f := &r.flights[0]
 	caller := r.idName(f.key.From)
-	r.report(&failure{key: key{ProblemCalls, caller, ""}, subject: "the calls of " + caller,
+	r.report(&failure{key: key{ProblemCalls, r.groupOf(caller), ""}, canister: caller, subject: "the calls of " + caller,
 		reason: "do not end: the last is " + methodText(f.canister, f.method), fuel: maxDrain * stepWork})
 	return r.verdict()
 }
@@ -223,7 +229,9 @@ func (r *runner) observe(x *fsm.Execution, from *flight) {
 		}
 	}
 	if o.Status == canister.Trapped || o.Fuel > c.Fuel/2 {
-		r.observeEnd(c, place(c.Name, x, from), ending{o.Status == canister.Trapped, o.Fuel, o.Text})
+		at := site{text: place(c.Name, x, from.canister+"."+from.method),
+			key: place(r.groupOf(c.Name), x, r.groupOf(from.canister)+"."+from.method)}
+		r.observeEnd(c, at, ending{o.Status == canister.Trapped, o.Fuel, o.Text})
 	}
 }
 
@@ -242,7 +250,8 @@ func (w oneWay) ignores(x *fsm.Execution) bool {
 }
 
 // place describes the entry point that an execution ran, for messages: "app.transfer", or "the timer of app".
-func place(name string, x *fsm.Execution, from *flight) string {
+// callee is the method whose response a callback handles.
+func place(name string, x *fsm.Execution, callee string) string {
 	switch x.Entry {
 	case canister.EntryUpdate:
 		return name + "." + x.Method
@@ -253,10 +262,13 @@ func place(name string, x *fsm.Execution, from *flight) string {
 	case canister.EntryLowMemory:
 		return "the low-memory hook of " + name
 	case canister.EntryCleanup:
-		return "the cleanup of " + name + " for " + from.canister + "." + from.method
+		return "the cleanup of " + name + " for " + callee
 	}
-	return "the callback of " + name + " for " + from.canister + "." + from.method
+	return "the callback of " + name + " for " + callee
 }
+
+// site is an entry point, as text for messages and as a key that is the same for all canisters of a group.
+type site struct{ text, key string }
 
 // ending holds the parts of an execution's outcome that can cause warnings.
 type ending struct {
@@ -266,13 +278,14 @@ type ending struct {
 }
 
 // observeEnd warns of a trap, or of an execution that has used more than half of its fuel.
-func (r *runner) observeEnd(c *fsm.ExploredCanister, place string, e ending) {
+func (r *runner) observeEnd(c *fsm.ExploredCanister, at site, e ending) {
 	if e.trapped {
-		r.report(&failure{key: key{ProblemTrap, c.Name, place + ": " + r.stats.masked(e.text)}, subject: place,
-			reason: "traps: " + e.text, fuel: e.fuel})
+		r.report(&failure{key: key{ProblemTrap, r.groupOf(c.Name), at.key + ": " + r.stats.masked(e.text)},
+			canister: c.Name, subject: at.text, reason: "traps: " + e.text, fuel: e.fuel})
 	}
 	if e.fuel > c.Fuel/2 {
-		f := &failure{key: key{ProblemFuel, c.Name, place}, subject: place, reason: "runs out of fuel", fuel: e.fuel}
+		f := &failure{key: key{ProblemFuel, r.groupOf(c.Name), at.key}, canister: c.Name, subject: at.text,
+			reason: "runs out of fuel", fuel: e.fuel}
 		if e.fuel < c.Fuel {
 			f.reason = fmt.Sprintf("uses %d of its %d units of fuel", e.fuel, c.Fuel)
 		}

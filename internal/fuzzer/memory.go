@@ -51,7 +51,8 @@ func (w *memoryWatch) verdict() error {
 		}
 	}
 	if grown := w.sizes[4] - w.sizes[0]; grown >= leakBytes && grown >= leakThreshold(c.Module.Program) {
-		w.r.report(&failure{key: key{ProblemMemory, c.Name, w.step.method}, subject: "the memory of " + c.Name,
+		w.r.report(&failure{key: key{ProblemMemory, w.r.groupOf(c.Name), w.step.method},
+			canister: c.Name, subject: "the memory of " + c.Name,
 			reason: fmt.Sprintf("only grows: by %d bytes for each equal call of %s", grown/uint64(w.step.times),
 				w.step.method)})
 	}

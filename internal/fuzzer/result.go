@@ -196,7 +196,7 @@ func (t *Target) describe(f *failure) *Failure {
 	if slices.Contains(Warnings, f.problem) {
 		s.failOn = Set[Problem]{f.problem}
 	}
-	v := &Failure{Problem: f.problem, Canister: f.canister, Subject: oneLine(f.subject),
+	v := &Failure{Problem: f.problem, Canister: f.canisterName(), Subject: oneLine(f.subject),
 		Reason: oneLine(Shortened(f.reason)),
 		Steps:  f.trace.size(), Lines: t.lines(s.steps), Name: fileName(f)}
 	v.Text = t.format(s, []string{v.Sentence()})
@@ -205,7 +205,7 @@ func (t *Target) describe(f *failure) *Failure {
 
 // fileName returns a name for a failure's file, without extension.
 func fileName(f *failure) string {
-	name := f.canister + "-" + string(f.problem)
+	name := f.canisterName() + "-" + string(f.problem)
 	if f.problem == ProblemInvariant || f.problem == ProblemAtRest {
 		name = strings.TrimPrefix(strings.TrimPrefix(f.detail, appproperty.InvariantPrefix), appproperty.AtRestPrefix)
 	}

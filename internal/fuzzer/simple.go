@@ -71,7 +71,8 @@ func (r *runner) query(s *step, c *fsm.ExploredCanister, m *method) error {
 	r.values = r.values.withMessage(result.Reply)
 	// A query has no state to clean up, so a trap is a valid way to pass on the reject of a stopped callee.
 	trapped := result.Status == fsm.StatusTrapped && !r.mayCallStopped(m)
-	r.observeEnd(c, m.String(), ending{trapped, result.Fuel, result.Text})
+	r.observeEnd(c, site{text: m.String(), key: r.groupOf(c.Name) + "." + m.name},
+		ending{trapped, result.Fuel, result.Text})
 	r.narrator.called(s, &fsm.StepResult{Result: result})
 	return nil
 }
