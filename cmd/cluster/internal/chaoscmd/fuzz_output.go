@@ -228,7 +228,11 @@ func fuzzText(r *fuzzer.Result, report string) string {
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	for i, w := range r.Warnings {
 		if i == shownWarnings || len(r.Violations) > 0 {
-			line("warning: the report has %s", fuzzer.Count(uint64(len(r.Warnings)-i), "warning"))
+			noun := "warning"
+			if i > 0 {
+				noun = "more warning"
+			}
+			line("warning: the report has %s", fuzzer.Count(uint64(len(r.Warnings)-i), noun))
 			break
 		}
 		line("warning: %s %s", w.Subject, w.Reason)
