@@ -36,7 +36,8 @@ func TestPageShowsEverythingAsText(t *testing.T) {
 	}
 	wants := []string{`class="arrow call right" style="margin-left: 25.00%; width: 50.00%"`, `class="arrow reply left"`,
 		`class="arrow fault self" style="margin-left: 50.00%`, `points="0,200 500.0,102.0 1000.0,4.0"`, ">never<", "1 / 4",
-		"12.5% of statements reached (1 of 8)", `class="unreached" data-line="7">source`}
+		"12.5% of statements reached (1 of 8)", `class="unreached" data-line="7">source`,
+		`<table class="methods">`, ".methods tr > :last-child { padding-left:"}
 	for word := range strings.FieldsSeq("told printed label summary note subject again reason line method why function file source") {
 		wants = append(wants, word+" &lt;script&gt;")
 	}
