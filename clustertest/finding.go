@@ -124,7 +124,7 @@ func (f *finding) text(most int) string {
 	return b.String()
 }
 
-// command returns the command that runs the test.
+// command returns the command that runs the test, with its own flags.
 func (ts *tester) command() string {
 	pattern := (&simtest.Test{Name: ts.t.Name()}).Pattern()
 	words := []string{"go test"}
@@ -134,7 +134,11 @@ func (ts *tester) command() string {
 			words = append(words, "-race")
 		}
 	}
-	return strings.Join(append(words, "-run", "'"+strings.ReplaceAll(pattern, "'", `'\''`)+"'"), " ")
+	words = append(words, "-run")
+	for _, word := range append([]string{pattern}, ownFlags()...) {
+		words = append(words, "'"+strings.ReplaceAll(word, "'", `'\''`)+"'")
+	}
+	return strings.Join(words, " ")
 }
 
 // shortPath returns a path relative to the package's directory, if it is in there.

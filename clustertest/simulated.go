@@ -70,6 +70,11 @@ func childArgs() (args []string) {
 	if testing.Short() {
 		args = append(args, "-test.short")
 	}
+	return append(args, ownFlags()...)
+}
+
+// ownFlags returns the flags that are set, other than those of the packages testing and clustertest.
+func ownFlags() (args []string) {
 	flag.Visit(func(f *flag.Flag) {
 		if !strings.HasPrefix(f.Name, "test.") && !strings.HasPrefix(f.Name, "clustertest.") {
 			args = append(args, "-"+f.Name+"="+f.Value.String())
