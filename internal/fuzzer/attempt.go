@@ -1,10 +1,8 @@
 package fuzzer
 
 import (
-	"bytes"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -73,16 +71,7 @@ func (w *walker) send(d *draft) (failed bool, err error) {
 	if err = w.step(d.step); err == nil && !d.target.query {
 		err = w.settle(maxSettle)
 	}
-	return w.stats.centers[center].Succeeded == before || w.isNegative(w.watch.result.Reply), err
-}
-
-// isNegative reports whether a reply is false or a null option. Many methods report a refusal that way.
-func (w *walker) isNegative(reply []byte) bool {
-	if !bytes.HasSuffix(reply, []byte{0}) || len(reply) > maxHarvestBytes {
-		return false
-	}
-	parts := w.stats.messages.decode(reply).parts
-	return len(parts) == 1 && (parts[0].Type.Kind == candid.Bool || parts[0].Type.Kind == candid.Opt)
+	return w.stats.centers[center].Succeeded == before, err
 }
 
 // askQuery runs a query, and returns the values in its reply. It leaves the sequence as it was, since a query changes
@@ -97,9 +86,12 @@ func (w *walker) askQuery(query *draft) ([]fact, error) {
 		return nil, err
 	}
 	w.position = before
+	// A lookup that finds nothing has the wrong argument.
+	reply := w.stats.messages.facts(w.watch.result.Reply)
+	failed = failed || len(reply) == 0
 	query.record(&w.generator.valuer, !failed)
 	w.learnLinks(query, !failed)
-	return w.stats.messages.facts(w.watch.result.Reply), nil
+	return reply, nil
 }
 
 // try makes the call d. If that fails, try goes back to the state w.pinned.

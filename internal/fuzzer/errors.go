@@ -70,7 +70,11 @@ func (l errorTallies) mostCommon(m *method, d *candid.Description) (common []Err
 	for _, e := range l[:min(len(l), shownErrors)] {
 		text := e.first.Status.String() + ": " + e.first.Text
 		if e.first.Status == fsm.StatusReplied {
-			text = "Err: " + calltext.Reply(m.name, e.first.Reply, d)
+			text = "replied: "
+			if parts, err := candid.Parts(nil, e.first.Reply); err == nil && calltext.IsErr(e.first.Reply, parts) {
+				text = "Err: "
+			}
+			text += calltext.Reply(m.name, e.first.Reply, d)
 		}
 		if text = oneLine(Shortened(text)); e.varies {
 			text += " and similar"

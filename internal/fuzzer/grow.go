@@ -35,13 +35,13 @@ func (w *worker) repeatable() (best step, work uint64, err error) {
 		if m == nil || m.query {
 			continue
 		}
-		before, succeeded := w.work, w.stats.centers[m.center].Succeeded
+		before, succeeded := w.work, w.stats.centers[m.center].passed()
 		s.times = sample
 		if err := w.step(s); err != nil && err != errCutShort {
 			return best, 0, err
 		}
 		each := (w.work-before)/sample + uint64(len(s.arg))*pageWork/16
-		if w.stats.centers[m.center].Succeeded == succeeded+sample {
+		if w.stats.centers[m.center].passed() == succeeded+sample {
 			if wanted--; each > work {
 				best, work = s, each
 			}
@@ -89,9 +89,9 @@ func (w *worker) longRun() error {
 	w.until += shortWork
 	// After this many steps, the run is given up if fewer than 5% of them were successful calls.
 	const trial = 100
-	succeeded := w.stats.succeeded
+	succeeded := w.stats.passed
 	for i, n := 0, g.growthLength(maxLength/2); i < n && w.work < until; i++ {
-		if err := w.step(g.next()); err != nil || i == trial && w.stats.succeeded < succeeded+trial/20 {
+		if err := w.step(g.next()); err != nil || i == trial && w.stats.passed < succeeded+trial/20 {
 			return err
 		}
 	}

@@ -158,7 +158,7 @@ func TestPagesAreCollected(t *testing.T) {
 	if err := w.run(nil); err != nil {
 		t.Fatal(err)
 	}
-	if made := w.stats.succeeded * 32; made < 3*leastCollect || w.explorer.Pages() > leastCollect+leastCollect/4 {
+	if made := w.stats.passed * 32; made < 3*leastCollect || w.explorer.Pages() > leastCollect+leastCollect/4 {
 		t.Errorf("%d of %d pages are left", w.explorer.Pages(), made)
 	}
 }

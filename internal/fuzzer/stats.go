@@ -1,7 +1,6 @@
 package fuzzer
 
 import (
-	"bytes"
 	"regexp"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -13,7 +12,7 @@ import (
 // Counts holds the outcomes of the calls of a method, the checks of a property or the upgrades of a canister.
 type Counts struct {
 	// Calls is the number of calls that have completed. Succeeded counts those that were not refused or rejected, did
-	// not trap, and did not reply with an Err variant.
+	// not trap, and did not reply with an Err variant or another refusal (see refusals).
 	Calls     uint64 `json:"calls"`
 	Succeeded uint64 `json:"succeeded"`
 	// Served is the number of times that the method replied to a call from another canister.
@@ -23,15 +22,20 @@ type Counts struct {
 	// Why is the reason of one call that did not succeed.
 	Why string `json:"why,omitempty"`
 
+	// declined counts the calls whose reply only looked like a refusal (see refusals).
+	declined   uint64
 	errors     errorTallies
 	unanswered bool // the last check of a property got no answer
 	slow       bool // a check of the property ran out of fuel or was cut short
 	compared   bool // the answer of a query was compared across an upgrade
 }
 
+// passed returns the number of calls that may have succeeded: an insertion can reply false or null for a new key.
+func (c *Counts) passed() uint64 { return c.Succeeded + c.declined }
+
 func (c *Counts) add(other *Counts) {
 	c.Calls, c.Succeeded = c.Calls+other.Calls, c.Succeeded+other.Succeeded
-	c.Served, c.Unknown = c.Served+other.Served, c.Unknown+other.Unknown
+	c.Served, c.Unknown, c.declined = c.Served+other.Served, c.Unknown+other.Unknown, c.declined+other.declined
 	c.slow, c.compared = c.slow || other.slow, c.compared || other.compared
 	if c.Why == "" {
 		c.Why = other.Why
@@ -45,8 +49,9 @@ func (c *Counts) add(other *Counts) {
 type stats struct {
 	centers []Counts
 	faults  map[Fault]uint64
-	// succeeded counts the successes of all users' calls.
-	succeeded uint64
+	// passed is the sum of Counts.passed over all users' calls.
+	passed   uint64
+	refusals refusals
 	// maskedTexts caches the results of the method masked.
 	maskedTexts map[string]string
 	messages    messageCache
@@ -56,7 +61,7 @@ type stats struct {
 
 func newStats(t *Target) *stats {
 	return &stats{centers: make([]Counts, t.centers), faults: map[Fault]uint64{}, maskedTexts: map[string]string{},
-		messages: messageCache{}}
+		messages: messageCache{}, refusals: newRefusals(t.apps)}
 }
 
 func (s *stats) add(other *stats) {
@@ -122,27 +127,25 @@ func (s *stats) answered(center int, r *fsm.Result) {
 	}
 	c := &s.centers[center]
 	c.Calls++
+	s.parts = s.messages.decode(r.Reply).parts
+	why := "replied with Err"
 	switch {
-	case r.Status == fsm.StatusNoReply, r.Status == fsm.StatusReplied && !s.isErr(r.Reply):
-		c.Succeeded++
-		s.succeeded++
-		return
-	case c.Why != "":
-	case r.Status == fsm.StatusReplied:
-		c.Why = "replied with Err"
+	case r.Status != fsm.StatusReplied && r.Status != fsm.StatusNoReply:
+		why = r.Status.String() + ": " + r.Text
+	case calltext.IsErr(r.Reply, s.parts):
+	case s.refusals.match(center, r.Reply, s.parts):
+		why = "replied with a refusal"
+		c.declined++
+		s.passed++
 	default:
-		c.Why = r.Status.String() + ": " + r.Text
+		c.Succeeded++
+		s.passed++
+		return
+	}
+	if c.Why == "" {
+		c.Why = why
 	}
 	c.errors.add(s.errorKind(r), r, 1, false)
-}
-
-// isErr reports whether a reply is a Candid variant whose tag is Err or err.
-func (s *stats) isErr(reply []byte) bool {
-	if len(reply) > maxHarvestBytes || bytes.HasPrefix(reply, []byte("DIDL\x00")) { // no type table, so no variant
-		return false
-	}
-	s.parts = s.messages.decode(reply).parts
-	return len(s.parts) > 0 && calltext.IsErr(reply, s.parts)
 }
 
 func (s *stats) upgraded(a *app, r *fsm.Result) { s.answered(a.upgrades, r) }

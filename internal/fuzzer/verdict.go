@@ -188,7 +188,7 @@ func (t *Target) undecided(r *Result) string {
 		upgrades, properties = upgrades+c.Upgrades.Succeeded, properties+uint64(len(c.Properties))
 		for _, m := range c.Methods {
 			if !m.Query {
-				updates, succeeded = updates+1, succeeded+m.Succeeded
+				updates, succeeded = updates+1, succeeded+m.passed()
 			}
 		}
 		for _, p := range c.Properties {
