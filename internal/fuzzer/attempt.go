@@ -317,9 +317,15 @@ func (w *walker) accept(t tried, isRemedy bool) (_ bool, err error) {
 			return false, err
 		}
 	}
+	if !isRemedy && g.withProbability(50) {
+		if t, err = w.drift(t); err != nil || t.failed {
+			return false, err
+		}
+	}
 	if w.extremes == 100 {
 		t, err = w.extreme(t, true)
-	} else if isRemedy && w.insists && g.withProbability(80) || g.withProbability(w.extremes) || (isRemedy || t.outcome.hits < 4*rareHits) && g.withProbability(45) {
+	} else if isRemedy && w.insists && g.withProbability(80) || g.withProbability(w.extremes) ||
+		(isRemedy || t.outcome.hits < 4*rareHits) && g.withProbability(45) {
 		t, err = w.extreme(t, false)
 	}
 	if err != nil || t.failed {

@@ -63,6 +63,8 @@ type decision struct {
 	// The caller and the cycles have no place.
 	class class
 	at    field
+	// variant is the type whose case the option is, or nil.
+	variant *candid.Type
 }
 
 // record counts the call's result in the slots that were decided anew.
@@ -99,6 +101,8 @@ type drafter struct {
 	adapts bool
 	// anchors are the moves from which links have taken values.
 	anchors []*history
+	// taken holds most of those values. Two slots with the same link mostly need different objects, as in a merge.
+	taken []*fact
 	// model is an earlier successful call. Several fields may be copied from it, so that they stay related.
 	model *history
 	// directed is set if the call serves the model, and so takes more from it.
@@ -319,7 +323,11 @@ func (d *drafter) appendComposite(t *candid.Type, at spot) {
 				priors[i] = 1
 			}
 		}
+		if i := d.earlierCase(t); i >= 0 {
+			priors[i] *= float64(len(priors))
+		}
 		i := d.option(at.path, priors...)
+		d.decisions[len(d.decisions)-1].variant = t
 		d.arg = binary.AppendUvarint(d.arg, uint64(i))
 		d.appendValue(t.Fields[i].Type, at.child(i))
 	case t.Kind == candid.Bool:
@@ -327,6 +335,22 @@ func (d *drafter) appendComposite(t *candid.Type, at spot) {
 	default:
 		d.arg = d.value(d.arg, t, at.depth)
 	}
+}
+
+// earlierCase returns a case of the variant t that a recent call of another method had, or -1. Cases often identify
+// things, such as a currency or a weekday.
+func (d *drafter) earlierCase(t *candid.Type) int {
+	chosen, count := -1, 0
+	for h, n := d.w.history, 0; h != nil && n < linkReach; h, n = h.older, n+1 {
+		for _, c := range h.call.decisions {
+			if c.variant == t && h.call.target != d.target {
+				if count++; d.IntN(count) == 0 {
+					chosen = c.option
+				}
+			}
+		}
+	}
+	return chosen
 }
 
 // appendRecord appends a whole record of an earlier argument or reply, or else decides each field.

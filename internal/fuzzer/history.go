@@ -95,8 +95,9 @@ func (w *walker) succeeded(t tried) {
 				c.slot.large = true
 			}
 		}
+		known := func(d *draft) bool { return d.sameCall(&t.call.step) }
 		switch {
-		case len(t.call.decisions) == 0 || t.call.isTrifling():
+		case len(t.call.decisions) == 0 || t.call.isTrifling() || slices.ContainsFunc(record.examples, known):
 		case len(record.examples) < maxExamples:
 			record.examples = append(record.examples, t.call)
 		case g.withProbability(25):
@@ -224,6 +225,7 @@ func (r *replay) move(h *history, d *draft) error {
 func (w *walker) shorten(m *milestone) error {
 	m.short, w.sought, w.replaying = true, m, true
 	defer func() { w.sought, w.replaying, w.nested = nil, false, nil }()
+	defer func(before uint64) { w.shortening += w.work - before }(w.work)
 	moves := m.history.moves()
 	err := w.rewind(nil)
 	defer w.setChecks(checkNovel)()

@@ -144,28 +144,41 @@ func (d *drafter) linked(s *slot) *fact {
 	if chosen == nil || d.Float64() > 0.92*(1-1/most) {
 		return nil
 	}
-	if f := d.anchorOf(chosen); f != nil {
-		return f
+	f := d.anchorOf(chosen)
+	if f == nil {
+		f = d.addAnchor(chosen)
 	}
+	if !d.withProbability(15) {
+		d.taken = append(d.taken, f)
+	}
+	return f
+}
+
+// anchorOf returns the value of l in one of the draft's anchors, or nil if they have none that is not taken.
+func (d *drafter) anchorOf(l *link) *fact {
+	for _, h := range d.anchors {
+		if f := l.in(h); f != nil && !slices.Contains(d.taken, f) {
+			return f
+		}
+	}
+	return nil
+}
+
+// addAnchor adds a random move in which l has a value that is not taken, and returns that value, or nil.
+func (d *drafter) addAnchor(l *link) *fact {
 	var anchor *history
 	for h, n, count := d.w.history, 0, 0; h != nil && n < linkReach; h, n = h.older, n+1 {
-		if chosen.in(h) != nil {
+		if f := l.in(h); f != nil && !slices.Contains(d.taken, f) {
 			if count++; count == 1 || d.IntN(count+1) == 0 {
 				anchor = h
 			}
 		}
 	}
-	d.anchors = append(d.anchors, anchor)
-	return chosen.in(anchor)
-}
-
-func (d *drafter) anchorOf(l *link) *fact {
-	for _, h := range d.anchors {
-		if f := l.in(h); f != nil {
-			return f
-		}
+	if anchor == nil {
+		return nil
 	}
-	return nil
+	d.anchors = append(d.anchors, anchor)
+	return l.in(anchor)
 }
 
 // encodedAs returns the value of f in the encoding of the decision c, or nil if c cannot have it.

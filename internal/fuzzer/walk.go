@@ -11,9 +11,9 @@ import (
 // Business logic refuses most random calls, and its bugs lie behind several calls that succeed: a deposit, a loan, a
 // fall of the price, a liquidation. A walk is a sequence of successful calls. For each, it varies the call until it
 // succeeds, and undoes the tries that failed (attempt.go). It learns which values each field needs (slot.go, link.go,
-// draft.go, boundary.go), and which methods can succeed when (prospect.go). It starts from the states of rare events
-// (milestone.go, peak.go), or from edits of the histories that led to them (history.go, rework.go). It
-// also searches chains of calls that enable one another (chain.go).
+// draft.go, boundary.go, drift.go), and which methods can succeed when (prospect.go). It starts from the states of rare
+// events (milestone.go, peak.go), or from edits of the histories that led to them (history.go, rework.go). It also
+// searches chains of calls that enable one another (chain.go).
 
 // walker is the state of the strategy walk in one worker.
 type walker struct {
@@ -36,6 +36,8 @@ type walker struct {
 	sought  *milestone
 	reached bool
 	checks  checks
+	// shortening is the work that shorten has taken so far (see budget).
+	shortening uint64
 	// checksFrom is the number of traced comparisons before those of the latest check of the invariants.
 	checksFrom int
 	// before and after are buffers for the comparisons of two runs.
@@ -268,11 +270,14 @@ func (w *walker) pickMilestone() *milestone {
 	return w.rare(w.milestones.byKind[kind])
 }
 
+// shorteningShare limits the work for shortening histories to this fraction of all work.
+const shorteningShare = 8
+
 // resume starts a walk at the milestone m, or after a rework of its history.
 func (w *walker) resume(m *milestone) (err error) {
 	g := &w.generator
 	m.picks++
-	if w.actors = m.actors; !m.short {
+	if w.actors = m.actors; !m.short && w.shortening < w.work/shorteningShare {
 		if err := w.shorten(m); err != nil {
 			return err
 		}

@@ -1,0 +1,100 @@
+package fuzzer
+
+import (
+	"math/big"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+)
+
+// newTestWalker returns a walker at the start of a walk of app, without a limit of work.
+func newTestWalker(t *testing.T, app Canister) *walker {
+	t.Helper()
+	w := newTestWorker(t, newTestTarget(t, Config{}, app), true).walker
+	w.ended, w.until = nil, 1<<62
+	w.newStyle()
+	if err := w.beginAtStart(); err != nil {
+		t.Fatal(err)
+	}
+	w.generator.callers = w.actors
+	return w
+}
+
+func drafted(t *testing.T, w *walker, name string) *draft {
+	t.Helper()
+	d, err := w.newDraft(w.apps[0].last.byName[name], nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func mustPlay(t *testing.T, w *walker, d *draft) {
+	t.Helper()
+	if ok, err := w.play(d); err != nil || !ok {
+		t.Fatalf("%s: success %v, error %v", d.method, ok, err)
+	}
+}
+
+// A method such as merge or move takes two IDs that the same method has created.
+func TestLinkedSlotsGetDifferentObjects(t *testing.T) {
+	w := newTestWalker(t, described(t, watModule(t, "app", increment, pong),
+		"service : { inc : (nat) -> (); pong : (nat, nat) -> () }"))
+	for _, id := range []int64{7001, 7002} {
+		mustPlay(t, w, drafted(t, w, "inc").withInteger(1, big.NewInt(id)))
+	}
+	for _, c := range drafted(t, w, "pong").decisions[1:] {
+		c.slot.links = []link{{center: w.history.call.target.center, place: w.history.facts[1].place,
+			equal: rate{tries: 100, successes: 100}, unequal: rate{tries: 100}}}
+	}
+	sums := map[int64]int{}
+	for range 200 {
+		d := drafted(t, w, "pong")
+		sums[d.integer(1).Int64()+d.integer(2).Int64()]++
+	}
+	if both, same := sums[7001+7002], sums[2*7001]+sums[2*7002]; both < 100 || same == 0 {
+		t.Errorf("%d of 200 calls have both IDs, and %d one ID twice; want most and some", both, same)
+	}
+}
+
+func TestDraftsReuseCases(t *testing.T) {
+	w := newTestWalker(t, described(t, watModule(t, "app", increment, pong),
+		"type Day = variant { a; b; c; d; e; f; g }; service : { inc : (Day) -> (); pong : (Day) -> () }"))
+	first, same := drafted(t, w, "inc"), 0
+	mustPlay(t, w, first)
+	for range 200 {
+		if d := drafted(t, w, "pong"); d.arg[len(d.arg)-1] == first.arg[len(first.arg)-1] {
+			same++
+		}
+	}
+	if same < 70 || same > 150 {
+		t.Errorf("%d of 200 calls have the earlier case, want about half", same)
+	}
+}
+
+// Drift must change the amount and keep the ID, and leave exactly one successful call in the sequence.
+func TestDrift(t *testing.T) {
+	app := watModule(t, "app", `(func (export "canister_update inc")
+		(call $copy (i32.const 8) (i32.const 8) (i32.const 4))
+		(if (i32.ne (i32.load (i32.const 8)) (i32.const 777)) (then unreachable)) (call $ok))`)
+	w := newTestWalker(t, described(t, app, "service : { inc : (nat32, nat) -> () }"))
+	call := drafted(t, w, "inc").withInteger(1, big.NewInt(777)).withInteger(2, big.NewInt(1e9))
+	amounts := map[int64]bool{}
+	for i := range 40 {
+		w.pinned = new(w.save())
+		got, err := w.try(call)
+		if err == nil {
+			got, err = w.drift(got)
+		}
+		if err != nil || got.failed || w.trace.len() != i+1 || !w.trace.sameCall(&got.call.step) {
+			t.Fatalf("call %d: failed %v, error %v, %d steps", i, got.failed, err, w.trace.len())
+		}
+		if _, err := candid.DecodeAs(got.call.arg, call.target.types, nil); err != nil {
+			t.Fatal(err)
+		}
+		amounts[got.call.integer(2).Int64()] = true
+	}
+	if tries := call.decisions[1].slot.drifts.tries; len(amounts) < 15 || tries > 20 {
+		t.Errorf("%d different amounts in 40 calls, and %v tries with another ID", len(amounts), tries)
+	}
+}

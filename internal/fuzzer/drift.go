@@ -1,0 +1,52 @@
+package fuzzer
+
+import (
+	"math"
+	"math/big"
+)
+
+// Walks copy the calls that succeeded and push them to their limits, so a few values soon fill every history. Those may
+// be a dead end, such as a price that no deposit covers, or a file that takes the whole quota.
+
+// drift tries the successful call t with other integers, and ends with the last of these calls that succeeded. It
+// seldom changes integers that must stay as they are, such as IDs.
+func (w *walker) drift(t tried) (_ tried, err error) {
+	g, call := &w.generator, t.call
+	for i, c := range call.decisions {
+		if !c.isInteger() || g.Float64() > 0.02+1.5*c.slot.drifts.estimate() {
+			continue
+		}
+		d := call.withInteger(i, g.rescaled(call.integer(i)))
+		if d.sameCall(&call.step) || d.isTrifling() {
+			continue
+		}
+		if err = w.undo(); err == nil {
+			t, err = w.try(d)
+		}
+		if err != nil {
+			return t, err
+		}
+		if c.slot.drifts.add(!t.failed); !t.failed {
+			call = d
+		}
+	}
+	if t.failed {
+		return w.try(call)
+	}
+	return t, nil
+}
+
+// rescaled returns a round number with the sign of n. It is mostly near n, and else up to half as long.
+func (v *valuer) rescaled(n *big.Int) *big.Int {
+	bits := 3*v.Float64() - 1.5
+	if v.withProbability(40) {
+		bits = -v.Float64() * float64(min(n.BitLen(), 64)) / 2
+	}
+	scaled := new(big.Int).Mul(n, big.NewInt(int64(math.Exp2(32+bits))))
+	digits := []byte(scaled.Rsh(scaled, 32).String())
+	for i := 2; i < len(digits); i++ {
+		digits[i] = '0'
+	}
+	scaled.SetString(string(digits), 10)
+	return scaled
+}
