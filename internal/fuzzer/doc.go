@@ -11,7 +11,8 @@
 //	                      ▼                                                        ▼
 //	                    new coverage? save the state (coverage.go)         Result; text (text.go)
 //
-// answers.go compares the answers of queries across an upgrade, and errors.go counts each method's errors.
+// answers.go compares the answers of queries across an upgrade. refusal.go recognizes errors in replies, and errors.go
+// counts them for each method.
 // The strategy walk (walk.go) builds sequences of successful calls for business logic. environment.go has the callers
 // that attach cycles, the answers to outcalls, and the canisters that the application creates.
 //

@@ -148,13 +148,15 @@ func (w *walker) isFrontier(m *milestone) bool {
 	return m.method.successes < rareHits && !slices.ContainsFunc(m.method.outcomes, later)
 }
 
-// blocked returns the latest error of a random method that has never succeeded, or nil. It prefers rare errors.
+// blocked returns the latest error of a random method that has never succeeded, or nil. It prefers errors that
+// need earlier moves: a method that fails in the initial state mostly waits for another one to succeed.
 func (w *walker) blocked() *milestone {
 	return w.weightedMilestone(w.milestones.byKind[kindOutcome], func(m *milestone) float64 {
 		if !m.failed || m.method.successes > 0 || !w.isFrontier(m) {
 			return 0
 		}
-		return 1 / float64(10+m.picks)
+		depth := float64(1 + min(m.history.len(), 4))
+		return depth * depth / float64(10+m.picks)
 	})
 }
 
@@ -193,6 +195,9 @@ func (w *walker) keep(m *milestone) bool {
 // outcomeOf returns the milestone for the way in which a call of m ended.
 func (w *walker) outcomeOf(m *method, r *fsm.Result, failed bool) *milestone {
 	key, known := mix(uint64(m.center), w.outcomeHash(r, failed)), &w.methods[m.center].outcomes
+	if failed { // several checks may return the same error, such as false
+		key = mix(key, uint64(w.coverage.path))
+	}
 	if len(*known) >= maxOutcomes && w.milestones.byKey[mix(key, uint64(kindOutcome))] == nil {
 		if key = uint64(m.center) << 1; failed {
 			key++

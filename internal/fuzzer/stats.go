@@ -77,15 +77,19 @@ func (s *stats) add(other *stats) {
 // numbers.
 var particulars = regexp.MustCompile(`[a-z0-9]{5}(-[a-z0-9]{1,5})+|"[^"]*"|[0-9][0-9_]*`)
 
+// sourceLine matches a position in the source, which is all that tells one failed assertion from another.
+var sourceLine = regexp.MustCompile(`\.(mo|rs|go|c|ts):[0-9]+`)
+
 // kindBytes is the length of the prefix of a masked text that identifies its kind.
 const kindBytes = 120
 
-// masked returns the kind of a trap's or an error's text: its beginning, without the particulars.
+// masked returns the kind of a trap's or an error's text: its beginning, without the particulars, and its line.
 func (s *stats) masked(text string) string {
 	kind, known := s.maskedTexts[text]
 	if !known {
-		kind = particulars.ReplaceAllString(rejects.Brief(text), "#")
-		kind = kind[:min(len(kind), kindBytes)]
+		brief := rejects.Brief(text)
+		kind = particulars.ReplaceAllString(brief, "#")
+		kind = kind[:min(len(kind), kindBytes)] + sourceLine.FindString(brief)
 		if len(s.maskedTexts) >= 256 {
 			clear(s.maskedTexts)
 		}
