@@ -19,11 +19,13 @@ var (
 	errorName = regexp.MustCompile(`^(?i:` + errorWords + `)([^a-z]|$)|^[Nn]o[A-Z_]|(?i:error|not_?found|exceeded)$`)
 	// errorText matches a message with such a word.
 	errorText = regexp.MustCompile(`(?i)\b(` + errorWords + `|must|only|no such)\b`)
+	// phrase matches a text of several words, which is more likely a message than an ID.
+	phrase = regexp.MustCompile(`\pL \pL`)
 	// successFields holds the IDs of the cases and flags that mean success.
 	successFields = []uint32{candid.Hash("ok"), candid.Hash("Ok"), candid.Hash("OK"), candid.Hash("success"),
 		candid.Hash("Success")}
 	// successName matches further cases that mean success, such as SuccessQueued.
-	successName = regexp.MustCompile(`^(?i:ok|success|pending|queued|partial)`)
+	successName = regexp.MustCompile(`^(?i:ok|success|pending$|queued$)`)
 )
 
 // refusals recognizes the replies with which updates refuse a call.
@@ -77,21 +79,30 @@ func (r *refusals) match(center int, reply []byte, parts []candid.Part) bool {
 	case candid.Bool: // alone, or with a message
 		return reply[p.Start] == 0 && (len(parts) == 1 || parts[1].Type.Kind == candid.Text)
 	case candid.Text:
-		return isErrorText(reply, p)
+		return isShortText(reply, p, errorText)
 	case candid.Record:
 		return hasFalseFlag(reply, parts)
 	case candid.Variant:
 		return r.isErrorCase(p.Type, int(reply[p.Start]))
 	case candid.Opt:
-		present := reply[p.Start] == 1
-		if r.listsErrors(p.Type.Elem.Resolved()) {
-			return present
-		}
-		if present && isErrorText(reply, parts[1]) {
-			r.errorOptions[center] = true
-			return true
-		}
+		return r.matchOption(center, reply, parts)
+	}
+	return false
+}
+
+// matchOption is match for a reply that begins with an option, which holds either a result or an error.
+func (r *refusals) matchOption(center int, reply []byte, parts []candid.Part) bool {
+	elem, present := parts[0].Type.Elem.Resolved(), reply[parts[0].Start] == 1
+	switch {
+	case r.listsErrors(elem):
+		return present
+	case !present:
 		return len(parts) == 1 && !r.errorOptions[center]
+	case elem.Kind == candid.Variant:
+		return r.isErrorCase(elem, int(reply[parts[1].Start]))
+	case isShortText(reply, parts[1], errorText) || isShortText(reply, parts[1], phrase):
+		r.errorOptions[center] = true
+		return true
 	}
 	return false
 }
@@ -121,10 +132,10 @@ func (r *refusals) listsErrors(t *candid.Type) bool {
 	return t.Kind == candid.Variant && 3*n > len(t.Fields)
 }
 
-// isErrorText reports whether the part p of a reply is a short text that reads like an error message.
-func isErrorText(reply []byte, p candid.Part) bool {
+// isShortText reports whether the part p of a reply is a short text that matches a pattern.
+func isShortText(reply []byte, p candid.Part, pattern *regexp.Regexp) bool {
 	return p.Type.Kind == candid.Text && p.End-p.Start <= kindBytes &&
-		errorText.Match(contents(classText, reply[p.Start:p.End]))
+		pattern.Match(contents(classText, reply[p.Start:p.End]))
 }
 
 // hasFalseFlag reports whether the record parts[0] has a field such as ok or success that is false.

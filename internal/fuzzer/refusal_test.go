@@ -19,6 +19,10 @@ func TestRefusals(t *testing.T) {
 		{"opt variant { NotOwner; Paused }", "opt variant { Paused }", "null"},
 		{"opt variant { open; notified; unknown }", "null", "opt variant { open }"},
 		{"opt variant { Ok; Err }", "null", "opt variant { Ok }"},
+		{"opt variant { Ok; Full }", "opt variant { Full }", "opt variant { Ok }"},
+		{"opt text", `opt "balance is low"`, "null"},
+		{"variant { Ok; Pending; PendingOrderExists }", "variant { PendingOrderExists }", "variant { Pending }"},
+		{"variant { ok; err : text }", `variant { err = "` + strings.Repeat("a", 5000) + `" }`, "variant { ok }"},
 		{"text", `"Insufficient funds"`, `"Noted"`},
 		{"record { a : opt bool; success : bool }", "record { a = opt true; success = false }",
 			"record { a = opt false; success = true }"},
@@ -53,6 +57,7 @@ func TestUpdateThatAlwaysRepliesFalse(t *testing.T) {
 	if never := r.NeverSucceeded(); len(never) != 1 || !strings.HasPrefix(never[0].Errors[0].Text, "replied: false") {
 		t.Errorf("never succeeded: %+v, want only f with its reply", never)
 	}
+	wantNote(t, r, "taken for refusals")
 	strict := Config{Steps: 300, FailOn: Set[Problem]{ProblemNeverSucceeded}}
 	wantVerdict(t, searched(t, strict, app), Undecided, "never succeeded")
 }

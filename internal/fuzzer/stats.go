@@ -2,6 +2,7 @@ package fuzzer
 
 import (
 	"regexp"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -85,6 +86,9 @@ const kindBytes = 120
 
 // masked returns the kind of a trap's or an error's text: its beginning, without the particulars, and its line.
 func (s *stats) masked(text string) string {
+	if len(text) > maxHarvestBytes {
+		text = strings.Clone(text[:maxHarvestBytes])
+	}
 	kind, known := s.maskedTexts[text]
 	if !known {
 		brief := rejects.Brief(text)
@@ -132,6 +136,11 @@ func (s *stats) answered(center int, r *fsm.Result) {
 	c := &s.centers[center]
 	c.Calls++
 	s.parts = s.messages.decode(r.Reply).parts
+	if len(r.Reply) > maxHarvestBytes && !s.refusals.queries[center] { // too long for the cache, but it may be an error
+		if parts, err := candid.Parts(nil, r.Reply); err == nil {
+			s.parts = parts
+		}
+	}
 	why := "replied with Err"
 	switch {
 	case r.Status != fsm.StatusReplied && r.Status != fsm.StatusNoReply:

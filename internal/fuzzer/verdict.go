@@ -144,6 +144,10 @@ func (t *Target) addNotes(r *Result) {
 			}
 		}
 	}
+	declined := func(m NamedCounts) bool { return m.declined > 0 }
+	if len(r.Violations) == 0 && r.Replays == nil && slices.ContainsFunc(r.NeverSucceeded(), declined) {
+		note("Replies such as false, null and error messages were taken for refusals. That is a guess.")
+	}
 	if r.CutShort > 0 && len(r.Violations) == 0 {
 		note("The search undid %s for being slow.", Count(r.CutShort, "execution"))
 	}
