@@ -22,6 +22,9 @@ type knownApp struct {
 
 const appsDir = "../../testdata/apps"
 
+// heldOutApps is the number of applications at the end of apps.txt on which the search is not tuned.
+const heldOutApps = 6
+
 func knownApps(t *testing.T) (apps []knownApp) {
 	text, err := os.ReadFile(filepath.Join(appsDir, "apps.txt"))
 	if err != nil {
@@ -97,10 +100,15 @@ func TestFuzzCampaign(t *testing.T) {
 	flags := strings.Fields(os.Getenv("LOCKSTEP_FUZZ_FLAGS"))
 	for seed := 1; seed <= 5; seed++ {
 		t.Run("buggy/seed"+strconv.Itoa(seed), func(t *testing.T) {
-			var missed []string
-			for _, a := range knownApps(t) {
+			var missed, missedHeldOut []string
+			apps := knownApps(t)
+			for i, a := range apps {
 				r := a.fuzz(t, "buggy", append([]string{"--seed", strconv.Itoa(seed)}, flags...)...)
-				if r.Verdict != fuzzer.Violation || r.Violations[0].FoundAfter > 30 {
+				switch {
+				case r.Verdict == fuzzer.Violation && r.Violations[0].FoundAfter <= 30:
+				case i >= len(apps)-heldOutApps:
+					missedHeldOut = append(missedHeldOut, a.name)
+				default:
 					missed = append(missed, a.name)
 				}
 				if r.Verdict == fuzzer.Violation {
@@ -108,7 +116,8 @@ func TestFuzzCampaign(t *testing.T) {
 					a.checkFix(t, r.Violations[0])
 				}
 			}
-			if t.Logf("not found within 30 s: %v", missed); len(missed) > 1 {
+			t.Logf("not found within 30 s: %v; held out: %v", missed, missedHeldOut)
+			if len(missed) > 1 || len(missedHeldOut) > 1 {
 				t.Fail()
 			}
 		})
