@@ -29,8 +29,8 @@ func TestArm64(t *testing.T) {
 	for _, archive := range storedArchives(t) {
 		t.Run(filepath.Base(filepath.Dir(archive)), func(t *testing.T) {
 			dir := t.TempDir()
-			if out, err := exec.Command("tar", "-xzf", archive, "-C", dir).CombinedOutput(); err != nil {
-				t.Fatalf("%v\n%s", err, out)
+			if err := unpackArchive(dir, archive); err != nil {
+				t.Fatal(err)
 			}
 			if got, want := replayedRoot(t, emulated, dir), replayedRoot(t, "cluster", dir); got != want {
 				t.Errorf("arm64 ends with %s, x86-64 with %s", got, want)

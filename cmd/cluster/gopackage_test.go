@@ -16,20 +16,11 @@ func TestGoPackages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster of processes")
 	}
-	var goEnv map[string]string
-	out, err := exec.Command("go", "env", "-json", "GOCACHE", "GOMODCACHE", "GOPROXY", "GOFLAGS").Output()
-	if err == nil {
-		err = json.Unmarshal(out, &goEnv)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	goEnv := goEnvironment(t)
 	params := scriptParams(t, "gopackage")
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
-		for name, value := range goEnv {
-			env.Setenv(name, value)
-		}
+		env.Vars = append(env.Vars, goEnv...)
 		examples, err := filepath.Abs(filepath.Join("..", "..", "examples"))
 		if err != nil {
 			return err
@@ -39,6 +30,24 @@ func TestGoPackages(t *testing.T) {
 	}
 	params.Cmds["poll"] = scriptPoll
 	testscript.Run(t, params)
+}
+
+// goEnvironment returns the variables with which a script's go command shares this test's caches.
+func goEnvironment(t *testing.T) []string {
+	var values map[string]string
+	out, err := exec.Command("go", "env", "-json", "GOCACHE", "GOMODCACHE", "GOPROXY", "GOFLAGS").Output()
+	if err == nil {
+		err = json.Unmarshal(out, &values)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var variables []string
+	for name, value := range values {
+		variables = append(variables, name+"="+value)
+	}
+	return variables
 }
 
 // scriptPoll is "poll PATTERN PROGRAM ARGS…": runs the program again until its output matches.

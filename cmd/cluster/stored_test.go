@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/lockstep-raft/lockstep/chaos"
@@ -30,6 +31,7 @@ func TestStoredDataOpens(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a cluster of processes")
 	}
+	goEnv := goEnvironment(t)
 	for _, archive := range storedArchives(t) {
 		t.Run(filepath.Base(filepath.Dir(archive)), func(t *testing.T) {
 			script := filepath.Join(filepath.Dir(archive), "check.txtar")
@@ -38,7 +40,10 @@ func TestStoredDataOpens(t *testing.T) {
 			}
 			testscript.Run(t, testscript.Params{Files: []string{script}, Cmds: storedCommands(), RequireExplicitExec: true,
 				Condition: func(condition string) (bool, error) { return expects(archive, condition) },
-				Setup:     func(env *testscript.Env) error { return unpackStored(env, archive) }})
+				Setup: func(env *testscript.Env) error {
+					env.Vars = append(env.Vars, goEnv...)
+					return unpackStored(env, archive)
+				}})
 		})
 	}
 }
@@ -54,7 +59,7 @@ func expects(archive, condition string) (bool, error) {
 }
 
 func storedArchives(t *testing.T) []string {
-	archives, err := filepath.Glob(filepath.Join(storedDir, "*", "stored.tar.gz"))
+	archives, err := filepath.Glob(filepath.Join(storedDir, "*", "stored.tar.*"))
 	if err != nil || len(archives) == 0 {
 		t.Fatalf("%d archives, error %v", len(archives), err)
 	}
@@ -89,27 +94,48 @@ func unpackStored(env *testscript.Env, archive string) error {
 	for line := range strings.Lines(string(expected)) {
 		env.Vars = append(env.Vars, strings.TrimSuffix(line, "\n"))
 	}
+	return unpackArchive(env.WorkDir, archive)
+}
+
+// unpackArchive extracts a .tar.gz or .tar.zst file into dir.
+func unpackArchive(dir, archive string) error {
 	file, err := os.Open(archive)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	packed, err := gzip.NewReader(file)
+
+	packed, err := decompress(file)
 	if err != nil {
 		return err
 	}
+	defer packed.Close()
+
 	for files := tar.NewReader(packed); ; {
 		head, err := files.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
 		if err == nil {
-			err = unpackOne(env.WorkDir, head, files)
+			err = unpackOne(dir, head, files)
 		}
 		if err != nil {
 			return fmt.Errorf("unpack %s: %w", archive, err)
 		}
 	}
+}
+
+// decompress chooses the format by the file's name. Data with a large module needs zstd: each replica has copies of the
+// module, which are too far apart for gzip's window.
+func decompress(file *os.File) (io.ReadCloser, error) {
+	if filepath.Ext(file.Name()) == ".gz" {
+		return gzip.NewReader(file)
+	}
+	decoder, err := zstd.NewReader(file)
+	if err != nil {
+		return nil, err
+	}
+	return decoder.IOReadCloser(), nil
 }
 
 func unpackOne(dir string, head *tar.Header, content io.Reader) error {
