@@ -135,10 +135,18 @@ func (ts *tester) command() string {
 		}
 	}
 	words = append(words, "-run")
-	for _, word := range append([]string{pattern}, ownFlags()...) {
+	for _, word := range slices.Concat([]string{pattern}, programFlags(), ownFlags()) {
 		words = append(words, "'"+strings.ReplaceAll(word, "'", `'\''`)+"'")
 	}
 	return strings.Join(words, " ")
+}
+
+// programFlags returns the build flags that select the program.
+func programFlags() []string {
+	flags, _ := buildFlags()
+	return slices.DeleteFunc(slices.Clone(flags.Args), func(arg string) bool {
+		return strings.HasPrefix(arg, "-gcflags=") || strings.HasPrefix(arg, "-ldflags=") && !strings.Contains(arg, "-X")
+	})
 }
 
 // shortPath returns a path relative to the package's directory, if it is in there.

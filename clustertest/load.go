@@ -8,11 +8,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/clustertest/internal/testbuild"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/application"
@@ -26,6 +29,9 @@ var (
 	startDir, _ = os.Getwd() // without it, a child starts in the current directory
 	startEnv    = os.Environ()
 )
+
+// buildFlags returns the flags with which the test was built, and the names of those that are not known.
+var buildFlags = sync.OnceValues(func() (gopackage.Flags, []string) { return testbuild.Flags(startDir) })
 
 // loadPrograms builds or reads the programs and their upgrades.
 func loadPrograms(t testing.TB, list []Program) (*programs, error) {
@@ -107,17 +113,27 @@ func readModule(t testing.TB, path string) ([]byte, error) {
 	if !gopackage.IsPackage(path) {
 		return readFile(path, workload.MaxModuleBytes)
 	}
-	m, err := gopackage.Build(context.Background(), path, gopackage.Options{Cache: usercache.Default()})
+	flags, unknown := buildFlags()
+	if len(unknown) > 0 {
+		t.Logf("the command line of go test is not known, so %s follows %s only from GOFLAGS", path,
+			strings.Join(unknown, ", "))
+	}
+	m, err := gopackage.Build(context.Background(), path, gopackage.Options{Cache: usercache.Default(), Flags: flags})
 	if err != nil {
 		return nil, err
 	}
-	inputs, err := gopackage.Inputs(context.Background(), path)
+
+	inputs, err := gopackage.Inputs(context.Background(), path, flags)
 	if err != nil {
 		return nil, err
 	}
 	for _, input := range inputs {
 		declareInput(input)
 	}
+	for _, name := range gopackage.InputVariables {
+		os.Getenv(name) // the go command records what a test looks up
+	}
+
 	for _, warning := range m.Warnings {
 		t.Log(warning)
 	}

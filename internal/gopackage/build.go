@@ -22,6 +22,8 @@ type Options struct {
 	Cache *usercache.Cache
 	// Cover instruments the user's packages for line coverage. The module then uses more fuel.
 	Cover bool
+	// Flags select the program, together with GOFLAGS.
+	Flags Flags
 }
 
 // Module is a built package.
@@ -43,9 +45,11 @@ func IsPackage(path string) bool {
 // Build builds the Go package in dir.
 func Build(ctx context.Context, dir string, o Options) (*Module, error) {
 	var m *Module
-	temporary, err := withGoCache(ctx, func(ctx context.Context) (err error) {
-		m, err = build(ctx, dir, o)
-		return err
+	temporary, err := withGoCache(ctx, func(ctx context.Context) error {
+		return withSettings(ctx, dir, o.Flags, func(ctx context.Context) (err error) {
+			m, err = build(ctx, dir, o)
+			return err
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("build %s: %w", dir, err)
@@ -112,9 +116,12 @@ func (s *source) analyze() (p *program, did string, err error) {
 	return p, did, nil
 }
 
-// linkFlags are the flags of go build. -ldflags replaces those of GOFLAGS, where -s would strip the functions' names.
+// linkFlags returns the flags of go build. -ldflags replaces those of GOFLAGS, of which it keeps only -X.
 // -checklinkname=0 admits the references of guest/explain_unsafe.go.
-var linkFlags = []string{"-buildmode=c-shared", "-ldflags=-buildid= -checklinkname=0"}
+func linkFlags(s *settings) []string {
+	ldflags := append([]string{"-ldflags=-buildid=", "-checklinkname=0"}, s.variables...)
+	return []string{"-buildmode=c-shared", strings.Join(ldflags, " ")}
+}
 
 // link compiles the generated files and links the module.
 func (s *source) link(ctx context.Context, files overlay) ([]byte, error) {
@@ -127,23 +134,29 @@ func (s *source) link(ctx context.Context, files overlay) ([]byte, error) {
 		return nil, err
 	}
 	list, out := filepath.Join(scratch, "overlay.json"), filepath.Join(scratch, "module.wasm")
-	if err := files.write(list); err != nil {
+	if err := files.write(list, s.settings.replaced); err != nil {
 		return nil, err
 	}
-	args := slices.Concat(linkFlags, []string{"-overlay", list, "-o", out, "./" + mainDir})
+	args := slices.Concat(linkFlags(s.settings), []string{"-overlay", list, "-o", out, "./" + mainDir})
 	if _, err := goCommand(ctx, s.root.Dir, "build", args...); err != nil {
 		return nil, err
 	}
 	return os.ReadFile(out)
 }
 
-// write writes the file for the flag -overlay at path, and the contents beside it.
-func (o overlay) write(path string) error {
+// write writes the file for the flag -overlay at path, and the contents beside it. base has the user's own
+// replacements, which o overrides.
+func (o overlay) write(path string, base map[string]string) error {
 	replace := map[string]string{}
 	for name, contents := range o {
 		replace[name] = fmt.Sprintf("%s.%d.go", path, len(replace))
 		if err := os.WriteFile(replace[name], contents, 0o600); err != nil {
 			return err
+		}
+	}
+	for name, replacement := range base {
+		if _, overridden := o[name]; !overridden {
+			replace[name] = replacement
 		}
 	}
 	list, err := json.Marshal(map[string]any{"Replace": replace})

@@ -7,7 +7,6 @@ import (
 	"encoding/gob"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 )
@@ -27,7 +26,7 @@ func (s *source) linkCached(ctx context.Context, files overlay, o Options) (m Mo
 	// A file that was edited since go list ran would put the new program under the key of the old one.
 	if now, err := list(ctx, s.root.Dir); err == nil {
 		var entry bytes.Buffer
-		same, _ := (&source{all: now, root: s.root}).linkKey(ctx, files, o)
+		same, _ := (&source{all: now, root: s.root, settings: s.settings}).linkKey(ctx, files, o)
 		if same == key && gob.NewEncoder(&entry).Encode(m) == nil {
 			o.Cache.Put(key, entry.Bytes())
 		}
@@ -61,10 +60,10 @@ func (s *source) linkKey(ctx context.Context, files overlay, o Options) (string,
 		return "", fmt.Errorf("go env: %w", err)
 	}
 	h := sha256.New()
-	fmt.Fprintf(h, "%d %t %q %q\n", cacheVersion, o.Cover, linkFlags, settings)
+	fmt.Fprintf(h, "%d %t %q %q %q\n", cacheVersion, o.Cover, linkFlags(s.settings), o.Flags.Args, settings)
 	lines := strings.Split(string(settings), "\n")
-	for _, path := range lines[:min(2, len(lines))] {
-		text, _ := os.ReadFile(path) // GOWORK may be "" or "off"
+	for _, path := range append([]string{s.settings.modfile}, lines[:min(2, len(lines))]...) {
+		text, _ := s.settings.readFile(path) // GOWORK may be "" or "off"
 		fmt.Fprintf(h, "%q\n", text)
 	}
 	for _, l := range s.all {

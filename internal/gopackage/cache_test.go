@@ -60,6 +60,7 @@ func TestCacheKeyFollowsTheInputs(t *testing.T) {
 		{name: "go.work", change: func() { add("go.work", "godebug panicnil=1\n") }},
 		{name: "the environment", change: func() { t.Setenv("GOFLAGS", "-tags=other") }},
 		{name: "a generated file", change: func() { generated["main.go"] = []byte("other") }},
+		{name: "a test's flags", change: func() { o.Flags.Args = []string{"-ldflags=-X=app.mode=fast"} }},
 		{name: "coverage", change: func() { o.Cover = true }},
 		{name: "the Go version", change: func() {
 			add("go", "#!/bin/sh\n'"+realGo+"' \"$@\" | sed 's/^go1[.].*/go1.99/'\n")

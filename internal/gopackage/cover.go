@@ -59,7 +59,7 @@ func (s *source) cover(ctx context.Context, files overlay) (sources []File, err 
 	for _, p := range s.users {
 		for _, name := range p.GoFiles {
 			f, original := File{Name: path.Join(p.ImportPath, name)}, filepath.Join(p.Dir, name)
-			if f.Text, err = os.ReadFile(original); err != nil {
+			if f.Text, err = s.settings.readFile(original); err != nil {
 				return nil, err
 			}
 			if files[original], err = c.instrument(ctx, &f); err != nil {

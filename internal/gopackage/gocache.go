@@ -19,7 +19,7 @@ type goCacheKey struct{}
 func newGoCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = dir
-	cmd.Env = cmd.Environ()
+	cmd.Env = append(cmd.Environ(), settingsOf(ctx).env...)
 	if cache, ok := ctx.Value(goCacheKey{}).(string); ok {
 		cmd.Env = append(cmd.Env, "GOCACHE="+cache)
 	}

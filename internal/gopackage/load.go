@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -52,6 +53,7 @@ type source struct {
 	users []*checked
 	root  *checked
 
+	settings           *settings
 	refusals, warnings []string
 }
 
@@ -62,7 +64,7 @@ var target = []string{"GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0"}
 func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, error) {
 	// These flags override GOFLAGS, which may be meant for tests on the host.
 	flags := []string{verb, "-trimpath", "-buildvcs=false", "-race=false", "-cover=false"}
-	cmd := newGoCommand(ctx, dir, append(flags, args...)...)
+	cmd := newGoCommand(ctx, dir, slices.Concat(flags, settingsOf(ctx).args, args)...)
 	cmd.Env = append(cmd.Env, target...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -97,6 +99,8 @@ func load(ctx context.Context, dir string) (*source, error) {
 	s := &source{all: all, fset: token.NewFileSet(), info: &types.Info{
 		Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
 		Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{}}}
+	s.settings = settingsOf(ctx)
+	s.warnings = slices.Clone(s.settings.warnings)
 	if len(s.all) == 0 || !s.all[len(s.all)-1].isUsers() {
 		return nil, errors.New("it is in no Go module of yours: run `go mod init NAME` there")
 	}
@@ -139,8 +143,12 @@ func (s *source) check() error {
 		}
 		p := &checked{listed: l}
 		for _, name := range l.GoFiles {
-			file, err := parser.ParseFile(s.fset, filepath.Join(l.Dir, name), nil,
-				parser.ParseComments|parser.SkipObjectResolution)
+			path := filepath.Join(l.Dir, name)
+			text, err := s.settings.readFile(path)
+			if err != nil {
+				return err
+			}
+			file, err := parser.ParseFile(s.fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
 			if err != nil {
 				return err
 			}

@@ -1,0 +1,128 @@
+// Package testbuild finds the flags with which the running test binary was built.
+//
+// A binary records only some of them: never -overlay, -modfile or -mod, and -ldflags only without -trimpath. So they
+// are read from the command line of the go test that has started the binary, where the system shows it.
+package testbuild
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+// Flags returns the flags of the test binary, which was started in dir. unknown names those that it may have been
+// built with although they cannot be found.
+func Flags(dir string) (f gopackage.Flags, unknown []string) {
+	if f, ok := ofGoTest(); ok {
+		return f, nil
+	}
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return gopackage.Flags{Dir: dir}, []string{"-tags", "-ldflags", "-overlay", "-modfile", "-mod"}
+	}
+	f, unknown = recorded(info.Settings)
+	f.Dir = dir
+	return f, unknown
+}
+
+// recorded returns the flags that a binary has recorded.
+func recorded(settings []debug.BuildSetting) (f gopackage.Flags, unknown []string) {
+	unknown = []string{"-overlay", "-modfile", "-mod"}
+	for _, s := range settings {
+		switch {
+		case s.Key == "-trimpath":
+			unknown = append(unknown, "-ldflags")
+		case s.Key == "GOEXPERIMENT":
+			f.Experiment = s.Value
+		case strings.HasPrefix(s.Key, "-") && slices.Contains(followed, s.Key[1:]):
+			f.Args = append(f.Args, s.Key+"="+s.Value)
+		}
+	}
+	return f, unknown
+}
+
+// temporaryBinary matches the path at which go test links a binary.
+var temporaryBinary = regexp.MustCompile(`/go-build\d+/b\d+/[^/]+$`)
+
+// ofGoTest returns the flags of the go test that has built this binary.
+func ofGoTest() (f gopackage.Flags, ok bool) {
+	// With -exec, other processes stand between the two. But a binary from elsewhere was not built by a go test that
+	// merely is among its ancestors.
+	self, _ := os.Executable() // without it, only the parent is asked
+	for pid := os.Getppid(); pid > 0; pid = parentOf(pid) {
+		line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)) // an unreadable one is no go test
+		if f.Args, ok = parseGoTest(strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")); ok {
+			f.Dir = workingDir(pid)
+			return f, f.Dir != ""
+		}
+		if !temporaryBinary.MatchString(self) {
+			break
+		}
+	}
+	return f, false
+}
+
+// parentOf returns the parent of a process, or 0.
+func parentOf(pid int) int {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	_, rest, _ := strings.Cut(string(status), "\nPPid:")
+	number, _, _ := strings.Cut(rest, "\n")
+	parent, _ := strconv.Atoi(strings.TrimSpace(number))
+	return parent
+}
+
+// workingDir returns the working directory of a process, or "". Like os.Getwd it prefers $PWD, which may lead through
+// symbolic links: an overlay matches files by the spelling of their paths.
+func workingDir(pid int) string {
+	dir, _ := os.Readlink(fmt.Sprintf("/proc/%d/cwd", pid))
+	env, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
+	for variable := range strings.SplitSeq(string(env), "\x00") {
+		if pwd, ok := strings.CutPrefix(variable, "PWD="); ok && filepath.IsAbs(pwd) {
+			if resolved, err := filepath.EvalSymlinks(pwd); err == nil && resolved == dir {
+				return pwd
+			}
+		}
+	}
+	return dir
+}
+
+var (
+	// followed are the flags that can change the program.
+	followed = []string{"tags", "ldflags", "gcflags", "toolexec", "overlay", "modfile", "mod"}
+	// skipped are the other flags of go test whose value may look like a flag.
+	skipped = []string{"asmflags", "gccgoflags", "exec", "run", "skip", "bench", "fuzz", "list"}
+)
+
+// parseGoTest returns the followed flags of a command line, each as -name=value. ok is false unless it is a go test.
+func parseGoTest(line []string) (flags []string, ok bool) {
+	if !strings.HasPrefix(filepath.Base(line[0]), "go") {
+		return nil, false
+	}
+	for i := 1; i < len(line) && !slices.Contains([]string{"-args", "--args", "--"}, line[i]); i++ {
+		if !strings.HasPrefix(line[i], "-") {
+			if !ok && line[i] != "test" {
+				return nil, false
+			}
+			ok = true
+			continue
+		}
+
+		name, value, joined := strings.Cut(strings.TrimLeft(line[i], "-"), "=")
+		takesValue := name == "C" || slices.Contains(followed, name) || slices.Contains(skipped, name)
+		if takesValue && !joined && i+1 < len(line) {
+			i++
+			value = line[i]
+		}
+		if slices.Contains(followed, name) {
+			flags = append(flags, "-"+name+"="+value)
+		}
+	}
+	return flags, ok
+}

@@ -1,0 +1,30 @@
+package clustertest
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+// The tagged file does not compile, so the build ends early and shows that it has read the file.
+func TestProgramIsBuiltWithTheFlagsOfTheTest(t *testing.T) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{"go.mod": "module app\ngo 1.24\n", "a.go": "package a",
+		"fast.go": "//go:build fast\npackage a\nconst _ = missing"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	before := buildFlags
+	t.Cleanup(func() { buildFlags = before })
+	buildFlags = func() (gopackage.Flags, []string) { return gopackage.Flags{Args: []string{"-tags=fast"}}, nil }
+
+	_, err := readModule(t, dir)
+	mustMatch(t, err, "fast.go:3.*undefined: missing")
+	if command := (&tester{t: t}).command(); !strings.HasSuffix(command, " '-tags=fast'") {
+		t.Errorf("the command that repeats the test is %s", command)
+	}
+}
