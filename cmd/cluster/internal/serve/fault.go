@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/privatesocket"
 )
 
 type faultOptions struct {
@@ -123,7 +124,7 @@ func (o *faultOptions) exchange(c *cobra.Command, request faultRequest) (faultRe
 	if err != nil {
 		return faultReply{}, err
 	}
-	conn, err := dialPrivate(c.Context(), path)
+	conn, err := privatesocket.Dial(c.Context(), path)
 	if err != nil {
 		return faultReply{}, fmt.Errorf("reach the process of cluster up: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/privatesocket"
 )
 
 // The process of `cluster up` keeps the dashboard's timeline, since it outlives the replicas and knows the faults. It
@@ -20,7 +21,7 @@ func serveTimeline(t *report.Live) (path string, stop func(), err error) {
 	if path, err = ctl.LocalPath(timelineSocket); err != nil {
 		return "", nil, err
 	}
-	listener, err := listenPrivate(path)
+	listener, err := privatesocket.Listen(path)
 	if err != nil {
 		return "", nil, err
 	}
@@ -43,7 +44,7 @@ func timelineFrom(path string) http.Handler {
 			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Header = "http", "localhost", http.Header{}
 		},
 		Transport: &http.Transport{
-			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dialPrivate(ctx, path) },
+			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return privatesocket.Dial(ctx, path) },
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
 			http.Error(w, "the process of cluster up does not answer", http.StatusBadGateway)

@@ -1,4 +1,4 @@
-package serve
+package privatesocket
 
 import (
 	"context"
@@ -29,20 +29,20 @@ func withSocketAddress(path string, use func(address string) error) error {
 	return use(fmt.Sprintf("/proc/self/fd/%d/%s", dir.Fd(), filepath.Base(path)))
 }
 
-// privateListener is a Unix socket that accepts only the processes of one user.
-type privateListener struct {
+// Listener is a Unix socket that accepts only the processes of one user.
+type Listener struct {
 	*net.UnixListener
 	path string
 	uid  int
 }
 
-// listenPrivate listens at path for this user. It replaces a socket that a killed process has left, so the caller must
+// Listen listens at path for this user. It replaces a socket that a killed process has left, so the caller must
 // own the path.
-func listenPrivate(path string) (*privateListener, error) {
+func Listen(path string) (*Listener, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	l := &privateListener{path: path, uid: os.Geteuid()}
+	l := &Listener{path: path, uid: os.Geteuid()}
 	if err := withSocketAddress(path, func(address string) (err error) {
 		l.UnixListener, err = net.ListenUnix("unix", &net.UnixAddr{Net: "unix", Name: address})
 		return err
@@ -57,7 +57,7 @@ func listenPrivate(path string) (*privateListener, error) {
 }
 
 // Accept returns the next connection of the listener's user, and closes those of others.
-func (l *privateListener) Accept() (net.Conn, error) {
+func (l *Listener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.AcceptUnix()
 		if err != nil {
@@ -71,13 +71,13 @@ func (l *privateListener) Accept() (net.Conn, error) {
 }
 
 // Close closes and removes the socket.
-func (l *privateListener) Close() error {
+func (l *Listener) Close() error {
 	_ = os.Remove(l.path) // a leftover socket is harmless: the next listener replaces it
 	return l.UnixListener.Close()
 }
 
-// dialPrivate connects to a Unix socket at which this user listens.
-func dialPrivate(ctx context.Context, path string) (conn net.Conn, err error) {
+// Dial connects to a Unix socket at which this user listens.
+func Dial(ctx context.Context, path string) (conn net.Conn, err error) {
 	if err := withSocketAddress(path, func(address string) (err error) {
 		conn, err = new(net.Dialer).DialContext(ctx, "unix", address)
 		return err
