@@ -25,8 +25,6 @@ type compositeQuery struct {
 	state   *published
 	atWork  map[CanisterID]int
 	depth   int // the sum of atWork
-	// certified is the canister whose queries get a data certificate, or 0 for none.
-	certified CanisterID
 }
 
 // runQuery runs a query of a canister, composite or not.
@@ -54,9 +52,6 @@ func (m *Machine) queryIn(p *published, c *canisterRecord, env canister.Env, mes
 func (m *Machine) runComposite(p *published, c *canisterRecord, env canister.Env, message canister.Message) (
 	canister.Outcome, error) {
 	run := &compositeQuery{machine: m, state: p, atWork: map[CanisterID]int{}}
-	if !env.NoCertificate {
-		run.certified = c.ID
-	}
 	outcome, err := run.on(c, env, message)
 	if errors.Is(err, errTooDeep) {
 		text := fmt.Sprintf("%v: the limit is %d", errTooDeep, maxDepth)
@@ -105,7 +100,8 @@ func (q *compositeQuery) ask(caller *canisterRecord, call canister.Call) (canist
 		return canister.Outcome{}, errTooDeep
 	}
 	env := callee.env(&q.state.state, canister.Principal(uint64(caller.ID)))
-	env.Log, env.NoCertificate = q.machine.logOf(callee.ID), callee.ID != q.certified
+	env.Log = q.machine.logOf(callee.ID)
+	env.NoCertificate = true
 	return q.on(callee, env, canister.Message{Method: call.Method, Arg: call.Arg})
 }
 

@@ -100,7 +100,7 @@ func TestCompositeQuery_CounterLeavesOutCallees(t *testing.T) {
 	}
 }
 
-func TestCompositeQuery_OnlyTheTargetHasACertificate(t *testing.T) {
+func TestCompositeQuery_CalleesHaveNoCertificate(t *testing.T) {
 	of := func(id CanisterID, method string) script {
 		return call{to: id, method: method, onReply: replyArg, onReject: replyCode}.script()
 	}
@@ -108,7 +108,8 @@ func TestCompositeQuery_OnlyTheTargetHasACertificate(t *testing.T) {
 	r := underRules(t, Rules5, composer(t), "a", "b")
 	wantNumber(t, r.compose(of(2, "certified")), 0)
 	wantNumber(t, r.compose(of(2, "certificate")), codeError)
-	wantNumber(t, r.compose(ask(2, of(1, "certified"))), 1)
+	wantNumber(t, r.compose(of(1, "certified")), 0)
+	wantNumber(t, r.compose(ask(2, of(1, "certified"))), 0)
 }
 
 func TestTransform_HasNoCertificate(t *testing.T) {

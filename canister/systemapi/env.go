@@ -26,7 +26,7 @@ type Env struct {
 	// QueuedBytes is the size of the calls that earlier executions of this round or composite query have queued.
 	QueuedBytes uint64
 	// NoCertificate marks a query that gets no data certificate from rule set 5 on: an outcall's transform, or a callee
-	// of a composite query other than the canister that the client queried.
+	// of a composite query.
 	NoCertificate bool
 	// TimeAhead is by how many nanoseconds Time is ahead of the time in a data certificate, after a clock jump.
 	TimeAhead int64
