@@ -89,7 +89,7 @@ func TestErrorsNameTheLineAndTheWord(t *testing.T) {
 		{head + "at 1s for 1s crash nodes=1 rate=0.5", "x:7: crash has no rate=; it has nodes, power"},
 		{head + "at 1s for 1s crash nodes=1 colour=red", `x:7: unknown key "colour"; there are nodes,`},
 		{head + "at 1s for 1s crash nodes=1 nodes=2", "x:7: nodes appears twice"},
-		{head + "at 1s for 1s crash nodes=2,1", "x:7: nodes=: replicas 2,1 are not in ascending order"},
+		{head + "at 1s for 1s crash nodes=2,1,n2", "x:7: nodes=: replica 2 appears twice"},
 		{head + "at 1s for 1s crash nodes=zero", `x:7: nodes=: "zero" is not a replica`},
 		{head + "at 1s for 1s crash nodes=others", "x:7: crash: nodes=others: only to= can be others"},
 		{head + "at 1s for 1s crash nodes=1 power=half", "x:7: power=half: write one of kept, lost, torn"},

@@ -67,25 +67,26 @@ func (t Target) String() string {
 	return strings.Join(words, ",")
 }
 
-// parseTarget reads what String writes.
+// parseTarget reads what String writes. It also takes the names that commands print, such as n2, and any order.
 func parseTarget(text string) (Target, error) {
 	if w := Who(text); slices.Contains(whos, w) {
 		return Named(w), nil
 	}
 	var nodes []int
 	for word := range strings.SplitSeq(text, ",") {
-		n, err := strconv.Atoi(word)
-		if err != nil || n < 1 || n > MaxReplicas || strconv.Itoa(n) != word {
+		digits := strings.TrimPrefix(word, "n")
+		n, err := strconv.Atoi(digits)
+		if err != nil || n < 1 || n > MaxReplicas || strconv.Itoa(n) != digits {
 			return Target{},
-				fmt.Errorf("%q is not a replica: write numbers from 1 to %d separated by commas, or one of %s",
+				fmt.Errorf("%q is not a replica: write 1 to %d or n1 to n%[2]d, separated by commas, or one of %s",
 					clip(word), MaxReplicas, join(whos))
 		}
-		if len(nodes) > 0 && nodes[len(nodes)-1] >= n {
-			return Target{}, fmt.Errorf("replicas %s are not in ascending order", clip(text))
+		if slices.Contains(nodes, n) {
+			return Target{}, fmt.Errorf("replica %d appears twice", n)
 		}
 		nodes = append(nodes, n)
 	}
-	return Target{Nodes: nodes}, nil
+	return Listed(nodes...), nil
 }
 
 // Roles is the cluster state against which a target is resolved.
