@@ -14,7 +14,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/internal/layout"
-	"github.com/lockstep-raft/lockstep/node"
 )
 
 // Limits of the faults of a Live cluster.
@@ -36,6 +35,8 @@ type LiveFault struct {
 	Deletes []string `json:"deletes,omitempty"`
 	// Ends is the time at which it ends by itself, or zero if it lasts until Live.Heal.
 	Ends time.Time `json:"ends,omitzero"`
+	// Warnings name the replicas that were already down or paused when the fault began.
+	Warnings []string `json:"warnings,omitempty"`
 	// Errors lists what went wrong while it was injected or undone.
 	Errors []string `json:"errors,omitempty"`
 }
@@ -94,70 +95,29 @@ func (l *Live) Inject(ctx context.Context, text string, lasts time.Duration, con
 	return a.LiveFault, nil
 }
 
-// resolve replaces the fault's roles by replica numbers, and checks that the fault can strike.
-func (l *Live) resolve(ctx context.Context, f *plan.Fault) error {
-	statuses := l.watcher.poll(ctx)
-	roles := plan.Roles{Replicas: len(l.run.members)}
-	needsLeader := func(w plan.Who) bool { return w != "" && w != plan.All && w != plan.Others }
-	if !l.run.tracker.wait(safetyTimeout, ctx.Done(), func(v view) bool {
-		roles.Leader = v.leader
-		return v.leader != 0 || !needsLeader(f.Nodes.Who) && !needsLeader(f.To.Who)
-	}) {
-		return fmt.Errorf("no replica of this cluster has led for %v: name the replicas by number", safetyTimeout)
-	}
-	for _, t := range []*plan.Target{&f.Nodes, &f.To} {
-		if t.IsZero() {
-			continue
-		}
-		if roles.Besides = t.Resolve(roles); len(roles.Besides) == 0 {
-			return fmt.Errorf("%q names no replica of this cluster", t)
-		}
-		*t = plan.Listed(roles.Besides...)
-	}
-	if !hitsProcess(f.Kind) {
-		return l.checkLinks(statuses)
-	}
-	for _, n := range f.Nodes.Nodes {
-		if p := l.cluster.Process(n - 1); p.Final() {
-			return fmt.Errorf("%s has exited and is not restarted: %s", l.name(n), p.Exit)
-		}
-	}
-	if (f.Mode == plan.Careful || f.Mode == plan.Stores) && slices.Contains(f.Nodes.Nodes, roles.Leader) {
-		return fmt.Errorf("%s is the leader, which mode=%s never wipes: use mode=abrupt", l.name(roles.Leader), f.Mode)
-	}
-	return nil
-}
-
-// checkLinks returns an error if a member was added by hand, since its links have no proxies.
-func (l *Live) checkLinks(statuses []*node.StatusReport) error {
-	proxied := map[string]bool{}
-	for _, m := range l.cluster.Members() {
-		proxied[m.ID] = true
-	}
-	for _, s := range slices.DeleteFunc(slices.Clone(statuses), func(s *node.StatusReport) bool { return !isRunning(s) }) {
-		for _, p := range s.Peers {
-			if !proxied[p.ID] {
-				return fmt.Errorf("the member %s was added by hand, so a fault cannot reach its links", p.ID)
-			}
-		}
-	}
-	return nil
-}
-
 func (l *Live) name(number int) string { return l.cluster.Members()[number-1].ID }
 
 func (l *Live) describe(f *plan.Fault) LiveFault {
 	d := LiveFault{Text: textOf(*f), Nodes: []string{}}
 	for _, n := range f.Nodes.Nodes {
 		d.Nodes = append(d.Nodes, l.name(n))
-		switch dir := l.run.members[n-1].dir; f.Kind {
-		case plan.Wipe:
-			d.Deletes = append(d.Deletes, l.run.members[n-1].wipedPaths(f.Mode)...)
-		case plan.DeleteLog:
-			d.Deletes = append(d.Deletes, filepath.Join(dir, layout.LogFile))
+		d.Deletes = append(d.Deletes, l.deletedPaths(f, n)...)
+		if w := l.overlapWarning(f.Kind, n); w != "" {
+			d.Warnings = append(d.Warnings, w)
 		}
 	}
 	return d
+}
+
+// deletedPaths returns the paths that a fault deletes on one of its replicas.
+func (l *Live) deletedPaths(f *plan.Fault, number int) []string {
+	switch m := l.run.members[number-1]; f.Kind {
+	case plan.Wipe:
+		return m.wipedPaths(f.Mode)
+	case plan.DeleteLog:
+		return []string{filepath.Join(m.dir, layout.LogFile)}
+	}
+	return nil
 }
 
 // begin runs the fault's injector in a goroutine. The channel receives nil when the fault has taken hold, or the reason
@@ -169,7 +129,7 @@ func (l *Live) begin(a *activeFault) (<-chan error, error) {
 	case l.lifetime.Err() != nil:
 		return nil, errors.New("the cluster is stopping")
 	case len(l.active) >= maxActive:
-		return nil, fmt.Errorf("%d faults are active, which is the limit: heal them first", maxActive)
+		return nil, fmt.Errorf("%d faults are active, which is the limit: end some with cluster fault heal", maxActive)
 	}
 	l.begun++
 	a.Number, a.fault.At = l.begun, time.Since(l.run.cycleStart)
@@ -196,17 +156,21 @@ func (l *Live) checkDeleted(a *activeFault) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var deleted, kept []string
-	for i, path := range a.Deletes {
-		if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
-			deleted = append(deleted, a.Nodes[i])
+	for _, n := range a.fault.Nodes.Nodes {
+		if slices.ContainsFunc(l.deletedPaths(a.fault, n), mayExist) {
+			kept = append(kept, l.name(n))
 		} else {
-			kept = append(kept, a.Nodes[i])
+			deleted = append(deleted, l.name(n))
 		}
 	}
 	if len(kept) == 0 {
 		return nil
 	}
+
 	why := "the other replicas cannot do without it; wipe with mode=abrupt does not wait for them"
+	if len(l.active) > 1 {
+		why += ", and cluster fault heal ends the other faults"
+	}
 	if len(a.Errors) > 0 {
 		why = strings.Join(a.Errors, "; ")
 	}
@@ -214,6 +178,11 @@ func (l *Live) checkDeleted(a *activeFault) error {
 		why += fmt.Sprintf("\nthe data of %s was deleted, and the fault has ended", strings.Join(deleted, ", "))
 	}
 	return fmt.Errorf("the data of %s was not deleted: %s", strings.Join(kept, ", "), why)
+}
+
+func mayExist(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 // inject is the counterpart of run.inject.
@@ -248,11 +217,14 @@ func (l *Live) noteError(e history.Event) {
 }
 
 // isPaused reports whether a pause is active on a replica.
-func (l *Live) isPaused(number int) bool {
+func (l *Live) isPaused(number int) bool { return l.isUnder(number, plan.Pause) }
+
+// isUnder reports whether an active fault of one of the kinds has the replica in its nodes=.
+func (l *Live) isUnder(number int, kinds ...plan.Kind) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.ContainsFunc(l.active, func(a *activeFault) bool {
-		return a.fault.Kind == plan.Pause && slices.Contains(a.fault.Nodes.Nodes, number)
+		return slices.Contains(kinds, a.fault.Kind) && slices.Contains(a.fault.Nodes.Nodes, number)
 	})
 }
 
@@ -268,6 +240,25 @@ func (l *Live) Heal() []LiveFault {
 	l.mu.Lock()
 	ended := slices.Clone(l.active)
 	l.mu.Unlock()
+	return l.undo(ended)
+}
+
+// End is like Heal for the faults with the given numbers. If one of them is not active, it ends none.
+func (l *Live) End(numbers ...int) ([]LiveFault, error) {
+	l.mu.Lock()
+	active := slices.Clone(l.active)
+	l.mu.Unlock()
+
+	for _, n := range numbers {
+		if !slices.ContainsFunc(active, func(a *activeFault) bool { return a.Number == n }) {
+			return nil, fmt.Errorf("fault %d is not active: cluster fault lists the active ones", n)
+		}
+	}
+	return l.undo(slices.DeleteFunc(active, func(a *activeFault) bool { return !slices.Contains(numbers, a.Number) })), nil
+}
+
+// undo ends faults, and returns them once they are undone.
+func (l *Live) undo(ended []*activeFault) []LiveFault {
 	for _, a := range ended {
 		a.end()
 	}

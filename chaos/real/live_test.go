@@ -40,6 +40,38 @@ func TestParseLiveFault(t *testing.T) {
 	}
 }
 
+func TestLiveFaultTakesPrintedNames(t *testing.T) {
+	f, err := parseLiveFault("cut nodes=n3,1 to=n2", 3)
+	if err != nil || textOf(*f) != "cut nodes=1,3 to=2" {
+		t.Errorf("got %v, %v", f, err)
+	}
+}
+
+func TestLiveRolesMeanRunningReplicas(t *testing.T) {
+	all := liveRoles{replicas: 5, leader: 4, running: []int{1, 2, 3, 4, 5}}
+	oneDown := liveRoles{replicas: 5, leader: 4, running: []int{1, 2, 3, 4}}
+	oneSilent := liveRoles{replicas: 3, leader: 1, running: []int{1, 2, 3}, preferred: []int{1, 3}}
+	alone := liveRoles{replicas: 3, leader: 1, running: []int{1}}
+	for _, test := range []struct {
+		roles liveRoles
+		who   plan.Who
+		want  string
+	}{
+		{roles: all, who: plan.Follower, want: "5"},
+		{roles: all, who: plan.Minority, want: "4,5"},
+		{roles: oneDown, who: plan.Follower, want: "1"},
+		{roles: oneDown, who: plan.Followers, want: "1,2,3"},
+		{roles: oneDown, who: plan.Minority, want: "4"},
+		{roles: oneDown, who: plan.All, want: "1,2,3,4,5"},
+		{roles: oneSilent, who: plan.Follower, want: "3"},
+		{roles: alone, who: plan.Follower, want: ""},
+	} {
+		if got := plan.Listed(test.roles.resolve(plan.Named(test.who), nil)...).String(); got != test.want {
+			t.Errorf("%s of %+v is %q, want %q", test.who, test.roles, got, test.want)
+		}
+	}
+}
+
 // A Live cluster gives every fault a duration, and runs it with the injector of real runs.
 func TestLiveKindsLastAndHaveInjectors(t *testing.T) {
 	for _, k := range liveKinds {

@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -46,12 +45,5 @@ func watchBusy(ctx context.Context, client *node.Client, addresses []string) (st
 func withBusyAdvice(err error, status *node.StatusReport) error {
 	advice := fmt.Sprintf("%s was busy running %s. To wait for slow rounds, give a longer --timeout",
 		status.Node, cli.Escape(strings.Join(status.Busy.Methods, ", "), ""))
-	exit, ok := errors.AsType[*cli.ExitError](err)
-	switch {
-	case !ok:
-		return fmt.Errorf("%w\n%s", err, advice)
-	case exit.Err == nil:
-		return err
-	}
-	return &cli.ExitError{Code: exit.Code, Err: fmt.Errorf("%w\n%s", err, advice)}
+	return withAdvice(err, advice)
 }

@@ -41,7 +41,7 @@ func (o *ClientOptions) Register(c *cobra.Command) {
 	f := c.Flags()
 	f.StringSliceVar(&o.nodes, "node", nil,
 		"client addresses of replicas, host:port[,host:port]… (default: $"+NodesVariable+", or the cluster "+
-			"of cluster up)")
+			"of cluster up, whose replicas may be named: n2)")
 	f.DurationVar(&o.timeout, "timeout", defaultTimeout, "give up after this long, including retries")
 	f.BoolVar(&o.JSON, "json", false, "print JSON")
 	o.RegisterCredentials(c)
@@ -71,7 +71,11 @@ func (o *ClientOptions) Addresses(c *cobra.Command) ([]string, error) {
 		nodes, o.plain = local.Nodes, true
 	}
 	for i, n := range nodes {
-		nodes[i] = o.HostPort(n)
+		nodes[i] = o.HostPort(ResolveName(n))
+		if replicaName.MatchString(nodes[i]) {
+			return nil, cli.UsageError(c, fmt.Errorf("--node %s: want host:port, which cluster status shows; "+
+				"names are for the replicas of cluster up, if %s is not set", n, NodesVariable))
+		}
 		if strings.HasSuffix(nodes[i], ":") {
 			return nil, cli.UsageError(c, fmt.Errorf("--node %q has no port", n))
 		}
@@ -161,7 +165,23 @@ func (o *ClientOptions) WithClient(c *cobra.Command, do func(context.Context, *n
 	err = do(ctx, client)
 	timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(ctx.Err(), context.DeadlineExceeded)
 	if busy := stopWatching(); err != nil && timedOut && busy != nil {
-		return withBusyAdvice(err, busy)
+		err = withBusyAdvice(err, busy)
+	}
+	if err != nil && timedOut {
+		err = withAdvice(err, faultLines(activeFaults(c.Context(), addresses))...)
+	}
+	return err
+}
+
+// withAdvice adds lines to a command's error. It keeps the exit code.
+func withAdvice(err error, lines ...string) error {
+	exit, ok := errors.AsType[*cli.ExitError](err)
+	if len(lines) == 0 || ok && exit.Err == nil {
+		return err
+	}
+	err = fmt.Errorf("%w\n%s", err, strings.Join(lines, "\n"))
+	if ok {
+		return &cli.ExitError{Code: exit.Code, Err: err}
 	}
 	return err
 }
@@ -220,9 +240,9 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 	if (r.Status == fsm.StatusTrapped || r.Status == fsm.StatusRejected) && blamesArgument(r.Text) {
 		text += end.hint
 	}
-	text += o.limitAdvice(end, r.Text)
+	text += o.limitAdvice(end, r.Text) + refusalAdvice(end)
 	return &cli.ExitError{Code: cli.ExitBad, Reply: true,
-		Err: fmt.Errorf("%s: %s in round %d: %s", end.what, r.Status, r.Round, text)}
+		Err: fmt.Errorf("%s: %s in round %d: %s", cli.Escape(end.what, ""), r.Status, r.Round, text)}
 }
 
 // callFailed returns the error for a call without a result, which states whether the call may have run.

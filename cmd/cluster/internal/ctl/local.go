@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"syscall"
 	"time"
@@ -102,6 +103,22 @@ func FindLocal() (LocalCluster, error) {
 		return found, ErrStarting
 	}
 	return found, nil
+}
+
+// replicaName matches the names that `cluster up` gives its replicas.
+var replicaName = regexp.MustCompile(`^n[1-9]$`)
+
+// ResolveName returns the URL of the local cluster's replica with a name such as n2, and any other text unchanged. It
+// resolves no name while NodesVariable selects a cluster, which may have the same names.
+func ResolveName(text string) string {
+	if !replicaName.MatchString(text) || os.Getenv(NodesVariable) != "" {
+		return text
+	}
+	local, err := FindLocal()
+	if i := int(text[1] - '1'); err == nil && i < len(local.Nodes) {
+		return "http://" + local.Nodes[i]
+	}
+	return text
 }
 
 // ClaimLocal registers this process as the one that runs the user's local cluster, until it calls release or exits.

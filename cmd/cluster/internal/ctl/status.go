@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -26,7 +27,8 @@ func NewStatusCommand() *cobra.Command {
 		GroupID: cli.GroupUse,
 		Long: `Queries the given replicas and their peers, and prints one line for each. With --wait, it first
 waits until all of them are up to date, which is useful during a rolling restart. Replicas that were
-removed from the cluster do not affect the exit code.
+removed from the cluster do not affect the exit code. It also lists the active faults of
+"cluster fault".
 
 Exit codes: 0 every replica is running, 1 a replica has diverged, two have different roots for the
 same round, or committed entries were lost, 2 a replica is not running, does not respond, belongs to
@@ -49,19 +51,25 @@ another cluster, or is still behind when --wait expires, 3 usage error.`,
 				return err
 			}
 			defer client.Close()
-			if !c.Flags().Changed("wait") {
-				s := askAll(c, &o, client, addresses)
-				return cmp.Or(s.print(c.OutOrStdout(), o.JSON), s.judge())
-			}
-			cli.SetStep(c, "waiting until all replicas are up to date")
-			s, upToDate := awaitUpToDate(wait, func() clusterStatus { return askAll(c, &o, client, addresses) },
-				func() bool {
+
+			w := statusWatch{
+				look:   func() clusterStatus { return askAll(c, &o, client, addresses) },
+				faults: func() []real.LiveFault { return activeFaults(c.Context(), addresses) },
+				read: func() bool {
 					ctx, cancel := o.Within(c)
 					defer cancel()
 					_, err := client.Limits(ctx)
 					return err == nil
-				}, c.ErrOrStderr())
-			if err := s.print(c.OutOrStdout(), o.JSON); err != nil {
+				},
+			}
+			if !c.Flags().Changed("wait") {
+				s := w.once()
+				return cmp.Or(s.print(c.OutOrStdout(), o.JSON, w.faults()...), s.judge())
+			}
+
+			cli.SetStep(c, "waiting until all replicas are up to date")
+			s, upToDate := w.awaitUpToDate(wait, c.ErrOrStderr())
+			if err := s.print(c.OutOrStdout(), o.JSON, w.faults()...); err != nil {
 				return err
 			}
 			if err := s.judge(); err != nil || upToDate {
@@ -93,6 +101,8 @@ type replicaStatus struct {
 	Status  *node.StatusReport `json:"status,omitempty"`
 	Error   string             `json:"error,omitempty"`
 	denied  bool
+	// earlier holds the transfers that it was receiving a while ago; see clusterStatus.compareWith.
+	earlier []node.TransferReport
 }
 
 // askAll requests the status of the replicas at the addresses, and then of their remaining peers.
@@ -149,9 +159,13 @@ func ask(c *cobra.Command, o *ClientOptions, client *node.Client, addresses []st
 	return answers
 }
 
-func (s clusterStatus) print(w io.Writer, asJSON bool) error {
+// print prints the replicas, their problems, and the active faults that may explain those.
+func (s clusterStatus) print(w io.Writer, asJSON bool, faults ...real.LiveFault) error {
 	if asJSON {
-		return json.NewEncoder(w).Encode(map[string]any{"replicas": s})
+		return json.NewEncoder(w).Encode(struct {
+			Replicas clusterStatus    `json:"replicas"`
+			Faults   []real.LiveFault `json:"faults,omitempty"`
+		}{s, faults})
 	}
 	newest := s.newest()
 	t := cli.NewTable(w)
@@ -180,7 +194,7 @@ func (s clusterStatus) print(w io.Writer, asJSON bool) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	for _, line := range s.troubles() {
+	for _, line := range append(s.troubles(), faultLines(faults)...) {
 		if _, err := cli.Println(w, line); err != nil {
 			return err
 		}
@@ -233,26 +247,6 @@ func (s clusterStatus) clockTroubles() (lines []string) {
 	for _, r := range s {
 		if r.Status != nil && r.Status.ClockWarning != "" {
 			lines = append(lines, r.ID+": "+r.Status.ClockWarning+".")
-		}
-	}
-	return lines
-}
-
-// transfers describes the progress of each replica that is receiving a checkpoint.
-func (s clusterStatus) transfers() []string {
-	var lines []string
-	for _, r := range s {
-		if r.Status == nil {
-			continue
-		}
-		for _, t := range r.Status.Transfers {
-			if t.State != "running" || t.Direction != "receiving" {
-				continue
-			}
-			lines = append(lines, fmt.Sprintf(
-				"%s is being sent the checkpoint at index %d by %s: %s of %s, %s/s, about %s to go.",
-				r.ID, t.Index, t.Peer, cli.BytesText(t.Bytes), cli.BytesText(t.Total), cli.BytesText(uint64(t.Rate)),
-				time.Duration(t.Remaining*float64(time.Second)).Round(100*time.Millisecond)))
 		}
 	}
 	return lines

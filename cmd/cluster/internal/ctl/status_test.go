@@ -92,7 +92,7 @@ func TestStatusSaysWhatIsWrong(t *testing.T) {
 		{"log set aside", clusterStatus{leader, aside}, cli.ExitOK,
 			[]string{"n3 could not use its log and its checkpoints", "kept in /data/n3/set-aside/1: the log begins at index 9"}},
 		{"a checkpoint comes", clusterStatus{leader, receiving}, cli.ExitOK,
-			[]string{"n3 is being sent the checkpoint at index 512 by n1: 3072 KiB of 12 MiB, 3072 KiB/s, about 3s to go."}},
+			[]string{"n3 is being sent the checkpoint at index 512 by n1: 3072 KiB of 12 MiB, 3072 KiB/s."}},
 		{"a majority lost its disks", clusterStatus{whole, joining}, cli.ExitUndecided,
 			[]string{"follower (joining)", "has sent the state: n2. Start", "The most data is in /my data/n1 of n1, up to log entry 12.",
 				"\n  cluster import '/my data/n1' --data '/my data/n1-rescued' --cluster-id demo --id n1 --member n2 --member n3\n",

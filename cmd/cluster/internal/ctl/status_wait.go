@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
@@ -33,27 +34,57 @@ func (w *waitValue) Set(text string) (err error) {
 	return err
 }
 
+// statusWatch observes a cluster for the status command.
+type statusWatch struct {
+	// look fetches the status of all replicas, and faults the active faults of `cluster fault`.
+	look   func() clusterStatus
+	faults func() []real.LiveFault
+	// read attempts a linearizable read.
+	read func() bool
+}
+
+// once returns the status without --wait. It looks twice if a checkpoint is under way, to see whether that advances.
+func (w statusWatch) once() clusterStatus {
+	first := w.look()
+	if !first.receiving() {
+		return first
+	}
+	time.Sleep(estimateAfter)
+	second := w.look()
+	second.compareWith(first)
+	return second
+}
+
 // awaitUpToDate implements status --wait. It polls until all members are running, follow one leader and have every
 // write that was acknowledged earlier, or until the timeout. It gives up early on divergence, lost commits or denied
-// access. It returns the last status, and periodically prints what it is waiting for. look fetches the status of all
-// replicas, and read attempts a linearizable read.
+// access. It returns the last status, and periodically prints what it is waiting for.
 //
 // The round that the members must reach is known only after such a read: replicas that have all just restarted agree on
 // the round of their checkpoints, which may be stale.
-func awaitUpToDate(within time.Duration, look func() clusterStatus, read func() bool,
-	progress io.Writer) (last clusterStatus, ok bool) {
+func (w statusWatch) awaitUpToDate(within time.Duration, progress io.Writer) (last clusterStatus, ok bool) {
 	began, nextReport := time.Now(), time.Second
+	var reported clusterStatus // the status of the last report, or else the first one
 	for goal, known := uint64(0), false; ; time.Sleep(100 * time.Millisecond) {
-		if last = look(); !known && last.led() && read() {
-			last = look()
+		if last = w.look(); !known && last.led() && w.read() {
+			last = w.look()
 			goal, known = last.newest(), last.led()
 		}
+		last.compareWith(reported)
+		if reported == nil {
+			reported = last
+		}
+
 		waited := time.Since(began)
 		if ok = known && last.reached(goal); ok || waited > within || last.diverged() || last.lockedOut() ||
 			len(last.lostCommits()) > 0 {
 			return last, ok
 		}
-		if lines := last.troubles(); waited > nextReport && len(lines) > 0 {
+		if waited <= nextReport {
+			continue
+		}
+
+		if lines := append(last.troubles(), faultLines(w.faults())...); len(lines) > 0 {
+			reported = last
 			label := "waiting: "
 			for _, line := range lines {
 				fmt.Fprintln(progress, cli.Hang(progress, label, line))

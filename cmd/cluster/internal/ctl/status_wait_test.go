@@ -4,10 +4,44 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/node"
 )
+
+// watching returns a statusWatch for a cluster without faults.
+func watching(look func() clusterStatus, read func() bool) statusWatch {
+	return statusWatch{look: look, read: read, faults: func() []real.LiveFault { return nil }}
+}
+
+func TestStatusEstimatesOnlyWhileTheTimeShrinks(t *testing.T) {
+	for name, test := range map[string]struct {
+		remaining func(seconds float64) float64
+		want      int // estimates among the reports after 1, 6 and 11 seconds
+	}{
+		"advancing":      {remaining: func(s float64) float64 { return 60 - s }, want: 3},
+		"stalled":        {remaining: func(s float64) float64 { return 1 + s }, want: 0},
+		"all bytes sent": {remaining: func(s float64) float64 { return max(3-s, 0) }, want: 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			w := watching(func() clusterStatus {
+				transfer := node.TransferReport{State: "running", Direction: "receiving", Started: began,
+					Remaining: test.remaining(time.Since(began).Seconds())}
+				return clusterStatus{{Status: &node.StatusReport{Transfers: []node.TransferReport{transfer}}}}
+			}, nil)
+			w.faults = func() []real.LiveFault { return []real.LiveFault{{Number: 4, Text: "slow-install nodes=3"}} }
+
+			var out strings.Builder
+			w.awaitUpToDate(13*time.Second, &out)
+			if strings.Count(out.String(), "to go") != test.want || strings.Count(out.String(), "fault heal 4") != 3 {
+				t.Errorf("%s: want %d estimates, and the fault in each report:\n%s", name, test.want, &out)
+			}
+		})
+	}
+}
 
 // All replicas must have what was acknowledged before, which shows after a read. What comes later is not waited for.
 func TestStatusWaits(t *testing.T) {
@@ -26,7 +60,7 @@ func TestStatusWaits(t *testing.T) {
 	}
 	looks := []clusterStatus{look(0, 0, 0), look(2, 2, 2), look(2, 2, 2), look(9, 0, 5), look(10, 3, 8), look(11, 8, 10), look(12, 9, 11), look(13, 13, 13)}
 	n := 0
-	last, ok := awaitUpToDate(waitForEver, func() clusterStatus { n++; return looks[n-1] }, func() bool { return n > 2 }, io.Discard)
+	last, ok := watching(func() clusterStatus { n++; return looks[n-1] }, func() bool { return n > 2 }).awaitUpToDate(waitForEver, io.Discard)
 	if !ok || n != 7 || last.newest() != 12 {
 		t.Errorf("%v after %d looks, at round %d", ok, n, last.newest())
 	}
@@ -38,7 +72,7 @@ func TestStatusWaits(t *testing.T) {
 	} {
 		s := look(5, 5, 5)
 		spoil(&s[1])
-		if _, ok := awaitUpToDate(0, func() clusterStatus { return s }, func() bool { return true }, io.Discard); ok {
+		if _, ok := watching(func() clusterStatus { return s }, func() bool { return true }).awaitUpToDate(0, io.Discard); ok {
 			t.Errorf("all are up to date, though a replica %s", what)
 		}
 	}

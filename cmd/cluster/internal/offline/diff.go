@@ -39,9 +39,15 @@ Exit codes: 0 equal, 1 different, 2 undecided (the live replicas had no round in
 could not be read.`,
 		Example: `  cluster diff ./demo/n1 ./demo/n2
   cluster diff a/checkpoint-100-2-0 a/checkpoint-200-2-0
-  cluster diff 127.0.0.1:8001 127.0.0.1:8002`,
+  cluster diff 127.0.0.1:8001 127.0.0.1:8002
+  cluster diff n1 n2    # replicas of cluster up`,
 		Args: cli.Arguments(2, 2),
 		RunE: func(c *cobra.Command, args []string) error {
+			for i, arg := range args {
+				if _, err := os.Stat(arg); err != nil { // a replica's folder has the replica's name
+					args[i] = ctl.ResolveName(arg)
+				}
+			}
 			if a, b := with.HostPort(args[0]), with.HostPort(args[1]); isAddress(a) && isAddress(b) {
 				return diffLive(c.Context(), c.OutOrStdout(),
 					liveDiff{addresses: [2]string{a, b}, Credentials: with, across: across, show: show}, asJSON)

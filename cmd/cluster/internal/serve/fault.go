@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 
@@ -37,9 +38,10 @@ replicas' processes. Only the user who ran "cluster up --faults" can use this co
              truncated-install
   data       wipe, delete-log
 
-"cluster chaos explain KIND" describes a kind and its keys. nodes= takes numbers (2 is n2), leader,
-follower, followers, minority or all. Link faults affect only Raft traffic: clients still reach
-every replica. Unlike in "cluster chaos", no checker judges the replies that clients get.
+"cluster chaos explain KIND" describes a kind and its keys. nodes= takes names or numbers (n2 or 2),
+all, or a role among the running replicas: leader, follower, followers or minority. Link faults
+affect only Raft traffic: clients still reach every replica. Unlike in "cluster chaos", no checker
+judges the replies that clients get.
 
 A fault that deletes files under --data asks first. Without a terminal it needs --yes.
 
@@ -71,17 +73,38 @@ Exit codes: 0 done, 3 refused, not confirmed or failed.`,
 
 func newHealCommand(o *faultOptions) *cobra.Command {
 	c := &cobra.Command{
-		Use:   "heal",
-		Short: "End all faults",
+		Use:   "heal [NUMBER...]",
+		Short: "End all faults, or those with the given numbers",
 		Long: `Restores the links, and resumes or restarts the replicas. Deleted data is not brought back: a
 replica gets it from the leader. "cluster status --wait" waits until all replicas agree again.
 
-Exit codes: 0 the faults have ended, 3 one could not be undone, or no cluster takes faults.`,
-		Args: cli.Arguments(0, 0),
-		RunE: func(c *cobra.Command, _ []string) error { return o.run(c, faultRequest{Heal: true}) },
+Exit codes: 0 the faults have ended, 3 one is not active or could not be undone, or no cluster takes
+faults.`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(c *cobra.Command, args []string) error {
+			numbers, err := parseFaultNumbers(args)
+			if err != nil {
+				return cli.UsageError(c, err)
+			}
+			return o.run(c, faultRequest{Heal: len(args) == 0, End: numbers})
+		},
 	}
 	c.Flags().BoolVar(&o.asJSON, "json", false, "print JSON")
 	return c
+}
+
+// parseFaultNumbers parses the arguments of heal. Each is a number, or a list with commas.
+func parseFaultNumbers(args []string) (numbers []int, _ error) {
+	for _, arg := range args {
+		for word := range strings.SplitSeq(arg, ",") {
+			n, err := strconv.Atoi(word)
+			if err != nil || n < 1 {
+				return nil, fmt.Errorf("invalid fault %.40q: want its number, which cluster fault lists", arg)
+			}
+			numbers = append(numbers, n)
+		}
+	}
+	return numbers, nil
 }
 
 func (o *faultOptions) run(c *cobra.Command, request faultRequest) error {
@@ -90,6 +113,15 @@ func (o *faultOptions) run(c *cobra.Command, request faultRequest) error {
 		return err
 	}
 	cli.SetStep(c, "")
+	if len(request.End) > 0 && len(reply.Healed) == 0 {
+		return errors.New("the cluster runs an older release, which ends only all faults at once: use cluster fault heal")
+	}
+	if reply.Injected != nil {
+		for _, warning := range reply.Injected.Warnings {
+			cli.Println(c.ErrOrStderr(), "warning:", warning)
+		}
+	}
+
 	if o.asJSON {
 		err = cli.PrintJSON(c, reply)
 	} else {
@@ -115,7 +147,7 @@ func faultSocketPath() (string, error) {
 		return "", errors.New("the running cluster takes no faults: stop it with cluster down, " +
 			"and start it with cluster up --faults")
 	}
-	return ctl.LocalPath(faultSocket)
+	return ctl.LocalPath(ctl.FaultSocket)
 }
 
 // exchange sends a request to the user's cluster, and returns the final reply.
@@ -181,7 +213,7 @@ func printFaults(w io.Writer, request faultRequest, reply faultReply) error {
 		}
 	case request.Heal && len(reply.Healed) == 0:
 		fmt.Fprintln(w, "no fault was active")
-	case request.Heal:
+	case len(reply.Healed) > 0:
 		for _, f := range reply.Healed {
 			cli.Printf(w, "fault %d has ended: %s\n", f.Number, f.Text)
 		}

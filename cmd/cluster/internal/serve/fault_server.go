@@ -19,17 +19,17 @@ import (
 // `cluster fault` talks to `cluster up --faults` over a Unix socket in the user's runtime directory. The protocol is
 // JSON values, not HTTP, so that no HTTP request can be routed to it. A connection carries one faultRequest and its
 // faultReply. If that reply has Confirm set, the client answers true or hangs up, and a second reply follows.
-const (
-	faultSocket     = "faults.sock"
-	maxFaultRequest = 64 << 10
-)
+const maxFaultRequest = 64 << 10
 
 // faultRequest asks to inject Fault, or to heal. The zero value only asks for the state.
 type faultRequest struct {
 	Inject bool
 	Fault  string
 	For    time.Duration
-	Heal   bool
+	// Heal ends all faults, and End those with the given numbers. Only one of them is set, so that the server of an older
+	// release, which ignores End, does not end all faults.
+	Heal bool
+	End  []int
 }
 
 type faultReply struct {
@@ -50,7 +50,7 @@ type replicaProcess struct {
 
 // serveFaults answers `cluster fault` until stop is called.
 func serveFaults(live *real.Live) (stop func(), err error) {
-	path, err := ctl.LocalPath(faultSocket)
+	path, err := ctl.LocalPath(ctl.FaultSocket)
 	if err != nil {
 		return nil, err
 	}
@@ -117,6 +117,11 @@ func carryOut(ctx context.Context, live *real.Live, r faultRequest, confirm func
 	switch {
 	case r.Heal:
 		reply.Healed = live.Heal()
+	case len(r.End) > 0:
+		var err error
+		if reply.Healed, err = live.End(r.End...); err != nil {
+			return faultReply{Error: err.Error()}
+		}
 	case r.Inject:
 		f, err := live.Inject(ctx, r.Fault, r.For, confirm)
 		if err != nil {
