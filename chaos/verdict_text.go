@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // Write prints the verdict as text: the traffic, a table of the replicas, and the sentence.
@@ -30,7 +31,7 @@ func (v Verdict) Write(w io.Writer) error {
 		fmt.Fprintf(&b, "\nchecked: %s\n", strings.Join(held, ", "))
 	}
 	v.writeAudits(&b)
-	fmt.Fprintf(&b, "\n%s\n", v.Sentence)
+	fmt.Fprintf(&b, "\n%s\n", textfile.Escape(v.Sentence, "")) // it may quote a program
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -56,7 +57,7 @@ func (v Verdict) writeTraffic(b *strings.Builder) {
 	writeStatuses(b, "\nqueries", v.Traffic.Queries, v.Traffic.QueryLatency)
 	if v.Traffic.Refused+v.Traffic.Unknown > 0 {
 		fmt.Fprintf(b, "\nerrors: %s refused, %s with an unknown outcome; the last: %s",
-			number(v.Traffic.Refused), number(v.Traffic.Unknown), v.Traffic.LastError)
+			number(v.Traffic.Refused), number(v.Traffic.Unknown), textfile.Escape(v.Traffic.LastError, ""))
 	}
 	b.WriteString("\n")
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 //go:embed restore_page.html
@@ -48,5 +49,5 @@ func (r *RestoreResult) WritePage(w io.Writer) error {
 			100 * float64(p.Elapsed) / float64(total)})
 		at += p.Elapsed
 	}
-	return page.Execute(w, map[string]any{"R": r, "Bars": bars, "Style": template.CSS(report.Style())})
+	return page.Execute(&textfile.Writer{Raw: w}, map[string]any{"R": r, "Bars": bars, "Style": template.CSS(report.Style())})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // Limits on a printed difference: pages per memory, ranges per page, and bytes per range.
@@ -98,7 +99,7 @@ func (c *Cause) text() string {
 		what += " " + c.Canister
 	}
 	if c.Method != "" {
-		what += "." + c.Method
+		what += "." + textfile.Escape(c.Method, "")
 	}
 	if c.Session != 0 {
 		what += fmt.Sprintf(", number %d of session %d", c.Sequence, c.Session)

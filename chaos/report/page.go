@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // pictureTime limits porcupine's search for the diagram, and maxPlanShown the bytes of the plan that are shown.
@@ -87,7 +88,7 @@ func renderPage(w io.Writer, p Page, x extracts) error {
 	}
 	lines := x.lists.lines(x.interfaces)
 	// The data are put between script tags: json.Marshal escapes <, > and &.
-	return pageTemplate.Execute(w, map[string]any{
+	return pageTemplate.Execute(&textfile.Writer{Raw: w}, map[string]any{
 		"Style": template.CSS(pageCSS), "Script": template.JS(pageJS + lookJS + aroundJS), "Data": template.JS(data), "Calls": template.JS(embedded),
 		"V": p.Verdict, "H": p.Log.Header, "Plan": beginning(p.Plan), "Cut": p.Log.Cut, "Died": p.Died,
 		"Title": title(p.Verdict), "Text": afterColon(p.Verdict.Sentence), "Violations": violations(p.Verdict), "Marks": marks(p.Verdict),

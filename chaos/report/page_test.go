@@ -163,3 +163,21 @@ func TestThePageTellsTheWholeMoment(t *testing.T) {
 		t.Error("the chart lacks the origin")
 	}
 }
+
+func TestThePageEscapesControlAndDirectionCodes(t *testing.T) {
+	const text = "paid \u202e01\x1b[2J"
+	event := history.Event{Kind: history.Panicked, Node: 1, At: time.Second, Text: text}
+	page := render(t, Page{
+		Log: &history.Log{Header: history.Header{Replicas: 1}, Events: []history.Event{event}},
+		Verdict: violated(&check.Violation{Checker: check.Properties, Sentence: text,
+			Evidence: []history.Event{event}}),
+	})
+	if strings.ContainsAny(page, "\u202e\x1b") || !strings.Contains(page, `paid \u202e01\x1b[2J`) {
+		t.Error("the page does not show the codes as escapes")
+	}
+	// In the script's JSON, a single backslash would bring the code back.
+	_, data, _ := strings.Cut(page, "const data = ")
+	if strings.Contains(data, `paid \u202e`) || !strings.Contains(data, `paid \\u202e`) {
+		t.Error("the timeline does not show the codes as escapes")
+	}
+}

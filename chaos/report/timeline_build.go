@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // bins is the number of equal time intervals into which the timeline divides a run. The page can zoom in, and
@@ -70,8 +71,9 @@ func newPainter(o *outline) *painter {
 	return p
 }
 
-// words truncates a description to maxWords bytes.
+// words truncates a description to maxWords bytes, and escapes its control codes: a script shows it as it is.
 func words(text string) string {
+	text = textfile.Escape(text, "\n\t")
 	if len(text) <= maxWords {
 		return text
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 var (
@@ -47,7 +48,7 @@ func Write(w io.Writer, r *fuzzer.Result) error {
 	if r.Verdict == fuzzer.Held {
 		class = "agreed" // the CSS class of a passing verdict, shared with the report of chaos runs
 	}
-	return page.Execute(w, struct {
+	return page.Execute(&textfile.Writer{Raw: w}, struct {
 		*fuzzer.Result
 		Class string
 		Style template.CSS

@@ -23,8 +23,8 @@ func Escape(text, keep string) string {
 	return b.String()
 }
 
-// Writer escapes the characters that a terminal would obey: control characters other than line feed and tab, and those
-// that reorder text. JSON stays valid and keeps its meaning. It is safe for concurrent use.
+// Writer escapes the characters that a terminal or a browser would obey: control characters other than line feed and
+// tab, and those that reorder text. JSON stays valid and keeps its meaning. It is safe for concurrent use.
 type Writer struct {
 	// Raw receives the escaped output. Write to it directly to bypass escaping, as for colors or binary data.
 	Raw io.Writer

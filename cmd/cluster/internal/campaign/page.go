@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // PageFile is the name of the merged page. It differs from that of a run's page, so both can share a folder.
@@ -45,7 +46,7 @@ func (r *Result) WritePage(dir string) error {
 		"Folders": r.folders[:min(len(r.folders), maxShardRows)], "Unlisted": max(len(r.folders)-maxShardRows, 0),
 		"Absent": r.absent[:min(len(r.absent), maxListed)]}
 	var html bytes.Buffer
-	if err := page.Execute(&html, data); err != nil {
+	if err := page.Execute(&textfile.Writer{Raw: &html}, data); err != nil {
 		return err
 	}
 	path := filepath.Join(dir, PageFile)

@@ -57,7 +57,7 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 	for line := range strings.Lines(r.figures(counted)) {
 		fmt.Fprintln(t.w, briefRow("run", strings.Fields(line)))
 	}
-	_ = cli.Paint(t.w, "\n"+cli.Fill(briefWidth, "", "  ", cli.Phrases(v.Sentence))+"\n")
+	_ = cli.Paint(t.w, "\n"+cli.Fill(briefWidth, "", "  ", cli.Phrases(oneLine(v.Sentence)))+"\n")
 	if !t.briefCalls(r) {
 		t.briefWhere(v)
 	}

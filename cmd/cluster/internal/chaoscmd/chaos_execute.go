@@ -72,7 +72,7 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			o.junit.Add(result)
 			text := fmt.Sprintf("agreed: %d rounds", r.Verdict.Totals.Rounds)
 			if r.Verdict.Untested {
-				text = "is " + r.Verdict.Sentence
+				text = "is " + out.quoted(r.Verdict.Sentence)
 			}
 			out.say(fmt.Sprintf("run %d of %d %s", n, o.runs, text))
 			if o.out == "" {

@@ -55,7 +55,20 @@ func (t *chaosOutput) say(text string) {
 }
 
 // row prints a label and prose, which a terminal wraps. The caller must hold mu.
-func (t *chaosOutput) row(label, prose string) { fmt.Fprintln(t.w, cli.Hang(t.w, label, prose)) }
+func (t *chaosOutput) row(label, prose string) {
+	fmt.Fprintln(t.w, cli.Hang(t.w, label, oneLine(prose)))
+}
+
+// oneLine escapes the line breaks of a text that may quote a program, which could otherwise forge a line of the verdict.
+func oneLine(text string) string { return cli.Escape(text, "") }
+
+// quoted prepares a text that may quote a program for say. JSON keeps it as it is.
+func (t *chaosOutput) quoted(text string) string {
+	if t.json {
+		return text
+	}
+	return oneLine(text)
+}
 
 // plan prints a run's full plan.
 func (t *chaosOutput) plan(p *plan.Plan, layer string) {
@@ -140,7 +153,7 @@ func (t *chaosOutput) verdict(r chaosRun) {
 
 // fullVerdict prints the verdict, then the evidence for a violation or else the outcomes of the calls.
 func (t *chaosOutput) fullVerdict(r *chaosRun) {
-	_ = cli.Paint(t.w, "\n"+r.Verdict.Sentence+"\n")
+	_ = cli.Paint(t.w, "\n"+oneLine(r.Verdict.Sentence)+"\n")
 	if figures := r.figures(false); figures != "" {
 		cli.Println(t.w, figures)
 	}
@@ -159,7 +172,7 @@ func (t *chaosOutput) explain(r *chaosRun) {
 		if v == nil || f.State != check.Broken {
 			continue
 		}
-		cli.Printf(t.w, "\n%s\n", v)
+		cli.Printf(t.w, "\n%s\n", oneLine(v.String()))
 		t.calls(r.callsBefore(v))
 		for _, root := range v.Roots {
 			fmt.Fprintf(t.w, "  root of %-22s %s\n", root.Who, root.Text)
@@ -203,7 +216,7 @@ func (t *chaosOutput) events(title string, events []history.Event) {
 		e := &events[i]
 		label := "    " + history.Clock(e.At) + "  "
 		if e.Data != (history.Event{}).Data { // an argument or a reply is not wrapped
-			fmt.Fprintln(t.w, label+e.Words())
+			fmt.Fprintln(t.w, label+oneLine(e.Words()))
 		} else {
 			t.row(label, e.Words())
 		}

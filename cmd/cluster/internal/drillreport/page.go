@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 //go:embed page.html
@@ -37,5 +38,5 @@ func (r *Report) WritePage(w io.Writer) error {
 		}
 		sections = append(sections, s)
 	}
-	return page.Execute(w, map[string]any{"R": r, "Drills": sections, "Style": template.CSS(report.Style())})
+	return page.Execute(&textfile.Writer{Raw: w}, map[string]any{"R": r, "Drills": sections, "Style": template.CSS(report.Style())})
 }

@@ -19,7 +19,7 @@ const printedAnswers = 20
 // checked, and page is the path of the report, or "".
 func PrintRestore(w io.Writer, r *drill.RestoreResult, notJudged, page string) error {
 	if !cli.NewScreen(w).Terminal { // scripts read the verdict from the first line
-		fmt.Fprintf(w, "%s: %s\n\n", r.Verdict, strings.ReplaceAll(r.Sentence(), "\n", "\n  "))
+		fmt.Fprintf(w, "%s: %s\n\n", r.Verdict, strings.ReplaceAll(r.Sentence(), "\n", " "))
 	}
 	rows := append(restoreRows(r), row{Label: "judged", Text: Properties(r.Properties, notJudged)},
 		row{Label: "evidence", Text: r.Folder, Verbatim: true}, row{Label: "report", Text: page, Verbatim: true})
@@ -83,7 +83,7 @@ func printAnswers(w io.Writer, r *drill.RestoreResult) error {
 	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
 	fmt.Fprint(t, "\nMETHOD\tENDED\tREPLY OR REASON\n")
 	for _, a := range r.Answers[:min(len(r.Answers), printedAnswers)] {
-		fmt.Fprintf(t, "%s\t%s\t%s\n", a.Method, a.Ended, a.Text)
+		fmt.Fprintf(t, "%s\t%s\t%s\n", cli.Escape(a.Method, ""), a.Ended, a.Text)
 	}
 	if replied, sent := r.Replied(); sent > printedAnswers {
 		fmt.Fprintf(t, "and %d more; %d of all %d replied\n", sent-printedAnswers, replied, sent)

@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // row is one labelled statement about a drill.
@@ -45,7 +46,11 @@ func (r *Report) rows(d *drill.Result) (rows []row) {
 	for _, warning := range warnings(d) {
 		add("program", warning)
 	}
-	add("reason", d.Reason)
+	if strings.HasPrefix(d.Reason, check.Properties+": ") { // its line breaks are the program's
+		add("reason", textfile.Escape(d.Reason, ""))
+	} else {
+		add("reason", d.Reason)
+	}
 	if d.Folder != "" {
 		rows = append(rows, row{Label: "evidence", Text: d.Folder, Verbatim: true})
 	}

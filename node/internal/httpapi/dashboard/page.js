@@ -5,13 +5,19 @@ const at = id => document.getElementById(id);
 const history = []; // {time, counts} for each look
 let nextLine = 1;
 
+// plain escapes the control codes other than line feed and tab, and the codes that reorder text.
+function plain(text) {
+  return String(text).replace(/(?![\n\t])[\p{Cc}\p{Bidi_Control}]/gu,
+    c => "\\u" + c.charCodeAt(0).toString(16).padStart(4, "0"));
+}
+
 function row(body, cells) {
   const line = body.insertRow();
   for (const [text, style, full] of cells) {
     const cell = line.insertCell();
-    cell.textContent = text;
+    cell.textContent = plain(text ?? "");
     if (style) cell.className = style;
-    if (full) cell.title = full;
+    if (full) cell.title = plain(full);
   }
 }
 
@@ -107,7 +113,7 @@ function showEvents(report) {
     time.textContent = new Date(l.time).toLocaleTimeString("en-GB");
     who.textContent = l.canister ? l.name || `canister ${l.canister}` : "";
     if (l.level !== "INFO") item.className = l.level === "ERROR" ? "bad" : "open";
-    item.append(time, " ", who, l.canister ? " " : "", l.text);
+    item.append(time, " ", who, l.canister ? " " : "", plain(l.text));
     list.prepend(item);
   }
   while (list.childElementCount > eventsKept) list.lastElementChild.remove();
