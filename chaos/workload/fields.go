@@ -83,7 +83,7 @@ func (f *jsonFields) readMember(decoder *json.Decoder) error {
 		return notJSON(err)
 	}
 	if _, twice := f.members[name.(string)]; twice {
-		return fmt.Errorf("field %q appears twice", name)
+		return fmt.Errorf("field %q appears twice", clip(name.(string)))
 	}
 	if half := halfCharacter(value); half != "" {
 		return fmt.Errorf("field %q has %s, which is half of a character: characters beyond \\uffff are two such escapes", name, half)

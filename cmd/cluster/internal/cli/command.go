@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // Groups of commands in the help.
@@ -74,6 +75,10 @@ type Streams struct {
 	Out, Err io.Writer
 }
 
+// maxErrorLine bounds the bytes in a line of an error. Parsers quote their input, in which a word or a line can be as
+// long as the file.
+const maxErrorLine = 1200
+
 // Execute runs the command line and returns the exit code.
 func Execute(ctx context.Context, root *cobra.Command, s Streams, args []string) int {
 	ctx, s, endProgress := showProgress(ctx, s)
@@ -99,7 +104,8 @@ func Execute(ctx context.Context, root *cobra.Command, s Streams, args []string)
 		if exit.Code != ExitBad {
 			exit.Err = hostlimit.Explain(exit.Err)
 		}
-		text, reply := Escape("error: "+exit.Err.Error()+"\n", "\n\t"), 0
+		text := textfile.Abridge(Escape("error: "+exit.Err.Error()+"\n", "\n\t"), maxErrorLine)
+		reply := 0
 		if exit.Reply {
 			reply = strings.Index(text, "\n")
 		}
