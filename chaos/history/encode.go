@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -172,6 +173,30 @@ func appendText(b []byte, text string) []byte {
 		}
 	}
 	return append(append(append(b, '"'), text...), '"')
+}
+
+// maxCommandBytes bounds each command line in a header, as JSON, so that all three fit into MaxLine.
+const maxCommandBytes = MaxLine / 4
+
+// withShortCommands returns h without the commands that make its line too long: a shell takes longer arguments than a
+// history does. A part of Rerun or Shrink would be another command, so they are left out whole.
+func (h Header) withShortCommands() Header {
+	if _, err := encodeHeader(h); err == nil {
+		return h
+	}
+
+	tooLong := func(command string) bool { return len(appendText(nil, command)) > maxCommandBytes }
+	if tooLong(h.Command) {
+		const shown = 200
+		h.Command = strings.ToValidUTF8(h.Command[:shown], "") + " …"
+	}
+	if tooLong(h.Shrink) {
+		h.Shrink = ""
+	}
+	if _, err := encodeHeader(h); err != nil && tooLong(h.Rerun) {
+		h.Rerun = ""
+	}
+	return h
 }
 
 func encodeHeader(h Header) ([]byte, error) {

@@ -187,6 +187,23 @@ func TestLimits(t *testing.T) {
 	}
 }
 
+func TestLongCommandsDoNotFailARun(t *testing.T) {
+	for size, keepsRerun := range map[int]bool{40_000: true, 130_000: false} {
+		h, long := header(), strings.Repeat("x", size)
+		h.Command, h.Rerun, h.Shrink = long, long, long
+		var out strings.Builder
+		r, err := NewRecorder(RecorderConfig{Header: h, Out: &out})
+		if err != nil || r.Flush() != nil {
+			t.Fatalf("%d bytes: %v", size, err)
+		}
+		got := NewScanner(strings.NewReader(out.String()), "x", 0).Header()
+		if got.Command == "" || (got.Rerun == long) != keepsRerun || got.Rerun != long && got.Rerun != "" {
+			t.Errorf("%d bytes: the command has %d, and the one that repeats the run %d", size, len(got.Command),
+				len(got.Rerun))
+		}
+	}
+}
+
 type failingWriter struct{}
 
 func (failingWriter) Write([]byte) (int, error) { return 0, io.ErrShortWrite }

@@ -59,6 +59,7 @@ func NewRecorder(c RecorderConfig) (*Recorder, error) {
 	if err := c.Header.validate(); err != nil {
 		return nil, err
 	}
+	c.Header = c.Header.withShortCommands()
 	r := &Recorder{cfg: c, log: Log{Header: c.Header}}
 	line, err := encodeHeader(c.Header)
 	if err != nil {

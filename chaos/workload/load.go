@@ -97,8 +97,13 @@ func Draw(name string, modules []Module, calls []Call, seed uint64) (*Load, erro
 			Query    bool   `json:"query"`
 			Base64   string `json:"base64"`
 		}{m.Canister, m.Method, m.Query, base64.StdEncoding.EncodeToString(m.Arg)}
+		before := text.Len()
 		if err := lines.Encode(line); err != nil {
 			return nil, err
+		}
+		if text.Len() > MaxBytes { // long arguments make fewer messages
+			text.Truncate(before)
+			break
 		}
 	}
 	l.Text = text.Bytes()
