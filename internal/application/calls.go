@@ -9,7 +9,12 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
+
+// shownCall is the number of characters of a call that an error quotes.
+const shownCall = 80
 
 // parseCalls parses the values of --call and --query.
 func parseCalls(updates, queries []string, modules []workload.Module) (calls []workload.Call, err error) {
@@ -21,7 +26,7 @@ func parseCalls(updates, queries []string, modules []workload.Module) (calls []w
 			if query {
 				flag = "--query"
 			}
-			return nil, fmt.Errorf("%s %q: %w", flag, text, err)
+			return nil, fmt.Errorf("%s %q: %w", flag, textfile.Shorten(text, shownCall), err)
 		}
 		calls = append(calls, call)
 	}
@@ -30,7 +35,7 @@ func parseCalls(updates, queries []string, modules []workload.Module) (calls []w
 
 // parseCall reads [WEIGHT] [NAME.]METHOD [ARG].
 func parseCall(text string, modules []workload.Module, query bool) (call workload.Call, err error) {
-	call = workload.Call{Message: workload.Message{Canister: modules[0].Name, Query: query}, Weight: 1}
+	call = workload.Call{Message: workload.Message{Query: query}, Weight: 1}
 	word, rest, _ := strings.Cut(strings.TrimSpace(text), " ")
 	if n, err := strconv.Atoi(word); err == nil {
 		if n < 1 || n > 1_000_000 {
@@ -39,22 +44,12 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 		call.Weight = n
 		word, rest, _ = strings.Cut(strings.TrimSpace(rest), " ")
 	}
-	m, named := &modules[0], false
-	if name, method, ok := strings.Cut(word, "."); ok {
-		if i := slices.IndexFunc(modules, func(m workload.Module) bool { return m.Name == name }); i >= 0 {
-			m, word, named = &modules[i], method, true
-		}
-	}
-	if !named && m.Installed {
-		if m, err = exporter(modules, word); err != nil {
-			return call, err
-		}
+
+	m, word, err := findMethod(modules, word)
+	if err != nil {
+		return call, err
 	}
 	call.Canister, call.Method = m.Name, word
-	if all := slices.Concat(m.Updates, m.AllQueries()); !slices.Contains(all, word) {
-		return call, fmt.Errorf("module %s does not export the method %q; it exports %s", m.Name, word,
-			cmp.Or(strings.Join(all, ", "), "none"))
-	}
 	if query && !slices.Contains(m.AllQueries(), word) {
 		return call, fmt.Errorf("method %q of module %s is an update: use --call", word, m.Name)
 	}
@@ -77,21 +72,62 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 	return call, err
 }
 
-// exporter returns the module that exports a method, for a --call that names no canister. It fails unless exactly one
-// module does. As an exception, a sole module is returned without checking its exports.
-func exporter(modules []workload.Module, method string) (*workload.Module, error) {
+// findMethod returns the module and the exported method that [NAME.]METHOD denotes. Without NAME, the first of the
+// user's modules takes precedence. Otherwise exactly one module must export the method.
+func findMethod(modules []workload.Module, word string) (*workload.Module, string, error) {
+	// Names and methods may contain dots, so try every module.
+	var missing error
+	for i := range modules {
+		m := &modules[i]
+		if method, named := strings.CutPrefix(word, m.Name+"."); named {
+			if exported, ok := exportedName(m, method); ok {
+				return m, exported, nil
+			}
+			missing = notExported(m, method)
+		}
+	}
+	if missing != nil {
+		return nil, "", missing
+	}
+
+	if exported, ok := exportedName(&modules[0], word); ok && !modules[0].Installed {
+		return &modules[0], exported, nil
+	}
 	found := slices.DeleteFunc(slices.Clone(modules), func(m workload.Module) bool {
-		return !slices.Contains(m.Updates, method) && !slices.Contains(m.AllQueries(), method)
+		_, ok := exportedName(&m, word)
+		return !ok
 	})
 	switch {
-	case len(modules) == 1:
-		return &modules[0], nil // the caller lists its methods
+	case len(found) == 0 && len(modules) == 1:
+		return nil, "", notExported(&modules[0], word)
 	case len(found) == 0:
-		return nil, fmt.Errorf("no canister exports the method %q; the canisters are %s", method, moduleNames(modules))
+		var all []string
+		for i := range modules {
+			all = append(all, modules[i].Name+" exports "+methodNames(&modules[i]))
+		}
+		return nil, "", fmt.Errorf("no canister exports the method %q; %s", word, strings.Join(all, "; "))
 	case len(found) > 1:
-		return nil, fmt.Errorf("%s export the method %q: write NAME.%s", moduleNames(found), method, method)
+		return nil, "", fmt.Errorf("%s export the method %q: write NAME.%s", moduleNames(found), word, word)
 	}
-	return &found[0], nil
+	exported, _ := exportedName(&found[0], word)
+	return &found[0], exported, nil
+}
+
+// exportedName returns the name under which m exports a method. A Go package's method may be written as in its source.
+func exportedName(m *workload.Module, method string) (name string, ok bool) {
+	all := slices.Concat(m.Updates, m.AllQueries())
+	if m.IsGoPackage() && !slices.Contains(all, method) {
+		method = codec.SnakeCase(method)
+	}
+	return method, slices.Contains(all, method)
+}
+
+func notExported(m *workload.Module, method string) error {
+	return fmt.Errorf("module %s does not export the method %q; it exports %s", m.Name, method, methodNames(m))
+}
+
+func methodNames(m *workload.Module) string {
+	return textfile.Escape(cmp.Or(strings.Join(slices.Concat(m.Updates, m.AllQueries()), ", "), "none"), "")
 }
 
 func moduleNames(modules []workload.Module) string {

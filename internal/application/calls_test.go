@@ -14,7 +14,8 @@ func TestParseCall(t *testing.T) {
 		t.Fatal(err)
 	}
 	modules := []workload.Module{{Name: "a", Updates: []string{"put"}, Queries: []string{"get"}, Interface: d},
-		{Name: "b", Updates: []string{"put", "x.y"}, Queries: []string{"get"}}}
+		{Name: "b", Updates: []string{"put", "x.y", "add", "both"}, Queries: []string{"get"}},
+		{Name: "b.v2", Updates: []string{"both"}}}
 	encoded, err := candid.Encode(`("k", 5)`, d.Methods["put"].Args)
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +37,11 @@ func TestParseCall(t *testing.T) {
 		{text: `put ("k", 256)`, fault: "nat8"},
 		{text: "put k=1", fault: "("},
 		{text: "put", query: true, fault: `"put" of module a is an update: use --call`},
-		{text: "set", fault: `module a does not export the method "set"; it exports put, get`},
+		{text: "add", canister: "b", method: "add", weight: 1},
+		{text: "b.v2.both", canister: "b.v2", method: "both", weight: 1},
+		{text: "both", fault: `b, b.v2 export the method "both": write NAME.both`},
+		{text: "set", fault: `no canister exports the method "set"; a exports put, get; b exports`},
+		{text: "a.set", fault: `module a does not export the method "set"; it exports put, get`},
 		{text: "0 put", fault: "weight"},
 		{text: "", fault: `method ""`},
 	}
@@ -68,5 +73,16 @@ func TestParseCallOfCompositeQuery(t *testing.T) {
 		if _, err := parseCall("get", modules, false); err == nil || !strings.Contains(err.Error(), "use --query") {
 			t.Errorf("--call: got %v, want the advice to use --query", err)
 		}
+	}
+}
+
+func TestParseCallTakesAMethodAsGoSpellsIt(t *testing.T) {
+	m, err := workload.ParseModule("m",
+		[]byte(`(module (@custom "icp:public lockstep:go" "app") (func (export "canister_update add_all")))`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if call, err := parseCall("AddAll", []workload.Module{m}, false); err != nil || call.Method != "add_all" {
+		t.Errorf("got %+v, %v", call, err)
 	}
 }
