@@ -102,3 +102,29 @@ func TestCallsOfOtherModulesAreAsReleased(t *testing.T) {
 		t.Errorf("the calls have the hash %s", got)
 	}
 }
+
+func TestTextIsJSONOnlyForAGoPackage(t *testing.T) {
+	const encoded = "DIDL\x00\x01\x7b\x00"
+	for _, test := range []struct{ marker, fields, want, err string }{
+		{marker: goMarker, fields: `"text":"[0]"`, want: encoded},
+		{marker: goMarker, fields: `"text":"(0)"`, want: encoded},
+		{marker: goMarker, fields: `"generate":"uniform","keys":1,"text":"[$key]"`, want: encoded},
+		{marker: goMarker, fields: `"text":"DIDL\u0000\u0001{\u0000"`, want: encoded},
+		{marker: goMarker, fields: `"text":""`, want: ""},
+		{marker: goMarker, fields: `"hex":"5b305d"`, want: "[0]"},
+		{marker: goMarker, fields: `"text":"[1, 2]"`, err: "line 1: argument of m.put: 2 arguments"},
+		{fields: `"text":"[0]"`, want: "[0]"},
+	} {
+		w, err := mustParse(t, `{"canister":"m","method":"put",`+test.fields+`}`).
+			For(moduleWith(t, test.marker, "nat8", "put"))
+		if err != nil || test.err != "" {
+			if test.err == "" || !strings.Contains(fmt.Sprint(err), test.err) {
+				t.Errorf("%s: got the error %v, want %q", test.fields, err, test.err)
+			}
+			continue
+		}
+		if got := string(w.Message(1, 0).Arg); got != test.want {
+			t.Errorf("%s: got %q, want %q", test.fields, got, test.want)
+		}
+	}
+}

@@ -7,13 +7,15 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // For returns a copy of the workload that is bound to the given modules: messages get their canister's default caller,
-// and an argument written as Candid text is encoded if the module's interface declares the method. For fails if a
-// module does not export a called method, or if an argument does not match the method's types. It does not check
-// canisters whose module is not given or has no binary. It also fails for lines that use via, signer or the generator
-// manage, because those need the canisters' principals.
+// and an argument written as Candid text, or as JSON for a Go package, is encoded if the module's interface declares
+// the method. For fails if a module does not export a called method, or if an argument does not match the method's
+// types. It does not check canisters whose module is not given or has no binary. It also fails for lines that use via,
+// signer or the generator manage, because those need the canisters' principals.
 func (w *Workload) For(modules []Module) (*Workload, error) { return w.bind(modules, nil) }
 
 // bind is For, with the canisters' principals if they are known.
@@ -21,8 +23,10 @@ func (w *Workload) bind(modules []Module, principals map[string][]byte) (*Worklo
 	fitted := *w
 	fitted.principals = principals
 	fitted.interfaces, fitted.callers = make(map[string]*candid.Description), make(map[string][]byte)
+	fitted.goPackages = make(map[string]bool)
 	for _, m := range modules {
 		fitted.callers[m.Name] = m.Caller
+		fitted.goPackages[m.Name] = m.goPackage
 		if m.Interface != nil {
 			fitted.interfaces[m.Name] = m.Interface
 		}
@@ -59,7 +63,8 @@ func (w *Workload) bindPart(p *part, modules []Module) error {
 func (w *Workload) check(m Message, modules []Module) error {
 	i := slices.IndexFunc(modules, func(module Module) bool { return module.Name == m.Canister })
 	if m.Change == 0 && m.Canister != fsm.ManagementCanister && i >= 0 && modules[i].Wasm != nil && !modules[i].exports(m) {
-		return fmt.Errorf("canister %s exports no %s %q: it has %s", m.Canister, kindOf(m), m.Method, modules[i].methods())
+		return fmt.Errorf("canister %s exports no %s %q: it has %s", m.Canister, kindOf(m), m.Method,
+			textfile.Escape(modules[i].methods(), ""))
 	}
 	if _, err := w.encoded(m); err != nil {
 		return fmt.Errorf("argument of %s: %w", m.Title(), err)
@@ -67,16 +72,20 @@ func (w *Workload) check(m Message, modules []Module) error {
 	return nil
 }
 
-// encoded returns the bytes of a message's argument, encoding it if it is Candid text.
+// encoded returns the bytes of a message's argument, encoding it if it is Candid text or a Go package's JSON.
 func (w *Workload) encoded(m Message) ([]byte, error) {
 	if !m.text || w.interfaces[m.Canister] == nil {
 		return m.Arg, nil
 	}
 	method, text := w.interfaces[m.Canister].Methods[m.Method], strings.TrimSpace(string(m.Arg))
-	if method == nil || !candid.IsText(text) {
-		return m.Arg, nil
+	switch {
+	case method == nil:
+	case candid.IsText(text):
+		return candid.Encode(text, method.Args)
+	case w.goPackages[m.Canister] && !candidjson.IsEncoded(m.Arg):
+		return candidjson.Encode(text, method.Args)
 	}
-	return candid.Encode(text, method.Args)
+	return m.Arg, nil
 }
 
 // OnlyQueries reports whether every message of the workload is a query.

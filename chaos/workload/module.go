@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -75,6 +76,12 @@ func InstalledModule(c fsm.CanisterContents, wasm []byte) (Module, error) {
 	return m, err
 }
 
+// InstalledGoPackage returns the Module of a Go package that a running cluster has. It has no binary, and serves only to
+// encode arguments in Workload.For.
+func InstalledGoPackage(name string, d *candid.Description) Module {
+	return Module{Name: name, Interface: d, Installed: true, goPackage: true}
+}
+
 func prepareModule(name string, wasm []byte, config canister.Config) (Module, error) {
 	p, err := config.Prepare(wasm)
 	if err != nil {
@@ -133,6 +140,7 @@ func (m *Module) argument(change fsm.Kind) []byte {
 
 // NotInstalled returns an error that explains why the installation failed and what to do about it.
 func (m *Module) NotInstalled(status fsm.Status, text string) error {
+	text = textfile.Escape(text, "")
 	if status == fsm.StatusRefused {
 		return fmt.Errorf("install canister %s: refused: %s", m.Name, text)
 	}
@@ -141,8 +149,15 @@ func (m *Module) NotInstalled(status fsm.Status, text string) error {
 		arg = fmt.Sprintf("an argument of %d bytes", len(m.Arg))
 	}
 	advice := "give the argument that it needs with --init"
-	if status == fsm.StatusOutOfFuel {
+	switch {
+	case status == fsm.StatusOutOfFuel && m.goPackage:
+		advice = "its constructor or the package's initialization does not end, or does too much"
+	case status == fsm.StatusOutOfFuel:
 		advice = "its start or canister_init does not end, or does too much"
+	case m.goPackage && m.Interface != nil && len(m.Interface.Init) == 0:
+		advice = "its constructor takes no argument, so look for the cause in it or in the package's initialization"
+	case m.goPackage:
+		advice = "give the constructor's arguments with --init, as a JSON array"
 	}
 	return fmt.Errorf("install canister %s with %s: %s: %s; %s", m.Name, arg, status, text, advice)
 }

@@ -95,6 +95,8 @@ type Workload struct {
 	canisters []string
 	// interfaces holds the Candid interface of each canister that has one. It is set by For.
 	interfaces map[string]*candid.Description
+	// goPackages reports which canisters are Go packages, and so take JSON. It is set by For.
+	goPackages map[string]bool
 	// callers holds each canister's default caller. It is set by For.
 	callers map[string][]byte
 	// principals holds each canister's principal. It is nil unless the run installs them all (Load.Open).

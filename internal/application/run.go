@@ -6,9 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/node"
 )
 
 // Run describes the workload of a run without faults.
@@ -21,8 +24,8 @@ type Run struct {
 }
 
 // OpenRun is like Open for chaos.Run. It reads the fields Cluster.Dir, Seed and Clients of c, and sets those that
-// describe the application. Unlike a chaos run, this one may resume a cluster that has canisters already, and may send
-// Spec.Workload to the built-in canisters.
+// describe the application. It may set c.Started, which a caller's own callback must then call. Unlike a chaos run,
+// this one may resume a cluster that has canisters already, and may send Spec.Workload to the built-in canisters.
 func (a *App) OpenRun(ctx context.Context, c *chaos.RunConfig) (r Run, err error) {
 	if err := a.openModules(ctx); err != nil {
 		return r, err
@@ -42,7 +45,64 @@ func (a *App) OpenRun(ctx context.Context, c *chaos.RunConfig) (r Run, err error
 	}
 	ticks := slices.ContainsFunc(c.Modules, func(m workload.Module) bool { return m.Ticks })
 	r.NoRounds, c.NoProperties = onlyQueries && len(c.Needed) == 0 && !ticks, a.Spec.NoProperties
-	return r, a.runArguments(c)
+	if err := a.runArguments(c); err != nil {
+		return r, err
+	}
+
+	if a.Spec.Workload != "" && len(c.Needed) > 0 {
+		bindWhenRunning(ctx, c, &w)
+	}
+	return r, nil
+}
+
+// bindWhenRunning makes a resumed run bind *w again before its clients start, so that it encodes the arguments for the
+// cluster's Go packages. Their interfaces are unknown until the cluster runs.
+func bindWhenRunning(ctx context.Context, c *chaos.RunConfig, w **workload.Workload) {
+	var addresses []string
+	c.Started = func(cluster *chaos.Cluster) {
+		addresses = nil // a start may be repeated with other ports
+		for _, m := range cluster.Members() {
+			addresses = append(addresses, m.HTTP)
+		}
+	}
+
+	given, needed, giveArguments := c.Modules, c.Needed, c.Arguments
+	c.Arguments = func(modules []workload.Module, principals map[string]string) error {
+		stored := slices.DeleteFunc(slices.Clone(needed), func(name string) bool {
+			return principals[name] == "" || slices.Contains(namesOf(modules), name)
+		})
+		packages, err := goPackagesOf(ctx, addresses, stored)
+		if err != nil {
+			return err
+		}
+		if *w, err = (*w).For(slices.Concat(given, packages)); err != nil || giveArguments == nil {
+			return err
+		}
+		return giveArguments(modules, principals)
+	}
+}
+
+// goPackagesOf returns those of a running cluster's named canisters that are Go packages.
+func goPackagesOf(ctx context.Context, addresses, names []string) (packages []workload.Module, _ error) {
+	client, err := node.NewClient(node.ClientConfig{Addresses: addresses})
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+
+	for _, name := range names {
+		// An error means that the canister is empty or gone, which its calls will report.
+		did, err := client.Interface(ctx, name)
+		if err != nil || !gopackage.IsInterface(did) {
+			continue
+		}
+		d, err := candid.Parse(did)
+		if err != nil {
+			return nil, fmt.Errorf("the interface of canister %s: %w", name, err)
+		}
+		packages = append(packages, workload.InstalledGoPackage(name, d))
+	}
+	return packages, nil
 }
 
 // probe makes the clients call every exported method with generated arguments.

@@ -1,6 +1,7 @@
 package candidjson
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,9 @@ import (
 // maxDepth ends the zero value of a type that contains itself. Package candid has the same limit.
 const maxDepth = 200
 
+// IsEncoded reports whether a Go package can take arg as it is: it is empty, or begins like binary Candid.
+func IsEncoded(arg []byte) bool { return len(arg) == 0 || bytes.HasPrefix(arg, []byte("DIDL")) }
+
 // Encode converts a JSON array of arguments to a Candid message. If there is one type, text may also be that argument
 // alone, unless it is an array.
 func Encode(text string, types []*candid.Type) ([]byte, error) {
@@ -23,7 +27,7 @@ func Encode(text string, types []*candid.Type) ([]byte, error) {
 	d.UseNumber()
 	var parsed any
 	if err := d.Decode(&parsed); err != nil {
-		return nil, fmt.Errorf("invalid JSON: %w", err)
+		return nil, fmt.Errorf(`invalid JSON: %w; want an array of the arguments, such as [5, "text"]`, err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
 		return nil, errors.New("invalid JSON: more than one value; put the arguments in an array")

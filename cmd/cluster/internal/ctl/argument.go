@@ -28,8 +28,9 @@ import (
 type argOptions struct {
 	text, hex, base64, candid bool
 	file, did                 string
-	query                     bool // the argument is for a query
-	goPackage                 bool // the canister is a Go package, which also takes JSON
+	query                     bool   // the argument is for a query
+	goPackage                 bool   // the canister is a Go package, which also takes JSON
+	contents                  []byte // of file
 }
 
 func (o *argOptions) register(c *cobra.Command) {
@@ -40,7 +41,7 @@ func (o *argOptions) register(c *cobra.Command) {
 	f.BoolVar(&o.candid, "candid", false, "read ARG as Candid text, even if the method's types are unknown")
 	f.StringVar(&o.file, "file", "",
 		"read the argument from a file (- for standard input) as raw bytes, and do not decode the reply as "+
-			"Candid; with --candid, the file is Candid text")
+			"Candid; with --candid, the file is Candid text; for a Go package, it may be JSON, like ARG")
 	f.StringVar(&o.did, "did", "", "Candid interface (.did) file to use instead of the one embedded in the canister")
 	for _, other := range []string{"candid", "file", "did"} {
 		c.MarkFlagsMutuallyExclusive("text", "hex", "base64", other)
@@ -78,13 +79,20 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 		return method{}, cli.UsageError(c,
 			errors.New("--file is read as raw bytes, which --did does not describe: add --candid if it is text"))
 	}
-	if o.text || o.hex || o.base64 || o.file != "" && !o.candid {
+	if err := o.readFile(c, args[2:]); err != nil {
+		return method{}, err
+	}
+	if o.text || o.hex || o.base64 || o.fileIsRaw(ctx, client, args[0]) {
 		arg, err := o.bytes(c, args[2:])
 		return method{arg: arg, show: showBytes}, err
 	}
+
 	d, err := o.description(ctx, c, client, args[0])
 	if err != nil {
 		return method{}, err
+	}
+	if d == nil && !o.candid && o.file != "" { // the interface could be read a moment ago
+		return method{arg: o.contents, show: showBytes}, nil
 	}
 	if d == nil && !o.candid {
 		return unknownMethod(c, args)
@@ -95,9 +103,9 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	}
 	isJSON := !candid.IsText(text)
 	if isJSON && (!o.goPackage || o.candid) {
-		return method{}, cli.UsageError(c, fmt.Errorf("argument %q is not Candid, which canister %s expects: write "+
-			"it in parentheses, such as (%q), or use --text", text, args[0], text))
+		return method{}, cli.UsageError(c, o.notCandid(text, args[0]))
 	}
+
 	var types, results []*candid.Type
 	var names map[uint32]string
 	if d != nil {
@@ -109,10 +117,7 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 			return unknownMethod(c, args) // the canister reports the missing method
 		}
 		if !known {
-			return method{}, cli.UsageError(c,
-				fmt.Errorf("the interface of canister %s has no method %q: it has %s; use --text or --hex to call an "+
-					"undeclared method",
-					args[0], args[1], strings.Join(slices.Sorted(maps.Keys(d.Methods)), ", ")))
+			return method{}, cli.UsageError(c, o.noMethod(d, args[0], args[1]))
 		}
 		types, results, names = append([]*candid.Type{}, m.Args...), m.Results, d.Names()
 	}
@@ -137,14 +142,65 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	}}, nil
 }
 
+// shownArgument is the number of characters of an argument that an error quotes.
+const shownArgument = 60
+
+// notCandid returns the error for an argument that should be Candid text.
+func (o *argOptions) notCandid(text, canister string) error {
+	text = textfile.Shorten(strings.TrimSpace(text), shownArgument)
+	switch {
+	case o.goPackage:
+		return fmt.Errorf("argument %q is not Candid: leave out --candid if it is JSON", text)
+	case o.file != "":
+		return fmt.Errorf("--file %s is not Candid, which begins with a parenthesis: leave out --candid to send its "+
+			"bytes", o.file)
+	}
+	return fmt.Errorf("argument %q is not Candid, which canister %s expects: write it in parentheses, such as (%[1]q), "+
+		"or use --text", text, canister)
+}
+
+// noMethod returns the error for a method that the canister's interface lacks.
+func (o *argOptions) noMethod(d *candid.Description, canister, name string) error {
+	advice := "; use --text or --hex to call an undeclared method"
+	if o.goPackage {
+		advice = "" // its interface is complete
+	}
+	methods := cli.Escape(strings.Join(slices.Sorted(maps.Keys(d.Methods)), ", "), "")
+	return fmt.Errorf("the interface of canister %s has no method %q: it has %s%s", canister, name, methods, advice)
+}
+
+// readFile reads --file, if it is set. rest is the command line after the method.
+func (o *argOptions) readFile(c *cobra.Command, rest []string) (err error) {
+	if o.file == "" {
+		return nil
+	}
+	if len(rest) > 0 {
+		return cli.UsageError(c, errors.New("both ARG and --file are given"))
+	}
+	if o.contents, err = cli.ReadLimited(c, o.file, fsm.MaxArgBytes); err != nil {
+		return fmt.Errorf("--file: %w", err)
+	}
+	return nil
+}
+
+// fileIsRaw reports whether --file is set, and is to be sent as it is. A Go package rejects all bytes but binary
+// Candid, so any other file for it is read like ARG.
+func (o *argOptions) fileIsRaw(ctx context.Context, client *node.Client, canister string) bool {
+	if o.file == "" || o.candid {
+		return false
+	}
+	if candidjson.IsEncoded(o.contents) {
+		return true
+	}
+	did, err := client.Interface(ctx, canister)
+	return err != nil || !gopackage.IsInterface(did) // the call itself will report the error
+}
+
 // candidText returns the text of a Candid argument. rest is the command line after the method.
 func (o *argOptions) candidText(c *cobra.Command, rest []string) (string, error) {
 	switch {
 	case o.file != "":
-		file, err := o.bytes(c, rest)
-		if err == nil {
-			file, err = textfile.Decode(file)
-		}
+		file, err := textfile.Decode(o.contents)
 		if err != nil {
 			return "", fmt.Errorf("--file %s: %w", o.file, err)
 		}
@@ -213,10 +269,7 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 // after the method.
 func (o *argOptions) bytes(c *cobra.Command, rest []string) ([]byte, error) {
 	if o.file != "" {
-		if len(rest) > 0 {
-			return nil, cli.UsageError(c, errors.New("both ARG and --file are given"))
-		}
-		return cli.ReadLimited(c, o.file, fsm.MaxArgBytes)
+		return o.contents, nil
 	}
 	if len(rest) == 0 {
 		return nil, nil
@@ -232,7 +285,7 @@ func (o *argOptions) bytes(c *cobra.Command, rest []string) ([]byte, error) {
 		arg = []byte(rest[0])
 	}
 	if err != nil {
-		return nil, cli.UsageError(c, fmt.Errorf("argument %q: %w", rest[0], err))
+		return nil, cli.UsageError(c, fmt.Errorf("argument %q: %w", textfile.Shorten(rest[0], shownArgument), err))
 	}
 	return arg, nil
 }

@@ -21,7 +21,7 @@ Candid is the Internet Computer's format for typed arguments and replies.
 If the canister embeds its Candid interface (candid:service metadata) or --did supplies it, ARG and
 the reply are Candid text, such as '(5, "text", record { name = "x" })'. ARG defaults to ().
 For a Go package, ARG may also be a JSON array of the arguments, such as '[5, "text"]' or '[]'. The
-reply is then printed as JSON.
+reply is then printed as JSON. --file takes the same text, for arguments that are too long for ARG.
 
 Otherwise ARG is sent as Candid if it is in parentheses and parses as Candid, and as plain text if
 not. Integers have type int unless annotated, as in (5 : nat). Without ARG, the argument is empty.
