@@ -146,7 +146,8 @@ func (r *remote) has(ctx context.Context, m workload.Module) (bool, error) {
 			continue
 		}
 		if have := status.Canisters[i].Module; have != m.Hash.String() {
-			return false, fmt.Errorf("canister %s exists already with another module (%.16s…, not %.16s…): use another name or another data folder",
+			return false, fmt.Errorf("canister %s exists already with another module (%.16s…, not %.16s…): "+
+				"use another name or another --data, or replace the module with cluster up and cluster upgrade",
 				m.Name, have, m.Hash)
 		}
 		found = true

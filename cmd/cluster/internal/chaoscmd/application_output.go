@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
@@ -36,17 +37,20 @@ func canisterLines(canisters []chaos.Canister) (lines []string) {
 
 // notJudged returns a notice that says why no property of the user's canisters will be checked. It returns "" if some
 // will be, or if there are no such canisters.
-func notJudged(s *application.Spec, canisters []chaos.Canister) string {
+func notJudged(s *application.Spec, modules []workload.Module, canisters []chaos.Canister) string {
 	judged := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return c.Properties.Len() > 0 })
 	if len(canisters) == 0 || judged && !s.NoProperties {
 		return ""
 	}
-	return whyNotJudged(s)
+	return whyNotJudged(s, modules)
 }
 
-func whyNotJudged(s *application.Spec) string {
+func whyNotJudged(s *application.Spec, modules []workload.Module) string {
 	if s.NoProperties {
 		return "The application was not judged: --no-properties turns that check off."
+	}
+	if slices.ContainsFunc(modules, func(m workload.Module) bool { return m.IsGoPackage() }) {
+		return "The application was not judged: it has no method named Invariant… or AtRest… that returns error or bool."
 	}
 	return "The application was not judged: it has no Boolean query named invariant_* or at_rest_*."
 }
@@ -54,7 +58,7 @@ func whyNotJudged(s *application.Spec) string {
 // introduce prints the user's canisters at the start of a command. If none of their properties will be checked, it
 // saves a notice to print with each verdict.
 func (t *chaosOutput) introduce(app *application.App) {
-	t.notJudged = notJudged(&app.Spec, app.Canisters)
+	t.notJudged = notJudged(&app.Spec, app.Modules, app.Canisters)
 	if t.json && len(app.Canisters) > 0 {
 		t.object("canisters", map[string]any{"canisters": app.Canisters})
 		return

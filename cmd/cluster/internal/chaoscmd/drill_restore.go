@@ -114,8 +114,10 @@ func (o *restoreOptions) restore(c *cobra.Command) error {
 	config.Data, config.Nodes, config.Seed = o.own.Data, o.nodes, o.seed
 	ctx, forget := cli.CancelledBySignal(c, "ending the drill")
 	defer forget()
+	var restored []workload.Module
 	r := drill.Restore(ctx, drill.RestoreConfig{Config: config, MaxAge: o.maxAge, MaxTime: o.maxTime,
 		Messages: func(s *workload.State, modules []workload.Module) ([]workload.Message, error) {
+			restored = modules
 			return o.messages(c, s, modules)
 		}})
 	o.junit.Add(drillreport.RestoreCase(&r, givenCommand(c)))
@@ -123,7 +125,7 @@ func (o *restoreOptions) restore(c *cobra.Command) error {
 	if o.asJSON {
 		err = cli.PrintJSON(c, &r)
 	} else {
-		err = drillreport.PrintRestore(c.OutOrStdout(), &r, whyNotJudged(&o.own), page)
+		err = drillreport.PrintRestore(c.OutOrStdout(), &r, whyNotJudged(&o.own, restored), page)
 	}
 	return drillExit(r.Verdict, errors.Join(err, written))
 }

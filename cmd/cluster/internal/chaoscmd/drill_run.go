@@ -30,7 +30,7 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 		return err
 	}
 	r := &drillreport.Report{Subject: o.subject(), Seed: o.seed, Started: time.Now(), Flags: o.flagsToRepeat(c),
-		NotJudged: notJudged(&o.own, app.Canisters)}
+		NotJudged: notJudged(&o.own, app.Modules, app.Canisters)}
 	for i, d := range chosen {
 		if r.Interrupted {
 			r.NotRun = append(r.NotRun, d.Name)

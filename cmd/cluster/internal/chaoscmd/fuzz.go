@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
@@ -21,6 +22,8 @@ import (
 
 // fuzzOptions are the flags of cluster fuzz.
 type fuzzOptions struct {
+	modules []workload.Module // of the application, once it is open
+
 	own                  application.Spec
 	outcalls             cli.Outcalls
 	notes                []string // remarks about --data
@@ -191,7 +194,7 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzer.Config, err error) {
 func (o *fuzzOptions) run(c *cobra.Command) error {
 	cfg, err := o.config(c)
 	if err == nil && len(o.own.Modules) == 0 && o.own.Data == "" {
-		err = errors.New("there is nothing to test: give --module FILE.wasm, or --data")
+		err = errors.New("there is nothing to test: give --module with a Go package or a module, or --data")
 	}
 	if err != nil {
 		return cli.UsageError(c, err)
@@ -230,6 +233,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzer.Config, scratch string)
 	if err := app.OpenFuzz(c.Context(), &cfg, scratch); err != nil {
 		return err
 	}
+	o.modules = app.Modules
 	inputs := [][]byte{o.outcalls.Answers}
 	for _, k := range cfg.Canisters {
 		if k.Old != nil {

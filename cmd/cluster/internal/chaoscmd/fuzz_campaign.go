@@ -33,7 +33,7 @@ func (f *fuzzOutput) recordSearch(r *fuzzer.Result, report string) {
 		}
 	}
 	if !slices.ContainsFunc(r.Canisters, func(c fuzzer.CanisterResult) bool { return len(c.Properties) > 0 }) {
-		s.Notice = whyNotJudged(&f.o.own)
+		s.Notice = whyNotJudged(&f.o.own, f.o.modules)
 	}
 	search := campaign.Example{Seed: r.Seed, Sentence: r.Summary, Again: searchCommand(f.c, r)}
 	if report != "" {

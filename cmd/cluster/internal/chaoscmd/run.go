@@ -133,7 +133,11 @@ func (o *runOptions) run(c *cobra.Command) error {
 	defer forget()
 	config.Stop = stop
 	var precompiler application.Compiler
+	appStarted := config.Started
 	config.Started = func(cluster *chaos.Cluster) {
+		if appStarted != nil {
+			appStarted(cluster)
+		}
 		out.started(cluster)
 		// Precompile only for a new cluster. An existing one may have other limits, which change the compiled code.
 		if cluster.Fresh() {
@@ -149,7 +153,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 		precompiler.Kept.Save() // the replicas have compiled the small modules
 		own := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return !builtIn(c.Name) })
 		if own || len(o.own.Modules) > 0 {
-			notice = notJudged(&o.own, canisters)
+			notice = notJudged(&o.own, config.Modules, canisters)
 			out.installed(canisters)
 		}
 	}

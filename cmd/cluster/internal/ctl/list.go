@@ -62,7 +62,7 @@ func (o *ClientOptions) printCanisters(c *cobra.Command, found []node.CanisterRe
 		return cli.PrintJSON(c, all)
 	}
 	if len(all) == 0 {
-		fmt.Fprintln(c.OutOrStdout(), "no canisters: cluster install NAME FILE.wasm installs one")
+		fmt.Fprintln(c.OutOrStdout(), "no canisters: cluster install NAME PATH installs one")
 		return nil
 	}
 	t := cli.NewTable(c.OutOrStdout())

@@ -3,6 +3,8 @@ package serve
 import (
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -25,6 +27,21 @@ type icpNetwork struct {
 func icpNetworkOf(c ctl.LocalCluster) icpNetwork {
 	url := strings.Replace(strings.TrimSuffix(c.Dashboard, "/"), "//127.0.0.1:", "//localhost:", 1)
 	return icpNetwork{Name: "local", Mode: "connected", URL: url, RootKey: "fetch"}
+}
+
+// inICPProject reports whether the working directory or one above it has an icp.yaml. Other users have no use for it.
+func inICPProject() bool {
+	dir, err := os.Getwd()
+	for err == nil {
+		if _, err := os.Stat(filepath.Join(dir, "icp.yaml")); err == nil {
+			return true
+		}
+		if dir == filepath.Dir(dir) {
+			break
+		}
+		dir = filepath.Dir(dir)
+	}
+	return false
 }
 
 func (n icpNetwork) print(w io.Writer) {

@@ -240,7 +240,7 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	}
 	cli.Printf(w, "data %s%s\n", known.Data, note)
 	o.modules.print(w)
-	next := "cluster install NAME FILE.wasm"
+	next := "cluster install NAME PATH"
 	if len(o.modules.installed) > 0 {
 		next = "cluster call " + o.modules.installed[0].Name + " METHOD"
 	}
@@ -249,7 +249,7 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	if known.Faults {
 		fmt.Fprintln(w, "Break it: cluster fault kill nodes=leader --for 5s")
 	}
-	if len(o.modules.installed) == 0 { // with --module there is nothing to deploy
+	if len(o.modules.installed) == 0 && inICPProject() { // with --module there is nothing to deploy
 		icpNetworkOf(known).print(w)
 	}
 	return nil
