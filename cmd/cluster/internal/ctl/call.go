@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -29,6 +30,22 @@ The reply is printed as Candid, as text or in hexadecimal, whichever fits first.
 --hex and --candid override this detection.
 `
 
+func callArgs(c *cobra.Command, args []string) error { return cli.Arguments(2, 3)(c, splitTitle(args)) }
+
+// splitTitle converts NAME.METHOD [ARG], as verdicts print a method, to NAME METHOD [ARG]. A name may contain dots too,
+// so a second word counts as ARG only if it begins like Candid or a JSON array.
+func splitTitle(args []string) []string {
+	isArg := func(word string) bool { return strings.HasPrefix(word, "(") || strings.HasPrefix(word, "[") }
+	if len(args) != 1 && (len(args) != 2 || !isArg(args[1])) {
+		return args
+	}
+	dot := strings.LastIndex(args[0], ".")
+	if dot < 0 {
+		return args
+	}
+	return append([]string{args[0][:dot], args[0][dot+1:]}, args[1:]...)
+}
+
 func NewCallCommand() *cobra.Command {
 	var o ClientOptions
 	var a argOptions
@@ -44,8 +61,9 @@ even if it is retried.
   cluster call --node 127.0.0.1:8001 --hex kv put 6b3d76
   cluster call --node 127.0.0.1:8001 store set '("k", 5)'
   cluster call --node 127.0.0.1:8001 aaaaa-aa create_canister '(record {})'`,
-		Args: cli.Arguments(2, 3),
+		Args: callArgs,
 		RunE: func(c *cobra.Command, args []string) error {
+			args = splitTitle(args)
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
 				m, err := a.method(ctx, c, client, args)
 				if err != nil {
@@ -89,8 +107,9 @@ reflects every write acknowledged before it. With --stale, it reads the local st
 replica that responds.
 ` + callArguments + callExits,
 		Example: `  cluster query --node 127.0.0.1:8001 kv get colour`,
-		Args:    cli.Arguments(2, 3),
+		Args:    callArgs,
 		RunE: func(c *cobra.Command, args []string) error {
+			args = splitTitle(args)
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {
 				m, err := a.method(ctx, c, client, args)
 				if err != nil {
