@@ -20,6 +20,7 @@ describe('cluster up', () => {
   const status = async () => JSON.parse(await icp('canister status a --json'));
 
   before(async () => {
+    project(space, [], ''); // cluster up prints the entry only in a project
     const printed = await space.run('cluster', 'up', '--detach');
     icp = project(space, ['a', 'b', 'c', 'd'], printed.slice(printed.indexOf('networks:')));
     await icp('identity new owner --storage plaintext');

@@ -50,7 +50,7 @@ func whyNotJudged(s *application.Spec, modules []workload.Module) string {
 		return "The application was not judged: --no-properties turns that check off."
 	}
 	if slices.ContainsFunc(modules, func(m workload.Module) bool { return m.IsGoPackage() }) {
-		return "The application was not judged: it has no method named Invariant… or AtRest… that returns error or bool."
+		return "The application was not judged: it has no method Invariant… or AtRest… that returns error or bool."
 	}
 	return "The application was not judged: it has no Boolean query named invariant_* or at_rest_*."
 }

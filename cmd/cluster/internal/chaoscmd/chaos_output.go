@@ -59,7 +59,7 @@ func (t *chaosOutput) row(label, prose string) {
 	fmt.Fprintln(t.w, cli.Hang(t.w, label, oneLine(prose)))
 }
 
-// oneLine escapes the line breaks of a text that may quote a program, which could otherwise forge a line of the verdict.
+// oneLine escapes the line breaks of a text that may quote a program, which could otherwise forge a verdict.
 func oneLine(text string) string { return cli.Escape(text, "") }
 
 // quoted prepares a text that may quote a program for say. JSON keeps it as it is.

@@ -155,8 +155,8 @@ func (o *argOptions) notCandid(text, canister string) error {
 		return fmt.Errorf("--file %s is not Candid, which begins with a parenthesis: leave out --candid to send its "+
 			"bytes", o.file)
 	}
-	return fmt.Errorf("argument %q is not Candid, which canister %s expects: write it in parentheses, such as (%[1]q), "+
-		"or use --text", text, canister)
+	return fmt.Errorf("argument %q is not Candid, which canister %s expects: write it in parentheses, "+
+		"such as (%[1]q), or use --text", text, canister)
 }
 
 // noMethod returns the error for a method that the canister's interface lacks.

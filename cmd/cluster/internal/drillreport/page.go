@@ -38,5 +38,6 @@ func (r *Report) WritePage(w io.Writer) error {
 		}
 		sections = append(sections, s)
 	}
-	return page.Execute(&textfile.Writer{Raw: w}, map[string]any{"R": r, "Drills": sections, "Style": template.CSS(report.Style())})
+	return page.Execute(&textfile.Writer{Raw: w},
+		map[string]any{"R": r, "Drills": sections, "Style": template.CSS(report.Style())})
 }

@@ -44,7 +44,9 @@ func timelineFrom(path string) http.Handler {
 			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Header = "http", "localhost", http.Header{}
 		},
 		Transport: &http.Transport{
-			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return privatesocket.Dial(ctx, path) },
+			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+				return privatesocket.Dial(ctx, path)
+			},
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) {
 			http.Error(w, "the process of cluster up does not answer", http.StatusBadGateway)
