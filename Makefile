@@ -32,8 +32,8 @@ CHECK_JOBS += $(filter-out $(CHECK_JOBS),$(CONTAINED_JOBS) $(LONG_JOBS) $(RACE_J
 # The tests' heaps are small and short-lived: collecting less often and keeping freed pages saves CPU time.
 $(SHORT_JOBS) $(CHECK_JOBS) compile installs seeds platforms: export GOGC ?= 400
 $(SHORT_JOBS) $(LONG_JOBS) $(RACE_JOBS): export GODEBUG ?= madvdontneed=0
-# GOFLAGS also reaches the builds that tests start.
-$(SHORT_JOBS) $(LONG_JOBS) $(RACE_JOBS) $(CONTAINED_JOBS) installs: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) $(LINK))
+# With -trimpath, all checkouts share Go's build cache. GOFLAGS also reaches the builds that tests start.
+$(SHORT_JOBS) $(CHECK_JOBS) compile installs: export GOFLAGS := $(strip $(shell $(GO) env GOFLAGS) -trimpath $(LINK))
 
 # packages lists the directories of the packages that match the patterns $(1). The spec's directory is outside ./... .
 packages = $(patsubst $(shell $(GO) list -m)/%,./%,$(shell $(GO) list -e -find $(1)))

@@ -37,7 +37,7 @@ func TestStarters(t *testing.T) {
 			_, advice, _ := strings.Cut(out.String(), "\n\n")
 			advice, _, _ = strings.Cut(advice, "\n")
 			build := exec.CommandContext(t.Context(), "sh", "-c", advice)
-			build.Env = append(os.Environ(), "GOFLAGS=") // those of make test strip the names
+			build.Env = append(os.Environ(), "GOFLAGS=-trimpath") // those of make test strip the names
 			if said, err := build.CombinedOutput(); err != nil || bytes.Contains(said, []byte("warning")) {
 				t.Fatalf("%s: %v\n%s", advice, err, said)
 			}

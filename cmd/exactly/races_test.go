@@ -74,7 +74,7 @@ func TestRacesAreFoundInEveryKindOfBuild(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds programs and runs many seeds")
 	}
-	flags := []string{"-race", "-cover", "-gcflags=-N -l"}
+	flags := []string{"-race", "-cover", "-gcflags=-N -l", "-trimpath=false"} // the Makefile's GOFLAGS has -trimpath
 	if os.Getenv("LOCKSTEP_FLAKY") != "" {
 		flags = append(flags, "-buildmode=pie", "-trimpath")
 	}

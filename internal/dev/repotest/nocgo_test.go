@@ -24,7 +24,8 @@ func TestTheClusterNeedsNoCgo(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 			defer cancel()
 			command := exec.CommandContext(ctx, "go", strings.Fields(args)...)
-			command.Env = append(os.Environ(), "GOPROXY=off", "GOFLAGS=-mod=readonly '-ldflags=-s -w'", "CGO_ENABLED=0")
+			command.Env = append(os.Environ(), "GOPROXY=off", "CGO_ENABLED=0",
+				"GOFLAGS=-mod=readonly -trimpath '-ldflags=-s -w'")
 			if out, err := command.CombinedOutput(); err != nil {
 				t.Errorf("%s: %v\n%s", strings.Join(command.Args, " "), err, out)
 			}
