@@ -24,10 +24,14 @@ type remoteCaller struct {
 	// sequence mirrors the sequence number of the session's latest update, for the history.
 	sequence uint64
 	reason   string // text of the last response
+	reply    []byte
 }
 
 // Reason returns the explanation in the last response, or "".
 func (c *remoteCaller) Reason() string { return c.reason }
+
+// Reply returns the reply in the last response.
+func (c *remoteCaller) Reply() []byte { return c.reply }
 
 // Call sends a message and waits for its outcome.
 func (c *remoteCaller) Call(ctx context.Context, m workload.Message) (fsm.Status, error) {
@@ -46,6 +50,7 @@ func (c *remoteCaller) Call(ctx context.Context, m workload.Message) (fsm.Status
 	c.record.add(invoked)
 	response, err := c.send(ctx, m)
 	c.reason = response.Text
+	c.reply = response.Reply
 	returned := sender.ReturnedEvent(invoked.Class, &response)
 	if err != nil {
 		returned = sender.FailedEvent(err)

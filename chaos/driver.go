@@ -167,7 +167,7 @@ func (d *Driver) send(caller Caller, m workload.Message) fsm.Status {
 	began := time.Now()
 	status, err := caller.Call(d.call, m)
 	if err != nil {
-		d.book(m, endOf(err), err.Error())
+		d.book(m, endOf(err), err.Error(), nil)
 		d.failed(fmt.Errorf("%s.%s: %w", m.Canister, m.Method, err))
 		return 0
 	}
@@ -175,7 +175,11 @@ func (d *Driver) send(caller Caller, m workload.Message) fsm.Status {
 	if r, ok := caller.(reasoner); ok {
 		reason = r.Reason()
 	}
-	d.book(m, status.String(), reason)
+	var reply []byte
+	if r, ok := caller.(replier); ok {
+		reply = r.Reply()
+	}
+	d.book(m, status.String(), reason, reply)
 	took := int64(min(max(time.Since(began), latencyLeast), latencyMost))
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -197,10 +201,10 @@ func endOf(err error) string {
 	return endUnknown
 }
 
-func (d *Driver) book(m workload.Message, end, reason string) {
+func (d *Driver) book(m workload.Message, end, reason string, reply []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.ends.Add(check.CallCount{Method: m.Title(), Query: m.Query, Ended: end, Reason: reason})
+	d.ends.AddReply(check.CallCount{Method: m.Title(), Query: m.Query, Ended: end, Reason: reason}, reply)
 }
 
 // failed records an error and pauses.

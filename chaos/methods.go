@@ -11,6 +11,9 @@ import (
 // reasoner is a Caller that can explain the outcome of its last call.
 type reasoner interface{ Reason() string }
 
+// replier is a Caller that has the reply to its last call.
+type replier interface{ Reply() []byte }
+
 const (
 	endRefused = "refused"
 	endUnknown = "unknown"
@@ -35,7 +38,11 @@ func MethodTable(calls []check.CallCount) string {
 			method = ""
 		}
 		last = e.Title()
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", method, e.Ended, number(e.Calls), e.ShortReason())
+		reason := e.ShortReason()
+		if e.Errors > 0 {
+			reason = number(e.Errors) + " with an error: " + reason
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", method, e.Ended, number(e.Calls), reason)
 	}
 	table.Flush() // writes to memory
 	for line := range strings.Lines(text.String()) {

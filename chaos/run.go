@@ -31,6 +31,9 @@ type RunConfig struct {
 	// Messages returns a client's messages. Clients is the number of clients, at least 1.
 	Messages func(client int) workload.Messages
 	Clients  int
+	// Generated reports that the user has not named the calls of Messages. The run is then undecided if they all return
+	// errors.
+	Generated bool
 	// Duration is how long the clients run; 0 means until Rounds or Stop.
 	Duration time.Duration
 	// Rounds ends the run after this many rounds, but not before the first client call has ended; 0 means no limit. If

@@ -35,8 +35,12 @@ func (r *run) startOnce(ctx context.Context) error {
 		if r.record != nil { // of an earlier try
 			return r.record.add, nil
 		}
+		header := history.Header{Replicas: replicas, Program: r.Version, Canisters: r.canisters()}
+		if r.Generated {
+			header.Parameters = []history.Parameter{history.GeneratedCalls}
+		}
 		var err error
-		r.record, err = newRecord(history.Header{Replicas: replicas, Program: r.Version, Canisters: r.canisters()}, r.plan(replicas), r.Report)
+		r.record, err = newRecord(header, r.plan(replicas), r.Report)
 		if err == nil && r.Report != "" {
 			err = report.SaveInterfaces(r.Report, r.Modules)
 		}

@@ -56,7 +56,8 @@ type Evidence struct {
 	// Audits has the full memory audit of each replica. Run always sets it.
 	Audits []MemoryAudit
 
-	early string // why the run ended before reaching its goal, or ""
+	early     string // why the run ended before reaching its goal, or ""
+	generated bool   // RunConfig.Generated
 }
 
 // Verdict is the result of a run.
@@ -225,6 +226,8 @@ func doubts(v Verdict, e Evidence) []string {
 	} else if v.Traffic.Acknowledged() == 0 {
 		d = append(d, "no message was acknowledged")
 	} else if why := check.NothingDone(v.Traffic.Methods); why != "" {
+		d = append(d, why)
+	} else if why := check.OnlyErrors(v.Traffic.Methods); why != "" && e.generated {
 		d = append(d, why)
 	}
 	lame := false

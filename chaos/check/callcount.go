@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
+	"github.com/lockstep-raft/lockstep/internal/text/calltext"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -22,7 +24,10 @@ type CallCount struct {
 	// without a response it is "not-taken" if they certainly had no effect, and "unknown" otherwise.
 	Ended string `json:"ended"`
 	Calls uint64 `json:"calls"`
-	// Reason is the most common reason given, or "".
+	// Errors is the number of those calls that replied with an error: a Go method's error, or a Candid variant's case
+	// Err or Error.
+	Errors uint64 `json:"errors,omitempty"`
+	// Reason is the most common reason given, or "". If Errors is not 0, it is the most common error.
 	Reason string `json:"reason,omitempty"`
 }
 
@@ -39,12 +44,38 @@ type callEnd struct {
 }
 
 type callCount struct {
-	calls   uint64
-	reasons map[string]uint64 // calls per reason; nil if no call had one
+	calls, errors uint64
+	// unkept counts the retries whose session had not kept their long reply.
+	unkept              uint64
+	reasons, errorTexts tally
 }
 
-// Add counts one call described by c, ignoring c.Calls.
-func (counts CallCounts) Add(c CallCount) {
+// tally counts up to maxReasons different texts.
+type tally map[string]uint64
+
+func (t *tally) add(text string) {
+	if *t == nil {
+		*t = tally{}
+	}
+	if len(*t) < maxReasons || (*t)[text] > 0 {
+		(*t)[text]++
+	}
+}
+
+func (t tally) commonest() (most string) {
+	for _, text := range slices.Sorted(maps.Keys(t)) {
+		if t[text] > t[most] {
+			most = text
+		}
+	}
+	return most
+}
+
+// Add counts one call described by c, ignoring c.Calls and c.Errors.
+func (counts CallCounts) Add(c CallCount) { counts.AddReply(c, nil) }
+
+// AddReply is like Add, and also counts the call's reply if it is an error.
+func (counts CallCounts) AddReply(c CallCount, reply []byte) {
 	key := callEnd{c.Method, c.Query, c.Ended}
 	n := counts[key]
 	if n == nil {
@@ -52,14 +83,15 @@ func (counts CallCounts) Add(c CallCount) {
 		counts[key] = n
 	}
 	n.calls++
-	if c.Reason == "" {
-		return
-	}
-	if n.reasons == nil {
-		n.reasons = make(map[string]uint64)
-	}
-	if len(n.reasons) < maxReasons || n.reasons[c.Reason] > 0 {
-		n.reasons[c.Reason]++
+
+	if callresult.Of(c.Ended, reply, nil) == callresult.ErrorReply {
+		n.errors++
+		n.errorTexts.add(calltext.Error(reply))
+	} else if c.Reason != "" {
+		n.reasons.add(c.Reason)
+		if c.Ended == "replied" { // no other reply has a reason
+			n.unkept++
+		}
 	}
 }
 
@@ -67,11 +99,10 @@ func (counts CallCounts) Add(c CallCount) {
 func (counts CallCounts) List() []CallCount {
 	var out []CallCount
 	for key, n := range counts {
-		count := CallCount{Method: key.method, Query: key.query, Ended: key.ended, Calls: n.calls}
-		for _, reason := range slices.Sorted(maps.Keys(n.reasons)) {
-			if n.reasons[reason] > n.reasons[count.Reason] {
-				count.Reason = reason
-			}
+		count := CallCount{Method: key.method, Query: key.query, Ended: key.ended, Calls: n.calls, Errors: n.errors,
+			Reason: cmp.Or(n.errorTexts.commonest(), n.reasons.commonest())}
+		if n.errors > 0 && n.errors+n.unkept == n.calls { // a reply that was never seen is no evidence of a success
+			count.Errors = n.calls
 		}
 		out = append(out, count)
 	}
@@ -104,21 +135,31 @@ func (c CallCount) ShortReason() string {
 
 // carriedOut reports whether the canister executed the call without rejecting it or trapping.
 func (c CallCount) carriedOut() bool {
-	return c.Ended == "replied" || c.Ended == "no-reply" || c.Ended == "pending"
+	return callresult.Of(c.Ended, nil, nil) != callresult.Failed
 }
+
+// succeeded reports whether one of the calls was carried out, and did not reply with an error.
+func (c CallCount) succeeded() bool { return c.carriedOut() && (c.Errors == 0 || c.Errors < c.Calls) }
 
 func (c CallCount) unanswered() bool {
 	return c.Ended == notTaken || c.Ended == history.Unknown.String()
 }
 
-// NothingDone returns an explanation if updates were sent and none succeeded, and "" otherwise. The explanation names
-// the most common outcome. In a run without updates, the same test is applied to the queries.
-func NothingDone(calls []CallCount) string {
+// deciding returns a copy of the calls of which one must succeed: the updates, or in a run without any, the queries.
+func deciding(calls []CallCount) (what string, sent []CallCount) {
 	methods := slices.DeleteFunc(slices.Clone(calls), func(c CallCount) bool { return isLifecycle(c.Method) })
-	what, sent := "update", slices.DeleteFunc(slices.Clone(methods), func(c CallCount) bool { return c.Query })
-	if len(sent) == 0 {
-		what, sent = "query", methods
+	updates := slices.DeleteFunc(slices.Clone(methods), func(c CallCount) bool { return c.Query })
+	if len(updates) == 0 {
+		return "query", methods
 	}
+	return "update", updates
+}
+
+// NothingDone returns an explanation if updates were sent and none was carried out, and "" otherwise. The explanation
+// names the most common outcome. In a run without updates, the same test is applied to the queries. Replies with errors
+// are left to OnlyErrors.
+func NothingDone(calls []CallCount) string {
+	what, sent := deciding(calls)
 	if len(sent) == 0 || slices.ContainsFunc(sent, CallCount.carriedOut) {
 		return ""
 	}

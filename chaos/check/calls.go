@@ -51,7 +51,7 @@ func (c *callCounts) learn(e *history.Event) {
 			ended = e.Outcome.String()
 		}
 		count := CallCount{Method: call.method, Query: call.query, Ended: ended, Reason: reason}
-		c.counts.Add(count)
+		c.counts.AddReply(count, []byte(e.Data.Bytes))
 		if c.streaks[call] == nil {
 			c.streaks[call] = &streak{}
 		}

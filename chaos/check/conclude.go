@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -51,7 +52,7 @@ func (s *Suite) doubts(v *Verdict) (open []string) {
 			open = append(open, f.Checker+": "+f.Reason)
 		}
 	}
-	if why := NothingDone(v.Calls); why != "" {
+	if why := cmp.Or(NothingDone(v.Calls), s.onlyErrors(v.Calls)); why != "" {
 		open = append(open, why)
 	}
 	if s.early != "" && len(open) == 1 {
@@ -60,8 +61,11 @@ func (s *Suite) doubts(v *Verdict) (open []string) {
 	return open
 }
 
-// untested counts the findings that are Open because the run tested too little.
+// untested counts the doubts that are due to a run that tested too little.
 func (s *Suite) untested(v *Verdict) (n int) {
+	if s.onlyErrors(v.Calls) != "" { // another seed generates other arguments
+		n++
+	}
 	for i, r := range s.checkers {
 		c, isCommand := r.checker.(*command)
 		if v.Findings[i].State == Open && (r.name == faultsFired || isCommand && c.ended.Outcome == history.Unknown) {

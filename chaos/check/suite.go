@@ -109,6 +109,7 @@ func (s *Suite) Observe(e *history.Event) *Violation {
 	if e.Command || e.Kind == history.Executed && e.Op != 0 && e.Session == 0 {
 		return nil // recorded only for warnings, reports and for the user's own checker
 	}
+	s.counts.learn(e) // it needs the reply
 	defer s.reported.learn(e)
 	if e.Kind != history.Modeled && (e.Data != history.Value{} || e.Caller != "") {
 		s.bare = *e
@@ -164,7 +165,6 @@ func (s *Suite) learn(e *history.Event) {
 	s.pace.learn(e)
 	s.logs.learn(e)
 	s.calls.learn(e)
-	s.counts.learn(e)
 	s.before.add(e)
 }
 

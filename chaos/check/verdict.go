@@ -58,8 +58,9 @@ type Verdict struct {
 	// Outside is set if Judgement is based on an observation that is not in the history. Checking the history again
 	// then keeps that judgement, unless it finds a violation.
 	Outside bool `json:"outside,omitempty"`
-	// Untested is set if the run is Undecided only because it tested too little: no fault had an effect, or the user's
-	// command succeeded without enough answered calls under faults. Other runs of a Batch can make up for that.
+	// Untested is set if the run is Undecided only because it tested too little: no fault had an effect, all generated
+	// updates returned errors, or the user's command succeeded without enough answered calls under faults. Other runs
+	// of a Batch can make up for that.
 	Untested bool `json:"untested,omitempty"`
 	// Leading is the checker whose violation was found first; "" without one.
 	Leading string `json:"leading,omitempty"`

@@ -122,7 +122,7 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 	slices.Sort(all)
 	for _, c := range calls {
 		hint, found := limithint.Find(c.Reason, isLifecycle(c.Method))
-		if !found || c.failsOnPurpose() {
+		if !found || c.failsOnPurpose() || c.Errors > 0 {
 			continue
 		}
 		if hint.Limit == "Sessions" && s.restores.last.Kind != 0 { // a restore ends the sessions after its backup
@@ -141,7 +141,7 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 		}
 	}
 	// Built-in workloads have methods that fail on purpose. If nothing succeeded, the judgement says so.
-	if len(s.cfg.Header.Canisters) > 0 && NothingDone(calls) == "" {
+	if len(s.cfg.Header.Canisters) > 0 && NothingDone(calls) == "" && s.onlyErrors(calls) == "" {
 		all = append(all, NeverSucceeded(calls)...)
 	}
 	for _, warning := range NeverSucceeded(s.commandCounts.counts.List()) {
@@ -150,25 +150,29 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 	return all
 }
 
-// NeverSucceeded returns a warning for each method whose answered calls all failed or were refused. calls must be
-// sorted as by CallCounts.List.
+// NeverSucceeded returns a warning for each method whose answered calls all failed, were refused or replied with
+// an error. calls must be sorted as by CallCounts.List.
 func NeverSucceeded(calls []CallCount) (warnings []string) {
 	failures := map[string]uint64{} // by title
 	for _, c := range calls {
-		if c.failed() || c.Ended == "refused" {
+		if c.failed() || c.Ended == "refused" || c.Errors > 0 {
 			failures[c.Title()] += c.Calls
 		}
 	}
 	for _, c := range calls {
-		if c.carriedOut() || c.failsOnPurpose() {
+		if c.succeeded() || c.failsOnPurpose() {
 			delete(failures, c.Title())
 		}
 	}
 	for _, c := range calls {
 		if n := failures[c.Title()]; n > 0 && !c.unanswered() {
 			delete(failures, c.Title())
+			ended := c.Ended
+			if c.Errors > 0 {
+				ended = "returned an error"
+			}
 			warnings = append(warnings, fmt.Sprintf("%s never succeeded: %s, most often %s", c.Title(),
-				plural(n, "call", "calls"), history.AnswerText(c.Ended, c.ShortReason())))
+				plural(n, "call", "calls"), history.AnswerText(ended, c.ShortReason())))
 		}
 	}
 	return warnings

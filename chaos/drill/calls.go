@@ -1,15 +1,15 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/text/calltext"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -25,9 +25,8 @@ type calls struct {
 	since check.CallCounts
 	// exhausted are the methods that ran out of fuel. They are not called again, since each call may take seconds.
 	exhausted map[string]bool
-	// updated is set once an update has succeeded. lastErr describes the last Err reply before that.
+	// updated is set once an update has succeeded.
 	updated bool
-	lastErr string
 }
 
 func newCalls(load *workload.Load, seed uint64) (*calls, error) {
@@ -70,26 +69,16 @@ func (c *calls) count(m *workload.Message, response *node.Response, err error) (
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	count := check.CallCount{Method: m.Title(), Query: m.Query, Ended: ended, Reason: reason}
-	if c.counts.Add(count); c.since != nil && err == nil {
-		c.since.Add(count)
+	if c.counts.AddReply(count, response.Reply); c.since != nil && err == nil {
+		c.since.AddReply(count, response.Reply)
 	}
 	if err == nil && response.Status == fsm.StatusOutOfFuel {
 		c.exhausted[m.Title()] = true
 	}
-	if err == nil && !m.Query && m.Change == 0 && !c.updated {
-		c.noteUpdate(m, response)
+	if !m.Query && m.Change == 0 && !c.updated {
+		c.updated = callresult.Of(ended, response.Reply, nil) == callresult.Succeeded
 	}
 	return ended, reason
-}
-
-// noteUpdate records whether an update succeeded. A reply with an Err variant, as from a Go method that returns an
-// error, is no success. The caller must hold mu.
-func (c *calls) noteUpdate(m *workload.Message, response *node.Response) {
-	if parts, err := candid.Parts(nil, response.Reply); err == nil && calltext.IsErr(response.Reply, parts) {
-		c.lastErr = fmt.Sprintf("%s returned the error %s", m.Title(), calltext.Reply(m.Method, response.Reply, nil))
-		return
-	}
-	c.updated = response.Status == fsm.StatusReplied || response.Status == fsm.StatusNoReply
 }
 
 // anyUpdated reports whether an update has succeeded.
@@ -99,14 +88,16 @@ func (c *calls) anyUpdated() bool {
 	return c.updated
 }
 
-// nothingDone is like check.NothingDone, but also counts replies with an Err variant as failures.
+// nothingDone returns an explanation if no update has succeeded, and "" otherwise.
 func (c *calls) nothingDone() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.updated && c.lastErr != "" {
-		return "no update succeeded, and " + c.lastErr
-	}
-	return check.NothingDone(c.counts.List())
+	return noSuccess(c.counts.List())
+}
+
+// noSuccess counts errors even for calls that the user has named: a drill needs a state to recover.
+func noSuccess(calls []check.CallCount) string {
+	return cmp.Or(check.OnlyErrors(calls), check.NothingDone(calls))
 }
 
 // noteDisaster starts counting the messages after the disaster.
@@ -124,7 +115,7 @@ func (c *calls) warnings() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := check.NeverSucceeded(c.counts.List())
-	if why := check.NothingDone(c.since.List()); why != "" {
+	if why := noSuccess(c.since.List()); why != "" {
 		all = append(all, "after the disaster, "+why)
 	}
 	return all

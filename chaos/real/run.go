@@ -163,6 +163,9 @@ func (r *run) prepare() error {
 	header := history.Header{Replicas: len(r.plan.Replicas), Seed: r.plan.Seed, Plan: history.DigestOf([]byte(r.plan.String())),
 		Layer: "real", Program: r.Version, Canisters: r.Load.Canisters(), MayStall: budget.MayStall, MayLose: budget.MayLose, Excused: budget.Excused,
 		Rerun: r.Rerun, Shrink: r.Shrink, Parameters: parameters(r.plan)}
+	if r.Load != nil && r.Load.Generated {
+		header.Parameters = append(header.Parameters, history.GeneratedCalls)
+	}
 	if r.Command != nil {
 		header.Command = cmp.Or(r.Command.Title, strings.Join(r.Command.Args, " "))
 	}

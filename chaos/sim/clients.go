@@ -264,7 +264,7 @@ func (cl *client) recordReturn(op uint64, to int, a node.Answer, err error) {
 	case err == nil:
 		e.Index, e.Round, e.Ran, e.Root = a.Index, uint64(a.Round), ranIn(&a.Result), a.Root
 		e.Digest, e.Text = digestOf(&a.Result), history.AnswerText(a.Status.String(), a.Text)
-		e.Data = history.ValueOf(a.Reply)
+		e.Data = sender.ReplyValue(a.Reply)
 	case isRefused(err):
 		e.Outcome, e.Text = history.Refused, err.Error()
 	default:

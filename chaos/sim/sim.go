@@ -232,9 +232,13 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 // headerOf returns the history header for runs of a plan with the given load.
 func headerOf(p *plan.Plan, load *workload.Load) history.Header {
 	budget := p.Budget()
-	return history.Header{Replicas: len(p.Replicas), Seed: p.Seed, Plan: history.DigestOf([]byte(p.String())), Layer: "sim",
+	h := history.Header{Replicas: len(p.Replicas), Seed: p.Seed, Plan: history.DigestOf([]byte(p.String())), Layer: "sim",
 		Canisters: load.Canisters(),
 		MayStall:  budget.MayStall, MayLose: budget.MayLose, Excused: budget.Excused}
+	if load != nil && load.Generated {
+		h.Parameters = []history.Parameter{history.GeneratedCalls}
+	}
+	return h
 }
 
 func (c *cluster) openRecorder() error {

@@ -14,6 +14,8 @@ type Load struct {
 	Name    string
 	Text    []byte
 	Modules []Module
+	// Generated reports that Draw has chosen the methods, not the user.
+	Generated bool `json:",omitempty"`
 	// State is the state that the run starts from; nil is the empty state.
 	State *State `json:",omitempty"`
 	// OutcallAnswers is node.Config.OutcallAnswers in a simulation.
@@ -82,7 +84,7 @@ const generatedMessages = 500
 // Draw generates a load of calls, chosen by weight in an order determined by the seed. Without calls it uses every
 // exported method, as Probe does.
 func Draw(name string, modules []Module, calls []Call, seed uint64) (*Load, error) {
-	l := &Load{Name: name, Modules: modules}
+	l := &Load{Name: name, Modules: modules, Generated: len(calls) == 0}
 	next, err := drawer(modules, calls, seed)
 	if err != nil {
 		return nil, err

@@ -111,6 +111,7 @@ func (a *App) probe(c *chaos.RunConfig) error {
 	if err != nil {
 		return err
 	}
+	c.Generated = true
 	seed := c.Seed
 	c.Modules, c.Messages = modules, func(client int) workload.Messages {
 		p, _ := workload.Probe(modules, seed, client) // it has succeeded for client 0

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/text/calltext"
 )
 
@@ -71,7 +72,7 @@ func (l errorTallies) mostCommon(m *method, d *candid.Description) (common []Err
 		text := e.first.Status.String() + ": " + e.first.Text
 		if e.first.Status == fsm.StatusReplied {
 			text = "replied: "
-			if parts, err := candid.Parts(nil, e.first.Reply); err == nil && calltext.IsErr(e.first.Reply, parts) {
+			if callresult.Of(e.first.Status.String(), e.first.Reply, nil) == callresult.ErrorReply {
 				text = "Err: "
 			}
 			text += calltext.Reply(m.name, e.first.Reply, d)

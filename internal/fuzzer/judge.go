@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 )
 
 // key identifies a failure: two failures with the same key count as the same bug. Shrinking preserves the key.
@@ -224,7 +225,8 @@ func (r *runner) observe(x *fsm.Execution, from *flight) {
 	}
 	c := &r.canisters[i]
 	if release := r.releaseOf(c); from.key.From != 0 && o.Status == canister.Replied && release != nil {
-		if m := release.byName[x.Method]; m != nil {
+		m := release.byName[x.Method]
+		if m != nil && callresult.Of(fsm.StatusReplied.String(), o.Reply, nil) == callresult.Succeeded {
 			r.stats.centers[m.center].Served++
 		}
 	}

@@ -6,8 +6,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
-	"github.com/lockstep-raft/lockstep/internal/text/calltext"
 )
 
 // Counts holds the outcomes of the calls of a method, the checks of a property or the upgrades of a canister.
@@ -16,7 +16,7 @@ type Counts struct {
 	// not trap, and did not reply with an Err variant or another refusal (see refusals).
 	Calls     uint64 `json:"calls"`
 	Succeeded uint64 `json:"succeeded"`
-	// Served is the number of times that the method replied to a call from another canister.
+	// Served is the number of times that the method replied to a call from another canister without an error.
 	Served uint64 `json:"served,omitempty"`
 	// Unknown is the number of checks of a property that got no answer.
 	Unknown uint64 `json:"unknown,omitempty"`
@@ -142,10 +142,10 @@ func (s *stats) answered(center int, r *fsm.Result) {
 		}
 	}
 	why := "replied with Err"
-	switch {
-	case r.Status != fsm.StatusReplied && r.Status != fsm.StatusNoReply:
+	switch class := callresult.Of(r.Status.String(), r.Reply, s.parts); {
+	case class == callresult.Failed:
 		why = r.Status.String() + ": " + r.Text
-	case calltext.IsErr(r.Reply, s.parts):
+	case class == callresult.ErrorReply:
 	case s.refusals.match(center, r.Reply, s.parts):
 		why = "replied with a refusal"
 		c.declined++

@@ -6,6 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -14,7 +15,7 @@ import (
 // ReturnedEvent returns the Returned event of a call that has a result. The caller sets Op.
 func ReturnedEvent(class history.Class, r *node.Response) history.Event {
 	e := history.Event{Kind: history.Returned, Outcome: history.OK, Text: history.AnswerText(r.Status.String(), r.Text),
-		Round: r.Round, Index: r.Index, Data: history.ValueOf(r.Reply)}
+		Round: r.Round, Index: r.Index, Data: ReplyValue(r.Reply)}
 	if root, err := pagetrie.ParseHash(r.Root); err == nil {
 		e.Root = root
 	}
@@ -23,6 +24,16 @@ func ReturnedEvent(class history.Class, r *node.Response) history.Event {
 		e.Ran = r.Round
 	}
 	return e
+}
+
+// ReplyValue returns the Data of a Returned event. Of a long error it keeps as much as it can, since the usual prefix
+// may end within the type table, and the checks must see that it is an error.
+func ReplyValue(reply []byte) history.Value {
+	v := history.ValueOf(reply)
+	if v.Size != 0 && callresult.Of(fsm.StatusReplied.String(), reply, nil) == callresult.ErrorReply {
+		v.Bytes = string(reply[:history.MaxValue])
+	}
+	return v
 }
 
 // Digest returns the digest of a result, or 0 if the reply's bytes are unknown. That happens when a message with a long

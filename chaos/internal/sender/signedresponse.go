@@ -50,5 +50,5 @@ func CertifiedEvent(certified []byte, id envelope.Hash) (history.Event, bool) {
 
 func answerEvent(status fsm.Status, text string, reply []byte) history.Event {
 	return history.Event{Kind: history.Returned, Outcome: history.OK, Text: history.AnswerText(status.String(), text),
-		Data: history.ValueOf(reply)}
+		Data: ReplyValue(reply)}
 }

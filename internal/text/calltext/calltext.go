@@ -2,6 +2,7 @@ package calltext
 
 import (
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -54,19 +55,18 @@ func Reply(method string, reply []byte, d *candid.Description) string {
 	return p.String()
 }
 
-var errCases = [...]uint32{candid.Hash("Err"), candid.Hash("err")}
-
-// IsErr reports whether a reply is a Candid variant whose tag is Err or err. parts are the reply's candid.Parts.
-func IsErr(reply []byte, parts []candid.Part) bool {
-	if len(parts) == 0 {
-		return false
+// Error formats a reply that is an error, without an interface. The reply may be cut.
+func Error(reply []byte) string {
+	parts, err := candid.Parts(nil, reply)
+	switch {
+	case err == nil:
+		return Reply("", reply, nil)
+	case len(parts) < 2 || parts[1].Type.Kind != candid.Text:
+		return "error"
 	}
-	p := parts[0]
-	if p.Type.Kind != candid.Variant || int(reply[p.Start]) >= min(len(p.Type.Fields), 0x80) {
-		return false
-	}
-	id := p.Type.Fields[reply[p.Start]].ID
-	return id == errCases[0] || id == errCases[1]
+	text := reply[parts[1].Start:]
+	end := slices.IndexFunc(text, func(b byte) bool { return b < 0x80 }) // of the text's length
+	return Plain(string(text[end+1:]))
 }
 
 // Plain formats a text without quotes, unless it is empty, has space at an end or has characters that need escapes.

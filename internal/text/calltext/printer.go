@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 )
 
 // maxItems bounds the length of a vec that is decoded.
@@ -50,14 +51,14 @@ func (p *printer) result(r candid.Raw, t *candid.Type) {
 		return
 	}
 	f, v := p.variantCase(r, t.Resolved())
-	switch kind := f.Type.Resolved().Kind; f.ID {
-	case candid.Hash("Ok"), candid.Hash("ok"):
+	switch kind := f.Type.Resolved().Kind; {
+	case f.ID == candid.Hash("Ok"), f.ID == candid.Hash("ok"):
 		if kind == candid.Null {
 			p.WriteString("ok")
 		} else {
 			p.value(v, f.Type)
 		}
-	case candid.Hash("Err"), candid.Hash("err"):
+	case callresult.IsErrorCase(f.ID):
 		switch kind {
 		case candid.Text:
 			p.WriteString(Plain(cmp.Or(must(p, v.Text), "error")))
