@@ -127,5 +127,11 @@ func (s *Suite) agreed(v *Verdict) string {
 	if n := s.truth.Newest() - v.Totals.Rounds; n > 0 {
 		text += "; " + plural(n, "later round was", "later rounds were") + " still under way"
 	}
-	return text + "." + NoneReplied(v.Calls)
+	text += "." + NoneReplied(v.Calls)
+	for _, f := range v.Findings {
+		if strings.HasPrefix(f.Reason, skippedPrefix) {
+			text += " " + f.Reason + "."
+		}
+	}
+	return text
 }

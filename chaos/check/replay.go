@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -36,6 +38,9 @@ type Replayed struct {
 	// Err, if not nil, is why the starting state could not be restored, or could not run the round after Round. It is
 	// a violation.
 	Err error
+	// Skipped, if not "", names a step that the replay has left out, and why. The verdict lists it. The value then
+	// stands for no round.
+	Skipped string
 }
 
 // Result is the outcome of one message in a replayed round.
@@ -76,10 +81,15 @@ func (m mismatch) Error() string { return m.Sentence }
 // run runs the replays.
 func (c *replayed) run(ctx context.Context) Finding {
 	f := c.finish()
+	var skipped []string
 	for _, r := range c.suite.cfg.Replays {
 		f.State, f.Reason, f.Outside = Held, "", true
 		before := f.Checked
 		err := r.Run(ctx, func(got Replayed) error {
+			if got.Skipped != "" {
+				skipped = append(skipped, got.Skipped)
+				return nil
+			}
 			f.Checked++
 			if v := c.compare(cmp.Or(got.From, r.Name), &got); v != nil {
 				return mismatch{v}
@@ -100,8 +110,14 @@ func (c *replayed) run(ctx context.Context) Finding {
 			return f
 		}
 	}
+	if len(skipped) > 0 {
+		f.Reason = skippedPrefix + strings.Join(slices.Compact(skipped), "; ")
+	}
 	return f
 }
+
+// skippedPrefix begins the Reason of a finding that has held although steps were left out.
+const skippedPrefix = "Not run: "
 
 func (c *replayed) compare(name string, got *Replayed) *Violation {
 	if got.Err != nil {

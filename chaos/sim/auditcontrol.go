@@ -3,8 +3,10 @@
 package sim
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -66,32 +68,60 @@ func (a *auditControl) largest() (largest trackedMemory, total memstore.PageCoun
 	return largest, total
 }
 
-// run changes the last page of the largest memory, and applies empty rounds from the given index until the audit stops
-// the machine. It returns an error if two passes of the audit miss the change. It gives up if a canister runs, which
-// may commit or undo the change.
-func (a *auditControl) run(machine raft.FSM, index uint64, canisters int) error {
+// run changes the last page of the largest memory, and applies empty rounds until the audit stops the machine. applying
+// is the machine, or a wrapper of it. The error wraps errAuditMissed if the audit has failed the control, and any other
+// error means that the control could not run. skipped is the reason why it does not apply, or "".
+func (a *auditControl) run(machine Machine, applying raft.FSM) (skipped string, err error) {
 	m, total := a.largest()
-	if m.Memory == nil || total > maxControlPages {
-		return nil
+	switch {
+	case runtime.GOOS != "linux":
+		return "it needs Linux", nil
+	case m.Memory == nil:
+		return "no canister has a live memory", nil
+	case total > maxControlPages:
+		return "the canisters have more than 128 MiB of memory", nil
 	}
+
 	page, messages := memstore.PageIndex(m.Version().Size-1), m.Stats().Messages
 	empty, err := (&fsm.Round{}).Encode()
-	if err != nil || flipByte(m.base+uintptr(page)*memstore.PageSize) != nil {
-		return nil
+	if err != nil {
+		return "", err
 	}
+	if err := flipByte(m.base + uintptr(page)*memstore.PageSize); err != nil {
+		return "", err
+	}
+
 	// Each canister may waste part of a slice, and the audit may be a slice ahead of its budget.
-	rounds := 2 * (int(total) + (canisters+1)*memstore.AuditSlice) / memstore.AuditRoundPages
+	last := machine.Status()
+	rounds := 2 * (int(total) + (len(last.Canisters)+1)*memstore.AuditSlice) / memstore.AuditRoundPages
 	for i := range rounds {
-		result, ok := machine.Apply(&raft.Log{Index: index + uint64(i), Data: empty}).(*fsm.RoundResult)
-		if !ok || result.Fuel > 0 || m.Stats().Messages != messages {
-			return nil
+		result, applied := applying.Apply(&raft.Log{Index: last.Index + 1 + uint64(i), Data: empty}).(*fsm.RoundResult)
+		if stopped := machine.Stopped(); stopped != nil || !applied {
+			return "", judgeStop(stopped, page)
+		}
+		if result.Fuel > 0 || m.Stats().Messages != messages { // it may have committed or undone the change
+			return "a canister runs in empty rounds", nil
 		}
 	}
 	if !m.isAttached() {
-		return nil
+		return "", errors.New("the changed memory was closed")
 	}
-	return fmt.Errorf("page %d of a memory was changed behind the tracker, and the memory audit has missed it "+
-		"for %d rounds", page, rounds)
+	return "", fmt.Errorf("page %d of a memory was changed behind the tracker, and %w for %d rounds", page,
+		errAuditMissed, rounds)
+}
+
+// judgeStop returns nil if the machine has stopped because the audit has found the changed page.
+func judgeStop(stopped error, changed memstore.PageIndex) error {
+	found, byAudit := errors.AsType[*fsm.AuditError](stopped)
+	switch {
+	case stopped == nil:
+		return errors.New("an empty round was not applied")
+	case !byAudit:
+		return stopped
+	case uint64(found.Page) != uint64(changed):
+		return fmt.Errorf("page %d was changed behind the tracker, and %w: %v", changed, errAuditMissed, stopped)
+	}
+	return nil
 }
 
 // flipByte inverts a byte of this process's memory. It fails on a host without /proc.

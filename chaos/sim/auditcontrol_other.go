@@ -11,4 +11,6 @@ import (
 // auditControl does nothing: without cgo there are no live memories to audit.
 type auditControl struct{ memstore.Tracking }
 
-func (*auditControl) run(raft.FSM, uint64, int) error { return nil }
+func (*auditControl) run(Machine, raft.FSM) (skipped string, err error) {
+	return "this build has no engine", nil
+}

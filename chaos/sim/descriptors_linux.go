@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"os"
 	"syscall"
 )
@@ -9,15 +10,19 @@ import (
 // reads them instead, and a restore then copies their pages.
 const scarceDescriptors = 512
 
-// limitDescriptors lowers the process's limit on open files until restore is called. It does nothing if the limit
-// cannot be lowered, or if that would leave less than half of it unused.
-func limitDescriptors() (restore func()) {
+// limitDescriptors lowers the process's limit on open files until restore is called. It fails if the limit cannot be
+// lowered, or if that would leave less than half of it unused.
+func limitDescriptors() (restore func(), err error) {
 	var old syscall.Rlimit
 	open, err := os.ReadDir("/proc/self/fd")
-	if err != nil || len(open) > scarceDescriptors/2 || syscall.Getrlimit(syscall.RLIMIT_NOFILE, &old) != nil {
-		return func() {}
+	if err = errors.Join(err, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &old)); err != nil {
+		return nil, err
 	}
-	// A failure of either call changes only how checkpoints are read.
-	_ = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: min(old.Cur, scarceDescriptors), Max: old.Max})
-	return func() { _ = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &old) }
+	if len(open) > scarceDescriptors/2 {
+		return nil, errors.New("too many files are open already")
+	}
+
+	err = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: min(old.Cur, scarceDescriptors), Max: old.Max})
+	// A failure to restore the limit changes only how later checkpoints are read.
+	return func() { _ = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &old) }, err
 }

@@ -8,7 +8,10 @@ import (
 
 func TestDescriptorsAreScarceUntilRestored(t *testing.T) {
 	before := hostlimit.OpenFiles()
-	restore := limitDescriptors()
+	restore, err := limitDescriptors()
+	if err != nil {
+		t.Fatal(err)
+	}
 	during := hostlimit.OpenFiles()
 	restore()
 	if after := hostlimit.OpenFiles(); during > scarceDescriptors || after != before {

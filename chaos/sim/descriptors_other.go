@@ -2,4 +2,6 @@
 
 package sim
 
-func limitDescriptors() (restore func()) { return func() {} }
+import "errors"
+
+func limitDescriptors() (restore func(), err error) { return nil, errors.New("it needs Linux") }

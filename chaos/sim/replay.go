@@ -95,12 +95,31 @@ func (c *cluster) replay(ctx context.Context, from *snapshot.Checkpoint, t memst
 			return err
 		}
 	}
-	if t != memstore.TrackerCompare { // the others protect or replace pages between messages
+	if t != c.referenceTracker() { // only the first replay has the control
 		return nil
 	}
-	last := machine.Status()
-	if err := control.run(applying, last.Index+1, len(last.Canisters)); err != nil {
-		return visit(check.Replayed{Round: uint64(last.Round), Err: err})
+	return control.judge(machine, applying, visit)
+}
+
+var errAuditMissed = errors.New("the memory audit has missed it")
+
+// judge runs the control, and reports a skip or a violation to visit. Its own error leaves the run undecided.
+func (a *auditControl) judge(machine Machine, applying raft.FSM, visit func(check.Replayed) error) (err error) {
+	round := uint64(machine.Status().Round)
+
+	// The other trackers protect or replace pages between messages.
+	skipped := "the run starts from more than 32 MiB of memory"
+	if a.Tracking == memstore.TrackerCompare {
+		skipped, err = a.run(machine, applying)
+	}
+
+	switch {
+	case errors.Is(err, errAuditMissed):
+		return visit(check.Replayed{Round: round, Err: err})
+	case err != nil:
+		return fmt.Errorf("the control of the memory audit could not run: %w", err)
+	case skipped != "":
+		return visit(check.Replayed{Skipped: "the control of the memory audit, since " + skipped})
 	}
 	return nil
 }

@@ -79,16 +79,25 @@ func (c *cluster) replaySamples(ctx context.Context, visit func(check.Replayed) 
 	taken := c.samples.taken
 	c.samples.mu.Unlock()
 	for i, s := range taken {
-		restore := func() {}
+		replay := c.replaySample
 		if i%scarceEvery == 1 {
-			restore = limitDescriptors()
+			replay = c.replayWithFewFiles
 		}
-		err := c.replaySample(ctx, s, visit)
-		if restore(); err != nil {
+		if err := replay(ctx, s, visit); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// replayWithFewFiles is like replaySample, with a low limit on open files if the process can have one.
+func (c *cluster) replayWithFewFiles(ctx context.Context, s sample, visit func(check.Replayed) error) error {
+	if restore, err := limitDescriptors(); err == nil {
+		defer restore()
+	} else if err := visit(check.Replayed{Skipped: "a restore with few open files: " + err.Error()}); err != nil {
+		return err
+	}
+	return c.replaySample(ctx, s, visit)
 }
 
 var errSampleDone = errors.New("enough rounds have run on this sample")
