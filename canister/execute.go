@@ -75,6 +75,7 @@ func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 	if x.Env.MaxFuel != 0 {
 		x.Fuel = min(x.Fuel, x.Env.MaxFuel)
 	}
+	ahead := in.ahead(x.Env.Time)
 	in.host.Start(x, in.certified)
 	end, err := in.path.call(f, t.args, x.Fuel)
 	in.host.FlushLog()
@@ -86,9 +87,12 @@ func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 	}
 	spent := x.Fuel - end.left
 	if end.kind == callReturned {
-		return in.returned(spent, x), nil
+		out := in.returned(spent, x)
+		out.Ahead = ahead
+		return out, nil
 	}
 	out, err := in.cutShort(end, spent, x.Fuel)
+	out.Ahead = ahead
 	if out.Status == Trapped {
 		out.Text = in.explainTrap(out.Text)
 	}

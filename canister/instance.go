@@ -266,5 +266,13 @@ func (in *instance) Clock() int64 {
 	return in.timer.Get(in.store).I64()
 }
 
+// ahead returns by how many nanoseconds sleeps have set the canister's clock ahead of now.
+func (in *instance) ahead(now int64) int64 {
+	if clock := in.Clock(); clock != 0 && clock > now {
+		return clock - now
+	}
+	return 0
+}
+
 // SetClock sets the canister's clock.
 func (in *instance) SetClock(t int64) error { return in.timer.Set(in.store, wasmtime.ValI64(t)) }

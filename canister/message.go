@@ -58,6 +58,8 @@ type Outcome struct {
 	RejectCode uint32 // 0 if Replied or if there is no caller, 4 if Rejected, else 5
 	Text       string // the reason, unless Replied; valid UTF-8 of bounded length
 	Fuel       uint64 // the fuel used
+	// Ahead is by how many nanoseconds earlier sleeps had set the canister's clock ahead of Env.Time at the start.
+	Ahead int64
 
 	Calls    []Call  // outgoing calls, in order; none unless the changes are kept
 	Timer    *uint64 // the global timer's new due time in nanoseconds since 1970, 0 for never; nil if not set

@@ -181,8 +181,8 @@ func (j *journal) applied(r simtest.Round) {
 		if !first {
 			continue
 		}
-		e := &entry{position: at, time: r.Result.Time, sender: sender, program: p, method: m.Method, arg: m.Arg,
-			caller: m.Caller, result: *result, slot: i, session: m.Session, sequence: m.Sequence}
+		e := &entry{position: at, time: r.Result.Time + result.Ahead, sender: sender, program: p, method: m.Method,
+			arg: m.Arg, caller: m.Caller, result: *result, slot: i, session: m.Session, sequence: m.Sequence}
 		for _, v := range p.Versions {
 			if e.upgrade == nil && bytes.Equal(v.Module.Wasm, m.Module) {
 				e.upgrade = v
@@ -196,7 +196,7 @@ func (j *journal) applied(r simtest.Round) {
 		if began := j.pending[done.Ref]; began != nil {
 			delete(j.pending, done.Ref)
 			e := *began
-			e.position, e.time, e.result = at, r.Result.Time, done.Result
+			e.position, e.time, e.result = at, r.Result.Time+done.Result.Ahead, done.Result
 			j.add(&e)
 		}
 	}
@@ -210,7 +210,7 @@ func (j *journal) queried(r *request, a *node.Answer, sender string, stale bool)
 	if j == nil || !ran(a.Status) {
 		return nil
 	}
-	e := &entry{position: position{round: a.Round, read: a.Time}, time: a.Time, sender: sender,
+	e := &entry{position: position{round: a.Round, read: a.Time}, time: a.Time + a.Ahead, sender: sender,
 		program: r.method.program,
 		method:  r.method.name, arg: r.message.Arg, caller: r.message.Caller, result: a.Result, hidden: stale}
 	if stale {

@@ -12,7 +12,8 @@ import (
 
 // Call describes the call that a model judges. A model's method gets it if it declares it as its first parameter.
 type Call struct {
-	// Time is the time that the program saw. A model must use it in place of time.Now.
+	// Time is the time that the program saw when the call began, which its earlier sleeps may have set ahead. A model
+	// must use it in place of time.Now.
 	Time time.Time
 	// Program is the name of the program that was called, and Caller the client's Caller.
 	Program, Caller string

@@ -74,7 +74,7 @@ func catchUnreadable[T any](do func(T) error, item T) (err error) {
 
 // resultOf turns a canister's outcome into the message's result.
 func resultOf(o canister.Outcome, round RoundNumber) Result {
-	result := Result{Reply: o.Reply, RejectCode: o.RejectCode, Text: o.Text, Fuel: o.Fuel, Round: round}
+	result := Result{Reply: o.Reply, RejectCode: o.RejectCode, Text: o.Text, Fuel: o.Fuel, Round: round, Ahead: o.Ahead}
 	switch o.Status {
 	case canister.Replied:
 		result.Status = StatusReplied

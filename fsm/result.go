@@ -78,6 +78,9 @@ type Result struct {
 	Round RoundNumber
 	// Ref names the message while it is pending; zero otherwise.
 	Ref Ref
+	// Ahead is by how many nanoseconds the canister's clock was ahead of the round's time, after sleeps, when the
+	// answering execution began. It is not stored, so it is meaningless for a duplicate.
+	Ahead int64 `cbor:"-" json:"-"`
 }
 
 // RoundResult is the result of applying one round.

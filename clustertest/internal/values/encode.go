@@ -20,8 +20,10 @@ type encoder struct {
 	names Names
 	// whole refuses a struct that lacks an optional field of its record.
 	whole bool
-	out   []byte
-	depth int
+	// oneNaN writes all NaNs alike. Their bits depend on the processor and on the operation that made them.
+	oneNaN bool
+	out    []byte
+	depth  int
 }
 
 func (e *encoder) value(v reflect.Value, t *candid.Type) error {
@@ -82,9 +84,9 @@ func (e *encoder) scalar(v reflect.Value, t *candid.Type) error {
 	case t.Kind.IsInteger():
 		return e.integer(v, t)
 	case t.Kind == candid.Float32 && (v.CanFloat() || v.CanInt()):
-		e.out = binary.LittleEndian.AppendUint32(e.out, math.Float32bits(float32(float(v))))
+		e.out = binary.LittleEndian.AppendUint32(e.out, math.Float32bits(float32(e.float(v))))
 	case t.Kind == candid.Float64 && (v.CanFloat() || v.CanInt()):
-		e.out = binary.LittleEndian.AppendUint64(e.out, math.Float64bits(float(v)))
+		e.out = binary.LittleEndian.AppendUint64(e.out, math.Float64bits(e.float(v)))
 	case t.Kind == candid.Text && k == reflect.String:
 		return e.text([]byte(v.String()), nil)
 	case t.Kind == candid.Text && reflect.PointerTo(v.Type()).Implements(textType) && v.CanInterface():
@@ -103,9 +105,12 @@ func (e *encoder) scalar(v reflect.Value, t *candid.Type) error {
 }
 
 // float accepts integers too, since an untyped constant such as 2 arrives as an int.
-func float(v reflect.Value) float64 {
-	if v.CanInt() {
+func (e *encoder) float(v reflect.Value) float64 {
+	switch {
+	case v.CanInt():
 		return float64(v.Int())
+	case e.oneNaN && math.IsNaN(v.Float()):
+		return math.NaN()
 	}
 	return v.Float()
 }

@@ -170,7 +170,7 @@ func (s *Signature) encodeResults(results []reflect.Value) ([]byte, error) {
 		return encodeRaw(results)
 	}
 	types, _, err := s.resultTypes(len(results))
-	e := encoder{names: s.names, whole: true}
+	e := encoder{names: s.names, whole: true, oneNaN: true}
 	for i := 0; err == nil && i < len(types); i++ {
 		if err = e.value(results[i], types[i]); err != nil {
 			err = fmt.Errorf("result %d: %w", i+1, err)
@@ -180,7 +180,8 @@ func (s *Signature) encodeResults(results []reflect.Value) ([]byte, error) {
 }
 
 // Matches reports whether a reply without an error has the given results. As in a message, a nil slice equals an empty
-// one, and times are equal if they are the same instant. It is an error if the results cannot express all of the reply.
+// one, and times are equal if they are the same instant. All NaNs are equal. It is an error if the results cannot
+// express all of the reply.
 func (s *Signature) Matches(reply []byte, results []reflect.Value) (bool, error) {
 	want, err := s.encodeResults(results)
 	if err != nil || s.method == nil {

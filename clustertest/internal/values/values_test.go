@@ -2,6 +2,7 @@ package values
 
 import (
 	"encoding/json"
+	"math"
 	"math/big"
 	"net/netip"
 	"reflect"
@@ -155,5 +156,17 @@ func TestMatchesTakesLooseTypes(t *testing.T) {
 	results := reflect.ValueOf([]any{1, 2})
 	if same, err := s.Matches(encoded(t, s, "(1, opt 2)"), []reflect.Value{results.Index(0), results.Index(1)}); !same {
 		t.Errorf("no match: %v", err)
+	}
+}
+
+func TestAllNaNsMatch(t *testing.T) {
+	s := signature(t, "", "float64, vec float32")
+	reply := append(candid.Header(s.method.Results), 0, 0, 0, 0, 0, 0, 0xf8, 0x7f, 1, 0, 0, 0xc0, 0x7f)
+	other := math.Float64frombits(0xfff8_0000_0000_0001)
+	if same, err := s.Matches(reply, valuesOf(other, []float32{float32(other)})); !same || err != nil {
+		t.Errorf("other NaNs do not match: %v", err)
+	}
+	if same, _ := s.Matches(reply, valuesOf(other, []float32{0})); same {
+		t.Error("0 matches NaN")
 	}
 }
