@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -33,14 +34,16 @@ type Cluster struct {
 	run     *execution
 	nodes   *nodes
 	clients atomic.Int64
+	// judged holds the invariants, as PROGRAM.NAME, that a replica has answered.
+	judged sync.Map
 }
 
 // Start starts a cluster, and returns once the programs are installed. It is for tests that need real time or HTTP; no
 // seed repeats their failures. Several clusters can run at once. Seeds, Layer and Without must be zero.
 //
 // The cluster stops when the test ends. The test then fails if replicas have disagreed or failed, if a program has
-// panicked, or if the model rejects a reply. The model sees all updates, but only the queries of [Cluster.Client].
-// Invariants are judged on each replica when it stops.
+// panicked, or if the model rejects a reply. The model sees all updates, but only the queries of [Cluster.Client],
+// which must also see every acknowledged write. Invariants are judged on each replica when it stops.
 func Start(t testing.TB, o Options) *Cluster {
 	t.Helper()
 	c, err := newCluster(t, o)
@@ -143,8 +146,20 @@ func (c *Cluster) judgeInvariants(replica int) {
 			if err != nil || !ran(a.Status) { // the replica has failed, which stop reports, or lags behind the install
 				continue
 			}
+			c.judged.Store(p.Name+"."+name, true)
 			if verdict, reason := appproperty.Judge(a.Result); verdict != appproperty.Holds {
 				c.t.Errorf("clustertest: replica %d, round %d: property %s.%s %s", replica, a.Round, p.Name, name, reason)
+			}
+		}
+	}
+}
+
+// requireInvariantsJudged fails the test if no replica has ever answered an invariant.
+func (c *Cluster) requireInvariantsJudged() {
+	for _, p := range c.run.programs.List {
+		for _, name := range c.run.installedVersion(p).Module.Properties.Invariants {
+			if _, judged := c.judged.Load(p.Name + "." + name); !judged {
+				c.t.Errorf("clustertest: undecided: no replica has answered the property %s.%s", p.Name, name)
 			}
 		}
 	}
@@ -162,5 +177,8 @@ func (c *Cluster) close() {
 		c.t.Errorf("clustertest: %s\n\n%s", f.Text, listCalls(j.lastCalls(), shownCalls))
 	} else if j.hasModel() && j.judged == 0 && !c.t.Failed() && !c.t.Skipped() {
 		c.t.Error("clustertest: the model has judged no reply")
+	}
+	if !c.t.Failed() && !c.t.Skipped() {
+		c.requireInvariantsJudged()
 	}
 }

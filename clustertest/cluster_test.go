@@ -45,6 +45,9 @@ func TestStart(t *testing.T) {
 			for replica := 1; replica <= 3; replica++ {
 				cluster.Restart(replica)
 			}
+			if cluster.nodes.reads.completed(0) == 0 {
+				t.Error("queries need not see the acknowledged writes")
+			}
 			if n := number(c, c.Call("get")); n != 4 {
 				t.Errorf("count %d after the restarts, want 4", n)
 			}
@@ -117,6 +120,10 @@ func TestStartFails(t *testing.T) {
 		{"other root", counterWithModel(0), func(c *Cluster) {
 			c.nodes.observer.applied(&observed{replica: 2}, nil, &fsm.RoundResult{Round: 1, Root: pagetrie.Hash{1}})
 		}, "after round 1 replica 2 has the root 01"},
+		{"stale query", counterWithModel(0), func(c *Cluster) {
+			c.nodes.reads.completed(1000)
+			c.Client().Call("get")
+		}, `a linearizable query is stale: counter.get has read round \d+, but round 1000 was complete`},
 		{"fault", counterWithModel(0), func(c *Cluster) { c.Client().Fault("kill nodes=1") }, "only Run injects faults"},
 		{"replica 4", counterWithModel(0), func(c *Cluster) { c.Stop(4) }, "invalid replica 4"},
 		{"seeds", counter(""), twice, "apply only to Run"},

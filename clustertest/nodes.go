@@ -35,6 +35,7 @@ type nodes struct {
 	mu     sync.Mutex
 	closed bool
 	live   [replicas]atomic.Pointer[node.Node]
+	reads  readCheck
 }
 
 func newNodes(dir string, o *observer) (*nodes, error) {
@@ -144,11 +145,40 @@ func (ns *nodes) onLeader(r simtest.Route, call nodeCall) (node.Answer, error) {
 }
 
 func (ns *nodes) Send(r simtest.Route, m fsm.Message) (node.Answer, error) {
-	return ns.onLeader(r, func(ctx context.Context, n *node.Node) (node.Answer, error) { return n.Submit(ctx, m) })
+	a, err := ns.onLeader(r, func(ctx context.Context, n *node.Node) (node.Answer, error) { return n.Submit(ctx, m) })
+	if err == nil {
+		ns.reads.completed(a.Round)
+	}
+	return a, err
 }
 
 func (ns *nodes) Query(r simtest.Route, q fsm.Query) (node.Answer, error) {
-	return ns.onLeader(r, func(ctx context.Context, n *node.Node) (node.Answer, error) { return n.Query(ctx, q) })
+	ns.noteLeaderRound()
+	a, err := ns.reads.judge(q, func() (node.Answer, error) {
+		return ns.onLeader(r, func(ctx context.Context, n *node.Node) (node.Answer, error) { return n.Query(ctx, q) })
+	})
+	if errors.Is(err, errStaleRead) {
+		ns.observer.run.fail(&failure{Text: err.Error()})
+	}
+	return a, err
+}
+
+// noteLeaderRound accounts for the writes that were acknowledged over HTTP. A follower's rounds prove nothing: it may
+// apply a round before the leader does.
+func (ns *nodes) noteLeaderRound() {
+	for replica := 1; replica <= replicas; replica++ {
+		n := ns.running(replica)
+		if n == nil {
+			continue
+		}
+		before := n.Status()
+		if before.Leader != before.Node {
+			continue
+		}
+		if after := n.Status(); after.Leader == after.Node && after.Term == before.Term { // a status is not atomic
+			ns.reads.completed(fsm.RoundNumber(before.Round))
+		}
+	}
 }
 
 func (ns *nodes) Stale(r simtest.Route, q fsm.Query) (node.Answer, error) {
