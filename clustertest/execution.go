@@ -43,15 +43,18 @@ type failure struct {
 	// Shrinking keeps a smaller case if it fails with the same Check and Key.
 	Check, Key string
 	Text       string
-	// Undecided is set if the run could not be judged. Such a run is not shrunk.
-	Undecided bool
+	// Undecided is set if the run could not be judged, and Outside if its process has failed outside the run.
+	Undecided, Outside bool
 	// at is the call that the judge rejected, or nil.
 	at *entry
 }
 
+// isRepeated reports whether the failure's case is shrunk, saved and run again for a report.
+func (f *failure) isRepeated() bool { return !f.Undecided && !f.Outside }
+
 // same reports whether g is the failure f again.
 func (f *failure) same(g *failure) bool {
-	return g != nil && !g.Undecided && f.Check == g.Check && f.Key == g.Key
+	return g != nil && g.isRepeated() && f.Check == g.Check && f.Key == g.Key
 }
 
 // outcome is the result of one run.

@@ -33,7 +33,7 @@ type finding struct {
 func (ts *tester) describe(f *finding) error {
 	var notes []string
 	failure, again := f.outcome.Failure, ts.command()
-	if f.path == "" && !failure.Undecided {
+	if f.path == "" && failure.isRepeated() {
 		if err := ts.save(f); err != nil {
 			notes = append(notes, "not saved: "+err.Error())
 		}
@@ -43,7 +43,7 @@ func (ts *tester) describe(f *finding) error {
 	} else {
 		again += flagsFor(f.testCase)
 	}
-	if !failure.Undecided {
+	if failure.isRepeated() {
 		notes = append(notes, ts.writeReport(f)...)
 	}
 	notes = append(notes, "again:  "+again)
@@ -113,7 +113,7 @@ func (f *finding) text(most int) string {
 	}
 	fmt.Fprintf(&b, "%s\n\n", f.outcome.Failure.Text)
 	b.WriteString(listCalls(f.outcome.Calls, most))
-	if p, err := f.testCase.plan(); err == nil && len(p.Faults) > 0 && !f.outcome.Failure.Undecided {
+	if p, err := f.testCase.plan(); err == nil && len(p.Faults) > 0 && f.outcome.Failure.isRepeated() {
 		b.WriteString("faults, timed from the installation:\n")
 		for i := range p.Faults {
 			fmt.Fprintf(&b, "  %s\n", &p.Faults[i])

@@ -42,6 +42,8 @@ type tester struct {
 	programs *programs
 	explorer *explorer
 	pool     *sim.Pool
+	// failedBefore is set if the test had failed when it called Run.
+	failedBefore bool
 
 	// needs is the most that a run has needed, and took the longest virtual time that one has taken.
 	needs need
@@ -65,7 +67,7 @@ func run(t *testing.T, o Options, test func(*Client), f folders) (err error) {
 	if err := o.complete(); err != nil {
 		return err
 	}
-	ts := &tester{t: t, options: o, test: test, folders: f}
+	ts := &tester{t: t, options: o, test: test, folders: f, failedBefore: t.Failed()}
 	if ts.programs, err = loadPrograms(t, o.Programs); err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ type shrinker struct {
 // shrink returns the smallest case that it finds in the time of the flag, and that fails like tc.
 func (ts *tester) shrink(tc *testCase, o outcome) *finding {
 	f := &finding{testCase: tc, outcome: o, origin: fmt.Sprintf("seed %d on the layer %s", tc.Seed, tc.layer())}
-	if o.Failure.Undecided {
+	if !o.Failure.isRepeated() {
 		return f
 	}
 	limit := *shrinkFlag

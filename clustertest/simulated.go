@@ -38,6 +38,13 @@ func (ts *tester) runSimulated(ctx context.Context, tc *testCase, reportDir stri
 	}
 	out := ts.pool.Run(ctx, job)
 	o := outcomeOf(&out)
+
+	// A test that had failed before Run fails in the child for the same reason. An abandoned run has left its
+	// clean-ups with half the work done, and is repeated.
+	if o.Failure == nil && o.Needs == 0 && !ts.failedBefore {
+		o.Failure = exitFailure(&out)
+	}
+
 	if reportDir != "" && out.Err == nil && o.Failure != nil {
 		err := report.SaveInterfaces(reportDir, ts.programs.initial())
 		if err = errors.Join(err, report.Complete(reportDir, job.Plan.String(), out.Result.Verdict)); err != nil {
@@ -112,7 +119,8 @@ func outcomeOf(out *sim.Outcome) (o outcome) {
 		o = undecided(out.Err)
 	case v.Judgement == check.Violated && (o.Failure == nil || o.Failure.Undecided || !isOwnCheck(v.Leading)):
 		o.Failure = violationOf(v)
-	case o.Failure != nil, o.Needs != 0, o.Untested != "":
+	case o.Failure != nil, o.Needs != 0:
+	case o.Untested != "" && v.Judgement != check.HarnessError && !slices.ContainsFunc(v.Findings, isBrokenStep):
 	case out.Test.Output == nil || v.Judgement != check.Agreed && !v.Untested:
 		o.Failure = &failure{Check: checkTest, Undecided: true, Text: v.Sentence}
 	}
@@ -121,6 +129,24 @@ func outcomeOf(out *sim.Outcome) (o outcome) {
 		o.Failure.Text += "\noutput of the simulation's process:\n" + output
 	}
 	return o
+}
+
+// isBrokenStep reports whether a check is undecided for a reason other than too few calls.
+func isBrokenStep(f check.Finding) bool { return f.State == check.Open && f.Outside }
+
+// exitFailure returns the failure of a child that has failed outside its run, or nil. The output counts too, since a
+// TestMain may drop the exit code.
+func exitFailure(out *sim.Outcome) *failure {
+	if out.Test.Exit == nil && !strings.Contains("\n"+out.Output, "\n--- FAIL: ") {
+		return nil
+	}
+	how := "failed"
+	if out.Test.Exit != nil {
+		how += " (" + out.Test.Exit.Error() + ")"
+	}
+	return &failure{Check: checkTest, Outside: true, Text: "the simulation's process has " + how +
+		" outside the Client: in a clean-up, a deferred function, another test or TestMain. Code can recognize that " +
+		"process by the variable " + simtest.Variable + ". Its output:\n" + ownOutput(out.Output)}
 }
 
 func isOwnCheck(name string) bool {
@@ -147,8 +173,9 @@ func ownOutput(output string) string {
 	}
 	const most = 8 << 10
 	text := strings.TrimSpace(strings.Join(lines, "\n"))
-	if len(text) > most {
-		text = fmt.Sprintf("%s\n… (%d bytes)", strings.ToValidUTF8(text[:most], ""), len(text))
+	if len(text) > most { // a panic is explained at the beginning, and a late failure at the end
+		text = strings.ToValidUTF8(fmt.Sprintf("%s\n… (%d bytes)\n%s", text[:most/2], len(text)-most,
+			text[len(text)-most/2:]), "")
 	}
 	return text
 }

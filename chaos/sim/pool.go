@@ -217,6 +217,7 @@ func (p *Pool) runChild(ctx context.Context, o *Outcome) (err error) {
 	child.Stderr = output
 	if o.Test != nil {
 		o.Test.Output = nil
+		o.Test.Exit = nil
 		if err := d.commandTest(child, o.Test); err != nil {
 			return errors.Join(err, write.Close())
 		}
@@ -240,9 +241,15 @@ func (p *Pool) runChild(ctx context.Context, o *Outcome) (err error) {
 		o.Result.Real = time.Since(began) // the child's clock may be simulated
 		if o.Test != nil {
 			o.Test.Output = r.TestOutput
+			o.Test.Exit = waitErr
 		}
 		if r.Error != "" {
 			return errors.New(r.Error)
+		}
+		failedLate := o.Test == nil && waitErr != nil && !o.timedOut // as after a data race
+		if failedLate && r.Result.Verdict.Judgement != check.Violated {
+			o.Result = Result{}
+			return fmt.Errorf("simulation failed after its answer: %w: %s", waitErr, lastLine(o.Output))
 		}
 		err = o.copyStates(d.dir)
 	} else {

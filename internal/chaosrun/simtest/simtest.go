@@ -30,6 +30,8 @@ type Test struct {
 	Args, Env []string
 	// Input is passed to Server.Start. The pool sets Output to the result of App.Finish, or to nil without one.
 	Input, Output []byte
+	// Exit is set by the pool to the error with which the child has exited after its answer, or to nil.
+	Exit error
 }
 
 // Pattern returns the value of the flag -run that selects the test.
