@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 const (
@@ -121,7 +122,7 @@ func (f *finding) text(most int) string {
 		b.WriteString("\n")
 	}
 	fmt.Fprintf(&b, "found:  %s\n", f.origin)
-	return b.String()
+	return textfile.Escape(b.String(), "\n\t") // it quotes the program
 }
 
 // command returns the command that runs the test, with its own flags.

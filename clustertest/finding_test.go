@@ -22,3 +22,10 @@ func TestCommandHasTheTestsOwnFlags(t *testing.T) {
 		t.Errorf("got %s, want it to end with %s", got, want)
 	}
 }
+
+func TestAFindingEscapesAProgramsCodes(t *testing.T) {
+	f := finding{testCase: &testCase{}, outcome: outcome{Failure: &failure{Text: "paid \u202e01\x1b[2J"}}}
+	if got := f.text(1); !strings.HasPrefix(got, `paid \u202e01\x1b[2J`+"\n") {
+		t.Errorf("got %q", got)
+	}
+}

@@ -132,7 +132,7 @@ var importPolicy = []struct {
 		"internal/appproperty/propertymonitor", "node"}, nil},
 	{"clustertest", []string{"canister", "chaos", "fsm", "internal/application", "internal/appproperty",
 		"internal/chaosrun/simtest", "internal/gopackage", "internal/host/usercache", "internal/layout", "node",
-		"pagetrie"}, []string{"github.com/hashicorp/raft"}},
+		"internal/text/textfile", "pagetrie"}, []string{"github.com/hashicorp/raft"}},
 	{"clustertest/internal/stacks", nil, nil},
 	{"clustertest/internal/values", []string{"canister", "internal/gopackage/guest/codec", "internal/text/candidjson"}, nil},
 	{"internal/fuzzer", []string{"internal/callresult", "canister", "fsm", "chaos/workload", "internal/host/fsutil", "internal/text/textfile",
