@@ -39,7 +39,7 @@ func TestIntegerLimits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := Decode(message, []*Type{Types{}.Of(reflect.TypeOf(c.want))})
+		got, err := Decode(message, []*Type{new(Types).Of(reflect.TypeOf(c.want))})
 		if (err == nil) != c.fits || c.fits && got[0].Interface() != c.want {
 			t.Errorf("%s as %T: got %v, %v", c.text, c.want, got, err)
 		}
@@ -54,7 +54,7 @@ func TestCorruptMessages(t *testing.T) {
 		C time.Time
 		D []struct{}
 	}
-	types := []*Type{Types{}.Of(reflect.TypeFor[node]())}
+	types := []*Type{new(Types).Of(reflect.TypeFor[node]())}
 	valid, err := candid.Encode(`(record { a = vec { opt record { d = vec { record {} } } }; x = variant { y = 1.5 };
 		b = vec { record { "k"; blob "ab" } }; c = record { "time.sec" = 1 }; z = principal "aaaaa-aa" })`, nil)
 	if err != nil {

@@ -117,6 +117,8 @@ func (r *reader) compound(c *Type, v reflect.Value, ref int) bool {
 		}
 		v.Set(reflect.New(c.elem.typ))
 		r.value(c.elem, v.Elem(), ref)
+	case c.class == asOneof:
+		return r.oneof(c, v, t)
 	case k == reflect.Struct && t.op == opRecord:
 		r.record(c, v, t)
 	case k == reflect.Map && t.op == opVec:
@@ -126,6 +128,35 @@ func (r *reader) compound(c *Type, v reflect.Value, ref int) bool {
 	default:
 		return false
 	}
+	return true
+}
+
+// oneof reads a variant, which may be optional. It reports whether the types match.
+func (r *reader) oneof(c *Type, v reflect.Value, t wireType) bool {
+	if t.op == opNull || t.op == opReserved || t.op == opOpt && r.fixed(1) == 0 {
+		return true
+	}
+	if t.op == opOpt {
+		t = r.resolve(t.elem)
+	}
+	if t.op != opVariant {
+		return false
+	}
+
+	sent := r.unsigned()
+	if sent >= uint64(len(t.fields)) {
+		r.fail("a variant has no case %d", sent)
+		return true
+	}
+	i := slices.IndexFunc(c.fields, func(f field) bool { return f.id == t.fields[sent].id })
+	if i < 0 {
+		r.skip(t.fields[sent].ref) // an unknown case, like an unknown field
+		return true
+	}
+
+	wrapper := reflect.New(c.fields[i].wrapper.Elem())
+	r.value(c.fields[i].typ, wrapper.Elem().Field(0), t.fields[sent].ref)
+	v.Set(wrapper)
 	return true
 }
 

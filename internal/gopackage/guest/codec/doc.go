@@ -8,6 +8,7 @@
 //	[]T, [N]T                                   vec T
 //	map[K]V                                     vec record { K; V }, sorted by key
 //	struct                                      record of the fields that [Sent] accepts, named by [SnakeCase]
+//	oneof of a protobuf message                 opt variant, with a case for each of its fields
 //	time.Time                                   record { "time.sec" : int64; "time.nsec" : nat32 }
 //	time.Duration                               record { "time.Duration" : int64 }
 //	other type with MarshalText, UnmarshalText  text, unless it is a number, string or bool

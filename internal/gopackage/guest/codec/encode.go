@@ -44,6 +44,8 @@ func (e *encoder) value(c *Type, v reflect.Value) {
 		e.out = append(binary.AppendUvarint(e.out, uint64(v.Len())), v.Bytes()...)
 	case asText:
 		e.marshal(v)
+	case asOneof:
+		e.oneof(c, v)
 	case asTime:
 		t := v.Interface().(time.Time)
 		e.value(c.elem, reflect.ValueOf(timeRecord{Sec: t.Unix(), Nsec: uint32(t.Nanosecond())}))
@@ -83,6 +85,24 @@ func (e *encoder) byKind(c *Type, v reflect.Value) {
 			e.value(c.elem, v.Index(i))
 		}
 	}
+}
+
+// oneof encodes an optional variant. Like protobuf, it takes a nil case for no case.
+func (e *encoder) oneof(c *Type, v reflect.Value) {
+	isSet := !v.IsNil() && !v.Elem().IsNil()
+	if e.flag(isSet); !isSet {
+		return
+	}
+
+	i := slices.IndexFunc(c.fields, func(f field) bool { return f.wrapper == v.Elem().Type() })
+	if i < 0 {
+		e.err = fmt.Errorf("a %v is no case of its oneof", v.Elem().Type())
+		return
+	}
+	e.out = binary.AppendUvarint(e.out, uint64(i))
+	e.depth++
+	e.value(c.fields[i].typ, v.Elem().Elem().Field(0))
+	e.depth--
 }
 
 func (e *encoder) flag(set bool) {

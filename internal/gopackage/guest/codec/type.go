@@ -49,6 +49,7 @@ const (
 	asText
 	asTime
 	asDuration
+	asOneof
 )
 
 // Type converts the values of one Go type.
@@ -56,13 +57,15 @@ type Type struct {
 	typ       reflect.Type
 	class     class
 	key, elem *Type
-	fields    []field // sorted by id
+	fields    []field // sorted by id; of a oneof, its cases
 }
 
 type field struct {
 	id    uint32
 	index int
 	typ   *Type
+	// wrapper is the pointer type that stands for a case of a oneof. Its struct has one field.
+	wrapper reflect.Type
 }
 
 type textCodec interface {
@@ -79,16 +82,24 @@ type (
 	durationRecord struct{ Nanoseconds int64 }
 )
 
-// Types holds each Type that has been derived.
-type Types map[reflect.Type]*Type
+// Types holds each Type that has been derived. The zero value is ready for use.
+type Types struct {
+	// Cases has the pointer types that implement the interfaces of protobuf oneofs.
+	Cases []reflect.Type
+	known map[reflect.Type]*Type
+}
 
 // Of returns the Type for t, which must be a type in the package's table.
-func (ts Types) Of(t reflect.Type) *Type {
-	if known := ts[t]; known != nil {
+func (ts *Types) Of(t reflect.Type) *Type {
+	if known := ts.known[t]; known != nil {
 		return known
 	}
+	if ts.known == nil {
+		ts.known = map[reflect.Type]*Type{}
+	}
 	c := &Type{typ: t}
-	ts[t] = c
+	ts.known[t] = c
+
 	switch k := t.Kind(); {
 	case t == reflect.TypeFor[time.Time]():
 		c.class, c.elem = asTime, ts.record(reflect.TypeFor[timeRecord](), "time.sec", "time.nsec")
@@ -102,7 +113,15 @@ func (ts Types) Of(t reflect.Type) *Type {
 	case k == reflect.Struct:
 		for i := range t.NumField() {
 			if f := t.Field(i); Sent(f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct, f.Tag) {
-				c.addField(SnakeCase(f.Name), i, ts.Of(f.Type))
+				c.addField(SnakeCase(f.Name), field{index: i, typ: ts.Of(f.Type)})
+			}
+		}
+	case k == reflect.Interface:
+		c.class = asOneof
+		for _, wrapper := range ts.Cases {
+			if wrapper.Implements(t) {
+				f := wrapper.Elem().Field(0)
+				c.addField(SnakeCase(f.Name), field{typ: ts.Of(f.Type), wrapper: wrapper})
 			}
 		}
 	case k == reflect.Map:
@@ -125,20 +144,19 @@ func embedsTextCodec(t reflect.Type) bool {
 	return false
 }
 
-func (ts Types) record(t reflect.Type, names ...string) *Type {
+func (ts *Types) record(t reflect.Type, names ...string) *Type {
 	c := &Type{typ: t}
 	for i, name := range names {
-		c.addField(name, i, ts.Of(t.Field(i).Type))
+		c.addField(name, field{index: i, typ: ts.Of(t.Field(i).Type)})
 	}
 	return c
 }
 
-func (c *Type) addField(name string, index int, typ *Type) {
-	var id uint32
+func (c *Type) addField(name string, f field) {
 	for _, b := range []byte(name) {
-		id = id*223 + uint32(b)
+		f.id = f.id*223 + uint32(b)
 	}
-	c.fields = append(c.fields, field{id: id, index: index, typ: typ})
+	c.fields = append(c.fields, f)
 	slices.SortFunc(c.fields, func(a, b field) int { return cmp.Compare(a.id, b.id) })
 }
 
