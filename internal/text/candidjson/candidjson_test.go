@@ -35,6 +35,8 @@ func TestConversions(t *testing.T) {
 		{`Time, Duration, Duration`, `["2030-01-31T13:00:00.5+01:00", "90s", 1000]`,
 			`["2030-01-31T12:00:00.5Z","1m30s","1µs"]`},
 		{`record { at : Time; data : blob }`, `null`, `{"at":"0001-01-01T00:00:00Z","data":""}`},
+		{`vec record { seconds : int64; nanos : int32 }`, `[["1970-01-01T00:01:00.5Z", "-1.5s", {"seconds": 2}]]`,
+			`[{"nanos":500000000,"seconds":60},{"nanos":-500000000,"seconds":-1},{"nanos":0,"seconds":2}]`},
 		{`principal`, `"aaaaa-aa"`, `"aaaaa-aa"`},
 		{`Decimal, opt Decimal`, `[10.50, 123456789012345678901]`, `["10.50","123456789012345678901"]`},
 

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
@@ -114,6 +115,8 @@ func zero(t *candid.Type) any {
 
 func (w *writer) text(s string, t *candid.Type) error {
 	switch {
+	case isTimestamp(t):
+		return w.timestamp(s)
 	case isBlob(t):
 		b, err := base64.StdEncoding.DecodeString(s)
 		if err != nil {
@@ -126,6 +129,20 @@ func (w *writer) text(s string, t *candid.Type) error {
 	}
 	w.WriteString(candid.Quote([]byte(s)))
 	return nil
+}
+
+// timestamp writes a time or a duration as the fields of protobuf's types for them.
+func (w *writer) timestamp(s string) error {
+	const format = "record { seconds = %d; nanos = %d }"
+	if at, err := time.Parse(time.RFC3339Nano, s); err == nil {
+		fmt.Fprintf(w, format, at.Unix(), at.Nanosecond())
+		return nil
+	}
+	if d, err := time.ParseDuration(s); err == nil {
+		fmt.Fprintf(w, format, int64(d/time.Second), int64(d%time.Second))
+		return nil
+	}
+	return errors.New(`want a time such as "2030-01-31T12:00:00Z", a duration such as "90s", or seconds and nanos`)
 }
 
 func (w *writer) list(items []any, t *candid.Type, depth int) error {
@@ -206,6 +223,14 @@ func byField(members map[string]any, fields []candid.Field) (map[uint32]any, err
 
 func isBlob(t *candid.Type) bool {
 	return t.Kind == candid.Vec && t.Elem.Resolved().Kind == candid.Nat8
+}
+
+// isTimestamp reports whether t has the fields of protobuf's Timestamp. Its Duration has the same.
+func isTimestamp(t *candid.Type) bool {
+	has := func(name string, kind candid.Kind) bool {
+		return slices.ContainsFunc(t.Fields, func(f candid.Field) bool { return f.Name == name && f.Type.Resolved().Kind == kind })
+	}
+	return t.Kind == candid.Record && len(t.Fields) == 2 && has("seconds", candid.Int64) && has("nanos", candid.Int32)
 }
 
 func isTuple(t *candid.Type) bool {
