@@ -33,6 +33,8 @@ type Module struct {
 	Ticks bool `json:"-"`
 	// Warning describes a likely mistake in a valid module, or is "".
 	Warning string
+	// LeftOut has the methods of a Go package that the module does not offer, since no message can carry their types.
+	LeftOut []string `json:",omitempty"`
 	// Interface is the module's Candid description, or nil. Arg is the default installation argument: generated Candid
 	// values of the types that the interface requires, or else empty.
 	Interface *candid.Description `json:"-"`
@@ -90,6 +92,9 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	m := Module{Name: name, Wasm: wasm, Hash: p.Hash, Updates: p.Updates, Queries: p.Queries, composites: p.CompositeQueries}
 	m.Ticks = p.Has(program.TimerExport) || p.Has(program.HeartbeatExport)
 	_, m.goPackage = p.Metadata(program.GoMetadata)
+	if names, ok := p.Metadata(program.GoMetadata + ":left-out"); ok {
+		m.LeftOut = strings.Fields(string(names))
+	}
 	if p.Callable() == 0 {
 		m.Warning = fsm.NoMethods
 	}

@@ -21,7 +21,7 @@ func TestDiagnostics(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, _, err := s.analyze(); (err != nil) != (name != "warned") {
+			if _, _, err := s.analyze(); (err != nil) != (name == "refused") {
 				t.Errorf("analyze returned %v", err)
 			}
 			file := filepath.Join("testdata", name, name+".go")
@@ -56,9 +56,11 @@ func TestWatchedVariables(t *testing.T) {
 	}
 	var names []string
 	for _, v := range p.watched.variables {
-		names = append(names, v.Name())
+		if !v.ignored {
+			names = append(names, v.Name())
+		}
 	}
-	if got, want := strings.Join(names, " "), "once copied passed returned ranged called sliced stored"; got != want {
+	if got, want := strings.Join(names, " "), "copied passed returned ranged called sliced stored timed stamp changed"; got != want {
 		t.Errorf("the watched variables are %s, want %s", got, want)
 	}
 	if want := []string{"lazy.ignored"}; !slices.Equal(p.dropped, want) {
@@ -94,6 +96,17 @@ func TestNotAProgram(t *testing.T) {
 		{"no New", `a.go:1: package a needs func New`, map[string]string{"go.mod": mod, "a.go": "package a"}},
 		{"value", `a.go:3: New must return \*T`,
 			map[string]string{"go.mod": mod, "a.go": "package a\ntype T int\nfunc New() T { return 0 }"}},
+		{"no update left", `(?s)a.go:4: Watch is left out.*a.go:3: \*T has no update left`, map[string]string{"go.mod": mod,
+			"a.go": "package a\ntype T int\nfunc New() *T { return nil }\nfunc (*T) Watch(func()) {}\n" +
+				"func (*T) Invariant() bool { return true }"}},
+		{"raft.FSM", `a.go:5: Apply makes this package a raft.FSM.*fsmtest`, map[string]string{
+			"go.mod":       mod + "require github.com/hashicorp/raft v1.0.0\nreplace github.com/hashicorp/raft => ./raft",
+			"raft/go.mod":  "module github.com/hashicorp/raft",
+			"raft/raft.go": "package raft\ntype Log struct{ Data []byte }",
+			"a.go": "package a\nimport \"github.com/hashicorp/raft\"\ntype T int\nfunc New() *T { return nil }\n" +
+				"func (*T) Apply(*raft.Log) any { return nil }\nfunc (*T) Get() {}"}},
+		{"database", `(?s)undefined: mapFile.*cannot run a database on disk.*fsmtest`, map[string]string{"go.mod": mod,
+			"bbolt/db.go": "package bbolt\nvar _ = mapFile", "a.go": "package a\nimport _ \"m/bbolt\""}},
 		{"no method", `a.go:3: \*T has no exported method`,
 			map[string]string{"go.mod": mod, "a.go": "package a\ntype T int\nfunc New() *T { return nil }"}},
 	} {

@@ -88,11 +88,18 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm := appendSection(m.Wasm, wasmprogram.PublicSection+"candid:service", did)
 	wasm = appendSection(wasm, wasmprogram.PublicSection+Metadata, strings.Join(s.userPaths(), "\n"))
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, s.constants().section())
+	if len(p.leftOut) > 0 {
+		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
+	}
 	return &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source}, nil
 }
 
 // Metadata names the metadata section that marks a module as a built Go package.
 const Metadata = wasmprogram.GoMetadata
+
+// leftOutMetadata names the metadata section that lists the methods that no message can call, for
+// workload.Module.LeftOut.
+const leftOutMetadata = Metadata + ":left-out"
 
 func (s *source) userPaths() (paths []string) {
 	for _, l := range s.all {
@@ -113,11 +120,11 @@ func (s *source) analyze() (p *program, did string, err error) {
 	if len(s.refusals) > 0 {
 		return nil, "", errors.New("the package cannot run in a replica:\n" + strings.Join(s.refusals, "\n"))
 	}
-	return p, did, nil
+	return p, did, s.findLibraryVariables(p)
 }
 
 // linkFlags returns the flags of go build. -ldflags replaces those of GOFLAGS, of which it keeps only -X.
-// -checklinkname=0 admits the references of guest/explain_unsafe.go.
+// -checklinkname=0 admits the references of package guest to the runtime, and of the main package to libraries.
 func linkFlags(s *settings) []string {
 	ldflags := append([]string{"-ldflags=-buildid=", "-checklinkname=0"}, s.variables...)
 	return []string{"-buildmode=c-shared", strings.Join(ldflags, " ")}

@@ -2,6 +2,7 @@ package gopackage
 
 import (
 	"fmt"
+	"go/ast"
 	"go/token"
 	"go/types"
 	"os"
@@ -14,7 +15,7 @@ func (s *source) refuse(pos token.Pos, format string, args ...any) {
 	s.refusals = s.add(s.refusals, pos, fmt.Sprintf(format, args...))
 }
 
-// warn records a use of something that does not work in a replica.
+// warn records a use of something that does not work in a replica, or in an upgrade.
 func (s *source) warn(pos token.Pos, format string, args ...any) {
 	s.warnings = s.add(s.warnings, pos, fmt.Sprintf(format, args...))
 }
@@ -32,6 +33,21 @@ func (s *source) add(list []string, pos token.Pos, text string) []string {
 	}
 	return append(list, text)
 }
+
+// isGenerated reports whether pos is in a generated file, which the user cannot correct.
+func (s *source) isGenerated(pos token.Pos) bool {
+	for _, p := range s.users {
+		for _, file := range p.files {
+			if file.FileStart <= pos && pos <= file.FileEnd {
+				return ast.IsGenerated(file)
+			}
+		}
+	}
+	return false
+}
+
+// isEditable reports whether the user has written the declaration of o.
+func (s *source) isEditable(o types.Object) bool { return s.owns(o.Pkg()) && !s.isGenerated(o.Pos()) }
 
 // typeName returns t as the user would write it in the root package.
 func (s *source) typeName(t types.Type) string {

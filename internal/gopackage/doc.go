@@ -10,6 +10,7 @@
 //   - Nothing is written to the user's module: the generated files exist only in an overlay.
 //   - The same source and toolchain give the same bytes, in any directory.
 //   - A cached module is the one that a build would give. The analysis runs every time, so its warnings do too.
+//   - What cannot be saved or called is a warning. The module itself refuses an upgrade that would lose data.
 //   - Every refusal and warning names a file and line, and what to do.
 //
 // The package runs the go command that is in PATH. It starts no goroutines.

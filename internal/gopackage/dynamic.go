@@ -51,7 +51,9 @@ func (s *source) checkAssertions() {
 	}
 	for _, p := range s.users {
 		for _, file := range p.files {
-			ast.Inspect(file, check)
+			if !ast.IsGenerated(file) {
+				ast.Inspect(file, check)
+			}
 		}
 	}
 }

@@ -37,6 +37,13 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 		s.addTypeLists(files)
 	}
 	s.addVariableLists(files, p.watched)
+	if len(p.watched.libraries) > 0 {
+		files[filepath.Join(dir, "libraries.go")] = s.libraryFile(p, parent+"guest")
+	}
+	if len(s.oneofs) > 0 {
+		files[filepath.Join(dir, "oneofs.go")] = s.oneofFile(parent + "guest")
+	}
+
 	return files, fs.WalkDir(guestFiles, "guest", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
 			return err
@@ -65,8 +72,23 @@ func (s *source) mainFile(p *program, d *candid.Description, guestPath string) [
 		}
 		fmt.Fprintf(&exports, "\n//go:wasmexport %s%s\nfunc method%d() { guest.%s(%[3]d) }\n", export, m.name, i, m.kind)
 	}
-	return fmt.Appendf(nil, mainTemplate, languageVersion, s.root.ImportPath, guestPath, s.modulePaths(),
-		s.ownPaths(), p.dropped, p.watched.closures, typedSignature(p), methods.String(), exports.String())
+	return fmt.Appendf(nil, mainTemplate, languageVersion, s.root.ImportPath, guestPath, guestPath+"/state",
+		s.guestSettings(p), typedSignature(p), p.options, methods.String(), exports.String())
+}
+
+// guestSettings returns the statements that describe the program to package guest.
+func (s *source) guestSettings(p *program) string {
+	var b strings.Builder
+	set := func(name string, value any) { fmt.Fprintf(&b, "\tguest.%s = %#v\n", name, value) }
+	set("Modules", s.modulePaths())
+	set("PackageName", s.root.Name)
+	set("Hazards", p.hazards)
+	set("StateConfig.Packages", s.ownPaths())
+	set("StateConfig.Dropped", p.dropped)
+	set("StateConfig.Build", p.watched.build)
+	set("StateConfig.Initializer", p.watched.initializer)
+	set("StateConfig.Functions", p.watched.functions)
+	return b.String()
 }
 
 func (s *source) ownPaths() (paths []string) {
@@ -108,25 +130,25 @@ const mainTemplate = `%spackage main
 import (
 	user %q
 	%q
+	%q
 )
 
 func main() {}
 
 func init() {
-	guest.Modules = %#v
-	guest.StateConfig.Packages = %#v
-	guest.StateConfig.Dropped = %#v
-	guest.StateConfig.Closures = %#v
-}
+%s}
 
 func addTypes(types ...any) { guest.StateConfig.Types = append(guest.StateConfig.Types, types...) }
 
-func watch(name, pointer any) { guest.Watch(name.(string), pointer) }
+func watch(name, pointer, definition, ignored any) {
+	guest.Watch(state.Variable{Name: name.(string), Pointer: pointer, Definition: definition.(string), Ignored: ignored.(bool)})
+}
 
 func typed%s { return state.(S) }
 
 var program = guest.Program{
 	New: user.New,
+	Options: %t,
 	Bind: func(untyped any) []guest.Method {
 		state := typed(user.New, untyped)
 		return []guest.Method{

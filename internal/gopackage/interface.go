@@ -22,33 +22,99 @@ func IsInterface(did string) bool { return strings.HasPrefix(did, interfaceHeade
 // describer writes the Candid interface of a program. Its types must match those of package codec.
 type describer struct {
 	*source
-	fn          *types.Func // the function whose signature is being described
 	named       []types.Type
 	names       []string // of named
-	definitions strings.Builder
+	definitions []string
+	obstacle    string // why no message can carry a type of the current signature, or ""
 }
 
-// describe returns the program's Candid interface, and refuses the types that messages cannot carry.
+// describe returns the program's Candid interface. It removes the methods that no message can call from the program.
 func (s *source) describe(p *program) string {
 	d := &describer{source: s}
-	service := "service : " + d.params(p.constructor) + " -> {\n"
+	service := "service : " + d.constructor(p) + " -> {\n"
+
+	var offered, leftOut []method
 	for _, m := range p.methods {
-		signature := "() -> (bool)"
-		if m.kind != property {
-			signature = d.params(m.fn) + " -> " + d.results(m.fn)
+		signature, obstacle := d.try(func() string { return d.signature(m) })
+		if obstacle != "" {
+			leftOut = append(leftOut, m)
+			s.leaveOut(m, obstacle)
+			continue
 		}
-		if m.kind != update {
-			signature += " query"
-		}
+		offered = append(offered, m)
 		service += fmt.Sprintf("  \"%s\" : %s;\n", m.name, signature)
 	}
-	return interfaceHeader + d.definitions.String() + service + "}\n"
+
+	p.methods = offered
+	for _, m := range leftOut {
+		p.leftOut = append(p.leftOut, m.fn.Name())
+	}
+	if len(leftOut) > 0 && !slices.ContainsFunc(offered, func(m method) bool { return m.kind == update }) {
+		s.refusals = append(s.refusals, s.leftOut...)
+		s.refuse(p.constructor.Pos(), "%s has no update left, so clients could change nothing", s.typeName(p.state))
+	}
+	return interfaceHeader + strings.Join(d.definitions, "") + service + "}\n"
 }
 
-func (d *describer) params(fn *types.Func) string {
+// fsmAdvice is for a package that is a state machine of hashicorp/raft.
+const fsmAdvice = `To test a raft.FSM as it is, use the package fsmtest. To run it on Lockstep's replicas, see "Moving a ` +
+	`raft.FSM" in docs/go-programs.md`
+
+// leaveOut reports a method that no message can call.
+func (s *source) leaveOut(m method, obstacle string) {
+	params := paramsOf(m.fn)
+	if m.fn.Name() == "Apply" && len(params) == 1 && isNamed(withoutPointer(params[0].Type()), "github.com/hashicorp/raft", "Log") {
+		s.refuse(m.fn.Pos(), "Apply makes this package a raft.FSM, but a program's commands are its methods. %s", fsmAdvice)
+		return
+	}
+
+	format := "%s is left out, and nothing will call it: %s. If that is intended, write //lockstep:ignore above it"
+	if !s.isEditable(m.fn) {
+		format = "%s is left out, and nothing will call it: %s"
+	}
+	s.warn(m.fn.Pos(), format, m.fn.Name(), obstacle)
+	s.leftOut = append(s.leftOut, s.warnings[len(s.warnings)-1])
+}
+
+// try returns the result of describe, or why a message cannot carry one of its types. It then defines none of them.
+func (d *describer) try(describe func() string) (text, obstacle string) {
+	before := *d
+	if text = describe(); d.obstacle != "" {
+		obstacle = d.obstacle
+		*d = before
+	}
+	return text, obstacle
+}
+
+// constructor returns the parameters of New, without its options.
+func (d *describer) constructor(p *program) string {
+	params := paramsOf(p.constructor)
+	text, obstacle := d.try(func() string { return d.params(params) })
+	if obstacle != "" && p.constructor.Signature().Variadic() {
+		p.options = true
+		text, obstacle = d.try(func() string { return d.params(params[:len(params)-1]) })
+	}
+	if obstacle != "" {
+		d.refuse(p.constructor.Pos(), "New: %s. Its parameters are the install argument, so let New create such a "+
+			"value itself, or take it as an option: New is called without its final ...Option", obstacle)
+	}
+	return text
+}
+
+func (d *describer) signature(m method) string {
+	signature := "() -> (bool)"
+	if m.kind != property {
+		signature = d.params(paramsOf(m.fn)) + " -> " + d.results(m.fn)
+	}
+	if m.kind != update {
+		signature += " query"
+	}
+	return signature
+}
+
+func (d *describer) params(params []*types.Var) string {
 	var list []string
-	d.fn = fn
-	for _, v := range paramsOf(fn) {
+	for _, v := range params {
 		if t := d.typ(v.Type()); v.Name() == "" || v.Name() == "_" {
 			list = append(list, t)
 		} else {
@@ -118,7 +184,7 @@ func (d *describer) define(t types.Type, body func(types.Type) string) string {
 	}
 	d.named, d.names = append(d.named, t), append(d.names, name)
 	definition := body(t)
-	fmt.Fprintf(&d.definitions, "type %s = %s\n", name, definition)
+	d.definitions = append(d.definitions, fmt.Sprintf("type %s = %s\n", name, definition))
 	return name
 }
 
@@ -141,7 +207,19 @@ func (d *describer) compound(t types.Type) string {
 	case *types.Struct:
 		return d.record(t, u)
 	}
-	return d.unsendable(t, "use a concrete type that holds data")
+	if cases := d.oneofCases(t); cases != nil {
+		return d.oneof(cases)
+	}
+	return d.unsendable(t, "")
+}
+
+func (d *describer) oneof(cases []*types.Named) string {
+	var list []string
+	for _, wrapper := range cases {
+		f := wrapper.Underlying().(*types.Struct).Field(0)
+		list = append(list, fmt.Sprintf(`"%s" : %s`, codec.SnakeCase(f.Name()), d.typ(f.Type())))
+	}
+	return "opt variant { " + strings.Join(list, "; ") + " }"
 }
 
 func (d *describer) record(t types.Type, s *types.Struct) string {
@@ -156,23 +234,28 @@ func (d *describer) record(t types.Type, s *types.Struct) string {
 		}
 		name := codec.SnakeCase(f.Name())
 		if other, taken := ids[candid.Hash(name)]; taken {
-			return d.unsendable(t, "its fields "+other+" and "+f.Name()+" would get the same name; rename one")
+			return d.unsendable(t, "whose fields "+other+" and "+f.Name()+" would get the same name")
 		}
 		ids[candid.Hash(name)] = f.Name()
 		fields = append(fields, fmt.Sprintf(`"%s" : %s`, name, d.typ(f.Type())))
 	}
-	if hidden && len(fields) == 0 {
-		return d.unsendable(t, "it has no exported field; export its fields, give it MarshalText and UnmarshalText, "+
-			"or tag the field that holds it `json:\"-\"`")
+
+	switch {
+	case isMessage(t) && hasOpaqueFields(s):
+		return d.unsendable(t, "which was generated with protobuf's opaque API")
+	case isMessage(t) || !hidden || len(fields) > 0:
+		return "record { " + strings.Join(fields, "; ") + " }"
+	case d.isEditable(s.Field(0)):
+		return d.unsendable(t, "which has no exported field, and no MarshalText and UnmarshalText")
 	}
-	return "record { " + strings.Join(fields, "; ") + " }"
+	return d.unsendable(t, "")
 }
 
-func (d *describer) unsendable(t types.Type, advice string) string {
-	if d.fn.Signature().Recv() != nil {
-		advice += ". If clients need not call " + d.fn.Name() + ", write //lockstep:ignore above it"
+// unsendable notes that no message can carry t. why, unless it is empty, is a clause about t.
+func (d *describer) unsendable(t types.Type, why string) string {
+	if d.obstacle == "" {
+		d.obstacle = strings.TrimSuffix("a message cannot carry "+d.typeName(t)+", "+why, ", ")
 	}
-	d.refuse(d.fn.Pos(), "%s: a message cannot carry %s: %s", d.fn.Name(), d.typeName(t), advice)
 	return "null"
 }
 

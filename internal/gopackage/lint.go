@@ -25,7 +25,7 @@ var unavailable = []struct {
 	{regexp.MustCompile(`^os\.(Getenv|LookupEnv|Environ|Hostname)$`),
 		"a replica has no environment: give New a parameter"},
 	{regexp.MustCompile(`^time\.(Tick|NewTicker|AfterFunc)$`),
-		"nothing runs between messages, and an upgrade ends all timers: store a deadline, and compare it with time.Now"},
+		"nothing runs between messages, and a pending AfterFunc fails an upgrade: store a deadline, and compare it with time.Now"},
 	{regexp.MustCompile(`^time\.(Sleep|After|NewTimer)$`),
 		"a replica does not wait, but sets the program's clock ahead: store a deadline, and compare it with time.Now"},
 }
@@ -34,6 +34,9 @@ var unavailable = []struct {
 func (s *source) lint(p *program) {
 	for _, pkg := range s.users {
 		for _, file := range pkg.files {
+			if ast.IsGenerated(file) {
+				continue
+			}
 			ast.Inspect(file, func(n ast.Node) bool {
 				switch n := n.(type) {
 				case *ast.Ident:

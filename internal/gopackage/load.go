@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -53,12 +54,19 @@ type source struct {
 	users []*checked
 	root  *checked
 
+	importer types.Importer
+	oneofs   []*types.Named // the cases of the protobuf oneofs in the state and in messages
+
 	settings           *settings
 	refusals, warnings []string
+	leftOut            []string // the warnings about methods that no message can call
 }
 
 // target is the environment that selects the platform.
 var target = []string{"GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0"}
+
+// diskStore matches the paths of common databases that do not compile for the target.
+var diskStore = regexp.MustCompile(`(?m)^(# |package |\s+imports )\S*(bolt|badger|ristretto|pebble|leveldb|sqlite|lmdb|mdb-go)`)
 
 // goCommand runs the go command for the target in dir, and returns its output.
 func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, error) {
@@ -82,6 +90,9 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 		text += "\nset GOMODCACHE to a writable directory, or use a vendor directory"
 		fallthrough
 	case text != "":
+		if diskStore.MatchString(text) {
+			text += "\nA replica has no files, so it cannot run a database on disk. " + fsmAdvice
+		}
 		return nil, goFailure{fmt.Errorf("go %s for GOOS=wasip1 GOARCH=wasm failed:\n%s", verb, text)}
 	}
 	return nil, fmt.Errorf("go %s: %w", verb, err)
@@ -126,17 +137,20 @@ func list(ctx context.Context, dir string) (all []*listed, err error) {
 
 var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
 
+var wasmSizes = types.SizesFor("gc", "wasm")
+
 // check type-checks the user's packages, against the compiler's export data for all others.
 func (s *source) check() error {
 	exports := map[string]string{}
 	for _, l := range s.all {
 		exports[l.ImportPath] = l.Export
 	}
-	imports := packages{own: map[string]*types.Package{},
+	imported := packages{own: map[string]*types.Package{},
 		compiled: importer.ForCompiler(s.fset, "gc", func(path string) (io.ReadCloser, error) {
 			return os.Open(exports[path])
 		})}
-	config := types.Config{Importer: imports, Sizes: types.SizesFor("gc", "wasm")}
+	s.importer = imported
+	config := types.Config{Importer: imported, Sizes: wasmSizes}
 	for _, l := range s.all {
 		if !l.isUsers() {
 			continue
@@ -158,7 +172,7 @@ func (s *source) check() error {
 		if p.types, err = config.Check(l.ImportPath, s.fset, p.files, s.info); err != nil {
 			return fmt.Errorf("it compiles, but its types cannot be read; is go newer than this program? %w", err)
 		}
-		s.users, s.root, imports.own[l.ImportPath] = append(s.users, p), p, p.types
+		s.users, s.root, imported.own[l.ImportPath] = append(s.users, p), p, p.types
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
 // program is what the package offers to a cluster.
@@ -20,6 +21,9 @@ type program struct {
 	methods       []method
 	hasInterfaces bool // in its state
 	watched       watchList
+	leftOut       []string // the Go names of the methods that no message can call
+	hazards       []state.Loss
+	options       bool // New's last parameter is variadic, and no message can carry it
 }
 
 type method struct {
@@ -78,7 +82,8 @@ var marshaler = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text|JSON)|Appe
 func (s *source) findMethods(p *program) {
 	for selection := range types.NewMethodSet(p.state).Methods() {
 		fn := selection.Obj().(*types.Func)
-		if len(selection.Index()) > 1 && !s.owns(fn.Pkg()) || p.ignored[fn.Origin()] || marshaler.MatchString(fn.Name()) {
+		isLibrarys := len(selection.Index()) > 1 && (!s.owns(fn.Pkg()) || isMessage(withoutPointer(fn.Signature().Recv().Type())))
+		if isLibrarys || p.ignored[fn.Origin()] || marshaler.MatchString(fn.Name()) {
 			continue
 		}
 		if !fn.Exported() {

@@ -16,7 +16,6 @@ type readChecker struct {
 	*variableChecker
 	parents  map[ast.Node]ast.Node
 	uses     map[types.Object][]*ast.Ident
-	literals []*ast.FuncLit
 	followed map[types.Object]bool // in the current proof
 }
 
@@ -29,8 +28,6 @@ func newReadChecker(c *variableChecker, decls []ast.Decl) *readChecker {
 			case nil:
 				current = r.parents[current]
 				return true
-			case *ast.FuncLit:
-				r.literals = append(r.literals, n)
 			case *ast.Ident:
 				o := c.info.Uses[n]
 				if fn, ok := o.(*types.Func); ok {
@@ -87,7 +84,8 @@ func (r *readChecker) reads(e ast.Expr) bool {
 // isCopied reports whether the value of e gives no access to the data that it came from.
 func (r *readChecker) isCopied(e ast.Expr) bool { return isImmutable(r.info.TypeOf(e)) }
 
-// isImmutable reports whether a value of type t refers to no data that can change. Closures are judged separately.
+// isImmutable reports whether a value of type t refers to no data that can change. The upgrade itself judges
+// the data of closures.
 func isImmutable(t types.Type) bool {
 	if t == nil {
 		return false
@@ -110,10 +108,18 @@ func isImmutable(t types.Type) bool {
 
 func isMutable(v *types.Var) bool { return !isImmutable(v.Type()) }
 
+// isInert reports whether the usual methods of t, or of the type that it points to, change no data of the program.
 func isInert(t types.Type) bool {
 	n, ok := withoutPointer(t).(*types.Named)
-	return ok && n.Obj().Pkg() != nil && state.Inert(n.Obj().Pkg().Path()+"."+n.Obj().Name())
+	if !ok || n.Obj().Pkg() == nil {
+		return false
+	}
+	name := n.Obj().Pkg().Path() + "." + n.Obj().Name()
+	return state.Inert(name) || slices.Contains(readOnlyTypes, name)
 }
+
+var readOnlyTypes = []string{"sync.Once", "time.Location", "regexp.Regexp", "text/template.Template", "log.Logger",
+	"log/slog.Logger"}
 
 // definesReader reports whether e is absent, or declares a variable through which nothing is changed.
 func (r *readChecker) definesReader(e ast.Expr) bool {

@@ -1,7 +1,9 @@
 package gopackage
 
 import (
+	"cmp"
 	"fmt"
+	"go/ast"
 	"go/types"
 	"reflect"
 	"slices"
@@ -9,152 +11,208 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
-// stateChecker refuses the types that package state cannot save.
+// stateChecker warns of the fields whose data an upgrade cannot keep. The upgrade itself decides by their values.
 type stateChecker struct {
 	*source
-	structs  []types.Type // the user's, checked or queued
-	pointers []types.Type // that the state can hold
-
-	hasInterfaces bool
-	inLibrary     int // the number of libraries' structs around the type being checked
+	*program
+	assigned map[*types.Var]bool // the fields that methods assign to
+	structs  []usedType          // the user's, checked or queued
+	warned   map[*types.Var]bool
 }
 
-// checkState refuses what an upgrade would lose.
+// usedType is a type in the state.
+type usedType struct {
+	types.Type
+	// fromNew is set if New seems to create all its values. An upgrade keeps the functions in such a value.
+	fromNew bool
+}
+
+// checkState warns of what would fail an upgrade.
 func (s *source) checkState(p *program) {
-	c := &stateChecker{source: s}
-	if why := c.obstacle(p.state, new([]types.Type)); why != "" {
-		s.refuse(p.constructor.Pos(), "an upgrade cannot save the state: %s. Give its type the methods MarshalBinary and "+
-			"UnmarshalBinary", why)
+	c := &stateChecker{source: s, program: p, assigned: s.assignedFields(), warned: map[*types.Var]bool{}}
+	if why := c.obstacle(usedType{p.state, true}, new([]usedType)); why != "" {
+		s.warn(p.constructor.Pos(), "the state will survive no upgrade unless you give its type MarshalBinary and "+
+			"UnmarshalBinary now: %s", why)
 	}
 	for i := 0; i < len(c.structs); i++ {
 		c.checkStruct(c.structs[i])
 	}
-	if p.hasInterfaces = c.hasInterfaces; p.hasInterfaces {
+	if p.hasInterfaces {
 		s.checkAssertions()
 	}
-	s.checkVariables(p, c.pointers)
+	s.checkVariables(p)
 }
 
-func (c *stateChecker) checkStruct(t types.Type) {
-	name := "the struct"
-	if n, ok := t.(*types.Named); ok {
-		name = n.Obj().Name()
+// assignedFields returns the fields that the user's methods assign to.
+func (s *source) assignedFields() map[*types.Var]bool {
+	assigned := map[*types.Var]bool{}
+	note := func(n ast.Node) bool {
+		assignment, ok := n.(*ast.AssignStmt)
+		for i := 0; ok && i < len(assignment.Lhs); i++ {
+			if selector, ok := assignment.Lhs[i].(*ast.SelectorExpr); ok {
+				if field, ok := s.info.Uses[selector.Sel].(*types.Var); ok {
+					assigned[field.Origin()] = true
+				}
+			}
+		}
+		return true
 	}
-	fields, skips := savedFields(t)
-	advice := "give " + name + " the methods MarshalBinary and UnmarshalBinary"
-	if embedded, declared := embeddedMarshaler(t); embedded != nil {
-		advice = fmt.Sprintf("give the embedded %s a field name, since its marshaler would hide the other fields, and %s",
-			embedded.Name(), advice)
-		if declared && skips {
-			c.refuse(embedded.Pos(), "an upgrade would not call the marshaler of %s, since the embedded %s has one too: "+
-				"give the field a name", name, embedded.Name())
+	for _, decl := range s.declarations() {
+		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil {
+			ast.Inspect(fn, note)
 		}
 	}
+	return assigned
+}
+
+func (c *stateChecker) checkStruct(t usedType) {
+	name := "its struct"
+	if n, ok := t.Type.(*types.Named); ok {
+		name = n.Obj().Name()
+	}
+
+	fields, skips := savedFields(t)
+	advice := "give " + name + " MarshalBinary and UnmarshalBinary now"
+	if embedded, declared := embeddedMarshaler(t.Type); embedded != nil {
+		advice = fmt.Sprintf("give the embedded %s a field name, and %s", embedded.Name(), advice)
+		if declared && skips { // the marshaler is meant to rebuild the skipped fields
+			text := fmt.Sprintf("an upgrade would not call the marshaler of %s, since the embedded %s has one too",
+				name, embedded.Name())
+			c.warn(embedded.Pos(), "%s, so it will fail: give the field a name", text)
+			c.addHazard(state.Loss{Name: name + "." + embedded.Name(), Text: text})
+		}
+	}
+
 	for _, f := range fields {
-		if why := c.obstacle(f.Type(), new([]types.Type)); why != "" {
-			c.refuse(f.Pos(), "an upgrade cannot save the field %s of %s: %s. Store plain data; or %s; or, if it "+
-				"holds nothing to keep, tag the field `lockstep:\"-\"`", f.Name(), name, why, advice)
+		why := c.obstacle(usedType{f.Type(), t.fromNew && !c.assigned[f.Origin()]}, new([]usedType))
+		if why != "" && !c.warned[f.Origin()] {
+			c.warned[f.Origin()] = true
+			c.warn(f.Pos(), "the data of the field %s will survive no upgrade unless you %s: %s", f.Name(), advice, why)
 		}
 	}
 }
 
 // obstacle returns why t cannot be saved, or "". It queues the user's structs, whose fields are reported one by one.
-func (c *stateChecker) obstacle(t types.Type, seen *[]types.Type) string {
-	if t = types.Unalias(t); !addType(seen, t) || hasMarshaler(t) || isSavedSpecially(t) {
+func (c *stateChecker) obstacle(t usedType, seen *[]usedType) string {
+	if t.Type = types.Unalias(t.Type); !addUsedType(seen, t) || hasMarshaler(t.Type) || isSavedSpecially(t.Type) {
 		return ""
 	}
+
 	switch u := t.Underlying().(type) {
 	case *types.Basic:
 		if u.Kind() == types.Uintptr || u.Kind() == types.UnsafePointer {
-			return c.typeName(t) + " is an address"
+			return "it holds an address"
 		}
 	case *types.Signature:
-		return c.typeName(t) + " is a function"
+		if !t.fromNew {
+			return "it holds a function that a method may have stored"
+		}
 	case *types.Chan:
-		return c.typeName(t) + " is a channel"
+		if isSignal := wasmSizes.Sizeof(u.Elem()) == 0; !t.fromNew || !isSignal {
+			return "it holds a channel"
+		}
 	case *types.Interface:
 		return c.interfaceObstacle(t, seen)
 	case *types.Pointer:
-		addType(&c.pointers, u)
-		return c.obstacle(u.Elem(), seen)
+		return c.obstacle(usedType{u.Elem(), t.fromNew}, seen)
 	case *types.Slice:
-		return c.obstacle(u.Elem(), seen)
+		return c.obstacle(usedType{Type: u.Elem()}, seen)
 	case *types.Array:
-		return c.obstacle(u.Elem(), seen)
+		return c.obstacle(usedType{u.Elem(), t.fromNew}, seen)
 	case *types.Map:
-		if why := c.obstacle(u.Key(), seen); why != "" {
-			return why
-		}
-		return c.obstacle(u.Elem(), seen)
+		return cmp.Or(c.obstacle(usedType{Type: u.Key()}, seen), c.obstacle(usedType{Type: u.Elem()}, seen))
 	case *types.Struct:
 		return c.structObstacle(t, seen)
 	}
 	return ""
 }
 
-func (c *stateChecker) structObstacle(t types.Type, seen *[]types.Type) string {
+func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 	fields, _ := savedFields(t)
-	switch {
-	case isNamed(t, "sync/atomic", "Pointer"):
-		return c.obstacle(types.NewPointer(t.(*types.Named).TypeArgs().At(0)), seen)
-	case isNamed(t, "unique", "Handle"):
-		return c.typeName(t) + " is an address"
-	case isNamed(t, "container/list", "List") || isNamed(t, "container/list", "Element") ||
-		isNamed(t, "container/ring", "Ring") || isNamed(t, "sync/atomic", "Value"):
-		return c.obstacle(types.Universe.Lookup("any").Type(), seen) // their user chooses the values
-	case len(fields) > 0 && c.owns(fields[0].Pkg()):
-		addType(&c.structs, t)
+	switch is := func(path, name string) bool { return isNamed(t.Type, path, name) }; {
+	case is("sync/atomic", "Pointer"):
+		return c.obstacle(usedType{t.Type.(*types.Named).TypeArgs().At(0), t.fromNew}, seen)
+	case is("unique", "Handle") || is("hash/maphash", "Seed") || is("sync", "Map"):
+		return "it holds a " + c.typeName(t.Type)
+	case is("sync", "Pool") || is("sync", "Cond") || is("os", "File") || is("time", "Ticker"):
+		if !t.fromNew {
+			return "it holds a " + c.typeName(t.Type) + " that a method may have stored"
+		}
+		return ""
+	case isMessage(t.Type):
+		fields = fields[1:]
+	case len(fields) > 0 && c.isEditable(fields[0]):
+		addUsedType(&c.structs, t)
 		return ""
 	}
-	c.inLibrary++
-	defer func() { c.inLibrary-- }()
+
 	for _, f := range fields {
-		if why := c.obstacle(f.Type(), seen); why != "" {
-			return fmt.Sprintf("in the field %s of %s, %s", f.Name(), c.typeName(t), why)
+		if why := c.obstacle(usedType{withoutContainers(f.Type()), t.fromNew}, seen); why != "" {
+			return why
 		}
 	}
 	return ""
 }
 
+// withoutContainers returns the type of the elements of a library's slice or map, or t itself. The objects in those
+// usually share the functions that New has given to the library.
+func withoutContainers(t types.Type) types.Type {
+	switch u := t.Underlying().(type) {
+	case *types.Slice:
+		return u.Elem()
+	case *types.Map:
+		return u.Elem()
+	}
+	return t
+}
+
 // interfaceObstacle allows the interfaces whose values the user chooses. It checks the user's types that implement t,
 // unless all types do.
-func (c *stateChecker) interfaceObstacle(t types.Type, seen *[]types.Type) string {
-	i := t.Underlying().(*types.Interface)
-	switch n, named := t.(*types.Named); {
-	case isError(t):
-		return "an error would no longer match its sentinel, but its text or a code could be saved"
-	case named && c.owns(n.Obj().Pkg()):
-	case !i.Empty() || c.inLibrary > 0:
-		return c.typeName(t) + " is an interface that may hold a library's private types"
-	}
+func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 	c.hasInterfaces = true
-	addType(&c.pointers, i)
+	i := t.Underlying().(*types.Interface)
+	if cases := c.oneofCases(t.Type); cases != nil {
+		for _, wrapper := range cases {
+			c.obstacle(usedType{Type: wrapper}, seen) // finds further oneofs
+		}
+		return ""
+	}
+
+	named, isNamed := t.Type.(*types.Named)
+	switch {
+	case i.Empty():
+		return ""
+	case isError(t.Type) && !t.fromNew:
+		return "it holds an error, and only those of your own types and variables are kept"
+	case isNamed && c.owns(named.Obj().Pkg()):
+	case !t.fromNew:
+		return "it holds a " + c.typeName(t.Type) + ", which may have a library's private type"
+	default:
+		return ""
+	}
+
 	for _, p := range c.users {
 		for _, n := range declaredTypes(p) {
-			if pointer := types.NewPointer(n.Type()); types.Implements(pointer, i) {
-				if addType(&c.pointers, pointer); i.Empty() {
-					continue
-				}
-				if why := c.obstacle(n.Type(), seen); why != "" {
-					return fmt.Sprintf("%s implements %s, and %s", n.Name(), c.typeName(t), why)
-				}
+			if !types.Implements(types.NewPointer(n.Type()), i) {
+				continue
+			}
+			if why := c.obstacle(usedType{n.Type(), t.fromNew}, seen); why != "" {
+				return fmt.Sprintf("it may hold a %s, and %s", n.Name(), why)
 			}
 		}
 	}
 	return ""
 }
 
-// addType adds t to a set, and reports whether it is new.
-func addType(set *[]types.Type, t types.Type) bool {
-	if containsType(*set, t) {
+// addUsedType adds t to a set, and reports whether it is new.
+func addUsedType(set *[]usedType, t usedType) bool {
+	if slices.ContainsFunc(*set, func(other usedType) bool {
+		return t.fromNew == other.fromNew && types.Identical(t.Type, other.Type)
+	}) {
 		return false
 	}
 	*set = append(*set, t)
 	return true
-}
-
-func containsType(set []types.Type, t types.Type) bool {
-	return slices.ContainsFunc(set, func(other types.Type) bool { return types.Identical(t, other) })
 }
 
 func isSavedSpecially(t types.Type) bool {

@@ -76,21 +76,29 @@ func generateTypes(seed uint64) string {
 	return file + "type generated struct {\n" + root + "}\n"
 }
 
-// upgraded runs the package testdata/upgraded with generated types.
+// upgraded runs a package, usually testdata/upgraded with generated types.
 type upgraded struct {
 	*testing.T
-	module  workload.Module
-	machine *fsm.Machine
-	index   uint64
+	module   workload.Module
+	machine  *fsm.Machine
+	index    uint64
+	warnings []string // of the build
 }
 
 func newUpgraded(t *testing.T) *upgraded {
 	u, dir := &upgraded{T: t}, t.TempDir()
 	u.check(os.CopyFS(dir, os.DirFS("testdata/upgraded")))
-	u.check(os.WriteFile(dir+"/go.mod", []byte("module upgraded\ngo 1.24\n"), 0o666))
+	u.check(os.WriteFile(dir+"/go.mod", []byte("module upgraded\ngo 1.24\nrequire example.com/tree.v2 v1.0.0\n"), 0o666))
 	u.check(os.WriteFile(dir+"/types.go", []byte(generateTypes(*typeSeed)), 0o666))
+	return startProgram(t, dir)
+}
+
+// startProgram builds the package in dir, and returns a state machine that has not installed it yet.
+func startProgram(t *testing.T, dir string) *upgraded {
+	u := &upgraded{T: t}
 	built, err := Build(t.Context(), dir, Options{})
 	u.check(err)
+	u.warnings = built.Warnings
 	u.module, err = workload.ParseModule("upgraded", built.Wasm)
 	u.check(err)
 	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), OptLevel: canister.OptNone})
@@ -153,6 +161,12 @@ func (u *upgraded) install(kind fsm.Kind) {
 	u.apply(m, "^replied")
 }
 
+func (u *upgraded) reinstall(name string) {
+	m := u.change(fsm.KindReinstall)
+	m.Arg = u.encode(`("`+name+`")`, nil)
+	u.apply(m, "^replied")
+}
+
 func (u *upgraded) upgrade() fsm.Result {
 	u.Helper()
 	return u.apply(u.change(fsm.KindUpgrade), "^replied")
@@ -174,6 +188,7 @@ func TestUpgrade(t *testing.T) {
 		{"containers", u.keepsContainers},
 		{"refused", u.refusesLoss},
 		{"variables", u.watchesVariables},
+		{"replies", u.keepsReplies},
 		{"fuel", u.fitsFuel},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -256,20 +271,24 @@ func (u *upgraded) watchesVariables() {
 		"send":                  "the package variable upgraded.queue has changed",
 		"sort":                  "the package variable upgraded.order has changed",
 		"change_singleton":      "the package variable upgraded.singleton has changed",
-		"keep_sentinel":         "State.kind points to data of the package variable upgraded.admin",
 	} {
 		u.install(fsm.KindReinstall)
 		u.upgrade()
 		u.call(method)
-		u.apply(u.change(fsm.KindUpgrade), "trapped: .*kept: "+want+"[^;]*lockstep:ignore")
+		u.apply(u.change(fsm.KindUpgrade), "trapped: .*kept: "+want+"[^;]*lockstep:drop upgraded")
 	}
 	for _, hook := range []string{"closure", "leaf", "wrapped", "method"} {
 		u.Log("hook:", hook)
-		m := u.change(fsm.KindReinstall)
-		m.Arg = u.encode(`("`+hook+`")`, nil)
-		u.apply(m, "^replied")
-		u.apply(u.change(fsm.KindUpgrade), "trapped: .*upgraded.hooks holds a function whose own data may have changed")
+		u.reinstall(hook)
+		u.upgrade()
+		u.call("call_hook")
+		u.apply(u.change(fsm.KindUpgrade), "trapped: .*the package variable upgraded.hooks has changed")
 	}
+
+	u.install(fsm.KindReinstall)
+	u.call("keep_sentinel")
+	u.upgrade()
+	u.expect("rights", "all")
 }
 
 // fitsFuel checks that a million entries would fit into the default limit.

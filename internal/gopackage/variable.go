@@ -8,28 +8,23 @@ import (
 	"slices"
 )
 
-// variableChecker refuses the uses of package variables that an upgrade would break, since it initializes them anew.
-// It knows only the plain cases. The upgrade itself finds the others, but by then their data can only be discarded.
+// variableChecker warns of the uses of package variables that fail an upgrade, since it initializes them anew. It knows
+// only the plain cases. The upgrade itself finds all, but by then their data can only be discarded.
 type variableChecker struct {
 	*source
 	*program
-	pointers []types.Type // that the state can hold
-	bodies   map[*types.Func]*ast.FuncDecl
-	mutates  map[*types.Func]bool // methods, by whether they change their receiver
+	warned  map[*types.Var]bool
+	bodies  map[*types.Func]*ast.FuncDecl
+	mutates map[*types.Func]bool // methods, by whether they change their receiver
 	// later has the code that may run after initialization. New counts as initialization: an upgrade repeats it.
 	later     []ast.Node
-	onceCalls []ast.Node // for which isOnce holds
+	onceCalls []*ast.CallExpr // for which isOnce holds
 }
 
-func (s *source) checkVariables(p *program, pointers []types.Type) {
-	c := &variableChecker{source: s, program: p, pointers: pointers,
+func (s *source) checkVariables(p *program) {
+	c := &variableChecker{source: s, program: p, warned: map[*types.Var]bool{},
 		bodies: map[*types.Func]*ast.FuncDecl{}, mutates: map[*types.Func]bool{}}
-	var decls []ast.Decl
-	for _, pkg := range s.users {
-		for _, file := range pkg.files {
-			decls = append(decls, file.Decls...)
-		}
-	}
+	decls := s.declarations()
 	for _, decl := range decls {
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil {
 			c.bodies[s.info.Defs[fn.Name].(*types.Func)] = fn
@@ -44,6 +39,11 @@ func (s *source) checkVariables(p *program, pointers []types.Type) {
 	}
 	for i := 0; i < len(c.later); i++ {
 		c.checkCode(c.later[i])
+	}
+	for _, decl := range decls {
+		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil && !s.isGenerated(fn.Pos()) {
+			c.findHazards(fn, slices.Contains(c.later, ast.Node(fn)))
+		}
 	}
 	newReadChecker(c, decls).findWatched()
 }
@@ -111,42 +111,28 @@ func (c *variableChecker) packageVariable(id *ast.Ident) *types.Var {
 // checkCode checks code that may run after initialization.
 func (c *variableChecker) checkCode(n ast.Node) {
 	ast.Inspect(n, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.Ident:
-			c.usedLater(n)
-		case *ast.BinaryExpr:
-			if n.Op == token.EQL || n.Op == token.NEQ {
-				c.checkComparison(n.X, n.Y)
-				c.checkComparison(n.Y, n.X)
-			}
-		case *ast.CaseClause:
-			for _, e := range n.List {
-				c.checkComparison(e, e)
-			}
+		if id, ok := n.(*ast.Ident); ok {
+			c.usedLater(id)
 		}
 		if c.isOnce(n) {
-			c.onceCalls = append(c.onceCalls, n)
+			c.onceCalls = append(c.onceCalls, n.(*ast.CallExpr))
 			return false
 		}
 		return true
 	})
+
 	c.changes(n, func(id *ast.Ident, _ bool) {
-		if v := c.packageVariable(id); v != nil && c.owns(v.Pkg()) &&
-			!slices.ContainsFunc(c.onceCalls, func(n ast.Node) bool { return encloses(n, id) }) {
-			c.refuse(id.Pos(), "the package variable %s may change here, but an upgrade would reset it: make it a field "+
-				"of the state or, if that loses nothing, write //lockstep:ignore above its declaration", v.Name())
+		v := c.packageVariable(id)
+		if v == nil || !c.owns(v.Pkg()) || c.warned[v] || c.isGenerated(v.Pos()) || c.isGenerated(id.Pos()) {
+			return
+		}
+		inOnce := slices.ContainsFunc(c.onceCalls, func(call *ast.CallExpr) bool { return encloses(call, id) })
+		if !inOnce && !slices.Contains(c.dropped, c.variableName(v)) {
+			c.warned[v] = true
+			c.warn(id.Pos(), "the package variable %s may change here, and an upgrade then fails: make it a field of "+
+				"the state or, if resetting it loses nothing, write //lockstep:ignore above its declaration", v.Name())
 		}
 	})
-}
-
-// checkComparison refuses e if it is a sentinel: a package variable with a pointer that the state may hold too.
-func (c *variableChecker) checkComparison(e, other ast.Expr) {
-	id, _ := c.variableOf(e)
-	if v := c.packageVariable(id); v != nil && v.Pkg().Path() != "time" && !c.info.Types[other].IsNil() &&
-		containsType(c.pointers, c.info.TypeOf(e).Underlying()) {
-		c.refuse(e.Pos(), "after an upgrade, no pointer in the state would equal the package variable %s: make it a "+
-			"field of the state or, if the state never holds it, write //lockstep:ignore above its declaration", v.Name())
-	}
 }
 
 // changes is like writes, but also finds the variables whose address is taken, or whose method changes them.

@@ -3,53 +3,72 @@ package gopackage
 import (
 	"fmt"
 	"go/ast"
+	"go/token"
 	"go/types"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
-// watchList tells package state how to notice that an upgrade would reset data in package variables.
+// watchList tells package state how to notice that an upgrade would damage data outside the state.
 type watchList struct {
-	variables []*types.Var
-	closures  map[string][][2]int // a state.Closures
+	variables []watchedVariable
+	libraries []*types.Var
+	// The rest is as in state.Config.
+	build, initializer string
+	functions          map[string][]state.Function
+}
+
+// watchedVariable is a package variable of the user's. Its fields are as in state.Variable.
+type watchedVariable struct {
+	*types.Var
+	definition string
+	ignored    bool
 }
 
 // findWatched fills the program's watchList, and lets the next upgrade reset the ignored variables.
 func (r *readChecker) findWatched() {
-	lazy, closures := r.lazyTables(), r.closuresWithState()
-	r.watched.closures = map[string][][2]int{}
-	for _, literal := range closures {
-		at := r.fset.Position(literal.Pos())
-		file := filepath.Base(at.Filename)
-		r.watched.closures[file] = append(r.watched.closures[file], [2]int{at.Line, r.fset.Position(literal.End()).Line})
+	d := newDigester(r.source)
+	initialization := d.initialization(r.constructor)
+	r.watched.build = r.hashPackages(func(*listed) bool { return true })
+	r.watched.initializer = d.hashInitializer(initialization)
+	r.watched.functions = d.functionValues()
+
+	lazy := r.lazyVariables(d)
+	changesInInitialization := func(use *ast.Ident) bool {
+		return slices.ContainsFunc(initialization, func(n ast.Node) bool { return encloses(n, use) }) && !r.isRead(use)
 	}
 	for _, p := range r.users {
 		for _, file := range p.files {
-			for _, spec := range valueSpecs(file) {
-				for i, id := range spec.Names {
-					switch v, ok := r.info.Defs[id].(*types.Var); {
-					case ok && r.ignored[v]:
+			for _, spec := range variableSpecs(file) {
+				for _, id := range spec.Names {
+					v := r.info.Defs[id].(*types.Var)
+					if r.ignored[v] {
 						r.dropped = append(r.dropped, r.variableName(v))
-					case ok && len(r.uses[v]) > 0 && !lazy[v] && !ast.IsGenerated(file):
-						r.watched.variables = append(r.watched.variables, v)
-						if len(spec.Values) > 0 {
-							r.checkInitializer(v, spec.Values[min(i, len(spec.Values)-1)], closures)
-						}
 					}
+					if len(r.uses[v]) == 0 || isProtobuf(file) {
+						continue
+					}
+
+					w := watchedVariable{Var: v, definition: r.watched.initializer, ignored: r.ignored[v] || lazy[v]}
+					if !slices.ContainsFunc(r.uses[v], changesInInitialization) {
+						w.definition = d.hashInitializer(d.closure(spec))
+					}
+					r.watched.variables = append(r.watched.variables, w)
 				}
 			}
 		}
 	}
 }
 
-func valueSpecs(file *ast.File) (specs []*ast.ValueSpec) {
+func variableSpecs(file *ast.File) (specs []*ast.ValueSpec) {
 	for _, decl := range file.Decls {
-		if decl, ok := decl.(*ast.GenDecl); ok {
+		if decl, ok := decl.(*ast.GenDecl); ok && decl.Tok == token.VAR {
 			for _, spec := range decl.Specs {
-				if spec, ok := spec.(*ast.ValueSpec); ok {
-					specs = append(specs, spec)
-				}
+				specs = append(specs, spec.(*ast.ValueSpec))
 			}
 		}
 	}
@@ -65,9 +84,47 @@ func (s *source) variableName(v types.Object) string {
 	return v.Pkg().Path() + "." + v.Name()
 }
 
-// lazyTables returns the package variables that a sync.Once fills, and that all other code only reads.
-func (r *readChecker) lazyTables() map[types.Object]bool {
-	code, lazy := slices.Clone(r.onceCalls), map[types.Object]bool{}
+// lazyVariables returns the package variables that are initialized on their first use, with a value that does not
+// depend on when that is, and that all other code only reads. Resetting them loses nothing.
+func (r *readChecker) lazyVariables(d *digester) map[types.Object]bool {
+	var code []ast.Node
+	lazy, eager := map[types.Object]bool{}, map[types.Object]bool{}
+	for _, call := range r.onceCalls {
+		id, whole := r.variableOf(call.Fun.(*ast.SelectorExpr).X)
+		once := r.info.Uses[id]
+		if !r.isRepeatable(d, call.Args[0]) {
+			eager[once] = true
+			continue
+		}
+		code = append(code, call)
+		lazy[once] = whole
+	}
+	code = r.withCallees(code)
+
+	mayChange := func(id *ast.Ident) bool {
+		return !slices.ContainsFunc(code, func(n ast.Node) bool { return encloses(n, id) }) && !r.isRead(id)
+	}
+	for _, n := range code {
+		r.changes(n, func(id *ast.Ident, _ bool) {
+			if v := r.packageVariable(id); v != nil {
+				lazy[v] = !slices.ContainsFunc(r.uses[v], mayChange)
+			}
+		})
+	}
+	for once := range eager {
+		delete(lazy, once)
+	}
+
+	for v, decl := range d.declarations {
+		if spec, ok := decl.(*ast.ValueSpec); ok && r.isLazyValue(d, v, spec) {
+			lazy[v] = true
+		}
+	}
+	return lazy
+}
+
+// withCallees returns code and the functions that it calls, except those that other code may call after initialization.
+func (r *readChecker) withCallees(code []ast.Node) []ast.Node {
 	for i := 0; i < len(code); i++ {
 		ast.Inspect(code[i], func(n ast.Node) bool {
 			id, _ := n.(*ast.Ident)
@@ -80,17 +137,45 @@ func (r *readChecker) lazyTables() map[types.Object]bool {
 			return true
 		})
 	}
-	mayChange := func(id *ast.Ident) bool {
-		return !slices.ContainsFunc(code, func(n ast.Node) bool { return encloses(n, id) }) && !r.isRead(id)
+	return code
+}
+
+// isLazyValue reports whether spec sets v to a sync.OnceValue or OnceValues that is repeatable, and whose result is
+// only read.
+func (r *readChecker) isLazyValue(d *digester, v types.Object, spec *ast.ValueSpec) bool {
+	if len(spec.Names) != 1 || len(spec.Values) != 1 {
+		return false
 	}
-	for _, n := range code {
-		r.changes(n, func(id *ast.Ident, _ bool) {
-			if v := r.packageVariable(id); v != nil {
-				lazy[v] = !slices.ContainsFunc(r.uses[v], mayChange)
+	call, ok := spec.Values[0].(*ast.CallExpr)
+	if !ok || !strings.HasPrefix(r.calleeOf(call), "sync.OnceValue") {
+		return false
+	}
+	r.followed = map[types.Object]bool{}
+	return r.isRepeatable(d, call.Args[0]) && r.allUses(v, r.resultIsRead)
+}
+
+// nondeterministic matches the functions whose results depend on the time or on randomness.
+var nondeterministic = regexp.MustCompile(`^time\.(Now|Since|Until)$|^hash/maphash|/(rand|uuid|ulid|ksuid|xid)\b`)
+
+// isRepeatable reports whether the function f computes the same whenever it runs: it captures no variable, such as the
+// state, and uses neither the time nor randomness.
+func (r *readChecker) isRepeatable(d *digester, f ast.Expr) bool {
+	repeatable := true
+	for _, n := range d.closure(f) {
+		ast.Inspect(n, func(inner ast.Node) bool {
+			id, _ := inner.(*ast.Ident)
+			switch o := r.info.Uses[id].(type) {
+			case *types.Func:
+				repeatable = repeatable && !nondeterministic.MatchString(o.FullName())
+			case *types.Var:
+				isLocal := !o.IsField() && o.Parent() != o.Pkg().Scope()
+				isCaptured := isLocal && (o.Pos() < n.Pos() || o.Pos() >= n.End())
+				repeatable = repeatable && !isCaptured && o.Pkg().Path() != "crypto/rand"
 			}
+			return repeatable
 		})
 	}
-	return lazy
+	return repeatable
 }
 
 func encloses(outer, inner ast.Node) bool {
@@ -103,7 +188,7 @@ func (s *source) addVariableLists(files overlay, watched watchList) {
 		var list strings.Builder
 		for _, v := range watched.variables {
 			if v.Pkg() == p.types {
-				fmt.Fprintf(&list, "\tlockstepWatch(%q, &%s)\n", s.variableName(v), v.Name())
+				fmt.Fprintf(&list, "\tlockstepWatch(%q, &%s, %q, %t)\n", s.variableName(v.Var), v.Name(), v.definition, v.ignored)
 			}
 		}
 		if list.Len() > 0 {
@@ -119,7 +204,7 @@ const variableListTemplate = `%spackage %s
 import _ "unsafe"
 
 //go:linkname lockstepWatch main.watch
-func lockstepWatch(name, pointer interface{})
+func lockstepWatch(name, pointer, definition, ignored interface{})
 
 func init() {
 %s}

@@ -5,6 +5,7 @@ package guest
 import (
 	"context"
 	"reflect"
+	"runtime"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
@@ -14,6 +15,8 @@ import (
 type Program struct {
 	// New is the package's function New.
 	New any
+	// Options is set if New ends in a variadic parameter that no message can carry. New is then called without it.
+	Options bool
 	// Bind receives the state that New has returned.
 	Bind func(state any) []Method
 }
@@ -28,13 +31,23 @@ type Method struct {
 	fn              reflect.Value
 	params, results []*codec.Type
 	context, fails  bool // the first parameter is a context; the last result is an error
+	options         bool // as Program.Options
 }
 
 var (
-	types   = codec.Types{}
+	types   codec.Types
 	methods []Method
 	buffer  [4096]byte // holds short replies
 )
+
+// AddOneofCases makes the structs that stand for the cases of protobuf oneofs known, each by a nil pointer. The
+// generated main package calls it.
+func AddOneofCases(pointers ...any) {
+	StateConfig.Types = append(StateConfig.Types, pointers...)
+	for _, p := range pointers {
+		types.Cases = append(types.Cases, reflect.TypeOf(p))
+	}
+}
 
 // prepare derives the codecs. Queries could not do that on first use, since their changes are discarded.
 func (m *Method) prepare() {
@@ -43,7 +56,8 @@ func (m *Method) prepare() {
 	m.context = t.NumIn() > 0 && t.In(0) == reflect.TypeFor[context.Context]()
 	m.fails = t.NumOut() > 0 && t.Out(t.NumOut()-1) == reflect.TypeFor[error]()
 	for i := range t.NumIn() {
-		if i > 0 || !m.context {
+		isContext, isOptions := i == 0 && m.context, i == t.NumIn()-1 && m.options
+		if !isContext && !isOptions {
 			m.params = append(m.params, types.Of(t.In(i)))
 		}
 	}
@@ -63,7 +77,7 @@ func (m *Method) call(arg []byte) ([]reflect.Value, error) {
 	if m.context {
 		in = append([]reflect.Value{reflect.ValueOf(context.Background())}, in...)
 	}
-	if m.fn.Type().IsVariadic() {
+	if m.fn.Type().IsVariadic() && !m.options {
 		return m.fn.CallSlice(in), nil
 	}
 	return m.fn.Call(in), nil
@@ -105,7 +119,7 @@ func errorText(err error) string { return strings.ToValidUTF8(err.Error(), "\uFF
 
 // create calls New with arg, binds the methods to the state, and returns the state.
 func (p Program) create(arg []byte) any {
-	m := Method{Func: p.New}
+	m := Method{Func: p.New, options: p.Options}
 	m.prepare()
 	out, err := m.call(arg)
 	if err == nil {
@@ -135,10 +149,10 @@ func (p Program) Init() {
 
 // Update handles a call of the update with the index i.
 func Update(i int) {
-	run(func() {
-		methods[i].serve()
-		runGoroutines()
-	})
+	run(methods[i].serve)
+	if runtime.NumGoroutine() > idleGoroutines {
+		run(runGoroutines)
+	}
 }
 
 // Query handles a call of the query with the index i.

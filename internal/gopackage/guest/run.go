@@ -15,9 +15,11 @@ import (
 // clock jumps to the next timer. So the limit is reached at once by a deadlock, and soon by a wait beside a ticker.
 const maxWait = time.Minute
 
-var watchdog = time.AfterFunc(maxWait, func() {
+var watchdog = time.AfterFunc(maxWait, reportBlocked)
+
+func reportBlocked() {
 	trap("blocked: waited for over a minute" + places(true) + ": no other message runs until this one ends")
-})
+}
 
 func init() {
 	watchdog.Stop()

@@ -6,24 +6,34 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"os"
+	"reflect"
 	"runtime"
 	"runtime/debug"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
-// StateConfig describes the user's packages to package state. The generated main package sets it.
-var StateConfig state.Config
+// The generated main package sets these.
+var (
+	// StateConfig describes the user's packages to package state.
+	StateConfig state.Config
+	// PackageName is the name of the program's own package.
+	PackageName string
+	// Hazards has what the source shows that an upgrade may damage, and that cannot be seen in memory.
+	Hazards []state.Loss
+)
 
 // Watch adds a package variable to StateConfig. The user's packages call it as they are initialized.
-func Watch(name string, pointer any) {
-	StateConfig.Variables = append(StateConfig.Variables, state.Variable{Name: name, Pointer: pointer})
-}
+func Watch(v state.Variable) { StateConfig.Variables = append(StateConfig.Variables, v) }
 
-// installed is what an upgrade saves.
+// installed is what an upgrade compares the program with.
 var installed struct {
-	state    any
-	baseline *state.Baseline
+	baseline    *state.Baseline
+	background  background
+	environment int // the number of variables
 }
 
 // During an upgrade, stable memory has a header and then the saved state. The header is the canister's version and the
@@ -33,29 +43,56 @@ const (
 	pageSize   = 64 << 10
 )
 
-// install creates the state, and keeps it for upgrades.
-func (p Program) install(arg []byte) {
-	installed.state = p.create(bytes.Clone(arg)) // New's parameters may alias it
-	var err error
-	if installed.baseline, err = state.NewBaseline(StateConfig, installed.state, bytes.Clone(arg)); err != nil {
-		trap("the state cannot be saved: " + errorText(err))
+// install creates the state. It runs the goroutines that New has started, so that they cannot overwrite a state that
+// is loaded afterwards.
+func (p Program) install(arg []byte) *state.Baseline {
+	if internals != nil {
+		StateConfig.Heap = internals
 	}
+
+	// The same source gives another module with coverage, or with another release of this package. Its code and data
+	// then lie at other addresses.
+	config := StateConfig
+	config.Build += fmt.Sprint(reflect.ValueOf(p.Bind).Pointer(), reflect.ValueOf(&installed).Pointer())
+
+	installed.baseline = state.NewBaseline(config, bytes.Clone(arg), func() any {
+		root := p.create(bytes.Clone(arg)) // New's parameters may alias it
+		runGoroutines()
+		return root
+	})
+	return installed.baseline
 }
 
-// endInitialization runs the goroutines that New has started. Later changes of package variables fail an upgrade.
+// endInitialization notes the state of the program outside its data. Later changes fail an upgrade.
 func endInitialization() {
 	runGoroutines()
-	installed.baseline.WatchVariables(StateConfig, installed.state)
+	installed.baseline.Settle()
+	installed.background = markBackground()
+	installed.environment = len(os.Environ())
+}
+
+// trapUpgrade ends an upgrade that has failed with err. Package gopackage recognizes the refusals by their beginning.
+func trapUpgrade(refusal string, err error) {
+	if errors.As(err, new(state.MarshalerError)) {
+		refusal = "a marshaler has failed: "
+	}
+	trap(refusal + errorText(err))
 }
 
 // PreUpgrade saves the state in stable memory.
 func PreUpgrade() {
 	run(func() {
 		debug.SetGCPercent(-1) // the heap is about to be discarded
-		data, err := state.Save(StateConfig, installed.state, installed.baseline)
-		if err != nil {
-			trap("the state cannot be saved: " + errorText(err))
+		now := state.Moment{Clock: time.Now().UnixNano(),
+			Losses: append(installed.background.losses(installed.baseline.Complete()), Hazards...)}
+		if internals != nil {
+			now.Origin = *internals.monotonicOrigin()
 		}
+		data, err := state.Save(installed.baseline, now)
+		if err != nil {
+			trapUpgrade("the state cannot be saved: ", err)
+		}
+
 		pages := (headerSize + uint64(len(data)) + pageSize - 1) / pageSize
 		if have := stablePages(); pages > have && stableGrow(pages-have) < 0 {
 			trap("the state cannot be saved: it does not fit into stable memory: raise StableBytes")
@@ -75,7 +112,7 @@ func (p Program) PostUpgrade() {
 			trap("the old module has saved no state: it is not a Go package, or --skip-pre-upgrade skipped its " +
 				"hook. To start from an empty state, reinstall")
 		case err != nil:
-			trap("the state cannot be kept: " + errorText(err))
+			trapUpgrade("the state cannot be kept: ", err)
 		}
 		debug.SetGCPercent(percent)
 		collectIfDue()
@@ -102,18 +139,33 @@ func takeSaved() []byte {
 }
 
 func (p Program) restore(data []byte) error {
-	arg, err := state.Argument(data)
+	header, err := state.ReadHeader(data)
 	if err != nil {
 		return err
 	}
+	resumeClock(header)
+
+	arg := header.Argument
 	const noArguments = "DIDL\x00\x00"
 	if own := argument(); len(own) > 0 && string(own) != noArguments {
 		arg = own
 	}
-	return state.Load(StateConfig, data, func() any {
-		p.install(arg)
-		return installed.state
-	})
+	return state.Load(data, func() *state.Baseline { return p.install(arg) })
+}
+
+// resumeClock lets the clocks go on from where the old version left them.
+func resumeClock(saved state.Header) {
+	if internals != nil && saved.Origin != 0 {
+		*internals.monotonicOrigin() = saved.Origin
+		StateConfig.KeepsMonotonic = true
+	}
+
+	// A wait has set the old version's clock ahead of the rounds. Waiting takes no time.
+	if ahead := time.Duration(saved.Clock - time.Now().UnixNano()); ahead > 0 {
+		watchdog.Stop()
+		time.Sleep(ahead)
+		watchdog.Reset(maxWait)
+	}
 }
 
 // collectIfDue runs the collection that loading has put off. Otherwise every query would start it, until an update

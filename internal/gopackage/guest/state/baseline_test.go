@@ -8,30 +8,36 @@ import (
 	"os"
 	"reflect"
 	"regexp"
+	"runtime"
 	"sort"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 )
 
-// upgrade starts a program with the state old, calls run, and loads the saved state into next.
+// saveAfter starts a program with the state old, calls run, and returns the saved state.
+func saveAfter(t *testing.T, c Config, old any, run func()) []byte {
+	t.Helper()
+	start := starting(c, func() any { return old })()
+	start.Settle()
+	run()
+	data, err := Save(start, Moment{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
+
+// upgrade is like saveAfter, but returns a function that loads the saved state into next.
 func upgrade(t *testing.T, c Config, old any, run func()) (load func(next any, dropped ...string) error) {
 	t.Helper()
-	start, err := NewBaseline(c, old, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	start.WatchVariables(c, old)
-	run()
-	data, err := Save(c, old, start)
-	if err != nil {
-		t.Fatal(err)
-	}
+	data := saveAfter(t, c, old, run)
 	return func(next any, dropped ...string) error {
 		c.Dropped = dropped
-		return Load(c, data, func() any { return next })
+		return Load(data, starting(c, func() any { return next }))
 	}
 }
 
@@ -94,13 +100,13 @@ func TestPackageVariables(t *testing.T) {
 		{"sync.Map", changed, func(v *variables) { i, _ := v.cache.Load(1); i.(*item).id++ }},
 		{"library", changed, func(v *variables) { v.recent.Front().Value = 2 }},
 		{"function", changed, func(v *variables) { v.function = func() int { return 0 } }},
+		{"once", changed, func(v *variables) { v.once.Do(func() {}) }},
 		{"sentinel", shared, func(v *variables) { v.state.a = v.current.Load() }},
 		{"row", shared, func(v *variables) { v.state.a = map[*item]int{&v.rows[2]: 1} }},
 		{"state", "", func(v *variables) { v.state.b++ }},
 		{"shared values", "", func(v *variables) { v.state.a = []any{v.rows, v.table, v.amount, v.word, v.started} }},
 		{"harmless", "", func(v *variables) {
 			v.mu.Lock()
-			v.once.Do(func() {})
 			v.pool.Put(new(int))
 			v.word.MatchString(v.replacer.Replace(v.started.String()))
 			v.cache.Load(2)
@@ -110,10 +116,21 @@ func TestPackageVariables(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			v := newVariables()
 			config := Config{Packages: own.Packages, Types: []any{(*item)(nil), (*big.Int)(nil), (*regexp.Regexp)(nil)},
-				Variables: []Variable{{"p.unchanged", newVariables()}, {"p.v", v}}}
-			load := upgrade(t, config, v.state, func() { c.run(v) })
+				Variables: []Variable{{Name: "p.unchanged", Pointer: newVariables()}, {Name: "p.v", Pointer: v}}}
+			data := saveAfter(t, config, v.state, func() { c.run(v) })
+
+			// The new version has other values in the variable, so the state cannot share them.
+			next := newVariables()
+			next.current.Load().id++
+			next.rows[0].id++
+			config.Variables = []Variable{{Name: "p.v", Pointer: next, Definition: "changed"}}
+			load := func(state any, dropped ...string) error {
+				config.Dropped = dropped
+				return Load(data, starting(config, func() any { return state }))
+			}
 			expectError(t, load(new(fields[any, int])), c.err)
 			expectError(t, load(new(fields[any, int]), "p.v"), "")
+			expectError(t, load(new(fields[any, int]), "p.*"), "")
 		})
 	}
 }
@@ -141,5 +158,56 @@ func TestMarshaledValuesKeepTheirModes(t *testing.T) {
 	}
 	if !reflect.DeepEqual(got.b, old.b) {
 		t.Errorf("got %#v, want %#v", *got.b, *old.b)
+	}
+}
+
+func TestRootArrayLosesItsTrailingValues(t *testing.T) {
+	old := &[4]int{5, 5, 5, 5}
+	data := saveAfter(t, own, old, func() { clear(old[2:]) })
+	if got := load(t, data, func() *[4]int { return &[4]int{5, 5, 5, 5} }); *got != *old {
+		t.Errorf("got %v, want %v", *got, *old)
+	}
+}
+
+func ascending(a, b int) bool  { return a < b }
+func descending(a, b int) bool { return a > b }
+
+// A container's data depends on its comparison, which a field of the state's own struct usually does not decide.
+func TestOnlyOwnFunctionsMayChange(t *testing.T) {
+	type set struct {
+		items []int
+		less  func(a, b int) bool
+	}
+	create := func(own, deep func(a, b int) bool) *fields[func(a, b int) bool, *set] {
+		return both(own, &set{less: deep})
+	}
+	old := create(ascending, ascending)
+	load := upgrade(t, own, old, func() { old.b.items = []int{1, 2} })
+
+	next := create(descending, ascending)
+	expectError(t, load(next), "")
+	if next.a(1, 2) || !next.b.less(1, 2) || len(next.b.items) != 2 {
+		t.Errorf("the loaded state has other functions than New, or the items %v", next.b.items)
+	}
+	expectError(t, load(create(ascending, descending)), "set.less holds a func(int, int) bool, which cannot be saved, "+
+		"and which may behave differently")
+	expectError(t, load(create(ascending, nil)), "does not set in the same place")
+	expectError(t, load(create(ascending, descending), "set.less"), "")
+}
+
+func TestBaselineKeepsNoObjectAlive(t *testing.T) {
+	type link struct{ next *link }
+	state := only(&link{next: new(link)})
+	first := weak.Make(state.a)
+	start := starting(own, func() any { return state })()
+	start.Settle()
+
+	state.a = state.a.next
+	runtime.GC()
+	if first.Value() != nil {
+		t.Error("the head of the queue is still alive")
+	}
+	if _, err := Save(start, Moment{}); err != nil {
+		t.Error(err)
 	}
 }

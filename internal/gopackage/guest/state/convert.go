@@ -34,7 +34,9 @@ type shapePair struct{ from, to *shape }
 
 // converter derives conversions.
 type converter struct {
-	dropped     []string
+	config *Config
+	// discarded has the fields that hold something that could not be saved, and that the program drops.
+	discarded   []string
 	conversions map[shapePair]*conversion
 	// targets has a conversion for each saved shape that a pointer or slice of the new types refers to.
 	targets map[*shape]*conversion
@@ -91,10 +93,13 @@ func (v *converter) convert(from, to *shape) *conversion {
 
 func (v *converter) matchFields(c *conversion) {
 	private := c.from.private || c.to.private
+	var kept []*field
 	for i := range c.from.fields {
 		f := fieldConversion{from: &c.from.fields[i]}
-		f.dropped = slices.Contains(v.dropped, f.from.label) || slices.Contains(v.dropped, c.to.name+"."+f.from.name)
+		f.dropped = v.config.drops(f.from.label) || v.config.drops(c.to.name+"."+f.from.name)
 		switch to := c.to.field(f.from.name); {
+		case f.dropped && slices.Contains(v.discarded, f.from.label):
+			kept = append(kept, to) // it has the value from New, as a skipped field has
 		case to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}):
 			f.to, f.convert = to, v.convert(f.from.shape, to.shape)
 		case private:
@@ -107,7 +112,8 @@ func (v *converter) matchFields(c *conversion) {
 	}
 	for i := range c.to.fields {
 		to := &c.to.fields[i]
-		if !slices.ContainsFunc(c.fields, func(f fieldConversion) bool { return f.to == to }) {
+		loaded := slices.ContainsFunc(c.fields, func(f fieldConversion) bool { return f.to == to })
+		if !loaded && !slices.Contains(kept, to) {
 			c.added, c.changed = append(c.added, to), c.changed || private
 		}
 	}

@@ -88,6 +88,8 @@ func TestTypesChange(t *testing.T) {
 			err: `^onlyA.a points to a package variable`},
 		{name: "function in an interface", old: only[any](t.Name), new: only[any](nil),
 			err: `^onlyA.a holds a func\(\) string, which cannot be saved`},
+		{name: "function kept and dropped", old: both(1, []func() string{t.Name}), new: both[int, []func() string](0, nil),
+			drop: "fields.b", want: both[int, []func() string](1, nil)},
 		{name: "function dropped", old: both[int, any](1, []any{t.Name, 2}), new: only(0), drop: "fields.b", want: only(1)},
 		{name: "removed interface", old: both[int, any](1, 0), new: only(0), err: `^fields.b holds data`},
 		{name: "undeclared type", old: only[any]([]*wider{}), new: only[any](nil),
@@ -103,7 +105,7 @@ func TestTypesChange(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			config := own
 			config.Dropped = []string{c.drop}
-			err := Load(config, save(t, c.old), func() any { return c.new })
+			err := Load(save(t, c.old), starting(config, func() any { return c.new }))
 			if c.err == "" && (err != nil || !reflect.DeepEqual(c.new, c.want)) {
 				t.Errorf("got %v and the error %v, want %v", c.new, err, c.want)
 			}

@@ -7,30 +7,44 @@
 // A span is the memory that one pointer or slice covers, up to its capacity. A block is a union of overlapping spans,
 // saved once as an array. That keeps shared pointers, interior pointers and shared backing arrays.
 //
-// # Format, version 1
+// # What is not saved
 //
-// Numbers are unsigned varints, and a text is a length and its bytes. A list begins with its length.
+// A state also depends on package variables, on closures, and on the identity of the objects that those refer to. Each
+// instance of a module builds these anew. So a [Baseline] records a graph of all objects that exist when New has
+// returned, with a hash of those that a variable or closure reaches:
 //
-//	magic, version  "lockstep-go-state\n", 1
+//	Save: a saved block that is a node ──▶ its path;  a function or channel that New made (a preset) ──▶ its path
+//	      a node that has changed, and is not saved in place ──▶ a loss
+//	Load: a path ──▶ the node of the new version's graph, which is filled in place or stands for the preset
+//
+// # Format, version 2
+//
+// Numbers are unsigned varints, and a text is a length and its bytes. A list begins with its length. Version 1 lacks
+// the parts marked with *.
+//
+//	magic, version  "lockstep-go-state\n", 2
 //	argument        text: the argument of New
-//	shapes          list of class, name, size, length, private, key+1, elem+1, list of (name, offset, shape);
-//	                the first is the pointer to the state
+//	clock, origin*  8 bytes each; see Header
+//	shapes          list of class, name, size, length, private, key+1, elem+1,
+//	                list of (name, offset, shape, replaceable*); the first is the pointer to the state
 //	spans           list of block, byte offset in the block
 //	blocks          list of shape, elements, static, stored elements, text with their values; the others are zero
 //	maps            list of entries, text with their keys and values
 //	nonzero fields  list of text: the fields to which New gave data, as TYPE.FIELD
-//	losses          list of kind, text with a package variable's name, text with a field
+//	losses          list of kind, text with a name, text with a detail
+//	ties*           see ties.append
 //	root            a value of the first shape
 //
 // The constants of type class describe the values.
 //
 // # Invariants
 //
-//   - Load restores every saved value, or returns an error that names a field.
-//   - Save refuses as little as it can, since only the next version can be corrected: Load reports a locked mutex,
-//     and a package variable that has changed.
+//   - After Load, the program behaves as the saved one would, or Load returns an error that names a field or variable.
+//   - Save refuses as little as it can, since only the next version can be corrected: Load reports a locked mutex, a
+//     value that could not be saved, and a package variable that has changed.
 //   - The depth of recursion depends on the types only, and on values in interfaces: in the state, up to maxNesting.
 //   - Whatever the input, Load stores a pointer only to memory of the pointer's type.
+//   - A settled Baseline keeps no object of the program alive.
 //
-// The package starts no goroutines.
+// The package starts no goroutines, and must be used by one at a time.
 package state

@@ -14,8 +14,9 @@ var commonTypes = []any{(*bool)(nil), (*string)(nil), (*int)(nil), (*int8)(nil),
 	(*float64)(nil), (*complex64)(nil), (*complex128)(nil), (*any)(nil), (*struct{})(nil), (*time.Time)(nil),
 	(*time.Duration)(nil)}
 
-// nameTypes notes the types that a saved name can stand for: the common ones, Config.Types and those of the fields.
-func (p *plan) nameTypes() {
+// nameTypes notes the types that a saved name can stand for: the common ones, Config.Types, those of the fields, and
+// those that New has put into interfaces.
+func (p *plan) nameTypes(initial []reflect.Type) {
 	var types []reflect.Type
 	for _, pointer := range slices.Concat(commonTypes, p.Types) {
 		types = append(types, reflect.TypeOf(pointer).Elem())
@@ -23,7 +24,7 @@ func (p *plan) nameTypes() {
 	for _, s := range p.shapes {
 		types = append(types, s.typ)
 	}
-	for _, t := range types {
+	for _, t := range append(types, initial...) {
 		if name := p.nameOf(t); p.named[name] == nil {
 			p.named[name] = t
 		}
@@ -86,19 +87,21 @@ func (p *plan) dynamicShape(t reflect.Type) *shape {
 	}
 	d := &shape{class: asDynamic, name: name, index: len(p.shapes)}
 	p.shapes, p.dynamic[t] = append(p.shapes, d), d
-	if canSave(p.Config, t) {
-		d.elem = p.add(t, name)
-	}
+	d.elem = p.add(t, name)
 	return d
 }
 
-func canSave(c Config, t reflect.Type) bool {
-	var err error
-	func() {
-		defer catch(&err)
-		(&plan{Config: c, byType: map[reflect.Type]*shape{}}).shapeOf(t, "")
-	}()
-	return err == nil
+// presetMark returns the shape that precedes the number of a preset in an interface.
+func (p *plan) presetMark() *shape { return p.add(reflect.TypeFor[func()](), "") }
+
+// isPortable reports whether the next version can rebuild a value of the type t in an interface that may hold a
+// library's private types. A library's error is not: a copy would not match errors.Is.
+func (p *plan) isPortable(t reflect.Type) bool {
+	named := t
+	if t.Kind() == reflect.Pointer {
+		named = t.Elem()
+	}
+	return p.typeNamed(p.nameOf(t)) == t && !(t.Implements(errorType) && p.isLibrarys(named))
 }
 
 // tooDeep returns the shape of class asDynamic for the values beyond maxNesting, which are not saved.

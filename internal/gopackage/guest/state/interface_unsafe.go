@@ -23,7 +23,19 @@ func (w *writer) unbox(s *shape, p unsafe.Pointer) (*shape, unsafe.Pointer) {
 	return w.plan.dynamicShape(v.Type()), box.UnsafePointer()
 }
 
+// needsPreset reports whether the value in the interface at p is not saved part by part.
+func (w *writer) needsPreset(s *shape, p unsafe.Pointer) bool {
+	if !s.open {
+		return false
+	}
+	v := reflect.NewAt(s.typ, p).Elem().Elem()
+	return v.IsValid() && (w.isIntact(s.typ, p) || !w.plan.isPortable(v.Type()))
+}
+
 func (w *writer) scanInterface(s *shape, p unsafe.Pointer) {
+	if w.needsPreset(s, p) {
+		return
+	}
 	if d, box := w.unbox(s, p); d != nil && d.elem != nil && d.elem.refers {
 		w.nesting++
 		w.scan(d.elem, box, 1)
@@ -32,6 +44,11 @@ func (w *writer) scanInterface(s *shape, p unsafe.Pointer) {
 }
 
 func (w *writer) interfaceValue(s *shape, p unsafe.Pointer) {
+	if w.needsPreset(s, p) {
+		w.out = appendNumber(appendNumber(w.out, w.plan.presetMark().index+1), w.presetNumber(s.typ, p))
+		return
+	}
+
 	d, box := w.unbox(s, p)
 	if d == nil {
 		w.out = append(w.out, 0)
@@ -51,7 +68,7 @@ func (l *loader) dynamicType() *shape {
 		return nil
 	}
 	d := &l.saved[i-1]
-	check(d.class == asDynamic && (d.elem == nil || l.nesting < maxNesting))
+	check(d.class == asOpaque || d.class == asDynamic && (d.elem == nil || l.nesting < maxNesting))
 	return d
 }
 
@@ -76,6 +93,12 @@ func (l *loader) interfaceValue(to *shape, p unsafe.Pointer) {
 	case d == nil:
 		v.SetZero()
 		return
+	case d.class == asOpaque:
+		l.opaque(to.typ, p)
+		return
+	case c == nil && d.elem != nil && d.elem.class == asOpaque:
+		l.checkPreset(l.presetNumber())
+		fallthrough
 	case d.elem == nil:
 		fail("%s holds a %s, which cannot be saved: remove the value first, or %s", l.field.label, d, discard)
 	case c == nil && l.plan.typeNamed(d.name) == nil:
@@ -98,6 +121,9 @@ func (l *loader) interfaceValue(to *shape, p unsafe.Pointer) {
 
 func (l *loader) skipInterface() (holds bool) {
 	d := l.dynamicType()
+	if d != nil && d.class == asOpaque {
+		return l.skipPreset(l.presetNumber())
+	}
 	if d != nil && d.elem != nil {
 		l.nesting++
 		l.skip(d.elem)

@@ -8,7 +8,7 @@ import (
 
 const (
 	magic   = "lockstep-go-state\n"
-	version = 1
+	version = 2
 	// maxMemory is the size of a module's address space. It bounds all that the length of the input does not.
 	maxMemory = 1 << 32
 )
@@ -43,8 +43,9 @@ func catch(err *error) {
 
 // reader reads the numbers and texts of the format.
 type reader struct {
-	data []byte
-	at   int
+	data    []byte
+	at      int
+	version int // of the format
 }
 
 func (r *reader) take(n int) []byte {
@@ -66,22 +67,43 @@ func (r *reader) count() int { return r.below(len(r.data) - r.at) }
 
 func (r *reader) text() []byte { return r.take(r.count()) }
 
+func (r *reader) string() string { return string(r.text()) }
+
 func (r *reader) bool() bool { return r.below(2) == 1 }
 
-// header reads the magic and the version, and returns the argument of New.
-func (r *reader) header() []byte {
+// Header is the part of a saved state that the next version needs before it calls New.
+type Header struct {
+	// Argument is the argument of New.
+	Argument []byte
+	// Clock is the program's time when it was saved, and Origin the time from which its monotonic readings count, both
+	// in Unix nanoseconds. They are 0 if they are unknown.
+	Clock, Origin int64
+}
+
+func (h Header) append(b []byte) []byte {
+	b = appendText(appendNumber(append(b, magic...), version), string(h.Argument))
+	return appendHash(appendHash(b, uint64(h.Clock)), uint64(h.Origin))
+}
+
+func (r *reader) header() (h Header) {
 	if len(r.data) < len(magic) || string(r.take(len(magic))) != magic {
 		panic(failure{ErrNoState})
 	}
-	if v := r.below(maxMemory); v != version {
-		fail("the saved state has format version %d, and this module reads version %d: build it with a newer "+
-			"release, or reinstall it, which discards the state", v, version)
+	if r.version = r.below(maxMemory); r.version < 1 || r.version > version {
+		fail("the saved state has format version %d, and this module reads up to version %d: build it with a newer "+
+			"release, or reinstall it, which discards the state", r.version, version)
 	}
-	return r.text()
+
+	h.Argument = r.text()
+	if r.version > 1 {
+		h.Clock = int64(r.hash())
+		h.Origin = int64(r.hash())
+	}
+	return h
 }
 
-// Argument returns the argument that was passed to Save. The result aliases data.
-func Argument(data []byte) (argument []byte, err error) {
+// ReadHeader returns the header of a saved state. The result aliases data.
+func ReadHeader(data []byte) (h Header, err error) {
 	defer catch(&err)
 	return (&reader{data: data}).header(), nil
 }

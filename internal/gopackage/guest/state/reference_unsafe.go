@@ -3,7 +3,6 @@ package state
 import (
 	"math"
 	"reflect"
-	"slices"
 	"time"
 	"unsafe"
 )
@@ -14,6 +13,8 @@ type savedSpan struct{ block, offset uint32 }
 type object struct {
 	count      int // of elements or entries
 	start, end int // of the values in the input
+
+	counterpart *counterpart // nil for an object that a method has created
 
 	// The rest is set by the first reference.
 	memory  unsafe.Pointer
@@ -29,6 +30,7 @@ type savedBlock struct {
 	stored int
 	static bool // it was part of a package variable
 	origin origin
+	note   *blockNote
 }
 
 // origin tells where the memory of a block comes from.
@@ -37,17 +39,10 @@ type origin uint8
 const (
 	allocated origin = iota
 	theRoot
-	reused // reachable from the root before Load
+	identified // the counterpart that New has created
+	reused     // another object of New, at the same place
+	borrowed   // the counterpart in a package variable, which has the saved contents already
 )
-
-type addressRange struct {
-	at   unsafe.Pointer
-	size uintptr
-}
-
-func (r addressRange) overlaps(other addressRange) bool {
-	return uintptr(r.at) < uintptr(other.at)+other.size && uintptr(other.at) < uintptr(r.at)+r.size
-}
 
 // readTables reads the lists of spans, blocks and maps.
 func (l *loader) readTables(shapes []shape) {
@@ -110,20 +105,31 @@ func (l *loader) bindRoot(c *conversion, root unsafe.Pointer) {
 func (l *loader) bind(index int, c *conversion, memory unsafe.Pointer, o origin) {
 	b := &l.blocks[index]
 	b.memory, b.convert, b.field, b.origin = memory, c, l.field, o
-	l.blockQueue = append(l.blockQueue, index)
+	if o != borrowed {
+		l.blockQueue = append(l.blockQueue, index)
+	}
 }
 
 // pointer reads a pointer to a value that c converts. current is the pointer that it replaces.
 func (l *loader) pointer(c *conversion, current unsafe.Pointer) unsafe.Pointer {
 	ref := l.reference()
-	if ref >= refSpans && current != nil && l.origin != allocated {
-		i, _ := l.block(ref)
-		if b := &l.blocks[i]; b.memory == nil && b.unit == c.from && b.count == 1 && !b.static &&
-			l.claim(current, c.to.size) {
-			l.bind(i, c, current, reused)
-		}
+	if ref < refSpans {
+		return l.resolve(ref, c, 1)
 	}
-	return l.resolve(ref, c, 1)
+
+	i, _ := l.block(ref)
+	b := &l.blocks[i]
+	if b.memory == nil && l.reusesBlock(b, c, current) {
+		l.bind(i, c, current, reused)
+	}
+	p := l.resolve(ref, c, 1)
+
+	// A copy of a variable's map or slice is as good as the original once the variable has another value. A pointer
+	// may be compared with the variable.
+	if m := b.counterpart; m != nil && m.variable != "" && b.origin != borrowed && hasIdentity(c.to) {
+		l.config.refuse([]loss{{kind: shared, name: m.variable, detail: l.field.label}})
+	}
+	return p
 }
 
 func (l *loader) slice(c *conversion) sliceHeader {
@@ -166,8 +172,6 @@ func (l *loader) resolve(ref int, c *conversion, n int) unsafe.Pointer {
 	return unsafe.Add(b.memory, at)
 }
 
-var locationType = reflect.TypeFor[time.Location]()
-
 // allocateBlock allocates a block at its first reference, which is to values that c converts.
 func (l *loader) allocateBlock(index int, c *conversion) {
 	b := &l.blocks[index]
@@ -176,11 +180,64 @@ func (l *loader) allocateBlock(index int, c *conversion) {
 			fail("%s points into a %v, which the new version no longer has: store a copy", l.field.label, b.unit)
 		}
 	}
+
+	if m := b.counterpart; m.fits(c.to.typ, b.count) && m.beforeNew {
+		l.bind(index, c, m.memory(), borrowed)
+		return
+	}
+	if b.note != nil && b.note.partial != "" {
+		fail("%s holds a %v, which a library has cast from a larger object, and which cannot be saved. %s",
+			b.note.partial, c.to.typ, discardAdvice(b.note.partial))
+	}
+	if l.fillsInPlace(b.counterpart, c.to.typ, b.count) {
+		l.bind(index, c, b.counterpart.memory(), identified)
+		return
+	}
+
 	if b.static && b.unit.private && b.unit.class == asStruct {
 		fail("%s points to a package variable of the library's type %v, and a copy would not equal it: save the field "+
 			"with MarshalBinary, or tag it `lockstep:\"-\"`", l.field.label, c.to.typ)
 	}
 	l.bind(index, c, l.allocate(c.to, b.count), allocated)
+}
+
+// fillsInPlace reports whether an object of New, with n values of the type t, is loaded into its counterpart.
+func (l *loader) fillsInPlace(c *counterpart, t reflect.Type, n int) bool {
+	if c == nil || c.node == nil || c.beforeNew {
+		return false
+	}
+	if !c.fits(t, n) && c.node.watched && !l.isOnlyInState(c.node) {
+		fail("%s does not fit into the object that the new version's New creates for it, and that a function or a "+
+			"package variable refers to: keep its type and capacity in New", l.field.label)
+	}
+	return c.fits(t, n)
+}
+
+// isOnlyInState reports whether no closure and no package variable refers to the object n.
+func (l *loader) isOnlyInState(n *node) bool {
+	for _, from := range l.start.graph.nodes {
+		if from.kind != untypedNode && from.variable == nil {
+			continue
+		}
+		for _, e := range from.edges {
+			if e.to == n {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// applyNotes gives the blocks their notes, and returns the fields that reach blocks that are only partly saved.
+func (l *loader) applyNotes() (lost []string) {
+	for i := range l.ties.notes {
+		note := &l.ties.notes[i]
+		l.blocks[note.index].note = note
+		if note.partial != "" {
+			lost = append(lost, note.partial)
+		}
+	}
+	return lost
 }
 
 // charge accounts for n values of the given size.
@@ -209,14 +266,7 @@ func (l *loader) mapReference(c *conversion, current unsafe.Pointer) unsafe.Poin
 	}
 	m := &l.maps[i]
 	if m.memory == nil {
-		l.charge(m.count, c.to.key.size+c.to.elem.size)
-		if current != nil && l.origin != allocated && l.claim(current, 1) {
-			m.memory = current
-			reflect.NewAt(c.to.typ, unsafe.Pointer(&m.memory)).Elem().Clear()
-		} else {
-			m.memory = reflect.MakeMapWithSize(c.to.typ, m.count).UnsafePointer()
-		}
-		m.convert, m.field, l.mapQueue = c, l.field, append(l.mapQueue, i)
+		l.allocateMap(i, c, current)
 	}
 	if !sameLayout(m.convert.to.typ, c.to.typ) {
 		fail("%s and %s are the same map, but now have different types", m.field.label, l.field.label)
@@ -224,25 +274,26 @@ func (l *loader) mapReference(c *conversion, current unsafe.Pointer) unsafe.Poin
 	return m.memory
 }
 
-// allowReuse allows the reuse of all memory that is not reachable from twin, another result of New.
-func (l *loader) allowReuse(twin any) {
-	w := walk(l.plan, twin, nil)
-	for _, s := range w.spans.list {
-		l.taken = append(l.taken, addressRange{s.at, s.end() - s.start()})
+// allocateMap allocates a map at its first reference, and queues it for filling.
+func (l *loader) allocateMap(index int, c *conversion, current unsafe.Pointer) {
+	m := &l.maps[index]
+	m.convert = c
+	m.field = l.field
+	if m.counterpart.fits(c.to.typ, 0) && m.counterpart.beforeNew {
+		m.memory = m.counterpart.memory()
+		return
 	}
-	for _, m := range w.maps {
-		l.taken = append(l.taken, addressRange{m.at, 1})
-	}
-	l.reuses = true
-}
 
-// claim reports whether memory that was reachable from the root before Load is to be reused, and then reserves it.
-func (l *loader) claim(p unsafe.Pointer, size uintptr) bool {
-	r := addressRange{p, size}
-	if !l.reuses || size == 0 || p == unsafe.Pointer(time.UTC) || p == unsafe.Pointer(time.Local) ||
-		slices.ContainsFunc(l.taken, r.overlaps) {
-		return false
+	l.charge(m.count, c.to.key.size+c.to.elem.size)
+	l.mapQueue = append(l.mapQueue, index)
+	switch {
+	case l.fillsInPlace(m.counterpart, c.to.typ, 0):
+		m.memory = m.counterpart.memory()
+	case l.reusesMap(m, current):
+		m.memory = current
+	default:
+		m.memory = reflect.MakeMapWithSize(c.to.typ, m.count).UnsafePointer()
+		return
 	}
-	l.taken = append(l.taken, r)
-	return true
+	reflect.NewAt(c.to.typ, unsafe.Pointer(&m.memory)).Elem().Clear()
 }

@@ -8,43 +8,94 @@ import (
 	"unsafe"
 )
 
-// Save returns the saved form of all that is reachable from the pointer root, and of its differences from start.
-func Save(c Config, root any, start *Baseline) (data []byte, err error) {
+// Moment describes the running program beyond its memory.
+type Moment struct {
+	// Clock and Origin are as in Header.
+	Clock, Origin int64
+	// Losses has what else an upgrade would damage, such as goroutines.
+	Losses []Loss
+}
+
+// Save returns the saved form of all that the state reaches, and of the program's differences from start.
+func Save(start *Baseline, now Moment) (data []byte, err error) {
 	defer catch(&err)
-	p := newPlan(c, reflect.TypeOf(root))
-	losses, owned := start.compare(c, root)
-	w := walk(p, root, owned)
+	start.graph.strengthen()
+
+	// Marshalers may fill caches, so all objects are compared before the first one runs.
+	for _, n := range start.graph.nodes {
+		if n.watched {
+			start.graph.hasChanged(n)
+		}
+	}
+
+	var byFields []string
+	for {
+		w := newWriter(start, byFields)
+		if w.write(start, now); len(w.lossy) == 0 {
+			return w.out, nil
+		}
+		byFields = append(byFields, w.lossy...)
+	}
+}
+
+// writer appends values to out, and numbers the spans, maps and presets that they refer to.
+type writer struct {
+	plan     *plan
+	graph    *graph
+	out      []byte
+	nesting  int    // of the interfaces being written
+	field    *field // of the user's, being written
+	spans    spanSet
+	maps     []foundMap
+	mapIndex map[unsafe.Pointer]int
+
+	ties          ties
+	presetUses    []presetUse // one for each of ties.presets
+	presetNumbers map[presetUse]int
+	pathNumbers   map[*node]int
+	lossy         []string // the types to add to plan.byFields
+}
+
+func newWriter(start *Baseline, byFields []string) *writer {
+	c := start.config
+	return &writer{plan: newPlan(start, byFields), graph: start.graph, field: &rootField,
+		mapIndex: map[unsafe.Pointer]int{}, presetNumbers: map[presetUse]int{}, pathNumbers: map[*node]int{},
+		ties: ties{build: c.Build, initializer: c.Initializer, references: map[int][][]string{}, byFields: byFields}}
+}
+
+// write sets w.out to the saved state.
+func (w *writer) write(start *Baseline, now Moment) {
+	w.plan.presetMark() // the list of shapes must be complete before the blocks are written
+	w.walk(start.root)
 	maps := w.out
 	blocks, blockOf := merge(w.spans.list)
 
 	w.out = make([]byte, 0, len(maps)+32*len(blockOf)+4096)
-	w.out = appendText(appendNumber(append(w.out, magic...), version), string(start.argument))
-	w.out = appendShapes(w.out, p.shapes)
+	w.out = Header{Argument: start.argument, Clock: now.Clock, Origin: now.Origin}.append(w.out)
+	w.out = appendShapes(w.out, w.plan.shapes)
+	shapes := len(w.plan.shapes)
 	w.out = appendNumber(w.out, len(blockOf))
 	for i, b := range blockOf {
 		w.out = appendNumber(appendNumber(w.out, int(b)), int(w.spans.list[i].start()-blocks[b].start()))
 	}
 	w.blocks(blocks)
 	w.out = append(appendNumber(w.out, len(w.maps)), maps...)
-	w.out = appendBaseline(w.out, start.nonzero, append(losses, w.shared...))
-	w.out = appendNumber(w.out, w.refer(p.shapes[0].elem, reflect.ValueOf(root).UnsafePointer(), 1))
-	if len(w.spans.list) != len(blockOf) {
+
+	losses := w.tie(start, blocks)
+	for _, label := range w.graph.movedFields() {
+		losses = append(losses, loss{kind: other, name: label,
+			detail: "the tagged field " + label + " has moved with its struct, and would get the value of another struct"})
+	}
+	for _, l := range now.Losses {
+		losses = append(losses, loss{kind: other, name: l.Name, detail: l.Text})
+	}
+	w.out = appendLosses(appendList(w.out, start.nonzero, appendText), losses)
+	w.out = w.ties.append(w.out, shapes)
+
+	w.out = appendNumber(w.out, w.refer(w.plan.shapes[0].elem, reflect.ValueOf(start.root).UnsafePointer(), 1))
+	if len(w.spans.list) != len(blockOf) || len(w.plan.shapes) != shapes {
 		fail("the state changed while it was saved: a marshaler or a goroutine writes to it")
 	}
-	return w.out, nil
-}
-
-// writer appends values to out, and numbers the spans and maps that they refer to.
-type writer struct {
-	plan     *plan
-	out      []byte
-	nesting  int    // of the interfaces being written
-	field    *field // being written
-	spans    spanSet
-	maps     []foundMap
-	mapIndex map[unsafe.Pointer]int
-	owned    []ownedRange // by package variables
-	shared   []loss       // the variables that the state points into
 }
 
 type foundMap struct {
@@ -57,9 +108,8 @@ var rootField = field{label: "the state"}
 
 // walk finds all spans and maps that are reachable from root. It writes the maps at once, since nothing can point into
 // one.
-func walk(p *plan, root any, owned []ownedRange) *writer {
-	w := &writer{plan: p, field: &rootField, mapIndex: map[unsafe.Pointer]int{}, owned: owned}
-	w.refer(p.shapes[0].elem, reflect.ValueOf(root).UnsafePointer(), 1)
+func (w *writer) walk(root any) {
+	w.refer(w.plan.shapes[0].elem, reflect.ValueOf(root).UnsafePointer(), 1)
 	for spans, maps := 0, 0; spans < len(w.spans.list) || maps < len(w.maps); {
 		for ; spans < len(w.spans.list); spans++ {
 			if s := w.spans.list[spans]; s.unit.refers {
@@ -71,7 +121,6 @@ func walk(p *plan, root any, owned []ownedRange) *writer {
 			w.entries(w.maps[maps])
 		}
 	}
-	return w
 }
 
 // scan numbers the spans and maps that the n values at p refer to.
@@ -79,12 +128,7 @@ func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
 	for i := range uintptr(n) {
 		switch p := unsafe.Add(p, i*s.size); s.class {
 		case asStruct:
-			for j := range s.fields {
-				if f := &s.fields[j]; f.shape.refers {
-					w.field = f
-					w.scan(f.shape, unsafe.Add(p, f.offset), 1)
-				}
-			}
+			w.scanFields(s, p)
 		case asArray:
 			w.scan(s.elem, p, s.length)
 		case asPointer:
@@ -99,6 +143,25 @@ func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
 			w.scanInterface(s, p)
 		}
 	}
+}
+
+func (w *writer) scanFields(s *shape, p unsafe.Pointer) {
+	outer := w.field
+	for i := range s.fields {
+		f := &s.fields[i]
+		if at := unsafe.Add(p, f.offset); f.shape.refers && !w.isReplaced(f, at) {
+			if !s.library {
+				w.field = f
+			}
+			w.scan(f.shape, at, 1)
+		}
+	}
+	w.field = outer
+}
+
+// isReplaced reports whether a preset stands for the value of the field f at p.
+func (w *writer) isReplaced(f *field, p unsafe.Pointer) bool {
+	return f.replaceable && w.isIntact(f.shape.typ, p)
 }
 
 type sliceHeader struct {
@@ -130,25 +193,12 @@ func (w *writer) referToMap(s *shape, m unsafe.Pointer) int {
 	return w.mapIndex[m]
 }
 
-func (w *writer) pointer(elem *shape, p unsafe.Pointer) {
-	if i, ok := ownerOf(w.owned, p); ok && hasIdentity(elem) {
-		name := w.plan.Variables[i].Name
-		if !slices.ContainsFunc(w.shared, func(l loss) bool { return l.variable == name }) {
-			w.shared = append(w.shared, loss{shared, name, w.field.label})
-		}
-	}
-	w.out = appendNumber(w.out, w.refer(elem, p, 1))
-}
-
-// hasIdentity reports whether a pointer to s is more than a way to pass a library's value, as a *big.Int is.
-func hasIdentity(s *shape) bool { return s.size > 0 && !(s.private && s.class.isMarshaled()) }
-
 func (w *writer) blocks(blocks []span) {
 	w.out = appendNumber(w.out, len(blocks))
 	static := true // package variables lie below the heap
 	for i := range blocks {
 		b := &blocks[i]
-		static = static && isStatic(b.at)
+		static = static && w.plan.isStatic(b.at)
 		stored := b.stored()
 		w.out = appendNumber(appendBool(appendNumber(appendNumber(w.out, b.unit.index), b.count), static), stored)
 		w.field = b.field
@@ -217,14 +267,9 @@ func (w *writer) value(s *shape, p unsafe.Pointer) {
 	case asArray:
 		w.values(s.elem, p, s.length)
 	case asStruct:
-		for i := range s.fields {
-			if f := &s.fields[i]; f.shape.size > 0 {
-				w.field = f
-				w.value(f.shape, unsafe.Add(p, f.offset))
-			}
-		}
+		w.fields(s, p)
 	case asPointer:
-		w.pointer(s.elem, *(*unsafe.Pointer)(p))
+		w.out = appendNumber(w.out, w.refer(s.elem, *(*unsafe.Pointer)(p), 1))
 	case asSlice:
 		h := (*sliceHeader)(p)
 		if w.out = appendNumber(w.out, w.refer(s.elem, h.at, h.cap)); h.at != nil {
@@ -233,10 +278,13 @@ func (w *writer) value(s *shape, p unsafe.Pointer) {
 	case asMap:
 		w.out = appendNumber(w.out, w.referToMap(s, *(*unsafe.Pointer)(p)))
 	case asTime:
-		t := (*time.Time)(p)
-		w.out = binary.LittleEndian.AppendUint64(w.out, uint64(t.Unix()))
-		w.out = binary.LittleEndian.AppendUint32(w.out, uint32(t.Nanosecond()))
-		w.pointer(s.elem.elem, unsafe.Pointer(t.Location()))
+		w.time(s, (*time.Time)(p))
+	case asOpaque:
+		number := 0
+		if usedBytes(p, s.size) > 0 {
+			number = w.presetNumber(s.typ, p)
+		}
+		w.out = appendNumber(w.out, number)
 	case asLock:
 		w.out = appendBool(w.out, usedBytes(p, s.size) > 0)
 	case asInterface:
@@ -244,6 +292,46 @@ func (w *writer) value(s *shape, p unsafe.Pointer) {
 	default:
 		w.marshal(s, p)
 	}
+}
+
+func (w *writer) fields(s *shape, p unsafe.Pointer) {
+	outer := w.field
+	for i := range s.fields {
+		f := &s.fields[i]
+		if f.shape.size == 0 {
+			continue
+		}
+		if !s.library {
+			w.field = f
+		}
+
+		at := unsafe.Add(p, f.offset)
+		if w.isReplaced(f, at) {
+			w.out = appendNumber(w.out, w.presetNumber(f.shape.typ, at))
+			continue
+		}
+		if f.replaceable {
+			w.out = append(w.out, 0)
+		}
+		w.value(f.shape, at)
+	}
+	w.field = outer
+}
+
+// timeWords is the layout of a time.Time.
+type timeWords struct {
+	wall, ext uint64
+	location  *time.Location
+}
+
+func (w *writer) time(s *shape, t *time.Time) {
+	const hasMonotonic = 1 << 63
+	if words := (*timeWords)(unsafe.Pointer(t)); words.wall&hasMonotonic != 0 {
+		w.out = appendHash(binary.LittleEndian.AppendUint32(appendHash(w.out, words.wall), monotonic), words.ext)
+	} else {
+		w.out = binary.LittleEndian.AppendUint32(appendHash(w.out, uint64(t.Unix())), uint32(t.Nanosecond()))
+	}
+	w.out = appendNumber(w.out, w.refer(s.elem.elem, unsafe.Pointer(t.Location()), 1))
 }
 
 func (w *writer) marshal(s *shape, p unsafe.Pointer) {
@@ -256,7 +344,25 @@ func (w *writer) marshal(s *shape, p unsafe.Pointer) {
 	}
 	data, err := marshalers[s.class-asBinary].marshal(v.Interface())
 	if err != nil {
-		fail("%s: %v: %w", w.field.label, s, err)
+		fail("%s: %v: %w", w.field.label, s, MarshalerError{err})
 	}
 	w.out = append(appendNumber(w.out, len(data)), data...)
+
+	switch {
+	case s.verified && !roundTrips(s, v, data):
+		s.verified = false
+		w.lossy = append(w.lossy, w.plan.nameOf(s.typ))
+	case !s.library:
+		w.noteReferences(s, v.Elem())
+	}
+}
+
+// noteReferences removes the references that are nil in v from those of its type.
+func (w *writer) noteReferences(s *shape, v reflect.Value) {
+	paths, seen := w.ties.references[s.index]
+	if !seen {
+		w.ties.references[s.index] = w.plan.setReferences(v, nil)
+		return
+	}
+	w.ties.references[s.index] = slices.DeleteFunc(paths, func(path []string) bool { return nilReference(v, path) != "" })
 }

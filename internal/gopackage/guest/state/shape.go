@@ -21,15 +21,20 @@ const (
 	asPointer   // a reference
 	asSlice     // a reference and, unless it is refNil, the length and capacity
 	asMap       // 0 for nil, or 1 + the index of a map
-	asTime      // Unix seconds in 8 bytes, nanoseconds in 4, and a reference to the location
+	asTime      // Unix seconds in 8 bytes, nanoseconds in 4, and a reference to the location; see also monotonic
 	asLock      // a byte: 1 if the lock is in use
 	asBinary    // 0 for the zero value, or 1 and a text from MarshalBinary
 	asGob       // likewise, from GobEncode
 	asText      // likewise, from MarshalText
 	asInterface // 0 for nil, or 1 + the index of a shape of class asDynamic, and a value of its elem, if any
 	asDynamic   // has no values: it names the type of an interface's value, and has no elem if that cannot be saved
+	asOpaque    // 0 for the zero value, or 1 + the index of a preset. In an interface, its shape marks such a number
 	classes
 )
+
+// monotonic stands in place of the nanoseconds of a time with a monotonic reading. The time's first two words then
+// stand before and after it.
+const monotonic = 1<<32 - 1
 
 func (c class) isScalar() bool    { return c <= asComplex }
 func (c class) isMarshaled() bool { return c >= asBinary && c <= asText }
@@ -59,6 +64,10 @@ type shape struct {
 	index     int
 	height    int  // of the nesting of structs and arrays: a type is higher than all that it contains
 	refers    bool // a value may contain references or maps
+	library   bool // the user cannot edit the type, so errors name the field that holds it
+	open      bool // an interface that may hold a library's private types
+	verified  bool // its marshaler is used only if it keeps each value
+	skipped   []reflect.StructField
 }
 
 type field struct {
@@ -66,6 +75,8 @@ type field struct {
 	offset uintptr
 	shape  *shape
 	label  string // TYPE.FIELD; not saved
+	// replaceable is set if the value begins with 1 + the index of a preset, or with 0 if it is saved after all.
+	replaceable bool
 }
 
 // unit returns the innermost element of an array and their number, or s and 1.
@@ -125,6 +136,7 @@ func appendShapes(b []byte, shapes []*shape) []byte {
 		b = appendNumber(b, len(s.fields))
 		for _, f := range s.fields {
 			b = appendNumber(appendNumber(appendText(b, f.name), int(f.offset)), f.shape.index)
+			b = appendBool(b, f.replaceable)
 		}
 	}
 	return b
@@ -141,13 +153,14 @@ func (r *reader) shapes() []shape {
 	}
 	for i := range shapes {
 		s := &shapes[i]
+		s.index = i
 		s.class, s.name, s.size = class(r.below(int(classes))), string(r.text()), uintptr(r.below(maxMemory))
 		s.length, s.private, s.key, s.elem = r.below(maxMemory), r.bool(), optional(), optional()
 		s.fields = make([]field, r.count())
 		for j := range s.fields {
 			name := string(r.text())
 			s.fields[j] = field{name: name, label: s.name + "." + name, offset: uintptr(r.below(int(s.size) + 1)),
-				shape: &shapes[r.below(len(shapes))]}
+				shape: &shapes[r.below(len(shapes))], replaceable: r.version > 1 && r.bool()}
 		}
 	}
 	done := map[*shape]bool{}

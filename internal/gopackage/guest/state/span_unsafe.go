@@ -1,9 +1,6 @@
 package state
 
-import (
-	"runtime"
-	"unsafe"
-)
+import "unsafe"
 
 // span is an array in memory. Its elements are not arrays themselves, and not empty.
 type span struct {
@@ -124,12 +121,4 @@ func usedBytes(p unsafe.Pointer, n uintptr) uintptr {
 		}
 	}
 	return 0
-}
-
-// isStatic reports whether p points into a package variable or its static initializer. Such memory is never freed, so
-// AddCleanup registers nothing for it.
-func isStatic(p unsafe.Pointer) bool {
-	cleanup := runtime.AddCleanup((*byte)(p), func(int) {}, 0)
-	cleanup.Stop()
-	return cleanup == runtime.Cleanup{}
 }

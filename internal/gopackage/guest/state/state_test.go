@@ -25,7 +25,10 @@ var own = Config{Packages: []string{reflect.TypeFor[Config]().PkgPath()},
 
 func save(t testing.TB, root any) []byte {
 	t.Helper()
-	data, err := Save(own, root, &Baseline{argument: []byte("argument")})
+	start := NewBaseline(own, []byte("argument"), func() any { return reflect.New(reflect.TypeOf(root).Elem()).Interface() })
+	start.Settle()
+	start.root = root // as if the methods had built all of it
+	data, err := Save(start, Moment{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,10 +37,15 @@ func save(t testing.TB, root any) []byte {
 
 func load[T any](t *testing.T, data []byte, create func() *T) (root *T) {
 	t.Helper()
-	if err := Load(own, data, func() any { root = create(); return root }); err != nil {
+	if err := Load(data, starting(own, func() any { root = create(); return root })); err != nil {
 		t.Fatal(err)
 	}
 	return root
+}
+
+// starting returns a function that starts a program, for Load.
+func starting(c Config, create func() any) func() *Baseline {
+	return func() *Baseline { return NewBaseline(c, []byte("argument"), create) }
 }
 
 func zero[T any]() *T { return new(T) }
@@ -55,8 +63,8 @@ type square int
 
 func (s square) area() int { return int(s * s) }
 
-// sample has every class, and every kind of sharing. testdata/version1.bin has its saved form, so its fields must not
-// change.
+// sample has every class, and every kind of sharing. The files in testdata have its saved forms, so its fields must
+// not change.
 type sample struct {
 	inner *int // comes before the pointer to its struct
 	item
@@ -155,20 +163,22 @@ func TestStoredStateLoads(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	data, err := os.ReadFile("testdata/version1.bin")
-	if err != nil {
-		t.Fatal(err)
-	}
-	checkSample(t, load(t, data, zero[sample]))
-	if argument, err := Argument(data); string(argument) != "argument" {
-		t.Errorf("the argument is %q, %v", argument, err)
-	}
-	if _, err := Argument(data[1:]); !errors.Is(err, ErrNoState) {
-		t.Errorf("without the magic: %v", err)
-	}
-	data[len(magic)] = 2
-	if _, err := Argument(data); err == nil || !strings.Contains(err.Error(), "version 2, and this module reads version 1") {
-		t.Errorf("version 2: %v", err)
+	for _, name := range []string{"version1.bin", "version2.bin"} {
+		data, err := os.ReadFile("testdata/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		checkSample(t, load(t, data, zero[sample]))
+		if header, err := ReadHeader(data); string(header.Argument) != "argument" {
+			t.Errorf("%s: the argument is %q, %v", name, header.Argument, err)
+		}
+		if _, err := ReadHeader(data[1:]); !errors.Is(err, ErrNoState) {
+			t.Errorf("%s without the magic: %v", name, err)
+		}
+
+		data[len(magic)] = 3
+		_, err = ReadHeader(data)
+		expectError(t, err, "version 3, and this module reads up to version 2")
 	}
 }
 
@@ -192,35 +202,54 @@ func TestLongListNeedsNoStack(t *testing.T) {
 	}
 }
 
+// skipping has skipped fields that refer to saved objects. testdata/skipping1.bin has the state that changeSkipping
+// leaves, in version 1.
+type skipping struct {
+	source   *rand.PCG
+	random   *rand.Rand `lockstep:"-"`
+	counts   map[int]int
+	size     func() int `lockstep:"-"`
+	total    *big.Int
+	limits   map[int]int
+	one, two *item
+}
+
+var defaultTotal, defaultLimits = big.NewInt(1), map[int]int{1: 1}
+
+func newSkipping() *skipping {
+	source, counts, shared := rand.NewPCG(1, 2), map[int]int{0: 0}, new(item)
+	return &skipping{source, rand.New(source), counts, func() int { return len(counts) }, defaultTotal, defaultLimits,
+		shared, shared}
+}
+
+func changeSkipping(s *skipping) {
+	s.random.Uint64()
+	s.counts[1] = 1
+	s.total = big.NewInt(2)
+	s.limits = map[int]int{}
+	s.one, s.two = &item{id: 1}, &item{id: 2}
+}
+
 func TestSkippedFieldsStayValid(t *testing.T) {
-	type program struct {
-		source   *rand.PCG
-		random   *rand.Rand `lockstep:"-"`
-		counts   map[int]int
-		size     func() int `lockstep:"-"`
-		total    *big.Int
-		limits   map[int]int
-		one, two *item
+	version1, err := os.ReadFile("testdata/skipping1.bin")
+	if err != nil {
+		t.Fatal(err)
 	}
-	defaultTotal, defaultLimits := big.NewInt(1), map[int]int{1: 1} // like package variables
-	create := func() *program {
-		source, counts, shared := rand.NewPCG(1, 2), map[int]int{0: 0}, new(item)
-		return &program{source, rand.New(source), counts, func() int { return len(counts) }, defaultTotal, defaultLimits,
-			shared, shared}
-	}
-	old := create()
-	old.random.Uint64()
-	old.counts, old.total, old.limits = map[int]int{1: 1, 2: 2}, big.NewInt(2), map[int]int{}
-	old.one, old.two = &item{id: 1}, &item{id: 2}
-	p := load(t, save(t, old), create)
-	if p.random.Uint64() != old.random.Uint64() || p.size() != 2 {
-		t.Error("a skipped field refers to an object that was replaced")
-	}
-	if defaultTotal.Int64() != 1 || len(defaultLimits) != 1 || p.total.Int64() != 2 || len(p.limits) != 0 {
-		t.Errorf("the defaults are %v and %v, and the state has %v and %v", defaultTotal, defaultLimits, p.total, p.limits)
-	}
-	if p.one.id != 1 || p.two.id != 2 {
-		t.Errorf("two objects were loaded into one: %v, %v", p.one, p.two)
+	old := newSkipping()
+	current := saveAfter(t, own, old, func() { changeSkipping(old) })
+	next := old.random.Uint64()
+
+	for _, data := range [][]byte{version1, current} {
+		p := load(t, data, newSkipping)
+		if p.random.Uint64() != next || p.size() != 2 {
+			t.Error("a skipped field refers to an object that was replaced")
+		}
+		if defaultTotal.Int64() != 1 || len(defaultLimits) != 1 || p.total.Int64() != 2 || len(p.limits) != 0 {
+			t.Errorf("the defaults are %v and %v, and the state has %v and %v", defaultTotal, defaultLimits, p.total, p.limits)
+		}
+		if p.one.id != 1 || p.two.id != 2 {
+			t.Errorf("two objects were loaded into one: %v, %v", p.one, p.two)
+		}
 	}
 }
 
@@ -273,8 +302,9 @@ func FuzzLoad(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var s sample
-		if err := (&loader{reader: reader{data: data}, budget: 1 << 20}).run(own, func() any { return &s }); err == nil {
-			walk(newPlan(own, reflect.TypeOf(&s)), &s, nil) // follows every pointer
+		start := starting(own, func() any { return &s })
+		if err := (&loader{reader: reader{data: data}, budget: 1 << 20}).run(start); err == nil {
+			newWriter(start(), nil).walk(&s) // follows every pointer
 		}
 	})
 }
@@ -282,7 +312,7 @@ func FuzzLoad(f *testing.F) {
 func TestTruncatedStateFails(t *testing.T) {
 	data := save(t, newSample())
 	for n := range data {
-		if Load(own, data[:n], func() any { return new(sample) }) == nil {
+		if Load(data[:n], starting(own, func() any { return new(sample) })) == nil {
 			t.Fatalf("%d of %d bytes load", n, len(data))
 		}
 	}

@@ -4,6 +4,7 @@ package lazy
 import (
 	"slices"
 	"sync"
+	"time"
 )
 
 type row struct{ n int }
@@ -15,6 +16,13 @@ var (
 	once                                                     sync.Once
 	read, got                                                []*row
 	copied, passed, returned, ranged, called, sliced, stored []*row
+
+	// Running this again would give another value.
+	timed sync.Once
+	stamp time.Time
+
+	table   = sync.OnceValue(func() *row { return &row{1} })
+	changed = sync.OnceValue(func() *row { return &row{1} })
 
 	//lockstep:ignore
 	ignored int
@@ -44,6 +52,8 @@ func New() *T { return new(T) }
 
 func (t *T) Use() int {
 	once.Do(fill)
+	timed.Do(func() { stamp = time.Now() })
+	changed().add()
 	alias := copied
 	alias[0] = nil
 	reset(passed)
@@ -56,5 +66,5 @@ func (t *T) Use() int {
 	slices.Reverse(sliced[1:])
 	kept := stored[0]
 	t.first = &kept.n
-	return read[0].n + len(read) + sum(getRead())
+	return stamp.Year() + table().get() + read[0].n + len(read) + sum(getRead())
 }

@@ -4,7 +4,7 @@ import "sync"
 
 type T struct{}
 
-func New() *T { return nil }
+func New(func()) *T { return nil } // want New: a message cannot carry func\(\).*...Option
 
 type private struct{ n int }
 
@@ -12,10 +12,10 @@ type Locked struct{ Mu sync.Mutex }
 
 type Twice struct{ UserID, UserId int }
 
-func (*T) Any(any)             {}                // want Any: a message cannot carry any: .*lockstep:ignore
+func (*T) Any(any)             {}                // want Any is left out.*: a message cannot carry any.*lockstep:ignore
 func (*T) Chan() chan int      { return nil }    // want cannot carry chan int
 func (*T) Complex(complex64)   {}                // want cannot carry complex64
-func (*T) Private([]private)   {}                // want cannot carry private: it has no exported field
+func (*T) Private([]private)   {}                // want cannot carry private, which has no exported field
 func (*T) Library(*Locked)     {}                // want cannot carry sync.Mutex
 func (*T) Fields(Twice)        {}                // want UserID and UserId would get the same name
 func (*T) First() (error, int) { return nil, 0 } // want cannot carry error

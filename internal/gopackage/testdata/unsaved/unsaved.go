@@ -1,10 +1,12 @@
-// Package unsaved has state that an upgrade would lose, and some that only looks so.
+// Package unsaved has state that fails an upgrade, and some that only looks so.
 package unsaved
 
 import (
 	"bytes"
 	"container/list"
 	"errors"
+	"fmt"
+	"hash/maphash"
 	"io"
 	"math/big"
 	"math/rand"
@@ -17,18 +19,25 @@ import (
 )
 
 type T struct {
-	callback func()                 // want field callback of T: func\(\) is a function.*MarshalBinary.*lockstep:"-"
-	jobs     map[string][]chan int  // want chan int is a channel
-	out      io.Writer              // want io.Writer is an interface that may hold
-	rule     rule                   // want ruleFunc implements rule, and ruleFunc is a function
-	pool     sync.Pool              // want field pool of T
-	last     error                  // want its text or a code could be saved
-	random   *rand.Rand             // want in the field src of rand.Rand
-	cache    sync.Map               // want field cache of T
-	current  atomic.Pointer[func()] // want field current of T
-	address  uintptr                // want uintptr is an address
-	name     unique.Handle[string]  // want is an address
+	callback func()                // want field callback will survive no upgrade unless you give T MarshalBinary.*a function
+	jobs     map[string][]chan int // want it holds a channel
+	outs     []io.Writer           // want it holds a io.Writer, which may have
+	rules    []rule                // want it may hold a ruleFunc, and it holds a function
+	last     error                 // want it holds an error
+	cache    sync.Map              // want field cache .*sync.Map
+	seed     maphash.Seed          // want field seed .*maphash.Seed
+	address  uintptr               // want it holds an address
+	name     unique.Handle[string] // want it holds a unique.Handle
 	boxes    []box[func()]
+
+	// An upgrade takes these from New.
+	now     func() time.Time
+	out     io.Writer
+	rule    rule
+	pool    sync.Pool
+	random  *rand.Rand
+	current atomic.Pointer[func()]
+	done    chan struct{}
 
 	sync.RWMutex
 	skipped  func() `lockstep:"-"`
@@ -49,8 +58,17 @@ type T struct {
 	pattern  *regexp.Regexp
 }
 
+func (t *T) Set() {
+	t.callback = t.Set
+	t.last = errEmpty
+}
+
+func (t *T) Key() string { return fmt.Sprintf("%p", t.amount) } // want will fail, since unsaved.T.Key turns an address into data
+
+func (t *T) SetZone() { time.Local = time.UTC } // want unsaved.T.SetZone changes time.Local
+
 type box[V any] struct {
-	value V // want field value of box: func\(\) is a function
+	value V // want field value .*give box MarshalBinary
 }
 
 type rule interface{ allows() bool }
@@ -62,14 +80,10 @@ func (f ruleFunc) allows() bool { return f() }
 type task interface{ run() }
 
 type job struct {
-	done chan bool // want field done of job
+	done chan bool // want field done .*give job
 }
 
 func (*job) run() {}
-
-var idle task = &job{}
-
-func (t *T) IsIdle() bool { return t.task == idle } // want would equal the package variable idle
 
 type entry[K any] struct{ key K }
 
@@ -91,7 +105,7 @@ func (*covered) UnmarshalBinary([]byte) error   { return nil }
 
 type promoted struct {
 	covered
-	f func() // want field f of promoted: .*give the embedded covered a field name
+	f []func() // want field f .*give the embedded covered a field name
 }
 
 type shadows struct {
@@ -125,7 +139,7 @@ var (
 	pool         = sync.Pool{New: func() any { return new(int) }}
 	once         sync.Once
 	mu           sync.Mutex
-	hooks        = []func(){hook, func() { total-- }} // want variable total may change
+	hooks        = []func(){hook, func() { limit-- }} // want variable limit may change
 
 	//lockstep:ignore
 	calls int
@@ -135,21 +149,21 @@ func init() { register("a") }
 
 func register(name string) { table[name] = 1 }
 
-func hook() { total = 0 } // want variable total may change
+func hook() { total = 0 } // want the package variable total may change here.*lockstep:ignore
 
 func helper() { delete(table, "a") } // want variable table may change
 
 func New() *T { limit = 1; return nil }
 
 func (t *T) Change() {
-	total++                    // want the package variable total may change here.*lockstep:ignore
+	total++
 	ids.next()                 // want variable ids may change
 	hits.Add(1)                // want variable hits may change
 	atomic.AddInt64(&plain, 1) // want variable plain may change
 	seen.Store(1, 1)           // want variable seen may change
 	random.Int()               // want variable random may change
 	one.Add(one, one)          // want variable one may change
-	_ = t.head.Load() == end   // want no pointer in the state would equal the package variable end
+	_ = t.head.Load() == end
 	helper()
 }
 
@@ -164,23 +178,4 @@ func (t *T) Read() error {
 		return errEmpty
 	}
 	return nil
-}
-
-func newCounter() func() int {
-	n := 0
-	return func() int { n++; return n }
-}
-
-func atLeast(limits []int) func(int) bool { return func(n int) bool { return n >= limits[0] } }
-
-var (
-	nextID   = newCounter()                                            // want variable nextID holds a function whose own data
-	instance = sync.OnceValue(func() *counter { return new(counter) }) // want variable instance holds a function
-	defaults = sync.OnceValue(func() *counter { return new(counter) })
-	isValid  = atLeast([]int{1})
-)
-
-func (t *T) Call() bool {
-	instance().add()
-	return isValid(nextID() + defaults().get())
 }

@@ -3,7 +3,9 @@ package upgraded
 
 import (
 	"container/list"
+	"context"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -27,16 +29,27 @@ type State struct {
 	holders map[int]*lease
 	list    *node
 	started time.Time
-	kind    *kind
+	role    *role
 	recent  list.List
 	used    map[int]*list.Element
+
+	kind     kind
+	steps    int
+	log      *slog.Logger
+	now      func() time.Time
+	next     func() int
+	jobs     chan int
+	ctx      context.Context
+	buffers  sync.Pool
+	handlers map[string]func() int
 }
 
 func New(name string) *State {
 	addHook(name)
 	source := rand.NewPCG(1, 2)
-	return &State{name: name, source: source, random: rand.New(source), leases: map[string]lease{},
-		holders: map[int]*lease{}, used: map[int]*list.Element{}}
+	s := &State{name: name, source: source, random: rand.New(source), leases: map[string]lease{},
+		holders: map[int]*lease{}, used: map[int]*list.Element{}, kind: newKind(name)}
+	return s.setOwnFields()
 }
 
 func (s *State) Name() string   { return s.name }

@@ -18,7 +18,7 @@ type tally struct{ n int }
 
 func (t *tally) put() int { t.n++; return t.n }
 
-type kind struct{ name string }
+type role struct{ name string }
 
 var (
 	store     putter = &tally{}
@@ -26,8 +26,8 @@ var (
 	seen      = map[string]int{}
 	queue     = make(chan int, 1)
 	order     = []int{2, 1}
-	admin     = &kind{"admin"}
-	rights    = map[*kind]string{admin: "all"}
+	admin     = &role{"admin"}
+	rights    = map[*role]string{admin: "all"}
 	hooks     = map[string]func() int{}
 
 	once     sync.Once
@@ -88,7 +88,9 @@ func (s *State) PutThroughInterface() { store.put() }
 func (s *State) CopyIntoMap()         { maps.Copy(seen, map[string]int{"a": 1}) }
 func (s *State) Send()                { queue <- 1 }
 func (s *State) Sort()                { sort.Ints(order) }
-func (s *State) KeepSentinel()        { s.kind = admin }
+func (s *State) KeepSentinel()        { s.role = admin }
+func (s *State) Rights() string       { return rights[s.role] }
+func (s *State) CallHook()            { hooks[s.name]() }
 
 func (s *State) ChangeSingleton() {
 	once.Do(func() { singleton = &tally{} })

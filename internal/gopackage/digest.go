@@ -1,0 +1,261 @@
+package gopackage
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+)
+
+// digester hashes parts of the user's source together with all declarations that they use. An upgrade compares such
+// hashes to learn whether two versions have the same code for a function or for the value of a variable. Comments and
+// layout do not count.
+type digester struct {
+	*source
+	declarations map[types.Object]ast.Node
+	methods      map[string][]ast.Node // by name
+	parts        map[ast.Node]*part
+	// environment is a hash of what else decides the behaviour of code: libraries, Go, and the linker's variables.
+	environment string
+}
+
+// part is a declaration or function literal.
+type part struct {
+	hash string
+	uses []ast.Node
+}
+
+func newDigester(s *source) *digester {
+	d := &digester{source: s, declarations: map[types.Object]ast.Node{}, methods: map[string][]ast.Node{},
+		parts: map[ast.Node]*part{}}
+	for _, decl := range s.declarations() {
+		switch decl := decl.(type) {
+		case *ast.FuncDecl:
+			d.declarations[s.info.Defs[decl.Name]] = decl
+			if decl.Recv != nil {
+				d.methods[decl.Name.Name] = append(d.methods[decl.Name.Name], decl)
+			}
+		case *ast.GenDecl:
+			d.addSpecs(decl)
+		}
+	}
+
+	// The syntax does not show the contents of embedded files.
+	embeds := slices.ContainsFunc(s.users, func(p *checked) bool {
+		return slices.ContainsFunc(p.types.Imports(), func(i *types.Package) bool { return i.Path() == "embed" })
+	})
+	d.environment = s.hashPackages(func(l *listed) bool { return embeds || !l.isUsers() && !l.Standard })
+	return d
+}
+
+func (d *digester) addSpecs(decl *ast.GenDecl) {
+	for _, spec := range decl.Specs {
+		switch spec := spec.(type) {
+		case *ast.TypeSpec:
+			d.declarations[d.info.Defs[spec.Name]] = spec
+		case *ast.ValueSpec:
+			for _, name := range spec.Names {
+				d.declarations[d.info.Defs[name]] = spec
+				if decl.Tok == token.CONST { // its value may depend on its place in the group
+					d.declarations[d.info.Defs[name]] = decl
+				}
+			}
+		}
+	}
+}
+
+// declarations returns the top-level declarations of the user's packages.
+func (s *source) declarations() (decls []ast.Decl) {
+	for _, p := range s.users {
+		for _, file := range p.files {
+			decls = append(decls, file.Decls...)
+		}
+	}
+	return decls
+}
+
+// hashPackages returns a hash of the compiled packages that satisfy keep, of Go's runtime and of the linker's variables.
+func (s *source) hashPackages(keep func(*listed) bool) string {
+	ids := slices.Clone(s.settings.variables)
+	for _, l := range s.all {
+		if keep(l) || l.ImportPath == "runtime" {
+			ids = append(ids, l.BuildID)
+		}
+	}
+	return shortHash(ids)
+}
+
+func shortHash(texts []string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", texts))
+	return fmt.Sprintf("%x", sum[:8])
+}
+
+func (d *digester) partOf(n ast.Node) *part {
+	if p := d.parts[n]; p != nil {
+		return p
+	}
+
+	p := &part{}
+	var tokens []string
+	ast.Inspect(n, func(n ast.Node) bool {
+		if _, isComment := n.(*ast.CommentGroup); isComment {
+			return false
+		}
+		tokens = append(tokens, fmt.Sprintf("%T %s", n, textOf(n)))
+		if id, ok := n.(*ast.Ident); ok {
+			p.uses = append(p.uses, d.declarationsOf(d.info.Uses[id])...)
+		}
+		return true
+	})
+	p.hash = shortHash(tokens)
+	d.parts[n] = p
+	return p
+}
+
+// textOf returns the name, value or operator of a node, if it has one.
+func textOf(n ast.Node) string {
+	switch n := n.(type) {
+	case *ast.Ident:
+		return n.Name
+	case *ast.BasicLit:
+		return n.Value
+	case *ast.BinaryExpr:
+		return n.Op.String()
+	case *ast.UnaryExpr:
+		return n.Op.String()
+	case *ast.AssignStmt:
+		return n.Tok.String()
+	case *ast.IncDecStmt:
+		return n.Tok.String()
+	case *ast.BranchStmt:
+		return n.Tok.String()
+	case *ast.SliceExpr:
+		return fmt.Sprint(n.Low != nil, n.High != nil)
+	}
+	return ""
+}
+
+// declarationsOf returns the user's declaration of o, if any. For an interface's method, it returns all methods of that
+// name.
+func (d *digester) declarationsOf(o types.Object) []ast.Node {
+	if fn, ok := o.(*types.Func); ok {
+		if receiver := fn.Signature().Recv(); receiver != nil && types.IsInterface(receiver.Type()) {
+			return d.methods[fn.Name()]
+		}
+		o = fn.Origin()
+	}
+	if decl := d.declarations[o]; decl != nil {
+		return []ast.Node{decl}
+	}
+	return nil
+}
+
+// closure returns roots and the declarations that they use, directly or not.
+func (d *digester) closure(roots ...ast.Node) (all []ast.Node) {
+	seen := map[ast.Node]bool{}
+	for queue := slices.Clone(roots); len(queue) > 0; queue = queue[1:] {
+		if n := queue[0]; !seen[n] {
+			seen[n] = true
+			all = append(all, n)
+			queue = append(queue, d.partOf(n).uses...)
+		}
+	}
+	return all
+}
+
+// hashCode returns the hash of the functions, variables and constants in the closure of n. It leaves out types, which
+// an upgrade converts, and libraries, which it cannot judge.
+func (d *digester) hashCode(n ast.Node) string {
+	isType := func(n ast.Node) bool { _, ok := n.(*ast.TypeSpec); return ok }
+	return d.hash(slices.DeleteFunc(d.closure(n), isType), "")
+}
+
+// hashInitializer returns a hash that is equal for two versions only if nodes compute the same values in both.
+func (d *digester) hashInitializer(nodes []ast.Node) string { return d.hash(nodes, d.environment) }
+
+func (d *digester) hash(nodes []ast.Node, context string) string {
+	hashes := []string{context}
+	for _, n := range nodes {
+		hashes = append(hashes, d.partOf(n).hash)
+	}
+	slices.Sort(hashes)
+	return shortHash(hashes)
+}
+
+// initialization returns the code that may run before New has returned.
+func (d *digester) initialization(constructor *types.Func) []ast.Node {
+	roots := d.declarationsOf(constructor)
+	for _, decl := range d.source.declarations() {
+		switch decl := decl.(type) {
+		case *ast.FuncDecl:
+			if decl.Recv == nil && decl.Name.Name == "init" {
+				roots = append(roots, decl)
+			}
+		case *ast.GenDecl:
+			for _, spec := range decl.Specs {
+				if spec, ok := spec.(*ast.ValueSpec); ok && decl.Tok == token.VAR && len(spec.Values) > 0 {
+					roots = append(roots, spec)
+				}
+			}
+		}
+	}
+	return d.closure(roots...)
+}
+
+// functionValues returns the user's functions that a field can hold, as state.Config.Functions does.
+func (d *digester) functionValues() map[string][]state.Function {
+	var values []ast.Node
+	for _, decl := range d.source.declarations() {
+		d.forFunctionValues(decl, func(n ast.Node) {
+			if id, named := n.(*ast.Ident); named {
+				values = append(values, d.declarationsOf(d.info.Uses[id])...)
+			} else {
+				values = append(values, n)
+			}
+		})
+	}
+
+	byFile := map[string][]state.Function{}
+	for _, p := range d.users {
+		for i, file := range p.files {
+			name := p.ImportPath + "/" + p.GoFiles[i]
+			for _, n := range values {
+				if !encloses(file, n) || isProtobuf(file) {
+					continue
+				}
+				f := state.Function{FirstLine: d.fset.Position(n.Pos()).Line, LastLine: d.fset.Position(n.End()).Line,
+					Hash: d.hashCode(n)}
+				if !slices.Contains(byFile[name], f) {
+					byFile[name] = append(byFile[name], f)
+				}
+			}
+		}
+	}
+	return byFile
+}
+
+// forFunctionValues calls found for each function literal and each name of a function below n that is not called.
+func (s *source) forFunctionValues(n ast.Node, found func(ast.Node)) {
+	called := map[ast.Node]bool{}
+	ast.Inspect(n, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.CallExpr:
+			called[ast.Unparen(n.Fun)] = true
+		case *ast.SelectorExpr:
+			called[n.Sel] = called[n]
+		case *ast.FuncLit:
+			if !called[n] {
+				found(n)
+			}
+		case *ast.Ident:
+			if _, isFunction := s.info.Uses[n].(*types.Func); isFunction && !called[n] {
+				found(n)
+			}
+		}
+		return true
+	})
+}

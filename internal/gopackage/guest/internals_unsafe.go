@@ -1,0 +1,159 @@
+//go:build wasip1 && !go1.27
+
+package guest
+
+import (
+	"reflect"
+	"unsafe"
+)
+
+// This file implements runtimeInternals. The build constraint names the versions of Go that have been checked. The
+// offsets of fields differ between them, so they come from the runtime's own type information.
+
+//go:linkname typesByString reflect.typesByString
+func typesByString(name string) []unsafe.Pointer
+
+//go:linkname toType reflect.toType
+func toType(unsafe.Pointer) reflect.Type
+
+//go:linkname spanOfHeap runtime.spanOfHeap
+func spanOfHeap(p uintptr) unsafe.Pointer
+
+// typePointers is the runtime's iterator over the pointers of an object.
+type typePointers struct {
+	_, _, _ uintptr
+	_       unsafe.Pointer
+}
+
+//go:linkname typePointersOf runtime.(*mspan).typePointersOfUnchecked
+func typePointersOf(span unsafe.Pointer, base uintptr) typePointers
+
+//go:linkname nextPointer runtime.typePointers.next
+func nextPointer(tp typePointers, limit uintptr) (typePointers, uintptr)
+
+//go:linkname forEachG runtime.forEachG
+func forEachG(func(g unsafe.Pointer))
+
+//go:linkname statusOf runtime.readgstatus
+func statusOf(g unsafe.Pointer) uint32
+
+//go:linkname isSystemGoroutine runtime.isSystemGoroutine
+func isSystemGoroutine(g unsafe.Pointer, fixed bool) bool
+
+// The variables are declared smaller than they are, so that the linker keeps the runtime's definitions.
+var (
+	//go:linkname allp runtime.allp
+	allp byte
+	//go:linkname startNano time.startNano
+	startNano byte
+)
+
+// Some states of a goroutine.
+const (
+	running = 2
+	dead    = 6
+)
+
+// goRuntime has the offsets of the runtime's fields.
+type goRuntime struct {
+	spanStart, spanElementSize uintptr
+	waitSince, creator         uintptr // of a goroutine
+	processor                  reflect.Type
+	main                       unsafe.Pointer // the goroutine that runs the exports
+}
+
+func init() {
+	span, g, p := runtimeStruct("mspan"), runtimeStruct("g"), runtimeStruct("p")
+	if span == nil || g == nil || p == nil {
+		return
+	}
+
+	complete := true
+	offset := func(t reflect.Type, name string) uintptr {
+		f, ok := t.FieldByName(name)
+		complete = complete && ok
+		return f.Offset
+	}
+	r := &goRuntime{spanStart: offset(span, "startAddr"), spanElementSize: offset(span, "elemsize"),
+		waitSince: offset(g, "waitsince"), creator: offset(g, "gopc"), processor: p}
+	forEachG(func(g unsafe.Pointer) {
+		if statusOf(g) == running {
+			r.main = g
+		}
+	})
+	if complete {
+		internals = r
+	}
+}
+
+func runtimeStruct(name string) reflect.Type {
+	pointers := typesByString("*runtime." + name)
+	if len(pointers) != 1 {
+		return nil
+	}
+	return toType(pointers[0]).Elem()
+}
+
+func word(p unsafe.Pointer, offset uintptr) *uintptr { return (*uintptr)(unsafe.Add(p, offset)) }
+
+func (r *goRuntime) Object(p unsafe.Pointer) (base unsafe.Pointer, size uintptr) {
+	span := spanOfHeap(uintptr(p))
+	if span == nil {
+		return nil, 0
+	}
+	size = *word(span, r.spanElementSize)
+	return unsafe.Add(p, -int((uintptr(p)-*word(span, r.spanStart))%size)), size
+}
+
+func (r *goRuntime) Pointers(base unsafe.Pointer, size uintptr) (offsets []uintptr) {
+	pointers := typePointersOf(spanOfHeap(uintptr(base)), uintptr(base))
+	for {
+		var at uintptr
+		if pointers, at = nextPointer(pointers, uintptr(base)+size); at == 0 {
+			return offsets
+		}
+		offsets = append(offsets, at-uintptr(base))
+	}
+}
+
+// mark is a time at which no goroutine has begun to wait. The scheduler clears that time when a goroutine runs, and
+// only tracebacks read it.
+const mark = 1
+
+// forEachGoroutine calls f for the goroutines that the program has started, and that have not ended.
+func (r *goRuntime) forEachGoroutine(f func(g unsafe.Pointer)) {
+	var all []unsafe.Pointer
+	forEachG(func(g unsafe.Pointer) { all = append(all, g) })
+	for _, g := range all {
+		if status := statusOf(g); g != r.main && status != running && status != dead && !isSystemGoroutine(g, false) {
+			f(g)
+		}
+	}
+}
+
+func (r *goRuntime) goroutines() (list []goroutine) {
+	r.forEachGoroutine(func(g unsafe.Pointer) {
+		list = append(list, goroutine{creator: *word(g, r.creator), marked: *word(g, r.waitSince) == mark})
+	})
+	return list
+}
+
+func (r *goRuntime) markGoroutines() {
+	r.forEachGoroutine(func(g unsafe.Pointer) { *word(g, r.waitSince) = mark })
+}
+
+func (r *goRuntime) afterFuncs() (functions []uintptr) {
+	for _, p := range *(*[]unsafe.Pointer)(unsafe.Pointer(&allp)) {
+		heap := reflect.NewAt(r.processor, p).Elem().FieldByName("timers").FieldByName("heap")
+		for i := range heap.Len() {
+			timer := heap.Index(i).FieldByName("timer").Elem()
+			// A stopped timer stays in the heap for a while, without a time.
+			if arg := timer.FieldByName("arg").Elem(); arg.Kind() == reflect.Func && timer.FieldByName("when").Int() > 0 {
+				functions = append(functions, arg.Pointer())
+			}
+		}
+	}
+	return functions
+}
+
+func (*goRuntime) monotonicOrigin() *int64 { return (*int64)(unsafe.Pointer(&startNano)) }

@@ -1,0 +1,60 @@
+package state
+
+import (
+	"reflect"
+	"unsafe"
+)
+
+// Config describes the program whose state is saved or loaded.
+type Config struct {
+	// Packages has the import paths of the user's packages, the program's own last. All others are libraries.
+	Packages []string
+	// Dropped has the fields, as TYPE.FIELD, whose saved data Load discards if they were removed or retyped, or could
+	// not be saved. It also has the names of the losses that Load accepts. PATH.* stands for all names of a package.
+	Dropped []string
+	// Types has a nil pointer to each of the user's types that an interface may hold.
+	Types []any
+	// Variables has the package variables of the user and of libraries. An upgrade initializes them anew.
+	Variables []Variable
+
+	// Build is a hash of all source code, and Initializer a hash of the part that initialization and New can reach.
+	Build, Initializer string
+	// Functions has the user's functions, by the path of their file as package runtime reports it.
+	Functions map[string][]Function
+
+	// Heap shows the data of closures. If it is nil, a closure with data is assumed to have changed.
+	Heap Heap
+	// KeepsMonotonic is set if the monotonic clock goes on across an upgrade, so that saved readings stay valid.
+	KeepsMonotonic bool
+
+	savable map[reflect.Type]bool // the types for which reachesUnsavable is known to be false
+}
+
+// Variable is a package variable.
+type Variable struct {
+	// Name is PACKAGE.NAME.
+	Name string
+	// Pointer is its address. For a library's variable, it may have another type with the same layout.
+	Pointer any
+	// Definition is a hash of the source code that initializes it.
+	Definition string
+	// Ignored is set if resetting the variable loses nothing.
+	Ignored bool
+	// Library is set unless the variable is the user's.
+	Library bool
+}
+
+// Function is a function or function literal of the user's.
+type Function struct {
+	FirstLine, LastLine int
+	// Hash covers its source code, and that of the declarations that it uses.
+	Hash string
+}
+
+// Heap gives access to the garbage collector's view of memory, which needs no types.
+type Heap interface {
+	// Object returns the object that contains p. size is 0 if p does not point into the heap.
+	Object(p unsafe.Pointer) (base unsafe.Pointer, size uintptr)
+	// Pointers returns the offsets of an object's pointers, in increasing order.
+	Pointers(base unsafe.Pointer, size uintptr) []uintptr
+}

@@ -1,0 +1,97 @@
+package state
+
+import (
+	"slices"
+	"strings"
+)
+
+// Loss is something outside the state that an upgrade would damage. Save records it, and Load fails unless the next
+// version accepts it.
+type Loss struct {
+	// Name is the word after //lockstep:drop that accepts the loss.
+	Name string
+	// Text says what is lost, and how to avoid that.
+	Text string
+}
+
+// loss is the saved form of a Loss, or of the loss of a package variable.
+type loss struct {
+	kind lossKind
+	name string
+	// detail is a field for shared, and the text for other.
+	detail string
+}
+
+// lossKind is the reason for a loss. Its numbers are part of the format.
+type lossKind int
+
+const (
+	changed  lossKind = iota // since the baseline
+	hidden                   // it holds a function whose data cannot be seen
+	shared                   // a field of the state points to its data
+	unstable                 // each instance initializes it differently
+	other                    // a Loss
+	lossKinds
+)
+
+func appendLosses(out []byte, losses []loss) []byte {
+	out = appendNumber(out, len(losses))
+	for _, l := range losses {
+		out = appendText(appendText(appendNumber(out, int(l.kind)), l.name), l.detail)
+	}
+	return out
+}
+
+func (r *reader) losses() (losses []loss) {
+	for range r.count() {
+		losses = append(losses, loss{kind: lossKind(r.below(int(lossKinds))), name: r.string(), detail: r.string()})
+	}
+	return losses
+}
+
+// drops reports whether the program accepts the loss of a field, variable or goroutine.
+func (c *Config) drops(name string) bool {
+	return slices.ContainsFunc(c.Dropped, func(dropped string) bool {
+		prefix, isWildcard := strings.CutSuffix(dropped, ".*")
+		return dropped == name || isWildcard && strings.HasPrefix(name, prefix+".")
+	})
+}
+
+// maxListed limits the losses in one error.
+const maxListed = 10
+
+// refuse fails unless the program accepts all losses.
+func (c *Config) refuse(losses []loss) {
+	var texts, names []string
+	variables := false
+	for _, l := range losses {
+		if !c.drops(l.name) && !slices.Contains(names, l.name) && len(names) < maxListed {
+			texts = append(texts, l.String())
+			names = append(names, l.name)
+			variables = variables || l.kind != other
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+
+	text := strings.Join(texts, "; ")
+	if variables {
+		text += ". An upgrade initializes package variables anew, so keep such data in fields of the state"
+	}
+	fail("%s. To accept the loss, write this line in the new version: //lockstep:drop %s", text, strings.Join(names, " "))
+}
+
+func (l loss) String() string {
+	switch l.kind {
+	case changed:
+		return "the package variable " + l.name + " has changed"
+	case hidden:
+		return "the package variable " + l.name + " holds a function whose own data may have changed"
+	case shared:
+		return l.detail + " points to data of the package variable " + l.name + ", and a copy would not equal it"
+	case unstable:
+		return "the package variable " + l.name + " depends on the time or on randomness, so it would get another value"
+	}
+	return l.detail
+}

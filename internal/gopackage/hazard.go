@@ -1,0 +1,108 @@
+package gopackage
+
+import (
+	"go/ast"
+	"go/constant"
+	"go/types"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+)
+
+// A hazard is a way in which the state may depend on something that an upgrade changes, and that memory does not show.
+// The source shows it, so the module refuses every upgrade until the next version accepts the loss.
+
+var (
+	// takesAddress matches the functions that return an address as a number.
+	takesAddress = regexp.MustCompile(`^\(reflect\.Value\)\.(Pointer|UnsafeAddr)$`)
+	// formatsText matches the functions whose text the program may keep.
+	formatsText = regexp.MustCompile(`^fmt\.(Sprintf|Appendf)$`)
+	// changesStandardLibrary matches the functions that store data in variables of the standard library.
+	changesStandardLibrary = regexp.MustCompile(`^(expvar\.(New|Publish|Get)|flag\.Set$|mime\.AddExtensionType)`)
+)
+
+func (p *program) addHazard(l state.Loss) {
+	if !slices.Contains(p.hazards, l) {
+		p.hazards = append(p.hazards, l)
+	}
+}
+
+// findHazards finds the hazards in a function of the user's. later reports whether it may run after initialization.
+func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
+	name := c.functionName(fn)
+	add := func(at ast.Node, text string) {
+		if !slices.Contains(c.dropped, name) {
+			c.warn(at.Pos(), "an upgrade will fail, since %s %s. If no data depends on that, write //lockstep:drop %[1]s",
+				name, text)
+		}
+		c.addHazard(state.Loss{Name: name, Text: name + " " + text})
+	}
+
+	ast.Inspect(fn, func(n ast.Node) bool {
+		if call, ok := n.(*ast.CallExpr); ok {
+			if c.revealsAddress(call) {
+				add(call, "turns an address into data, and an upgrade moves all objects")
+			} else if callee := c.calleeOf(call); later && changesStandardLibrary.MatchString(callee) {
+				add(call, "calls "+callee+", whose data an upgrade resets")
+			}
+		}
+		return true
+	})
+	if later {
+		c.writes(fn, func(id *ast.Ident, _ bool) {
+			if v := c.packageVariable(id); v != nil && c.isStandard(v.Pkg().Path()) {
+				add(id, "changes "+c.variableName(v)+", which an upgrade resets")
+			}
+		})
+	}
+}
+
+// calleeOf returns the full name of the function that is called, or "".
+func (s *source) calleeOf(call *ast.CallExpr) string {
+	if fn, ok := s.info.Uses[calleeName(call)].(*types.Func); ok {
+		return fn.FullName()
+	}
+	return ""
+}
+
+func (s *source) revealsAddress(call *ast.CallExpr) bool {
+	isBasic := func(e ast.Expr, kind types.BasicKind) bool {
+		basic, ok := s.info.TypeOf(e).Underlying().(*types.Basic)
+		return ok && basic.Kind() == kind
+	}
+	if s.info.Types[call.Fun].IsType() {
+		return isBasic(call, types.Uintptr) && isBasic(call.Args[0], types.UnsafePointer)
+	}
+
+	hasPointerVerb := func(arg ast.Expr) bool {
+		v := s.info.Types[arg].Value
+		return v != nil && v.Kind() == constant.String &&
+			strings.Contains(strings.ReplaceAll(constant.StringVal(v), "%%", ""), "%p")
+	}
+	callee := s.calleeOf(call)
+	return takesAddress.MatchString(callee) || formatsText.MatchString(callee) && slices.ContainsFunc(call.Args, hasPointerVerb)
+}
+
+// functionName returns the name of a function as //lockstep:drop takes it.
+func (s *source) functionName(decl *ast.FuncDecl) string {
+	fn := s.info.Defs[decl.Name].(*types.Func)
+	name := s.variableName(fn)
+	if receiver := fn.Signature().Recv(); receiver != nil {
+		if named, ok := withoutPointer(receiver.Type()).(*types.Named); ok {
+			name = s.variableName(named.Obj()) + "." + fn.Name()
+		}
+	}
+	return name
+}
+
+func (s *source) isStandard(path string) bool {
+	return slices.ContainsFunc(s.all, func(l *listed) bool { return l.Standard && l.ImportPath == path })
+}
+
+// IsRefusal reports whether the text of a trap says that a Go package has refused an upgrade, because it cannot show
+// that the state would be kept. A marshaler's failure or a panic is no refusal.
+func IsRefusal(trap string) bool {
+	return strings.Contains(trap, "the state cannot be kept: ") || strings.Contains(trap, "the state cannot be saved: ")
+}

@@ -1,0 +1,66 @@
+//go:build cgo
+
+package gopackage
+
+import (
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+)
+
+// callJSON calls a method with a JSON array of arguments, and returns its reply as JSON.
+func (u *upgraded) callJSON(method, args string) string {
+	u.Helper()
+	m := u.module.Interface.Methods[method]
+	arg, err := candidjson.Encode(args, m.Args)
+	u.check(err)
+	reply, err := candidjson.Decode(u.apply(fsm.Message{Kind: fsm.KindUpdate, Method: method, Arg: arg}, "^replied").Reply, m.Results)
+	u.check(err)
+	return reply
+}
+
+func TestProtobufMessages(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a Go module")
+	}
+
+	// The package gets this project's version of protobuf, which the module cache has.
+	files := map[string]string{}
+	for name, path := range map[string]string{"go.mod": "../../go.mod", "go.sum": "../../go.sum",
+		"messages.go": "testdata/messages/messages.go"} {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files[name] = string(text)
+	}
+	files["go.mod"] = "module messages\ngo 1.24\nrequire " + regexp.MustCompile(`google.golang.org/protobuf v\S+`).FindString(files["go.mod"])
+
+	u := startProgram(t, writeFiles(t, files))
+	if !slices.Equal(u.module.LeftOut, []string{"Subscribe"}) || len(u.warnings) != 1 {
+		t.Errorf("%v are left out, with the warnings %q; want only Subscribe", u.module.LeftOut, u.warnings)
+	}
+	u.install(fsm.KindInstall)
+
+	const list = `{"kind":{"list_value":{"values":[{"kind":{"string_value":"x"}},{"kind":null}]}}}`
+	if size := u.callJSON("put", `["k", `+list+`, "2030-01-31T12:00:00.5Z"]`); size != "9" {
+		t.Errorf("the encoding has %s bytes, want 9", size)
+	}
+	for range 2 {
+		for _, c := range []struct{ method, args, want string }{
+			{"get", `["k"]`, list},
+			{"get", `["first"]`, `{"kind":{"bool_value":true}}`},
+			{"get", `["none"]`, "null"},
+			{"last", `[{}]`, `"2030-01-31T12:00:00.5Z"`},
+		} {
+			if got := u.callJSON(c.method, c.args); got != c.want {
+				t.Errorf("%s %s returns %s, want %s", c.method, c.args, got, c.want)
+			}
+		}
+		u.upgrade()
+	}
+}
