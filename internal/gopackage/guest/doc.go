@@ -5,8 +5,8 @@
 //	                          a panic, or waiting for ever ──▶ trap with file and line
 //	upgrade ──▶ PreUpgrade ──state──▶ stable memory ──state──▶ PostUpgrade
 //
-// background.go finds the goroutines and timers that an upgrade would lose. It needs
-// the runtime's internals, which only internals_unsafe.go knows.
+// background.go finds the goroutines and timers that an upgrade would lose, and collector.go keeps Go's collector within
+// a message's fuel. Both need the runtime's internals, which only internals_unsafe.go knows.
 //
 // One message runs at a time. Other goroutines run only while it waits, and after an update until all are blocked.
 package guest

@@ -25,6 +25,9 @@ func trap(text string)
 //go:wasmimport ic0 canister_version
 func canisterVersion() uint64
 
+//go:wasmimport ic0 performance_counter
+func performanceCounter(kind uint32) uint64
+
 //go:wasmimport ic0 stable64_size
 func stablePages() uint64
 

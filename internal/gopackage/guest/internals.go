@@ -19,6 +19,14 @@ type runtimeInternals interface {
 	afterFuncs() []uintptr
 	// monotonicOrigin returns the address of the time from which monotonic readings count.
 	monotonicOrigin() *int64
+	// stackSize returns the size of the stack on which messages begin.
+	stackSize() uintptr
+
+	// pacer returns the collector's counters, and marking reports whether a cycle is under way.
+	pacer() *pacer
+	marking() bool
+	// startCycle starts a cycle without waiting for it.
+	startCycle()
 }
 
 type goroutine struct {

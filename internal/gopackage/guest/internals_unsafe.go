@@ -40,10 +40,24 @@ func statusOf(g unsafe.Pointer) uint32
 //go:linkname isSystemGoroutine runtime.isSystemGoroutine
 func isSystemGoroutine(g unsafe.Pointer, fixed bool) bool
 
+// gcTrigger is the runtime's reason to start a cycle.
+type gcTrigger struct {
+	kind int
+	now  int64
+	_    uint32
+}
+
+//go:linkname gcStart runtime.gcStart
+func gcStart(gcTrigger)
+
 // The variables are declared smaller than they are, so that the linker keeps the runtime's definitions.
 var (
 	//go:linkname allp runtime.allp
 	allp byte
+	//go:linkname gcController runtime.gcController
+	gcController byte
+	//go:linkname gcPhase runtime.gcphase
+	gcPhase byte
 	//go:linkname startNano time.startNano
 	startNano byte
 )
@@ -157,3 +171,18 @@ func (r *goRuntime) afterFuncs() (functions []uintptr) {
 }
 
 func (*goRuntime) monotonicOrigin() *int64 { return (*int64)(unsafe.Pointer(&startNano)) }
+
+// stackSize relies on the bounds of the stack being a goroutine's first two words, as compiled code does.
+func (r *goRuntime) stackSize() uintptr { return *word(r.main, 8) - *word(r.main, 0) }
+
+func (*goRuntime) pacer() *pacer { return (*pacer)(unsafe.Pointer(&gcController)) }
+
+func (*goRuntime) marking() bool { return gcPhase != 0 }
+
+func (*goRuntime) startCycle() {
+	const (
+		byTime  = 1       // the trigger for a program that has not collected for two minutes
+		distant = 1 << 62 // a time that is later than that
+	)
+	gcStart(gcTrigger{kind: byTime, now: distant})
+}

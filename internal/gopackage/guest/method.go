@@ -149,18 +149,20 @@ func (p Program) Init() {
 
 // Update handles a call of the update with the index i.
 func Update(i int) {
-	run(methods[i].serve)
+	before := measureHeap()
+	runMethod(methods[i].serve)
 	if runtime.NumGoroutine() > idleGoroutines {
 		run(runGoroutines)
 	}
+	paceCollector(before)
 }
 
 // Query handles a call of the query with the index i.
-func Query(i int) { run(methods[i].serve) }
+func Query(i int) { runMethod(methods[i].serve) }
 
 // Property handles a call of the property with the index i. It replies true or false, or rejects with the error's text.
 func Property(i int) {
-	run(func() {
+	runMethod(func() {
 		m := &methods[i]
 		out, err := m.call(nil)
 		if err == nil {

@@ -33,9 +33,30 @@ func run(handler func()) {
 			trap(strings.ToValidUTF8(fmt.Sprint("panic: ", p), "\uFFFD") + places(false))
 		}
 	}()
+	holdBackWorker()
 	watchdog.Reset(maxWait)
 	handler()
 	watchdog.Stop()
+}
+
+// maxReusedStack is the largest stack on which a method begins.
+const maxReusedStack = 64 << 10
+
+// runMethod is like run, but the handler begins on a small stack. The engine limits the depth of its own stack, which
+// unwinds whenever Go's stack grows. On a stack that an earlier message has grown, the same recursion would trap.
+func runMethod(handler func()) {
+	if internals == nil || internals.stackSize() <= maxReusedStack {
+		run(handler)
+		return
+	}
+
+	done := make(chan struct{})
+	go func() {
+		run(handler)
+		close(done)
+	}()
+	holdBackWorker()
+	<-done
 }
 
 // maxPlaces limits the source lines that a trap names.
@@ -79,6 +100,7 @@ const maxYields, blindYields = 10_000, 100
 // later message.
 func runGoroutines() {
 	for i := 0; i < maxYields && runtime.NumGoroutine() > idleGoroutines; i++ {
+		holdBackWorker()
 		runtime.Gosched()
 		metrics.Read(runnable)
 		if v := runnable[0].Value; v.Kind() == metrics.KindUint64 && v.Uint64() == 0 ||

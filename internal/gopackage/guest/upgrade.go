@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"os"
 	"reflect"
-	"runtime"
 	"runtime/debug"
 	"time"
 
@@ -49,6 +48,7 @@ func (p Program) install(arg []byte) *state.Baseline {
 	if internals != nil {
 		StateConfig.Heap = internals
 	}
+	limitMemory()
 
 	// The same source gives another module with coverage, or with another release of this package. Its code and data
 	// then lie at other addresses.
@@ -165,14 +165,5 @@ func resumeClock(saved state.Header) {
 		watchdog.Stop()
 		time.Sleep(ahead)
 		watchdog.Reset(maxWait)
-	}
-}
-
-// collectIfDue runs the collection that loading has put off. Otherwise every query would start it, until an update
-// comes.
-func collectIfDue() {
-	var stats runtime.MemStats
-	if runtime.ReadMemStats(&stats); stats.HeapAlloc >= stats.NextGC/2 {
-		runtime.GC()
 	}
 }

@@ -1,0 +1,135 @@
+//go:build wasip1
+
+package guest
+
+import (
+	"fmt"
+	"runtime"
+	"runtime/debug"
+)
+
+// Go's collector assumes a running clock, and memory without end. A replica has neither, and a message that runs out of
+// fuel or memory is undone together with the collector's progress. So no message may depend on a whole cycle:
+//
+//   - The collector's background worker would run until the cycle ends, since its time slice never does. It is held
+//     back, and allocations do the marking in proportion to their size.
+//   - A memory limit keeps garbage from filling the address space.
+//   - Once the live data is near that limit, updates that allocate much are refused. Others still run, so a program can
+//     delete, and they pay for the cycles that notice it.
+
+const (
+	mebibyte = 1 << 20
+	// softLimit is the collector's memory limit. The rest of the 4 GiB is for fragmentation, and for a full heap.
+	softLimit = 3648 * mebibyte
+	// fullHeap is the size of the live data above which the heap is full.
+	fullHeap = 3328 * mebibyte
+	// crowdedHeap is the size of all data above which the heap is full, whatever the last cycle found.
+	crowdedHeap = 3776 * mebibyte
+	// minRunway is the garbage that a cycle may take at least. With none, one allocation would pay for the whole cycle.
+	minRunway = 256 * mebibyte
+	// smallHeap is a size for which a whole cycle fits into any message.
+	smallHeap = 16 * mebibyte
+)
+
+// pacer is the beginning of the runtime's gcControllerState.
+type pacer struct {
+	_                         [13]uint64
+	heapLive                  uint64 // the data that the last cycle marked, and all that was allocated since
+	_                         [5]uint64
+	heapMarked                uint64
+	_                         [13]uint64
+	fractionalUtilizationGoal float64
+	heapInUse, _, heapFree    uint64
+	totalAlloc, _             uint64
+	mappedReady               uint64
+}
+
+var (
+	memoryLimit int64
+	// garbage makes the allocations of helpCollector escape.
+	garbage []byte
+)
+
+// limitMemory sets the collector's limit, unless the program has set one.
+func limitMemory() {
+	if debug.SetMemoryLimit(-1) > softLimit {
+		memoryLimit = softLimit
+		debug.SetMemoryLimit(memoryLimit)
+	}
+}
+
+// holdBackWorker keeps the background worker from running in this cycle, unless all goroutines are blocked.
+func holdBackWorker() {
+	if internals != nil && internals.marking() {
+		internals.pacer().fractionalUtilizationGoal = 0
+	}
+}
+
+// heapSizes is what an update needs to know of the heap before it runs.
+type heapSizes struct {
+	allocated uint64 // in total
+	full      bool
+}
+
+func measureHeap() heapSizes {
+	if internals == nil {
+		return heapSizes{}
+	}
+	p := internals.pacer()
+	return heapSizes{allocated: p.totalAlloc, full: p.heapMarked > fullHeap || p.heapLive > crowdedHeap}
+}
+
+// paceCollector ends an update that began with the given sizes.
+func paceCollector(before heapSizes) {
+	if internals == nil || internals.pacer().heapLive < smallHeap {
+		return
+	}
+	p := internals.pacer()
+
+	// The allowance shrinks with the room that is left, so that small updates cannot use it all up soon.
+	now := measureHeap()
+	allowance := max(64<<10, (softLimit-min(p.heapMarked, softLimit))/128)
+	if now.full && now.allocated-before.allocated > allowance {
+		trap(fmt.Sprintf("out of memory: the program has over %d MiB of data. Until it has deleted some, an update "+
+			"may allocate only %d KiB", fullHeap/mebibyte, allowance>>10))
+	}
+
+	// The collector's own tables count toward its limit.
+	goal := 2 * p.heapMarked
+	if memoryLimit > 0 {
+		overhead := p.mappedReady - p.heapFree - p.heapInUse
+		if limit := int64(max(softLimit, p.heapMarked+overhead+minRunway)); limit != memoryLimit {
+			memoryLimit = limit
+			debug.SetMemoryLimit(limit)
+		}
+		goal = min(goal, (uint64(memoryLimit)-overhead)/100*97)
+	}
+
+	// The runtime would start the cycle within a later message, after 70% to 100% of the way to the goal. A late start
+	// concentrates the work, and the worker cannot be held back in the message that starts it.
+	isDue := p.heapLive > p.heapMarked && 2*p.heapLive > p.heapMarked+goal
+	if !internals.marking() && (isDue || now.full) {
+		internals.startCycle()
+	}
+	if now.full {
+		helpCollector()
+	}
+}
+
+// helpCollector advances the cycle by allocating garbage, until the update has used a part of its fuel.
+func helpCollector() {
+	const fuel = 1_000_000_000
+	for internals.marking() && performanceCounter(0) < fuel {
+		garbage = make([]byte, 16<<10)
+	}
+	garbage = nil
+}
+
+// collectIfDue runs the collection that loading has put off. Otherwise every query would start it, until an update
+// comes.
+func collectIfDue() {
+	var stats runtime.MemStats
+	if runtime.ReadMemStats(&stats); stats.HeapAlloc >= stats.NextGC/2 {
+		runtime.GC()
+	}
+}

@@ -1,0 +1,128 @@
+//go:build cgo
+
+package gopackage
+
+import (
+	"flag"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+var gigabytes = flag.Bool("gigabytes", false, "let TestRuntimeLimits fill the memory of a module, with three kinds of state")
+
+// large runs the package testdata/large.
+type large struct{ *upgraded }
+
+func (l large) start(kind fsm.Kind, data string, worker bool) {
+	m := l.change(kind)
+	m.Arg = l.encode(fmt.Sprintf("(%q, %t)", data, worker), nil)
+	l.apply(m, "^replied")
+}
+
+func (l large) update(method string, n int, want string) fsm.Result {
+	l.Helper()
+	return l.apply(fsm.Message{Kind: fsm.KindUpdate, Method: method, Arg: l.encode(fmt.Sprintf("(%d)", n), nil)}, want)
+}
+
+func TestRuntimeLimits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a Go module")
+	}
+	l := large{startProgram(t, "testdata/large")}
+
+	// The first recursion leaves a large stack.
+	l.start(fsm.KindInstall, "blocks", false)
+	for range 3 {
+		l.update("recurse", 100_000, "^replied")
+		l.update("recurse", 1_000_000, "^trapped: call stack exhausted")
+	}
+
+	// A whole collection of the last of these heaps takes over 1.5 billion units of fuel.
+	l.start(fsm.KindReinstall, "records", true)
+	for units := range 80 {
+		if r := l.update("add", 1, "^replied"); r.Fuel > 800_000_000 {
+			t.Fatalf("with %d MiB and a goroutine, a call took %d units of fuel", units, r.Fuel)
+		}
+	}
+
+	if *gigabytes {
+		l.fill("blocks")
+		l.fill("texts")
+		l.fill("records")
+	}
+}
+
+// fill grows a state until a call fails. The program must then still answer, delete, and grow again.
+func (l large) fill(data string) {
+	l.start(fsm.KindReinstall, data, true)
+	most := uint64(0)
+	r := l.update("add", 1, "")
+	for ; r.Status == fsm.StatusReplied; r = l.update("add", 1, "") {
+		most = max(most, r.Fuel)
+	}
+
+	units, err := strconv.Atoi(l.callJSON("units", "[]"))
+	l.check(err)
+	l.Logf("%s: %d MiB, at most %d million units of fuel a call; then %s: %s", data, units, most/1e6, r.Status, r.Text)
+	if units < 3072 {
+		l.Errorf("%s: only %d MiB fit", data, units)
+	}
+
+	for range 300 {
+		l.update("delete", 2, "^replied")
+	}
+	for range 200 {
+		l.update("add", 1, "^replied")
+	}
+}
+
+// Package guest declares the beginning of the runtime's pacer, since the binary has no type information for it.
+func TestPacerMatchesTheRuntime(t *testing.T) {
+	root, err := exec.Command("go", "env", "GOROOT").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	runtime := wordsOf(t, filepath.Join(strings.TrimSpace(string(root)), "src/runtime/mgcpacer.go"), "gcControllerState")
+	for i, name := range wordsOf(t, "guest/collector.go", "pacer") {
+		if name != "_" && runtime[i] != name {
+			t.Errorf("word %d is %s in the runtime, not %s", i, runtime[i], name)
+		}
+	}
+}
+
+// wordsOf returns a field's name for each word of a struct whose fields are words, or arrays of words.
+func wordsOf(t *testing.T, path, name string) (words []string) {
+	file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for n := range ast.Preorder(file) {
+		spec, ok := n.(*ast.TypeSpec)
+		if !ok || spec.Name.Name != name {
+			continue
+		}
+		for _, f := range spec.Type.(*ast.StructType).Fields.List {
+			length := 1
+			if array, ok := f.Type.(*ast.ArrayType); ok {
+				length, _ = strconv.Atoi(array.Len.(*ast.BasicLit).Value)
+			}
+			for _, id := range f.Names {
+				words = append(words, slices.Repeat([]string{id.Name}, length)...)
+			}
+		}
+	}
+	if len(words) == 0 {
+		t.Fatalf("%s has no struct %s", path, name)
+	}
+	return words
+}
