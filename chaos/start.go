@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -35,10 +37,8 @@ func (r *run) startOnce(ctx context.Context) error {
 		if r.record != nil { // of an earlier try
 			return r.record.add, nil
 		}
-		header := history.Header{Replicas: replicas, Program: r.Version, Canisters: r.canisters()}
-		if r.Generated {
-			header.Parameters = []history.Parameter{history.GeneratedCalls}
-		}
+		header := history.Header{Replicas: replicas, Program: r.Version, Canisters: r.canisters(),
+			Parameters: loadinfo.Parameters(&workload.Load{Modules: r.Modules, Generated: r.Generated})}
 		var err error
 		r.record, err = newRecord(header, r.plan(replicas), r.Report)
 		if err == nil && r.Report != "" {

@@ -120,6 +120,11 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 		}
 	}
 	slices.Sort(all)
+	for _, p := range s.cfg.Header.Parameters {
+		if p.Name == "methods left out" { // see package loadinfo
+			all = append(all, "no message can call "+p.Value+", so that code was not tested")
+		}
+	}
 	for _, c := range calls {
 		hint, found := limithint.Find(c.Reason, isLifecycle(c.Method))
 		if !found || c.failsOnPurpose() || c.Errors > 0 {

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/busyreplica"
 	"github.com/lockstep-raft/lockstep/chaos/internal/inspect"
+	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
 	"github.com/lockstep-raft/lockstep/chaos/internal/proxy"
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
@@ -162,10 +163,7 @@ func (r *run) prepare() error {
 	budget := r.plan.Budget()
 	header := history.Header{Replicas: len(r.plan.Replicas), Seed: r.plan.Seed, Plan: history.DigestOf([]byte(r.plan.String())),
 		Layer: "real", Program: r.Version, Canisters: r.Load.Canisters(), MayStall: budget.MayStall, MayLose: budget.MayLose, Excused: budget.Excused,
-		Rerun: r.Rerun, Shrink: r.Shrink, Parameters: parameters(r.plan)}
-	if r.Load != nil && r.Load.Generated {
-		header.Parameters = append(header.Parameters, history.GeneratedCalls)
-	}
+		Rerun: r.Rerun, Shrink: r.Shrink, Parameters: append(parameters(r.plan), loadinfo.Parameters(r.Load)...)}
 	if r.Command != nil {
 		header.Command = cmp.Or(r.Command.Title, strings.Join(r.Command.Args, " "))
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -232,13 +233,9 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 // headerOf returns the history header for runs of a plan with the given load.
 func headerOf(p *plan.Plan, load *workload.Load) history.Header {
 	budget := p.Budget()
-	h := history.Header{Replicas: len(p.Replicas), Seed: p.Seed, Plan: history.DigestOf([]byte(p.String())), Layer: "sim",
-		Canisters: load.Canisters(),
-		MayStall:  budget.MayStall, MayLose: budget.MayLose, Excused: budget.Excused}
-	if load != nil && load.Generated {
-		h.Parameters = []history.Parameter{history.GeneratedCalls}
-	}
-	return h
+	return history.Header{Replicas: len(p.Replicas), Seed: p.Seed, Plan: history.DigestOf([]byte(p.String())), Layer: "sim",
+		Canisters: load.Canisters(), Parameters: loadinfo.Parameters(load),
+		MayStall: budget.MayStall, MayLose: budget.MayLose, Excused: budget.Excused}
 }
 
 func (c *cluster) openRecorder() error {

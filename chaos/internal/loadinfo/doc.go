@@ -1,0 +1,32 @@
+// Package loadinfo records in a history's header what the checks must know of the load. A history that is judged again
+// then gets the same verdict.
+package loadinfo
+
+import (
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+)
+
+// Parameters returns the header's parameters for a load, which may be nil: whether its calls are generated, and which
+// methods of Go packages no message can call.
+func Parameters(load *workload.Load) (parameters []history.Parameter) {
+	if load == nil {
+		return nil
+	}
+	if load.Generated {
+		parameters = append(parameters, history.GeneratedCalls)
+	}
+
+	var leftOut []string
+	for _, m := range load.Modules {
+		for _, method := range m.LeftOut {
+			leftOut = append(leftOut, m.Name+"."+method)
+		}
+	}
+	if len(leftOut) > 0 {
+		parameters = append(parameters, history.Parameter{Name: "methods left out", Value: strings.Join(leftOut, ", ")})
+	}
+	return parameters
+}
