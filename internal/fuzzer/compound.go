@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
 const (
@@ -148,6 +149,10 @@ func (r *runner) upgrade(s *step) error {
 		if result.Status == fsm.StatusOutOfFuel {
 			f.reason = "runs out of fuel: " + result.Text
 		}
+		if r.refusesUnasked(a, again, &result) {
+			f.key = key{ProblemState, a.Name, refusedUpgrade}
+			f.reason = refusedReason + result.Text
+		}
 		if !again || !refusesMigration(result.Text) {
 			r.report(f)
 		}
@@ -157,6 +162,20 @@ func (r *runner) upgrade(s *step) error {
 	}
 	r.changed = append(r.changed, c.ID)
 	return r.stepped(s)
+}
+
+// A refused upgrade has this method in its key, and this beginning of its reason.
+const (
+	refusedUpgrade = "upgrade refused"
+	refusedReason  = "is refused: "
+)
+
+// refusesUnasked reports whether a Go package has refused an upgrade that the search chose by itself. That is only a
+// warning: the state is kept, and the user may never upgrade. again is set if the upgrade from an older version is
+// over.
+func (r *runner) refusesUnasked(a *app, again bool, result *fsm.Result) bool {
+	asked := a.Old != nil && !again || a.UpgradeArg != nil || r.upgradeAsked
+	return !asked && a.IsGoPackage() && result.Status == fsm.StatusTrapped && gopackage.IsRefusal(result.Text)
 }
 
 // refusesMigration reports whether a trap text is Motoko's refusal of an upgrade with incompatible stable variables,

@@ -44,6 +44,8 @@ func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *Sequenc
 	err = r.begin()
 	steps, lines := append(slices.Clip(s.steps), step{action: actRest}), t.lines(s.steps)
 	for i := 0; i < len(steps) && err == nil; i++ {
+		// A saved sequence that ends in an upgrade is about that upgrade.
+		r.upgradeAsked = only == nil && i == len(s.steps)-1 && !s.failOn.Has(ProblemState)
 		if err = r.apply(steps[i]); err == errSkipped {
 			n.skipped(lines[i])
 			out.skipped, err = out.skipped+1, nil

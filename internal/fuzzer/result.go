@@ -47,6 +47,8 @@ type Result struct {
 	CutShort uint64     `json:"cut_short"`
 	Corpus   int        `json:"corpus"`
 	Timeline []Progress `json:"timeline,omitempty"`
+
+	leftOut []string // the methods of Go packages that no message can call
 }
 
 // Failure is a violation or a warning.

@@ -58,6 +58,8 @@ type runner struct {
 	canisters []fsm.ExploredCanister
 	// selfCalls allows faults in a canister's calls to itself.
 	selfCalls bool
+	// upgradeAsked is set while a replay applies the upgrade that its sequence is about.
+	upgradeAsked bool
 	// current is the label of the step that is being applied. issued lists the calls that it has made.
 	current int
 	issued  []flight

@@ -13,6 +13,9 @@ func (t *Target) summarize(r *Result, total *stats, coverage *totalCoverage) {
 	r.Faults = total.faults
 	for _, a := range t.apps {
 		r.Canisters = append(r.Canisters, a.result(total, coverage))
+		for _, name := range a.LeftOut {
+			r.leftOut = append(r.leftOut, a.Name+"."+name)
+		}
 	}
 	if r.Violations == nil {
 		r.Violations = []*Failure{}
@@ -91,10 +94,21 @@ func (r *Result) failingUpdates() string {
 // reservations returns the end of the summary of a search that held, which says what weakens that verdict.
 func (r *Result) reservations() string {
 	text := r.failingUpdates()
-	if slices.ContainsFunc(r.Warnings, func(f *Failure) bool { return f.Problem == ProblemState }) {
+	if slices.ContainsFunc(r.Warnings, (*Failure).isRefusal) {
+		text = "an upgrade was refused" + clause(", and ", text)
+	}
+	if slices.ContainsFunc(r.Warnings, func(f *Failure) bool { return f.Problem == ProblemState && !f.isRefusal() }) {
 		text = "an upgrade changed the answer of a query" + clause(", and ", text)
 	}
+	if len(r.leftOut) > 0 {
+		text = "no message can call " + strings.Join(r.leftOut, ", ") + clause(", and ", text)
+	}
 	return clause(", but ", text)
+}
+
+// isRefusal reports whether f is the warning of a refused upgrade.
+func (f *Failure) isRefusal() bool {
+	return f.Problem == ProblemState && strings.HasPrefix(f.Reason, refusedReason)
 }
 
 func (t *Target) addNotes(r *Result) {

@@ -1,0 +1,57 @@
+package fuzzer
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+)
+
+// refusing returns a module that passes for a Go package with a method left out. Its upgrades trap with the text.
+func refusing(t *testing.T, text string) workload.Module {
+	m, err := workload.ParseModule("app", fmt.Appendf(nil, `(module
+	  (import "ic0" "trap" (func $trap (param i32 i32)))
+	  (import "ic0" "msg_reply" (func $reply))
+	  (import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
+	  (@custom "icp:public lockstep:go" "app")
+	  (@custom "icp:private lockstep:go:left-out" "Watch")
+	  (memory 1)
+	  (data (i32.const 0) "DIDL\00\01\7e\01%s")
+	  (func (export "canister_update put") (call $reply))
+	  (func (export "canister_query invariant_ok") (call $append (i32.const 0) (i32.const 8)) (call $reply))
+	  (func (export "canister_post_upgrade") (call $trap (i32.const 8) (i32.const %d))))`, text, len(text)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestRefusedUpgrade(t *testing.T) {
+	refusal := refusing(t, "the state cannot be kept: T.f holds a func()")
+	older := refusing(t, "the state cannot be kept: another version")
+	const warned = "but no message can call app.Watch, and an upgrade was refused"
+	for _, c := range []struct {
+		name     string
+		canister Canister
+		failOn   Set[Problem]
+		want     Verdict
+	}{
+		{name: "chosen by the search", canister: Canister{Module: refusal}, want: Held},
+		{name: "fail on state", canister: Canister{Module: refusal}, failOn: Set[Problem]{ProblemState}, want: Violation},
+		{name: "from an older version", canister: Canister{Module: refusal, Old: &older}, want: Violation},
+		{name: "from the same version", canister: Canister{Module: refusal, Old: &refusal}, want: Violation},
+		{name: "with an argument", canister: Canister{Module: refusal, UpgradeArg: []byte("DIDL\x00\x00")}, want: Violation},
+		{name: "broken hook", canister: Canister{Module: refusing(t, "a marshaler has failed: T.f")}, want: Violation},
+	} {
+		r := searched(t, Config{Steps: 300, FailOn: c.failOn}, c.canister)
+		if r.Verdict != c.want || c.want == Held && !strings.Contains(r.Summary, warned) {
+			t.Errorf("%s: %s: %s; want %s", c.name, r.Verdict, r.Summary, c.want)
+		}
+	}
+
+	target := newTestTarget(t, Config{}, Canister{Module: refusal})
+	if r := replayedText(t, target, "upgrade app"); r.Verdict != Violation {
+		t.Errorf("a sequence that ends in the upgrade is %s: %s", r.Verdict, r.Summary)
+	}
+}
