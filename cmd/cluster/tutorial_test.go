@@ -30,7 +30,6 @@ func TestTutorial(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A link named ../lockstep would make Go compile every package again, under that path.
 	clone, _ := filepath.Abs("../..")
 	text := strings.ReplaceAll(string(page), "=../lockstep", "='"+clone+"'")
 	home := t.TempDir()
@@ -51,6 +50,9 @@ func TestTutorial(t *testing.T) {
 		}
 		shell := exec.Command("sh", "-ec", code)
 		shell.Dir, shell.Env = dir, env
+		if strings.Contains(code, "go mod edit -replace") {
+			shell.Env = append(env, "GOWORK="+newWorkspace(t, dir, clone))
+		}
 		start := time.Now()
 		out, err := shell.CombinedOutput()
 		t.Logf("%s%s(%v)", code, out, time.Since(start).Round(time.Second))
@@ -67,4 +69,18 @@ func TestTutorial(t *testing.T) {
 	if verdicts < 6 {
 		t.Errorf("only %d verdicts were compared", verdicts)
 	}
+}
+
+// newWorkspace returns the path of a go.work file that uses the modules. Under -trimpath, a replaced module's version is
+// part of the build cache's keys, so go test would compile all of Lockstep again. A workspace's modules have no version.
+// go mod tidy ignores the workspace, and still depends on the replace directive.
+func newWorkspace(t *testing.T, modules ...string) string {
+	command := exec.Command("go", append([]string{"work", "init"}, modules...)...)
+	command.Dir = t.TempDir()
+	path := filepath.Join(command.Dir, "go.work")
+	command.Env = append(os.Environ(), "GOWORK="+path)
+	if out, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("go work init: %v\n%s", err, out)
+	}
+	return path
 }
