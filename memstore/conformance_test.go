@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
 // conform runs one generated program under a tracker and returns the roots of its committed versions.
@@ -37,7 +38,7 @@ func programs(t testing.TB, normal int) int {
 		n = normal
 	}
 	if testing.Short() {
-		n = min(n, 20)
+		n = min(n, sweep.Size(10, 20))
 	}
 	return n
 }
