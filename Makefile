@@ -14,8 +14,10 @@ ifndef IN_JOBS
 .NOTPARALLEL:
 endif
 
-# A job runs one test binary at a time, and keeps its binaries in a directory of its own.
-JOBTEST = GO='$(GO)' sh "$(CURDIR)/.ci/gotest" "$(CURDIR)/dist/tests/$@" -vet=off -p 1 -timeout 30m
+# A job runs one test binary at a time, and keeps its binaries in a directory of its own. All checkouts share that directory,
+# so a new clone links only the binaries that differ.
+TEST_BINARIES ?= $(or $(XDG_CACHE_HOME),$(if $(HOME),$(HOME)/.cache),$(CURDIR)/dist)/lockstep-test-binaries
+JOBTEST = GO='$(GO)' sh "$(CURDIR)/.ci/gotest" "$(TEST_BINARIES)/$@" -vet=off -p 1 -timeout 30m
 
 # Long jobs come first, so that none runs alone at the end.
 SHORT_JOBS := short-main short-fsmtest
