@@ -143,7 +143,7 @@ long-fsmtest:
 	@cd fsmtest && $(JOBTEST) ./...
 
 # The race detector cannot see memory that the engine and page faults change; memstore/doc.go says what it covers.
-# Its jobs skip slow tests that run on one goroutine, and so have no races. make test runs those in full.
+# Its jobs skip slow tests that run on one goroutine, and so have no races. Other jobs run those in full.
 race:
 	@$(MAKE) $(RUN_JOBS) $(RACE_JOBS)
 
@@ -161,10 +161,12 @@ race-rest:
 race-bounds:
 	@$(JOBTEST) '-run=^Test($(BULKY)|SyncHostileReceivers|StreamBoundsReplyBytes)$$' ./node/internal/statesync ./node
 
-# These tests repeat one operation of the checkpoint store many times. Only make sweeps runs them under the race detector.
-REPETITIVE := $(if $(LOCKSTEP_SWEEPS),,|EveryBit|RandomDamage|OpeningFindsDamage|BadDeltas|DiskStaysWithinBound)
+# These tests, and those that -short skips, repeat one operation of the checkpoint store many times. Only make sweeps runs them
+# under the race detector.
+REPETITIVE := RandomDamage|OpeningFindsDamage|BadDeltas|DiskStaysWithinBound
 race-state:
-	@$(JOBTEST) -race -short '-skip=^Test(SessionTableAgainstMap$(REPETITIVE))$$' ./snapshot ./fsm
+	@$(JOBTEST) -race $(if $(LOCKSTEP_SWEEPS),,-short '-skip=^Test($(REPETITIVE))$$') ./snapshot
+	@$(JOBTEST) -race -short '-skip=^TestSessionTableAgainstMap$$' ./fsm
 
 SEQUENTIAL := Laws|Persistence|ModelSteps|SetOperations|Diff|Rehashing|RootCost|Scattered|Stored|StoredCost|StoredDamage
 race-concurrent:
@@ -175,7 +177,7 @@ race-concurrent:
 .PHONY: sweeps
 sweeps:
 	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant
-	LOCKSTEP_SWEEPS=1 $(MAKE) $(RUN_JOBS) race-node race-rest race-state
+	LOCKSTEP_SWEEPS=1 $(MAKE) $(RUN_JOBS) race-node race-rest race-state $(CONTAINED_JOBS)
 
 # Installs the commands from a git URL, and builds programs that import the module by its new and its old path.
 installs:

@@ -79,6 +79,9 @@ func (s *mapSource) stored(t testing.TB) Map {
 
 // TestStored: a stored map behaves like its source map, whichever operation comes first.
 func TestStored(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds many large maps")
+	}
 	forPatterns(t, 25, func(t *testing.T, p keyPattern, r *rand.Rand, size int) {
 		_, _, a, b := related(r, p, size)
 		h := testHasher{}

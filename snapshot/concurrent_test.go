@@ -112,6 +112,9 @@ func TestForgedDigest(t *testing.T) {
 
 // TestForgedTree: tree records that are self-consistent and match the manifest, but not the pages, are found.
 func TestForgedTree(t *testing.T) {
+	if testing.Short() {
+		t.Skip("verifies a checkpoint for every record")
+	}
 	mem := &memFS{root: &inode{names: map[string]*inode{}}, quiet: true}
 	s := openTestStore(t, Config{FS: mem, Dir: "/store"})
 	m := newModel()

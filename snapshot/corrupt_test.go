@@ -69,6 +69,9 @@ func mustFind(t *testing.T, s *Store, id string, what func() string) {
 
 // TestEveryBit flips bits in every byte of every file of a small checkpoint; the full sweep flips all.
 func TestEveryBit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("verifies a checkpoint for every flipped bit")
+	}
 	t.Parallel()
 	s, mem, id := layeredStore(t, 3)
 	dir := mem.find("/store/" + id)

@@ -191,6 +191,9 @@ func applyWrite(to *inode, o operation, durable bool, mode crashMode, rng *rand.
 // TestCrashAtEveryOperation crashes a store after every file operation, and loses, keeps or tears unsynced data. After
 // reopening, the newest checkpoint is the previous one or the complete new one, and nothing is corrupt.
 func TestCrashAtEveryOperation(t *testing.T) {
+	if testing.Short() {
+		t.Skip("opens a store for every crash point")
+	}
 	t.Parallel()
 	s := newScenario()
 	s.open(t)

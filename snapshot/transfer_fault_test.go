@@ -234,6 +234,9 @@ func (n *inode) clone(of map[*inode]*inode) *inode {
 // TestEveryBitOfKeptPages flips each byte's bits in turn in the files of an unfinished transfer: what the log then claims to have is
 // what was sent, and nothing else.
 func TestEveryBitOfKeptPages(t *testing.T) {
+	if testing.Short() {
+		t.Skip("opens a page log for every flipped bit")
+	}
 	p := smallPair(t, true)
 	mem := p.follower.fs.(*memFS)
 	for name, f := range mem.find("/follower").names {

@@ -235,6 +235,9 @@ func TestPlanFile(t *testing.T) {
 
 // The history that a child writes is one that can be judged again.
 func TestHistoryIsJudgedAgain(t *testing.T) {
+	if testing.Short() {
+		t.Skip("simulates a whole generated plan")
+	}
 	path := filepath.Join(t.TempDir(), "history.jsonl")
 	o := testPool(t).Run(t.Context(), Job{Plan: plan.Generate(3, shape()), History: path})
 	agree(t, o)
