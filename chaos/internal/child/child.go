@@ -140,5 +140,11 @@ func (p *Process) State() *os.ProcessState {
 // Words waits for the process to exit and returns the output lines that explain why.
 func (p *Process) Words() Words {
 	<-p.done
-	return lastWords(p.output.tail)
+	w := lastWords(p.output.tail)
+	if status, ok := p.state.Sys().(syscall.WaitStatus); ok && status.Signaled() && w.Panic == "" {
+		if name, crashed := crashSignals[status.Signal()]; crashed {
+			w.Panic = name + ": " + status.Signal().String()
+		}
+	}
+	return w
 }

@@ -78,3 +78,20 @@ func TestErrorOfSeveralLines(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+// A crash in native code prints no panic. The Go runtime reports its signal, or the signal ends the process.
+func TestCrashSignalCountsAsPanic(t *testing.T) {
+	for script, want := range map[string]string{
+		"echo 'SIGABRT: abort'; echo 'gs 0x0'; exit 2": "SIGABRT: abort",
+		"ulimit -c 0; kill -SEGV $$":                   "SIGSEGV: segmentation fault",
+		"kill -KILL $$":                                "",
+	} {
+		p, err := Start(Config{Program: "sh", Args: []string{"sh", "-c", script}, Log: filepath.Join(t.TempDir(), "log")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := p.Words().Panic; got != want {
+			t.Errorf("%s: got %q, want %q", script, got, want)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"strings"
+	"syscall"
 
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 )
@@ -34,7 +35,8 @@ func (o *output) Write(p []byte) (int, error) {
 
 // Words holds the output lines that explain why a process exited.
 type Words struct {
-	// Panic is the first line that begins with "panic: " or "fatal error: ".
+	// Panic is the first line that reports a panic, a fatal error or a crash signal. Without such a line, it names the
+	// crash signal that has ended the process, if any.
 	Panic string
 	// Error is the last message that begins with "error: ", without that prefix. It may span several lines, up to the
 	// next log record.
@@ -54,6 +56,23 @@ func (w Words) Reason() string {
 	return ""
 }
 
+// crashSignals has the names of the signals that only a bug raises. SIGBUS is not among them: it also comes from a
+// mapped file that a fault has truncated.
+var crashSignals = map[syscall.Signal]string{syscall.SIGSEGV: "SIGSEGV", syscall.SIGILL: "SIGILL",
+	syscall.SIGFPE: "SIGFPE", syscall.SIGABRT: "SIGABRT", syscall.SIGTRAP: "SIGTRAP", syscall.SIGSYS: "SIGSYS"}
+
+// reportsCrash reports whether a line begins the Go runtime's report of a crash. For a signal in native code, such as
+// the engine's, it prints no panic.
+func reportsCrash(line string) bool {
+	word, _, found := strings.Cut(line, ": ")
+	for _, name := range crashSignals {
+		if found && word == name {
+			return true
+		}
+	}
+	return found && (word == "panic" || word == "fatal error")
+}
+
 func lastWords(printed []byte) Words {
 	var w Words
 	inError := false
@@ -65,7 +84,7 @@ func lastWords(printed []byte) Words {
 			continue
 		case isError:
 			w.Error, inError = reason, true
-		case w.Panic == "" && (strings.HasPrefix(text, "panic: ") || strings.HasPrefix(text, "fatal error: ")):
+		case w.Panic == "" && reportsCrash(text):
 			w.Panic, inError = text, false
 		case inError && !strings.HasPrefix(text, "time=") && len(w.Error) < errorMost:
 			w.Error += "\n" + strings.TrimRight(string(line), "\r\n")

@@ -131,8 +131,9 @@ func TestClusterKillsWhatDoesNotStop(t *testing.T) {
 
 func TestClusterDoesNotRestartWhatFailed(t *testing.T) {
 	for mode, want := range map[string]ProcessStatus{
-		"diverge": {State: ProcessDiverged, Starts: 1, Exit: "diverged at round 7"},
-		"panic":   {State: ProcessFailed, Starts: 1, Exit: "panic: planted"},
+		"diverge":  {State: ProcessDiverged, Starts: 1, Exit: "diverged at round 7"},
+		"panic":    {State: ProcessFailed, Starts: 1, Exit: "panic: planted"},
+		"segfault": {State: ProcessFailed, Starts: 1, Exit: "SIGSEGV"},
 		"busy": {State: ProcessUnusable, Starts: 1 + busyTries,
 			Exit: "listen on 127.0.0.1:1: address already in use"},
 	} {

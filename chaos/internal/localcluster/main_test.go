@@ -45,6 +45,8 @@ func fakeReplica(mode string, flags []string) int {
 		return ExitUnusable
 	case "panic":
 		panic("planted")
+	case "segfault":
+		panic(syscall.Exec("/bin/sh", []string{"sh", "-c", "ulimit -c 0; kill -SEGV $$"}, nil))
 	case "deaf":
 		signal.Ignore(syscall.SIGTERM)
 		ready(flags)

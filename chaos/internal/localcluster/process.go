@@ -252,7 +252,9 @@ func (p *process) outcome(proc *child.Process) (ProcessState, string) {
 
 func judgeExit(proc *child.Process) (ProcessState, string) {
 	status := proc.State().Sys().(syscall.WaitStatus)
-	if status.Signaled() {
+	if crash := proc.Words().Panic; status.Signaled() && crash != "" {
+		return ProcessFailed, crash
+	} else if status.Signaled() {
 		return ProcessRestarting, fmt.Sprintf("killed by %v", status.Signal())
 	}
 	exit := fmt.Sprintf("exit code %d", status.ExitStatus())
