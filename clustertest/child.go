@@ -108,6 +108,7 @@ func (a *app) judgeUpgrades() {
 // report concludes the run, and records the results of the test and of its model in the history.
 func (a *app) report() {
 	o := a.conclude(a.stopped())
+	a.passed.Store(o.passes() && a.failure() == nil)
 	a.output, _ = json.Marshal(o) // it has only plain fields
 	asserted := history.Event{Kind: history.Asserted, Outcome: history.OK, Count: uint64(o.Answered)}
 	modeled := history.Event{Kind: history.Modeled, Outcome: history.OK, Count: a.journal.judge.judged}

@@ -9,18 +9,19 @@ import (
 // The functions run only in the child, so this process's T does not fail.
 func TestFailureInTheChildFailsTheTest(parent *testing.T) {
 	for name, c := range map[string]struct {
-		fail func(t *testing.T)
+		fail func(*testing.T, *Client)
 		want string
 	}{
-		"cleanup": {want: "unmet", fail: func(t *testing.T) { t.Cleanup(func() { t.Error("unmet") }) }},
-		"panic":   {want: "panic: unmet", fail: func(t *testing.T) { t.Cleanup(func() { panic("unmet") }) }},
-		"parent":  {want: "unmet", fail: func(*testing.T) { parent.Error("unmet") }},
-		"exit":    {want: "exit status 7", fail: func(t *testing.T) { t.Cleanup(func() { os.Exit(7) }) }},
+		"cleanup": {want: "unmet", fail: func(t *testing.T, _ *Client) { t.Cleanup(func() { t.Error("unmet") }) }},
+		"panic":   {want: "panic: unmet", fail: func(t *testing.T, _ *Client) { t.Cleanup(func() { panic("unmet") }) }},
+		"parent":  {want: "unmet", fail: func(*testing.T, *Client) { parent.Error("unmet") }},
+		"client":  {want: "unmet", fail: func(t *testing.T, c *Client) { t.Cleanup(func() { c.Fatal("unmet") }) }},
+		"exit":    {want: "exit status 7", fail: func(t *testing.T, _ *Client) { t.Cleanup(func() { os.Exit(7) }) }},
 	} {
 		parent.Run(name, func(t *testing.T) {
 			text := mustFail(t, counter(Simulated), func(client *Client) {
 				client.Call("increment")
-				c.fail(t)
+				c.fail(t, client)
 			}, `^the simulation's process has failed`)
 			if strings.Count(text, c.want) != 1 || strings.Contains(text, "saved:") {
 				t.Errorf("want %q once, and no saved case", c.want)

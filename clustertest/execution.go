@@ -75,6 +75,8 @@ type outcome struct {
 	harmless bool // no fault of a simulated cluster had an effect
 }
 
+func (o *outcome) passes() bool { return o.Failure == nil && o.Needs == 0 }
+
 // execution is one run of a test's function.
 type execution struct {
 	t        testing.TB
@@ -94,6 +96,8 @@ type execution struct {
 	cancel func()
 	// returned is set before ctx ends if the test's function has returned.
 	returned atomic.Bool
+	// passed is set once the run has been reported without a failure.
+	passed atomic.Bool
 
 	mu        sync.Mutex
 	result    outcome

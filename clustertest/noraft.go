@@ -126,8 +126,14 @@ func (ts *tester) execute(e *execution, m *localMachine, report func(outcome)) {
 	}
 	m.stop()
 	m.wakeTimers()
-	report(e.conclude(false))
+	o := e.conclude(false)
+	report(o)
+
 	time.Sleep(drainTime)
+	if o.Failure == nil && e.failure() != nil { // a goroutine has failed meanwhile
+		report(e.conclude(false))
+	}
+	e.passed.Store(o.passes() && e.failure() == nil)
 }
 
 // ignoreLeftGoroutines recovers from the panic by which testing/synctest reports that a bubble has ended with blocked

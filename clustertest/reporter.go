@@ -88,7 +88,14 @@ func (r *reporter) log(text string) {
 
 func (r *reporter) fail(text string) {
 	site := callSite()
-	r.client.run.fail(&failure{Check: checkTest, Key: site, Text: site + r.client.label() + ": " + text})
+	text = site + r.client.label() + ": " + text
+
+	// The outcome is final, as when a clean-up of the test's T uses the client.
+	if r.client.run.passed.Load() {
+		r.TB.Error(text)
+		return
+	}
+	r.client.run.fail(&failure{Check: checkTest, Key: site, Text: text})
 }
 
 // ownPrefix begins the names of this package's functions.

@@ -185,6 +185,10 @@ func TestWhatDoesNotPass(t *testing.T) {
 			c.Call("increment")
 			go func() { time.Sleep(5 * time.Second); c.Error("late") }()
 		}},
+		{name: "failure after the verdict", want: `client 0: later`, local: true, test: func(c *Client) {
+			c.Call("increment")
+			go func() { time.Sleep(drainTime + time.Second); c.Error("later") }()
+		}},
 		{name: "late call", want: `run_test.go:\d+: client 0: .* after the test's function has returned`,
 			test: func(c *Client) {
 				c.Call("increment")

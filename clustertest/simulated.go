@@ -41,7 +41,7 @@ func (ts *tester) runSimulated(ctx context.Context, tc *testCase, reportDir stri
 
 	// A test that had failed before Run fails in the child for the same reason. An abandoned run has left its
 	// clean-ups with half the work done, and is repeated.
-	if o.Failure == nil && o.Needs == 0 && !ts.failedBefore {
+	if o.passes() && !ts.failedBefore {
 		o.Failure = exitFailure(&out)
 	}
 
