@@ -39,6 +39,10 @@ func TestBuildIsReproducibleAndWritesNothing(t *testing.T) {
 	if !bytes.Equal(first, mustBuild(t, writeFiles(t, usesLibrary)+"/app")) {
 		t.Error("a copy in another directory gives another module")
 	}
+	if bytes.Contains(first, []byte("regexp/syntax")) {
+		t.Error("the module contains package regexp, which the program does not import")
+	}
+
 	var found []string
 	err := fs.WalkDir(os.DirFS(dir), ".", func(name string, _ fs.DirEntry, err error) error {
 		if strings.Contains(name, "/") {

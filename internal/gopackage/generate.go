@@ -48,6 +48,10 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
+		if name == "guest/state/regexp.go" && !s.isStandard("regexp") {
+			return nil
+		}
+
 		text, err := guestFiles.ReadFile(name)
 		text = bytes.TrimPrefix(text, []byte("//go:build wasip1\n\n"))
 		text = bytes.ReplaceAll(text, []byte(`"`+guestParent), []byte(`"`+parent))

@@ -97,6 +97,7 @@ func (s *source) functionName(decl *ast.FuncDecl) string {
 	return name
 }
 
+// isStandard reports whether the program imports the package with this path from the standard library, directly or not.
 func (s *source) isStandard(path string) bool {
 	return slices.ContainsFunc(s.all, func(l *listed) bool { return l.Standard && l.ImportPath == path })
 }

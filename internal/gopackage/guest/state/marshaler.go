@@ -35,7 +35,9 @@ var marshalers = [...]struct {
 	{"GobEncode", reflect.TypeFor[gobCodec](),
 		func(v any) ([]byte, error) { return v.(gobCodec).GobEncode() },
 		func(v any, data []byte) error { return v.(gobCodec).GobDecode(data) }},
-	{"MarshalText", reflect.TypeFor[textCodec](), marshalText, unmarshalText},
+	{"MarshalText", reflect.TypeFor[textCodec](),
+		func(v any) ([]byte, error) { return v.(textCodec).MarshalText() },
+		func(v any, data []byte) error { return v.(textCodec).UnmarshalText(data) }},
 }
 
 // MarshalerError is the cause of a failed Save or Load if a marshaler has failed. Unlike the other errors, it shows a

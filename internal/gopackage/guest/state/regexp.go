@@ -18,6 +18,12 @@ func compileLongest(expr string) (*regexp.Regexp, error) {
 	return re, err
 }
 
+// The builder leaves this file out of a program that does not import package regexp, whose code is a tenth of a module.
+func init() {
+	marshalers[asText-asBinary].marshal = marshalText
+	marshalers[asText-asBinary].unmarshal = unmarshalText
+}
+
 func marshalText(v any) ([]byte, error) {
 	re, ok := v.(*regexp.Regexp)
 	if !ok {
