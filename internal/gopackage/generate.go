@@ -37,7 +37,7 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 		s.addTypeLists(files)
 	}
 	s.addVariableLists(files, p.watched)
-	if len(p.watched.libraries) > 0 {
+	if len(p.watched.libraries)+len(p.watched.imported) > 0 {
 		files[filepath.Join(dir, "libraries.go")] = s.libraryFile(p, parent+"guest")
 	}
 	if len(s.oneofs) > 0 {

@@ -1,6 +1,7 @@
 package gopackage
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -22,7 +23,8 @@ import (
 // of a generator of unique values. Resetting them changes no data.
 var harmless = regexp.MustCompile(`^(` +
 	`google\.golang\.org/(protobuf|genproto)|github\.com/(golang|gogo)/protobuf|golang\.org/x/sys|` +
-	`github\.com/(google|gofrs)/uuid|github\.com/shopspring/decimal\.factorials|` +
+	`github\.com/google/uuid\.(last\w+|clockSeq|nodeID|ifname|pool|poolPos)|github\.com/gofrs/uuid|` +
+	`github\.com/shopspring/decimal\.factorials|` +
 	`go\.uber\.org/zap|github\.com/(sirupsen/logrus|rs/zerolog|hashicorp/go-hclog)` +
 	`)($|/)`)
 
@@ -84,7 +86,28 @@ func (s *source) findLibraryVariables(p *program) error {
 			}
 		}
 	}
+	p.watched.imported = s.importedVariables()
 	return nil
+}
+
+// importedVariables returns the variables of other modules and of the standard library that the user's code mentions,
+// and whose pointers the state may hold. An upgrade keeps those equal to the variables, as io.EOF must be.
+func (s *source) importedVariables() (variables []*types.Var) {
+	for id, o := range s.info.Uses {
+		v, ok := o.(*types.Var)
+		if !ok || v.Pkg() == nil || v.Parent() != v.Pkg().Scope() || s.owns(v.Pkg()) || slices.Contains(variables, v) {
+			continue
+		}
+
+		_, isBasic := v.Type().Underlying().(*types.Basic)
+		name := s.variableName(v)
+		isKnown := name == "os.Stdout" || name == "os.Stderr" // to package state
+		if !isBasic && !isKnown && !s.isGenerated(id.Pos()) && s.canImport(v.Pkg().Path()) {
+			variables = append(variables, v)
+		}
+	}
+	slices.SortFunc(variables, func(a, b *types.Var) int { return cmp.Compare(s.variableName(a), s.variableName(b)) })
+	return variables
 }
 
 func (s *source) parseLibrary(p *program, l *listed) (*library, error) {
@@ -197,7 +220,7 @@ func (u nameUses) write(targets ...ast.Expr) {
 // libraryFile returns the file of the main package that lists the watched variables of libraries.
 func (s *source) libraryFile(p *program, guestPath string) []byte {
 	m := &mirrors{source: s}
-	guest, unsafe := m.imports.of(guestPath), m.imports.of("unsafe")
+	guest := m.imports.of(guestPath)
 	variable := m.imports.of(guestPath+"/state") + ".Variable"
 
 	// Each symbol is declared with the smallest size, so that the linker keeps the library's definition.
@@ -205,7 +228,11 @@ func (s *source) libraryFile(p *program, guestPath string) []byte {
 	for i, v := range p.watched.libraries {
 		fmt.Fprintf(&symbols, "//go:linkname library%d %s.%s\nvar library%[1]d byte\n\n", i, symbolPrefix(v.Pkg().Path()), v.Name())
 		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: (*%s)(%s.Pointer(&library%d)), Definition: %q, Library: true})\n",
-			guest, variable, s.variableName(v), m.of(v.Type()), unsafe, i, p.watched.initializer)
+			guest, variable, s.variableName(v), m.of(v.Type()), m.imports.of("unsafe"), i, p.watched.initializer)
+	}
+	for _, v := range p.watched.imported {
+		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: &%s.%s, Ignored: true})\n",
+			guest, variable, s.variableName(v), m.imports.of(v.Pkg().Path()), v.Name())
 	}
 	return fmt.Appendf(nil, "%spackage main\n\n%s\n%s%s\nfunc init() {\n%s}\n", languageVersion, m.imports, &symbols,
 		&m.declarations, &list)

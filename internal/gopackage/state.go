@@ -183,7 +183,7 @@ func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 	case i.Empty():
 		return ""
 	case isError(t.Type) && !t.fromNew:
-		return "it holds an error, and only those of your own types and variables are kept"
+		return "it holds an error, and only those of your own types and in package variables are kept"
 	case isNamed && c.owns(named.Obj().Pkg()):
 	case !t.fromNew:
 		return "it holds a " + c.typeName(t.Type) + ", which may have a library's private type"

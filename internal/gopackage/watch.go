@@ -17,6 +17,7 @@ import (
 type watchList struct {
 	variables []watchedVariable
 	libraries []*types.Var
+	imported  []*types.Var // see importedVariables
 	// The rest is as in state.Config.
 	build, initializer string
 	functions          map[string][]state.Function

@@ -57,13 +57,14 @@ func (l *loader) differs(old, now looseSum) bool {
 // unstableVariables returns the package variables that the same code has initialized differently.
 func (l *loader) unstableVariables() (losses []loss) {
 	byName := map[string]int{}
-	for i, v := range l.start.config.Variables {
-		byName[v.Name] = i
+	for i, v := range l.config.Variables {
+		if !v.Ignored {
+			byName[v.Name] = i
+		}
 	}
 	for _, old := range l.ties.variables {
 		i, exists := byName[old.name]
-		v := l.start.config.Variables[i]
-		if exists && !v.Ignored && v.Definition == old.definition && l.differs(old.sum, l.start.initial[i]) {
+		if exists && l.config.Variables[i].Definition == old.definition && l.differs(old.sum, l.start.initial[i]) {
 			losses = append(losses, loss{kind: unstable, name: old.name})
 		}
 	}

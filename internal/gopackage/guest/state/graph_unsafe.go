@@ -81,6 +81,9 @@ func newGraph(c *Config, root any, layouts map[reflect.Type]*layout) *graph {
 	for _, v := range c.Variables {
 		g.inLibrary = v.Library
 		at := position{node: g.top, step: mixString(1, v.Name)}
+		if v.Library {
+			at = at.then(1) // an exported variable may be listed again, with its real type
+		}
 		pointer := reflect.ValueOf(v.Pointer)
 		g.variables = append(g.variables, g.array(at, pointer.UnsafePointer(), g.layoutOf(pointer.Type().Elem()), 1))
 		g.visitQueued()
@@ -221,7 +224,7 @@ func (g *graph) fields(at position, l *layout, p unsafe.Pointer) {
 		switch {
 		case f.flat:
 		case f.skipped && g.inState:
-			g.noteSkipped(fieldAt, l, f, field)
+			g.noteSkipped(fieldAt, l, f, typedValue{f.layout, field})
 		case f.replaceable && !g.inLibrary:
 			g.addPreset(fieldAt, f.layout, field)
 		default:
@@ -248,6 +251,11 @@ func (g *graph) dynamicValue(at position, l *layout, p unsafe.Pointer) {
 		g.array(at.then(0), (*[2]unsafe.Pointer)(p)[1], anchor, 1)
 	}
 	copied := g.copyOf(v)
+	for i := range copied.layout.fields { // a struct in an interface moves with the interface
+		if f := &copied.layout.fields[i]; f.skipped && g.inState {
+			g.noteSkipped(at, copied.layout, f, typedValue{l, p})
+		}
+	}
 	g.value(at.then(1).inCopy(), copied.layout, copied.at)
 }
 
@@ -309,8 +317,10 @@ func (g *graph) entries(n *node) func(yield func(key, value typedValue) bool) {
 			boxed := g.layoutOf(reflect.TypeFor[any]())
 			(*sync.Map)(n.at).Range(func(key, value any) bool {
 				// Libraries cache what reflection reports in such maps, and fill them again.
-				_, isTypeCache := key.(reflect.Type)
-				return isTypeCache || yield(typedValue{boxed, unsafe.Pointer(&key)}, typedValue{boxed, unsafe.Pointer(&value)})
+				if _, isType := key.(reflect.Type); isType && n.variable != nil && n.variable.Library {
+					return true
+				}
+				return yield(typedValue{boxed, unsafe.Pointer(&key)}, typedValue{boxed, unsafe.Pointer(&value)})
 			})
 			return
 		}

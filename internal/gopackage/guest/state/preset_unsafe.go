@@ -134,11 +134,12 @@ type skippedValue struct {
 	bits   string
 }
 
-func (g *graph) noteSkipped(at position, owner *layout, f *fieldLayout, p unsafe.Pointer) {
+// noteSkipped notes the value that holds the skipped field f of a struct, if that field is code.
+func (g *graph) noteSkipped(at position, owner *layout, f *fieldLayout, v typedValue) {
 	isCode := f.kind == reflect.Func || f.kind == reflect.Interface
-	if isCode && !at.copied && usedBytes(p, f.size) > 0 {
-		g.skipped = append(g.skipped, skippedValue{node: at.node, offset: uintptr(p) - at.node.start(),
-			label: structName(owner.typ) + "." + f.name, bits: bitsOf(p, f.size)})
+	if isCode && !at.copied && usedBytes(v.at, v.layout.size) > 0 {
+		g.skipped = append(g.skipped, skippedValue{node: at.node, offset: uintptr(v.at) - at.node.start(),
+			label: structName(owner.typ) + "." + f.name, bits: bitsOf(v.at, v.layout.size)})
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -122,6 +123,12 @@ func newKind(name string) kind {
 		return new(marked)
 	case "library error":
 		return new(failed)
+	case "formatted error":
+		return &failed{formats: true}
+	case "standard variable":
+		return new(encoded)
+	case "swapped interfaces":
+		return &boxed{*newTariff(1), *newTariff(2)}
 	case "once":
 		return new(greeted)
 	case "environment":
@@ -342,12 +349,33 @@ func (m *marked) step(int) any {
 	return reply
 }
 
-type failed struct{ err error }
+type failed struct {
+	err     error
+	formats bool
+}
 
 func (f *failed) step(int) any {
-	wasEOF := f.err == io.EOF
+	wasEOF := errors.Is(f.err, io.EOF)
 	f.err = io.EOF
+	if f.formats {
+		f.err = fmt.Errorf("read: %w", io.EOF)
+	}
 	return wasEOF
+}
+
+type encoded struct{ encoding *base64.Encoding }
+
+func (e *encoded) step(int) any {
+	wasURL := e.encoding == base64.URLEncoding
+	e.encoding = base64.URLEncoding
+	return wasURL
+}
+
+type boxed struct{ active, spare any }
+
+func (b *boxed) step(n int) any {
+	b.active, b.spare = b.spare, b.active
+	return b.active.(tariff).price(n)
 }
 
 type greeted struct{ greetings int }
