@@ -3,6 +3,7 @@
 package gopackage
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"go/ast"
@@ -15,10 +16,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-var gigabytes = flag.Bool("gigabytes", false, "let TestRuntimeLimits fill the memory of a module, with three kinds of state")
+var fill = flag.String("fill", "", "the kinds of state with which TestFullMemory fills a module, such as blocks,texts,records")
 
 // large runs the package testdata/large.
 type large struct{ *upgraded }
@@ -38,7 +40,7 @@ func TestRuntimeLimits(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	l := large{startProgram(t, "testdata/large")}
+	l := large{startProgram(t, "testdata/large", canister.OptNone)}
 
 	// The first recursion leaves a large stack.
 	l.start(fsm.KindInstall, "blocks", false)
@@ -54,35 +56,54 @@ func TestRuntimeLimits(t *testing.T) {
 			t.Fatalf("with %d MiB and a goroutine, a call took %d units of fuel", units, r.Fuel)
 		}
 	}
+}
 
-	if *gigabytes {
-		l.fill("blocks")
-		l.fill("texts")
-		l.fill("records")
+// TestFullMemory needs about 12 GB of memory. The target go-memory of the Makefile runs it.
+func TestFullMemory(t *testing.T) {
+	if *fill == "" {
+		t.Skip("-fill names no kind of state")
 	}
+	for data := range strings.SplitSeq(*fill, ",") {
+		t.Run(data, func(t *testing.T) { large{startProgram(t, "testdata/large", canister.OptSpeed)}.fill(data) })
+	}
+}
+
+// repeat calls a method n times in one round, which hashes each dirty page only once. It returns the first failure, or
+// else the result with the most fuel.
+func (l large) repeat(n int, method string, arg int) fsm.Result {
+	l.index++
+	m := fsm.Message{Kind: fsm.KindUpdate, Canister: "upgraded", Method: method, Arg: l.encode(fmt.Sprintf("(%d)", arg), nil)}
+	round, err := l.machine.ApplyRound(l.index, &fsm.Round{Time: int64(l.index) * 1e9, Messages: slices.Repeat([]fsm.Message{m}, n)})
+	l.check(err)
+
+	if i := slices.IndexFunc(round.Results, func(r fsm.Result) bool { return r.Status != fsm.StatusReplied }); i >= 0 {
+		return round.Results[i]
+	}
+	return slices.MaxFunc(round.Results, func(a, b fsm.Result) int { return cmp.Compare(a.Fuel, b.Fuel) })
 }
 
 // fill grows a state until a call fails. The program must then still answer, delete, and grow again.
 func (l large) fill(data string) {
-	l.start(fsm.KindReinstall, data, true)
+	l.start(fsm.KindInstall, data, true)
 	most := uint64(0)
-	r := l.update("add", 1, "")
-	for ; r.Status == fsm.StatusReplied; r = l.update("add", 1, "") {
+	r := l.repeat(100, "add", 1)
+	for ; r.Status == fsm.StatusReplied; r = l.repeat(100, "add", 1) {
 		most = max(most, r.Fuel)
+		l.Logf("%s: %s MiB, at most %d million units of fuel a call", data, l.callJSON("units", "[]"), most/1e6)
 	}
 
 	units, err := strconv.Atoi(l.callJSON("units", "[]"))
 	l.check(err)
-	l.Logf("%s: %d MiB, at most %d million units of fuel a call; then %s: %s", data, units, most/1e6, r.Status, r.Text)
+	l.Logf("%s: %d MiB, then %s: %s", data, units, r.Status, r.Text)
 	if units < 3072 {
 		l.Errorf("%s: only %d MiB fit", data, units)
 	}
 
-	for range 300 {
-		l.update("delete", 2, "^replied")
+	if r := l.repeat(300, "delete", 2); r.Status != fsm.StatusReplied {
+		l.Fatalf("%s: deleting is %s: %s", data, r.Status, r.Text)
 	}
-	for range 200 {
-		l.update("add", 1, "^replied")
+	if r := l.repeat(200, "add", 1); r.Status != fsm.StatusReplied {
+		l.Errorf("%s: adding after deleting is %s: %s", data, r.Status, r.Text)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 )
@@ -40,7 +41,7 @@ func TestProtobufMessages(t *testing.T) {
 	}
 	files["go.mod"] = "module messages\ngo 1.24\nrequire " + regexp.MustCompile(`google.golang.org/protobuf v\S+`).FindString(files["go.mod"])
 
-	u := startProgram(t, writeFiles(t, files))
+	u := startProgram(t, writeFiles(t, files), canister.OptNone)
 	if !slices.Equal(u.module.LeftOut, []string{"Subscribe"}) || len(u.warnings) != 1 {
 		t.Errorf("%v are left out, with the warnings %q; want only Subscribe", u.module.LeftOut, u.warnings)
 	}

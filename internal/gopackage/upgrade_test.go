@@ -90,18 +90,18 @@ func newUpgraded(t *testing.T) *upgraded {
 	u.check(os.CopyFS(dir, os.DirFS("testdata/upgraded")))
 	u.check(os.WriteFile(dir+"/go.mod", []byte("module upgraded\ngo 1.24\nrequire example.com/tree.v2 v1.0.0\n"), 0o666))
 	u.check(os.WriteFile(dir+"/types.go", []byte(generateTypes(*typeSeed)), 0o666))
-	return startProgram(t, dir)
+	return startProgram(t, dir, canister.OptNone)
 }
 
 // startProgram builds the package in dir, and returns a state machine that has not installed it yet.
-func startProgram(t *testing.T, dir string) *upgraded {
+func startProgram(t *testing.T, dir string, level canister.OptLevel) *upgraded {
 	u := &upgraded{T: t}
 	built, err := Build(t.Context(), dir, Options{})
 	u.check(err)
 	u.warnings = built.Warnings
 	u.module, err = workload.ParseModule("upgraded", built.Wasm)
 	u.check(err)
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), OptLevel: canister.OptNone})
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), OptLevel: level})
 	u.check(err)
 	t.Cleanup(engine.Close)
 	u.machine, err = fsm.New(fsm.Config{Engine: engine})
