@@ -60,7 +60,7 @@ func TestWatchedVariables(t *testing.T) {
 			names = append(names, v.Name())
 		}
 	}
-	if got, want := strings.Join(names, " "), "copied passed returned ranged called sliced stored timed stamp changed"; got != want {
+	if got, want := strings.Join(names, " "), "copied passed returned ranged called sliced stored timed stamp changed current first"; got != want {
 		t.Errorf("the watched variables are %s, want %s", got, want)
 	}
 	if want := []string{"lazy.ignored"}; !slices.Equal(p.dropped, want) {

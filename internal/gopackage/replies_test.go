@@ -38,7 +38,7 @@ var refusals = []struct{ kind, refusal string }{
 	{"library error", ""},
 	{"standard variable", ""},
 	{"swapped interfaces", `the tagged field tariff.price has moved`},
-	{"formatted error", `failed.err holds a error, which cannot be saved`},
+	{"formatted error", `failed.err holds an error, which cannot be saved`},
 	{"once", `the package variable upgraded.greet has changed`},
 	{"environment", `a method has set an environment variable`},
 	{"regexp mode", `the package variable upgraded.prefix has changed`},

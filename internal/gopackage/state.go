@@ -132,11 +132,11 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 	switch is := func(path, name string) bool { return isNamed(t.Type, path, name) }; {
 	case is("sync/atomic", "Pointer"):
 		return c.obstacle(usedType{t.Type.(*types.Named).TypeArgs().At(0), t.fromNew}, seen)
-	case is("unique", "Handle") || is("hash/maphash", "Seed") || is("sync", "Map"):
-		return "it holds a " + c.typeName(t.Type)
+	case is("unique", "Handle") || is("hash/maphash", "Seed") || is("sync", "Map") || is("time", "Timer"):
+		return "it holds the type " + c.typeName(t.Type)
 	case is("sync", "Pool") || is("sync", "Cond") || is("os", "File") || is("time", "Ticker"):
 		if !t.fromNew {
-			return "it holds a " + c.typeName(t.Type) + " that a method may have stored"
+			return "a method may have stored its " + c.typeName(t.Type)
 		}
 		return ""
 	case isMessage(t.Type):
@@ -154,14 +154,17 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 	return ""
 }
 
-// withoutContainers returns the type of the elements of a library's slice or map, or t itself. The objects in those
+// withoutContainers returns the type of the elements of a library's slices or maps, or t itself. The objects in those
 // usually share the functions that New has given to the library.
 func withoutContainers(t types.Type) types.Type {
-	switch u := t.Underlying().(type) {
-	case *types.Slice:
-		return u.Elem()
-	case *types.Map:
-		return u.Elem()
+	const maxDepth = 4 // a type may contain itself
+	for range maxDepth {
+		switch u := t.Underlying().(type) {
+		case *types.Slice:
+			t = u.Elem()
+		case *types.Map:
+			t = u.Elem()
+		}
 	}
 	return t
 }
@@ -186,7 +189,7 @@ func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 		return "it holds an error, and only those of your own types and in package variables are kept"
 	case isNamed && c.owns(named.Obj().Pkg()):
 	case !t.fromNew:
-		return "it holds a " + c.typeName(t.Type) + ", which may have a library's private type"
+		return "its " + c.typeName(t.Type) + " may hold a library's private type"
 	default:
 		return ""
 	}
@@ -197,7 +200,7 @@ func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 				continue
 			}
 			if why := c.obstacle(usedType{n.Type(), t.fromNew}, seen); why != "" {
-				return fmt.Sprintf("it may hold a %s, and %s", n.Name(), why)
+				return fmt.Sprintf("it may have the type %s, and %s", n.Name(), why)
 			}
 		}
 	}

@@ -158,9 +158,15 @@ func (r *readChecker) isLazyValue(d *digester, v types.Object, spec *ast.ValueSp
 // nondeterministic matches the functions whose results depend on the time or on randomness.
 var nondeterministic = regexp.MustCompile(`^time\.(Now|Since|Until)$|^hash/maphash|/(rand|uuid|ulid|ksuid|xid)\b`)
 
-// isRepeatable reports whether the function f computes the same whenever it runs: it captures no variable, such as the
-// state, and uses neither the time nor randomness.
+// isRepeatable reports whether the function f computes the same whenever it runs: it cannot reach the state, and uses
+// neither the time nor randomness.
 func (r *readChecker) isRepeatable(d *digester, f ast.Expr) bool {
+	constructor := d.closure(d.declarationsOf(r.constructor)...)
+	isSetByNew := func(use *ast.Ident) bool {
+		inNew := slices.ContainsFunc(constructor, func(n ast.Node) bool { return encloses(n, use) })
+		return inNew && !r.isRead(use)
+	}
+
 	repeatable := true
 	for _, n := range d.closure(f) {
 		ast.Inspect(n, func(inner ast.Node) bool {
@@ -171,7 +177,8 @@ func (r *readChecker) isRepeatable(d *digester, f ast.Expr) bool {
 			case *types.Var:
 				isLocal := !o.IsField() && o.Parent() != o.Pkg().Scope()
 				isCaptured := isLocal && (o.Pos() < n.Pos() || o.Pos() >= n.End())
-				repeatable = repeatable && !isCaptured && o.Pkg().Path() != "crypto/rand"
+				mayHoldState := !o.IsField() && !isLocal && !isImmutable(o.Type()) && slices.ContainsFunc(r.uses[o], isSetByNew)
+				repeatable = repeatable && !isCaptured && !mayHoldState && o.Pkg().Path() != "crypto/rand"
 			}
 			return repeatable
 		})

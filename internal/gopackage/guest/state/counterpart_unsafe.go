@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"strings"
 	"unsafe"
 )
 
@@ -177,7 +178,7 @@ func (l *loader) checkPreset(number int) {
 		return
 	}
 	if saved := &l.ties.presets[number-1]; saved.obstacle != "" {
-		fail("%s holds a %s, %s. %s", saved.label, saved.typ, saved.obstacle, discardAdvice(saved.label))
+		fail("%s holds %s, %s. %s", saved.label, withArticle(saved.typ), saved.obstacle, discardAdvice(saved.label))
 	}
 }
 
@@ -188,11 +189,18 @@ func (l *loader) loadPreset(number int, t reflect.Type, p unsafe.Pointer) {
 	switch {
 	case saved.own: // the field has New's value already
 	case !sameLayout(n.layout.typ, t):
-		fail("%s holds a %s, which has another type in the new version. %s", saved.label, saved.typ,
+		fail("%s holds %s, which has another type in the new version. %s", saved.label, withArticle(saved.typ),
 			discardAdvice(saved.label))
 	default:
 		reflect.NewAt(t, p).Elem().Set(reflect.NewAt(t, n.at).Elem())
 	}
+}
+
+func withArticle(typeName string) string {
+	if strings.IndexAny(typeName, "aeio") == 0 {
+		return "an " + typeName
+	}
+	return "a " + typeName
 }
 
 func discardAdvice(label string) string {

@@ -158,6 +158,9 @@ func (g *graph) values(at position, l *layout, p unsafe.Pointer, n int) {
 		return
 	}
 	used := (usedBytes(p, uintptr(n)*l.size) + l.size - 1) / l.size
+	if l.hasSyncMap {
+		used = uintptr(n)
+	}
 	for i := range used {
 		g.value(at.then(uint64(i)), l, unsafe.Add(p, i*l.size))
 	}

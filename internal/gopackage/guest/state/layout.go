@@ -13,6 +13,8 @@ type layout struct {
 	flat bool // the bytes are the whole value
 	// preset is set if each value of the type is a preset, wherever it stands.
 	preset bool
+	// hasSyncMap is set if a value needs a node even while it is zero: a sync.Map's bits do not show its entries.
+	hasSyncMap bool
 	// unstable is set if a value of the type behaves differently in another instance of the module.
 	unstable bool
 
@@ -44,6 +46,7 @@ func (g *graph) layoutOf(t reflect.Type) *layout {
 	case isInertStruct(t):
 		l.kind = reflect.Invalid
 	case t == syncMapType:
+		l.hasSyncMap = true
 	case l.kind == reflect.Pointer:
 		l.elem = g.layoutOf(t.Elem())
 	case c == asPointer: // an atomic.Pointer
@@ -57,6 +60,7 @@ func (g *graph) layoutOf(t reflect.Type) *layout {
 	case l.kind == reflect.Array || l.kind == reflect.Slice || l.kind == reflect.Chan:
 		l.elem = g.layoutOf(t.Elem())
 		l.flat = l.kind == reflect.Array && l.elem.flat
+		l.hasSyncMap = l.kind == reflect.Array && l.elem.hasSyncMap
 	default:
 		l.flat = c.isScalar()
 	}
@@ -81,6 +85,7 @@ func (g *graph) addFieldLayouts(l *layout) {
 		part := g.layoutOf(f.Type)
 		l.fields = append(l.fields, fieldLayout{layout: part, name: f.Name, step: mixString(0, f.Name), offset: f.Offset,
 			skipped: Skipped(f.Tag), replaceable: isUsers && g.config.isReplaceable(f.Type)})
+		l.hasSyncMap = l.hasSyncMap || part.hasSyncMap
 		if part.flat {
 			flatBytes += part.size
 		}

@@ -48,7 +48,17 @@ func reset(rows []*row) { clear(rows) }
 
 type T struct{ first *int }
 
-func New() *T { return new(T) }
+var (
+	current *T
+	first   = sync.OnceValue(func() bool { return current.first == nil })
+)
+
+func New() *T {
+	current = new(T)
+	return current
+}
+
+func (t *T) WasEmpty() bool { return first() }
 
 func (t *T) Use() int {
 	once.Do(fill)
@@ -61,8 +71,8 @@ func (t *T) Use() int {
 	for _, r := range ranged {
 		r.n = 0
 	}
-	first := called[0]
-	first.add()
+	head := called[0]
+	head.add()
 	slices.Reverse(sliced[1:])
 	kept := stored[0]
 	t.first = &kept.n

@@ -21,13 +21,13 @@ import (
 type T struct {
 	callback func()                // want field callback will survive no upgrade unless you give T MarshalBinary.*a function
 	jobs     map[string][]chan int // want it holds a channel
-	outs     []io.Writer           // want it holds a io.Writer, which may have
-	rules    []rule                // want it may hold a ruleFunc, and it holds a function
+	outs     []io.Writer           // want its io.Writer may hold
+	rules    []rule                // want it may have the type ruleFunc, and it holds a function
 	last     error                 // want it holds an error
 	cache    sync.Map              // want field cache .*sync.Map
 	seed     maphash.Seed          // want field seed .*maphash.Seed
 	address  uintptr               // want it holds an address
-	name     unique.Handle[string] // want it holds a unique.Handle
+	name     unique.Handle[string] // want it holds the type unique.Handle
 	boxes    []box[func()]
 
 	// An upgrade takes these from New.
