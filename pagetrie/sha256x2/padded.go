@@ -26,6 +26,11 @@ func Pad(message []byte) []byte {
 // [Sum2] for short messages.
 func SumPadded2(x, y *[Size]byte, a, b []byte) {
 	reserve()
+	sumPadded2(x, y, a, b)
+}
+
+// sumPadded2 is SumPadded2 for callers that have called reserve.
+func sumPadded2(x, y *[Size]byte, a, b []byte) {
 	if !accelerated {
 		*x, *y = sha256.Sum256(unpadded(a)), sha256.Sum256(unpadded(b))
 		return
@@ -38,6 +43,11 @@ func SumPadded2(x, y *[Size]byte, a, b []byte) {
 // SumPadded is SumPadded2 for one message.
 func SumPadded(x *[Size]byte, a []byte) {
 	reserve()
+	sumPadded1(x, a)
+}
+
+// sumPadded1 is SumPadded for callers that have called reserve.
+func sumPadded1(x *[Size]byte, a []byte) {
 	if !accelerated {
 		*x = sha256.Sum256(unpadded(a))
 		return

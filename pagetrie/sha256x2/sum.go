@@ -11,9 +11,13 @@ const Size = sha256.Size
 const (
 	blockSize = sha256.BlockSize
 	padding   = 1 + 8 // least padding: the byte 0x80 and the 8-byte length
+
+	// longestCall limits the bytes of one message in one call of a kernel. Assembly cannot be preempted, so a long call
+	// would stall the GC.
+	longestCall = 64 << 10
 )
 
-// MaxSuffix is the greatest length of the suffix of [SumSuffix] and [SumSuffix2].
+// MaxSuffix is the greatest length of the suffix of [SumSuffix], [SumSuffix2] and [SumSuffixAll].
 const MaxSuffix = 64
 
 // start is the initial hash value of SHA-256 (FIPS 180-4, section 5.3.3).
@@ -21,7 +25,7 @@ var start = [8]uint32{
 	0x6a09e667, 0xbb67ae85, 0x3c6ef372, 0xa54ff53a, 0x510e527f, 0x9b05688c, 0x1f83d9ab, 0x5be0cd19,
 }
 
-// Accelerated reports whether this CPU computes two digests in parallel.
+// Accelerated reports whether this CPU has SHA instructions, with which it computes two digests in parallel.
 func Accelerated() bool { return accelerated }
 
 // Sum is like crypto/sha256.Sum256, but uses the SHA instructions even if GODEBUG disables them, as in a simulated run.
@@ -34,14 +38,18 @@ func SumSuffix(message, suffix []byte) [Size]byte {
 		panic("sha256x2: suffix too long")
 	}
 	reserve()
+	return sumSuffix1(message, suffix)
+}
+
+// sumSuffix1 is SumSuffix for callers that have called reserve.
+func sumSuffix1(message, suffix []byte) [Size]byte {
 	if !accelerated {
 		return sumSuffix(message, suffix)
 	}
 	s, n := start, whole(message)
 	var room [2*blockSize + MaxSuffix]byte
-	const piece = 64 << 10 // hash in pieces: assembly cannot be preempted, so a long call would stall the GC
-	for at := 0; at < n; at += piece {
-		compress(&s, nil, message[at:min(at+piece, n)], nil)
+	for at := 0; at < n; at += longestCall {
+		compress(&s, nil, message[at:min(at+longestCall, n)], nil)
 	}
 	compress(&s, nil, end(&room, message[n:], suffix, len(message)), nil)
 	return digest(&s)
@@ -58,6 +66,11 @@ func SumSuffix2(a, b, suffix []byte) (x, y [Size]byte) {
 		panic("sha256x2: suffix too long")
 	}
 	reserve()
+	return sumSuffix2(a, b, suffix)
+}
+
+// sumSuffix2 is SumSuffix2 for callers that have called reserve.
+func sumSuffix2(a, b, suffix []byte) (x, y [Size]byte) {
 	if !accelerated {
 		return sumSuffix(a, suffix), sumSuffix(b, suffix)
 	}
