@@ -96,7 +96,7 @@
 // Commit, Rollback and Store.HashAll use short-lived workers for large sets, and wait for the workers that have begun.
 // A worker that starts too late ends at once and touches nothing. One goroutine at a time may use a Memory. The
 // adaptive tracker locks the calling goroutine to its thread from Begin to Commit or Rollback. The guest must run on
-// that thread. Hashes of many pages are computed on all processors, two at a time on each (HashValues).
+// that thread. Hashes of many pages are computed on all processors, up to 16 at a time on each (HashValues).
 //
 // # Race detector
 //

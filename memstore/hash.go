@@ -28,6 +28,52 @@ func HashPagePair(a, b []byte) (x, y pagetrie.Hash) {
 	return sha256x2.SumSuffix2(a, b, []byte(pageHashDomain))
 }
 
+// HashPages sets hashes[i] to HashPage of the i-th page in pages, for all i. It hashes up to 16 pages at a time.
+// Preconditions: len(pages) == len(hashes)*PageSize.
+func HashPages(pages []byte, hashes []pagetrie.Hash) {
+	if len(pages) != len(hashes)*PageSize {
+		panic("memstore: HashPages: not one page for each hash")
+	}
+
+	var batch hashBatch
+	for i := range hashes {
+		batch.add(i, pages[i*PageSize:][:PageSize])
+		if batch.full() || i == len(hashes)-1 {
+			batch.flush(func(i int, sum pagetrie.Hash) { hashes[i] = sum })
+		}
+	}
+}
+
+// hashBatch collects pages to hash them at once. The zero value is empty.
+type hashBatch struct {
+	n     int
+	ids   [sha256x2.Lanes]int
+	pages [sha256x2.Lanes][]byte
+}
+
+// add appends a page to a batch that is not full. id identifies the page to the caller.
+func (b *hashBatch) add(id int, page []byte) {
+	b.ids[b.n] = id
+	b.pages[b.n] = page
+	b.n++
+}
+
+func (b *hashBatch) full() bool { return b.n == len(b.pages) }
+
+// flush calls done with the id and the HashPage of each page, and empties the batch.
+func (b *hashBatch) flush(done func(id int, sum pagetrie.Hash)) {
+	if b.n == 0 {
+		return
+	}
+
+	var sums [sha256x2.Lanes][sha256x2.Size]byte
+	sha256x2.SumSuffixAll(sums[:], b.pages[:b.n], []byte(pageHashDomain))
+	for i, id := range b.ids[:b.n] {
+		done(id, sums[i])
+	}
+	b.n = 0
+}
+
 // HashValue returns HashPage of the page behind h. The result is cached.
 func (s *Store) HashValue(h pagetrie.Value) pagetrie.Hash {
 	slot := s.check(h)
@@ -39,51 +85,47 @@ func (s *Store) HashValue(h pagetrie.Value) pagetrie.Hash {
 	return sum
 }
 
-// HashValues sets hashes[i] to HashValue(values[i]) for all i. It hashes uncached pages two at a time, and large
+// HashValues sets hashes[i] to HashValue(values[i]) for all i. It hashes uncached pages 16 at a time, and large
 // batches on all CPUs. It implements pagetrie.BatchHasher.
 func (s *Store) HashValues(values []pagetrie.Value, hashes []pagetrie.Hash) {
-	parallel(len(values), s.batchSize(hashGrain), func(lo, hi int) { s.hashPairs(values[lo:hi], hashes[lo:hi]) })
+	parallel(len(values), s.batchSize(hashGrain), func(lo, hi int) { s.hashInBatches(values[lo:hi], hashes[lo:hi]) })
 }
 
 // HashAll computes the hashes of many pages on all processors, and caches them for a later Version.Root. Zero handles
 // are skipped.
 func (s *Store) HashAll(handles []pagetrie.Value) {
-	parallel(len(handles), s.batchSize(hashGrain), func(lo, hi int) { s.hashPairs(handles[lo:hi], nil) })
+	parallel(len(handles), s.batchSize(hashGrain), func(lo, hi int) { s.hashInBatches(handles[lo:hi], nil) })
 }
 
-// hashPairs computes and caches the hashes of the pages behind values, two pages at a time. If hashes is not nil,
-// hashes[i] receives the hash of values[i]. Zero handles are skipped.
-func (s *Store) hashPairs(values []pagetrie.Value, hashes []pagetrie.Hash) {
-	done := func(i int, sum pagetrie.Hash) {
+// hashInBatches computes and caches the hashes of the pages behind values. If hashes is not nil, hashes[i] receives the
+// hash of values[i]. Zero handles are skipped.
+func (s *Store) hashInBatches(values []pagetrie.Value, hashes []pagetrie.Hash) {
+	report := func(i int, sum pagetrie.Hash) {
 		if hashes != nil {
 			hashes[i] = sum
 		}
 	}
-	first := -1 // index of a page that waits to be hashed with a second one, or -1
+	keep := func(i int, sum pagetrie.Hash) {
+		s.keepHash(values[i], slotOf(values[i]), sum)
+		report(i, sum)
+	}
+
+	var batch hashBatch
 	for i, h := range values {
 		if h == 0 {
 			continue
 		}
 		slot := s.check(h)
 		if sum, ok := s.hashed(h, slot); ok {
-			done(i, sum)
+			report(i, sum)
 			continue
 		}
-		if first < 0 {
-			first = i
-			continue
+		batch.add(i, s.arena.slotBytes(slot))
+		if batch.full() {
+			batch.flush(keep)
 		}
-		other := slotOf(values[first])
-		x, y := HashPagePair(s.arena.slotBytes(other), s.arena.slotBytes(slot))
-		s.keepHash(values[first], other, x)
-		s.keepHash(h, slot, y)
-		done(first, x)
-		done(i, y)
-		first = -1
 	}
-	if first >= 0 {
-		done(first, s.HashValue(values[first]))
-	}
+	batch.flush(keep)
 }
 
 // hashed returns the hash of a live page if it is cached or stored in the page's checkpoint.

@@ -13,9 +13,9 @@ type oneByOne struct{ s *Store }
 
 func (o oneByOne) HashValue(v pagetrie.Value) pagetrie.Hash { return o.s.HashValue(v) }
 
-// TestHashingInPairs compares batch hashing with hashing single pages. It covers slots, files with and without stored
+// TestHashingInBatches compares batch hashing with hashing single pages. It covers slots, files with and without stored
 // hashes, pages hashed before, duplicates, and lists of every length up to several grains.
-func TestHashingInPairs(t *testing.T) {
+func TestHashingInBatches(t *testing.T) {
 	var _ pagetrie.BatchHasher = (*Store)(nil)
 	dir := t.TempDir()
 	for _, n := range []int{0, 1, 2, 3, 64, 129, 5*hashGrain + 1} {
@@ -127,6 +127,20 @@ func TestHashPagePair(t *testing.T) {
 		_, _ = rng.Read(b)
 		if x, y := HashPagePair(a, b); x != HashPage(a) || y != HashPage(b) || x == y {
 			t.Fatalf("pair %v %v, alone %v %v", x, y, HashPage(a), HashPage(b))
+		}
+	}
+}
+
+func TestHashPages(t *testing.T) {
+	pages := make([]byte, 35*PageSize)
+	_, _ = rand.NewChaCha8([32]byte{8}).Read(pages)
+	for n := range len(pages)/PageSize + 1 {
+		hashes := make([]pagetrie.Hash, n)
+		HashPages(pages[:n*PageSize], hashes)
+		for i, got := range hashes {
+			if want := HashPage(pages[i*PageSize:][:PageSize]); got != want {
+				t.Fatalf("page %d of %d: %v, want %v", i, n, got, want)
+			}
 		}
 	}
 }

@@ -33,7 +33,7 @@
 // The root is SHA-256 over the shape, see FORMAT.md. It is computed on demand, and only for nodes that are new since
 // the last time. A changed entry costs two SHA-256 computations per level: one over the at most 8 hashes of its group
 // of slots, and one over the node's at most 4 group hashes. Independent nodes are hashed together, so their cache
-// misses overlap. Package sha256x2 hashes two inputs in little more than the time of one. [DiffRemotes] compares two
+// misses overlap. Package sha256x2 hashes up to sixteen inputs at once. [DiffRemotes] compares two
 // remote maps, with one round trip per level. [RemoteDiff] compares a remote map with a local map. [Map.Prove] makes
 // proofs of presence and absence. Remote data must have both the right digests and the canonical shape.
 //

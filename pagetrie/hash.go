@@ -34,7 +34,7 @@ type Hasher interface {
 	HashValue(v Value) Hash
 }
 
-// BatchHasher is a [Hasher] that hashes many values in one call. This lets it overlap cache misses and compute two
+// BatchHasher is a [Hasher] that hashes many values in one call. This lets it overlap cache misses and compute several
 // hashes at a time.
 type BatchHasher interface {
 	Hasher

@@ -2,7 +2,7 @@ package pagetrie
 
 import "github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 
-// lanes queues SHA-256 inputs (messages) and hashes them two at a time with package sha256x2. Queuing also separates
+// lanes queues SHA-256 inputs (messages) and hashes them in batches with package sha256x2. Queuing also separates
 // the loads of scattered hashes from the arithmetic, so that cache misses overlap.
 type lanes struct {
 	buf   []byte
@@ -48,14 +48,20 @@ func (q *lanes) end(message []byte, digest *Hash) {
 
 // run hashes the queued messages.
 func (q *lanes) run() {
-	all := q.queue
-	for ; len(all) > 1; all = all[2:] {
-		a, b := &all[0], &all[1]
-		sha256x2.SumPadded2((*[32]byte)(a.digest), (*[32]byte)(b.digest), q.buf[a.from:a.to], q.buf[b.from:b.to])
+	var messages [sha256x2.Lanes][]byte
+	var sums [sha256x2.Lanes][sha256x2.Size]byte
+	for rest := q.queue; len(rest) > 0; {
+		n := min(len(rest), len(messages))
+		for i, m := range rest[:n] {
+			messages[i] = q.buf[m.from:m.to]
+		}
+		sha256x2.SumPaddedAll(sums[:n], messages[:n])
+		for i, m := range rest[:n] {
+			*m.digest = sums[i]
+		}
+		rest = rest[n:]
 	}
-	if len(all) == 1 {
-		sha256x2.SumPadded((*[32]byte)(all[0].digest), q.buf[all[0].from:all[0].to])
-	}
+
 	clear(q.queue)
 	q.buf, q.queue = q.buf[:0], q.queue[:0]
 }

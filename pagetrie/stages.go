@@ -9,7 +9,7 @@ const (
 
 // stages queues the nodes whose digests are to be computed, with one queue (stage) for each height. Leaves and buckets
 // are hashed first, and a branch only after its children. Nodes of one height do not depend on each other, so they are
-// processed in batches of stageSize: first all loads, then all hashes, two at a time.
+// processed in batches of stageSize: first all loads, then all hashes, several at a time.
 //
 //	height 2          x              a stage runs when it is full or when one above it
 //	height 1      x       x          is to run, so those below are always done first
@@ -80,7 +80,7 @@ func (d *digester) end(message []byte, digest *Hash) {
 }
 
 // runBottom computes the digests of the queued leaves and buckets. Their values go to the hasher in one batch, so that
-// it can pair them. There are several passes over the nodes, so that the cache misses of each pass overlap.
+// it can hash many at once. There are several passes over the nodes, so that the cache misses of each pass overlap.
 func (d *digester) runBottom() {
 	d.wantLeaves()
 	ofLeaves := len(d.wanted)

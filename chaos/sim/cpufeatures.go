@@ -9,7 +9,8 @@ import (
 // Go selects its hash, checksum and garbage collector routines by CPU features. The variants differ in stack and heap
 // use, and growing a stack or the heap consumes random numbers that the runtime also uses to order select cases and
 // timers. To get the same run on every machine, a child's Go code is therefore limited to a fixed set of features.
-// Pages are still hashed with the SHA instructions, because package sha256x2 uses the same stack with and without them.
+// Pages are still hashed with the SHA instructions or AVX-512, because all kernels of package sha256x2 use the same
+// stack.
 
 // features lists the CPU features that Intel has had since Haswell and AMD since Zen, by their GODEBUG names.
 var features = []string{"aes", "avx", "avx2", "bmi1", "bmi2", "pclmulqdq", "popcnt", "sse41", "sse42", "ssse3"}

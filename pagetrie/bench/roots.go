@@ -95,7 +95,7 @@ func reportRoots(times int) {
 	runtime.KeepAlive(entries)
 	runtime.KeepAlive(p)
 	fmt.Printf("hash: the pages alone with crypto/sha256; two: the same two at a time (SHA instructions: %t); root: with all\n"+
-		"pages hashed before; all: a root that hashes the pages itself, two at a time, as memstore does.\n\n", sha256x2.Accelerated())
+		"pages hashed before; all: a root that hashes the pages itself, two at a time.\n\n", sha256x2.Accelerated())
 	fmt.Print("| dirty pages | | hash, us | two, us | union, us | root, us | all, us | (hash + root) / hash | all / hash |\n" +
 		"|---|---|---:|---:|---:|---:|---:|---:|---:|\n")
 	for _, k := range []int{10, 1000, 100_000} {
