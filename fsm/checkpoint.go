@@ -74,7 +74,7 @@ func (c *canisterRecord) head() canisterHead {
 
 // Hashing returns the state machine's hash functions, for snapshot.Config.
 func Hashing() snapshot.Hashing {
-	return snapshot.Hashing{Page: memstore.HashPage, Pair: memstore.HashPagePair}
+	return snapshot.Hashing{Page: memstore.HashPage, Pair: memstore.HashPagePair, Pages: memstore.HashPages}
 }
 
 func memoryName(id CanisterID) string { return fmt.Sprintf("canister-%d", id) }

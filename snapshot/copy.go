@@ -3,7 +3,7 @@ package snapshot
 import "fmt"
 
 // pageCopy copies pages from a memory's layers into a new page file in batches. Scattered pages are read into one
-// buffer, verified in pairs and written at once. It uses one goroutine, leaving the other CPUs to rounds.
+// buffer, verified and written at once. It uses one goroutine, leaving the other CPUs to rounds.
 type pageCopy struct {
 	from  *MemoryFile
 	to    *pageFileWriter
@@ -13,7 +13,7 @@ type pageCopy struct {
 }
 
 func newPageCopy(from *MemoryFile, to *pageFileWriter, h Hashing, buf *pageBatch) *pageCopy {
-	return &pageCopy{from: from, to: to, buf: buf, check: pageCheck{hash: h.Page, pair: h.Pair, workers: 1, rest: new(rest)}}
+	return &pageCopy{from: from, to: to, buf: buf, check: pageCheck{hashing: h, workers: 1, rest: new(rest)}}
 }
 
 // extent adds the pages of e to the current batch. They are verified and written when the batch is full, or by flush.

@@ -115,7 +115,9 @@ func TestOpeningFindsDamage(t *testing.T) {
 
 // TestPageCheck: the first bad page is found wherever it is and however the work is split.
 func TestPageCheck(t *testing.T) {
-	for _, n := range []int{1, 7, 8, 9, 17, 40} {
+	all := testHashing()
+	hashings := []Hashing{{Page: all.Page}, {Page: all.Page, Pair: all.Pair}, all}
+	for _, n := range []int{1, 7, 8, 9, 16, 17, 40} {
 		x, buf := &pageIndex{}, make([]byte, n*PageSize)
 		for i := range n {
 			buf[i*PageSize] = byte(i + 1)
@@ -123,10 +125,7 @@ func TestPageCheck(t *testing.T) {
 			_ = x.add(uint64(i), &h)
 		}
 		for workers := 1; workers < 11; workers++ {
-			c := pageCheck{hash: testHashing().Page, index: x, workers: 1 + workers/2}
-			if workers%2 == 1 {
-				c.pair = testHashing().Pair
-			}
+			c := pageCheck{hashing: hashings[workers%3], index: x, workers: 1 + workers/3}
 			if _, fault := c.first(0, buf); fault != "" {
 				t.Errorf("%d pages, %d workers: %s", n, workers, fault)
 			}
@@ -139,7 +138,7 @@ func TestPageCheck(t *testing.T) {
 			}
 		}
 	}
-	if checkPage(zeroPage[:], testHashing().Page(zeroPage[:]), testHashing().Page) == "" {
+	if checkPage(zeroPage[:], all.Page(zeroPage[:]), all.Page(zeroPage[:])) == "" {
 		t.Error("a stored zero page is accepted")
 	}
 }

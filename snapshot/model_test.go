@@ -22,6 +22,13 @@ func testHashing() Hashing {
 	return Hashing{
 		Page: func(b []byte) pagetrie.Hash { return pagetrie.Hash(sha256.Sum256(b)) },
 		Pair: func(a, b []byte) (x, y pagetrie.Hash) { return sha256x2.Sum2(a, b) },
+		Pages: func(pages []byte, hashes []pagetrie.Hash) {
+			sums := make([][sha256.Size]byte, len(hashes))
+			sha256x2.SumSuffixAll(sums, slices.Collect(slices.Chunk(pages, PageSize)), nil)
+			for i, sum := range sums {
+				hashes[i] = sum
+			}
+		},
 		Memory: func(size uint64, pages pagetrie.Hash) pagetrie.Hash {
 			return pagetrie.Hash(sha256.Sum256(fmt.Appendf(pages[:], "%d", size)))
 		},

@@ -124,7 +124,7 @@ func (l *pageLog) load(i int, c Config) {
 			return
 		}
 		hash := pagetrie.Hash(head[16:48])
-		if checkPage(rest[n:], hash, c.Hashing.Page) != "" {
+		if checkPage(rest[n:], c.Hashing.Page(rest[n:]), hash) != "" {
 			return
 		}
 		l.put(string(rest[:n]), page, logPlace{i, f.size + logHeadBytes + int64(n), hash})

@@ -45,7 +45,7 @@ func (p *PageFile) scrub(h Hashing, stop func() bool) error {
 	}
 	pages := takeBatch()
 	defer pages.release()
-	check := pageCheck{hash: h.Page, pair: h.Pair, workers: 1, rest: new(rest)}
+	check := pageCheck{hashing: h, workers: 1, rest: new(rest)}
 	for at := uint64(0); at < p.Len() && !stop(); at += batchPages {
 		n := min(p.Len()-at, batchPages)
 		wanted, err := add(start+ranges+int64(at)*hashBytes, int64(n)*hashBytes)

@@ -24,8 +24,29 @@ type Hashing struct {
 	Page func(page []byte) pagetrie.Hash
 	// Pair, if not nil, hashes two pages at once, as Page hashes each.
 	Pair func(a, b []byte) (x, y pagetrie.Hash)
+	// Pages, if not nil, is used instead of Pair. It sets hashes[i] to the Page of the i-th page in pages, for all i
+	// (memstore.HashPages). It must keep neither slice.
+	Pages func(pages []byte, hashes []pagetrie.Hash)
 	// Memory computes a memory's root from its size in pages and its trie's root. If nil, the trie's root is used.
 	Memory func(size uint64, pages pagetrie.Hash) pagetrie.Hash
+}
+
+// hashPages hashes consecutive pages with the fastest function that h has.
+// Preconditions: len(pages) == len(hashes)*PageSize.
+func (h Hashing) hashPages(pages []byte, hashes []pagetrie.Hash) {
+	if h.Pages != nil {
+		h.Pages(pages, hashes)
+		return
+	}
+
+	page := func(i int) []byte { return pages[i*PageSize:][:PageSize] }
+	i := 0
+	for ; h.Pair != nil && i+1 < len(hashes); i += 2 {
+		hashes[i], hashes[i+1] = h.Pair(page(i), page(i+1))
+	}
+	for ; i < len(hashes); i++ {
+		hashes[i] = h.Page(page(i))
+	}
 }
 
 // VerifyLevel says how much of a checkpoint a Store verifies when it opens one.

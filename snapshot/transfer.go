@@ -274,7 +274,7 @@ func (t *Transfer) memory(d *deltaReader, e MemoryEntry) ([]FileEntry, error) {
 			return nil, err
 		}
 		hash := delta.hash(position)
-		if fault := checkPage(b, hash, t.store.config.Hashing.Page); fault != "" {
+		if fault := checkPage(b, t.store.config.Hashing.Page(b), hash); fault != "" {
 			return nil, d.fault("page %d %s", delta.page(position), fault)
 		}
 		if err := t.pages.add(e.Name, delta.page(position), Page{hash, b}); err != nil {

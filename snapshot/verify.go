@@ -7,12 +7,14 @@ import (
 	"io/fs"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // Report counts the data that Verify read.
@@ -123,7 +125,7 @@ func (p *PageFile) verify(h Hashing) error {
 	work := func() {
 		buf := takeBatch()
 		defer buf.release()
-		check := pageCheck{hash: h.Page, pair: h.Pair, index: p.index, workers: 1, rest: new(rest)}
+		check := pageCheck{hashing: h, index: p.index, workers: 1, rest: new(rest)}
 		for i := next.Add(1) - 1; i < bad.Load(); i = next.Add(1) - 1 {
 			first := uint64(i) * batchPages
 			n := min(batchPages, p.Len()-first)
@@ -149,7 +151,7 @@ func lower(v *atomic.Int64, to int64) {
 // readVerified reads stored pages from a position on and checks each against its hash, on all processors.
 // Preconditions: len(buf) is a multiple of PageSize.
 func (p *PageFile) readVerified(position uint64, buf []byte, h Hashing) error {
-	return p.readChecked(position, buf, pageCheck{hash: h.Page, pair: h.Pair, index: p.index, workers: runtime.GOMAXPROCS(0)})
+	return p.readChecked(position, buf, pageCheck{hashing: h, index: p.index, workers: runtime.GOMAXPROCS(0)})
 }
 
 func (p *PageFile) readChecked(position uint64, buf []byte, c pageCheck) error {
@@ -164,8 +166,7 @@ func (p *PageFile) readChecked(position uint64, buf []byte, c pageCheck) error {
 
 // pageCheck verifies the contents of pages against the hashes in their page file's index.
 type pageCheck struct {
-	hash    func([]byte) pagetrie.Hash
-	pair    func(a, b []byte) (x, y pagetrie.Hash) // hashes two pages at once; may be nil
+	hashing Hashing
 	index   *pageIndex
 	workers int
 	rest    *rest // when the goroutine last yielded; if nil, timing starts with each call
@@ -175,7 +176,8 @@ type pageCheck struct {
 // first corrupt one and what is wrong with it, or "" if all are valid.
 func (c pageCheck) first(position uint64, buf []byte) (bad uint64, fault string) {
 	n := len(buf) / PageSize
-	each := max((n+c.workers-1)/c.workers, 8) // pages per goroutine; fewer than 8 are not worth one
+	groups := (n + checkGroup - 1) / checkGroup
+	each := (groups + c.workers - 1) / c.workers * checkGroup // pages per goroutine, in whole groups
 	if n <= each {
 		return c.run(position, buf)
 	}
@@ -203,42 +205,35 @@ func (c pageCheck) run(position uint64, buf []byte) (bad uint64, fault string) {
 	if c.rest == nil {
 		c.rest = new(rest)
 	}
-	n := uint64(len(buf) / PageSize)
-	page := func(i uint64) []byte { return buf[i*PageSize : (i+1)*PageSize] }
-	i := uint64(0)
-	for ; c.pair != nil && i+1 < n; i += 2 {
-		if i%restPages == 0 {
-			c.rest.take()
-		}
-		x, y := c.pair(page(i), page(i+1))
-		if x != c.index.hash(position+i) || y != c.index.hash(position+i+1) || isZero(page(i)) || isZero(page(i+1)) {
-			break // the loop below finds which of the two pages is corrupt
-		}
-	}
-	for ; i < n; i++ {
-		if i%restPages == 0 {
-			c.rest.take()
-		}
-		if fault := checkPage(buf[i*PageSize:(i+1)*PageSize], c.index.hash(position+i), c.hash); fault != "" {
-			return position + i, fault
+
+	hashes := make([]pagetrie.Hash, min(len(buf)/PageSize, checkGroup))
+	for group := range slices.Chunk(buf, checkGroup*PageSize) {
+		c.rest.take()
+		hashes = hashes[:len(group)/PageSize]
+		c.hashing.hashPages(group, hashes)
+		for i, got := range hashes {
+			if fault := checkPage(group[i*PageSize:][:PageSize], got, c.index.hash(position)); fault != "" {
+				return position, fault
+			}
+			position++
 		}
 	}
 	return 0, ""
 }
 
-// restPages is the number of pages hashed between calls to rest.take.
-const restPages = 16
+// checkGroup is the number of pages that are hashed at once, between calls to rest.take.
+const checkGroup = sha256x2.Lanes
 
 var zeroPage [PageSize]byte
 
 func isZero(b []byte) bool { return b[0] == 0 && bytes.Equal(b, zeroPage[:]) }
 
-// checkPage describes what is wrong with a stored page, or returns "" if it is valid.
-func checkPage(b []byte, want pagetrie.Hash, hash func([]byte) pagetrie.Hash) string {
+// checkPage describes what is wrong with a stored page whose hash is got, or returns "" if it is valid.
+func checkPage(b []byte, got, want pagetrie.Hash) string {
 	if isZero(b) {
 		return "is all zero, such pages are not stored"
 	}
-	if got := hash(b); got != want {
+	if got != want {
 		return fmt.Sprintf("has hash %v, its index says %v", got, want)
 	}
 	return ""
