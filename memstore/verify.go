@@ -2,8 +2,10 @@ package memstore
 
 import (
 	"fmt"
+	"runtime/debug"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
+	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
 
 // Pages of a checkpoint file are mapped without being read, so they are verified on use. Store.Page verifies a page
@@ -19,16 +21,55 @@ func (s *Store) verify(h pagetrie.Value) error {
 	}
 	slot := slotOf(h)
 	i := slot - b.firstSlot()
-	word, bit := &b.verified[i/32], uint32(1)<<(i%32)
-	if word.Load()&bit != 0 {
+	if b.isVerified(i) {
 		return nil
 	}
+
+	// A verified predecessor suggests that the file is read in order. Scattered reads do not pay for a batch.
+	if i > 0 && b.isVerified(i-1) {
+		s.verifyAhead(b, i)
+		if b.isVerified(i) {
+			return nil
+		}
+	}
+
 	if HashPage(s.arena.slotBytes(slot)) != b.hash(PageCount(i)) {
 		return &pagetrie.Unreadable{Err: b.corruptionError(PageCount(i))}
 	}
-	word.Or(bit)
+	b.setVerified(i)
 	return nil
 }
+
+// verifyAhead hashes one batch of b's pages, starting at page first, and marks the valid ones. It reports nothing: a
+// corrupt or unreadable page stays unverified, and fails when it is used. Page first must be live, which keeps the
+// whole file mapped.
+func (s *Store) verifyAhead(b *backing, first uint32) {
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		switch p := recover().(type) {
+		case nil, *pagetrie.Unreadable, interface{ Addr() uintptr }: // the last is SIGBUS, as in faultError
+		default:
+			panic(p)
+		}
+	}()
+
+	var batch hashBatch
+	end := first + min(sha256x2.Lanes, uint32(b.pages)-first)
+	for i := first; i < end; i++ {
+		if !b.isVerified(i) {
+			batch.add(int(i), s.arena.slotBytes(b.firstSlot()+i))
+		}
+	}
+	batch.flush(func(i int, sum pagetrie.Hash) {
+		if sum == b.hash(PageCount(i)) {
+			b.setVerified(uint32(i))
+		}
+	})
+}
+
+func (b *backing) isVerified(i uint32) bool { return b.verified[i/32].Load()&(1<<(i%32)) != 0 }
+
+func (b *backing) setVerified(i uint32) { b.verified[i/32].Or(1 << (i % 32)) }
 
 func (b *backing) corruptionError(i PageCount) error {
 	if b.onCorruption != nil {
