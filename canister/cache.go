@@ -10,9 +10,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"syscall"
+	"weak"
 
 	"github.com/bytecodealliance/wasmtime-go/v48"
 
@@ -110,9 +112,26 @@ func (e *Engine) cacheKey(p *Program) cacheKey {
 	if e.config.Probes {
 		fmt.Fprintf(h, "probes %d\n", program.ProbeVersion)
 	}
-	code := sha256x2.Sum(p.Wasm)
+	code := codeHash(p)
 	h.Write(code[:])
 	return cacheKey(h.Sum(nil))
+}
+
+// codeHashes maps a weak pointer to a Program to the SHA-256 of its Wasm. A simulation has an engine for each
+// optimisation level, and each needs the hash.
+var codeHashes sync.Map
+
+// codeHash returns the SHA-256 of p.Wasm. The result is cached for as long as p is in use.
+func codeHash(p *Program) [sha256.Size]byte {
+	key := weak.Make(p)
+	if sum, ok := codeHashes.Load(key); ok {
+		return sum.([sha256.Size]byte)
+	}
+
+	sum := sha256x2.Sum(p.Wasm)
+	codeHashes.Store(key, sum)
+	runtime.AddCleanup(p, func(key weak.Pointer[Program]) { codeHashes.Delete(key) }, key)
+	return sum
 }
 
 // load reads the compiled module from the cache directory, or compiles and caches it. probed is the program's code with
