@@ -141,6 +141,9 @@ func DigestOf(data []byte) Digest {
 // DigestOfParts returns the digest of kind, a and b concatenated; it is never 0. It is used for log entries (type,
 // data, extensions) and for answers to clients (status, reply, text).
 func DigestOfParts(kind byte, a, b []byte) Digest {
+	if len(a)+len(b) >= largeInput {
+		return recentDigests.digestOf(kind, a, b)
+	}
 	var text [1024]byte // avoids an allocation for most inputs
 	return DigestOf(append(append(append(text[:0], kind), a...), b...))
 }
