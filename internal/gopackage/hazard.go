@@ -20,7 +20,8 @@ var (
 	// formatsText matches the functions whose text the program may keep.
 	formatsText = regexp.MustCompile(`^fmt\.(Sprintf|Appendf)$`)
 	// changesStandardLibrary matches the functions that store data in variables of the standard library.
-	changesStandardLibrary = regexp.MustCompile(`^(expvar\.(New|Publish|Get)|flag\.Set$|mime\.AddExtensionType)`)
+	changesStandardLibrary = regexp.MustCompile(`^(expvar\.(New|Publish|Get)|flag\.(Set$|Var|Func|Text|Bool|U?[Ii]nt|Float|String|Duration)|` +
+		`mime\.AddExtensionType)`)
 )
 
 func (p *program) addHazard(l state.Loss) {

@@ -144,6 +144,12 @@ func TestUnusedSyncMapIsWatched(t *testing.T) {
 	expectError(t, upgrade(t, config, only(1), func() { registry.shards[1].Store("k", 1) })(only(0)), "p.registry has changed")
 }
 
+func TestUnusedPoolMayChange(t *testing.T) {
+	var pool sync.Pool
+	config := Config{Packages: own.Packages, Variables: []Variable{{Name: "p.pool", Pointer: &pool}}}
+	expectError(t, upgrade(t, config, only(1), func() { pool.Put(new(int)) })(only(0)), "")
+}
+
 func TestZeroThatDiffersFromNewIsData(t *testing.T) {
 	type idOnly struct{ id int }
 	old := both(item{name: "a"}, map[int]int{1: 1})

@@ -157,13 +157,17 @@ func (g *graph) values(at position, l *layout, p unsafe.Pointer, n int) {
 	if l.flat || l.size == 0 {
 		return
 	}
-	used := (usedBytes(p, uintptr(n)*l.size) + l.size - 1) / l.size
-	if l.hasSyncMap {
-		used = uintptr(n)
-	}
-	for i := range used {
+	for i := range l.used(p, n) {
 		g.value(at.then(uint64(i)), l, unsafe.Add(p, i*l.size))
 	}
+}
+
+// used returns how many of the n values at p remain without the trailing zeros.
+func (l *layout) used(p unsafe.Pointer, n int) uintptr {
+	if l.untrimmed {
+		return uintptr(n)
+	}
+	return (usedBytes(p, uintptr(n)*l.size) + l.size - 1) / l.size
 }
 
 // value adds the edges of the value at p.

@@ -56,11 +56,11 @@ func (h hasher) values(sum uint64, l *layout, p unsafe.Pointer, n int) uint64 {
 	}
 
 	sum = mix(sum, uint64(n))
-	for i := range (usedBytes(p, uintptr(n)*l.size) + l.size - 1) / l.size {
+	for i := range l.used(p, n) {
 		element := unsafe.Add(p, i*l.size)
 		if h.mode != loose {
 			sum = h.value(sum, l, element)
-		} else if usedBytes(element, l.size) > 0 {
+		} else if l.used(element, 1) > 0 {
 			sum += h.value(1, l, element)
 		}
 	}
@@ -127,32 +127,39 @@ const wordSize = unsafe.Sizeof(uintptr(0))
 func (h hasher) untyped(n *node) (sum uint64) {
 	size := uintptr(n.count)
 	pointers := h.config.Heap.Pointers(n.at, size)
-	if len(pointers) == 0 {
-		// The allocator packs small objects together, and does not clear what follows a string. So the object that
-		// refers to this one hashes it, if it has the length.
-		return 0
+	if len(pointers) == 0 && n.parent.kind == untypedNode {
+		return 0 // the objects that refer to it hash it, since they may have its length
 	}
 
-	word := func(offset uintptr) uintptr { return *(*uintptr)(unsafe.Add(n.at, offset)) }
 	for offset := uintptr(0); offset < size; offset += wordSize {
+		word := unsafe.Add(n.at, offset)
 		if _, isPointer := slices.BinarySearch(pointers, offset); !isPointer {
-			sum = mix(sum, uint64(word(offset)))
+			sum = mix(sum, uint64(*(*uintptr)(word)))
 			continue
 		}
-		if next := offset + wordSize; next < size {
-			sum = mixBytes(sum, h.bytesAt(*(*unsafe.Pointer)(unsafe.Add(n.at, offset)), word(next)))
+
+		length := uintptr(0)
+		if offset+wordSize < size {
+			length = *(*uintptr)(unsafe.Add(word, wordSize))
 		}
+		sum = mixBytes(sum, h.bytesAt(*(*unsafe.Pointer)(word), length))
 	}
 	return sum
 }
 
-// bytesAt returns the bytes of a string or slice, if p and length can be one whose elements have no pointers.
-func (h hasher) bytesAt(p unsafe.Pointer, length uintptr) []byte {
+// bytesAt returns the data at p if its object has no pointers. next is the word after p, which is the length if p
+// belongs to a string or slice. The allocator does not clear what follows those.
+func (h hasher) bytesAt(p unsafe.Pointer, next uintptr) []byte {
 	base, size := h.config.Heap.Object(p)
-	if size == 0 || length > size-(uintptr(p)-uintptr(base)) || len(h.config.Heap.Pointers(base, size)) > 0 {
+	if size == 0 || len(h.config.Heap.Pointers(base, size)) > 0 {
 		return nil
 	}
-	return unsafe.Slice((*byte)(p), length)
+
+	rest := size - (uintptr(p) - uintptr(base))
+	if next > 0 && next <= rest {
+		rest = next
+	}
+	return unsafe.Slice((*byte)(p), rest)
 }
 
 // isUntypedMap reports whether n looks like the header of a map: a length, a seed and one pointer in six words. The

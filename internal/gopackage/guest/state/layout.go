@@ -13,8 +13,9 @@ type layout struct {
 	flat bool // the bytes are the whole value
 	// preset is set if each value of the type is a preset, wherever it stands.
 	preset bool
-	// hasSyncMap is set if a value needs a node even while it is zero: a sync.Map's bits do not show its entries.
-	hasSyncMap bool
+	// untrimmed is set if the bits do not show whether a value is empty, as for a sync.Map or a sync.Pool. Trailing
+	// zeros of other types are skipped.
+	untrimmed bool
 	// unstable is set if a value of the type behaves differently in another instance of the module.
 	unstable bool
 
@@ -45,8 +46,9 @@ func (g *graph) layoutOf(t reflect.Type) *layout {
 	switch c, elem := classOf(t); {
 	case isInertStruct(t):
 		l.kind = reflect.Invalid
+		l.untrimmed = true
 	case t == syncMapType:
-		l.hasSyncMap = true
+		l.untrimmed = true
 	case l.kind == reflect.Pointer:
 		l.elem = g.layoutOf(t.Elem())
 	case c == asPointer: // an atomic.Pointer
@@ -60,7 +62,7 @@ func (g *graph) layoutOf(t reflect.Type) *layout {
 	case l.kind == reflect.Array || l.kind == reflect.Slice || l.kind == reflect.Chan:
 		l.elem = g.layoutOf(t.Elem())
 		l.flat = l.kind == reflect.Array && l.elem.flat
-		l.hasSyncMap = l.kind == reflect.Array && l.elem.hasSyncMap
+		l.untrimmed = l.kind == reflect.Array && l.elem.untrimmed
 	default:
 		l.flat = c.isScalar()
 	}
@@ -76,6 +78,7 @@ func isInertStruct(t reflect.Type) bool {
 
 func (g *graph) addFieldLayouts(l *layout) {
 	isUsers := !g.config.isLibrarys(l.typ)
+	l.untrimmed = len(fieldsOf(l.typ)) < l.typ.NumField()
 	flatBytes := uintptr(0)
 	for _, f := range fieldsOf(l.typ) {
 		if l.typ == locationType && strings.HasPrefix(f.Name, "cache") {
@@ -85,7 +88,7 @@ func (g *graph) addFieldLayouts(l *layout) {
 		part := g.layoutOf(f.Type)
 		l.fields = append(l.fields, fieldLayout{layout: part, name: f.Name, step: mixString(0, f.Name), offset: f.Offset,
 			skipped: Skipped(f.Tag), replaceable: isUsers && g.config.isReplaceable(f.Type)})
-		l.hasSyncMap = l.hasSyncMap || part.hasSyncMap
+		l.untrimmed = l.untrimmed || part.untrimmed
 		if part.flat {
 			flatBytes += part.size
 		}

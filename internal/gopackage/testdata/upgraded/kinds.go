@@ -111,6 +111,20 @@ func newKind(name string) kind {
 	case "closure over the time":
 		start := time.Now()
 		return clocked(func() time.Duration { return time.Since(start).Round(time.Hour) })
+	case "closure over a number":
+		start := time.Now().UnixNano()
+		return clocked(func() time.Duration { return time.Since(time.Unix(0, start)).Round(time.Hour) })
+	case "closure over a pointer":
+		start := new(int64)
+		*start = time.Now().UnixNano()
+		return clocked(func() time.Duration { return time.Since(time.Unix(0, *start)).Round(time.Hour) })
+	case "closure over constants":
+		names, log := map[string]int{"a": 1, strings.Repeat("b", 3): 2}, slog.New(slog.NewJSONHandler(os.Stderr, nil))
+		pattern := regexp.MustCompile(`b+`)
+		return clocked(func() time.Duration {
+			log.Info("called")
+			return time.Duration(names[pattern.FindString("abbb")])
+		})
 	case "variable of New":
 		current = new(settings)
 		return &registered{current}
