@@ -20,11 +20,11 @@ import (
 const (
 	mebibyte = 1 << 20
 	// softLimit is the collector's memory limit. The rest of the 4 GiB is for fragmentation, and for a full heap.
-	softLimit = 3648 * mebibyte
+	softLimit = 3584 * mebibyte
 	// fullHeap is the size of the live data above which the heap is full.
 	fullHeap = 3328 * mebibyte
 	// crowdedHeap is the size of all data above which the heap is full, whatever the last cycle found.
-	crowdedHeap = 3776 * mebibyte
+	crowdedHeap = 3648 * mebibyte
 	// minRunway is the garbage that a cycle may take at least. With none, one allocation would pay for the whole cycle.
 	minRunway = 256 * mebibyte
 	// smallHeap is a size for which a whole cycle fits into any message.
@@ -44,11 +44,8 @@ type pacer struct {
 	mappedReady               uint64
 }
 
-var (
-	memoryLimit int64
-	// garbage makes the allocations of helpCollector escape.
-	garbage []byte
-)
+// memoryLimit is the limit that this package has set, or 0.
+var memoryLimit int64
 
 // limitMemory sets the collector's limit, unless the program has set one.
 func limitMemory() {
@@ -111,18 +108,19 @@ func paceCollector(before heapSizes) {
 	if !internals.marking() && (isDue || now.full) {
 		internals.startCycle()
 	}
-	if now.full {
+
+	// The runtime lets a cycle overshoot its goal by a tenth or more, for which a large heap has no room.
+	if now.full || p.heapLive > max(goal, fullHeap) {
 		helpCollector()
 	}
 }
 
-// helpCollector advances the cycle by allocating garbage, until the update has used a part of its fuel.
+// helpCollector advances the cycle until the update has used a quarter of its default fuel.
 func helpCollector() {
 	const fuel = 1_000_000_000
 	for internals.marking() && performanceCounter(0) < fuel {
-		garbage = make([]byte, 16<<10)
+		internals.assist()
 	}
-	garbage = nil
 }
 
 // collectIfDue runs the collection that loading has put off. Otherwise every query would start it, until an update

@@ -27,6 +27,8 @@ type runtimeInternals interface {
 	marking() bool
 	// startCycle starts a cycle without waiting for it.
 	startCycle()
+	// assist does the smallest portion of a cycle's work.
+	assist()
 }
 
 type goroutine struct {

@@ -50,6 +50,9 @@ type gcTrigger struct {
 //go:linkname gcStart runtime.gcStart
 func gcStart(gcTrigger)
 
+//go:linkname gcAssistAlloc runtime.gcAssistAlloc
+func gcAssistAlloc(g unsafe.Pointer)
+
 // The variables are declared smaller than they are, so that the linker keeps the runtime's definitions.
 var (
 	//go:linkname allp runtime.allp
@@ -72,6 +75,7 @@ const (
 type goRuntime struct {
 	spanStart, spanElementSize uintptr
 	waitSince, creator         uintptr // of a goroutine
+	assistCredit               uintptr // likewise
 	processor                  reflect.Type
 	main                       unsafe.Pointer // the goroutine that runs the exports
 }
@@ -89,7 +93,7 @@ func init() {
 		return f.Offset
 	}
 	r := &goRuntime{spanStart: offset(span, "startAddr"), spanElementSize: offset(span, "elemsize"),
-		waitSince: offset(g, "waitsince"), creator: offset(g, "gopc"), processor: p}
+		waitSince: offset(g, "waitsince"), creator: offset(g, "gopc"), assistCredit: offset(g, "gcAssistBytes"), processor: p}
 	forEachG(func(g unsafe.Pointer) {
 		if statusOf(g) == running {
 			r.main = g
@@ -185,4 +189,10 @@ func (*goRuntime) startCycle() {
 		distant = 1 << 62 // a time that is later than that
 	)
 	gcStart(gcTrigger{kind: byTime, now: distant})
+}
+
+// assist must be called on the main goroutine. It gives that a debt, which the runtime rounds up.
+func (r *goRuntime) assist() {
+	*(*int64)(unsafe.Add(r.main, r.assistCredit)) = -1
+	gcAssistAlloc(r.main)
 }

@@ -55,7 +55,7 @@ func (s *Store) do(f func()) {
 }
 
 // The entries of one unit.
-const unitRecords, unitTexts = 3800, 3300
+const unitRecords, unitTexts = 3800, 2950
 
 // Add adds n units, and returns the total.
 func (s *Store) Add(n int) int {
