@@ -97,7 +97,7 @@ check-exact := exact-pairs
 check-fuzz := fuzz-campaign
 check-fsmtest := public seeds
 check-flaky := flaky
-check-soak := soak
+check-soak := soak go-memory
 check-sweeps := sweeps
 
 .PHONY: $(PARTS) help
@@ -198,6 +198,11 @@ soak:
 	for backup in dist/soak/*.backup; do \
 		dist/soak/cluster drill restore --data $$backup && dist/soak/cluster drill --all --data $$backup || exit 1; \
 	done
+
+# Grows three states of a Go program until its memory is full, and deletes again. Needs 12 GB of memory, and half an hour.
+.PHONY: go-memory
+go-memory:
+	$(GO) test -v -count=1 -timeout 2h -run TestFullMemory ./internal/gopackage -fill blocks,texts,records
 
 # Searches the applications of testdata/apps: each buggy one with five seeds, and each fixed one for two minutes.
 .PHONY: fuzz-campaign
