@@ -3,7 +3,6 @@
 package gopackage
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"go/ast"
@@ -68,42 +67,41 @@ func TestFullMemory(t *testing.T) {
 	}
 }
 
-// repeat calls a method n times in one round, which hashes each dirty page only once. It returns the first failure, or
-// else the result with the most fuel.
-func (l large) repeat(n int, method string, arg int) fsm.Result {
-	l.index++
-	m := fsm.Message{Kind: fsm.KindUpdate, Canister: "upgraded", Method: method, Arg: l.encode(fmt.Sprintf("(%d)", arg), nil)}
-	round, err := l.machine.ApplyRound(l.index, &fsm.Round{Time: int64(l.index) * 1e9, Messages: slices.Repeat([]fsm.Message{m}, n)})
-	l.check(err)
-
-	if i := slices.IndexFunc(round.Results, func(r fsm.Result) bool { return r.Status != fsm.StatusReplied }); i >= 0 {
-		return round.Results[i]
-	}
-	return slices.MaxFunc(round.Results, func(a, b fsm.Result) int { return cmp.Compare(a.Fuel, b.Fuel) })
-}
-
 // fill grows a state until a call fails. The program must then still answer, delete, and grow again.
 func (l large) fill(data string) {
+	// An explorer frees old pages without checkpoints, and hashes none.
 	l.start(fsm.KindInstall, data, true)
-	most := uint64(0)
-	r := l.repeat(100, "add", 1)
-	for ; r.Status == fsm.StatusReplied; r = l.repeat(100, "add", 1) {
-		most = max(most, r.Fuel)
-		l.Logf("%s: %s MiB, at most %d million units of fuel a call", data, l.callJSON("units", "[]"), most/1e6)
+	explorer := fsm.NewExplorer(l.machine)
+	collectAt, most := uint64(0), uint64(0)
+	send := func(method string, n int) fsm.Result {
+		explorer.Wait(1e9)
+		r, err := explorer.Send(fsm.Message{Kind: fsm.KindUpdate, Canister: "upgraded", Method: method,
+			Arg: l.encode(fmt.Sprintf("(%d)", n), nil)}, fsm.Steering{})
+		l.check(err)
+		if explorer.Pages() > collectAt {
+			explorer.Collect(nil)
+			collectAt = explorer.Pages() + 1<<18
+		}
+		most = max(most, r.Result.Fuel)
+		return r.Result
 	}
 
-	units, err := strconv.Atoi(l.callJSON("units", "[]"))
-	l.check(err)
-	l.Logf("%s: %d MiB, then %s: %s", data, units, r.Status, r.Text)
+	units := 0
+	r := send("add", 1)
+	for ; r.Status == fsm.StatusReplied; r = send("add", 1) {
+		if units++; units%512 == 0 {
+			l.Logf("%d MiB, with at most %d million units of fuel a call", units, most/1e6)
+		}
+	}
+	l.Logf("%d MiB, with at most %d million units of fuel a call; then %s: %s", units, most/1e6, r.Status, r.Text)
 	if units < 3072 {
-		l.Errorf("%s: only %d MiB fit", data, units)
+		l.Errorf("only %d MiB fit", units)
 	}
 
-	if r := l.repeat(300, "delete", 2); r.Status != fsm.StatusReplied {
-		l.Fatalf("%s: deleting is %s: %s", data, r.Status, r.Text)
-	}
-	if r := l.repeat(200, "add", 1); r.Status != fsm.StatusReplied {
-		l.Errorf("%s: adding after deleting is %s: %s", data, r.Status, r.Text)
+	for _, method := range slices.Concat(slices.Repeat([]string{"delete"}, 600), slices.Repeat([]string{"add"}, 200)) {
+		if r := send(method, 1); r.Status != fsm.StatusReplied {
+			l.Fatalf("afterwards, %s is %s: %s", method, r.Status, r.Text)
+		}
 	}
 }
 
