@@ -84,9 +84,19 @@ func (c *stateChecker) checkStruct(t usedType) {
 	}
 
 	for _, f := range fields {
-		why := c.obstacle(usedType{f.Type(), t.fromNew && !c.assigned[f.Origin()]}, new([]usedType))
-		if why != "" && !c.warned[f.Origin()] {
-			c.warned[f.Origin()] = true
+		// A dropped field is discarded whenever it cannot be saved, also long after the upgrade that needed it.
+		label := name + "." + f.Name()
+		dropped := slices.Contains(c.dropped, label)
+		why := c.obstacle(usedType{f.Type(), t.fromNew && !c.assigned[f.Origin()] && !dropped}, new([]usedType))
+		if why == "" || c.warned[f.Origin()] {
+			continue
+		}
+
+		c.warned[f.Origin()] = true
+		if dropped {
+			c.warn(f.Pos(), "//lockstep:drop %s lets every upgrade to this version discard the field's data: remove the "+
+				"line after the upgrade", label)
+		} else {
 			c.warn(f.Pos(), "the data of the field %s will survive no upgrade unless you %s: %s", f.Name(), advice, why)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"unique"
 )
 
+//lockstep:drop T.dropped
 type T struct {
 	callback func()                // want field callback will survive no upgrade unless you give T MarshalBinary.*a function
 	jobs     map[string][]chan int // want it holds a channel
@@ -29,6 +30,7 @@ type T struct {
 	address  uintptr               // want it holds an address
 	name     unique.Handle[string] // want it holds the type unique.Handle
 	boxes    []box[func()]
+	dropped  func() // want drop T.dropped lets every upgrade
 
 	// An upgrade takes these from New.
 	now     func() time.Time
