@@ -28,7 +28,7 @@ func refusing(t *testing.T, text string) workload.Module {
 }
 
 func TestRefusedUpgrade(t *testing.T) {
-	refusal := refusing(t, "the state cannot be kept: T.f holds a func()")
+	refusal := refusing(t, "the state cannot be kept: T.f holds "+strings.Repeat("a func(), ", 30)+"//lockstep:drop T.f")
 	older := refusing(t, "the state cannot be kept: another version")
 	const warned = "but no message can call app.Watch, and an upgrade was refused"
 	for _, c := range []struct {
@@ -47,6 +47,9 @@ func TestRefusedUpgrade(t *testing.T) {
 		r := searched(t, Config{Steps: 300, FailOn: c.failOn}, c.canister)
 		if r.Verdict != c.want || c.want == Held && !strings.Contains(r.Summary, warned) {
 			t.Errorf("%s: %s: %s; want %s", c.name, r.Verdict, r.Summary, c.want)
+		}
+		if c.want == Held && (len(r.Warnings) != 1 || !strings.HasSuffix(r.Warnings[0].Reason, "//lockstep:drop T.f")) {
+			t.Errorf("%s: the warnings are %v, want the whole refusal", c.name, r.Warnings)
 		}
 	}
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/text/calltext"
 	"github.com/lockstep-raft/lockstep/internal/text/demangle"
 )
@@ -192,6 +193,9 @@ func Count(n uint64, noun string) string {
 	return strings.TrimSpace(digits + " " + noun)
 }
 
+// maxRefusalBytes is the length up to which the refusal of an upgrade is shown whole.
+const maxRefusalBytes = 2000
+
 // describe converts a failure to its exported form.
 func (t *Target) describe(f *failure) *Failure {
 	s := &Sequence{steps: renumbered(f.trace.steps()), selfCalls: t.cfg.SelfCalls}
@@ -201,6 +205,9 @@ func (t *Target) describe(f *failure) *Failure {
 	v := &Failure{Problem: f.problem, Canister: f.canisterName(), Subject: oneLine(f.subject),
 		Reason: oneLine(Shortened(f.reason)),
 		Steps:  f.trace.size(), Lines: t.lines(s.steps), Name: fileName(f)}
+	if gopackage.IsRefusal(f.reason) && len(f.reason) <= maxRefusalBytes { // it ends in the line that accepts the loss
+		v.Reason = oneLine(f.reason)
+	}
 	v.Text = t.format(s, []string{v.Sentence()})
 	return v
 }
