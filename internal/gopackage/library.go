@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
@@ -215,109 +214,4 @@ func (u nameUses) write(targets ...ast.Expr) {
 			u.write(e.X)
 		}
 	}
-}
-
-// libraryFile returns the file of the main package that lists the watched variables of libraries.
-func (s *source) libraryFile(p *program, guestPath string) []byte {
-	m := &mirrors{source: s}
-	guest := m.imports.of(guestPath)
-	variable := m.imports.of(guestPath+"/state") + ".Variable"
-
-	// Each symbol is declared with the smallest size, so that the linker keeps the library's definition.
-	var symbols, list strings.Builder
-	for i, v := range p.watched.libraries {
-		fmt.Fprintf(&symbols, "//go:linkname library%d %s.%s\nvar library%[1]d byte\n\n", i, symbolPrefix(v.Pkg().Path()), v.Name())
-		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: (*%s)(%s.Pointer(&library%d)), Definition: %q, Library: true})\n",
-			guest, variable, s.variableName(v), m.of(v.Type()), m.imports.of("unsafe"), i, p.watched.initializer)
-	}
-	for _, v := range p.watched.imported {
-		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: &%s.%s, Ignored: true})\n",
-			guest, variable, s.variableName(v), m.imports.of(v.Pkg().Path()), v.Name())
-	}
-	return fmt.Appendf(nil, "%spackage main\n\n%s\n%s%s\nfunc init() {\n%s}\n", languageVersion, m.imports, &symbols,
-		&m.declarations, &list)
-}
-
-// symbolPrefix returns an import path as it stands in the names of symbols. The linker creates a variable for a name
-// that it does not know, so this must agree with the compiler's objabi.PathToPrefix.
-func symbolPrefix(path string) string {
-	var b strings.Builder
-	for i, c := range []byte(path) {
-		inLastElement := i > strings.LastIndex(path, "/")
-		if c <= ' ' || c == '.' && inLastElement || c == '%' || c == '"' || c >= 0x7f {
-			fmt.Fprintf(&b, "%%%02x", c)
-		} else {
-			b.WriteByte(c)
-		}
-	}
-	return b.String()
-}
-
-// mirrors declares types with the layouts of libraries' types, which the main package cannot name.
-type mirrors struct {
-	*source
-	imports      imports
-	named        []types.Type
-	declarations strings.Builder
-}
-
-// of returns the mirror of t, as Go source.
-func (m *mirrors) of(t types.Type) string {
-	named, ok := types.Unalias(t).(*types.Named)
-	if !ok || named.Obj().Pkg() == nil {
-		return m.structureOf(t.Underlying())
-	}
-
-	// Package state knows some types of the standard library, and the state may share their values.
-	path, name := named.Obj().Pkg().Path(), named.Obj().Name()
-	switch {
-	case m.isStandard(path) && named.Obj().Exported() && named.TypeArgs() == nil && m.canImport(path):
-		return m.imports.of(path) + "." + name
-	case isNamed(t, "sync/atomic", "Pointer"):
-		return "*" + m.of(named.TypeArgs().At(0))
-	}
-
-	i := slices.IndexFunc(m.named, func(other types.Type) bool { return types.Identical(t, other) })
-	if i < 0 {
-		i = len(m.named)
-		m.named = append(m.named, t)
-		structure := m.structureOf(t.Underlying())
-		fmt.Fprintf(&m.declarations, "type mirror%d %s\n", i, structure)
-	}
-	return fmt.Sprint("mirror", i)
-}
-
-func (m *mirrors) structureOf(t types.Type) string {
-	switch t := t.(type) {
-	case *types.Basic:
-		if t.Kind() == types.UnsafePointer {
-			return m.imports.of("unsafe") + ".Pointer"
-		}
-		return t.Name()
-	case *types.Pointer:
-		return "*" + m.of(t.Elem())
-	case *types.Slice:
-		return "[]" + m.of(t.Elem())
-	case *types.Array:
-		return fmt.Sprintf("[%d]%s", t.Len(), m.of(t.Elem()))
-	case *types.Chan:
-		return "chan (" + m.of(t.Elem()) + ")"
-	case *types.Map:
-		if isNamed(t.Key(), "reflect", "Type") { // a cache of what reflection reports, which fills again
-			return "struct{ _ *byte }"
-		}
-		return "map[" + m.of(t.Key()) + "]" + m.of(t.Elem())
-	case *types.Interface:
-		if t.NumMethods() == 0 {
-			return "any"
-		}
-		return "interface{ m() }"
-	case *types.Struct:
-		var fields strings.Builder
-		for i := range t.NumFields() {
-			fmt.Fprintf(&fields, " f%d %s;", i, m.of(t.Field(i).Type()))
-		}
-		return "struct{" + fields.String() + " }"
-	}
-	return "func()"
 }

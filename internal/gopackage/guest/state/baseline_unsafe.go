@@ -106,8 +106,8 @@ func (g *graph) findPlain() {
 	}
 }
 
-// isStates reports whether New has created an object as a part of the state that can be saved.
-func (g *graph) isStates(n *node) bool { return n.permanent || n.plain && !n.existedBeforeNew() }
+// isSavedState reports whether New has created an object as a part of the state that can be saved.
+func (g *graph) isSavedState(n *node) bool { return n.permanent || n.plain && !n.existedBeforeNew() }
 
 // watch hashes the objects that presets and variables reach, unless it has done so before.
 func (g *graph) watch() {

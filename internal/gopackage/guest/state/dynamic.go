@@ -101,7 +101,7 @@ func (p *plan) isPortable(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
 		named = t.Elem()
 	}
-	return p.typeNamed(p.nameOf(t)) == t && !(t.Implements(errorType) && p.isLibrarys(named))
+	return p.typeNamed(p.nameOf(t)) == t && !(t.Implements(errorType) && p.isLibraryType(named))
 }
 
 // tooDeep returns the shape of class asDynamic for the values beyond maxNesting, which are not saved.

@@ -175,7 +175,7 @@ type looseSum struct{ typed, untyped uint64 }
 // looseSumOf leaves out the objects that the state reaches, since an upgrade overwrites them.
 func (g *graph) looseSumOf(start *node) (sum looseSum) {
 	stop := func(n *node) bool {
-		return g.isStates(n) || g.isUntypedMap(n) || n.variable != nil && n.variable.Ignored
+		return g.isSavedState(n) || g.isUntypedMap(n) || n.variable != nil && n.variable.Ignored
 	}
 	for n := range g.reach(start, stop) {
 		if n.kind == untypedNode {
@@ -189,7 +189,7 @@ func (g *graph) looseSumOf(start *node) (sum looseSum) {
 
 // orderedSumOf returns the ordered hash of all that start reaches. All of that must exist, and be unchanged.
 func (g *graph) orderedSumOf(start *node) (sum uint64) {
-	stop := func(n *node) bool { return n.kind == untypedNode || g.isStates(n) }
+	stop := func(n *node) bool { return n.kind == untypedNode || g.isSavedState(n) }
 	own := func(n *node) uint64 {
 		switch {
 		case stop(n):

@@ -77,7 +77,7 @@ func isInertStruct(t reflect.Type) bool {
 }
 
 func (g *graph) addFieldLayouts(l *layout) {
-	isUsers := !g.config.isLibrarys(l.typ)
+	isUsers := !g.config.isLibraryType(l.typ)
 	l.untrimmed = len(fieldsOf(l.typ)) < l.typ.NumField()
 	flatBytes := uintptr(0)
 	for _, f := range fieldsOf(l.typ) {

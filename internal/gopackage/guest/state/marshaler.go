@@ -112,7 +112,7 @@ const maxPathLength = 4
 // setReferences returns the paths to the pointers, maps, functions, channels and interfaces of v that are not nil.
 // outer has the structs that lead to v.
 func (c *Config) setReferences(v reflect.Value, outer []reflect.Type) (paths [][]string) {
-	if v.Kind() != reflect.Struct || c.isLibrarys(v.Type()) || len(outer) == maxPathLength {
+	if v.Kind() != reflect.Struct || c.isLibraryType(v.Type()) || len(outer) == maxPathLength {
 		return nil
 	}
 	outer = append(slices.Clip(outer), v.Type())

@@ -43,7 +43,7 @@ func (p *plan) shapeOf(t reflect.Type, label string) *shape {
 		return s
 	}
 	c, elem := classOf(t)
-	s := &shape{class: c, name: t.String(), size: t.Size(), typ: t, index: len(p.shapes), library: p.isLibrarys(t),
+	s := &shape{class: c, name: t.String(), size: t.Size(), typ: t, index: len(p.shapes), library: p.isLibraryType(t),
 		open: p.isOpenInterface(t)}
 	p.shapes = append(p.shapes, s)
 	p.byType[t] = s

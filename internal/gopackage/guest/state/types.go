@@ -138,8 +138,8 @@ func classOf(t reflect.Type) (c class, elem reflect.Type) {
 	return asStruct, nil
 }
 
-// isLibrarys reports whether the user cannot edit the named type t: a library declares it, or protoc generates it.
-func (c *Config) isLibrarys(t reflect.Type) bool {
+// isLibraryType reports whether the user cannot edit the named type t: a library declares it, or protoc generates it.
+func (c *Config) isLibraryType(t reflect.Type) bool {
 	return t.PkgPath() != "" && !slices.Contains(c.Packages, t.PkgPath()) || isMessage(t)
 }
 
@@ -159,7 +159,7 @@ func (c *Config) isOpenInterface(t reflect.Type) bool {
 func (c *Config) isReplaceable(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Pointer:
-		if isOpaque(t) || t.Elem().Kind() == reflect.Struct && !c.isLibrarys(t.Elem()) {
+		if isOpaque(t) || t.Elem().Kind() == reflect.Struct && !c.isLibraryType(t.Elem()) {
 			return false
 		}
 	case reflect.Slice, reflect.Map:

@@ -47,7 +47,7 @@ func (w *writer) isIntact(t reflect.Type, p unsafe.Pointer) bool {
 	if preset := start.preset; !preset.judged {
 		preset.judged = true
 		preset.intact = true
-		for n := range w.graph.reach(start, w.graph.isStates) {
+		for n := range w.graph.reach(start, w.graph.isSavedState) {
 			if w.graph.hasChanged(n) {
 				preset.intact = false
 				break
@@ -129,7 +129,7 @@ func (m *matcher) addMatch(found match, n *node) {
 
 	// The next version's variable can stand for the object only if both are as their initializers made them.
 	if found.beforeNew {
-		for part := range m.graph.reach(n, m.graph.isStates) {
+		for part := range m.graph.reach(n, m.graph.isSavedState) {
 			if m.graph.hasChanged(part) && !part.hidden {
 				found.path = 0
 				break
