@@ -41,7 +41,8 @@ func TestRefusedUpgrade(t *testing.T) {
 		{name: "fail on state", canister: Canister{Module: refusal}, failOn: Set[Problem]{ProblemState}, want: Violation},
 		{name: "from an older version", canister: Canister{Module: refusal, Old: &older}, want: Violation},
 		{name: "from the same version", canister: Canister{Module: refusal, Old: &refusal}, want: Violation},
-		{name: "with an argument", canister: Canister{Module: refusal, UpgradeArg: []byte("DIDL\x00\x00")}, want: Violation},
+		{name: "with an argument", canister: Canister{Module: refusal, UpgradeArg: []byte("DIDL\x00\x00")},
+			want: Violation},
 		{name: "broken hook", canister: Canister{Module: refusing(t, "a marshaler has failed: T.f")}, want: Violation},
 	} {
 		r := searched(t, Config{Steps: 300, FailOn: c.failOn}, c.canister)

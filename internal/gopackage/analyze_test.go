@@ -60,8 +60,9 @@ func TestWatchedVariables(t *testing.T) {
 			names = append(names, v.Name())
 		}
 	}
-	if got, want := strings.Join(names, " "), "copied passed returned ranged called sliced stored timed stamp changed current first"; got != want {
-		t.Errorf("the watched variables are %s, want %s", got, want)
+	const watched = "copied passed returned ranged called sliced stored timed stamp changed current first"
+	if got := strings.Join(names, " "); got != watched {
+		t.Errorf("the watched variables are %s, want %s", got, watched)
 	}
 	if want := []string{"lazy.ignored"}; !slices.Equal(p.dropped, want) {
 		t.Errorf("an upgrade may discard %v, want %v", p.dropped, want)
@@ -96,9 +97,10 @@ func TestNotAProgram(t *testing.T) {
 		{"no New", `a.go:1: package a needs func New`, map[string]string{"go.mod": mod, "a.go": "package a"}},
 		{"value", `a.go:3: New must return \*T`,
 			map[string]string{"go.mod": mod, "a.go": "package a\ntype T int\nfunc New() T { return 0 }"}},
-		{"no update left", `(?s)a.go:4: Watch is left out.*a.go:3: \*T has no update left`, map[string]string{"go.mod": mod,
-			"a.go": "package a\ntype T int\nfunc New() *T { return nil }\nfunc (*T) Watch(func()) {}\n" +
-				"func (*T) Invariant() bool { return true }"}},
+		{"no update left", `(?s)a.go:4: Watch is left out.*a.go:3: \*T has no update left`,
+			map[string]string{"go.mod": mod,
+				"a.go": "package a\ntype T int\nfunc New() *T { return nil }\nfunc (*T) Watch(func()) {}\n" +
+					"func (*T) Invariant() bool { return true }"}},
 		{"raft.FSM", `a.go:5: Apply makes this package a raft.FSM.*fsmtest`, map[string]string{
 			"go.mod":       mod + "require github.com/hashicorp/raft v1.0.0\nreplace github.com/hashicorp/raft => ./raft",
 			"raft/go.mod":  "module github.com/hashicorp/raft",

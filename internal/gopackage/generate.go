@@ -145,7 +145,8 @@ func init() {
 func addTypes(types ...any) { guest.StateConfig.Types = append(guest.StateConfig.Types, types...) }
 
 func watch(name, pointer, definition, ignored any) {
-	guest.Watch(state.Variable{Name: name.(string), Pointer: pointer, Definition: definition.(string), Ignored: ignored.(bool)})
+	guest.Watch(state.Variable{Name: name.(string), Pointer: pointer,
+		Definition: definition.(string), Ignored: ignored.(bool)})
 }
 
 func typed%s { return state.(S) }

@@ -20,8 +20,8 @@ var (
 	// formatsText matches the functions whose text the program may keep.
 	formatsText = regexp.MustCompile(`^fmt\.(Sprintf|Appendf)$`)
 	// changesStandardLibrary matches the functions that store data in variables of the standard library.
-	changesStandardLibrary = regexp.MustCompile(`^(expvar\.(New|Publish|Get)|flag\.(Set$|Var|Func|Text|Bool|U?[Ii]nt|Float|String|Duration)|` +
-		`mime\.AddExtensionType)`)
+	changesStandardLibrary = regexp.MustCompile(`^(expvar\.(New|Publish|Get)|mime\.AddExtensionType|` +
+		`flag\.(Set$|Var|Func|Text|Bool|U?[Ii]nt|Float|String|Duration))`)
 )
 
 func (p *program) addHazard(l state.Loss) {
@@ -83,7 +83,8 @@ func (s *source) revealsAddress(call *ast.CallExpr) bool {
 			strings.Contains(strings.ReplaceAll(constant.StringVal(v), "%%", ""), "%p")
 	}
 	callee := s.calleeOf(call)
-	return takesAddress.MatchString(callee) || formatsText.MatchString(callee) && slices.ContainsFunc(call.Args, hasPointerVerb)
+	formatsAddress := formatsText.MatchString(callee) && slices.ContainsFunc(call.Args, hasPointerVerb)
+	return formatsAddress || takesAddress.MatchString(callee)
 }
 
 // functionName returns the name of a function as //lockstep:drop takes it.

@@ -57,14 +57,16 @@ func (s *source) describe(p *program) string {
 }
 
 // fsmAdvice is for a package that is a state machine of hashicorp/raft.
-const fsmAdvice = `To test a raft.FSM as it is, use the package fsmtest. To run it on Lockstep's replicas, see "Moving a ` +
-	`raft.FSM" in docs/go-programs.md`
+const fsmAdvice = `To test a raft.FSM as it is, use the package fsmtest. ` +
+	`To run it on Lockstep's replicas, see "Moving a raft.FSM" in docs/go-programs.md`
 
 // leaveOut reports a method that no message can call.
 func (s *source) leaveOut(m method, obstacle string) {
 	params := paramsOf(m.fn)
-	if m.fn.Name() == "Apply" && len(params) == 1 && isNamed(withoutPointer(params[0].Type()), "github.com/hashicorp/raft", "Log") {
-		s.refuse(m.fn.Pos(), "Apply makes this package a raft.FSM, but a program's commands are its methods. %s", fsmAdvice)
+	takesLog := len(params) == 1 && isNamed(withoutPointer(params[0].Type()), "github.com/hashicorp/raft", "Log")
+	if m.fn.Name() == "Apply" && takesLog {
+		s.refuse(m.fn.Pos(), "Apply makes this package a raft.FSM, but a program's commands are its methods. %s",
+			fsmAdvice)
 		return
 	}
 

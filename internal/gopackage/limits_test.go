@@ -19,7 +19,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-var fill = flag.String("fill", "", "the kinds of state with which TestFullMemory fills a module, such as blocks,texts,records")
+var fill = flag.String("fill", "",
+	"the kinds of state with which TestFullMemory fills a module, such as blocks,texts,records")
 
 // large runs the package testdata/large.
 type large struct{ *upgraded }

@@ -25,7 +25,8 @@ var unavailable = []struct {
 	{regexp.MustCompile(`^os\.(Getenv|LookupEnv|Environ|Hostname)$`),
 		"a replica has no environment: give New a parameter"},
 	{regexp.MustCompile(`^time\.(Tick|NewTicker|AfterFunc)$`),
-		"nothing runs between messages, and a pending AfterFunc fails an upgrade: store a deadline, and compare it with time.Now"},
+		"nothing runs between messages, and a pending AfterFunc fails an upgrade: " +
+			"store a deadline, and compare it with time.Now"},
 	{regexp.MustCompile(`^time\.(Sleep|After|NewTimer)$`),
 		"a replica does not wait, but sets the program's clock ahead: store a deadline, and compare it with time.Now"},
 }

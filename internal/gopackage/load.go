@@ -66,7 +66,8 @@ type source struct {
 var target = []string{"GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0"}
 
 // diskStore matches the paths of common databases that do not compile for the target.
-var diskStore = regexp.MustCompile(`(?m)^(# |package |\s+imports )\S*(bolt|badger|ristretto|pebble|leveldb|sqlite|lmdb|mdb-go)`)
+var diskStore = regexp.MustCompile(`(?m)^(# |package |\s+imports )\S*` +
+	`(bolt|badger|ristretto|pebble|leveldb|sqlite|lmdb|mdb-go)`)
 
 // goCommand runs the go command for the target in dir, and returns its output.
 func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, error) {

@@ -16,8 +16,10 @@ func (s *source) libraryFile(p *program, guestPath string) []byte {
 	// Each symbol is declared with the smallest size, so that the linker keeps the library's definition.
 	var symbols, list strings.Builder
 	for i, v := range p.watched.libraries {
-		fmt.Fprintf(&symbols, "//go:linkname library%d %s.%s\nvar library%[1]d byte\n\n", i, symbolPrefix(v.Pkg().Path()), v.Name())
-		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: (*%s)(%s.Pointer(&library%d)), Definition: %q, Library: true})\n",
+		fmt.Fprintf(&symbols, "//go:linkname library%d %s.%s\nvar library%[1]d byte\n\n",
+			i, symbolPrefix(v.Pkg().Path()), v.Name())
+		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: (*%s)(%s.Pointer(&library%d)), "+
+			"Definition: %q, Library: true})\n",
 			guest, variable, s.variableName(v), m.of(v.Type()), m.imports.of("unsafe"), i, p.watched.initializer)
 	}
 	for _, v := range p.watched.imported {

@@ -82,7 +82,8 @@ var marshaler = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text|JSON)|Appe
 func (s *source) findMethods(p *program) {
 	for selection := range types.NewMethodSet(p.state).Methods() {
 		fn := selection.Obj().(*types.Func)
-		fromLibrary := len(selection.Index()) > 1 && (!s.owns(fn.Pkg()) || isMessage(withoutPointer(fn.Signature().Recv().Type())))
+		receiver := withoutPointer(fn.Signature().Recv().Type())
+		fromLibrary := len(selection.Index()) > 1 && (!s.owns(fn.Pkg()) || isMessage(receiver))
 		if fromLibrary || p.ignored[fn.Origin()] || marshaler.MatchString(fn.Name()) {
 			continue
 		}

@@ -19,7 +19,8 @@ func isProtobuf(file *ast.File) bool {
 // isMessage reports whether t is a protobuf message.
 func isMessage(t types.Type) bool {
 	s, ok := t.Underlying().(*types.Struct)
-	return ok && s.NumFields() > 0 && isNamed(s.Field(0).Type(), "google.golang.org/protobuf/internal/impl", "MessageState")
+	return ok && s.NumFields() > 0 &&
+		isNamed(s.Field(0).Type(), "google.golang.org/protobuf/internal/impl", "MessageState")
 }
 
 // hasOpaqueFields reports whether a message hides its data behind accessors, as those of the opaque API do.
@@ -77,7 +78,8 @@ func (s *source) oneofCases(t types.Type) (cases []*types.Named) {
 // canImport reports whether the main package may import a package.
 func (s *source) canImport(path string) bool {
 	at := strings.LastIndex("/"+path+"/", "/internal/")
-	return !strings.HasPrefix(path, "vendor/") && (at < 0 || at > 0 && strings.HasPrefix(s.root.ImportPath+"/", path[:at]))
+	isVisible := at < 0 || at > 0 && strings.HasPrefix(s.root.ImportPath+"/", path[:at])
+	return isVisible && !strings.HasPrefix(path, "vendor/")
 }
 
 // oneofFile returns the file of the main package that lists s.oneofs.
@@ -88,7 +90,8 @@ func (s *source) oneofFile(guestPath string) []byte {
 		fmt.Fprintf(&list, "(*%s.%s)(nil), ", names.of(c.Obj().Pkg().Path()), c.Obj().Name())
 	}
 	guest := names.of(guestPath)
-	return fmt.Appendf(nil, "%spackage main\n\n%s\nfunc init() { %s.AddOneofCases(%s) }\n", languageVersion, names, guest, &list)
+	return fmt.Appendf(nil, "%spackage main\n\n%s\nfunc init() { %s.AddOneofCases(%s) }\n",
+		languageVersion, names, guest, &list)
 }
 
 // imports has the paths that a generated file imports.

@@ -19,7 +19,8 @@ func (u *upgraded) callJSON(method, args string) string {
 	m := u.module.Interface.Methods[method]
 	arg, err := candidjson.Encode(args, m.Args)
 	u.check(err)
-	reply, err := candidjson.Decode(u.apply(fsm.Message{Kind: fsm.KindUpdate, Method: method, Arg: arg}, "^replied").Reply, m.Results)
+	result := u.apply(fsm.Message{Kind: fsm.KindUpdate, Method: method, Arg: arg}, "^replied")
+	reply, err := candidjson.Decode(result.Reply, m.Results)
 	u.check(err)
 	return reply
 }
@@ -39,7 +40,8 @@ func TestProtobufMessages(t *testing.T) {
 		}
 		files[name] = string(text)
 	}
-	files["go.mod"] = "module messages\ngo 1.24\nrequire " + regexp.MustCompile(`google.golang.org/protobuf v\S+`).FindString(files["go.mod"])
+	files["go.mod"] = "module messages\ngo 1.24\nrequire " +
+		regexp.MustCompile(`google.golang.org/protobuf v\S+`).FindString(files["go.mod"])
 
 	u := startProgram(t, writeFiles(t, files), canister.OptNone)
 	if !slices.Equal(u.module.LeftOut, []string{"Subscribe"}) || len(u.warnings) != 1 {

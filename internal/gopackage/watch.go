@@ -177,7 +177,8 @@ func (r *readChecker) isRepeatable(d *digester, f ast.Expr) bool {
 			case *types.Var:
 				isLocal := !o.IsField() && o.Parent() != o.Pkg().Scope()
 				isCaptured := isLocal && (o.Pos() < n.Pos() || o.Pos() >= n.End())
-				mayHoldState := !o.IsField() && !isLocal && !isImmutable(o.Type()) && slices.ContainsFunc(r.uses[o], isSetByNew)
+				mayHoldState := !o.IsField() && !isLocal && !isImmutable(o.Type()) &&
+					slices.ContainsFunc(r.uses[o], isSetByNew)
 				repeatable = repeatable && !isCaptured && !mayHoldState && o.Pkg().Path() != "crypto/rand"
 			}
 			return repeatable
@@ -196,7 +197,8 @@ func (s *source) addVariableLists(files overlay, watched watchList) {
 		var list strings.Builder
 		for _, v := range watched.variables {
 			if v.Pkg() == p.types {
-				fmt.Fprintf(&list, "\tlockstepWatch(%q, &%s, %q, %t)\n", s.variableName(v.Var), v.Name(), v.definition, v.ignored)
+				fmt.Fprintf(&list, "\tlockstepWatch(%q, &%s, %q, %t)\n",
+					s.variableName(v.Var), v.Name(), v.definition, v.ignored)
 			}
 		}
 		if list.Len() > 0 {

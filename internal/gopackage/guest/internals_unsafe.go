@@ -93,7 +93,8 @@ func init() {
 		return f.Offset
 	}
 	r := &goRuntime{spanStart: offset(span, "startAddr"), spanElementSize: offset(span, "elemsize"),
-		waitSince: offset(g, "waitsince"), creator: offset(g, "gopc"), assistCredit: offset(g, "gcAssistBytes"), processor: p}
+		waitSince: offset(g, "waitsince"), creator: offset(g, "gopc"),
+		assistCredit: offset(g, "gcAssistBytes"), processor: p}
 	forEachG(func(g unsafe.Pointer) {
 		if statusOf(g) == running {
 			r.main = g

@@ -228,7 +228,9 @@ func isBlob(t *candid.Type) bool {
 // isTimestamp reports whether t has the fields of protobuf's Timestamp. Its Duration has the same.
 func isTimestamp(t *candid.Type) bool {
 	has := func(name string, kind candid.Kind) bool {
-		return slices.ContainsFunc(t.Fields, func(f candid.Field) bool { return f.Name == name && f.Type.Resolved().Kind == kind })
+		return slices.ContainsFunc(t.Fields, func(f candid.Field) bool {
+			return f.Name == name && f.Type.Resolved().Kind == kind
+		})
 	}
 	return t.Kind == candid.Record && len(t.Fields) == 2 && has("seconds", candid.Int64) && has("nanos", candid.Int32)
 }

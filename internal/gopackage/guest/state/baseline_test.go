@@ -137,11 +137,13 @@ func TestPackageVariables(t *testing.T) {
 
 func TestUnusedSyncMapIsWatched(t *testing.T) {
 	var registry struct{ shards [2]sync.Map }
-	config := Config{Packages: own.Packages, Variables: []Variable{{Name: "p.registry", Pointer: &registry, Library: true}}}
+	config := Config{Packages: own.Packages,
+		Variables: []Variable{{Name: "p.registry", Pointer: &registry, Library: true}}}
 	expectError(t, upgrade(t, config, only(1), func() { registry.shards[1].Load("k") })(only(0)), "")
 
 	registry.shards = [2]sync.Map{}
-	expectError(t, upgrade(t, config, only(1), func() { registry.shards[1].Store("k", 1) })(only(0)), "p.registry has changed")
+	expectError(t, upgrade(t, config, only(1), func() { registry.shards[1].Store("k", 1) })(only(0)),
+		"p.registry has changed")
 }
 
 func TestUnusedPoolMayChange(t *testing.T) {

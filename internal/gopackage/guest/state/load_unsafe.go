@@ -62,7 +62,8 @@ func (l *loader) run(create func() *Baseline) (err error) {
 	l.start = create()
 	l.plan = newPlan(l.start, l.ties.byFields)
 	l.field = &rootField
-	l.converter = converter{config: l.start.config, conversions: map[shapePair]*conversion{}, targets: map[*shape]*conversion{}}
+	l.converter = converter{config: l.start.config, conversions: map[shapePair]*conversion{},
+		targets: map[*shape]*conversion{}}
 	l.config.refuse(append(losses, l.unstableVariables()...))
 	if !compatible(&l.saved[0], l.plan.shapes[0], map[shapePair]bool{}) {
 		fail("the state had the type %v, and now has the type %v", l.saved[0].elem, l.plan.shapes[0].elem)

@@ -157,7 +157,8 @@ func (g *graph) movedFields() (labels []string) {
 		if s.node.at == nil || reported[s.label] {
 			continue
 		}
-		if now := bitsOf(unsafe.Add(s.node.at, s.offset), uintptr(len(s.bits))); now != s.bits && initial[key{s.label, now}] {
+		now := bitsOf(unsafe.Add(s.node.at, s.offset), uintptr(len(s.bits)))
+		if now != s.bits && initial[key{s.label, now}] {
 			reported[s.label] = true
 			labels = append(labels, s.label)
 		}

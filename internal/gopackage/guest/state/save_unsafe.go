@@ -84,7 +84,8 @@ func (w *writer) write(start *Baseline, now Moment) {
 	losses := w.tie(start, blocks)
 	for _, label := range w.graph.movedFields() {
 		losses = append(losses, loss{kind: other, name: label,
-			detail: "the tagged field " + label + " has moved with its struct, and would get the value of another struct"})
+			detail: "the tagged field " + label + " has moved with its struct, " +
+				"and would get the value of another struct"})
 	}
 	for _, l := range now.Losses {
 		losses = append(losses, loss{kind: other, name: l.Name, detail: l.Text})

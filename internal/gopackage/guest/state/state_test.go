@@ -25,7 +25,7 @@ var own = Config{Packages: []string{reflect.TypeFor[Config]().PkgPath()},
 
 func save(t testing.TB, root any) []byte {
 	t.Helper()
-	start := NewBaseline(own, []byte("argument"), func() any { return reflect.New(reflect.TypeOf(root).Elem()).Interface() })
+	start := starting(own, reflect.New(reflect.TypeOf(root).Elem()).Interface)()
 	start.Settle()
 	start.root = root // as if the methods had built all of it
 	data, err := Save(start, Moment{})
@@ -245,7 +245,8 @@ func TestSkippedFieldsStayValid(t *testing.T) {
 			t.Error("a skipped field refers to an object that was replaced")
 		}
 		if defaultTotal.Int64() != 1 || len(defaultLimits) != 1 || p.total.Int64() != 2 || len(p.limits) != 0 {
-			t.Errorf("the defaults are %v and %v, and the state has %v and %v", defaultTotal, defaultLimits, p.total, p.limits)
+			t.Errorf("the defaults are %v and %v, and the state has %v and %v",
+				defaultTotal, defaultLimits, p.total, p.limits)
 		}
 		if p.one.id != 1 || p.two.id != 2 {
 			t.Errorf("two objects were loaded into one: %v, %v", p.one, p.two)

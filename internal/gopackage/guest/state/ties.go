@@ -106,7 +106,9 @@ func (t *ties) append(b []byte, shapes int) []byte {
 		return appendHash(appendText(appendNumber(b, n.index), n.partial), n.code)
 	})
 	for i := range shapes {
-		b = appendList(b, t.references[i], func(b []byte, path []string) []byte { return appendList(b, path, appendText) })
+		b = appendList(b, t.references[i], func(b []byte, path []string) []byte {
+			return appendList(b, path, appendText)
+		})
 	}
 	return appendList(b, t.byFields, appendText)
 }
