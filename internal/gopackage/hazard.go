@@ -18,9 +18,10 @@ var (
 	// takesAddress matches the functions that return an address as a number.
 	takesAddress = regexp.MustCompile(`^\(reflect\.Value\)\.(Pointer|UnsafeAddr)$`)
 	// formatsText matches the functions whose text the program may keep.
-	formatsText = regexp.MustCompile(`^fmt\.(Sprintf|Appendf)$`)
-	// changesStandardLibrary matches the functions that store data in variables of the standard library.
-	changesStandardLibrary = regexp.MustCompile(`^(expvar\.(New|Publish|Get)|mime\.AddExtensionType|` +
+	formatsText = regexp.MustCompile(`^fmt\.(Sprint|Append)`)
+	// changesUnwatched matches the functions that store data in variables that an upgrade does not watch.
+	changesUnwatched = regexp.MustCompile(`^((log|log/slog|runtime/debug)\.Set|` +
+		`github\.com/google/uuid\.Set(Node|Clock)|expvar\.(New|Publish|Get)|mime\.AddExtensionType|` +
 		`flag\.(Set$|Var|Func|Text|Bool|U?[Ii]nt|Float|String|Duration))`)
 )
 
@@ -45,7 +46,7 @@ func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
 		if call, ok := n.(*ast.CallExpr); ok {
 			if c.revealsAddress(call) {
 				add(call, "turns an address into data, and an upgrade moves all objects")
-			} else if callee := c.calleeOf(call); later && changesStandardLibrary.MatchString(callee) {
+			} else if callee := c.calleeOf(call); later && changesUnwatched.MatchString(callee) {
 				add(call, "calls "+callee+", whose data an upgrade resets")
 			}
 		}
@@ -77,13 +78,18 @@ func (s *source) revealsAddress(call *ast.CallExpr) bool {
 		return isBasic(call, types.Uintptr) && isBasic(call.Args[0], types.UnsafePointer)
 	}
 
-	hasPointerVerb := func(arg ast.Expr) bool {
+	printsAddress := func(arg ast.Expr) bool {
+		// Package fmt follows only pointers to compound values, unless a method formats the value.
+		if p, ok := s.info.TypeOf(arg).Underlying().(*types.Pointer); ok {
+			_, toBasic := p.Elem().Underlying().(*types.Basic)
+			return toBasic && types.NewMethodSet(p).Len() == 0
+		}
 		v := s.info.Types[arg].Value
 		return v != nil && v.Kind() == constant.String &&
 			strings.Contains(strings.ReplaceAll(constant.StringVal(v), "%%", ""), "%p")
 	}
 	callee := s.calleeOf(call)
-	formatsAddress := formatsText.MatchString(callee) && slices.ContainsFunc(call.Args, hasPointerVerb)
+	formatsAddress := formatsText.MatchString(callee) && slices.ContainsFunc(call.Args, printsAddress)
 	return formatsAddress || takesAddress.MatchString(callee)
 }
 

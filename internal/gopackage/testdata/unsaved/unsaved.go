@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"log"
 	"math/big"
 	"math/rand"
 	"regexp"
@@ -66,6 +67,12 @@ func (t *T) Set() {
 }
 
 func (t *T) Key() string { return fmt.Sprintf("%p", t.amount) } // want will fail, since unsaved.T.Key turns an address into data
+
+func (t *T) Number(n *int) string { return fmt.Sprint(n) } // want unsaved.T.Number turns an address into data
+
+func (t *T) Amount() string { return fmt.Sprint(t.amount, t.head.Load()) }
+
+func (t *T) SetPrefix() { log.SetPrefix("") } // want calls log.SetPrefix, whose data an upgrade resets
 
 func (t *T) SetZone() { time.Local = time.UTC } // want unsaved.T.SetZone changes time.Local
 
