@@ -2,6 +2,7 @@ package workload
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
@@ -126,5 +127,30 @@ func TestTextIsJSONOnlyForAGoPackage(t *testing.T) {
 		if got := string(w.Message(1, 0).Arg); got != test.want {
 			t.Errorf("%s: got %q, want %q", test.fields, got, test.want)
 		}
+	}
+}
+
+// A simulation's process gets its modules as JSON, and encodes the workload's arguments itself.
+func TestSentGoPackageTakesTheSameJSON(t *testing.T) {
+	modules := moduleWith(t, goMarker, "record { unit_price : nat8 }", "put")
+	text, err := json.Marshal(modules)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var sent []Module
+	if err := json.Unmarshal(text, &sent); err != nil {
+		t.Fatal(err)
+	}
+
+	var args []string
+	for _, modules := range [][]Module{modules, sent} {
+		w, err := mustParse(t, `{"canister":"m","method":"put","text":"[{\"UnitPrice\": 7}]"}`).For(modules)
+		if err != nil {
+			t.Fatal(err)
+		}
+		args = append(args, string(w.Message(1, 0).Arg))
+	}
+	if args[1] != args[0] {
+		t.Errorf("got %q, want %q", args[1], args[0])
 	}
 }

@@ -28,6 +28,7 @@ type Module struct {
 	Updates, Queries []string
 	composites       []string // its composite queries
 	goPackage        bool     // it was built from a Go package
+	goInterface      string   // the text of Interface, if that is a Go package's own
 	// Ticks is set if the module exports a timer or a heartbeat handler, which can create rounds without any client
 	// message.
 	Ticks bool `json:"-"`
@@ -101,6 +102,9 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	m.findProperties()
 	if d := canister.Interface(p); d != nil {
 		m.Describe(d)
+		if did, ok := p.Metadata("candid:service"); ok && m.goPackage {
+			m.goInterface = string(did)
+		}
 	}
 	return m, nil
 }
@@ -114,6 +118,7 @@ func (m *Module) IsGoPackage() bool { return m.goPackage }
 // Describe sets the module's interface and generates an installation argument from it.
 func (m *Module) Describe(d *candid.Description) {
 	m.Interface, m.Arg = d, madeUp(d.Init, rand.New(rand.NewPCG(0, 0)))
+	m.goInterface = ""
 	m.findProperties()
 }
 
