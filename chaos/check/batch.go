@@ -20,6 +20,8 @@ type Batch struct {
 	Calls  uint64
 	// Untested counts the undecided runs that have Verdict.Untested set.
 	Untested uint64
+
+	skipped []string // the different notes on steps that runs have left out, sorted
 }
 
 // Add adds a run's verdict.
@@ -38,6 +40,11 @@ func (b *Batch) Add(v Verdict) {
 	}
 	for _, f := range v.Faults {
 		b.Struck[faultKind(f.Text)] += f.Struck
+	}
+	for _, note := range skippedSteps(&v) {
+		if i, known := slices.BinarySearch(b.skipped, note); !known {
+			b.skipped = slices.Insert(b.skipped, i, note)
+		}
 	}
 	b.Rounds += v.Totals.Rounds
 	b.Calls += v.Totals.OK
@@ -126,7 +133,8 @@ func Reachable(layer string) []history.MarkName {
 		history.MarkOptionsChanged, history.MarkStaleRead, history.MarkOutOfFuel}
 }
 
-// Sentence summarises the batch. It also names the paths in Missing(wanted) and the faults in Idle.
+// Sentence summarises the batch. It also names the paths in Missing(wanted), the faults in Idle, and the steps that
+// any run has left out.
 func (b *Batch) Sentence(wanted []history.MarkName) string {
 	total := uint64(0)
 	for _, n := range b.Runs {
@@ -147,6 +155,9 @@ func (b *Batch) Sentence(wanted []history.MarkName) string {
 	}
 	if idle := b.Idle(); len(idle) > 0 {
 		text += fmt.Sprintf(" These faults never had an effect: %s.", strings.Join(idle, ", "))
+	}
+	for _, note := range b.skipped {
+		text += " " + note
 	}
 	return text
 }

@@ -128,10 +128,18 @@ func (s *Suite) agreed(v *Verdict) string {
 		text += "; " + plural(n, "later round was", "later rounds were") + " still under way"
 	}
 	text += "." + NoneReplied(v.Calls)
-	for _, f := range v.Findings {
-		if strings.HasPrefix(f.Reason, skippedPrefix) {
-			text += " " + f.Reason + "."
-		}
+	for _, note := range skippedSteps(v) {
+		text += " " + note
 	}
 	return text
+}
+
+// skippedSteps returns a sentence for each check that has left out steps.
+func skippedSteps(v *Verdict) (notes []string) {
+	for _, f := range v.Findings {
+		if strings.HasPrefix(f.Reason, skippedPrefix) {
+			notes = append(notes, f.Reason+".")
+		}
+	}
+	return notes
 }

@@ -140,3 +140,14 @@ func TestBatchWithUntestedRuns(t *testing.T) {
 		}
 	}
 }
+
+func TestBatchListsASkippedStepOnce(t *testing.T) {
+	const note = "Not run: the control"
+	var b Batch
+	for _, reason := range []string{"", note, note} {
+		b.Add(Verdict{Judgement: Agreed, Findings: []Finding{{State: Held, Reason: reason}}})
+	}
+	if got := b.Sentence(nil); strings.Count(got, note) != 1 || b.Judgement([]history.MarkName{}) != Agreed {
+		t.Errorf("got %q, want an agreed batch with %q once", got, note)
+	}
+}
