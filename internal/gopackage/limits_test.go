@@ -91,12 +91,12 @@ func (l large) fill(data string) {
 	r := send("add", 1)
 	for ; r.Status == fsm.StatusReplied; r = send("add", 1) {
 		if units++; units%512 == 0 {
-			l.Logf("%d MiB, with at most %d million units of fuel a call", units, most/1e6)
+			l.Logf("%d calls, with at most %d million units of fuel", units, most/1e6)
 		}
 	}
-	l.Logf("%d MiB, with at most %d million units of fuel a call; then %s: %s", units, most/1e6, r.Status, r.Text)
-	if units < 3072 {
-		l.Errorf("only %d MiB fit", units)
+	l.Logf("%d calls, with at most %d million units of fuel; then %s: %s", units, most/1e6, r.Status, r.Text)
+	if units < 3072 || !strings.Contains(r.Text, "the program has over 3328 MiB of data") {
+		l.Errorf("the program failed before its memory was full, at %d units", units)
 	}
 
 	for _, method := range slices.Concat(slices.Repeat([]string{"delete"}, 600), slices.Repeat([]string{"add"}, 200)) {

@@ -23,10 +23,10 @@ const (
 	softLimit = 3584 * mebibyte
 	// fullHeap is the size of the live data above which the heap is full.
 	fullHeap = 3328 * mebibyte
-	// crowdedHeap is the size of all data above which the heap is full, whatever the last cycle found.
-	crowdedHeap = 3648 * mebibyte
+	// crowdedMemory is the memory in use above which the heap is full, whatever the last cycle found.
+	crowdedMemory = 3840 * mebibyte
 	// minRunway is the garbage that a cycle may take at least. With none, one allocation would pay for the whole cycle.
-	minRunway = 256 * mebibyte
+	minRunway = 320 * mebibyte
 	// smallHeap is a size for which a whole cycle fits into any message.
 	smallHeap = 16 * mebibyte
 )
@@ -39,8 +39,8 @@ type pacer struct {
 	heapMarked                uint64
 	_                         [13]uint64
 	fractionalUtilizationGoal float64
-	heapInUse, _, heapFree    uint64
-	totalAlloc, _             uint64
+	_, _, heapFree            uint64
+	totalAlloc, totalFree     uint64
 	mappedReady               uint64
 }
 
@@ -73,8 +73,10 @@ func measureHeap() heapSizes {
 		return heapSizes{}
 	}
 	p := internals.pacer()
-	return heapSizes{allocated: p.totalAlloc, full: p.heapMarked > fullHeap || p.heapLive > crowdedHeap}
+	return heapSizes{allocated: p.totalAlloc, full: p.heapMarked > fullHeap || p.isCrowded()}
 }
+
+func (p *pacer) isCrowded() bool { return p.mappedReady-p.heapFree > crowdedMemory }
 
 // paceCollector ends an update that began with the given sizes.
 func paceCollector(before heapSizes) {
@@ -83,18 +85,19 @@ func paceCollector(before heapSizes) {
 	}
 	p := internals.pacer()
 
-	// The allowance shrinks with the room that is left, so that small updates cannot use it all up soon.
+	// The allowance shrinks with the room that is left, so that small updates cannot use it all up soon. The update
+	// whose cycle finds the heap full is not refused: that would undo the finding, which deletions must correct.
 	now := measureHeap()
-	allowance := max(64<<10, (softLimit-min(p.heapMarked, softLimit))/128)
-	if now.full && now.allocated-before.allocated > allowance {
+	allowance := max(64<<10, (softLimit-min(p.heapMarked, softLimit))/1024)
+	if (before.full || p.isCrowded()) && now.allocated-before.allocated > allowance {
 		trap(fmt.Sprintf("out of memory: the program has over %d MiB of data. Until it has deleted some, an update "+
 			"may allocate only %d KiB", fullHeap/mebibyte, allowance>>10))
 	}
 
-	// The collector's own tables count toward its limit.
+	// The runtime subtracts its own tables, the gaps between objects, and 3% from the limit.
 	goal := 2 * p.heapMarked
 	if memoryLimit > 0 {
-		overhead := p.mappedReady - p.heapFree - p.heapInUse
+		overhead := p.mappedReady - p.heapFree - (p.totalAlloc - p.totalFree)
 		if limit := int64(max(softLimit, p.heapMarked+overhead+minRunway)); limit != memoryLimit {
 			memoryLimit = limit
 			debug.SetMemoryLimit(limit)
@@ -104,13 +107,19 @@ func paceCollector(before heapSizes) {
 
 	// The runtime would start the cycle within a later message, after 70% to 100% of the way to the goal. A late start
 	// concentrates the work, and the worker cannot be held back in the message that starts it.
-	isDue := p.heapLive > p.heapMarked && 2*p.heapLive > p.heapMarked+goal
+	runway := goal - min(goal, p.heapMarked)
+	start := p.heapMarked + runway/2
+	if runway < p.heapMarked { // the limit has shortened it
+		start = p.heapMarked + runway/4
+	}
+	isDue := p.heapLive > start
 	if !internals.marking() && (isDue || now.full) {
 		internals.startCycle()
 	}
 
-	// The runtime lets a cycle overshoot its goal by a tenth or more, for which a large heap has no room.
-	if now.full || p.heapLive > max(goal, fullHeap) {
+	// The runtime lets a cycle overshoot its goal by a tenth or more, for which a large heap has no room. And the
+	// next cycle, which may find deleted data, has to wait for this one.
+	if now.full || p.heapLive > fullHeap {
 		helpCollector()
 	}
 }
