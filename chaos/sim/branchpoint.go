@@ -73,9 +73,11 @@ func (c *cluster) scheduleTurn(end func()) {
 }
 
 // isCalm reports whether faults and clients have been told to stop.
-func (c *cluster) isCalm() bool {
+func (c *cluster) isCalm() bool { return isClosed(c.calm) }
+
+func isClosed(signal <-chan struct{}) bool {
 	select {
-	case <-c.calm:
+	case <-signal:
 		return true
 	default:
 		return false

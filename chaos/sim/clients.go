@@ -237,7 +237,7 @@ func (cl *client) query(q fsm.Query, class history.Class) (node.Answer, error) {
 		if class == history.StaleQuery || cl.c.seams.StaleReads {
 			return inc.process.QueryStale(q)
 		}
-		return inc.auditedQuery(ctx, q)
+		return inc.query(ctx, q)
 	})
 	cl.recordReturn(op, to, a, err)
 	if err != nil {
@@ -298,7 +298,7 @@ func (c *cluster) submit(to int, m fsm.Message) (node.Answer, error) {
 
 func (c *cluster) query(to int, q fsm.Query) (node.Answer, error) {
 	return c.call(to, func(ctx context.Context, inc *incarnation) (node.Answer, error) {
-		return inc.auditedQuery(ctx, q)
+		return inc.query(ctx, q)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -17,13 +18,14 @@ import (
 // divergenceTimeout is how long the follower may take to stop. It is longer than a node waits for its parts to close.
 const divergenceTimeout = time.Minute
 
-// provokeDivergence attests a wrong root to a follower, and checks that it stops for good and keeps evidence. It pauses
-// the other replicas, and is the run's last step.
+// provokeDivergence attests a wrong root to a follower, and shows its reaction to the checks. It pauses the other
+// replicas, and is the run's last step.
 func (c *cluster) provokeDivergence() {
 	inc, machine := c.lastFollower()
 	if inc == nil {
 		return
 	}
+
 	now := time.Since(c.startTime)
 	c.mutedAt.Store(&now)
 	for _, m := range c.members {
@@ -31,25 +33,29 @@ func (c *cluster) provokeDivergence() {
 			m.gate.Close()
 		}
 	}
-	m, wrong := inc.m, machine.Latest()
-	wrong.Root[0] ^= 1
-	_, err := machine.ApplyRound(m.appliedIndex()+1, &fsm.Round{Attested: wrong})
-	if !errors.As(err, new(*fsm.DivergedError)) {
-		m.require(err != nil, "runs a round that attests another root for round %d than its own", wrong.Round)
-		return
+	inc.observe(inc.misattest(machine))
+}
+
+// misattest applies a round that attests a wrong root to the replica's state machine, and waits for the node to stop.
+func (inc *incarnation) misattest(machine *fsm.Machine) stepcheck.Misattested {
+	s := stepcheck.Misattested{Wrong: machine.Latest()}
+	s.Wrong.Root[0] ^= 1
+	_, s.ApplyErr = machine.ApplyRound(inc.m.appliedIndex()+1, &fsm.Round{Attested: s.Wrong})
+	if !errors.As(s.ApplyErr, new(*fsm.DivergedError)) {
+		return s
 	}
+
 	select {
 	case <-inc.process.Done():
 	case <-time.After(divergenceTimeout):
-		m.require(false, "does not stay down after it has diverged in round %d", wrong.Round)
-		return
+		return s
 	}
-	reason, evidence := inc.process.Err(), m.device.evidence
-	m.require(errors.As(reason, new(*fsm.DivergedError)), "has diverged, but stops with: %v", reason)
-	m.require(evidence != nil && evidence.Round == uint64(wrong.Round) && evidence.Attested == wrong.Root.String(),
-		"keeps no evidence that it has diverged in round %d", wrong.Round)
-	_, err = inc.process.QueryStale(fsm.Query{})
-	m.require(err != nil, "answers queries after it has diverged")
+
+	s.Stopped = true
+	s.StopErr = inc.process.Err()
+	s.Evidence = inc.m.device.evidence
+	_, s.QueryErr = inc.process.QueryStale(fsm.Query{})
+	return s
 }
 
 // lastFollower returns the running follower with the highest number and its state machine, or nil if there is none
@@ -57,7 +63,7 @@ func (c *cluster) provokeDivergence() {
 func (c *cluster) lastFollower() (*incarnation, *fsm.Machine) {
 	for _, m := range slices.Backward(c.members) {
 		inc := m.current()
-		if inc == nil || inc.raft() == nil || m.isLeader() || !inc.auditsRules() {
+		if inc == nil || inc.raft() == nil || m.isLeader() || !c.steps.ChecksRules(checkedReplica{inc}) {
 			continue
 		}
 		inc.mu.Lock()

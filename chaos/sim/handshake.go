@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/node/link"
 )
@@ -20,7 +21,7 @@ import (
 type handshaker struct {
 	*ground.Transport
 	handlers
-	confirmed confirmations
+	observe func(stepcheck.Step)
 }
 
 // handlers holds the handlers with which a replica answers handshakes and related requests. It implements

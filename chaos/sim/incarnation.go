@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/crashfs"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/knobs"
 	"github.com/lockstep-raft/lockstep/memstore"
@@ -124,7 +125,7 @@ func (inc *incarnation) Open(stop func(error)) (*node.Parts, error) {
 	inc.mu.Lock()
 	inc.startRecorded, inc.restored, inc.received, inc.onStop, inc.followedTerm = false, nil, map[string]bool{}, stop, 0
 	inc.mu.Unlock()
-	disk := newSyncedDisk(inc)
+	disk := c.steps.WatchDisk(checkedReplica{inc}, inc.disk)
 	p := &node.Parts{Marker: inc.m.marker(), Now: inc.m.now, Chance: c.generateIdentity, Logs: raftguard.CheckedLog(disk),
 		Stable: raftguard.StrictStable(disk), Close: func() error { return nil }}
 	if s.Bare { // raft's own stores check nothing
@@ -204,6 +205,7 @@ func (inc *incarnation) openCheckpoints() (node.Checkpoints, error) {
 
 func (inc *incarnation) openNetwork() node.Network {
 	t := newHandshaker(inc.m.c.net, inc.m.number, &inc.m.gate, inc)
+	t.observe = inc.observe
 	inc.mu.Lock()
 	inc.transport = t
 	inc.mu.Unlock()
@@ -218,6 +220,13 @@ func (inc *incarnation) openNetwork() node.Network {
 		return s.Network(inc.m.number, t)
 	}
 	return t
+}
+
+// network returns the endpoint of the replica's latest Open, or nil before the first.
+func (inc *incarnation) network() *handshaker {
+	inc.mu.Lock()
+	defer inc.mu.Unlock()
+	return inc.transport
 }
 
 // FindEvidence implements node.Ground. It finds nothing, since a diverged simulated replica is never restarted.
@@ -237,6 +246,7 @@ func (inc *incarnation) SetAside() (string, error) {
 	if err := inc.clearDevice(); err != nil {
 		return "", err
 	}
+	inc.observe(stepcheck.DataLost{})
 	return "the device", raftguard.RestoreTerm(stable, term)
 }
 
@@ -251,7 +261,6 @@ func (inc *incarnation) clearDevice() error {
 		return err
 	}
 	inc.disk.Clear()
-	inc.m.promises.loseData()
 	if inc.m.device.corruptedLog {
 		inc.m.faults.mark(history.MarkLogBad)
 	}
@@ -278,17 +287,17 @@ func (inc *incarnation) start() (err error) {
 		}
 		return err
 	}
-	var term uint64
-	var vote ballot
-	p := &inc.m.promises
-	p.update(func() { term, vote = p.term, p.vote })
+
+	inc.observe(stepcheck.Starting{})
 	n, err := node.StartOn(inc.m.config(), inc)
 	if err != nil {
 		return err
 	}
 	inc.process = n
 	inc.recordStart()
-	inc.auditStart(n.Raft(), term, vote)
+	if r := n.Raft(); r != nil {
+		inc.observe(stepcheck.Started{Term: r.CurrentTerm()})
+	}
 	return nil
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/knobs"
 	"github.com/lockstep-raft/lockstep/memstore"
@@ -30,9 +31,6 @@ type member struct {
 	gate   ground.Gate
 	faults diskFaults
 	rng    *lockedRand
-	synced *syncedData
-
-	promises promises
 
 	mu        sync.Mutex
 	device    *device
@@ -43,11 +41,12 @@ type member struct {
 	// reservations counts the active faults that were allowed to take away the replica's data or membership; see
 	// cluster.reserve.
 	reservations int
-	inc          *incarnation
-	armed        *armedCrash
-	skew         time.Duration
-	drift        *clockDrift
-	roles        map[uint64]history.Role // recorded roles, by term
+	// inc is the running incarnation, or nil. last is the newest one, running or not.
+	inc, last *incarnation
+	armed     *armedCrash
+	skew      time.Duration
+	drift     *clockDrift
+	roles     map[uint64]history.Role // recorded roles, by term
 	// applied is the newest log index that it has applied in this incarnation.
 	applied uint64
 
@@ -59,7 +58,6 @@ type member struct {
 func newMember(c *cluster, number int, o plan.Options) *member {
 	m := &member{c: c, number: number, options: o, wake: make(chan struct{}, 1), roles: map[uint64]history.Role{},
 		rng: newLockedRand(c.plan.Seed, 0x6d656d00+uint64(number)), device: newDevice(filepath.Join(c.dir, fmt.Sprint(number)))}
-	m.synced = newSyncedData()
 	m.faults = newDiskFaults(m.rng.fork(), func(name history.MarkName) {
 		c.record(history.Event{Kind: history.Mark, Node: uint8(number), Text: string(name)})
 	})
@@ -158,7 +156,7 @@ func (m *member) voters() []int {
 	if known.Error() != nil {
 		return nil
 	}
-	return votersOf(known.Configuration())
+	return stepcheck.Voters(known.Configuration())
 }
 
 // restartPause is the delay before a replica that stopped by itself is restarted.
@@ -190,7 +188,8 @@ func (m *member) runIncarnation() {
 	m.mu.Lock()
 	inc, err := newIncarnation(m)
 	if err == nil {
-		m.inc, m.applied = inc, 0
+		m.inc, m.last = inc, inc
+		m.applied = 0
 	}
 	m.mu.Unlock()
 	if err != nil {
@@ -326,6 +325,13 @@ func (m *member) setOptions(o plan.Options) {
 // wipe erases the device, or with the mode plan.Stores only its log and checkpoints. The replica must be down.
 func (m *member) wipe(mode plan.Mode) {
 	m.mu.Lock()
+	last := m.last
+	m.mu.Unlock()
+	if last != nil { // else it has no data yet
+		last.observe(stepcheck.DataLost{})
+	}
+
+	m.mu.Lock()
 	defer m.mu.Unlock()
 	text := "the disk is new"
 	if mode == plan.Stores {
@@ -334,14 +340,11 @@ func (m *member) wipe(mode plan.Mode) {
 	} else {
 		m.device.wipe()
 	}
-	m.promises.loseData()
 	m.diverged = false
 	m.c.record(history.Event{Kind: history.Damaged, Node: uint8(m.number), Text: text})
 }
 
 func (m *member) setApplied(index uint64) {
-	p := &m.promises
-	p.update(func() { p.applied = max(p.applied, index) })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.applied = max(m.applied, index)

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -230,7 +231,7 @@ func (c *cluster) removeBareVoter(r *raft.Raft, mode plan.Mode, n int) error {
 	if err := now.Error(); err != nil {
 		return err
 	}
-	voters := votersOf(now.Configuration())
+	voters := stepcheck.Voters(now.Configuration())
 	if _, self := r.LeaderWithID(); self == ground.ServerID(n) && len(voters) == 2 {
 		return errors.Join(errTransferFirst, r.LeadershipTransfer().Error())
 	}
@@ -243,17 +244,6 @@ func (c *cluster) removeBareVoter(r *raft.Raft, mode plan.Mode, n int) error {
 		return r.DemoteVoter(ground.ServerID(n), 0, time.Second).Error()
 	}
 	return r.RemoveServer(ground.ServerID(n), 0, time.Second).Error()
-}
-
-// votersOf returns the voters in ascending order.
-func votersOf(conf raft.Configuration) (voters []int) {
-	for _, s := range conf.Servers {
-		if s.Suffrage == raft.Voter {
-			voters = append(voters, ground.ReplicaOf(s.ID))
-		}
-	}
-	slices.Sort(voters)
-	return voters
 }
 
 // retryOnLeader retries a membership change on the current leader until it succeeds. Changes are serialized. It returns

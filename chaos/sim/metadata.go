@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/raftguard"
 )
@@ -24,7 +25,7 @@ func (d deviceMarker) Joining() (bool, error) {
 // Joined implements raftguard.Marker.
 func (d deviceMarker) Joined() error {
 	if d.inc != nil {
-		d.inc.requireCaughtUp("counts itself as joined")
+		d.inc.observe(stepcheck.Joined{})
 	}
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()

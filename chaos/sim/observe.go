@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -114,6 +115,7 @@ func (inc *incarnation) recordApplied(entry *raft.Log, data []byte, result *fsm.
 	}
 	c.heartbeat.beat()
 	inc.recordSoleLeader()
+	inc.observe(stepcheck.Applied{Index: entry.Index})
 	inc.m.setApplied(entry.Index)
 	c.mu.Lock()
 	c.newest = max(c.newest, result.Round)
@@ -176,7 +178,7 @@ func (c *cluster) recordConfiguration(inc *incarnation, index uint64, conf raft.
 		return
 	}
 	var words []string
-	for _, v := range votersOf(conf) {
+	for _, v := range stepcheck.Voters(conf) {
 		words = append(words, strconv.Itoa(v))
 	}
 	inc.record(history.Event{Kind: history.Configured, Index: index, Text: strings.Join(words, ",")})
@@ -189,29 +191,22 @@ func (inc *incarnation) Asked(command any) {
 		// A leader has voted for itself. A candidate may ask others before its own vote is on the disk.
 		if inc.m.recordRole(inc, history.Leader, req.Term) {
 			inc.leaderTerm.Store(req.Term)
-			inc.auditVote(ballot{req.Term, inc.m.number})
-			inc.requireCaughtUp("leads")
-			inc.requireOneVote(ballot{req.Term, inc.m.number})
+			inc.observe(stepcheck.Leading{Term: req.Term})
 			inc.record(history.Event{Kind: history.Voted, Peer: uint8(inc.m.number), Term: req.Term})
 		}
 	case *raft.RequestVoteRequest:
 		inc.m.recordRole(inc, history.Candidate, req.Term)
-		inc.auditTerm(req.Term, "stands in the election")
-		inc.requireJoined("campaigns", req.LastLogIndex)
-		inc.notifyMoment(plan.AtVote)
-	case *raft.RequestPreVoteRequest:
-		if req.Term > 0 { // else it asks for the peer's term
-			inc.requireJoined("asks for pre-votes", req.LastLogIndex)
-		}
+		defer inc.notifyMoment(plan.AtVote) // after the checks, since a fault may then crash the replica
 	case *raft.TimeoutNowRequest:
 		inc.m.c.alertReaders()
 	}
+	inc.observe(stepcheck.Requesting{Request: command})
 }
 
 // Answered implements ground.Tap.
 func (inc *incarnation) Answered(command, answer any) {
-	inc.auditAnswer(command, answer)
-	inc.auditVoter(command, answer)
+	inc.observe(stepcheck.Responding{Request: command, Response: answer})
+
 	switch req := command.(type) {
 	case *raft.AppendEntriesRequest:
 		inc.recordDeposed(req)
@@ -219,7 +214,7 @@ func (inc *incarnation) Answered(command, answer any) {
 			inc.recordFollowed(req)
 		}
 	case *raft.RequestVoteRequest:
-		if resp, ok := answer.(*raft.RequestVoteResponse); ok && resp.Granted && req.LastLogIndex != probeIndex {
+		if resp, ok := answer.(*raft.RequestVoteResponse); ok && resp.Granted && !stepcheck.IsProbe(req) {
 			inc.record(history.Event{Kind: history.Voted, Peer: uint8(ground.ReplicaOf(req.Addr)), Term: req.Term})
 		}
 	case *raft.RequestPreVoteRequest:

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty/propertymonitor"
@@ -100,8 +101,7 @@ type cluster struct {
 	heavy         *heavyMethods
 	moments       moments
 	heartbeat     heartbeat
-	syncs         syncAudit
-	rules         ruleAudit
+	steps         *stepcheck.Suite
 	samples       samples
 	// operatorModule is the module of the operator's canister, if the run has one (operator.go).
 	operatorModule []byte
@@ -222,11 +222,10 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 	c.net = newNetwork(p.Seed, 2*time.Second, &ground.Watchdog{})
 	c.net.Told = incidentListener{&tracer{start: c.startTime, to: o.Messages}, c}
 	c.canisterTrace.start, c.canisterTrace.to = c.startTime, o.Canisters
-	var voters []int
+	c.steps = c.newStepChecks()
 	for i := range p.Replicas {
-		c.members, voters = append(c.members, newMember(c, i+1, p.Replicas[i])), append(voters, i+1)
+		c.members = append(c.members, newMember(c, i+1, p.Replicas[i]))
 	}
-	c.syncs.configurations = []voterSet{{1, voters}}
 	return c, c.importState()
 }
 
@@ -354,11 +353,11 @@ func (c *cluster) run() {
 	default:
 		c.auditMemory()
 	}
-	c.recordSyncAudit()
+	c.steps.FinishSyncs()
 	if !c.isCalm() {
 		c.provokeDivergence()
 	}
-	c.recordRuleAudit()
+	c.steps.FinishRules()
 	c.record(history.Event{Kind: history.Ended})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -38,7 +39,7 @@ func (w *watchedLog) StoreLogs(entries []*raft.Log) error {
 	if len(entries) > 0 {
 		w.inc.beginWrite(entries[0].Index)
 	}
-	w.inc.m.c.syncs.addConfigurations(entries)
+	w.inc.observe(stepcheck.Storing{Entries: entries})
 	err := w.under.StoreLogs(entries)
 	w.inc.endWrite(err)
 	if err != nil {
@@ -174,7 +175,7 @@ func (w *watchedSink) Close() error {
 	}
 	w.done = true
 	inc := w.inc
-	inc.auditPublished(w.index)
+	inc.observe(stepcheck.Published{Index: w.index})
 	e := history.Event{Kind: history.Published, Index: w.index, Term: w.term}
 	if w.state != nil {
 		inc.m.c.setCheckpointState(inc.m.number, w.index, *w.state)
@@ -205,7 +206,7 @@ func (w *watchedMachine) Apply(entry *raft.Log) any {
 		return ground.ErrDead
 	}
 	inc.recordStart()
-	inc.auditApply(entry.Index, entry.Term)
+	inc.observe(stepcheck.Applying{Index: entry.Index, Term: entry.Term})
 	data := entry.Data
 	response := w.Machine.Apply(entry)
 	if result, ok := response.(*fsm.RoundResult); ok {
@@ -220,7 +221,7 @@ func (w *watchedMachine) Apply(entry *raft.Log) any {
 // StoreConfiguration implements raft.ConfigurationStore.
 func (w *watchedMachine) StoreConfiguration(index uint64, c raft.Configuration) {
 	w.inc.recordStart()
-	w.inc.auditConfiguration(index)
+	w.inc.observeConfiguration(index)
 	w.inc.m.c.recordConfiguration(w.inc, index, c)
 	w.Machine.StoreConfiguration(index, c)
 }

@@ -1,4 +1,4 @@
-package sim
+package stepcheck
 
 import (
 	"bytes"
@@ -81,11 +81,20 @@ type syncedDisk struct {
 	values *raft.InmemStore
 }
 
-func newSyncedDisk(inc *incarnation) *syncedDisk {
-	synced := inc.m.synced
-	inc.disk.Look(func(m *ground.Image) { synced.addEntries(m.Log) })
-	synced.addCheckpoint(inc.files.NewestSynced())
-	return &syncedDisk{Disk: inc.disk, synced: synced, compacting: inc.auditCompaction, values: raft.NewInmemStore()}
+// Disk is a replica's log store and stable store.
+type Disk interface {
+	raft.LogStore
+	raft.StableStore
+}
+
+// WatchDisk returns a wrapper of the replica's disk, through which the replica must write until it opens its stores
+// again. The wrapper notes the synced data, and reports Compacting.
+func (s *Suite) WatchDisk(r Replica, disk *ground.Disk) Disk {
+	synced := s.synced[r.Number()-1]
+	disk.Look(func(m *ground.Image) { synced.addEntries(m.Log) })
+	synced.addCheckpoint(r.SyncedCheckpoint())
+	return &syncedDisk{Disk: disk, synced: synced, values: raft.NewInmemStore(),
+		compacting: func(high uint64) { s.Observe(r, Compacting{Index: high}) }}
 }
 
 // DeleteRange implements raft.LogStore.
