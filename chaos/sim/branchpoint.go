@@ -141,7 +141,7 @@ const statesFolder = "states"
 // saveStates saves the state of each replica as a checkpoint. For a replica that is down, it copies the newest
 // checkpoint on its disk, if any.
 func (c *cluster) saveStates() ([]State, error) {
-	kept, err := c.listCheckpoints()
+	kept, err := c.members.listCheckpoints()
 	if err != nil {
 		return nil, err
 	}

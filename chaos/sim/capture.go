@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -29,13 +30,33 @@ type capturedState struct {
 	index uint64
 }
 
+// startCapture starts to capture the evidence for the run's first violation, and ignores later ones. It needs a new
+// goroutine: the caller is recording an event, and may hold a replica's locks.
+func (ex *explainer) startCapture(v *check.Violation) {
+	ex.captureOnce.Do(func() { ex.capturing.Go(func() { ex.captureStates(v) }) })
+}
+
+// awaitCapture waits for the goroutine of startCapture, if there is one.
+func (ex *explainer) awaitCapture() { ex.capturing.Wait() }
+
+// captureFailedAudits adds the last states of replicas that a failed audit stopped before captureStates could capture
+// them.
+func (ex *explainer) captureFailedAudits() {
+	for _, state := range ex.memory.states() {
+		held := slices.ContainsFunc(ex.captured, func(cs *capturedState) bool {
+			return cs.node == state.node && cs.view != nil
+		})
+		if !held {
+			ex.captured = append(ex.captured, state)
+		}
+	}
+}
+
 // captureStates captures the evidence for a violation: each running replica's state after the violation's round, or
 // else its newest state, and any checkpoint that the violation concerns.
-func (c *cluster) captureStates(v *check.Violation) {
-	for _, m := range c.members {
-		m.mu.Lock()
-		inc := m.inc
-		m.mu.Unlock()
+func (ex *explainer) captureStates(v *check.Violation) {
+	for _, m := range ex.members {
+		inc := m.current()
 		if inc == nil {
 			continue
 		}
@@ -43,11 +64,11 @@ func (c *cluster) captureStates(v *check.Violation) {
 			if e := evidenceOf(v, m.number); e != nil && e.Kind != history.Published {
 				cs.index = max(cs.index, e.Index) // the state may claim an index past its last entry
 			}
-			c.captured = append(c.captured, cs)
+			ex.captured = append(ex.captured, cs)
 		}
 		if e := evidenceOf(v, m.number); e != nil && e.Kind == history.Published {
-			if cs, err := inc.captureCheckpoint(e); err == nil && cs != nil { // skip a deleted checkpoint
-				c.captured = append(c.captured, cs)
+			if cs, err := inc.captureCheckpoint(e, ex.dir); err == nil && cs != nil { // skip a deleted checkpoint
+				ex.captured = append(ex.captured, cs)
 			}
 		}
 	}
@@ -70,9 +91,7 @@ func evidenceOf(v *check.Violation, node int) *history.Event {
 // captureState captures the state after a round, or the newest state if that round is not retained. Round 0 also
 // selects the newest state. It returns nil if the machine is closed or has applied no round.
 func (inc *incarnation) captureState(round uint64) *capturedState {
-	inc.mu.Lock()
-	machine := inc.machine
-	inc.mu.Unlock()
+	machine := inc.stateMachine()
 	if machine == nil {
 		return nil
 	}
@@ -92,8 +111,9 @@ func (inc *incarnation) captureState(round uint64) *capturedState {
 		index: head.Index}
 }
 
-// captureCheckpoint copies the checkpoint that the Published event e names. It returns nil if that has been deleted.
-func (inc *incarnation) captureCheckpoint(e *history.Event) (*capturedState, error) {
+// captureCheckpoint copies the checkpoint that the Published event e names to a directory under home. It returns nil if
+// the checkpoint has been deleted.
+func (inc *incarnation) captureCheckpoint(e *history.Event, home string) (*capturedState, error) {
 	paths, err := replay.ListCheckpoints(inc.files.Tree())
 	if err != nil {
 		return nil, err
@@ -102,7 +122,7 @@ func (inc *incarnation) captureCheckpoint(e *history.Event) (*capturedState, err
 		if checkpointIndex(filepath.Base(from)) != e.Index {
 			continue
 		}
-		to := filepath.Join(inc.m.c.dir, fmt.Sprintf("seized-%d", inc.m.number), filepath.Base(from))
+		to := filepath.Join(home, fmt.Sprintf("seized-%d", inc.m.number), filepath.Base(from))
 		if err := os.CopyFS(to, os.DirFS(from)); err != nil {
 			return nil, err
 		}
@@ -110,29 +130,6 @@ func (inc *incarnation) captureCheckpoint(e *history.Event) (*capturedState, err
 			round: fsm.RoundNumber(e.Round), index: e.Index}, nil
 	}
 	return nil, nil
-}
-
-// listCheckpoints returns the checkpoints on all replicas' disks, by log index.
-func (c *cluster) listCheckpoints() (map[uint64][]*capturedState, error) {
-	kept := map[uint64][]*capturedState{}
-	for _, m := range c.members {
-		m.mu.Lock()
-		files := m.device.files
-		m.mu.Unlock()
-		if files == nil {
-			continue
-		}
-		paths, err := replay.ListCheckpoints(files.Tree())
-		if err != nil {
-			return nil, err
-		}
-		for _, path := range paths {
-			cs := &capturedState{label: fmt.Sprintf("node %d's checkpoint", m.number), node: m.number, path: path,
-				index: checkpointIndex(filepath.Base(path))}
-			kept[cs.index] = append(kept[cs.index], cs)
-		}
-	}
-	return kept, nil
 }
 
 // write returns the directory of a checkpoint that holds the captured state. If there is none yet, it writes one under

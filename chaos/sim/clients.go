@@ -232,7 +232,7 @@ func (cl *client) query(q fsm.Query, class history.Class) (node.Answer, error) {
 	}
 	cl.c.record(history.Event{Kind: history.Invoked, Op: op, Class: class, Node: uint8(to), Client: uint32(cl.number),
 		Text: q.Canister + "." + q.Method, Caller: sender.CallerText(q.Caller), Data: history.ValueOf(q.Arg)})
-	before := cl.c.newestRound()
+	before := cl.c.log.newestRound()
 	a, err := cl.c.call(to, func(ctx context.Context, inc *incarnation) (node.Answer, error) {
 		if class == history.StaleQuery || cl.c.seams.StaleReads {
 			return inc.process.QueryStale(q)
@@ -246,8 +246,8 @@ func (cl *client) query(q fsm.Query, class history.Class) (node.Answer, error) {
 	if class == history.StaleQuery && a.Round < before {
 		cl.c.record(history.Event{Kind: history.Mark, Node: uint8(to), Text: string(history.MarkStaleRead), Round: uint64(a.Round)})
 	}
-	cl.c.recordAudit(&q, &a, 0)
-	cl.c.monitor.Observe(q, a.Result)
+	cl.c.accounts.observe(&q, &a)
+	cl.c.properties.observe(q, a.Result)
 	return a, nil
 }
 

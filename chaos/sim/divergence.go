@@ -66,9 +66,7 @@ func (c *cluster) lastFollower() (*incarnation, *fsm.Machine) {
 		if inc == nil || inc.raft() == nil || m.isLeader() || !c.steps.ChecksRules(checkedReplica{inc}) {
 			continue
 		}
-		inc.mu.Lock()
-		machine, ok := inc.machine.(*fsm.Machine)
-		inc.mu.Unlock()
+		machine, ok := inc.stateMachine().(*fsm.Machine)
 		if ok && machine.Stopped() == nil && machine.Latest().Round > 0 {
 			return inc, machine
 		}

@@ -15,13 +15,27 @@
 //	            │               │     files      real checkpoint files, journaled           │
 //	            │               │   device (device.go): the storage that survives a crash   │
 //	            │               └───────────────────────────────────────────────────────────┘
-//	            ▼ instrumented layers (storewrappers.go, observe.go)
+//	            ▼ instrumented layers (storewrappers.go, observe.go) ──► steps (steps.go) ──► package stepcheck
 //	     history.Recorder ──► check.Suite, online; replays of the log at the end (replay.go) ──► Verdict
 //	                              │ violation                                                     ▲
 //	                              └──► captured states (capture.go) ──► search for the difference (explain.go)
 //
 // Pool (pool.go) runs each plan in a child process of the same executable (child.go), so a panic ends only that run and
 // becomes its result.
+//
+// # Checks
+//
+// Package check judges the history. The checks here supply the events and replays that need a view inside the
+// simulation. Each has its own state, and cluster.addChecks gives it only the parts of the cluster that it uses.
+//
+//	stepcheck.Suite   compares each step of a replica with the rules on syncs, votes, reads and divergence
+//	accountAudit      records the bank workload's totals (accounts.go)
+//	propertyWatch     queries the application's properties (properties.go)
+//	memoryAudit       compares live memory with the state (memoryaudit.go)
+//	replayer          runs the applied log again: from its origin, and from checkpoints (replay.go, samples.go)
+//	explainer         captures states at the first violation, and searches them for its cause (explain.go)
+//
+// A new rule for the replicas' steps is an observer in internal/stepcheck.
 //
 // # Time
 //
@@ -54,9 +68,9 @@
 //     ground.CopyCommand).
 //   - An event is recorded at the moment it becomes true for its replica, and never after the replica's power is off.
 //   - A refused call has certainly not taken effect. After any other failure its outcome is unknown.
-//   - Each step that relies on a sync is compared with the data that is synced at that moment (durability.go).
-//   - Each vote and each linearizable read is compared with its rule (protocol.go). A run ends by provoking the
-//     detection of a divergence (divergence.go) and of a missed write (auditcontrol.go).
+//   - Each step that relies on a sync is compared with the data that is synced at that moment.
+//   - Each vote and each linearizable read is compared with its rule. A run ends by provoking the detection of
+//     a divergence (divergence.go) and of a missed write (auditcontrol.go).
 //   - Bugs are planted only through Seams (seams.go, package plant). No other code checks whether a bug is planted.
 //
 // # Determinism
@@ -86,15 +100,15 @@
 //	member.supervise         one per replica, until the cluster stops; startProcess, while it starts
 //	incarnation.reap         one per crash, until the old incarnation has stopped
 //	sender.Client.Run        one per client, and client.probe after the last fault, until clients.awaitProgress
-//	incarnation.probe        one per vote request of the simulation's own, until it is answered (votes.go)
+//	checkedReplica.Deliver   one per vote request of the simulation's own, until it is answered (steps.go)
 //	readers.run              one, and one per call that it starts, if the plan has bursts of queries (readers.go)
 //	operator.run             one, if the plan has an operator, until the clients stop (operator.go)
 //	ground's pipeline.run    one per follower that raft replicates to, until Close
 //	ground's late, Receive   one per asynchronous message, until it is delivered
 //	faults                   rollingRestart, wipe, wipeCarefully, staleInstall, transferLeadership, changeMembership,
 //	                         healWhen and ground's Swizzle, until the fault or the run ends
-//	watchProperties          one, if the application has properties, until the clients have ended
-//	captureStates            one, from the first violation until the replicas' states are captured
+//	propertyWatch.start      one, if the application has properties, until the clients have ended
+//	explainer.startCapture   one, from the first violation until the replicas' states are captured
 //
 // A replica of plain raft (Seams.Bare) also runs bareNode.checkpointLoop, and one goroutine per call that waits for
 // raft (bareraft.go). In the parent process, Pool.RunAll and search.firstPassingTurn start workers and wait for them,

@@ -17,3 +17,16 @@ func (m *member) currentSkew() time.Duration {
 	}
 	return m.skew
 }
+
+// advanceClocks advances every replica's clock to at least the time of the newest round. Round time never goes back, so
+// after a leader's clock has jumped ahead, round time would stand still and no timer would fire until the clocks catch
+// up.
+func (c *cluster) advanceClocks() {
+	newest := c.log.newestTime(c.startTime)
+	for _, m := range c.members {
+		m.mu.Lock()
+		m.drift = nil
+		m.skew = max(m.skew, time.Until(newest))
+		m.mu.Unlock()
+	}
+}

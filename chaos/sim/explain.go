@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
@@ -24,15 +25,30 @@ const (
 	maxShown       = 4
 )
 
-// stateCheckers lists the checkers whose violations may stem from differing states. For those, cluster.explain compares
+// stateCheckers lists the checkers whose violations may stem from differing states. For those, explainer.explain compares
 // the replicas' states. It also compares them if the first violation is of liveness, since replicas may have stalled by
 // rejecting their checkpoints.
 var stateCheckers = []string{"root-agreement", "checkpoint-truth", "replay-equivalence", "apply-order", "exactly-once", "conservation"}
 
+// explainer captures the replicas' states at the first violation, and afterwards searches them for its cause.
+type explainer struct {
+	dir, modules string // for temporary files, and Options.Modules
+	log          *appliedLog
+	members      members
+	replayer     *replayer
+	memory       *memoryAudit
+
+	// captured holds the states captured at the first violation. captureOnce starts the goroutine that fills it, and
+	// capturing waits for that goroutine.
+	captureOnce sync.Once
+	capturing   sync.WaitGroup
+	captured    []*capturedState
+}
+
 // explain looks for the cause of the first violation that may stem from differing states, and adds it to the violation.
 // It replays the committed log on a reference machine and compares the replicas' states with the result and with each
 // other.
-func (c *cluster) explain(ctx context.Context, v *check.Verdict) {
+func (ex *explainer) explain(ctx context.Context, v *check.Verdict) {
 	var found *check.Violation
 	for _, f := range v.Findings {
 		first := f.Checker == v.Leading
@@ -41,32 +57,32 @@ func (c *cluster) explain(ctx context.Context, v *check.Verdict) {
 		}
 	}
 	if found == nil {
-		c.explainContents(v)
+		ex.explainContents(v)
 		return
 	}
 	began := cpuTime()
-	if len(c.captured) == 0 { // it was found when the run was over
-		c.captureStates(found)
+	if len(ex.captured) == 0 { // it was found when the run was over
+		ex.captureStates(found)
 	}
-	c.captureFailedAudits()
-	x := &explanation{c: c, v: found, deadline: began + explainTimeout, roots: map[fsm.RoundNumber]pagetrie.Hash{},
+	ex.captureFailedAudits()
+	x := &explanation{ex: ex, v: found, deadline: began + explainTimeout, roots: map[fsm.RoundNumber]pagetrie.Hash{},
 		rootAtIndex: map[uint64]pagetrie.Hash{}}
 	lines, err := x.run(ctx)
 	if err != nil {
 		lines = append(lines, "nothing more can be said: "+err.Error())
 	}
 	for i := range lines { // the directories are gone when the report is read
-		lines[i] = strings.ReplaceAll(lines[i], c.dir+"/", "")
+		lines[i] = strings.ReplaceAll(lines[i], ex.dir+"/", "")
 	}
-	found.Where, found.Searched = append(lines, c.describeFailedAudits()...), cpuTime()-began
+	found.Where, found.Searched = append(lines, ex.memory.describe()...), cpuTime()-began
 }
 
 // explainContents adds the relevant log entries and rounds to the violation of the checker v.Leading.
-func (c *cluster) explainContents(v *check.Verdict) {
+func (ex *explainer) explainContents(v *check.Verdict) {
 	for _, f := range v.Findings {
 		if f.State == check.Broken && f.Checker == v.Leading {
 			began := cpuTime()
-			f.Violation.Where = c.describeEvidence(f.Violation)
+			f.Violation.Where = ex.describeEvidence(f.Violation)
 			f.Violation.Searched = cpuTime() - began
 		}
 	}
@@ -74,7 +90,7 @@ func (c *cluster) explainContents(v *check.Verdict) {
 
 // explanation holds the state of one search for the cause of a divergence.
 type explanation struct {
-	c        *cluster
+	ex       *explainer
 	v        *check.Violation
 	deadline time.Duration // deadline, as a value of cpuTime
 	// log is the committed log. roots and at hold the roots from its replay, by round and by log index.
@@ -85,7 +101,7 @@ type explanation struct {
 }
 
 func (x *explanation) run(ctx context.Context) ([]string, error) {
-	x.log = newCommittedLog(x.c.committedRounds(), x.deadline)
+	x.log = newCommittedLog(x.ex.log.all(), x.deadline)
 	wrong, err := x.divergedStates(ctx)
 	if err != nil {
 		return nil, err
@@ -95,7 +111,7 @@ func (x *explanation) run(ctx context.Context) ([]string, error) {
 		if err == nil && len(lines) == 0 {
 			lines = []string{fmt.Sprintf("every available state and checkpoint matches a replay of the log on a "+
 				"reference machine up to round %d: the states do not differ", x.last)}
-			lines = append(lines, x.c.describeEntry(x.c.firstDifferentIndex())...)
+			lines = append(lines, x.ex.describeEntry(x.ex.firstDifferentIndex())...)
 		}
 		return lines, err
 	}
@@ -106,9 +122,9 @@ func (x *explanation) run(ctx context.Context) ([]string, error) {
 	}
 	lines = append(lines, x.describeEarlierDivergence()...)
 	cs := wrong[0]
-	from, _, _ := x.c.origin()
+	from, _, _ := x.ex.replayer.origin()
 	r, err := replay.Replay(ctx, replay.Config{Log: x.log, Checkpoints: []string{cs.path}, From: from, Known: x.knownRoot,
-		Options: replay.Options{ModuleCache: x.c.opts.Modules}, Scratch: x.c.dir})
+		Options: replay.Options{ModuleCache: x.ex.modules}, Scratch: x.ex.dir})
 	if err != nil {
 		return lines, err
 	}
@@ -169,7 +185,7 @@ func (x *explanation) describeEarlierDivergence() []string {
 // the replicas whose captured state at the same index matches the replay.
 func (x *explanation) referenceLabel(cs *capturedState) string {
 	var who []string
-	for _, other := range x.c.captured {
+	for _, other := range x.ex.captured {
 		if other.index == cs.index && other.view != nil && other.view.Head().Root == x.rootAtIndex[cs.index] {
 			who = append(who, other.label)
 		}
@@ -184,7 +200,7 @@ func (x *explanation) referenceLabel(cs *capturedState) string {
 // same index. Two replicas may be wrong in the same way or in different ways.
 func (x *explanation) compareWithOthers(cs *capturedState) []string {
 	var lines []string
-	for _, other := range x.c.captured {
+	for _, other := range x.ex.captured {
 		if other == cs || other.index != cs.index || other.path == "" || cs.view == nil || other.view == nil {
 			continue
 		}
@@ -213,8 +229,8 @@ func (x *explanation) divergedStates(ctx context.Context) ([]*capturedState, err
 		return nil, err
 	}
 	var wrong []*capturedState
-	for i, cs := range x.c.captured {
-		path, err := cs.write(filepath.Join(x.c.dir, fmt.Sprintf("witness-%d", i)))
+	for i, cs := range x.ex.captured {
+		path, err := cs.write(filepath.Join(x.ex.dir, fmt.Sprintf("witness-%d", i)))
 		if err != nil {
 			return nil, err
 		}
@@ -241,12 +257,12 @@ func (x *explanation) divergedStates(ctx context.Context) ([]*capturedState, err
 
 // replayLog replays the log on a reference machine and invokes the callback after every entry.
 func (x *explanation) replayLog(ctx context.Context, each func(index uint64, machine *fsm.Machine) error) (err error) {
-	machine, err := x.c.newReferenceMachine()
+	machine, err := x.ex.replayer.newReferenceMachine()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, machine.Close()) }()
-	for _, _, index := x.c.origin(); index <= x.log.last; index++ {
+	for _, _, index := x.ex.replayer.origin(); index <= x.log.last; index++ {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -268,7 +284,7 @@ func (x *explanation) replayLog(ctx context.Context, each func(index uint64, mac
 // compareCheckpoints compares all of the replicas' checkpoints with the replay. It describes the first that differs or
 // is unreadable, and counts the others.
 func (x *explanation) compareCheckpoints(ctx context.Context) ([]string, error) {
-	kept, err := x.c.listCheckpoints()
+	kept, err := x.ex.members.listCheckpoints()
 	if err != nil {
 		return nil, err
 	}
@@ -278,7 +294,7 @@ func (x *explanation) compareCheckpoints(ctx context.Context) ([]string, error) 
 		if len(kept[index]) == 0 {
 			return nil
 		}
-		right, err := replay.WriteCheckpoint(machine, filepath.Join(x.c.dir, fmt.Sprintf("right-%d", index)), index)
+		right, err := replay.WriteCheckpoint(machine, filepath.Join(x.ex.dir, fmt.Sprintf("right-%d", index)), index)
 		if err != nil {
 			return err
 		}

@@ -108,10 +108,7 @@ func (t *goTest) takeOp(m *fsm.Message) uint64 {
 
 // callingCanister returns the name of a canister that has calls under way in the replica's newest state, or "".
 func (inc *incarnation) callingCanister() string {
-	inc.mu.Lock()
-	machine := inc.machine
-	inc.mu.Unlock()
-	return simtest.Calling(machine.Status())
+	return simtest.Calling(inc.stateMachine().Status())
 }
 
 // stage implements simtest.Stage.

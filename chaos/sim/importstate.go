@@ -9,10 +9,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/internal/crashfs"
-	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node/link"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -71,34 +69,4 @@ func (d deviceMarker) Origin() (link.Identity, uint64) {
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
 	return d.m.device.origin, d.m.device.originIndex
-}
-
-// restoreOrigin restores a new machine to the state that the run started from.
-func (c *cluster) restoreOrigin(machine Machine) error {
-	s := c.opts.Load.Start()
-	if s == nil {
-		return nil
-	}
-	checkpoint, err := snapshot.OpenDirLazily(s.Checkpoint)
-	if err != nil {
-		return err
-	}
-	return errors.Join(machine.RestoreCheckpoint(checkpoint), checkpoint.Close())
-}
-
-// origin describes the state at which the run's log starts: as a value for replay.Config.From, as a name for messages,
-// and by its log index.
-func (c *cluster) origin() (from, name string, index uint64) {
-	if s := c.opts.Load.Start(); s != nil {
-		return s.Checkpoint, "the stored state", max(s.Index, 1)
-	}
-	return replay.FromEmpty, "the empty state", 1
-}
-
-// referenceTracker returns the dirty-page tracker for the reference machines that replay the log.
-func (c *cluster) referenceTracker() memstore.Tracker {
-	if c.opts.Load.Start().Large() {
-		return memstore.TrackerWholePage
-	}
-	return memstore.TrackerCompare
 }

@@ -87,6 +87,13 @@ func (inc *incarnation) ready() bool {
 	}
 }
 
+// stateMachine returns the state machine of the replica's latest Open, without its wrappers, or nil before the first.
+func (inc *incarnation) stateMachine() Machine {
+	inc.mu.Lock()
+	defer inc.mu.Unlock()
+	return inc.machine
+}
+
 func newIncarnation(m *member) (*incarnation, error) {
 	inc := &incarnation{m: m, options: m.options, dead: make(chan struct{}), quit: make(chan struct{}),
 		started: make(chan struct{}),

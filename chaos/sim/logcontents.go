@@ -3,8 +3,6 @@ package sim
 import (
 	"bytes"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -17,7 +15,7 @@ import (
 // describeEvidence returns lines of detail for a violation that is not about differing states. For each log index in
 // the evidence, it describes how the replicas' entries differ. It also lists the messages of a round whose effect a
 // client call missed, or after which an application property failed.
-func (c *cluster) describeEvidence(v *check.Violation) []string {
+func (ex *explainer) describeEvidence(v *check.Violation) []string {
 	var lines []string
 	entries := map[uint64]bool{}
 	for i := range v.Evidence {
@@ -25,31 +23,31 @@ func (c *cluster) describeEvidence(v *check.Violation) []string {
 		case history.Appended, history.Applied, history.Committed, history.Truncated:
 			if !entries[e.Index] {
 				entries[e.Index] = true
-				lines = append(lines, c.describeEntry(e.Index)...)
+				lines = append(lines, ex.describeEntry(e.Index)...)
 			}
 		case history.Returned:
 			if e.Round > v.Round {
-				lines = append(lines, c.describeRound(e.Round, "which was not seen")...)
+				lines = append(lines, ex.describeRound(e.Round, "which was not seen")...)
 			}
 		case history.Judged:
-			lines = append(lines, c.describeRound(e.Round, "after which the property was asked")...)
+			lines = append(lines, ex.describeRound(e.Round, "after which the property was asked")...)
 		}
 	}
 	return lines
 }
 
-func (c *cluster) describeEntry(index uint64) []string {
+func (ex *explainer) describeEntry(index uint64) []string {
 	if index == 0 {
 		return nil
 	}
 	var lines []string
 	first, owner := (*raft.Log)(nil), 0
-	if r := c.log[index]; r != nil {
+	if r := ex.log.at(index); r != nil {
 		first = &r.entry
 		lines = append(lines, fmt.Sprintf("entry %d of term %d is round %d where it was applied first", index, r.entry.Term, r.number))
 		lines = append(lines, replay.RoundWords(r.entry.Data)...)
 	}
-	for _, m := range c.members {
+	for _, m := range ex.members {
 		e, _ := m.logEntry(index)
 		switch {
 		case e == nil:
@@ -74,10 +72,11 @@ func (c *cluster) describeEntry(index uint64) []string {
 
 // firstDifferentIndex returns the first applied index at which some log has a different entry or most logs have none.
 // It returns 0 if there is no such index.
-func (c *cluster) firstDifferentIndex() uint64 {
-	for _, index := range slices.Sorted(maps.Keys(c.log)) {
-		applied, lack := &c.log[index].entry, 0
-		for _, m := range c.members {
+func (ex *explainer) firstDifferentIndex() uint64 {
+	for _, r := range ex.log.all() {
+		applied, index := &r.entry, r.entry.Index
+		lack := 0
+		for _, m := range ex.members {
 			switch e, compacted := m.logEntry(index); {
 			case compacted:
 			case e == nil:
@@ -86,7 +85,7 @@ func (c *cluster) firstDifferentIndex() uint64 {
 				return index
 			}
 		}
-		if lack > len(c.members)/2 {
+		if lack > len(ex.members)/2 {
 			return index
 		}
 	}
@@ -104,8 +103,8 @@ func (m *member) logEntry(index uint64) (entry *raft.Log, compacted bool) {
 	return entry, compacted
 }
 
-func (c *cluster) describeRound(number uint64, remark string) []string {
-	for _, r := range c.log {
+func (ex *explainer) describeRound(number uint64, remark string) []string {
+	for _, r := range ex.log.all() {
 		if uint64(r.number) == number {
 			return append([]string{fmt.Sprintf("round %d (entry %d), %s:", number, r.entry.Index, remark)},
 				replay.RoundWords(r.entry.Data)...)

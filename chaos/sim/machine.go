@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -39,22 +38,6 @@ func (c *cluster) newMachine(replica int, opt string, cfg fsm.Config) (Machine, 
 		return nil, err
 	}
 	return machine, nil
-}
-
-// newReferenceMachine creates a reference state machine for replays, in the state that the run started from. It uses
-// one worker and referenceTracker, so that it does not depend on the replicas' options.
-func (c *cluster) newReferenceMachine() (*fsm.Machine, error) {
-	machine, err := c.newMachine(0, "", fsm.Config{Tracker: c.referenceTracker(), Workers: 1, RootsKept: rootsKept})
-	if err != nil {
-		return nil, err
-	}
-	if plain, ok := machine.(*fsm.Machine); ok {
-		if err := c.restoreOrigin(plain); err != nil {
-			return nil, errors.Join(err, plain.Close())
-		}
-		return plain, nil
-	}
-	return nil, errors.Join(errors.New("the states of this run's machines cannot be compared"), machine.Close())
 }
 
 // engine returns the engine of an optimisation level; replicas of one level share it.

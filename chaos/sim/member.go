@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -51,8 +50,6 @@ type member struct {
 	applied uint64
 
 	wake chan struct{} // signals that shouldRun has changed
-
-	failedAudit atomic.Pointer[failedAudit]
 }
 
 func newMember(c *cluster, number int, o plan.Options) *member {
@@ -240,7 +237,7 @@ func (m *member) handleExit(inc *incarnation, reason error) {
 	if errors.As(reason, &diverged) {
 		e = history.Event{Kind: history.Diverged, Round: uint64(diverged.Round), Root: diverged.Own, Text: reason.Error()}
 	} else if mismatch, found := errors.AsType[*fsm.AuditError](reason); found {
-		e = inc.saveFailedAudit(mismatch)
+		e = m.c.memory.save(inc, mismatch)
 	}
 	if e.Kind == history.Diverged {
 		m.mu.Lock()

@@ -3,32 +3,18 @@ package sim
 import (
 	"errors"
 	"fmt"
-	"slices"
+	"sync/atomic"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
-// auditMemory compares the live canister memory of each running replica with its state, and records a Diverged event
-// for each mismatch. It ignores other audit errors, because they stop the replica, and that is recorded like any other
-// stop.
-func (c *cluster) auditMemory() {
-	for _, m := range c.members {
-		inc := m.current()
-		if inc == nil {
-			continue
-		}
-		inc.mu.Lock()
-		machine, ok := inc.machine.(*fsm.Machine)
-		inc.mu.Unlock()
-		if !ok {
-			continue
-		}
-		_, err := machine.Audit(inc.ctx)
-		if mismatch, found := errors.AsType[*fsm.AuditError](err); found {
-			inc.record(inc.saveFailedAudit(mismatch))
-		}
-	}
+// memoryAudit runs the replicas' final memory audits, and keeps the evidence of every audit that fails, during the run
+// or at its end. The zero value is ready for use.
+type memoryAudit struct {
+	// failed holds each replica's first failure, in the order of the replicas.
+	failed [plan.MaxReplicas]atomic.Pointer[failedAudit]
 }
 
 // failedAudit is the evidence from a replica that a memory audit has stopped.
@@ -37,35 +23,51 @@ type failedAudit struct {
 	state *capturedState // the replica's last state; nil if its machine was closed
 }
 
-// saveFailedAudit keeps the evidence before the replica is closed, and returns the event to record.
-func (inc *incarnation) saveFailedAudit(e *fsm.AuditError) history.Event {
-	if inc.m.failedAudit.Load() == nil {
-		inc.m.failedAudit.CompareAndSwap(nil, &failedAudit{e, inc.captureState(uint64(e.Round))})
-	}
-	return history.Event{Kind: history.Diverged, Round: uint64(e.Round), Text: e.Error()}
-}
+// finish compares the live canister memory of each running replica with its state, and records a Diverged event for
+// each mismatch. It ignores other audit errors, because they stop the replica, and that is recorded like any other stop.
+func (a *memoryAudit) finish(replicas members) {
+	for _, m := range replicas {
+		inc := m.current()
+		if inc == nil {
+			continue
+		}
+		machine, ok := inc.stateMachine().(*fsm.Machine)
+		if !ok {
+			continue
+		}
 
-// captureFailedAudits adds the last states of replicas that a failed audit stopped before captureStates could capture
-// them.
-func (c *cluster) captureFailedAudits() {
-	for _, m := range c.members {
-		f := m.failedAudit.Load()
-		held := slices.ContainsFunc(c.captured, func(cs *capturedState) bool {
-			return cs.node == m.number &&
-				cs.view != nil
-		})
-		if f != nil && f.state != nil && !held {
-			c.captured = append(c.captured, f.state)
+		_, err := machine.Audit(inc.ctx)
+		if mismatch, found := errors.AsType[*fsm.AuditError](err); found {
+			inc.record(a.save(inc, mismatch))
 		}
 	}
 }
 
-func (c *cluster) describeFailedAudits() (lines []string) {
-	for _, m := range c.members {
-		if f := m.failedAudit.Load(); f != nil {
+// save keeps the evidence before the replica is closed, and returns the event to record.
+func (a *memoryAudit) save(inc *incarnation, e *fsm.AuditError) history.Event {
+	if first := &a.failed[inc.m.number-1]; first.Load() == nil {
+		first.CompareAndSwap(nil, &failedAudit{e, inc.captureState(uint64(e.Round))})
+	}
+	return history.Event{Kind: history.Diverged, Round: uint64(e.Round), Text: e.Error()}
+}
+
+// states returns the last states of the replicas that an audit has stopped.
+func (a *memoryAudit) states() (states []*capturedState) {
+	for i := range a.failed {
+		if f := a.failed[i].Load(); f != nil && f.state != nil {
+			states = append(states, f.state)
+		}
+	}
+	return states
+}
+
+// describe returns a line for each replica that an audit has stopped.
+func (a *memoryAudit) describe() (lines []string) {
+	for i := range a.failed {
+		if f := a.failed[i].Load(); f != nil {
 			lines = append(lines, fmt.Sprintf(
 				"canister %s, page %d, byte %d: node %d has %02x in live memory and %02x in its state",
-				f.Canister, f.Page, f.Offset, m.number, f.Live, f.Stored))
+				f.Canister, f.Page, f.Offset, i+1, f.Live, f.Stored))
 		}
 	}
 	return lines

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -47,99 +46,31 @@ func entryDigest(e *raft.Log) history.Digest {
 	return history.DigestOfParts(byte(e.Type), e.Data, e.Extensions)
 }
 
-// messageID identifies a message by session and sequence number.
-type messageID struct {
-	session, sequence uint64
-	message           *fsm.Message
-}
-
-// committedRound is an entry that a replica has applied.
-type committedRound struct {
-	entry raft.Log
-	ids   []messageID
-	// time is the round's timestamp, from the clock of the leader that proposed it.
-	time time.Time
-	// digest is the hash of the log entry.
-	digest history.Digest
-	// number and root are the round number and the resulting root, according to the first replica that applied the
-	// entry.
-	number fsm.RoundNumber
-	root   pagetrie.Hash
-}
-
-// decodeRound returns the decoded round of an applied log entry. The first replica that applies an index decodes it and
-// stores it in c.log; later replicas share it if their entry is the same.
-func (c *cluster) decodeRound(entry *raft.Log, data []byte) *committedRound {
-	c.mu.Lock()
-	r := c.log[entry.Index]
-	c.mu.Unlock()
-	if r != nil && r.entry.Term == entry.Term && string(r.entry.Data) == string(data) {
-		return r
-	}
-	r = &committedRound{entry: raft.Log{Index: entry.Index, Term: entry.Term, Type: entry.Type, Data: data}}
-	r.digest = entryDigest(&raft.Log{Type: entry.Type, Data: data, Extensions: entry.Extensions})
-	if round, err := fsm.DecodeRound(data); err == nil {
-		r.time = time.Unix(0, round.Time)
-		for i := range round.Messages {
-			m := &round.Messages[i]
-			session, sequence := sender.MessageID(m)
-			r.ids = append(r.ids, messageID{session, sequence, m})
-		}
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.log[entry.Index] == nil {
-		c.log[entry.Index] = r
-		c.commits++
-	}
-	return r
-}
-
-// newestRound returns the newest round that any replica has applied.
-func (c *cluster) newestRound() fsm.RoundNumber {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.newest
-}
-
+// recordApplied records a round that the replica has applied, and the messages that the round has completed.
 func (inc *incarnation) recordApplied(entry *raft.Log, data []byte, result *fsm.RoundResult) {
 	c := inc.m.c
-	round := c.decodeRound(entry, data)
-	c.mu.Lock()
-	if round.number == 0 {
-		round.number, round.root = result.Round, result.Root
-	}
-	c.mu.Unlock()
+	round := c.log.add(entry, data, result)
 	if t := c.opts.test; t != nil {
 		t.applied(inc, round, result)
 	}
+
 	c.heartbeat.beat()
 	inc.recordSoleLeader()
 	inc.observe(stepcheck.Applied{Index: entry.Index})
 	inc.m.setApplied(entry.Index)
-	c.mu.Lock()
-	c.newest = max(c.newest, result.Round)
-	c.mu.Unlock()
-	inc.record(history.Event{Kind: history.Applied, Index: entry.Index, Term: entry.Term, Round: uint64(result.Round), Root: result.Root,
-		Digest: round.digest})
-	for i := range result.Results {
-		if i >= len(round.ids) {
-			break
-		}
+	inc.record(history.Event{Kind: history.Applied, Index: entry.Index, Term: entry.Term, Round: uint64(result.Round),
+		Root: result.Root, Digest: round.digest})
+
+	for i := range min(len(result.Results), len(round.ids)) {
 		if r := &result.Results[i]; r.Status == fsm.StatusPending {
-			c.mu.Lock()
-			c.pending[r.Ref] = round.ids[i]
-			c.mu.Unlock()
+			c.log.setPending(r.Ref, round.ids[i])
 		} else {
 			inc.recordExecuted(entry.Index, result.Round, uint32(i), round.ids[i], r)
 		}
 	}
 	for i := range result.Completed {
 		done := &result.Completed[i]
-		c.mu.Lock()
-		id := c.pending[done.Ref]
-		c.mu.Unlock()
-		inc.recordExecuted(entry.Index, result.Round, uint32(done.Ref.Position), id, &done.Result)
+		inc.recordExecuted(entry.Index, result.Round, uint32(done.Ref.Position), c.log.pendingID(done.Ref), &done.Result)
 	}
 }
 
@@ -173,7 +104,7 @@ func digestOf(r *fsm.Result) history.Digest {
 
 // recordConfiguration records a Configured event with the voters of conf. It skips the bootstrap configuration at index
 // 1.
-func (c *cluster) recordConfiguration(inc *incarnation, index uint64, conf raft.Configuration) {
+func (inc *incarnation) recordConfiguration(index uint64, conf raft.Configuration) {
 	if index <= 1 {
 		return
 	}

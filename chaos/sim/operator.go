@@ -30,6 +30,12 @@ type operator struct {
 	sequence uint64
 }
 
+// knowsAnswers reports whether the run has the comparisons of plan.Workload.Answers. They test Lockstep itself, so a
+// run of a user's program or of another state machine has none.
+func (c *cluster) knowsAnswers() bool {
+	return c.plan.Workload.Answers != "" && c.opts.Load == nil && c.seams.NewMachine == nil
+}
+
 // hasOperator reports whether the run has an operator. Two workloads have none: they lower the cluster's limits and
 // create canisters, which the model would have to know. A plan that allows data loss leaves nothing to expect, and bare
 // raft does not wait for the answer to a pending message.

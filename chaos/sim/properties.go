@@ -6,64 +6,63 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/appproperty/propertymonitor"
 )
 
-// sampleEvery is the interval, in virtual time, at which watchProperties polls for a new round. Rounds are rarely
+// sampleEvery is the interval, in virtual time, at which propertyWatch polls for a new round. Rounds are rarely
 // closer together than this, so the invariants are checked after almost every round.
 const sampleEvery = time.Millisecond
 
-// watchProperties checks the application's invariants on the newest state whenever it finds a new round, until stop is
-// called. Virtual time stands still during a sample.
-func (c *cluster) watchProperties() (stop func()) {
-	if c.monitor == nil {
+// propertyWatch judges the application's properties during a run, for the checker "properties".
+type propertyWatch struct {
+	monitor *propertymonitor.Monitor // nil without properties
+	members members
+	log     *appliedLog
+}
+
+// start checks the invariants on the newest state whenever it finds a new round, until stop is called. Virtual time
+// stands still during a sample.
+func (w *propertyWatch) start() (stop func()) {
+	if w.monitor == nil {
 		return func() {}
 	}
+
 	quit, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
 		var sampled fsm.RoundNumber
 		for ground.Sleep(sampleEvery, quit) {
-			if c.newestRound() <= sampled {
-				continue
-			}
-			if machine := c.newestMachine(); machine != nil && machine.Latest().Round > sampled {
-				sampled = machine.Latest().Round
-				c.monitor.Sample(context.Background(), func(_ context.Context, q fsm.Query) (fsm.Result, error) {
-					r, err := machine.Query(q)
-					return r.Result, err
-				})
-			}
+			sampled = w.sampleAfter(sampled)
 		}
 	}()
 	return func() { close(quit); <-ended }
 }
 
-// newestMachine returns the state machine of the running replica that has applied the most, or nil.
-func (c *cluster) newestMachine() (newest Machine) {
-	for _, m := range c.members {
-		inc := m.current()
-		if inc == nil || !inc.ready() {
-			continue
-		}
-		inc.mu.Lock()
-		machine := inc.machine
-		inc.mu.Unlock()
-		if machine != nil && (newest == nil || machine.Latest().Round > newest.Latest().Round) {
-			newest = machine
-		}
+// sampleAfter checks the invariants if a running replica is past the given round. It returns the newest sampled round.
+func (w *propertyWatch) sampleAfter(sampled fsm.RoundNumber) fsm.RoundNumber {
+	if w.log.newestRound() <= sampled {
+		return sampled
 	}
-	return newest
+	machine := w.members.newestMachine()
+	if machine == nil || machine.Latest().Round <= sampled {
+		return sampled
+	}
+
+	sampled = machine.Latest().Round
+	w.monitor.Sample(context.Background(), func(_ context.Context, q fsm.Query) (fsm.Result, error) {
+		r, err := machine.Query(q)
+		return r.Result, err
+	})
+	return sampled
 }
 
-// checkFinalProperties checks the application's properties on the final state, unless the run has already failed.
-func (c *cluster) checkFinalProperties() {
-	select {
-	case <-c.failed:
-	default:
-		c.monitor.Finish(context.Background(), healedCluster{c})
-	}
-}
+// observe judges the answer to a client's query, if the query is a property.
+func (w *propertyWatch) observe(q fsm.Query, r fsm.Result) { w.monitor.Observe(q, r) }
 
+// finish checks the properties on the final state.
+func (w *propertyWatch) finish(c propertymonitor.Cluster) { w.monitor.Finish(context.Background(), c) }
+
+// healedCluster implements propertymonitor.Cluster.
 type healedCluster struct{ *cluster }
 
 func (h healedCluster) Query(_ context.Context, q fsm.Query) (fsm.Result, error) {
@@ -77,7 +76,7 @@ func (h healedCluster) Step(context.Context) (fsm.MachineStatus, error) {
 	if err != nil {
 		return fsm.MachineStatus{}, err
 	}
-	machine := h.newestMachine()
+	machine := h.members.newestMachine()
 	if machine == nil {
 		return fsm.MachineStatus{}, errDown
 	}

@@ -14,15 +14,9 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// knowsAnswers reports whether the run has the comparisons of plan.Workload.Answers. They test Lockstep itself, so a
-// run of a user's program or of another state machine has none.
-func (c *cluster) knowsAnswers() bool {
-	return c.plan.Workload.Answers != "" && c.opts.Load == nil && c.seams.NewMachine == nil
-}
-
 // replayRecorded replays a log whose outcomes a release has recorded, with the options of one of the run's replicas.
 // Its rounds are not the run's, so it reports them as round 0.
-func (c *cluster) replayRecorded(ctx context.Context, visit func(check.Replayed) error) error {
+func (c *replayer) replayRecorded(ctx context.Context, visit func(check.Replayed) error) error {
 	if c.opts.Turn.skipReplay {
 		return errReplaySkipped
 	}

@@ -1,26 +1,50 @@
 package sim
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"path/filepath"
-	"slices"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
+// replayer runs the applied log again on new state machines after the run has ended, for the checker
+// "replay-equivalence".
+type replayer struct {
+	plan  *plan.Plan
+	opts  *Options
+	seams *Seams
+	dir   string // for temporary files
+
+	log       *appliedLog
+	members   members
+	heartbeat *heartbeat
+	// newMachine creates a state machine that belongs to no replica.
+	newMachine func(fsm.Config) (Machine, error)
+
+	samples samples
+}
+
+func (c *cluster) newReplayer() *replayer {
+	return &replayer{
+		plan: c.plan, opts: &c.opts, seams: c.seams, dir: c.dir,
+		log: c.log, members: c.members, heartbeat: &c.heartbeat,
+		newMachine: func(cfg fsm.Config) (Machine, error) { return c.newMachine(0, "", cfg) },
+		samples:    samples{dir: c.dir, every: c.plan.Time.Run / samplesPerRun},
+	}
+}
+
 // replays returns the final replays of the committed log: one from its origin and one from checkpoints of the run.
-// A replay of a recorded log may follow (recorded.go).
-func (c *cluster) replays() []check.Replay {
+// With recorded, a replay of a recorded log follows (recorded.go).
+func (c *replayer) replays(recorded bool) []check.Replay {
 	_, origin, _ := c.origin()
 	replays := []check.Replay{
 		{Name: origin + ", tracker=" + string(c.referenceTracker()), Run: func(ctx context.Context, visit func(check.Replayed) error) error {
@@ -33,17 +57,10 @@ func (c *cluster) replays() []check.Replay {
 			return c.replayCheckpoint(ctx, visit)
 		}},
 	}
-	if c.knowsAnswers() {
+	if recorded {
 		replays = append(replays, check.Replay{Name: "a recorded log", Run: c.replayRecorded})
 	}
 	return replays
-}
-
-// committedRounds returns the rounds that any replica has applied, in order.
-func (c *cluster) committedRounds() []*committedRound {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.SortedFunc(maps.Values(c.log), func(a, b *committedRound) int { return cmp.Compare(a.entry.Index, b.entry.Index) })
 }
 
 // errReplaySkipped is returned by the final replays if the run's Turn disables them. They are set up anyway, because
@@ -51,12 +68,12 @@ func (c *cluster) committedRounds() []*committedRound {
 var errReplaySkipped = errors.New("this run does not replay its log")
 
 // replay replays the log on a new machine, from a checkpoint if one is given.
-func (c *cluster) replay(ctx context.Context, from *snapshot.Checkpoint, t memstore.Tracker, visit func(check.Replayed) error) (err error) {
+func (c *replayer) replay(ctx context.Context, from *snapshot.Checkpoint, t memstore.Tracker, visit func(check.Replayed) error) (err error) {
 	if c.opts.Turn.skipReplay {
 		return errReplaySkipped
 	}
 	control := &auditControl{Tracking: t}
-	machine, err := c.newMachine(0, "", fsm.Config{Tracker: control, Workers: 1, RootsKept: rootsKept})
+	machine, err := c.newMachine(fsm.Config{Tracker: control, Workers: 1, RootsKept: rootsKept})
 	if err != nil {
 		return err
 	}
@@ -78,7 +95,7 @@ func (c *cluster) replay(ctx context.Context, from *snapshot.Checkpoint, t memst
 	if c.seams.Replays && c.seams.Machine != nil {
 		applying = c.seams.Machine(0, machine)
 	}
-	for _, r := range c.committedRounds() {
+	for _, r := range c.log.all() {
 		if r.entry.Index <= after {
 			continue
 		}
@@ -137,35 +154,14 @@ func replayed(r *committedRound, result *fsm.RoundResult) check.Replayed {
 
 // replayCheckpoint replays the log from the oldest valid checkpoint that a replica still has. If there is none, or
 // nothing was committed after it, it replays the whole log.
-func (c *cluster) replayCheckpoint(ctx context.Context, visit func(check.Replayed) error) error {
-	var oldest *snapshot.Store
-	var found *raft.SnapshotMeta
-	for _, m := range c.members {
-		inc := m.current()
-		if inc == nil || !inc.ready() {
-			continue
-		}
-		inc.mu.Lock()
-		store := inc.rawStore
-		inc.mu.Unlock()
-		metas, err := store.List()
-		if err != nil || len(metas) == 0 {
-			continue
-		}
-		meta := metas[len(metas)-1]
-		if found != nil && found.Index <= meta.Index {
-			continue
-		}
-		if _, err := snapshot.Verify(filepath.Join(inc.files.Tree(), meta.ID), fsm.Hashing()); snapshot.IsDamage(err) {
-			continue // a fault of the plan
-		}
-		oldest, found = store, meta
-	}
-	log := c.committedRounds()
-	if found == nil || len(log) == 0 || log[len(log)-1].entry.Index <= found.Index {
+func (c *replayer) replayCheckpoint(ctx context.Context, visit func(check.Replayed) error) error {
+	store, oldest := c.members.oldestCheckpoint()
+	log := c.log.all()
+	if oldest == nil || len(log) == 0 || log[len(log)-1].entry.Index <= oldest.Index {
 		return c.replay(ctx, nil, memstore.TrackerCow, visit)
 	}
-	checkpoint, err := oldest.OpenCheckpoint(found.ID)
+
+	checkpoint, err := store.OpenCheckpoint(oldest.ID)
 	if err != nil {
 		return err
 	}
@@ -174,4 +170,50 @@ func (c *cluster) replayCheckpoint(ctx context.Context, visit func(check.Replaye
 		err = closeErr
 	}
 	return err
+}
+
+// restoreOrigin restores a new machine to the state that the run started from.
+func (c *replayer) restoreOrigin(machine Machine) error {
+	s := c.opts.Load.Start()
+	if s == nil {
+		return nil
+	}
+	checkpoint, err := snapshot.OpenDirLazily(s.Checkpoint)
+	if err != nil {
+		return err
+	}
+	return errors.Join(machine.RestoreCheckpoint(checkpoint), checkpoint.Close())
+}
+
+// origin describes the state at which the run's log starts: as a value for replay.Config.From, as a name for messages,
+// and by its log index.
+func (c *replayer) origin() (from, name string, index uint64) {
+	if s := c.opts.Load.Start(); s != nil {
+		return s.Checkpoint, "the stored state", max(s.Index, 1)
+	}
+	return replay.FromEmpty, "the empty state", 1
+}
+
+// referenceTracker returns the dirty-page tracker for the reference machines that replay the log.
+func (c *replayer) referenceTracker() memstore.Tracker {
+	if c.opts.Load.Start().Large() {
+		return memstore.TrackerWholePage
+	}
+	return memstore.TrackerCompare
+}
+
+// newReferenceMachine creates a reference state machine for replays, in the state that the run started from. It uses
+// one worker and referenceTracker, so that it does not depend on the replicas' options.
+func (c *replayer) newReferenceMachine() (*fsm.Machine, error) {
+	machine, err := c.newMachine(fsm.Config{Tracker: c.referenceTracker(), Workers: 1, RootsKept: rootsKept})
+	if err != nil {
+		return nil, err
+	}
+	if plain, ok := machine.(*fsm.Machine); ok {
+		if err := c.restoreOrigin(plain); err != nil {
+			return nil, errors.Join(err, plain.Close())
+		}
+		return plain, nil
+	}
+	return nil, errors.Join(errors.New("the states of this run's machines cannot be compared"), machine.Close())
 }

@@ -41,44 +41,52 @@ type sample struct {
 
 // samples holds a run's samples.
 type samples struct {
+	dir   string
+	every time.Duration // the least time between two samples
+
 	mu    sync.Mutex
 	taken []sample
 	bytes int64
 	next  time.Time // no sample is taken before this time
 }
 
-// sampleCheckpoint keeps the files of a checkpoint that the replica has just published, if a sample is due.
-func (inc *incarnation) sampleCheckpoint(index, round uint64) {
-	c := inc.m.c
-	s := &c.samples
+// take keeps the files of a checkpoint that the replica has just published, if a sample is due.
+func (s *samples) take(inc *incarnation, index, round uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.taken) == samplesPerRun || s.bytes >= maxSampleBytes || time.Now().Before(s.next) || inc.ctx.Err() != nil {
-		return
+	full := len(s.taken) == samplesPerRun || s.bytes >= maxSampleBytes
+	if full || time.Now().Before(s.next) || inc.ctx.Err() != nil {
+		return nil
 	}
-	dir := filepath.Join(c.dir, fmt.Sprintf("sample-%d-%d-%d", len(s.taken), inc.m.number, index))
+
+	dir := filepath.Join(s.dir, fmt.Sprintf("sample-%d-%d-%d", len(s.taken), inc.m.number, index))
 	size, err := inc.files.Export(index, dir)
-	if err != nil && inc.ctx.Err() == nil {
-		c.fail(fmt.Errorf("keep a sample checkpoint: %w", err))
-	}
 	if size > 0 {
-		s.taken, s.bytes = append(s.taken, sample{dir, inc.m.number, index, round}), s.bytes+size
-		s.next = time.Now().Add(c.plan.Time.Run / samplesPerRun)
+		s.taken = append(s.taken, sample{dir, inc.m.number, index, round})
+		s.bytes += size
+		s.next = time.Now().Add(s.every)
 	}
+	if err != nil && inc.ctx.Err() == nil { // a crash may take the files away
+		return fmt.Errorf("keep a sample checkpoint: %w", err)
+	}
+	return nil
+}
+
+func (s *samples) all() []sample {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.taken
 }
 
 // scarceEvery is the period of the samples that are restored as by a process with few descriptors.
 const scarceEvery = 4
 
 // replaySamples restores each sample and runs the rounds that followed it.
-func (c *cluster) replaySamples(ctx context.Context, visit func(check.Replayed) error) error {
+func (c *replayer) replaySamples(ctx context.Context, visit func(check.Replayed) error) error {
 	if c.opts.Turn.skipReplay {
 		return errReplaySkipped
 	}
-	c.samples.mu.Lock()
-	taken := c.samples.taken
-	c.samples.mu.Unlock()
-	for i, s := range taken {
+	for i, s := range c.samples.all() {
 		replay := c.replaySample
 		if i%scarceEvery == 1 {
 			replay = c.replayWithFewFiles
@@ -91,7 +99,7 @@ func (c *cluster) replaySamples(ctx context.Context, visit func(check.Replayed) 
 }
 
 // replayWithFewFiles is like replaySample, with a low limit on open files if the process can have one.
-func (c *cluster) replayWithFewFiles(ctx context.Context, s sample, visit func(check.Replayed) error) error {
+func (c *replayer) replayWithFewFiles(ctx context.Context, s sample, visit func(check.Replayed) error) error {
 	if restore, err := limitDescriptors(); err == nil {
 		defer restore()
 	} else if err := visit(check.Replayed{Skipped: "a restore with few open files: " + err.Error()}); err != nil {
@@ -103,7 +111,7 @@ func (c *cluster) replayWithFewFiles(ctx context.Context, s sample, visit func(c
 var errSampleDone = errors.New("enough rounds have run on this sample")
 
 // replaySample reports a sample that cannot be restored, or on which a round cannot run, as a failed round.
-func (c *cluster) replaySample(ctx context.Context, s sample, visit func(check.Replayed) error) error {
+func (c *replayer) replaySample(ctx context.Context, s sample, visit func(check.Replayed) error) error {
 	from := fmt.Sprintf("node %d's checkpoint of round %d", s.replica, s.round)
 	var rounds int
 	var found error
@@ -124,7 +132,7 @@ func (c *cluster) replaySample(ctx context.Context, s sample, visit func(check.R
 }
 
 // replayDir verifies every byte of a checkpoint, and replays the log from it.
-func (c *cluster) replayDir(ctx context.Context, dir string, visit func(check.Replayed) error) error {
+func (c *replayer) replayDir(ctx context.Context, dir string, visit func(check.Replayed) error) error {
 	if _, err := snapshot.Verify(dir, fsm.Hashing()); err != nil {
 		return err
 	}

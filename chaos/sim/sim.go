@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty/propertymonitor"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/knobs"
 )
@@ -92,19 +92,25 @@ type cluster struct {
 
 	net           *ground.Network
 	canisterTrace tracer
-	members       []*member
+	members       members
 	rec           *history.Recorder
 	suite         *check.Suite
 	work          *sender.Work
 	rng           *lockedRand
-	monitor       *propertymonitor.Monitor // nil without properties
 	heavy         *heavyMethods
 	moments       moments
 	heartbeat     heartbeat
-	steps         *stepcheck.Suite
-	samples       samples
+	log           *appliedLog
 	// operatorModule is the module of the operator's canister, if the run has one (operator.go).
 	operatorModule []byte
+
+	// The checks. Each has its own state, and reports to the suite through the history or as a check.Replay.
+	steps      *stepcheck.Suite
+	accounts   *accountAudit // nil for a user's workload
+	properties propertyWatch
+	memory     memoryAudit
+	replayer   *replayer
+	explainer  *explainer
 
 	shutdown chan struct{} // closed when all replicas must stop
 	failed   chan struct{} // closed when something is wrong: the run ends early
@@ -125,22 +131,11 @@ type cluster struct {
 
 	failOnce, calmOnce sync.Once
 
-	// captured holds the states captured at the first violation. captureOnce starts the goroutine that fills it, and
-	// capturing waits for that goroutine.
-	captureOnce sync.Once
-	capturing   sync.WaitGroup
-	captured    []*capturedState
-
 	mu          sync.Mutex
 	err         error
 	startErr    error // the latest
 	engines     map[string]*canister.Engine
 	checkpoints map[checkpointKey]checkpointState
-	log         map[uint64]*committedRound
-	// pending identifies the messages that wait, or have waited, for inter-canister calls.
-	pending     map[fsm.Ref]messageID
-	commits     uint64
-	newest      fsm.RoundNumber // the newest round that any replica has applied
 	leader      int
 	leaderTerm  uint64
 	faultsBegun uint64
@@ -191,22 +186,29 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	c := &cluster{plan: p, opts: o, seams: o.Seams, startTime: time.Now(), real: startRealClock(), shutdown: make(chan struct{}),
-		failed: make(chan struct{}), calm: make(chan struct{}), membershipSem: make(chan struct{}, 1), engines: map[string]*canister.Engine{},
-		checkpoints: map[checkpointKey]checkpointState{},
-		log:         map[uint64]*committedRound{}, pending: map[fsm.Ref]messageID{}, rng: newLockedRand(p.Seed, 0x73696d), installs: map[int]*savedInstall{}}
-	c.electionSigns = make(chan struct{}, 1)
+	c := &cluster{
+		plan: p, opts: o, seams: cmp.Or(o.Seams, &Seams{}),
+		startTime: time.Now(), real: startRealClock(),
+		shutdown: make(chan struct{}), failed: make(chan struct{}), calm: make(chan struct{}),
+		membershipSem: make(chan struct{}, 1),
+		electionSigns: make(chan struct{}, 1),
+		engines:       map[string]*canister.Engine{},
+		checkpoints:   map[checkpointKey]checkpointState{},
+		log:           newAppliedLog(),
+		rng:           newLockedRand(p.Seed, 0x73696d),
+		installs:      map[int]*savedInstall{},
+	}
 	c.heartbeat.to = o.heartbeats
 	c.moments.occurred = make(chan occurrence, plan.MaxReplicas)
-	if c.seams == nil {
-		c.seams = &Seams{}
-	}
+	c.canisterTrace.start, c.canisterTrace.to = c.startTime, o.Canisters
+
 	if err := p.Validate(); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(p.Supports(plan.Sim), knobs.Validate(p)); err != nil {
 		return nil, err
 	}
+
 	var err error
 	if c.dir, err = os.MkdirTemp(o.Dir, "lockstep-sim-"); err != nil {
 		return nil, err
@@ -216,17 +218,29 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 	} else if c.work, err = newWork(p.Workload, o.Load); err != nil {
 		return nil, err
 	}
-	if err := c.openRecorder(); err != nil {
-		return nil, err
-	}
+
 	c.net = newNetwork(p.Seed, 2*time.Second, &ground.Watchdog{})
 	c.net.Told = incidentListener{&tracer{start: c.startTime, to: o.Messages}, c}
-	c.canisterTrace.start, c.canisterTrace.to = c.startTime, o.Canisters
-	c.steps = c.newStepChecks()
 	for i := range p.Replicas {
 		c.members = append(c.members, newMember(c, i+1, p.Replicas[i]))
 	}
+
+	c.addChecks()
+	if err := c.openRecorder(); err != nil {
+		return nil, err
+	}
 	return c, c.importState()
+}
+
+// addChecks creates the checks, each with the parts of the cluster that it needs. The properties follow in run.
+func (c *cluster) addChecks() {
+	c.steps = c.newStepChecks()
+	if c.opts.Load == nil {
+		c.accounts = newAccountAudit(c, c.work.Modules)
+	}
+	c.replayer = c.newReplayer()
+	c.explainer = &explainer{dir: c.dir, modules: c.opts.Modules, log: c.log, members: c.members,
+		replayer: c.replayer, memory: &c.memory}
 }
 
 // headerOf returns the history header for runs of a plan with the given load.
@@ -243,12 +257,12 @@ func (c *cluster) openRecorder() error {
 	if t := c.opts.test; t != nil {
 		h.Test, h.Model = t.Name, t.Model
 	}
-	c.suite = check.New(check.Config{Header: h, Faults: len(c.plan.Faults), Without: c.seams.Without, Replays: c.replays()})
+	c.suite = check.New(check.Config{Header: h, Faults: len(c.plan.Faults), Without: c.seams.Without, Replays: c.replayer.replays(c.knowsAnswers())})
 	var err error
 	c.rec, err = history.NewRecorder(history.RecorderConfig{Header: h, Out: c.opts.History, Faults: c.opts.Faults, Keep: c.opts.Keep, Unbuffered: true,
 		Observe: func(e *history.Event) {
 			if v := c.suite.Observe(e); v != nil {
-				c.captureOnce.Do(func() { c.capturing.Go(func() { c.captureStates(v) }) })
+				c.explainer.startCapture(v)
 				c.stopEarly()
 			}
 		}})
@@ -290,6 +304,12 @@ func (c *cluster) stopEarly() {
 	c.failOnce.Do(func() { close(c.failed) })
 	c.calmOnce.Do(func() { close(c.calm) })
 }
+
+// hasFailed reports whether a violation or a failure of the harness has ended the run.
+func (c *cluster) hasFailed() bool { return isClosed(c.failed) }
+
+// sleep waits for d of virtual time. It returns false at once if the run fails.
+func (c *cluster) sleep(d time.Duration) bool { return ground.Sleep(d, c.failed) }
 
 // observeLeader records that a replica leads the given term, unless a leader of that or a later term is known.
 func (c *cluster) observeLeader(replica int, term uint64) {
@@ -333,8 +353,8 @@ func (c *cluster) run() {
 		c.converge()
 		return
 	}
-	c.monitor = propertymonitor.New(c.work.Modules, c.record)
-	stopWatching := c.watchProperties()
+	c.properties = propertyWatch{monitor: propertymonitor.New(c.work.Modules, c.record), members: c.members, log: c.log}
+	stopWatching := c.properties.start()
 	if c.opts.test != nil {
 		c.opts.test.run(c)
 	} else {
@@ -343,15 +363,15 @@ func (c *cluster) run() {
 		c.heal()
 		clients.awaitProgress()
 	}
-	c.clockLead = max(0, time.Until(c.newestTime()))
+	c.clockLead = max(0, time.Until(c.log.newestTime(c.startTime)))
 	stopWatching()
-	c.audit()
-	c.checkFinalProperties()
+	c.accounts.finish(c.plan.Time.Quiet)
+	if !c.hasFailed() {
+		c.properties.finish(healedCluster{c})
+	}
 	c.converge()
-	select {
-	case <-c.failed: // the states are being captured as evidence
-	default:
-		c.auditMemory()
+	if !c.hasFailed() { // else the states are being captured as evidence
+		c.memory.finish(c.members)
 	}
 	c.steps.FinishSyncs()
 	if !c.isCalm() {
@@ -374,7 +394,7 @@ func (c *cluster) heal() {
 func (c *cluster) converge() {
 	deadline := time.Now().Add(c.plan.Time.Quiet)
 	for time.Now().Before(deadline) && !c.converged() {
-		if !ground.Sleep(50*time.Millisecond, c.failed) {
+		if !c.sleep(50 * time.Millisecond) {
 			return
 		}
 	}
@@ -383,12 +403,7 @@ func (c *cluster) converge() {
 
 // converged reports whether every replica is up and has applied the newest round.
 func (c *cluster) converged() bool {
-	c.mu.Lock()
-	var newest uint64
-	for index := range c.log {
-		newest = max(newest, index)
-	}
-	c.mu.Unlock()
+	newest := c.log.newestIndex()
 	for _, m := range c.members {
 		m.mu.Lock()
 		behind := m.inc == nil || m.applied < newest
@@ -429,24 +444,24 @@ func (c *cluster) conclude(ctx context.Context) (Result, error) {
 	c.ended.Store(true)
 	simulated := time.Since(c.startTime)
 	c.mu.Lock()
-	err, commits, begun := c.err, c.commits, c.faultsBegun
+	err, begun := c.err, c.faultsBegun
 	c.mu.Unlock()
 	err = errors.Join(err, c.rec.Flush())
 	var states []State
 	if c.halted.Load() && err == nil {
 		states, err = c.saveStates()
 	}
-	r := Result{States: states, Simulated: simulated, Commits: commits, Faults: begun, Ahead: c.clockLead, History: c.rec.Log()}
+	r := Result{States: states, Simulated: simulated, Commits: c.log.count(), Faults: begun, Ahead: c.clockLead, History: c.rec.Log()}
 	if err != nil {
 		r.Verdict = check.Failed(err)
 	} else {
 		r.Verdict = c.suite.Finish(ctx)
-		c.capturing.Wait()
+		c.explainer.awaitCapture()
 		if c.halted.Load() {
 			r.Verdict = c.opts.Turn.stoppedVerdict(r.Verdict)
 		}
 		if !c.opts.Turn.skipExplain {
-			c.explain(ctx, &r.Verdict)
+			c.explainer.explain(ctx, &r.Verdict)
 		}
 		if c.seams.Causes != nil {
 			r.Causes = c.seams.Causes(&r.Verdict)

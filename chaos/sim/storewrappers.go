@@ -181,7 +181,9 @@ func (w *watchedSink) Close() error {
 		inc.m.c.setCheckpointState(inc.m.number, w.index, *w.state)
 		e.Round, e.Root = w.state.round, w.state.root
 		inc.record(e)
-		inc.sampleCheckpoint(w.index, e.Round)
+		if err := inc.m.c.replayer.samples.take(inc, w.index, e.Round); err != nil {
+			inc.m.c.fail(err)
+		}
 		return nil
 	}
 	inc.mu.Lock()
@@ -222,7 +224,7 @@ func (w *watchedMachine) Apply(entry *raft.Log) any {
 func (w *watchedMachine) StoreConfiguration(index uint64, c raft.Configuration) {
 	w.inc.recordStart()
 	w.inc.observeConfiguration(index)
-	w.inc.m.c.recordConfiguration(w.inc, index, c)
+	w.inc.recordConfiguration(index, c)
 	w.Machine.StoreConfiguration(index, c)
 }
 
