@@ -14,7 +14,7 @@ import (
 
 // corruptCheckpoints corrupts the newest checkpoint of each given replica that reserveForCorruption allows. A corrupt
 // copy replaces the file, so existing mappings stay intact, as pages in the kernel's cache would.
-func (c *cluster) corruptCheckpoints(f injection) endFunc {
+func (c *injector) corruptCheckpoints(f injection) endFunc {
 	var hits uint64
 	for _, n := range f.nodes {
 		m := c.members[n-1]
@@ -93,7 +93,7 @@ func flipEntry(e *raft.Log, r *rand.Rand) string {
 // reserveForCorruption reports whether a fault may destroy data of replica n now. It always may if the plan allows data
 // loss or stalls. Otherwise the other replicas must have recovered from earlier faults (see reserveForDataLoss). If ok
 // is false, the caller must skip the fault; if it is true, the caller must call release after injecting it.
-func (c *cluster) reserveForCorruption(n int) (release func(), ok bool) {
+func (c *injector) reserveForCorruption(n int) (release func(), ok bool) {
 	if c.plan.Allow != (plan.Allow{}) {
 		return func() {}, true
 	}
@@ -101,7 +101,7 @@ func (c *cluster) reserveForCorruption(n int) (release func(), ok bool) {
 }
 
 // corruptLogs corrupts, in place, the log of each given replica that reserveForCorruption allows.
-func (c *cluster) corruptLogs(f injection) endFunc {
+func (c *injector) corruptLogs(f injection) endFunc {
 	var hits uint64
 	for _, n := range f.nodes {
 		m := c.members[n-1]

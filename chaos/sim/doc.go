@@ -4,7 +4,7 @@
 // package raftguard. With Seams.Bare, a replica is plain raft instead of a node.Node (bareraft.go). Package ground
 // provides the network and the log's disk.
 //
-//	plan ──► cluster (sim.go) ── injects each fault at its time or moment (scheduler.go, faults.go, links.go, membership.go, corruption.go)
+//	plan ──► cluster.run (run.go) ── injector: each fault at its time or moment (scheduler.go, faults.go)
 //	            │                        │
 //	            │ clients (clients.go)   ▼
 //	            │      │        ┌── member (member.go): one replica, across restarts ───────┐

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -9,6 +10,24 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
+
+// injector injects faults into a cluster, and holds the state that only faults need.
+type injector struct {
+	*cluster
+
+	// membershipSem is a semaphore that serializes membership changes.
+	membershipSem chan struct{}
+	// reserveMu is held while checking whether the cluster can do without a replica.
+	reserveMu sync.Mutex
+
+	// installs holds the newest checkpoint that was sent to each replica.
+	installsMu sync.Mutex
+	installs   map[int]*savedInstall
+}
+
+func newInjector(c *cluster) *injector {
+	return &injector{cluster: c, membershipSem: make(chan struct{}, 1), installs: map[int]*savedInstall{}}
+}
 
 // injection is a fault of the plan at the moment when it begins.
 type injection struct {
@@ -23,22 +42,22 @@ type endFunc func() (hits uint64)
 
 // injectors implement the kinds of faults. Each begins its fault without waiting for a replica, and returns nil if the
 // fault has no effect.
-var injectors = map[plan.Kind]func(*cluster, injection) endFunc{
-	plan.Delay: (*cluster).links, plan.Loss: (*cluster).links, plan.Duplicate: (*cluster).links,
-	plan.Reorder: (*cluster).links, plan.SlowLink: (*cluster).links, plan.CorruptLink: (*cluster).links,
-	plan.Cut: (*cluster).links, plan.DuplicateInstall: (*cluster).links, plan.SlowInstall: (*cluster).links,
-	plan.Partition: (*cluster).partition, plan.Ring: (*cluster).partition, plan.Bridge: (*cluster).partition,
-	plan.TruncatedInstall: (*cluster).truncateInstalls, plan.StaleInstall: (*cluster).staleInstall,
-	plan.Swizzle: (*cluster).swizzle, plan.Pause: (*cluster).pause, plan.Clock: (*cluster).skewClocks,
-	plan.DiskError: (*cluster).disks, plan.FsyncError: (*cluster).disks, plan.SlowDisk: (*cluster).disks,
-	plan.HungDisk: (*cluster).disks, plan.FullDisk: (*cluster).disks, plan.LyingDisk: (*cluster).disks,
-	plan.Crash: (*cluster).crash, plan.Kill: (*cluster).crash, plan.CrashIn: (*cluster).crashIn,
-	plan.Restart: (*cluster).restart, plan.Rolling: (*cluster).rollingRestart, plan.Wipe: (*cluster).wipe,
-	plan.CorruptCkpt: (*cluster).corruptCheckpoints, plan.CorruptLog: (*cluster).corruptLogs,
-	plan.Transfer: (*cluster).transferLeadership, plan.Members: (*cluster).changeMembership,
+var injectors = map[plan.Kind]func(*injector, injection) endFunc{
+	plan.Delay: (*injector).links, plan.Loss: (*injector).links, plan.Duplicate: (*injector).links,
+	plan.Reorder: (*injector).links, plan.SlowLink: (*injector).links, plan.CorruptLink: (*injector).links,
+	plan.Cut: (*injector).links, plan.DuplicateInstall: (*injector).links, plan.SlowInstall: (*injector).links,
+	plan.Partition: (*injector).partition, plan.Ring: (*injector).partition, plan.Bridge: (*injector).partition,
+	plan.TruncatedInstall: (*injector).truncateInstalls, plan.StaleInstall: (*injector).staleInstall,
+	plan.Swizzle: (*injector).swizzle, plan.Pause: (*injector).pause, plan.Clock: (*injector).skewClocks,
+	plan.DiskError: (*injector).disks, plan.FsyncError: (*injector).disks, plan.SlowDisk: (*injector).disks,
+	plan.HungDisk: (*injector).disks, plan.FullDisk: (*injector).disks, plan.LyingDisk: (*injector).disks,
+	plan.Crash: (*injector).crash, plan.Kill: (*injector).crash, plan.CrashIn: (*injector).crashIn,
+	plan.Restart: (*injector).restart, plan.Rolling: (*injector).rollingRestart, plan.Wipe: (*injector).wipe,
+	plan.CorruptCkpt: (*injector).corruptCheckpoints, plan.CorruptLog: (*injector).corruptLogs,
+	plan.Transfer: (*injector).transferLeadership, plan.Members: (*injector).changeMembership,
 }
 
-func (c *cluster) disks(f injection) endFunc {
+func (c *injector) disks(f injection) endFunc {
 	var ends []endFunc
 	for _, n := range f.nodes {
 		ends = append(ends, c.members[n-1].faults.Add(*f.Fault))
@@ -51,7 +70,7 @@ func (c *cluster) disks(f injection) endFunc {
 	}
 }
 
-func (c *cluster) crash(f injection) endFunc {
+func (c *injector) crash(f injection) endFunc {
 	var hits uint64
 	for _, n := range f.nodes {
 		m := c.members[n-1]
@@ -66,13 +85,13 @@ func (c *cluster) crash(f injection) endFunc {
 	}
 }
 
-func (c *cluster) startReplicas(nodes []int) {
+func (c *injector) startReplicas(nodes []int) {
 	for _, n := range nodes {
 		c.members[n-1].setShouldRun(true, false)
 	}
 }
 
-func (c *cluster) crashIn(f injection) endFunc {
+func (c *injector) crashIn(f injection) endFunc {
 	var waiting []*armedCrash
 	for _, n := range f.nodes {
 		a := &armedCrash{Trap: ground.Trap{Fault: f.Fault}, fault: f.number}
@@ -90,7 +109,7 @@ func (c *cluster) crashIn(f injection) endFunc {
 	}
 }
 
-func (c *cluster) restart(f injection) endFunc {
+func (c *injector) restart(f injection) endFunc {
 	for _, n := range f.nodes {
 		c.members[n-1].setShouldRun(false, false)
 	}
@@ -102,7 +121,7 @@ func (c *cluster) restart(f injection) endFunc {
 
 // rollingRestart restarts the replicas one after the other. Each gets the options of the replica f.Shift places after
 // it.
-func (c *cluster) rollingRestart(f injection) endFunc {
+func (c *injector) rollingRestart(f injection) endFunc {
 	var options []plan.Options
 	for _, m := range c.members {
 		options = append(options, m.currentOptions())
@@ -132,7 +151,7 @@ func (c *cluster) rollingRestart(f injection) endFunc {
 }
 
 // wipe crashes replicas, and erases their disks when the fault ends.
-func (c *cluster) wipe(f injection) endFunc {
+func (c *injector) wipe(f injection) endFunc {
 	if f.Variant() != plan.Abrupt {
 		return c.wipeCarefully(f)
 	}
@@ -151,7 +170,7 @@ func (c *cluster) wipe(f injection) endFunc {
 
 // wipeCarefully stops a replica as soon as the cluster can do without its data, and wipes it when the fault ends. It
 // handles the given replicas one at a time, and gives up at the first that is still needed when the fault ends.
-func (c *cluster) wipeCarefully(f injection) endFunc {
+func (c *injector) wipeCarefully(f injection) endFunc {
 	var hits atomic.Uint64
 	ended := make(chan struct{})
 	go func() {
@@ -173,13 +192,13 @@ func (c *cluster) wipeCarefully(f injection) endFunc {
 	}
 }
 
-func (c *cluster) finishWipe(n int, mode plan.Mode) {
+func (c *injector) finishWipe(n int, mode plan.Mode) {
 	c.wipeAndRestart(c.members[n-1], mode)
 	c.record(history.Event{Kind: history.Mark, Node: uint8(n), Text: string(history.MarkWiped)})
 }
 
 // pause suspends replicas, as SIGSTOP would.
-func (c *cluster) pause(f injection) endFunc {
+func (c *injector) pause(f injection) endFunc {
 	leader := c.currentLeader()
 	began := time.Now()
 	for _, n := range f.nodes {
@@ -196,14 +215,7 @@ func (c *cluster) pause(f injection) endFunc {
 	}
 }
 
-func (c *cluster) electionTimeout() time.Duration {
-	if e := c.plan.Cluster.Election; e > 0 {
-		return e
-	}
-	return time.Second
-}
-
-func (c *cluster) skewClocks(f injection) endFunc {
+func (c *injector) skewClocks(f injection) endFunc {
 	for _, n := range f.nodes {
 		m := c.members[n-1]
 		m.mu.Lock()

@@ -53,7 +53,7 @@ func (t *goTest) run(c *cluster) {
 		s.endFaults()
 		c.calmOnce.Do(func() { close(c.calm) })
 	}()
-	c.runFaults()
+	c.faults.runFaults()
 	c.heal()
 	c.advanceClocks() // after a jump of the clocks, the test might wait hours for the rounds' time to move
 	<-returned

@@ -16,16 +16,16 @@ type savedInstall struct {
 	body    *ground.Body
 }
 
-func (c *cluster) saveInstall(from, to int, req *raft.InstallSnapshotRequest, body *ground.Body) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (c *injector) saveInstall(from, to int, req *raft.InstallSnapshotRequest, body *ground.Body) {
+	c.installsMu.Lock()
+	defer c.installsMu.Unlock()
 	c.installs[to] = &savedInstall{from, ground.CopyCommand(req).(*raft.InstallSnapshotRequest), body}
 }
 
 // staleInstall delivers an outdated InstallSnapshot to each of the given replicas, as if it had been delayed for a long
 // time. It resends the last checkpoint that was sent to the replica or, if there was none, the leader's oldest (see
 // oldestInstall).
-func (c *cluster) staleInstall(f injection) endFunc {
+func (c *injector) staleInstall(f injection) endFunc {
 	var hits atomic.Uint64
 	stop := make(chan struct{})
 	go func() {
@@ -44,10 +44,10 @@ func (c *cluster) staleInstall(f injection) endFunc {
 	}
 }
 
-func (c *cluster) redeliverInstall(n int) bool {
-	c.mu.Lock()
+func (c *injector) redeliverInstall(n int) bool {
+	c.installsMu.Lock()
 	k := c.installs[n]
-	c.mu.Unlock()
+	c.installsMu.Unlock()
 	if k == nil {
 		k = c.oldestInstall(n)
 	}
@@ -67,7 +67,7 @@ func (c *cluster) redeliverInstall(n int) bool {
 // oldestInstall builds an InstallSnapshot request from the leader's oldest checkpoint, addressed to the given replica.
 // It returns nil unless that replica has already applied the checkpoint's index. A real leader would not send it to a
 // replica further behind while it still has the entries.
-func (c *cluster) oldestInstall(to int) *savedInstall {
+func (c *injector) oldestInstall(to int) *savedInstall {
 	leader := c.currentLeader()
 	if leader == 0 || leader == to {
 		return nil

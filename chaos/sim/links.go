@@ -10,17 +10,17 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-func (c *cluster) addRule(r *ground.Rule) endFunc {
+func (c *injector) addRule(r *ground.Rule) endFunc {
 	c.net.Add(r)
 	return func() uint64 { return c.net.Remove(r) }
 }
 
-func (c *cluster) links(f injection) endFunc { return c.addRule(ground.RuleOf(f.Fault, f.roles)) }
+func (c *injector) links(f injection) endFunc { return c.addRule(ground.RuleOf(f.Fault, f.roles)) }
 
-func (c *cluster) swizzle(f injection) endFunc { return c.net.Swizzle(f.Fault, f.roles, c.rng.fork()) }
+func (c *injector) swizzle(f injection) endFunc { return c.net.Swizzle(f.Fault, f.roles, c.rng.fork()) }
 
 // truncateInstalls truncates checkpoint transfers, and records a history.MarkInstallCut for each.
-func (c *cluster) truncateInstalls(f injection) endFunc {
+func (c *injector) truncateInstalls(f injection) endFunc {
 	r := ground.RuleOf(f.Fault, f.roles)
 	cut := r.Apply
 	r.Apply = func(rng *rand.Rand, size int, m *ground.Fate) {
@@ -31,7 +31,7 @@ func (c *cluster) truncateInstalls(f injection) endFunc {
 }
 
 // partition cuts replicas off from each other; clients reach them all.
-func (c *cluster) partition(f injection) endFunc {
+func (c *injector) partition(f injection) endFunc {
 	r := ground.RuleOf(f.Fault, f.roles)
 	end := c.addRule(r)
 	if leader := f.roles.Leader; f.Kind == plan.Partition && slices.Contains(f.nodes, leader) {
@@ -48,7 +48,7 @@ func (c *cluster) partition(f injection) endFunc {
 
 // healWhen removes the partition's rule r as soon as the given condition is true. It polls until then, or until the
 // rule is gone.
-func (c *cluster) healWhen(r *ground.Rule, holds func() bool) {
+func (c *injector) healWhen(r *ground.Rule, holds func() bool) {
 	for ground.Sleep(20*time.Millisecond, c.failed) {
 		if !c.net.Has(r) {
 			return
@@ -61,7 +61,7 @@ func (c *cluster) healWhen(r *ground.Rule, holds func() bool) {
 }
 
 // splitLogs returns the logs of the running replicas, split into the given nodes and the others.
-func (c *cluster) splitLogs(nodes []int) (of, others []ground.Image) {
+func (c *injector) splitLogs(nodes []int) (of, others []ground.Image) {
 	for _, m := range c.members {
 		inc := m.current()
 		if inc == nil {
@@ -80,7 +80,7 @@ func (c *cluster) splitLogs(nodes []int) (of, others []ground.Image) {
 
 // compacted reports whether some other running replica has compacted its log past the last entries of all the given
 // nodes.
-func (c *cluster) compacted(nodes []int) bool {
+func (c *injector) compacted(nodes []int) bool {
 	var behind, first uint64
 	of, others := c.splitLogs(nodes)
 	for i := range of {
@@ -93,7 +93,7 @@ func (c *cluster) compacted(nodes []int) bool {
 }
 
 // diverged reports whether another replica leads and the first entry of its log conflicts with a given node's log.
-func (c *cluster) diverged(nodes []int) bool {
+func (c *injector) diverged(nodes []int) bool {
 	leader := c.currentLeader()
 	if leader == 0 || slices.Contains(nodes, leader) {
 		return false

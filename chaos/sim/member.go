@@ -38,7 +38,7 @@ type member struct {
 	diverged  bool // it is not started again unless it is wiped
 	removed   bool // a membership fault has removed or demoted it
 	// reservations counts the active faults that were allowed to take away the replica's data or membership; see
-	// cluster.reserve.
+	// injector.reserve.
 	reservations int
 	// inc is the running incarnation, or nil. last is the newest one, running or not.
 	inc, last *incarnation

@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-func (c *cluster) transferLeadership(f injection) endFunc {
+func (c *injector) transferLeadership(f injection) endFunc {
 	to, leader := f.To.Resolve(f.roles), f.roles.Leader
 	if leader == 0 || len(to) == 0 {
 		return nil
@@ -48,8 +48,8 @@ func (c *cluster) transferLeadership(f injection) endFunc {
 }
 
 // changeMembership removes or demotes replicas, and makes them voters again when the fault ends. It does so in a new
-// goroutine: both changes need a leader, and there may be none until cluster.runFaults has ended some other fault.
-func (c *cluster) changeMembership(f injection) endFunc {
+// goroutine: both changes need a leader, and there may be none until injector.runFaults has ended some other fault.
+func (c *injector) changeMembership(f injection) endFunc {
 	var hits atomic.Uint64
 	ended := make(chan struct{})
 	go func() {
@@ -94,7 +94,7 @@ func (c *cluster) changeMembership(f injection) endFunc {
 }
 
 // wipeAndRestart stops a replica, wipes its device and starts it. It waits until the replica is down.
-func (c *cluster) wipeAndRestart(m *member, mode plan.Mode) {
+func (c *injector) wipeAndRestart(m *member, mode plan.Mode) {
 	m.setShouldRun(false, false)
 	m.awaitDown()
 	m.wipe(mode)
@@ -105,13 +105,13 @@ func (c *cluster) wipeAndRestart(m *member, mode plan.Mode) {
 // called, so that no other fault relies on it. That needs every other replica to be healthy (see isHealthy), to know
 // the rest as voters (see knowsOtherVoters), and not to be reserved itself. Closing cancel ends the wait, and ok is
 // then false. With a nil channel, it checks once without waiting.
-func (c *cluster) reserveForDataLoss(n int, cancel <-chan struct{}) (release func(), ok bool) {
+func (c *injector) reserveForDataLoss(n int, cancel <-chan struct{}) (release func(), ok bool) {
 	return c.reserve(n, cancel, func(m *member) bool { return c.isHealthy(m) && c.knowsOtherVoters(m, n) })
 }
 
 // isHealthy reports whether a replica is running, is a member, could restart from its own disk, and is not rejoining
 // after losing data. Bare raft has no joining state, so it never counts as rejoining.
-func (c *cluster) isHealthy(m *member) bool {
+func (c *injector) isHealthy(m *member) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	joined := !m.device.joining && !m.device.emptied
@@ -120,7 +120,7 @@ func (c *cluster) isHealthy(m *member) bool {
 
 // knowsOtherVoters reports whether all replicas except n are voters in m's latest configuration. That matters because m
 // votes only for candidates that it knows as voters.
-func (c *cluster) knowsOtherVoters(m *member, n int) bool {
+func (c *injector) knowsOtherVoters(m *member, n int) bool {
 	known := m.voters()
 	return allOf(c.members, func(o *member) bool { return o.number == n || slices.Contains(known, o.number) })
 }
@@ -128,7 +128,7 @@ func (c *cluster) knowsOtherVoters(m *member, n int) bool {
 // reserveForRemoval waits until every member other than n could restart from its own disk, and no active fault is about
 // to take its data. The simulation must check this before it removes or demotes n, because the leader cannot know it;
 // the leader only checks that no replica is rejoining now. The results are as for reserveForDataLoss.
-func (c *cluster) reserveForRemoval(n int, cancel <-chan struct{}) (release func(), ok bool) {
+func (c *injector) reserveForRemoval(n int, cancel <-chan struct{}) (release func(), ok bool) {
 	return c.reserve(n, cancel, func(m *member) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -139,7 +139,7 @@ func (c *cluster) reserveForRemoval(n int, cancel <-chan struct{}) (release func
 // reserve waits until every replica except n satisfies the predicate and is not reserved by a fault. It then reserves n
 // for the caller's fault until release is called. The reservation is needed because a replica may take seconds to stop,
 // and looks healthy until it is down and wiped. cancel and ok are as for reserveForDataLoss.
-func (c *cluster) reserve(n int, cancel <-chan struct{}, others func(*member) bool) (release func(), ok bool) {
+func (c *injector) reserve(n int, cancel <-chan struct{}, others func(*member) bool) (release func(), ok bool) {
 	for !c.tryReserve(n, others) {
 		if cancel == nil || !ground.Sleep(50*time.Millisecond, cancel) {
 			return nil, false
@@ -148,7 +148,7 @@ func (c *cluster) reserve(n int, cancel <-chan struct{}, others func(*member) bo
 	return func() { c.members[n-1].addReservations(-1) }, true
 }
 
-func (c *cluster) tryReserve(n int, others func(*member) bool) bool {
+func (c *injector) tryReserve(n int, others func(*member) bool) bool {
 	c.reserveMu.Lock()
 	defer c.reserveMu.Unlock()
 	if !allOf(c.members, func(m *member) bool { return m.number == n || !m.isReserved() && others(m) }) {
@@ -178,7 +178,7 @@ type changer interface {
 // removeVoter asks the leader inc once to remove, demote or replace replica n, as mode says. It returns an error if n
 // is still a voter. A replacement can be requested as "replace" or as "remove" followed by "add"; the plan's seed
 // selects which.
-func (c *cluster) removeVoter(inc *incarnation, mode plan.Mode, n int) error {
+func (c *injector) removeVoter(inc *incarnation, mode plan.Mode, n int) error {
 	p, ok := inc.process.(changer)
 	if !ok {
 		return c.removeBareVoter(inc.process.Raft(), mode, n)
@@ -195,7 +195,7 @@ func (c *cluster) removeVoter(inc *incarnation, mode plan.Mode, n int) error {
 }
 
 // addVoter asks the leader inc once to make replica n a voter. It returns an error if n is not a voter yet.
-func (c *cluster) addVoter(inc *incarnation, n int) error {
+func (c *injector) addVoter(inc *incarnation, n int) error {
 	p, ok := inc.process.(changer)
 	if !ok {
 		return inc.process.Raft().AddVoter(ground.ServerID(n), raft.ServerAddress(ground.ServerID(n)), 0, time.Second).Error()
@@ -226,7 +226,7 @@ func changeMember(inc *incarnation, p changer, action string, n int) (node.Membe
 //
 // Second, a voter rejects a candidate that is missing from its latest configuration; so all other voters must know the
 // current one.
-func (c *cluster) removeBareVoter(r *raft.Raft, mode plan.Mode, n int) error {
+func (c *injector) removeBareVoter(r *raft.Raft, mode plan.Mode, n int) error {
 	now := r.GetConfiguration()
 	if err := now.Error(); err != nil {
 		return err
@@ -248,7 +248,7 @@ func (c *cluster) removeBareVoter(r *raft.Raft, mode plan.Mode, n int) error {
 
 // retryOnLeader retries a membership change on the current leader until it succeeds. Changes are serialized. It returns
 // false if cancel is closed or the run fails first.
-func (c *cluster) retryOnLeader(change func(*incarnation) error, cancel <-chan struct{}) bool {
+func (c *injector) retryOnLeader(change func(*incarnation) error, cancel <-chan struct{}) bool {
 	for {
 		select {
 		case c.membershipSem <- struct{}{}:
@@ -273,7 +273,7 @@ func (c *cluster) retryOnLeader(change func(*incarnation) error, cancel <-chan s
 	}
 }
 
-func (c *cluster) tryOnLeader(change func(*incarnation) error) bool {
+func (c *injector) tryOnLeader(change func(*incarnation) error) bool {
 	leader := c.currentLeader()
 	if leader == 0 {
 		return false

@@ -15,9 +15,9 @@ import (
 // A replica to be wiped stops first, which may take seconds. No other replica may be taken down meanwhile, or while it
 // is back with an empty disk.
 func TestOneReplicaIsSparedAtATime(t *testing.T) {
-	c := &cluster{seams: &Seams{}}
+	c := newInjector(&cluster{seams: &Seams{}})
 	for n := 1; n <= 3; n++ {
-		m := &member{c: c, number: n, device: newDevice(""), inc: &incarnation{}}
+		m := &member{c: c.cluster, number: n, device: newDevice(""), inc: &incarnation{}}
 		m.device.joining = false
 		c.members = append(c.members, m)
 	}

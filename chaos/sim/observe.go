@@ -187,7 +187,7 @@ func (inc *incarnation) Sending(to int, index, term uint64) uint64 {
 
 // Sent implements ground.Tap.
 func (inc *incarnation) Sent(to int, req *raft.InstallSnapshotRequest, read *ground.Body) {
-	inc.m.c.saveInstall(inc.m.number, to, req, read)
+	inc.m.c.faults.saveInstall(inc.m.number, to, req, read)
 }
 
 // Installing implements ground.Tap.

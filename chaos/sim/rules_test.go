@@ -61,9 +61,9 @@ func alive(m *member, p process) *incarnation {
 }
 
 // clusterOf creates members that are up and intact. known are the voters in each one's configuration.
-func clusterOf(t *testing.T, known ...[]int) *cluster {
+func clusterOf(t *testing.T, known ...[]int) *injector {
 	t.Helper()
-	c := &cluster{seams: &Seams{}, installs: map[int]*savedInstall{}, plan: &plan.Plan{}}
+	c := &cluster{seams: &Seams{}, plan: &plan.Plan{}}
 	c.ended.Store(true) // nothing is recorded
 	for i, voters := range known {
 		m := &member{c: c, number: i + 1, device: newDevice("")}
@@ -71,7 +71,7 @@ func clusterOf(t *testing.T, known ...[]int) *cluster {
 		m.inc = alive(m, &idle{raft: startRaft(t, i+1, voters...)})
 		c.members = append(c.members, m)
 	}
-	return c
+	return newInjector(c)
 }
 
 // No replica is wiped or corrupted while a surviving replica does not know that another survivor is a voter: it would

@@ -13,7 +13,7 @@ import (
 // faultScheduler begins and ends the plan's faults. It never waits for a replica, which may be blocked by a fault that
 // a later step ends.
 type faultScheduler struct {
-	*cluster
+	*injector
 	start time.Time
 	// steps are those still to come, in order.
 	steps []plan.Step
@@ -59,8 +59,8 @@ func (m *moments) notify(moment plan.Moment, subject int) {
 }
 
 // runFaults begins and ends the plan's faults at their scheduled times, and returns when Time.Run is over.
-func (c *cluster) runFaults() {
-	s := &faultScheduler{cluster: c, start: time.Now(), steps: c.plan.Steps(), active: map[int]endFunc{},
+func (c *injector) runFaults() {
+	s := &faultScheduler{injector: c, start: time.Now(), steps: c.plan.Steps(), active: map[int]endFunc{},
 		waiting: map[int]*occurrence{}}
 	for !c.isCalm() {
 		now, next := time.Since(s.start), c.plan.Time.Run
@@ -156,7 +156,7 @@ func (s *faultScheduler) runStep(step plan.Step) {
 		delete(s.waiting, step.Fault)
 		s.recordBegin(step.Fault)
 		roles := s.rolesAt(o)
-		s.active[step.Fault] = injectors[f.Kind](s.cluster, injection{f, step.Fault, roles, f.Nodes.Resolve(roles)})
+		s.active[step.Fault] = injectors[f.Kind](s.injector, injection{f, step.Fault, roles, f.Nodes.Resolve(roles)})
 		if f.For == 0 {
 			s.endFault(step.Fault)
 		}
@@ -169,7 +169,7 @@ func (c *cluster) currentRoles() plan.Roles {
 
 // rolesAt returns the replicas' current roles. If o is not nil, its replica is the Subject. If o marks the start of a
 // leadership (AtElected or AtFirstWrite), that replica is also the Leader.
-func (c *cluster) rolesAt(o *occurrence) plan.Roles {
+func (c *injector) rolesAt(o *occurrence) plan.Roles {
 	roles := c.currentRoles()
 	if o != nil {
 		roles.Subject = o.subject

@@ -93,6 +93,7 @@ type cluster struct {
 	net           *ground.Network
 	canisterTrace tracer
 	members       members
+	faults        *injector
 	rec           *history.Recorder
 	suite         *check.Suite
 	work          *sender.Work
@@ -120,12 +121,8 @@ type cluster struct {
 	ended    atomic.Bool
 	// mutedAt is the time at which provokeDivergence began, or nil.
 	mutedAt atomic.Pointer[time.Duration]
-	// membershipSem is a semaphore that serializes membership changes.
-	membershipSem chan struct{}
 	// electionSigns wakes the readers (readers.go). It has room for one signal.
 	electionSigns chan struct{}
-	// reserveMu is held while checking whether the cluster can do without a replica.
-	reserveMu sync.Mutex
 	// streams counts the checkpoints that were read to be sent.
 	streams atomic.Uint64
 
@@ -139,7 +136,6 @@ type cluster struct {
 	leader      int
 	leaderTerm  uint64
 	faultsBegun uint64
-	installs    map[int]*savedInstall
 }
 
 // Run runs a plan. It must be called inside a testing/synctest bubble, in a dedicated process; Serve arranges both. Run
@@ -190,14 +186,13 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 		plan: p, opts: o, seams: cmp.Or(o.Seams, &Seams{}),
 		startTime: time.Now(), real: startRealClock(),
 		shutdown: make(chan struct{}), failed: make(chan struct{}), calm: make(chan struct{}),
-		membershipSem: make(chan struct{}, 1),
 		electionSigns: make(chan struct{}, 1),
 		engines:       map[string]*canister.Engine{},
 		checkpoints:   map[checkpointKey]checkpointState{},
 		log:           newAppliedLog(),
 		rng:           newLockedRand(p.Seed, 0x73696d),
-		installs:      map[int]*savedInstall{},
 	}
+	c.faults = newInjector(c)
 	c.heartbeat.to = o.heartbeats
 	c.moments.occurred = make(chan occurrence, plan.MaxReplicas)
 	c.canisterTrace.start, c.canisterTrace.to = c.startTime, o.Canisters
@@ -311,6 +306,13 @@ func (c *cluster) hasFailed() bool { return isClosed(c.failed) }
 // sleep waits for d of virtual time. It returns false at once if the run fails.
 func (c *cluster) sleep(d time.Duration) bool { return ground.Sleep(d, c.failed) }
 
+func (c *cluster) electionTimeout() time.Duration {
+	if e := c.plan.Cluster.Election; e > 0 {
+		return e
+	}
+	return time.Second
+}
+
 // observeLeader records that a replica leads the given term, unless a leader of that or a later term is known.
 func (c *cluster) observeLeader(replica int, term uint64) {
 	c.mu.Lock()
@@ -359,7 +361,7 @@ func (c *cluster) run() {
 		c.opts.test.run(c)
 	} else {
 		clients := c.startClients()
-		c.runFaults()
+		c.faults.runFaults()
 		c.heal()
 		clients.awaitProgress()
 	}

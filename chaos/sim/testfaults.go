@@ -26,7 +26,7 @@ func (s *stage) Fault(text string) (end func(), err error) {
 	c.mu.Unlock()
 	c.record(history.Event{Kind: history.FaultBegin, Fault: uint32(number), Text: text})
 	roles := c.currentRoles()
-	stop := injectors[f.Kind](c, injection{f, number, roles, f.Nodes.Resolve(roles)})
+	stop := injectors[f.Kind](c.faults, injection{f, number, roles, f.Nodes.Resolve(roles)})
 	var ending atomic.Bool // stop may sleep, and waiting for a sync.Once would stop virtual time
 	ended := make(chan struct{})
 	end = func() {
