@@ -103,11 +103,16 @@ func (cs *clients) awaitProgress() {
 		cs.wg.Wait()
 		return
 	}
+
 	prober := &client{clients: cs, number: cs.c.plan.Workload.Clients, rng: cs.c.rng.fork()}
 	cs.wg.Go(prober.probe)
 	deadline := time.Now().Add(cs.c.plan.Time.Quiet)
-	for time.Now().Before(deadline) && !cs.madeProgress() && ground.Sleep(100*time.Millisecond, cs.c.failed) {
+	for time.Now().Before(deadline) && !cs.madeProgress() {
+		if !cs.c.sleep(100 * time.Millisecond) {
+			break
+		}
 	}
+
 	close(cs.stop)
 	cs.wg.Wait()
 }

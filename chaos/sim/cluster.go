@@ -153,23 +153,30 @@ func (c *cluster) openRecorder() error {
 	if t := c.opts.test; t != nil {
 		h.Test, h.Model = t.Name, t.Model
 	}
-	c.suite = check.New(check.Config{Header: h, Faults: len(c.plan.Faults), Without: c.seams.Without, Replays: c.replayer.replays(c.knowsAnswers())})
+
+	c.suite = check.New(check.Config{Header: h, Faults: len(c.plan.Faults), Without: c.seams.Without,
+		Replays: c.replayer.replays(c.knowsAnswers())})
+
 	var err error
-	c.rec, err = history.NewRecorder(history.RecorderConfig{Header: h, Out: c.opts.History, Faults: c.opts.Faults, Keep: c.opts.Keep, Unbuffered: true,
-		Observe: func(e *history.Event) {
-			if v := c.suite.Observe(e); v != nil {
-				c.explainer.startCapture(v)
-				c.stopEarly()
-			}
-		}})
+	c.rec, err = history.NewRecorder(history.RecorderConfig{Header: h, Out: c.opts.History, Faults: c.opts.Faults,
+		Keep: c.opts.Keep, Unbuffered: true, Observe: c.checkEvent})
 	return err
 }
 
-// record adds an event with the current time.
+// checkEvent shows a recorded event to the checkers, and ends the run at the first violation.
+func (c *cluster) checkEvent(e *history.Event) {
+	if v := c.suite.Observe(e); v != nil {
+		c.explainer.startCapture(v)
+		c.stopEarly()
+	}
+}
+
+// record adds an event with the current time. The checkers see it before record returns.
 func (c *cluster) record(e history.Event) {
 	if c.ended.Load() {
 		return
 	}
+
 	e.At = time.Since(c.startTime)
 	c.heartbeat.tick(e.At)
 	if !c.unmuted(&e) {
@@ -182,6 +189,7 @@ func (c *cluster) record(e history.Event) {
 		}
 		e = other
 	}
+
 	c.rec.Add(e)
 	if isIncident(e.Kind) {
 		writeIncident(c.opts.incidents, e)
@@ -196,6 +204,7 @@ func (c *cluster) fail(err error) {
 	c.stopEarly()
 }
 
+// stopEarly stops the faults and the clients, and cuts all waits of the main loop short.
 func (c *cluster) stopEarly() {
 	c.failOnce.Do(func() { close(c.failed) })
 	c.calmOnce.Do(func() { close(c.calm) })

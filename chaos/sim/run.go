@@ -25,12 +25,11 @@ func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error))
 		done(Result{}, err)
 		return
 	}
+
+	// c.run may never return, so each way to end a run concludes it on its own goroutine. The first one counts.
 	var once sync.Once
 	finish := func() {
-		once.Do(func() {
-			r, err := c.conclude(ctx)
-			done(r, err)
-		})
+		once.Do(func() { done(c.conclude(ctx)) })
 	}
 	c.net.Watch.Stuck = func(node, peer int, count uint64, what string) {
 		c.record(history.Event{Kind: history.Stuck, Node: uint8(node), Peer: uint8(peer), Count: count, Text: what})
@@ -41,11 +40,13 @@ func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error))
 		c.record(history.Event{Kind: history.Note, Text: why})
 		finish()
 	}}
-	time.AfterFunc(p.Time.Run+quietSteps*p.Time.Quiet+overtime+o.test.overtime(), func() {
+	limit := p.Time.Run + quietSteps*p.Time.Quiet + overtime + o.test.overtime()
+	time.AfterFunc(limit, func() {
 		c.fail(fmt.Errorf("the run continues %v of virtual time past its end", overtime))
 		finish()
 	})
 	c.scheduleTurn(finish)
+
 	c.run()
 	finish()
 }
@@ -53,10 +54,12 @@ func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error))
 // overtime bounds the virtual time beyond the plan's, spent on the first election and on unanswered calls.
 const overtime = 5 * time.Minute
 
-// quietSteps is the number of steps in the quiet period (awaitProgress, audit and converge). Each may last Time.Quiet.
+// quietSteps is the number of steps in the quiet period (awaitProgress, accountAudit.finish and converge). Each may
+// last Time.Quiet.
 const quietSteps = 3
 
-// run drives the simulation from start to finish.
+// run drives the simulation from start to finish. A violation does not return from it: it closes c.failed, which cuts
+// the remaining waits short.
 func (c *cluster) run() {
 	for _, m := range c.members {
 		m.setShouldRun(true, false)
@@ -69,6 +72,7 @@ func (c *cluster) run() {
 		c.converge()
 		return
 	}
+
 	c.properties = propertyWatch{monitor: propertymonitor.New(c.work.Modules, c.record), members: c.members, log: c.log}
 	stopWatching := c.properties.start()
 	if c.opts.test != nil {
@@ -79,22 +83,34 @@ func (c *cluster) run() {
 		c.heal()
 		clients.awaitProgress()
 	}
+
+	// The final checks move the replicas' clocks forward, so the lead that the faults have caused is taken first.
 	c.clockLead = max(0, time.Until(c.log.newestTime(c.startTime)))
 	stopWatching()
+
+	c.runFinalChecks()
+	c.record(history.Event{Kind: history.Ended})
+}
+
+// runFinalChecks runs the checks that need a healed cluster without clients.
+func (c *cluster) runFinalChecks() {
+	// These two may commit more rounds, so they come before the replicas converge.
 	c.accounts.finish(c.plan.Time.Quiet)
 	if !c.hasFailed() {
 		c.properties.finish(healedCluster{c})
 	}
+
 	c.converge()
 	if !c.hasFailed() { // else the states are being captured as evidence
 		c.memory.finish(c.members)
 	}
+
+	// provokeDivergence stops a replica for good, and from then on the history takes only the result of the rules.
 	c.steps.FinishSyncs()
 	if !c.isCalm() {
 		c.provokeDivergence()
 	}
 	c.steps.FinishRules()
-	c.record(history.Event{Kind: history.Ended})
 }
 
 // heal disarms pending crashes and starts the replicas that are down, except those that diverged.
@@ -150,46 +166,58 @@ func (c *cluster) recordGauges() {
 	}
 }
 
-// conclude judges the run.
+// conclude ends the recording, judges the run and removes its files. The replicas may still be running.
 func (c *cluster) conclude(ctx context.Context) (Result, error) {
+	// A write that still hangs is an incident, so this comes before the recording ends.
 	for _, m := range c.members {
 		if inc := m.current(); inc != nil {
 			inc.endWrite(nil)
 		}
 	}
 	c.ended.Store(true)
-	simulated := time.Since(c.startTime)
+
+	r := Result{Simulated: time.Since(c.startTime), Commits: c.log.count(), Ahead: c.clockLead}
 	c.mu.Lock()
-	err, begun := c.err, c.faultsBegun
+	err := c.err
+	r.Faults = c.faultsBegun
 	c.mu.Unlock()
+
 	err = errors.Join(err, c.rec.Flush())
-	var states []State
 	if c.halted.Load() && err == nil {
-		states, err = c.saveStates()
+		r.States, err = c.saveStates()
 	}
-	r := Result{States: states, Simulated: simulated, Commits: c.log.count(), Faults: begun, Ahead: c.clockLead, History: c.rec.Log()}
+	r.History = c.rec.Log()
+
 	if err != nil {
 		r.Verdict = check.Failed(err)
 	} else {
-		r.Verdict = c.suite.Finish(ctx)
-		c.explainer.awaitCapture()
-		if c.halted.Load() {
-			r.Verdict = c.opts.Turn.stoppedVerdict(r.Verdict)
-		}
-		if !c.opts.Turn.skipExplain {
-			c.explainer.explain(ctx, &r.Verdict)
-		}
-		if c.seams.Causes != nil {
-			r.Causes = c.seams.Causes(&r.Verdict)
-		}
+		r.Verdict, r.Causes = c.judge(ctx)
 	}
 	for _, f := range r.Verdict.Faults {
 		if f.Struck > 0 {
 			r.Struck++
 		}
 	}
+
 	r.compiled = c.compiled()
 	r.Real, r.CPU = c.real.elapsed()
 	_ = os.RemoveAll(c.dir) // leftovers only waste space
 	return r, nil
+}
+
+// judge returns the verdict of a run whose harness has not failed, and the known bugs that explain it.
+func (c *cluster) judge(ctx context.Context) (v check.Verdict, causes []string) {
+	v = c.suite.Finish(ctx) // runs the replayer
+	c.explainer.awaitCapture()
+	if c.halted.Load() {
+		v = c.opts.Turn.stoppedVerdict(v)
+	}
+
+	if !c.opts.Turn.skipExplain {
+		c.explainer.explain(ctx, &v)
+	}
+	if c.seams.Causes != nil {
+		causes = c.seams.Causes(&v)
+	}
+	return v, causes
 }

@@ -62,11 +62,15 @@ func (m *moments) notify(moment plan.Moment, subject int) {
 func (c *injector) runFaults() {
 	s := &faultScheduler{injector: c, start: time.Now(), steps: c.plan.Steps(), active: map[int]endFunc{},
 		waiting: map[int]*occurrence{}}
+
+	// A moment may insert an earlier step during a sleep, so each turn looks for the next step anew.
 	for !c.isCalm() {
-		now, next := time.Since(s.start), c.plan.Time.Run
+		now := time.Since(s.start)
+		next := c.plan.Time.Run
 		if len(s.steps) > 0 {
 			next = s.steps[0].At
 		}
+
 		switch {
 		case now < next:
 			s.sleep(next - now)
@@ -211,11 +215,10 @@ func (s *faultScheduler) endFaults() {
 	defer s.updateAwaited()
 	defer clear(s.active)
 	clear(s.waiting)
-	select {
-	case <-s.failed:
-	default:
-		for _, number := range slices.Sorted(maps.Keys(s.active)) {
-			s.endFault(number)
-		}
+	if s.hasFailed() {
+		return
+	}
+	for _, number := range slices.Sorted(maps.Keys(s.active)) {
+		s.endFault(number)
 	}
 }

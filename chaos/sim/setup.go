@@ -15,25 +15,32 @@ import (
 // setUp waits for the cluster's first round and installs the canisters, and reports whether that succeeded. Faults
 // start only afterwards, since replicas have no data to lose before then.
 func (c *cluster) setUp() bool {
-	err := c.commitFirstRound()
-	for _, m := range c.work.Modules {
-		if err == nil && m.Installed {
-			err = c.setLimits(m)
-		} else if err == nil {
-			err = c.install(m)
-		}
-	}
-	if err == nil && c.hasOperator() {
-		err = c.installOperator()
-	}
-	select {
-	case <-c.failed: // a violation or an earlier failure has ended the run, and is its result
-	default:
-		if err != nil {
-			c.fail(err)
-		}
+	err := c.installAll()
+	if err != nil && !c.hasFailed() { // else a violation or an earlier failure has ended the run, and is its result
+		c.fail(err)
 	}
 	return err == nil
+}
+
+func (c *cluster) installAll() error {
+	if err := c.commitFirstRound(); err != nil {
+		return err
+	}
+
+	for _, m := range c.work.Modules {
+		prepare := c.install
+		if m.Installed {
+			prepare = c.setLimits
+		}
+		if err := prepare(m); err != nil {
+			return err
+		}
+	}
+
+	if c.hasOperator() {
+		return c.installOperator()
+	}
+	return nil
 }
 
 // commitFirstRound waits for a leader and commits a round by opening a session. It does nothing if installing the
