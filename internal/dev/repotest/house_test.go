@@ -101,6 +101,8 @@ var importPolicy = []struct {
 	{"chaos/bench/rounds", []string{"internal/layout", "canister", "internal/ic", "internal/batchdelay", "internal/logstore", "internal/host/connbuffer", "figure", "fsm", "node", "chaos", "testdata"},
 		[]string{"github.com/hashicorp/raft", "golang.org/x/net/http2", "golang.org/x/sync", "golang.org/x/sys", "google.golang.org/protobuf"}},
 	{"chaos/bench", []string{"figure", "pagetrie", "canister", "fsm", "chaos", "testdata"}, []string{"github.com/hashicorp/raft"}},
+	{"chaos/sim/internal/stepcheck", []string{"chaos/ground", "chaos/history", "fsm", "node", "raftguard"},
+		[]string{"github.com/hashicorp/raft"}},
 	{"chaos/internal/loadinfo", []string{"chaos/history", "chaos/workload"}, nil},
 	{"chaos/internal/signer", []string{"internal/ic/envelope"}, nil},
 	{"chaos/workload", []string{"chaos/internal/signer", "pagetrie", "internal/text/candidjson", "internal/text/textfile", "internal/appproperty", "canister", "fsm", "testdata"}, nil},
