@@ -1,24 +1,6 @@
 package fuzzer
 
-import (
-	"slices"
-
-	"github.com/lockstep-raft/lockstep/fsm"
-)
-
-// watch holds the result of a user's call that a walk waits for.
-type watch struct {
-	center int
-	result fsm.Result
-}
-
-// answered records the result of a user's call.
-func (r *runner) answered(center int, result *fsm.Result) {
-	r.stats.answered(center, result)
-	if center == r.watch.center {
-		r.watch.result = *result
-	}
-}
+import "slices"
 
 // tried is the result of one try of a call.
 type tried struct {

@@ -1,9 +1,7 @@
 package fuzzer
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -67,88 +65,5 @@ type Canister struct {
 	Source []gopackage.File
 }
 
-// Fault is a kind of event that the search can inject.
-type Fault string
-
-// The faults that a search can inject.
-const (
-	FaultOrder    Fault = "order"    // deliveries in other orders than oldest first
-	FaultRejects  Fault = "rejects"  // a request is rejected, or cannot be sent
-	FaultTimeouts Fault = "timeouts" // a bounded-wait call times out
-	FaultTraps    Fault = "traps"    // a callback traps
-	FaultTime     Fault = "time"     // time jumps
-	FaultStops    Fault = "stops"    // a canister is stopped for a while
-	FaultUpgrades Fault = "upgrades" // a canister is upgraded
-)
-
-// Faults lists all faults.
-var Faults = []Fault{FaultOrder, FaultRejects, FaultTimeouts, FaultTraps, FaultTime, FaultStops, FaultUpgrades}
-
-// Problem is a kind of failure.
-type Problem string
-
-// The kinds of failures. The first three are always violations. The others are warnings, unless Config.FailOn names
-// them.
-const (
-	ProblemInvariant Problem = "invariant"
-	ProblemAtRest    Problem = "at-rest"
-	ProblemUpgrade   Problem = "upgrade"
-	ProblemTrap      Problem = "traps"
-	ProblemFuel      Problem = "fuel"
-	ProblemMemory    Problem = "memory"
-	ProblemCalls     Problem = "calls"
-	ProblemState     Problem = "state"
-)
-
-// ProblemNeverSucceeded in Config.FailOn makes a search undecided if one of the updates never succeeded. That is no
-// violation, since no sequence shows it.
-const ProblemNeverSucceeded Problem = "never-succeeded"
-
-// Warnings lists the problems that are violations only if Config.FailOn names them.
-var Warnings = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls, ProblemState}
-
-// failOnAll lists the warnings that the word "all" names. Scripts and saved sequences rely on it, so it does not grow.
-var failOnAll = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls}
-
-// ParseFailOn returns the value of Config.FailOn that words name.
-func ParseFailOn(words []string) (Set[Problem], error) {
-	return ParseSet(words, failOnAll, ProblemState, ProblemNeverSucceeded)
-}
-
-// Technique names an optimization of the search over purely random generation. Config.Without can switch it off.
-type Technique string
-
-// The techniques that Config.Without can switch off.
-const (
-	TechniqueGuidance Technique = "guidance" // coverage instrumentation, the corpus, and solving comparisons
-	TechniqueStates   Technique = "states"   // resuming from saved states, instead of replaying from the initial state
-)
-
-// Set is a small set of names.
-type Set[T ~string] []T
-
-// Has reports whether the set holds name.
-func (s Set[T]) Has(name T) bool { return slices.Contains(s, name) }
-
-func (s Set[T]) String() string {
-	words := make([]string, len(s))
-	for i, name := range s {
-		words[i] = string(name)
-	}
-	return strings.Join(words, ",")
-}
-
-// ParseSet returns the members of all and others that words name, in any letter case. The word "all" names the former.
-func ParseSet[T ~string](words []string, all []T, others ...T) (s Set[T], err error) {
-	known := slices.Concat(all, others)
-	for _, word := range words {
-		name := T(strings.ToLower(strings.TrimSpace(word)))
-		if name == "all" {
-			s = append(s, all...)
-		} else if s = append(s, name); !slices.Contains(known, name) {
-			return nil, fmt.Errorf("unknown name %q: want all, or some of %s", word, Set[T](known))
-		}
-	}
-	slices.Sort(s)
-	return slices.Compact(s), nil
-}
+// isViolation reports whether p counts as a violation rather than a warning.
+func (c *Config) isViolation(p Problem) bool { return !slices.Contains(Warnings, p) || c.FailOn.Has(p) }

@@ -51,29 +51,6 @@ func (t *Target) seeds(result *Result) ([][]step, error) {
 	return seeds, nil
 }
 
-// SequenceFiles returns the paths of the .txt files in a folder, sorted.
-func SequenceFiles(dir string) (files []string, err error) {
-	entries, err := os.ReadDir(dir)
-	for _, e := range entries {
-		if !e.IsDir() && filepath.Ext(e.Name()) == ".txt" && e.Name()[0] != '.' {
-			files = append(files, filepath.Join(dir, e.Name()))
-		}
-	}
-	return files, err
-}
-
-// ReadSequence reads and parses a file.
-func (t *Target) ReadSequence(path string) (*Sequence, error) {
-	if info, err := os.Stat(path); err == nil && info.Size() > MaxFileBytes {
-		return nil, fmt.Errorf("%s has %d bytes, and a sequence at most %d", path, info.Size(), MaxFileBytes)
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	return t.Parse(path, text)
-}
-
 var changeActions = map[fsm.Kind]action{fsm.KindStop: actStop, fsm.KindStart: actStart, fsm.KindUpgrade: actUpgrade}
 
 // messageSteps converts Config.Messages to a sequence of steps. Each message completes, with all calls that it causes,

@@ -376,3 +376,14 @@ func encodedOf(f *fact) []byte {
 	}
 	return f.encoded
 }
+
+// encodedAs returns the value of f in the encoding of the decision c, or nil if c cannot have it.
+func (f *fact) encodedAs(c *decision) []byte {
+	if c.class != classInteger {
+		return f.encoded
+	}
+	if n := f.integer(); n.Sign() >= 0 || c.at.kind != candid.Nat {
+		return candid.AppendInteger(nil, c.at.kind, n)
+	}
+	return nil
+}

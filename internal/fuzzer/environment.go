@@ -2,7 +2,6 @@ package fuzzer
 
 import (
 	"maps"
-	"math/big"
 	"slices"
 	"sync"
 
@@ -32,25 +31,6 @@ type payments struct{ offered, accepted int }
 type moduleName struct {
 	module canister.ModuleHash
 	name   string
-}
-
-// payers are the callers that attach cycles. They are canisters outside the application.
-var payers = [][]byte{outsider, canister.Principal(1<<20 + 1)}
-
-func isCanister(principal []byte) bool {
-	_, is := canister.CanisterOf(principal)
-	return is
-}
-
-func (s *step) cyclesText() string {
-	if s.cycles == 0 {
-		return ""
-	}
-	return " with " + Count(s.cycles, "cycle")
-}
-
-func (s *step) isOutcall() bool {
-	return s.canister == fsm.ManagementCanister && s.method == "http_request"
 }
 
 // respond is the runner's fsm.Responder.
@@ -145,41 +125,6 @@ func (r *runner) callable(yield func(*method) bool) {
 					return
 				}
 			}
-		}
-	}
-}
-
-// simplifyEnvironment tries an earlier answer to an outcall, fewer cycles, the first payer, and an older created
-// canister in step i. edit tries one change of that step.
-func (s *shrinker) simplifyEnvironment(i int, edit func(func(*step)) bool) {
-	if i >= len(s.steps) {
-		return
-	}
-	old := s.steps[i]
-	for n := 0; n < old.answer && !edit(func(st *step) { st.answer = n }); n++ {
-	}
-	if old.cycles > 0 {
-		edit(func(st *step) { st.caller = outsider })
-		simplifyInteger(new(big.Int).SetUint64(old.cycles), func(n *big.Int) bool {
-			return edit(func(st *step) { st.cycles = n.Uint64() })
-		})
-	}
-	if old.action != actCall || s.r.app(old.canister) != nil {
-		return
-	}
-	principal, _ := canister.ParsePrincipal(old.canister) // a created canister is named after its principal
-	id, _ := canister.CanisterOf(principal)
-	for older := id - min(id, 2*calledCopies); older < id; older++ {
-		if edit(func(st *step) { st.canister = canister.PrincipalText(canister.Principal(older)) }) {
-			return
-		}
-	}
-	// Without a step that created an earlier canister, this one has a lower number.
-	for j := min(i, longSequence) - 1; j >= 0 && id > 0 && i < len(s.steps); j-- {
-		shorter := slices.Concat(s.steps[:j], s.steps[j+1:])
-		shorter[i-1].canister = canister.PrincipalText(canister.Principal(id - 1))
-		if s.steps[j].action == actCall && s.try(shorter) {
-			return
 		}
 	}
 }

@@ -3,17 +3,11 @@ package fuzzer
 import (
 	"bytes"
 	"slices"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
-
-// waits lists the durations by which a step can advance time.
-var waits = [...]time.Duration{1, time.Millisecond, time.Second, 10 * time.Second, time.Minute, 5 * time.Minute,
-	time.Hour,
-	24 * time.Hour, 7 * 24 * time.Hour, 31 * 24 * time.Hour, 366 * 24 * time.Hour}
 
 // choice is a kind of step to generate.
 type choice uint8
@@ -354,3 +348,6 @@ func (g *generator) upgrade() step {
 	}
 	return step{}
 }
+
+// payers are the callers that attach cycles. They are canisters outside the application.
+var payers = [][]byte{outsider, canister.Principal(1<<20 + 1)}

@@ -181,17 +181,6 @@ func (d *drafter) addAnchor(l *link) *fact {
 	return l.in(anchor)
 }
 
-// encodedAs returns the value of f in the encoding of the decision c, or nil if c cannot have it.
-func (f *fact) encodedAs(c *decision) []byte {
-	if c.class != classInteger {
-		return f.encoded
-	}
-	if n := f.integer(); n.Sign() >= 0 || c.at.kind != candid.Nat {
-		return candid.AppendInteger(nil, c.at.kind, n)
-	}
-	return nil
-}
-
 // relinked returns the call of the move h. Each value that came from an earlier move is taken from that move's twin.
 func (r *replay) relinked(h *history) *draft {
 	d := h.call

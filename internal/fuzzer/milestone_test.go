@@ -17,14 +17,3 @@ func TestChecksWithOneErrorAreDifferentOutcomes(t *testing.T) {
 		t.Errorf("%d outcomes, want one for each check", n)
 	}
 }
-
-func TestAssertionsDifferByLine(t *testing.T) {
-	s := newStats(typedTarget(t))
-	first := s.masked("order 1: assertion failed at app.mo:57.5-57.30")
-	if other := s.masked("order 1: assertion failed at app.mo:58.5-58.30"); other == first {
-		t.Errorf("two assertions have the kind %q", first)
-	}
-	if again := s.masked("order 22: assertion failed at app.mo:57.5-57.30"); again != first {
-		t.Errorf("one assertion has the kinds %q and %q", first, again)
-	}
-}

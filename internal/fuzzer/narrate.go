@@ -324,3 +324,10 @@ func (n *narrator) end(f *failure) []Event {
 	}
 	return n.events
 }
+
+func (s *step) cyclesText() string {
+	if s.cycles == 0 {
+		return ""
+	}
+	return " with " + Count(s.cycles, "cycle")
+}

@@ -11,7 +11,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/text/calltext"
-	"github.com/lockstep-raft/lockstep/internal/text/demangle"
 )
 
 // Verdict is the outcome of a search or a replay.
@@ -170,29 +169,6 @@ func (f *Failure) Example() []string {
 	return lines
 }
 
-// Abridged shortens a list to about n lines: the first ones, the last ones, and a line that counts the rest.
-func Abridged(lines []string, n int) []string {
-	if len(lines) <= n+1 {
-		return lines
-	}
-	return slices.Concat(lines[:n/2], []string{fmt.Sprintf("… %d more lines", len(lines)-n)},
-		lines[len(lines)-(n-n/2):])
-}
-
-// Count formats n with thousands separators, followed by noun, which is made plural unless n is 1.
-func Count(n uint64, noun string) string {
-	digits := strconv.FormatUint(n, 10)
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = digits[:i] + "," + digits[i:]
-	}
-	if stem, y := strings.CutSuffix(noun, "y"); y && n != 1 {
-		noun = stem + "ies"
-	} else if n != 1 && noun != "" {
-		noun += "s"
-	}
-	return strings.TrimSpace(digits + " " + noun)
-}
-
 // maxRefusalBytes is the length up to which the refusal of an upgrade is shown whole.
 const maxRefusalBytes = 2000
 
@@ -227,9 +203,10 @@ func fileName(f *failure) string {
 	return cmp.Or(strings.TrimLeft(name[:min(len(name), 100)], "-"), "property")
 }
 
-func functionName(name string, index int) string {
-	if name == "" {
-		return "function " + strconv.Itoa(index)
-	}
-	return oneLine(demangle.Name(name))
+// Progress describes a search at one moment.
+type Progress struct {
+	Seconds float64 `json:"seconds"`
+	Steps   uint64  `json:"steps"`
+	Edges   int     `json:"edges"`
+	Corpus  int     `json:"corpus"`
 }

@@ -317,3 +317,17 @@ func (r *runner) executedOne(x *fsm.Execution, from *flight) {
 		r.issued, r.flights = append(r.issued, f), append(r.flights, f)
 	}
 }
+
+// watch holds the result of a user's call that a walk waits for.
+type watch struct {
+	center int
+	result fsm.Result
+}
+
+// answered records the result of a user's call.
+func (r *runner) answered(center int, result *fsm.Result) {
+	r.stats.answered(center, result)
+	if center == r.watch.center {
+		r.watch.result = *result
+	}
+}

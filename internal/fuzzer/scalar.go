@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
@@ -210,11 +209,4 @@ func (v *valuer) principal() []byte {
 		return pick(v, v.callers)
 	}
 	return v.r.users[v.logUniform(1, 4)-1].bytes
-}
-
-func (v *valuer) canisterPrincipal() []byte {
-	if len(v.r.canisters) == 0 {
-		return outsider
-	}
-	return canister.Principal(uint64(pick(v, v.r.canisters).ID))
 }

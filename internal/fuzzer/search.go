@@ -13,14 +13,6 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 )
 
-// Progress describes a search at one moment.
-type Progress struct {
-	Seconds float64 `json:"seconds"`
-	Steps   uint64  `json:"steps"`
-	Edges   int     `json:"edges"`
-	Corpus  int     `json:"corpus"`
-}
-
 // Listener holds callbacks that report a search's progress. They are called one at a time, must be quick, and may be
 // nil.
 type Listener struct {

@@ -1,7 +1,6 @@
 package fuzzer
 
 import (
-	"bytes"
 	"errors"
 	"slices"
 
@@ -100,16 +99,6 @@ func (s *shrinker) savedStates() (saved []fsm.SavedState) {
 		}
 	}
 	return saved
-}
-
-func (a *step) equal(b *step) bool {
-	return a.label == b.label && a.action == b.action && a.of == b.of && a.nth == b.nth && a.times == b.times &&
-		a.number == b.number && a.trap == b.trap && a.full == b.full && a.answer == b.answer && a.sameCall(b)
-}
-
-func (a *step) sameCall(b *step) bool {
-	return a.canister == b.canister && a.method == b.method && bytes.Equal(a.caller, b.caller) &&
-		bytes.Equal(a.arg, b.arg) && a.cycles == b.cycles
 }
 
 // try runs a candidate sequence and reports whether it fails with the same bug. If so, its steps up to the failure

@@ -2,7 +2,10 @@ package fuzzer
 
 import (
 	"bytes"
+	"math/big"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
 )
 
 // simplifySteps removes faults, lowers counts and times, and uses fewer callers.
@@ -101,5 +104,40 @@ func (s *shrinker) merge() {
 	}
 	if len(merged) < len(s.steps) {
 		s.try(merged)
+	}
+}
+
+// simplifyEnvironment tries an earlier answer to an outcall, fewer cycles, the first payer, and an older created
+// canister in step i. edit tries one change of that step.
+func (s *shrinker) simplifyEnvironment(i int, edit func(func(*step)) bool) {
+	if i >= len(s.steps) {
+		return
+	}
+	old := s.steps[i]
+	for n := 0; n < old.answer && !edit(func(st *step) { st.answer = n }); n++ {
+	}
+	if old.cycles > 0 {
+		edit(func(st *step) { st.caller = outsider })
+		simplifyInteger(new(big.Int).SetUint64(old.cycles), func(n *big.Int) bool {
+			return edit(func(st *step) { st.cycles = n.Uint64() })
+		})
+	}
+	if old.action != actCall || s.r.app(old.canister) != nil {
+		return
+	}
+	principal, _ := canister.ParsePrincipal(old.canister) // a created canister is named after its principal
+	id, _ := canister.CanisterOf(principal)
+	for older := id - min(id, 2*calledCopies); older < id; older++ {
+		if edit(func(st *step) { st.canister = canister.PrincipalText(canister.Principal(older)) }) {
+			return
+		}
+	}
+	// Without a step that created an earlier canister, this one has a lower number.
+	for j := min(i, longSequence) - 1; j >= 0 && id > 0 && i < len(s.steps); j-- {
+		shorter := slices.Concat(s.steps[:j], s.steps[j+1:])
+		shorter[i-1].canister = canister.PrincipalText(canister.Principal(id - 1))
+		if s.steps[j].action == actCall && s.try(shorter) {
+			return
+		}
 	}
 }

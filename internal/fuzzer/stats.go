@@ -102,30 +102,6 @@ func (s *stats) masked(text string) string {
 	return kind
 }
 
-// faultsOf calls do for each fault that a step injects, other than reordering.
-func faultsOf(s *step, do func(Fault)) {
-	switch s.action {
-	case actDrop, actReject:
-		if !s.inert {
-			do(FaultRejects)
-		}
-	case actTimeOut:
-		do(FaultTimeouts)
-	case actWait:
-		do(FaultTime)
-	case actStop:
-		do(FaultStops)
-	case actUpgrade:
-		do(FaultUpgrades)
-	}
-	if s.trap {
-		do(FaultTraps)
-	}
-	if s.full > 0 {
-		do(FaultRejects)
-	}
-}
-
 func (s *stats) count(applied *step) { faultsOf(applied, func(f Fault) { s.faults[f]++ }) }
 
 // answered counts the result of a user's call or of an upgrade, unless it is still pending.

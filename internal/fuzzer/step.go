@@ -1,6 +1,11 @@
 package fuzzer
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
 
 // action is what a step does.
 type action uint8
@@ -109,4 +114,18 @@ func renumbered(steps []step) []step {
 		s.label, s.of = i+1, labels[s.of]
 	}
 	return steps
+}
+
+func (a *step) equal(b *step) bool {
+	return a.label == b.label && a.action == b.action && a.of == b.of && a.nth == b.nth && a.times == b.times &&
+		a.number == b.number && a.trap == b.trap && a.full == b.full && a.answer == b.answer && a.sameCall(b)
+}
+
+func (a *step) sameCall(b *step) bool {
+	return a.canister == b.canister && a.method == b.method && bytes.Equal(a.caller, b.caller) &&
+		bytes.Equal(a.arg, b.arg) && a.cycles == b.cycles
+}
+
+func (s *step) isOutcall() bool {
+	return s.canister == fsm.ManagementCanister && s.method == "http_request"
 }

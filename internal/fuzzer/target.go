@@ -1,8 +1,6 @@
 package fuzzer
 
 import (
-	"bytes"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -29,12 +27,6 @@ type Target struct {
 	// names caches the result of the method principals.
 	names     []principalText
 	namesOnce sync.Once
-}
-
-// principal is a principal with its name.
-type principal struct {
-	name  string
-	bytes []byte
 }
 
 // app is one canister of the application, with the versions of its module.
@@ -75,42 +67,6 @@ type method struct {
 }
 
 func (m *method) String() string { return m.canister + "." + m.name }
-
-// The names of some simulated users. "outsider" stands for a canister outside the application: it has a canister's
-// principal, so its calls bypass canister_inspect_message.
-const (
-	userOwner     = "owner"
-	userAnonymous = "anonymous"
-	userOutsider  = "outsider"
-)
-
-var (
-	anonymous = []byte{4}
-	outsider  = canister.Principal(1 << 20)
-)
-
-// userPrincipal returns a self-authenticating principal for a name.
-func userPrincipal(name string) []byte {
-	sum := sha256.Sum224([]byte("lockstep fuzz " + name))
-	return append(sum[:], 2)
-}
-
-// Users returns the principals of the simulated users as text, by name. owner is as in Config.Owner.
-func Users(owner []byte) map[string]string {
-	texts := map[string]string{}
-	for _, u := range users(owner) {
-		texts[u.name] = canister.PrincipalText(u.bytes)
-	}
-	return texts
-}
-
-func users(owner []byte) []principal {
-	if owner == nil {
-		owner = userPrincipal(userOwner)
-	}
-	return []principal{{"user1", userPrincipal("user1")}, {"user2", userPrincipal("user2")},
-		{"user3", userPrincipal("user3")}, {userOwner, owner}, {userAnonymous, anonymous}, {userOutsider, outsider}}
-}
 
 // NewTarget validates cfg and returns its Target. It does not compile the modules.
 func NewTarget(cfg Config) (*Target, error) {
@@ -155,19 +111,6 @@ func (t *Target) app(name string) *app {
 
 func (t *Target) owner() []byte {
 	return t.users[slices.IndexFunc(t.users, func(u principal) bool { return u.name == userOwner })].bytes
-}
-
-// userName returns the name of a user, or else the principal's text.
-func (t *Target) userName(p []byte) string {
-	if bytes.Equal(p, anonymous) {
-		return userAnonymous
-	}
-	for _, u := range t.users {
-		if bytes.Equal(u.bytes, p) {
-			return u.name
-		}
-	}
-	return canister.PrincipalText(p)
 }
 
 func (t *Target) newRelease(name string, m *workload.Module) *release {
@@ -259,3 +202,5 @@ func (t *Target) upgraded(a *app, c *fsm.ExploredCanister) bool {
 func (a *app) lacksUpgradeArg() bool {
 	return a.Restored && a.UpgradeArg == nil && a.Interface != nil && len(a.Interface.Init) > 0
 }
+
+func (a *app) principal() string { return canister.PrincipalText(canister.Principal(uint64(a.ID))) }

@@ -8,14 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/text/calltext"
-	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // A saved sequence is a text file; docs/fuzzing.md has its grammar. Its first line is the format's name and version.
@@ -156,13 +152,6 @@ func (t *Target) argumentText(r *release, method string, arg []byte) string {
 	return strings.TrimSpace("hex " + hex.EncodeToString(arg))
 }
 
-func (r *release) fieldNames() map[uint32]string {
-	if r == nil || r.module.Interface == nil {
-		return nil
-	}
-	return r.module.Interface.Names()
-}
-
 // readableParts matches, in Candid text, a quoted string or a number's type annotation such as " : nat64".
 var readableParts = regexp.MustCompile(`"(?:[^"\\]|\\.)*"| : (?:nat|int|float)[0-9]*`)
 
@@ -199,8 +188,6 @@ func (t *Target) principals() []principalText {
 	return t.names
 }
 
-func (a *app) principal() string { return canister.PrincipalText(canister.Principal(uint64(a.ID))) }
-
 // parseArgument reads Candid in parentheses, or "hex" and bytes. types are nil if they are not known.
 func (t *Target) parseArgument(text string, types []*candid.Type) ([]byte, error) {
 	if digits, found := strings.CutPrefix(text, "hex"); found {
@@ -213,50 +200,3 @@ func (t *Target) parseArgument(text string, types []*candid.Type) ([]byte, error
 	}
 	return candid.Encode(text, types)
 }
-
-// shownBytes limits the length of a value or a text in the description of a sequence.
-const shownBytes = 200
-
-// valueText formats a message for display. The text may be truncated.
-func (t *Target) valueText(canister string, message []byte) string {
-	var names map[uint32]string
-	if a := t.app(canister); a != nil {
-		names = a.last.fieldNames()
-	} else if canister == fsm.ManagementCanister {
-		names = managementNames()
-	} else {
-		names = t.created.fieldNames()
-	}
-	text, err := candid.Decode(message, names)
-	if err != nil {
-		return Shortened(rawText(message))
-	}
-	return Shortened(t.readable(text))
-}
-
-// rawText formats a message that is not Candid.
-func rawText(message []byte) string {
-	if calltext.IsText(message) {
-		return strconv.Quote(string(message))
-	}
-	return "bytes " + candid.Quote(message)
-}
-
-// Shortened truncates a text to about 200 bytes.
-func Shortened(text string) string {
-	if len(text) <= shownBytes {
-		return text
-	}
-	return strings.ToValidUTF8(text[:shownBytes], "") + "…"
-}
-
-// oneLine escapes the line breaks and other control codes of a canister's text.
-func oneLine(text string) string { return textfile.Escape(text, "") }
-
-var managementNames = sync.OnceValue(func() map[uint32]string {
-	d, err := candid.Parse(fsm.ManagementInterface)
-	if err != nil {
-		panic(err)
-	}
-	return d.Names()
-})

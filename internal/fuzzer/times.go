@@ -2,7 +2,6 @@ package fuzzer
 
 import (
 	"encoding/binary"
-	"math"
 	"slices"
 	"time"
 
@@ -51,51 +50,6 @@ var roundDurations = []time.Duration{time.Millisecond, 10 * time.Millisecond, 10
 	500 * time.Millisecond, time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second, 30 * time.Second,
 	time.Minute, 5 * time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour, 12 * time.Hour, day}
 
-var (
-	oddDurations = []time.Duration{0, 0, 1, -1, -time.Second, 365 * day, math.MaxInt64, math.MinInt64}
-	// oddTimes are the zero time, the epoch, the first second beyond UnixNano and the last one of RFC 3339.
-	oddTimes = []time.Time{{}, time.Unix(0, 0), time.Unix(math.MaxInt64/1_000_000_000+1, 0),
-		time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)}
-)
-
-// duration generates a time.Duration, mostly between a millisecond and a day.
-func (v *valuer) duration() time.Duration {
-	switch v.source() {
-	case fromEarlier:
-		if encoded, _ := v.earlier(classDuration); encoded != nil {
-			return decodeDuration(encoded)
-		}
-	case fromBoundary:
-		if v.withProbability(50) {
-			return pick(v, oddDurations)
-		}
-	case fromModule:
-		if own := v.own[v.canister].Integers; len(own) > 0 {
-			if d := time.Duration(pick(v, own)); d >= time.Millisecond && d%time.Millisecond == 0 {
-				return d + pick(v, []time.Duration{0, 0, -1, 1})
-			}
-		}
-	case fromFresh:
-		return time.Duration(v.logUniform(1, int(day/time.Millisecond))) * time.Millisecond
-	}
-	return pick(v, roundDurations)
-}
-
-// time generates a time.Time, mostly within a day of now.
-func (v *valuer) time(now time.Time) time.Time {
-	switch v.source() {
-	case fromEarlier:
-		if encoded, _ := v.earlier(classTime); encoded != nil {
-			return decodeTime(encoded)
-		}
-	case fromBoundary:
-		if v.withProbability(50) {
-			return pick(v, oddTimes)
-		}
-	}
-	return now.Add(v.duration() * pick(v, []time.Duration{1, 1, 1, 0, -1}))
-}
-
 // timeUnits are the units to which shrinking rounds, in descending order.
 var timeUnits = []time.Duration{day, time.Hour, time.Minute, time.Second, time.Millisecond}
 
@@ -128,3 +82,8 @@ func simplifyTime(t time.Time, try func(time.Time) bool) {
 		}
 	}
 }
+
+// waits lists the durations by which a step can advance time.
+var waits = [...]time.Duration{1, time.Millisecond, time.Second, 10 * time.Second, time.Minute, 5 * time.Minute,
+	time.Hour,
+	24 * time.Hour, 7 * 24 * time.Hour, 31 * 24 * time.Hour, 366 * 24 * time.Hour}

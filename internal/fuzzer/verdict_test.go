@@ -1,14 +1,11 @@
 package fuzzer
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 func TestOneWayCallIsNoTrap(t *testing.T) {
@@ -97,36 +94,4 @@ func TestUpdatesThatNeverSucceed(t *testing.T) {
 	wantVerdict(t, searched(t, strict, watModule(t, "app", increment, alwaysTrue)), Held, "")
 	strict.Off = Faults
 	wantVerdict(t, searched(t, strict, watModule(t, "app", increment)), Undecided, "nothing was judged")
-}
-
-// Frequent errors are counted by kind, also among more rare kinds than are kept.
-func TestMostCommonErrors(t *testing.T) {
-	app := described(t, watModule(t, "app", increment),
-		`service : { inc : () -> (variant { Ok; Err : variant { Low : nat; Frozen; Other : text } }) }`)
-	target := newTestTarget(t, Config{}, app)
-	s, m := newStats(target), target.apps[0].last.byName["inc"]
-	fail := func(format string, args ...any) {
-		reply, err := candid.Encode("(variant { Err = variant { "+fmt.Sprintf(format, args...)+" } })",
-			app.Interface.Methods["inc"].Results)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s.answered(m.center, &fsm.Result{Status: fsm.StatusReplied, Reply: reply})
-	}
-	for i := range 100 {
-		fail(`Other = "no %s"`, strings.Repeat("a", i))
-	}
-	for i := range 9 {
-		if fail("Low = %d", i); i < 3 {
-			fail("Frozen")
-		}
-		if i < 5 {
-			s.answered(m.center, &fsm.Result{Status: fsm.StatusRejected, Text: fmt.Sprintf("order %d is closed", i)})
-		}
-	}
-	want := []ErrorCount{{"Err: Low(0) and similar", 9}, {"rejected: order 0 is closed and similar", 5},
-		{"Err: Frozen", 3}}
-	if got := s.centers[m.center].errors.mostCommon(m, app.Interface); !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
 }

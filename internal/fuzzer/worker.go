@@ -109,9 +109,6 @@ func (s *search) newWorker(index int) (*worker, error) {
 	return w, nil
 }
 
-// isViolation reports whether p counts as a violation rather than a warning.
-func (c *Config) isViolation(p Problem) bool { return !slices.Contains(Warnings, p) || c.FailOn.Has(p) }
-
 func (w *worker) isNew(f *failure) bool {
 	return w.cfg.isViolation(f.problem) &&
 		!slices.ContainsFunc(w.found, func(old finding) bool { return old.key == f.key })

@@ -1,0 +1,195 @@
+package fuzzer
+
+import (
+	"bytes"
+	"math/big"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+// among returns a random one of the facts that match, or nil.
+func (v *valuer) among(facts []fact, match func(*fact) bool) (chosen *fact) {
+	n := 0
+	for i := range facts {
+		if match(&facts[i]) {
+			if n++; v.IntN(n) == 0 {
+				chosen = &facts[i]
+			}
+		}
+	}
+	return chosen
+}
+
+// recall returns a matching fact from the sequence's arguments and replies, or nil. It prefers recent ones.
+func (v *valuer) recall(match func(*fact) bool) (chosen *fact) {
+	skip := v.logUniform(1, recentMessages/2) - 1
+	for l, i := v.r.values, 0; l != nil && i < 2*recentMessages && skip >= 0; l, i = l.older, i+1 {
+		if l.decoded == nil {
+			l.decoded = v.r.stats.messages.facts(l.message)
+		}
+		if f := v.among(l.decoded, match); f != nil {
+			chosen, skip = f, skip-1
+		}
+	}
+	return chosen
+}
+
+// ratios are the factors by which amounts in business logic are often related.
+var ratios = [][2]int64{{1, 2}, {1, 2}, {1, 3}, {1, 4}, {1, 10}, {1, 100}, {2, 3}, {3, 4}, {9, 10}, {99, 100},
+	{101, 100}, {11, 10}, {3, 2}, {2, 1}, {2, 1}, {3, 1}, {10, 1}}
+
+// related changes n to a neighbour, a fraction or a multiple of it, or adds or subtracts an earlier integer.
+func (v *valuer) related(n *big.Int) *big.Int {
+	switch choice := v.IntN(10); {
+	case choice < 2:
+		return v.near(n, 100)
+	case choice < 4:
+		if f := v.recall(func(f *fact) bool { return f.class == classInteger }); f != nil {
+			if other := f.integer(); other.Cmp(n) < 0 && v.withProbability(70) {
+				return n.Sub(n, other)
+			}
+			return n.Add(n, f.integer())
+		}
+	}
+	ratio := pick(v, ratios)
+	return n.Quo(n.Mul(n, big.NewInt(ratio[0])), big.NewInt(ratio[1]))
+}
+
+// integerTags lists the low bits that a compiler adds to an integer: none, and those of Motoko's Nat and Int with
+// 32-bit and 64-bit memory, and of its Nat64.
+var integerTags = []struct {
+	bits  uint
+	value int64
+}{{0, 0}, {1, 0}, {2, 2}, {4, 4}}
+
+// roundConstants returns those of a module's constants that a programmer probably wrote as an amount or a duration:
+// the multiples of 100 with few other digits, and the multiples of a minute in seconds.
+func roundConstants(constants []int64) (amounts []int64, durations []time.Duration) {
+	for _, c := range constants {
+		for _, tag := range integerTags {
+			n := c >> tag.bits
+			if n < 60 || c-n<<tag.bits != tag.value {
+				continue
+			}
+			digits := n
+			for digits%10 == 0 {
+				digits /= 10
+			}
+			if n%100 == 0 && digits < 100 {
+				amounts = append(amounts, n)
+			}
+			switch d := time.Duration(n); {
+			case d%time.Second == 0 && isRoundDuration(d):
+				durations = append(durations, d)
+			case n%60 == 0 && n < 1e9 && isRoundDuration(d*time.Second):
+				durations = append(durations, d*time.Second)
+			}
+		}
+	}
+	slices.Sort(amounts)
+	slices.Sort(durations)
+	return slices.Compact(amounts), slices.Compact(durations)
+}
+
+func isRoundDuration(d time.Duration) bool {
+	return d <= 2*time.Minute || d%time.Minute == 0 && d <= 2*time.Hour || d%time.Hour == 0 && d <= 4*day ||
+		d%day == 0 && d <= 4*366*day
+}
+
+// period returns a duration that may matter to the application: mostly a small multiple of one in its modules.
+func (v *valuer) period() time.Duration {
+	d := pick(v, []time.Duration{time.Second, time.Minute, time.Hour, time.Hour, day, day})
+	if len(v.durations) > 0 && v.withProbability(75) {
+		d = max(pick(v, v.durations), pick(v, v.durations))
+	}
+	return d * pick(v, []time.Duration{1, 1, 1, 1, 1, 2, 2, 3, 4, 5, 7, 10, 14, 30})
+}
+
+// timestampUnits are the units in which applications count time since 1970.
+var timestampUnits = []time.Duration{time.Nanosecond, time.Millisecond, time.Second}
+
+// untilDeadline returns the time until a future timestamp in an earlier argument or reply, or 0 if there is none.
+func (v *valuer) untilDeadline() time.Duration {
+	now := time.Duration(v.r.explorer.Time())
+	until := func(f *fact) time.Duration {
+		if f.class != classInteger || len(f.encoded) < 4 || len(f.encoded) > 9 {
+			return 0
+		}
+		n := time.Duration(f.integer().Int64())
+		for _, unit := range timestampUnits {
+			if n > now/unit && n < (now+4*366*day)/unit {
+				return n*unit - now
+			}
+		}
+		return 0
+	}
+	if f := v.recall(func(f *fact) bool { return until(f) > 0 }); f != nil {
+		return until(f)
+	}
+	return 0
+}
+
+// relevantWait returns a wait that ends at, just before or just after a deadline or a period of the application.
+func (v *valuer) relevantWait() step {
+	wait := v.period()
+	if v.withProbability(50) {
+		if until := v.untilDeadline(); until > 0 {
+			wait = until
+		}
+	}
+	if v.withProbability(15) {
+		wait /= pick(v, []time.Duration{2, 2, 3, 10})
+	}
+	wait += pick(v, []time.Duration{0, 0, 0, 1, 1, time.Second, time.Second, -1})
+	return step{action: actWait, number: max(int64(wait), 1)}
+}
+
+// payable reports whether a module may accept cycles, that is, whether it names a system call that does.
+func (d *dictionary) payable(m *canister.Module) bool {
+	accepts, known := d.accepting[m]
+	if !known {
+		accepts = bytes.Contains(m.Program.Binary, []byte("msg_cycles_accept"))
+		d.accepting[m] = accepts
+	}
+	return accepts
+}
+
+// read adds the constants and the short texts of m, the first module of a canister.
+func (d *dictionary) read(a *app, m *canister.Module) {
+	name, tested := a.Name, m.Program
+	if a.first != a.last && bytes.Contains(a.Wasm, []byte(gopackage.Metadata)) {
+		config := canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}
+		if p, err := config.Prepare(a.Wasm); err == nil { // the upgrade reports an error
+			tested = p
+		}
+	}
+	d.own[name] = gopackage.ConstantsOf(tested)
+	if m.Probes != nil {
+		d.constants[name] = m.Probes.Constants
+	}
+	constants := d.own[name].Integers
+	if len(constants) == 0 {
+		constants = d.constants[name]
+	}
+	amounts, durations := roundConstants(constants)
+	d.amounts, d.durations = append(d.amounts, amounts...), append(d.durations, durations...)
+	for _, segment := range m.Program.Segments {
+		data := segment.Bytes[:min(len(segment.Bytes), 1<<20)]
+		for word := range bytes.FieldsFuncSeq(data, func(r rune) bool { return r <= ' ' || r > '~' }) {
+			if len(word) >= 2 && len(word) <= 40 && len(d.words[name]) < maxWords {
+				d.words[name] = append(d.words[name], word)
+			}
+		}
+	}
+}
+
+func (v *valuer) canisterPrincipal() []byte {
+	if len(v.r.canisters) == 0 {
+		return outsider
+	}
+	return canister.Principal(uint64(pick(v, v.r.canisters).ID))
+}
