@@ -24,20 +24,22 @@ import (
 type fuzzTarget struct {
 	*App
 	cfg *fuzzer.Config
+	// seed selects the messages of a generated workload.
+	seed uint64
 	// principals maps the name of each simulated user and each canister to its principal.
 	principals map[string]string
 }
 
 // OpenFuzz is like Open for the fuzzer, and sets the fields of cfg that describe the application. Unlike other
 // commands, the fuzzer takes both Spec.Data and Spec.Modules: a module with the name of a stored canister is its
-// upgrade. scratch is a directory for the copy of Spec.Data.
-func (a *App) OpenFuzz(ctx context.Context, cfg *fuzzer.Config, scratch string) (err error) {
+// upgrade. seed is that of the search. scratch is a directory for the copy of Spec.Data.
+func (a *App) OpenFuzz(ctx context.Context, cfg *fuzzer.Config, seed uint64, scratch string) (err error) {
 	if cfg.Owner, err = a.caller(); err != nil {
 		return err
 	}
 	// A replay gets the same module as a search, although it reports no coverage.
 	a.sources = map[canister.ModuleHash][]gopackage.File{}
-	t, next := fuzzTarget{App: a, cfg: cfg, principals: fuzzer.Users(cfg.Owner)}, fsm.CanisterID(1)
+	t, next := fuzzTarget{App: a, cfg: cfg, seed: seed, principals: fuzzer.Users(cfg.Owner)}, fsm.CanisterID(1)
 	if a.Spec.Data != "" {
 		if err := t.addStored(ctx, scratch); err != nil {
 			return err
@@ -239,7 +241,7 @@ func (t *fuzzTarget) addMessages() error {
 		}
 	}
 	for i := range min(w.Len(), workloadSeeds) {
-		t.cfg.Messages = append(t.cfg.Messages, w.Message(t.cfg.Seed, i))
+		t.cfg.Messages = append(t.cfg.Messages, w.Message(t.seed, i))
 	}
 	return nil
 }

@@ -19,14 +19,14 @@ func TestUpgradeThatLosesState(t *testing.T) {
 		t.Fatalf("all names %s: %v", all, err)
 	}
 	onlyInc := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc"}}}
-	r := searched(t, Config{Steps: 1000, FailOn: all, Calls: onlyInc}, app)
+	r := searched(t, testConfig{Steps: 1000, FailOn: all, Calls: onlyInc}, app)
 	if wantVerdict(t, r, Held, ""); len(r.Warnings) != 1 || r.Warnings[0].Problem != ProblemState {
 		t.Errorf("warnings %+v, want one about the state", r.Warnings)
 	}
-	r = searched(t, Config{FailOn: failOnState}, app)
+	r = searched(t, testConfig{FailOn: failOnState}, app)
 	wantVerdict(t, r, Violation, "the answer of app.count changes in an upgrade after 2 steps")
 	_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
-	wantVerdict(t, replayedText(t, newTestTarget(t, Config{}, app), text), Violation, `from "1" to "0", for user1`)
+	wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), Violation, `from "1" to "0", for user1`)
 }
 
 func TestComparedQueries(t *testing.T) {
@@ -56,7 +56,7 @@ func TestComparedQueries(t *testing.T) {
 		{"the new module again", newer, []string{upgrade, inc, upgrade}, Violation},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			r := replayedText(t, newTestTarget(t, Config{FailOn: failOnState}, tc.app), tc.steps...)
+			r := replayedText(t, newTestTarget(t, testConfig{FailOn: failOnState}, tc.app), tc.steps...)
 			wantVerdict(t, r, tc.want, "")
 		})
 	}
@@ -68,12 +68,12 @@ func TestUpgradeThatKeepsState(t *testing.T) {
 		`(@custom "icp:private enhanced-orthogonal-persistence" "")
 		(func (export "canister_query get") (i64.store (i32.const 42) (call $time))
 			(i32.store (i32.const 38) (call $size)) (call $append (i32.const 38) (i32.const 13)) (call $ok))`)
-	r := searched(t, Config{FailOn: failOnState, Steps: 2000}, app, watModule(t, "peer", pong))
+	r := searched(t, testConfig{FailOn: failOnState, Steps: 2000}, app, watModule(t, "peer", pong))
 	wantVerdict(t, r, Held, "")
 }
 
 func TestFailOnStateNeedsAQuery(t *testing.T) {
-	r := searched(t, Config{FailOn: failOnState, Steps: 100}, watModule(t, "app", increment, alwaysTrue))
+	r := searched(t, testConfig{FailOn: failOnState, Steps: 100}, watModule(t, "app", increment, alwaysTrue))
 	wantVerdict(t, r, Undecided, "no query was asked")
 }
 
@@ -81,7 +81,7 @@ func TestCompositeQueriesAreCompared(t *testing.T) {
 	app := watModule(t, "app", increment, alwaysTrue, strings.Replace(count, "_query", "_composite_query", 1))
 	onlyInc := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc"}}}
 	for _, calls := range [][]workload.Call{nil, onlyInc} {
-		r := searched(t, Config{FailOn: failOnState, Calls: calls}, app)
+		r := searched(t, testConfig{FailOn: failOnState, Calls: calls}, app)
 		wantVerdict(t, r, Violation, "the answer of app.count changes in an upgrade after 2 steps")
 	}
 }
@@ -91,7 +91,7 @@ func TestCompositeQueryWithFailingCallee(t *testing.T) {
 	app := watModule(t, "app", increment, alwaysTrue,
 		`(func (export "canister_query pong") (if (global.get $x) (then unreachable)) (call $answer (i32.const 1)))`)
 	front := watModule(t, "front", strings.Replace(outsideJudge, "invariant_outside", "get", 1))
-	target := newTestTarget(t, Config{FailOn: Set[Problem]{ProblemState, ProblemTrap}}, app, front)
+	target := newTestTarget(t, testConfig{FailOn: Set[Problem]{ProblemState, ProblemTrap}}, app, front)
 	const get = "user1 calls front.get"
 	wantVerdict(t, replayedText(t, target, get, "stop app", get, "upgrade front", "start app", get), Held, "")
 	wantVerdict(t, replayedText(t, target, "user1 calls app.inc", get), Violation, "front.get traps")

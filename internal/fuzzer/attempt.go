@@ -71,7 +71,7 @@ func (w *walker) askQuery(query *draft) ([]fact, error) {
 	// A lookup that finds nothing has the wrong argument.
 	reply := w.stats.messages.facts(w.watch.result.Reply)
 	failed = failed || len(reply) == 0
-	query.record(&w.generator.valuer, !failed)
+	query.record(w.generator.valuer, !failed)
 	w.learnLinks(query, !failed)
 	return reply, nil
 }
@@ -116,7 +116,7 @@ func (w *walker) undo() error {
 // The first try is the call first, unless that is nil. Most others vary the most promising call so far. goal is as in
 // attempt.
 func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err error) {
-	g := &w.generator
+	g := w.generator
 	w.pinned, w.refusal = new(w.save()), nil
 	var base *draft
 	if first != nil {
@@ -140,13 +140,13 @@ func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err e
 		}
 		w.learnLinks(d, !t.failed)
 		if !t.failed && d.isTrifling() && (best.call != nil || left > 1) && g.withProbability(70) {
-			d.record(&g.valuer, false)
+			d.record(g.valuer, false)
 			if err := w.undo(); err != nil {
 				return t, err
 			}
 			continue
 		}
-		d.record(&g.valuer, !t.failed && !d.isTrifling() || t.failed && w.isFrontier(t.outcome) && t.outcome.hits < 500)
+		d.record(g.valuer, !t.failed && !d.isTrifling() || t.failed && w.isFrontier(t.outcome) && t.outcome.hits < 500)
 		advanced := best.call != nil && (!t.failed || t.outcome.beyond(best.outcome))
 		if best.call != nil {
 			best.outcome.escapes.add(advanced)
@@ -177,7 +177,7 @@ func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err e
 // tryVariation tries a call of m: the failed call best moved past its check, a variation of base, or a new call. It
 // returns best if it generates the same call again.
 func (w *walker) tryVariation(m *method, base *draft, best tried, goal *history) (_ tried, err error) {
-	g, examples := &w.generator, w.methods[m.center].examples
+	g, examples := w.generator, w.methods[m.center].examples
 	if best.call != nil && g.Float64() < min(0.02+best.outcome.blame.total.estimate(), 0.6) {
 		if t, err := w.passCheck(best); err != nil || t.call != best.call {
 			return t, err
@@ -185,7 +185,7 @@ func (w *walker) tryVariation(m *method, base *draft, best tried, goal *history)
 	}
 	var example, d *draft
 	if base == nil && len(examples) > 0 && g.withProbability(w.copies) {
-		example = pick(&g.valuer, examples)
+		example = pick(g, examples)
 	}
 	if example != nil && example.target == m { // the methods of created canisters share records
 		d, err = w.adapted(example, goal)
@@ -205,7 +205,7 @@ const maxRemedies = 8
 // applies remedies, which nest up to the given depth. goal, if not nil, is the failed call for which this one is a
 // remedy.
 func (w *walker) attempt(m *method, goal *history, depth int) (bool, error) {
-	g := &w.generator
+	g := w.generator
 	keys := w.prospectKeys(m)
 	first := w.resumed
 	w.resumed = nil
@@ -237,7 +237,7 @@ func (w *walker) attempt(m *method, goal *history, depth int) (bool, error) {
 // succeeded or got further. Otherwise it returns t, and mostly undoes the remedy. Each error learns which remedies
 // help, such as a deposit for missing funds.
 func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) {
-	g, remedies := &w.generator, &t.outcome.remedies
+	g, remedies := w.generator, &t.outcome.remedies
 	priors := make([]float64, len(w.updates)+1) // the last option is a wait
 	for i, m := range w.updates {
 		if r := &w.methods[m.center]; !w.paused(m.center) {
@@ -247,7 +247,7 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 	if w.delays {
 		priors[len(w.updates)] = 2
 	}
-	option, applied := remedies.choose(&g.valuer, priors), true
+	option, applied := remedies.choose(g.valuer, priors), true
 	before, calls := new(w.save()), w.history
 	w.nested = append(w.nested, before)
 	defer func() { w.nested = w.nested[:len(w.nested)-1] }()
@@ -271,7 +271,7 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 	if applied || option == len(w.updates) || g.withProbability(30) {
 		// A method that has moved the comparison the wrong way may move it the right way with another argument.
 		moved := next.outcome == t.outcome && next.closeness < 0.98*t.closeness
-		remedies.record(&g.valuer, option, nil, helped || moved && w.insists)
+		remedies.record(g.valuer, option, nil, helped || moved && w.insists)
 	}
 	if helped {
 		return next, nil
@@ -286,14 +286,14 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 
 // asGoal returns the caller and the values of a failed call, as a model for its remedy.
 func (w *walker) asGoal(t tried) *history {
-	caller := fact{class: classPrincipal, encoded: appendContents(nil, classPrincipal, t.call.caller)}
+	caller := fact{class: classPrincipal, encoded: encodePrincipal(t.call.caller)}
 	return &history{call: t.call, facts: append(slices.Clip(w.stats.messages.facts(t.call.arg)), caller, caller)}
 }
 
 // accept ends an attempt with the successful call t, and reports whether a successful call remains. It may first push
 // one of its integers to a limit, or make the call again without waiting for its end.
 func (w *walker) accept(t tried, isRemedy bool) (_ bool, err error) {
-	g := &w.generator
+	g := w.generator
 	if t.outcome.hits < rareHits || g.withProbability(2) {
 		if t, err = w.probe(t); err != nil || t.failed {
 			return false, err
@@ -354,7 +354,7 @@ func (w *walker) probe(t tried) (tried, error) {
 			return t, err
 		}
 		w.learnLinks(d, !next.failed)
-		if d.record(&w.generator.valuer, !next.failed); !next.failed && w.generator.withProbability(50) {
+		if d.record(w.generator.valuer, !next.failed); !next.failed && w.generator.withProbability(50) {
 			t = next
 		}
 	}

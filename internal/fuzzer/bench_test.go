@@ -4,10 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/host/cputime"
 )
 
@@ -15,7 +14,7 @@ import (
 // the property. It reports both rates per second of CPU time.
 func BenchmarkSteps(b *testing.B) {
 	const steps, rounds = 60_000, 8000
-	target := newTestTarget(b, Config{Steps: steps}, appModule(b, "a", "lost-on-reject/peer"),
+	target := newTestTarget(b, testConfig{Steps: steps}, appModule(b, "a", "lost-on-reject/peer"),
 		appModule(b, "app", "lost-on-reject/fixed"))
 	var searching, applying time.Duration
 	for b.Loop() {
@@ -36,8 +35,8 @@ func BenchmarkSteps(b *testing.B) {
 	b.ReportMetric(float64(b.N*rounds)/applying.Seconds(), "rounds/cpu-s")
 }
 
-func timeRounds(b *testing.B, target *Target, rounds uint64) time.Duration {
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules()})
+func timeRounds(b *testing.B, target testTarget, rounds uint64) time.Duration {
+	engine, err := target.NewEngine(false)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -55,7 +54,7 @@ func timeRounds(b *testing.B, target *Target, rounds uint64) time.Duration {
 		if err != nil || r.Results[0].Status != fsm.StatusReplied {
 			b.Fatal(r, err)
 		}
-		q, err := m.Query(fsm.Query{Canister: "app", Method: "invariant_money_adds_up", Arg: propertyArg})
+		q, err := m.Query(fsm.Query{Canister: "app", Method: "invariant_money_adds_up", Arg: []byte(appproperty.Arg)})
 		if err != nil || q.Status != fsm.StatusReplied {
 			b.Fatal(q, err)
 		}

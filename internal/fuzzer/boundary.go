@@ -68,13 +68,13 @@ func (w *walker) boundariesOf(d *draft, i, direction int) (_ []*big.Int, err err
 // that refused it.
 func (w *walker) lastOf(list []*big.Int) *big.Int {
 	list = slices.CompactFunc(list, func(a, b *big.Int) bool { return a.Cmp(b) == 0 })
-	return list[len(list)-min(pick(&w.generator.valuer, []int{1, 1, 1, 1, 2, 3}), len(list))]
+	return list[len(list)-min(pick(w.generator, []int{1, 1, 1, 1, 2, 3}), len(list))]
 }
 
 // passCheck moves an integer of the failed call t to a boundary or past it, and tries that call. Each error learns
 // which integer is to blame. passCheck returns t if there is nothing to try.
 func (w *walker) passCheck(t tried) (tried, error) {
-	g, blame := &w.generator, &t.outcome.blame
+	g, blame := w.generator, &t.outcome.blame
 	priors := make([]float64, len(t.call.decisions))
 	for i, c := range t.call.decisions {
 		if c.isInteger() {
@@ -84,7 +84,7 @@ func (w *walker) passCheck(t tried) (tried, error) {
 	if !slices.Contains(priors, 1) {
 		return t, nil
 	}
-	i, next := blame.choose(&g.valuer, priors), t
+	i, next := blame.choose(g.valuer, priors), t
 	distances, err := w.boundariesOf(t.call, i, 1)
 	if err == nil && len(distances) > 0 {
 		distance, n := w.lastOf(distances), t.call.integer(i)
@@ -106,7 +106,7 @@ func (w *walker) passCheck(t tried) (tried, error) {
 	if err != nil {
 		return t, err
 	}
-	blame.record(&g.valuer, i, nil, !next.failed && !next.call.isTrifling() || next.outcome.fuel > t.outcome.fuel &&
+	blame.record(g.valuer, i, nil, !next.failed && !next.call.isTrifling() || next.outcome.fuel > t.outcome.fuel &&
 		next.failed)
 	return next, nil
 }
@@ -114,7 +114,7 @@ func (w *walker) passCheck(t tried) (tried, error) {
 // waitFor waits until a boundary of the time in the failed call d, and reports whether there is one. It starts in the
 // state w.pinned.
 func (w *walker) waitFor(d *draft) (_ bool, err error) {
-	delta := pick(&w.generator.valuer, []time.Duration{time.Minute, time.Hour, day})
+	delta := pick(w.generator, []time.Duration{time.Minute, time.Hour, day})
 	if w.before, err = w.comparisonsOf(w.before[:0], d); err == nil {
 		restore := w.setChecks(checkNothing)
 		err = w.step(step{action: actWait, number: int64(delta)})
@@ -129,7 +129,7 @@ func (w *walker) waitFor(d *draft) (_ bool, err error) {
 	if err != nil || len(waits) == 0 {
 		return false, err
 	}
-	more := pick(&w.generator.valuer, []time.Duration{1, time.Second, time.Second, time.Minute})
+	more := pick(w.generator, []time.Duration{1, time.Second, time.Second, time.Minute})
 	return true, w.happen(step{action: actWait, number: w.lastOf(waits).Int64() + int64(more)})
 }
 

@@ -61,6 +61,15 @@ type center struct{ allowance, excess uint64 }
 // now.
 func (b *budget) paused(i int) bool { return b.exceeds(i, excessShare) }
 
+// excess returns the work that the slow executions of cost center i have taken beyond usualWork.
+func (b *budget) excess(i int) uint64 { return b.centers[i].excess }
+
+// allowFullFuel lets the next slow execution run with its real fuel limit, however recently another has.
+func (b *budget) allowFullFuel() { b.paidAt = [2]uint64{} }
+
+// upgradesPaused is like paused for the upgrades of a.
+func (b *budget) upgradesPaused(a *app) bool { return b.exceeds(a.upgrades, upgradeShare) }
+
 func (b *budget) exceeds(i int, share uint64) bool {
 	excess := b.centers[i].excess
 	return b.bounded && excess > leastExcess && excess*share > b.work-excess

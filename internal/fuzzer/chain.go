@@ -40,7 +40,7 @@ func (w *walker) chains(m *milestone) error {
 
 // chain makes a call with the greatest amount that it can, and searches the chains that begin with it.
 func (w *walker) chain() error {
-	g, before, start := &w.generator, new(w.save()), w.history
+	g, before, start := w.generator, new(w.save()), w.history
 	defer func(extremes, overlaps, kept int) {
 		w.extremes, w.overlaps, w.keptFailures, w.nested = extremes, overlaps, kept, w.nested[:len(w.nested)-1]
 	}(w.extremes, w.overlaps, w.keptFailures)
@@ -50,7 +50,7 @@ func (w *walker) chain() error {
 		priors[i] *= w.methods[m.center].enables.total.estimate()
 	}
 	for left := chainWidth; left > 0 && w.history == start && slices.Max(priors) > 0; left-- {
-		i := new(slot).choose(&g.valuer, priors)
+		i := new(slot).choose(g.valuer, priors)
 		priors[i] /= 4
 		if _, err := w.attempt(w.updates[i], nil, 0); err != nil {
 			return err
@@ -87,13 +87,13 @@ func (w *walker) follow(before *state, length int, left *int) error {
 				return err
 			}
 		}
-		i := enables.choose(&w.generator.valuer, priors)
+		i := enables.choose(w.generator.valuer, priors)
 		if j := slices.Index(w.updates, w.favored); j >= 0 && priors[j] > 0 {
 			i = j
 		}
 		priors[i] = 0
 		ok, err := w.playEnabled(w.updates[i], before, here)
-		if enables.record(&w.generator.valuer, i, nil, ok); ok && err == nil {
+		if enables.record(w.generator.valuer, i, nil, ok); ok && err == nil {
 			*left--
 			err = w.follow(here, length-1, left)
 		}
@@ -132,7 +132,7 @@ func (w *walker) playEnabled(m *method, before, here *state) (bool, error) {
 // continuation returns a call of m that passes on the amount of the newest move. Its caller is the user that the move
 // named, or else the move's caller.
 func (w *walker) continuation(m *method) (d *draft, err error) {
-	g, last := &w.generator, w.history.call
+	g, last := w.generator, w.history.call
 	holder, amount := last.caller, -1
 	for i, c := range last.decisions {
 		if i > 0 && c.class == classPrincipal && w.isUser(c.encoded) {
@@ -142,7 +142,7 @@ func (w *walker) continuation(m *method) (d *draft, err error) {
 		}
 	}
 	if examples := w.methods[m.center].examples; len(examples) > 0 {
-		d, err = w.adapted(pick(&g.valuer, examples), nil)
+		d, err = w.adapted(pick(g, examples), nil)
 	} else {
 		d, err = w.newDraft(m, nil, nil)
 	}
@@ -152,9 +152,9 @@ func (w *walker) continuation(m *method) (d *draft, err error) {
 	for i, c := range d.decisions {
 		switch {
 		case i == 0:
-			d = d.with(i, appendContents(nil, classPrincipal, holder))
+			d = d.with(i, encodePrincipal(holder))
 		case c.class == classPrincipal && g.withProbability(80):
-			d = d.with(i, appendContents(nil, classPrincipal, w.otherUser(holder)))
+			d = d.with(i, encodePrincipal(w.otherUser(holder)))
 		case c.isAmount() && amount >= 0 && last.integer(amount).Sign() > 0:
 			d, amount = d.withInteger(i, last.integer(amount)), -1
 		}
@@ -166,7 +166,7 @@ func (w *walker) continuation(m *method) (d *draft, err error) {
 func (w *walker) otherUser(user []byte) (other []byte) {
 	least := 0
 	for tries := 0; tries < 3 || other == nil; tries++ {
-		candidate, calls := pick(&w.generator.valuer, w.users[:4]).bytes, 0
+		candidate, calls := pick(w.generator, w.users[:4]).bytes, 0
 		for h := w.history; h != nil; h = h.older {
 			if bytes.Equal(h.call.caller, candidate) {
 				calls++

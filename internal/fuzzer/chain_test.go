@@ -24,7 +24,7 @@ func TestChainsPassAnAmountOn(t *testing.T) {
 	app.Arg, err = candid.Encode(fmt.Sprintf("(vec { principal %q; principal %q; principal %q })", users["user1"],
 		users["user2"], users["user3"]), app.Interface.Init)
 	check(err)
-	target := newTestTarget(t, Config{}, app)
+	target := newTestTarget(t, testConfig{}, app)
 	voted, err := target.Parse("voted.txt", []byte(`lockstep-fuzz 1
 user1 calls app.stake (10_000_000_000)
 user2 calls app.stake (10_000_000_000)
@@ -53,7 +53,7 @@ user3 calls app.vote (record { proposal = 0; choice = variant { No } })`))
 		check(w.goTo(start.trace, start))
 		err = w.chain()
 	}
-	if f, failed := errors.AsType[*failure](err); !failed || f.subject != "app.invariant_no_more_votes_than_tokens" {
+	if f, failed := errors.AsType[*failure](err); !failed || f.Error() != "app.invariant_no_more_votes_than_tokens is false" {
 		t.Errorf("error %v after %d steps, want a false invariant", err, w.executed)
 	}
 	t.Log(w.executed, "steps")

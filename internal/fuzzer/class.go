@@ -60,3 +60,6 @@ func decodes(message []byte) bool {
 	_, err := candid.Parts(nil, message)
 	return err == nil
 }
+
+// encodePrincipal returns the Candid encoding of a principal.
+func encodePrincipal(p []byte) []byte { return appendContents(nil, classPrincipal, p) }

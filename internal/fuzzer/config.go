@@ -2,14 +2,13 @@ package fuzzer
 
 import (
 	"slices"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
-// Config describes the application and the search.
+// Config describes the application, its users, and the failures that count as violations.
 type Config struct {
 	// Canisters are installed in this order, except those that are already in the state that Restore loads.
 	Canisters []Canister
@@ -32,20 +31,8 @@ type Config struct {
 	// FailOn lists the warnings that count as violations.
 	FailOn Set[Problem]
 
-	Seed uint64
-	// Steps and Duration end the search, whichever comes first. 0 means no limit.
-	Steps    uint64
-	Duration time.Duration
-	// Jobs is the number of workers, at least 1.
-	Jobs int
-	// KeepGoing continues after a violation, to find others.
-	KeepGoing bool
-	// Corpus is the folder that keeps sequences between searches; "" for none.
-	Corpus string
 	// Cache is the folder of compiled modules; "" for none.
 	Cache string
-	// Without lists the techniques that are switched off, to measure their benefit.
-	Without Set[Technique]
 }
 
 // Canister is one canister of the application.

@@ -17,31 +17,32 @@ import (
 const maxCorpusSteps = 2000
 
 // seeds returns the sequences that every worker runs first: the configured messages, then the corpus folder's files.
-func (t *Target) seeds(result *Result) ([][]step, error) {
+func (s *search) seeds(result *Result) ([][]step, error) {
+	t := s.target
 	var seeds [][]step
-	if steps := t.messageSteps(); len(steps) > 0 {
+	if steps := messageSteps(t); len(steps) > 0 {
 		seeds = append(seeds, steps)
 	}
-	if t.cfg.Corpus == "" {
+	if s.options.Corpus == "" {
 		return seeds, nil
 	}
-	if err := os.MkdirAll(t.cfg.Corpus, 0o777); err != nil {
+	if err := os.MkdirAll(s.options.Corpus, 0o777); err != nil {
 		return nil, fmt.Errorf("corpus: %w", err)
 	}
-	files, err := SequenceFiles(t.cfg.Corpus)
+	files, err := SequenceFiles(s.options.Corpus)
 	if err != nil {
 		return nil, fmt.Errorf("corpus: %w", err)
 	}
 	var unfit []error
 	for _, file := range files {
-		s, err := t.ReadSequence(file)
+		saved, err := t.ReadSequence(file)
 		if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
 			return nil, fmt.Errorf("corpus: %w", err)
 		}
 		if err != nil {
 			unfit = append(unfit, err) // the interface may have changed since
 		} else {
-			seeds = append(seeds, s.steps)
+			seeds = append(seeds, saved.steps)
 		}
 	}
 	if len(unfit) > 0 {
@@ -55,7 +56,7 @@ var changeActions = map[fsm.Kind]action{fsm.KindStop: actStop, fsm.KindStart: ac
 
 // messageSteps converts Config.Messages to a sequence of steps. Each message completes, with all calls that it causes,
 // before the next is sent.
-func (t *Target) messageSteps() (steps []step) {
+func messageSteps(t *Target) (steps []step) {
 	for _, m := range t.cfg.Messages {
 		s := step{action: changeActions[m.Change], canister: m.Canister}
 		if m.Change == 0 {
@@ -75,7 +76,7 @@ func (t *Target) messageSteps() (steps []step) {
 // sequences longer than maxCorpusSteps, and prefixes of other sequences.
 func (s *search) saveCorpus() error {
 	t := s.target
-	if t.cfg.Corpus == "" {
+	if s.options.Corpus == "" {
 		return nil
 	}
 	for _, w := range s.workers {
@@ -93,7 +94,7 @@ func (s *search) saveCorpus() error {
 			}
 			text := t.format(&Sequence{steps: renumbered(e.trace.steps())}, nil)
 			sum := sha256.Sum256(text)
-			path := filepath.Join(t.cfg.Corpus, fmt.Sprintf("%x.txt", sum[:8]))
+			path := filepath.Join(s.options.Corpus, fmt.Sprintf("%x.txt", sum[:8]))
 			if err := fsutil.WriteFile(path, text, 0o666); err != nil {
 				return err
 			}

@@ -118,7 +118,7 @@ func (c *coverage) take(m *canister.Module, first int, counters, seen []byte) {
 // totalCoverage is the union of all workers' coverage. It is only for the report, and does not guide the search.
 type totalCoverage struct {
 	mu    sync.Mutex
-	taken map[canister.ModuleHash]*moduleCoverage
+	taken Coverage
 	edges int
 }
 
@@ -127,7 +127,7 @@ func (t *totalCoverage) add(m *canister.Module, edge int) {
 	defer t.mu.Unlock()
 	c := t.taken[m.Program.Hash]
 	if c == nil {
-		c = &moduleCoverage{m, make([]bool, m.Probes.Edges)}
+		c = &moduleCoverage{module: m, taken: make([]bool, m.Probes.Edges)}
 		t.taken[m.Program.Hash] = c
 	}
 	if edge < len(c.taken) && !c.taken[edge] {

@@ -3,49 +3,36 @@ package fuzzer
 import (
 	"bytes"
 	"slices"
-	"time"
-
-	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
-// dictionary holds interesting values that are independent of any sequence, such as a module's constants.
-type dictionary struct {
-	// constants holds the integer constants in each canister's code, and words the short strings in its data segments.
-	// Both are keyed by canister name.
-	constants map[string][]int64
-	words     map[string][][]byte
-	// own holds the constants in the source of each canister that is a built Go package. They are preferred.
-	own map[string]gopackage.Constants
-	// amounts and durations are the round constants of all modules (see roundConstants).
-	amounts   []int64
-	durations []time.Duration
-	// learned holds encoded arguments to take values from: those in the configuration, and those that the solver
-	// (solve.go) found to reach new code.
-	learned [][]byte
-	// accepting caches the results of payable.
-	accepting map[*canister.Module]bool
+// Constants are the values in a canister's module.
+type Constants struct {
+	// Integers are the constants in its code, and Words the short strings in its data segments.
+	Integers []int64
+	Words    [][]byte
+	// SourceIntegers and SourceStrings are the constants in the source of a built Go package. They are preferred.
+	SourceIntegers []int64
+	SourceStrings  []string
 }
+
+// SetConstants sets the constants from which the arguments for the named canister take values.
+func (v *Generator) SetConstants(canister string, c Constants) { v.constants[canister] = c }
 
 const (
 	maxLearned = 256
-	maxWords   = 4096
 	// ownPercent is the share of a Go package's own constants among those that are taken from its module.
 	ownPercent = 85
 )
 
-func newDictionary() dictionary {
-	return dictionary{constants: map[string][]int64{}, words: map[string][][]byte{},
-		own: map[string]gopackage.Constants{}, accepting: map[*canister.Module]bool{}}
-}
-
-func (d *dictionary) learn(message []byte) {
-	if len(message) > maxHarvestBytes || slices.ContainsFunc(d.learned,
+// learn adds an encoded argument to those from which values are taken in any sequence, such as one that has reached
+// new code.
+func (v *Generator) learn(message []byte) {
+	if len(message) > maxHarvestBytes || slices.ContainsFunc(v.learned,
 		func(m []byte) bool { return bytes.Equal(m, message) }) {
 		return
 	}
-	if d.learned = append(d.learned, message); len(d.learned) > maxLearned {
-		d.learned = d.learned[1:]
+	if v.learned = append(v.learned, message); len(v.learned) > maxLearned {
+		v.learned = v.learned[1:]
 	}
 }
 

@@ -125,7 +125,7 @@ const (
 // newDraft generates a call of m. If base is not nil, the call is a variation of it, with one or a few decisions made
 // anew. If goal is not nil, the call prefers its caller and values.
 func (w *walker) newDraft(m *method, base *draft, goal *history) (*draft, error) {
-	d := &drafter{valuer: &w.generator.valuer, w: w, model: goal, directed: goal != nil}
+	d := &drafter{valuer: w.generator.valuer, w: w, model: goal, directed: goal != nil}
 	if base != nil && len(base.decisions) > 0 {
 		changed := d.IntN(len(base.decisions))
 		for i, c := range base.decisions {
@@ -140,7 +140,7 @@ func (w *walker) newDraft(m *method, base *draft, goal *history) (*draft, error)
 
 // adapted generates a call of m from an example, which succeeded in another state.
 func (w *walker) adapted(example *draft, goal *history) (*draft, error) {
-	d := &drafter{valuer: &w.generator.valuer, w: w, model: goal, directed: goal != nil, adapts: true}
+	d := &drafter{valuer: w.generator.valuer, w: w, model: goal, directed: goal != nil, adapts: true}
 	for _, c := range example.decisions {
 		if !d.withProbability(25) {
 			d.keep = append(d.keep, c)
@@ -166,7 +166,7 @@ func (d *drafter) generate(m *method) {
 		d.attachCycles(mix(root, pathCycles))
 	}
 	if !m.described || len(m.args) > 0 {
-		d.arg = d.argument(m)
+		d.arg = d.argument(&m.signature)
 		return
 	}
 	d.arg, d.room = slices.Clone(m.header), argumentValues
@@ -174,7 +174,7 @@ func (d *drafter) generate(m *method) {
 		d.appendValue(t, spot{path: mix(root, pathArgument+uint64(i))})
 	}
 	if d.room < argumentValues/2 && !decodes(d.arg) {
-		d.arg = d.argument(m)
+		d.arg = d.argument(&m.signature)
 		d.decisions = slices.DeleteFunc(d.decisions, func(c decision) bool { return c.at.end > 0 })
 	}
 }
@@ -190,8 +190,8 @@ func (d *drafter) favoring(option int, priors []float64) []float64 {
 
 func (d *drafter) attachCycles(path uint64) {
 	if !isCanister(d.caller) {
-		d.caller = pick(d.valuer, payers)
-		d.decisions[0].encoded = appendContents(nil, classPrincipal, d.caller)
+		d.caller = pick(d, payers)
+		d.decisions[0].encoded = encodePrincipal(d.caller)
 	}
 	encoded := d.decideInteger(spot{path: path, class: classInteger, kind: candid.Nat64})
 	if d.cycles = binary.LittleEndian.Uint64(encoded); d.cycles == 0 || d.withProbability(20) {
@@ -217,7 +217,7 @@ func (d *drafter) decide(at spot, priors []float64, from func(s *slot, option in
 	if c.encoded = d.served(at); c.encoded == nil && (kept < 0 || d.adapts) {
 		isCaller := len(d.decisions) == 0 && d.parent == nil
 		if f := d.linked(s); f != nil && (!isCaller || d.w.isUser(f.encoded)) {
-			c.encoded = f.encodedAs(&c)
+			c.encoded = encodedAs(f, &c)
 		}
 	}
 	if c.encoded == nil && kept >= 0 {
@@ -305,21 +305,21 @@ func (d *drafter) appendComposite(t *candid.Type, at spot) {
 	switch {
 	case t.Kind == candid.Record:
 		d.appendRecord(t, at)
-	case t.Kind == candid.Opt && d.sizes.of(t.Elem) < argumentValues:
+	case t.Kind == candid.Opt && d.Fits(t.Elem):
 		present := d.option(at.path, 2, 1)
 		if d.arg = append(d.arg, byte(present)); present == 1 {
 			d.appendValue(t.Elem, at.child(0))
 		}
-	case t.Kind == candid.Vec && d.sizes.of(t.Elem) < argumentValues:
+	case t.Kind == candid.Vec && d.Fits(t.Elem):
 		n := d.option(at.path, 1, 3, 3, 2, 1)
 		d.arg = append(d.arg, byte(n))
 		for i := range n {
 			d.appendValue(t.Elem, at.child(i))
 		}
-	case t.Kind == candid.Variant && d.sizes.of(t) < argumentValues:
+	case t.Kind == candid.Variant && d.Fits(t):
 		priors := make([]float64, len(t.Fields))
 		for i, f := range t.Fields {
-			if d.sizes.of(f.Type) < argumentValues {
+			if d.Fits(f.Type) {
 				priors[i] = 1
 			}
 		}
@@ -378,7 +378,7 @@ func encodedOf(f *fact) []byte {
 }
 
 // encodedAs returns the value of f in the encoding of the decision c, or nil if c cannot have it.
-func (f *fact) encodedAs(c *decision) []byte {
+func encodedAs(f *fact, c *decision) []byte {
 	if c.class != classInteger {
 		return f.encoded
 	}

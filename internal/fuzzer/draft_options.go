@@ -26,19 +26,19 @@ var callerPriors = [...]float64{callerActor: 6, callerPrevious: 2, callerOfModel
 func (d *drafter) callerFrom(s *slot, option int) []byte {
 	switch option {
 	case callerActor:
-		return appendContents(nil, classPrincipal, pick(d.valuer, d.callers))
+		return encodePrincipal(pick(d, d.callers))
 	case callerPrevious:
 		return d.w.history.caller()
 	case callerOfModel:
 		return d.model.caller()
 	case callerOwner:
-		return appendContents(nil, classPrincipal, d.r.owner())
+		return encodePrincipal(d.r.owner())
 	case callerWorked:
 		return s.earlier(d.valuer)
 	case callerNamed:
 		return encodedOf(d.recall(func(f *fact) bool { return f.class == classPrincipal && d.w.isUser(f.encoded) }))
 	}
-	return appendContents(nil, classPrincipal, pick(d.valuer, d.w.generator.allCallers))
+	return encodePrincipal(pick(d, d.w.generator.allCallers))
 }
 
 // The options that the slots for integers, principals, texts and blobs share. Those of each class follow.
@@ -86,15 +86,15 @@ func (d *drafter) decidePrincipal(at spot) []byte {
 	return d.decide(at, d.favoring(optionModel, principalPriors[:]), func(s *slot, option int) []byte {
 		switch option {
 		case optionGeneral:
-			return appendContents(nil, classPrincipal, d.principal())
+			return encodePrincipal(d.principal())
 		case optionWorked:
 			return s.earlier(d.valuer)
 		case principalCaller:
-			return appendContents(nil, classPrincipal, d.caller)
+			return encodePrincipal(d.caller)
 		case principalActor:
-			return appendContents(nil, classPrincipal, pick(d.valuer, d.callers))
+			return encodePrincipal(pick(d, d.callers))
 		case principalCanister:
-			return appendContents(nil, classPrincipal, d.canisterPrincipal())
+			return encodePrincipal(d.canisterPrincipal())
 		}
 		return encodedOf(d.factFrom(option, classPrincipal, at))
 	})
@@ -123,11 +123,11 @@ func (d *drafter) decideBytes(t *candid.Type, at spot) []byte {
 			}
 			return appendContents(nil, c, strconv.AppendInt([]byte("sample"), int64(d.IntN(4)), 10))
 		case bytesLength:
-			n := pick(d.valuer, []int{3, 8, 16, 20, 32, 32, 64, 100, 128, 256, 1024}) + d.IntN(2)
+			n := pick(d, []int{3, 8, 16, 20, 32, 32, 64, 100, 128, 256, 1024}) + d.IntN(2)
 			return appendContents(nil, c, slices.Repeat([]byte{'a' + byte(d.IntN(3))}, n))
 		case bytesWord:
 			if words := d.words[d.target.canister]; len(words) > 0 {
-				return appendContents(nil, c, pick(d.valuer, words))
+				return appendContents(nil, c, pick(d, words))
 			}
 			return nil
 		}
@@ -172,7 +172,7 @@ func (d *drafter) decideInteger(at spot) []byte {
 			if f := d.factFrom(option, classInteger, at); f != nil {
 				n = d.near(f.integer(), 5)
 				if option == optionModel && d.directed && !d.target.query && d.withProbability(40) {
-					n.Mul(n, big.NewInt(pick(d.valuer, []int64{2, 10, 1000}))) // enough for more than the goal
+					n.Mul(n, big.NewInt(pick(d, []int64{2, 10, 1000}))) // enough for more than the goal
 				}
 			}
 		case option >= integerLookup:
@@ -198,18 +198,18 @@ func (d *drafter) sometimesRelated(n *big.Int) *big.Int {
 
 func (d *drafter) integerFrom(option int, at spot) *big.Int {
 	times := func(n int64, factors ...int64) *big.Int {
-		return new(big.Int).Mul(big.NewInt(n), big.NewInt(pick(d.valuer, factors)))
+		return new(big.Int).Mul(big.NewInt(n), big.NewInt(pick(d, factors)))
 	}
 	switch option {
 	case integerSmall:
 		return big.NewInt(int64(d.logUniform(1, 5) - 1))
 	case integerShare:
-		return times(pick(d.valuer, everydayNumbers), 1, 1, 1, 100)
+		return times(pick(d, everydayNumbers), 1, 1, 1, 100)
 	case integerAmount:
 		return times(d.w.unit, 1, 1, 2, 3, 5, 10, 10, 20, 50, 100, 100, 1000)
 	case integerConstant:
 		if len(d.amounts) > 0 {
-			return d.near(times(pick(d.valuer, d.amounts), 1, 1, 1, 2, 10, 100), 15)
+			return d.near(times(pick(d, d.amounts), 1, 1, 1, 2, 10, 100), 15)
 		}
 	case integerRelated:
 		if f := d.factFrom(optionRecent, classInteger, at); f != nil {
@@ -218,11 +218,11 @@ func (d *drafter) integerFrom(option int, at spot) *big.Int {
 	case integerSibling:
 		return d.sibling()
 	case integerDuration:
-		unit := pick(d.valuer, []time.Duration{1, 1, time.Second, time.Second, time.Hour})
+		unit := pick(d, []time.Duration{1, 1, time.Second, time.Second, time.Hour})
 		return big.NewInt(int64(d.period() / unit))
 	case integerDeadline:
-		deadline := time.Duration(d.r.explorer.Time()) + d.period()*pick(d.valuer, []time.Duration{0, 1, 1, 1, 1})
-		return big.NewInt(int64(deadline / pick(d.valuer, []time.Duration{1, 1, 1, time.Second})))
+		deadline := time.Duration(d.r.explorer.Time()) + d.period()*pick(d, []time.Duration{0, 1, 1, 1, 1})
+		return big.NewInt(int64(deadline / pick(d, []time.Duration{1, 1, 1, time.Second})))
 	}
 	return nil
 }

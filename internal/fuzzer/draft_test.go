@@ -10,7 +10,7 @@ import (
 // newTestWalker returns a walker at the start of a walk of app, without a limit of work.
 func newTestWalker(t *testing.T, app Canister) *walker {
 	t.Helper()
-	w := newTestWorker(t, newTestTarget(t, Config{}, app), true).walker
+	w := newTestWorker(t, newTestTarget(t, testConfig{}, app), true).walker
 	w.ended, w.until = nil, 1<<62
 	w.newStyle()
 	if err := w.beginAtStart(); err != nil {

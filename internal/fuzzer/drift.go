@@ -11,7 +11,7 @@ import (
 // drift tries the successful call t with other integers, and ends with the last of these calls that succeeded. It
 // seldom changes integers that must stay as they are, such as IDs.
 func (w *walker) drift(t tried) (_ tried, err error) {
-	g, call := &w.generator, t.call
+	g, call := w.generator, t.call
 	for i, c := range call.decisions {
 		if !c.isInteger() || g.Float64() > 0.02+1.5*c.slot.drifts.estimate() {
 			continue

@@ -56,6 +56,9 @@ type createdModules struct {
 	names map[uint32]string
 }
 
+// firstCreatedCenter returns the first cost center of the methods of created canisters. All later ones are theirs too.
+func (t *Target) firstCreatedCenter() int { return t.created.firstCenter }
+
 func (c *createdModules) fieldNames() map[uint32]string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
 )
 
 // priceService answers an outcall with a price, or with an error that contains a number.
@@ -30,7 +31,7 @@ func TestEnvironmentIsSearched(t *testing.T) {
 		{"child-setup", "user1 calls ryjl3-tyaaa-aaaaa-aaaba-cai.setUp (principal", "-cai.setUp (principal"},
 	} {
 		t.Run(tc.app, func(t *testing.T) {
-			r := searched(t, Config{Steps: 50_000, Outcalls: priceService}, appModule(t, "app", tc.app+"/buggy"))
+			r := searched(t, testConfig{Steps: 50_000, Outcalls: priceService}, appModule(t, "app", tc.app+"/buggy"))
 			wantVerdict(t, r, Violation, "is false")
 			v := r.Violations[0]
 			if text := string(v.Text); !strings.HasPrefix(text, "lockstep-fuzz 2\n") ||
@@ -50,7 +51,7 @@ func TestStoredVersion2Replays(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	target := newTestTarget(t, Config{Outcalls: priceService}, appModule(t, "names", "kept-overpayment/buggy"),
+	target := newTestTarget(t, testConfig{Outcalls: priceService}, appModule(t, "names", "kept-overpayment/buggy"),
 		appModule(t, "prices", "error-as-price/buggy"), appModule(t, "wallets", "child-setup/buggy"))
 	// Each paragraph after the first breaks one of the applications.
 	parts := strings.Split(string(file), "\n\n")
@@ -68,7 +69,7 @@ func TestStoredVersion2Replays(t *testing.T) {
 }
 
 func TestOldStepsAreSavedAsVersion1(t *testing.T) {
-	r := searched(t, Config{}, watModule(t, "app", increment, xIsZero))
+	r := searched(t, testConfig{}, watModule(t, "app", increment, xIsZero))
 	if wantVerdict(t, r, Violation, "is false"); !strings.HasPrefix(string(r.Violations[0].Text), "lockstep-fuzz 1\n") {
 		t.Errorf("saved as\n%s", r.Violations[0].Text)
 	}
@@ -76,7 +77,7 @@ func TestOldStepsAreSavedAsVersion1(t *testing.T) {
 
 // The cycles that a search attaches, and their refunds, keep the totals balanced.
 func TestAttachedCyclesAreConserved(t *testing.T) {
-	target := newTestTarget(t, Config{}, watModule(t, "app", caller("2", "", "", ""), increment),
+	target := newTestTarget(t, testConfig{}, watModule(t, "app", caller("2", "", "", ""), increment),
 		watModule(t, "peer", pong))
 	w := newTestWorker(t, target, false)
 	pay := step{action: actCall, caller: outsider, canister: "app", cycles: 7}
@@ -88,7 +89,7 @@ func TestAttachedCyclesAreConserved(t *testing.T) {
 				t.Fatal(err)
 			}
 			if c := w.explorer.Cycles(); !c.Conserved() || c.Minted.Sub(before).Lo != s.cycles {
-				t.Errorf("%s, %s: totals %+v", method, actionWords[s.action], c)
+				t.Errorf("%s, %s: totals %+v", method, s.action, c)
 			}
 		}
 	}
@@ -99,16 +100,16 @@ func TestCreatedCanistersShareAWarning(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles two Motoko modules")
 	}
-	w := newTestWorker(t, newTestTarget(t, Config{}, appModule(t, "app", "child-setup/fixed")), false)
-	w.bounded, w.runner.ended = false, nil
+	w := newTestWorker(t, newTestTarget(t, testConfig{}, appModule(t, "app", "child-setup/fixed")), false)
+	w.bounded, w.ended = false, nil
 	var warnings []*failure
-	w.runner.warn = func(f *failure) { warnings = append(warnings, f) }
+	w.warn = func(f *failure) { warnings = append(warnings, f) }
 	for i, wallet := range []string{"ryjl3-tyaaa-aaaaa-aaaba-cai", "r7inp-6aaaa-aaaaa-aaabq-cai"} {
 		user := w.users[i].bytes
 		for _, s := range []step{
-			{action: actCall, caller: user, canister: "app", method: "openWallet", arg: propertyArg},
+			{action: actCall, caller: user, canister: "app", method: "openWallet", arg: []byte(appproperty.Arg)},
 			{action: actRest},
-			{action: actCall, caller: user, canister: wallet, method: "setUp", arg: propertyArg},
+			{action: actCall, caller: user, canister: wallet, method: "setUp", arg: []byte(appproperty.Arg)},
 		} {
 			if err := w.apply(s); err != nil {
 				t.Fatal(err)

@@ -50,12 +50,12 @@ func TestEachFaultIsInjectedAndCanBeSwitchedOff(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			app, peer := watModule(t, "app", tc.parts...), watModule(t, "peer", pong)
 			others := slices.DeleteFunc(slices.Clone(Faults), func(f Fault) bool { return f == tc.fault })
-			r := searched(t, Config{Off: others, Steps: 20_000}, app, peer)
+			r := searched(t, testConfig{Off: others, Steps: 20_000}, app, peer)
 			wantVerdict(t, r, Violation, "is false")
 			if lines := r.Violations[0].Lines; !strings.Contains(strings.Join(lines, "\n"), tc.step) || len(lines) > 4 {
 				t.Errorf("the sequence is %q, want at most 4 steps with %q", lines, tc.step)
 			}
-			r = searched(t, Config{Off: append(tc.with, tc.fault)}, app, peer)
+			r = searched(t, testConfig{Off: append(tc.with, tc.fault)}, app, peer)
 			if wantVerdict(t, r, Held, "1 property held"); tc.fault != FaultTime && r.Faults[tc.fault] > 0 {
 				t.Errorf("faults: %v", r.Faults)
 			}
@@ -69,24 +69,24 @@ func TestOrderOfResponses(t *testing.T) {
 	}
 	peer, app := appModule(t, "a", "stale-price/peer"), appModule(t, "app", "stale-price/buggy")
 	others := Set[Fault](Faults[1:])
-	wantVerdict(t, searched(t, Config{Off: others, Steps: 50_000}, peer, app), Violation, "invariant_never_older")
-	wantVerdict(t, searched(t, Config{Off: Faults, Steps: 8000}, peer, app), Held, "")
+	wantVerdict(t, searched(t, testConfig{Off: others, Steps: 50_000}, peer, app), Violation, "invariant_never_older")
+	wantVerdict(t, searched(t, testConfig{Off: Faults, Steps: 8000}, peer, app), Held, "")
 }
 
 // Faults, including stops and upgrades, hit a canister's calls to itself only if the search is configured to allow
 // that.
 func TestCallsToItself(t *testing.T) {
 	app := watModule(t, "app", pong, caller("1", "(call $inc)", settle, "(call $inc)"), xIsZero, allSettled)
-	wantVerdict(t, searched(t, Config{}, app), Held, "2 properties held")
-	r := searched(t, Config{SelfCalls: true}, app)
+	wantVerdict(t, searched(t, testConfig{}, app), Held, "2 properties held")
+	r := searched(t, testConfig{SelfCalls: true}, app)
 	wantVerdict(t, r, Violation, "is false")
 	// The saved file fails without the flag too.
 	_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
-	wantVerdict(t, replayedText(t, newTestTarget(t, Config{}, app), text), Violation, "is false")
+	wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), Violation, "is false")
 }
 
 func TestInspectMessageStopsUsersOnly(t *testing.T) {
-	target := newTestTarget(t, Config{},
+	target := newTestTarget(t, testConfig{},
 		watModule(t, "app", increment, xIsZero, `(func (export "canister_inspect_message"))`))
 	wantVerdict(t, replayedText(t, target, "owner calls app.inc"), Held, "")
 	r, err := target.Search(t.Context(), Listener{})

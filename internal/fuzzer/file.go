@@ -18,7 +18,7 @@ func SequenceFiles(dir string) (files []string, err error) {
 }
 
 // ReadSequence reads and parses a file.
-func (t *Target) ReadSequence(path string) (*Sequence, error) {
+func (c *Codec) ReadSequence(path string) (*Sequence, error) {
 	if info, err := os.Stat(path); err == nil && info.Size() > MaxFileBytes {
 		return nil, fmt.Errorf("%s has %d bytes, and a sequence at most %d", path, info.Size(), MaxFileBytes)
 	}
@@ -26,5 +26,5 @@ func (t *Target) ReadSequence(path string) (*Sequence, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.Parse(path, text)
+	return c.Parse(path, text)
 }

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
-
-	"github.com/lockstep-raft/lockstep/canister"
 )
 
 // findings returns the distinct violations of all workers, ordered by the steps needed to find them, and the shortest
-// example of each distinct warning. Each list has at most maxWarnings entries. Without Config.KeepGoing it returns
+// example of each distinct warning. Each list has at most maxWarnings entries. Without Options.KeepGoing it returns
 // only the first violation.
 func (s *search) findings() (violations, warnings []*failure) {
 	var all []finding
@@ -18,7 +16,7 @@ func (s *search) findings() (violations, warnings []*failure) {
 	}
 	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(a.executed, b.executed) })
 	for _, f := range all {
-		if len(violations) == 0 || s.target.cfg.KeepGoing {
+		if len(violations) == 0 || s.options.KeepGoing {
 			violations = append(violations, f.failure)
 		}
 	}
@@ -39,38 +37,35 @@ func distinct(failures []*failure) []*failure {
 // machine without coverage instrumentation.
 func (s *search) finish(ctx context.Context, result *Result) error {
 	violations, warnings := s.findings()
-	r, stop := s.workers[0].runner, func() bool { return ctx.Err() != nil }
-	s.workers[0].corpus, r.stats = nil, newStats(s.target)
+
+	// The first worker's machine does the shrinking. Its counts are already in the result.
+	r := s.workers[0].runner
+	s.workers[0].corpus = nil
+	r.stats = newStats(s.target)
+
 	for _, f := range warnings {
 		s.phase("shrinking the examples of warnings")
-		if f.trace.size() > 1 && f.fuel < heavyFuel {
-			var err error
-			// Allow extra work for about four replays of the sequence, in case it is long.
-			work := warningWork + min(4*stepWork*uint64(f.trace.size()), violationWork/8)
-			if f.problem == ProblemCalls {
-				// Endless calls need the larger budget: each replay makes maxDrain deliveries.
-				work = violationWork
-			}
-			if f, _, err = shrink(r, f, work, stop); err != nil {
-				return err
-			}
+		warning, err := shrinkWarning(ctx, r, f)
+		if err != nil {
+			return err
 		}
-		result.Warnings = append(result.Warnings, s.target.describe(f))
+		result.Warnings = append(result.Warnings, warning)
 	}
 	if len(violations) == 0 {
 		return nil
 	}
-	plain, err := canister.NewEngine(canister.EngineConfig{CacheDir: s.target.cfg.Cache})
+
+	plain, err := s.target.NewEngine(false)
 	if err != nil {
 		return err
 	}
 	defer plain.Close()
 	for _, f := range violations {
-		v, err := s.shrinkAndConfirm(ctx, plain, f)
+		v, err := shrinkViolation(ctx, r, f, Confirmation{Engine: plain, Phase: s.phase})
 		if err != nil {
 			return err
 		}
-		v.ShrunkFrom, v.FoundAfter = f.trace.size(), s.seen[f.key].FoundAfter
+		v.FoundAfter = s.seen[f.key].FoundAfter
 		result.Violations = append(result.Violations, v)
 	}
 	return nil

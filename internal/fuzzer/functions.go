@@ -7,6 +7,10 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/demangle"
 )
 
+// Coverage holds the coverage of each module that ran with probes.
+type Coverage map[canister.ModuleHash]*moduleCoverage
+
+// moduleCoverage says for each control-flow edge of a module whether it was taken.
 type moduleCoverage struct {
 	module *canister.Module
 	taken  []bool
@@ -19,9 +23,9 @@ type FunctionCoverage struct {
 	Edges int    `json:"edges"`
 }
 
-// functions returns the coverage of a module's functions, in the order of the code. The workers must have ended.
-func (t *totalCoverage) functions(hash canister.ModuleHash) (list []FunctionCoverage) {
-	c := t.taken[hash]
+// functions returns the coverage of a module's functions, in the order of the code.
+func (all Coverage) functions(hash canister.ModuleHash) (list []FunctionCoverage) {
+	c := all[hash]
 	if c == nil {
 		return nil
 	}

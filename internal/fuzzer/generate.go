@@ -38,7 +38,7 @@ type profile struct {
 
 // generator makes the steps of random sequences.
 type generator struct {
-	valuer
+	*valuer
 	profile
 	// allCallers are all principals that may be chosen as callers.
 	allCallers [][]byte
@@ -90,7 +90,7 @@ func (g *generator) sometimes(f Fault, values ...int) int {
 	if g.r.cfg.Off.Has(f) {
 		return 0
 	}
-	return pick(&g.valuer, values)
+	return pick(g, values)
 }
 
 // newProfile chooses at random the mix of steps, faults, callers and values for the next sequence. If most is not 0,
@@ -98,21 +98,20 @@ func (g *generator) sometimes(f Fault, values ...int) int {
 func (g *generator) newProfile(most int) {
 	g.choices = [choices]int{
 		chooseCall:     100,
-		chooseDelivery: pick(&g.valuer, []int{50, 100, 200, 400, 2000}),
-		chooseTask:     pick(&g.valuer, []int{10, 50, 200}),
+		chooseDelivery: pick(g, []int{50, 100, 200, 400, 2000}),
+		chooseTask:     pick(g, []int{10, 50, 200}),
 		chooseWait:     g.sometimes(FaultTime, 0, 3, 10, 30),
 		chooseStop:     g.sometimes(FaultStops, 0, 0, 0, 2, 6),
 		chooseUpgrade:  g.sometimes(FaultUpgrades, 0, 0, 1, 5),
-		chooseRest:     pick(&g.valuer, []int{0, 1, 4}),
+		chooseRest:     pick(g, []int{0, 1, 4}),
 	}
 	g.rejects, g.full = g.sometimes(FaultRejects, 0, 0, 10, 35), g.sometimes(FaultRejects, 0, 0, 0, 15)
 	g.timeouts, g.traps = g.sometimes(FaultTimeouts, 0, 10, 35), g.sometimes(FaultTraps, 0, 0, 10, 30)
-	g.otherAnswers = pick(&g.valuer, []int{20, 100, 100})
-	g.weights = pick(&g.valuer, [][sources]int{{60, 40}, {50, 30, 20}, {35, 30, 15, 8, 8, 4}, {35, 30, 15, 8, 8, 4},
-		{15, 25, 50, 0, 10}, {20, 25, 5, 45, 5}, {10, 30, 5, 5, 40, 10}})
+	g.otherAnswers = pick(g, []int{20, 100, 100})
+	g.NewMix()
 	g.callers = g.callers[:0]
-	for range pick(&g.valuer, []int{1, 2, 2, 3, 8}) {
-		g.callers = append(g.callers, pick(&g.valuer, g.allCallers))
+	for range pick(g, []int{1, 2, 2, 3, 8}) {
+		g.callers = append(g.callers, pick(g, g.allCallers))
 	}
 	g.chooseMethods(most)
 }
@@ -126,13 +125,13 @@ func (g *generator) chooseMethods(most int) {
 		}
 	}
 	g.methods = append(g.methods[:0], make([]int, g.r.Target.centers)...)
-	for i, weight := g.r.created.firstCenter, pick(&g.valuer, []int{1, 10, 20}); i < len(g.methods); i++ {
+	for i, weight := g.r.firstCreatedCenter(), pick(g, []int{1, 10, 20}); i < len(g.methods); i++ {
 		g.methods[i] = weight
 	}
-	percent := pick(&g.valuer, []int{100, 100, 70, 40})
+	percent := pick(g, []int{100, 100, 70, 40})
 	for _, m := range g.candidates {
 		if g.methods[m.center] = m.weight; !m.query && most == 0 && g.withProbability(percent) {
-			g.methods[m.center] *= pick(&g.valuer, []int{20, 20, 60})
+			g.methods[m.center] *= pick(g, []int{20, 20, 60})
 		}
 	}
 	for range most {
@@ -195,7 +194,7 @@ func (g *generator) call() step {
 	r := g.r
 	g.candidates, g.scratch = g.candidates[:0], g.scratch[:0]
 	var fallback *method
-	excess := func(m *method) uint64 { return r.budget.centers[m.center].excess }
+	excess := func(m *method) uint64 { return r.excess(m.center) }
 	for m := range r.callable {
 		if !r.paused(m.center) {
 			g.candidates, g.scratch = append(g.candidates, m), append(g.scratch, g.methods[m.center])
@@ -212,10 +211,10 @@ func (g *generator) call() step {
 		}
 		m = g.candidates[i]
 	}
-	s := step{action: actCall, caller: pick(&g.valuer, g.callers), canister: m.canister, method: m.name,
-		arg: g.argument(m)}
+	s := step{action: actCall, caller: pick(g, g.callers), canister: m.canister, method: m.name,
+		arg: g.argument(&m.signature)}
 	if g.pays(m) {
-		s.caller, s.cycles = pick(&g.valuer, payers), g.cycles()
+		s.caller, s.cycles = pick(g, payers), g.cycles()
 	}
 	return s
 }
@@ -238,7 +237,7 @@ func (g *generator) cycles() uint64 {
 	if n := g.integer(candid.Nat64); n.IsUint64() && n.Sign() > 0 && g.withProbability(50) {
 		return n.Uint64()
 	}
-	return pick(&g.valuer, []uint64{1e6, 1e9, 1e10, 1e11, 1e12, 1e13, 1e15}) * uint64(g.logUniform(1, 9))
+	return pick(g, []uint64{1e6, 1e9, 1e10, 1e11, 1e12, 1e13, 1e15}) * uint64(g.logUniform(1, 9))
 }
 
 func (g *generator) delivery() step {
@@ -318,7 +317,7 @@ func (g *generator) wait() step {
 	if g.withProbability(25) {
 		return g.relevantWait()
 	}
-	wait := int64(pick(&g.valuer, waits[:]))
+	wait := int64(pick(g, waits[:]))
 	if g.withProbability(30) {
 		wait *= int64(g.logUniform(1, 30))
 	}
@@ -326,7 +325,7 @@ func (g *generator) wait() step {
 	if g.withProbability(15) {
 		if encoded, kind := g.earlier(classInteger); encoded != nil {
 			n := candid.Integer(kind, encoded)
-			if unit := pick(&g.valuer, []int64{1, 1e9, 1e9}); n.IsInt64() && n.Int64() > 0 && n.Int64() < 1e17/unit {
+			if unit := pick(g, []int64{1, 1e9, 1e9}); n.IsInt64() && n.Int64() > 0 && n.Int64() < 1e17/unit {
 				wait = n.Int64() * unit
 			}
 		}
@@ -335,15 +334,15 @@ func (g *generator) wait() step {
 }
 
 func (g *generator) stop() step {
-	if a := pick(&g.valuer, g.r.apps); g.r.running(a.Name) {
+	if a := pick(g, g.r.apps); g.r.running(a.Name) {
 		return step{action: actStop, canister: a.Name}
 	}
 	return step{}
 }
 
 func (g *generator) upgrade() step {
-	a := pick(&g.valuer, g.r.apps)
-	if c := g.r.named(a.Name); c != nil && g.r.upgraded(a, c) && !g.r.exceeds(a.upgrades, upgradeShare) {
+	a := pick(g, g.r.apps)
+	if c := g.r.named(a.Name); c != nil && g.r.upgraded(a, c) && !g.r.upgradesPaused(a) {
 		return step{action: actUpgrade, canister: a.Name}
 	}
 	return step{}

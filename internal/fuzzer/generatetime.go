@@ -13,7 +13,7 @@ var (
 )
 
 // duration generates a time.Duration, mostly between a millisecond and a day.
-func (v *valuer) duration() time.Duration {
+func (v *Generator) duration() time.Duration {
 	switch v.source() {
 	case fromEarlier:
 		if encoded, _ := v.earlier(classDuration); encoded != nil {
@@ -24,7 +24,7 @@ func (v *valuer) duration() time.Duration {
 			return pick(v, oddDurations)
 		}
 	case fromModule:
-		if own := v.own[v.canister].Integers; len(own) > 0 {
+		if own := v.constants[v.canister].SourceIntegers; len(own) > 0 {
 			if d := time.Duration(pick(v, own)); d >= time.Millisecond && d%time.Millisecond == 0 {
 				return d + pick(v, []time.Duration{0, 0, -1, 1})
 			}
@@ -36,7 +36,7 @@ func (v *valuer) duration() time.Duration {
 }
 
 // time generates a time.Time, mostly within a day of now.
-func (v *valuer) time(now time.Time) time.Time {
+func (v *Generator) time(now time.Time) time.Time {
 	switch v.source() {
 	case fromEarlier:
 		if encoded, _ := v.earlier(classTime); encoded != nil {

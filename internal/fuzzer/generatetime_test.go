@@ -1,13 +1,12 @@
 package fuzzer
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 )
 
 func TestTimesAreMostlyPlausible(t *testing.T) {
-	v := valuer{Rand: rand.New(rand.NewPCG(1, 2)), r: &runner{}, weights: [sources]int{1, 1, 1, 1, 1, 1}}
+	v := newTestGenerator(nil)
 	now, durations, times := time.Unix(1_800_000_000, 5), 0, 0
 	for range 1000 {
 		if d := v.duration(); d >= time.Millisecond && d <= day {

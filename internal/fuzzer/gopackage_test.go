@@ -6,9 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
@@ -23,22 +21,22 @@ func searchedGo(t *testing.T, dir string, steps uint64) (c CanisterResult, failu
 	check(err)
 	m, err := workload.ParseModule("app", built.Wasm)
 	check(err)
-	target := newTestTarget(t, Config{Steps: steps, KeepGoing: true, Off: Set[Fault]{FaultUpgrades}},
+	target := newTestTarget(t, testConfig{Steps: steps, KeepGoing: true, Off: Set[Fault]{FaultUpgrades}},
 		Canister{Module: m, Source: built.Source})
-	s := target.newSearch(Listener{})
-	s.engine, err = canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), Probes: true})
+	s := newSearch(target.Target, target.options, Listener{})
+	s.engine, err = target.NewEngine(true)
 	check(err)
 	defer func() { check(s.close()) }()
 	check(s.startWorkers())
 	check(s.runWorkers(t.Context(), nil))
 	violations, warnings := s.findings()
 	for _, f := range slices.Concat(violations, warnings) {
-		f, _, err = shrink(s.workers[0].runner, f, violationWork, func() bool { return false })
-		check(err)
-		v := target.describe(f)
+		v := target.describe(minimized(t, s.workers[0].runner, f))
 		failures = append(failures, v.Sentence()+": "+strings.Join(v.Lines, "; "))
 	}
-	return target.apps[0].result(newStats(target), &s.coverage), failures
+	var result Result
+	target.summarize(&result, newStats(target.Target), s.coverage.taken, true)
+	return result.Canisters[0], failures
 }
 
 func TestGoPackage(t *testing.T) {

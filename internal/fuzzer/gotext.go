@@ -15,7 +15,7 @@ func textShape(text string) string { return digitRun.ReplaceAllString(text, "0")
 
 // parsedText generates a text for a Go type with UnmarshalText. Most resemble the type's examples; the rest test its
 // parser, and find the formats that the examples miss.
-func (v *valuer) parsedText(examples []string) []byte {
+func (v *Generator) parsedText(examples []string) []byte {
 	if v.withProbability(10) {
 		return v.bytes(classText)
 	}
@@ -38,7 +38,7 @@ func (v *valuer) parsedText(examples []string) []byte {
 
 // earlierLike returns a text of an earlier argument or reply that has the shape of an example, such as an ID that the
 // program has issued. It returns nil if it finds none.
-func (v *valuer) earlierLike(examples []string) []byte {
+func (v *Generator) earlierLike(examples []string) []byte {
 	for range 6 {
 		encoded, _ := v.earlier(classText)
 		if encoded == nil {

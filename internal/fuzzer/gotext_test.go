@@ -1,7 +1,6 @@
 package fuzzer
 
 import (
-	"math/rand/v2"
 	"regexp"
 	"strings"
 	"testing"
@@ -20,9 +19,8 @@ func TestParsedTextsAreMostlyValid(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	v := valuer{Rand: rand.New(rand.NewPCG(1, 2)), r: &runner{}, weights: [sources]int{1, 1, 1, 1, 1, 1}}
-	v.r.values = v.r.values.withMessage(reply)
-	m := &method{described: true, types: d.Init, header: candid.Header(d.Init)}
+	v := newTestGenerator(reply)
+	m := &signature{described: true, types: d.Init, header: candid.Header(d.Init)}
 	var all strings.Builder
 	for range 1000 {
 		arg := v.argument(m)

@@ -14,22 +14,17 @@ func (g *generator) growthLength(most int) int {
 	return min(most, 3*n+g.IntN(3*n))
 }
 
-// growValues biases the generated arguments towards values that make the state grow: new keys and large amounts.
-func (g *generator) growValues() {
-	g.weights = pick(&g.valuer, [][sources]int{{10, 5, 5, 0, 0, 80}, {10, 5, 5, 0, 0, 80}, {30, 10, 40, 20}, {60, 40}})
-}
-
 // repeatable looks for an update call that succeeds several times in a row, and returns it with the estimated CPU cost
 // of one execution (see budget). Half the time it picks the costliest of a few such calls, which tends to add most to
 // the state. It returns the zero step if it finds none. The state is restored after each trial.
 func (w *worker) repeatable() (best step, work uint64, err error) {
 	const tries, sample = 12, 3
-	g := &w.generator
+	g := w.generator
 	w.pinned = new(w.save())
 	wanted := 1 + 3*g.IntN(2)
 	for i := 0; i < tries && wanted > 0; i++ {
 		g.newProfile(1)
-		g.growValues()
+		g.NewGrowthMix()
 		s := g.call()
 		m := w.methodOf(&s)
 		if m == nil || m.query {
@@ -55,7 +50,7 @@ func (w *worker) repeatable() (best step, work uint64, err error) {
 
 // repeatCall is the strategy that repeats one call many times, and then tests the resulting large state.
 func (w *worker) repeatCall() error {
-	g := &w.generator
+	g := w.generator
 	allowed := w.until - w.work
 	if err := w.start(g.logUniform(1, 12) - 1); err != nil {
 		return err
@@ -75,13 +70,13 @@ func (w *worker) repeatCall() error {
 // longRun is the strategy that calls a few methods with many different arguments, and then tests the resulting large
 // state.
 func (w *worker) longRun() error {
-	g := &w.generator
+	g := w.generator
 	until := w.until
 	if err := w.start(g.logUniform(1, 12) - 1); err != nil {
 		return err
 	}
 	g.newProfile(g.logUniform(1, 4))
-	g.growValues()
+	g.NewGrowthMix()
 	g.choices[chooseUpgrade], g.choices[chooseStop], g.choices[chooseDelivery] = 0, 0, 1000
 	if g.withProbability(60) {
 		g.choices[chooseWait], g.choices[chooseRest], g.rejects, g.timeouts, g.traps, g.full = 0, 0, 0, 0, 0, 0

@@ -2,6 +2,7 @@ package fuzzer
 
 import (
 	"cmp"
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -74,22 +75,48 @@ func appModule(t testing.TB, name, path string) Canister {
 	return Canister{Module: m}
 }
 
+// testConfig holds the fields of Config and Options that the tests set.
+type testConfig struct {
+	Outcalls  func(*fsm.HTTPRequest) []fsm.Responder
+	Calls     []workload.Call
+	Messages  []workload.Message
+	Off       Set[Fault]
+	SelfCalls bool
+	FailOn    Set[Problem]
+
+	Seed, Steps uint64
+	Jobs        int
+	KeepGoing   bool
+	Corpus      string
+	Without     Set[Technique]
+}
+
+// testTarget is a target with the options of its search.
+type testTarget struct {
+	*Target
+	options Options
+}
+
+func (t testTarget) Search(ctx context.Context, l Listener) (*Result, error) {
+	return Search(ctx, t.Target, t.options, l)
+}
+
 // newTestTarget completes a configuration. Its search is bounded by steps, so it is the same on every machine.
-func newTestTarget(t testing.TB, cfg Config, canisters ...Canister) *Target {
+func newTestTarget(t testing.TB, cfg testConfig, canisters ...Canister) testTarget {
 	t.Helper()
 	for i := range canisters {
 		canisters[i].ID = fsm.CanisterID(i + 1)
 	}
-	cfg.Canisters, cfg.Cache = canisters, testcache.Modules()
-	cfg.Seed, cfg.Jobs, cfg.Steps = cmp.Or(cfg.Seed, 1), cmp.Or(cfg.Jobs, 1), cmp.Or(cfg.Steps, 4000)
-	target, err := NewTarget(cfg)
+	target, err := NewTarget(Config{Canisters: canisters, Cache: testcache.Modules(), Outcalls: cfg.Outcalls,
+		Calls: cfg.Calls, Messages: cfg.Messages, Off: cfg.Off, SelfCalls: cfg.SelfCalls, FailOn: cfg.FailOn})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return target
+	return testTarget{target, Options{Seed: cmp.Or(cfg.Seed, 1), Jobs: cmp.Or(cfg.Jobs, 1),
+		Steps: cmp.Or(cfg.Steps, 4000), KeepGoing: cfg.KeepGoing, Corpus: cfg.Corpus, Without: cfg.Without}}
 }
 
-func searched(t testing.TB, cfg Config, canisters ...Canister) *Result {
+func searched(t testing.TB, cfg testConfig, canisters ...Canister) *Result {
 	t.Helper()
 	r, err := newTestTarget(t, cfg, canisters...).Search(t.Context(), Listener{})
 	if err != nil {
@@ -99,7 +126,7 @@ func searched(t testing.TB, cfg Config, canisters ...Canister) *Result {
 }
 
 // replayedText replays the lines of a sequence.
-func replayedText(t testing.TB, target *Target, lines ...string) *Result {
+func replayedText(t testing.TB, target testTarget, lines ...string) *Result {
 	t.Helper()
 	s, err := target.Parse("test.txt", []byte("lockstep-fuzz 1\n"+strings.Join(lines, "\n")))
 	if err != nil {
@@ -128,4 +155,14 @@ func wantNote(t testing.TB, r *Result, text string) {
 	if !strings.Contains(strings.Join(r.Notes, "\n"), text) {
 		t.Errorf("notes %q lack %q", r.Notes, text)
 	}
+}
+
+// minimized shrinks a failure with ample work.
+func minimized(t testing.TB, r *runner, f *failure) *failure {
+	t.Helper()
+	small, _, err := minimize(r, f, 12_000_000_000, func() bool { return false })
+	if err != nil {
+		t.Fatal(err)
+	}
+	return small
 }

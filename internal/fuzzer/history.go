@@ -35,7 +35,7 @@ func (h *history) caller() []byte {
 	if h == nil || h.call.caller == nil {
 		return nil
 	}
-	return appendContents(nil, classPrincipal, h.call.caller)
+	return encodePrincipal(h.call.caller)
 }
 
 // callers returns the number of users who have called the method of the newest move, up to limit.
@@ -83,7 +83,7 @@ func (w *walker) extend(t tried) []fact {
 
 // succeeded adds a successful call to the history, and counts its milestones.
 func (w *walker) succeeded(t tried) {
-	g, record := &w.generator, &w.methods[t.call.target.center]
+	g, record := w.generator, &w.methods[t.call.target.center]
 	reply := w.extend(t)
 	if record.depth == 0 || w.history.length < record.depth {
 		record.depth = w.history.length

@@ -294,3 +294,13 @@ func (r *runner) observeEnd(c *fsm.ExploredCanister, at site, e ending) {
 		r.report(f)
 	}
 }
+
+// focus makes the failure with the key k the only one that matters. It ends the sequence, no other is reported, and
+// an upgrade may use its full fuel.
+func (r *runner) focus(k key) {
+	r.only = &k
+	r.warn = nil
+	r.wanted = func(f *failure) bool { return f.key == k }
+	r.retryFullFuel = true
+	r.allowFullFuel()
+}

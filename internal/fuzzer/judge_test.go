@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 )
@@ -48,13 +49,13 @@ func TestVerdicts(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			app := limited(watModule(t, "app", tc.parts...), "Fuel=30000000 InstallFuel=30000000")
-			wantVerdict(t, searched(t, Config{}, app), tc.verdict, tc.text)
+			wantVerdict(t, searched(t, testConfig{}, app), tc.verdict, tc.text)
 		})
 	}
 }
 
 func TestNothingJudgedIsUndecided(t *testing.T) {
-	wantVerdict(t, searched(t, Config{Off: Faults}, watModule(t, "app", increment)), Undecided, "nothing was judged")
+	wantVerdict(t, searched(t, testConfig{Off: Faults}, watModule(t, "app", increment)), Undecided, "nothing was judged")
 }
 
 // lock takes a lock that a timer frees after a year. The timer ticks every second.
@@ -70,13 +71,13 @@ func TestTimersGetTheirChance(t *testing.T) {
 	for free, want := range map[string]Verdict{"(global.set $y (i32.const 0))": Held, "": Violation,
 		"(call $tick)": Violation} {
 		app := watModule(t, "app", strings.Replace(lock, "FREE", free, 1), allSettled)
-		wantVerdict(t, replayedText(t, newTestTarget(t, Config{}, app), "user1 calls app.lock"), want, "")
+		wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), "user1 calls app.lock"), want, "")
 	}
 }
 
 func TestStoppedCanisterIsJudgedWhenItStarts(t *testing.T) {
 	app := watModule(t, "app", caller("2", "", "(call $inc)", ""), xIsZero)
-	r := replayedText(t, newTestTarget(t, Config{}, app, watModule(t, "peer", pong)),
+	r := replayedText(t, newTestTarget(t, testConfig{}, app, watModule(t, "peer", pong)),
 		"1 user1 calls app.ping", "stop app", "run peer.pong of 1", "return peer.pong of 1", "wait 1s", "start app",
 		"wait 1s")
 	wantVerdict(t, r, Violation, "is false after 6 steps")
@@ -96,15 +97,15 @@ func TestWarnings(t *testing.T) {
 			app := limited(watModule(t, "app", `(func (export "canister_update f") `+body+` (call $ok))`, increment,
 				alwaysTrue),
 				"Fuel=30000000")
-			r := searched(t, Config{Steps: 30_000}, app)
+			r := searched(t, testConfig{Steps: 30_000}, app)
 			wantVerdict(t, r, Held, "")
 			if len(r.Warnings) != 1 || r.Warnings[0].Problem != problem || len(r.Warnings[0].Lines) > 2 {
 				t.Fatalf("warnings %+v, want one of kind %s with a short example", r.Warnings, problem)
 			}
-			r = searched(t, Config{Steps: 30_000, FailOn: Set[Problem]{problem}}, app)
+			r = searched(t, testConfig{Steps: 30_000, FailOn: Set[Problem]{problem}}, app)
 			wantVerdict(t, r, Violation, "app")
 			_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
-			wantVerdict(t, replayedText(t, newTestTarget(t, Config{}, app), text), Violation, "app")
+			wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), Violation, "app")
 		})
 	}
 }
@@ -114,7 +115,7 @@ func TestKeepGoingListsEachFailure(t *testing.T) {
 		`(func (export "canister_pre_upgrade") (if (global.get $x) (then unreachable)))`,
 		`(func (export "canister_query invariant_few") (call $answer (i32.lt_u (global.get $x) (i32.const 5))))`)
 	var got []string
-	for _, v := range searched(t, Config{KeepGoing: true, Jobs: 2}, app).Violations {
+	for _, v := range searched(t, testConfig{KeepGoing: true, Jobs: 2}, app).Violations {
 		sentence, _, _ := strings.Cut(v.Sentence(), " (shrunk")
 		got = append(got, strings.TrimSuffix(sentence, ": unreachable"))
 	}
@@ -129,11 +130,11 @@ func TestKeepGoingListsEachFailure(t *testing.T) {
 func TestOnlyTheNewReleaseIsJudged(t *testing.T) {
 	app, old := watModule(t, "app", pong, alwaysTrue), watModule(t, "app", increment, xIsZero)
 	app.Old = &old.Module
-	r := searched(t, Config{}, app)
+	r := searched(t, testConfig{}, app)
 	if wantVerdict(t, r, Held, "1 property held"); r.Canisters[0].Upgrades.Succeeded == 0 {
 		t.Error("no upgrade has run")
 	}
-	wantVerdict(t, searched(t, Config{Off: Faults}, app), Held, "1 property held")
+	wantVerdict(t, searched(t, testConfig{Off: Faults}, app), Held, "1 property held")
 }
 
 // migration is a release whose upgrade traps with a text unless the stable memory is empty, and then grows it.
@@ -160,27 +161,27 @@ func TestMigrationsRunOnce(t *testing.T) {
 	for _, text := range []string{"RTS error: Memory-incompatible program upgrade",
 		"stable variable `jobs` of type `Nat` expected but not found"} {
 		app := migration(t, text)
-		r := searched(t, Config{}, app)
+		r := searched(t, testConfig{}, app)
 		if wantVerdict(t, r, Violation, text); !strings.Contains(strings.Join(r.Notes, ""), "--upgrade-from") {
 			t.Errorf("notes %q do not name --upgrade-from", r.Notes)
 		}
 		app.Old = &old.Module
-		r = searched(t, Config{}, app)
+		r = searched(t, testConfig{}, app)
 		if wantVerdict(t, r, Held, ""); !strings.Contains(strings.Join(r.Notes, ""), "cannot be upgraded to itself") {
 			t.Errorf("notes %q do not mention the second upgrade", r.Notes)
 		}
 	}
 	app := migration(t, "unknown layout")
 	app.Old = &old.Module
-	wantVerdict(t, searched(t, Config{}, app), Violation, "unknown layout")
-	wantVerdict(t, searched(t, Config{Off: Set[Fault]{FaultUpgrades}}, app), Held, "1 property held")
+	wantVerdict(t, searched(t, testConfig{}, app), Violation, "unknown layout")
+	wantVerdict(t, searched(t, testConfig{Off: Set[Fault]{FaultUpgrades}}, app), Held, "1 property held")
 }
 
 func TestShrinkingJoinsJumpsOfTime(t *testing.T) {
 	const hour = 3600_000_000_000
-	target := newTestTarget(t, Config{}, watModule(t, "app", pong, fmt.Sprintf(
+	target := newTestTarget(t, testConfig{}, watModule(t, "app", pong, fmt.Sprintf(
 		`(func (export "canister_query invariant_early") (call $answer (i64.lt_u (call $time) (i64.const %d))))`,
-		startTime+hour)))
+		time.Date(2026, time.January, 1, 1, 0, 0, 0, time.UTC).UnixNano())))
 	w := newTestWorker(t, target, false)
 	w.ended = nil
 	err := w.steps([]step{{action: actWait, number: hour / 12}, {action: actWait, number: hour - hour/12}})
@@ -188,8 +189,8 @@ func TestShrinkingJoinsJumpsOfTime(t *testing.T) {
 	if !failed {
 		t.Fatalf("the two jumps gave %v", err)
 	}
-	if f, _, err = shrink(w.runner, f, violationWork, func() bool { return false }); err != nil || f.trace.len() != 1 {
-		t.Errorf("shrunk to %q: %v", target.lines(f.trace.steps()), err)
+	if f = minimized(t, w.runner, f); f.trace.len() != 1 {
+		t.Errorf("shrunk to %q", target.lines(f.trace.steps()))
 	}
 }
 
@@ -200,7 +201,7 @@ func TestViolationOnTheWayToRestIsConfirmed(t *testing.T) {
 		(func (export "canister_global_timer") (call $inc) `+soon+`)
 		(func (export "canister_query at_rest_done") (call $answer (i32.gt_u (global.get $x) (i32.const 5))))
 		(func (export "canister_query invariant_few") (call $answer (i32.lt_u (global.get $x) (i32.const 3))))`)
-	wantVerdict(t, searched(t, Config{}, app), Violation, "invariant_few is false")
+	wantVerdict(t, searched(t, testConfig{}, app), Violation, "invariant_few is false")
 }
 
 func TestCallsThatNeverEndAreNotFine(t *testing.T) {
@@ -214,7 +215,7 @@ func TestCallsThatNeverEndAreNotFine(t *testing.T) {
 		(func (export "canister_update go")
 			(if (i32.eq (call $word) (i32.const 7)) (then (call $again (i32.const 0)))))`
 	atRest := `(func (export "canister_query at_rest_true") (call $answer (i32.const 1)))`
-	cfg := Config{Steps: 30_000}
+	cfg := testConfig{Steps: 30_000}
 	wantVerdict(t, searched(t, cfg, watModule(t, "app", pong, retry, atRest)), Undecided, "calls of app do not end")
 }
 
@@ -222,7 +223,7 @@ func TestReplayNeedsAnAnswerAtItsEnd(t *testing.T) {
 	app := limited(watModule(t, "app", increment, `(func (export "canister_query invariant_walk")
 		(if (i32.gt_u (global.get $x) (i32.const 4)) (then `+endless+`))
 		(call $answer (i32.const 1)))`), "Fuel=1000000")
-	target := newTestTarget(t, Config{}, app)
+	target := newTestTarget(t, testConfig{}, app)
 	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 4"), Held, "")
 	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 5"), Undecided, "invariant_walk had no answer")
 }

@@ -11,7 +11,7 @@ import (
 // such as a whole balance or the most that may be borrowed, and makes that call in place of t. If greedy is set, it
 // raises an amount. It returns the last call that it has made.
 func (w *walker) extreme(t tried, greedy bool) (tried, error) {
-	g, call, weights := &w.generator, t.call, make([]int, len(t.call.decisions))
+	g, call, weights := w.generator, t.call, make([]int, len(t.call.decisions))
 	for i, c := range call.decisions {
 		if c.isAmount() {
 			weights[i] = 8
@@ -38,7 +38,7 @@ func (w *walker) extreme(t tried, greedy bool) (tried, error) {
 	if err == nil && !bounded {
 		if limit = n; g.withProbability(30) {
 			far := farthest(n, call.decisions[i].at.kind, direction > 0)
-			limit, bounded, err = findLimit(n, far, pick(&g.valuer, []int{7, 7, 64}), w.passes(call, i))
+			limit, bounded, err = findLimit(n, far, pick(g, []int{7, 7, 64}), w.passes(call, i))
 		}
 	}
 	if err == nil {
@@ -70,7 +70,7 @@ func (w *walker) passes(d *draft, i int) func(*big.Int) (bool, error) {
 // the call for an integer. ratchet returns the last successful call.
 func (w *walker) ratchet(t tried, with func(*big.Int) *draft, n *big.Int, direction int) (tried, error) {
 	percent := int64(32 * direction)
-	for left := pick(&w.generator.valuer, []int{0, 3, 12, 40}); left > 0 && percent != 0; {
+	for left := pick(w.generator, []int{0, 3, 12, 40}); left > 0 && percent != 0; {
 		further := new(big.Int).Mul(n, big.NewInt(100+percent))
 		if further.Quo(further, big.NewInt(100)).Cmp(n) == 0 {
 			break

@@ -67,7 +67,7 @@ func valueHash(c class, k candid.Kind, encoded []byte) uint64 {
 
 // placedFacts returns the caller of d and the values of its argument and reply, with their places and hashes.
 func (w *walker) placedFacts(d *draft, reply []fact) (facts []fact) {
-	caller := []fact{{class: classPrincipal, encoded: appendContents(nil, classPrincipal, d.caller)}}
+	caller := []fact{{class: classPrincipal, encoded: encodePrincipal(d.caller)}}
 	for i, list := range [][]fact{caller, w.stats.messages.facts(d.arg), reply} {
 		for j, f := range list {
 			f.place = mix(mix(uint64(i), uint64(f.label)), uint64(f.class))
@@ -188,19 +188,19 @@ func (r *replay) relinked(h *history) *draft {
 		if c.class == classNone {
 			continue
 		}
-		var value *fact
+		var linked *fact
 		hash, most := valueHash(c.class, c.at.kind, c.encoded), 1.2
 		for j := range c.slot.links {
 			l := &c.slot.links[j]
 			source, _ := l.source(h.older, hash)
 			if twin := r.twins[source]; twin != nil && l.lift() > most && l.in(twin) != nil {
-				value, most = l.in(twin), l.lift()
+				linked, most = l.in(twin), l.lift()
 			}
 		}
-		if value == nil || value.hash == hash {
+		if linked == nil || linked.hash == hash {
 			continue
 		}
-		if encoded := value.encodedAs(&c); encoded != nil && (i > 0 || r.w.isUser(encoded)) {
+		if encoded := encodedAs(linked, &c); encoded != nil && (i > 0 || r.w.isUser(encoded)) {
 			d = d.with(i, encoded)
 		}
 	}

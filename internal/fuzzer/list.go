@@ -38,3 +38,11 @@ func (l *valueList) at(i int) []byte {
 	}
 	return l.message
 }
+
+// facts returns the values in the newest message, which it decodes through cache.
+func (l *valueList) facts(cache messageCache) []fact {
+	if l.decoded == nil {
+		l.decoded = cache.facts(l.message)
+	}
+	return l.decoded
+}

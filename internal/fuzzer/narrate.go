@@ -85,7 +85,7 @@ func (n *narrator) begin(s *step) {
 		n.emit(s.canister + " is upgraded")
 	case s.times > 0:
 		n.emit(fmt.Sprintf("%s calls %s%s, %d times", n.r.userName(s.caller),
-			n.callText(s.canister, s.method, s.arg), s.cyclesText(), s.times))
+			n.callText(s.canister, s.method, s.arg), cyclesText(s), s.times))
 	}
 }
 
@@ -183,7 +183,7 @@ func (n *narrator) called(s *step, result *fsm.StepResult) {
 	if r.Status != fsm.StatusPending {
 		arrows = append(arrows, n.answer(s.canister, user, r))
 	}
-	n.emit(user+" calls "+n.callText(s.canister, s.method, s.arg)+s.cyclesText()+clause(", which ", effects),
+	n.emit(user+" calls "+n.callText(s.canister, s.method, s.arg)+cyclesText(s)+clause(", which ", effects),
 		arrows...)
 }
 
@@ -256,7 +256,7 @@ func (n *narrator) delivered(s *step, d delivery) {
 
 func (n *narrator) ranTask(s *step, result *fsm.StepResult) {
 	if n != nil {
-		task := actionWords[s.action]
+		task := s.action.String()
 		n.emit("the "+task+" of "+s.canister+" runs"+clause(" and ", n.effects(s, result.Executions, false)),
 			Arrow{s.canister, s.canister, task, "note"})
 	}
@@ -281,7 +281,7 @@ func (n *narrator) stoppedOrStarted(s *step) {
 	if s.action == actStop {
 		text = " is told to stop"
 	}
-	n.emit(s.canister+text, Arrow{s.canister, s.canister, actionWords[s.action], "note"})
+	n.emit(s.canister+text, Arrow{s.canister, s.canister, s.action.String(), "note"})
 }
 
 func (n *narrator) upgraded(a *app, r *fsm.Result) {
@@ -325,7 +325,7 @@ func (n *narrator) end(f *failure) []Event {
 	return n.events
 }
 
-func (s *step) cyclesText() string {
+func cyclesText(s *step) string {
 	if s.cycles == 0 {
 		return ""
 	}

@@ -1,9 +1,27 @@
 package fuzzer
 
-// Technique names an optimization of the search over purely random generation. Config.Without can switch it off.
+import "time"
+
+// Options control a search.
+type Options struct {
+	Seed uint64
+	// Steps and Duration end the search, whichever comes first. 0 means no limit.
+	Steps    uint64
+	Duration time.Duration
+	// Jobs is the number of workers, at least 1.
+	Jobs int
+	// KeepGoing continues after a violation, to find others.
+	KeepGoing bool
+	// Corpus is the folder that keeps sequences between searches; "" for none.
+	Corpus string
+	// Without lists the techniques that are switched off, to measure their benefit.
+	Without Set[Technique]
+}
+
+// Technique names an optimization of the search over purely random generation. Options.Without can switch it off.
 type Technique string
 
-// The techniques that Config.Without can switch off.
+// The techniques that Options.Without can switch off.
 const (
 	TechniqueGuidance Technique = "guidance" // coverage instrumentation, the corpus, and solving comparisons
 	TechniqueStates   Technique = "states"   // resuming from saved states, instead of replaying from the initial state

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
@@ -24,20 +25,20 @@ const (
 
 // parser reads one saved sequence.
 type parser struct {
-	releases
+	versions
 	sequence Sequence
 	version  int
 	labels   map[int]bool
 	rest     string // of the current line
 }
 
-// Parse reads a saved sequence for the target. An error names the file and the line.
-func (t *Target) Parse(name string, file []byte) (*Sequence, error) {
+// Parse reads a saved sequence of the application. An error names the file and the line.
+func (c *Codec) Parse(name string, file []byte) (*Sequence, error) {
 	text, err := textfile.Decode(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	p := &parser{releases: releases{t: t}, sequence: Sequence{Name: name}, labels: map[int]bool{}}
+	p := &parser{versions: versions{codec: c}, sequence: Sequence{Name: name}, labels: map[int]bool{}}
 	number, begun := 0, false
 	for line := range strings.Lines(string(text)) {
 		number++
@@ -124,7 +125,7 @@ func (p *parser) line() (err error) {
 	if err := p.step(&s); err != nil {
 		return err
 	}
-	if need := p.t.versionOf([]step{s}); need > p.version {
+	if need := p.codec.versionOf([]step{s}); need > p.version {
 		return fmt.Errorf("this step needs the first line \"%s %d\"", formatName, need)
 	}
 	p.note(&s)
@@ -181,8 +182,8 @@ func (p *parser) step(s *step) error {
 
 func (p *parser) noCanister(name string) error {
 	var names []string
-	for _, a := range p.t.apps {
-		names = append(names, a.Name)
+	for _, c := range p.codec.canisters {
+		names = append(names, c.name)
 	}
 	return fmt.Errorf("there is no canister %q: want one of %s", Shortened(name), strings.Join(names, ", "))
 }
@@ -255,26 +256,26 @@ func (p *parser) cycles(s *step) (err error) {
 	return nil
 }
 
-// callee returns the method that the call s names. The interface of a canister that the application creates is not
-// known before the sequence runs, so its methods have no types.
-func (p *parser) callee(s *step) (*method, error) {
-	release := p.of(s.canister)
-	if release == nil {
+// argumentTypes returns the argument types of the method that the call s names, or nil if they are unknown. The
+// interface of a canister that the application creates is not known before the sequence runs.
+func (p *parser) argumentTypes(s *step) ([]*candid.Type, error) {
+	methods := p.of(s.canister)
+	if methods == nil {
 		if id, err := canister.ParsePrincipal(s.canister); err != nil || !isCanister(id) {
 			return nil, p.noCanister(s.canister)
 		}
-		return &method{canister: s.canister, name: s.method}, nil
+		return nil, nil
 	}
-	if m := release.byName[s.method]; m != nil {
-		return m, nil
+	if types, exported := methods.types[s.method]; exported {
+		return types, nil
 	}
 	return nil, fmt.Errorf("module %s does not export the method %q", s.canister, Shortened(s.method))
 }
 
 func (p *parser) call(s *step, user string) (err error) {
 	s.action = actCall
-	if i := slices.IndexFunc(p.t.users, func(u principal) bool { return u.name == user }); i >= 0 {
-		s.caller = p.t.users[i].bytes
+	if i := slices.IndexFunc(p.codec.users, func(u principal) bool { return u.name == user }); i >= 0 {
+		s.caller = p.codec.users[i].bytes
 	} else if s.caller, err = fsm.ParseCaller(user); err != nil || user == "" {
 		return fmt.Errorf("unknown user %q: want a principal, or one of %s", Shortened(user),
 			strings.Join(slices.Sorted(maps.Keys(Users(nil))), ", "))
@@ -282,7 +283,7 @@ func (p *parser) call(s *step, user string) (err error) {
 	if err := p.method(s); err != nil {
 		return err
 	}
-	m, err := p.callee(s)
+	types, err := p.argumentTypes(s)
 	if err != nil {
 		return err
 	}
@@ -293,8 +294,8 @@ func (p *parser) call(s *step, user string) (err error) {
 	if p.rest = ""; text == "" {
 		text = "()"
 	}
-	if s.arg, err = p.t.parseArgument(text, m.types); err != nil {
-		return fmt.Errorf("argument of %s: %w", m, err)
+	if s.arg, err = p.codec.parseArgument(text, types); err != nil {
+		return fmt.Errorf("argument of %s.%s: %w", s.canister, s.method, err)
 	}
 	return nil
 }

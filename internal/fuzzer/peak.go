@@ -25,16 +25,16 @@ func (w *walker) notePeaks(d *draft, reply []fact) {
 	}
 }
 
-// raise keeps the current state in m if value is a new peak, and reports whether it did.
-func (w *walker) raise(m *milestone, value float64) bool {
+// raise keeps the current state in m if height is a new peak, and reports whether it did.
+func (w *walker) raise(m *milestone, height float64) bool {
 	if w.sought != nil {
-		return value >= m.peak && w.reach(m)
+		return height >= m.peak && w.reach(m)
 	}
-	shorter := value == m.peak && w.history.len() < m.history.len()
-	if m.state != nil && value <= m.peak && !shorter || !w.keep(m) {
+	shorter := height == m.peak && w.history.len() < m.history.len()
+	if m.state != nil && height <= m.peak && !shorter || !w.keep(m) {
 		return false
 	}
-	m.peak, m.short = value, m.short && shorter
+	m.peak, m.short = height, m.short && shorter
 	m.score = w.scoreOf(m)
 	return true
 }
@@ -148,7 +148,7 @@ func (w *walker) noteGaps() {
 // look asks a few queries, whose replies are values for later calls and may have peaks.
 func (w *walker) look() error {
 	for range (len(w.queries) + 2) / 3 {
-		query, err := w.newDraft(pick(&w.generator.valuer, w.queries), nil, w.history)
+		query, err := w.newDraft(pick(w.generator, w.queries), nil, w.history)
 		if err == nil {
 			err = w.observe(query)
 		}

@@ -5,10 +5,11 @@ import (
 	"slices"
 )
 
-func (v *valuer) withProbability(percent int) bool { return v.IntN(100) < percent }
+// withProbability returns true with the given probability in percent.
+func (v *Generator) withProbability(percent int) bool { return v.IntN(100) < percent }
 
 // weighted returns an index with a probability in proportion to its weight, or -1 if all are 0.
-func (v *valuer) weighted(weights []int) int {
+func (v *Generator) weighted(weights []int) int {
 	total := 0
 	for _, w := range weights {
 		total += w
@@ -21,8 +22,9 @@ func (v *valuer) weighted(weights []int) int {
 }
 
 // logUniform returns a log-uniformly distributed number between least and most.
-func (v *valuer) logUniform(least, most int) int {
+func (v *Generator) logUniform(least, most int) int {
 	return min(most, int(float64(least)*math.Pow(float64(most+1)/float64(least), v.Float64())))
 }
 
-func pick[T any](v *valuer, list []T) T { return list[v.IntN(len(list))] }
+// pick returns a random element of list, which is not empty.
+func pick[T any](random interface{ IntN(int) int }, list []T) T { return list[random.IntN(len(list))] }

@@ -1,14 +1,10 @@
 package fuzzer
 
 import (
-	"bytes"
 	"math/big"
-	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
-	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
 // among returns a random one of the facts that match, or nil.
@@ -28,10 +24,7 @@ func (v *valuer) among(facts []fact, match func(*fact) bool) (chosen *fact) {
 func (v *valuer) recall(match func(*fact) bool) (chosen *fact) {
 	skip := v.logUniform(1, recentMessages/2) - 1
 	for l, i := v.r.values, 0; l != nil && i < 2*recentMessages && skip >= 0; l, i = l.older, i+1 {
-		if l.decoded == nil {
-			l.decoded = v.r.stats.messages.facts(l.message)
-		}
-		if f := v.among(l.decoded, match); f != nil {
+		if f := v.among(l.facts(v.r.stats.messages), match); f != nil {
 			chosen, skip = f, skip-1
 		}
 	}
@@ -57,47 +50,6 @@ func (v *valuer) related(n *big.Int) *big.Int {
 	}
 	ratio := pick(v, ratios)
 	return n.Quo(n.Mul(n, big.NewInt(ratio[0])), big.NewInt(ratio[1]))
-}
-
-// integerTags lists the low bits that a compiler adds to an integer: none, and those of Motoko's Nat and Int with
-// 32-bit and 64-bit memory, and of its Nat64.
-var integerTags = []struct {
-	bits  uint
-	value int64
-}{{0, 0}, {1, 0}, {2, 2}, {4, 4}}
-
-// roundConstants returns those of a module's constants that a programmer probably wrote as an amount or a duration:
-// the multiples of 100 with few other digits, and the multiples of a minute in seconds.
-func roundConstants(constants []int64) (amounts []int64, durations []time.Duration) {
-	for _, c := range constants {
-		for _, tag := range integerTags {
-			n := c >> tag.bits
-			if n < 60 || c-n<<tag.bits != tag.value {
-				continue
-			}
-			digits := n
-			for digits%10 == 0 {
-				digits /= 10
-			}
-			if n%100 == 0 && digits < 100 {
-				amounts = append(amounts, n)
-			}
-			switch d := time.Duration(n); {
-			case d%time.Second == 0 && isRoundDuration(d):
-				durations = append(durations, d)
-			case n%60 == 0 && n < 1e9 && isRoundDuration(d*time.Second):
-				durations = append(durations, d*time.Second)
-			}
-		}
-	}
-	slices.Sort(amounts)
-	slices.Sort(durations)
-	return slices.Compact(amounts), slices.Compact(durations)
-}
-
-func isRoundDuration(d time.Duration) bool {
-	return d <= 2*time.Minute || d%time.Minute == 0 && d <= 2*time.Hour || d%time.Hour == 0 && d <= 4*day ||
-		d%day == 0 && d <= 4*366*day
 }
 
 // period returns a duration that may matter to the application: mostly a small multiple of one in its modules.
@@ -146,45 +98,6 @@ func (v *valuer) relevantWait() step {
 	}
 	wait += pick(v, []time.Duration{0, 0, 0, 1, 1, time.Second, time.Second, -1})
 	return step{action: actWait, number: max(int64(wait), 1)}
-}
-
-// payable reports whether a module may accept cycles, that is, whether it names a system call that does.
-func (d *dictionary) payable(m *canister.Module) bool {
-	accepts, known := d.accepting[m]
-	if !known {
-		accepts = bytes.Contains(m.Program.Binary, []byte("msg_cycles_accept"))
-		d.accepting[m] = accepts
-	}
-	return accepts
-}
-
-// read adds the constants and the short texts of m, the first module of a canister.
-func (d *dictionary) read(a *app, m *canister.Module) {
-	name, tested := a.Name, m.Program
-	if a.first != a.last && bytes.Contains(a.Wasm, []byte(gopackage.Metadata)) {
-		config := canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}
-		if p, err := config.Prepare(a.Wasm); err == nil { // the upgrade reports an error
-			tested = p
-		}
-	}
-	d.own[name] = gopackage.ConstantsOf(tested)
-	if m.Probes != nil {
-		d.constants[name] = m.Probes.Constants
-	}
-	constants := d.own[name].Integers
-	if len(constants) == 0 {
-		constants = d.constants[name]
-	}
-	amounts, durations := roundConstants(constants)
-	d.amounts, d.durations = append(d.amounts, amounts...), append(d.durations, durations...)
-	for _, segment := range m.Program.Segments {
-		data := segment.Bytes[:min(len(segment.Bytes), 1<<20)]
-		for word := range bytes.FieldsFuncSeq(data, func(r rune) bool { return r <= ' ' || r > '~' }) {
-			if len(word) >= 2 && len(word) <= 40 && len(d.words[name]) < maxWords {
-				d.words[name] = append(d.words[name], word)
-			}
-		}
-	}
 }
 
 func (v *valuer) canisterPrincipal() []byte {

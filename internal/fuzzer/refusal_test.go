@@ -11,12 +11,12 @@ func TestUpdateThatAlwaysRepliesFalse(t *testing.T) {
 	const method = `(func (export "canister_%s") (call $append (i32.const 200) (i32.const 8)) (call $ok))`
 	app := watModule(t, "app", alwaysTrue, `(data (i32.const 200) "DIDL\00\01\7e\00")`,
 		fmt.Sprintf(method, "update f"), fmt.Sprintf(method, "query g"))
-	r := searched(t, Config{Steps: 300, Jobs: 2}, app)
+	r := searched(t, testConfig{Steps: 300, Jobs: 2}, app)
 	wantVerdict(t, r, Held, "but 1 of 1 update never succeeded")
 	if never := r.NeverSucceeded(); len(never) != 1 || !strings.HasPrefix(never[0].Errors[0].Text, "replied: false") {
 		t.Errorf("never succeeded: %+v, want only f with its reply", never)
 	}
 	wantNote(t, r, "taken for refusals")
-	strict := Config{Steps: 300, FailOn: Set[Problem]{ProblemNeverSucceeded}}
+	strict := testConfig{Steps: 300, FailOn: Set[Problem]{ProblemNeverSucceeded}}
 	wantVerdict(t, searched(t, strict, app), Undecided, "never succeeded")
 }

@@ -45,7 +45,7 @@ func TestRefusedUpgrade(t *testing.T) {
 			want: Violation},
 		{name: "broken hook", canister: Canister{Module: refusing(t, "a marshaler has failed: T.f")}, want: Violation},
 	} {
-		r := searched(t, Config{Steps: 300, FailOn: c.failOn}, c.canister)
+		r := searched(t, testConfig{Steps: 300, FailOn: c.failOn}, c.canister)
 		if r.Verdict != c.want || c.want == Held && !strings.Contains(r.Summary, warned) {
 			t.Errorf("%s: %s: %s; want %s", c.name, r.Verdict, r.Summary, c.want)
 		}
@@ -54,7 +54,7 @@ func TestRefusedUpgrade(t *testing.T) {
 		}
 	}
 
-	target := newTestTarget(t, Config{}, Canister{Module: refusal})
+	target := newTestTarget(t, testConfig{}, Canister{Module: refusal})
 	if r := replayedText(t, target, "upgrade app"); r.Verdict != Violation {
 		t.Errorf("a sequence that ends in the upgrade is %s: %s", r.Verdict, r.Summary)
 	}

@@ -78,7 +78,7 @@ func (t *Target) unanswered(out *replayed) (names []string) {
 // Replay applies saved sequences, each to a new machine, and judges all properties. It does not search.
 func (t *Target) Replay(ctx context.Context, sequences []*Sequence) (*Result, error) {
 	began := time.Now()
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: t.cfg.Cache})
+	engine, err := t.NewEngine(false)
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +101,13 @@ func (t *Target) Replay(ctx context.Context, sequences []*Sequence) (*Result, er
 		}
 	}
 	result.Seconds = time.Since(began).Seconds()
-	t.summarize(result, total, &totalCoverage{})
+	t.summarize(result, total, nil, false)
 	return result, nil
+}
+
+// Reproduce replays a sequence on a new machine, and reports whether the failure with the key k occurs. The events
+// describe each step.
+func (t *Target) Reproduce(ctx context.Context, engine *canister.Engine, s *Sequence, k key) ([]Event, bool, error) {
+	out, err := t.replay(ctx, engine, s, &k)
+	return out.events, out.failure != nil, err
 }

@@ -195,7 +195,7 @@ func fileName(f *failure) string {
 		name = strings.TrimPrefix(strings.TrimPrefix(f.detail, appproperty.InvariantPrefix), appproperty.AtRestPrefix)
 	}
 	name = strings.Map(func(r rune) rune {
-		if r < 0x80 && plainMethod.MatchString(string(r)) {
+		if r < 0x80 && isPlainName(string(r)) {
 			return r
 		}
 		return '_'

@@ -21,14 +21,14 @@ var (
 
 // rework plays the history h with one or two edits.
 func (w *walker) rework(h *history) error {
-	g, r, moves := &w.generator, w.newReplay(), h.moves()
-	r.repairs = pick(&g.valuer, []int{0, 100, 100})
+	g, r, moves := w.generator, w.newReplay(), h.moves()
+	r.repairs = pick(g, []int{0, 100, 100})
 	at := g.IntN(len(moves))
 	if err := w.rewind(moves[at].older); err != nil {
 		return err
 	}
 	rest := moves[at:]
-	for n := pick(&g.valuer, []int{1, 1, 2}); n > 0 && len(rest) > 0; n-- {
+	for n := pick(g, []int{1, 1, 2}); n > 0 && len(rest) > 0; n-- {
 		var err error
 		if rest, err = edits[g.weighted(editWeights)](w, r, rest); err != nil {
 			return err
@@ -88,7 +88,7 @@ func (w *walker) varyCall(r *replay, rest []*history) ([]*history, error) {
 
 // repeatMoves plays an earlier move again, or the last few, or all. Mostly two users change places in them.
 func (w *walker) repeatMoves(_ *replay, rest []*history) ([]*history, error) {
-	g, r := &w.generator, w.newReplay()
+	g, r := w.generator, w.newReplay()
 	if w.history == nil {
 		return rest, nil
 	}
@@ -97,14 +97,14 @@ func (w *walker) repeatMoves(_ *replay, rest []*history) ([]*history, error) {
 		moves = w.history.moves()
 		moves = moves[max(len(moves)-g.logUniform(2, 8), 0):]
 	}
-	a := pick(&g.valuer, moves).call.caller
+	a := pick(g, moves).call.caller
 	b := a
 	if a != nil && g.withProbability(60) {
-		b = pick(&g.valuer, w.actors)
+		b = pick(g, w.actors)
 	}
 	inArguments := g.withProbability(60)
-	r.repairs = pick(&g.valuer, []int{0, 100})
-	for range pick(&g.valuer, []int{1, 1, 1, 1, 1, 2, 4}) {
+	r.repairs = pick(g, []int{0, 100})
+	for range pick(g, []int{1, 1, 1, 1, 1, 2, 4}) {
 		before := w.history
 		for _, h := range moves {
 			again := &history{call: h.call.exchanged(a, b, inArguments), older: h.older}
@@ -135,8 +135,8 @@ func (w *walker) insertSplice(_ *replay, rest []*history) ([]*history, error) {
 // splice plays the end of another milestone's history, with the walk's own IDs and users. That gives the steps that a
 // deep method needs, such as a pledge and a wait before a claim.
 func (w *walker) splice() error {
-	g := &w.generator
-	other := w.weightedMilestone(w.milestones.byKind[pick(&g.valuer, []milestoneKind{kindOutcome, kindPath})],
+	g := w.generator
+	other := w.weightedMilestone(w.milestones.byKind[pick(g, []milestoneKind{kindOutcome, kindPath})],
 		func(m *milestone) float64 {
 			if !m.short || m.failed || m.history.len() < 2 || m.history.length > 12 {
 				return 0
@@ -179,9 +179,9 @@ func (d *draft) exchanged(a, b []byte, inArgument bool) *draft {
 		}
 		switch p := contents(classPrincipal, c.encoded); {
 		case bytes.Equal(p, a):
-			d = d.with(i, appendContents(nil, classPrincipal, b))
+			d = d.with(i, encodePrincipal(b))
 		case bytes.Equal(p, b):
-			d = d.with(i, appendContents(nil, classPrincipal, a))
+			d = d.with(i, encodePrincipal(a))
 		}
 	}
 	return d

@@ -84,6 +84,9 @@ type runner struct {
 	narrator *narrator // nil unless the steps are to be described
 }
 
+// maxSavedPages is the limit that users of a runner keep for the memory pages of their saved states: 256 MiB.
+const maxSavedPages = 64 << 10
+
 // leastCollect is the minimum number of pages (64 MiB) that must be allocated before unused pages are freed again.
 const leastCollect = 16 << 10
 

@@ -14,10 +14,10 @@ import (
 
 // earlier picks a value of class c from an earlier argument or reply or from v.learned, and returns it in Candid's
 // encoding, with its kind. It returns nil if it finds none.
-func (v *valuer) earlier(c class) ([]byte, candid.Kind) {
+func (v *Generator) earlier(c class) ([]byte, candid.Kind) {
 	for range 4 {
 		var message []byte
-		switch recent := v.r.values; {
+		switch recent := v.env.Messages(); {
 		case len(v.learned) > 0 && (recent == nil || v.withProbability(15)):
 			message = pick(v, v.learned)
 		case recent != nil:
@@ -50,7 +50,7 @@ func rawValue(c class, message []byte) ([]byte, candid.Kind) {
 	return nil, 0
 }
 
-func (v *valuer) integer(k candid.Kind) *big.Int {
+func (v *Generator) integer(k candid.Kind) *big.Int {
 	n := new(big.Int)
 	switch v.source() {
 	case fromEarlier:
@@ -78,14 +78,14 @@ func (v *valuer) integer(k candid.Kind) *big.Int {
 }
 
 // near adds 1 or -1 to n with the given probability in percent, and returns n.
-func (v *valuer) near(n *big.Int, percent int) *big.Int {
+func (v *Generator) near(n *big.Int, percent int) *big.Int {
 	if v.withProbability(percent) {
 		n.Add(n, big.NewInt(int64(2*v.IntN(2)-1)))
 	}
 	return n
 }
 
-func (v *valuer) boundary(k candid.Kind) *big.Int {
+func (v *Generator) boundary(k candid.Kind) *big.Int {
 	bits := pick(v, boundaries[:])
 	if own := uint(k.Bits()); own > 0 && (bits > own || v.withProbability(60)) {
 		bits = own - uint(v.IntN(2))
@@ -100,13 +100,13 @@ func (v *valuer) boundary(k candid.Kind) *big.Int {
 
 // constant returns an integer for an argument of kind k. It is either a constant from the canister's module, possibly
 // shifted or off by one, or a timestamp near the simulated time.
-func (v *valuer) constant(k candid.Kind) *big.Int {
-	if own := v.own[v.canister].Integers; len(own) > 0 && v.withProbability(ownPercent) {
+func (v *Generator) constant(k candid.Kind) *big.Int {
+	if own := v.constants[v.canister].SourceIntegers; len(own) > 0 && v.withProbability(ownPercent) {
 		return v.near(big.NewInt(pick(v, own)), 20)
 	}
-	constants := v.constants[v.canister]
+	constants := v.constants[v.canister].Integers
 	if wide := k.Bits() == 0 || k.Bits() == 64; len(constants) == 0 || wide && v.withProbability(30) {
-		t := v.r.explorer.Time() + int64(v.IntN(3)-1)*int64(pick(v, waits[:]))
+		t := v.env.Now() + int64(v.IntN(3)-1)*int64(pick(v, waits[:]))
 		return big.NewInt(t / pick(v, []int64{1, 1, 1, 1e6, 1e9}))
 	}
 	c := pick(v, constants)
@@ -121,7 +121,7 @@ func (v *valuer) constant(k candid.Kind) *big.Int {
 	return v.near(new(big.Int).SetUint64(uint64(c)>>shift), 20)
 }
 
-func (v *valuer) float() float64 {
+func (v *Generator) float() float64 {
 	if v.source() == fromBoundary {
 		return pick(v, []float64{math.NaN(), math.Inf(1), math.Inf(-1), -1, 0.1, 1e-300, 1e300, 1 << 53})
 	}
@@ -136,7 +136,7 @@ var (
 )
 
 // bytes generates the contents of a text or a blob.
-func (v *valuer) bytes(c class) []byte {
+func (v *Generator) bytes(c class) []byte {
 	switch v.source() {
 	case fromEarlier:
 		if encoded, _ := v.earlier(c); encoded != nil {
@@ -157,10 +157,10 @@ func (v *valuer) bytes(c class) []byte {
 		}
 		return slices.Repeat([]byte{'a'}, 1<<v.logUniform(3, 16)+v.IntN(3)-1)
 	case fromModule:
-		if own := v.own[v.canister].Strings; len(own) > 0 && v.withProbability(ownPercent) {
+		if own := v.constants[v.canister].SourceStrings; len(own) > 0 && v.withProbability(ownPercent) {
 			return []byte(pick(v, own))
 		}
-		if words := v.words[v.canister]; len(words) > 0 {
+		if words := v.constants[v.canister].Words; len(words) > 0 {
 			return pick(v, words)
 		}
 	case fromFresh:
@@ -174,7 +174,7 @@ func (v *valuer) bytes(c class) []byte {
 
 // similar returns b, a text or blob, or sometimes a near copy with different letter case or one extra byte. Careless
 // code may treat the two as the same key.
-func (v *valuer) similar(b []byte) []byte {
+func (v *Generator) similar(b []byte) []byte {
 	if v.weights[fromBoundary] == 0 && !v.withProbability(25) {
 		return b
 	}
@@ -191,16 +191,16 @@ func (v *valuer) similar(b []byte) []byte {
 	return b
 }
 
-func (v *valuer) principal() []byte {
+func (v *Generator) principal() []byte {
 	switch v.source() {
 	case fromEarlier:
 		if encoded, _ := v.earlier(classPrincipal); encoded != nil {
 			return contents(classPrincipal, encoded)
 		}
 	case fromRound, fromModule:
-		return v.canisterPrincipal()
+		return v.env.AnyCanister()
 	case fromBoundary:
-		return pick(v, v.r.users).bytes
+		return pick(v, v.env.Users)
 	case fromFresh:
 		return append(binary.LittleEndian.AppendUint64(nil, v.Uint64()), 2)
 	}
@@ -208,5 +208,5 @@ func (v *valuer) principal() []byte {
 	if len(v.callers) > 0 && v.withProbability(60) {
 		return pick(v, v.callers)
 	}
-	return v.r.users[v.logUniform(1, 4)-1].bytes
+	return v.env.Users[v.logUniform(1, 4)-1]
 }

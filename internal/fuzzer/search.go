@@ -27,6 +27,7 @@ type Listener struct {
 // search holds the state of one call to Search.
 type search struct {
 	target   *Target
+	options  Options
 	listener Listener
 	engine   *canister.Engine
 	coverage totalCoverage
@@ -40,25 +41,25 @@ type search struct {
 	timeline []Progress
 }
 
-func (t *Target) newSearch(l Listener) *search {
-	s := &search{target: t, listener: l, seen: map[key]*Failure{}}
-	s.coverage.taken = map[canister.ModuleHash]*moduleCoverage{}
+func newSearch(t *Target, o Options, l Listener) *search {
+	s := &search{target: t, options: o, listener: l, seen: map[key]*Failure{}}
+	s.coverage.taken = Coverage{}
 	s.limit.Store(math.MaxUint64)
 	return s
 }
 
-// Search searches until it finds a violation, Config.Steps or Config.Duration is reached, or ctx ends. It then shrinks
+// Search searches until it finds a violation, Options.Steps or Options.Duration is reached, or ctx ends. It then shrinks
 // and confirms what it has found. An error means that the application cannot be installed, or the host has failed.
-func (t *Target) Search(ctx context.Context, l Listener) (_ *Result, err error) {
-	s := t.newSearch(l)
-	result := &Result{Seed: t.cfg.Seed, Jobs: t.cfg.Jobs}
-	seeds, err := t.seeds(result)
+func Search(ctx context.Context, t *Target, o Options, l Listener) (_ *Result, err error) {
+	s := newSearch(t, o, l)
+	result := &Result{Seed: o.Seed, Jobs: o.Jobs}
+	seeds, err := s.seeds(result)
 	if err != nil {
 		return nil, err
 	}
 	s.phase("compiling")
-	probes := !t.cfg.Without.Has(TechniqueGuidance)
-	if s.engine, err = canister.NewEngine(canister.EngineConfig{CacheDir: t.cfg.Cache, Probes: probes}); err != nil {
+	probes := !o.Without.Has(TechniqueGuidance)
+	if s.engine, err = t.NewEngine(probes); err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
@@ -82,7 +83,7 @@ func (t *Target) Search(ctx context.Context, l Listener) (_ *Result, err error) 
 	if err := s.finish(ctx, result); err != nil {
 		return nil, err
 	}
-	t.summarize(result, total, &s.coverage)
+	t.summarize(result, total, s.coverage.taken, len(o.Without) == 0)
 	return result, nil
 }
 
@@ -102,19 +103,19 @@ func (s *search) close() error {
 }
 
 func (s *search) startWorkers() error {
-	for i := range s.target.cfg.Jobs {
+	for i := range s.options.Jobs {
 		w, err := s.newWorker(i)
 		if err != nil {
 			return err
 		}
 		s.workers = append(s.workers, w)
 	}
-	return s.target.compileUpgrades(s.workers[0].machine)
+	return s.workers[0].compileUpgrades()
 }
 
 // stepsOf returns the step limit of a worker.
 func (s *search) stepsOf(index int) uint64 {
-	cfg, limit := &s.target.cfg, s.limit.Load()
+	cfg, limit := &s.options, s.limit.Load()
 	if cfg.Steps == 0 {
 		return limit
 	}
@@ -129,7 +130,7 @@ const (
 
 func (s *search) runWorkers(ctx context.Context, seeds [][]step) error {
 	s.began = time.Now()
-	if d := s.target.cfg.Duration; d > 0 {
+	if d := s.options.Duration; d > 0 {
 		var cancel func()
 		ctx, cancel = context.WithTimeout(ctx, d)
 		defer cancel()
@@ -179,13 +180,13 @@ func (s *search) progress() Progress {
 	return p
 }
 
-// found records the violation f that worker w has found. Unless Config.KeepGoing is set, it also ends the search. If
-// Config.Steps is set, the other workers first continue up to w's step count, so that the result does not depend on
+// found records the violation f that worker w has found. Unless Options.KeepGoing is set, it also ends the search. If
+// Options.Steps is set, the other workers first continue up to w's step count, so that the result does not depend on
 // their speed.
 func (s *search) found(w *worker, f *failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if cfg := &s.target.cfg; !cfg.KeepGoing {
+	if cfg := &s.options; !cfg.KeepGoing {
 		limit := uint64(0)
 		if cfg.Steps > 0 {
 			limit = w.executed + 1
@@ -199,7 +200,7 @@ func (s *search) found(w *worker, f *failure) {
 	}
 	first := s.target.describe(f)
 	first.FoundAfter = time.Since(s.began).Seconds()
-	if s.seen[f.key] = first; s.listener.Found != nil && (s.target.cfg.KeepGoing || len(s.seen) == 1) {
+	if s.seen[f.key] = first; s.listener.Found != nil && (s.options.KeepGoing || len(s.seen) == 1) {
 		s.listener.Found(first)
 	}
 }

@@ -10,17 +10,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 )
 
 func TestSeedAndStepsRepeatASearch(t *testing.T) {
 	for _, variant := range []string{"buggy", "fixed"} {
 		outcome := func(seed uint64) string {
-			r := searched(t, Config{Seed: seed, Jobs: 2}, appModule(t, "app", "self-transfer/"+variant))
+			r := searched(t, testConfig{Seed: seed, Jobs: 2}, appModule(t, "app", "self-transfer/"+variant))
 			if variant == "buggy" {
 				return fmt.Sprint(r.Violations[0].ShrunkFrom, r.Violations[0].Lines)
 			}
@@ -40,8 +38,8 @@ const magic = `(func (export "canister_update guess")
 
 func TestComparisonsLeadToAMagicValue(t *testing.T) {
 	app := watModule(t, "app", magic, xIsZero)
-	wantVerdict(t, searched(t, Config{Steps: 20_000}, app), Violation, "after 1 step")
-	wantVerdict(t, searched(t, Config{Steps: 20_000, Without: Set[Technique]{TechniqueGuidance}}, app), Held, "")
+	wantVerdict(t, searched(t, testConfig{Steps: 20_000}, app), Violation, "after 1 step")
+	wantVerdict(t, searched(t, testConfig{Steps: 20_000, Without: Set[Technique]{TechniqueGuidance}}, app), Held, "")
 }
 
 func TestSolutions(t *testing.T) {
@@ -56,11 +54,11 @@ func TestSolutions(t *testing.T) {
 		"multiple": {true, func(x uint64) uint64 { return 24*x + 5 }},
 		"xor":      {false, func(x uint64) uint64 { return x ^ 0xdeadbeef }},
 	} {
-		for value, delta := range map[int64]int64{6: 1, 7: -1} {
-			c := program.Comparison{A: tc.f(uint64(value)), B: tc.f(want), Wide: tc.wide}
-			got := solutions(big.NewInt(value), big.NewInt(delta), c, tc.f(uint64(value+delta)))
+		for current, delta := range map[int64]int64{6: 1, 7: -1} {
+			c := program.Comparison{A: tc.f(uint64(current)), B: tc.f(want), Wide: tc.wide}
+			got := solutions(big.NewInt(current), big.NewInt(delta), c, tc.f(uint64(current+delta)))
 			if !slices.ContainsFunc(got, func(n *big.Int) bool { return n.Cmp(big.NewInt(want)) == 0 }) {
-				t.Errorf("%s from %d: %v, want %d among them", name, value, got, want)
+				t.Errorf("%s from %d: %v, want %d among them", name, current, got, want)
 			}
 		}
 	}
@@ -73,27 +71,26 @@ func TestEndlessLoopCostsABoundedShare(t *testing.T) {
 	}
 	app := limited(watModule(t, "app", `(func (export "canister_update spin") `+endless+`)`, increment, alwaysTrue),
 		"Fuel=100000000")
-	w := newTestWorker(t, newTestTarget(t, Config{Steps: 20_000}, app), true)
+	w := newTestWorker(t, newTestTarget(t, testConfig{Steps: 20_000}, app), true)
 	if err := w.run(nil); err != nil {
 		t.Fatal(err)
 	}
 	spin := w.apps[0].last.byName["spin"].center
-	spent := w.stats.centers[spin].Calls*100_000_000 + w.budget.centers[spin].excess
+	spent := w.stats.centers[spin].Calls*100_000_000 + w.excess(spin)
 	if w.stats.centers[spin].Calls == 0 || spent > w.work*55/100 {
 		t.Errorf("%d calls to the end and %d cut short took %d of %d units", w.stats.centers[spin].Calls, w.cut, spent,
 			w.work)
 	}
 }
 
-func newTestWorker(t *testing.T, target *Target, probes bool) *worker {
+func newTestWorker(t *testing.T, target testTarget, probes bool) *worker {
 	t.Helper()
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), Probes: probes})
+	engine, err := target.NewEngine(probes)
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &search{target: target, engine: engine, seen: map[key]*Failure{}}
-	s.coverage.taken = map[canister.ModuleHash]*moduleCoverage{}
-	s.limit.Store(1 << 62)
+	s := newSearch(target.Target, target.options, Listener{})
+	s.engine = engine
 	if err := s.startWorkers(); err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +110,7 @@ func TestSavedStatesEqualReplays(t *testing.T) {
 	}
 	for _, name := range []string{"reused-ids", "self-transfer", "lost-timer"} { // Motoko, Rust and C
 		t.Run(name, func(t *testing.T) {
-			target := newTestTarget(t, Config{Steps: 3000}, appModule(t, "app", name+"/fixed"))
+			target := newTestTarget(t, testConfig{Steps: 3000}, appModule(t, "app", name+"/fixed"))
 			w, plain := newTestWorker(t, target, true), newTestWorker(t, target, false)
 			if err := w.run(nil); err != nil || len(w.corpus) < 10 {
 				t.Fatalf("%d entries in the corpus: %v", len(w.corpus), err)
@@ -154,7 +151,7 @@ func TestPagesAreCollected(t *testing.T) {
 	app := watModule(t, "app", alwaysTrue, `(func (export "canister_update fill")
 		(call $inc) (drop (memory.grow (i32.sub (i32.const 3) (memory.size))))
 		(memory.fill (i32.const 65536) (i32.or (global.get $x) (i32.const 128)) (i32.const 131072)) (call $ok))`)
-	w := newTestWorker(t, newTestTarget(t, Config{Steps: 3000}, app), true)
+	w := newTestWorker(t, newTestTarget(t, testConfig{Steps: 3000}, app), true)
 	if err := w.run(nil); err != nil {
 		t.Fatal(err)
 	}
@@ -168,18 +165,18 @@ func TestCorpusIsKept(t *testing.T) {
 		t.Skip("long searches")
 	}
 	dir, app := t.TempDir(), watModule(t, "app", magic, alwaysTrue)
-	first := searched(t, Config{Corpus: dir, Steps: 20_000}, app)
+	first := searched(t, testConfig{Corpus: dir, Steps: 20_000}, app)
 	files, _ := SequenceFiles(dir)
 	if err := os.WriteFile(dir+"/old.txt", []byte("lockstep-fuzz 1\nuser1 calls app.gone\n"), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	// A search without guidance cannot find the magic value, unless the corpus has it.
-	cfg := Config{Corpus: dir, Without: Set[Technique]{TechniqueGuidance}, Steps: 20_000}
+	cfg := testConfig{Corpus: dir, Without: Set[Technique]{TechniqueGuidance}, Steps: 20_000}
 	r := searched(t, cfg, watModule(t, "app", magic, xIsZero))
 	if wantVerdict(t, r, Violation, "is false"); !strings.Contains(strings.Join(r.Notes, ""), "old.txt:2") {
 		t.Errorf("notes %q do not name the file that does not fit", r.Notes)
 	}
-	again := searched(t, Config{Corpus: dir, Steps: 20_000, Seed: 2}, app)
+	again := searched(t, testConfig{Corpus: dir, Steps: 20_000, Seed: 2}, app)
 	if more, _ := SequenceFiles(dir); len(more) != len(files)+1 ||
 		again.Canisters[0].Taken != first.Canisters[0].Taken {
 		t.Errorf("the corpus grew from %d to %d files without new coverage", len(files)+1, len(more))
@@ -189,15 +186,15 @@ func TestCorpusIsKept(t *testing.T) {
 func TestCallsNarrowAndMessagesSeed(t *testing.T) {
 	app := watModule(t, "app", increment, pong, xIsZero)
 	only := []workload.Call{{Message: workload.Message{Canister: "app", Method: "pong"}, Weight: 1}}
-	wantVerdict(t, searched(t, Config{Calls: only}, app), Held, "")
+	wantVerdict(t, searched(t, testConfig{Calls: only}, app), Held, "")
 	seed := []workload.Message{{Canister: "app", Method: "inc"}}
-	wantVerdict(t, searched(t, Config{Calls: only, Messages: seed}, app), Violation, "is false")
+	wantVerdict(t, searched(t, testConfig{Calls: only, Messages: seed}, app), Violation, "is false")
 }
 
 func TestInterruptedSearchIsUndecided(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	target := newTestTarget(t, Config{Steps: 1 << 60}, watModule(t, "app", increment, alwaysTrue))
+	target := newTestTarget(t, testConfig{Steps: 1 << 60}, watModule(t, "app", increment, alwaysTrue))
 	r, err := target.Search(ctx, Listener{Progress: func(Progress) { cancel() }})
 	if err != nil {
 		t.Fatal(err)
@@ -206,7 +203,7 @@ func TestInterruptedSearchIsUndecided(t *testing.T) {
 }
 
 func TestShrinkingKeepsEqualValuesEqual(t *testing.T) {
-	r := searched(t, Config{Steps: 50_000}, appModule(t, "app", "self-transfer/buggy"))
+	r := searched(t, testConfig{Steps: 50_000}, appModule(t, "app", "self-transfer/buggy"))
 	wantVerdict(t, r, Violation, "after 2 steps")
 	if got, want := r.Violations[0].Lines[1], `2 user1 calls app.transfer (principal "${user1}", 1)`; got != want {
 		t.Errorf("the second step is %s, want %s", got, want)

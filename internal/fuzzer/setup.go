@@ -7,17 +7,23 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 // startTime is the time of a new machine. It is fixed, so that saved sequences are reproducible.
 var startTime = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC).UnixNano()
 
+// NewEngine returns an engine for the target's machines. With probes, its modules report their coverage.
+func (t *Target) NewEngine(probes bool) (*canister.Engine, error) {
+	return canister.NewEngine(canister.EngineConfig{CacheDir: t.cfg.Cache, Probes: probes})
+}
+
 // compileUpgrades compiles each canister's module under test, so that an invalid module is an error at the start and
 // not at the first upgrade.
-func (t *Target) compileUpgrades(m *fsm.Machine) error {
-	for _, a := range t.apps {
-		_, refusal, err := m.Compile(fsm.Code{Canister: a.Name, Module: a.Wasm})
+func (r *runner) compileUpgrades() error {
+	for _, a := range r.apps {
+		_, refusal, err := r.machine.Compile(fsm.Code{Canister: a.Name, Module: a.Wasm})
 		if err == nil && refusal != "" {
 			err = fmt.Errorf("module %s cannot be installed: %s", a.Name, refusal)
 		}

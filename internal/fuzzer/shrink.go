@@ -60,14 +60,14 @@ type shrinker struct {
 	err          error // a failure of the host
 }
 
-// shrink returns a simpler failure with the key of f, and whether shrinking was completed. work limits its effort, in
+// minimize returns a simpler failure with the key of f, and whether shrinking was completed. work limits its effort, in
 // units of fuel (see budget); the execution that crosses the limit still runs to its end. r must not be used for a
 // search afterwards.
-func shrink(r *runner, f *failure, work uint64, stop func() bool) (_ *failure, complete bool, err error) {
+func minimize(r *runner, f *failure, work uint64, stop func() bool) (_ *failure, complete bool, err error) {
 	s := &shrinker{r: r, best: f, steps: f.trace.steps(), until: r.work + work, stop: stop}
-	r.only, r.warn, r.kept, r.ended = &f.key, nil, s.savedStates, s.spent
-	r.wanted = func(other *failure) bool { return other.key == f.key }
-	r.retryFullFuel, r.paidAt = true, [2]uint64{}
+	r.focus(f.key)
+	r.kept = s.savedStates
+	r.ended = s.spent
 	if err := r.restore(&r.first); err != nil {
 		return f, false, err
 	}
@@ -119,7 +119,7 @@ func (s *shrinker) try(candidate []step) bool {
 	for _, next := range candidate {
 		r.labels = max(r.labels, next.label)
 	}
-	r.paidAt = [2]uint64{}
+	r.allowFullFuel()
 	every := len(candidate)/32 + 1
 	for _, next := range candidate[from:] {
 		if err != nil {

@@ -66,8 +66,8 @@ func (s *shrinker) simplifyCallers() {
 	users := s.r.users
 	for i, from := range users {
 		for _, to := range users[:min(i, 3)] {
-			old := appendContents(nil, classPrincipal, from.bytes)
-			replacement := appendContents(nil, classPrincipal, to.bytes)
+			old := encodePrincipal(from.bytes)
+			replacement := encodePrincipal(to.bytes)
 			if s.change(func(steps []step) {
 				for j := range steps {
 					if bytes.Equal(steps[j].caller, from.bytes) {

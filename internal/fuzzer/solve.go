@@ -33,8 +33,8 @@ type solver struct {
 }
 
 type goal struct {
-	site  uint32
-	value uint64
+	site    uint32
+	operand uint64
 }
 
 // field is an integer in an argument: a Candid integer, or a few bytes of a text, a blob or a raw argument.
@@ -157,23 +157,23 @@ func (w *worker) traced(steps []step, arg []byte) error {
 }
 
 func (w *worker) solveField(steps []step, f field) error {
-	g, arg := &w.generator, steps[0].arg
-	value, delta := f.get(arg), big.NewInt(1)
+	g, arg := w.generator, steps[0].arg
+	current, delta := f.get(arg), big.NewInt(1)
 	if g.withProbability(20) { // for code that compares byte by byte
 		delta = power(uint(8 * g.IntN(min(max(f.kind.Bits()/8, 4), 8))))
 	}
-	if value.Cmp(delta) >= 0 && value.Bit(delta.BitLen()-1) == 1 {
+	if current.Cmp(delta) >= 0 && current.Bit(delta.BitLen()-1) == 1 {
 		// Subtract if the bit is set, so that exactly one bit changes and an xor with a constant is detected too.
 		delta.Neg(delta)
 	}
-	changed := f.set(arg, new(big.Int).Add(value, delta))
+	changed := f.set(arg, new(big.Int).Add(current, delta))
 	if changed == nil {
 		return nil
 	}
 	if err := w.traced(steps, changed); err != nil {
 		return err
 	}
-	for _, n := range w.candidates(value, delta) {
+	for _, n := range w.candidates(current, delta) {
 		candidate, lastEdge := f.set(arg, n), w.lastEdge
 		if candidate == nil {
 			continue
@@ -189,9 +189,9 @@ func (w *worker) solveField(steps []step, f field) error {
 }
 
 // candidates returns values for a field that may make the operands of a comparison equal. It derives them from two
-// traced runs: w.solver.first with the field set to value, and w.coverage with it set to value+delta.
-func (w *worker) candidates(value, delta *big.Int) (list []*big.Int) {
-	s, g := &w.solver, &w.generator
+// traced runs: w.solver.first with the field set to current, and w.coverage with it set to current+delta.
+func (w *worker) candidates(current, delta *big.Int) (list []*big.Int) {
+	s, g := &w.solver, w.generator
 	if s.tried == nil || len(s.tried) > 1<<16 {
 		s.tried = map[goal]int{}
 	}
@@ -207,7 +207,7 @@ func (w *worker) candidates(value, delta *big.Int) (list []*big.Int) {
 		target := goal{a.Site, a.B}
 		known := slices.ContainsFunc(options, func(o option) bool { return o.goal == target })
 		if a.A != b.A && a.B == b.B && a.A != a.B && !known && len(options) < 256 {
-			options = append(options, option{target, solutions(value, delta, a, b.A)})
+			options = append(options, option{target, solutions(current, delta, a, b.A)})
 		}
 	})
 	g.Shuffle(len(options), func(i, j int) { options[i], options[j] = options[j], options[i] })
@@ -254,15 +254,15 @@ func pairUp(first, second []program.Comparison, do func(a, b program.Comparison)
 }
 
 // solutions returns field values that may make the operand c.A equal to c.B. It extrapolates from two (field,
-// operand) samples: (value, c.A) and (value+delta, moved).
-func solutions(value, delta *big.Int, c program.Comparison, moved uint64) (list []*big.Int) {
+// operand) samples: (current, c.A) and (current+delta, moved).
+func solutions(current, delta *big.Int, c program.Comparison, moved uint64) (list []*big.Int) {
 	width := 32
 	if c.Wide {
 		width = 64
 	}
 	slope, distance := moved-c.A, c.B-c.A
 	shift := bits.TrailingZeros64(slope)
-	at := func(steps *big.Int) *big.Int { return steps.Add(value, steps.Mul(steps, delta)) }
+	at := func(steps *big.Int) *big.Int { return steps.Add(current, steps.Mul(steps, delta)) }
 	// The solution is unique modulo 2 to the power of free. Either sign can be the one that fits the type.
 	free := width - shift
 	steps := (distance >> shift) * inverse(slope>>shift)
@@ -279,7 +279,7 @@ func solutions(value, delta *big.Int, c program.Comparison, moved uint64) (list 
 	}
 	if flipped := moved ^ c.A; bits.OnesCount64(flipped) == 1 && delta.BitLen() == 1 {
 		xor := new(big.Int).SetUint64((c.A ^ c.B) >> bits.TrailingZeros64(flipped))
-		list = append(list, xor.Xor(xor, value))
+		list = append(list, xor.Xor(xor, current))
 	}
 	return list
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 )
 
@@ -32,9 +33,8 @@ func TestRefusals(t *testing.T) {
 		{"variant { Done; Error : text }", `variant { Error = "" }`, "variant { Done }"},
 		{"variant { notified; not_member }", "variant { not_member }", "variant { notified }"},
 	} {
-		app := described(t, watModule(t, "app", increment), "service : { inc : () -> ("+tc.results+") }")
-		target := newTestTarget(t, Config{}, app)
-		s, m := newStats(target), target.apps[0].last.byName["inc"]
+		target, m := targetWith(t, "() -> ("+tc.results+")")
+		s, app := newStats(target), target.apps[0]
 		for want, text := range []string{tc.refusal, tc.success} {
 			reply, err := candid.Encode("("+text+")", app.Interface.Methods["inc"].Results)
 			if err != nil {
@@ -50,10 +50,8 @@ func TestRefusals(t *testing.T) {
 
 // Frequent errors are counted by kind, also among more rare kinds than are kept.
 func TestMostCommonErrors(t *testing.T) {
-	app := described(t, watModule(t, "app", increment),
-		`service : { inc : () -> (variant { Ok; Err : variant { Low : nat; Frozen; Other : text } }) }`)
-	target := newTestTarget(t, Config{}, app)
-	s, m := newStats(target), target.apps[0].last.byName["inc"]
+	target, m := targetWith(t, `() -> (variant { Ok; Err : variant { Low : nat; Frozen; Other : text } })`)
+	s, app := newStats(target), target.apps[0]
 	fail := func(format string, args ...any) {
 		reply, err := candid.Encode("(variant { Err = variant { "+fmt.Sprintf(format, args...)+" } })",
 			app.Interface.Methods["inc"].Results)
@@ -81,7 +79,8 @@ func TestMostCommonErrors(t *testing.T) {
 }
 
 func TestAssertionsDifferByLine(t *testing.T) {
-	s := newStats(typedTarget(t))
+	target, _ := targetWith(t, "() -> ()")
+	s := newStats(target)
 	first := s.masked("order 1: assertion failed at app.mo:57.5-57.30")
 	if other := s.masked("order 1: assertion failed at app.mo:58.5-58.30"); other == first {
 		t.Errorf("two assertions have the kind %q", first)
@@ -89,4 +88,19 @@ func TestAssertionsDifferByLine(t *testing.T) {
 	if again := s.masked("order 22: assertion failed at app.mo:57.5-57.30"); again != first {
 		t.Errorf("one assertion has the kinds %q and %q", first, again)
 	}
+}
+
+// targetWith returns the target of a canister with the one update inc, which has the given Candid type, and that method.
+func targetWith(t *testing.T, candidType string) (*Target, *method) {
+	t.Helper()
+	d, err := candid.Parse("service : { inc : " + candidType + " }")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := workload.Module{Name: "app", Updates: []string{"inc"}, Interface: d}
+	target, err := NewTarget(Config{Canisters: []Canister{{Module: m, ID: 1}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return target, target.apps[0].last.byName["inc"]
 }

@@ -116,11 +116,13 @@ func renumbered(steps []step) []step {
 	return steps
 }
 
+// equal reports whether two steps have the same text.
 func (a *step) equal(b *step) bool {
 	return a.label == b.label && a.action == b.action && a.of == b.of && a.nth == b.nth && a.times == b.times &&
 		a.number == b.number && a.trap == b.trap && a.full == b.full && a.answer == b.answer && a.sameCall(b)
 }
 
+// sameCall reports whether two steps have the same caller, method, argument and cycles.
 func (a *step) sameCall(b *step) bool {
 	return a.canister == b.canister && a.method == b.method && bytes.Equal(a.caller, b.caller) &&
 		bytes.Equal(a.arg, b.arg) && a.cycles == b.cycles

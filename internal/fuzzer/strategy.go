@@ -189,9 +189,9 @@ func (w *worker) pickEntry() *entry {
 		}
 		return 4 * s
 	}
-	best := pick(&w.generator.valuer, w.corpus)
+	best := pick(w.generator, w.corpus)
 	for range 4 {
-		if e := pick(&w.generator.valuer, w.corpus); score(e) < score(best) {
+		if e := pick(w.generator, w.corpus); score(e) < score(best) {
 			best = e
 		}
 	}
@@ -226,7 +226,7 @@ func (w *worker) split(e *entry) ([]step, error) {
 	}
 	call, saved := calls[0], e.beforeCall
 	if e.trace.size() <= 2*solveLength && w.generator.withProbability(40) {
-		call = pick(&w.generator.valuer, calls)
+		call = pick(w.generator, calls)
 	}
 	if saved != nil && saved.trace != call.before {
 		saved = nil
@@ -245,7 +245,7 @@ func (w *worker) methodOf(s *step) *method {
 // mutate is the strategy that reruns a sequence from the corpus with one call changed, and then appends generated
 // steps. The call gets another caller or a mutated argument, or is sent twice.
 func (w *worker) mutate() error {
-	g := &w.generator
+	g := w.generator
 	g.newProfile(0)
 	steps, err := w.split(w.pickEntry())
 	if err != nil || len(steps) == 0 {
@@ -256,13 +256,13 @@ func (w *worker) mutate() error {
 	case m == nil || w.paused(m.center):
 		return nil
 	case g.withProbability(15):
-		call.caller = pick(&g.valuer, g.allCallers)
+		call.caller = pick(g, g.allCallers)
 	case g.withProbability(20): // the same call twice, before the first has ended
 		again := *call
 		again.label = steps[len(steps)-1].label + 1
 		steps = slices.Insert(steps, 1, again)
 	default:
-		call.arg = g.mutated(m, call.arg)
+		call.arg = g.mutated(&m.signature, call.arg)
 	}
 	if err := w.steps(steps); err != nil {
 		return err

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -17,6 +16,8 @@ import (
 
 // Target is an application that is ready to be searched or replayed.
 type Target struct {
+	// Codec reads and writes the application's sequences.
+	*Codec
 	cfg  Config
 	apps []*app
 	// users are the simulated users: their principals, and their names in saved sequences.
@@ -24,9 +25,6 @@ type Target struct {
 	// centers is the number of cost centers (see budget).
 	centers int
 	created createdModules
-	// names caches the result of the method principals.
-	names     []principalText
-	namesOnce sync.Once
 }
 
 // app is one canister of the application, with the versions of its module.
@@ -52,17 +50,12 @@ type release struct {
 
 // method is an exported method.
 type method struct {
-	canister, name string
-	query          bool
-	// described reports whether the module's Candid interface declares the method. If so, types are its argument types,
-	// and header is the Candid type header that starts each encoded argument.
-	described bool
-	types     []*candid.Type
-	header    []byte
-	// weight is the relative frequency with which the method is called, and args are the encoded arguments to choose
-	// from. Both come from Config.Calls. Without args, arguments are generated.
+	signature
+	name  string
+	query bool
+	// weight is the relative frequency with which the method is called. It comes from Config.Calls, as do the
+	// prescribed arguments.
 	weight int
-	args   [][]byte
 	center int
 }
 
@@ -74,6 +67,7 @@ func NewTarget(cfg Config) (*Target, error) {
 		return nil, errors.New("there is no canister to search")
 	}
 	t := &Target{cfg: cfg, users: users(cfg.Owner)}
+	var signatures []Signatures
 	for i := range cfg.Canisters {
 		a := &app{Canister: &cfg.Canisters[i], tasks: t.newCenter(), upgrades: t.newCenter()}
 		if t.app(a.Name) != nil {
@@ -86,7 +80,10 @@ func NewTarget(cfg Config) (*Target, error) {
 			a.first.invariants, a.first.atRest = nil, nil
 		}
 		t.apps = append(t.apps, a)
+		signatures = append(signatures,
+			Signatures{Name: a.Name, Principal: a.principal(), First: a.first.module, Last: a.last.module})
 	}
+	t.Codec = NewCodec(signatures, t.users)
 	t.created.firstCenter, t.centers = t.centers, t.centers+createdCenters
 	active := func(a *app) bool { return len(a.last.methods)+len(a.first.methods) > 0 || a.Ticks }
 	if !slices.ContainsFunc(t.apps, active) {
@@ -125,7 +122,8 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 		if r.byName[export] != nil {
 			continue
 		}
-		f := &method{canister: name, name: export, query: !slices.Contains(m.Updates, export), center: center(export)}
+		f := &method{name: export, query: !slices.Contains(m.Updates, export), center: center(export)}
+		f.canister = name
 		if m.Interface != nil && m.Interface.Methods[export] != nil {
 			f.described, f.types = true, append([]*candid.Type{}, m.Interface.Methods[export].Args...)
 			f.header = candid.Header(f.types)

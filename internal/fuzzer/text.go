@@ -5,12 +5,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
@@ -26,6 +24,9 @@ var actionWords = [...]string{actCall: "calls", actRun: "run", actReturn: "retur
 	actStart:   "start",
 	actUpgrade: "upgrade", actRest: "rest"}
 
+// String returns the word for the action in a saved sequence.
+func (a action) String() string { return actionWords[a] }
+
 // Sequence is a list of steps, with the options needed to replay them.
 type Sequence struct {
 	// Name is the name of the sequence's file, for use in output and errors.
@@ -37,9 +38,9 @@ type Sequence struct {
 
 // versionOf returns the oldest version of the format that can express steps. Version 2 added cycles, the choice of an
 // outcall's answer, and users' calls to canisters that the application has created.
-func (t *Target) versionOf(steps []step) int {
+func (c *Codec) versionOf(steps []step) int {
 	for i := range steps {
-		if s := &steps[i]; s.cycles > 0 || s.answer > 0 || s.action == actCall && t.app(s.canister) == nil {
+		if s := &steps[i]; s.cycles > 0 || s.answer > 0 || s.action == actCall && c.canister(s.canister) == nil {
 			return 2
 		}
 	}
@@ -47,9 +48,9 @@ func (t *Target) versionOf(steps []step) int {
 }
 
 // format returns the text of a sequence, with comments at its head.
-func (t *Target) format(s *Sequence, comments []string) []byte {
+func (c *Codec) format(s *Sequence, comments []string) []byte {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "%s %d\n", formatName, t.versionOf(s.steps))
+	fmt.Fprintf(&b, "%s %d\n", formatName, c.versionOf(s.steps))
 	for _, line := range comments {
 		fmt.Fprintln(&b, strings.TrimRight("# "+oneLine(line), " "))
 	}
@@ -59,48 +60,23 @@ func (t *Target) format(s *Sequence, comments []string) []byte {
 	if len(s.failOn) > 0 {
 		fmt.Fprintf(&b, "option fail-on %s\n", s.failOn)
 	}
-	for _, line := range t.lines(s.steps) {
+	for _, line := range c.lines(s.steps) {
 		b.WriteString(line + "\n")
 	}
 	return b.Bytes()
 }
 
-// releases tracks which version of its module each canister runs, as the steps of a sequence are parsed or formatted.
-type releases struct {
-	t        *Target
-	upgraded []string
-}
-
-func (r *releases) note(s *step) {
-	if s.action == actUpgrade && !slices.Contains(r.upgraded, s.canister) {
-		r.upgraded = append(r.upgraded, s.canister)
-	}
-}
-
-// of returns the version of its module that the named canister runs at this point of the sequence, or nil if there is
-// no such canister.
-func (r *releases) of(name string) *release {
-	switch a := r.t.app(name); {
-	case a == nil:
-		return nil
-	case slices.Contains(r.upgraded, name):
-		return a.last
-	default:
-		return a.first
-	}
-}
-
 // lines returns a line for each step.
-func (t *Target) lines(steps []step) []string {
-	lines, now := make([]string, len(steps)), releases{t: t}
+func (c *Codec) lines(steps []step) []string {
+	lines, now := make([]string, len(steps)), versions{codec: c}
 	for i := range steps {
 		now.note(&steps[i])
-		lines[i] = strconv.Itoa(steps[i].label) + " " + t.line(&steps[i], now.of(steps[i].canister))
+		lines[i] = strconv.Itoa(steps[i].label) + " " + c.line(&steps[i], now.of(steps[i].canister))
 	}
 	return lines
 }
 
-func (t *Target) line(s *step, r *release) string {
+func (c *Codec) line(s *step, methods *methodSet) string {
 	words := []string{actionWords[s.action]}
 	add := func(wanted bool, more ...string) {
 		if wanted {
@@ -108,7 +84,7 @@ func (t *Target) line(s *step, r *release) string {
 		}
 	}
 	if s.action == actCall {
-		words = []string{t.userName(s.caller), "calls"}
+		words = []string{c.userName(s.caller), "calls"}
 	}
 	add(s.action == actWait, time.Duration(s.number).String())
 	add(s.action == actCall || s.action.delivers(), methodText(s.canister, s.method))
@@ -122,29 +98,36 @@ func (t *Target) line(s *step, r *release) string {
 	add(s.trap, "trap")
 	add(s.full > 0, "queue-full", strconv.Itoa(s.full))
 	if s.action == actCall {
-		words = append(words, t.argumentText(r, s.method, s.arg))
+		words = append(words, c.argumentText(methods, s.method, s.arg))
 	}
 	return strings.Join(words, " ")
 }
 
 var plainMethod = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 
+// isPlainName reports whether a method's name needs no quotes.
+func isPlainName(name string) bool { return plainMethod.MatchString(name) }
+
+// methodText returns CANISTER.METHOD, with the method in quotes unless its name is plain.
 func methodText(canister, method string) string {
-	if !plainMethod.MatchString(method) {
+	if !isPlainName(method) {
 		method = strconv.Quote(method)
 	}
 	return canister + "." + method
 }
 
 // argumentText formats an argument so that parseArgument returns the same bytes.
-func (t *Target) argumentText(r *release, method string, arg []byte) string {
+func (c *Codec) argumentText(methods *methodSet, method string, arg []byte) string {
 	var types []*candid.Type
-	if r != nil && r.byName[method] != nil {
-		types = r.byName[method].types
+	var fieldNames map[uint32]string
+	if methods != nil && methods.description != nil {
+		types = methods.types[method]
+		fieldNames = methods.description.Names()
 	}
-	if text, err := candid.Decode(arg, r.fieldNames()); err == nil {
-		for _, candidate := range []string{t.readable(text), text} {
-			if again, err := t.parseArgument(candidate, types); err == nil && bytes.Equal(again, arg) {
+
+	if text, err := candid.Decode(arg, fieldNames); err == nil {
+		for _, candidate := range []string{c.readable(text), text} {
+			if again, err := c.parseArgument(candidate, types); err == nil && bytes.Equal(again, arg) {
 				return candidate
 			}
 		}
@@ -156,12 +139,12 @@ func (t *Target) argumentText(r *release, method string, arg []byte) string {
 var readableParts = regexp.MustCompile(`"(?:[^"\\]|\\.)*"| : (?:nat|int|float)[0-9]*`)
 
 // readable returns Candid text without the types of numbers, and with names in place of known principals.
-func (t *Target) readable(text string) string {
+func (c *Codec) readable(text string) string {
 	return readableParts.ReplaceAllStringFunc(text, func(part string) string {
 		if part[0] != '"' {
 			return ""
 		}
-		for _, p := range t.principals() {
+		for _, p := range c.names {
 			if len(part) > 8 && p.name != userAnonymous && part[1:len(part)-1] == p.text {
 				return `"${` + p.name + `}"`
 			}
@@ -170,31 +153,13 @@ func (t *Target) readable(text string) string {
 	})
 }
 
-type principalText struct{ name, text string }
-
-// principals returns the names and principals of all canisters and simulated users. If a user has the same name as a
-// canister, the user is left out.
-func (t *Target) principals() []principalText {
-	t.namesOnce.Do(func() {
-		for _, a := range t.apps {
-			t.names = append(t.names, principalText{a.Name, a.principal()})
-		}
-		for _, u := range t.users {
-			if t.app(u.name) == nil {
-				t.names = append(t.names, principalText{u.name, canister.PrincipalText(u.bytes)})
-			}
-		}
-	})
-	return t.names
-}
-
 // parseArgument reads Candid in parentheses, or "hex" and bytes. types are nil if they are not known.
-func (t *Target) parseArgument(text string, types []*candid.Type) ([]byte, error) {
+func (c *Codec) parseArgument(text string, types []*candid.Type) ([]byte, error) {
 	if digits, found := strings.CutPrefix(text, "hex"); found {
 		return hex.DecodeString(strings.TrimSpace(digits))
 	}
 	if strings.Contains(text, "${") {
-		for _, p := range t.principals() {
+		for _, p := range c.names {
 			text = strings.ReplaceAll(text, `"${`+p.name+`}"`, `"`+p.text+`"`)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // typedTarget has a method with arguments of all kinds of types.
-func typedTarget(t testing.TB) *Target {
+func typedTarget(t testing.TB) testTarget {
 	d, err := candid.Parse(`type Tree = variant { leaf : float32; node : record { Tree; Tree } };
 		service : { inc : (nat, int8, text, blob, opt principal, vec record { id : nat64; ok : bool }, Tree, float64,
 			func () -> (), service {}, reserved, null) -> () }`)
@@ -22,7 +22,7 @@ func typedTarget(t testing.TB) *Target {
 	app := watModule(t, "my.app", increment, caller("2", "", "", ""),
 		`(func (export "canister_update a b.c") (call $ok))`)
 	app.Describe(d)
-	return newTestTarget(t, Config{}, app, watModule(t, "peer", pong))
+	return newTestTarget(t, testConfig{}, app, watModule(t, "peer", pong))
 }
 
 // Generated arguments are valid, and every generated step survives a round trip through text.
@@ -102,7 +102,7 @@ func TestStoredSequenceReplays(t *testing.T) {
 		(func (export "canister_post_upgrade") (drop (call $timer (i64.const 1))))
 		(func (export "canister_global_timer"))
 		(func (export "canister_query invariant_few") (call $answer (i32.lt_u (global.get $x) (i32.const 4))))`)
-	target := newTestTarget(t, Config{}, app, watModule(t, "peer", pong))
+	target := newTestTarget(t, testConfig{}, app, watModule(t, "peer", pong))
 	for _, text := range [][]byte{file, []byte(windows), wide} {
 		s, err := target.Parse("version1.txt", text)
 		if err != nil {
@@ -124,7 +124,7 @@ func TestDamagedSequences(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	target := newTestTarget(t, Config{}, watModule(t, "app", caller("2", "", "", ""), increment),
+	target := newTestTarget(t, testConfig{}, watModule(t, "app", caller("2", "", "", ""), increment),
 		watModule(t, "peer", pong))
 	w, random, accepted := newTestWorker(t, target, true), rand.New(rand.NewPCG(3, 4)), 0
 	w.ended = nil

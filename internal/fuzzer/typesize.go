@@ -81,3 +81,16 @@ func haveValues(types []*candid.Type) bool {
 	var sizes typeSizes
 	return !slices.ContainsFunc(types, func(t *candid.Type) bool { return sizes.of(t) == noValue })
 }
+
+// signature describes the arguments that a method takes.
+type signature struct {
+	// canister is the name of the method's canister.
+	canister string
+	// described reports whether the module's Candid interface declares the method. If so, types are its argument types,
+	// and header is the Candid type header that starts each encoded argument.
+	described bool
+	types     []*candid.Type
+	header    []byte
+	// args are prescribed arguments to choose from. Without them, arguments are generated.
+	args [][]byte
+}

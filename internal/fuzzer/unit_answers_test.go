@@ -10,14 +10,12 @@ import (
 )
 
 func TestArgumentFromAnUpdate(t *testing.T) {
-	app := described(t, watModule(t, "app", count), `service : { count : (text, text, text, nat8, nat, blob, vec text,
-		record { principal; opt blob }) -> () query }`)
-	m := newTestTarget(t, Config{}, app).apps[0].last.byName["count"]
+	_, m := targetWith(t, `(text, text, text, nat8, nat, blob, vec text, record { principal; opt blob }) -> ()`)
 	update, err := candid.Encode(`(7 : nat, "a", record { blob "c"; "b" })`, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	arg, ok := argumentFrom(&step{caller: anonymous, arg: update}, m)
+	arg, ok := argumentFrom(&step{caller: []byte{4}, arg: update}, m)
 	const want = `("a", "b", "", 0 : nat8, 7 : nat, blob "c", vec { }, record { principal "2vxsx-fae"; null })`
 	if got, err := candid.Decode(arg, nil); !ok || got != want {
 		t.Errorf("got %s, %v, %v", got, ok, err)

@@ -50,11 +50,11 @@ func users(owner []byte) []principal {
 }
 
 // userName returns the name of a user, or else the principal's text.
-func (t *Target) userName(p []byte) string {
+func (c *Codec) userName(p []byte) string {
 	if bytes.Equal(p, anonymous) {
 		return userAnonymous
 	}
-	for _, u := range t.users {
+	for _, u := range c.users {
 		if bytes.Equal(u.bytes, p) {
 			return u.name
 		}

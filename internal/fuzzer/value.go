@@ -25,11 +25,28 @@ const (
 	sources
 )
 
-// valuer generates arguments.
-type valuer struct {
+// Environment is what a Generator knows about the application and its current state.
+type Environment struct {
+	// Users are the principals of at least four simulated users. The first ones are preferred.
+	Users [][]byte
+	// Methods holds, for each canister, the names to use in references to functions.
+	Methods [][]string
+	// Messages returns the arguments and replies so far.
+	Messages func() *valueList
+	// Now returns the simulated time, in nanoseconds since 1970.
+	Now func() int64
+	// AnyCanister returns the principal of a random canister.
+	AnyCanister func() []byte
+}
+
+// Generator generates arguments. One goroutine uses it.
+type Generator struct {
 	*rand.Rand
-	dictionary
-	r *runner
+	env Environment
+	// constants holds the constants of each canister's module, by canister name.
+	constants map[string]Constants
+	// learned holds encoded arguments to take values from (see learn).
+	learned [][]byte
 	// weights holds the relative probability of each source of values in the current sequence.
 	weights [sources]int
 	// callers are the principals that call in the current sequence.
@@ -42,6 +59,25 @@ type valuer struct {
 	sizes    typeSizes
 }
 
+// New returns a Generator that takes all its random numbers from random.
+func New(random *rand.Rand, env Environment) *Generator {
+	return &Generator{Rand: random, env: env, constants: map[string]Constants{}}
+}
+
+// NewMix chooses how often the following arguments take a value from each source.
+func (v *Generator) NewMix() {
+	v.weights = pick(v, [][sources]int{{60, 40}, {50, 30, 20}, {35, 30, 15, 8, 8, 4}, {35, 30, 15, 8, 8, 4},
+		{15, 25, 50, 0, 10}, {20, 25, 5, 45, 5}, {10, 30, 5, 5, 40, 10}})
+}
+
+// NewGrowthMix is like NewMix, but favors the values that make a state grow: new keys and large amounts.
+func (v *Generator) NewGrowthMix() {
+	v.weights = pick(v, [][sources]int{{10, 5, 5, 0, 0, 80}, {10, 5, 5, 0, 0, 80}, {30, 10, 40, 20}, {60, 40}})
+}
+
+// Fits reports whether the smallest value of type t fits into an argument.
+func (v *Generator) Fits(t *candid.Type) bool { return v.sizes.of(t) < argumentValues }
+
 const (
 	// Once an argument has argumentValues values, the rest are the smallest of their types. Options and vectors are
 	// empty from the nesting argumentDepth on, and variants have their smallest case from variantDepth on.
@@ -51,7 +87,7 @@ const (
 )
 
 // argument returns an argument for a method.
-func (v *valuer) argument(m *method) []byte {
+func (v *Generator) argument(m *signature) []byte {
 	if len(m.args) > 0 {
 		return pick(v, m.args)
 	}
@@ -69,7 +105,7 @@ func (v *valuer) argument(m *method) []byte {
 }
 
 // typed returns an argument of the types that the interface declares for m.
-func (v *valuer) typed(m *method) []byte {
+func (v *Generator) typed(m *signature) []byte {
 	out := append(make([]byte, 0, len(m.header)+16), m.header...)
 	for _, t := range m.types {
 		out = v.value(out, t, 0)
@@ -81,7 +117,7 @@ var guessedTypes = []*candid.Type{{Kind: candid.Nat}, {Kind: candid.Nat64}, {Kin
 	{Kind: candid.Principal}}
 
 // untyped returns an argument for a method without an interface: Candid of a guessed type, integers, or a text.
-func (v *valuer) untyped() (out []byte) {
+func (v *Generator) untyped() (out []byte) {
 	switch v.IntN(8) {
 	case 0:
 		return []byte{}
@@ -108,7 +144,7 @@ func (v *valuer) untyped() (out []byte) {
 }
 
 // value generates a value of type t, and appends its Candid encoding to out. t must have a value (see noValue).
-func (v *valuer) value(out []byte, t *candid.Type, depth int) []byte {
+func (v *Generator) value(out []byte, t *candid.Type, depth int) []byte {
 	t = t.Resolved()
 	v.room--
 	switch c := classOf(t); c {
@@ -121,7 +157,7 @@ func (v *valuer) value(out []byte, t *candid.Type, depth int) []byte {
 	case classDuration:
 		return appendDuration(out, v.duration())
 	case classTime:
-		return appendTime(out, v.time(time.Unix(0, v.r.explorer.Time())))
+		return appendTime(out, v.time(time.Unix(0, v.env.Now())))
 	}
 	switch t.Kind {
 	case candid.Bool:
@@ -131,19 +167,18 @@ func (v *valuer) value(out []byte, t *candid.Type, depth int) []byte {
 	case candid.Float64:
 		return binary.LittleEndian.AppendUint64(out, math.Float64bits(v.float()))
 	case candid.Func:
-		a := pick(v, v.r.apps)
 		name := "f"
-		if len(a.last.methods) > 0 {
-			name = pick(v, a.last.methods).name
+		if methods := pick(v, v.env.Methods); len(methods) > 0 {
+			name = pick(v, methods)
 		}
-		out = appendContents(append(out, 1), classPrincipal, v.canisterPrincipal())
+		out = appendContents(append(out, 1), classPrincipal, v.env.AnyCanister())
 		return appendContents(out, classText, []byte(name))
 	}
 	return v.composite(out, t, depth)
 }
 
 // textOrBlob generates the contents of a value of type t, whose class is c.
-func (v *valuer) textOrBlob(t *candid.Type, c class) (b []byte) {
+func (v *Generator) textOrBlob(t *candid.Type, c class) (b []byte) {
 	if examples := t.GoExamples(); examples != nil {
 		b = v.parsedText(examples)
 	} else {
@@ -155,7 +190,7 @@ func (v *valuer) textOrBlob(t *candid.Type, c class) (b []byte) {
 	return b
 }
 
-func (v *valuer) composite(out []byte, t *candid.Type, depth int) []byte {
+func (v *Generator) composite(out []byte, t *candid.Type, depth int) []byte {
 	full := depth >= argumentDepth || v.room <= 0
 	switch t.Kind {
 	case candid.Opt:
@@ -188,17 +223,17 @@ func (v *valuer) composite(out []byte, t *candid.Type, depth int) []byte {
 
 // nullPercent returns the percentage of optional values that are null. It is higher in a sequence without boundary
 // values, since most optional fields of real interfaces only add ways for a call to fail.
-func (v *valuer) nullPercent() int {
+func (v *Generator) nullPercent() int {
 	if v.weights[fromBoundary] == 0 {
 		return 80
 	}
 	return 50
 }
 
-func (v *valuer) source() source { return source(max(0, v.weighted(v.weights[:]))) }
+func (v *Generator) source() source { return source(max(0, v.weighted(v.weights[:]))) }
 
 // length returns a random length for a generated vector.
-func (v *valuer) length() int {
+func (v *Generator) length() int {
 	if v.source() == fromBoundary && v.withProbability(25) {
 		return v.logUniform(4, 1100)
 	}
@@ -207,7 +242,7 @@ func (v *valuer) length() int {
 
 // mutated returns a copy of arg in which one random Candid value is generated anew. If arg has no such value, or the
 // arguments of m are prescribed, it returns v.argument(m).
-func (v *valuer) mutated(m *method, arg []byte) []byte {
+func (v *Generator) mutated(m *signature, arg []byte) []byte {
 	parts, err := candid.Parts(nil, arg)
 	if err != nil || len(parts) == 0 || len(m.args) > 0 {
 		return v.argument(m)

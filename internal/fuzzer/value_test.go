@@ -6,7 +6,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
 func described(t testing.TB, c Canister, did string) Canister {
@@ -35,10 +34,10 @@ func TestArgumentsAreValid(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			app := described(t, watModule(t, "app", increment, xIsZero), types+`service : { inc : (`+arguments+`) -> () }`)
-			w := newTestWorker(t, newTestTarget(t, Config{}, app), false)
-			g, m := &w.generator, w.apps[0].last.byName["inc"]
+			w := newTestWorker(t, newTestTarget(t, testConfig{}, app), false)
+			g, m := w.generator, w.apps[0].last.byName["inc"]
 			if name == "scalars" {
-				g.own["app"] = gopackage.Constants{Strings: []string{"\xff\xfe"}}
+				g.SetConstants("app", Constants{SourceStrings: []string{"\xff\xfe"}})
 			}
 			check := func(origin string, arg []byte) {
 				if _, err := candid.Parts(nil, arg); err != nil || !bytes.HasPrefix(arg, m.header) {
@@ -46,12 +45,10 @@ func TestArgumentsAreValid(t *testing.T) {
 				}
 			}
 			for i := range 150 {
-				if g.newProfile(0); i%3 == 0 {
-					g.weights = [sources]int{fromSmall: 1, fromBoundary: 1} // long vectors
-				}
-				arg := g.argument(m)
+				g.newProfile(0)
+				arg := g.argument(&m.signature)
 				check("generated", arg)
-				arg = g.mutated(m, arg)
+				arg = g.mutated(&m.signature, arg)
 				check("mutated", arg)
 				w.values = w.values.withMessage(arg)
 				for _, f := range g.fields(arg) {
@@ -67,28 +64,33 @@ func TestArgumentsAreValid(t *testing.T) {
 	}
 }
 
-// shrinkCalls shrinks the values in a call of app.inc, which breaks an invariant, and passes each argument that runs to
-// see. The shrinker may keep every second candidate.
+// shrinkCalls shrinks a call of app.inc, which breaks an invariant, and passes each argument that runs to see. The
+// shrinker may keep every second candidate.
 func shrinkCalls(t *testing.T, w *worker, arg []byte, see func([]byte)) {
 	t.Helper()
-	call, tries := step{label: 1, action: actCall, caller: anonymous, canister: "app", method: "inc", arg: arg}, 0
-	s := &shrinker{r: w.runner, steps: []step{call}, until: 1 << 62, stop: func() bool { return tries > 100 }}
-	w.ended = nil
-	w.wanted = func(*failure) bool {
+	call := step{label: 1, action: actCall, caller: w.users[0].bytes, canister: "app", method: "inc", arg: arg}
+	f := &failure{trace: (*trace)(nil).then(call)}
+	tries := 0
+	everySecond := func(*failure) bool {
 		if tries++; w.values != nil {
-			see(w.values.message)
+			see(w.values.at(0))
 		}
 		return tries%2 == 0
 	}
-	if s.simplifyValues(); s.err != nil {
-		t.Fatal(s.err)
+	// Shrinking sets the runner's callbacks, and then calls this function before each candidate.
+	stop := func() bool {
+		w.wanted = everySecond
+		return tries > 100
+	}
+	if _, _, err := minimize(w.runner, f, 1<<62, stop); err != nil {
+		t.Fatal(err)
 	}
 }
 
 func TestMethodWithoutValidArgumentIsNotCalled(t *testing.T) {
 	app := described(t, watModule(t, "app", pong, increment, xIsZero),
 		`service : { inc : (record { empty }) -> (); pong : () -> (); invariant_zero : () -> (bool) query }`)
-	r := searched(t, Config{Steps: 200}, app)
+	r := searched(t, testConfig{Steps: 200}, app)
 	wantVerdict(t, r, Held, "")
 	wantNote(t, r, "app.inc was not called")
 }
@@ -101,17 +103,16 @@ func TestShrinkingKeepsGivenArguments(t *testing.T) {
 	const seven = "DIDL\x00\x01\x7d\x07"
 	calls := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc", Arg: []byte(seven)}},
 		{Weight: 1, Message: workload.Message{Canister: "app", Method: "copy"}}}
-	w := newTestWorker(t, newTestTarget(t, Config{Calls: calls}, app), false)
+	w := newTestWorker(t, newTestTarget(t, testConfig{Calls: calls}, app), false)
 	w.ended = nil
 	call := func(method string) step {
-		return step{action: actCall, caller: anonymous, canister: "app", method: method, arg: []byte(seven)}
+		return step{action: actCall, caller: w.users[0].bytes, canister: "app", method: method, arg: []byte(seven)}
 	}
 	f, failed := w.steps([]step{call("inc"), call("copy")}).(*failure)
 	if !failed {
 		t.Fatal("the calls broke no invariant")
 	}
-	f, _, err := shrink(w.runner, f, violationWork, func() bool { return false })
-	if steps := f.trace.steps(); err != nil || string(steps[0].arg) != seven || string(steps[1].arg) == seven {
-		t.Errorf("shrunk to %q: %v", w.lines(steps), err)
+	if steps := minimized(t, w.runner, f).trace.steps(); string(steps[0].arg) != seven || string(steps[1].arg) == seven {
+		t.Errorf("shrunk to %q", w.lines(steps))
 	}
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
-// summarize adds the counts, the notes and the verdict to a result.
-func (t *Target) summarize(r *Result, total *stats, coverage *totalCoverage) {
+// summarize adds the counts, the notes and the verdict to a result. If guided is set, a canister that ran without
+// coverage gets a note.
+func (t *Target) summarize(r *Result, total *stats, coverage Coverage, guided bool) {
 	r.Faults = total.faults
 	for _, a := range t.apps {
 		r.Canisters = append(r.Canisters, a.result(total, coverage))
@@ -23,11 +24,11 @@ func (t *Target) summarize(r *Result, total *stats, coverage *totalCoverage) {
 	if r.Warnings == nil {
 		r.Warnings = []*Failure{}
 	}
-	t.addNotes(r)
+	t.addNotes(r, guided)
 	r.Verdict, r.Summary = t.decide(r)
 }
 
-func (a *app) result(total *stats, coverage *totalCoverage) CanisterResult {
+func (a *app) result(total *stats, coverage Coverage) CanisterResult {
 	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.last.ignored,
 		Upgrades:  total.centers[a.upgrades],
 		Functions: coverage.functions(a.Hash), Properties: []NamedCounts{}, Methods: []NamedCounts{}}
@@ -42,7 +43,7 @@ func (a *app) result(total *stats, coverage *totalCoverage) CanisterResult {
 	for _, m := range a.last.methods {
 		c.Methods = append(c.Methods, counts(m))
 	}
-	if m := coverage.taken[a.Hash]; m != nil {
+	if m := coverage[a.Hash]; m != nil {
 		_, c.Go = m.module.Program.Metadata(gopackage.Metadata)
 	}
 	c.addSource(a.Source)
@@ -111,7 +112,7 @@ func (f *Failure) isRefusal() bool {
 	return f.Problem == ProblemState && strings.HasPrefix(f.Reason, refusedReason)
 }
 
-func (t *Target) addNotes(r *Result) {
+func (t *Target) addNotes(r *Result, guided bool) {
 	note := func(format string, args ...any) { r.Notes = append(r.Notes, oneLine(fmt.Sprintf(format, args...))) }
 	for i, c := range r.Canisters {
 		for _, ignored := range c.Ignored {
@@ -146,7 +147,7 @@ func (t *Target) addNotes(r *Result) {
 		} else if i >= 0 {
 			note("The Candid interface of %s lacks %s, so its arguments were guessed.", c.Name, a.last.methods[i].name)
 		}
-		if c.Edges == 0 && len(t.cfg.Without) == 0 && slices.ContainsFunc(c.Methods, NamedCounts.called) {
+		if c.Edges == 0 && guided && slices.ContainsFunc(c.Methods, NamedCounts.called) {
 			note("%s ran without guidance: it has no memory, or is too large for probes.", c.Name)
 		}
 		for _, p := range c.Properties {

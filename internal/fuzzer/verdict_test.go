@@ -16,7 +16,7 @@ func TestOneWayCallIsNoTrap(t *testing.T) {
 				(i32.const `+onReply+`) (i32.const 0) (i32.const `+onReject+`) (i32.const 0))
 			(drop (call $perform)) (call $ok))`)
 	}
-	cfg, peer := Config{Steps: 300, FailOn: Set[Problem]{ProblemTrap}}, watModule(t, "peer", pong)
+	cfg, peer := testConfig{Steps: 300, FailOn: Set[Problem]{ProblemTrap}}, watModule(t, "peer", pong)
 	wantVerdict(t, searched(t, cfg, notify("-1", "-1"), peer), Held, "")
 	wantVerdict(t, searched(t, cfg, notify("7", "-1"), peer), Violation, "the callback of app for peer.pong traps")
 	r := replayedText(t, newTestTarget(t, cfg, notify("-1", "7"), peer), "1 user1 calls app.notify",
@@ -42,7 +42,7 @@ const outsideJudge = `(table funcref (elem $replied $rejected))
 func TestStopsLeaveCompositePropertiesAnswered(t *testing.T) {
 	app := watModule(t, "app", increment,
 		`(func (export "canister_query pong") (call $answer (i32.lt_u (global.get $x) (i32.const 9))))`)
-	target := newTestTarget(t, Config{}, app, watModule(t, "judge", outsideJudge), watModule(t, "other", increment))
+	target := newTestTarget(t, testConfig{}, app, watModule(t, "judge", outsideJudge), watModule(t, "other", increment))
 	for _, stopped := range []string{"app", "other"} {
 		r := replayedText(t, target, "stop "+stopped, "wait 1s", "wait 1s", "wait 1s", "wait 1s")
 		if wantVerdict(t, r, Held, ""); r.Canisters[1].Properties[0].Unknown != 0 {
@@ -56,7 +56,7 @@ func TestStopsLeaveCompositePropertiesAnswered(t *testing.T) {
 func TestPlainTextIsShownAsText(t *testing.T) {
 	app := watModule(t, "app", xIsZero, `(func (export "canister_update f") (call $inc)
 		(call $append (i32.const 110) (i32.const 4)) (call $ok))`)
-	target := newTestTarget(t, Config{}, app)
+	target := newTestTarget(t, testConfig{}, app)
 	for digits, want := range map[string][2]string{
 		"6c6f636b20c3a40a": {`"lock ä\n"`, `"lock ä\n"`},
 		"1b5b":             {`bytes "\1b\5b"`, "hex 1b5b"},
@@ -73,22 +73,22 @@ func TestPlainTextIsShownAsText(t *testing.T) {
 func TestOnlyGuessedArgumentsAreNoted(t *testing.T) {
 	app := watModule(t, "app", increment, pong)
 	calls := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc", Arg: []byte("a")}}}
-	if r := searched(t, Config{Steps: 50, Calls: calls}, app); strings.Contains(strings.Join(r.Notes, ""), "guessed") {
+	if r := searched(t, testConfig{Steps: 50, Calls: calls}, app); strings.Contains(strings.Join(r.Notes, ""), "guessed") {
 		t.Errorf("notes %q, although the argument was given", r.Notes)
 	}
-	wantNote(t, searched(t, Config{Steps: 50}, app), "app has no Candid interface")
-	wantNote(t, searched(t, Config{Steps: 50}, described(t, app, "service : { inc : () -> () }")), "app lacks pong")
+	wantNote(t, searched(t, testConfig{Steps: 50}, app), "app has no Candid interface")
+	wantNote(t, searched(t, testConfig{Steps: 50}, described(t, app, "service : { inc : () -> () }")), "app lacks pong")
 }
 
 func TestUpdatesThatNeverSucceed(t *testing.T) {
 	app := watModule(t, "app", increment, alwaysTrue, `(func (export "canister_update f") unreachable)
 		(func (export "canister_query g") unreachable)`)
-	r := searched(t, Config{Steps: 600, Jobs: 2}, app)
+	r := searched(t, testConfig{Steps: 600, Jobs: 2}, app)
 	wantVerdict(t, r, Held, "held in 600 steps, but 1 of 2 updates never succeeded")
 	if f := r.NeverSucceeded()[0]; f.Name != "app.f" || len(f.Errors) != 1 || f.Errors[0].Calls != f.Calls {
 		t.Errorf("the first method that never succeeded: %+v", f)
 	}
-	strict := Config{Steps: 300, FailOn: Set[Problem]{ProblemNeverSucceeded}}
+	strict := testConfig{Steps: 300, FailOn: Set[Problem]{ProblemNeverSucceeded}}
 	wantVerdict(t, searched(t, strict, app), Undecided, "1 of 2 updates never succeeded")
 	wantVerdict(t, replayedText(t, newTestTarget(t, strict, app), "user1 calls app.inc"), Held, "")
 	wantVerdict(t, searched(t, strict, watModule(t, "app", increment, alwaysTrue)), Held, "")

@@ -137,8 +137,8 @@ func (w *walker) shares() uint64 {
 
 // newStyle makes the random choices for the next walk.
 func (w *walker) newStyle() {
-	g := &w.generator
-	v := &g.valuer
+	g := w.generator
+	v := g.valuer
 	g.newProfile(0)
 	if g.full = 0; g.withProbability(70) {
 		g.rejects, g.timeouts, g.traps = 0, 0, 0
@@ -173,18 +173,18 @@ func (w *walker) newStyle() {
 
 // beginAtStart starts a walk at the initial state, with a few users.
 func (w *walker) beginAtStart() error {
-	g := &w.generator
+	g := w.generator
 	err := w.rewind(nil)
 	w.actors = nil
 	paid := slices.ContainsFunc(w.payments, func(p payments) bool { return p.accepted > 0 })
 	if paid && g.withProbability(70) {
 		w.actors = slices.Clone(payers)
 	}
-	for i := range pick(&g.valuer, []int{2, 3, 3, 4}) - len(w.actors) {
+	for i := range pick(g, []int{2, 3, 3, 4}) - len(w.actors) {
 		w.actors = append(w.actors, w.users[i].bytes)
 	}
 	if g.withProbability(30) {
-		w.actors[g.IntN(len(w.actors))] = pick(&g.valuer, g.allCallers)
+		w.actors[g.IntN(len(w.actors))] = pick(g, g.allCallers)
 	}
 	if err != nil {
 		return err
@@ -256,7 +256,7 @@ func (w *walker) beginAfterRefusal() error {
 
 // pickMilestone returns the milestone at which the next walk starts, or nil.
 func (w *walker) pickMilestone() *milestone {
-	g := &w.generator
+	g := w.generator
 	if blocked := w.blocked(); blocked != nil && g.withProbability(4+1000/(50+blocked.picks)) {
 		return blocked
 	}
@@ -275,7 +275,7 @@ const shorteningShare = 8
 
 // resume starts a walk at the milestone m, or after a rework of its history.
 func (w *walker) resume(m *milestone) (err error) {
-	g := &w.generator
+	g := w.generator
 	m.picks++
 	if w.actors = m.actors; !m.short && w.shortening < w.work/shorteningShare {
 		if err := w.shorten(m); err != nil {
@@ -283,7 +283,7 @@ func (w *walker) resume(m *milestone) (err error) {
 		}
 	}
 	if len(w.actors) < 5 && g.withProbability(25) {
-		w.actors = append(slices.Clip(w.actors), pick(&g.valuer, w.users[:4]).bytes)
+		w.actors = append(slices.Clip(w.actors), pick(g, w.users[:4]).bytes)
 	}
 	g.callers = append(g.callers[:0], w.actors...)
 	if m.history != nil && g.withProbability(50) {
@@ -299,7 +299,7 @@ func (w *walker) resume(m *milestone) (err error) {
 
 // walk is the strategy that builds a sequence of successful calls.
 func (w *walker) walk() (err error) {
-	g, from := &w.generator, w.pickMilestone()
+	g, from := w.generator, w.pickMilestone()
 	n := g.logUniform(6, 24)
 	switch w.newStyle(); {
 	case g.withProbability(8):
@@ -323,7 +323,7 @@ func (w *walker) walk() (err error) {
 	if err != nil {
 		return err
 	}
-	return w.finish(pick(&g.valuer, []int{0, 0, 0, 0, 1, 3}))
+	return w.finish(pick(g, []int{0, 0, 0, 0, 1, 3}))
 }
 
 // pursue begins a walk from the milestone m. After an error, it tries to get that call past it. After a peak or a gap,
@@ -349,7 +349,7 @@ func (w *walker) pursue(m *milestone) error {
 
 // advance takes one step of a walk.
 func (w *walker) advance() error {
-	g := &w.generator
+	g := w.generator
 	switch {
 	case g.withProbability(w.waits):
 		return w.wait()
@@ -374,7 +374,7 @@ func (w *walker) advance() error {
 
 // wait lets time pass.
 func (w *walker) wait() error {
-	g := &w.generator
+	g := w.generator
 	if g.withProbability(15) {
 		return w.happen(g.wait())
 	}

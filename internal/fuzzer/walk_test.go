@@ -29,7 +29,7 @@ func TestWalksBuildOnSuccesses(t *testing.T) {
 		if app.Arg, err = candid.Encode(tc.init, app.Interface.Init); err != nil {
 			t.Fatal(err)
 		}
-		wantVerdict(t, searched(t, Config{Steps: 200_000}, app), Violation, tc.property+" is false")
+		wantVerdict(t, searched(t, testConfig{Steps: 200_000}, app), Violation, tc.property+" is false")
 	}
 }
 
@@ -176,7 +176,7 @@ func TestRoundConstants(t *testing.T) {
 }
 
 func TestSlotPrefersTheOptionThatSucceeds(t *testing.T) {
-	v := &newTestWorker(t, typedTarget(t), false).generator.valuer
+	v := newTestWorker(t, typedTarget(t), false).generator.valuer
 	var s slot
 	var chosen [3]int
 	for range 1000 {
@@ -194,7 +194,7 @@ func TestWalksCheckInvariantsAfterRefusals(t *testing.T) {
 	app := watModule(t, "app", increment, `(func (export "canister_update refuse")
 		(global.set $y (global.get $x)) (call $reject (i32.const 110) (i32.const 4)))`,
 		`(func (export "canister_query invariant_y") (call $answer (i32.eqz (global.get $y))))`)
-	w := newTestWorker(t, newTestTarget(t, Config{}, app), true).walker
+	w := newTestWorker(t, newTestTarget(t, testConfig{}, app), true).walker
 	w.ended, w.until = nil, 1<<62
 	play := func(name string) (bool, error) {
 		call := step{action: actCall, canister: "app", method: name, caller: w.users[0].bytes}
@@ -206,7 +206,7 @@ func TestWalksCheckInvariantsAfterRefusals(t *testing.T) {
 		}
 	}
 	_, err := play("refuse")
-	if f, failed := errors.AsType[*failure](err); !failed || f.subject != "app.invariant_y" {
+	if f, failed := errors.AsType[*failure](err); !failed || f.Error() != "app.invariant_y is false" {
 		t.Errorf("error %v, want a false invariant", err)
 	}
 	if w.coverage.novelty != nothingNew {
@@ -220,7 +220,7 @@ func TestWalksContinueAfterRefusals(t *testing.T) {
 		`(func (export "canister_update inc") (global.set $x (global.get $y)) (call $ok))`,
 		`(func (export "canister_update refuse")
 			(global.set $y (i32.const 1)) (call $reject (i32.const 110) (i32.const 4)))`, xIsZero)
-	w := newTestWorker(t, newTestTarget(t, Config{}, app), true).walker
+	w := newTestWorker(t, newTestTarget(t, testConfig{}, app), true).walker
 	w.ended, w.until = nil, 1<<62
 	play := func(name string) (bool, error) {
 		call := step{action: actCall, canister: "app", method: name, caller: w.users[0].bytes}
@@ -235,7 +235,7 @@ func TestWalksContinueAfterRefusals(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := play("inc")
-	if f, failed := errors.AsType[*failure](err); !failed || f.subject != "app.invariant_zero" {
+	if f, failed := errors.AsType[*failure](err); !failed || f.Error() != "app.invariant_zero is false" {
 		t.Errorf("error %v, want a false invariant", err)
 	}
 }

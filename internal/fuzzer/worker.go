@@ -24,21 +24,20 @@ type entry struct {
 const (
 	// maxEntries bounds a worker's corpus.
 	maxEntries = 4096
-	// maxSavedPages limits the memory pages of a worker's saved states to 256 MiB. maxPages limits those and the
-	// current state together to 512 MiB. The initial state does not count.
-	maxSavedPages = 64 << 10
-	maxPages      = 128 << 10
+	// maxPages limits the memory pages of a worker's saved states and its current state together to 512 MiB. The
+	// initial state does not count.
+	maxPages = 2 * maxSavedPages
 	// maxLength bounds the steps of a sequence. A repeated call counts once.
 	maxLength = 50_000
 	// maxWarnings limits the distinct warnings that a search reports. It also limits the distinct violations with
-	// Config.KeepGoing: a worker stops once it has found this many.
+	// Options.KeepGoing: a worker stops once it has found this many.
 	maxWarnings = 32
 )
 
 // worker is one of a search's parallel jobs.
 type worker struct {
 	*runner
-	generator generator
+	generator *generator
 	coverage  *coverage
 	search    *search
 	index     int
@@ -94,17 +93,8 @@ func (s *search) newWorker(index int) (*worker, error) {
 	}
 	w.bounded, w.firstPages, w.spent = true, w.pages, make([]uint64, len(strategies))
 	w.wanted, w.warn, w.kept, w.ended = w.isNew, w.noteWarning, w.savedStates, w.sequenceEnded
-	g := &w.generator
-	g.Rand, g.r = rand.New(rand.NewPCG(w.cfg.Seed, uint64(index))), w.runner
-	g.dictionary = newDictionary()
-	for _, a := range w.apps {
-		g.read(a, w.named(a.Name).Module)
-		g.learn(a.first.module.Arg)
-	}
-	for _, m := range w.cfg.Messages {
-		g.learn(m.Arg)
-	}
-	g.findCallers()
+	w.generator = &generator{valuer: newValuer(w.runner, rand.New(rand.NewPCG(s.options.Seed, uint64(index))))}
+	w.generator.findCallers()
 	w.walker = newWalker(w)
 	return w, nil
 }
@@ -129,7 +119,7 @@ func (w *worker) noteWarning(f *failure) {
 func (w *worker) done() bool {
 	w.shownSteps.Store(w.executed)
 	return w.executed >= w.search.stepsOf(w.index) || len(w.found) >= maxWarnings ||
-		len(w.found) > 0 && !w.cfg.KeepGoing
+		len(w.found) > 0 && !w.search.options.KeepGoing
 }
 
 func (w *worker) sequenceEnded() bool {
@@ -139,15 +129,15 @@ func (w *worker) sequenceEnded() bool {
 // run searches until the worker is done. Errors are failures of the host.
 func (w *worker) run(seeds [][]step) error {
 	w.seeding = true
-	err := w.sequence(1<<62, w.opening)
+	err := w.runSequence(1<<62, w.opening)
 	for i := 0; i < len(seeds) && err == nil && !w.done(); i++ {
-		err = w.sequence(seedWork, func() error { return w.replaySeed(seeds[i]) })
+		err = w.runSequence(seedWork, func() error { return w.replaySeed(seeds[i]) })
 	}
 	w.seeding = false
 	for idle := 0; err == nil && !w.done() && idle < 1000; {
 		before, executed := w.work, w.executed
 		i := w.nextStrategy()
-		err = w.sequence(strategies[i].work(w.work), func() error { return strategies[i].run(w) })
+		err = w.runSequence(strategies[i].work(w.work), func() error { return strategies[i].run(w) })
 		w.charge(i, w.work-before)
 		if idle++; w.executed > executed {
 			idle = 0
@@ -156,9 +146,9 @@ func (w *worker) run(seeds [][]step) error {
 	return err
 }
 
-// sequence calls run to generate and apply one sequence, which is cut short once its cost exceeds work, in units of
-// fuel (see budget). If it ends in a violation, sequence records that and returns nil.
-func (w *worker) sequence(work uint64, run func() error) error {
+// runSequence calls run to generate and apply one sequence, which is cut short once its cost exceeds work, in units of
+// fuel (see budget). If it ends in a violation, runSequence records that and returns nil.
+func (w *worker) runSequence(work uint64, run func() error) error {
 	w.until, w.retryFullFuel, w.pinned = w.work+work, false, nil
 	err := run()
 	if f, failed := errors.AsType[*failure](err); failed {
@@ -208,7 +198,7 @@ func (w *worker) step(s step) error {
 	return nil
 }
 
-func (w *worker) saves() bool { return len(w.cfg.Without) == 0 }
+func (w *worker) saves() bool { return len(w.search.options.Without) == 0 }
 
 func (w *worker) steps(steps []step) error {
 	for _, s := range steps {

@@ -143,9 +143,15 @@ func (o *fuzzOptions) replayCommand(file string) string {
 	return "cluster fuzz" + commandLine(args...)
 }
 
-// config validates the flags that control the search and converts them to a fuzzer.Config. runIn
+// fuzzConfig describes the application and its search.
+type fuzzConfig struct {
+	fuzzer.Config
+	fuzzer.Options
+}
+
+// config validates the flags that control the search and converts them to a fuzzConfig. runIn
 // adds the application later.
-func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzer.Config, err error) {
+func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 	changed := c.Flags().Changed
 	searchFlags := []string{"no", "keep-going", "seed", "shard", "steps", "duration", "jobs", "corpus", "without"}
 	for _, flag := range searchFlags {
@@ -153,7 +159,8 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzer.Config, err error) {
 			return cfg, fmt.Errorf("--%s is for a search, not for --replay", flag)
 		}
 	}
-	cfg = fuzzer.Config{SelfCalls: o.selfCalls, Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
+	cfg.SelfCalls = o.selfCalls
+	cfg.Options = fuzzer.Options{Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
 		KeepGoing: o.keepGoing, Corpus: o.corpus}
 	switch {
 	case o.duration < 0:
@@ -217,7 +224,7 @@ func searchCommand(c *cobra.Command, r *fuzzer.Result) string {
 
 // runIn loads the application, then searches or replays, and prints the result. scratch is a temporary directory for
 // the copy of --data.
-func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzer.Config, scratch string) error {
+func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) error {
 	if err := o.outcalls.Open(c); err != nil {
 		return err
 	}
@@ -230,7 +237,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzer.Config, scratch string)
 	defer app.Close()
 	app.Warn = func(note string) { o.notes = append(o.notes, note) }
 	o.shard.watch(app)
-	if err := app.OpenFuzz(c.Context(), &cfg, scratch); err != nil {
+	if err := app.OpenFuzz(c.Context(), &cfg.Config, cfg.Seed, scratch); err != nil {
 		return err
 	}
 	o.modules = app.Modules
@@ -241,7 +248,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzer.Config, scratch string)
 		}
 	}
 	o.shard.identifyProgram(app, inputs...)
-	target, err := fuzzer.NewTarget(cfg)
+	target, err := fuzzer.NewTarget(cfg.Config)
 	if err != nil {
 		return err
 	}
@@ -267,7 +274,8 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzer.Config, scratch string)
 			out.phase(name)
 			app.SaveCompiled() // now, since the search may be killed
 		}
-		result, err = target.Search(ctx, fuzzer.Listener{Phase: phase, Progress: out.progress, Found: out.found})
+		listener := fuzzer.Listener{Phase: phase, Progress: out.progress, Found: out.found}
+		result, err = fuzzer.Search(ctx, target, cfg.Options, listener)
 		out.compiled()
 	}
 	if errors.Is(err, context.Canceled) {

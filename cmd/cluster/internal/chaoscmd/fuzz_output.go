@@ -25,7 +25,7 @@ import (
 type fuzzOutput struct {
 	c      *cobra.Command
 	o      *fuzzOptions
-	cfg    *fuzzer.Config
+	cfg    *fuzzConfig
 	screen *cli.Screen
 	// shown is when the last progress line was printed, in seconds of the search. It is used only if standard error is
 	// not a terminal.
@@ -37,7 +37,7 @@ type fuzzOutput struct {
 // pipeProgressSeconds is the time between progress lines if standard error is no terminal.
 const pipeProgressSeconds = 10
 
-func newFuzzOutput(c *cobra.Command, o *fuzzOptions, cfg *fuzzer.Config) *fuzzOutput {
+func newFuzzOutput(c *cobra.Command, o *fuzzOptions, cfg *fuzzConfig) *fuzzOutput {
 	return &fuzzOutput{c: c, o: o, cfg: cfg, screen: cli.NewScreen(c.ErrOrStderr()), compiled: func() {}}
 }
 

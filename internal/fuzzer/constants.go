@@ -1,0 +1,148 @@
+package fuzzer
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+// valuer extends a Generator by the values that only a search can know: those in the runner's state, and the round
+// constants of all modules.
+type valuer struct {
+	*Generator
+	r *runner
+	// words holds the short strings in each canister's data segments, by canister name.
+	words map[string][][]byte
+	// amounts and durations are the round constants of all modules (see roundConstants).
+	amounts   []int64
+	durations []time.Duration
+	// accepting caches the results of payable.
+	accepting map[*canister.Module]bool
+}
+
+// newValuer returns a valuer for a runner in its initial state.
+func newValuer(r *runner, random *rand.Rand) *valuer {
+	v := &valuer{r: r, words: map[string][][]byte{}, accepting: map[*canister.Module]bool{}}
+	env := Environment{Messages: func() *valueList { return r.values }, Now: r.explorer.Time,
+		AnyCanister: v.canisterPrincipal}
+	for _, u := range r.users {
+		env.Users = append(env.Users, u.bytes)
+	}
+	for _, a := range r.apps {
+		var names []string
+		for _, m := range a.last.methods {
+			names = append(names, m.name)
+		}
+		env.Methods = append(env.Methods, names)
+	}
+	v.Generator = New(random, env)
+
+	for _, a := range r.apps {
+		v.readConstants(a, r.named(a.Name).Module)
+		v.learn(a.first.module.Arg)
+	}
+	for _, m := range r.cfg.Messages {
+		v.learn(m.Arg)
+	}
+	return v
+}
+
+// payable reports whether a module may accept cycles, that is, whether it names a system call that does.
+func (v *valuer) payable(m *canister.Module) bool {
+	accepts, known := v.accepting[m]
+	if !known {
+		accepts = bytes.Contains(m.Program.Binary, []byte("msg_cycles_accept"))
+		v.accepting[m] = accepts
+	}
+	return accepts
+}
+
+// readConstants adds the constants and the short texts of m, the first module of the canister a.
+func (v *valuer) readConstants(a *app, m *canister.Module) {
+	tested := m.Program
+	if a.first != a.last && bytes.Contains(a.Wasm, []byte(gopackage.Metadata)) {
+		config := canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}
+		if p, err := config.Prepare(a.Wasm); err == nil { // the upgrade reports an error
+			tested = p
+		}
+	}
+	source := gopackage.ConstantsOf(tested)
+	c := Constants{SourceIntegers: source.Integers, SourceStrings: source.Strings, Words: wordsOf(m.Program)}
+	if m.Probes != nil {
+		c.Integers = m.Probes.Constants
+	}
+	v.SetConstants(a.Name, c)
+	v.words[a.Name] = c.Words
+
+	// Most integers in a Go binary are addresses, so those of its source are preferred.
+	integers := c.SourceIntegers
+	if len(integers) == 0 {
+		integers = c.Integers
+	}
+	amounts, durations := roundConstants(integers)
+	v.amounts = append(v.amounts, amounts...)
+	v.durations = append(v.durations, durations...)
+}
+
+// maxWords limits the result of wordsOf.
+const maxWords = 4096
+
+// wordsOf returns the short strings in a module's data segments.
+func wordsOf(p *program.Program) (words [][]byte) {
+	for _, segment := range p.Segments {
+		data := segment.Bytes[:min(len(segment.Bytes), 1<<20)]
+		for word := range bytes.FieldsFuncSeq(data, func(r rune) bool { return r <= ' ' || r > '~' }) {
+			if len(word) >= 2 && len(word) <= 40 && len(words) < maxWords {
+				words = append(words, word)
+			}
+		}
+	}
+	return words
+}
+
+// integerTags lists the low bits that a compiler adds to an integer: none, and those of Motoko's Nat and Int with
+// 32-bit and 64-bit memory, and of its Nat64.
+var integerTags = []struct {
+	bits  uint
+	value int64
+}{{0, 0}, {1, 0}, {2, 2}, {4, 4}}
+
+// roundConstants returns those of a module's constants that a programmer probably wrote as an amount or a duration:
+// the multiples of 100 with few other digits, and the multiples of a minute in seconds.
+func roundConstants(constants []int64) (amounts []int64, durations []time.Duration) {
+	for _, c := range constants {
+		for _, tag := range integerTags {
+			n := c >> tag.bits
+			if n < 60 || c-n<<tag.bits != tag.value {
+				continue
+			}
+			digits := n
+			for digits%10 == 0 {
+				digits /= 10
+			}
+			if n%100 == 0 && digits < 100 {
+				amounts = append(amounts, n)
+			}
+			switch d := time.Duration(n); {
+			case d%time.Second == 0 && isRoundDuration(d):
+				durations = append(durations, d)
+			case n%60 == 0 && n < 1e9 && isRoundDuration(d*time.Second):
+				durations = append(durations, d*time.Second)
+			}
+		}
+	}
+	slices.Sort(amounts)
+	slices.Sort(durations)
+	return slices.Compact(amounts), slices.Compact(durations)
+}
+
+func isRoundDuration(d time.Duration) bool {
+	return d <= 2*time.Minute || d%time.Minute == 0 && d <= 2*time.Hour || d%time.Hour == 0 && d <= 4*day ||
+		d%day == 0 && d <= 4*366*day
+}
