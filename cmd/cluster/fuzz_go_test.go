@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 func TestFuzzFindsTheLeaseBug(t *testing.T) {
@@ -15,17 +15,17 @@ func TestFuzzFindsTheLeaseBug(t *testing.T) {
 	leases := knownApp{args: []string{"--module", "leases=../../examples/leases/VARIANT"}}
 	r := leases.fuzz(t, "buggy", "--seed=1", "--jobs=1", "--steps=20000")
 	// The shortest sequence: a lease expires, another owner acquires the lock, and the first one renews.
-	if r.Verdict != fuzzer.Violation || r.Violations[0].Steps != 4 || !strings.Contains(r.Summary, "is held by") {
+	if r.Verdict != runner.Violation || r.Violations[0].Steps != 4 || !strings.Contains(r.Summary, "is held by") {
 		t.Fatalf("%s: %s", r.Verdict, r.Summary)
 	}
-	if again := leases.fuzz(t, "buggy", "--replay", r.Violations[0].File); again.Verdict != fuzzer.Violation {
+	if again := leases.fuzz(t, "buggy", "--replay", r.Violations[0].File); again.Verdict != runner.Violation {
 		t.Errorf("the saved sequence does not fail again: %s", again.Summary)
 	}
 	// The search of the fixed version begins with the saved sequence.
 	corpus := filepath.Dir(r.Violations[0].File)
 	r = leases.fuzz(t, "fixed", "--seed=1", "--jobs=1", "--steps=3000", "--corpus", corpus)
 	c := r.Canisters[0]
-	if r.Verdict != fuzzer.Held || c.Upgrades.Succeeded == 0 {
+	if r.Verdict != runner.Held || c.Upgrades.Succeeded == 0 {
 		t.Errorf("%s after %d upgrades: %s", r.Verdict, c.Upgrades.Succeeded, r.Summary)
 	}
 	if c.Statements == nil || c.Statements.Total-c.Statements.Reached != 1 {

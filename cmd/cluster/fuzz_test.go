@@ -11,7 +11,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // knownApp is a line of testdata/apps/apps.txt.
@@ -39,7 +40,7 @@ func knownApps(t *testing.T) (apps []knownApp) {
 }
 
 // fuzz runs cluster fuzz on a variant of the application.
-func (a knownApp) fuzz(t *testing.T, variant string, flags ...string) *fuzzer.Result {
+func (a knownApp) fuzz(t *testing.T, variant string, flags ...string) *runner.Result {
 	t.Helper()
 	args := []string{"fuzz", "--json", "--out", t.TempDir(), "--module-cache", testcache.Modules()}
 	for _, arg := range a.args {
@@ -49,7 +50,7 @@ func (a knownApp) fuzz(t *testing.T, variant string, flags ...string) *fuzzer.Re
 	command := exec.Command("cluster", append(args, flags...)...)
 	command.Dir, command.Stderr = appsDir, &stderr
 	out, runErr := command.Output()
-	var r fuzzer.Result
+	var r runner.Result
 	if err := json.Unmarshal(out, &r); err != nil {
 		t.Fatalf("%s: %v\n%s%s", command, runErr, out, &stderr)
 	}
@@ -57,13 +58,13 @@ func (a knownApp) fuzz(t *testing.T, variant string, flags ...string) *fuzzer.Re
 }
 
 // checkFix checks that a violation is the application's, and that its saved sequence tells the variants apart.
-func (a knownApp) checkFix(t *testing.T, v *fuzzer.Failure) {
+func (a knownApp) checkFix(t *testing.T, v *runner.Failure) {
 	t.Helper()
-	if name, _, _ := strings.Cut(a.violation, "."); a.violation == "upgrade" != (v.Problem == fuzzer.ProblemUpgrade) ||
+	if name, _, _ := strings.Cut(a.violation, "."); a.violation == "upgrade" != (v.Problem == sequence.ProblemUpgrade) ||
 		a.violation != "upgrade" && v.Canister != name {
 		t.Errorf("found %s, want %s", v.Sentence(), a.violation)
 	}
-	if r := a.fuzz(t, "fixed", "--replay", v.File); r.Verdict != fuzzer.Held {
+	if r := a.fuzz(t, "fixed", "--replay", v.File); r.Verdict != runner.Held {
 		t.Errorf("the fixed variant fails the saved sequence: %s", r.Summary)
 	}
 }
@@ -80,11 +81,11 @@ func TestFuzzFindsKnownBugs(t *testing.T) {
 		}
 		t.Run(a.name, func(t *testing.T) {
 			r := a.fuzz(t, "buggy", "--seed", "1", "--jobs", "1", "--steps", "200000")
-			if r.Verdict != fuzzer.Violation {
+			if r.Verdict != runner.Violation {
 				t.Fatal(r.Summary)
 			}
 			a.checkFix(t, r.Violations[0])
-			if r := a.fuzz(t, "fixed", "--seed", "1", "--jobs", "1", "--steps", "5000"); r.Verdict != fuzzer.Held {
+			if r := a.fuzz(t, "fixed", "--seed", "1", "--jobs", "1", "--steps", "5000"); r.Verdict != runner.Held {
 				t.Errorf("the fixed variant: %s", r.Summary)
 			}
 		})
@@ -105,13 +106,13 @@ func TestFuzzCampaign(t *testing.T) {
 			for i, a := range apps {
 				r := a.fuzz(t, "buggy", append([]string{"--seed", strconv.Itoa(seed)}, flags...)...)
 				switch {
-				case r.Verdict == fuzzer.Violation && r.Violations[0].FoundAfter <= 30:
+				case r.Verdict == runner.Violation && r.Violations[0].FoundAfter <= 30:
 				case i >= len(apps)-heldOutApps:
 					missedHeldOut = append(missedHeldOut, a.name)
 				default:
 					missed = append(missed, a.name)
 				}
-				if r.Verdict == fuzzer.Violation {
+				if r.Verdict == runner.Violation {
 					t.Logf("%-17s %5.1f s %8d steps", a.name, r.Violations[0].FoundAfter, r.Steps)
 					a.checkFix(t, r.Violations[0])
 				}
@@ -125,7 +126,7 @@ func TestFuzzCampaign(t *testing.T) {
 	for _, a := range knownApps(t) {
 		t.Run("fixed/"+a.name, func(t *testing.T) {
 			r := a.fuzz(t, "fixed", append([]string{"--seed", "1", "--duration", "2m"}, flags...)...)
-			if t.Log(r.Summary); r.Verdict != fuzzer.Held {
+			if t.Log(r.Summary); r.Verdict != runner.Held {
 				t.Fail()
 			}
 		})

@@ -13,17 +13,18 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// fuzzTarget is an App while it is converted to a fuzzer.Config. The Config's canisters are in the order of
+// fuzzTarget is an App while it is converted to a runner.Config. The Config's canisters are in the order of
 // App.Modules.
 type fuzzTarget struct {
 	*App
-	cfg *fuzzer.Config
+	cfg *runner.Config
 	// seed selects the messages of a generated workload.
 	seed uint64
 	// principals maps the name of each simulated user and each canister to its principal.
@@ -33,13 +34,13 @@ type fuzzTarget struct {
 // OpenFuzz is like Open for the fuzzer, and sets the fields of cfg that describe the application. Unlike other
 // commands, the fuzzer takes both Spec.Data and Spec.Modules: a module with the name of a stored canister is its
 // upgrade. seed is that of the search. scratch is a directory for the copy of Spec.Data.
-func (a *App) OpenFuzz(ctx context.Context, cfg *fuzzer.Config, seed uint64, scratch string) (err error) {
+func (a *App) OpenFuzz(ctx context.Context, cfg *runner.Config, seed uint64, scratch string) (err error) {
 	if cfg.Owner, err = a.caller(); err != nil {
 		return err
 	}
 	// A replay gets the same module as a search, although it reports no coverage.
 	a.sources = map[canister.ModuleHash][]gopackage.File{}
-	t, next := fuzzTarget{App: a, cfg: cfg, seed: seed, principals: fuzzer.Users(cfg.Owner)}, fsm.CanisterID(1)
+	t, next := fuzzTarget{App: a, cfg: cfg, seed: seed, principals: sequence.Users(cfg.Owner)}, fsm.CanisterID(1)
 	if a.Spec.Data != "" {
 		if err := t.addStored(ctx, scratch); err != nil {
 			return err
@@ -82,7 +83,7 @@ func (t *fuzzTarget) addStored(ctx context.Context, scratch string) (err error) 
 		return err
 	}
 	for i := range t.Modules {
-		t.cfg.Canisters = append(t.cfg.Canisters, fuzzer.Canister{ID: t.Stored.Contents.Canisters[i].ID, Restored: true})
+		t.cfg.Canisters = append(t.cfg.Canisters, runner.Canister{ID: t.Stored.Contents.Canisters[i].ID, Restored: true})
 	}
 	t.cfg.Restore = func(m *fsm.Machine) error {
 		checkpoint, err := snapshot.OpenDirLazily(t.Stored.Checkpoint)
@@ -106,10 +107,10 @@ func (t *fuzzTarget) addModules(ctx context.Context, next fsm.CanisterID) error 
 			t.cfg.Canisters[i].Old, t.Modules[i] = new(t.Modules[i]), m
 			continue
 		}
-		for slices.ContainsFunc(t.cfg.Canisters, func(c fuzzer.Canister) bool { return c.ID == next }) {
+		for slices.ContainsFunc(t.cfg.Canisters, func(c runner.Canister) bool { return c.ID == next }) {
 			next++ // a stored canister was created with this specified_id
 		}
-		t.Modules, t.cfg.Canisters = append(t.Modules, m), append(t.cfg.Canisters, fuzzer.Canister{ID: next})
+		t.Modules, t.cfg.Canisters = append(t.Modules, m), append(t.cfg.Canisters, runner.Canister{ID: next})
 		next++
 	}
 	if err == nil && len(t.Modules) == 0 {
@@ -147,14 +148,14 @@ func (t *fuzzTarget) describeCanisters(ctx context.Context) error {
 	olds, oldsErr := appproperty.ByModule(t.unnamed(t.Spec.UpgradeFrom), names)
 	inits, initsErr := appproperty.Inits(unnamedInits(t.Spec.Inits, t.Modules), names, t.principals)
 	args, argsErr := appproperty.Inits(t.unnamed(t.Spec.UpgradeArgs), names, t.principals)
-	setOld := func(k *fuzzer.Canister, path string) error { return t.setOld(ctx, k, path) }
+	setOld := func(k *runner.Canister, path string) error { return t.setOld(ctx, k, path) }
 	return errors.Join(t.apply("--upgrade-from", olds, oldsErr, setOld), t.apply("--init", inits, initsErr, t.setInit),
 		t.apply("--upgrade-arg", args, argsErr, setUpgradeArg))
 }
 
 // apply calls set with each canister that has a value of the flag. err is the error of assigning the values.
 func (t *fuzzTarget) apply(flag string, values map[string]string, err error,
-	set func(*fuzzer.Canister, string) error) error {
+	set func(*runner.Canister, string) error) error {
 	for i := range t.cfg.Canisters {
 		if value, ok := values[t.Modules[i].Name]; ok && err == nil {
 			err = set(&t.cfg.Canisters[i], value)
@@ -166,7 +167,7 @@ func (t *fuzzTarget) apply(flag string, values map[string]string, err error,
 	return err
 }
 
-func (t *fuzzTarget) setOld(ctx context.Context, k *fuzzer.Canister, path string) error {
+func (t *fuzzTarget) setOld(ctx context.Context, k *runner.Canister, path string) error {
 	if k.Restored {
 		return fmt.Errorf("canister %s begins with its module in --data", k.Name)
 	}
@@ -180,7 +181,7 @@ func (t *fuzzTarget) setOld(ctx context.Context, k *fuzzer.Canister, path string
 	return nil
 }
 
-func (t *fuzzTarget) setInit(k *fuzzer.Canister, text string) (err error) {
+func (t *fuzzTarget) setInit(k *runner.Canister, text string) (err error) {
 	if k.Restored {
 		return fmt.Errorf("canister %s is installed already, in --data: use --upgrade-arg", k.Name)
 	}
@@ -197,7 +198,7 @@ func (t *fuzzTarget) setInit(k *fuzzer.Canister, text string) (err error) {
 
 // setUpgradeArg encodes an upgrade argument with the types of the install argument if possible. A Candid interface does
 // not describe upgrades, so otherwise the types are inferred from the text. Integers then need annotations.
-func setUpgradeArg(k *fuzzer.Canister, text string) (typed error) {
+func setUpgradeArg(k *runner.Canister, text string) (typed error) {
 	if k.UpgradeArg, typed = initArgument(&k.Module, text); typed == nil {
 		return nil
 	}

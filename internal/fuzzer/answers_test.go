@@ -5,28 +5,30 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // count is a query of $x, which an upgrade resets.
 const count = `(func (export "canister_query count") (call $answer (i32.add (global.get $x) (i32.const 48))))`
 
-var failOnState = Set[Problem]{ProblemState}
+var failOnState = sequence.Set[sequence.Problem]{sequence.ProblemState}
 
 func TestUpgradeThatLosesState(t *testing.T) {
 	app := watModule(t, "app", increment, count, alwaysTrue)
-	all, err := ParseFailOn([]string{"all"})
+	all, err := sequence.ParseFailOn([]string{"all"})
 	if err != nil || all.String() != "calls,fuel,memory,traps" {
 		t.Fatalf("all names %s: %v", all, err)
 	}
 	onlyInc := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc"}}}
 	r := searched(t, testConfig{Steps: 1000, FailOn: all, Calls: onlyInc}, app)
-	if wantVerdict(t, r, Held, ""); len(r.Warnings) != 1 || r.Warnings[0].Problem != ProblemState {
+	if wantVerdict(t, r, runner.Held, ""); len(r.Warnings) != 1 || r.Warnings[0].Problem != sequence.ProblemState {
 		t.Errorf("warnings %+v, want one about the state", r.Warnings)
 	}
 	r = searched(t, testConfig{FailOn: failOnState}, app)
-	wantVerdict(t, r, Violation, "the answer of app.count changes in an upgrade after 2 steps")
+	wantVerdict(t, r, runner.Violation, "the answer of app.count changes in an upgrade after 2 steps")
 	_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
-	wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), Violation, `from "1" to "0", for user1`)
+	wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), runner.Violation, `from "1" to "0", for user1`)
 }
 
 func TestComparedQueries(t *testing.T) {
@@ -42,18 +44,18 @@ func TestComparedQueries(t *testing.T) {
 	const inc, upgrade = "user1 calls app.inc (null, null)", "upgrade app"
 	for _, tc := range []struct {
 		name  string
-		app   Canister
+		app   runner.Canister
 		steps []string
-		want  Verdict
+		want  runner.Verdict
 	}{
-		{"no change", plain, []string{upgrade}, Held},
-		{"argument unknown", withArgument, []string{inc, upgrade}, Held},
-		{"argument from a step", withArgument, []string{"user2 calls app.count (5)", inc, upgrade}, Violation},
-		{"argument from an update", withArgument, []string{`user1 calls app.inc (opt "a", opt 5)`, upgrade}, Violation},
-		{"new upgrade argument", reconfigured, []string{inc, upgrade}, Held},
-		{"same upgrade argument", reconfigured, []string{upgrade, inc, upgrade}, Violation},
-		{"another module", newer, []string{inc, upgrade}, Held},
-		{"the new module again", newer, []string{upgrade, inc, upgrade}, Violation},
+		{"no change", plain, []string{upgrade}, runner.Held},
+		{"argument unknown", withArgument, []string{inc, upgrade}, runner.Held},
+		{"argument from a step", withArgument, []string{"user2 calls app.count (5)", inc, upgrade}, runner.Violation},
+		{"argument from an update", withArgument, []string{`user1 calls app.inc (opt "a", opt 5)`, upgrade}, runner.Violation},
+		{"new upgrade argument", reconfigured, []string{inc, upgrade}, runner.Held},
+		{"same upgrade argument", reconfigured, []string{upgrade, inc, upgrade}, runner.Violation},
+		{"another module", newer, []string{inc, upgrade}, runner.Held},
+		{"the new module again", newer, []string{upgrade, inc, upgrade}, runner.Violation},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			r := replayedText(t, newTestTarget(t, testConfig{FailOn: failOnState}, tc.app), tc.steps...)
@@ -69,12 +71,12 @@ func TestUpgradeThatKeepsState(t *testing.T) {
 		(func (export "canister_query get") (i64.store (i32.const 42) (call $time))
 			(i32.store (i32.const 38) (call $size)) (call $append (i32.const 38) (i32.const 13)) (call $ok))`)
 	r := searched(t, testConfig{FailOn: failOnState, Steps: 2000}, app, watModule(t, "peer", pong))
-	wantVerdict(t, r, Held, "")
+	wantVerdict(t, r, runner.Held, "")
 }
 
 func TestFailOnStateNeedsAQuery(t *testing.T) {
 	r := searched(t, testConfig{FailOn: failOnState, Steps: 100}, watModule(t, "app", increment, alwaysTrue))
-	wantVerdict(t, r, Undecided, "no query was asked")
+	wantVerdict(t, r, runner.Undecided, "no query was asked")
 }
 
 func TestCompositeQueriesAreCompared(t *testing.T) {
@@ -82,7 +84,7 @@ func TestCompositeQueriesAreCompared(t *testing.T) {
 	onlyInc := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc"}}}
 	for _, calls := range [][]workload.Call{nil, onlyInc} {
 		r := searched(t, testConfig{FailOn: failOnState, Calls: calls}, app)
-		wantVerdict(t, r, Violation, "the answer of app.count changes in an upgrade after 2 steps")
+		wantVerdict(t, r, runner.Violation, "the answer of app.count changes in an upgrade after 2 steps")
 	}
 }
 
@@ -91,8 +93,8 @@ func TestCompositeQueryWithFailingCallee(t *testing.T) {
 	app := watModule(t, "app", increment, alwaysTrue,
 		`(func (export "canister_query pong") (if (global.get $x) (then unreachable)) (call $answer (i32.const 1)))`)
 	front := watModule(t, "front", strings.Replace(outsideJudge, "invariant_outside", "get", 1))
-	target := newTestTarget(t, testConfig{FailOn: Set[Problem]{ProblemState, ProblemTrap}}, app, front)
+	target := newTestTarget(t, testConfig{FailOn: sequence.Set[sequence.Problem]{sequence.ProblemState, sequence.ProblemTrap}}, app, front)
 	const get = "user1 calls front.get"
-	wantVerdict(t, replayedText(t, target, get, "stop app", get, "upgrade front", "start app", get), Held, "")
-	wantVerdict(t, replayedText(t, target, "user1 calls app.inc", get), Violation, "front.get traps")
+	wantVerdict(t, replayedText(t, target, get, "stop app", get, "upgrade front", "start app", get), runner.Held, "")
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc", get), runner.Violation, "front.get traps")
 }

@@ -1,6 +1,12 @@
 package fuzzer
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+)
 
 // tried is the result of one try of a call.
 type tried struct {
@@ -43,33 +49,33 @@ func (w *walker) setChecks(c checks) (restore func()) {
 
 // send applies the call d and the deliveries that follow, and reports whether it failed.
 func (w *walker) send(d *draft) (failed bool, err error) {
-	center := d.target.center
+	center := d.target.Center
 	defer func() { w.coverage.tracing, w.coverage.method = false, 0 }()
-	if w.paused(center) {
-		return true, errCutShort
+	if w.Paused(center) {
+		return true, runner.ErrCutShort
 	}
-	before := w.stats.centers[center].Succeeded
-	w.watch, w.coverage.path, w.coverage.method = watch{center: center}, 0, 1<<(center%32)
-	if err = w.step(d.step); err == nil && !d.target.query {
+	before := w.Stats.Centers[center].Succeeded
+	w.Watch, w.coverage.path, w.coverage.method = runner.Watch{Center: center}, 0, 1<<(center%32)
+	if err = w.step(d.Step); err == nil && !d.target.Query {
 		err = w.settle(maxSettle)
 	}
-	return w.stats.centers[center].Succeeded == before, err
+	return w.Stats.Centers[center].Succeeded == before, err
 }
 
 // askQuery runs a query, and returns the values in its reply. It leaves the sequence as it was, since a query changes
 // nothing.
-func (w *walker) askQuery(query *draft) ([]fact, error) {
-	if w.paused(query.target.center) {
+func (w *walker) askQuery(query *draft) ([]value.Fact, error) {
+	if w.Paused(query.target.Center) {
 		return nil, nil
 	}
-	before := w.position
+	before := w.Position
 	failed, err := w.send(query)
 	if err != nil {
 		return nil, err
 	}
-	w.position = before
+	w.Position = before
 	// A lookup that finds nothing has the wrong argument.
-	reply := w.stats.messages.facts(w.watch.result.Reply)
+	reply := w.Stats.Messages.Facts(w.Watch.Result.Reply)
 	failed = failed || len(reply) == 0
 	query.record(w.generator.valuer, !failed)
 	w.learnLinks(query, !failed)
@@ -83,7 +89,7 @@ func (w *walker) try(d *draft) (t tried, err error) {
 	if t.failed, err = w.send(d); err != nil {
 		return t, err
 	}
-	t.call, t.reply, t.outcome = d, w.watch.result.Reply, w.outcomeOf(d.target, &w.watch.result, t.failed)
+	t.call, t.reply, t.outcome = d, w.Watch.Result.Reply, w.outcomeOf(d.target, &w.Watch.Result, t.failed)
 	if !t.failed {
 		w.findAmountSites(c.comparisons, t)
 		t.path, t.gaps = c.path, w.gapsIn(c.comparisons[w.checksFrom:])
@@ -107,24 +113,24 @@ const undoWork = 40_000
 
 // undo goes back to the state w.pinned.
 func (w *walker) undo() error {
-	err := w.goTo(w.pinned.trace, w.pinned)
-	w.work -= restoreWork - undoWork
+	err := w.goTo(w.pinned.Trace, w.pinned)
+	w.Work -= runner.RestoreWork - undoWork
 	return err
 }
 
 // vary tries calls of m until one succeeds, and returns that. If it gives up, it returns the most promising failure.
 // The first try is the call first, unless that is nil. Most others vary the most promising call so far. goal is as in
 // attempt.
-func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err error) {
+func (w *walker) vary(m *runner.Method, first *draft, goal *history) (best tried, err error) {
 	g := w.generator
-	w.pinned, w.refusal = new(w.save()), nil
+	w.pinned, w.refusal = new(w.Save()), nil
 	var base *draft
 	if first != nil {
 		if best, err = w.try(first); err != nil || !best.failed {
 			return best, err
 		}
 		base = first
-	} else if record := &w.methods[m.center]; len(record.examples) == 0 && g.withProbability(50) {
+	} else if record := &w.methods[m.Center]; len(record.examples) == 0 && g.WithProbability(50) {
 		if known := w.rare(record.outcomes); known != nil && known.call != nil && known.call.target == m {
 			base = known.call
 		}
@@ -139,7 +145,7 @@ func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err e
 			continue
 		}
 		w.learnLinks(d, !t.failed)
-		if !t.failed && d.isTrifling() && (best.call != nil || left > 1) && g.withProbability(70) {
+		if !t.failed && d.isTrifling() && (best.call != nil || left > 1) && g.WithProbability(70) {
 			d.record(g.valuer, false)
 			if err := w.undo(); err != nil {
 				return t, err
@@ -158,17 +164,17 @@ func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err e
 			left = w.tries + 1
 		}
 		if best.call == nil || advanced || t.outcome == best.outcome && t.closeness >= best.closeness &&
-			!d.sameCall(&best.call.step) {
+			!d.SameCall(&best.call.Step) {
 			best = t
 		}
 		if g.Float64() > 0.2+6*best.outcome.escapes.estimate() {
 			break // other arguments seldom avoid this error
 		}
-		if base = best.call; g.withProbability(30) {
+		if base = best.call; g.WithProbability(30) {
 			base = nil
 		}
-		if w.work > w.until {
-			return best, errCutShort
+		if w.Work > w.until {
+			return best, runner.ErrCutShort
 		}
 	}
 	return best, nil
@@ -176,23 +182,23 @@ func (w *walker) vary(m *method, first *draft, goal *history) (best tried, err e
 
 // tryVariation tries a call of m: the failed call best moved past its check, a variation of base, or a new call. It
 // returns best if it generates the same call again.
-func (w *walker) tryVariation(m *method, base *draft, best tried, goal *history) (_ tried, err error) {
-	g, examples := w.generator, w.methods[m.center].examples
+func (w *walker) tryVariation(m *runner.Method, base *draft, best tried, goal *history) (_ tried, err error) {
+	g, examples := w.generator, w.methods[m.Center].examples
 	if best.call != nil && g.Float64() < min(0.02+best.outcome.blame.total.estimate(), 0.6) {
 		if t, err := w.passCheck(best); err != nil || t.call != best.call {
 			return t, err
 		}
 	}
 	var example, d *draft
-	if base == nil && len(examples) > 0 && g.withProbability(w.copies) {
-		example = pick(g, examples)
+	if base == nil && len(examples) > 0 && g.WithProbability(w.copies) {
+		example = generate.Pick(g, examples)
 	}
 	if example != nil && example.target == m { // the methods of created canisters share records
 		d, err = w.adapted(example, goal)
 	} else {
 		d, err = w.newDraft(m, base, goal)
 	}
-	if err != nil || best.call != nil && d.sameCall(&best.call.step) {
+	if err != nil || best.call != nil && d.SameCall(&best.call.Step) {
 		return best, err
 	}
 	return w.try(d)
@@ -204,7 +210,7 @@ const maxRemedies = 8
 // attempt tries to make a successful call of m, and reports whether it did. If no variation of the call succeeds, it
 // applies remedies, which nest up to the given depth. goal, if not nil, is the failed call for which this one is a
 // remedy.
-func (w *walker) attempt(m *method, goal *history, depth int) (bool, error) {
+func (w *walker) attempt(m *runner.Method, goal *history, depth int) (bool, error) {
 	g := w.generator
 	keys := w.prospectKeys(m)
 	first := w.resumed
@@ -226,10 +232,10 @@ func (w *walker) attempt(m *method, goal *history, depth int) (bool, error) {
 	switch w.countAttempt(keys, !best.failed || best.outcome.hits < rareHits); {
 	case !best.failed:
 		return w.accept(best, goal != nil)
-	case goal == nil && g.withProbability(w.keptFailures): // a refusal can leave changes behind
-		err = w.happen(best.call.step)
+	case goal == nil && g.WithProbability(w.keptFailures): // a refusal can leave changes behind
+		err = w.happen(best.call.Step)
 	}
-	w.methods[m.center].failures++
+	w.methods[m.Center].failures++
 	return false, err
 }
 
@@ -240,7 +246,7 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 	g, remedies := w.generator, &t.outcome.remedies
 	priors := make([]float64, len(w.updates)+1) // the last option is a wait
 	for i, m := range w.updates {
-		if r := &w.methods[m.center]; !w.paused(m.center) {
+		if r := &w.methods[m.Center]; !w.Paused(m.Center) {
 			priors[i] = float64(min(1+5*r.successes, 20)) / 20
 		}
 	}
@@ -248,12 +254,12 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 		priors[len(w.updates)] = 2
 	}
 	option, applied := remedies.choose(g.valuer, priors), true
-	before, calls := new(w.save()), w.history
+	before, calls := new(w.Save()), w.history
 	w.nested = append(w.nested, before)
 	defer func() { w.nested = w.nested[:len(w.nested)-1] }()
 	if option == len(w.updates) {
 		w.pinned = before
-		if applied, err = w.waitFor(t.call); err == nil && !applied && g.withProbability(30) {
+		if applied, err = w.waitFor(t.call); err == nil && !applied && g.WithProbability(30) {
 			applied, err = true, w.wait()
 		}
 	} else {
@@ -268,7 +274,7 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 	}
 	helped := !next.failed || next.outcome.fuel > t.outcome.fuel ||
 		next.outcome == t.outcome && t.closeness > 0 && next.closeness > 1.02*t.closeness
-	if applied || option == len(w.updates) || g.withProbability(30) {
+	if applied || option == len(w.updates) || g.WithProbability(30) {
 		// A method that has moved the comparison the wrong way may move it the right way with another argument.
 		moved := next.outcome == t.outcome && next.closeness < 0.98*t.closeness
 		remedies.record(g.valuer, option, nil, helped || moved && w.insists)
@@ -277,54 +283,54 @@ func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) 
 		return next, nil
 	}
 	// Some remedies work only when they are repeated, such as a limited change of a price.
-	if next.outcome == t.outcome && option < len(w.updates) && g.withProbability(25) {
+	if next.outcome == t.outcome && option < len(w.updates) && g.WithProbability(25) {
 		return t, nil
 	}
 	w.history = calls
-	return t, w.goTo(before.trace, before)
+	return t, w.goTo(before.Trace, before)
 }
 
 // asGoal returns the caller and the values of a failed call, as a model for its remedy.
 func (w *walker) asGoal(t tried) *history {
-	caller := fact{class: classPrincipal, encoded: encodePrincipal(t.call.caller)}
-	return &history{call: t.call, facts: append(slices.Clip(w.stats.messages.facts(t.call.arg)), caller, caller)}
+	caller := value.Fact{Class: value.Principal, Encoded: value.EncodePrincipal(t.call.Caller)}
+	return &history{call: t.call, facts: append(slices.Clip(w.Stats.Messages.Facts(t.call.Arg)), caller, caller)}
 }
 
 // accept ends an attempt with the successful call t, and reports whether a successful call remains. It may first push
 // one of its integers to a limit, or make the call again without waiting for its end.
 func (w *walker) accept(t tried, isRemedy bool) (_ bool, err error) {
 	g := w.generator
-	if t.outcome.hits < rareHits || g.withProbability(2) {
+	if t.outcome.hits < rareHits || g.WithProbability(2) {
 		if t, err = w.probe(t); err != nil || t.failed {
 			return false, err
 		}
 	}
-	if !isRemedy && g.withProbability(50) {
+	if !isRemedy && g.WithProbability(50) {
 		if t, err = w.drift(t); err != nil || t.failed {
 			return false, err
 		}
 	}
 	if w.extremes == 100 {
 		t, err = w.extreme(t, true)
-	} else if isRemedy && w.insists && g.withProbability(80) || g.withProbability(w.extremes) ||
-		(isRemedy || t.outcome.hits < 4*rareHits) && g.withProbability(45) {
+	} else if isRemedy && w.insists && g.WithProbability(80) || g.WithProbability(w.extremes) ||
+		(isRemedy || t.outcome.hits < 4*rareHits) && g.WithProbability(45) {
 		t, err = w.extreme(t, false)
 	}
 	if err != nil || t.failed {
 		return false, err
 	}
-	deliveries := w.trace.len() - w.pinned.trace.len() - 1
+	deliveries := w.Trace.Len() - w.pinned.Trace.Len() - 1
 	if w.succeeded(t); isRemedy {
 		return true, nil
 	}
-	if deliveries == 0 || !g.withProbability(w.overlaps) {
-		if g.withProbability(30) {
+	if deliveries == 0 || !g.WithProbability(w.overlaps) {
+		if g.WithProbability(30) {
 			err = w.look()
 		}
 		return true, err
 	}
 	if err = w.undo(); err == nil {
-		err = w.step(t.call.step)
+		err = w.step(t.call.Step)
 	}
 	if err != nil {
 		return false, err
@@ -346,7 +352,7 @@ func (w *walker) probe(t tried) (tried, error) {
 		if err != nil {
 			return t, err
 		}
-		if d.sameCall(&t.call.step) {
+		if d.SameCall(&t.call.Step) {
 			continue
 		}
 		next, err := w.try(d)
@@ -354,7 +360,7 @@ func (w *walker) probe(t tried) (tried, error) {
 			return t, err
 		}
 		w.learnLinks(d, !next.failed)
-		if d.record(w.generator.valuer, !next.failed); !next.failed && w.generator.withProbability(50) {
+		if d.record(w.generator.valuer, !next.failed); !next.failed && w.generator.WithProbability(50) {
 			t = next
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/host/cputime"
 )
 
@@ -28,7 +29,7 @@ func BenchmarkSteps(b *testing.B) {
 			b.Fatal(err)
 		}
 		searching += cputime.Process() - began
-		wantVerdict(b, r, Held, "")
+		wantVerdict(b, r, runner.Held, "")
 		applying += timeRounds(b, target, rounds)
 	}
 	b.ReportMetric(float64(b.N*steps)/searching.Seconds(), "steps/cpu-s")
@@ -41,7 +42,7 @@ func timeRounds(b *testing.B, target testTarget, rounds uint64) time.Duration {
 		b.Fatal(err)
 	}
 	defer engine.Close()
-	m, err := target.newMachine(fsm.Config{Engine: engine})
+	m, err := target.NewMachine(fsm.Config{Engine: engine})
 	if err != nil {
 		b.Fatal(err)
 	}

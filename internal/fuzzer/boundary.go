@@ -6,6 +6,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // A boundary is a value of an integer, or of the time, at which a comparison in the application changes its result: a
@@ -68,7 +71,7 @@ func (w *walker) boundariesOf(d *draft, i, direction int) (_ []*big.Int, err err
 // that refused it.
 func (w *walker) lastOf(list []*big.Int) *big.Int {
 	list = slices.CompactFunc(list, func(a, b *big.Int) bool { return a.Cmp(b) == 0 })
-	return list[len(list)-min(pick(w.generator, []int{1, 1, 1, 1, 2, 3}), len(list))]
+	return list[len(list)-min(generate.Pick(w.generator, []int{1, 1, 1, 1, 2, 3}), len(list))]
 }
 
 // passCheck moves an integer of the failed call t to a boundary or past it, and tries that call. Each error learns
@@ -90,11 +93,11 @@ func (w *walker) passCheck(t tried) (tried, error) {
 		distance, n := w.lastOf(distances), t.call.integer(i)
 		n.Add(n, distance)
 		past := new(big.Int).Add(n, big.NewInt(int64(distance.Sign()|1)))
-		candidates := []*big.Int{n, past, new(big.Int).Lsh(past, uint(g.logUniform(1, 8)))}
+		candidates := []*big.Int{n, past, new(big.Int).Lsh(past, uint(g.LogUniform(1, 8)))}
 		if distance.Sign() < 0 {
-			candidates[2].Rsh(past, uint(g.logUniform(1, 3)))
+			candidates[2].Rsh(past, uint(g.LogUniform(1, 3)))
 		}
-		if g.withProbability(40) { // well inside the range first
+		if g.WithProbability(40) { // well inside the range first
 			candidates[0], candidates[1], candidates[2] = candidates[2], n, past
 		}
 		for _, n := range candidates {
@@ -114,23 +117,23 @@ func (w *walker) passCheck(t tried) (tried, error) {
 // waitFor waits until a boundary of the time in the failed call d, and reports whether there is one. It starts in the
 // state w.pinned.
 func (w *walker) waitFor(d *draft) (_ bool, err error) {
-	delta := pick(w.generator, []time.Duration{time.Minute, time.Hour, day})
+	delta := generate.Pick(w.generator, []time.Duration{time.Minute, time.Hour, value.Day})
 	if w.before, err = w.comparisonsOf(w.before[:0], d); err == nil {
 		restore := w.setChecks(checkNothing)
-		err = w.step(step{action: actWait, number: int64(delta)})
+		err = w.step(sequence.Step{Action: sequence.Wait, Number: int64(delta)})
 		restore()
 	}
 	if err == nil {
 		w.after, err = w.comparisonsOf(w.after[:0], d)
 	}
 	waits := slices.DeleteFunc(secants(w.before, w.after, big.NewInt(int64(delta))), func(n *big.Int) bool {
-		return n.Sign() < 0 || n.Cmp(big.NewInt(int64(4*366*day))) > 0
+		return n.Sign() < 0 || n.Cmp(big.NewInt(int64(4*366*value.Day))) > 0
 	})
 	if err != nil || len(waits) == 0 {
 		return false, err
 	}
-	more := pick(w.generator, []time.Duration{1, time.Second, time.Second, time.Minute})
-	return true, w.happen(step{action: actWait, number: w.lastOf(waits).Int64() + int64(more)})
+	more := generate.Pick(w.generator, []time.Duration{1, time.Second, time.Second, time.Minute})
+	return true, w.happen(sequence.Step{Action: sequence.Wait, Number: w.lastOf(waits).Int64() + int64(more)})
 }
 
 // nearestLimit returns the farthest value in the given direction with which integer i of the successful call d still

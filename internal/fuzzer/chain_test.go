@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // All three holders have staked their tokens and voted. The invariant breaks only if one of them unstakes most of these
@@ -14,7 +16,7 @@ func TestChainsPassAnAmountOn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("thousands of steps")
 	}
-	app, users := appModule(t, "app", "vote-again/buggy"), Users(nil)
+	app, users := appModule(t, "app", "vote-again/buggy"), sequence.Users(nil)
 	check := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)
@@ -35,26 +37,26 @@ user2 calls app.vote (record { proposal = 0; choice = variant { Yes } })
 user3 calls app.vote (record { proposal = 0; choice = variant { No } })`))
 	check(err)
 	w := newTestWorker(t, target, true).walker
-	w.ended, w.until = nil, 1<<62
-	for w.executed < 10_000 { // learn how to call each method
+	w.Ended, w.until = nil, 1<<62
+	for w.Executed < 10_000 { // learn how to call each method
 		check(w.walk())
 	}
 	check(w.rewind(nil))
-	for _, s := range voted.steps {
-		if ok, err := w.play(&draft{step: s, target: w.methodOf(&s)}); err != nil || !ok {
-			t.Fatalf("%s: success %v, error %v", s.method, ok, err)
+	for _, s := range voted.Steps {
+		if ok, err := w.play(&draft{Step: s, target: w.methodOf(&s)}); err != nil || !ok {
+			t.Fatalf("%s: success %v, error %v", s.Method, ok, err)
 		}
 	}
-	start, moves := new(w.save()), w.history
-	w.nested = []*state{start}
-	for err == nil && w.executed < 100_000 {
+	start, moves := new(w.Save()), w.history
+	w.nested = []*runner.State{start}
+	for err == nil && w.Executed < 100_000 {
 		w.newStyle()
-		w.history, w.generator.callers = moves, append(w.generator.callers[:0], w.actors...)
-		check(w.goTo(start.trace, start))
+		w.history, w.generator.Callers = moves, append(w.generator.Callers[:0], w.actors...)
+		check(w.goTo(start.Trace, start))
 		err = w.chain()
 	}
-	if f, failed := errors.AsType[*failure](err); !failed || f.Error() != "app.invariant_no_more_votes_than_tokens is false" {
-		t.Errorf("error %v after %d steps, want a false invariant", err, w.executed)
+	if f, failed := errors.AsType[*runner.Counterexample](err); !failed || f.Error() != "app.invariant_no_more_votes_than_tokens is false" {
+		t.Errorf("error %v after %d steps, want a false invariant", err, w.Executed)
 	}
-	t.Log(w.executed, "steps")
+	t.Log(w.Executed, "steps")
 }

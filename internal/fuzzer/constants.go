@@ -9,14 +9,17 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
 // valuer extends a Generator by the values that only a search can know: those in the runner's state, and the round
 // constants of all modules.
 type valuer struct {
-	*Generator
-	r *runner
+	*generate.Generator
+	r *runner.Runner
 	// words holds the short strings in each canister's data segments, by canister name.
 	words map[string][][]byte
 	// amounts and durations are the round constants of all modules (see roundConstants).
@@ -27,28 +30,28 @@ type valuer struct {
 }
 
 // newValuer returns a valuer for a runner in its initial state.
-func newValuer(r *runner, random *rand.Rand) *valuer {
+func newValuer(r *runner.Runner, random *rand.Rand) *valuer {
 	v := &valuer{r: r, words: map[string][][]byte{}, accepting: map[*canister.Module]bool{}}
-	env := Environment{Messages: func() *valueList { return r.values }, Now: r.explorer.Time,
+	env := generate.Environment{Messages: func() *value.List { return r.Values }, Now: r.Explorer.Time,
 		AnyCanister: v.canisterPrincipal}
-	for _, u := range r.users {
-		env.Users = append(env.Users, u.bytes)
+	for _, u := range r.Users {
+		env.Users = append(env.Users, u.Principal)
 	}
-	for _, a := range r.apps {
+	for _, a := range r.Apps {
 		var names []string
-		for _, m := range a.last.methods {
-			names = append(names, m.name)
+		for _, m := range a.Last.Methods {
+			names = append(names, m.Name)
 		}
 		env.Methods = append(env.Methods, names)
 	}
-	v.Generator = New(random, env)
+	v.Generator = generate.New(random, env)
 
-	for _, a := range r.apps {
-		v.readConstants(a, r.named(a.Name).Module)
-		v.learn(a.first.module.Arg)
+	for _, a := range r.Apps {
+		v.readConstants(a, r.Named(a.Name).Module)
+		v.Learn(a.First.Module.Arg)
 	}
-	for _, m := range r.cfg.Messages {
-		v.learn(m.Arg)
+	for _, m := range r.Config.Messages {
+		v.Learn(m.Arg)
 	}
 	return v
 }
@@ -64,16 +67,16 @@ func (v *valuer) payable(m *canister.Module) bool {
 }
 
 // readConstants adds the constants and the short texts of m, the first module of the canister a.
-func (v *valuer) readConstants(a *app, m *canister.Module) {
+func (v *valuer) readConstants(a *runner.App, m *canister.Module) {
 	tested := m.Program
-	if a.first != a.last && bytes.Contains(a.Wasm, []byte(gopackage.Metadata)) {
+	if a.First != a.Last && bytes.Contains(a.Wasm, []byte(gopackage.Metadata)) {
 		config := canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}
 		if p, err := config.Prepare(a.Wasm); err == nil { // the upgrade reports an error
 			tested = p
 		}
 	}
 	source := gopackage.ConstantsOf(tested)
-	c := Constants{SourceIntegers: source.Integers, SourceStrings: source.Strings, Words: wordsOf(m.Program)}
+	c := generate.Constants{SourceIntegers: source.Integers, SourceStrings: source.Strings, Words: wordsOf(m.Program)}
 	if m.Probes != nil {
 		c.Integers = m.Probes.Constants
 	}
@@ -143,6 +146,6 @@ func roundConstants(constants []int64) (amounts []int64, durations []time.Durati
 }
 
 func isRoundDuration(d time.Duration) bool {
-	return d <= 2*time.Minute || d%time.Minute == 0 && d <= 2*time.Hour || d%time.Hour == 0 && d <= 4*day ||
-		d%day == 0 && d <= 4*366*day
+	return d <= 2*time.Minute || d%time.Minute == 0 && d <= 2*time.Hour || d%time.Hour == 0 && d <= 4*value.Day ||
+		d%value.Day == 0 && d <= 4*366*value.Day
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
 
@@ -17,9 +19,9 @@ import (
 const maxCorpusSteps = 2000
 
 // seeds returns the sequences that every worker runs first: the configured messages, then the corpus folder's files.
-func (s *search) seeds(result *Result) ([][]step, error) {
+func (s *search) seeds(result *runner.Result) ([][]sequence.Step, error) {
 	t := s.target
-	var seeds [][]step
+	var seeds [][]sequence.Step
 	if steps := messageSteps(t); len(steps) > 0 {
 		seeds = append(seeds, steps)
 	}
@@ -29,20 +31,20 @@ func (s *search) seeds(result *Result) ([][]step, error) {
 	if err := os.MkdirAll(s.options.Corpus, 0o777); err != nil {
 		return nil, fmt.Errorf("corpus: %w", err)
 	}
-	files, err := SequenceFiles(s.options.Corpus)
+	files, err := sequence.Files(s.options.Corpus)
 	if err != nil {
 		return nil, fmt.Errorf("corpus: %w", err)
 	}
 	var unfit []error
 	for _, file := range files {
-		saved, err := t.ReadSequence(file)
+		saved, err := t.ReadFile(file)
 		if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
 			return nil, fmt.Errorf("corpus: %w", err)
 		}
 		if err != nil {
 			unfit = append(unfit, err) // the interface may have changed since
 		} else {
-			seeds = append(seeds, saved.steps)
+			seeds = append(seeds, saved.Steps)
 		}
 	}
 	if len(unfit) > 0 {
@@ -52,20 +54,20 @@ func (s *search) seeds(result *Result) ([][]step, error) {
 	return seeds, nil
 }
 
-var changeActions = map[fsm.Kind]action{fsm.KindStop: actStop, fsm.KindStart: actStart, fsm.KindUpgrade: actUpgrade}
+var changeActions = map[fsm.Kind]sequence.Action{fsm.KindStop: sequence.Stop, fsm.KindStart: sequence.Start, fsm.KindUpgrade: sequence.Upgrade}
 
 // messageSteps converts Config.Messages to a sequence of steps. Each message completes, with all calls that it causes,
 // before the next is sent.
-func messageSteps(t *Target) (steps []step) {
-	for _, m := range t.cfg.Messages {
-		s := step{action: changeActions[m.Change], canister: m.Canister}
+func messageSteps(t *runner.Target) (steps []sequence.Step) {
+	for _, m := range t.Config.Messages {
+		s := sequence.Step{Action: changeActions[m.Change], Canister: m.Canister}
 		if m.Change == 0 {
-			s = step{action: actCall, caller: m.Caller, canister: m.Canister, method: m.Method, arg: m.Arg, times: 1}
-			if s.caller == nil {
-				s.caller = t.owner()
+			s = sequence.Step{Action: sequence.Call, Caller: m.Caller, Canister: m.Canister, Method: m.Method, Arg: m.Arg, Times: 1}
+			if s.Caller == nil {
+				s.Caller = t.Owner()
 			}
 		}
-		if s.action != 0 {
+		if s.Action != 0 {
 			steps = append(steps, s)
 		}
 	}
@@ -81,18 +83,18 @@ func (s *search) saveCorpus() error {
 	}
 	for _, w := range s.workers {
 		entries := slices.DeleteFunc(slices.Clone(w.corpus), func(e *entry) bool {
-			return e.seeded || e.novelty != newEdge || e.trace.len() > maxCorpusSteps
+			return e.seeded || e.novelty != newEdge || e.trace.Len() > maxCorpusSteps
 		})
-		slices.SortStableFunc(entries, func(a, b *entry) int { return b.trace.len() - a.trace.len() })
-		written := map[*trace]bool{}
+		slices.SortStableFunc(entries, func(a, b *entry) int { return b.trace.Len() - a.trace.Len() })
+		written := map[*sequence.Trace]bool{}
 		for _, e := range entries {
 			if written[e.trace] {
 				continue
 			}
-			for part := e.trace; part != nil; part = part.before {
+			for part := e.trace; part != nil; part = part.Before {
 				written[part] = true
 			}
-			text := t.format(&Sequence{steps: renumbered(e.trace.steps())}, nil)
+			text := t.Format(&sequence.Sequence{Steps: sequence.Renumbered(e.trace.Steps())}, nil)
 			sum := sha256.Sum256(text)
 			path := filepath.Join(s.options.Corpus, fmt.Sprintf("%x.txt", sum[:8]))
 			if err := fsutil.WriteFile(path, text, 0o666); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 // novelty says how much new code coverage a step has reached. Higher is better.
@@ -118,7 +119,7 @@ func (c *coverage) take(m *canister.Module, first int, counters, seen []byte) {
 // totalCoverage is the union of all workers' coverage. It is only for the report, and does not guide the search.
 type totalCoverage struct {
 	mu    sync.Mutex
-	taken Coverage
+	taken runner.Coverage
 	edges int
 }
 
@@ -127,11 +128,11 @@ func (t *totalCoverage) add(m *canister.Module, edge int) {
 	defer t.mu.Unlock()
 	c := t.taken[m.Program.Hash]
 	if c == nil {
-		c = &moduleCoverage{module: m, taken: make([]bool, m.Probes.Edges)}
+		c = &runner.ModuleCoverage{Module: m, Taken: make([]bool, m.Probes.Edges)}
 		t.taken[m.Program.Hash] = c
 	}
-	if edge < len(c.taken) && !c.taken[edge] {
-		c.taken[edge] = true
+	if edge < len(c.Taken) && !c.Taken[edge] {
+		c.Taken[edge] = true
 		t.edges++
 	}
 }

@@ -7,27 +7,31 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // draft is a generated call, with the decisions that made it. A variation of it keeps most of them.
 type draft struct {
-	step
-	target    *method
+	sequence.Step
+	target    *runner.Method
 	decisions []decision
 }
 
 // with returns a copy of the call in which decision i has another value. The first decision is the caller.
 func (d *draft) with(i int, encoded []byte) *draft {
-	changed, at := &draft{step: d.step, target: d.target, decisions: slices.Clone(d.decisions)}, d.decisions[i].at
+	changed, at := &draft{Step: d.Step, target: d.target, decisions: slices.Clone(d.decisions)}, d.decisions[i].at
 	switch changed.decisions[i].encoded = encoded; {
 	case i == 0:
-		changed.caller = contents(classPrincipal, encoded)
+		changed.Caller = value.Contents(value.Principal, encoded)
 	case at.end == 0:
-		changed.cycles = binary.LittleEndian.Uint64(encoded)
+		changed.Cycles = binary.LittleEndian.Uint64(encoded)
 	default:
-		changed.arg = slices.Concat(d.arg[:at.start], encoded, d.arg[at.end:])
+		changed.Arg = slices.Concat(d.Arg[:at.start], encoded, d.Arg[at.end:])
 		for j := i; j < len(d.decisions); j++ {
-			if other, growth := &changed.decisions[j].at, len(changed.arg)-len(d.arg); other.end > 0 {
+			if other, growth := &changed.decisions[j].at, len(changed.Arg)-len(d.Arg); other.end > 0 {
 				if other.end += growth; j > i {
 					other.start += growth
 				}
@@ -48,7 +52,7 @@ func (d *draft) withInteger(i int, n *big.Int) *draft {
 // hasAmount reports whether the call has an integer in a slot for amounts.
 func (d *draft) hasAmount() bool { return slices.ContainsFunc(d.decisions, decision.isAmount) }
 
-func (c decision) isInteger() bool { return c.class == classInteger }
+func (c decision) isInteger() bool { return c.class == value.Integer }
 func (c decision) isAmount() bool  { return c.isInteger() && c.slot.large }
 
 // decision is the option chosen for a slot, and the value that it gave. encoded is nil if the option alone decides, as
@@ -61,7 +65,7 @@ type decision struct {
 	kept bool
 	// class is that of the value, and at is its place in the argument. Both are zero for a record or an option alone.
 	// The caller and the cycles have no place.
-	class class
+	class value.Class
 	at    field
 	// variant is the type whose case the option is, or nil.
 	variant *candid.Type
@@ -102,7 +106,7 @@ type drafter struct {
 	// anchors are the moves from which links have taken values.
 	anchors []*history
 	// taken holds most of those values. Two slots with the same link mostly need different objects, as in a merge.
-	taken []*fact
+	taken []*value.Fact
 	// model is an earlier successful call. Several fields may be copied from it, so that they stay related.
 	model *history
 	// directed is set if the call serves the model, and so takes more from it.
@@ -124,12 +128,12 @@ const (
 
 // newDraft generates a call of m. If base is not nil, the call is a variation of it, with one or a few decisions made
 // anew. If goal is not nil, the call prefers its caller and values.
-func (w *walker) newDraft(m *method, base *draft, goal *history) (*draft, error) {
+func (w *walker) newDraft(m *runner.Method, base *draft, goal *history) (*draft, error) {
 	d := &drafter{valuer: w.generator.valuer, w: w, model: goal, directed: goal != nil}
 	if base != nil && len(base.decisions) > 0 {
 		changed := d.IntN(len(base.decisions))
 		for i, c := range base.decisions {
-			if i != changed && !d.withProbability(20) {
+			if i != changed && !d.WithProbability(20) {
 				d.keep = append(d.keep, c)
 			}
 		}
@@ -142,7 +146,7 @@ func (w *walker) newDraft(m *method, base *draft, goal *history) (*draft, error)
 func (w *walker) adapted(example *draft, goal *history) (*draft, error) {
 	d := &drafter{valuer: w.generator.valuer, w: w, model: goal, directed: goal != nil, adapts: true}
 	for _, c := range example.decisions {
-		if !d.withProbability(25) {
+		if !d.WithProbability(25) {
 			d.keep = append(d.keep, c)
 		}
 	}
@@ -150,31 +154,31 @@ func (w *walker) adapted(example *draft, goal *history) (*draft, error) {
 	return &d.draft, d.err
 }
 
-func (d *drafter) generate(m *method) {
-	d.target, d.step = m, step{action: actCall, canister: m.canister, method: m.name}
+func (d *drafter) generate(m *runner.Method) {
+	d.target, d.Step = m, sequence.Step{Action: sequence.Call, Canister: m.Canister, Method: m.Name}
 	if d.model == nil {
 		d.model = d.w.recentMove()
 	}
-	root := mix(uint64(m.center), uint64(candid.Hash(m.name))) // the methods of created canisters share centers
+	root := value.Mix(uint64(m.Center), uint64(candid.Hash(m.Name))) // the methods of created canisters share centers
 	if d.parent != nil {
-		d.caller = d.parent.caller
+		d.Caller = d.parent.Caller
 	} else {
-		d.caller = contents(classPrincipal, d.decide(spot{path: mix(root, pathCaller), class: classPrincipal},
+		d.Caller = value.Contents(value.Principal, d.decide(spot{path: value.Mix(root, pathCaller), class: value.Principal},
 			d.favoring(callerOfModel, callerPriors[:]), d.callerFrom))
 	}
-	if d.valuer.canister = m.canister; d.w.generator.pays(m) {
-		d.attachCycles(mix(root, pathCycles))
+	if d.valuer.Canister = m.Canister; d.w.generator.pays(m) {
+		d.attachCycles(value.Mix(root, pathCycles))
 	}
-	if !m.described || len(m.args) > 0 {
-		d.arg = d.argument(&m.signature)
+	if !m.Described || len(m.Args) > 0 {
+		d.Arg = d.Argument(&m.Signature)
 		return
 	}
-	d.arg, d.room = slices.Clone(m.header), argumentValues
-	for i, t := range m.types {
-		d.appendValue(t, spot{path: mix(root, pathArgument+uint64(i))})
+	d.Arg, d.Room = slices.Clone(m.Header), generate.MaxValues
+	for i, t := range m.Types {
+		d.appendValue(t, spot{path: value.Mix(root, pathArgument+uint64(i))})
 	}
-	if d.room < argumentValues/2 && !decodes(d.arg) {
-		d.arg = d.argument(&m.signature)
+	if d.Room < generate.MaxValues/2 && !value.Decodes(d.Arg) {
+		d.Arg = d.Argument(&m.Signature)
 		d.decisions = slices.DeleteFunc(d.decisions, func(c decision) bool { return c.at.end > 0 })
 	}
 }
@@ -189,14 +193,14 @@ func (d *drafter) favoring(option int, priors []float64) []float64 {
 }
 
 func (d *drafter) attachCycles(path uint64) {
-	if !isCanister(d.caller) {
-		d.caller = pick(d, payers)
-		d.decisions[0].encoded = encodePrincipal(d.caller)
+	if !sequence.IsCanister(d.Caller) {
+		d.Caller = generate.Pick(d, payers)
+		d.decisions[0].encoded = value.EncodePrincipal(d.Caller)
 	}
-	encoded := d.decideInteger(spot{path: path, class: classInteger, kind: candid.Nat64})
-	if d.cycles = binary.LittleEndian.Uint64(encoded); d.cycles == 0 || d.withProbability(20) {
-		d.cycles = d.w.generator.cycles()
-		d.decisions[len(d.decisions)-1].encoded = binary.LittleEndian.AppendUint64(nil, d.cycles)
+	encoded := d.decideInteger(spot{path: path, class: value.Integer, kind: candid.Nat64})
+	if d.Cycles = binary.LittleEndian.Uint64(encoded); d.Cycles == 0 || d.WithProbability(20) {
+		d.Cycles = d.w.generator.cycles()
+		d.decisions[len(d.decisions)-1].encoded = binary.LittleEndian.AppendUint64(nil, d.Cycles)
 	}
 }
 
@@ -216,7 +220,7 @@ func (d *drafter) decide(at spot, priors []float64, from func(s *slot, option in
 	kept := slices.IndexFunc(d.keep, func(c decision) bool { return c.slot == s })
 	if c.encoded = d.served(at); c.encoded == nil && (kept < 0 || d.adapts) {
 		isCaller := len(d.decisions) == 0 && d.parent == nil
-		if f := d.linked(s); f != nil && (!isCaller || d.w.isUser(f.encoded)) {
+		if f := d.linked(s); f != nil && (!isCaller || d.w.isUser(f.Encoded)) {
 			c.encoded = encodedAs(f, &c)
 		}
 	}
@@ -243,12 +247,12 @@ func (d *drafter) decide(at spot, priors []float64, from func(s *slot, option in
 // served returns the caller of the call that a directed draft serves, or nil. A remedy is mostly made by that user,
 // such as a deposit, or else for that user, such as a transfer.
 func (d *drafter) served(at spot) []byte {
-	if !d.directed || at.class != classPrincipal {
+	if !d.directed || at.class != value.Principal {
 		return nil
 	}
 	isCaller := len(d.decisions) == 0
-	if isCaller && d.withProbability(40) || !isCaller && !bytes.Equal(d.caller, d.model.call.caller) &&
-		d.withProbability(80) {
+	if isCaller && d.WithProbability(40) || !isCaller && !bytes.Equal(d.Caller, d.model.call.Caller) &&
+		d.WithProbability(80) {
 		return d.model.caller()
 	}
 	return nil
@@ -266,36 +270,36 @@ type spot struct {
 	label uint32 // as in fact
 	depth int
 	// class and kind are those of the value, if it has a class.
-	class class
+	class value.Class
 	kind  candid.Kind
 }
 
 func (p spot) child(n int) spot {
-	return spot{path: mix(p.path, uint64(n)), label: p.label, depth: p.depth + 1}
+	return spot{path: value.Mix(p.path, uint64(n)), label: p.label, depth: p.depth + 1}
 }
 
 // appendValue appends a value of type t to the argument.
 func (d *drafter) appendValue(t *candid.Type, at spot) {
 	t = t.Resolved()
-	d.room--
-	switch c := classOf(t); {
-	case at.depth >= argumentDepth || d.room <= 0 || t.GoExamples() != nil || t.IsGoTime():
-		d.arg = d.value(d.arg, t, at.depth)
-	case c == classInteger || c == classPrincipal || c == classText || c == classBlob:
-		start := len(d.arg)
+	d.Room--
+	switch c := value.ClassOf(t); {
+	case at.depth >= generate.MaxDepth || d.Room <= 0 || t.GoExamples() != nil || t.IsGoTime():
+		d.Arg = d.AppendValue(d.Arg, t, at.depth)
+	case c == value.Integer || c == value.Principal || c == value.Text || c == value.Blob:
+		start := len(d.Arg)
 		switch at.class, at.kind = c, t.Kind; c {
-		case classInteger:
-			d.arg = append(d.arg, d.decideInteger(at)...)
-		case classPrincipal:
-			if d.parent != nil && d.withProbability(75) { // a lookup is mostly about the caller
-				d.arg = appendContents(d.arg, c, d.caller)
+		case value.Integer:
+			d.Arg = append(d.Arg, d.decideInteger(at)...)
+		case value.Principal:
+			if d.parent != nil && d.WithProbability(75) { // a lookup is mostly about the caller
+				d.Arg = value.AppendContents(d.Arg, c, d.Caller)
 				return
 			}
-			d.arg = append(d.arg, d.decidePrincipal(at)...)
+			d.Arg = append(d.Arg, d.decidePrincipal(at)...)
 		default:
-			d.arg = append(d.arg, d.decideBytes(t, at)...)
+			d.Arg = append(d.Arg, d.decideBytes(t, at)...)
 		}
-		d.decisions[len(d.decisions)-1].at = field{kind: t.Kind, start: start, end: len(d.arg)}
+		d.decisions[len(d.decisions)-1].at = field{kind: t.Kind, start: start, end: len(d.Arg)}
 	default:
 		d.appendComposite(t, at)
 	}
@@ -307,12 +311,12 @@ func (d *drafter) appendComposite(t *candid.Type, at spot) {
 		d.appendRecord(t, at)
 	case t.Kind == candid.Opt && d.Fits(t.Elem):
 		present := d.option(at.path, 2, 1)
-		if d.arg = append(d.arg, byte(present)); present == 1 {
+		if d.Arg = append(d.Arg, byte(present)); present == 1 {
 			d.appendValue(t.Elem, at.child(0))
 		}
 	case t.Kind == candid.Vec && d.Fits(t.Elem):
 		n := d.option(at.path, 1, 3, 3, 2, 1)
-		d.arg = append(d.arg, byte(n))
+		d.Arg = append(d.Arg, byte(n))
 		for i := range n {
 			d.appendValue(t.Elem, at.child(i))
 		}
@@ -328,12 +332,12 @@ func (d *drafter) appendComposite(t *candid.Type, at spot) {
 		}
 		i := d.option(at.path, priors...)
 		d.decisions[len(d.decisions)-1].variant = t
-		d.arg = binary.AppendUvarint(d.arg, uint64(i))
+		d.Arg = binary.AppendUvarint(d.Arg, uint64(i))
 		d.appendValue(t.Fields[i].Type, at.child(i))
 	case t.Kind == candid.Bool:
-		d.arg = append(d.arg, byte(d.option(at.path, 1, 1)))
+		d.Arg = append(d.Arg, byte(d.option(at.path, 1, 1)))
 	default:
-		d.arg = d.value(d.arg, t, at.depth)
+		d.Arg = d.AppendValue(d.Arg, t, at.depth)
 	}
 }
 
@@ -359,10 +363,10 @@ func (d *drafter) appendRecord(t *candid.Type, at spot) {
 		if option == 0 {
 			return nil
 		}
-		shape := shapeOf(t, 0)
-		return encodedOf(d.recall(func(f *fact) bool { return shape != 0 && f.shape == shape }))
+		shape := value.ShapeOf(t, 0)
+		return encodedOf(d.recall(func(f *value.Fact) bool { return shape != 0 && f.Shape == shape }))
 	})
-	d.arg = append(d.arg, whole...)
+	d.Arg = append(d.Arg, whole...)
 	for i := 0; i < len(t.Fields) && whole == nil; i++ {
 		field := at.child(i)
 		field.label = t.Fields[i].ID
@@ -370,19 +374,19 @@ func (d *drafter) appendRecord(t *candid.Type, at spot) {
 	}
 }
 
-func encodedOf(f *fact) []byte {
+func encodedOf(f *value.Fact) []byte {
 	if f == nil {
 		return nil
 	}
-	return f.encoded
+	return f.Encoded
 }
 
 // encodedAs returns the value of f in the encoding of the decision c, or nil if c cannot have it.
-func encodedAs(f *fact, c *decision) []byte {
-	if c.class != classInteger {
-		return f.encoded
+func encodedAs(f *value.Fact, c *decision) []byte {
+	if c.class != value.Integer {
+		return f.Encoded
 	}
-	if n := f.integer(); n.Sign() >= 0 || c.at.kind != candid.Nat {
+	if n := f.Integer(); n.Sign() >= 0 || c.at.kind != candid.Nat {
 		return candid.AppendInteger(nil, c.at.kind, n)
 	}
 	return nil

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // The options of a slot for the caller.
@@ -26,19 +29,19 @@ var callerPriors = [...]float64{callerActor: 6, callerPrevious: 2, callerOfModel
 func (d *drafter) callerFrom(s *slot, option int) []byte {
 	switch option {
 	case callerActor:
-		return encodePrincipal(pick(d, d.callers))
+		return value.EncodePrincipal(generate.Pick(d, d.Callers))
 	case callerPrevious:
 		return d.w.history.caller()
 	case callerOfModel:
 		return d.model.caller()
 	case callerOwner:
-		return encodePrincipal(d.r.owner())
+		return value.EncodePrincipal(d.r.Owner())
 	case callerWorked:
 		return s.earlier(d.valuer)
 	case callerNamed:
-		return encodedOf(d.recall(func(f *fact) bool { return f.class == classPrincipal && d.w.isUser(f.encoded) }))
+		return encodedOf(d.recall(func(f *value.Fact) bool { return f.Class == value.Principal && d.w.isUser(f.Encoded) }))
 	}
-	return encodePrincipal(pick(d, d.w.generator.allCallers))
+	return value.EncodePrincipal(generate.Pick(d, d.w.generator.allCallers))
 }
 
 // The options that the slots for integers, principals, texts and blobs share. Those of each class follow.
@@ -53,21 +56,21 @@ const (
 )
 
 // factFrom returns a value of class c for one of the options that reuse facts, or nil.
-func (d *drafter) factFrom(option int, c class, at spot) *fact {
-	ofClass := func(f *fact) bool { return f.class == c }
-	labelled := func(f *fact) bool { return f.class == c && f.label == at.label }
-	var facts []fact
+func (d *drafter) factFrom(option int, c value.Class, at spot) *value.Fact {
+	ofClass := func(f *value.Fact) bool { return f.Class == c }
+	labelled := func(f *value.Fact) bool { return f.Class == c && f.Label == at.label }
+	var facts []value.Fact
 	switch {
 	case option == optionRecent:
 		return d.recall(ofClass)
 	case option == optionLabel:
 		return d.recall(labelled)
 	case option == optionRefusal:
-		facts = d.w.stats.messages.facts(d.w.refusal)
+		facts = d.w.Stats.Messages.Facts(d.w.refusal)
 	case d.model != nil:
 		facts = d.model.facts
 	}
-	if f := d.among(facts, labelled); f != nil && d.withProbability(70) {
+	if f := d.among(facts, labelled); f != nil && d.WithProbability(70) {
 		return f
 	}
 	return d.among(facts, ofClass)
@@ -86,17 +89,17 @@ func (d *drafter) decidePrincipal(at spot) []byte {
 	return d.decide(at, d.favoring(optionModel, principalPriors[:]), func(s *slot, option int) []byte {
 		switch option {
 		case optionGeneral:
-			return encodePrincipal(d.principal())
+			return value.EncodePrincipal(d.Principal())
 		case optionWorked:
 			return s.earlier(d.valuer)
 		case principalCaller:
-			return encodePrincipal(d.caller)
+			return value.EncodePrincipal(d.Caller)
 		case principalActor:
-			return encodePrincipal(pick(d, d.callers))
+			return value.EncodePrincipal(generate.Pick(d, d.Callers))
 		case principalCanister:
-			return encodePrincipal(d.canisterPrincipal())
+			return value.EncodePrincipal(d.canisterPrincipal())
 		}
-		return encodedOf(d.factFrom(option, classPrincipal, at))
+		return encodedOf(d.factFrom(option, value.Principal, at))
 	})
 }
 
@@ -110,24 +113,24 @@ var bytesPriors = [...]float64{optionGeneral: 2, optionWorked: 1, optionRecent: 
 	optionRefusal: 0.1, bytesName: 3, bytesLength: 1.5, bytesWord: 0.5}
 
 func (d *drafter) decideBytes(t *candid.Type, at spot) []byte {
-	c := classOf(t)
+	c := value.ClassOf(t)
 	return d.decide(at, d.favoring(optionModel, bytesPriors[:]), func(s *slot, option int) []byte {
 		switch option {
 		case optionGeneral:
-			return d.value(nil, t, at.depth)
+			return d.AppendValue(nil, t, at.depth)
 		case optionWorked:
 			return s.earlier(d.valuer)
 		case bytesName:
-			if c == classBlob && d.withProbability(70) { // subaccounts and hashes
-				return appendContents(nil, c, append(make([]byte, 31), byte(d.IntN(3))))
+			if c == value.Blob && d.WithProbability(70) { // subaccounts and hashes
+				return value.AppendContents(nil, c, append(make([]byte, 31), byte(d.IntN(3))))
 			}
-			return appendContents(nil, c, strconv.AppendInt([]byte("sample"), int64(d.IntN(4)), 10))
+			return value.AppendContents(nil, c, strconv.AppendInt([]byte("sample"), int64(d.IntN(4)), 10))
 		case bytesLength:
-			n := pick(d, []int{3, 8, 16, 20, 32, 32, 64, 100, 128, 256, 1024}) + d.IntN(2)
-			return appendContents(nil, c, slices.Repeat([]byte{'a' + byte(d.IntN(3))}, n))
+			n := generate.Pick(d, []int{3, 8, 16, 20, 32, 32, 64, 100, 128, 256, 1024}) + d.IntN(2)
+			return value.AppendContents(nil, c, slices.Repeat([]byte{'a' + byte(d.IntN(3))}, n))
 		case bytesWord:
-			if words := d.words[d.target.canister]; len(words) > 0 {
-				return appendContents(nil, c, pick(d, words))
+			if words := d.words[d.target.Canister]; len(words) > 0 {
+				return value.AppendContents(nil, c, generate.Pick(d, words))
 			}
 			return nil
 		}
@@ -156,23 +159,23 @@ var integerPriors = [integerLookup]float64{optionGeneral: 1, optionWorked: 1, op
 
 func (d *drafter) decideInteger(at spot) []byte {
 	k, priors := at.kind, d.w.integerPriors
-	if d.target.query {
+	if d.target.Query {
 		priors = priors[:integerLookup]
 	}
 	return d.decide(at, d.favoring(optionModel, priors), func(s *slot, option int) []byte {
 		var n *big.Int
 		switch {
 		case option == optionGeneral:
-			n = d.valuer.integer(k)
+			n = d.valuer.Integer(k)
 		case option == optionWorked:
 			if encoded := s.earlier(d.valuer); encoded != nil {
 				n = d.sometimesRelated(candid.Integer(k, encoded))
 			}
 		case option < sharedOptions:
-			if f := d.factFrom(option, classInteger, at); f != nil {
-				n = d.near(f.integer(), 5)
-				if option == optionModel && d.directed && !d.target.query && d.withProbability(40) {
-					n.Mul(n, big.NewInt(pick(d, []int64{2, 10, 1000}))) // enough for more than the goal
+			if f := d.factFrom(option, value.Integer, at); f != nil {
+				n = d.Near(f.Integer(), 5)
+				if option == optionModel && d.directed && !d.target.Query && d.WithProbability(40) {
+					n.Mul(n, big.NewInt(generate.Pick(d, []int64{2, 10, 1000}))) // enough for more than the goal
 				}
 			}
 		case option >= integerLookup:
@@ -190,7 +193,7 @@ func (d *drafter) decideInteger(at spot) []byte {
 }
 
 func (d *drafter) sometimesRelated(n *big.Int) *big.Int {
-	if d.withProbability(d.w.inexact) {
+	if d.WithProbability(d.w.inexact) {
 		return d.related(n)
 	}
 	return n
@@ -198,31 +201,31 @@ func (d *drafter) sometimesRelated(n *big.Int) *big.Int {
 
 func (d *drafter) integerFrom(option int, at spot) *big.Int {
 	times := func(n int64, factors ...int64) *big.Int {
-		return new(big.Int).Mul(big.NewInt(n), big.NewInt(pick(d, factors)))
+		return new(big.Int).Mul(big.NewInt(n), big.NewInt(generate.Pick(d, factors)))
 	}
 	switch option {
 	case integerSmall:
-		return big.NewInt(int64(d.logUniform(1, 5) - 1))
+		return big.NewInt(int64(d.LogUniform(1, 5) - 1))
 	case integerShare:
-		return times(pick(d, everydayNumbers), 1, 1, 1, 100)
+		return times(generate.Pick(d, everydayNumbers), 1, 1, 1, 100)
 	case integerAmount:
 		return times(d.w.unit, 1, 1, 2, 3, 5, 10, 10, 20, 50, 100, 100, 1000)
 	case integerConstant:
 		if len(d.amounts) > 0 {
-			return d.near(times(pick(d, d.amounts), 1, 1, 1, 2, 10, 100), 15)
+			return d.Near(times(generate.Pick(d, d.amounts), 1, 1, 1, 2, 10, 100), 15)
 		}
 	case integerRelated:
-		if f := d.factFrom(optionRecent, classInteger, at); f != nil {
-			return d.related(f.integer())
+		if f := d.factFrom(optionRecent, value.Integer, at); f != nil {
+			return d.related(f.Integer())
 		}
 	case integerSibling:
 		return d.sibling()
 	case integerDuration:
-		unit := pick(d, []time.Duration{1, 1, time.Second, time.Second, time.Hour})
+		unit := generate.Pick(d, []time.Duration{1, 1, time.Second, time.Second, time.Hour})
 		return big.NewInt(int64(d.period() / unit))
 	case integerDeadline:
-		deadline := time.Duration(d.r.explorer.Time()) + d.period()*pick(d, []time.Duration{0, 1, 1, 1, 1})
-		return big.NewInt(int64(deadline / pick(d, []time.Duration{1, 1, 1, time.Second})))
+		deadline := time.Duration(d.r.Explorer.Time()) + d.period()*generate.Pick(d, []time.Duration{0, 1, 1, 1, 1})
+		return big.NewInt(int64(deadline / generate.Pick(d, []time.Duration{1, 1, 1, time.Second})))
 	}
 	return nil
 }
@@ -241,7 +244,7 @@ func (d *drafter) sibling() (n *big.Int) {
 			}
 		}
 	}
-	if n != nil && d.parent == nil && d.withProbability(60) {
+	if n != nil && d.parent == nil && d.WithProbability(60) {
 		return d.related(n)
 	}
 	return n
@@ -249,22 +252,22 @@ func (d *drafter) sibling() (n *big.Int) {
 
 // lookUp asks the query q as the draft's caller, and returns an integer of the reply, such as a balance or a price. It
 // returns nil if the reply has none but 0.
-func (d *drafter) lookUp(q *method, at spot) *big.Int {
+func (d *drafter) lookUp(q *runner.Method, at spot) *big.Int {
 	if d.err != nil {
 		return nil
 	}
-	room, query := d.room, &drafter{valuer: d.valuer, w: d.w, parent: d}
+	room, query := d.Room, &drafter{valuer: d.valuer, w: d.w, parent: d}
 	query.generate(q)
-	d.room, d.valuer.canister = room, d.target.canister
-	var reply []fact
+	d.Room, d.valuer.Canister = room, d.target.Canister
+	var reply []value.Fact
 	reply, d.err = d.w.askQuery(&query.draft)
-	nonzero := func(f *fact) bool { return f.class == classInteger && f.integer().Sign() != 0 }
-	f := d.among(reply, func(f *fact) bool { return f.label == at.label && nonzero(f) })
-	if f == nil || d.withProbability(50) {
+	nonzero := func(f *value.Fact) bool { return f.Class == value.Integer && f.Integer().Sign() != 0 }
+	f := d.among(reply, func(f *value.Fact) bool { return f.Label == at.label && nonzero(f) })
+	if f == nil || d.WithProbability(50) {
 		f = d.among(reply, nonzero)
 	}
 	if f == nil {
 		return nil
 	}
-	return d.sometimesRelated(f.integer())
+	return d.sometimesRelated(f.Integer())
 }

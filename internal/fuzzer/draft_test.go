@@ -5,24 +5,25 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 // newTestWalker returns a walker at the start of a walk of app, without a limit of work.
-func newTestWalker(t *testing.T, app Canister) *walker {
+func newTestWalker(t *testing.T, app runner.Canister) *walker {
 	t.Helper()
 	w := newTestWorker(t, newTestTarget(t, testConfig{}, app), true).walker
-	w.ended, w.until = nil, 1<<62
+	w.Ended, w.until = nil, 1<<62
 	w.newStyle()
 	if err := w.beginAtStart(); err != nil {
 		t.Fatal(err)
 	}
-	w.generator.callers = w.actors
+	w.generator.Callers = w.actors
 	return w
 }
 
 func drafted(t *testing.T, w *walker, name string) *draft {
 	t.Helper()
-	d, err := w.newDraft(w.apps[0].last.byName[name], nil, nil)
+	d, err := w.newDraft(w.Apps[0].Last.ByName[name], nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +33,7 @@ func drafted(t *testing.T, w *walker, name string) *draft {
 func mustPlay(t *testing.T, w *walker, d *draft) {
 	t.Helper()
 	if ok, err := w.play(d); err != nil || !ok {
-		t.Fatalf("%s: success %v, error %v", d.method, ok, err)
+		t.Fatalf("%s: success %v, error %v", d.Method, ok, err)
 	}
 }
 
@@ -44,7 +45,7 @@ func TestLinkedSlotsGetDifferentObjects(t *testing.T) {
 		mustPlay(t, w, drafted(t, w, "inc").withInteger(1, big.NewInt(id)))
 	}
 	for _, c := range drafted(t, w, "pong").decisions[1:] {
-		c.slot.links = []link{{center: w.history.call.target.center, place: w.history.facts[1].place,
+		c.slot.links = []link{{center: w.history.call.target.Center, place: w.history.facts[1].Place,
 			equal: rate{tries: 100, successes: 100}, unequal: rate{tries: 100}}}
 	}
 	sums := map[int64]int{}
@@ -63,7 +64,7 @@ func TestDraftsReuseCases(t *testing.T) {
 	first, same := drafted(t, w, "inc"), 0
 	mustPlay(t, w, first)
 	for range 200 {
-		if d := drafted(t, w, "pong"); d.arg[len(d.arg)-1] == first.arg[len(first.arg)-1] {
+		if d := drafted(t, w, "pong"); d.Arg[len(d.Arg)-1] == first.Arg[len(first.Arg)-1] {
 			same++
 		}
 	}
@@ -81,15 +82,15 @@ func TestDrift(t *testing.T) {
 	call := drafted(t, w, "inc").withInteger(1, big.NewInt(777)).withInteger(2, big.NewInt(1e9))
 	amounts := map[int64]bool{}
 	for i := range 40 {
-		w.pinned = new(w.save())
+		w.pinned = new(w.Save())
 		got, err := w.try(call)
 		if err == nil {
 			got, err = w.drift(got)
 		}
-		if err != nil || got.failed || w.trace.len() != i+1 || !w.trace.sameCall(&got.call.step) {
-			t.Fatalf("call %d: failed %v, error %v, %d steps", i, got.failed, err, w.trace.len())
+		if err != nil || got.failed || w.Trace.Len() != i+1 || !w.Trace.SameCall(&got.call.Step) {
+			t.Fatalf("call %d: failed %v, error %v, %d steps", i, got.failed, err, w.Trace.Len())
 		}
-		if _, err := candid.DecodeAs(got.call.arg, call.target.types, nil); err != nil {
+		if _, err := candid.DecodeAs(got.call.Arg, call.target.Types, nil); err != nil {
 			t.Fatal(err)
 		}
 		amounts[got.call.integer(2).Int64()] = true

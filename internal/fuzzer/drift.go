@@ -17,7 +17,7 @@ func (w *walker) drift(t tried) (_ tried, err error) {
 			continue
 		}
 		d := call.withInteger(i, g.rescaled(call.integer(i)))
-		if d.sameCall(&call.step) || d.isTrifling() {
+		if d.SameCall(&call.Step) || d.isTrifling() {
 			continue
 		}
 		if err = w.undo(); err == nil {
@@ -39,7 +39,7 @@ func (w *walker) drift(t tried) (_ tried, err error) {
 // rescaled returns a round number with the sign of n. It is mostly near n, and else up to half as long.
 func (v *valuer) rescaled(n *big.Int) *big.Int {
 	bits := 3*v.Float64() - 1.5
-	if v.withProbability(40) {
+	if v.WithProbability(40) {
 		bits = -v.Float64() * float64(min(n.BitLen(), 64)) / 2
 	}
 	scaled := new(big.Int).Mul(n, big.NewInt(int64(math.Exp2(32+bits))))

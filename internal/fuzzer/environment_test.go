@@ -7,6 +7,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // priceService answers an outcall with a price, or with an error that contains a number.
@@ -32,7 +34,7 @@ func TestEnvironmentIsSearched(t *testing.T) {
 	} {
 		t.Run(tc.app, func(t *testing.T) {
 			r := searched(t, testConfig{Steps: 50_000, Outcalls: priceService}, appModule(t, "app", tc.app+"/buggy"))
-			wantVerdict(t, r, Violation, "is false")
+			wantVerdict(t, r, runner.Violation, "is false")
 			v := r.Violations[0]
 			if text := string(v.Text); !strings.HasPrefix(text, "lockstep-fuzz 2\n") ||
 				!strings.Contains(strings.Join(v.Lines, "\n"), tc.line) || !strings.Contains(text, tc.event) {
@@ -60,17 +62,17 @@ func TestStoredVersion2Replays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := target.Replay(t.Context(), []*Sequence{s})
+		r, err := target.Replay(t.Context(), []*sequence.Sequence{s})
 		if err != nil {
 			t.Fatal(err)
 		}
-		wantVerdict(t, r, Violation, name+".invariant_")
+		wantVerdict(t, r, runner.Violation, name+".invariant_")
 	}
 }
 
 func TestOldStepsAreSavedAsVersion1(t *testing.T) {
 	r := searched(t, testConfig{}, watModule(t, "app", increment, xIsZero))
-	if wantVerdict(t, r, Violation, "is false"); !strings.HasPrefix(string(r.Violations[0].Text), "lockstep-fuzz 1\n") {
+	if wantVerdict(t, r, runner.Violation, "is false"); !strings.HasPrefix(string(r.Violations[0].Text), "lockstep-fuzz 1\n") {
 		t.Errorf("saved as\n%s", r.Violations[0].Text)
 	}
 }
@@ -80,16 +82,16 @@ func TestAttachedCyclesAreConserved(t *testing.T) {
 	target := newTestTarget(t, testConfig{}, watModule(t, "app", caller("2", "", "", ""), increment),
 		watModule(t, "peer", pong))
 	w := newTestWorker(t, target, false)
-	pay := step{action: actCall, caller: outsider, canister: "app", cycles: 7}
+	pay := sequence.Step{Action: sequence.Call, Caller: sequence.Outsider, Canister: "app", Cycles: 7}
 	for _, method := range []string{"inc", "ping"} {
-		pay.method = method
-		for _, s := range []step{pay, {action: actRest}} {
-			before := w.explorer.Cycles().Minted
+		pay.Method = method
+		for _, s := range []sequence.Step{pay, {Action: sequence.Rest}} {
+			before := w.Explorer.Cycles().Minted
 			if err := w.step(s); err != nil {
 				t.Fatal(err)
 			}
-			if c := w.explorer.Cycles(); !c.Conserved() || c.Minted.Sub(before).Lo != s.cycles {
-				t.Errorf("%s, %s: totals %+v", method, s.action, c)
+			if c := w.Explorer.Cycles(); !c.Conserved() || c.Minted.Sub(before).Lo != s.Cycles {
+				t.Errorf("%s, %s: totals %+v", method, s.Action, c)
 			}
 		}
 	}
@@ -101,24 +103,24 @@ func TestCreatedCanistersShareAWarning(t *testing.T) {
 		t.Skip("compiles two Motoko modules")
 	}
 	w := newTestWorker(t, newTestTarget(t, testConfig{}, appModule(t, "app", "child-setup/fixed")), false)
-	w.bounded, w.ended = false, nil
-	var warnings []*failure
-	w.warn = func(f *failure) { warnings = append(warnings, f) }
+	w.Bounded, w.Ended = false, nil
+	var warnings []*runner.Counterexample
+	w.Warn = func(f *runner.Counterexample) { warnings = append(warnings, f) }
 	for i, wallet := range []string{"ryjl3-tyaaa-aaaaa-aaaba-cai", "r7inp-6aaaa-aaaaa-aaabq-cai"} {
-		user := w.users[i].bytes
-		for _, s := range []step{
-			{action: actCall, caller: user, canister: "app", method: "openWallet", arg: []byte(appproperty.Arg)},
-			{action: actRest},
-			{action: actCall, caller: user, canister: wallet, method: "setUp", arg: []byte(appproperty.Arg)},
+		user := w.Users[i].Principal
+		for _, s := range []sequence.Step{
+			{Action: sequence.Call, Caller: user, Canister: "app", Method: "openWallet", Arg: []byte(appproperty.Arg)},
+			{Action: sequence.Rest},
+			{Action: sequence.Call, Caller: user, Canister: wallet, Method: "setUp", Arg: []byte(appproperty.Arg)},
 		} {
-			if err := w.apply(s); err != nil {
+			if err := w.Apply(s); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if len(warnings) != i+1 {
 			t.Fatalf("warnings %v, want %d", warnings, i+1)
 		}
-		if f := w.describe(warnings[i]); f.Canister != wallet || f.Name != wallet+"-traps" {
+		if f := w.Describe(warnings[i]); f.Canister != wallet || f.Name != wallet+"-traps" {
 			t.Errorf("the warning does not name %s: %+v", wallet, f)
 		}
 	}

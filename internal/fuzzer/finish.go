@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"context"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
 )
 
 // findings returns the distinct violations of all workers, ordered by the steps needed to find them, and the shortest
 // example of each distinct warning. Each list has at most maxWarnings entries. Without Options.KeepGoing it returns
 // only the first violation.
-func (s *search) findings() (violations, warnings []*failure) {
+func (s *search) findings() (violations, warnings []*runner.Counterexample) {
 	var all []finding
 	for _, w := range s.workers {
 		all, warnings = append(all, w.found...), append(warnings, w.warnings...)
@@ -17,17 +20,17 @@ func (s *search) findings() (violations, warnings []*failure) {
 	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(a.executed, b.executed) })
 	for _, f := range all {
 		if len(violations) == 0 || s.options.KeepGoing {
-			violations = append(violations, f.failure)
+			violations = append(violations, f.Counterexample)
 		}
 	}
-	slices.SortStableFunc(warnings, func(a, b *failure) int { return a.trace.size() - b.trace.size() })
+	slices.SortStableFunc(warnings, func(a, b *runner.Counterexample) int { return a.Trace.Size() - b.Trace.Size() })
 	return distinct(violations), distinct(warnings)
 }
 
-func distinct(failures []*failure) []*failure {
-	seen := map[key]bool{}
-	failures = slices.DeleteFunc(failures, func(f *failure) (again bool) {
-		again, seen[f.key] = seen[f.key], true
+func distinct(failures []*runner.Counterexample) []*runner.Counterexample {
+	seen := map[runner.Key]bool{}
+	failures = slices.DeleteFunc(failures, func(f *runner.Counterexample) (again bool) {
+		again, seen[f.Key] = seen[f.Key], true
 		return again
 	})
 	return failures[:min(len(failures), maxWarnings)]
@@ -35,17 +38,17 @@ func distinct(failures []*failure) []*failure {
 
 // finish shrinks the violations and warnings, and adds them to result. It confirms each violation on a new state
 // machine without coverage instrumentation.
-func (s *search) finish(ctx context.Context, result *Result) error {
+func (s *search) finish(ctx context.Context, result *runner.Result) error {
 	violations, warnings := s.findings()
 
 	// The first worker's machine does the shrinking. Its counts are already in the result.
-	r := s.workers[0].runner
+	r := s.workers[0].Runner
 	s.workers[0].corpus = nil
-	r.stats = newStats(s.target)
+	r.Stats = runner.NewStats(s.target)
 
 	for _, f := range warnings {
 		s.phase("shrinking the examples of warnings")
-		warning, err := shrinkWarning(ctx, r, f)
+		warning, err := shrink.Warning(ctx, r, f)
 		if err != nil {
 			return err
 		}
@@ -61,11 +64,11 @@ func (s *search) finish(ctx context.Context, result *Result) error {
 	}
 	defer plain.Close()
 	for _, f := range violations {
-		v, err := shrinkViolation(ctx, r, f, Confirmation{Engine: plain, Phase: s.phase})
+		v, err := shrink.Violation(ctx, r, f, shrink.Confirmation{Engine: plain, Phase: s.phase})
 		if err != nil {
 			return err
 		}
-		v.FoundAfter = s.seen[f.key].FoundAfter
+		v.FoundAfter = s.seen[f.Key].FoundAfter
 		result.Violations = append(result.Violations, v)
 	}
 	return nil

@@ -7,6 +7,10 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // choice is a kind of step to generate.
@@ -42,7 +46,7 @@ type generator struct {
 	profile
 	// allCallers are all principals that may be chosen as callers.
 	allCallers [][]byte
-	candidates []*method
+	candidates []*runner.Method
 	scratch    []int
 }
 
@@ -53,44 +57,44 @@ const maxFlights = 24
 // arguments and in Config.Messages.
 func (g *generator) findCallers() {
 	r := g.r
-	inspects := slices.ContainsFunc(r.canisters, func(c fsm.ExploredCanister) bool {
+	inspects := slices.ContainsFunc(r.Canisters, func(c fsm.ExploredCanister) bool {
 		return c.Module.Has(canister.EntryInspect)
 	})
 	add := func(p []byte) {
 		known := slices.ContainsFunc(g.allCallers, func(other []byte) bool { return bytes.Equal(other, p) })
-		if len(p) > 0 && !known && len(g.allCallers) < 16 && (!isCanister(p) || inspects && bytes.Equal(p, outsider)) {
+		if len(p) > 0 && !known && len(g.allCallers) < 16 && (!sequence.IsCanister(p) || inspects && bytes.Equal(p, sequence.Outsider)) {
 			g.allCallers = append(g.allCallers, p)
 		}
 	}
-	for _, u := range r.users {
-		add(u.bytes)
+	for _, u := range r.Users {
+		add(u.Principal)
 	}
-	for _, c := range r.canisters {
+	for _, c := range r.Canisters {
 		for _, controller := range c.Controllers {
 			add(controller)
 		}
 	}
-	for _, a := range r.apps {
+	for _, a := range r.Apps {
 		// The error is ignored: an argument that is not Candid has no principals to find.
-		parts, _ := candid.Parts(nil, a.first.module.Arg)
+		parts, _ := candid.Parts(nil, a.First.Module.Arg)
 		for _, p := range parts {
 			if p.Type.Kind == candid.Principal && p.End > p.Start+1 {
-				add(contents(classPrincipal, a.first.module.Arg[p.Start:p.End]))
+				add(value.Contents(value.Principal, a.First.Module.Arg[p.Start:p.End]))
 			}
 		}
 	}
-	for _, m := range r.cfg.Messages {
+	for _, m := range r.Config.Messages {
 		add(m.Caller)
 	}
 }
 
 // sometimes chooses how often a sequence injects the fault f: it returns one of the given values at random, or 0 if f
 // is disabled.
-func (g *generator) sometimes(f Fault, values ...int) int {
-	if g.r.cfg.Off.Has(f) {
+func (g *generator) sometimes(f sequence.Fault, values ...int) int {
+	if g.r.Config.Off.Has(f) {
 		return 0
 	}
-	return pick(g, values)
+	return generate.Pick(g, values)
 }
 
 // newProfile chooses at random the mix of steps, faults, callers and values for the next sequence. If most is not 0,
@@ -98,72 +102,72 @@ func (g *generator) sometimes(f Fault, values ...int) int {
 func (g *generator) newProfile(most int) {
 	g.choices = [choices]int{
 		chooseCall:     100,
-		chooseDelivery: pick(g, []int{50, 100, 200, 400, 2000}),
-		chooseTask:     pick(g, []int{10, 50, 200}),
-		chooseWait:     g.sometimes(FaultTime, 0, 3, 10, 30),
-		chooseStop:     g.sometimes(FaultStops, 0, 0, 0, 2, 6),
-		chooseUpgrade:  g.sometimes(FaultUpgrades, 0, 0, 1, 5),
-		chooseRest:     pick(g, []int{0, 1, 4}),
+		chooseDelivery: generate.Pick(g, []int{50, 100, 200, 400, 2000}),
+		chooseTask:     generate.Pick(g, []int{10, 50, 200}),
+		chooseWait:     g.sometimes(sequence.FaultTime, 0, 3, 10, 30),
+		chooseStop:     g.sometimes(sequence.FaultStops, 0, 0, 0, 2, 6),
+		chooseUpgrade:  g.sometimes(sequence.FaultUpgrades, 0, 0, 1, 5),
+		chooseRest:     generate.Pick(g, []int{0, 1, 4}),
 	}
-	g.rejects, g.full = g.sometimes(FaultRejects, 0, 0, 10, 35), g.sometimes(FaultRejects, 0, 0, 0, 15)
-	g.timeouts, g.traps = g.sometimes(FaultTimeouts, 0, 10, 35), g.sometimes(FaultTraps, 0, 0, 10, 30)
-	g.otherAnswers = pick(g, []int{20, 100, 100})
+	g.rejects, g.full = g.sometimes(sequence.FaultRejects, 0, 0, 10, 35), g.sometimes(sequence.FaultRejects, 0, 0, 0, 15)
+	g.timeouts, g.traps = g.sometimes(sequence.FaultTimeouts, 0, 10, 35), g.sometimes(sequence.FaultTraps, 0, 0, 10, 30)
+	g.otherAnswers = generate.Pick(g, []int{20, 100, 100})
 	g.NewMix()
-	g.callers = g.callers[:0]
-	for range pick(g, []int{1, 2, 2, 3, 8}) {
-		g.callers = append(g.callers, pick(g, g.allCallers))
+	g.Callers = g.Callers[:0]
+	for range generate.Pick(g, []int{1, 2, 2, 3, 8}) {
+		g.Callers = append(g.Callers, generate.Pick(g, g.allCallers))
 	}
 	g.chooseMethods(most)
 }
 
 func (g *generator) chooseMethods(most int) {
 	g.candidates = g.candidates[:0]
-	for _, a := range g.r.apps {
-		g.candidates = append(g.candidates, a.last.methods...)
-		if a.first != a.last {
-			g.candidates = append(g.candidates, a.first.methods...)
+	for _, a := range g.r.Apps {
+		g.candidates = append(g.candidates, a.Last.Methods...)
+		if a.First != a.Last {
+			g.candidates = append(g.candidates, a.First.Methods...)
 		}
 	}
-	g.methods = append(g.methods[:0], make([]int, g.r.Target.centers)...)
-	for i, weight := g.r.firstCreatedCenter(), pick(g, []int{1, 10, 20}); i < len(g.methods); i++ {
+	g.methods = append(g.methods[:0], make([]int, g.r.Target.Centers)...)
+	for i, weight := g.r.FirstCreatedCenter(), generate.Pick(g, []int{1, 10, 20}); i < len(g.methods); i++ {
 		g.methods[i] = weight
 	}
-	percent := pick(g, []int{100, 100, 70, 40})
+	percent := generate.Pick(g, []int{100, 100, 70, 40})
 	for _, m := range g.candidates {
-		if g.methods[m.center] = m.weight; !m.query && most == 0 && g.withProbability(percent) {
-			g.methods[m.center] *= pick(g, []int{20, 20, 60})
+		if g.methods[m.Center] = m.Weight; !m.Query && most == 0 && g.WithProbability(percent) {
+			g.methods[m.Center] *= generate.Pick(g, []int{20, 20, 60})
 		}
 	}
 	for range most {
 		if m := g.anyUpdate(); m != nil {
-			g.methods[m.center] = 1 << 20
+			g.methods[m.Center] = 1 << 20
 		}
 	}
 }
 
 // anyUpdate returns a random update method from g.candidates, or nil if there is none.
-func (g *generator) anyUpdate() *method {
+func (g *generator) anyUpdate() *runner.Method {
 	g.scratch = g.scratch[:0]
 	for _, m := range g.candidates {
-		if g.scratch = append(g.scratch, m.weight); m.query {
+		if g.scratch = append(g.scratch, m.Weight); m.Query {
 			g.scratch[len(g.scratch)-1] = 0
 		}
 	}
-	if i := g.weighted(g.scratch); i >= 0 {
+	if i := g.Weighted(g.scratch); i >= 0 {
 		return g.candidates[i]
 	}
 	return nil
 }
 
 // next returns a random step that is probably applicable.
-func (g *generator) next() step {
+func (g *generator) next() sequence.Step {
 	weights := g.choices
-	if len(g.r.flights) >= maxFlights {
+	if len(g.r.Flights) >= maxFlights {
 		weights[chooseCall] = 0
 	}
 	for {
-		var s step
-		c := choice(g.weighted(weights[:]))
+		var s sequence.Step
+		c := choice(g.Weighted(weights[:]))
 		switch c {
 		case chooseCall:
 			s = g.call()
@@ -178,11 +182,11 @@ func (g *generator) next() step {
 		case chooseUpgrade:
 			s = g.upgrade()
 		default:
-			return step{action: actRest}
+			return sequence.Step{Action: sequence.Rest}
 		}
-		if s.action != 0 {
-			if g.full > 0 && g.withProbability(g.full) && s.action <= actHeartbeat && s.action != actWait {
-				s.full = g.logUniform(1, 3)
+		if s.Action != 0 {
+			if g.full > 0 && g.WithProbability(g.full) && s.Action <= sequence.Heartbeat && s.Action != sequence.Wait {
+				s.Full = g.LogUniform(1, 3)
 			}
 			return s
 		}
@@ -190,92 +194,92 @@ func (g *generator) next() step {
 	}
 }
 
-func (g *generator) call() step {
+func (g *generator) call() sequence.Step {
 	r := g.r
 	g.candidates, g.scratch = g.candidates[:0], g.scratch[:0]
-	var fallback *method
-	excess := func(m *method) uint64 { return r.excess(m.center) }
-	for m := range r.callable {
-		if !r.paused(m.center) {
-			g.candidates, g.scratch = append(g.candidates, m), append(g.scratch, g.methods[m.center])
-		} else if !m.query && (fallback == nil || excess(m) < excess(fallback)) {
+	var fallback *runner.Method
+	excess := func(m *runner.Method) uint64 { return r.Excess(m.Center) }
+	for m := range r.Callable {
+		if !r.Paused(m.Center) {
+			g.candidates, g.scratch = append(g.candidates, m), append(g.scratch, g.methods[m.Center])
+		} else if !m.Query && (fallback == nil || excess(m) < excess(fallback)) {
 			fallback = m
 		}
 	}
 	// If every update method is paused for being slow, call the one that is least over its budget.
 	m := fallback
-	if m == nil || slices.ContainsFunc(g.candidates, func(m *method) bool { return !m.query }) {
-		i := g.weighted(g.scratch)
+	if m == nil || slices.ContainsFunc(g.candidates, func(m *runner.Method) bool { return !m.Query }) {
+		i := g.Weighted(g.scratch)
 		if i < 0 {
-			return step{}
+			return sequence.Step{}
 		}
 		m = g.candidates[i]
 	}
-	s := step{action: actCall, caller: pick(g, g.callers), canister: m.canister, method: m.name,
-		arg: g.argument(&m.signature)}
+	s := sequence.Step{Action: sequence.Call, Caller: generate.Pick(g, g.Callers), Canister: m.Canister, Method: m.Name,
+		Arg: g.Argument(&m.Signature)}
 	if g.pays(m) {
-		s.caller, s.cycles = pick(g, payers), g.cycles()
+		s.Caller, s.Cycles = generate.Pick(g, payers), g.cycles()
 	}
 	return s
 }
 
 // pays decides whether to attach cycles to a call of m. It mostly does once m has accepted some, and otherwise ever
 // more seldom.
-func (g *generator) pays(m *method) bool {
-	p, c := &g.r.payments[m.center], g.r.named(m.canister)
+func (g *generator) pays(m *runner.Method) bool {
+	p, c := &g.r.Payments[m.Center], g.r.Named(m.Canister)
 	switch {
-	case m.query || c == nil || !g.payable(c.Module):
+	case m.Query || c == nil || !g.payable(c.Module):
 		return false
-	case p.accepted > 0:
-		return g.withProbability(70)
+	case p.Accepted > 0:
+		return g.WithProbability(70)
 	}
-	return g.IntN(min(5+p.offered/8, 50)) == 0
+	return g.IntN(min(5+p.Offered/8, 50)) == 0
 }
 
 // cycles generates an amount of cycles to attach.
 func (g *generator) cycles() uint64 {
-	if n := g.integer(candid.Nat64); n.IsUint64() && n.Sign() > 0 && g.withProbability(50) {
+	if n := g.Integer(candid.Nat64); n.IsUint64() && n.Sign() > 0 && g.WithProbability(50) {
 		return n.Uint64()
 	}
-	return pick(g, []uint64{1e6, 1e9, 1e10, 1e11, 1e12, 1e13, 1e15}) * uint64(g.logUniform(1, 9))
+	return generate.Pick(g, []uint64{1e6, 1e9, 1e10, 1e11, 1e12, 1e13, 1e15}) * uint64(g.LogUniform(1, 9))
 }
 
-func (g *generator) delivery() step {
+func (g *generator) delivery() sequence.Step {
 	r := g.r
-	if len(r.flights) == 0 {
-		return step{}
+	if len(r.Flights) == 0 {
+		return sequence.Step{}
 	}
-	first := g.IntN(len(r.flights))
-	if r.cfg.Off.Has(FaultOrder) {
-		first, _ = r.nextDelivery()
+	first := g.IntN(len(r.Flights))
+	if r.Config.Off.Has(sequence.FaultOrder) {
+		first, _ = r.NextDelivery()
 	}
-	for i := 0; i < len(r.flights) && first >= 0; i++ {
-		f := &r.flights[(first+i)%len(r.flights)]
+	for i := 0; i < len(r.Flights) && first >= 0; i++ {
+		f := &r.Flights[(first+i)%len(r.Flights)]
 		if a := g.proceed(f); a != 0 {
-			s := f.on(a)
-			s.trap = a != actRun && a != actDrop && g.withProbability(g.traps)
-			if a == actRun && f.canister == fsm.ManagementCanister {
-				s.number = int64(g.IntN(1 << 16))
+			s := f.On(a)
+			s.Trap = a != sequence.Run && a != sequence.Drop && g.WithProbability(g.traps)
+			if a == sequence.Run && f.Canister == fsm.ManagementCanister {
+				s.Number = int64(g.IntN(1 << 16))
 			}
-			if a == actRun && s.isOutcall() && g.withProbability(g.otherAnswers) {
-				s.answer = g.IntN(1 << 16)
+			if a == sequence.Run && s.IsOutcall() && g.WithProbability(g.otherAnswers) {
+				s.Answer = g.IntN(1 << 16)
 			}
 			return s
 		}
 	}
-	return step{}
+	return sequence.Step{}
 }
 
 // proceed chooses what happens next to an outstanding call: a normal delivery or a fault. It returns 0 if nothing is
 // possible now.
-func (g *generator) proceed(f *flight) action {
-	status := g.r.explorer.Call(f.key)
+func (g *generator) proceed(f *runner.Flight) sequence.Action {
+	status := g.r.Explorer.Call(f.Key)
 	for _, option := range [...]struct {
-		action  action
+		action  sequence.Action
 		percent int
-	}{{actTimeOut, g.timeouts}, {actReject, g.rejects}, {actDrop, g.rejects / 4}, {actDrop, g.lost(&status)},
-		{actReturn, 100}, {actRun, 100}} {
-		if option.percent > 0 && g.r.allows(f, &status, option.action) && g.withProbability(option.percent) {
+	}{{sequence.TimeOut, g.timeouts}, {sequence.Reject, g.rejects}, {sequence.Drop, g.rejects / 4}, {sequence.Drop, g.lost(&status)},
+		{sequence.Return, 100}, {sequence.Run, 100}} {
+		if option.percent > 0 && g.r.Allows(f, &status, option.action) && g.WithProbability(option.percent) {
 			return option.action
 		}
 	}
@@ -293,60 +297,60 @@ func (g *generator) lost(status *fsm.CallStatus) int {
 
 // task returns a step that runs a due timer or a heartbeat, or starts a stopped canister. If there is no such step, it
 // sometimes returns a wait until the next timer. Otherwise it returns the zero step.
-func (g *generator) task() step {
+func (g *generator) task() sequence.Step {
 	r := g.r
-	first := g.IntN(len(r.canisters) + 1)
-	for i := range r.canisters {
-		switch c := &r.canisters[(first+i)%len(r.canisters)]; {
+	first := g.IntN(len(r.Canisters) + 1)
+	for i := range r.Canisters {
+		switch c := &r.Canisters[(first+i)%len(r.Canisters)]; {
 		case c.Life != fsm.Running:
-			return step{action: actStart, canister: c.Name}
-		case r.paused(r.taskCenter(c.Name)):
-		case r.timerDue(c):
-			return step{action: actTimer, canister: c.Name}
-		case beats(c):
-			return step{action: actHeartbeat, canister: c.Name}
+			return sequence.Step{Action: sequence.Start, Canister: c.Name}
+		case r.Paused(r.TaskCenter(c.Name)):
+		case r.TimerDue(c):
+			return sequence.Step{Action: sequence.Timer, Canister: c.Name}
+		case runner.HasHeartbeat(c):
+			return sequence.Step{Action: sequence.Heartbeat, Canister: c.Name}
 		}
 	}
-	if wait, found := r.untilNextTask(); found && wait > 0 && g.withProbability(30) {
-		return step{action: actWait, number: int64(wait)}
+	if wait, found := r.UntilNextTask(); found && wait > 0 && g.WithProbability(30) {
+		return sequence.Step{Action: sequence.Wait, Number: int64(wait)}
 	}
-	return step{}
+	return sequence.Step{}
 }
 
-func (g *generator) wait() step {
-	if g.withProbability(25) {
+func (g *generator) wait() sequence.Step {
+	if g.WithProbability(25) {
 		return g.relevantWait()
 	}
-	wait := int64(pick(g, waits[:]))
-	if g.withProbability(30) {
-		wait *= int64(g.logUniform(1, 30))
+	wait := int64(generate.Pick(g, value.Waits[:]))
+	if g.WithProbability(30) {
+		wait *= int64(g.LogUniform(1, 30))
 	}
 	// Sometimes take the duration from an integer in an earlier argument or reply, as nanoseconds or seconds.
-	if g.withProbability(15) {
-		if encoded, kind := g.earlier(classInteger); encoded != nil {
+	if g.WithProbability(15) {
+		if encoded, kind := g.Earlier(value.Integer); encoded != nil {
 			n := candid.Integer(kind, encoded)
-			if unit := pick(g, []int64{1, 1e9, 1e9}); n.IsInt64() && n.Int64() > 0 && n.Int64() < 1e17/unit {
+			if unit := generate.Pick(g, []int64{1, 1e9, 1e9}); n.IsInt64() && n.Int64() > 0 && n.Int64() < 1e17/unit {
 				wait = n.Int64() * unit
 			}
 		}
 	}
-	return step{action: actWait, number: wait}
+	return sequence.Step{Action: sequence.Wait, Number: wait}
 }
 
-func (g *generator) stop() step {
-	if a := pick(g, g.r.apps); g.r.running(a.Name) {
-		return step{action: actStop, canister: a.Name}
+func (g *generator) stop() sequence.Step {
+	if a := generate.Pick(g, g.r.Apps); g.r.Running(a.Name) {
+		return sequence.Step{Action: sequence.Stop, Canister: a.Name}
 	}
-	return step{}
+	return sequence.Step{}
 }
 
-func (g *generator) upgrade() step {
-	a := pick(g, g.r.apps)
-	if c := g.r.named(a.Name); c != nil && g.r.upgraded(a, c) && !g.r.upgradesPaused(a) {
-		return step{action: actUpgrade, canister: a.Name}
+func (g *generator) upgrade() sequence.Step {
+	a := generate.Pick(g, g.r.Apps)
+	if c := g.r.Named(a.Name); c != nil && g.r.ShouldUpgrade(a, c) && !g.r.UpgradesPaused(a) {
+		return sequence.Step{Action: sequence.Upgrade, Canister: a.Name}
 	}
-	return step{}
+	return sequence.Step{}
 }
 
 // payers are the callers that attach cycles. They are canisters outside the application.
-var payers = [][]byte{outsider, canister.Principal(1<<20 + 1)}
+var payers = [][]byte{sequence.Outsider, canister.Principal(1<<20 + 1)}

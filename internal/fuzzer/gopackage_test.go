@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
 // searchedGo searches a Go package, and shrinks its violations. It confirms none, which would compile the module again.
-func searchedGo(t *testing.T, dir string, steps uint64) (c CanisterResult, failures []string) {
+func searchedGo(t *testing.T, dir string, steps uint64) (c runner.CanisterResult, failures []string) {
 	check := func(err error) {
 		if t.Helper(); err != nil {
 			t.Fatal(err)
@@ -21,8 +23,8 @@ func searchedGo(t *testing.T, dir string, steps uint64) (c CanisterResult, failu
 	check(err)
 	m, err := workload.ParseModule("app", built.Wasm)
 	check(err)
-	target := newTestTarget(t, testConfig{Steps: steps, KeepGoing: true, Off: Set[Fault]{FaultUpgrades}},
-		Canister{Module: m, Source: built.Source})
+	target := newTestTarget(t, testConfig{Steps: steps, KeepGoing: true, Off: sequence.Set[sequence.Fault]{sequence.FaultUpgrades}},
+		runner.Canister{Module: m, Source: built.Source})
 	s := newSearch(target.Target, target.options, Listener{})
 	s.engine, err = target.NewEngine(true)
 	check(err)
@@ -31,11 +33,11 @@ func searchedGo(t *testing.T, dir string, steps uint64) (c CanisterResult, failu
 	check(s.runWorkers(t.Context(), nil))
 	violations, warnings := s.findings()
 	for _, f := range slices.Concat(violations, warnings) {
-		v := target.describe(minimized(t, s.workers[0].runner, f))
+		v := target.Describe(minimized(t, s.workers[0].Runner, f))
 		failures = append(failures, v.Sentence()+": "+strings.Join(v.Lines, "; "))
 	}
-	var result Result
-	target.summarize(&result, newStats(target.Target), s.coverage.taken, true)
+	var result runner.Result
+	target.Summarize(&result, runner.NewStats(target.Target), s.coverage.taken, true)
 	return result.Canisters[0], failures
 }
 
@@ -57,7 +59,7 @@ func TestGoPackage(t *testing.T) {
 		}
 	}
 	// go test -cover counts 24 statements too.
-	if want := (StatementCoverage{Reached: 22, Total: 24, Percent: 91.7}); c.Statements == nil || *c.Statements != want {
+	if want := (runner.StatementCoverage{Reached: 22, Total: 24, Percent: 91.7}); c.Statements == nil || *c.Statements != want {
 		t.Fatalf("statements: %+v, want %+v", c.Statements, want)
 	}
 	var unreached []string

@@ -11,6 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
 )
 
 // prelude begins the test modules. They have no Candid. $x and $y are their state; $answer replies to a property;
@@ -52,17 +55,17 @@ const (
 	endless    = `(loop $forever (br $forever))`
 )
 
-func watModule(t testing.TB, name string, parts ...string) Canister {
+func watModule(t testing.TB, name string, parts ...string) runner.Canister {
 	t.Helper()
 	m, err := workload.ParseModule(name, []byte(prelude+strings.Join(parts, "\n")+")"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Canister{Module: m}
+	return runner.Canister{Module: m}
 }
 
 // appModule reads a module below testdata/apps.
-func appModule(t testing.TB, name, path string) Canister {
+func appModule(t testing.TB, name, path string) runner.Canister {
 	t.Helper()
 	file, err := os.ReadFile(filepath.Join("..", "..", "testdata", "apps", path+".wasm.gz"))
 	if err != nil {
@@ -72,7 +75,7 @@ func appModule(t testing.TB, name, path string) Canister {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Canister{Module: m}
+	return runner.Canister{Module: m}
 }
 
 // testConfig holds the fields of Config and Options that the tests set.
@@ -80,34 +83,34 @@ type testConfig struct {
 	Outcalls  func(*fsm.HTTPRequest) []fsm.Responder
 	Calls     []workload.Call
 	Messages  []workload.Message
-	Off       Set[Fault]
+	Off       sequence.Set[sequence.Fault]
 	SelfCalls bool
-	FailOn    Set[Problem]
+	FailOn    sequence.Set[sequence.Problem]
 
 	Seed, Steps uint64
 	Jobs        int
 	KeepGoing   bool
 	Corpus      string
-	Without     Set[Technique]
+	Without     sequence.Set[Technique]
 }
 
 // testTarget is a target with the options of its search.
 type testTarget struct {
-	*Target
+	*runner.Target
 	options Options
 }
 
-func (t testTarget) Search(ctx context.Context, l Listener) (*Result, error) {
+func (t testTarget) Search(ctx context.Context, l Listener) (*runner.Result, error) {
 	return Search(ctx, t.Target, t.options, l)
 }
 
 // newTestTarget completes a configuration. Its search is bounded by steps, so it is the same on every machine.
-func newTestTarget(t testing.TB, cfg testConfig, canisters ...Canister) testTarget {
+func newTestTarget(t testing.TB, cfg testConfig, canisters ...runner.Canister) testTarget {
 	t.Helper()
 	for i := range canisters {
 		canisters[i].ID = fsm.CanisterID(i + 1)
 	}
-	target, err := NewTarget(Config{Canisters: canisters, Cache: testcache.Modules(), Outcalls: cfg.Outcalls,
+	target, err := runner.NewTarget(runner.Config{Canisters: canisters, Cache: testcache.Modules(), Outcalls: cfg.Outcalls,
 		Calls: cfg.Calls, Messages: cfg.Messages, Off: cfg.Off, SelfCalls: cfg.SelfCalls, FailOn: cfg.FailOn})
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +119,7 @@ func newTestTarget(t testing.TB, cfg testConfig, canisters ...Canister) testTarg
 		Steps: cmp.Or(cfg.Steps, 4000), KeepGoing: cfg.KeepGoing, Corpus: cfg.Corpus, Without: cfg.Without}}
 }
 
-func searched(t testing.TB, cfg testConfig, canisters ...Canister) *Result {
+func searched(t testing.TB, cfg testConfig, canisters ...runner.Canister) *runner.Result {
 	t.Helper()
 	r, err := newTestTarget(t, cfg, canisters...).Search(t.Context(), Listener{})
 	if err != nil {
@@ -126,20 +129,20 @@ func searched(t testing.TB, cfg testConfig, canisters ...Canister) *Result {
 }
 
 // replayedText replays the lines of a sequence.
-func replayedText(t testing.TB, target testTarget, lines ...string) *Result {
+func replayedText(t testing.TB, target testTarget, lines ...string) *runner.Result {
 	t.Helper()
 	s, err := target.Parse("test.txt", []byte("lockstep-fuzz 1\n"+strings.Join(lines, "\n")))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := target.Replay(t.Context(), []*Sequence{s})
+	r, err := target.Replay(t.Context(), []*sequence.Sequence{s})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
 }
 
-func wantVerdict(t testing.TB, r *Result, want Verdict, text string) {
+func wantVerdict(t testing.TB, r *runner.Result, want runner.Verdict, text string) {
 	t.Helper()
 	if r.Verdict != want || !strings.Contains(r.Summary, text) {
 		scenario := ""
@@ -150,7 +153,7 @@ func wantVerdict(t testing.TB, r *Result, want Verdict, text string) {
 	}
 }
 
-func wantNote(t testing.TB, r *Result, text string) {
+func wantNote(t testing.TB, r *runner.Result, text string) {
 	t.Helper()
 	if !strings.Contains(strings.Join(r.Notes, "\n"), text) {
 		t.Errorf("notes %q lack %q", r.Notes, text)
@@ -158,9 +161,9 @@ func wantNote(t testing.TB, r *Result, text string) {
 }
 
 // minimized shrinks a failure with ample work.
-func minimized(t testing.TB, r *runner, f *failure) *failure {
+func minimized(t testing.TB, r *runner.Runner, f *runner.Counterexample) *runner.Counterexample {
 	t.Helper()
-	small, _, err := minimize(r, f, 12_000_000_000, func() bool { return false })
+	small, _, err := shrink.Minimize(r, f, 12_000_000_000, func() bool { return false })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // history is an immutable list of the moves of a walk, newest first. A move is a successful call with the deliveries
@@ -13,12 +15,12 @@ import (
 type history struct {
 	call *draft
 	// facts are the caller, and the values in the call's argument and reply.
-	facts     []fact
+	facts     []value.Fact
 	gaps      []gap
 	path      uint32 // see coverage
 	situation situation
 	// trace is the sequence up to the end of the move.
-	trace  *trace
+	trace  *sequence.Trace
 	older  *history
 	length int
 }
@@ -32,19 +34,19 @@ func (h *history) len() int {
 
 // caller returns the encoded caller of the newest move, or nil.
 func (h *history) caller() []byte {
-	if h == nil || h.call.caller == nil {
+	if h == nil || h.call.Caller == nil {
 		return nil
 	}
-	return encodePrincipal(h.call.caller)
+	return value.EncodePrincipal(h.call.Caller)
 }
 
 // callers returns the number of users who have called the method of the newest move, up to limit.
 func (h *history) callers(limit int) int {
 	var users [][]byte
 	for o := h; o != nil && len(users) < limit; o = o.older {
-		same := func(user []byte) bool { return bytes.Equal(user, o.call.caller) }
+		same := func(user []byte) bool { return bytes.Equal(user, o.call.Caller) }
 		if o.call.target == h.call.target && !slices.ContainsFunc(users, same) {
-			users = append(users, o.call.caller)
+			users = append(users, o.call.Caller)
 		}
 	}
 	return len(users)
@@ -63,7 +65,7 @@ func (h *history) moves() []*history {
 func (w *walker) recentMove() *history {
 	h := w.history
 	if h != nil {
-		for range w.generator.logUniform(1, min(h.length, recentMessages)) - 1 {
+		for range w.generator.LogUniform(1, min(h.length, value.RecentMessages)) - 1 {
 			h = h.older
 		}
 	}
@@ -74,16 +76,16 @@ func (w *walker) recentMove() *history {
 const maxExamples = 12
 
 // extend adds a successful call to the history, and returns the values in its reply.
-func (w *walker) extend(t tried) []fact {
-	reply := w.stats.messages.facts(t.reply)
-	w.history = &history{call: t.call, facts: w.placedFacts(t.call, reply), gaps: t.gaps, path: t.path, trace: w.trace,
+func (w *walker) extend(t tried) []value.Fact {
+	reply := w.Stats.Messages.Facts(t.reply)
+	w.history = &history{call: t.call, facts: w.placedFacts(t.call, reply), gaps: t.gaps, path: t.path, trace: w.Trace,
 		situation: w.afterCall(t), older: w.history, length: w.history.len() + 1}
 	return reply
 }
 
 // succeeded adds a successful call to the history, and counts its milestones.
 func (w *walker) succeeded(t tried) {
-	g, record := w.generator, &w.methods[t.call.target.center]
+	g, record := w.generator, &w.methods[t.call.target.Center]
 	reply := w.extend(t)
 	if record.depth == 0 || w.history.length < record.depth {
 		record.depth = w.history.length
@@ -91,26 +93,26 @@ func (w *walker) succeeded(t tried) {
 	if !w.replaying {
 		record.successes++
 		for _, c := range t.call.decisions {
-			if c.class == classInteger && candid.Integer(c.at.kind, c.encoded).Cmp(big.NewInt(100*trifle)) > 0 {
+			if c.class == value.Integer && candid.Integer(c.at.kind, c.encoded).Cmp(big.NewInt(100*trifle)) > 0 {
 				c.slot.large = true
 			}
 		}
-		known := func(d *draft) bool { return d.sameCall(&t.call.step) }
+		known := func(d *draft) bool { return d.SameCall(&t.call.Step) }
 		switch {
 		case len(t.call.decisions) == 0 || t.call.isTrifling() || slices.ContainsFunc(record.examples, known):
 		case len(record.examples) < maxExamples:
 			record.examples = append(record.examples, t.call)
-		case g.withProbability(25):
+		case g.WithProbability(25):
 			record.examples[g.IntN(maxExamples)] = t.call
 		}
 	}
 	for i := range w.methods {
-		if m := &w.methods[i]; m.failures > 0 && g.withProbability(50) {
+		if m := &w.methods[i]; m.failures > 0 && g.WithProbability(50) {
 			m.failures--
 		}
 	}
 	w.reach(t.outcome)
-	w.reach(w.milestones.find(kindPath, mix(mix(0, uint64(t.call.target.center)), uint64(t.path))))
+	w.reach(w.milestones.find(kindPath, value.Mix(value.Mix(0, uint64(t.call.target.Center)), uint64(t.path))))
 	w.notePair()
 	w.notePeaks(t.call, reply)
 	w.noteGaps()
@@ -118,13 +120,13 @@ func (w *walker) succeeded(t tried) {
 
 // happen applies s, which is not a successful call, and adds it to the history as an event. After a wait, it mostly
 // runs the timers and heartbeats.
-func (w *walker) happen(s step) error {
+func (w *walker) happen(s sequence.Step) error {
 	err := w.step(s)
-	tasks := s.action == actWait && (w.replaying || w.generator.withProbability(80))
-	for i := 0; tasks && i < len(w.canisters); i++ {
-		for _, task := range []action{actTimer, actHeartbeat} {
-			if name := w.canisters[i].Name; err == nil && !w.paused(w.taskCenter(name)) {
-				err = w.step(step{action: task, canister: name})
+	tasks := s.Action == sequence.Wait && (w.replaying || w.generator.WithProbability(80))
+	for i := 0; tasks && i < len(w.Canisters); i++ {
+		for _, task := range []sequence.Action{sequence.Timer, sequence.Heartbeat} {
+			if name := w.Canisters[i].Name; err == nil && !w.Paused(w.TaskCenter(name)) {
+				err = w.step(sequence.Step{Action: task, Canister: name})
 			}
 		}
 	}
@@ -135,11 +137,11 @@ func (w *walker) happen(s step) error {
 	return err
 }
 
-func (w *walker) noteEvent(s step) {
-	s.label = 0
-	w.history = &history{call: &draft{step: s, target: w.event}, trace: w.trace, older: w.history,
+func (w *walker) noteEvent(s sequence.Step) {
+	s.Label = 0
+	w.history = &history{call: &draft{Step: s, target: w.event}, trace: w.Trace, older: w.history,
 		situation: w.history.now(), length: w.history.len() + 1}
-	if s.action == actWait {
+	if s.Action == sequence.Wait {
 		w.history.situation = w.history.situation.afterWait()
 	}
 }
@@ -150,10 +152,10 @@ func (w *walker) play(d *draft) (bool, error) { return w.playMove(d, false) }
 // playMove is like play. If greedy is set, it raises an amount of the call to its limit, and counts that as a new call.
 func (w *walker) playMove(d *draft, greedy bool) (bool, error) {
 	if d.target == w.event {
-		return true, w.happen(d.step)
+		return true, w.happen(d.Step)
 	}
 	defer func(was bool) { w.replaying = was }(w.replaying)
-	w.pinned, w.replaying = new(w.save()), w.replaying || !greedy
+	w.pinned, w.replaying = new(w.Save()), w.replaying || !greedy
 	t, err := w.try(d)
 	if greedy && err == nil && !t.failed {
 		t, err = w.extreme(t, true)
@@ -167,17 +169,17 @@ func (w *walker) playMove(d *draft, greedy bool) (bool, error) {
 
 // rewind goes to the end of the history h, by applying its steps again.
 func (w *walker) rewind(h *history) error {
-	if err := w.goTo(nil, &w.first); err != nil {
+	if err := w.goTo(nil, &w.First); err != nil {
 		return err
 	}
-	for _, a := range w.apps {
-		w.values = w.values.withMessage(a.first.module.Arg)
+	for _, a := range w.Apps {
+		w.Values = w.Values.WithMessage(a.First.Module.Arg)
 	}
 	if w.history = h; h == nil {
 		return nil
 	}
 	defer w.setChecks(checkNothing)()
-	return w.steps(h.trace.steps())
+	return w.steps(h.trace.Steps())
 }
 
 // replay plays the moves of one history at the end of another.
@@ -210,7 +212,7 @@ func (r *replay) move(h *history, d *draft) error {
 	if err == nil && !ok && d != h.call {
 		ok, err = w.play(h.call)
 	}
-	if err == nil && !ok && r.repairs > 0 && w.generator.withProbability(r.repairs) {
+	if err == nil && !ok && r.repairs > 0 && w.generator.WithProbability(r.repairs) {
 		w.resumed = d
 		ok, err = w.attempt(d.target, nil, 1)
 	}
@@ -225,13 +227,13 @@ func (r *replay) move(h *history, d *draft) error {
 func (w *walker) shorten(m *milestone) error {
 	m.short, w.sought, w.replaying = true, m, true
 	defer func() { w.sought, w.replaying, w.nested = nil, false, nil }()
-	defer func(before uint64) { w.shortening += w.work - before }(w.work)
+	defer func(before uint64) { w.shortening += w.Work - before }(w.Work)
 	moves := m.history.moves()
 	err := w.rewind(nil)
 	defer w.setChecks(checkNovel)()
 	for _, h := range moves { // w.nested[i] becomes the state before move i
-		if w.nested = append(w.nested, new(w.save())); err == nil && h != m.history {
-			err = w.steps(h.trace.since(min(w.trace.len(), h.trace.len())))
+		if w.nested = append(w.nested, new(w.Save())); err == nil && h != m.history {
+			err = w.steps(h.trace.Since(min(w.Trace.Len(), h.trace.Len())))
 		}
 	}
 	// After each removal it tries to remove twice as many moves.
@@ -241,7 +243,7 @@ func (w *walker) shorten(m *milestone) error {
 			end-- // the last move is the milestone
 			continue
 		}
-		if err = w.goTo(w.nested[start].trace, w.nested[start]); err == nil {
+		if err = w.goTo(w.nested[start].Trace, w.nested[start]); err == nil {
 			w.history, w.reached = moves[start].older, false
 			err = w.reachAgain(m, moves[end:])
 		}
@@ -274,7 +276,7 @@ func (w *walker) reachAgain(m *milestone, moves []*history) error {
 		return nil
 	}
 	call := r.relinked(&history{call: m.call, older: m.history})
-	if call.target.query {
+	if call.target.Query {
 		return w.observe(call)
 	}
 	_, err := w.play(call)
@@ -287,7 +289,7 @@ func (w *walker) scoreOf(m *milestone) float64 {
 	var centers []int
 	sum, least := 1.0, 6.0
 	for h := m.history; h != nil && (m.short || len(centers) < 3); h = h.older {
-		center := h.call.target.center
+		center := h.call.target.Center
 		depth := float64(max(min(w.methods[center].depth, 6), 1))
 		if m.history.length-h.length < 2 && h.call.target != w.event && m.kind == kindPair {
 			least = min(least, depth)

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
-func limited(c Canister, limits string) Canister {
+func limited(c runner.Canister, limits string) runner.Canister {
 	c.Limits = limits
 	return c
 }
@@ -22,30 +24,30 @@ func TestVerdicts(t *testing.T) {
 	for _, tc := range []struct {
 		name    string
 		parts   []string
-		verdict Verdict
+		verdict runner.Verdict
 		text    string
 	}{
-		{"holds", []string{increment, alwaysTrue}, Held, "1 property held in 4,000 steps"},
-		{"false", []string{increment, xIsZero}, Violation, "app.invariant_zero is false after 1 step"},
-		{"false at once", []string{increment, property(`(call $answer (i32.const 0))`)}, Violation,
+		{"holds", []string{increment, alwaysTrue}, runner.Held, "1 property held in 4,000 steps"},
+		{"false", []string{increment, xIsZero}, runner.Violation, "app.invariant_zero is false after 1 step"},
+		{"false at once", []string{increment, property(`(call $answer (i32.const 0))`)}, runner.Violation,
 			"in the first state"},
-		{"traps", []string{increment, property(trapsAfterInc + `(call $answer (i32.const 1))`)}, Violation, "trapped"},
-		{"no Boolean", []string{increment, property(`(call $answer (i32.const 7))`)}, Violation,
+		{"traps", []string{increment, property(trapsAfterInc + `(call $answer (i32.const 1))`)}, runner.Violation, "trapped"},
+		{"no Boolean", []string{increment, property(`(call $answer (i32.const 7))`)}, runner.Violation,
 			"neither a Candid bool"},
-		{"never answers", []string{increment, property(endless)}, Undecided, "invariant_p seldom or never answered"},
-		{"no update succeeds", []string{`(func (export "canister_update f") unreachable)`, alwaysTrue}, Undecided,
+		{"never answers", []string{increment, property(endless)}, runner.Undecided, "invariant_p seldom or never answered"},
+		{"no update succeeds", []string{`(func (export "canister_update f") unreachable)`, alwaysTrue}, runner.Undecided,
 			"no update succeeded"},
-		{"no property", []string{increment}, Held, "The application was not judged"},
+		{"no property", []string{increment}, runner.Held, "The application was not judged"},
 		{"upgrade traps", []string{increment, `(func (export "canister_pre_upgrade") ` + trapsAfterInc + `)`},
-			Violation,
+			runner.Violation,
 			"the upgrade of app traps after 2 steps"},
 		{"upgrade never ends", []string{increment, `(func (export "canister_post_upgrade") ` + endless + `)`},
-			Violation,
+			runner.Violation,
 			"the upgrade of app runs out of fuel after 1 step"},
 		{"calls never end", []string{pong, allSettled, caller("1", "", `(drop (call $call (i32.const 1))) return`, ""),
 			`(func (export "canister_init") (drop (call $timer (i64.const 1))))
 			 (func (export "canister_post_upgrade") (drop (call $timer (i64.const 1))))
-			 (func (export "canister_global_timer") (drop (call $call (i32.const 1))))`}, Undecided, ""},
+			 (func (export "canister_global_timer") (drop (call $call (i32.const 1))))`}, runner.Undecided, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			app := limited(watModule(t, "app", tc.parts...), "Fuel=30000000 InstallFuel=30000000")
@@ -55,7 +57,7 @@ func TestVerdicts(t *testing.T) {
 }
 
 func TestNothingJudgedIsUndecided(t *testing.T) {
-	wantVerdict(t, searched(t, testConfig{Off: Faults}, watModule(t, "app", increment)), Undecided, "nothing was judged")
+	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults}, watModule(t, "app", increment)), runner.Undecided, "nothing was judged")
 }
 
 // lock takes a lock that a timer frees after a year. The timer ticks every second.
@@ -68,8 +70,8 @@ const lock = `(global $until (mut i64) (i64.const 0))
 		(if (i64.gt_u (call $time) (global.get $until)) (then FREE) (else (call $tick))))`
 
 func TestTimersGetTheirChance(t *testing.T) {
-	for free, want := range map[string]Verdict{"(global.set $y (i32.const 0))": Held, "": Violation,
-		"(call $tick)": Violation} {
+	for free, want := range map[string]runner.Verdict{"(global.set $y (i32.const 0))": runner.Held, "": runner.Violation,
+		"(call $tick)": runner.Violation} {
 		app := watModule(t, "app", strings.Replace(lock, "FREE", free, 1), allSettled)
 		wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), "user1 calls app.lock"), want, "")
 	}
@@ -80,17 +82,17 @@ func TestStoppedCanisterIsJudgedWhenItStarts(t *testing.T) {
 	r := replayedText(t, newTestTarget(t, testConfig{}, app, watModule(t, "peer", pong)),
 		"1 user1 calls app.ping", "stop app", "run peer.pong of 1", "return peer.pong of 1", "wait 1s", "start app",
 		"wait 1s")
-	wantVerdict(t, r, Violation, "is false after 6 steps")
+	wantVerdict(t, r, runner.Violation, "is false after 6 steps")
 }
 
 func TestWarnings(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long searches")
 	}
-	for problem, body := range map[Problem]string{
-		ProblemTrap: `(if (i32.gt_u (call $size) (i32.const 2)) (then unreachable))`,
-		ProblemFuel: `(if (i32.gt_u (call $size) (i32.const 2)) (then ` + endless + `))`,
-		ProblemMemory: `(call $inc) (if (i32.eqz (i32.and (global.get $x) (i32.const 63)))
+	for problem, body := range map[sequence.Problem]string{
+		sequence.ProblemTrap: `(if (i32.gt_u (call $size) (i32.const 2)) (then unreachable))`,
+		sequence.ProblemFuel: `(if (i32.gt_u (call $size) (i32.const 2)) (then ` + endless + `))`,
+		sequence.ProblemMemory: `(call $inc) (if (i32.eqz (i32.and (global.get $x) (i32.const 63)))
 			(then (drop (memory.grow (i32.const 1)))))`,
 	} {
 		t.Run(string(problem), func(t *testing.T) {
@@ -98,14 +100,14 @@ func TestWarnings(t *testing.T) {
 				alwaysTrue),
 				"Fuel=30000000")
 			r := searched(t, testConfig{Steps: 30_000}, app)
-			wantVerdict(t, r, Held, "")
+			wantVerdict(t, r, runner.Held, "")
 			if len(r.Warnings) != 1 || r.Warnings[0].Problem != problem || len(r.Warnings[0].Lines) > 2 {
 				t.Fatalf("warnings %+v, want one of kind %s with a short example", r.Warnings, problem)
 			}
-			r = searched(t, testConfig{Steps: 30_000, FailOn: Set[Problem]{problem}}, app)
-			wantVerdict(t, r, Violation, "app")
+			r = searched(t, testConfig{Steps: 30_000, FailOn: sequence.Set[sequence.Problem]{problem}}, app)
+			wantVerdict(t, r, runner.Violation, "app")
 			_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
-			wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), Violation, "app")
+			wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), runner.Violation, "app")
 		})
 	}
 }
@@ -131,14 +133,14 @@ func TestOnlyTheNewReleaseIsJudged(t *testing.T) {
 	app, old := watModule(t, "app", pong, alwaysTrue), watModule(t, "app", increment, xIsZero)
 	app.Old = &old.Module
 	r := searched(t, testConfig{}, app)
-	if wantVerdict(t, r, Held, "1 property held"); r.Canisters[0].Upgrades.Succeeded == 0 {
+	if wantVerdict(t, r, runner.Held, "1 property held"); r.Canisters[0].Upgrades.Succeeded == 0 {
 		t.Error("no upgrade has run")
 	}
-	wantVerdict(t, searched(t, testConfig{Off: Faults}, app), Held, "1 property held")
+	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults}, app), runner.Held, "1 property held")
 }
 
 // migration is a release whose upgrade traps with a text unless the stable memory is empty, and then grows it.
-func migration(t *testing.T, text string) Canister {
+func migration(t *testing.T, text string) runner.Canister {
 	t.Helper()
 	source := strings.Replace(prelude, "(memory 1)", `
 		(import "ic0" "trap" (func $trap (param i32 i32)))
@@ -153,7 +155,7 @@ func migration(t *testing.T, text string) Canister {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Canister{Module: m}
+	return runner.Canister{Module: m}
 }
 
 func TestMigrationsRunOnce(t *testing.T) {
@@ -162,19 +164,19 @@ func TestMigrationsRunOnce(t *testing.T) {
 		"stable variable `jobs` of type `Nat` expected but not found"} {
 		app := migration(t, text)
 		r := searched(t, testConfig{}, app)
-		if wantVerdict(t, r, Violation, text); !strings.Contains(strings.Join(r.Notes, ""), "--upgrade-from") {
+		if wantVerdict(t, r, runner.Violation, text); !strings.Contains(strings.Join(r.Notes, ""), "--upgrade-from") {
 			t.Errorf("notes %q do not name --upgrade-from", r.Notes)
 		}
 		app.Old = &old.Module
 		r = searched(t, testConfig{}, app)
-		if wantVerdict(t, r, Held, ""); !strings.Contains(strings.Join(r.Notes, ""), "cannot be upgraded to itself") {
+		if wantVerdict(t, r, runner.Held, ""); !strings.Contains(strings.Join(r.Notes, ""), "cannot be upgraded to itself") {
 			t.Errorf("notes %q do not mention the second upgrade", r.Notes)
 		}
 	}
 	app := migration(t, "unknown layout")
 	app.Old = &old.Module
-	wantVerdict(t, searched(t, testConfig{}, app), Violation, "unknown layout")
-	wantVerdict(t, searched(t, testConfig{Off: Set[Fault]{FaultUpgrades}}, app), Held, "1 property held")
+	wantVerdict(t, searched(t, testConfig{}, app), runner.Violation, "unknown layout")
+	wantVerdict(t, searched(t, testConfig{Off: sequence.Set[sequence.Fault]{sequence.FaultUpgrades}}, app), runner.Held, "1 property held")
 }
 
 func TestShrinkingJoinsJumpsOfTime(t *testing.T) {
@@ -183,14 +185,14 @@ func TestShrinkingJoinsJumpsOfTime(t *testing.T) {
 		`(func (export "canister_query invariant_early") (call $answer (i64.lt_u (call $time) (i64.const %d))))`,
 		time.Date(2026, time.January, 1, 1, 0, 0, 0, time.UTC).UnixNano())))
 	w := newTestWorker(t, target, false)
-	w.ended = nil
-	err := w.steps([]step{{action: actWait, number: hour / 12}, {action: actWait, number: hour - hour/12}})
-	f, failed := errors.AsType[*failure](err)
+	w.Ended = nil
+	err := w.steps([]sequence.Step{{Action: sequence.Wait, Number: hour / 12}, {Action: sequence.Wait, Number: hour - hour/12}})
+	f, failed := errors.AsType[*runner.Counterexample](err)
 	if !failed {
 		t.Fatalf("the two jumps gave %v", err)
 	}
-	if f = minimized(t, w.runner, f); f.trace.len() != 1 {
-		t.Errorf("shrunk to %q", target.lines(f.trace.steps()))
+	if f = minimized(t, w.Runner, f); f.Trace.Len() != 1 {
+		t.Errorf("shrunk to %q", target.Lines(f.Trace.Steps()))
 	}
 }
 
@@ -201,7 +203,7 @@ func TestViolationOnTheWayToRestIsConfirmed(t *testing.T) {
 		(func (export "canister_global_timer") (call $inc) `+soon+`)
 		(func (export "canister_query at_rest_done") (call $answer (i32.gt_u (global.get $x) (i32.const 5))))
 		(func (export "canister_query invariant_few") (call $answer (i32.lt_u (global.get $x) (i32.const 3))))`)
-	wantVerdict(t, searched(t, testConfig{}, app), Violation, "invariant_few is false")
+	wantVerdict(t, searched(t, testConfig{}, app), runner.Violation, "invariant_few is false")
 }
 
 func TestCallsThatNeverEndAreNotFine(t *testing.T) {
@@ -216,7 +218,7 @@ func TestCallsThatNeverEndAreNotFine(t *testing.T) {
 			(if (i32.eq (call $word) (i32.const 7)) (then (call $again (i32.const 0)))))`
 	atRest := `(func (export "canister_query at_rest_true") (call $answer (i32.const 1)))`
 	cfg := testConfig{Steps: 30_000}
-	wantVerdict(t, searched(t, cfg, watModule(t, "app", pong, retry, atRest)), Undecided, "calls of app do not end")
+	wantVerdict(t, searched(t, cfg, watModule(t, "app", pong, retry, atRest)), runner.Undecided, "calls of app do not end")
 }
 
 func TestReplayNeedsAnAnswerAtItsEnd(t *testing.T) {
@@ -224,6 +226,6 @@ func TestReplayNeedsAnAnswerAtItsEnd(t *testing.T) {
 		(if (i32.gt_u (global.get $x) (i32.const 4)) (then `+endless+`))
 		(call $answer (i32.const 1)))`), "Fuel=1000000")
 	target := newTestTarget(t, testConfig{}, app)
-	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 4"), Held, "")
-	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 5"), Undecided, "invariant_walk had no answer")
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 4"), runner.Held, "")
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 5"), runner.Undecided, "invariant_walk had no answer")
 }

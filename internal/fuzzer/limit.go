@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // extreme moves one integer of the successful call t to the greatest or least value with which the call still succeeds,
@@ -22,12 +24,12 @@ func (w *walker) extreme(t tried, greedy bool) (tried, error) {
 	if slices.Max(append(weights, 0)) == 0 {
 		return t, nil
 	}
-	i, direction := g.weighted(weights), -1
+	i, direction := g.Weighted(weights), -1
 	n := call.integer(i)
 	if n.Sign() < 0 {
 		return t, nil
 	}
-	if greedy || g.withProbability(50) || !w.insists && g.withProbability(30) {
+	if greedy || g.WithProbability(50) || !w.insists && g.WithProbability(30) {
 		direction = 1
 	}
 	if err := w.undo(); err != nil {
@@ -36,9 +38,9 @@ func (w *walker) extreme(t tried, greedy bool) (tried, error) {
 	limit, err := w.nearestLimit(call, i, direction)
 	bounded := limit != nil
 	if err == nil && !bounded {
-		if limit = n; g.withProbability(30) {
+		if limit = n; g.WithProbability(30) {
 			far := farthest(n, call.decisions[i].at.kind, direction > 0)
-			limit, bounded, err = findLimit(n, far, pick(g, []int{7, 7, 64}), w.passes(call, i))
+			limit, bounded, err = findLimit(n, far, generate.Pick(g, []int{7, 7, 64}), w.passes(call, i))
 		}
 	}
 	if err == nil {
@@ -70,13 +72,13 @@ func (w *walker) passes(d *draft, i int) func(*big.Int) (bool, error) {
 // the call for an integer. ratchet returns the last successful call.
 func (w *walker) ratchet(t tried, with func(*big.Int) *draft, n *big.Int, direction int) (tried, error) {
 	percent := int64(32 * direction)
-	for left := pick(w.generator, []int{0, 3, 12, 40}); left > 0 && percent != 0; {
+	for left := generate.Pick(w.generator, []int{0, 3, 12, 40}); left > 0 && percent != 0; {
 		further := new(big.Int).Mul(n, big.NewInt(100+percent))
 		if further.Quo(further, big.NewInt(100)).Cmp(n) == 0 {
 			break
 		}
 		before, moves := w.pinned, w.history
-		w.pinned, w.nested = new(w.save()), append(w.nested, before)
+		w.pinned, w.nested = new(w.Save()), append(w.nested, before)
 		w.extend(t)
 		next, err := w.try(with(further))
 		if w.nested = w.nested[:len(w.nested)-1]; err != nil {
@@ -99,7 +101,7 @@ func farthest(n *big.Int, k candid.Kind, up bool) *big.Int {
 	}
 	far.Lsh(far.Add(n, big.NewInt(1)), 36)
 	if bits := k.Bits(); bits > 0 && far.BitLen() >= bits {
-		far.Sub(power(uint(bits-1)), big.NewInt(1))
+		far.Sub(value.Power(uint(bits-1)), big.NewInt(1))
 	}
 	return far
 }
@@ -147,7 +149,7 @@ func bisectLimit(good, bad *big.Int, n int, passes func(*big.Int) (bool, error))
 		middle := new(big.Int).Add(good, bad)
 		middle.Rsh(middle, 1)
 		if a, b := good.BitLen(), bad.BitLen(); max(a-b, b-a) > 2 {
-			middle = power(uint(a+b) / 2)
+			middle = value.Power(uint(a+b) / 2)
 		} else {
 			n--
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // link says that a slot may need a value of an earlier move: the ID that create returned, or the seller that an offer
@@ -29,9 +30,9 @@ func (l *link) lift() float64 {
 }
 
 // in returns the link's value in the move h, or nil.
-func (l *link) in(h *history) *fact {
-	for i := 0; h.call.target.center == l.center && i < len(h.facts); i++ {
-		if h.facts[i].place == l.place {
+func (l *link) in(h *history) *value.Fact {
+	for i := 0; h.call.target.Center == l.center && i < len(h.facts); i++ {
+		if h.facts[i].Place == l.place {
 			return &h.facts[i]
 		}
 	}
@@ -43,7 +44,7 @@ func (l *link) in(h *history) *fact {
 func (l *link) source(h *history, hash uint64) (_ *history, applies bool) {
 	for n := 0; h != nil && n < linkReach; h, n = h.older, n+1 {
 		if f := l.in(h); f != nil {
-			if applies = true; f.hash == hash {
+			if applies = true; f.Hash == hash {
 				return h, true
 			}
 		}
@@ -52,11 +53,11 @@ func (l *link) source(h *history, hash uint64) (_ *history, applies bool) {
 }
 
 // valueHash identifies a value. Equal integers of different types have the same hash.
-func valueHash(c class, k candid.Kind, encoded []byte) uint64 {
-	if c == classInteger {
+func valueHash(c value.Class, k candid.Kind, encoded []byte) uint64 {
+	if c == value.Integer {
 		n := candid.Integer(k, encoded)
 		if n.IsInt64() {
-			return mix(0, uint64(n.Int64()))
+			return value.Mix(0, uint64(n.Int64()))
 		}
 		encoded = n.Bytes()
 	}
@@ -66,15 +67,15 @@ func valueHash(c class, k candid.Kind, encoded []byte) uint64 {
 }
 
 // placedFacts returns the caller of d and the values of its argument and reply, with their places and hashes.
-func (w *walker) placedFacts(d *draft, reply []fact) (facts []fact) {
-	caller := []fact{{class: classPrincipal, encoded: encodePrincipal(d.caller)}}
-	for i, list := range [][]fact{caller, w.stats.messages.facts(d.arg), reply} {
+func (w *walker) placedFacts(d *draft, reply []value.Fact) (facts []value.Fact) {
+	caller := []value.Fact{{Class: value.Principal, Encoded: value.EncodePrincipal(d.Caller)}}
+	for i, list := range [][]value.Fact{caller, w.Stats.Messages.Facts(d.Arg), reply} {
 		for j, f := range list {
-			f.place = mix(mix(uint64(i), uint64(f.label)), uint64(f.class))
-			f.hash = valueHash(f.class, f.kind, f.encoded)
+			f.Place = value.Mix(value.Mix(uint64(i), uint64(f.Label)), uint64(f.Class))
+			f.Hash = valueHash(f.Class, f.Kind, f.Encoded)
 			for _, earlier := range list[:j] {
-				if earlier.label == f.label && earlier.class == f.class {
-					f.place++
+				if earlier.Label == f.Label && earlier.Class == f.Class {
+					f.Place++
 				}
 			}
 			facts = append(facts, f)
@@ -87,14 +88,14 @@ func (w *walker) placedFacts(d *draft, reply []fact) (facts []fact) {
 // call's values suggest.
 func (w *walker) learnLinks(d *draft, success bool) {
 	for _, c := range d.decisions {
-		if c.class == classNone {
+		if c.class == value.None {
 			continue
 		}
 		hash := valueHash(c.class, c.at.kind, c.encoded)
 		for h, n := w.history, 0; success && h != nil && n < linkReach; h, n = h.older, n+1 {
 			for i := range h.facts {
-				if f := &h.facts[i]; f.hash == hash && f.class == c.class {
-					c.slot.addLink(link{center: h.call.target.center, place: f.place})
+				if f := &h.facts[i]; f.Hash == hash && f.Class == c.class {
+					c.slot.addLink(link{center: h.call.target.Center, place: f.Place})
 				}
 			}
 		}
@@ -124,7 +125,7 @@ func (s *slot) addLink(l link) {
 
 // linked returns the value that one of the slot's links gives, or nil. The more a slot depends on its links, the more
 // likely it is to get one. The slots of a draft prefer to take their values from the same move.
-func (d *drafter) linked(s *slot) *fact {
+func (d *drafter) linked(s *slot) *value.Fact {
 	var chosen *link
 	sum, most := 0.0, 1.0
 	for i := range s.links {
@@ -148,14 +149,14 @@ func (d *drafter) linked(s *slot) *fact {
 	if f == nil {
 		f = d.addAnchor(chosen)
 	}
-	if !d.withProbability(15) {
+	if !d.WithProbability(15) {
 		d.taken = append(d.taken, f)
 	}
 	return f
 }
 
 // anchorOf returns the value of l in one of the draft's anchors, or nil if they have none that is not taken.
-func (d *drafter) anchorOf(l *link) *fact {
+func (d *drafter) anchorOf(l *link) *value.Fact {
 	for _, h := range d.anchors {
 		if f := l.in(h); f != nil && !slices.Contains(d.taken, f) {
 			return f
@@ -165,7 +166,7 @@ func (d *drafter) anchorOf(l *link) *fact {
 }
 
 // addAnchor adds a random move in which l has a value that is not taken, and returns that value, or nil.
-func (d *drafter) addAnchor(l *link) *fact {
+func (d *drafter) addAnchor(l *link) *value.Fact {
 	var anchor *history
 	for h, n, count := d.w.history, 0, 0; h != nil && n < linkReach; h, n = h.older, n+1 {
 		if f := l.in(h); f != nil && !slices.Contains(d.taken, f) {
@@ -185,10 +186,10 @@ func (d *drafter) addAnchor(l *link) *fact {
 func (r *replay) relinked(h *history) *draft {
 	d := h.call
 	for i, c := range h.call.decisions {
-		if c.class == classNone {
+		if c.class == value.None {
 			continue
 		}
-		var linked *fact
+		var linked *value.Fact
 		hash, most := valueHash(c.class, c.at.kind, c.encoded), 1.2
 		for j := range c.slot.links {
 			l := &c.slot.links[j]
@@ -197,7 +198,7 @@ func (r *replay) relinked(h *history) *draft {
 				linked, most = l.in(twin), l.lift()
 			}
 		}
-		if linked == nil || linked.hash == hash {
+		if linked == nil || linked.Hash == hash {
 			continue
 		}
 		if encoded := encodedAs(linked, &c); encoded != nil && (i > 0 || r.w.isUser(encoded)) {
@@ -210,6 +211,6 @@ func (r *replay) relinked(h *history) *draft {
 // isUser reports whether the search may call as the encoded principal. It must not pose as one of the application's
 // canisters.
 func (w *walker) isUser(encoded []byte) bool {
-	equal := func(user []byte) bool { return bytes.Equal(user, contents(classPrincipal, encoded)) }
+	equal := func(user []byte) bool { return bytes.Equal(user, value.Contents(value.Principal, encoded)) }
 	return slices.ContainsFunc(w.generator.allCallers, equal) || slices.ContainsFunc(payers, equal)
 }

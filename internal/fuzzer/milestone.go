@@ -6,6 +6,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // milestone is an event that walks count, with a saved state in which it occurred. Walks resume from the rare ones.
@@ -20,7 +22,7 @@ type milestone struct {
 	short bool
 	score float64
 	// state is nil if it was discarded to free memory.
-	state   *state
+	state   *runner.State
 	history *history
 	actors  [][]byte
 	// failed reports whether the milestone is an error. call is then a call that fails so in state. For a peak in a
@@ -76,7 +78,7 @@ type milestones struct {
 
 // find returns the milestone with a kind and key, which it adds if there is room.
 func (all *milestones) find(kind milestoneKind, key uint64) *milestone {
-	key = mix(key, uint64(kind))
+	key = value.Mix(key, uint64(kind))
 	m := all.byKey[key]
 	if m == nil {
 		if m = (&milestone{kind: kind}); len(all.byKind[kind]) < maxMilestones {
@@ -99,7 +101,7 @@ func (all *milestones) each(yield func(*milestone) bool) {
 // discard drops the saved states of sequences with at least the given size.
 func (all *milestones) discard(size int) {
 	for m := range all.each {
-		if m.state != nil && m.state.trace.size() >= size {
+		if m.state != nil && m.state.Trace.Size() >= size {
 			m.state = nil
 		}
 	}
@@ -174,8 +176,8 @@ func (w *walker) reach(m *milestone) bool {
 	switch longer := w.history.len() - m.history.len(); {
 	case m.state == nil || longer < 0:
 		m.short = false
-	case longer == 0 && w.generator.withProbability(10):
-	case m.short && m.picks > m.pickedAt+20 && longer < 6 && w.generator.withProbability(10):
+	case longer == 0 && w.generator.WithProbability(10):
+	case m.short && m.picks > m.pickedAt+20 && longer < 6 && w.generator.WithProbability(10):
 		m.short, m.pickedAt = false, m.picks
 	default:
 		return false
@@ -184,22 +186,22 @@ func (w *walker) reach(m *milestone) bool {
 }
 
 func (w *walker) keep(m *milestone) bool {
-	if w.trace.size() > maxResumeLength {
+	if w.Trace.Size() > maxResumeLength {
 		return false
 	}
-	m.state, m.history, m.actors = new(w.save()), w.history, w.actors
+	m.state, m.history, m.actors = new(w.Save()), w.history, w.actors
 	m.score = w.scoreOf(m)
 	return true
 }
 
 // outcomeOf returns the milestone for the way in which a call of m ended.
-func (w *walker) outcomeOf(m *method, r *fsm.Result, failed bool) *milestone {
-	key, known := mix(uint64(m.center), w.outcomeHash(r, failed)), &w.methods[m.center].outcomes
+func (w *walker) outcomeOf(m *runner.Method, r *fsm.Result, failed bool) *milestone {
+	key, known := value.Mix(uint64(m.Center), w.outcomeHash(r, failed)), &w.methods[m.Center].outcomes
 	if failed { // several checks may return the same error, such as false
-		key = mix(key, uint64(w.coverage.path))
+		key = value.Mix(key, uint64(w.coverage.path))
 	}
-	if len(*known) >= maxOutcomes && w.milestones.byKey[mix(key, uint64(kindOutcome))] == nil {
-		if key = uint64(m.center) << 1; failed {
+	if len(*known) >= maxOutcomes && w.milestones.byKey[value.Mix(key, uint64(kindOutcome))] == nil {
+		if key = uint64(m.Center) << 1; failed {
 			key++
 		}
 	}
@@ -207,7 +209,7 @@ func (w *walker) outcomeOf(m *method, r *fsm.Result, failed bool) *milestone {
 	if outcome.method == nil && len(*known) < maxOutcomes {
 		*known = append(*known, outcome)
 	}
-	outcome.method = &w.methods[m.center]
+	outcome.method = &w.methods[m.Center]
 	if outcome.failed = failed; outcome.fuel == 0 || r.Fuel < outcome.fuel {
 		outcome.fuel = r.Fuel
 	}
@@ -217,22 +219,22 @@ func (w *walker) outcomeOf(m *method, r *fsm.Result, failed bool) *milestone {
 // outcomeHash identifies the kind of a result: its status, the cases of the variants, options and Booleans before its
 // first vector, and the kind of an error's text.
 func (w *walker) outcomeHash(r *fsm.Result, failed bool) uint64 {
-	h := mix(0, uint64(r.Status))
+	h := value.Mix(0, uint64(r.Status))
 	addText := func(text string) {
-		for _, b := range []byte(w.stats.masked(text)) {
-			h = mix(h, uint64(b))
+		for _, b := range []byte(w.Stats.Masked(text)) {
+			h = value.Mix(h, uint64(b))
 		}
 	}
 	addText(r.Text)
-	for _, p := range w.stats.messages.decode(r.Reply).parts {
+	for _, p := range w.Stats.Messages.Decode(r.Reply).Parts {
 		switch p.Type.Kind {
 		case candid.Vec:
 			return h
 		case candid.Variant, candid.Opt, candid.Bool:
-			h = mix(h, uint64(r.Reply[p.Start]))
+			h = value.Mix(h, uint64(r.Reply[p.Start]))
 		case candid.Text:
 			if failed {
-				addText(string(contents(classText, r.Reply[p.Start:p.End])))
+				addText(string(value.Contents(value.Text, r.Reply[p.Start:p.End])))
 			}
 		}
 	}
@@ -242,11 +244,11 @@ func (w *walker) outcomeHash(r *fsm.Result, failed bool) uint64 {
 // notePair counts the success of the newest call in the history after the one before it.
 func (w *walker) notePair() {
 	if h := w.history; h.older != nil {
-		key := mix(mix(0, uint64(h.call.target.center)), uint64(h.older.call.target.center))
-		if w.methods[h.call.target.center].depth > 1 && w.methods[h.older.call.target.center].depth > 1 {
-			key = mix(key, uint64(h.older.path))
+		key := value.Mix(value.Mix(0, uint64(h.call.target.Center)), uint64(h.older.call.target.Center))
+		if w.methods[h.call.target.Center].depth > 1 && w.methods[h.older.call.target.Center].depth > 1 {
+			key = value.Mix(key, uint64(h.older.path))
 		}
-		if bytes.Equal(h.call.caller, h.older.call.caller) {
+		if bytes.Equal(h.call.Caller, h.older.call.Caller) {
 			key++
 		}
 		w.reach(w.milestones.find(kindPair, key))

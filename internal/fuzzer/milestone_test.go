@@ -13,7 +13,7 @@ func TestChecksWithOneErrorAreDifferentOutcomes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if n := len(w.methods[w.apps[0].last.byName["f"].center].outcomes); n != 2 {
+	if n := len(w.methods[w.Apps[0].Last.ByName["f"].Center].outcomes); n != 2 {
 		t.Errorf("%d outcomes, want one for each check", n)
 	}
 }

@@ -1,6 +1,10 @@
 package fuzzer
 
-import "time"
+import (
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+)
 
 // Options control a search.
 type Options struct {
@@ -15,7 +19,7 @@ type Options struct {
 	// Corpus is the folder that keeps sequences between searches; "" for none.
 	Corpus string
 	// Without lists the techniques that are switched off, to measure their benefit.
-	Without Set[Technique]
+	Without sequence.Set[Technique]
 }
 
 // Technique names an optimization of the search over purely random generation. Options.Without can switch it off.

@@ -6,19 +6,22 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // notePeaks keeps the current state for each integer in a reply to d that is greater than ever.
-func (w *walker) notePeaks(d *draft, reply []fact) {
+func (w *walker) notePeaks(d *draft, reply []value.Fact) {
 	for i := range reply {
 		f := &reply[i]
-		if f.class != classInteger {
+		if f.Class != value.Integer {
 			continue
 		}
 		// The least integers are IDs and counts, and the greatest are timestamps and hashes.
-		if n := f.integer(); n.Sign() > 0 && n.BitLen() > 8 && n.BitLen() < 58 {
-			peak := w.milestones.find(kindPeak, mix(mix(0, uint64(d.target.center)), uint64(f.label)))
-			if w.raise(peak, float64(n.Int64())) && d.target.query {
+		if n := f.Integer(); n.Sign() > 0 && n.BitLen() > 8 && n.BitLen() < 58 {
+			peak := w.milestones.find(kindPeak, value.Mix(value.Mix(0, uint64(d.target.Center)), uint64(f.Label)))
+			if w.raise(peak, float64(n.Int64())) && d.target.Query {
 				peak.call = d
 			}
 		}
@@ -49,19 +52,19 @@ type gap struct {
 
 // findAmountSites marks the places at which an operand is a large integer of the call t or of a recent move.
 func (w *walker) findAmountSites(comparisons []program.Comparison, t tried) {
-	if !w.generator.withProbability(25) {
+	if !w.generator.WithProbability(25) {
 		return
 	}
-	facts := slices.Concat(w.stats.messages.facts(t.call.arg), w.stats.messages.facts(t.reply))
+	facts := slices.Concat(w.Stats.Messages.Facts(t.call.Arg), w.Stats.Messages.Facts(t.reply))
 	if h := w.recentMove(); h != nil {
 		facts = append(facts, h.facts...)
 	}
 	var amounts []uint64
 	for _, f := range facts {
-		if f.class != classInteger {
+		if f.Class != value.Integer {
 			continue
 		}
-		if n := f.integer(); n.BitLen() > 16 && n.BitLen() < 56 && len(amounts) < 32 {
+		if n := f.Integer(); n.BitLen() > 16 && n.BitLen() < 56 && len(amounts) < 32 {
 			amounts = append(amounts, uint64(n.Int64()))
 		}
 	}
@@ -131,14 +134,14 @@ func (w *walker) reachError(t tried) bool {
 // narrow. The narrowest gap may be a dead end, so it keeps one state each for one, two and more callers of the method.
 func (w *walker) noteGaps() {
 	h, before := w.history, w.history.older
-	for before != nil && before.call.target == w.event && before.call.action != actCall {
+	for before != nil && before.call.target == w.event && before.call.Action != sequence.Call {
 		before = before.older
 	}
 	for _, g := range h.gaps {
 		if before != nil && (before.gaps == nil || slices.Contains(before.gaps, g)) {
 			continue
 		}
-		m := w.milestones.find(kindGap, mix(mix(uint64(h.callers(3)), g.key), uint64(h.call.target.center)))
+		m := w.milestones.find(kindGap, value.Mix(value.Mix(uint64(h.callers(3)), g.key), uint64(h.call.target.Center)))
 		if old := m.peak; w.raise(m, g.closeness) && g.closeness > old+0.02 {
 			m.picks /= 2
 		}
@@ -148,7 +151,7 @@ func (w *walker) noteGaps() {
 // look asks a few queries, whose replies are values for later calls and may have peaks.
 func (w *walker) look() error {
 	for range (len(w.queries) + 2) / 3 {
-		query, err := w.newDraft(pick(w.generator, w.queries), nil, w.history)
+		query, err := w.newDraft(generate.Pick(w.generator, w.queries), nil, w.history)
 		if err == nil {
 			err = w.observe(query)
 		}
@@ -162,7 +165,7 @@ func (w *walker) look() error {
 func (w *walker) observe(query *draft) error {
 	reply, err := w.askQuery(query)
 	if len(reply) > 0 {
-		w.values = w.values.withMessage(w.watch.result.Reply)
+		w.Values = w.Values.WithMessage(w.Watch.Result.Reply)
 		w.notePeaks(query, reply)
 	}
 	return err

@@ -1,6 +1,11 @@
 package fuzzer
 
-import "math"
+import (
+	"math"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+)
 
 // Most methods can succeed only in some states, and a try elsewhere is wasted. So is another success in a state where
 // the method has often succeeded. A walk cannot see states, and tells them apart by the moves that led to them.
@@ -24,10 +29,10 @@ func (h *history) now() situation {
 
 // afterCall returns the situation after the successful call t.
 func (w *walker) afterCall(t tried) situation {
-	s, center := w.history.now(), t.call.target.center
+	s, center := w.history.now(), t.call.target.Center
 	if w.methods[center].depth > 1 || s.all == 0 {
-		s.last = mix(1, uint64(center)) << 1
-		s.all += mix(s.last, uint64(t.path))
+		s.last = value.Mix(1, uint64(center)) << 1
+		s.all += value.Mix(s.last, uint64(t.path))
 	}
 	return s
 }
@@ -36,15 +41,15 @@ func (w *walker) afterCall(t tried) situation {
 func (s situation) afterWait() situation {
 	if s.last&1 == 0 {
 		s.last++
-		s.all += mix(s.last, 0)
+		s.all += value.Mix(s.last, 0)
 	}
 	return s
 }
 
 // prospectKeys returns the keys of walker.prospects for m: after the same last call, and in the same situation.
-func (w *walker) prospectKeys(m *method) [2]uint64 {
+func (w *walker) prospectKeys(m *runner.Method) [2]uint64 {
 	s := w.history.now()
-	return [2]uint64{mix(mix(0, s.last), uint64(m.center)), mix(mix(1, s.all), uint64(m.center))}
+	return [2]uint64{value.Mix(value.Mix(0, s.last), uint64(m.Center)), value.Mix(value.Mix(1, s.all), uint64(m.Center))}
 }
 
 // countAttempt counts the result of an attempt that began with the given keys.
@@ -61,17 +66,17 @@ func (w *walker) countAttempt(keys [2]uint64, success bool) {
 
 // nextMethod returns an update method, or nil. It prefers those that lie deep, are likely to succeed now, and have
 // seldom done so in this situation.
-func (w *walker) nextMethod() (chosen *method) {
+func (w *walker) nextMethod() (chosen *runner.Method) {
 	sum := 0.0
-	for m := range w.callable {
-		r := &w.methods[m.center]
-		if m.query || w.paused(m.center) {
+	for m := range w.Callable {
+		r := &w.methods[m.Center]
+		if m.Query || w.Paused(m.Center) {
 			continue
 		}
 		keys := w.prospectKeys(m)
 		wide, narrow := w.prospects[keys[0]], w.prospects[keys[1]]
 		chance := (narrow.successes + 2*(wide.estimate()+0.01)) / (narrow.tries + 2)
-		weight := float64(m.weight) * r.weight * chance / math.Sqrt((narrow.successes+1)*float64(r.successes+5))
+		weight := float64(m.Weight) * r.weight * chance / math.Sqrt((narrow.successes+1)*float64(r.successes+5))
 		weight /= float64(1 + r.failures*r.failures)
 		if sum += weight; w.generator.Float64()*sum < weight {
 			chosen = m

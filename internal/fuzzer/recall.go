@@ -5,10 +5,13 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // among returns a random one of the facts that match, or nil.
-func (v *valuer) among(facts []fact, match func(*fact) bool) (chosen *fact) {
+func (v *valuer) among(facts []value.Fact, match func(*value.Fact) bool) (chosen *value.Fact) {
 	n := 0
 	for i := range facts {
 		if match(&facts[i]) {
@@ -21,10 +24,10 @@ func (v *valuer) among(facts []fact, match func(*fact) bool) (chosen *fact) {
 }
 
 // recall returns a matching fact from the sequence's arguments and replies, or nil. It prefers recent ones.
-func (v *valuer) recall(match func(*fact) bool) (chosen *fact) {
-	skip := v.logUniform(1, recentMessages/2) - 1
-	for l, i := v.r.values, 0; l != nil && i < 2*recentMessages && skip >= 0; l, i = l.older, i+1 {
-		if f := v.among(l.facts(v.r.stats.messages), match); f != nil {
+func (v *valuer) recall(match func(*value.Fact) bool) (chosen *value.Fact) {
+	skip := v.LogUniform(1, value.RecentMessages/2) - 1
+	for l, i := v.r.Values, 0; l != nil && i < 2*value.RecentMessages && skip >= 0; l, i = l.Older, i+1 {
+		if f := v.among(l.Facts(v.r.Stats.Messages), match); f != nil {
 			chosen, skip = f, skip-1
 		}
 	}
@@ -39,26 +42,26 @@ var ratios = [][2]int64{{1, 2}, {1, 2}, {1, 3}, {1, 4}, {1, 10}, {1, 100}, {2, 3
 func (v *valuer) related(n *big.Int) *big.Int {
 	switch choice := v.IntN(10); {
 	case choice < 2:
-		return v.near(n, 100)
+		return v.Near(n, 100)
 	case choice < 4:
-		if f := v.recall(func(f *fact) bool { return f.class == classInteger }); f != nil {
-			if other := f.integer(); other.Cmp(n) < 0 && v.withProbability(70) {
+		if f := v.recall(func(f *value.Fact) bool { return f.Class == value.Integer }); f != nil {
+			if other := f.Integer(); other.Cmp(n) < 0 && v.WithProbability(70) {
 				return n.Sub(n, other)
 			}
-			return n.Add(n, f.integer())
+			return n.Add(n, f.Integer())
 		}
 	}
-	ratio := pick(v, ratios)
+	ratio := generate.Pick(v, ratios)
 	return n.Quo(n.Mul(n, big.NewInt(ratio[0])), big.NewInt(ratio[1]))
 }
 
 // period returns a duration that may matter to the application: mostly a small multiple of one in its modules.
 func (v *valuer) period() time.Duration {
-	d := pick(v, []time.Duration{time.Second, time.Minute, time.Hour, time.Hour, day, day})
-	if len(v.durations) > 0 && v.withProbability(75) {
-		d = max(pick(v, v.durations), pick(v, v.durations))
+	d := generate.Pick(v, []time.Duration{time.Second, time.Minute, time.Hour, time.Hour, value.Day, value.Day})
+	if len(v.durations) > 0 && v.WithProbability(75) {
+		d = max(generate.Pick(v, v.durations), generate.Pick(v, v.durations))
 	}
-	return d * pick(v, []time.Duration{1, 1, 1, 1, 1, 2, 2, 3, 4, 5, 7, 10, 14, 30})
+	return d * generate.Pick(v, []time.Duration{1, 1, 1, 1, 1, 2, 2, 3, 4, 5, 7, 10, 14, 30})
 }
 
 // timestampUnits are the units in which applications count time since 1970.
@@ -66,43 +69,43 @@ var timestampUnits = []time.Duration{time.Nanosecond, time.Millisecond, time.Sec
 
 // untilDeadline returns the time until a future timestamp in an earlier argument or reply, or 0 if there is none.
 func (v *valuer) untilDeadline() time.Duration {
-	now := time.Duration(v.r.explorer.Time())
-	until := func(f *fact) time.Duration {
-		if f.class != classInteger || len(f.encoded) < 4 || len(f.encoded) > 9 {
+	now := time.Duration(v.r.Explorer.Time())
+	until := func(f *value.Fact) time.Duration {
+		if f.Class != value.Integer || len(f.Encoded) < 4 || len(f.Encoded) > 9 {
 			return 0
 		}
-		n := time.Duration(f.integer().Int64())
+		n := time.Duration(f.Integer().Int64())
 		for _, unit := range timestampUnits {
-			if n > now/unit && n < (now+4*366*day)/unit {
+			if n > now/unit && n < (now+4*366*value.Day)/unit {
 				return n*unit - now
 			}
 		}
 		return 0
 	}
-	if f := v.recall(func(f *fact) bool { return until(f) > 0 }); f != nil {
+	if f := v.recall(func(f *value.Fact) bool { return until(f) > 0 }); f != nil {
 		return until(f)
 	}
 	return 0
 }
 
 // relevantWait returns a wait that ends at, just before or just after a deadline or a period of the application.
-func (v *valuer) relevantWait() step {
+func (v *valuer) relevantWait() sequence.Step {
 	wait := v.period()
-	if v.withProbability(50) {
+	if v.WithProbability(50) {
 		if until := v.untilDeadline(); until > 0 {
 			wait = until
 		}
 	}
-	if v.withProbability(15) {
-		wait /= pick(v, []time.Duration{2, 2, 3, 10})
+	if v.WithProbability(15) {
+		wait /= generate.Pick(v, []time.Duration{2, 2, 3, 10})
 	}
-	wait += pick(v, []time.Duration{0, 0, 0, 1, 1, time.Second, time.Second, -1})
-	return step{action: actWait, number: max(int64(wait), 1)}
+	wait += generate.Pick(v, []time.Duration{0, 0, 0, 1, 1, time.Second, time.Second, -1})
+	return sequence.Step{Action: sequence.Wait, Number: max(int64(wait), 1)}
 }
 
 func (v *valuer) canisterPrincipal() []byte {
-	if len(v.r.canisters) == 0 {
-		return outsider
+	if len(v.r.Canisters) == 0 {
+		return sequence.Outsider
 	}
-	return canister.Principal(uint64(pick(v, v.r.canisters).ID))
+	return canister.Principal(uint64(generate.Pick(v, v.r.Canisters).ID))
 }

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // An update that always replies false has not been tested. A query may well answer so.
@@ -12,11 +15,11 @@ func TestUpdateThatAlwaysRepliesFalse(t *testing.T) {
 	app := watModule(t, "app", alwaysTrue, `(data (i32.const 200) "DIDL\00\01\7e\00")`,
 		fmt.Sprintf(method, "update f"), fmt.Sprintf(method, "query g"))
 	r := searched(t, testConfig{Steps: 300, Jobs: 2}, app)
-	wantVerdict(t, r, Held, "but 1 of 1 update never succeeded")
+	wantVerdict(t, r, runner.Held, "but 1 of 1 update never succeeded")
 	if never := r.NeverSucceeded(); len(never) != 1 || !strings.HasPrefix(never[0].Errors[0].Text, "replied: false") {
 		t.Errorf("never succeeded: %+v, want only f with its reply", never)
 	}
 	wantNote(t, r, "taken for refusals")
-	strict := testConfig{Steps: 300, FailOn: Set[Problem]{ProblemNeverSucceeded}}
-	wantVerdict(t, searched(t, strict, app), Undecided, "never succeeded")
+	strict := testConfig{Steps: 300, FailOn: sequence.Set[sequence.Problem]{sequence.ProblemNeverSucceeded}}
+	wantVerdict(t, searched(t, strict, app), runner.Undecided, "never succeeded")
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // refusing returns a module that passes for a Go package with a method left out. Its upgrades trap with the text.
@@ -33,29 +35,29 @@ func TestRefusedUpgrade(t *testing.T) {
 	const warned = "but no message can call app.Watch, and an upgrade was refused"
 	for _, c := range []struct {
 		name     string
-		canister Canister
-		failOn   Set[Problem]
-		want     Verdict
+		canister runner.Canister
+		failOn   sequence.Set[sequence.Problem]
+		want     runner.Verdict
 	}{
-		{name: "chosen by the search", canister: Canister{Module: refusal}, want: Held},
-		{name: "fail on state", canister: Canister{Module: refusal}, failOn: Set[Problem]{ProblemState}, want: Violation},
-		{name: "from an older version", canister: Canister{Module: refusal, Old: &older}, want: Violation},
-		{name: "from the same version", canister: Canister{Module: refusal, Old: &refusal}, want: Violation},
-		{name: "with an argument", canister: Canister{Module: refusal, UpgradeArg: []byte("DIDL\x00\x00")},
-			want: Violation},
-		{name: "broken hook", canister: Canister{Module: refusing(t, "a marshaler has failed: T.f")}, want: Violation},
+		{name: "chosen by the search", canister: runner.Canister{Module: refusal}, want: runner.Held},
+		{name: "fail on state", canister: runner.Canister{Module: refusal}, failOn: sequence.Set[sequence.Problem]{sequence.ProblemState}, want: runner.Violation},
+		{name: "from an older version", canister: runner.Canister{Module: refusal, Old: &older}, want: runner.Violation},
+		{name: "from the same version", canister: runner.Canister{Module: refusal, Old: &refusal}, want: runner.Violation},
+		{name: "with an argument", canister: runner.Canister{Module: refusal, UpgradeArg: []byte("DIDL\x00\x00")},
+			want: runner.Violation},
+		{name: "broken hook", canister: runner.Canister{Module: refusing(t, "a marshaler has failed: T.f")}, want: runner.Violation},
 	} {
 		r := searched(t, testConfig{Steps: 300, FailOn: c.failOn}, c.canister)
-		if r.Verdict != c.want || c.want == Held && !strings.Contains(r.Summary, warned) {
+		if r.Verdict != c.want || c.want == runner.Held && !strings.Contains(r.Summary, warned) {
 			t.Errorf("%s: %s: %s; want %s", c.name, r.Verdict, r.Summary, c.want)
 		}
-		if c.want == Held && (len(r.Warnings) != 1 || !strings.HasSuffix(r.Warnings[0].Reason, "//lockstep:drop T.f")) {
+		if c.want == runner.Held && (len(r.Warnings) != 1 || !strings.HasSuffix(r.Warnings[0].Reason, "//lockstep:drop T.f")) {
 			t.Errorf("%s: the warnings are %v, want the whole refusal", c.name, r.Warnings)
 		}
 	}
 
-	target := newTestTarget(t, testConfig{}, Canister{Module: refusal})
-	if r := replayedText(t, target, "upgrade app"); r.Verdict != Violation {
+	target := newTestTarget(t, testConfig{}, runner.Canister{Module: refusal})
+	if r := replayedText(t, target, "upgrade app"); r.Verdict != runner.Violation {
 		t.Errorf("a sequence that ends in the upgrade is %s: %s", r.Verdict, r.Summary)
 	}
 }

@@ -4,6 +4,10 @@ import (
 	"bytes"
 	"math"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // A bug often needs an ordinary sequence with one thing changed in its middle: a new price before a refund, or a second
@@ -22,15 +26,15 @@ var (
 // rework plays the history h with one or two edits.
 func (w *walker) rework(h *history) error {
 	g, r, moves := w.generator, w.newReplay(), h.moves()
-	r.repairs = pick(g, []int{0, 100, 100})
+	r.repairs = generate.Pick(g, []int{0, 100, 100})
 	at := g.IntN(len(moves))
 	if err := w.rewind(moves[at].older); err != nil {
 		return err
 	}
 	rest := moves[at:]
-	for n := pick(g, []int{1, 1, 2}); n > 0 && len(rest) > 0; n-- {
+	for n := generate.Pick(g, []int{1, 1, 2}); n > 0 && len(rest) > 0; n-- {
 		var err error
-		if rest, err = edits[g.weighted(editWeights)](w, r, rest); err != nil {
+		if rest, err = edits[g.Weighted(editWeights)](w, r, rest); err != nil {
 			return err
 		}
 		unedited := len(rest)
@@ -57,7 +61,7 @@ func (w *walker) insertCall(_ *replay, rest []*history) ([]*history, error) {
 }
 
 func (w *walker) insertWait(r *replay, rest []*history) ([]*history, error) {
-	if w.cfg.Off.Has(FaultTime) {
+	if w.Config.Off.Has(sequence.FaultTime) {
 		return w.insertCall(r, rest)
 	}
 	return rest, w.wait()
@@ -75,7 +79,7 @@ func (w *walker) varyCall(r *replay, rest []*history) ([]*history, error) {
 		if err != nil {
 			return nil, err
 		}
-		if d.sameCall(&call.step) {
+		if d.SameCall(&call.Step) {
 			continue
 		}
 		if ok, err := w.play(d); err != nil || ok {
@@ -93,18 +97,18 @@ func (w *walker) repeatMoves(_ *replay, rest []*history) ([]*history, error) {
 		return rest, nil
 	}
 	moves := []*history{w.recentMove()}
-	if g.withProbability(40) {
+	if g.WithProbability(40) {
 		moves = w.history.moves()
-		moves = moves[max(len(moves)-g.logUniform(2, 8), 0):]
+		moves = moves[max(len(moves)-g.LogUniform(2, 8), 0):]
 	}
-	a := pick(g, moves).call.caller
+	a := generate.Pick(g, moves).call.Caller
 	b := a
-	if a != nil && g.withProbability(60) {
-		b = pick(g, w.actors)
+	if a != nil && g.WithProbability(60) {
+		b = generate.Pick(g, w.actors)
 	}
-	inArguments := g.withProbability(60)
-	r.repairs = pick(g, []int{0, 100})
-	for range pick(g, []int{1, 1, 1, 1, 1, 2, 4}) {
+	inArguments := g.WithProbability(60)
+	r.repairs = generate.Pick(g, []int{0, 100})
+	for range generate.Pick(g, []int{1, 1, 1, 1, 1, 2, 4}) {
 		before := w.history
 		for _, h := range moves {
 			again := &history{call: h.call.exchanged(a, b, inArguments), older: h.older}
@@ -136,7 +140,7 @@ func (w *walker) insertSplice(_ *replay, rest []*history) ([]*history, error) {
 // deep method needs, such as a pledge and a wait before a claim.
 func (w *walker) splice() error {
 	g := w.generator
-	other := w.weightedMilestone(w.milestones.byKind[pick(g, []milestoneKind{kindOutcome, kindPath})],
+	other := w.weightedMilestone(w.milestones.byKind[generate.Pick(g, []milestoneKind{kindOutcome, kindPath})],
 		func(m *milestone) float64 {
 			if !m.short || m.failed || m.history.len() < 2 || m.history.length > 12 {
 				return 0
@@ -147,8 +151,8 @@ func (w *walker) splice() error {
 		return nil
 	}
 	r, own, moves := w.newReplay(), w.history.moves(), other.history.moves()
-	r.repairs, r.greedy = 100, g.withProbability(30)
-	from := len(moves) - g.logUniform(1, min(len(moves), 5))
+	r.repairs, r.greedy = 100, g.WithProbability(30)
+	from := len(moves) - g.LogUniform(1, min(len(moves), 5))
 	for i, h := range moves {
 		// The earlier moves are played only if the walk has none like them.
 		j := slices.IndexFunc(own, func(o *history) bool { return o.call.target == h.call.target })
@@ -174,14 +178,14 @@ func (w *walker) maximize(r *replay, rest []*history) ([]*history, error) {
 // argument.
 func (d *draft) exchanged(a, b []byte, inArgument bool) *draft {
 	for i, c := range d.decisions {
-		if c.class != classPrincipal || i > 0 && !inArgument {
+		if c.class != value.Principal || i > 0 && !inArgument {
 			continue
 		}
-		switch p := contents(classPrincipal, c.encoded); {
+		switch p := value.Contents(value.Principal, c.encoded); {
 		case bytes.Equal(p, a):
-			d = d.with(i, encodePrincipal(b))
+			d = d.with(i, value.EncodePrincipal(b))
 		case bytes.Equal(p, b):
-			d = d.with(i, encodePrincipal(a))
+			d = d.with(i, value.EncodePrincipal(a))
 		}
 	}
 	return d

@@ -11,6 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // Listener holds callbacks that report a search's progress. They are called one at a time, must be quick, and may be
@@ -19,14 +21,14 @@ type Listener struct {
 	// Phase names what the search does next, such as "compiling".
 	Phase func(string)
 	// Progress is called a few times a second while the workers search.
-	Progress func(Progress)
+	Progress func(runner.Progress)
 	// Found is called as soon as a violation is found, before it is shrunk.
-	Found func(*Failure)
+	Found func(*runner.Failure)
 }
 
 // search holds the state of one call to Search.
 type search struct {
-	target   *Target
+	target   *runner.Target
 	options  Options
 	listener Listener
 	engine   *canister.Engine
@@ -37,22 +39,22 @@ type search struct {
 	limit atomic.Uint64
 
 	mu       sync.Mutex // guards the listener and seen
-	seen     map[key]*Failure
-	timeline []Progress
+	seen     map[runner.Key]*runner.Failure
+	timeline []runner.Progress
 }
 
-func newSearch(t *Target, o Options, l Listener) *search {
-	s := &search{target: t, options: o, listener: l, seen: map[key]*Failure{}}
-	s.coverage.taken = Coverage{}
+func newSearch(t *runner.Target, o Options, l Listener) *search {
+	s := &search{target: t, options: o, listener: l, seen: map[runner.Key]*runner.Failure{}}
+	s.coverage.taken = runner.Coverage{}
 	s.limit.Store(math.MaxUint64)
 	return s
 }
 
 // Search searches until it finds a violation, Options.Steps or Options.Duration is reached, or ctx ends. It then shrinks
 // and confirms what it has found. An error means that the application cannot be installed, or the host has failed.
-func Search(ctx context.Context, t *Target, o Options, l Listener) (_ *Result, err error) {
+func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *runner.Result, err error) {
 	s := newSearch(t, o, l)
-	result := &Result{Seed: o.Seed, Jobs: o.Jobs}
+	result := &runner.Result{Seed: o.Seed, Jobs: o.Jobs}
 	seeds, err := s.seeds(result)
 	if err != nil {
 		return nil, err
@@ -70,12 +72,12 @@ func Search(ctx context.Context, t *Target, o Options, l Listener) (_ *Result, e
 	if err := s.runWorkers(ctx, seeds); err != nil {
 		return nil, err
 	}
-	last, total := s.timeline[len(s.timeline)-1], newStats(t)
+	last, total := s.timeline[len(s.timeline)-1], runner.NewStats(t)
 	result.Steps, result.Seconds, result.Corpus, result.Timeline = last.Steps, last.Seconds, last.Corpus, s.timeline
 	result.Interrupted = ctx.Err() != nil
 	for _, w := range s.workers {
-		total.add(w.stats)
-		result.CutShort += w.cut
+		total.Add(w.Stats)
+		result.CutShort += w.Cut
 	}
 	if err := s.saveCorpus(); err != nil {
 		result.Notes = append(result.Notes, "The corpus was not saved: "+err.Error())
@@ -83,7 +85,7 @@ func Search(ctx context.Context, t *Target, o Options, l Listener) (_ *Result, e
 	if err := s.finish(ctx, result); err != nil {
 		return nil, err
 	}
-	t.summarize(result, total, s.coverage.taken, len(o.Without) == 0)
+	t.Summarize(result, total, s.coverage.taken, len(o.Without) == 0)
 	return result, nil
 }
 
@@ -96,7 +98,7 @@ func (s *search) phase(name string) {
 func (s *search) close() error {
 	var errs []error
 	for _, w := range s.workers {
-		errs = append(errs, w.close())
+		errs = append(errs, w.Close())
 	}
 	s.engine.Close()
 	return errors.Join(errs...)
@@ -110,7 +112,7 @@ func (s *search) startWorkers() error {
 		}
 		s.workers = append(s.workers, w)
 	}
-	return s.workers[0].compileUpgrades()
+	return s.workers[0].CompileUpgrades()
 }
 
 // stepsOf returns the step limit of a worker.
@@ -128,7 +130,7 @@ const (
 	maxTimeline   = 512
 )
 
-func (s *search) runWorkers(ctx context.Context, seeds [][]step) error {
+func (s *search) runWorkers(ctx context.Context, seeds [][]sequence.Step) error {
 	s.began = time.Now()
 	if d := s.options.Duration; d > 0 {
 		var cancel func()
@@ -148,7 +150,7 @@ func (s *search) runWorkers(ctx context.Context, seeds [][]step) error {
 		select {
 		case err := <-ended:
 			for _, w := range s.workers {
-				w.shownSteps.Store(w.executed)
+				w.shownSteps.Store(w.Executed)
 			}
 			s.timeline = append(s.timeline, s.progress())
 			return err
@@ -167,8 +169,8 @@ func (s *search) runWorkers(ctx context.Context, seeds [][]step) error {
 }
 
 // progress returns the current progress, and reports it to the listener.
-func (s *search) progress() Progress {
-	p := Progress{Seconds: time.Since(s.began).Seconds(), Edges: s.coverage.count()}
+func (s *search) progress() runner.Progress {
+	p := runner.Progress{Seconds: time.Since(s.began).Seconds(), Edges: s.coverage.count()}
 	for _, w := range s.workers {
 		p.Steps, p.Corpus = p.Steps+w.shownSteps.Load(), p.Corpus+int(w.shownEntries.Load())
 	}
@@ -183,24 +185,24 @@ func (s *search) progress() Progress {
 // found records the violation f that worker w has found. Unless Options.KeepGoing is set, it also ends the search. If
 // Options.Steps is set, the other workers first continue up to w's step count, so that the result does not depend on
 // their speed.
-func (s *search) found(w *worker, f *failure) {
+func (s *search) found(w *worker, f *runner.Counterexample) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if cfg := &s.options; !cfg.KeepGoing {
 		limit := uint64(0)
 		if cfg.Steps > 0 {
-			limit = w.executed + 1
+			limit = w.Executed + 1
 		}
 		for old := s.limit.Load(); limit < old && !s.limit.CompareAndSwap(old, limit); {
 			old = s.limit.Load()
 		}
 	}
-	if s.seen[f.key] != nil {
+	if s.seen[f.Key] != nil {
 		return
 	}
-	first := s.target.describe(f)
+	first := s.target.Describe(f)
 	first.FoundAfter = time.Since(s.began).Seconds()
-	if s.seen[f.key] = first; s.listener.Found != nil && (s.options.KeepGoing || len(s.seen) == 1) {
+	if s.seen[f.Key] = first; s.listener.Found != nil && (s.options.KeepGoing || len(s.seen) == 1) {
 		s.listener.Found(first)
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 func TestSeedAndStepsRepeatASearch(t *testing.T) {
@@ -38,8 +40,8 @@ const magic = `(func (export "canister_update guess")
 
 func TestComparisonsLeadToAMagicValue(t *testing.T) {
 	app := watModule(t, "app", magic, xIsZero)
-	wantVerdict(t, searched(t, testConfig{Steps: 20_000}, app), Violation, "after 1 step")
-	wantVerdict(t, searched(t, testConfig{Steps: 20_000, Without: Set[Technique]{TechniqueGuidance}}, app), Held, "")
+	wantVerdict(t, searched(t, testConfig{Steps: 20_000}, app), runner.Violation, "after 1 step")
+	wantVerdict(t, searched(t, testConfig{Steps: 20_000, Without: sequence.Set[Technique]{TechniqueGuidance}}, app), runner.Held, "")
 }
 
 func TestSolutions(t *testing.T) {
@@ -75,11 +77,11 @@ func TestEndlessLoopCostsABoundedShare(t *testing.T) {
 	if err := w.run(nil); err != nil {
 		t.Fatal(err)
 	}
-	spin := w.apps[0].last.byName["spin"].center
-	spent := w.stats.centers[spin].Calls*100_000_000 + w.excess(spin)
-	if w.stats.centers[spin].Calls == 0 || spent > w.work*55/100 {
-		t.Errorf("%d calls to the end and %d cut short took %d of %d units", w.stats.centers[spin].Calls, w.cut, spent,
-			w.work)
+	spin := w.Apps[0].Last.ByName["spin"].Center
+	spent := w.Stats.Centers[spin].Calls*100_000_000 + w.Excess(spin)
+	if w.Stats.Centers[spin].Calls == 0 || spent > w.Work*55/100 {
+		t.Errorf("%d calls to the end and %d cut short took %d of %d units", w.Stats.Centers[spin].Calls, w.Cut, spent,
+			w.Work)
 	}
 }
 
@@ -115,11 +117,11 @@ func TestSavedStatesEqualReplays(t *testing.T) {
 			if err := w.run(nil); err != nil || len(w.corpus) < 10 {
 				t.Fatalf("%d entries in the corpus: %v", len(w.corpus), err)
 			}
-			w.collect()
-			w.ended, plain.ended = nil, nil
+			w.Collect()
+			w.Ended, plain.Ended = nil, nil
 			for i := 0; i < len(w.corpus); i += 1 + len(w.corpus)/15 {
 				e := w.corpus[i]
-				if err := w.restore(e.after); err != nil {
+				if err := w.Restore(e.after); err != nil {
 					t.Fatal(err)
 				}
 				if err := plain.goTo(e.trace, nil); err != nil {
@@ -128,22 +130,22 @@ func TestSavedStatesEqualReplays(t *testing.T) {
 				w.generator.newProfile(1)
 				s := w.generator.call()
 				if got, want := nextOutcome(t, w, s), nextOutcome(t, plain, s); !reflect.DeepEqual(got, want) {
-					t.Fatalf("after %q:\n%+v\nwant\n%+v", target.lines(e.trace.steps()), got, want)
+					t.Fatalf("after %q:\n%+v\nwant\n%+v", target.Lines(e.trace.Steps()), got, want)
 				}
 			}
 		})
 	}
 }
 
-func nextOutcome(t *testing.T, w *worker, s step) []any {
+func nextOutcome(t *testing.T, w *worker, s sequence.Step) []any {
 	t.Helper()
-	r, err := w.explorer.Send(fsm.Message{Kind: fsm.KindUpdate, Canister: "app", Method: s.method, Arg: s.arg,
-		Caller: s.caller}, fsm.Steering{})
+	r, err := w.Explorer.Send(fsm.Message{Kind: fsm.KindUpdate, Canister: "app", Method: s.Method, Arg: s.Arg,
+		Caller: s.Caller}, fsm.Steering{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := w.explorer.Canisters(nil)[0]
-	return []any{r.Result, c.Version, c.Timer, c.MemoryBytes, c.StableBytes, w.explorer.Time()}
+	c := w.Explorer.Canisters(nil)[0]
+	return []any{r.Result, c.Version, c.Timer, c.MemoryBytes, c.StableBytes, w.Explorer.Time()}
 }
 
 // Each call dirties 32 pages, and a search makes far more of those than it may keep.
@@ -155,8 +157,8 @@ func TestPagesAreCollected(t *testing.T) {
 	if err := w.run(nil); err != nil {
 		t.Fatal(err)
 	}
-	if made := w.stats.passed * 32; made < 3*leastCollect || w.explorer.Pages() > leastCollect+leastCollect/4 {
-		t.Errorf("%d of %d pages are left", w.explorer.Pages(), made)
+	if made := w.Stats.Passed * 32; made < 3*runner.LeastCollect || w.Explorer.Pages() > runner.LeastCollect+runner.LeastCollect/4 {
+		t.Errorf("%d of %d pages are left", w.Explorer.Pages(), made)
 	}
 }
 
@@ -166,18 +168,18 @@ func TestCorpusIsKept(t *testing.T) {
 	}
 	dir, app := t.TempDir(), watModule(t, "app", magic, alwaysTrue)
 	first := searched(t, testConfig{Corpus: dir, Steps: 20_000}, app)
-	files, _ := SequenceFiles(dir)
+	files, _ := sequence.Files(dir)
 	if err := os.WriteFile(dir+"/old.txt", []byte("lockstep-fuzz 1\nuser1 calls app.gone\n"), 0o666); err != nil {
 		t.Fatal(err)
 	}
 	// A search without guidance cannot find the magic value, unless the corpus has it.
-	cfg := testConfig{Corpus: dir, Without: Set[Technique]{TechniqueGuidance}, Steps: 20_000}
+	cfg := testConfig{Corpus: dir, Without: sequence.Set[Technique]{TechniqueGuidance}, Steps: 20_000}
 	r := searched(t, cfg, watModule(t, "app", magic, xIsZero))
-	if wantVerdict(t, r, Violation, "is false"); !strings.Contains(strings.Join(r.Notes, ""), "old.txt:2") {
+	if wantVerdict(t, r, runner.Violation, "is false"); !strings.Contains(strings.Join(r.Notes, ""), "old.txt:2") {
 		t.Errorf("notes %q do not name the file that does not fit", r.Notes)
 	}
 	again := searched(t, testConfig{Corpus: dir, Steps: 20_000, Seed: 2}, app)
-	if more, _ := SequenceFiles(dir); len(more) != len(files)+1 ||
+	if more, _ := sequence.Files(dir); len(more) != len(files)+1 ||
 		again.Canisters[0].Taken != first.Canisters[0].Taken {
 		t.Errorf("the corpus grew from %d to %d files without new coverage", len(files)+1, len(more))
 	}
@@ -186,25 +188,25 @@ func TestCorpusIsKept(t *testing.T) {
 func TestCallsNarrowAndMessagesSeed(t *testing.T) {
 	app := watModule(t, "app", increment, pong, xIsZero)
 	only := []workload.Call{{Message: workload.Message{Canister: "app", Method: "pong"}, Weight: 1}}
-	wantVerdict(t, searched(t, testConfig{Calls: only}, app), Held, "")
+	wantVerdict(t, searched(t, testConfig{Calls: only}, app), runner.Held, "")
 	seed := []workload.Message{{Canister: "app", Method: "inc"}}
-	wantVerdict(t, searched(t, testConfig{Calls: only, Messages: seed}, app), Violation, "is false")
+	wantVerdict(t, searched(t, testConfig{Calls: only, Messages: seed}, app), runner.Violation, "is false")
 }
 
 func TestInterruptedSearchIsUndecided(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	target := newTestTarget(t, testConfig{Steps: 1 << 60}, watModule(t, "app", increment, alwaysTrue))
-	r, err := target.Search(ctx, Listener{Progress: func(Progress) { cancel() }})
+	r, err := target.Search(ctx, Listener{Progress: func(runner.Progress) { cancel() }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantVerdict(t, r, Undecided, "interrupted")
+	wantVerdict(t, r, runner.Undecided, "interrupted")
 }
 
 func TestShrinkingKeepsEqualValuesEqual(t *testing.T) {
 	r := searched(t, testConfig{Steps: 50_000}, appModule(t, "app", "self-transfer/buggy"))
-	wantVerdict(t, r, Violation, "after 2 steps")
+	wantVerdict(t, r, runner.Violation, "after 2 steps")
 	if got, want := r.Violations[0].Lines[1], `2 user1 calls app.transfer (principal "${user1}", 1)`; got != want {
 		t.Errorf("the second step is %s, want %s", got, want)
 	}

@@ -3,6 +3,8 @@ package fuzzer
 import (
 	"bytes"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 )
 
 // slot is one decision in the calls of a method: the caller, the cycles, or a place in the argument. It counts how
@@ -76,5 +78,5 @@ func (s *slot) earlier(v *valuer) []byte {
 	if len(s.worked) == 0 {
 		return nil
 	}
-	return pick(v, s.worked)
+	return generate.Pick(v, s.worked)
 }

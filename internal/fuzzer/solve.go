@@ -8,6 +8,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // The solver finds arguments that make the two sides of a comparison equal. It runs a call twice, with one integer
@@ -68,8 +70,8 @@ func (f field) set(arg []byte, n *big.Int) []byte {
 func (g *generator) fields(arg []byte) (fields []field) {
 	window := func(start, end int, text bool) {
 		for range min(2, end-start) {
-			f := field{kind: candid.Nat64, start: start + g.logUniform(1, end-start) - 1}
-			if g.withProbability(50) {
+			f := field{kind: candid.Nat64, start: start + g.LogUniform(1, end-start) - 1}
+			if g.WithProbability(50) {
 				f.start -= (f.start - start) % 4
 			}
 			if f.end = min(f.start+8, end); text {
@@ -84,11 +86,11 @@ func (g *generator) fields(arg []byte) (fields []field) {
 		return fields
 	}
 	for _, p := range parts {
-		switch c := classOf(p.Type); c {
-		case classInteger:
+		switch c := value.ClassOf(p.Type); c {
+		case value.Integer:
 			fields = append(fields, field{kind: p.Type.Kind, start: p.Start, end: p.End})
-		case classText, classBlob:
-			window(p.End-len(contents(c, arg[p.Start:p.End])), p.End, c == classText)
+		case value.Text, value.Blob:
+			window(p.End-len(value.Contents(c, arg[p.Start:p.End])), p.End, c == value.Text)
 		}
 	}
 	g.Shuffle(len(fields), func(i, j int) { fields[i], fields[j] = fields[j], fields[i] })
@@ -100,9 +102,9 @@ func (g *generator) fields(arg []byte) (fields []field) {
 func (w *worker) solve() error {
 	var e *entry
 	switch n := len(w.unsolved); {
-	case n > 0 && w.generator.withProbability(70):
+	case n > 0 && w.generator.WithProbability(70):
 		e, w.unsolved = w.unsolved[n-1], w.unsolved[:n-1]
-	case w.latest != nil && w.generator.withProbability(50):
+	case w.latest != nil && w.generator.WithProbability(50):
 		e = &entry{trace: w.latest}
 	default:
 		e = w.pickEntry()
@@ -111,12 +113,12 @@ func (w *worker) solve() error {
 	if err != nil || len(steps) == 0 {
 		return err
 	}
-	m, fields := w.methodOf(&steps[0]), w.generator.fields(steps[0].arg)
-	if m == nil || len(m.args) > 0 || w.paused(m.center) || len(fields) == 0 || steps[0].times > 0 {
+	m, fields := w.methodOf(&steps[0]), w.generator.fields(steps[0].Arg)
+	if m == nil || len(m.Args) > 0 || w.Paused(m.Center) || len(fields) == 0 || steps[0].Times > 0 {
 		return nil
 	}
-	w.pinned, steps = new(w.save()), append(steps, step{action: actRest})
-	if err := w.traced(steps, steps[0].arg); err != nil {
+	w.pinned, steps = new(w.Save()), append(steps, sequence.Step{Action: sequence.Rest})
+	if err := w.traced(steps, steps[0].Arg); err != nil {
 		return err
 	}
 	w.solver.first = append(w.solver.first[:0], w.coverage.comparisons...)
@@ -129,19 +131,19 @@ func (w *worker) solve() error {
 }
 
 // variant restores the state w.pinned and applies steps, with arg as the argument of the first step.
-func (w *worker) variant(steps []step, arg []byte) error {
+func (w *worker) variant(steps []sequence.Step, arg []byte) error {
 	saved := w.pinned
 	if !w.saves() {
 		saved = nil
 	}
 	tracing := w.coverage.tracing
 	w.coverage.tracing = false
-	if err := w.goTo(w.pinned.trace, saved); err != nil {
+	if err := w.goTo(w.pinned.Trace, saved); err != nil {
 		return err
 	}
 	w.coverage.tracing = tracing
 	call := steps[0]
-	call.arg = arg
+	call.Arg = arg
 	if err := w.step(call); err != nil {
 		return err
 	}
@@ -150,17 +152,17 @@ func (w *worker) variant(steps []step, arg []byte) error {
 
 // traced applies steps from the state w.pinned, with arg as the first step's argument, and records the comparisons that
 // the canisters execute in w.coverage.
-func (w *worker) traced(steps []step, arg []byte) error {
+func (w *worker) traced(steps []sequence.Step, arg []byte) error {
 	w.coverage.tracing, w.coverage.comparisons = true, w.coverage.comparisons[:0]
 	defer func() { w.coverage.tracing = false }()
 	return w.variant(steps, arg)
 }
 
-func (w *worker) solveField(steps []step, f field) error {
-	g, arg := w.generator, steps[0].arg
+func (w *worker) solveField(steps []sequence.Step, f field) error {
+	g, arg := w.generator, steps[0].Arg
 	current, delta := f.get(arg), big.NewInt(1)
-	if g.withProbability(20) { // for code that compares byte by byte
-		delta = power(uint(8 * g.IntN(min(max(f.kind.Bits()/8, 4), 8))))
+	if g.WithProbability(20) { // for code that compares byte by byte
+		delta = value.Power(uint(8 * g.IntN(min(max(f.kind.Bits()/8, 4), 8))))
 	}
 	if current.Cmp(delta) >= 0 && current.Bit(delta.BitLen()-1) == 1 {
 		// Subtract if the bit is set, so that exactly one bit changes and an xor with a constant is detected too.
@@ -182,7 +184,7 @@ func (w *worker) solveField(steps []step, f field) error {
 			return err
 		}
 		if w.lastEdge != lastEdge {
-			g.learn(candidate)
+			g.Learn(candidate)
 		}
 	}
 	return nil
@@ -220,7 +222,7 @@ func (w *worker) candidates(current, delta *big.Int) (list []*big.Int) {
 		for _, n := range o.values {
 			if s.tried[o.goal] > 1 {
 				// On a repeated attempt, also try neighbouring values: the comparison may be < or > rather than ==.
-				g.near(n, 40)
+				g.Near(n, 40)
 			}
 			if !slices.ContainsFunc(list, func(m *big.Int) bool { return m.Cmp(n) == 0 }) {
 				list = append(list, n)
@@ -274,7 +276,7 @@ func solutions(current, delta *big.Int, c program.Comparison, moved uint64) (lis
 	signed := int64(steps) << (64 - free) >> (64 - free)
 	list = append(list, at(big.NewInt(signed)))
 	if list[0].Sign() < 0 {
-		period := power(uint(free))
+		period := value.Power(uint(free))
 		list = append(list, period.Add(list[0], period.Mul(period, new(big.Int).Abs(delta))))
 	}
 	if flipped := moved ^ c.A; bits.OnesCount64(flipped) == 1 && delta.BitLen() == 1 {

@@ -1,6 +1,12 @@
 package fuzzer
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+)
 
 // strategy is a method of generating one sequence.
 type strategy struct {
@@ -22,7 +28,7 @@ type strategy struct {
 // restWork is the extra allowance for draining pending calls and timers before the at_rest_* properties are checked. It
 // is large enough to tell calls and timers that never end from slow ones.
 const (
-	restWork  = 10 * maxDrain * stepWork
+	restWork  = 10 * runner.MaxDrain * runner.StepWork
 	shortWork = 400_000_000
 	seedWork  = 2_000_000_000
 )
@@ -50,7 +56,7 @@ const leastWalked = 3
 // walks reports whether the strategy walk runs now. The others have the start of a search to themselves, since they
 // find shallow bugs sooner.
 func (w *worker) walks() bool {
-	return w.saves() && len(w.walker.updates) >= leastWalked && w.work > 2*stallWork
+	return w.saves() && len(w.walker.updates) >= leastWalked && w.Work > 2*stallWork
 }
 
 // stallWork is how much a worker may spend without reaching new code, in units of fuel (see budget), before it favors
@@ -74,22 +80,22 @@ func (w *worker) nextStrategy() (best int) {
 // strategy's share, so that a strategy with a larger share gets to run more.
 func (w *worker) charge(i int, work uint64) {
 	share := strategies[i].share
-	if w.work > w.lastEdge+stallWork {
+	if w.Work > w.lastEdge+stallWork {
 		share = strategies[i].stalled
 	}
 	if strategies[i].walks {
 		share *= w.walker.shares()
 	}
-	w.spent[i] += max(work, stepWork) / share
+	w.spent[i] += max(work, runner.StepWork) / share
 }
 
 // opening runs a worker's first sequence: it checks the initial state, drains all pending calls and timers, and
 // upgrades each canister once.
 func (w *worker) opening() error {
-	if err := w.begin(); err != nil {
+	if err := w.Begin(); err != nil {
 		return err
 	}
-	if err := w.step(step{action: actRest}); err != nil {
+	if err := w.step(sequence.Step{Action: sequence.Rest}); err != nil {
 		return err
 	}
 	return w.upgradeAll()
@@ -97,10 +103,10 @@ func (w *worker) opening() error {
 
 // upgradeAll upgrades every eligible canister. Each upgrade gets its full fuel limit if the search's budget allows.
 func (w *worker) upgradeAll() error {
-	w.retryFullFuel, w.until = true, 1<<62
-	for _, a := range w.apps {
-		if c := w.named(a.Name); c != nil && w.upgraded(a, c) {
-			if err := w.step(step{action: actUpgrade, canister: a.Name}); err != nil {
+	w.RetryFullFuel, w.until = true, 1<<62
+	for _, a := range w.Apps {
+		if c := w.Named(a.Name); c != nil && w.ShouldUpgrade(a, c) {
+			if err := w.step(sequence.Step{Action: sequence.Upgrade, Canister: a.Name}); err != nil {
 				return err
 			}
 		}
@@ -109,15 +115,15 @@ func (w *worker) upgradeAll() error {
 }
 
 // replaySeed applies a sequence from the corpus folder or the workload, omitting disabled faults.
-func (w *worker) replaySeed(steps []step) error {
-	if err := w.goTo(nil, &w.first); err != nil {
+func (w *worker) replaySeed(steps []sequence.Step) error {
+	if err := w.goTo(nil, &w.First); err != nil {
 		return err
 	}
-	steps = slices.DeleteFunc(slices.Clone(steps), func(s step) (off bool) {
-		faultsOf(&s, func(f Fault) { off = off || w.cfg.Off.Has(f) })
+	steps = slices.DeleteFunc(slices.Clone(steps), func(s sequence.Step) (off bool) {
+		sequence.FaultsOf(&s, func(f sequence.Fault) { off = off || w.Config.Off.Has(f) })
 		return off
 	})
-	return w.steps(append(steps, step{action: actRest}))
+	return w.steps(append(steps, sequence.Step{Action: sequence.Rest}))
 }
 
 // random applies n generated steps.
@@ -136,13 +142,13 @@ func (w *worker) finish(n int) error {
 	if err := w.random(n); err != nil {
 		return err
 	}
-	return w.step(step{action: actRest})
+	return w.step(sequence.Step{Action: sequence.Rest})
 }
 
 // start begins a sequence at the initial state with n generated steps, and upgradeOlder.
 func (w *worker) start(n int) error {
 	w.generator.newProfile(0)
-	if err := w.goTo(nil, &w.first); err != nil {
+	if err := w.goTo(nil, &w.First); err != nil {
 		return err
 	}
 	if err := w.random(n); err != nil {
@@ -153,11 +159,11 @@ func (w *worker) start(n int) error {
 
 // upgradeOlder usually upgrades each canister that still runs its older version, since only the version under test has
 // its properties checked. apply applies a step.
-func (w *worker) upgradeOlder(apply func(step) error) (err error) {
-	for _, a := range w.apps {
-		if c := w.named(a.Name); err == nil && c != nil && a.release(c.Module) != a.last && w.upgraded(a, c) &&
-			w.generator.withProbability(70) {
-			err = apply(step{action: actUpgrade, canister: a.Name})
+func (w *worker) upgradeOlder(apply func(sequence.Step) error) (err error) {
+	for _, a := range w.Apps {
+		if c := w.Named(a.Name); err == nil && c != nil && a.Release(c.Module) != a.Last && w.ShouldUpgrade(a, c) &&
+			w.generator.WithProbability(70) {
+			err = apply(sequence.Step{Action: sequence.Upgrade, Canister: a.Name})
 		}
 	}
 	return err
@@ -165,13 +171,13 @@ func (w *worker) upgradeOlder(apply func(step) error) (err error) {
 
 // fresh is the strategy that generates a sequence from the initial state, without guidance.
 func (w *worker) fresh() error {
-	n := w.generator.logUniform(8, 250)
+	n := w.generator.LogUniform(8, 250)
 	err := w.start(n / 2)
 	if err == nil {
 		err = w.finish(n / 2)
 	}
 	if n <= solveLength {
-		w.latest = w.trace
+		w.latest = w.Trace
 	}
 	return err
 }
@@ -180,18 +186,18 @@ func (w *worker) fresh() error {
 // have seldom been picked.
 func (w *worker) pickEntry() *entry {
 	score := func(e *entry) int {
-		s := (e.picks + 1) * (20 + min(e.trace.size(), 200))
+		s := (e.picks + 1) * (20 + min(e.trace.Size(), 200))
 		if e.after == nil {
-			s *= 1 + e.trace.size()/50
+			s *= 1 + e.trace.Size()/50
 		}
 		if e.novelty == newEdge {
 			return s
 		}
 		return 4 * s
 	}
-	best := pick(w.generator, w.corpus)
+	best := generate.Pick(w.generator, w.corpus)
 	for range 4 {
-		if e := pick(w.generator, w.corpus); score(e) < score(best) {
+		if e := generate.Pick(w.generator, w.corpus); score(e) < score(best) {
 			best = e
 		}
 	}
@@ -206,18 +212,18 @@ func (w *worker) extend() error {
 	if err := w.goTo(e.trace, e.after); err != nil {
 		return err
 	}
-	return w.finish(w.generator.logUniform(4, 60))
+	return w.finish(w.generator.LogUniform(4, 60))
 }
 
 // split restores the state before one of the last calls of a corpus entry, and returns the steps from that call on.
 // It returns no steps if the entry's last solveLength steps have no suitable call.
-func (w *worker) split(e *entry) ([]step, error) {
-	var calls []*trace
-	for t := e.trace; t != nil && len(calls) < 8 && e.trace.len()-t.len() < solveLength; t = t.before {
-		if t.times > solveLength {
+func (w *worker) split(e *entry) ([]sequence.Step, error) {
+	var calls []*sequence.Trace
+	for t := e.trace; t != nil && len(calls) < 8 && e.trace.Len()-t.Len() < solveLength; t = t.Before {
+		if t.Times > solveLength {
 			break
 		}
-		if t.action == actCall {
+		if t.Action == sequence.Call {
 			calls = append(calls, t)
 		}
 	}
@@ -225,19 +231,19 @@ func (w *worker) split(e *entry) ([]step, error) {
 		return nil, nil
 	}
 	call, saved := calls[0], e.beforeCall
-	if e.trace.size() <= 2*solveLength && w.generator.withProbability(40) {
-		call = pick(w.generator, calls)
+	if e.trace.Size() <= 2*solveLength && w.generator.WithProbability(40) {
+		call = generate.Pick(w.generator, calls)
 	}
-	if saved != nil && saved.trace != call.before {
+	if saved != nil && saved.Trace != call.Before {
 		saved = nil
 	}
-	return e.trace.since(call.before.len()), w.goTo(call.before, saved)
+	return e.trace.Since(call.Before.Len()), w.goTo(call.Before, saved)
 }
 
 // methodOf returns the method that a call would reach now, or nil.
-func (w *worker) methodOf(s *step) *method {
-	if release := w.releaseOf(w.named(s.canister)); release != nil {
-		return release.byName[s.method]
+func (w *worker) methodOf(s *sequence.Step) *runner.Method {
+	if release := w.ReleaseOf(w.Named(s.Canister)); release != nil {
+		return release.ByName[s.Method]
 	}
 	return nil
 }
@@ -253,19 +259,19 @@ func (w *worker) mutate() error {
 	}
 	call := &steps[0]
 	switch m := w.methodOf(call); {
-	case m == nil || w.paused(m.center):
+	case m == nil || w.Paused(m.Center):
 		return nil
-	case g.withProbability(15):
-		call.caller = pick(g, g.allCallers)
-	case g.withProbability(20): // the same call twice, before the first has ended
+	case g.WithProbability(15):
+		call.Caller = generate.Pick(g, g.allCallers)
+	case g.WithProbability(20): // the same call twice, before the first has ended
 		again := *call
-		again.label = steps[len(steps)-1].label + 1
+		again.Label = steps[len(steps)-1].Label + 1
 		steps = slices.Insert(steps, 1, again)
 	default:
-		call.arg = g.mutated(&m.signature, call.arg)
+		call.Arg = g.Mutated(&m.Signature, call.Arg)
 	}
 	if err := w.steps(steps); err != nil {
 		return err
 	}
-	return w.finish(g.logUniform(1, 16))
+	return w.finish(g.LogUniform(1, 16))
 }

@@ -9,6 +9,8 @@ import (
 	"unicode/utf16"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // typedTarget has a method with arguments of all kinds of types.
@@ -29,22 +31,22 @@ func typedTarget(t testing.TB) testTarget {
 func TestStepsSurviveTheirText(t *testing.T) {
 	target := typedTarget(t)
 	w := newTestWorker(t, target, true)
-	w.ended = nil
-	actions := map[action]bool{}
+	w.Ended = nil
+	actions := map[sequence.Action]bool{}
 	for range 60 {
 		if err := w.start(25); err != nil {
 			t.Fatal(err)
 		}
-		steps := renumbered(w.trace.steps())
-		text := target.format(&Sequence{steps: steps}, []string{"two\nlines"})
+		steps := sequence.Renumbered(w.Trace.Steps())
+		text := target.Format(&sequence.Sequence{Steps: steps}, []string{"two\nlines"})
 		s, err := target.Parse("generated", text)
-		if err != nil || !slices.EqualFunc(s.steps, steps, func(a, b step) bool { return a.equal(&b) }) {
+		if err != nil || !slices.EqualFunc(s.Steps, steps, func(a, b sequence.Step) bool { return a.Equal(&b) }) {
 			t.Fatalf("%v\n%s", err, text)
 		}
 		for _, s := range steps {
-			if actions[s.action] = true; s.method == "inc" {
-				if _, err := candid.DecodeAs(s.arg, target.apps[0].last.byName["inc"].types, nil); err != nil {
-					t.Fatalf("argument %x: %v", s.arg, err)
+			if actions[s.Action] = true; s.Method == "inc" {
+				if _, err := candid.DecodeAs(s.Arg, target.Apps[0].Last.ByName["inc"].Types, nil); err != nil {
+					t.Fatalf("argument %x: %v", s.Arg, err)
 				}
 			}
 		}
@@ -108,11 +110,11 @@ func TestStoredSequenceReplays(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := target.Replay(t.Context(), []*Sequence{s})
+		r, err := target.Replay(t.Context(), []*sequence.Sequence{s})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if wantVerdict(t, r, Violation, "invariant_few is false after 22 steps"); r.Replays[0].Skipped != 1 {
+		if wantVerdict(t, r, runner.Violation, "invariant_few is false after 22 steps"); r.Replays[0].Skipped != 1 {
 			t.Errorf("%d steps did not apply, want 1", r.Replays[0].Skipped)
 		}
 	}
@@ -127,13 +129,13 @@ func TestDamagedSequences(t *testing.T) {
 	target := newTestTarget(t, testConfig{}, watModule(t, "app", caller("2", "", "", ""), increment),
 		watModule(t, "peer", pong))
 	w, random, accepted := newTestWorker(t, target, true), rand.New(rand.NewPCG(3, 4)), 0
-	w.ended = nil
+	w.Ended = nil
 	for range 2000 {
 		at, from := random.IntN(len(file)), random.IntN(len(file))
 		text := slices.Concat(file[:at], file[from:min(len(file), from+random.IntN(12))],
 			file[min(len(file), at+random.IntN(12)):])
 		if s, err := target.Parse("f", text); err == nil {
-			if accepted++; w.replaySeed(s.steps) != nil {
+			if accepted++; w.replaySeed(s.Steps) != nil {
 				t.Fatalf("this does not replay:\n%s", text)
 			}
 		}

@@ -6,9 +6,13 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
 )
 
-func described(t testing.TB, c Canister, did string) Canister {
+func described(t testing.TB, c runner.Canister, did string) runner.Canister {
 	t.Helper()
 	d, err := candid.Parse(did)
 	if err != nil {
@@ -35,24 +39,24 @@ func TestArgumentsAreValid(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			app := described(t, watModule(t, "app", increment, xIsZero), types+`service : { inc : (`+arguments+`) -> () }`)
 			w := newTestWorker(t, newTestTarget(t, testConfig{}, app), false)
-			g, m := w.generator, w.apps[0].last.byName["inc"]
+			g, m := w.generator, w.Apps[0].Last.ByName["inc"]
 			if name == "scalars" {
-				g.SetConstants("app", Constants{SourceStrings: []string{"\xff\xfe"}})
+				g.SetConstants("app", generate.Constants{SourceStrings: []string{"\xff\xfe"}})
 			}
 			check := func(origin string, arg []byte) {
-				if _, err := candid.Parts(nil, arg); err != nil || !bytes.HasPrefix(arg, m.header) {
+				if _, err := candid.Parts(nil, arg); err != nil || !bytes.HasPrefix(arg, m.Header) {
 					t.Fatalf("%s argument %.80x: %v", origin, arg, err)
 				}
 			}
 			for i := range 150 {
 				g.newProfile(0)
-				arg := g.argument(&m.signature)
+				arg := g.Argument(&m.Signature)
 				check("generated", arg)
-				arg = g.mutated(&m.signature, arg)
+				arg = g.Mutated(&m.Signature, arg)
 				check("mutated", arg)
-				w.values = w.values.withMessage(arg)
+				w.Values = w.Values.WithMessage(arg)
 				for _, f := range g.fields(arg) {
-					if changed := f.set(arg, g.integer(f.kind)); changed != nil {
+					if changed := f.set(arg, g.Integer(f.kind)); changed != nil {
 						check("solved", changed)
 					}
 				}
@@ -68,21 +72,21 @@ func TestArgumentsAreValid(t *testing.T) {
 // shrinker may keep every second candidate.
 func shrinkCalls(t *testing.T, w *worker, arg []byte, see func([]byte)) {
 	t.Helper()
-	call := step{label: 1, action: actCall, caller: w.users[0].bytes, canister: "app", method: "inc", arg: arg}
-	f := &failure{trace: (*trace)(nil).then(call)}
+	call := sequence.Step{Label: 1, Action: sequence.Call, Caller: w.Users[0].Principal, Canister: "app", Method: "inc", Arg: arg}
+	f := &runner.Counterexample{Trace: (*sequence.Trace)(nil).Then(call)}
 	tries := 0
-	everySecond := func(*failure) bool {
-		if tries++; w.values != nil {
-			see(w.values.at(0))
+	everySecond := func(*runner.Counterexample) bool {
+		if tries++; w.Values != nil {
+			see(w.Values.At(0))
 		}
 		return tries%2 == 0
 	}
 	// Shrinking sets the runner's callbacks, and then calls this function before each candidate.
 	stop := func() bool {
-		w.wanted = everySecond
+		w.Wanted = everySecond
 		return tries > 100
 	}
-	if _, _, err := minimize(w.runner, f, 1<<62, stop); err != nil {
+	if _, _, err := shrink.Minimize(w.Runner, f, 1<<62, stop); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -91,7 +95,7 @@ func TestMethodWithoutValidArgumentIsNotCalled(t *testing.T) {
 	app := described(t, watModule(t, "app", pong, increment, xIsZero),
 		`service : { inc : (record { empty }) -> (); pong : () -> (); invariant_zero : () -> (bool) query }`)
 	r := searched(t, testConfig{Steps: 200}, app)
-	wantVerdict(t, r, Held, "")
+	wantVerdict(t, r, runner.Held, "")
 	wantNote(t, r, "app.inc was not called")
 }
 
@@ -104,15 +108,15 @@ func TestShrinkingKeepsGivenArguments(t *testing.T) {
 	calls := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc", Arg: []byte(seven)}},
 		{Weight: 1, Message: workload.Message{Canister: "app", Method: "copy"}}}
 	w := newTestWorker(t, newTestTarget(t, testConfig{Calls: calls}, app), false)
-	w.ended = nil
-	call := func(method string) step {
-		return step{action: actCall, caller: w.users[0].bytes, canister: "app", method: method, arg: []byte(seven)}
+	w.Ended = nil
+	call := func(method string) sequence.Step {
+		return sequence.Step{Action: sequence.Call, Caller: w.Users[0].Principal, Canister: "app", Method: method, Arg: []byte(seven)}
 	}
-	f, failed := w.steps([]step{call("inc"), call("copy")}).(*failure)
+	f, failed := w.steps([]sequence.Step{call("inc"), call("copy")}).(*runner.Counterexample)
 	if !failed {
 		t.Fatal("the calls broke no invariant")
 	}
-	if steps := minimized(t, w.runner, f).trace.steps(); string(steps[0].arg) != seven || string(steps[1].arg) == seven {
-		t.Errorf("shrunk to %q", w.lines(steps))
+	if steps := minimized(t, w.Runner, f).Trace.Steps(); string(steps[0].Arg) != seven || string(steps[1].Arg) == seven {
+		t.Errorf("shrunk to %q", w.Lines(steps))
 	}
 }

@@ -6,22 +6,24 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 func TestOneWayCallIsNoTrap(t *testing.T) {
-	notify := func(onReply, onReject string) Canister {
+	notify := func(onReply, onReject string) runner.Canister {
 		return watModule(t, "app", alwaysTrue, `(table 1 funcref) (func (export "canister_update notify")
 			(i32.store8 (i32.const 107) (i32.const 2))
 			(call $new (i32.const 100) (i32.const 10) (i32.const 110) (i32.const 4)
 				(i32.const `+onReply+`) (i32.const 0) (i32.const `+onReject+`) (i32.const 0))
 			(drop (call $perform)) (call $ok))`)
 	}
-	cfg, peer := testConfig{Steps: 300, FailOn: Set[Problem]{ProblemTrap}}, watModule(t, "peer", pong)
-	wantVerdict(t, searched(t, cfg, notify("-1", "-1"), peer), Held, "")
-	wantVerdict(t, searched(t, cfg, notify("7", "-1"), peer), Violation, "the callback of app for peer.pong traps")
+	cfg, peer := testConfig{Steps: 300, FailOn: sequence.Set[sequence.Problem]{sequence.ProblemTrap}}, watModule(t, "peer", pong)
+	wantVerdict(t, searched(t, cfg, notify("-1", "-1"), peer), runner.Held, "")
+	wantVerdict(t, searched(t, cfg, notify("7", "-1"), peer), runner.Violation, "the callback of app for peer.pong traps")
 	r := replayedText(t, newTestTarget(t, cfg, notify("-1", "7"), peer), "1 user1 calls app.notify",
 		"run peer.pong of 1", "return peer.pong of 1", "4 user1 calls app.notify", "reject peer.pong of 4")
-	wantVerdict(t, r, Violation, "traps after 5 steps")
+	wantVerdict(t, r, runner.Violation, "traps after 5 steps")
 	if line := r.Violations[0].Story()[2]; !strings.HasSuffix(line, "ignores the response to its one-way call") {
 		t.Errorf("the reply is described as %q", line)
 	}
@@ -45,12 +47,12 @@ func TestStopsLeaveCompositePropertiesAnswered(t *testing.T) {
 	target := newTestTarget(t, testConfig{}, app, watModule(t, "judge", outsideJudge), watModule(t, "other", increment))
 	for _, stopped := range []string{"app", "other"} {
 		r := replayedText(t, target, "stop "+stopped, "wait 1s", "wait 1s", "wait 1s", "wait 1s")
-		if wantVerdict(t, r, Held, ""); r.Canisters[1].Properties[0].Unknown != 0 {
+		if wantVerdict(t, r, runner.Held, ""); r.Canisters[1].Properties[0].Unknown != 0 {
 			t.Errorf("with %s stopped: %+v", stopped, r.Canisters[1].Properties[0])
 		}
 	}
 	r := replayedText(t, target, "stop other", "user1 calls app.inc times 9", "start other", "wait 1s")
-	wantVerdict(t, r, Violation, "judge.invariant_outside is false after 11 steps")
+	wantVerdict(t, r, runner.Violation, "judge.invariant_outside is false after 11 steps")
 }
 
 func TestPlainTextIsShownAsText(t *testing.T) {
@@ -84,14 +86,14 @@ func TestUpdatesThatNeverSucceed(t *testing.T) {
 	app := watModule(t, "app", increment, alwaysTrue, `(func (export "canister_update f") unreachable)
 		(func (export "canister_query g") unreachable)`)
 	r := searched(t, testConfig{Steps: 600, Jobs: 2}, app)
-	wantVerdict(t, r, Held, "held in 600 steps, but 1 of 2 updates never succeeded")
+	wantVerdict(t, r, runner.Held, "held in 600 steps, but 1 of 2 updates never succeeded")
 	if f := r.NeverSucceeded()[0]; f.Name != "app.f" || len(f.Errors) != 1 || f.Errors[0].Calls != f.Calls {
 		t.Errorf("the first method that never succeeded: %+v", f)
 	}
-	strict := testConfig{Steps: 300, FailOn: Set[Problem]{ProblemNeverSucceeded}}
-	wantVerdict(t, searched(t, strict, app), Undecided, "1 of 2 updates never succeeded")
-	wantVerdict(t, replayedText(t, newTestTarget(t, strict, app), "user1 calls app.inc"), Held, "")
-	wantVerdict(t, searched(t, strict, watModule(t, "app", increment, alwaysTrue)), Held, "")
-	strict.Off = Faults
-	wantVerdict(t, searched(t, strict, watModule(t, "app", increment)), Undecided, "nothing was judged")
+	strict := testConfig{Steps: 300, FailOn: sequence.Set[sequence.Problem]{sequence.ProblemNeverSucceeded}}
+	wantVerdict(t, searched(t, strict, app), runner.Undecided, "1 of 2 updates never succeeded")
+	wantVerdict(t, replayedText(t, newTestTarget(t, strict, app), "user1 calls app.inc"), runner.Held, "")
+	wantVerdict(t, searched(t, strict, watModule(t, "app", increment, alwaysTrue)), runner.Held, "")
+	strict.Off = sequence.Faults
+	wantVerdict(t, searched(t, strict, watModule(t, "app", increment)), runner.Undecided, "nothing was judged")
 }

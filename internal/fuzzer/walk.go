@@ -6,6 +6,10 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // Business logic refuses most random calls, and its bugs lie behind several calls that succeed: a deposit, a loan, a
@@ -25,9 +29,9 @@ type walker struct {
 	// methods is indexed by cost center (see budget).
 	methods []methodRecord
 	// queries are the queries in which integers are looked up.
-	queries []*method
+	queries []*runner.Method
 	// event stands for the method of the moves that are not successful calls: waits, upgrades, rests and refusals.
-	event *method
+	event *runner.Method
 	// amountSites holds the places at which properties compare amounts (see gapsIn).
 	amountSites map[uint32]bool
 	// replaying is set while earlier calls are made again. They do not count as successes of their methods.
@@ -43,16 +47,16 @@ type walker struct {
 	// before and after are buffers for the comparisons of two runs.
 	before, after []program.Comparison
 	// updates are the update methods of the configured canisters.
-	updates []*method
+	updates []*runner.Method
 	// nested holds the state before each remedy that is being applied.
-	nested []*state
+	nested []*runner.State
 	// history holds the moves of the current sequence, and actors its main users.
 	history *history
 	actors  [][]byte
 	// resumed, if not nil, is the failed call with which the next attempt begins.
 	resumed *draft
 	// favored, if not nil, is the method that chains try first.
-	favored *method
+	favored *runner.Method
 	// insists is set while remedies are applied however seldom they have helped.
 	insists bool
 	// refusal holds the reply of the previous try, if that failed.
@@ -97,17 +101,17 @@ type style struct {
 const maxLookups = 24
 
 func newWalker(of *worker) *walker {
-	w := &walker{worker: of, slots: map[uint64]*slot{}, methods: make([]methodRecord, of.Target.centers+1),
-		event: &method{center: of.Target.centers}, amountSites: map[uint32]bool{}}
-	w.runner.skipsChecks = w.skipsChecks
+	w := &walker{worker: of, slots: map[uint64]*slot{}, methods: make([]methodRecord, of.Target.Centers+1),
+		event: &runner.Method{Center: of.Target.Centers}, amountSites: map[uint32]bool{}}
+	w.Runner.SkipsChecks = w.skipsChecks
 	w.milestones.byKey, w.prospects = map[uint64]*milestone{}, map[uint64]rate{}
 	numeric := func(t *candid.Type) bool { return hasInteger(t, 0) }
-	for _, a := range w.apps {
-		for _, m := range a.last.methods {
-			if !m.query {
+	for _, a := range w.Apps {
+		for _, m := range a.Last.Methods {
+			if !m.Query {
 				w.updates = append(w.updates, m)
-			} else if m.described && len(w.queries) < maxLookups &&
-				slices.ContainsFunc(a.Interface.Methods[m.name].Results, numeric) {
+			} else if m.Described && len(w.queries) < maxLookups &&
+				slices.ContainsFunc(a.Interface.Methods[m.Name].Results, numeric) {
 				w.queries = append(w.queries, m)
 			}
 		}
@@ -116,7 +120,7 @@ func newWalker(of *worker) *walker {
 }
 
 func hasInteger(t *candid.Type, depth int) bool {
-	if t = t.Resolved(); depth > argumentDepth || classOf(t) == classBlob {
+	if t = t.Resolved(); depth > generate.MaxDepth || value.ClassOf(t) == value.Blob {
 		return false
 	}
 	return t.Kind.IsInteger() || t.Elem != nil && hasInteger(t.Elem, depth+1) ||
@@ -128,7 +132,7 @@ func hasInteger(t *candid.Type, depth int) bool {
 func (w *walker) shares() uint64 {
 	deep := 0
 	for _, m := range w.updates {
-		if w.methods[m.center].depth != 1 {
+		if w.methods[m.Center].depth != 1 {
 			deep++
 		}
 	}
@@ -140,33 +144,33 @@ func (w *walker) newStyle() {
 	g := w.generator
 	v := g.valuer
 	g.newProfile(0)
-	if g.full = 0; g.withProbability(70) {
+	if g.full = 0; g.WithProbability(70) {
 		g.rejects, g.timeouts, g.traps = 0, 0, 0
 	}
 	w.style = style{unit: int64(math.Pow10(g.IntN(11))), integerPriors: w.integerPriors[:0],
-		tries: pick(v, []int{3, 5, 8}), depth: pick(v, []int{0, 1, 1, 1, 2}),
-		waits: g.sometimes(FaultTime, 0, 4, 10, 20), inexact: pick(v, []int{0, 25, 50}),
-		extremes: pick(v, []int{0, 0, 10, 40, 100}), copies: pick(v, []int{20, 60, 90}),
-		overlaps: pick(v, []int{0, 0, 50}), keptFailures: pick(v, []int{0, 0, 0, 30}),
-		delays: g.sometimes(FaultTime, 0, 1, 1, 1, 1) == 1}
-	if len(g.amounts) > 0 && g.withProbability(60) {
-		w.unit = max(pick(v, g.amounts), pick(v, g.amounts))
+		tries: generate.Pick(v, []int{3, 5, 8}), depth: generate.Pick(v, []int{0, 1, 1, 1, 2}),
+		waits: g.sometimes(sequence.FaultTime, 0, 4, 10, 20), inexact: generate.Pick(v, []int{0, 25, 50}),
+		extremes: generate.Pick(v, []int{0, 0, 10, 40, 100}), copies: generate.Pick(v, []int{20, 60, 90}),
+		overlaps: generate.Pick(v, []int{0, 0, 50}), keptFailures: generate.Pick(v, []int{0, 0, 0, 30}),
+		delays: g.sometimes(sequence.FaultTime, 0, 1, 1, 1, 1) == 1}
+	if len(g.amounts) > 0 && g.WithProbability(60) {
+		w.unit = max(generate.Pick(v, g.amounts), generate.Pick(v, g.amounts))
 	}
 	for _, prior := range integerPriors {
-		w.integerPriors = append(w.integerPriors, prior*pick(v, []float64{0.2, 1, 1, 3}))
+		w.integerPriors = append(w.integerPriors, prior*generate.Pick(v, []float64{0.2, 1, 1, 3}))
 	}
-	lookups := pick(v, []float64{1, 5, 20})
-	if g.withProbability(20) { // mostly whole balances
+	lookups := generate.Pick(v, []float64{1, 5, 20})
+	if g.WithProbability(20) { // mostly whole balances
 		lookups, w.inexact = 60, 0
 	}
 	for range w.queries {
 		w.integerPriors = append(w.integerPriors, lookups/float64(len(w.queries)))
 	}
-	percent := pick(v, []int{100, 80, 60})
+	percent := generate.Pick(v, []int{100, 80, 60})
 	for i := range w.methods {
 		m := &w.methods[i]
-		if m.weight, m.failures = 0.01, 0; g.withProbability(percent) {
-			m.weight = pick(v, []float64{1, 1, 3})
+		if m.weight, m.failures = 0.01, 0; g.WithProbability(percent) {
+			m.weight = generate.Pick(v, []float64{1, 1, 3})
 		}
 	}
 }
@@ -176,15 +180,15 @@ func (w *walker) beginAtStart() error {
 	g := w.generator
 	err := w.rewind(nil)
 	w.actors = nil
-	paid := slices.ContainsFunc(w.payments, func(p payments) bool { return p.accepted > 0 })
-	if paid && g.withProbability(70) {
+	paid := slices.ContainsFunc(w.Payments, func(p runner.Payments) bool { return p.Accepted > 0 })
+	if paid && g.WithProbability(70) {
 		w.actors = slices.Clone(payers)
 	}
-	for i := range pick(g, []int{2, 3, 3, 4}) - len(w.actors) {
-		w.actors = append(w.actors, w.users[i].bytes)
+	for i := range generate.Pick(g, []int{2, 3, 3, 4}) - len(w.actors) {
+		w.actors = append(w.actors, w.Users[i].Principal)
 	}
-	if g.withProbability(30) {
-		w.actors[g.IntN(len(w.actors))] = pick(g, g.allCallers)
+	if g.WithProbability(30) {
+		w.actors[g.IntN(len(w.actors))] = generate.Pick(g, g.allCallers)
 	}
 	if err != nil {
 		return err
@@ -195,27 +199,27 @@ func (w *walker) beginAtStart() error {
 // beginInCorpus starts a walk with the calls and waits of one of the latest sequences that reached new code, which may
 // be another strategy's.
 func (w *walker) beginInCorpus() error {
-	e, skip := w.corpus[0], w.generator.logUniform(1, 16)
+	e, skip := w.corpus[0], w.generator.LogUniform(1, 16)
 	for i := len(w.corpus) - 1; i >= 0 && skip > 0; i-- {
-		if c := w.corpus[i]; c.novelty == newEdge && c.trace.size() <= maxResumeLength {
+		if c := w.corpus[i]; c.novelty == newEdge && c.trace.Size() <= maxResumeLength {
 			e, skip = c, skip-1
 		}
 	}
-	w.actors = [][]byte{w.users[0].bytes, w.users[1].bytes}
-	for t := e.trace; t != nil && len(w.actors) < 5; t = t.before {
-		if t.action == actCall {
-			w.actors = append(w.actors, t.caller)
+	w.actors = [][]byte{w.Users[0].Principal, w.Users[1].Principal}
+	for t := e.trace; t != nil && len(w.actors) < 5; t = t.Before {
+		if t.Action == sequence.Call {
+			w.actors = append(w.actors, t.Caller)
 		}
 	}
 	err := w.rewind(nil)
-	for _, s := range e.trace.steps() {
-		s.label = 0
+	for _, s := range e.trace.Steps() {
+		s.Label = 0
 		switch m := w.methodOf(&s); {
-		case err != nil || s.times > 0:
-		case s.action == actWait || s.action == actUpgrade:
+		case err != nil || s.Times > 0:
+		case s.Action == sequence.Wait || s.Action == sequence.Upgrade:
 			err = w.happen(s)
-		case s.action == actCall && m != nil && !m.query:
-			_, err = w.play(&draft{step: s, target: m})
+		case s.Action == sequence.Call && m != nil && !m.Query:
+			_, err = w.play(&draft{Step: s, target: m})
 		}
 	}
 	return err
@@ -234,7 +238,7 @@ func (w *walker) beginAfterRefusal() error {
 		return w.beginAtStart()
 	}
 	w.actors = m.actors
-	w.generator.callers = append(w.generator.callers[:0], w.actors...)
+	w.generator.Callers = append(w.generator.Callers[:0], w.actors...)
 	if !m.short {
 		if err := w.shorten(m); err != nil {
 			return err
@@ -242,25 +246,25 @@ func (w *walker) beginAfterRefusal() error {
 	}
 	moves := m.history.moves()
 	w.history = m.history
-	err := w.goTo(m.state.trace, m.state)
+	err := w.goTo(m.state.Trace, m.state)
 	if err == nil {
-		err = w.happen(m.call.step)
+		err = w.happen(m.call.Step)
 	}
-	if err != nil || len(moves) == 0 || w.generator.withProbability(40) {
+	if err != nil || len(moves) == 0 || w.generator.WithProbability(40) {
 		return err
 	}
 	r := w.newReplay()
 	r.greedy, r.repairs = true, 100
-	return r.run(moves[len(moves)-w.generator.logUniform(1, min(len(moves), 5)):])
+	return r.run(moves[len(moves)-w.generator.LogUniform(1, min(len(moves), 5)):])
 }
 
 // pickMilestone returns the milestone at which the next walk starts, or nil.
 func (w *walker) pickMilestone() *milestone {
 	g := w.generator
-	if blocked := w.blocked(); blocked != nil && g.withProbability(4+1000/(50+blocked.picks)) {
+	if blocked := w.blocked(); blocked != nil && g.WithProbability(4+1000/(50+blocked.picks)) {
 		return blocked
 	}
-	kind := g.weighted([]int{kindOutcome: 15, kindPair: 35, kindPeak: 5, kindPath: 28, kindGap: 12, milestoneKinds: 5})
+	kind := g.Weighted([]int{kindOutcome: 15, kindPair: 35, kindPeak: 5, kindPath: 28, kindGap: 12, milestoneKinds: 5})
 	if kind == int(kindGap) && len(w.milestones.byKind[kind]) == 0 {
 		kind = int(kindPath)
 	}
@@ -277,19 +281,19 @@ const shorteningShare = 8
 func (w *walker) resume(m *milestone) (err error) {
 	g := w.generator
 	m.picks++
-	if w.actors = m.actors; !m.short && w.shortening < w.work/shorteningShare {
+	if w.actors = m.actors; !m.short && w.shortening < w.Work/shorteningShare {
 		if err := w.shorten(m); err != nil {
 			return err
 		}
 	}
-	if len(w.actors) < 5 && g.withProbability(25) {
-		w.actors = append(slices.Clip(w.actors), pick(g, w.users[:4]).bytes)
+	if len(w.actors) < 5 && g.WithProbability(25) {
+		w.actors = append(slices.Clip(w.actors), generate.Pick(g, w.Users[:4]).Principal)
 	}
-	g.callers = append(g.callers[:0], w.actors...)
-	if m.history != nil && g.withProbability(50) {
+	g.Callers = append(g.Callers[:0], w.actors...)
+	if m.history != nil && g.WithProbability(50) {
 		err = w.rework(m.history)
 	} else {
-		w.history, err = m.history, w.goTo(m.state.trace, m.state)
+		w.history, err = m.history, w.goTo(m.state.Trace, m.state)
 	}
 	if err != nil {
 		return err
@@ -300,42 +304,42 @@ func (w *walker) resume(m *milestone) (err error) {
 // walk is the strategy that builds a sequence of successful calls.
 func (w *walker) walk() (err error) {
 	g, from := w.generator, w.pickMilestone()
-	n := g.logUniform(6, 24)
+	n := g.LogUniform(6, 24)
 	switch w.newStyle(); {
-	case g.withProbability(8):
-		n, err = g.logUniform(2, 8), w.beginAfterRefusal()
+	case g.WithProbability(8):
+		n, err = g.LogUniform(2, 8), w.beginAfterRefusal()
 	case from != nil:
-		n, err = g.logUniform(2, 8), w.resume(from)
-	case len(w.corpus) > 0 && g.withProbability(15):
+		n, err = g.LogUniform(2, 8), w.resume(from)
+	case len(w.corpus) > 0 && g.WithProbability(15):
 		err = w.beginInCorpus()
 	default:
 		err = w.beginAtStart()
 	}
-	g.callers = append(g.callers[:0], w.actors...)
+	g.Callers = append(g.Callers[:0], w.actors...)
 	for i := 0; i < n && err == nil; i++ {
 		before := w.history
 		err = w.advance()
 		h := w.history
-		if h != before && h.call.target != w.event && w.methods[h.call.target.center].successes < rareHits {
+		if h != before && h.call.target != w.event && w.methods[h.call.target.Center].successes < rareHits {
 			n = max(n, i+6) // build on a rare success at once
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return w.finish(pick(g, []int{0, 0, 0, 0, 1, 3}))
+	return w.finish(generate.Pick(g, []int{0, 0, 0, 0, 1, 3}))
 }
 
 // pursue begins a walk from the milestone m. After an error, it tries to get that call past it. After a peak or a gap,
 // it may search chains, since an amount that is used again may raise the peak.
 func (w *walker) pursue(m *milestone) error {
 	if !m.failed {
-		if m.peak > 0 && w.generator.withProbability(60) {
+		if m.peak > 0 && w.generator.WithProbability(60) {
 			return w.chains(m)
 		}
 		return nil
 	}
-	if m.call == nil || w.paused(m.call.target.center) {
+	if m.call == nil || w.Paused(m.call.target.Center) {
 		return nil
 	}
 	if m.picks%25 == 0 {
@@ -351,17 +355,17 @@ func (w *walker) pursue(m *milestone) error {
 func (w *walker) advance() error {
 	g := w.generator
 	switch {
-	case g.withProbability(w.waits):
+	case g.WithProbability(w.waits):
 		return w.wait()
-	case g.choices[chooseUpgrade] > 0 && g.withProbability(1):
-		if s := g.upgrade(); s.action != 0 {
+	case g.choices[chooseUpgrade] > 0 && g.WithProbability(1):
+		if s := g.upgrade(); s.Action != 0 {
 			return w.happen(s)
 		}
-	case g.withProbability(g.choices[chooseRest]):
-		return w.step(step{action: actRest})
-	case w.history != nil && g.withProbability(15):
+	case g.WithProbability(g.choices[chooseRest]):
+		return w.step(sequence.Step{Action: sequence.Rest})
+	case w.history != nil && g.WithProbability(15):
 		return w.splice()
-	case w.history != nil && g.withProbability(8):
+	case w.history != nil && g.WithProbability(8):
 		_, err := w.repeatMoves(nil, nil)
 		return err
 	}
@@ -375,7 +379,7 @@ func (w *walker) advance() error {
 // wait lets time pass.
 func (w *walker) wait() error {
 	g := w.generator
-	if g.withProbability(15) {
+	if g.WithProbability(15) {
 		return w.happen(g.wait())
 	}
 	return w.happen(g.relevantWait())
@@ -388,7 +392,7 @@ const maxSettle = 64
 func (w *walker) settle(n int) error {
 	for range n {
 		s := w.generator.delivery()
-		if s.action == 0 {
+		if s.Action == 0 {
 			break
 		}
 		if err := w.step(s); err != nil {

@@ -10,13 +10,16 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 func TestWalksBuildOnSuccesses(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long searches")
 	}
-	users := Users(nil)
+	users := sequence.Users(nil)
 	owner := `principal "` + users["owner"] + `"`
 	for _, tc := range []struct{ app, init, property string }{
 		// A transfer from an allowance must succeed, with a long memo.
@@ -29,7 +32,7 @@ func TestWalksBuildOnSuccesses(t *testing.T) {
 		if app.Arg, err = candid.Encode(tc.init, app.Interface.Init); err != nil {
 			t.Fatal(err)
 		}
-		wantVerdict(t, searched(t, testConfig{Steps: 200_000}, app), Violation, tc.property+" is false")
+		wantVerdict(t, searched(t, testConfig{Steps: 200_000}, app), runner.Violation, tc.property+" is false")
 	}
 }
 
@@ -59,7 +62,7 @@ func TestGapsIgnoreArithmetic(t *testing.T) {
 		{Site: 3, A: 5_260_536, B: 67_108_864 + 1<<12}, // addresses
 	}
 	for range 100 { // sites are sampled
-		w.findAmountSites(comparisons, tried{call: &draft{step: step{arg: arg}}})
+		w.findAmountSites(comparisons, tried{call: &draft{Step: sequence.Step{Arg: arg}}})
 	}
 	if gaps := w.gapsIn(comparisons); len(gaps) != 1 || gaps[0].closeness != 0.5 {
 		t.Errorf("gaps %v, want only that of the balance", gaps)
@@ -68,8 +71,8 @@ func TestGapsIgnoreArithmetic(t *testing.T) {
 
 func TestWalksLeaveAccidentalPaths(t *testing.T) {
 	w := newTestWorker(t, typedTarget(t), true).walker
-	accident := &milestone{kind: kindPath, state: &w.first, score: 30, hits: 1, picks: 20}
-	repeatable := &milestone{kind: kindPath, state: &w.first, score: 3, hits: 8, picks: 20}
+	accident := &milestone{kind: kindPath, state: &w.First, score: 30, hits: 1, picks: 20}
+	repeatable := &milestone{kind: kindPath, state: &w.First, score: 3, hits: 8, picks: 20}
 	for range 20 {
 		if m := w.rare([]*milestone{accident, repeatable}); m != repeatable {
 			t.Fatalf("picked %+v", m)
@@ -93,18 +96,18 @@ func TestLinkLift(t *testing.T) {
 // Shortening must end with a history that reaches the milestone again, and leave no check switched off.
 func TestShortenKeepsOnlyTheNeededMoves(t *testing.T) {
 	w := newTestWorker(t, typedTarget(t), true).walker
-	w.ended, w.until = nil, 1<<62
+	w.Ended, w.until = nil, 1<<62
 	w.newStyle()
 	if err := w.beginAtStart(); err != nil {
 		t.Fatal(err)
 	}
-	inc := w.apps[0].last.byName["inc"]
+	inc := w.Apps[0].Last.ByName["inc"]
 	for range 5 {
 		if err := w.wait(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	w.generator.callers = w.actors
+	w.generator.Callers = w.actors
 	if ok, err := w.attempt(inc, nil, 0); err != nil || !ok {
 		t.Fatal(ok, err)
 	}
@@ -113,8 +116,8 @@ func TestShortenKeepsOnlyTheNeededMoves(t *testing.T) {
 	if err := w.shorten(m); err != nil {
 		t.Fatal(err)
 	}
-	if before < 6 || m.history.len() != 1 || m.history.call.target != inc || m.state.trace.len() != 1 {
-		t.Errorf("%d moves became %d, in %d steps; want only the call", before, m.history.len(), m.state.trace.len())
+	if before < 6 || m.history.len() != 1 || m.history.call.target != inc || m.state.Trace.Len() != 1 {
+		t.Errorf("%d moves became %d, in %d steps; want only the call", before, m.history.len(), m.state.Trace.Len())
 	}
 	if w.coverage.novelty = nothingNew; w.skipsChecks() {
 		t.Error("invariants are no longer checked")
@@ -124,21 +127,21 @@ func TestShortenKeepsOnlyTheNeededMoves(t *testing.T) {
 // Drafts copy and replace bytes of earlier messages. The results must still have the method's types.
 func TestDraftsAreValid(t *testing.T) {
 	w := newTestWorker(t, typedTarget(t), true).walker
-	w.ended, w.until = nil, 1<<62
-	m := w.apps[0].last.byName["inc"]
+	w.Ended, w.until = nil, 1<<62
+	m := w.Apps[0].Last.ByName["inc"]
 	for range 20 {
 		if err := w.walk(); err != nil {
 			t.Fatal(err)
 		}
-		for _, s := range w.trace.steps() {
-			if s.action == actCall && s.method == m.name {
-				if _, err := candid.DecodeAs(s.arg, m.types, nil); err != nil {
-					t.Fatalf("argument %x: %v", s.arg, err)
+		for _, s := range w.Trace.Steps() {
+			if s.Action == sequence.Call && s.Method == m.Name {
+				if _, err := candid.DecodeAs(s.Arg, m.Types, nil); err != nil {
+					t.Fatalf("argument %x: %v", s.Arg, err)
 				}
 			}
 		}
 	}
-	if w.methods[m.center].successes == 0 {
+	if w.methods[m.Center].successes == 0 {
 		t.Error("no walk called the method")
 	}
 }
@@ -166,11 +169,11 @@ func TestFindLimit(t *testing.T) {
 }
 
 func TestRoundConstants(t *testing.T) {
-	amounts, durations := roundConstants([]int64{1e8<<2 | 2, int64(day)<<4 | 4, 3600, 0x5eed5eed, -1000})
+	amounts, durations := roundConstants([]int64{1e8<<2 | 2, int64(value.Day)<<4 | 4, 3600, 0x5eed5eed, -1000})
 	if !slices.Contains(amounts, 1e8) || slices.Contains(amounts, 0x5eed5eed) || slices.Min(amounts) < 0 {
 		t.Errorf("amounts %v", amounts)
 	}
-	if !slices.Contains(durations, day) || !slices.Contains(durations, time.Hour) {
+	if !slices.Contains(durations, value.Day) || !slices.Contains(durations, time.Hour) {
 		t.Errorf("durations %v, want an hour and a day among them", durations)
 	}
 }
@@ -195,10 +198,10 @@ func TestWalksCheckInvariantsAfterRefusals(t *testing.T) {
 		(global.set $y (global.get $x)) (call $reject (i32.const 110) (i32.const 4)))`,
 		`(func (export "canister_query invariant_y") (call $answer (i32.eqz (global.get $y))))`)
 	w := newTestWorker(t, newTestTarget(t, testConfig{}, app), true).walker
-	w.ended, w.until = nil, 1<<62
+	w.Ended, w.until = nil, 1<<62
 	play := func(name string) (bool, error) {
-		call := step{action: actCall, canister: "app", method: name, caller: w.users[0].bytes}
-		return w.play(&draft{step: call, target: w.apps[0].last.byName[name]})
+		call := sequence.Step{Action: sequence.Call, Canister: "app", Method: name, Caller: w.Users[0].Principal}
+		return w.play(&draft{Step: call, target: w.Apps[0].Last.ByName[name]})
 	}
 	for _, name := range []string{"refuse", "refuse", "inc"} {
 		if ok, err := play(name); err != nil || ok != (name == "inc") {
@@ -206,7 +209,7 @@ func TestWalksCheckInvariantsAfterRefusals(t *testing.T) {
 		}
 	}
 	_, err := play("refuse")
-	if f, failed := errors.AsType[*failure](err); !failed || f.Error() != "app.invariant_y is false" {
+	if f, failed := errors.AsType[*runner.Counterexample](err); !failed || f.Error() != "app.invariant_y is false" {
 		t.Errorf("error %v, want a false invariant", err)
 	}
 	if w.coverage.novelty != nothingNew {
@@ -221,10 +224,10 @@ func TestWalksContinueAfterRefusals(t *testing.T) {
 		`(func (export "canister_update refuse")
 			(global.set $y (i32.const 1)) (call $reject (i32.const 110) (i32.const 4)))`, xIsZero)
 	w := newTestWorker(t, newTestTarget(t, testConfig{}, app), true).walker
-	w.ended, w.until = nil, 1<<62
+	w.Ended, w.until = nil, 1<<62
 	play := func(name string) (bool, error) {
-		call := step{action: actCall, canister: "app", method: name, caller: w.users[0].bytes}
-		return w.play(&draft{step: call, target: w.apps[0].last.byName[name]})
+		call := sequence.Step{Action: sequence.Call, Canister: "app", Method: name, Caller: w.Users[0].Principal}
+		return w.play(&draft{Step: call, target: w.Apps[0].Last.ByName[name]})
 	}
 	for _, name := range []string{"refuse", "inc"} { // the refusal is undone
 		if ok, err := play(name); err != nil || ok != (name == "inc") {
@@ -235,7 +238,7 @@ func TestWalksContinueAfterRefusals(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := play("inc")
-	if f, failed := errors.AsType[*failure](err); !failed || f.Error() != "app.invariant_zero is false" {
+	if f, failed := errors.AsType[*runner.Counterexample](err); !failed || f.Error() != "app.invariant_zero is false" {
 		t.Errorf("error %v, want a false invariant", err)
 	}
 }

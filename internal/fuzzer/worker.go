@@ -8,14 +8,16 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // entry is a sequence in the corpus. Its last step reached new coverage.
 type entry struct {
-	trace *trace
+	trace *sequence.Trace
 	// after is the saved state after the sequence, and beforeCall the one before its last call. Both are nil if the
 	// states were not saved, or were discarded to free memory.
-	after, beforeCall *state
+	after, beforeCall *runner.State
 	novelty           novelty
 	picks             int
 	seeded            bool // the sequence came from the corpus folder or the other seeds, and is not saved again
@@ -26,7 +28,7 @@ const (
 	maxEntries = 4096
 	// maxPages limits the memory pages of a worker's saved states and its current state together to 512 MiB. The
 	// initial state does not count.
-	maxPages = 2 * maxSavedPages
+	maxPages = 2 * runner.MaxSavedPages
 	// maxLength bounds the steps of a sequence. A repeated call counts once.
 	maxLength = 50_000
 	// maxWarnings limits the distinct warnings that a search reports. It also limits the distinct violations with
@@ -36,7 +38,7 @@ const (
 
 // worker is one of a search's parallel jobs.
 type worker struct {
-	*runner
+	*runner.Runner
 	generator *generator
 	coverage  *coverage
 	search    *search
@@ -49,16 +51,16 @@ type worker struct {
 	walker   *walker
 	// beforeCall is the saved state before the current sequence's last call. pinned is a saved state that the current
 	// strategy returns to repeatedly.
-	beforeCall, pinned *state
+	beforeCall, pinned *runner.State
 	// latest is the most recent short sequence of the strategy fresh. The solver sometimes starts from it.
-	latest *trace
+	latest *sequence.Trace
 	// seeding is set until the opening sequence and those from the workload and the corpus folder have run.
 	seeding bool
 	// firstPages is the number of memory pages in the initial state.
 	firstPages uint64
 	// until is the value of budget.work, the worker's total cost so far, at which the current sequence is cut short.
 	until uint64
-	// restPaidAt limits how often a step that drains pending calls and timers (actRest) may raise its sequence's cost
+	// restPaidAt limits how often a step that drains pending calls and timers (Rest) may raise its sequence's cost
 	// limit by restWork: not before budget.work has reached this value. It keeps an application whose calls or timers
 	// never end from dominating the search.
 	restPaidAt uint64
@@ -72,7 +74,7 @@ type worker struct {
 	// found holds the first example of each distinct violation, and warnings the shortest example of each distinct
 	// warning.
 	found    []finding
-	warnings []*failure
+	warnings []*runner.Counterexample
 
 	// The numbers of steps and of corpus entries, published for the goroutine that reports progress.
 	shownSteps, shownEntries atomic.Uint64
@@ -80,7 +82,7 @@ type worker struct {
 
 // finding is a violation, with the number of steps after which its worker found it.
 type finding struct {
-	*failure
+	*runner.Counterexample
 	executed uint64
 }
 
@@ -88,46 +90,46 @@ func (s *search) newWorker(index int) (*worker, error) {
 	w := &worker{search: s, index: index, coverage: &coverage{seen: map[*canister.Module][]byte{},
 		origins: map[*canister.Module][]origin{}, total: &s.coverage}}
 	var err error
-	if w.runner, err = s.target.newRunner(fsm.Config{Engine: s.engine, Observer: w.coverage}); err != nil {
+	if w.Runner, err = s.target.NewRunner(fsm.Config{Engine: s.engine, Observer: w.coverage}); err != nil {
 		return nil, err
 	}
-	w.bounded, w.firstPages, w.spent = true, w.pages, make([]uint64, len(strategies))
-	w.wanted, w.warn, w.kept, w.ended = w.isNew, w.noteWarning, w.savedStates, w.sequenceEnded
-	w.generator = &generator{valuer: newValuer(w.runner, rand.New(rand.NewPCG(s.options.Seed, uint64(index))))}
+	w.Bounded, w.firstPages, w.spent = true, w.Pages, make([]uint64, len(strategies))
+	w.Wanted, w.Warn, w.Kept, w.Ended = w.isNew, w.noteWarning, w.savedStates, w.sequenceEnded
+	w.generator = &generator{valuer: newValuer(w.Runner, rand.New(rand.NewPCG(s.options.Seed, uint64(index))))}
 	w.generator.findCallers()
 	w.walker = newWalker(w)
 	return w, nil
 }
 
-func (w *worker) isNew(f *failure) bool {
-	return w.cfg.isViolation(f.problem) &&
-		!slices.ContainsFunc(w.found, func(old finding) bool { return old.key == f.key })
+func (w *worker) isNew(f *runner.Counterexample) bool {
+	return w.Config.IsViolation(f.Problem) &&
+		!slices.ContainsFunc(w.found, func(old finding) bool { return old.Key == f.Key })
 }
 
-func (w *worker) noteWarning(f *failure) {
-	i := slices.IndexFunc(w.warnings, func(old *failure) bool { return old.key == f.key })
+func (w *worker) noteWarning(f *runner.Counterexample) {
+	i := slices.IndexFunc(w.warnings, func(old *runner.Counterexample) bool { return old.Key == f.Key })
 	switch {
-	case w.cfg.isViolation(f.problem):
+	case w.Config.IsViolation(f.Problem):
 	case i < 0 && len(w.warnings) < maxWarnings:
 		w.warnings = append(w.warnings, f)
-	case i >= 0 && f.trace.size() < w.warnings[i].trace.size():
+	case i >= 0 && f.Trace.Size() < w.warnings[i].Trace.Size():
 		w.warnings[i] = f
 	}
 }
 
 // done reports whether the worker's search has ended.
 func (w *worker) done() bool {
-	w.shownSteps.Store(w.executed)
-	return w.executed >= w.search.stepsOf(w.index) || len(w.found) >= maxWarnings ||
+	w.shownSteps.Store(w.Executed)
+	return w.Executed >= w.search.stepsOf(w.index) || len(w.found) >= maxWarnings ||
 		len(w.found) > 0 && !w.search.options.KeepGoing
 }
 
 func (w *worker) sequenceEnded() bool {
-	return w.done() || w.work > w.until || w.pages > w.firstPages+maxPages || w.trace.len() >= maxLength
+	return w.done() || w.Work > w.until || w.Pages > w.firstPages+maxPages || w.Trace.Len() >= maxLength
 }
 
 // run searches until the worker is done. Errors are failures of the host.
-func (w *worker) run(seeds [][]step) error {
+func (w *worker) run(seeds [][]sequence.Step) error {
 	w.seeding = true
 	err := w.runSequence(1<<62, w.opening)
 	for i := 0; i < len(seeds) && err == nil && !w.done(); i++ {
@@ -135,11 +137,11 @@ func (w *worker) run(seeds [][]step) error {
 	}
 	w.seeding = false
 	for idle := 0; err == nil && !w.done() && idle < 1000; {
-		before, executed := w.work, w.executed
+		before, executed := w.Work, w.Executed
 		i := w.nextStrategy()
-		err = w.runSequence(strategies[i].work(w.work), func() error { return strategies[i].run(w) })
-		w.charge(i, w.work-before)
-		if idle++; w.executed > executed {
+		err = w.runSequence(strategies[i].work(w.Work), func() error { return strategies[i].run(w) })
+		w.charge(i, w.Work-before)
+		if idle++; w.Executed > executed {
 			idle = 0
 		}
 	}
@@ -149,15 +151,15 @@ func (w *worker) run(seeds [][]step) error {
 // runSequence calls run to generate and apply one sequence, which is cut short once its cost exceeds work, in units of
 // fuel (see budget). If it ends in a violation, runSequence records that and returns nil.
 func (w *worker) runSequence(work uint64, run func() error) error {
-	w.until, w.retryFullFuel, w.pinned = w.work+work, false, nil
+	w.until, w.RetryFullFuel, w.pinned = w.Work+work, false, nil
 	err := run()
-	if f, failed := errors.AsType[*failure](err); failed {
-		w.found = append(w.found, finding{f, w.executed})
+	if f, failed := errors.AsType[*runner.Counterexample](err); failed {
+		w.found = append(w.found, finding{f, w.Executed})
 		w.search.found(w, f)
-	} else if err != nil && err != errCutShort {
+	} else if err != nil && err != runner.ErrCutShort {
 		return err
 	}
-	if w.pages > w.firstPages+maxSavedPages+leastCollect {
+	if w.Pages > w.firstPages+runner.MaxSavedPages+runner.LeastCollect {
 		return w.shed()
 	}
 	return nil
@@ -165,25 +167,25 @@ func (w *worker) runSequence(work uint64, run func() error) error {
 
 // step applies s, and adds the sequence so far to the corpus if s reached new coverage. It skips steps that are not
 // applicable.
-func (w *worker) step(s step) error {
-	if s.action == actCall && w.saves() {
-		w.beforeCall = new(w.save())
+func (w *worker) step(s sequence.Step) error {
+	if s.Action == sequence.Call && w.saves() {
+		w.beforeCall = new(w.Save())
 	}
-	if s.action == actRest && w.work >= w.restPaidAt {
-		before := w.work
-		w.until = max(w.until, w.work+restWork)
-		defer func() { w.restPaidAt = w.work + creditShare*(max(w.work-before, shortWork)-shortWork) }()
+	if s.Action == sequence.Rest && w.Work >= w.restPaidAt {
+		before := w.Work
+		w.until = max(w.until, w.Work+restWork)
+		defer func() { w.restPaidAt = w.Work + runner.CreditShare*(max(w.Work-before, shortWork)-shortWork) }()
 	}
 	w.coverage.novelty = nothingNew
-	switch err := w.apply(s); {
-	case err == errSkipped:
+	switch err := w.Apply(s); {
+	case err == runner.ErrSkipped:
 		return nil
 	case err != nil || w.coverage.novelty == nothingNew:
 		return err
 	}
-	e := &entry{trace: w.trace, novelty: w.coverage.novelty, seeded: w.seeding}
+	e := &entry{trace: w.Trace, novelty: w.coverage.novelty, seeded: w.seeding}
 	if w.saves() {
-		e.after, e.beforeCall = new(w.save()), w.beforeCall
+		e.after, e.beforeCall = new(w.Save()), w.beforeCall
 	}
 	if len(w.corpus) < maxEntries {
 		w.corpus = append(w.corpus, e)
@@ -192,7 +194,7 @@ func (w *worker) step(s step) error {
 		(*old).after, (*old).beforeCall, *old = nil, nil, e
 	}
 	if e.novelty == newEdge {
-		w.lastEdge, w.unsolved = w.work, append(w.unsolved[max(0, len(w.unsolved)-maxEntries):], e)
+		w.lastEdge, w.unsolved = w.Work, append(w.unsolved[max(0, len(w.unsolved)-maxEntries):], e)
 	}
 	w.shownEntries.Store(uint64(len(w.corpus)))
 	return nil
@@ -200,7 +202,7 @@ func (w *worker) step(s step) error {
 
 func (w *worker) saves() bool { return len(w.search.options.Without) == 0 }
 
-func (w *worker) steps(steps []step) error {
+func (w *worker) steps(steps []sequence.Step) error {
 	for _, s := range steps {
 		if err := w.step(s); err != nil {
 			return err
@@ -211,18 +213,18 @@ func (w *worker) steps(steps []step) error {
 
 // goTo puts the machine into the state that follows the steps of t. It restores saved, a copy of that state, or replays
 // t from the initial state if saved is nil.
-func (w *worker) goTo(t *trace, saved *state) error {
+func (w *worker) goTo(t *sequence.Trace, saved *runner.State) error {
 	if w.beforeCall = nil; saved != nil {
-		return w.restore(saved)
+		return w.Restore(saved)
 	}
-	if err := w.restore(&w.first); err != nil {
+	if err := w.Restore(&w.First); err != nil {
 		return err
 	}
-	return w.steps(t.steps())
+	return w.steps(t.Steps())
 }
 
 func (w *worker) savedStates() []fsm.SavedState {
-	states := append([]*state{w.beforeCall, w.pinned}, w.walker.nested...)
+	states := append([]*runner.State{w.beforeCall, w.pinned}, w.walker.nested...)
 	for _, e := range w.corpus {
 		states = append(states, e.after, e.beforeCall)
 	}
@@ -232,31 +234,31 @@ func (w *worker) savedStates() []fsm.SavedState {
 	var saved []fsm.SavedState
 	for _, s := range slices.Compact(states) {
 		if s != nil {
-			saved = append(saved, s.machine)
+			saved = append(saved, s.Machine)
 		}
 	}
 	return saved
 }
 
-// shed discards the saved states of the longest sequences until the rest fit into maxSavedPages.
+// shed discards the saved states of the longest sequences until the rest fit into MaxSavedPages.
 func (w *worker) shed() error {
 	w.pinned = nil
-	if err := w.goTo(nil, &w.first); err != nil {
+	if err := w.goTo(nil, &w.First); err != nil {
 		return err
 	}
 	saved := slices.DeleteFunc(slices.Clone(w.corpus), func(e *entry) bool { return e.after == nil })
-	slices.SortStableFunc(saved, func(a, b *entry) int { return a.trace.size() - b.trace.size() })
-	for w.collect(); w.pages > w.firstPages+maxSavedPages && len(saved) > 0; w.collect() {
+	slices.SortStableFunc(saved, func(a, b *entry) int { return a.trace.Size() - b.trace.Size() })
+	for w.Collect(); w.Pages > w.firstPages+runner.MaxSavedPages && len(saved) > 0; w.Collect() {
 		keep := len(saved) * 3 / 4
 		for _, e := range saved[keep:] {
 			e.after, e.beforeCall = nil, nil
 		}
-		w.walker.milestones.discard(saved[keep].trace.size())
+		w.walker.milestones.discard(saved[keep].trace.Size())
 		saved = saved[:keep]
 	}
-	if w.pages > w.firstPages+maxSavedPages {
+	if w.Pages > w.firstPages+runner.MaxSavedPages {
 		w.walker.milestones.discard(0)
-		w.collect()
+		w.Collect()
 	}
 	return nil
 }

@@ -10,7 +10,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -22,10 +23,10 @@ var (
 )
 
 var page = template.Must(template.New("page").Funcs(template.FuncMap{
-	"count":     func(n uint64) string { return fuzzer.Count(n, "") },
-	"upper":     func(v fuzzer.Verdict) string { return strings.ToUpper(string(v)) },
+	"count":     func(n uint64) string { return display.Count(n, "") },
+	"upper":     func(v runner.Verdict) string { return strings.ToUpper(string(v)) },
 	"percent":   func(part, whole int) int { return 100 * part / max(whole, 1) },
-	"lines":     func(lines []string) string { return strings.Join(fuzzer.Abridged(lines, maxLines), "\n") },
+	"lines":     func(lines []string) string { return strings.Join(display.Abridged(lines, maxLines), "\n") },
 	"diagram":   newDiagram,
 	"chart":     newChart,
 	"functions": functions,
@@ -43,13 +44,13 @@ const (
 const openFiles = 3
 
 // Write writes r to w as an HTML page.
-func Write(w io.Writer, r *fuzzer.Result) error {
+func Write(w io.Writer, r *runner.Result) error {
 	class := string(r.Verdict)
-	if r.Verdict == fuzzer.Held {
+	if r.Verdict == runner.Held {
 		class = "agreed" // the CSS class of a passing verdict, shared with the report of chaos runs
 	}
 	return page.Execute(&textfile.Writer{Raw: w}, struct {
-		*fuzzer.Result
+		*runner.Result
 		Class string
 		Style template.CSS
 	}{r, class, template.CSS(report.Style() + pageCSS)})
@@ -62,7 +63,7 @@ type diagram struct {
 }
 
 type row struct {
-	fuzzer.Event
+	runner.Event
 	Arrows []arrow
 }
 
@@ -72,10 +73,10 @@ type arrow struct {
 	Left, Width  float64
 }
 
-func newDiagram(events []fuzzer.Event) (d diagram) {
+func newDiagram(events []runner.Event) (d diagram) {
 	if n := len(events); n > maxRows {
-		gap := fuzzer.Event{Part: true, Text: fmt.Sprintf("… %d more events", n-maxRows)}
-		events = slices.Concat(events[:maxRows/2], []fuzzer.Event{gap}, events[n-maxRows/2:])
+		gap := runner.Event{Part: true, Text: fmt.Sprintf("… %d more events", n-maxRows)}
+		events = slices.Concat(events[:maxRows/2], []runner.Event{gap}, events[n-maxRows/2:])
 	}
 	d.Lifelines = lifelines(events)
 	lane := 100 / float64(max(len(d.Lifelines), 1))
@@ -97,7 +98,7 @@ func newDiagram(events []fuzzer.Event) (d diagram) {
 }
 
 // lifelines returns the users and then the canisters, each in the order of its first event.
-func lifelines(events []fuzzer.Event) []string {
+func lifelines(events []runner.Event) []string {
 	var names []string
 	receives := map[string]int{}
 	for _, e := range events {
@@ -122,10 +123,10 @@ func lifelines(events []fuzzer.Event) []string {
 // chart is the coverage curve over time, in a box of 1000 by 200.
 type chart struct {
 	Points string
-	Last   fuzzer.Progress
+	Last   runner.Progress
 }
 
-func newChart(timeline []fuzzer.Progress) chart {
+func newChart(timeline []runner.Progress) chart {
 	c := chart{Points: "0,200", Last: timeline[len(timeline)-1]}
 	for _, p := range timeline {
 		c.Points += fmt.Sprintf(" %.1f,%.1f", 1000*p.Seconds/max(c.Last.Seconds, 1e-9),
@@ -138,21 +139,21 @@ func newChart(timeline []fuzzer.Progress) chart {
 type functionGroup struct {
 	Title string
 	Total int
-	List  []fuzzer.FunctionCoverage
+	List  []runner.FunctionCoverage
 }
 
 // functions groups a module's functions by coverage: partial, none or full. Within a group, functions named after a
 // canister method come first, since most others belong to the language's runtime. After that, functions with more
 // uncovered edges come first.
-func functions(c fuzzer.CanisterResult) []functionGroup {
+func functions(c runner.CanisterResult) []functionGroup {
 	named, methods := map[string]int{}, slices.Concat(c.Methods, c.Properties)
 	for _, f := range c.Functions {
-		if slices.ContainsFunc(methods, func(m fuzzer.NamedCounts) bool { return strings.HasSuffix(f.Name, m.Name) }) {
+		if slices.ContainsFunc(methods, func(m runner.NamedCounts) bool { return strings.HasSuffix(f.Name, m.Name) }) {
 			named[f.Name] = 1
 		}
 	}
 	groups := []functionGroup{{Title: "ran in part"}, {Title: "never ran"}, {Title: "ran in full"}}
-	all := slices.SortedStableFunc(slices.Values(c.Functions), func(a, b fuzzer.FunctionCoverage) int {
+	all := slices.SortedStableFunc(slices.Values(c.Functions), func(a, b runner.FunctionCoverage) int {
 		return cmp.Or(named[b.Name]-named[a.Name], cmp.Compare(b.Edges-b.Taken, a.Edges-a.Taken))
 	})
 	for _, f := range all {

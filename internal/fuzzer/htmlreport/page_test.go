@@ -4,26 +4,26 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 func TestPageShowsEverythingAsText(t *testing.T) {
 	const evil = `<script>"'`
-	events := []fuzzer.Event{
+	events := []runner.Event{
 		{Step: 1, Text: "told " + evil, Prints: []string{"printed " + evil},
-			Arrows: []fuzzer.Arrow{{From: "user1", To: "app", Label: "label " + evil, Kind: "call"}}},
-		{Step: 2, Arrows: []fuzzer.Arrow{{From: "app", To: "user1", Kind: "reply"}, {From: "app", To: "app", Kind: "fault"}}},
+			Arrows: []runner.Arrow{{From: "user1", To: "app", Label: "label " + evil, Kind: "call"}}},
+		{Step: 2, Arrows: []runner.Arrow{{From: "app", To: "user1", Kind: "reply"}, {From: "app", To: "app", Kind: "fault"}}},
 	}
 	var b strings.Builder
-	err := Write(&b, &fuzzer.Result{Verdict: fuzzer.Violation, Summary: "summary " + evil, Notes: []string{"note " + evil},
-		Violations: []*fuzzer.Failure{{Subject: "subject " + evil, Events: events, Again: "again " + evil}},
-		Warnings:   []*fuzzer.Failure{{Reason: "reason " + evil, Lines: []string{"line " + evil}}},
-		Timeline:   []fuzzer.Progress{{Seconds: 1, Edges: 5}, {Seconds: 2, Edges: 10}},
-		Canisters: []fuzzer.CanisterResult{{Name: "app", Edges: 4, Statements: &fuzzer.StatementCoverage{Reached: 1, Total: 8, Percent: 12.5},
-			Files:     []fuzzer.FileCoverage{{Name: "file " + evil, Lines: []fuzzer.Line{{Number: 7, Text: "source " + evil, Unreached: true}}}},
-			Methods:   []fuzzer.NamedCounts{{Name: "method " + evil, Counts: fuzzer.Counts{Calls: 3}, Errors: []fuzzer.ErrorCount{{Text: "why " + evil, Calls: 3}}}},
-			Functions: []fuzzer.FunctionCoverage{{Name: "mangled", Taken: 1, Edges: 4}}}, {Name: "other", Edges: 4,
-			Functions: []fuzzer.FunctionCoverage{{Name: "function " + evil, Taken: 1, Edges: 4}}}}})
+	err := Write(&b, &runner.Result{Verdict: runner.Violation, Summary: "summary " + evil, Notes: []string{"note " + evil},
+		Violations: []*runner.Failure{{Subject: "subject " + evil, Events: events, Again: "again " + evil}},
+		Warnings:   []*runner.Failure{{Reason: "reason " + evil, Lines: []string{"line " + evil}}},
+		Timeline:   []runner.Progress{{Seconds: 1, Edges: 5}, {Seconds: 2, Edges: 10}},
+		Canisters: []runner.CanisterResult{{Name: "app", Edges: 4, Statements: &runner.StatementCoverage{Reached: 1, Total: 8, Percent: 12.5},
+			Files:     []runner.FileCoverage{{Name: "file " + evil, Lines: []runner.Line{{Number: 7, Text: "source " + evil, Unreached: true}}}},
+			Methods:   []runner.NamedCounts{{Name: "method " + evil, Counts: runner.Counts{Calls: 3}, Errors: []runner.ErrorCount{{Text: "why " + evil, Calls: 3}}}},
+			Functions: []runner.FunctionCoverage{{Name: "mangled", Taken: 1, Edges: 4}}}, {Name: "other", Edges: 4,
+			Functions: []runner.FunctionCoverage{{Name: "function " + evil, Taken: 1, Edges: 4}}}}})
 	if err != nil {
 		t.Fatal(err)
 	}

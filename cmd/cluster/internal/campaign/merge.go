@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Result is a merged campaign.
@@ -211,12 +211,12 @@ func (r *Result) conclude() {
 			cmp.Compare(b.Runs, a.Runs), cmp.Compare(a.Name, b.Name))
 	})
 	count := r.first.Shard.Count
-	r.Sentence = fmt.Sprintf("%d of %s, ", count-uint64(len(r.absent)), fuzzer.Count(count, "shard"))
+	r.Sentence = fmt.Sprintf("%d of %s, ", count-uint64(len(r.absent)), display.Count(count, "shard"))
 	if r.Seeds != nil {
 		r.Sentence += b.Sentence([]history.MarkName{})
 	} else {
 		r.Sentence += fmt.Sprintf("%s. Searches: %d held, %d with a violation, %d undecided.",
-			fuzzer.Count(r.Steps, "step"), r.Runs[check.Agreed], r.Runs[check.Violated], r.Runs[check.Undecided])
+			display.Count(r.Steps, "step"), r.Runs[check.Agreed], r.Runs[check.Violated], r.Runs[check.Undecided])
 	}
 	r.Sentence = strings.TrimSpace(r.Sentence + " " + r.first.Notice)
 }

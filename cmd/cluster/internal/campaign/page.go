@@ -11,8 +11,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -32,7 +32,7 @@ func (r *Result) WritePage(dir string) error {
 	}
 	page, err := template.New("").Funcs(template.FuncMap{
 		"text":       func(s string) string { return cli.Escape(s, "\n\t") },
-		"number":     func(n uint64) string { return fuzzer.Count(n, "") },
+		"number":     func(n uint64) string { return display.Count(n, "") },
 		"runs":       r.countRuns,
 		"link":       func(path string) string { return link(dir, path) },
 		"span":       func(d time.Duration) time.Duration { return d.Round(time.Second) },

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // searches reports whether the shards are those of cluster fuzz.
@@ -29,9 +29,9 @@ func (r *Result) word() string {
 // countRuns returns n with its unit: runs, or the shards of a fuzz campaign.
 func (r *Result) countRuns(n uint64) string {
 	if r.searches() {
-		return fuzzer.Count(n, "shard")
+		return display.Count(n, "shard")
 	}
-	return fuzzer.Count(n, "run")
+	return display.Count(n, "run")
 }
 
 // Print writes the result as text, with one example for each cause. The verdict comes last. Text from the shards never

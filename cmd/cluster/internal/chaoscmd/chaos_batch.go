@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // batch is a series of runs, one per seed.
@@ -63,7 +63,7 @@ func (b *batch) finish(seed uint64) {
 // done says how many seeds have run to their end.
 func (b *batch) done() string {
 	if b.seeds.Open {
-		return fuzzer.Count(b.whole, "seed")
+		return display.Count(b.whole, "seed")
 	}
 	return fmt.Sprintf("%d of %d seeds", b.whole, b.shard.Len(b.seeds))
 }

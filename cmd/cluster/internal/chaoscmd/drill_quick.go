@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // runQuick runs drills in this process.
@@ -51,6 +51,6 @@ func (o *drillOptions) runQuick(ctx context.Context, c *cobra.Command) (err erro
 	took := time.Since(began)
 	drillreport.PrintProse(c.OutOrStdout(), "passed  ", fmt.Sprintf(
 		"%s in %.2fs: %.0f a minute, each with every root compared (%d replicas, about %d MiB)",
-		fuzzer.Count(uint64(o.count), "drill"), took.Seconds(), float64(o.count)/took.Minutes(), o.nodes, o.size))
+		display.Count(uint64(o.count), "drill"), took.Seconds(), float64(o.count)/took.Minutes(), o.nodes, o.size))
 	return nil
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/outcall"
 )
 
@@ -76,7 +78,7 @@ run.`,
 	f := c.Flags()
 	f.StringSliceVar(&o.off, "no", nil,
 		"do not inject these `faults` (see docs/fuzzing.md): "+
-			"all, or some of "+fuzzer.Set[fuzzer.Fault](fuzzer.Faults).String())
+			"all, or some of "+sequence.Set[sequence.Fault](sequence.Faults).String())
 	f.BoolVar(&o.selfCalls, "self-calls", false, "also inject faults into a canister's calls to itself")
 	f.StringSliceVar(&o.failOn, "fail-on", nil,
 		"treat these `warnings` as violations: a list of \"traps\" (a method traps), \"fuel\" (a method uses over "+
@@ -145,7 +147,7 @@ func (o *fuzzOptions) replayCommand(file string) string {
 
 // fuzzConfig describes the application and its search.
 type fuzzConfig struct {
-	fuzzer.Config
+	runner.Config
 	fuzzer.Options
 }
 
@@ -185,14 +187,14 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 	if changed("steps") && !changed("duration") {
 		cfg.Duration = 0
 	}
-	if cfg.Off, err = fuzzer.ParseSet(o.off, fuzzer.Faults); err != nil {
+	if cfg.Off, err = sequence.ParseSet(o.off, sequence.Faults); err != nil {
 		return cfg, fmt.Errorf("--no: %w", err)
 	}
-	if cfg.FailOn, err = fuzzer.ParseFailOn(o.failOn); err != nil {
+	if cfg.FailOn, err = sequence.ParseFailOn(o.failOn); err != nil {
 		return cfg, fmt.Errorf("--fail-on: %w", err)
 	}
 	techniques := []fuzzer.Technique{fuzzer.TechniqueGuidance, fuzzer.TechniqueStates}
-	if cfg.Without, err = fuzzer.ParseSet(o.without, techniques); err != nil {
+	if cfg.Without, err = sequence.ParseSet(o.without, techniques); err != nil {
 		return cfg, fmt.Errorf("--without: %w", err)
 	}
 	return cfg, nil
@@ -218,7 +220,7 @@ func (o *fuzzOptions) run(c *cobra.Command) error {
 }
 
 // searchCommand returns the command that repeats a search.
-func searchCommand(c *cobra.Command, r *fuzzer.Result) string {
+func searchCommand(c *cobra.Command, r *runner.Result) string {
 	return fmt.Sprintf("%s --seed %d --jobs %d", givenCommand(c, "seed", "shard", "jobs"), r.Seed, r.Jobs)
 }
 
@@ -248,7 +250,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 		}
 	}
 	o.shard.identifyProgram(app, inputs...)
-	target, err := fuzzer.NewTarget(cfg.Config)
+	target, err := runner.NewTarget(cfg.Config)
 	if err != nil {
 		return err
 	}
@@ -266,7 +268,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	}
 	ctx, forget := cli.CancelledBySignal(c, "ending the search")
 	defer forget()
-	var result *fuzzer.Result
+	var result *runner.Result
 	if len(sequences) > 0 {
 		result, err = target.Replay(ctx, sequences)
 	} else {
@@ -287,17 +289,17 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	return out.end(result)
 }
 
-func (o *fuzzOptions) readReplays(t *fuzzer.Target) (sequences []*fuzzer.Sequence, err error) {
+func (o *fuzzOptions) readReplays(t *runner.Target) (sequences []*sequence.Sequence, err error) {
 	for _, path := range o.replays {
 		files := []string{path}
 		if info, statErr := os.Stat(path); statErr == nil && info.IsDir() {
-			if files, err = fuzzer.SequenceFiles(path); err == nil && len(files) == 0 {
+			if files, err = sequence.Files(path); err == nil && len(files) == 0 {
 				err = fmt.Errorf("%s has no .txt file", path)
 			}
 		}
 		for i := 0; i < len(files) && err == nil; i++ {
-			var s *fuzzer.Sequence
-			s, err = t.ReadSequence(files[i])
+			var s *sequence.Sequence
+			s, err = t.ReadFile(files[i])
 			sequences = append(sequences, s)
 		}
 		if err != nil {

@@ -7,11 +7,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // recordSearch puts the result of a search into the shard's summary, if it has one. report is the search's page, or "".
-func (f *fuzzOutput) recordSearch(r *fuzzer.Result, report string) {
+func (f *fuzzOutput) recordSearch(r *runner.Result, report string) {
 	s := f.o.shard.summary
 	if s == nil {
 		return
@@ -21,7 +22,7 @@ func (f *fuzzOutput) recordSearch(r *fuzzer.Result, report string) {
 	}
 	s.Runs[fuzzJudgement(r.Verdict)], s.Steps = 1, r.Steps
 	s.Marks, s.Struck = map[history.MarkName]uint64{}, map[string]uint64{}
-	for _, fault := range fuzzer.Faults {
+	for _, fault := range sequence.Faults {
 		if !f.cfg.Off.Has(fault) {
 			s.Struck[string(fault)] = r.Faults[fault]
 		}
@@ -32,14 +33,14 @@ func (f *fuzzOutput) recordSearch(r *fuzzer.Result, report string) {
 			s.Reachable, s.Marks[name] = append(s.Reachable, name), m.Succeeded+m.Served
 		}
 	}
-	if !slices.ContainsFunc(r.Canisters, func(c fuzzer.CanisterResult) bool { return len(c.Properties) > 0 }) {
+	if !slices.ContainsFunc(r.Canisters, func(c runner.CanisterResult) bool { return len(c.Properties) > 0 }) {
 		s.Notice = whyNotJudged(&f.o.own, f.o.modules)
 	}
 	search := campaign.Example{Seed: r.Seed, Sentence: r.Summary, Again: searchCommand(f.c, r)}
 	if report != "" {
 		search.Report = filepath.Base(report)
 	}
-	if r.Verdict == fuzzer.Undecided {
+	if r.Verdict == runner.Undecided {
 		s.AddFailure("the search was undecided", check.Undecided, search)
 	}
 	for _, v := range r.Violations {
@@ -54,4 +55,4 @@ func (f *fuzzOutput) recordSearch(r *fuzzer.Result, report string) {
 }
 
 // violationName is the same for all sequences that break the same rule.
-func violationName(v *fuzzer.Failure) string { return v.Subject + " (" + string(v.Problem) + ")" }
+func violationName(v *runner.Failure) string { return v.Subject + " (" + string(v.Problem) + ")" }

@@ -16,9 +16,11 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/htmlreport"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // fuzzOutput prints the progress of cluster fuzz to standard error, and its result to standard output.
@@ -62,7 +64,7 @@ func (f *fuzzOutput) begin() error {
 	}
 	for _, k := range f.cfg.Canisters {
 		fmt.Fprintf(w, "%-*s  %s  %s\n", width, k.Name, canister.PrincipalText(canister.Principal(uint64(k.ID))),
-			fuzzer.Count(uint64(k.Properties.Len()), "property"))
+			display.Count(uint64(k.Properties.Len()), "property"))
 	}
 	return nil
 }
@@ -94,7 +96,7 @@ func (f *fuzzOutput) phase(name string) {
 	}
 	if name == "searching" {
 		fmt.Fprintf(f.c.ErrOrStderr(), "searching with seed %d and %s\n", f.cfg.Seed,
-			fuzzer.Count(uint64(f.cfg.Jobs), "job"))
+			display.Count(uint64(f.cfg.Jobs), "job"))
 	}
 	f.screen.Settle()
 	if cli.SetStep(f.c, name); name == "searching" {
@@ -102,28 +104,28 @@ func (f *fuzzOutput) phase(name string) {
 	}
 }
 
-func (f *fuzzOutput) progress(p fuzzer.Progress) {
+func (f *fuzzOutput) progress(p runner.Progress) {
 	if !f.screen.Terminal && p.Seconds < f.shown+pipeProgressSeconds {
 		return
 	}
 	f.shown = p.Seconds
 	line := fmt.Sprintf("%3.0f s  %s  %s a second  %s  %d in the corpus",
-		p.Seconds, fuzzer.Count(p.Steps, "step"),
-		fuzzer.Count(uint64(float64(p.Steps)/max(p.Seconds, 0.001)), ""),
-		fuzzer.Count(uint64(p.Edges), "edge"), p.Corpus)
+		p.Seconds, display.Count(p.Steps, "step"),
+		display.Count(uint64(float64(p.Steps)/max(p.Seconds, 0.001)), ""),
+		display.Count(uint64(p.Edges), "edge"), p.Corpus)
 	if f.cfg.Duration > 0 && p.Seconds > f.cfg.Duration.Seconds()+1 {
 		line += "  waiting for a slow execution"
 	}
 	f.screen.Show([]string{line})
 }
 
-func (f *fuzzOutput) found(v *fuzzer.Failure) {
+func (f *fuzzOutput) found(v *runner.Failure) {
 	f.screen.Settle()
 	cli.Printf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, v.Sentence())
 }
 
 // end saves and prints the result, and returns the exit code as an error. It prints even if saving fails.
-func (f *fuzzOutput) end(r *fuzzer.Result) error {
+func (f *fuzzOutput) end(r *runner.Result) error {
 	cli.SetStep(f.c, "")
 	report, saveErr := f.save(r)
 	f.recordSearch(r, report)
@@ -133,7 +135,7 @@ func (f *fuzzOutput) end(r *fuzzer.Result) error {
 	var err error
 	if f.o.json {
 		err = cli.PrintJSON(f.c, struct {
-			*fuzzer.Result
+			*runner.Result
 			Report string `json:"report,omitempty"`
 		}{r, report})
 	} else {
@@ -147,7 +149,7 @@ func (f *fuzzOutput) end(r *fuzzer.Result) error {
 }
 
 // junitCases returns a case for each violation. Without one, the search or the replay is the only case.
-func (f *fuzzOutput) junitCases(r *fuzzer.Result) (cases []junit.Case) {
+func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 	whole := junit.Case{Name: "search", Status: junit.Status(fuzzJudgement(r.Verdict)), Message: r.Summary,
 		Took: time.Duration(r.Seconds * float64(time.Second)), Again: searchCommand(f.c, r)}
 	if len(f.o.replays) > 0 {
@@ -174,8 +176,8 @@ func (f *fuzzOutput) junitCases(r *fuzzer.Result) (cases []junit.Case) {
 
 // save writes the failing sequences and the report, and returns the report's path, or "" if it wrote no report. It also
 // sets each violation's File and Again.
-func (f *fuzzOutput) save(r *fuzzer.Result) (report string, err error) {
-	again := func(v *fuzzer.Failure) { v.Again = f.o.replayCommand(v.File) }
+func (f *fuzzOutput) save(r *runner.Result) (report string, err error) {
+	again := func(v *runner.Failure) { v.Again = f.o.replayCommand(v.File) }
 	for _, v := range r.Violations {
 		if v.File == "" && err == nil {
 			v.File, err = saveSequence(f.o.out, v)
@@ -198,7 +200,7 @@ func (f *fuzzOutput) save(r *fuzzer.Result) (report string, err error) {
 
 // saveSequence writes a failure's sequence to a new file in dir, and returns its path. If the failure's name is taken
 // by a different sequence, it adds a number. A file with the same sequence is reused.
-func saveSequence(dir string, v *fuzzer.Failure) (string, error) {
+func saveSequence(dir string, v *runner.Failure) (string, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return "", err
 	}
@@ -223,7 +225,7 @@ const (
 )
 
 // fuzzText formats the result of a search as human-readable text. The verdict comes last, with any failing sequences.
-func fuzzText(r *fuzzer.Result, report string) string {
+func fuzzText(r *runner.Result, report string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	for i, w := range r.Warnings {
@@ -232,12 +234,12 @@ func fuzzText(r *fuzzer.Result, report string) string {
 			if i > 0 {
 				noun = "more warning"
 			}
-			line("warning: the report has %s", fuzzer.Count(uint64(len(r.Warnings)-i), noun))
+			line("warning: the report has %s", display.Count(uint64(len(r.Warnings)-i), noun))
 			break
 		}
 		line("warning: %s %s", w.Subject, w.Reason)
-		for _, step := range fuzzer.Abridged(w.Example(), shownWarningLines) {
-			line("    %s", cli.Escape(fuzzer.Shortened(step), ""))
+		for _, step := range display.Abridged(w.Example(), shownWarningLines) {
+			line("    %s", cli.Escape(display.Shortened(step), ""))
 		}
 	}
 	if len(r.Violations) == 0 && r.Replays == nil {
@@ -256,7 +258,7 @@ func fuzzText(r *fuzzer.Result, report string) string {
 	for _, note := range r.Notes {
 		line("%s", note)
 	}
-	if r.Verdict != fuzzer.Violation {
+	if r.Verdict != runner.Violation {
 		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), r.Summary)
 	}
 	for _, v := range r.Violations {
@@ -269,7 +271,7 @@ func fuzzText(r *fuzzer.Result, report string) string {
 }
 
 // neverSucceededText returns a warning that names the methods, and the most common errors of the first ones.
-func neverSucceededText(methods []fuzzer.NamedCounts) string {
+func neverSucceededText(methods []runner.NamedCounts) string {
 	if len(methods) == 0 {
 		return ""
 	}
@@ -283,15 +285,15 @@ func neverSucceededText(methods []fuzzer.NamedCounts) string {
 			fmt.Fprintf(&details, "    %s: no call was answered\n", m.Name)
 		}
 		for _, e := range m.Errors {
-			fmt.Fprintf(&details, "    %s, %s of %s: %s\n", m.Name, fuzzer.Count(e.Calls, ""),
-				fuzzer.Count(m.Calls, "call"), e.Text)
+			fmt.Fprintf(&details, "    %s, %s of %s: %s\n", m.Name, display.Count(e.Calls, ""),
+				display.Count(m.Calls, "call"), e.Text)
 		}
 	}
-	return fmt.Sprintf("warning: never succeeded: %s\n%s", strings.Join(fuzzer.Abridged(names, 12), ", "), &details)
+	return fmt.Sprintf("warning: never succeeded: %s\n%s", strings.Join(display.Abridged(names, 12), ", "), &details)
 }
 
-func replayText(p *fuzzer.Replay) string {
-	text := fuzzer.Count(uint64(p.Steps), "step")
+func replayText(p *runner.Replay) string {
+	text := display.Count(uint64(p.Steps), "step")
 	if p.Skipped > 0 {
 		text += fmt.Sprintf(", of which %d did not apply", p.Skipped)
 	}
@@ -301,7 +303,7 @@ func replayText(p *fuzzer.Replay) string {
 	return text
 }
 
-func violationText(v *fuzzer.Failure) string {
+func violationText(v *runner.Failure) string {
 	var b strings.Builder
 	if v.Confirmed {
 		fmt.Fprintf(&b, "\nVIOLATION: %s\n", v.Sentence())
@@ -312,7 +314,7 @@ func violationText(v *fuzzer.Failure) string {
 	if v.ShrinkingCut {
 		b.WriteString("note   shrinking ended early, so a shorter sequence may exist\n")
 	}
-	if v.Problem == fuzzer.ProblemUpgrade && v.Steps == 1 {
+	if v.Problem == sequence.ProblemUpgrade && v.Steps == 1 {
 		b.WriteString("note   if upgrades take another argument than the installation, give it with --upgrade-arg\n")
 	}
 	if v.File != "" {

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/application"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
 // junitFlag is --junit. Its File is nil without the flag.
@@ -111,11 +111,11 @@ func (r *chaosRun) junitCase(name string) junit.Case {
 }
 
 // fuzzJudgement converts the verdict of a search.
-func fuzzJudgement(v fuzzer.Verdict) check.Judgement {
+func fuzzJudgement(v runner.Verdict) check.Judgement {
 	switch v {
-	case fuzzer.Held:
+	case runner.Held:
 		return check.Agreed
-	case fuzzer.Violation:
+	case runner.Violation:
 		return check.Violated
 	}
 	return check.Undecided

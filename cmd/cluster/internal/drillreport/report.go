@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Report holds the results of the drills of one command.
@@ -45,7 +45,7 @@ func (r *Report) Verdict() drill.Verdict {
 // Sentence explains the verdict.
 func (r *Report) Sentence() string {
 	total := uint64(len(r.Results) + len(r.NotRun))
-	text := fmt.Sprintf("%d of %s passed", len(r.named(drill.Passed)), fuzzer.Count(total, "drill"))
+	text := fmt.Sprintf("%d of %s passed", len(r.named(drill.Passed)), display.Count(total, "drill"))
 	if r.Subject != "" {
 		text += " on " + r.Subject
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // printedAnswers bounds the answers in the text output.
@@ -64,10 +64,10 @@ func restoreRows(r *drill.RestoreResult) (rows []row) {
 	add("phases", "%s", strings.Join(phases, ", "))
 	if r.Compared.Known > 0 {
 		text := "each replica began with the source's root, and a replay confirmed the roots of " +
-			fuzzer.Count(r.Compared.Known, "later round")
+			display.Count(r.Compared.Known, "later round")
 		if r.RepliesCompared > 0 {
 			text += fmt.Sprintf("; %s from other replicas matched",
-				fuzzer.Count(uint64(r.RepliesCompared), "query result"))
+				display.Count(uint64(r.RepliesCompared), "query result"))
 		}
 		add("compared", "%s", text)
 	}

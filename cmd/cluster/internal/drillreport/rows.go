@@ -6,7 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -69,7 +69,7 @@ func replies(d *drill.Result) string {
 	if sent == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("%d of %s to your canisters got a reply", replied, fuzzer.Count(sent, "message"))
+	text := fmt.Sprintf("%d of %s to your canisters got a reply", replied, display.Count(sent, "message"))
 	if c := d.Calls[0]; replied == 0 {
 		text += strings.TrimSuffix(fmt.Sprintf("; %s ended %s: %s", c.Title(), c.Ended, c.ShortReason()), ": ")
 	}

@@ -1,0 +1,268 @@
+package generate
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+)
+
+// source is a way to generate a value for an argument.
+type source uint8
+
+const (
+	fromSmall    source = iota // one of a few small values, so that different calls use the same key
+	fromEarlier                // a value from an earlier argument or reply
+	fromRound                  // a typical amount: a round number, or any number up to a few thousand
+	fromBoundary               // the boundary values of types
+	fromModule                 // constants of the module, and the time
+	fromFresh                  // a random value that is unlikely to have been used before
+	sources
+)
+
+// Environment is what a Generator knows about the application and its current state.
+type Environment struct {
+	// Users are the principals of at least four simulated users. The first ones are preferred.
+	Users [][]byte
+	// Methods holds, for each canister, the names to use in references to functions.
+	Methods [][]string
+	// Messages returns the arguments and replies so far.
+	Messages func() *value.List
+	// Now returns the simulated time, in nanoseconds since 1970.
+	Now func() int64
+	// AnyCanister returns the principal of a random canister.
+	AnyCanister func() []byte
+}
+
+// Generator generates arguments. One goroutine uses it.
+type Generator struct {
+	*rand.Rand
+	env Environment
+	// constants holds the constants of each canister's module, by canister name.
+	constants map[string]Constants
+	// learned holds encoded arguments to take values from (see learn).
+	learned [][]byte
+	// weights holds the relative probability of each source of values in the current sequence.
+	weights [sources]int
+	// Callers are the principals that call in the current sequence.
+	Callers [][]byte
+	// Canister is the canister for which an argument is being generated. room is how many more values that argument may
+	// contain.
+	Canister string
+	Room     int
+	parts    []candid.Part
+	sizes    value.Sizes
+}
+
+// New returns a Generator that takes all its random numbers from random.
+func New(random *rand.Rand, env Environment) *Generator {
+	return &Generator{Rand: random, env: env, constants: map[string]Constants{}}
+}
+
+// NewMix chooses how often the following arguments take a value from each source.
+func (v *Generator) NewMix() {
+	v.weights = Pick(v, [][sources]int{{60, 40}, {50, 30, 20}, {35, 30, 15, 8, 8, 4}, {35, 30, 15, 8, 8, 4},
+		{15, 25, 50, 0, 10}, {20, 25, 5, 45, 5}, {10, 30, 5, 5, 40, 10}})
+}
+
+// NewGrowthMix is like NewMix, but favors the values that make a state grow: new keys and large amounts.
+func (v *Generator) NewGrowthMix() {
+	v.weights = Pick(v, [][sources]int{{10, 5, 5, 0, 0, 80}, {10, 5, 5, 0, 0, 80}, {30, 10, 40, 20}, {60, 40}})
+}
+
+// Fits reports whether the smallest value of type t fits into an argument.
+func (v *Generator) Fits(t *candid.Type) bool { return v.sizes.Of(t) < MaxValues }
+
+const (
+	// Once an argument has MaxValues values, the rest are the smallest of their types. Options and vectors are
+	// empty from the nesting MaxDepth on, and variants have their smallest case from variantDepth on.
+	MaxValues    = 2000
+	MaxDepth     = 5
+	variantDepth = 8
+)
+
+// Argument returns an argument for a method.
+func (v *Generator) Argument(m *value.Signature) []byte {
+	if len(m.Args) > 0 {
+		return Pick(v, m.Args)
+	}
+	v.Canister, v.Room = m.Canister, MaxValues
+	if !m.Described {
+		return v.untyped()
+	}
+	out := v.typed(m)
+	// Decoders limit the number of values for each byte, which a long vector of nulls or empty records exceeds.
+	if v.Room < MaxValues/2 && !value.Decodes(out) {
+		v.Room = 0
+		return v.typed(m)
+	}
+	return out
+}
+
+// typed returns an argument of the types that the interface declares for m.
+func (v *Generator) typed(m *value.Signature) []byte {
+	out := append(make([]byte, 0, len(m.Header)+16), m.Header...)
+	for _, t := range m.Types {
+		out = v.AppendValue(out, t, 0)
+	}
+	return out
+}
+
+var guessedTypes = []*candid.Type{{Kind: candid.Nat}, {Kind: candid.Nat64}, {Kind: candid.Nat32}, {Kind: candid.Text},
+	{Kind: candid.Principal}}
+
+// untyped returns an argument for a method without an interface: Candid of a guessed type, integers, or a text.
+func (v *Generator) untyped() (out []byte) {
+	switch v.IntN(8) {
+	case 0:
+		return []byte{}
+	case 1, 2:
+		types := make([]*candid.Type, v.IntN(3))
+		for i := range types {
+			types[i] = Pick(v, guessedTypes)
+		}
+		out = candid.Header(types)
+		for _, t := range types {
+			out = v.AppendValue(out, t, 0)
+		}
+		return out
+	case 3:
+		return v.bytes(value.Text)
+	case 4:
+		return v.bytes(value.Blob)
+	}
+	kind := Pick(v, []candid.Kind{candid.Nat8, candid.Nat32, candid.Nat32, candid.Nat64, candid.Nat64})
+	for range 1 + v.IntN(3) {
+		out = candid.AppendInteger(out, kind, v.Integer(kind))
+	}
+	return out
+}
+
+// AppendValue generates a value of type t, and appends its Candid encoding to out. t must have a value (see NoValue).
+func (v *Generator) AppendValue(out []byte, t *candid.Type, depth int) []byte {
+	t = t.Resolved()
+	v.Room--
+	switch c := value.ClassOf(t); c {
+	case value.Integer:
+		return candid.AppendInteger(out, t.Kind, v.Integer(t.Kind))
+	case value.Text, value.Blob:
+		return value.AppendContents(out, c, v.textOrBlob(t, c))
+	case value.Principal:
+		return value.AppendContents(out, c, v.Principal())
+	case value.Duration:
+		return value.AppendDuration(out, v.duration())
+	case value.Time:
+		return value.AppendTime(out, v.time(time.Unix(0, v.env.Now())))
+	}
+	switch t.Kind {
+	case candid.Bool:
+		return append(out, byte(v.IntN(2)))
+	case candid.Float32:
+		return binary.LittleEndian.AppendUint32(out, math.Float32bits(float32(v.float())))
+	case candid.Float64:
+		return binary.LittleEndian.AppendUint64(out, math.Float64bits(v.float()))
+	case candid.Func:
+		name := "f"
+		if methods := Pick(v, v.env.Methods); len(methods) > 0 {
+			name = Pick(v, methods)
+		}
+		out = value.AppendContents(append(out, 1), value.Principal, v.env.AnyCanister())
+		return value.AppendContents(out, value.Text, []byte(name))
+	}
+	return v.composite(out, t, depth)
+}
+
+// textOrBlob generates the contents of a value of type t, whose class is c.
+func (v *Generator) textOrBlob(t *candid.Type, c value.Class) (b []byte) {
+	if examples := t.GoExamples(); examples != nil {
+		b = v.parsedText(examples)
+	} else {
+		b = v.bytes(c)
+	}
+	if c == value.Text && !utf8.Valid(b) { // a module's constants may be any bytes
+		return bytes.ToValidUTF8(b, []byte("?"))
+	}
+	return b
+}
+
+func (v *Generator) composite(out []byte, t *candid.Type, depth int) []byte {
+	full := depth >= MaxDepth || v.Room <= 0
+	switch t.Kind {
+	case candid.Opt:
+		if full || v.sizes.Of(t.Elem) == value.NoValue || v.WithProbability(v.nullPercent()) {
+			return append(out, 0)
+		}
+		return v.AppendValue(append(out, 1), t.Elem, depth+1)
+	case candid.Vec:
+		n := min(v.length(), v.Room, (v.Room+MaxValues)/v.sizes.Of(t.Elem))
+		if full {
+			n = 0
+		}
+		out = binary.AppendUvarint(out, uint64(n))
+		for range n {
+			out = v.AppendValue(out, t.Elem, depth+1)
+		}
+	case candid.Record:
+		for _, f := range t.Fields {
+			out = v.AppendValue(out, f.Type, depth+1)
+		}
+	case candid.Variant:
+		i := v.IntN(len(t.Fields))
+		if depth >= variantDepth || v.Room <= 0 || v.sizes.Of(t.Fields[i].Type) == value.NoValue {
+			i = v.sizes.SmallestCase(t)
+		}
+		return v.AppendValue(binary.AppendUvarint(out, uint64(i)), t.Fields[i].Type, depth+1)
+	}
+	return out
+}
+
+// nullPercent returns the percentage of optional values that are null. It is higher in a sequence without boundary
+// values, since most optional fields of real interfaces only add ways for a call to fail.
+func (v *Generator) nullPercent() int {
+	if v.weights[fromBoundary] == 0 {
+		return 80
+	}
+	return 50
+}
+
+func (v *Generator) source() source { return source(max(0, v.Weighted(v.weights[:]))) }
+
+// length returns a random length for a generated vector.
+func (v *Generator) length() int {
+	if v.source() == fromBoundary && v.WithProbability(25) {
+		return v.LogUniform(4, 1100)
+	}
+	return v.IntN(4)
+}
+
+// Mutated returns a copy of arg in which one random Candid value is generated anew. If arg has no such value, or the
+// arguments of m are prescribed, it returns v.argument(m).
+func (v *Generator) Mutated(m *value.Signature, arg []byte) []byte {
+	parts, err := candid.Parts(nil, arg)
+	if err != nil || len(parts) == 0 || len(m.Args) > 0 {
+		return v.Argument(m)
+	}
+	v.Canister, v.Room = m.Canister, MaxValues
+	i := v.IntN(len(parts))
+	if value.IsInTime(parts, i) {
+		i = parts[i].Parent
+	}
+	p := parts[i]
+	t := declaredType(parts, i, m.Types)
+	if t != nil && bytes.HasPrefix(arg, m.Header) && hasExamples(t, map[*candid.Type]bool{}) {
+		p.Type = t
+	}
+	if v.sizes.Of(p.Type) < value.NoValue {
+		// The result may exceed a decoder's limits on nesting or on the number of values.
+		if changed := slices.Concat(arg[:p.Start], v.AppendValue(nil, p.Type, 1), arg[p.End:]); value.Decodes(changed) {
+			return changed
+		}
+	}
+	return v.Argument(m)
+}

@@ -1,0 +1,110 @@
+package runner
+
+import (
+	"errors"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// The fuzzer measures effort in units of "work", a deterministic estimate of CPU time, so that a search is
+// reproducible. One unit of work is one unit of fuel, about a nanosecond. These constants are the costs and limits in
+// that unit.
+const (
+	StepWork    = 60_000    // per execution, in addition to its fuel
+	PageWork    = 3_000     // per committed page
+	upgradeWork = 1_000_000 // per upgrade, in addition to its fuel and its memory
+	RestoreWork = 200_000   // per restore of a saved state
+
+	// An execution first runs with a reduced fuel limit, the allowance of its cost center (see budget). That starts at
+	// leastFuel, and grows to twice the most that an execution of the center has needed, up to mostFuel.
+	leastFuel = 10_000_000
+	mostFuel  = 300_000_000
+	// The search limits how much time slow methods get. When one execution costs more work than usualWork, the
+	// difference is added to the excess of its cost center (see budget). The search avoids a center while its excess is
+	// over leastExcess and is also more than 1/excessShare of all other work.
+	usualWork   = 500_000
+	excessShare = 4
+	// upgradeShare is used in place of excessShare for the cost center of a canister's upgrades.
+	upgradeShare = 24
+	leastExcess  = 100_000_000
+	// An execution that runs out of its reduced fuel limit is run again with the canister's real limit. Such a run can
+	// be slow, so the search must then spend CreditShare times its fuel on other executions before it allows the next
+	// one.
+	CreditShare = 2
+)
+
+// ErrCutShort ends a sequence whose next execution is too slow for the budget, or whose search has ended.
+var ErrCutShort = errors.New("the sequence was cut short")
+
+// budget keeps slow canister code from dominating a search. It counts work, a deterministic estimate of CPU time, and
+// charges it to cost centers. There is a cost center for each method (with the calls that it causes), for each
+// property, for each canister's timer and heartbeat together, and for each canister's upgrades.
+type budget struct {
+	Work uint64
+	// Bounded enables the reduced fuel limits. It is false in a replay, where every execution gets the canister's real
+	// limit.
+	Bounded bool
+	// RetryFullFuel lets an upgrade that runs out of its reduced fuel limit run again with the real limit. The search
+	// sets it only for selected upgrades, such as those after it has made the state large.
+	RetryFullFuel bool
+	centers       []center
+	// paidAt holds the value that work must reach before another execution may run with the real fuel limit: [0] for
+	// messages, [1] for upgrades. See CreditShare.
+	paidAt [2]uint64
+	// Cut counts the executions that were undone because they were too slow for the budget (see ErrCutShort).
+	Cut uint64
+}
+
+type center struct{ allowance, excess uint64 }
+
+// Paused reports whether cost center i has used more than its share of the work, so that the search should avoid it for
+// now.
+func (b *budget) Paused(i int) bool { return b.exceeds(i, excessShare) }
+
+// Excess returns the work that the slow executions of cost center i have taken beyond usualWork.
+func (b *budget) Excess(i int) uint64 { return b.centers[i].excess }
+
+// AllowFullFuel lets the next slow execution run with its real fuel limit, however recently another has.
+func (b *budget) AllowFullFuel() { b.paidAt = [2]uint64{} }
+
+// UpgradesPaused is like paused for the upgrades of a.
+func (b *budget) UpgradesPaused(a *App) bool { return b.exceeds(a.upgrades, upgradeShare) }
+
+func (b *budget) exceeds(i int, share uint64) bool {
+	excess := b.centers[i].excess
+	return b.Bounded && excess > leastExcess && excess*share > b.Work-excess
+}
+
+// run performs one execution by calling do, and charges it to cost center i. do receives a fuel limit, where 0 means
+// the canister's own limit, and returns the fuel used. If b.bounded is set, run first tries a lower limit, the center's
+// allowance. If that is too little, run calls do again with 0, or returns ErrCutShort if the budget does not permit
+// another full execution yet.
+func (b *budget) run(i int, upgrade bool, do func(maxFuel uint64) (uint64, error)) error {
+	c, fixed, paidAt := &b.centers[i], uint64(StepWork), &b.paidAt[0]
+	if upgrade {
+		fixed, paidAt = upgradeWork, &b.paidAt[1]
+	}
+	if b.Bounded {
+		allowance := max(c.allowance, leastFuel)
+		fuel, err := do(allowance)
+		if errors.Is(err, fsm.ErrMaxFuel) {
+			fuel = allowance
+		}
+		b.Work += fixed + fuel
+		c.excess += max(fixed+fuel, usualWork) - usualWork
+		if !errors.Is(err, fsm.ErrMaxFuel) {
+			return err
+		}
+		if b.Work < *paidAt || upgrade && !b.RetryFullFuel {
+			b.Cut++
+			return ErrCutShort
+		}
+	}
+	fuel, err := do(0)
+	b.Work += fixed + fuel
+	*paidAt = b.Work + CreditShare*fuel
+	if fuel <= mostFuel {
+		c.allowance = max(c.allowance, min(2*fuel, mostFuel))
+	}
+	return err
+}

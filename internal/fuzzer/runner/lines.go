@@ -1,0 +1,92 @@
+package runner
+
+import (
+	"go/scanner"
+	"go/token"
+	"math"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+// StatementCoverage is the coverage of Go source, counted as by `go test -cover`.
+type StatementCoverage struct {
+	Reached int `json:"reached"`
+	Total   int `json:"total"`
+	// Percent has one decimal. It is 100 only if every statement was reached.
+	Percent float64 `json:"percent"`
+}
+
+func (c *StatementCoverage) add(statements int, reached bool) {
+	if c.Total += statements; reached {
+		c.Reached += statements
+	}
+	if c.Percent = 100; c.Reached < c.Total {
+		c.Percent = min(math.Round(1000*float64(c.Reached)/float64(c.Total))/10, 99.9)
+	}
+}
+
+// FileCoverage is the coverage of one Go source file.
+type FileCoverage struct {
+	Name string
+	StatementCoverage
+	Lines []Line
+}
+
+// Line is a line of source.
+type Line struct {
+	Number int
+	Text   string
+	// Reached and Unreached report whether the line has code that ran, and code that did not.
+	Reached, Unreached bool
+}
+
+// addSource sets the coverage of a Go package's source, and removes the functions that stand for its blocks from
+// c.Functions.
+func (c *CanisterResult) addSource(files []gopackage.File) {
+	if len(files) == 0 || len(c.Functions) == 0 {
+		return
+	}
+	reached, ordinary := map[int]bool{}, c.Functions[:0]
+	for _, f := range c.Functions {
+		if id, ok := gopackage.BlockOf(f.Name); ok {
+			reached[id] = f.Taken > 0
+		} else {
+			ordinary = append(ordinary, f)
+		}
+	}
+	c.Functions, c.Statements = ordinary, new(StatementCoverage)
+	for _, file := range files {
+		f := FileCoverage{Name: file.Name, Lines: sourceLines(file, reached)}
+		for _, b := range file.Blocks {
+			f.add(b.Statements, reached[b.ID])
+			c.Statements.add(b.Statements, reached[b.ID])
+		}
+		c.Files = append(c.Files, f)
+	}
+}
+
+// sourceLines returns the lines of a file. Comments and braces mark no line: the block of an if begins at its brace, so
+// the line of every condition that was never true would be partly unreached.
+func sourceLines(file gopackage.File, reached map[int]bool) (lines []Line) {
+	for text := range strings.Lines(string(file.Text)) {
+		lines = append(lines, Line{Number: len(lines) + 1, Text: strings.TrimRight(text, "\r\n")})
+	}
+	blockAt := make([]*gopackage.Block, len(file.Text)+1)
+	for i, b := range file.Blocks {
+		for at := b.Start; at < b.End; at++ {
+			blockAt[at] = &file.Blocks[i]
+		}
+	}
+	var s scanner.Scanner
+	positions := token.NewFileSet().AddFile("", -1, len(file.Text))
+	s.Init(positions, file.Text, nil, 0)
+	for pos, tok, _ := s.Scan(); tok != token.EOF; pos, tok, _ = s.Scan() {
+		b := blockAt[positions.Offset(pos)]
+		if b != nil && tok != token.LBRACE && tok != token.RBRACE && tok != token.SEMICOLON {
+			l := &lines[positions.PositionFor(pos, false).Line-1]
+			l.Reached, l.Unreached = l.Reached || reached[b.ID], l.Unreached || !reached[b.ID]
+		}
+	}
+	return lines
+}

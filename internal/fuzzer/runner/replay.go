@@ -1,0 +1,115 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// replayed is the outcome of one sequence on a new machine.
+type replayed struct {
+	failure  *Counterexample // nil if nothing has failed
+	events   []Event
+	skipped  int
+	stats    *Stats
+	executed uint64
+	// unfinished reports that calls between canisters were still outstanding at the end of the replay.
+	unfinished bool
+}
+
+// replay applies a sequence to a new state machine with the canisters' real fuel limits, and then drains all pending
+// calls and timers to check the at_rest_* properties. If only is not nil, it ignores all failures but the one with that
+// key.
+func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequence.Sequence, only *Key) (_ replayed, err error) {
+	var out replayed
+	n := &narrator{failed: map[string]Event{}}
+	r, err := t.NewRunner(fsm.Config{Engine: engine, CanisterLog: n.print})
+	if err != nil {
+		return out, err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	n.r, r.narrator, r.only, r.selfCalls = r, n, only, r.selfCalls || s.SelfCalls
+	r.Ended = func() bool { return ctx.Err() != nil }
+	r.Wanted = func(f *Counterexample) bool {
+		if only != nil {
+			return f.Key == *only
+		}
+		return t.Config.IsViolation(f.Problem) || s.FailOn.Has(f.Problem)
+	}
+	err = r.Begin()
+	steps, lines := append(slices.Clip(s.Steps), sequence.Step{Action: sequence.Rest}), t.Lines(s.Steps)
+	for i := 0; i < len(steps) && err == nil; i++ {
+		// A saved sequence that ends in an upgrade is about that upgrade.
+		r.upgradeAsked = only == nil && i == len(s.Steps)-1 && !s.FailOn.Has(sequence.ProblemState)
+		if err = r.Apply(steps[i]); err == ErrSkipped {
+			n.skipped(lines[i])
+			out.skipped, err = out.skipped+1, nil
+		}
+	}
+	if f, failed := errors.AsType[*Counterexample](err); failed {
+		out.failure, err = f, nil
+	} else if err == ErrCutShort {
+		err = ctx.Err()
+	}
+	out.events, out.stats, out.executed, out.unfinished = n.end(out.failure), r.Stats, r.Executed, len(r.Flights) > 0
+	return out, err
+}
+
+// unanswered returns the properties that could not be checked in the final state of a replay: those whose query gave no
+// answer, and the at_rest_* properties if inter-canister calls were still outstanding. It returns nil if the replay
+// found a failure.
+func (t *Target) unanswered(out *replayed) (names []string) {
+	for _, a := range t.Apps {
+		for _, p := range a.Last.properties() {
+			restless := out.unfinished && slices.Contains(a.Last.atRest, p)
+			if out.failure == nil && (restless || out.stats.Centers[p.Center].unanswered) {
+				names = append(names, display.OneLine(p.String()))
+			}
+		}
+	}
+	return names
+}
+
+// Replay applies saved sequences, each to a new machine, and judges all properties. It does not search.
+func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*Result, error) {
+	began := time.Now()
+	engine, err := t.NewEngine(false)
+	if err != nil {
+		return nil, err
+	}
+	defer engine.Close()
+	result, total := &Result{}, NewStats(t)
+	for _, s := range sequences {
+		out, err := t.replay(ctx, engine, s, nil)
+		if err != nil {
+			return nil, fmt.Errorf("replay %s: %w", s.Name, err)
+		}
+		total.Add(out.stats)
+		result.Steps += out.executed
+		result.Replays = append(result.Replays, Replay{File: s.Name, Steps: len(s.Steps), Skipped: out.skipped,
+			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events,
+			Unanswered: t.unanswered(&out)})
+		if out.failure != nil {
+			f := t.Describe(out.failure)
+			f.File, f.Events, f.Confirmed = s.Name, out.events, true
+			result.Violations = append(result.Violations, f)
+		}
+	}
+	result.Seconds = time.Since(began).Seconds()
+	t.Summarize(result, total, nil, false)
+	return result, nil
+}
+
+// Reproduce replays a sequence on a new machine, and reports whether the failure with the key k occurs. The events
+// describe each step.
+func (t *Target) Reproduce(ctx context.Context, engine *canister.Engine, s *sequence.Sequence, k Key) ([]Event, bool, error) {
+	out, err := t.replay(ctx, engine, s, &k)
+	return out.events, out.failure != nil, err
+}

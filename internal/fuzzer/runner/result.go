@@ -1,0 +1,214 @@
+package runner
+
+import (
+	"cmp"
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/text/calltext"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Verdict is the outcome of a search or a replay.
+type Verdict string
+
+// The verdicts.
+const (
+	Held      Verdict = "held"
+	Violation Verdict = "violation"
+	Undecided Verdict = "undecided"
+)
+
+// Result describes a finished search or replay.
+type Result struct {
+	Verdict Verdict `json:"verdict"`
+	// Summary is a sentence with the reason for the verdict.
+	Summary     string  `json:"summary"`
+	Seed        uint64  `json:"seed,omitempty"`
+	Jobs        int     `json:"jobs,omitempty"`
+	Steps       uint64  `json:"steps"`
+	Seconds     float64 `json:"seconds"`
+	Interrupted bool    `json:"interrupted,omitempty"`
+
+	Violations []*Failure `json:"violations"`
+	Warnings   []*Failure `json:"warnings"`
+	Replays    []Replay   `json:"replays,omitempty"`
+	// Notes are sentences about what the search has left out.
+	Notes []string `json:"notes,omitempty"`
+
+	Canisters []CanisterResult `json:"canisters"`
+	// Faults counts the injected faults by kind.
+	Faults map[sequence.Fault]uint64 `json:"faults"`
+	// CutShort counts the executions that were undone because they were slow.
+	CutShort uint64     `json:"cut_short"`
+	Corpus   int        `json:"corpus"`
+	Timeline []Progress `json:"timeline,omitempty"`
+
+	leftOut []string // the methods of Go packages that no message can call
+}
+
+// Failure is a violation or a warning.
+type Failure struct {
+	Problem  sequence.Problem `json:"problem"`
+	Canister string           `json:"canister"`
+	// Subject and Reason together form a sentence, such as "app.invariant_ok" and "is false". Control codes in them are
+	// escaped.
+	Subject string `json:"subject"`
+	Reason  string `json:"reason"`
+	// Steps is the length of the failing sequence. Each repetition of a repeated call counts as a step.
+	Steps int `json:"steps"`
+	// ShrunkFrom is the length of the sequence before shrinking. ShrinkingCut reports that shrinking stopped before it
+	// was complete, usually because its budget ran out.
+	ShrunkFrom   int  `json:"shrunk_from,omitempty"`
+	ShrinkingCut bool `json:"shrinking_cut,omitempty"`
+	// FoundAfter is the time from the start of the search, in seconds.
+	FoundAfter float64 `json:"found_after,omitempty"`
+	// Confirmed reports that the violation occurred again on a new state machine without coverage instrumentation.
+	// Events describes that run, step by step.
+	Confirmed bool    `json:"confirmed,omitempty"`
+	Events    []Event `json:"events,omitempty"`
+	// Lines are the steps in the syntax of a saved sequence, and Text is the whole file to save.
+	Lines []string `json:"lines"`
+	Text  []byte   `json:"-"`
+	// Name is a suggested file name, without extension. The caller sets File to the path where it saved Text, and Again
+	// to the command that replays it.
+	Name  string `json:"-"`
+	File  string `json:"file,omitempty"`
+	Again string `json:"again,omitempty"`
+}
+
+// Replay describes one replayed file.
+type Replay struct {
+	File  string `json:"file"`
+	Steps int    `json:"steps"`
+	// Skipped is the number of steps that did not apply, such as the delivery of a call that the module does not make.
+	Skipped int  `json:"skipped"`
+	Failed  bool `json:"failed"`
+	// Unfinished reports that calls between canisters were still outstanding at the end of the replay.
+	Unfinished bool `json:"unfinished,omitempty"`
+	// Unanswered are the properties that had no answer in the final state.
+	Unanswered []string `json:"unanswered,omitempty"`
+	Events     []Event  `json:"events"`
+}
+
+// CanisterResult describes how well one canister was tested.
+type CanisterResult struct {
+	Name       string                `json:"name"`
+	Principal  string                `json:"principal"`
+	Properties []NamedCounts         `json:"properties"`
+	Ignored    []appproperty.Ignored `json:"ignored,omitempty"`
+	Methods    []NamedCounts         `json:"methods"`
+	Upgrades   Counts                `json:"upgrades"`
+	// Taken is the number of control-flow edges that were covered, and Edges the number of all. Both are sums over
+	// Functions, which is empty if the module ran without coverage instrumentation.
+	Taken     int                `json:"edges_taken"`
+	Edges     int                `json:"edges"`
+	Functions []FunctionCoverage `json:"-"`
+	// Go reports that the module is a built Go package, whose runtime has no probes.
+	Go bool `json:"-"`
+	// Statements is the sum over Files. Both are set only by a search of a Go package that was given as source.
+	Statements *StatementCoverage `json:"statements,omitempty"`
+	Files      []FileCoverage     `json:"-"`
+}
+
+// NamedCounts are the counts of a method or a property.
+type NamedCounts struct {
+	Name  string `json:"name"`
+	Query bool   `json:"query,omitempty"`
+	Counts
+	// Errors are the most common errors of a method, most frequent first.
+	Errors []ErrorCount `json:"errors,omitempty"`
+}
+
+// Sentence returns a one-line description of the failure that includes the length of the failing sequence.
+func (f *Failure) Sentence() string {
+	after := "after " + display.Count(uint64(f.Steps), "step")
+	if f.Steps == 0 {
+		after = "in the first state"
+	}
+	if f.ShrunkFrom > f.Steps {
+		after += " (shrunk from " + display.Count(uint64(f.ShrunkFrom), "") + ")"
+	}
+	if verb, text, found := strings.Cut(f.Reason, ": "); found {
+		return fmt.Sprintf("%s %s %s: %s", f.Subject, verb, after, text)
+	}
+	return f.Subject + " " + f.Reason + " " + after
+}
+
+// maxScenario limits the number of lines that Story returns.
+const maxScenario = 40
+
+// Story describes the failing sequence, one line per event. It omits the middle of a long sequence.
+func (f *Failure) Story() (lines []string) {
+	width := len(strconv.Itoa(len(f.Lines)))
+	for _, e := range f.Events {
+		switch {
+		case e.Check:
+		case e.Part:
+			lines = append(lines, fmt.Sprintf("%*s    %s", width, "", e.Text))
+		default:
+			lines = append(lines, fmt.Sprintf("%*d  %s", width, e.Step, e.Text))
+		}
+	}
+	return display.Abridged(lines, maxScenario)
+}
+
+// Example returns Lines for display: an argument that is plain text is in quotes, and not in hexadecimal.
+func (f *Failure) Example() []string {
+	lines := slices.Clone(f.Lines)
+	for i, line := range lines {
+		call, digits, _ := strings.Cut(line, " hex ")
+		if arg, err := hex.DecodeString(digits); err == nil && len(arg) > 0 && calltext.IsText(arg) {
+			lines[i] = call + " " + strconv.Quote(string(arg))
+		}
+	}
+	return lines
+}
+
+// maxRefusalBytes is the length up to which the refusal of an upgrade is shown whole.
+const maxRefusalBytes = 2000
+
+// Describe converts a failure to its exported form.
+func (t *Target) Describe(f *Counterexample) *Failure {
+	s := &sequence.Sequence{Steps: sequence.Renumbered(f.Trace.Steps()), SelfCalls: t.Config.SelfCalls}
+	if slices.Contains(sequence.Warnings, f.Problem) {
+		s.FailOn = sequence.Set[sequence.Problem]{f.Problem}
+	}
+	v := &Failure{Problem: f.Problem, Canister: f.canisterName(), Subject: display.OneLine(f.subject),
+		Reason: display.OneLine(display.Shortened(f.reason)),
+		Steps:  f.Trace.Size(), Lines: t.Lines(s.Steps), Name: fileName(f)}
+	if gopackage.IsRefusal(f.reason) && len(f.reason) <= maxRefusalBytes { // it ends in the line that accepts the loss
+		v.Reason = display.OneLine(f.reason)
+	}
+	v.Text = t.Format(s, []string{v.Sentence()})
+	return v
+}
+
+// fileName returns a name for a failure's file, without extension.
+func fileName(f *Counterexample) string {
+	name := f.canisterName() + "-" + string(f.Problem)
+	if f.Problem == sequence.ProblemInvariant || f.Problem == sequence.ProblemAtRest {
+		name = strings.TrimPrefix(strings.TrimPrefix(f.detail, appproperty.InvariantPrefix), appproperty.AtRestPrefix)
+	}
+	name = strings.Map(func(r rune) rune {
+		if r < 0x80 && sequence.IsPlainName(string(r)) {
+			return r
+		}
+		return '_'
+	}, name)
+	return cmp.Or(strings.TrimLeft(name[:min(len(name), 100)], "-"), "property")
+}
+
+// Progress describes a search at one moment.
+type Progress struct {
+	Seconds float64 `json:"seconds"`
+	Steps   uint64  `json:"steps"`
+	Edges   int     `json:"edges"`
+	Corpus  int     `json:"corpus"`
+}

@@ -1,0 +1,260 @@
+package runner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Summarize adds the counts, the notes and the verdict to a result. If guided is set, a canister that ran without
+// coverage gets a note.
+func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bool) {
+	r.Faults = total.faults
+	for _, a := range t.Apps {
+		r.Canisters = append(r.Canisters, a.result(total, coverage))
+		for _, name := range a.LeftOut {
+			r.leftOut = append(r.leftOut, a.Name+"."+name)
+		}
+	}
+	if r.Violations == nil {
+		r.Violations = []*Failure{}
+	}
+	if r.Warnings == nil {
+		r.Warnings = []*Failure{}
+	}
+	t.addNotes(r, guided)
+	r.Verdict, r.Summary = t.decide(r)
+}
+
+func (a *App) result(total *Stats, coverage Coverage) CanisterResult {
+	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.Last.ignored,
+		Upgrades:  total.Centers[a.upgrades],
+		Functions: coverage.functions(a.Hash), Properties: []NamedCounts{}, Methods: []NamedCounts{}}
+	counts := func(m *Method) NamedCounts {
+		n := NamedCounts{Name: m.Name, Query: m.Query, Counts: total.Centers[m.Center]}
+		n.Why, n.Errors = display.OneLine(display.Shortened(n.Why)), n.errors.mostCommon(m, a.Interface)
+		return n
+	}
+	for _, p := range a.Last.properties() {
+		c.Properties = append(c.Properties, counts(p))
+	}
+	for _, m := range a.Last.Methods {
+		c.Methods = append(c.Methods, counts(m))
+	}
+	if m := coverage[a.Hash]; m != nil {
+		_, c.Go = m.Module.Program.Metadata(gopackage.Metadata)
+	}
+	c.addSource(a.Source)
+	for _, f := range c.Functions {
+		c.Taken, c.Edges = c.Taken+f.Taken, c.Edges+f.Edges
+	}
+	c.Upgrades.Why = display.OneLine(display.Shortened(c.Upgrades.Why))
+	return c
+}
+
+// NeverSucceeded returns the methods of which no call by a user or a canister has succeeded, updates first. Their names
+// are CANISTER.METHOD.
+func (r *Result) NeverSucceeded() []NamedCounts {
+	var updates, queries []NamedCounts
+	for _, c := range r.Canisters {
+		for _, m := range c.Methods {
+			switch m.Name = display.OneLine(sequence.MethodText(c.Name, m.Name)); {
+			case m.Succeeded+m.Served > 0:
+			case m.Query:
+				queries = append(queries, m)
+			default:
+				updates = append(updates, m)
+			}
+		}
+	}
+	return append(updates, queries...)
+}
+
+// failingUpdates returns a clause such as "2 of 9 updates never succeeded". It returns "" if all did, and for a replay,
+// which is not meant to call every method.
+func (r *Result) failingUpdates() string {
+	var all, never uint64
+	for _, c := range r.Canisters {
+		for _, m := range c.Methods {
+			if m.Query {
+				continue
+			}
+			if all++; m.Succeeded+m.Served == 0 {
+				never++
+			}
+		}
+	}
+	if never == 0 || r.Replays != nil {
+		return ""
+	}
+	return fmt.Sprintf("%d of %s never succeeded", never, display.Count(all, "update"))
+}
+
+// reservations returns the end of the summary of a search that held, which says what weakens that verdict.
+func (r *Result) reservations() string {
+	text := r.failingUpdates()
+	if slices.ContainsFunc(r.Warnings, (*Failure).isRefusal) {
+		text = "an upgrade was refused" + clause(", and ", text)
+	}
+	if slices.ContainsFunc(r.Warnings, func(f *Failure) bool { return f.Problem == sequence.ProblemState && !f.isRefusal() }) {
+		text = "an upgrade changed the answer of a query" + clause(", and ", text)
+	}
+	if len(r.leftOut) > 0 {
+		text = "no message can call " + strings.Join(r.leftOut, ", ") + clause(", and ", text)
+	}
+	return clause(", but ", text)
+}
+
+// isRefusal reports whether f is the warning of a refused upgrade.
+func (f *Failure) isRefusal() bool {
+	return f.Problem == sequence.ProblemState && strings.HasPrefix(f.Reason, refusedReason)
+}
+
+func (t *Target) addNotes(r *Result, guided bool) {
+	note := func(format string, args ...any) {
+		r.Notes = append(r.Notes, display.OneLine(fmt.Sprintf(format, args...)))
+	}
+	for i, c := range r.Canisters {
+		for _, ignored := range c.Ignored {
+			note("%s.%s is not a property: %s.", c.Name, ignored.Method, ignored.Why)
+		}
+		a := t.Apps[i]
+		for _, name := range a.Last.uncallable {
+			note("%s was not called: no argument of its types can be generated.", sequence.MethodText(c.Name, name))
+		}
+		if a.First == a.Last && slices.ContainsFunc(r.Violations, func(f *Failure) bool {
+			return f.Problem == sequence.ProblemUpgrade && f.Canister == c.Name && refusesMigration(f.Reason)
+		}) {
+			note("%s was upgraded to itself. If it has a migration, give the older release with --upgrade-from.",
+				c.Name)
+		}
+		if len(r.Violations) > 0 || r.Replays != nil {
+			continue
+		}
+		switch u := c.Upgrades; {
+		case t.Config.Off.Has(sequence.FaultUpgrades) && a.First == a.Last:
+		case u.Calls == 0 && a.lacksUpgradeArg():
+			note("%s was not upgraded: give its argument with --upgrade-arg.", c.Name)
+		case u.Calls == 0:
+			note("%s was not upgraded.", c.Name)
+		case u.Succeeded == 0:
+			note("No upgrade of %s succeeded: %s", c.Name, u.Why)
+		case u.Succeeded < u.Calls && refusesMigration(u.Why):
+			note("%s cannot be upgraded to itself, which is usual for a release with a migration.", c.Name)
+		}
+		if i := slices.IndexFunc(a.Last.Methods, (*Method).guessed); i >= 0 && a.Interface == nil {
+			note("%s has no Candid interface, so its arguments were guessed. Give one with --did.", c.Name)
+		} else if i >= 0 {
+			note("The Candid interface of %s lacks %s, so its arguments were guessed.", c.Name, a.Last.Methods[i].Name)
+		}
+		if c.Edges == 0 && guided && slices.ContainsFunc(c.Methods, NamedCounts.called) {
+			note("%s ran without guidance: it has no memory, or is too large for probes.", c.Name)
+		}
+		for _, p := range c.Properties {
+			if p.slow {
+				note("%s.%s was too slow to answer in some states, which were not judged (%d of %d checks).", c.Name,
+					p.Name, p.Unknown, p.Unknown+p.Calls)
+			} else if p.Calls > 0 && p.Unknown > p.Calls/100 {
+				note("%s.%s had no answer in %d of %d checks.", c.Name, p.Name, p.Unknown, p.Unknown+p.Calls)
+			}
+		}
+	}
+	declined := func(m NamedCounts) bool { return m.declined > 0 }
+	if len(r.Violations) == 0 && r.Replays == nil && slices.ContainsFunc(r.NeverSucceeded(), declined) {
+		note("Replies such as false, null and error messages were taken for refusals. That is a guess.")
+	}
+	if r.CutShort > 0 && len(r.Violations) == 0 {
+		note("The search undid %s for being slow.", display.Count(r.CutShort, "execution"))
+	}
+}
+
+// guessed reports whether the search generates the arguments of m without knowing their types.
+func (m *Method) guessed() bool { return !m.Described && len(m.Args) == 0 }
+
+func (n NamedCounts) called() bool { return n.Calls > 0 }
+
+func (t *Target) decide(r *Result) (Verdict, string) {
+	if i := slices.IndexFunc(r.Violations, func(f *Failure) bool { return f.Confirmed }); i >= 0 {
+		return Violation, r.Violations[i].Sentence()
+	}
+	if reason := t.undecided(r); reason != "" {
+		return Undecided, reason
+	}
+	properties := uint64(0)
+	for _, c := range r.Canisters {
+		properties += uint64(len(c.Properties))
+	}
+	work := display.Count(r.Steps, "step") + r.reservations()
+	if r.Replays != nil {
+		work = display.Count(uint64(len(r.Replays)), "replayed sequence")
+	}
+	if properties == 0 {
+		return Held, fmt.Sprintf("no upgrade failed in %s. The application was not judged: it has no property", work)
+	}
+	return Held, fmt.Sprintf("%s held in %s", display.Count(properties, "property"), work)
+}
+
+// undecided returns the reason why the result r, which has no confirmed violation, cannot count as a pass. It returns
+// "" if it can.
+func (t *Target) undecided(r *Result) string {
+	if len(r.Violations) > 0 {
+		return r.Violations[0].Sentence() + ", but a new machine without probes did not repeat it"
+	}
+	var updates, succeeded, upgrades, properties uint64
+	var unanswered []string
+	slow := false
+	for _, c := range r.Canisters {
+		upgrades, properties = upgrades+c.Upgrades.Succeeded, properties+uint64(len(c.Properties))
+		for _, m := range c.Methods {
+			if !m.Query {
+				updates, succeeded = updates+1, succeeded+m.Passed()
+			}
+		}
+		for _, p := range c.Properties {
+			if p.Calls == 0 || p.Unknown > p.Calls {
+				unanswered, slow = append(unanswered, display.OneLine(c.Name+"."+p.Name)), slow || p.slow
+			}
+		}
+	}
+	ticks := slices.ContainsFunc(t.Apps, func(a *App) bool { return a.Ticks })
+	switch {
+	case r.Interrupted:
+		return "interrupted after " + display.Count(r.Steps, "step") + " without a violation"
+	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
+		return "no update succeeded in " + display.Count(r.Steps, "step")
+	case slices.ContainsFunc(r.Replays, func(p Replay) bool { return p.Steps > 0 && p.Skipped == p.Steps }):
+		return "no step of a sequence applied"
+	case len(unanswered) > 0 && slow:
+		return strings.Join(unanswered, ", ") + " seldom or never answered: too slow"
+	case len(unanswered) > 0:
+		return strings.Join(unanswered, ", ") +
+			" seldom or never answered: a canister was not running, or the application never came to rest"
+	case r.Replays == nil && properties == 0 && upgrades == 0 && !slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has):
+		return "nothing was judged: the application has no property, and no upgrade succeeded"
+	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
+		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):
+		return "--fail-on state judged nothing: no query was asked before and after an upgrade to the same module"
+	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
+		return r.failingUpdates() + " in " + display.Count(r.Steps, "step")
+	}
+	return t.unjudgedState(r)
+}
+
+// unjudgedState returns the reason why properties were left unchecked: a query gave no answer at the end of a replay,
+// or endless calls kept the at_rest_* properties from being checked. It returns "" if neither happened.
+func (t *Target) unjudgedState(r *Result) string {
+	for _, p := range r.Replays {
+		if len(p.Unanswered) > 0 {
+			return strings.Join(p.Unanswered, ", ") + " had no answer at the end of " + display.OneLine(p.File)
+		}
+	}
+	i := slices.IndexFunc(r.Warnings, func(f *Failure) bool { return f.Problem == sequence.ProblemCalls })
+	if i >= 0 && slices.ContainsFunc(t.Apps, func(a *App) bool { return len(a.Last.atRest) > 0 }) {
+		return r.Warnings[i].Sentence() + ", so the properties at rest could not be judged"
+	}
+	return ""
+}

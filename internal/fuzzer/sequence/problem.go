@@ -1,0 +1,32 @@
+package sequence
+
+// Problem is a kind of failure.
+type Problem string
+
+// The kinds of failures. The first three are always violations. The others are warnings, unless Config.FailOn names
+// them.
+const (
+	ProblemInvariant Problem = "invariant"
+	ProblemAtRest    Problem = "at-rest"
+	ProblemUpgrade   Problem = "upgrade"
+	ProblemTrap      Problem = "traps"
+	ProblemFuel      Problem = "fuel"
+	ProblemMemory    Problem = "memory"
+	ProblemCalls     Problem = "calls"
+	ProblemState     Problem = "state"
+)
+
+// ProblemNeverSucceeded in Config.FailOn makes a search undecided if one of the updates never succeeded. That is no
+// violation, since no sequence shows it.
+const ProblemNeverSucceeded Problem = "never-succeeded"
+
+// Warnings lists the problems that are violations only if Config.FailOn names them.
+var Warnings = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls, ProblemState}
+
+// FailOnAll lists the warnings that the word "all" names. Scripts and saved sequences rely on it, so it does not grow.
+var FailOnAll = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls}
+
+// ParseFailOn returns the value of Config.FailOn that words name.
+func ParseFailOn(words []string) (Set[Problem], error) {
+	return ParseSet(words, FailOnAll, ProblemState, ProblemNeverSucceeded)
+}

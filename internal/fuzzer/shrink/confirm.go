@@ -1,0 +1,85 @@
+package shrink
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Warning shrinks the example of a warning with little effort, and describes it.
+func Warning(ctx context.Context, r *runner.Runner, f *runner.Counterexample) (_ *runner.Failure, err error) {
+	if f.Trace.Size() <= 1 || f.Fuel >= heavyFuel {
+		return r.Describe(f), nil
+	}
+
+	// Allow extra work for about four replays of the sequence, in case it is long.
+	work := warningWork + min(4*runner.StepWork*uint64(f.Trace.Size()), violationWork/8)
+	if f.Problem == sequence.ProblemCalls {
+		// Endless calls need the larger budget: each replay makes MaxDrain deliveries.
+		work = violationWork
+	}
+	if f, _, err = Minimize(r, f, work, func() bool { return ctx.Err() != nil }); err != nil {
+		return nil, err
+	}
+	return r.Describe(f), nil
+}
+
+// Confirmation says how a violation is confirmed.
+type Confirmation struct {
+	// Engine runs the new machine. It must have no probes.
+	Engine *canister.Engine
+	// Phase is called with the name of each phase as it begins, such as "shrinking 12 steps".
+	Phase func(string)
+}
+
+// Violation shrinks a violation, confirms it on a new machine, and describes its steps. If ctx ends, it stops
+// shrinking, but still confirms.
+func Violation(ctx context.Context, r *runner.Runner, f *runner.Counterexample, c Confirmation) (v *runner.Failure, err error) {
+	small := guessShorter(f)
+	complete := false
+	if f.Fuel < heavyFuel {
+		c.Phase("shrinking " + display.Count(uint64(f.Trace.Size()), "step"))
+		small, complete, err = Minimize(r, f, violationWork, func() bool { return ctx.Err() != nil })
+	}
+
+	// A guess may have dropped a step that matters, so the original sequence is the second candidate.
+	c.Phase("confirming without probes")
+	for _, candidate := range slices.Compact([]*runner.Counterexample{small, f}) {
+		if err == nil && (v == nil || !v.Confirmed) {
+			v, err = confirm(context.WithoutCancel(ctx), r.Target, c.Engine, candidate)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	v.ShrunkFrom = f.Trace.Size()
+	v.ShrinkingCut = !complete && v.Steps > 1
+	return v, nil
+}
+
+// confirm replays a failure from its saved text on the engine plain, which has no coverage instrumentation. The result
+// says whether the failure occurred again, and describes each step.
+func confirm(ctx context.Context, t *runner.Target, plain *canister.Engine, f *runner.Counterexample) (*runner.Failure, error) {
+	v := t.Describe(f)
+	saved, err := t.Parse("the saved sequence", v.Text)
+	if err != nil {
+		return nil, err
+	}
+	v.Events, v.Confirmed, err = t.Reproduce(ctx, plain, saved, f.Key)
+	if err != nil {
+		return nil, fmt.Errorf("confirm that %s: %w", f.Error(), err)
+	}
+
+	comments := []string{v.Sentence(), ""}
+	for _, line := range v.Story() {
+		comments = append(comments, display.Shortened(line))
+	}
+	v.Text = t.Format(saved, append(comments, ""))
+	return v, nil
+}

@@ -1,0 +1,222 @@
+package shrink
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+)
+
+// The limits on the effort spent shrinking a violation, and shrinking the example of a warning. They are in units of
+// fuel, about a nanosecond of CPU time each (see budget).
+const (
+	violationWork = 12_000_000_000
+	warningWork   = 200_000_000
+)
+
+// heavyFuel is the fuel per execution above which a failure is too slow to shrink by trial and error.
+const heavyFuel = violationWork / 6
+
+// guessShorter shortens a failure that is too slow to shrink by trial, by dropping the steps that probably do not
+// matter. For a failed upgrade it keeps the steps up to the repeated call that grew the state, and the upgrade. For any
+// other failure it keeps only the last step.
+func guessShorter(f *runner.Counterexample) *runner.Counterexample {
+	steps, guess := f.Trace.Steps(), *f
+	if len(steps) < 2 {
+		return f
+	}
+	keep := 0
+	if f.Problem == sequence.ProblemUpgrade {
+		keep = len(steps) - 1
+		for i, s := range steps {
+			if s.Times > f.Trace.Size()/2 {
+				keep = i + 1
+			}
+		}
+	}
+	if keep == len(steps)-1 {
+		return f
+	}
+	guess.Trace = nil
+	for _, s := range append(steps[:keep], steps[len(steps)-1]) {
+		guess.Trace = guess.Trace.Then(s)
+	}
+	return &guess
+}
+
+// shrinker makes a failing sequence shorter and simpler. It keeps a candidate only if that fails with the same bug, as
+// identified by the failure's key.
+type shrinker struct {
+	r *runner.Runner
+	// best is the simplest failure so far, and steps are its steps.
+	best  *runner.Counterexample
+	steps []sequence.Step
+	// marks holds states saved along the best sequence, keyed by the number of steps applied, so that a candidate with
+	// the same prefix can resume from one. trial holds the same for the candidate being tried.
+	marks, trial map[int]*runner.State
+	mostPages    uint64 // no more states are saved once the machine has this many pages
+	until        uint64
+	stop         func() bool
+	err          error // a failure of the host
+}
+
+// Minimize returns a simpler failure with the key of f, and whether shrinking was completed. work limits its effort, in
+// units of fuel (see budget); the execution that crosses the limit still runs to its end. r must not be used for a
+// search afterwards.
+func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64, stop func() bool) (_ *runner.Counterexample, complete bool, err error) {
+	s := &shrinker{r: r, best: f, steps: f.Trace.Steps(), until: r.Work + work, stop: stop}
+	r.Focus(f.Key)
+	r.Kept = s.savedStates
+	r.Ended = s.spent
+	if err := r.Restore(&r.First); err != nil {
+		return f, false, err
+	}
+	r.Collect()
+	s.mostPages = r.Pages + runner.MaxSavedPages
+	if n := len(s.steps); n > 2 {
+		s.try(s.steps[n-1:])
+	}
+	for rounds, before := 0, (*runner.Counterexample)(nil); s.best != before && !s.spent() && rounds < 8; rounds++ {
+		before = s.best
+		s.shortcuts()
+		s.remove()
+		s.expand()
+		s.simplifySteps()
+		s.simplifyValues()
+	}
+	complete = !s.spent()
+	s.until += work / 8
+	s.merge()
+	return s.best, complete, s.err
+}
+
+func (s *shrinker) spent() bool { return s.err != nil || s.r.Work > s.until || s.stop() }
+
+func (s *shrinker) savedStates() (saved []fsm.SavedState) {
+	for _, marks := range []map[int]*runner.State{s.marks, s.trial} {
+		for _, mark := range marks {
+			saved = append(saved, mark.Machine)
+		}
+	}
+	return saved
+}
+
+// try runs a candidate sequence and reports whether it fails with the same bug. If so, its steps up to the failure
+// become the best sequence. Once the shrinker's budget is spent, try returns false without running anything.
+func (s *shrinker) try(candidate []sequence.Step) bool {
+	if s.spent() {
+		return false
+	}
+	r, from := s.r, 0
+	s.trial = map[int]*runner.State{0: &r.First}
+	for i := 0; i < min(len(candidate), len(s.steps)) && candidate[i].Equal(&s.steps[i]) && !r.Expand; i++ {
+		if mark := s.marks[i+1]; mark != nil {
+			from, s.trial[i+1] = i+1, mark
+		}
+	}
+	err := r.Restore(s.trial[from])
+	// Reserve the candidate's labels, so that the parts of an expanded step get new ones.
+	for _, next := range candidate {
+		r.Labels = max(r.Labels, next.Label)
+	}
+	r.AllowFullFuel()
+	every := len(candidate)/32 + 1
+	for _, next := range candidate[from:] {
+		if err != nil {
+			break
+		}
+		if err = r.Apply(next); err == runner.ErrSkipped {
+			err = nil
+		} else if err == nil && r.Trace.Len()%every == 0 && r.Pages < s.mostPages {
+			s.trial[r.Trace.Len()] = new(r.Save())
+		}
+	}
+	f, failed := errors.AsType[*runner.Counterexample](err)
+	if failed {
+		s.best, s.steps, s.marks = f, f.Trace.Steps(), s.trial
+	} else if err != nil && err != runner.ErrCutShort {
+		s.err = err
+	}
+	return failed
+}
+
+// change applies edit to a copy of the best sequence, and tries the result.
+func (s *shrinker) change(edit func(steps []sequence.Step)) bool {
+	candidate := slices.Clone(s.steps)
+	edit(candidate)
+	return !slices.EqualFunc(candidate, s.steps, func(a, b sequence.Step) bool { return a.Equal(&b) }) && s.try(candidate)
+}
+
+// longSequence is the number of steps above which the shrinker first tries large reductions (see shortcuts), because
+// removing steps one by one would be too slow.
+const longSequence = 64
+
+// shortcuts tries large reductions of a long sequence: fewer repetitions, dropping all calls without effect, dropping
+// all steps of a kind, and replacing all calls of a kind by one repeated call.
+func (s *shrinker) shortcuts() {
+	for i := 0; i < len(s.steps); i++ {
+		for n := longSequence; i < len(s.steps) && n < s.steps[i].Times/2; n *= 4 {
+			s.change(func(steps []sequence.Step) { steps[i].Times = n })
+		}
+	}
+	if n := len(s.steps); n > longSequence {
+		effective := slices.DeleteFunc(slices.Clone(s.steps[:n-1]), func(st sequence.Step) bool { return st.Inert })
+		s.try(append(effective, s.steps[n-1]))
+	}
+	var seen []sequence.Step
+	for i := 0; i < len(s.steps) && len(s.steps) > longSequence; i++ {
+		model := s.steps[i]
+		alike := func(st sequence.Step) bool {
+			return st.Action == model.Action && st.Canister == model.Canister && st.Method == model.Method
+		}
+		if slices.ContainsFunc(seen, alike) || model.Action.Delivers() {
+			continue
+		}
+		seen = append(seen, model)
+		last, others := s.steps[len(s.steps)-1], slices.DeleteFunc(slices.Clone(s.steps), alike)
+		model.Times, last.Label = len(s.steps)-len(others), s.r.Labels+1
+		if s.try(others) || model.Action == sequence.Call && model.Times > 8 &&
+			(s.try([]sequence.Step{model, last}) || s.try(append(slices.Insert(others, i, model), last))) {
+			i = -1
+		}
+	}
+}
+
+// remove deletes ranges of steps, from halves down to single steps. In a short sequence it deletes pairs too.
+func (s *shrinker) remove() {
+	for size := max(len(s.steps)/2, 1); size > 0; size /= 2 {
+		for end := len(s.steps); end > 0 && !s.spent(); end = min(end-size, len(s.steps)) {
+			s.try(slices.Concat(s.steps[:max(end-size, 0)], s.steps[end:]))
+		}
+	}
+	for i := 0; i < len(s.steps) && len(s.steps) <= 20; i++ {
+		for j := i + 1; j < len(s.steps); j++ {
+			s.try(slices.Concat(s.steps[:i], s.steps[i+1:j], s.steps[j+1:]))
+		}
+	}
+}
+
+// expand replaces the compound steps of a short sequence by the simple steps that they consist of, so that those can be
+// removed one by one. It keeps the compound steps if the result would be too long.
+func (s *shrinker) expand() {
+	const most = 40
+	before, steps := s.best, s.steps
+	if len(steps) > most || slices.ContainsFunc(steps, func(st sequence.Step) bool { return st.Times > most/4 }) {
+		return
+	}
+	s.r.Expand = true
+	expanded := s.try(steps)
+	s.r.Expand = false
+	switch {
+	case !expanded:
+	case len(s.steps) > most || len(s.steps) == len(steps) && steps[len(steps)-1].Equal(&s.steps[len(steps)-1]):
+		s.best, s.steps, s.marks = before, steps, nil
+	default:
+		s.marks = nil
+		// Replay once more, to drop a compound step that now comes after the failure.
+		s.try(s.steps)
+		s.remove()
+	}
+}

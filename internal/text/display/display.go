@@ -1,0 +1,47 @@
+package display
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+)
+
+// shownBytes limits the length of a value or a text in the description of a sequence.
+const shownBytes = 200
+
+// Shortened truncates a text to about 200 bytes.
+func Shortened(text string) string {
+	if len(text) <= shownBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:shownBytes], "") + "…"
+}
+
+// OneLine escapes the line breaks and other control codes of a canister's text.
+func OneLine(text string) string { return textfile.Escape(text, "") }
+
+// Abridged shortens a list to about n lines: the first ones, the last ones, and a line that counts the rest.
+func Abridged(lines []string, n int) []string {
+	if len(lines) <= n+1 {
+		return lines
+	}
+	return slices.Concat(lines[:n/2], []string{fmt.Sprintf("… %d more lines", len(lines)-n)},
+		lines[len(lines)-(n-n/2):])
+}
+
+// Count formats n with thousands separators, followed by noun, which is made plural unless n is 1.
+func Count(n uint64, noun string) string {
+	digits := strconv.FormatUint(n, 10)
+	for i := len(digits) - 3; i > 0; i -= 3 {
+		digits = digits[:i] + "," + digits[i:]
+	}
+	if stem, y := strings.CutSuffix(noun, "y"); y && n != 1 {
+		noun = stem + "ies"
+	} else if n != 1 && noun != "" {
+		noun += "s"
+	}
+	return strings.TrimSpace(digits + " " + noun)
+}
