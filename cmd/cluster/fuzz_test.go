@@ -60,7 +60,8 @@ func (a knownApp) fuzz(t *testing.T, variant string, flags ...string) *runner.Re
 // checkFix checks that a violation is the application's, and that its saved sequence tells the variants apart.
 func (a knownApp) checkFix(t *testing.T, v *runner.Failure) {
 	t.Helper()
-	if name, _, _ := strings.Cut(a.violation, "."); a.violation == "upgrade" != (v.Problem == sequence.ProblemUpgrade) ||
+	name, _, _ := strings.Cut(a.violation, ".")
+	if a.violation == "upgrade" != (v.Problem == sequence.ProblemUpgrade) ||
 		a.violation != "upgrade" && v.Canister != name {
 		t.Errorf("found %s, want %s", v.Sentence(), a.violation)
 	}

@@ -83,7 +83,8 @@ func (t *fuzzTarget) addStored(ctx context.Context, scratch string) (err error) 
 		return err
 	}
 	for i := range t.Modules {
-		t.cfg.Canisters = append(t.cfg.Canisters, runner.Canister{ID: t.Stored.Contents.Canisters[i].ID, Restored: true})
+		t.cfg.Canisters = append(t.cfg.Canisters,
+			runner.Canister{ID: t.Stored.Contents.Canisters[i].ID, Restored: true})
 	}
 	t.cfg.Restore = func(m *fsm.Machine) error {
 		checkpoint, err := snapshot.OpenDirLazily(t.Stored.Checkpoint)

@@ -28,7 +28,8 @@ func TestUpgradeThatLosesState(t *testing.T) {
 	r = searched(t, testConfig{FailOn: failOnState}, app)
 	wantVerdict(t, r, runner.Violation, "the answer of app.count changes in an upgrade after 2 steps")
 	_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
-	wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), runner.Violation, `from "1" to "0", for user1`)
+	wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), runner.Violation,
+		`from "1" to "0", for user1`)
 }
 
 func TestComparedQueries(t *testing.T) {
@@ -51,7 +52,8 @@ func TestComparedQueries(t *testing.T) {
 		{"no change", plain, []string{upgrade}, runner.Held},
 		{"argument unknown", withArgument, []string{inc, upgrade}, runner.Held},
 		{"argument from a step", withArgument, []string{"user2 calls app.count (5)", inc, upgrade}, runner.Violation},
-		{"argument from an update", withArgument, []string{`user1 calls app.inc (opt "a", opt 5)`, upgrade}, runner.Violation},
+		{"argument from an update", withArgument, []string{`user1 calls app.inc (opt "a", opt 5)`, upgrade},
+			runner.Violation},
 		{"new upgrade argument", reconfigured, []string{inc, upgrade}, runner.Held},
 		{"same upgrade argument", reconfigured, []string{upgrade, inc, upgrade}, runner.Violation},
 		{"another module", newer, []string{inc, upgrade}, runner.Held},
@@ -93,7 +95,8 @@ func TestCompositeQueryWithFailingCallee(t *testing.T) {
 	app := watModule(t, "app", increment, alwaysTrue,
 		`(func (export "canister_query pong") (if (global.get $x) (then unreachable)) (call $answer (i32.const 1)))`)
 	front := watModule(t, "front", strings.Replace(outsideJudge, "invariant_outside", "get", 1))
-	target := newTestTarget(t, testConfig{FailOn: sequence.Set[sequence.Problem]{sequence.ProblemState, sequence.ProblemTrap}}, app, front)
+	target := newTestTarget(t, testConfig{FailOn: sequence.Set[sequence.Problem]{sequence.ProblemState,
+		sequence.ProblemTrap}}, app, front)
 	const get = "user1 calls front.get"
 	wantVerdict(t, replayedText(t, target, get, "stop app", get, "upgrade front", "start app", get), runner.Held, "")
 	wantVerdict(t, replayedText(t, target, "user1 calls app.inc", get), runner.Violation, "front.get traps")

@@ -55,7 +55,8 @@ user3 calls app.vote (record { proposal = 0; choice = variant { No } })`))
 		check(w.goTo(start.Trace, start))
 		err = w.chain()
 	}
-	if f, failed := errors.AsType[*runner.Counterexample](err); !failed || f.Error() != "app.invariant_no_more_votes_than_tokens is false" {
+	if f, failed := errors.AsType[*runner.Counterexample](err); !failed ||
+		f.Error() != "app.invariant_no_more_votes_than_tokens is false" {
 		t.Errorf("error %v after %d steps, want a false invariant", err, w.Executed)
 	}
 	t.Log(w.Executed, "steps")

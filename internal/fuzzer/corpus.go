@@ -54,7 +54,8 @@ func (s *search) seeds(result *runner.Result) ([][]sequence.Step, error) {
 	return seeds, nil
 }
 
-var changeActions = map[fsm.Kind]sequence.Action{fsm.KindStop: sequence.Stop, fsm.KindStart: sequence.Start, fsm.KindUpgrade: sequence.Upgrade}
+var changeActions = map[fsm.Kind]sequence.Action{fsm.KindStop: sequence.Stop, fsm.KindStart: sequence.Start,
+	fsm.KindUpgrade: sequence.Upgrade}
 
 // messageSteps converts Config.Messages to a sequence of steps. Each message completes, with all calls that it causes,
 // before the next is sent.
@@ -62,7 +63,8 @@ func messageSteps(t *runner.Target) (steps []sequence.Step) {
 	for _, m := range t.Config.Messages {
 		s := sequence.Step{Action: changeActions[m.Change], Canister: m.Canister}
 		if m.Change == 0 {
-			s = sequence.Step{Action: sequence.Call, Caller: m.Caller, Canister: m.Canister, Method: m.Method, Arg: m.Arg, Times: 1}
+			s = sequence.Step{Action: sequence.Call, Caller: m.Caller, Canister: m.Canister, Method: m.Method,
+				Arg: m.Arg, Times: 1}
 			if s.Caller == nil {
 				s.Caller = t.Owner()
 			}

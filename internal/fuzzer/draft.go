@@ -163,8 +163,9 @@ func (d *drafter) generate(m *runner.Method) {
 	if d.parent != nil {
 		d.Caller = d.parent.Caller
 	} else {
-		d.Caller = value.Contents(value.Principal, d.decide(spot{path: value.Mix(root, pathCaller), class: value.Principal},
-			d.favoring(callerOfModel, callerPriors[:]), d.callerFrom))
+		d.Caller = value.Contents(value.Principal,
+			d.decide(spot{path: value.Mix(root, pathCaller), class: value.Principal},
+				d.favoring(callerOfModel, callerPriors[:]), d.callerFrom))
 	}
 	if d.valuer.Canister = m.Canister; d.w.generator.pays(m) {
 		d.attachCycles(value.Mix(root, pathCycles))

@@ -39,7 +39,9 @@ func (d *drafter) callerFrom(s *slot, option int) []byte {
 	case callerWorked:
 		return s.earlier(d.valuer)
 	case callerNamed:
-		return encodedOf(d.recall(func(f *value.Fact) bool { return f.Class == value.Principal && d.w.isUser(f.Encoded) }))
+		return encodedOf(d.recall(func(f *value.Fact) bool {
+			return f.Class == value.Principal && d.w.isUser(f.Encoded)
+		}))
 	}
 	return value.EncodePrincipal(generate.Pick(d, d.w.generator.allCallers))
 }

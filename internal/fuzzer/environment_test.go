@@ -72,7 +72,8 @@ func TestStoredVersion2Replays(t *testing.T) {
 
 func TestOldStepsAreSavedAsVersion1(t *testing.T) {
 	r := searched(t, testConfig{}, watModule(t, "app", increment, xIsZero))
-	if wantVerdict(t, r, runner.Violation, "is false"); !strings.HasPrefix(string(r.Violations[0].Text), "lockstep-fuzz 1\n") {
+	if wantVerdict(t, r, runner.Violation, "is false"); !strings.HasPrefix(string(r.Violations[0].Text),
+		"lockstep-fuzz 1\n") {
 		t.Errorf("saved as\n%s", r.Violations[0].Text)
 	}
 }

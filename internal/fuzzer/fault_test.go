@@ -37,7 +37,8 @@ func TestEachFaultIsInjectedAndCanBeSwitchedOff(t *testing.T) {
 		{"reject", sequence.FaultRejects, []sequence.Fault{sequence.FaultTimeouts, sequence.FaultStops},
 			[]string{caller("2", "", "", "(call $inc)"), xIsZero},
 			"reject peer.pong of 1"},
-		{"queue full", sequence.FaultRejects, nil, []string{caller("2", "(call $inc)", "", ""), xIsZero}, "queue-full 1"},
+		{"queue full", sequence.FaultRejects, nil, []string{caller("2", "(call $inc)", "", ""), xIsZero},
+			"queue-full 1"},
 		{"timeout", sequence.FaultTimeouts, []sequence.Fault{sequence.FaultRejects, sequence.FaultStops},
 			[]string{caller("2", "", "", "(call $inc)"), xIsZero},
 			"timeout peer.pong of 1"},
@@ -45,21 +46,25 @@ func TestEachFaultIsInjectedAndCanBeSwitchedOff(t *testing.T) {
 			[]string{caller("2", "", "", "(call $inc)"), xIsZero},
 			"stop peer"},
 		{"trap", sequence.FaultTraps, nil, []string{caller("2", "", settle, settle), allSettled}, " trap"},
-		{"upgrade", sequence.FaultUpgrades, nil, []string{pong, xIsZero, `(func (export "canister_post_upgrade") (call $inc))`},
+		{"upgrade", sequence.FaultUpgrades, nil,
+			[]string{pong, xIsZero, `(func (export "canister_post_upgrade") (call $inc))`},
 			"upgrade app"},
 		{"time", sequence.FaultTime, nil, []string{pong, `(func (export "canister_query invariant_young")
 			(call $answer (i64.lt_u (call $time) (i64.const 1767312000000000000))))`}, "wait "},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			app, peer := watModule(t, "app", tc.parts...), watModule(t, "peer", pong)
-			others := slices.DeleteFunc(slices.Clone(sequence.Faults), func(f sequence.Fault) bool { return f == tc.fault })
+			others := slices.DeleteFunc(slices.Clone(sequence.Faults), func(f sequence.Fault) bool {
+				return f == tc.fault
+			})
 			r := searched(t, testConfig{Off: others, Steps: 20_000}, app, peer)
 			wantVerdict(t, r, runner.Violation, "is false")
 			if lines := r.Violations[0].Lines; !strings.Contains(strings.Join(lines, "\n"), tc.step) || len(lines) > 4 {
 				t.Errorf("the sequence is %q, want at most 4 steps with %q", lines, tc.step)
 			}
 			r = searched(t, testConfig{Off: append(tc.with, tc.fault)}, app, peer)
-			if wantVerdict(t, r, runner.Held, "1 property held"); tc.fault != sequence.FaultTime && r.Faults[tc.fault] > 0 {
+			if wantVerdict(t, r, runner.Held, "1 property held"); tc.fault != sequence.FaultTime &&
+				r.Faults[tc.fault] > 0 {
 				t.Errorf("faults: %v", r.Faults)
 			}
 		})
@@ -72,7 +77,8 @@ func TestOrderOfResponses(t *testing.T) {
 	}
 	peer, app := appModule(t, "a", "stale-price/peer"), appModule(t, "app", "stale-price/buggy")
 	others := sequence.Set[sequence.Fault](sequence.Faults[1:])
-	wantVerdict(t, searched(t, testConfig{Off: others, Steps: 50_000}, peer, app), runner.Violation, "invariant_never_older")
+	wantVerdict(t, searched(t, testConfig{Off: others, Steps: 50_000}, peer, app), runner.Violation,
+		"invariant_never_older")
 	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults, Steps: 8000}, peer, app), runner.Held, "")
 }
 
@@ -96,7 +102,8 @@ func TestInspectMessageStopsUsersOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if wantVerdict(t, r, runner.Violation, "is false"); !strings.HasPrefix(r.Violations[0].Lines[0], "1 outsider calls") {
+	if wantVerdict(t, r, runner.Violation, "is false"); !strings.HasPrefix(r.Violations[0].Lines[0],
+		"1 outsider calls") {
 		t.Errorf("the sequence is %q, want a call of the outsider", r.Violations[0].Lines)
 	}
 }

@@ -62,7 +62,8 @@ func (g *generator) findCallers() {
 	})
 	add := func(p []byte) {
 		known := slices.ContainsFunc(g.allCallers, func(other []byte) bool { return bytes.Equal(other, p) })
-		if len(p) > 0 && !known && len(g.allCallers) < 16 && (!sequence.IsCanister(p) || inspects && bytes.Equal(p, sequence.Outsider)) {
+		if len(p) > 0 && !known && len(g.allCallers) < 16 &&
+			(!sequence.IsCanister(p) || inspects && bytes.Equal(p, sequence.Outsider)) {
 			g.allCallers = append(g.allCallers, p)
 		}
 	}
@@ -109,8 +110,10 @@ func (g *generator) newProfile(most int) {
 		chooseUpgrade:  g.sometimes(sequence.FaultUpgrades, 0, 0, 1, 5),
 		chooseRest:     generate.Pick(g, []int{0, 1, 4}),
 	}
-	g.rejects, g.full = g.sometimes(sequence.FaultRejects, 0, 0, 10, 35), g.sometimes(sequence.FaultRejects, 0, 0, 0, 15)
-	g.timeouts, g.traps = g.sometimes(sequence.FaultTimeouts, 0, 10, 35), g.sometimes(sequence.FaultTraps, 0, 0, 10, 30)
+	g.rejects = g.sometimes(sequence.FaultRejects, 0, 0, 10, 35)
+	g.full = g.sometimes(sequence.FaultRejects, 0, 0, 0, 15)
+	g.timeouts = g.sometimes(sequence.FaultTimeouts, 0, 10, 35)
+	g.traps = g.sometimes(sequence.FaultTraps, 0, 0, 10, 30)
 	g.otherAnswers = generate.Pick(g, []int{20, 100, 100})
 	g.NewMix()
 	g.Callers = g.Callers[:0]
@@ -277,8 +280,14 @@ func (g *generator) proceed(f *runner.Flight) sequence.Action {
 	for _, option := range [...]struct {
 		action  sequence.Action
 		percent int
-	}{{sequence.TimeOut, g.timeouts}, {sequence.Reject, g.rejects}, {sequence.Drop, g.rejects / 4}, {sequence.Drop, g.lost(&status)},
-		{sequence.Return, 100}, {sequence.Run, 100}} {
+	}{
+		{sequence.TimeOut, g.timeouts},
+		{sequence.Reject, g.rejects},
+		{sequence.Drop, g.rejects / 4},
+		{sequence.Drop, g.lost(&status)},
+		{sequence.Return, 100},
+		{sequence.Run, 100},
+	} {
 		if option.percent > 0 && g.r.Allows(f, &status, option.action) && g.WithProbability(option.percent) {
 			return option.action
 		}

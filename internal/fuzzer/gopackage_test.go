@@ -23,7 +23,8 @@ func searchedGo(t *testing.T, dir string, steps uint64) (c runner.CanisterResult
 	check(err)
 	m, err := workload.ParseModule("app", built.Wasm)
 	check(err)
-	target := newTestTarget(t, testConfig{Steps: steps, KeepGoing: true, Off: sequence.Set[sequence.Fault]{sequence.FaultUpgrades}},
+	target := newTestTarget(t, testConfig{Steps: steps, KeepGoing: true,
+		Off: sequence.Set[sequence.Fault]{sequence.FaultUpgrades}},
 		runner.Canister{Module: m, Source: built.Source})
 	s := newSearch(target.Target, target.options, Listener{})
 	s.engine, err = target.NewEngine(true)
@@ -59,7 +60,8 @@ func TestGoPackage(t *testing.T) {
 		}
 	}
 	// go test -cover counts 24 statements too.
-	if want := (runner.StatementCoverage{Reached: 22, Total: 24, Percent: 91.7}); c.Statements == nil || *c.Statements != want {
+	if want := (runner.StatementCoverage{Reached: 22, Total: 24, Percent: 91.7}); c.Statements == nil ||
+		*c.Statements != want {
 		t.Fatalf("statements: %+v, want %+v", c.Statements, want)
 	}
 	var unreached []string

@@ -110,8 +110,9 @@ func newTestTarget(t testing.TB, cfg testConfig, canisters ...runner.Canister) t
 	for i := range canisters {
 		canisters[i].ID = fsm.CanisterID(i + 1)
 	}
-	target, err := runner.NewTarget(runner.Config{Canisters: canisters, Cache: testcache.Modules(), Outcalls: cfg.Outcalls,
-		Calls: cfg.Calls, Messages: cfg.Messages, Off: cfg.Off, SelfCalls: cfg.SelfCalls, FailOn: cfg.FailOn})
+	target, err := runner.NewTarget(runner.Config{Canisters: canisters, Cache: testcache.Modules(),
+		Outcalls: cfg.Outcalls,
+		Calls:    cfg.Calls, Messages: cfg.Messages, Off: cfg.Off, SelfCalls: cfg.SelfCalls, FailOn: cfg.FailOn})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,11 +31,14 @@ func TestVerdicts(t *testing.T) {
 		{"false", []string{increment, xIsZero}, runner.Violation, "app.invariant_zero is false after 1 step"},
 		{"false at once", []string{increment, property(`(call $answer (i32.const 0))`)}, runner.Violation,
 			"in the first state"},
-		{"traps", []string{increment, property(trapsAfterInc + `(call $answer (i32.const 1))`)}, runner.Violation, "trapped"},
+		{"traps", []string{increment, property(trapsAfterInc + `(call $answer (i32.const 1))`)}, runner.Violation,
+			"trapped"},
 		{"no Boolean", []string{increment, property(`(call $answer (i32.const 7))`)}, runner.Violation,
 			"neither a Candid bool"},
-		{"never answers", []string{increment, property(endless)}, runner.Undecided, "invariant_p seldom or never answered"},
-		{"no update succeeds", []string{`(func (export "canister_update f") unreachable)`, alwaysTrue}, runner.Undecided,
+		{"never answers", []string{increment, property(endless)}, runner.Undecided,
+			"invariant_p seldom or never answered"},
+		{"no update succeeds", []string{`(func (export "canister_update f") unreachable)`, alwaysTrue},
+			runner.Undecided,
 			"no update succeeded"},
 		{"no property", []string{increment}, runner.Held, "The application was not judged"},
 		{"upgrade traps", []string{increment, `(func (export "canister_pre_upgrade") ` + trapsAfterInc + `)`},
@@ -57,7 +60,8 @@ func TestVerdicts(t *testing.T) {
 }
 
 func TestNothingJudgedIsUndecided(t *testing.T) {
-	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults}, watModule(t, "app", increment)), runner.Undecided, "nothing was judged")
+	wantVerdict(t, searched(t, testConfig{Off: sequence.Faults}, watModule(t, "app", increment)), runner.Undecided,
+		"nothing was judged")
 }
 
 // lock takes a lock that a timer frees after a year. The timer ticks every second.
@@ -70,7 +74,8 @@ const lock = `(global $until (mut i64) (i64.const 0))
 		(if (i64.gt_u (call $time) (global.get $until)) (then FREE) (else (call $tick))))`
 
 func TestTimersGetTheirChance(t *testing.T) {
-	for free, want := range map[string]runner.Verdict{"(global.set $y (i32.const 0))": runner.Held, "": runner.Violation,
+	for free, want := range map[string]runner.Verdict{"(global.set $y (i32.const 0))": runner.Held,
+		"":             runner.Violation,
 		"(call $tick)": runner.Violation} {
 		app := watModule(t, "app", strings.Replace(lock, "FREE", free, 1), allSettled)
 		wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), "user1 calls app.lock"), want, "")
@@ -169,14 +174,16 @@ func TestMigrationsRunOnce(t *testing.T) {
 		}
 		app.Old = &old.Module
 		r = searched(t, testConfig{}, app)
-		if wantVerdict(t, r, runner.Held, ""); !strings.Contains(strings.Join(r.Notes, ""), "cannot be upgraded to itself") {
+		if wantVerdict(t, r, runner.Held, ""); !strings.Contains(strings.Join(r.Notes, ""),
+			"cannot be upgraded to itself") {
 			t.Errorf("notes %q do not mention the second upgrade", r.Notes)
 		}
 	}
 	app := migration(t, "unknown layout")
 	app.Old = &old.Module
 	wantVerdict(t, searched(t, testConfig{}, app), runner.Violation, "unknown layout")
-	wantVerdict(t, searched(t, testConfig{Off: sequence.Set[sequence.Fault]{sequence.FaultUpgrades}}, app), runner.Held, "1 property held")
+	wantVerdict(t, searched(t, testConfig{Off: sequence.Set[sequence.Fault]{sequence.FaultUpgrades}}, app),
+		runner.Held, "1 property held")
 }
 
 func TestShrinkingJoinsJumpsOfTime(t *testing.T) {
@@ -186,7 +193,8 @@ func TestShrinkingJoinsJumpsOfTime(t *testing.T) {
 		time.Date(2026, time.January, 1, 1, 0, 0, 0, time.UTC).UnixNano())))
 	w := newTestWorker(t, target, false)
 	w.Ended = nil
-	err := w.steps([]sequence.Step{{Action: sequence.Wait, Number: hour / 12}, {Action: sequence.Wait, Number: hour - hour/12}})
+	err := w.steps([]sequence.Step{{Action: sequence.Wait, Number: hour / 12},
+		{Action: sequence.Wait, Number: hour - hour/12}})
 	f, failed := errors.AsType[*runner.Counterexample](err)
 	if !failed {
 		t.Fatalf("the two jumps gave %v", err)
@@ -218,7 +226,8 @@ func TestCallsThatNeverEndAreNotFine(t *testing.T) {
 			(if (i32.eq (call $word) (i32.const 7)) (then (call $again (i32.const 0)))))`
 	atRest := `(func (export "canister_query at_rest_true") (call $answer (i32.const 1)))`
 	cfg := testConfig{Steps: 30_000}
-	wantVerdict(t, searched(t, cfg, watModule(t, "app", pong, retry, atRest)), runner.Undecided, "calls of app do not end")
+	wantVerdict(t, searched(t, cfg, watModule(t, "app", pong, retry, atRest)), runner.Undecided,
+		"calls of app do not end")
 }
 
 func TestReplayNeedsAnAnswerAtItsEnd(t *testing.T) {
@@ -227,5 +236,6 @@ func TestReplayNeedsAnAnswerAtItsEnd(t *testing.T) {
 		(call $answer (i32.const 1)))`), "Fuel=1000000")
 	target := newTestTarget(t, testConfig{}, app)
 	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 4"), runner.Held, "")
-	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 5"), runner.Undecided, "invariant_walk had no answer")
+	wantVerdict(t, replayedText(t, target, "user1 calls app.inc times 5"), runner.Undecided,
+		"invariant_walk had no answer")
 }

@@ -49,7 +49,8 @@ func (s situation) afterWait() situation {
 // prospectKeys returns the keys of walker.prospects for m: after the same last call, and in the same situation.
 func (w *walker) prospectKeys(m *runner.Method) [2]uint64 {
 	s := w.history.now()
-	return [2]uint64{value.Mix(value.Mix(0, s.last), uint64(m.Center)), value.Mix(value.Mix(1, s.all), uint64(m.Center))}
+	return [2]uint64{value.Mix(value.Mix(0, s.last), uint64(m.Center)),
+		value.Mix(value.Mix(1, s.all), uint64(m.Center))}
 }
 
 // countAttempt counts the result of an attempt that began with the given keys.

@@ -30,7 +30,8 @@ func refusing(t *testing.T, text string) workload.Module {
 }
 
 func TestRefusedUpgrade(t *testing.T) {
-	refusal := refusing(t, "the state cannot be kept: T.f holds "+strings.Repeat("a func(), ", 30)+"//lockstep:drop T.f")
+	refusal := refusing(t, "the state cannot be kept: T.f holds "+strings.Repeat("a func(), ",
+		30)+"//lockstep:drop T.f")
 	older := refusing(t, "the state cannot be kept: another version")
 	const warned = "but no message can call app.Watch, and an upgrade was refused"
 	for _, c := range []struct {
@@ -40,18 +41,23 @@ func TestRefusedUpgrade(t *testing.T) {
 		want     runner.Verdict
 	}{
 		{name: "chosen by the search", canister: runner.Canister{Module: refusal}, want: runner.Held},
-		{name: "fail on state", canister: runner.Canister{Module: refusal}, failOn: sequence.Set[sequence.Problem]{sequence.ProblemState}, want: runner.Violation},
-		{name: "from an older version", canister: runner.Canister{Module: refusal, Old: &older}, want: runner.Violation},
-		{name: "from the same version", canister: runner.Canister{Module: refusal, Old: &refusal}, want: runner.Violation},
+		{name: "fail on state", canister: runner.Canister{Module: refusal},
+			failOn: sequence.Set[sequence.Problem]{sequence.ProblemState}, want: runner.Violation},
+		{name: "from an older version", canister: runner.Canister{Module: refusal, Old: &older},
+			want: runner.Violation},
+		{name: "from the same version", canister: runner.Canister{Module: refusal, Old: &refusal},
+			want: runner.Violation},
 		{name: "with an argument", canister: runner.Canister{Module: refusal, UpgradeArg: []byte("DIDL\x00\x00")},
 			want: runner.Violation},
-		{name: "broken hook", canister: runner.Canister{Module: refusing(t, "a marshaler has failed: T.f")}, want: runner.Violation},
+		{name: "broken hook", canister: runner.Canister{Module: refusing(t, "a marshaler has failed: T.f")},
+			want: runner.Violation},
 	} {
 		r := searched(t, testConfig{Steps: 300, FailOn: c.failOn}, c.canister)
 		if r.Verdict != c.want || c.want == runner.Held && !strings.Contains(r.Summary, warned) {
 			t.Errorf("%s: %s: %s; want %s", c.name, r.Verdict, r.Summary, c.want)
 		}
-		if c.want == runner.Held && (len(r.Warnings) != 1 || !strings.HasSuffix(r.Warnings[0].Reason, "//lockstep:drop T.f")) {
+		if c.want == runner.Held && (len(r.Warnings) != 1 ||
+			!strings.HasSuffix(r.Warnings[0].Reason, "//lockstep:drop T.f")) {
 			t.Errorf("%s: the warnings are %v, want the whole refusal", c.name, r.Warnings)
 		}
 	}

@@ -50,8 +50,9 @@ func newSearch(t *runner.Target, o Options, l Listener) *search {
 	return s
 }
 
-// Search searches until it finds a violation, Options.Steps or Options.Duration is reached, or ctx ends. It then shrinks
-// and confirms what it has found. An error means that the application cannot be installed, or the host has failed.
+// Search searches until it finds a violation, Options.Steps or Options.Duration is reached, or ctx ends. It then
+// shrinks and confirms what it has found. An error means that the application cannot be installed, or the host has
+// failed.
 func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *runner.Result, err error) {
 	s := newSearch(t, o, l)
 	result := &runner.Result{Seed: o.Seed, Jobs: o.Jobs}

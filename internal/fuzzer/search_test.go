@@ -41,7 +41,8 @@ const magic = `(func (export "canister_update guess")
 func TestComparisonsLeadToAMagicValue(t *testing.T) {
 	app := watModule(t, "app", magic, xIsZero)
 	wantVerdict(t, searched(t, testConfig{Steps: 20_000}, app), runner.Violation, "after 1 step")
-	wantVerdict(t, searched(t, testConfig{Steps: 20_000, Without: sequence.Set[Technique]{TechniqueGuidance}}, app), runner.Held, "")
+	wantVerdict(t, searched(t, testConfig{Steps: 20_000, Without: sequence.Set[Technique]{TechniqueGuidance}}, app),
+		runner.Held, "")
 }
 
 func TestSolutions(t *testing.T) {
@@ -157,7 +158,8 @@ func TestPagesAreCollected(t *testing.T) {
 	if err := w.run(nil); err != nil {
 		t.Fatal(err)
 	}
-	if made := w.Stats.Passed * 32; made < 3*runner.LeastCollect || w.Explorer.Pages() > runner.LeastCollect+runner.LeastCollect/4 {
+	if made := w.Stats.Passed * 32; made < 3*runner.LeastCollect ||
+		w.Explorer.Pages() > runner.LeastCollect+runner.LeastCollect/4 {
 		t.Errorf("%d of %d pages are left", w.Explorer.Pages(), made)
 	}
 }

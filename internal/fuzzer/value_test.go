@@ -37,7 +37,8 @@ func TestArgumentsAreValid(t *testing.T) {
 		"scalars":  `text, blob, principal, int8, nat, float32, func () -> (), service {}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			app := described(t, watModule(t, "app", increment, xIsZero), types+`service : { inc : (`+arguments+`) -> () }`)
+			app := described(t, watModule(t, "app", increment, xIsZero),
+				types+`service : { inc : (`+arguments+`) -> () }`)
 			w := newTestWorker(t, newTestTarget(t, testConfig{}, app), false)
 			g, m := w.generator, w.Apps[0].Last.ByName["inc"]
 			if name == "scalars" {
@@ -72,8 +73,18 @@ func TestArgumentsAreValid(t *testing.T) {
 // shrinker may keep every second candidate.
 func shrinkCalls(t *testing.T, w *worker, arg []byte, see func([]byte)) {
 	t.Helper()
-	call := sequence.Step{Label: 1, Action: sequence.Call, Caller: w.Users[0].Principal, Canister: "app", Method: "inc", Arg: arg}
-	f := &runner.Counterexample{Trace: (*sequence.Trace)(nil).Then(call)}
+	call := sequence.Step{Label: 1, Action: sequence.Call, Caller: w.Users[0].Principal, Canister: "app",
+		Method: "inc", Arg: arg}
+	if err := w.goTo(nil, &w.First); err != nil {
+		t.Fatal(err)
+	}
+	w.Ended = nil
+	w.Wanted = func(*runner.Counterexample) bool { return true }
+	f, failed := w.Apply(call).(*runner.Counterexample)
+	if !failed {
+		t.Fatal("the call broke no invariant")
+	}
+
 	tries := 0
 	everySecond := func(*runner.Counterexample) bool {
 		if tries++; w.Values != nil {
@@ -86,8 +97,8 @@ func shrinkCalls(t *testing.T, w *worker, arg []byte, see func([]byte)) {
 		w.Wanted = everySecond
 		return tries > 100
 	}
-	if _, _, err := shrink.Minimize(w.Runner, f, 1<<62, stop); err != nil {
-		t.Fatal(err)
+	if _, _, err := shrink.Minimize(w.Runner, f, 1<<62, stop); err != nil || tries == 0 {
+		t.Fatalf("%d candidates ran: %v", tries, err)
 	}
 }
 
@@ -110,13 +121,15 @@ func TestShrinkingKeepsGivenArguments(t *testing.T) {
 	w := newTestWorker(t, newTestTarget(t, testConfig{Calls: calls}, app), false)
 	w.Ended = nil
 	call := func(method string) sequence.Step {
-		return sequence.Step{Action: sequence.Call, Caller: w.Users[0].Principal, Canister: "app", Method: method, Arg: []byte(seven)}
+		return sequence.Step{Action: sequence.Call, Caller: w.Users[0].Principal, Canister: "app", Method: method,
+			Arg: []byte(seven)}
 	}
 	f, failed := w.steps([]sequence.Step{call("inc"), call("copy")}).(*runner.Counterexample)
 	if !failed {
 		t.Fatal("the calls broke no invariant")
 	}
-	if steps := minimized(t, w.Runner, f).Trace.Steps(); string(steps[0].Arg) != seven || string(steps[1].Arg) == seven {
+	if steps := minimized(t, w.Runner, f).Trace.Steps(); string(steps[0].Arg) != seven ||
+		string(steps[1].Arg) == seven {
 		t.Errorf("shrunk to %q", w.Lines(steps))
 	}
 }

@@ -18,9 +18,11 @@ func TestOneWayCallIsNoTrap(t *testing.T) {
 				(i32.const `+onReply+`) (i32.const 0) (i32.const `+onReject+`) (i32.const 0))
 			(drop (call $perform)) (call $ok))`)
 	}
-	cfg, peer := testConfig{Steps: 300, FailOn: sequence.Set[sequence.Problem]{sequence.ProblemTrap}}, watModule(t, "peer", pong)
+	cfg, peer := testConfig{Steps: 300, FailOn: sequence.Set[sequence.Problem]{sequence.ProblemTrap}},
+		watModule(t, "peer", pong)
 	wantVerdict(t, searched(t, cfg, notify("-1", "-1"), peer), runner.Held, "")
-	wantVerdict(t, searched(t, cfg, notify("7", "-1"), peer), runner.Violation, "the callback of app for peer.pong traps")
+	wantVerdict(t, searched(t, cfg, notify("7", "-1"), peer), runner.Violation,
+		"the callback of app for peer.pong traps")
 	r := replayedText(t, newTestTarget(t, cfg, notify("-1", "7"), peer), "1 user1 calls app.notify",
 		"run peer.pong of 1", "return peer.pong of 1", "4 user1 calls app.notify", "reject peer.pong of 4")
 	wantVerdict(t, r, runner.Violation, "traps after 5 steps")
@@ -75,7 +77,8 @@ func TestPlainTextIsShownAsText(t *testing.T) {
 func TestOnlyGuessedArgumentsAreNoted(t *testing.T) {
 	app := watModule(t, "app", increment, pong)
 	calls := []workload.Call{{Weight: 1, Message: workload.Message{Canister: "app", Method: "inc", Arg: []byte("a")}}}
-	if r := searched(t, testConfig{Steps: 50, Calls: calls}, app); strings.Contains(strings.Join(r.Notes, ""), "guessed") {
+	if r := searched(t, testConfig{Steps: 50, Calls: calls}, app); strings.Contains(strings.Join(r.Notes, ""),
+		"guessed") {
 		t.Errorf("notes %q, although the argument was given", r.Notes)
 	}
 	wantNote(t, searched(t, testConfig{Steps: 50}, app), "app has no Candid interface")

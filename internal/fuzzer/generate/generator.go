@@ -242,7 +242,7 @@ func (v *Generator) length() int {
 }
 
 // Mutated returns a copy of arg in which one random Candid value is generated anew. If arg has no such value, or the
-// arguments of m are prescribed, it returns v.argument(m).
+// arguments of m are prescribed, it returns v.Argument(m).
 func (v *Generator) Mutated(m *value.Signature, arg []byte) []byte {
 	parts, err := candid.Parts(nil, arg)
 	if err != nil || len(parts) == 0 || len(m.Args) > 0 {

@@ -12,16 +12,21 @@ func TestPageShowsEverythingAsText(t *testing.T) {
 	events := []runner.Event{
 		{Step: 1, Text: "told " + evil, Prints: []string{"printed " + evil},
 			Arrows: []runner.Arrow{{From: "user1", To: "app", Label: "label " + evil, Kind: "call"}}},
-		{Step: 2, Arrows: []runner.Arrow{{From: "app", To: "user1", Kind: "reply"}, {From: "app", To: "app", Kind: "fault"}}},
+		{Step: 2, Arrows: []runner.Arrow{{From: "app", To: "user1", Kind: "reply"},
+			{From: "app", To: "app", Kind: "fault"}}},
 	}
 	var b strings.Builder
-	err := Write(&b, &runner.Result{Verdict: runner.Violation, Summary: "summary " + evil, Notes: []string{"note " + evil},
+	err := Write(&b, &runner.Result{Verdict: runner.Violation, Summary: "summary " + evil,
+		Notes:      []string{"note " + evil},
 		Violations: []*runner.Failure{{Subject: "subject " + evil, Events: events, Again: "again " + evil}},
 		Warnings:   []*runner.Failure{{Reason: "reason " + evil, Lines: []string{"line " + evil}}},
 		Timeline:   []runner.Progress{{Seconds: 1, Edges: 5}, {Seconds: 2, Edges: 10}},
-		Canisters: []runner.CanisterResult{{Name: "app", Edges: 4, Statements: &runner.StatementCoverage{Reached: 1, Total: 8, Percent: 12.5},
-			Files:     []runner.FileCoverage{{Name: "file " + evil, Lines: []runner.Line{{Number: 7, Text: "source " + evil, Unreached: true}}}},
-			Methods:   []runner.NamedCounts{{Name: "method " + evil, Counts: runner.Counts{Calls: 3}, Errors: []runner.ErrorCount{{Text: "why " + evil, Calls: 3}}}},
+		Canisters: []runner.CanisterResult{{Name: "app", Edges: 4,
+			Statements: &runner.StatementCoverage{Reached: 1, Total: 8, Percent: 12.5},
+			Files: []runner.FileCoverage{{Name: "file " + evil,
+				Lines: []runner.Line{{Number: 7, Text: "source " + evil, Unreached: true}}}},
+			Methods: []runner.NamedCounts{{Name: "method " + evil, Counts: runner.Counts{Calls: 3},
+				Errors: []runner.ErrorCount{{Text: "why " + evil, Calls: 3}}}},
 			Functions: []runner.FunctionCoverage{{Name: "mangled", Taken: 1, Edges: 4}}}, {Name: "other", Edges: 4,
 			Functions: []runner.FunctionCoverage{{Name: "function " + evil, Taken: 1, Edges: 4}}}}})
 	if err != nil {
@@ -35,7 +40,8 @@ func TestPageShowsEverythingAsText(t *testing.T) {
 		t.Error("the page lists the functions of a canister whose source it shows")
 	}
 	wants := []string{`class="arrow call right" style="margin-left: 25.00%; width: 50.00%"`, `class="arrow reply left"`,
-		`class="arrow fault self" style="margin-left: 50.00%`, `points="0,200 500.0,102.0 1000.0,4.0"`, ">never<", "1 / 4",
+		`class="arrow fault self" style="margin-left: 50.00%`, `points="0,200 500.0,102.0 1000.0,4.0"`, ">never<",
+		"1 / 4",
 		"12.5% of statements reached (1 of 8)", `class="unreached" data-line="7">source`,
 		`<table class="methods">`, ".methods tr > :last-child { padding-left:"}
 	for word := range strings.FieldsSeq("told printed label summary note subject again reason line method why function file source") {

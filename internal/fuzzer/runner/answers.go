@@ -102,7 +102,9 @@ func argumentFrom(update *sequence.Step, m *Method) (arg []byte, ok bool) {
 	add = func(t *candid.Type) bool {
 		t = t.Resolved()
 		c := value.ClassOf(t)
-		i := slices.IndexFunc(parts, func(p candid.Part) bool { return p.Type.Kind == t.Kind && value.ClassOf(p.Type) == c })
+		i := slices.IndexFunc(parts, func(p candid.Part) bool {
+			return p.Type.Kind == t.Kind && value.ClassOf(p.Type) == c
+		})
 		switch {
 		case c == value.Principal:
 			arg = value.AppendContents(arg, c, update.Caller)

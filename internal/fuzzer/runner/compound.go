@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// MaxDrain limits the requests and responses that one call of runner.drain delivers.
+	// MaxDrain limits the requests and responses that one call of Runner.drain delivers.
 	MaxDrain = 5000
-	// maxTimerRounds is how often runner.rest runs the timers, at most, while it waits for a false at_rest_* property
+	// maxTimerRounds is how often Runner.rest runs the timers, at most, while it waits for a false at_rest_* property
 	// to become true. After that the property counts as violated. After eagerTimerRounds runs, the time between runs
 	// doubles each time, up to maxTimerGap, so that a frequent timer does not keep a distant deadline from being
 	// reached.
@@ -53,7 +53,7 @@ func (r *Runner) part(s sequence.Step, apply func(*sequence.Step) error) error {
 	return err
 }
 
-// NextDelivery returns the index in r.flights of the oldest call whose request or response can be delivered normally,
+// NextDelivery returns the index in r.Flights of the oldest call whose request or response can be delivered normally,
 // and the action that does so. It returns -1 if there is none.
 func (r *Runner) NextDelivery() (int, sequence.Action) {
 	for i := 0; i < len(r.Flights); i++ {
@@ -96,7 +96,7 @@ func (r *Runner) drain(done func() bool) error {
 
 func (r *Runner) drainAll() error { return r.drain(func() bool { return len(r.Flights) == 0 }) }
 
-// repeat makes a user's call s.times times. If it stops early, it sets s.times to the number of calls started.
+// repeat makes a user's call s.Times times. If it stops early, it sets s.Times to the number of calls started.
 func (r *Runner) repeat(s *sequence.Step) error {
 	c := r.Named(s.Canister)
 	if release := r.ReleaseOf(c); release == nil || release.ByName[s.Method] == nil || c.Life != fsm.Running {
@@ -229,7 +229,8 @@ func (r *Runner) stopAndUpgrade(a *App) (result fsm.Result, err error) {
 // is false and there is a timer or heartbeat, it advances time, runs them and checks again.
 func (r *Runner) rest() error {
 	for i := 0; i < len(r.Canisters); i++ {
-		if err := r.part(sequence.Step{Action: sequence.Start, Canister: r.Canisters[i].Name}, r.applySimple); err != nil {
+		start := sequence.Step{Action: sequence.Start, Canister: r.Canisters[i].Name}
+		if err := r.part(start, r.applySimple); err != nil {
 			return err
 		}
 	}

@@ -18,7 +18,7 @@ import (
 // Key identifies a failure: two failures with the same key count as the same bug. Shrinking preserves the key.
 type Key struct {
 	Problem sequence.Problem
-	// group is the canister's name, or stands for all created canisters with its module (see runner.groupOf).
+	// group is the canister's name, or stands for all created canisters with its module (see Runner.groupOf).
 	group string
 	// detail is the property's name, or the place and kind of a warning.
 	detail string
@@ -62,7 +62,8 @@ type judge struct {
 func (j *judge) report(f *Counterexample) {
 	switch {
 	case !j.Wanted(f):
-		if j.Warn != nil && !slices.ContainsFunc(j.warned, func(other *Counterexample) bool { return other.Key == f.Key }) {
+		same := func(other *Counterexample) bool { return other.Key == f.Key }
+		if j.Warn != nil && !slices.ContainsFunc(j.warned, same) {
 			j.warned = append(j.warned, f)
 		}
 	case j.found == nil:
@@ -79,7 +80,7 @@ func (j *judge) verdict() error {
 }
 
 // conclude finishes a step that returned err. It attaches the sequence so far to the step's failures, passes the
-// warnings to r.warn, and returns err.
+// warnings to r.Warn, and returns err.
 func (r *Runner) conclude(err error) error {
 	f, failed := err.(*Counterexample)
 	if failed {
@@ -142,7 +143,7 @@ func (r *Runner) mayCallStopped(m *Method) bool {
 }
 
 // checkAtRest returns the failures of the at_rest_* properties. It queries all of them even if r.only is set, because
-// any failure makes runner.rest run the timers again.
+// any failure makes Runner.rest run the timers again.
 func (r *Runner) checkAtRest() (failed []*Counterexample, err error) {
 	for i := range r.Canisters {
 		release := r.ReleaseOf(&r.Canisters[i])
@@ -206,8 +207,9 @@ func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, er
 func (r *Runner) reportEndless() error {
 	f := &r.Flights[0]
 	caller := r.idName(f.Key.From)
-	r.report(&Counterexample{Key: Key{sequence.ProblemCalls, r.groupOf(caller), ""}, canister: caller, subject: "the calls of " + caller,
-		reason: "do not end: the last is " + sequence.MethodText(f.Canister, f.method), Fuel: MaxDrain * StepWork})
+	r.report(&Counterexample{Key: Key{sequence.ProblemCalls, r.groupOf(caller), ""}, canister: caller,
+		subject: "the calls of " + caller,
+		reason:  "do not end: the last is " + sequence.MethodText(f.Canister, f.method), Fuel: MaxDrain * StepWork})
 	return r.verdict()
 }
 
@@ -283,12 +285,13 @@ type ending struct {
 // observeEnd warns of a trap, or of an execution that has used more than half of its fuel.
 func (r *Runner) observeEnd(c *fsm.ExploredCanister, at site, e ending) {
 	if e.trapped {
-		r.report(&Counterexample{Key: Key{sequence.ProblemTrap, r.groupOf(c.Name), at.key + ": " + r.Stats.Masked(e.text)},
-			canister: c.Name, subject: at.text, reason: "traps: " + e.text, Fuel: e.fuel})
+		key := Key{sequence.ProblemTrap, r.groupOf(c.Name), at.key + ": " + r.Stats.Masked(e.text)}
+		r.report(&Counterexample{Key: key, canister: c.Name, subject: at.text, reason: "traps: " + e.text,
+			Fuel: e.fuel})
 	}
 	if e.fuel > c.Fuel/2 {
-		f := &Counterexample{Key: Key{sequence.ProblemFuel, r.groupOf(c.Name), at.key}, canister: c.Name, subject: at.text,
-			reason: "runs out of fuel", Fuel: e.fuel}
+		f := &Counterexample{Key: Key{sequence.ProblemFuel, r.groupOf(c.Name), at.key}, canister: c.Name,
+			subject: at.text, reason: "runs out of fuel", Fuel: e.fuel}
 		if e.fuel < c.Fuel {
 			f.reason = fmt.Sprintf("uses %d of its %d units of fuel", e.fuel, c.Fuel)
 		}

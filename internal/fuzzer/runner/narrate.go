@@ -295,7 +295,8 @@ func (n *narrator) upgraded(a *App, r *fsm.Result) {
 		text += " to the new release"
 	}
 	if r.Status != fsm.StatusReplied {
-		arrow.Kind, text = "fault", "the upgrade of "+a.Name+" ends as "+r.Status.String()+": "+display.Shortened(r.Text)
+		arrow.Kind = "fault"
+		text = "the upgrade of " + a.Name + " ends as " + r.Status.String() + ": " + display.Shortened(r.Text)
 	}
 	// If no outstanding call had to finish first, show the upgrade as one event instead of a step with parts.
 	if n.inPart = len(n.events) > n.first+1; !n.inPart {

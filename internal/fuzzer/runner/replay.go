@@ -27,7 +27,8 @@ type replayed struct {
 // replay applies a sequence to a new state machine with the canisters' real fuel limits, and then drains all pending
 // calls and timers to check the at_rest_* properties. If only is not nil, it ignores all failures but the one with that
 // key.
-func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequence.Sequence, only *Key) (_ replayed, err error) {
+func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequence.Sequence,
+	only *Key) (_ replayed, err error) {
 	var out replayed
 	n := &narrator{failed: map[string]Event{}}
 	r, err := t.NewRunner(fsm.Config{Engine: engine, CanisterLog: n.print})
@@ -109,7 +110,8 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 
 // Reproduce replays a sequence on a new machine, and reports whether the failure with the key k occurs. The events
 // describe each step.
-func (t *Target) Reproduce(ctx context.Context, engine *canister.Engine, s *sequence.Sequence, k Key) ([]Event, bool, error) {
+func (t *Target) Reproduce(ctx context.Context, engine *canister.Engine, s *sequence.Sequence,
+	k Key) ([]Event, bool, error) {
 	out, err := t.replay(ctx, engine, s, &k)
 	return out.events, out.failure != nil, err
 }

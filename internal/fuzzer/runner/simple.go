@@ -148,8 +148,13 @@ func (r *Runner) command(c *fsm.ExploredCanister, msg fsm.Message, maxFuel uint6
 	return result.Result, err
 }
 
-var deliveries = [...]fsm.Delivery{sequence.Run: fsm.DeliverRequest, sequence.Return: fsm.DeliverResponse, sequence.Drop: fsm.DropRequest,
-	sequence.Reject: fsm.RejectRequest, sequence.TimeOut: fsm.TimeOut}
+var deliveries = [...]fsm.Delivery{
+	sequence.Run:     fsm.DeliverRequest,
+	sequence.Return:  fsm.DeliverResponse,
+	sequence.Drop:    fsm.DropRequest,
+	sequence.Reject:  fsm.RejectRequest,
+	sequence.TimeOut: fsm.TimeOut,
+}
 
 // On returns the step that applies the action a, such as a delivery or a timeout, to the outstanding call f.
 func (f *Flight) On(a sequence.Action) sequence.Step {

@@ -63,8 +63,8 @@ type Stats struct {
 }
 
 func NewStats(t *Target) *Stats {
-	return &Stats{Centers: make([]Counts, t.Centers), faults: map[sequence.Fault]uint64{}, maskedTexts: map[string]string{},
-		Messages: value.Cache{}, refusals: newRefusals(t.Apps)}
+	return &Stats{Centers: make([]Counts, t.Centers), faults: map[sequence.Fault]uint64{},
+		maskedTexts: map[string]string{}, Messages: value.Cache{}, refusals: newRefusals(t.Apps)}
 }
 
 func (s *Stats) Add(other *Stats) {
@@ -116,7 +116,8 @@ func (s *Stats) answered(center int, r *fsm.Result) {
 	c := &s.Centers[center]
 	c.Calls++
 	s.parts = s.Messages.Decode(r.Reply).Parts
-	if len(r.Reply) > value.MaxMessageBytes && !s.refusals.queries[center] { // too long for the cache, but it may be an error
+	if len(r.Reply) > value.MaxMessageBytes && !s.refusals.queries[center] {
+		// The reply is too long for the cache, but it may be an error.
 		if parts, err := candid.Parts(nil, r.Reply); err == nil {
 			s.parts = parts
 		}

@@ -90,7 +90,8 @@ func TestAssertionsDifferByLine(t *testing.T) {
 	}
 }
 
-// targetWith returns the target of a canister with the one update inc, which has the given Candid type, and that method.
+// targetWith returns the target of a canister with the one update inc, which has the given Candid type, and that
+// method.
 func targetWith(t *testing.T, candidType string) (*Target, *Method) {
 	t.Helper()
 	d, err := candid.Parse("service : { inc : " + candidType + " }")

@@ -109,7 +109,8 @@ func (t *Target) App(name string) *App {
 }
 
 func (t *Target) Owner() []byte {
-	return t.Users[slices.IndexFunc(t.Users, func(u sequence.User) bool { return u.Name == sequence.OwnerName })].Principal
+	i := slices.IndexFunc(t.Users, func(u sequence.User) bool { return u.Name == sequence.OwnerName })
+	return t.Users[i].Principal
 }
 
 func (t *Target) newRelease(name string, m *workload.Module) *Release {
@@ -184,13 +185,14 @@ func (a *App) Release(running *canister.Module) *Release {
 
 func (r *Release) properties() []*Method { return slices.Concat(r.invariants, r.atRest) }
 
-// ShouldUpgrade reports whether the search should upgrade a canister. If some canister has properties, mocks are skipped:
-// a mock is a canister with no properties, no configured upgrade and no way to keep its state. A canister whose
-// upgrade argument is unknown is skipped too. The upgrade from an older version is made even if the fault "upgrades"
-// is off.
+// ShouldUpgrade reports whether the search should upgrade a canister. If some canister has properties, mocks are
+// skipped: a mock is a canister with no properties, no configured upgrade and no way to keep its state. A canister
+// whose upgrade argument is unknown is skipped too. The upgrade from an older version is made even if the fault
+// "upgrades" is off.
 func (t *Target) ShouldUpgrade(a *App, c *fsm.ExploredCanister) bool {
 	p, judged := c.Module.Program, func(a *App) bool { return len(a.Last.invariants)+len(a.Last.atRest) > 0 }
-	if t.Config.Off.Has(sequence.FaultUpgrades) && (a.First == a.Last || a.Release(c.Module) != a.First) || a.lacksUpgradeArg() {
+	if t.Config.Off.Has(sequence.FaultUpgrades) && (a.First == a.Last || a.Release(c.Module) != a.First) ||
+		a.lacksUpgradeArg() {
 		return false
 	}
 	return judged(a) || !slices.ContainsFunc(t.Apps, judged) || a.First != a.Last || a.UpgradeArg != nil ||

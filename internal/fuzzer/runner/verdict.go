@@ -100,7 +100,8 @@ func (r *Result) reservations() string {
 	if slices.ContainsFunc(r.Warnings, (*Failure).isRefusal) {
 		text = "an upgrade was refused" + clause(", and ", text)
 	}
-	if slices.ContainsFunc(r.Warnings, func(f *Failure) bool { return f.Problem == sequence.ProblemState && !f.isRefusal() }) {
+	changedAnswer := func(f *Failure) bool { return f.Problem == sequence.ProblemState && !f.isRefusal() }
+	if slices.ContainsFunc(r.Warnings, changedAnswer) {
 		text = "an upgrade changed the answer of a query" + clause(", and ", text)
 	}
 	if len(r.leftOut) > 0 {
@@ -233,7 +234,8 @@ func (t *Target) undecided(r *Result) string {
 	case len(unanswered) > 0:
 		return strings.Join(unanswered, ", ") +
 			" seldom or never answered: a canister was not running, or the application never came to rest"
-	case r.Replays == nil && properties == 0 && upgrades == 0 && !slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has):
+	case r.Replays == nil && properties == 0 && upgrades == 0 &&
+		!slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has):
 		return "nothing was judged: the application has no property, and no upgrade succeeded"
 	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
 		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):

@@ -39,7 +39,8 @@ type Confirmation struct {
 
 // Violation shrinks a violation, confirms it on a new machine, and describes its steps. If ctx ends, it stops
 // shrinking, but still confirms.
-func Violation(ctx context.Context, r *runner.Runner, f *runner.Counterexample, c Confirmation) (v *runner.Failure, err error) {
+func Violation(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
+	c Confirmation) (v *runner.Failure, err error) {
 	small := guessShorter(f)
 	complete := false
 	if f.Fuel < heavyFuel {
@@ -65,7 +66,8 @@ func Violation(ctx context.Context, r *runner.Runner, f *runner.Counterexample, 
 
 // confirm replays a failure from its saved text on the engine plain, which has no coverage instrumentation. The result
 // says whether the failure occurred again, and describes each step.
-func confirm(ctx context.Context, t *runner.Target, plain *canister.Engine, f *runner.Counterexample) (*runner.Failure, error) {
+func confirm(ctx context.Context, t *runner.Target, plain *canister.Engine,
+	f *runner.Counterexample) (*runner.Failure, error) {
 	v := t.Describe(f)
 	saved, err := t.Parse("the saved sequence", v.Text)
 	if err != nil {

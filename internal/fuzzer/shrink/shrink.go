@@ -65,7 +65,8 @@ type shrinker struct {
 // Minimize returns a simpler failure with the key of f, and whether shrinking was completed. work limits its effort, in
 // units of fuel (see budget); the execution that crosses the limit still runs to its end. r must not be used for a
 // search afterwards.
-func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64, stop func() bool) (_ *runner.Counterexample, complete bool, err error) {
+func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
+	stop func() bool) (_ *runner.Counterexample, complete bool, err error) {
 	s := &shrinker{r: r, best: f, steps: f.Trace.Steps(), until: r.Work + work, stop: stop}
 	r.Focus(f.Key)
 	r.Kept = s.savedStates
@@ -146,7 +147,8 @@ func (s *shrinker) try(candidate []sequence.Step) bool {
 func (s *shrinker) change(edit func(steps []sequence.Step)) bool {
 	candidate := slices.Clone(s.steps)
 	edit(candidate)
-	return !slices.EqualFunc(candidate, s.steps, func(a, b sequence.Step) bool { return a.Equal(&b) }) && s.try(candidate)
+	return !slices.EqualFunc(candidate, s.steps, func(a, b sequence.Step) bool { return a.Equal(&b) }) &&
+		s.try(candidate)
 }
 
 // longSequence is the number of steps above which the shrinker first tries large reductions (see shortcuts), because

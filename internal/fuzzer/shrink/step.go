@@ -26,7 +26,9 @@ func (s *shrinker) simplifySteps() {
 		}
 		switch st := s.steps[i]; {
 		case st.Times > 0 && !edit(func(st *sequence.Step) { st.Times = 0 }):
-			bisect(int64(st.Times), func(n int64) bool { return n > 0 && edit(func(st *sequence.Step) { st.Times = int(n) }) })
+			bisect(int64(st.Times), func(n int64) bool {
+				return n > 0 && edit(func(st *sequence.Step) { st.Times = int(n) })
+			})
 		case st.Action == sequence.Wait && i > 0 && s.steps[i-1].Action == sequence.Wait && s.joinWaits(i):
 			i -= 2
 		case st.Action == sequence.Wait:

@@ -121,7 +121,9 @@ func (l location) simplify(everywhere bool) {
 			return (c == value.Blob || utf8.Valid(b)) && set(value.AppendContents(nil, c, b))
 		})
 	case c == value.Duration:
-		value.SimplifyDuration(value.DecodeDuration(encoded), func(d time.Duration) bool { return set(value.AppendDuration(nil, d)) })
+		value.SimplifyDuration(value.DecodeDuration(encoded), func(d time.Duration) bool {
+			return set(value.AppendDuration(nil, d))
+		})
 	case c == value.Time:
 		value.SimplifyTime(value.DecodeTime(encoded), func(t time.Time) bool { return set(value.AppendTime(nil, t)) })
 	case everywhere:

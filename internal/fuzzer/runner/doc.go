@@ -1,0 +1,34 @@
+// Package runner runs a sequence on the production state machine, through fsm.Explorer, and judges the application
+// after each step. It generates no steps.
+//
+//	Config ─▶ Target ─▶ Runner.Apply, for each step (runner.go)
+//	            │         │ runs it (simple.go, compound.go) within a budget (budget.go)
+//	            │         │ counts its result (stats.go, errors.go, refusal.go)
+//	            │         │ describes it, in a replay (narrate.go)
+//	            │         ▼ checks properties and warnings (judge.go, answers.go, memory.go)
+//	            │       nil, ErrSkipped, ErrCutShort, or a Counterexample
+//	            ▼
+//	          Target.Replay (replay.go), Target.Summarize (verdict.go) ─▶ Result
+//
+// setup.go creates every engine and machine, and compiles the modules. environment.go has the answers to outcalls, and
+// the canisters that the application creates. functions.go and lines.go turn coverage into functions and source lines.
+//
+// A Runner's user steers it with callbacks: Wanted and Warn receive failures, Ended and SkipsChecks limit the work, and
+// Kept names the saved states that are still needed.
+//
+// # Invariants
+//
+//   - A step does only what the Internet Computer's specification allows. Requests from one canister to another run in
+//     order. Responses have no order. Any request may be rejected, and a bounded-wait call may time out at any time.
+//   - An execution that is cut short has no outcome. It is undone, and never judged.
+//   - Budgets count "work", a deterministic estimate of CPU time in units of fuel, and never read a clock.
+//
+// # Goroutines
+//
+// The package starts none. A Runner belongs to one goroutine. Several runners may share a Target and an engine.
+//
+// # Sources
+//
+// The Internet Computer Interface Specification, abstract behavior: message execution, spontaneous request rejection,
+// call expiry.
+package runner

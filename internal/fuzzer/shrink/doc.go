@@ -1,0 +1,25 @@
+// Package shrink makes a failing sequence short and simple, and explains it. It needs a runner.Runner, but no search.
+//
+//	Counterexample ─▶ Minimize (shrink.go) ─▶ replay of the saved text, without probes ─▶ Failure, with its events
+//	                    removes steps           (confirm.go)
+//	                    simplifies faults, waits and callers (step.go)
+//	                    simplifies arguments (value.go)
+//
+// Violation does all of this. Warning spends less work, and does not replay.
+//
+// # Invariants
+//
+//   - A candidate is kept only if it fails with the same runner.Key.
+//   - A shrunk argument keeps its Candid types, and a prescribed argument is not changed.
+//   - A violation counts as confirmed only if it occurs again on a new state machine without coverage instrumentation,
+//     starting from the initial state.
+//   - Effort is limited by work, not by a clock, so the result is reproducible.
+//
+// # Goroutines
+//
+// The package starts none. It replaces the runner's callbacks, so the runner cannot search afterwards.
+//
+// # Sources
+//
+// Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input" (2002).
+package shrink
