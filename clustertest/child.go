@@ -66,11 +66,16 @@ type app struct {
 func (a *app) Applied(r simtest.Round) { a.journal.applied(r) }
 
 func (a *app) Main(s simtest.Stage) {
-	a.stage, a.cluster, a.record, a.offers = s, s, s.Record, needReplicas
+	a.stage = s
+	a.cluster = s
+	a.record = s.Record
+	a.offers = needReplicas
 	if a.testCase.Scripted {
 		a.offers = needScript
 	}
-	if a.main(a.test, s.Failed()); a.failure() != nil {
+
+	a.main(a.test, s.Failed())
+	if a.failure() != nil {
 		a.once.Do(a.report) // this ends the simulation
 	}
 }
@@ -110,6 +115,7 @@ func (a *app) report() {
 	o := a.conclude(a.stopped())
 	a.passed.Store(o.passes() && a.failure() == nil)
 	a.output, _ = json.Marshal(o) // it has only plain fields
+
 	asserted := history.Event{Kind: history.Asserted, Outcome: history.OK, Count: uint64(o.Answered)}
 	modeled := history.Event{Kind: history.Modeled, Outcome: history.OK, Count: a.journal.judge.judged}
 	if f := o.Failure; f != nil {
@@ -117,16 +123,20 @@ func (a *app) report() {
 		if f.Check == checkModel {
 			e = &modeled
 		}
-		if e.Outcome, e.Text = history.Refused, f.Text; f.Undecided {
+		e.Outcome = history.Refused
+		e.Text = f.Text
+		if f.Undecided {
 			e.Outcome = history.Unknown
 		}
 		if f.at != nil {
 			e.Round = uint64(f.at.round)
 		}
-		if f.at != nil && f.Check == checkModel && f.at.read == 0 {
+		wrongUpdate := f.Check == checkModel && f.at != nil && f.at.read == 0 // a query has no place in a round
+		if wrongUpdate {
 			e.Slot, e.Session, e.Sequence = uint32(f.at.slot), uint64(f.at.session), f.at.sequence
 		}
 	}
+
 	if a.journal.judge.hasModel() {
 		a.record(modeled)
 	}

@@ -111,7 +111,8 @@ type execution struct {
 func newExecution(t testing.TB, ps *programs, tc *testCase, model func() any) *execution {
 	e := &execution{t: t, programs: ps, testCase: tc, installed: versions{}, record: func(history.Event) {}}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
-	e.journal, e.failedBefore = newJournal(ps, model, e.cancel), t.Failed()
+	e.journal = newJournal(ps, model, e.cancel)
+	e.failedBefore = t.Failed()
 	return e
 }
 
@@ -126,11 +127,14 @@ func (e *execution) newClient(id int, name string) *Client {
 func (e *execution) main(test func(*Client), stop <-chan struct{}) {
 	defer e.cancel()
 	time.Sleep(e.testCase.Start)
-	began, done := time.Now(), make(chan struct{})
+
+	began := time.Now()
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		e.drive(e.newClient(0, rootName), test)
 	}()
+
 	limit := time.NewTimer(e.testCase.Duration - e.testCase.Start + simtest.Overtime)
 	defer limit.Stop()
 	select {
@@ -147,6 +151,7 @@ func (e *execution) main(test func(*Client), stop <-chan struct{}) {
 		}
 		e.fail(&failure{Check: checkTest, Key: "timeout", Text: text})
 	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.result.Took = time.Since(began)
@@ -208,21 +213,27 @@ func (e *execution) require(n need) {
 	runtime.Goexit()
 }
 
-// conclude judges the remaining calls, and returns the outcome. A wrong reply takes precedence over the failure of a
-// client that may have believed it. With listCalls, the outcome has the last calls even without a failure.
+// conclude judges the remaining calls, and returns the outcome. With listCalls, the outcome has the last calls even
+// without a failure.
 func (e *execution) conclude(listCalls bool) outcome {
 	judged := e.journal.finish()
-	outer := e.t.Failed() && !e.failedBefore
+	failedOutsideClient := e.t.Failed() && !e.failedBefore
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	o, steps := e.result, e.steps
+	o := e.result
+	steps := e.steps
+
+	// A wrong reply takes precedence over the failure of a client that may have believed it. A mere doubt does not.
+	judgeDecides := judged != nil && (o.Failure == nil || !judged.Undecided)
 	switch {
-	case outer:
+	case failedOutsideClient:
 		o.Failure = &failure{Check: checkTest, Undecided: true,
 			Text: "the test's T has failed during the run, or the " +
 				"race detector has reported. Only a failure that is reported through the Client can be shrunk"}
-	case judged != nil && (o.Failure == nil || !judged.Undecided):
-		if o.Failure = judged; judged.at != nil {
+	case judgeDecides:
+		o.Failure = judged
+		if judged.at != nil { // the judge trails the clients, which have taken more steps since
 			steps = steps[:min(len(steps), judged.at.steps)]
 		}
 	case o.Answered == 0:
@@ -230,6 +241,7 @@ func (e *execution) conclude(listCalls bool) outcome {
 	case e.succeeded == 0:
 		o.Untested = "no call succeeded; the last: " + e.lastError
 	}
+
 	for _, s := range steps {
 		o.Steps = append(o.Steps, *s)
 	}
@@ -244,7 +256,8 @@ func (e *execution) recordStep(s step) *step {
 	e.journal.countStep()
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if s.Call = ""; len(e.steps) < maxSteps {
+	s.Call = ""
+	if len(e.steps) < maxSteps {
 		e.steps = append(e.steps, &s)
 	}
 	if e.testCase.Steps == nil { // generated steps are not saved, and formatting is slow

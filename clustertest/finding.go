@@ -33,17 +33,21 @@ type finding struct {
 // describe saves a new finding, writes its report, and returns the test's error.
 func (ts *tester) describe(f *finding) error {
 	var notes []string
-	failure, again := f.outcome.Failure, ts.command()
+	failure := f.outcome.Failure
 	if f.path == "" && failure.isRepeated() {
 		if err := ts.save(f); err != nil {
 			notes = append(notes, "not saved: "+err.Error())
 		}
 	}
+
+	// A saved case runs by itself. Any other needs its seed.
+	again := ts.command()
 	if f.path != "" {
 		notes = append(notes, "saved:  "+shortPath(f.path))
 	} else {
 		again += flagsFor(f.testCase)
 	}
+
 	if failure.isRepeated() {
 		notes = append(notes, ts.writeReport(f)...)
 	}

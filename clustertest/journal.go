@@ -145,16 +145,19 @@ func (j *journal) senderOf(m *fsm.Message) (sender string, first bool) {
 			s = &sessionState{sender: "a client"}
 			j.sessions[m.Session] = s
 		}
-		first, s.newest = m.Sequence > s.newest, max(s.newest, m.Sequence)
+		first = m.Sequence > s.newest
+		s.newest = max(s.newest, m.Sequence)
 		return s.sender, first
 	}
+
 	key := announcementOf(m)
 	senders := j.announced[key]
 	if len(senders) == 0 {
 		return "a client", true
 	}
 	n := len(senders) - 1 // the older ones were probably lost
-	if j.announced[key] = senders[:n]; n == 0 {
+	j.announced[key] = senders[:n]
+	if n == 0 {
 		delete(j.announced, key)
 	}
 	return senders[n], true
@@ -168,37 +171,52 @@ func (j *journal) applied(r simtest.Round) {
 	if r.Calling != "" && j.judge.hasModel() {
 		j.add(&entry{position: at, calling: r.Calling})
 	}
-	for i, m := range r.Messages {
-		p := j.programs.named(m.Canister)
-		if p == nil || m.Kind != fsm.KindUpdate && m.Kind != fsm.KindUpgrade {
-			continue
-		}
-		result := &r.Result.Results[i]
-		if !ran(result.Status) {
-			continue
-		}
-		sender, first := j.senderOf(m)
-		if !first {
-			continue
-		}
-		e := &entry{position: at, time: r.Result.Time + result.Ahead, sender: sender, program: p, method: m.Method,
-			arg: m.Arg, caller: m.Caller, result: *result, slot: i, session: m.Session, sequence: m.Sequence}
-		for _, v := range p.Versions {
-			if e.upgrade == nil && bytes.Equal(v.Module.Wasm, m.Module) {
-				e.upgrade = v
-			}
-		}
-		if j.add(e); result.Status == fsm.StatusPending {
-			j.pending[result.Ref] = e
-		}
+
+	for slot := range r.Messages {
+		j.addMessage(r, slot)
 	}
+
+	// A message that has waited for other programs gets a second entry, with its result.
 	for _, done := range r.Result.Completed {
 		if began := j.pending[done.Ref]; began != nil {
 			delete(j.pending, done.Ref)
 			e := *began
-			e.position, e.time, e.result = at, r.Result.Time+done.Result.Ahead, done.Result
+			e.position = at
+			e.time = r.Result.Time + done.Result.Ahead
+			e.result = done.Result
 			j.add(&e)
 		}
+	}
+}
+
+// addMessage adds a round's message, if it is a call or an upgrade of one of the test's programs and ran in this round.
+func (j *journal) addMessage(r simtest.Round, slot int) {
+	m := r.Messages[slot]
+	p := j.programs.named(m.Canister)
+	if p == nil || m.Kind != fsm.KindUpdate && m.Kind != fsm.KindUpgrade {
+		return
+	}
+	result := &r.Result.Results[slot]
+	if !ran(result.Status) {
+		return
+	}
+	sender, first := j.senderOf(m)
+	if !first { // a retry only gets the earlier result
+		return
+	}
+
+	e := &entry{position: position{round: r.Result.Round}, time: r.Result.Time + result.Ahead, sender: sender,
+		program: p, method: m.Method, arg: m.Arg, caller: m.Caller, result: *result,
+		slot: slot, session: m.Session, sequence: m.Sequence}
+	for _, v := range p.Versions {
+		if e.upgrade == nil && bytes.Equal(v.Module.Wasm, m.Module) {
+			e.upgrade = v
+		}
+	}
+
+	j.add(e)
+	if result.Status == fsm.StatusPending {
+		j.pending[result.Ref] = e
 	}
 }
 
@@ -235,18 +253,23 @@ func (j *journal) note(sender, text string) {
 	j.add(&entry{position: j.last, time: time.Now().UnixNano(), sender: sender, note: text})
 }
 
+// add inserts an entry into the window, after those with the same position.
 func (j *journal) add(e *entry) {
 	if j.closed {
 		return
 	}
 	e.steps = j.steps
+
 	at := len(j.window)
 	if e.compare(j.last) >= 0 {
 		j.last = e.position
 	} else {
 		at = sort.Search(at, func(i int) bool { return j.window[i].compare(e.position) > 0 })
 	}
-	j.window, j.bytes = slices.Insert(j.window, at, e), j.bytes+e.size()
+	j.window = slices.Insert(j.window, at, e)
+	j.bytes += e.size()
+
+	// The newer half stays, for the queries whose answers are still under way.
 	if len(j.window) > windowEntries || j.bytes > windowBytes {
 		j.pass(func() bool { return len(j.window) > windowEntries/2 || j.bytes > windowBytes/2 })
 	}
@@ -257,15 +280,19 @@ func (j *journal) pass(more func() bool) {
 	j.judge.consume(func(yield func(*entry) bool) {
 		for more() {
 			e := j.window[0]
-			j.window[0] = nil
-			j.window, j.bytes, j.passed = j.window[1:], j.bytes-e.size(), e.position
+			j.window[0] = nil // else the array would keep it alive
+			j.window = j.window[1:]
+			j.bytes -= e.size()
+			j.passed = e.position
 			if !yield(e) {
 				return
 			}
 		}
 	})
+
 	if j.judge.failure != nil {
-		j.closed, j.window = true, nil
+		j.closed = true
+		j.window = nil
 		j.stop()
 	}
 }

@@ -46,29 +46,38 @@ func (j *judge) consume(entries iter.Seq[*entry]) {
 	if j.failure != nil {
 		return
 	}
-	done, finished := make(chan struct{}), false
+
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		defer func() {
-			switch p := recover().(type) {
-			case nil:
-				if !finished {
-					j.undecided(errors.New("the model has ended its goroutine"))
-				}
-			case unjudged:
-				j.undecided(p)
-			default:
-				j.failure = &failure{Check: checkModel, Key: "panic", Text: "the model: " + describePanic(p)}
-			}
-		}()
-		for e := range entries {
-			if j.check(e); j.failure != nil {
-				break
-			}
-		}
-		finished = true
+		j.checkAll(entries)
 	}()
 	<-done
+}
+
+// checkAll checks entries up to the first failure. A model that panics or ends the goroutine is a failure too.
+func (j *judge) checkAll(entries iter.Seq[*entry]) {
+	finished := false
+	defer func() {
+		switch p := recover().(type) {
+		case nil:
+			if !finished {
+				j.undecided(errors.New("the model has ended its goroutine"))
+			}
+		case unjudged:
+			j.undecided(p)
+		default:
+			j.failure = &failure{Check: checkModel, Key: "panic", Text: "the model: " + describePanic(p)}
+		}
+	}()
+
+	for e := range entries {
+		j.check(e)
+		if j.failure != nil {
+			break
+		}
+	}
+	finished = true
 }
 
 func (j *judge) undecided(err error) {
@@ -85,10 +94,11 @@ func (j *judge) check(e *entry) {
 	case e.calling != "":
 		j.undecided(fmt.Errorf("program %s takes part in calls between programs, and the log does not say when those "+
 			"take effect. Test it without a model: with properties, and with assertions in the clients", e.calling))
-	case e.program == nil:
+	case e.program == nil: // a note
 		j.show(e, nil)
 	case e.upgrade != nil:
-		if j.show(e, nil); errorOf(&e.result) == nil { // a pending upgrade has a second entry
+		j.show(e, nil)
+		if errorOf(&e.result) == nil { // a pending upgrade has a second entry
 			j.installed[e.program] = e.upgrade
 		}
 	default:
@@ -96,40 +106,54 @@ func (j *judge) check(e *entry) {
 		if m == nil { // an upgrade has removed it, so no code ran
 			return
 		}
+
+		// A call is listed before it is checked, since the model may panic. A hidden one is listed only if it fails.
 		if !e.hidden {
 			j.show(e, m)
 		}
-		if j.checkCall(e, m); j.failure != nil && e.hidden {
+		j.checkCall(e, m)
+		if j.failure != nil && e.hidden {
 			j.show(e, m)
 		}
 	}
 }
 
+// checkCall judges a call's reply: by itself, and then by the model if there is one.
 func (j *judge) checkCall(e *entry, m *method) {
 	reply := replyOf(m, &e.result, func(err error) { panic(unjudged{err}) })
-	fail := func(check, format string, args ...any) {
-		j.failure = &failure{Check: check, Key: m.title, at: e,
-			Text: m.format(e.arg) + fmt.Sprintf(format, args...)}
-	}
-	switch status := e.result.Status; {
-	case (status == fsm.StatusTrapped || status == fsm.StatusOutOfFuel) && !m.program.MayPanic:
-		fail(checkTest, " %v\n(Program.MayPanic makes this the call's error)", reply.err)
+	status := e.result.Status
+	panicked := status == fsm.StatusTrapped || status == fsm.StatusOutOfFuel
+
+	switch {
+	case panicked && !m.program.MayPanic:
+		j.reject(e, m, checkTest, fmt.Sprintf(" %v\n(Program.MayPanic makes this the call's error)", reply.err))
 	case errors.As(reply.err, new(invalidReply)):
-		fail(checkTest, ": %v", reply.err)
+		j.reject(e, m, checkTest, fmt.Sprintf(": %v", reply.err))
 	case !j.hasModel():
-	case status == fsm.StatusPending:
+	case status == fsm.StatusPending: // it waits for another program
 		j.check(&entry{calling: m.program.Name})
 	default:
-		want, err := j.ask(e, reply)
-		if err != nil {
-			j.undecided(fmt.Errorf("%s: %w", m.format(e.arg), err))
-		} else if want != "" {
-			const most = 4096
-			fail(checkModel, " disagrees with the model\n got: %.*s\nwant: %.*s", most, reply, most, want)
-		} else {
-			j.judged++
-		}
+		j.compareWithModel(e, m, reply)
 	}
+}
+
+func (j *judge) compareWithModel(e *entry, m *method, reply Reply) {
+	const most = 4096 // characters of each reply in the failure's text
+	want, err := j.ask(e, reply)
+	switch {
+	case err != nil:
+		j.undecided(fmt.Errorf("%s: %w", m.format(e.arg), err))
+	case want != "":
+		text := fmt.Sprintf(" disagrees with the model\n got: %.*s\nwant: %.*s", most, reply, most, want)
+		j.reject(e, m, checkModel, text)
+	default:
+		j.judged++
+	}
+}
+
+// reject makes a call the failure. The key is its method without the arguments, which shrinking may change.
+func (j *judge) reject(e *entry, m *method, check, text string) {
+	j.failure = &failure{Check: check, Key: m.title, at: e, Text: m.format(e.arg) + text}
 }
 
 func (j *judge) ask(e *entry, reply Reply) (want string, err error) {

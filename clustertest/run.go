@@ -53,6 +53,7 @@ type tester struct {
 // running holds the tests that have called Run.
 var running sync.Map
 
+// run is Run with its error returned.
 func run(t *testing.T, o Options, test func(*Client), f folders) (err error) {
 	t.Helper()
 	if childOf == t.Name() {
@@ -60,6 +61,7 @@ func run(t *testing.T, o Options, test func(*Client), f folders) (err error) {
 	} else if childOf != "" { // t is a parent of the child's test
 		return nil
 	}
+
 	if _, again := running.LoadOrStore(t, true); again { // a child would run the first call in place of this one
 		return errors.New("clustertest.Run was called twice in one test: give each call its own t.Run")
 	}
@@ -67,35 +69,49 @@ func run(t *testing.T, o Options, test func(*Client), f folders) (err error) {
 	if err := o.complete(); err != nil {
 		return err
 	}
+
 	ts := &tester{t: t, options: o, test: test, folders: f, failedBefore: t.Failed()}
-	if ts.programs, err = loadPrograms(t, o.Programs); err != nil {
+	ts.programs, err = loadPrograms(t, o.Programs)
+	if err != nil {
 		return err
 	}
+
 	pool, remove, err := sim.TempPool()
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, remove()) }()
+	ts.pool = pool
+
+	// The explorer compiles into the pool's folder, where the simulations find the modules too. The user's cache
+	// keeps them for the next test.
 	compiled := application.RestoreCompiled(pool.Modules, ts.programs.all())
-	if ts.explorer, err = newExplorer(ts.programs, pool.Modules); err != nil {
+	ts.explorer, err = newExplorer(ts.programs, pool.Modules)
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, ts.explorer.close()) }()
 	compiled.Save()
-	ts.pool = pool
+
 	return ts.runAll()
 }
 
+// runAll runs the saved cases, and then the seeds of each layer, up to the first failure.
 func (ts *tester) runAll() error {
 	ts.t.Helper()
+
+	// A seed does not survive an edit of the test, so only a saved case reliably finds an old failure again.
 	if err := ts.runSaved(); err != nil {
 		return err
 	}
+
+	// Runs without Raft are fast and shrink well, so they come first.
 	if ts.options.Layer != Simulated {
 		if err := ts.runLayer(NoRaft); err != nil {
 			return err
 		}
 	}
+
 	switch {
 	case ts.options.Layer != NoRaft:
 		return ts.runLayer(Simulated)
@@ -113,6 +129,7 @@ func (ts *tester) runSaved() error {
 	if err != nil || *seedFlag != 0 {
 		return err
 	}
+
 	for _, path := range paths {
 		tc, err := readCase(path)
 		if err != nil {
@@ -121,6 +138,7 @@ func (ts *tester) runSaved() error {
 		if ts.options.Layer != "" && ts.options.Layer != tc.layer() {
 			continue
 		}
+
 		o := ts.runCase(context.Background(), tc)
 		if o.Failure != nil {
 			return ts.describe(&finding{testCase: tc, outcome: o, path: path, origin: "a saved case"})
@@ -143,40 +161,68 @@ func (ts *tester) runCase(ctx context.Context, tc *testCase) outcome {
 func (ts *tester) runLayer(layer Layer) error {
 	ts.t.Helper()
 	first, last := ts.options.seeds(layer)
-	var runs, answered, harmless int
-	tested, untested := false, ""
+	var sum layerTotals
+
+	// The subtractions end the loop even if last is the highest uint64, and seed wraps around.
 	for seed := first; seed-first <= last-first; {
-		scripted := ts.needs == needScript
+		wasScripted := ts.needs == needScript
 		cases, outcomes := ts.runBatch(layer, seed, last)
 		for i, o := range outcomes {
 			if o.Failure != nil {
 				return ts.describe(ts.shrink(cases[i], o))
 			}
-			if ts.needs = max(ts.needs, o.Needs); o.Needs != 0 {
+			if o.Needs != 0 {
+				ts.needs = max(ts.needs, o.Needs)
 				break // this seed runs again, with what it needs
 			}
-			if o.harmless {
-				harmless++
-			}
-			seed, runs, answered, ts.took = seed+1, runs+1, answered+o.Answered, max(ts.took, o.Took)
-			tested, untested = tested || o.Untested == "", o.Untested
+			sum.add(&o)
+			ts.took = max(ts.took, o.Took)
+			seed++
 		}
+
 		if layer == NoRaft && ts.needs != 0 {
 			return nil
 		}
-		if !scripted && ts.needs == needScript {
-			harmless, runs = 0, 0
+		if !wasScripted && ts.needs == needScript {
+			// The earlier runs had generated faults, whose effects say nothing about the script's.
+			sum.runs, sum.harmless = 0, 0
 		}
 	}
+	return ts.concludeLayer(layer, &sum)
+}
+
+// layerTotals sums up the runs of a layer that have not failed.
+type layerTotals struct {
+	runs, answered int
+	harmless       int // runs in which no fault had an effect
+	// tested is set if any run has tested the program. Otherwise untested is the last run's reason.
+	tested   bool
+	untested string
+}
+
+func (s *layerTotals) add(o *outcome) {
+	s.runs++
+	s.answered += o.Answered
+	if o.harmless {
+		s.harmless++
+	}
+	s.tested = s.tested || o.Untested == ""
+	s.untested = o.Untested
+}
+
+// concludeLayer logs the totals of a layer without a failure. It returns an error if its runs have tested nothing.
+func (ts *tester) concludeLayer(layer Layer, sum *layerTotals) error {
+	ts.t.Helper()
+	noEffect := sum.harmless == sum.runs
 	switch {
-	case !tested:
-		return fmt.Errorf("nothing was tested in %s on the layer %s: %s", count(runs, "run"), layer, untested)
-	case ts.needs == needScript && harmless == runs:
+	case !sum.tested:
+		return fmt.Errorf("nothing was tested in %s on the layer %s: %s", count(sum.runs, "run"), layer, sum.untested)
+	case noEffect && ts.needs == needScript:
 		return errors.New("nothing was tested: no scripted fault had an effect")
-	case harmless == runs:
+	case noEffect:
 		ts.t.Log("no fault had an effect on a simulated cluster; more seeds or a longer test would meet one")
 	}
-	ts.t.Logf("%s: %s, %s", layer, count(runs, "run"), count(answered, "answered call"))
+	ts.t.Logf("%s: %s, %s", layer, count(sum.runs, "run"), count(sum.answered, "answered call"))
 	return nil
 }
 
@@ -185,10 +231,11 @@ var simulations = make(chan struct{}, runtime.GOMAXPROCS(0))
 
 // runBatch runs one or more seeds, from first on.
 func (ts *tester) runBatch(layer Layer, first, last uint64) ([]*testCase, []outcome) {
-	if layer == NoRaft {
+	if layer == NoRaft { // all such runs share one explorer
 		tc := ts.generateNoRaft(first)
 		return []*testCase{tc}, []outcome{ts.runNoRaft(tc)}
 	}
+
 	n := min(last-first, uint64(cap(simulations))-1) + 1
 	cases, outcomes := make([]*testCase, n), make([]outcome, n)
 	var children sync.WaitGroup

@@ -25,24 +25,27 @@ func (ts *tester) shrink(tc *testCase, o outcome) *finding {
 	if !o.Failure.isRepeated() {
 		return f
 	}
+
+	// The report needs another run, which must end before go test's own timeout.
 	limit := *shrinkFlag
 	if deadline, ok := ts.t.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)/2)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
+
 	s := &shrinker{tester: ts, ctx: ctx, best: tc, outcome: o}
-	if tc.layer() == Simulated && ts.needs == 0 && ts.options.Layer == "" { // runs without Raft are much cheaper
-		local := tc.withSteps(calmed(o.Steps))
-		local.Plan, local.Start, local.Calm = nil, 0, true
-		s.try(local)
-	}
+	s.tryWithoutRaft()
 	if s.best.layer() == NoRaft {
 		s.shrinkNoRaft()
 	} else {
 		s.shrinkSimulated()
 	}
-	if f.testCase, f.outcome = s.best, s.outcome; s.best != tc && (len(o.Steps) > 0 || tc.layer() == Simulated) {
+	f.testCase = s.best
+	f.outcome = s.outcome
+
+	hadSize := len(o.Steps) > 0 || tc.layer() == Simulated
+	if s.best != tc && hadSize {
 		f.origin += fmt.Sprintf(", shrunk from %s to %s in %s", size(tc, &o), size(s.best, &s.outcome),
 			count(s.runs, "run"))
 	}
@@ -50,6 +53,20 @@ func (ts *tester) shrink(tc *testCase, o outcome) *finding {
 		f.origin += "; a longer -clustertest.shrink may shrink it further"
 	}
 	return f
+}
+
+// tryWithoutRaft moves a simulated case to the layer NoRaft, whose runs are much cheaper, if it fails there too.
+func (s *shrinker) tryWithoutRaft() {
+	mayLeaveRaft := s.needs == 0 && s.options.Layer == ""
+	if s.best.layer() != Simulated || !mayLeaveRaft {
+		return
+	}
+
+	local := s.best.withSteps(calmed(s.outcome.Steps))
+	local.Plan = nil
+	local.Start = 0
+	local.Calm = true
+	s.try(local)
 }
 
 func size(tc *testCase, o *outcome) string {
@@ -65,13 +82,19 @@ func (s *shrinker) try(tc *testCase) bool {
 	if s.ctx.Err() != nil {
 		return false
 	}
+
 	s.runs++
 	o := s.runCase(s.ctx, tc)
 	if !s.outcome.Failure.same(o.Failure) {
 		return false
 	}
-	if s.best, s.outcome = tc, o; tc.layer() == NoRaft && tc.Steps != nil && len(o.Steps) < len(tc.Steps) {
-		s.try(tc.withSteps(o.Steps)) // the others began after the failure
+	s.best = tc
+	s.outcome = o
+
+	// Steps that would have begun after the failure cannot be its cause.
+	endedEarly := tc.Steps != nil && len(o.Steps) < len(tc.Steps)
+	if tc.layer() == NoRaft && endedEarly {
+		s.try(tc.withSteps(o.Steps))
 	}
 	return true
 }
@@ -82,22 +105,33 @@ func (s *shrinker) listSteps() bool {
 	return s.best.Steps != nil || s.try(s.best.withSteps(s.outcome.Steps))
 }
 
+// shrinkNoRaft repeats its passes until none succeeds, since each removal may allow others.
 func (s *shrinker) shrinkNoRaft() {
 	if !s.listSteps() {
 		return
 	}
-	for changed := true; changed; {
-		changed = s.calm()
-		changed = s.fewerSteps() || changed
-		changed = changed || s.fewerPairs()
+
+	for {
+		calmer := s.calm()
+		shorter := s.fewerSteps()
+		if calmer || shorter {
+			continue
+		}
+		if !s.fewerPairs() { // the most expensive pass, so it is the last resort
+			return
+		}
 	}
 }
 
+// shrinkSimulated makes a fixed number of passes, since every attempt costs a child process.
 func (s *shrinker) shrinkSimulated() {
+	// One attempt shows whether the failure needs any fault.
 	if p, err := s.best.plan(); err == nil && len(p.Faults) > 0 {
-		p.Faults, p.Allow = nil, plan.Allow{}
+		p.Faults = nil
+		p.Allow = plan.Allow{}
 		s.try(s.best.withPlan(p))
 	}
+
 	s.smallerPlan(8) // the first attempts remove faults
 	if s.listSteps() {
 		s.fewerSteps()
@@ -121,8 +155,9 @@ func (s *shrinker) fewerSteps() (removed bool) {
 	for n := len(s.best.Steps); n >= 1; n = min(n/2, len(s.best.Steps)) {
 		for from := 0; from < len(s.best.Steps) && s.ctx.Err() == nil; {
 			steps := s.best.Steps
-			if s.try(s.best.withSteps(slices.Concat(steps[:from], steps[min(from+n, len(steps)):]))) {
-				removed = true
+			to := min(from+n, len(steps))
+			if s.try(s.best.withSteps(slices.Concat(steps[:from], steps[to:]))) {
+				removed = true // the next steps have moved up to from
 			} else {
 				from += n
 			}
@@ -135,7 +170,11 @@ func (s *shrinker) fewerSteps() (removed bool) {
 func (s *shrinker) fewerPairs() bool {
 	const mostSteps = 40 // the attempts grow with the square
 	steps := s.best.Steps
-	for i := 0; i < len(steps) && len(steps) <= mostSteps; i++ {
+	if len(steps) > mostSteps {
+		return false
+	}
+
+	for i := range steps {
 		for j := i + 1; j < len(steps); j++ {
 			if s.try(s.best.withSteps(slices.Concat(steps[:i], steps[i+1:j], steps[j+1:]))) {
 				return true
@@ -151,12 +190,17 @@ func (s *shrinker) calm() (changed bool) {
 		tc.Calm = true
 		changed = s.try(&tc)
 	}
+
 	for n := len(s.best.Steps); n >= 1; n /= 2 {
 		for from := 0; from < len(s.best.Steps) && s.ctx.Err() == nil; from += n {
 			steps := s.best.Steps
 			to := min(from+n, len(steps))
-			if calm := calmed(steps[from:to]); !slices.Equal(calm, steps[from:to]) {
-				changed = s.try(s.best.withSteps(slices.Concat(steps[:from], calm, steps[to:]))) || changed
+			calm := calmed(steps[from:to])
+			if slices.Equal(calm, steps[from:to]) {
+				continue
+			}
+			if s.try(s.best.withSteps(slices.Concat(steps[:from], calm, steps[to:]))) {
+				changed = true
 			}
 		}
 		if len(s.best.Steps) > 32 { // most of them will be removed anyway

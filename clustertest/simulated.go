@@ -103,29 +103,38 @@ func childEnv() []string {
 
 // outcomeOf combines the outcome that the child has reported with the verdict of the cluster's checks.
 func outcomeOf(out *sim.Outcome) (o outcome) {
-	v, output := &out.Result.Verdict, ownOutput(out.Output)
-	if out.Test.Output != nil {
+	reported := out.Test.Output != nil
+	if reported {
 		if err := json.Unmarshal(out.Test.Output, &o); err != nil {
 			return undecided(err)
 		}
-	}
-	switch crash := stacks.OwnPanic(out.Output); {
-	case out.Test.Output == nil && crash != "":
+	} else if crash := stacks.OwnPanic(out.Output); crash != "" {
 		return outcome{Failure: &failure{Check: checkTest, Key: "crash", Text: "a goroutine of the test: " + crash}}
+	}
+
+	v := &out.Result.Verdict
+	// The child's own failure has the key for shrinking, so it stands if the verdict only repeats it.
+	repeatsChild := o.Failure != nil && !o.Failure.Undecided && isOwnCheck(v.Leading)
+	// A run that has tested too little fails only if the whole layer does (tester.concludeLayer).
+	onlyUntested := o.Untested != "" && v.Judgement != check.HarnessError &&
+		!slices.ContainsFunc(v.Findings, isBrokenStep)
+	clusterPasses := v.Judgement == check.Agreed || v.Untested
+
+	switch {
 	case out.Err != nil && strings.Contains(out.Err.Error(), "ended without an answer"):
 		o = undecided(errors.New("the simulation's process has exited without a result. It runs TestMain and the " +
 			"test again, which must reach the same call of Run, and must not exit"))
 	case out.Err != nil:
 		o = undecided(out.Err)
-	case v.Judgement == check.Violated && (o.Failure == nil || o.Failure.Undecided || !isOwnCheck(v.Leading)):
+	case v.Judgement == check.Violated && !repeatsChild:
 		o.Failure = violationOf(v)
-	case o.Failure != nil, o.Needs != 0:
-	case o.Untested != "" && v.Judgement != check.HarnessError && !slices.ContainsFunc(v.Findings, isBrokenStep):
-	case out.Test.Output == nil || v.Judgement != check.Agreed && !v.Untested:
+	case !o.passes(), onlyUntested: // the child's outcome stands
+	case !reported || !clusterPasses:
 		o.Failure = &failure{Check: checkTest, Undecided: true, Text: v.Sentence}
 	}
+
 	o.harmless = out.Result.Struck == 0
-	if o.Failure != nil && output != "" {
+	if output := ownOutput(out.Output); o.Failure != nil && output != "" {
 		o.Failure.Text += "\noutput of the simulation's process:\n" + output
 	}
 	return o
