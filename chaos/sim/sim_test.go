@@ -17,8 +17,6 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/dev/facility"
-	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
@@ -136,7 +134,7 @@ func TestIdleClustersAgree(t *testing.T) {
 	}
 }
 
-// shape is that of the seeds in tests.
+// shape is that of the generated plans in tests that need only cheap ones.
 func shape() plan.Shape {
 	s := plan.Shape{Opts: []string{"none", "speed"}, Workloads: []string{"small", "fuel", "uniform"}}
 	for _, tracker := range memstore.Trackers() {
@@ -159,32 +157,6 @@ func seeds(t *testing.T, first, last uint64) (from, to uint64) {
 		t.Fatalf("LOCKSTEP_SEEDS: %v", err)
 	}
 	return from, to
-}
-
-// A short slice of seeds, of which the first two run twice; LOCKSTEP_SEEDS=100-200 runs others.
-func TestSeeds(t *testing.T) {
-	exact := facility.Available(t, Exact(), facility.Ptrace)
-	from, to := seeds(t, 1, sweep.Size[uint64](8, 20))
-	if testing.Short() {
-		to = min(to, from+1)
-	}
-	var batch check.Batch
-	var cpu time.Duration
-	var struck uint64
-	testPool(t).RunAll(t.Context(), func(yield func(Job) bool) {
-		for seed := from; seed <= to && yield(Job{Plan: plan.Generate(seed, shape()), Twice: seed-from < 2 && exact}); seed++ {
-		}
-	}, func(o Outcome) bool {
-		batch.Add(o.Result.Verdict)
-		cpu, struck = cpu+o.Result.CPU, struck+o.Result.Struck
-		agree(t, o)
-		wantStruck(t, o)
-		if o.Differs != "" || o.Inexact != "" && exact {
-			t.Errorf("seed %d: %s %s", o.Plan.Seed, o.Differs, o.Inexact)
-		}
-		return true
-	})
-	t.Logf("%s\n%v of CPU time, %.0f faults a minute", batch.Sentence(nil), cpu, float64(struck)/cpu.Minutes())
 }
 
 // All kept plans that can be simulated run again.

@@ -38,7 +38,7 @@ func alwaysStrikes(p *plan.Plan, i int) bool {
 	case plan.Pause, plan.Clock, plan.Restart:
 		return hasTarget
 	case plan.Wipe:
-		return hasTarget && f.Variant() != plan.Careful
+		return hasTarget && f.Variant() == plan.Abrupt // the others wait until the cluster can do without the data
 	case plan.Kill, plan.Crash: // these miss a replica that is down or has not started yet
 		for j := range p.Faults {
 			if j != i && mayBeDown(&p.Faults[j], f) {
@@ -73,6 +73,7 @@ func TestAlwaysStrikes(t *testing.T) {
 		"at 2s for 500ms pause nodes=leader":                          true,
 		"at 0s for 500ms kill nodes=1":                                false,
 		"at 2s for 500ms wipe nodes=1 mode=careful":                   false,
+		"at 2s for 500ms wipe nodes=1 mode=stores":                    false,
 		"at 1s for 10ms kill nodes=1\nat 2s for 1s kill nodes=1":      true,
 		"at 1s for 10ms kill nodes=1\nat 1.2s for 1s kill nodes=2":    true,
 		"at 1s for 10ms kill nodes=1\nat 1.2s for 1s kill nodes=1":    false,
