@@ -137,9 +137,6 @@ func (p Paths) Missed(b *check.Batch) []history.MarkName {
 // Judge returns the judgement of a batch or a campaign. doubted says that something other than its runs' verdicts
 // keeps it from passing.
 func (p Paths) Judge(b *check.Batch, doubted bool) check.Judgement {
-	j := b.Judgement([]history.MarkName{})
-	if j == check.Agreed && (doubted || p.Missed(b) != nil) {
-		return check.Undecided
-	}
-	return j
+	// Conclude would require all paths of a layer. Without planned runs it requires none, and p.Required takes over.
+	return b.Conclude("", 0, doubted || p.Missed(b) != nil)
 }
