@@ -79,11 +79,6 @@ of runs that agreed.
 A run in which no fault had an effect is undecided. With --runs and --seeds, such runs do not stop
 the others, and make the result undecided only if no run agreed.
 
---plant and --planted test the checks themselves, by injecting known bugs into Lockstep. The
-exception is --plant bare-raft, which injects no bug: it runs generated plans on hashicorp/raft
-without Lockstep's workarounds for its defects (raftguard). With --seeds, it reports which checks
-failed and which known raft defects caused that.
-
 --module runs your own modules. Clients send the --call and --query calls in proportion to their
 weights, or follow a --workload file. By default they call every exported method. They also send
 extra queries to the same query methods, at the rate that the plan sets. ARG has the same syntax as
@@ -124,8 +119,6 @@ everything could be checked), 3 usage error or the run could not be executed.`,
   cluster chaos --sim --seeds 1-500 --jobs 2
   cluster chaos --budget 10m --shard 1/4 --out shards/1 --junit shards/1/junit.xml
   cluster chaos --plan failing.plan --shrink
-  cluster chaos --plant missed-write
-  cluster chaos --seeds 1-100 --plant bare-raft
   cluster chaos --seed 42 --until 12.5s --out ./moment
   cluster chaos --rejudge ./report
   cluster chaos --real --module my.wasm
@@ -171,7 +164,7 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 		"directory for the report (default: a temporary one). --shrink writes no report: it saves the reduced plan "+
 			"here (default: the current directory)")
 	f.IntVar(&o.jobs, "jobs", 0,
-		"number of parallel runs for --seeds or --planted (default: one per CPU and at most one per GiB of memory, "+
+		"number of parallel runs for --seeds (default: one per CPU and at most one per GiB of memory, "+
 			"but only 1 for --real without --exact)")
 	f.IntVar(&o.runs, "runs", 0,
 		"repeat the plan until a run fails, at most this many times (default 1). --shrink needs a failed run to "+
@@ -186,12 +179,6 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 	f.BoolVar(&o.certain, "certain", true,
 		"after a simulation fails, run it about 20 more times to find the moment from which the failure was "+
 			"inevitable. Ignored with --seeds, --shrink or --until. Use --certain=false to skip this search")
-	f.BoolVar(&o.planted, "planted", false,
-		"test the checks: run a simulation with each built-in bug, and report which check finds it. With --real, "+
-			"only one bug is tested: a replica receives an altered message")
-	f.StringVar(&o.plant, "plant", "",
-		"inject this built-in bug (see cluster chaos explain) into a simulation; without --plan or --seeds, run a "+
-			"plan that is written to trigger it")
 	f.BoolVar(&o.shrink, "shrink", false,
 		"search for a smaller version of a failing plan that still fails the same check, and save it")
 	f.StringVar(&o.rejudge, "rejudge", "",
@@ -210,11 +197,19 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 			"(repeatable; default: none)")
 	f.StringVar(&o.command.listen, "listen", "",
 		"loopback `address`, [HOST:]PORT, at which the COMMAND after -- reaches the cluster")
+
+	f.BoolVar(&o.planted, "planted", false, "run each built-in bug, and report which check finds it")
+	f.StringVar(&o.plant, "plant", "", "inject this built-in bug into a simulation")
 	f.BoolVar(&o.lie, "lie", false, "inject a bug: change a message's argument on one replica")
-	if err := f.MarkHidden("lie"); err != nil {
-		panic(err) // the flag exists
-	}
+	hideSelfTestFlags(c, "planted", "plant", "lie")
 	return c
+}
+
+// hideSelfTestFlags removes flags that only test Lockstep itself from the help. docs/internals/testing.md has them.
+func hideSelfTestFlags(c *cobra.Command, names ...string) {
+	for _, name := range names {
+		c.Flags().Lookup(name).Hidden = true
+	}
 }
 
 // maxRuns bounds --runs.
@@ -245,8 +240,10 @@ func (o *chaosOptions) check(given []string) (seeds campaign.Range, err error) {
 			sources++
 		}
 	}
-	if sources > 1 {
+	if sources > 1 && o.planted {
 		bad("--seed, --seeds, --plan, --planted and --rejudge: choose one")
+	} else if sources > 1 {
+		bad("--seed, --seeds, --plan and --rejudge: choose one")
 	}
 	if o.plant != "" {
 		if _, err := plant.Find(o.plant); err != nil {

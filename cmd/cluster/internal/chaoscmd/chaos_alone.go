@@ -50,7 +50,7 @@ func (o *chaosOptions) checkAlone(given []string) error {
 	case o.shrink && slices.Contains(given, "junit"):
 		return errors.New("--shrink does not go with --junit: its result is a plan")
 	case o.jobs != 0 && o.seeds == "":
-		return fmt.Errorf("--jobs is for --seeds and --planted: runs of one plan are made one after the other")
+		return fmt.Errorf("--jobs is for --seeds: runs of one plan are made one after the other")
 	}
 	return nil
 }

@@ -22,11 +22,10 @@ func newChaosExplainCommand() *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   "explain [NAME...]",
-		Short: "Describe the faults, checks, rare code paths and bugs named in plans and verdicts",
+		Short: "Describe the faults, checks and rare code paths named in plans and verdicts",
 		Example: `  cluster chaos explain
   cluster chaos explain partition
-  cluster chaos explain linearizability liveness
-  cluster chaos explain missed-write`,
+  cluster chaos explain linearizability liveness`,
 		RunE: func(c *cobra.Command, names []string) error {
 			if len(names) == 0 && asJSON {
 				names = explainable()
@@ -36,7 +35,7 @@ func newChaosExplainCommand() *cobra.Command {
 			for i, name := range names {
 				paragraphs := explained(name)
 				if paragraphs == nil {
-					return cli.UsageError(c, fmt.Errorf("%q is not a fault kind, check, rare path or planted bug; "+
+					return cli.UsageError(c, fmt.Errorf("%q is not a fault kind, check or rare path; "+
 						"cluster chaos explain lists them", name))
 				}
 				if asJSON {
@@ -74,9 +73,10 @@ func explainable() (names []string) {
 	return names
 }
 
-// explainAll prints a row for each name used in plans and verdicts.
+// explainAll prints a row for each name used in plans and verdicts. Planted bugs only test Lockstep itself, so they
+// are explained only by name and in JSON.
 func explainAll(w io.Writer) error {
-	var kinds, moments, checks, paths, bugs []explainRow
+	var kinds, moments, checks, paths []explainRow
 	for _, s := range plan.Specs() {
 		kinds = append(kinds, explainRow{string(s.Kind), s.Doc + onlyIn(&s)})
 	}
@@ -89,9 +89,6 @@ func explainAll(w io.Writer) error {
 	for _, name := range history.MarkNames() {
 		paths = append(paths, explainRow{string(name), name.Doc()})
 	}
-	for _, p := range plant.All() {
-		bugs = append(bugs, explainRow{p.Name, strings.TrimSuffix(p.Doc, ".")})
-	}
 	_, err := io.WriteString(w, strings.Join([]string{
 		explainTable("Kinds of faults: at TIME [for TIME] KIND [KEY=VALUE...] in a plan", kinds),
 		explainTable("Moments: when=MOMENT [lag=TIME] [lasts=TIME] begins a simulated fault; ends=MOMENT ends it",
@@ -99,7 +96,6 @@ func explainAll(w io.Writer) error {
 		explainTable("Checks", checks),
 		explainTable(fmt.Sprintf("Rare paths: a batch of %d seeds that misses one is undecided", check.ManySeeds),
 			paths),
-		explainTable("Planted bugs: cluster chaos --plant NAME", bugs),
 	}, "\n"))
 	return err
 }

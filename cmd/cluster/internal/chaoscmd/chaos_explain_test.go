@@ -21,8 +21,9 @@ func TestExplainFitsItsWidth(t *testing.T) {
 			}
 		}
 		for _, name := range explainable() {
-			if !strings.Contains(got.String(), name) {
-				t.Errorf("with %d arguments, %s is missing", len(names), name)
+			want := len(names) > 0 || !provokes(name) // the overview omits planted bugs
+			if shown := strings.Contains(got.String(), name); shown != want {
+				t.Errorf("with %d arguments, %s is shown: %v, want %v", len(names), name, shown, want)
 			}
 		}
 	}

@@ -108,6 +108,7 @@ run.`,
 	f.StringSliceVar(&o.without, "without", nil,
 		"turn off these `parts` of the fuzzer, to measure their benefit: guidance (coverage feedback), states "+
 			"(resuming from saved states)")
+	hideSelfTestFlags(c, "without")
 	return c
 }
 
