@@ -42,6 +42,12 @@ type keptExecution struct {
 // Until Together returns, State may not reflect the latest executions, the arguments of Execute must not be modified,
 // and no outcome may be sent outside the replica. Only the calling goroutine may call Execute.
 func (c *Canister) Together(run func() error) error {
+	if c.broken == nil {
+		if c.broken = c.switchCode(); c.broken != nil {
+			return c.broken
+		}
+	}
+
 	c.shared.on = true
 	err := run()
 	c.shared.on = false

@@ -5,13 +5,14 @@ package canister
 import (
 	"bytes"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"sync"
 	"syscall"
 	"weak"
@@ -27,83 +28,14 @@ import (
 // cacheKey identifies a compiled module. It is a hash of all inputs to the compilation.
 type cacheKey [sha256.Size]byte
 
-// compilation is a running or finished compilation of one module, shared by all callers.
-type compilation struct {
-	once   sync.Once
-	module *Module
-	err    error
-}
-
-// Compile compiles a program or loads it from the cache. It returns a *program.Refusal for an invalid program; other
-// errors are host failures. Concurrent calls for one program share one compilation, even across processes that share a
-// cache.
-func (e *Engine) Compile(p *Program) (*Module, error) {
-	if m := e.moduleOf(p); m != nil {
-		return m, nil
-	}
-	key := e.cacheKey(p)
-	e.mu.Lock()
-	if e.modules == nil {
-		e.mu.Unlock()
-		return nil, errors.New("compile module: the engine is closed")
-	}
-	e.compiling.Add(1)
-	defer e.compiling.Done()
-	c := e.modules[key]
-	if c == nil {
-		c = &compilation{}
-		e.modules[key] = c
-	}
-	e.mu.Unlock()
-	c.once.Do(func() {
-		c.module, c.err = e.newModule(key, p)
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		if c.err != nil {
-			delete(e.modules, key) // a host failure is not cached
-			return
-		}
-		e.programs[p] = c.module
-	})
-	return c.module, c.err
-}
-
-func (e *Engine) newModule(key cacheKey, p *Program) (*Module, error) {
-	probed, probes := e.probed(p)
-	compiled, err := e.load(key, p, probed)
-	if err != nil {
-		return nil, err
-	}
-	m := &Module{Program: p, compiled: compiled, engine: e, Probes: probes}
-	if err := m.fitStack(); err != nil {
-		m.close()
-		return nil, err
-	}
-	return m, nil
-}
-
-// moduleOf returns the module that this engine has already compiled for p. It looks p up by pointer, which avoids
-// hashing the code. It returns nil if there is no such module or the engine is closed.
-func (e *Engine) moduleOf(p *Program) *Module {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.modules == nil {
-		return nil
-	}
-	return e.programs[p]
-}
-
-// Compiled returns the number of modules that the engine has compiled, not counting cache hits.
-func (e *Engine) Compiled() uint64 { return e.compiled.Load() }
-
-func (e *Engine) cacheKey(p *Program) cacheKey {
+func (e *Engine) cacheKey(b *backend, p *Program) cacheKey {
 	h := sha256.New()
-	for _, s := range e.settings {
+	for _, s := range b.settings {
 		fmt.Fprintln(h, s.name, s.value)
 	}
 	// The limits are hashed as well as the code. A module without memory has the same code under all limits, but its
 	// Module must still hold a Program with the right ones.
-	fmt.Fprintf(h, "lockstep/compiled/5\n%s %d\n%s\n%d %d %d\n", engineVersion, program.MeterVersion, p.Hash,
+	fmt.Fprintf(h, "lockstep/compiled/6\n%s %d\n%s\n%d %d %d\n", engineVersion, program.MeterVersion, p.Hash,
 		p.Config.MemoryPages, p.Config.StackUnits, p.Config.BulkUnits)
 	// Earlier rule sets share one fuel counter, so p.Wasm covers all their differences.
 	if p.Config.Rules >= program.TrapFuelRules {
@@ -134,127 +66,99 @@ func codeHash(p *Program) [sha256.Size]byte {
 	return sum
 }
 
-// load reads the compiled module from the cache directory, or compiles and caches it. probed is the program's code with
-// coverage probes; if it is not nil, it is compiled instead of p.Metered().
-func (e *Engine) load(key cacheKey, p *Program, probed []byte) (*wasmtime.Module, error) {
+// throughCache reads b's code for src from the cache directory, or compiles and caches it.
+func (e *Engine) throughCache(b *backend, src source) (*wasmtime.Module, error) {
 	if e.config.CacheDir == "" {
-		return e.compile(p, probed)
+		return e.compile(b, src)
 	}
 	if err := os.MkdirAll(e.config.CacheDir, 0o755); err != nil {
 		return nil, fmt.Errorf("cache of compiled modules: %w", err)
 	}
-	path := filepath.Join(e.config.CacheDir, layout.CompiledName(p.Hash, key))
-	if m, err := e.fromCache(key, path); m != nil || err != nil {
-		return m, err // cache files appear atomically, so readers need no lock
+
+	// Cache files appear atomically, so readers need no lock.
+	file := e.cacheFile(b, src.program)
+	if m, err := file.read(b); m != nil || err != nil {
+		return m, err
 	}
-	lock, err := fsutil.WaitLock(path+".lock", 0o644)
+
+	// Winch's lack of a feature is found out anew at every start, so that must be cheap.
+	if b.compiler == winch {
+		if err := wasmtime.ModuleValidate(b.engine, src.program.Wasm); err != nil {
+			return nil, err
+		}
+	}
+
+	m, err := e.fillCache(file, b, src)
+	if err == nil {
+		e.misses.Add(1)
+	}
+	return m, err
+}
+
+// fillCache compiles src into file, unless another process does so at the same time.
+func (e *Engine) fillCache(file cacheFile, b *backend, src source) (*wasmtime.Module, error) {
+	lock, err := fsutil.WaitLock(file.lockPath(), 0o644)
 	if err != nil {
 		return nil, fmt.Errorf("cache of compiled modules: %w", err)
 	}
 	defer lock.Close()
-	if m, err := e.fromCache(key, path); m != nil || err != nil {
+
+	// The lock's previous holder has probably just written the file.
+	if m, err := file.read(b); m != nil || err != nil {
 		return m, err
 	}
-	m, err := e.compile(p, probed)
+
+	m, err := e.compile(b, src)
 	if err != nil {
 		return nil, err
 	}
-	code, err := m.Serialize()
-	if err != nil {
-		return nil, fmt.Errorf("serialize compiled module: %w", err)
-	}
-	if err := writeCacheFile(path, key, code); err != nil {
-		return nil, fmt.Errorf("cache of compiled modules: %w", err)
+	if err := file.write(m); err != nil {
+		m.Close()
+		return nil, err
 	}
 	return m, nil
 }
 
-// Validate returns the *program.Refusal that Compile would return, or nil. It is much cheaper than Compile.
-func (e *Engine) Validate(p *Program) error {
-	_, err := e.validCode(p)
-	return err
-}
-
-// validCode validates p and returns the binary that the engine compiles, p.Metered(). For an invalid program it returns
-// a *program.Refusal.
-func (e *Engine) validCode(p *Program) ([]byte, error) {
-	// Validate the original first, since instrumentation could make an invalid module valid. Validate the metered
-	// module last: refusals are stored, so their offsets must keep referring to p.Binary or p.Wasm.
-	for _, wasm := range [][]byte{p.Binary, p.Wasm} {
-		if err := e.validate(wasm); err != nil {
-			return nil, err
-		}
-	}
-	code := p.Metered()
-	// The engine's error text is not used: it depends on how the fuel counter is encoded, which must not affect the
-	// outcome.
-	if e.validate(code) != nil {
-		return nil, &program.Refusal{Offset: -1, Reason: "the engine's size limits leave no room for the fuel counter: " +
-			"split the largest function, or export less"}
-	}
-	return code, nil
-}
-
-func (e *Engine) validate(wasm []byte) error {
-	err := wasmtime.ModuleValidate(e.engine, wasm)
-	if err == nil {
-		return nil
-	}
-	first, _, _ := strings.Cut(err.Error(), "\n")
-	reason := "the engine finds it invalid: " + program.Printable(settledTexts.Replace(first))
-	return &program.Refusal{Offset: -1, Reason: reason}
-}
-
-// settledTexts rewrites validation errors whose wording changed between engine versions back to the old wording. The
-// reason for refusing a module is part of a message's outcome, so it must stay the same when old rounds are replayed.
-var settledTexts = strings.NewReplacer("invalid memop alignment: ", "malformed memop alignment: ")
-
-// probed returns p's code instrumented with coverage probes, and a description of the probes. It returns nil if
-// EngineConfig.Probes is not set, or if the program has no memory, is invalid, or would exceed a limit of the engine
-// with the probes.
-func (e *Engine) probed(p *Program) ([]byte, *program.Probes) {
-	if !e.config.Probes || !p.HasMemory || e.validate(p.Wasm) != nil {
-		return nil, nil
-	}
-	code, probes := p.Probed()
-	if e.validate(code) != nil {
-		return nil, nil
-	}
-	return code, probes
-}
-
-func (e *Engine) compile(p *Program, probed []byte) (*wasmtime.Module, error) {
-	code, err := e.validCode(p)
-	if err != nil {
-		return nil, err
-	}
-	if probed != nil {
-		code = probed
-	}
-	m, err := wasmtime.NewModule(e.engine, code)
-	if err != nil {
-		return nil, fmt.Errorf("compile module %s: %w", p.Hash, err)
-	}
-	e.compiled.Add(1)
-	return m, nil
-}
-
-// A cache file is a header and the engine's serialized code:
+// cacheFile is the place of one compiled module in the cache directory. The file is a header and the engine's
+// serialized code:
 //
 //	offset  size  contents
-//	     0    16  "lockstep/code/1\n"
+//	     0    16  "lockstep/code/2\n"
 //	    16    32  cache key
-//	    48    32  SHA-256 of the code
-//	    80     -  code
+//	    48     8  length of the code, big endian
+//	    56     4  CRC-32C of the code, big endian
+//	    60     -  code
+//
+// The checksum detects corruption. A cryptographic hash would add nothing: a writer of the file could replace it too.
+type cacheFile struct {
+	path string
+	key  cacheKey
+}
+
 const (
-	cacheMagic  = "lockstep/code/1\n"
-	cacheHeader = len(cacheMagic) + 2*sha256.Size
+	cacheMagic  = "lockstep/code/2\n"
+	cacheHeader = len(cacheMagic) + sha256.Size + 8 + 4
 )
 
-// fromCache loads the compiled module in the cache file at path. It returns a nil module if the file is missing,
-// corrupt or from an incompatible engine; the caller then compiles the module and replaces the file.
-func (e *Engine) fromCache(key cacheKey, path string) (*wasmtime.Module, error) {
-	data, err := mapFile(path)
+// cacheFile returns the place of b's code for p.
+func (e *Engine) cacheFile(b *backend, p *Program) cacheFile {
+	key := e.cacheKey(b, p)
+	return cacheFile{path: filepath.Join(e.config.CacheDir, layout.CompiledName(p.Hash, key)), key: key}
+}
+
+// lockPath returns the file that a process locks while it compiles the module.
+func (f cacheFile) lockPath() string { return f.path + ".lock" }
+
+func (f cacheFile) header(code []byte) []byte {
+	header := append([]byte(cacheMagic), f.key[:]...)
+	header = binary.BigEndian.AppendUint64(header, uint64(len(code)))
+	return binary.BigEndian.AppendUint32(header, crc32.Checksum(code, crc32.MakeTable(crc32.Castagnoli)))
+}
+
+// read loads the compiled module into b. It returns a nil module if the file is missing, corrupt or from an
+// incompatible engine; the caller then compiles the module and replaces the file.
+func (f cacheFile) read(b *backend) (*wasmtime.Module, error) {
+	data, err := mapFile(f.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
@@ -262,19 +166,40 @@ func (e *Engine) fromCache(key cacheKey, path string) (*wasmtime.Module, error) 
 		return nil, fmt.Errorf("cache of compiled modules: %w", err)
 	}
 	defer func() { _ = syscall.Munmap(data) }() // the engine makes its own copy
+
 	if len(data) < cacheHeader {
 		return nil, nil
 	}
 	code := data[cacheHeader:]
-	sum := sha256x2.Sum(code)
-	if !bytes.Equal(data[:cacheHeader], cacheHead(key, sum)) {
+	if !bytes.Equal(data[:cacheHeader], f.header(code)) {
 		return nil, nil
 	}
-	m, err := wasmtime.NewModuleDeserialize(e.engine, code)
+
+	m, err := wasmtime.NewModuleDeserialize(b.engine, code)
 	if err != nil {
 		return nil, nil // compiled for another CPU or engine build
 	}
 	return m, nil
+}
+
+// write creates or replaces the file.
+func (f cacheFile) write(m *wasmtime.Module) error {
+	code, err := m.Serialize()
+	if err != nil {
+		return fmt.Errorf("serialize compiled module: %w", err)
+	}
+
+	err = fsutil.Replace(f.path, 0o600, func(file *os.File) error {
+		if _, err := file.Write(f.header(code)); err != nil {
+			return err
+		}
+		_, err := file.Write(code)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("cache of compiled modules: %w", err)
+	}
+	return nil
 }
 
 // mapFile maps a file into memory, or returns nil if it is empty. Compiled code is kept out of Go's heap because its
@@ -290,18 +215,4 @@ func mapFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	return syscall.Mmap(int(f.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_PRIVATE)
-}
-
-func cacheHead(key cacheKey, sum [sha256.Size]byte) []byte {
-	return append(append([]byte(cacheMagic), key[:]...), sum[:]...)
-}
-
-func writeCacheFile(path string, key cacheKey, code []byte) error {
-	return fsutil.Replace(path, 0o600, func(f *os.File) error {
-		if _, err := f.Write(cacheHead(key, sha256.Sum256(code))); err != nil {
-			return err
-		}
-		_, err := f.Write(code)
-		return err
-	})
 }

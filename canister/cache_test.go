@@ -1,6 +1,7 @@
 package canister
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -60,7 +61,7 @@ func TestCache(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if m, err := e.fromCache(e.cacheKey(p), files[0]); m == nil || err != nil {
+	if m, err := e.cacheFile(e.optimizing, p).read(e.optimizing); m == nil || err != nil {
 		t.Errorf("a whole file is not used: %v", err)
 	} else {
 		m.Close()
@@ -75,19 +76,20 @@ func TestCache(t *testing.T) {
 		{"longer", func(b []byte) []byte { return append(b, 0) }},
 		{"magic", func(b []byte) []byte { b[0]++; return b }},
 		{"key", func(b []byte) []byte { b[20]++; return b }},
-		{"checksum", func(b []byte) []byte { b[50]++; return b }},
+		{"length", func(b []byte) []byte { b[50]++; return b }},
+		{"checksum", func(b []byte) []byte { b[57]++; return b }},
 		{"code", func(b []byte) []byte { b[len(b)/2]++; return b }},
 	} {
 		if err := os.WriteFile(files[0], corrupt.do(append([]byte(nil), whole...)), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if m, err := e.fromCache(e.cacheKey(p), files[0]); m != nil || err != nil {
+		if m, err := e.cacheFile(e.optimizing, p).read(e.optimizing); m != nil || err != nil {
 			t.Errorf("%s: used, %v", corrupt.name, err)
 		}
 		if _, err := cachedEngine(t, dir).Compile(p); err != nil {
 			t.Errorf("%s: %v", corrupt.name, err)
 		}
-		if m, err := e.fromCache(e.cacheKey(p), files[0]); m == nil || err != nil {
+		if m, err := e.cacheFile(e.optimizing, p).read(e.optimizing); m == nil || err != nil {
 			t.Errorf("%s: not repaired: %v", corrupt.name, err)
 		} else {
 			m.Close()
@@ -109,11 +111,16 @@ func TestCacheKey(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			keys[testEngine(t, engine).cacheKey(p)] = true
+			e := testEngine(t, engine)
+			keys[e.cacheKey(cmp.Or(e.baseline, e.optimizing), p)] = true
 		}
 	}
-	if len(keys) != 6 {
-		t.Errorf("%d keys for 6 kinds of code", len(keys))
+	kinds := 2 * len(allEngines)
+	if !winchSupportsCPU() {
+		kinds -= 2
+	}
+	if len(keys) != kinds {
+		t.Errorf("%d keys for %d kinds of code", len(keys), kinds)
 	}
 }
 
@@ -123,10 +130,11 @@ func TestCacheKeyHasEverySetting(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	own := (&Engine{settings: EngineConfig{}.settings()}).cacheKey(p)
-	for i, s := range (EngineConfig{}).settings() {
-		other := &Engine{settings: EngineConfig{}.settings()}
-		if other.settings[i].value = "other"; other.cacheKey(p) == own {
+	e := new(Engine)
+	own := &backend{backendConfig: e.config.backend(cranelift)}
+	for i, s := range own.settings {
+		other := &backend{backendConfig: e.config.backend(cranelift)}
+		if other.settings[i].value = "other"; e.cacheKey(other, p) == e.cacheKey(own, p) {
 			t.Errorf("the key omits %s", s.name)
 		}
 	}

@@ -38,6 +38,8 @@ type Canister struct {
 	broken  error // the error that made the canister unusable
 	queries *queryPool
 	shared  *sharing
+	// keepsCode is set if the switch to optimized code has failed (tier.go).
+	keepsCode bool
 }
 
 // Install creates a canister. It initialises a fresh memory from the data segments, then runs the start function,
@@ -179,7 +181,14 @@ func (c *Canister) Execute(env Env, in Input) (Outcome, error) {
 	if c.broken != nil {
 		return Outcome{}, c.broken
 	}
-	out, err := c.execute(env, in)
+	var out Outcome
+	var err error
+	if !c.shared.on { // Together has switched
+		err = c.switchCode()
+	}
+	if err == nil {
+		out, err = c.execute(env, in)
+	}
 	if err != nil {
 		c.broken = fmt.Errorf("execution of canister %d in round %d: %w", env.Canister, env.Round, err)
 		return Outcome{}, c.broken

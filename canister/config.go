@@ -3,18 +3,30 @@ package canister
 import (
 	"errors"
 	"fmt"
+	"log/slog"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// OptLevel is the compiler's optimisation level. Results do not depend on it.
+// OptLevel selects the compiler and its optimisation level. Results do not depend on it.
 type OptLevel string
 
-// The optimisation levels. The empty string means OptSpeed.
+// The optimisation levels of Cranelift, the optimising compiler. The empty string means OptSpeed.
 const (
 	OptNone         OptLevel = "none"
 	OptSpeed        OptLevel = "speed"
 	OptSpeedAndSize OptLevel = "speed-and-size"
+)
+
+// The levels that use Winch, the baseline compiler. It compiles several times faster than Cranelift, and its code is
+// slower. For a module or a CPU that Winch does not support, both levels act as OptSpeed.
+const (
+	// OptBaseline runs Winch's code.
+	OptBaseline OptLevel = "baseline"
+	// OptTiered runs the code of OptSpeed if the cache has it, or if the module is small. Any other module starts on
+	// Winch's code. After a warm-up it is compiled at OptSpeed in the background, and its canisters switch to that code.
+	OptTiered OptLevel = "tiered"
 )
 
 // CallPath selects how calls between Go and the Wasm engine are made, both into a canister and from it to host
@@ -39,15 +51,21 @@ type EngineConfig struct {
 	// Probes instruments modules to record edge coverage and the operands of comparisons, for fuzzing. Config.Observer
 	// receives the records.
 	Probes bool
+	// Warmup, if it is positive, makes every module of OptTiered start on Winch's code and keep it for at least this
+	// long, whatever its size and the cache's contents. Chaos runs use it to place the switch among their faults.
+	Warmup time.Duration
+	// Logger receives the progress of OptTiered's background compilations. It may be nil.
+	Logger *slog.Logger
 }
 
 // Validate reports all invalid fields.
 func (c EngineConfig) Validate() error {
 	var errs []error
 	switch c.OptLevel {
-	case "", OptNone, OptSpeed, OptSpeedAndSize:
+	case "", OptNone, OptSpeed, OptSpeedAndSize, OptBaseline, OptTiered:
 	default:
-		errs = append(errs, fmt.Errorf("OptLevel %q: want %s, %s or %s", c.OptLevel, OptNone, OptSpeed, OptSpeedAndSize))
+		errs = append(errs, fmt.Errorf("OptLevel %q: want %s, %s, %s, %s or %s", c.OptLevel, OptNone, OptSpeed,
+			OptSpeedAndSize, OptBaseline, OptTiered))
 	}
 	switch c.CallPath {
 	case "", CallThin, CallStock:

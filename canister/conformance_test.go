@@ -56,7 +56,7 @@ func TestConformance(t *testing.T) {
 				waiting[name] = reason
 				return
 			}
-			play(newStage(t, wasm, allSetups()[:2]...), steps)
+			play(newStage(t, wasm, allSetups()[0], allSetups()[1], baselineSetup()), steps)
 		})
 		return nil
 	})

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"reflect"
+	"regexp"
 	"strconv"
 	"testing"
 )
@@ -27,6 +28,9 @@ func TestLevelsAgree(t *testing.T) {
 		seed++
 	}
 	t.Logf("%d modules; messages by how they ended: %v; all outcomes together %x", programs, d.ended, d.sum.Sum(nil)[:8])
+	if winchSupportsCPU() && d.onWinch < programs*3/4 {
+		t.Errorf("only %d of %d modules ran on Winch's code", d.onWinch, programs)
+	}
 	if all := d.ended[Replied] + d.ended[Trapped] + d.ended[OutOfFuel]; d.ended[Replied] < all/2 || programs >= 100 && (d.ended[Trapped] == 0 || d.ended[OutOfFuel] == 0) {
 		t.Error("the modules are too tame or too wild")
 	}
@@ -49,6 +53,7 @@ type duel struct {
 	engines []*Engine
 	configs []Config
 	run     int // programs on these engines
+	onWinch int // programs that did not fall back to Cranelift
 	ended   map[Status]int
 	sum     hash.Hash // over all outcomes: two engines that print the same agree
 }
@@ -85,6 +90,9 @@ func (d *duel) renew() {
 	}
 }
 
+// tailCall matches the instructions of a generated module that Winch cannot compile.
+var tailCall = regexp.MustCompile(`return_(call\s+\$leaf|call_indirect\s+\(type\s+\$t\))`)
+
 // program runs one module and reports whether the levels agree.
 func (d *duel) program(seed uint64) bool {
 	d.t.Helper()
@@ -92,7 +100,11 @@ func (d *duel) program(seed uint64) bool {
 		d.renew()
 	}
 	r := rand.New(rand.NewPCG(seed, 14))
-	text := generate(r)
+	g := &generator{Rand: r, flow: seed%3 == 0}
+	text := g.module()
+	if seed%2 != 0 {
+		text = tailCall.ReplaceAllString(text, "$1 return")
+	}
 	wasm := wat(d.t, text)
 	limits := plainSetup().limits
 	limits.Fuel = []uint64{100_000, 100_000, 100_000, 300}[r.IntN(4)]
@@ -106,6 +118,9 @@ func (d *duel) program(seed uint64) bool {
 		}
 		cans[i].Canister = can
 		defer can.Close()
+		if cans[i].onWinch() {
+			d.onWinch++
+		}
 	}
 	for n := range 3 * generatedFuncs {
 		method, arg := fmt.Sprintf("m%d", n%generatedFuncs), generateArgument(r)

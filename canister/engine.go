@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/bytecodealliance/wasmtime-go/v48"
 
@@ -26,21 +27,23 @@ func EngineCompatibility() string { return "wasmtime-44.0.0" }
 
 // Engine compiles and runs modules. A replica needs only one. It is safe for concurrent use.
 type Engine struct {
-	config   EngineConfig
-	settings []setting
-	engine   *wasmtime.Engine
-	linker   *wasmtime.Linker // for modules with a 32-bit memory, or none
-	// stackBytes is the limit on native stack. It is above program.NativeStackBytes only in a module's own engine.
-	stackBytes uint64
+	config EngineConfig
+	// optimizing has Cranelift. It validates all modules, so that a refusal does not depend on the compiler.
+	optimizing *backend
+	// baseline has Winch. It is nil unless the level uses Winch, and Winch supports this CPU.
+	baseline *backend
 
-	// mu guards wide, modules and programs. modules is nil once the engine is closed. compiling counts the running
-	// calls of Compile, which Close waits for.
-	mu        sync.Mutex
-	wide      *wasmtime.Linker // for modules with a 64-bit memory; nil until one runs
-	modules   map[cacheKey]*compilation
-	programs  map[*Program]*Module
-	compiling sync.WaitGroup
-	compiled  atomic.Uint64
+	// mu guards modules and programs. modules is nil once the engine is closed. busy counts the running work that Close
+	// waits for; see enter.
+	mu       sync.Mutex
+	modules  map[cacheKey]*compilation
+	programs map[*Program]*Module
+	busy     sync.WaitGroup
+	// background is held during a background compilation, so that those use one core together.
+	background sync.Mutex
+
+	compiled atomic.Uint64
+	misses   atomic.Uint64
 }
 
 // NewEngine starts an engine. It installs the engine's signal handlers in the
@@ -52,53 +55,54 @@ func NewEngine(c EngineConfig) (*Engine, error) {
 	if err := checkNativeStack(); err != nil {
 		return nil, err
 	}
-	return newEngine(c, program.NativeStackBytes)
-}
 
-func newEngine(c EngineConfig, stackBytes uint64) (*Engine, error) {
-	settings := c.settings()
-	config := configure(settings)
-	setNativeStack(config, stackBytes)
-	engine := wasmtime.NewEngineWithConfig(config)
-	e := &Engine{config: c, settings: settings, engine: engine, stackBytes: stackBytes,
-		modules: make(map[cacheKey]*compilation), programs: make(map[*Program]*Module)}
+	e := &Engine{config: c, modules: make(map[cacheKey]*compilation), programs: make(map[*Program]*Module)}
 	var err error
-	if e.linker, err = newLinker(engine, c.CallPath, false); err != nil {
-		engine.Close()
+	if e.optimizing, err = newBackend(c.backend(cranelift)); err != nil {
 		return nil, err
+	}
+
+	wantsWinch := c.OptLevel == OptBaseline || c.OptLevel == OptTiered
+	if wantsWinch && winchSupportsCPU() {
+		if e.baseline, err = newBackend(c.backend(winch)); err != nil {
+			e.optimizing.close()
+			return nil, err
+		}
 	}
 	return e, nil
 }
 
-func (e *Engine) linkerFor(p *Program) (_ *wasmtime.Linker, err error) {
-	if !p.Wide {
-		return e.linker, nil
-	}
+// enter reports whether the engine is open. If so, it stays open until the caller has called leave.
+func (e *Engine) enter() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.wide == nil {
-		e.wide, err = newLinker(e.engine, e.config.CallPath, true)
+	if e.modules == nil {
+		return false
 	}
-	return e.wide, err
+	e.busy.Add(1)
+	return true
 }
 
-// Close waits for running compilations, then frees the engine and its modules. Close its canisters first.
+func (e *Engine) leave() { e.busy.Done() }
+
+// Close waits for running calls of Compile, then frees the engine and its modules. Close its canisters first. A
+// background compilation of OptTiered cannot be interrupted: it runs to its end, and its result is dropped.
 func (e *Engine) Close() {
 	e.mu.Lock()
-	modules, wide := e.modules, e.wide
+	modules := e.modules
 	e.modules = nil
 	e.mu.Unlock()
-	e.compiling.Wait()
+	e.busy.Wait()
+
 	for _, c := range modules {
 		if c.module != nil {
 			c.module.close()
 		}
 	}
-	e.linker.Close()
-	if wide != nil {
-		wide.Close()
+	e.optimizing.close()
+	if e.baseline != nil {
+		e.baseline.close()
 	}
-	e.engine.Close()
 }
 
 // ParseWAT converts WebAssembly text to the binary format.
@@ -113,20 +117,33 @@ func ParseWAT(text []byte) ([]byte, error) {
 // Module is a compiled program. It belongs to its engine and may be used by
 // many canisters at once.
 type Module struct {
-	Program  *Program
-	compiled *wasmtime.Module
-	engine   *Engine // runs the module: the engine that compiled it, or its own (fitStack)
-	noStack  error   // why the module lacks the stack of its own that it needs
+	Program *Program
 	// Probes describes the module's probes; nil if it has none.
 	Probes *program.Probes
+
+	// first is the native code that Compile produced. With OptTiered, optimized may replace it once warmup has fired.
+	first     *nativeCode
+	optimized atomic.Pointer[nativeCode]
+	warmup    *time.Timer
 
 	named sync.Once
 	names *[]string // function names by index, for backtraces
 }
 
+// code returns the native code for new instances of the module.
+func (m *Module) code() *nativeCode {
+	if optimized := m.optimized.Load(); optimized != nil {
+		return optimized
+	}
+	return m.first
+}
+
 func (m *Module) close() {
-	m.compiled.Close()
-	if m.ownStack() > 0 {
-		m.engine.Close()
+	if m.warmup != nil {
+		m.warmup.Stop()
+	}
+	m.first.close()
+	if optimized := m.optimized.Load(); optimized != nil {
+		optimized.close()
 	}
 }

@@ -162,7 +162,7 @@ func (in *instance) stopped(spent, fuel uint64) (Outcome, error) {
 func (in *instance) trapped(code trapCode, spent, fuel uint64) (Outcome, error) {
 	switch code {
 	case trapStackOverflow:
-		return Outcome{}, fmt.Errorf("run canister: %w", in.module.overflowError())
+		return Outcome{}, fmt.Errorf("run canister: %w", in.code.overflowError())
 	case trapUnreachable:
 		switch depth := uint32(in.depth.Get(in.store).I32()); {
 		case in.meter.Get(in.store).I64() == program.FuelExhausted:

@@ -11,6 +11,8 @@ import (
 	"math/bits"
 	"strconv"
 	"strings"
+
+	"github.com/bytecodealliance/wasmtime-go/v48"
 )
 
 // The size of a native frame cannot be bounded well from the Wasm code. The optimiser moves instructions without side
@@ -22,15 +24,34 @@ import (
 // with the stack pointer (gen_prologue and insert_stack_check in cranelift/codegen/src/machinst/abi.rs). The size
 // covers spill slots, saved registers, the arguments and results of calls, and the callee's return address and frame
 // pointer. Only a function with neither a frame nor a call has no check.
+//
+// Winch begins every function with such a check (check_stack in winch/codegen/src/isa/x64/masm.rs). Its size is the
+// lowest that the stack pointer gets, without the return address and the frame pointer.
+
+// frameDecoder returns the frame size of the function with the given machine code. ok is false if it cannot tell.
+type frameDecoder func(code []byte) (size uint32, ok bool)
+
+// decoderFor returns the frameDecoder for a compiler's code, or nil if there is none.
+func decoderFor(compiler wasmtime.Strategy, machine elf.Machine) frameDecoder {
+	switch {
+	case machine == elf.EM_X86_64 && compiler == winch:
+		return frameWinchAMD64
+	case machine == elf.EM_X86_64:
+		return frameAMD64
+	case machine == elf.EM_AARCH64 && compiler == cranelift:
+		return frameARM64
+	}
+	return nil
+}
 
 // frameSizes returns the frame size in bytes of each function of a compiled module, by function index. image is the
 // engine's ELF file.
-func frameSizes(image []byte) ([]uint32, error) {
+func frameSizes(image []byte, compiler wasmtime.Strategy) ([]uint32, error) {
 	file, err := elf.NewFile(bytes.NewReader(image))
 	if err != nil {
 		return nil, err
 	}
-	frameSize := map[elf.Machine]func([]byte) uint32{elf.EM_X86_64: frameAMD64, elf.EM_AARCH64: frameARM64}[file.Machine]
+	frameSize := decoderFor(compiler, file.Machine)
 	text := file.Section(".text")
 	if frameSize == nil || text == nil {
 		return nil, fmt.Errorf("no code for amd64 or arm64 in a file for %v", file.Machine)
@@ -39,6 +60,7 @@ func frameSizes(image []byte) ([]uint32, error) {
 	if err != nil && !errors.Is(err, elf.ErrNoSymbols) { // a module may have no functions
 		return nil, err
 	}
+
 	var sizes []uint32
 	for _, s := range symbols {
 		name, isFunction := strings.CutPrefix(s.Name, "wasm[0]::function[")
@@ -50,45 +72,85 @@ func frameSizes(image []byte) ([]uint32, error) {
 		if err != nil {
 			return nil, fmt.Errorf("symbol %q: %w", s.Name, err)
 		}
+
+		code := image[text.Offset+s.Value:][:s.Size]
+		size, ok := frameSize(code)
+		if !ok {
+			return nil, fmt.Errorf("function %d has an unknown prologue: %x", index, code[:min(len(code), 32)])
+		}
+
 		for len(sizes) <= index {
 			sizes = append(sizes, 0)
 		}
-		sizes[index] = frameSize(image[text.Offset+s.Value:][:s.Size])
+		sizes[index] = size
 	}
 	return sizes, nil
 }
 
-// frameAMD64 returns the size in a function's stack check, or 0 if it has none.
+// frameAMD64 is the frameDecoder for Cranelift on amd64. A function that needs no check does not load the stack limit.
 //
 //	push rbp; mov rbp, rsp
 //	mov r10, [vmctx+a]; mov r10, [r10+b]
 //	cmp r10, rsp; ja overflow        only for 32 KiB or more
 //	add r10, SIZE
 //	cmp r10, rsp; ja overflow
-func frameAMD64(code []byte) uint32 {
+func frameAMD64(code []byte) (size uint32, ok bool) {
 	const (
-		setup            = 12 // bytes up to the second load's end
+		loadLimit        = "\x4c\x8b\x57\x08\x4d\x8b\x52\x18"
 		compare, jump    = "\x4c\x3b\xd4", 6
 		addByte, addLong = "\x49\x83\xc2", "\x49\x81\xc2"
 	)
-	at := func(i int, instruction string) bool {
-		return i+len(instruction) <= len(code) && string(code[i:i+len(instruction)]) == instruction
+	if !hasAt(code, 0, enterAMD64) {
+		return 0, false
 	}
-	i := setup
-	if at(i, compare) {
+	if !hasAt(code, len(enterAMD64), loadLimit) {
+		return 0, !hasAt(code, len(enterAMD64), loadLimit[:4])
+	}
+
+	i := len(enterAMD64 + loadLimit)
+	if hasAt(code, i, compare) {
 		i += len(compare) + jump
 	}
 	operand := i + len(addByte)
 	switch {
-	case at(i, addByte) && at(operand+1, compare):
-		return uint32(code[operand])
-	case at(i, addLong) && at(operand+4, compare):
-		return binary.LittleEndian.Uint32(code[operand:])
+	case hasAt(code, i, addByte) && hasAt(code, operand+1, compare):
+		return uint32(code[operand]), true
+	case hasAt(code, i, addLong) && hasAt(code, operand+4, compare):
+		return binary.LittleEndian.Uint32(code[operand:]), true
 	}
-	return 0
+	return 0, false
 }
 
-// frameARM64 returns the size in a function's stack check, or 0 if it has none.
+// frameWinchAMD64 is the frameDecoder for Winch on amd64.
+//
+//	push rbp; mov rbp, rsp
+//	mov r11, [vmctx+a]; mov r11, [r11+b]     vmctx is in rdi, or in rsi if results are returned through memory
+//	add r11, SIZE                            always with four bytes
+//	cmp r11, rsp; ja overflow
+func frameWinchAMD64(code []byte) (size uint32, ok bool) {
+	const (
+		fromRDI, fromRSI = "\x4c\x8b\x5f\x08", "\x4c\x8b\x5e\x08"
+		loadAndAdd       = "\x4d\x8b\x5b\x18\x49\x81\xc3"
+		compare          = "\x4c\x3b\xdc"
+		operand          = len(enterAMD64 + fromRDI + loadAndAdd)
+		linkage          = 16 // the return address and the frame pointer
+	)
+	adds := hasAt(code, 0, enterAMD64+fromRDI+loadAndAdd) || hasAt(code, 0, enterAMD64+fromRSI+loadAndAdd)
+	if !adds || !hasAt(code, operand+4, compare) {
+		return 0, false
+	}
+	return binary.LittleEndian.Uint32(code[operand:]) + linkage, true
+}
+
+// enterAMD64 is push rbp; mov rbp, rsp.
+const enterAMD64 = "\x55\x48\x89\xe5"
+
+// hasAt reports whether code has the given instructions at offset i.
+func hasAt(code []byte, i int, instructions string) bool {
+	return i+len(instructions) <= len(code) && string(code[i:i+len(instructions)]) == instructions
+}
+
+// frameARM64 is the frameDecoder for Cranelift on arm64. A function that needs no check does not compare with sp.
 //
 //	paciasp or bti                   only if enabled
 //	stp fp, lr, [sp, -16]!; mov fp, sp
@@ -96,11 +158,12 @@ func frameAMD64(code []byte) uint32 {
 //	cmp sp, x16; b.lo overflow       only for 32 KiB or more
 //	add x16, x16, SIZE               or SIZE in x17, by movz, movz and movk, or orr; add x16, x16, x17
 //	cmp sp, x16; b.lo overflow
-func frameARM64(code []byte) (size uint32) {
+func frameARM64(code []byte) (size uint32, ok bool) {
 	const (
 		longest = 11 // instructions up to the last cmp
 		compare = 0xeb3063ff
 	)
+	checks := false
 	for i := 0; i < longest && 4*i+4 <= len(code); i++ {
 		in := binary.LittleEndian.Uint32(code[4*i:])
 		field := func(low, width int) uint32 { return in >> low & (1<<width - 1) }
@@ -112,8 +175,10 @@ func frameARM64(code []byte) (size uint32) {
 		case in&0xffc003ff == 0xb24003f1: // orr x17, xzr, a rotated run of ones
 			size = uint32(bits.RotateLeft64(1<<(field(10, 6)+1)-1, -int(field(16, 6))))
 		case in == compare && size > 0:
-			return size
+			return size, true
+		case in == compare:
+			checks = true
 		}
 	}
-	return 0
+	return 0, !checks
 }

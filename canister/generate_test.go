@@ -105,9 +105,7 @@ type generator struct {
 	flow    bool   // also write the statements of generate_flow_test.go
 }
 
-// generate returns a module with update methods m0, m1 and so on, which take 32 bytes.
-func generate(r *rand.Rand) string { return (&generator{Rand: r}).module() }
-
+// module returns a module with update methods m0, m1 and so on, which take 32 bytes.
 func (g *generator) module() string {
 	g.address = []string{"i32", "i64"}[g.IntN(2)]
 	index := map[string]string{"i64": "i64"}[g.address]

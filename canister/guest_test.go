@@ -79,7 +79,8 @@ func playScenario(t *testing.T, wasm []byte, steps []step) string {
 }
 
 func guestSetups() []setup {
-	return []setup{guestSetup(0, memstore.TrackerCompare), guestSetup(1, memstore.TrackerPrefetch)}
+	return []setup{guestSetup(0, memstore.TrackerCompare), guestSetup(1, memstore.TrackerPrefetch),
+		guestSetup(3, memstore.TrackerPrefetch)}
 }
 
 func guestSetup(engine int, tracker memstore.Tracker) setup {

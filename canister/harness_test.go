@@ -212,7 +212,7 @@ func TestMain(m *testing.M) {
 // allSetups returns some combinations of trackers and optimisation levels.
 func allSetups() []setup {
 	var all []setup
-	for i, tracker := range []memstore.Tracker{"compare", "naive", "prefetch"} {
+	for i, tracker := range []memstore.Tracker{"compare", "naive", "prefetch", "prefetch"} {
 		s := plainSetup()
 		s.engine, s.tracker = allEngines[i], tracker
 		all = append(all, s)
@@ -225,6 +225,7 @@ var allEngines = []EngineConfig{
 	{OptLevel: OptSpeed, CallPath: CallThin},
 	{OptLevel: OptNone, CallPath: CallStock},
 	{OptLevel: OptSpeedAndSize, CallPath: CallThin},
+	{OptLevel: OptBaseline, CallPath: CallThin},
 }
 
 func (s setup) name() string {

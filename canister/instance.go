@@ -18,6 +18,7 @@ import (
 type instance struct {
 	config  Config
 	module  *Module
+	code    *nativeCode // the module's code when the instance was created
 	store   *wasmtime.Store
 	inst    *wasmtime.Instance
 	mem     *wasmtime.Memory // nil if the module has no memory, or one of maximum size 0
@@ -53,17 +54,17 @@ type instanceConfig struct {
 // newInstance instantiates the module and loads the state, without running the start function. Errors other than
 // errTrapAtInstantiation are host failures.
 func newInstance(c instanceConfig) (*instance, error) {
-	e := c.module.engine
-	in := &instance{config: c.Config, module: c.module, funcs: make(map[string]*wasmtime.Func)}
+	code := c.module.code()
+	in := &instance{config: c.Config, module: c.module, code: code, funcs: make(map[string]*wasmtime.Func)}
 	in.stable = newStableMemory(c.Config)
 	in.host = systemapi.NewHost(in, systemapi.Limits{Rules: uint64(c.Rules), ReplyBytes: c.Limits.ReplyBytes, CopyWeight: c.Rules.copyWeight(),
 		WrittenPageCost: c.Rules.writtenPageCost()})
-	linker, err := e.linkerFor(c.module.Program)
+	linker, err := code.backend.linkerFor(c.module.Program)
 	if err != nil {
 		return nil, err
 	}
-	in.store = wasmtime.NewStoreWithData(e.engine, in.host)
-	if in.inst, err = linker.Instantiate(in.store, c.module.compiled); err != nil {
+	in.store = wasmtime.NewStoreWithData(code.backend.engine, in.host)
+	if in.inst, err = linker.Instantiate(in.store, code.compiled); err != nil {
 		in.store.Close()
 		if t, ok := errors.AsType[*wasmtime.Trap](err); ok && t.Code() != nil && *t.Code() == wasmtime.TableOutOfBounds {
 			return nil, errTrapAtInstantiation
@@ -98,7 +99,7 @@ func (in *instance) bind() {
 	if in.module.Probes != nil {
 		in.probed = in.inst.GetExport(in.store, program.ProbeExport).Memory().UnsafeData(in.store)
 	}
-	if in.module.engine.config.CallPath == CallStock {
+	if in.code.backend.callPath == CallStock {
 		in.path = &stockCall{store: in.store, mem: in.mem, meter: in.meter, host: in.host}
 	} else {
 		in.path = newThinCall(in)

@@ -49,7 +49,7 @@ func asked(p *Program) string {
 		return ""
 	}
 	defer c.Store.Close()
-	if c.Engine, err = NewEngine(EngineConfig{OptLevel: OptNone}); err != nil {
+	if c.Engine, err = NewEngine(EngineConfig{OptLevel: OptBaseline}); err != nil {
 		return ""
 	}
 	defer c.Engine.Close()

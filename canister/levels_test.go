@@ -10,7 +10,7 @@ import (
 )
 
 // levels are all levels of optimisation. What a canister does must not depend on them.
-var levels = []OptLevel{OptNone, OptSpeed, OptSpeedAndSize}
+var levels = []OptLevel{OptNone, OptSpeed, OptSpeedAndSize, OptBaseline}
 
 // computed are expressions of type i64 over a memory of one page whose last 8 bytes are 1.5, and parameters with the values
 // 24, 32, 1 and 0. Each was once miscompiled to a wrong value or a trap.

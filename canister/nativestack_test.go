@@ -50,7 +50,8 @@ func TestLargeFramesReachTheCountedLimit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var outcomes []Outcome
-			for _, engine := range []EngineConfig{{OptLevel: OptNone}, {OptLevel: OptSpeed, CallPath: CallStock}} {
+			for _, engine := range []EngineConfig{{OptLevel: OptNone}, {OptLevel: OptSpeed, CallPath: CallStock},
+				{OptLevel: OptBaseline}} {
 				s := plainSetup()
 				s.engine, s.limits = engine, DefaultLimits()
 				r := install(t, s, wasm)
@@ -59,8 +60,8 @@ func TestLargeFramesReachTheCountedLimit(t *testing.T) {
 				want(t, r.update("ok", ""), Replied, "")
 			}
 			want(t, outcomes[0], Trapped, textStackExhausted)
-			if !reflect.DeepEqual(outcomes[0], outcomes[1]) {
-				t.Errorf("optimised: %v, unoptimised: %v", outcomes[1], outcomes[0])
+			if !reflect.DeepEqual(outcomes[0], outcomes[1]) || !reflect.DeepEqual(outcomes[0], outcomes[2]) {
+				t.Errorf("unoptimised, optimised and baseline: %v", outcomes)
 			}
 		})
 	}
@@ -90,7 +91,7 @@ func TestGeneratedFrames(t *testing.T) {
 				if got[0].Status != Replied || !reflect.DeepEqual(got, unoptimised) {
 					t.Errorf("level %s: %v, unoptimised: %v", level, got, unoptimised)
 				}
-				if r.module.ownStack() > 0 {
+				if r.module.code().ownStack() > 0 {
 					ownStacks++
 				}
 			}
@@ -104,19 +105,29 @@ func TestGeneratedFrames(t *testing.T) {
 
 // TestFrameSizesAreExact compares the size that is read from the code with the depth at which the engine's stack ends.
 func TestFrameSizesAreExact(t *testing.T) {
+	t.Run("cranelift", func(t *testing.T) { checkFrameSizes(t, cranelift) })
+	t.Run("winch", func(t *testing.T) {
+		needWinch(t)
+		checkFrameSizes(t, winch)
+	})
+}
+
+func checkFrameSizes(t *testing.T, compiler wasmtime.Strategy) {
 	const stack = 8 << 20
-	e, err := newEngine(EngineConfig{}, stack)
+	config := EngineConfig{}.backend(compiler)
+	config.stackBytes = stack
+	e, err := newBackend(config)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer e.Close()
+	defer e.close()
 	for _, calls := range []int{1, 40, 600, 2200} { // each size has another form of the stack check on some CPU
 		m, err := wasmtime.NewModule(e.engine, wat(t, "(module "+deferredSums("f64", 1, calls)+")"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer m.Close()
-		frames, err := frameSizes(compiledImage(m))
+		frames, err := frameSizes(compiledImage(m), compiler)
 		if err != nil || len(frames) != 3 || frames[1] == 0 {
 			t.Fatalf("%d calls: frames %v, error %v", calls, frames, err)
 		}
@@ -134,15 +145,16 @@ func TestFrameSizesAreExact(t *testing.T) {
 	}
 }
 
-// TestStackChecksAreDecoded has the first bytes of compiled functions, so that both decoders are tested on every CPU.
+// TestStackChecksAreDecoded has the first bytes of compiled functions, so that all decoders are tested on every CPU.
 func TestStackChecksAreDecoded(t *testing.T) {
 	const (
 		amd, arm         = "554889e5 4c8b5708 4d8b5218", "fd7bbfa9 fd030091 508040f8 108241f8" // up to the loads
 		armCheck, armAdd = "ff6330eb e3c11854", "1062318b ff6330eb"
+		unknown          = math.MaxUint32
 	)
 	for _, c := range []struct {
 		name   string
-		decode func([]byte) uint32
+		decode frameDecoder
 		code   string
 		want   uint32
 	}{
@@ -150,6 +162,14 @@ func TestStackChecksAreDecoded(t *testing.T) {
 		{"amd64 byte", frameAMD64, amd + "4983c240 4c3bd4", 64},
 		{"amd64 long", frameAMD64, amd + "4981c2b0250000 4c3bd4", 9648},
 		{"amd64 two checks", frameAMD64, amd + "4c3bd4 0f873f370300 4981c2702c0100 4c3bd4", 76912},
+		{"amd64 unknown addition", frameAMD64, amd + "4d01c2 4c3bd4", unknown},
+		{"amd64 unknown limit", frameAMD64, "554889e5 4c8b5708 4d8b5220 4983c240 4c3bd4", unknown},
+		{"amd64 Winch's check", frameWinchAMD64, "554889e5 4c8b5f08 4d8b5b18 4981c320000000 4c3bdc", 48},
+		{"amd64 Winch, many results", frameWinchAMD64, "554889e5 4c8b5e08 4d8b5b18 4981c340010000 4c3bdc", 336},
+		{"amd64 Winch without a check", frameWinchAMD64, "554889e5 c5fb104730 4889ec5dc3", unknown},
+		{"amd64 Winch, cut", frameWinchAMD64, "554889e5 4c8b5f08 4d8b5b18 4981c32000", unknown},
+		{"amd64 Cranelift's check as Winch's", frameWinchAMD64, amd + "4981c2b0250000 4c3bd4", unknown},
+		{"arm64 unknown addition", frameARM64, arm + "1002118b ff6330eb", unknown},
 		{"arm64 leaf", frameARM64, "fd7bbfa9 fd030091 401840fd fd7bc1a8 c0035fd6", 0},
 		{"arm64 add", frameARM64, arm + "10c20a91 ff6330eb", 688},
 		{"arm64 shifted add", frameARM64, arm + "100e4091 ff6330eb", 3 << 12},
@@ -162,7 +182,11 @@ func TestStackChecksAreDecoded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := c.decode(code); got != c.want {
+		got, ok := c.decode(code)
+		if !ok {
+			got = unknown
+		}
+		if got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
 		}
 	}
@@ -178,7 +202,7 @@ func TestHostCallsFromAnOwnStack(t *testing.T) {
 	    (call $debug_print (i32.const 0) (i32.const 4)))
 	  (func (export "canister_update print") (call $down (i32.const 2)) (call $msg_reply))
 	  (func (export "canister_update trap") (call $trap (i32.const 0) (i32.const 4))))`))
-	if r.module.ownStack() <= program.NativeStackBytes {
+	if r.module.code().ownStack() <= program.NativeStackBytes {
 		t.Fatal("the module runs on the thread's stack")
 	}
 	env, lines := r.env(), 0

@@ -33,6 +33,9 @@ func (*Engine) Validate(*Program) error { return errNoEngine }
 // Compiled returns 0.
 func (*Engine) Compiled() uint64 { return 0 }
 
+// CacheMisses returns 0.
+func (*Engine) CacheMisses() uint64 { return 0 }
+
 // Close does nothing.
 func (*Engine) Close() {}
 

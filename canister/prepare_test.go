@@ -76,12 +76,12 @@ func TestPreparedBehavesAlike(t *testing.T) {
 // runPlain calls f of a module without imports and returns the result or trap.
 func runPlain(t *testing.T, e *Engine, wasm []byte, arg int32) string {
 	t.Helper()
-	m, err := wasmtime.NewModule(e.engine, wasm)
+	m, err := wasmtime.NewModule(e.optimizing.engine, wasm)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer m.Close()
-	store := wasmtime.NewStore(e.engine)
+	store := wasmtime.NewStore(e.optimizing.engine)
 	defer store.Close()
 	in, err := wasmtime.NewInstance(store, m, nil)
 	if err != nil {
@@ -118,7 +118,7 @@ func FuzzValid(f *testing.F) {
 		if err != nil {
 			return
 		}
-		was, is := wasmtime.ModuleValidate(e.engine, wasm), wasmtime.ModuleValidate(e.engine, p.Metered())
+		was, is := wasmtime.ModuleValidate(e.optimizing.engine, wasm), wasmtime.ModuleValidate(e.optimizing.engine, p.Metered())
 		if was == nil && is != nil {
 			t.Fatalf("valid before, but now: %v", is)
 		}

@@ -89,6 +89,12 @@ func (q *queryPool) take(s State) (*instance, error) {
 		if in == nil {
 			return newInstance(instanceConfig{Config: c.config, module: c.module, state: &s, query: true})
 		}
+		if in.code != c.module.code() { // optimized code has become ready
+			if err := in.close(); err != nil {
+				return nil, err
+			}
+			continue
+		}
 		err := in.advance(s)
 		if err == nil {
 			return in, nil

@@ -98,9 +98,9 @@ func newBulk(t *testing.T, e *Engine, p *Program) *bulk {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &bulk{t: t, store: wasmtime.NewStore(e.engine)}
+	b := &bulk{t: t, store: wasmtime.NewStore(compiled.code().backend.engine)}
 	t.Cleanup(b.store.Close)
-	in, err := wasmtime.NewInstance(b.store, compiled.compiled, nil)
+	in, err := wasmtime.NewInstance(b.store, compiled.code().compiled, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

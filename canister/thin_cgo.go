@@ -35,7 +35,7 @@ func newThinCall(in *instance) *thinCall {
 	c.run.context = unsafe.Pointer(store.Context())
 	c.run.meter = *(*C.lockstep_global)(unsafe.Pointer(meter)) // the binding's Global is this struct and nothing else
 	c.run.host = C.uintptr_t(c.handle)
-	if bytes := in.module.ownStack(); bytes > 0 {
+	if bytes := in.code.ownStack(); bytes > 0 {
 		c.run.own_stack = ownStackSize(bytes)
 	}
 	if mem != nil {

@@ -33,7 +33,7 @@ func newReplica(t *testing.T) *replica {
 	r.check(err)
 	r.module, err = workload.ParseModule("calls", built.Wasm)
 	r.check(err)
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), OptLevel: canister.OptNone})
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), OptLevel: canister.OptBaseline})
 	r.check(err)
 	t.Cleanup(func() { engine.Close() })
 	r.machine, err = fsm.New(fsm.Config{Engine: engine})

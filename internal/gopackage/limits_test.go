@@ -40,7 +40,7 @@ func TestRuntimeLimits(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	l := large{startProgram(t, "testdata/large", canister.OptNone)}
+	l := large{startProgram(t, "testdata/large", canister.OptBaseline)}
 
 	// The first recursion leaves a large stack.
 	l.start(fsm.KindInstall, "blocks", false)

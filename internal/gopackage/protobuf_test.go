@@ -43,7 +43,7 @@ func TestProtobufMessages(t *testing.T) {
 	files["go.mod"] = "module messages\ngo 1.24\nrequire " +
 		regexp.MustCompile(`google.golang.org/protobuf v\S+`).FindString(files["go.mod"])
 
-	u := startProgram(t, writeFiles(t, files), canister.OptNone)
+	u := startProgram(t, writeFiles(t, files), canister.OptBaseline)
 	if !slices.Equal(u.module.LeftOut, []string{"Subscribe"}) || len(u.warnings) != 1 {
 		t.Errorf("%v are left out, with the warnings %q; want only Subscribe", u.module.LeftOut, u.warnings)
 	}

@@ -90,7 +90,7 @@ func newUpgraded(t *testing.T) *upgraded {
 	u.check(os.CopyFS(dir, os.DirFS("testdata/upgraded")))
 	u.check(os.WriteFile(dir+"/go.mod", []byte("module upgraded\ngo 1.24\nrequire example.com/tree.v2 v1.0.0\n"), 0o666))
 	u.check(os.WriteFile(dir+"/types.go", []byte(generateTypes(*typeSeed)), 0o666))
-	return startProgram(t, dir, canister.OptNone)
+	return startProgram(t, dir, canister.OptBaseline)
 }
 
 // startProgram builds the package in dir, and returns a state machine that has not installed it yet.

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/bytecodealliance/wasmtime-go/v48"
+	"golang.org/x/sys/cpu"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
@@ -18,20 +19,63 @@ import (
 
 const stackUnits = 1 << 15
 
-// levels are those of optimisation.
-var levels = []struct {
+// level is a compiler with its optimisation level.
+type level struct {
 	name  string
-	level wasmtime.OptLevel
-}{
-	{"none", wasmtime.OptLevelNone}, {"speed", wasmtime.OptLevelSpeed}, {"speed-and-size", wasmtime.OptLevelSpeedAndSize},
+	opt   wasmtime.OptLevel
+	winch bool
 }
 
-// newEngine makes an engine for modules with 32-bit memories, or with 64-bit ones too.
-func newEngine(t *testing.T, level wasmtime.OptLevel, wide bool) *wasmtime.Engine {
+var levels = []level{
+	{name: "none", opt: wasmtime.OptLevelNone},
+	{name: "speed", opt: wasmtime.OptLevelSpeed},
+	{name: "speed-and-size", opt: wasmtime.OptLevelSpeedAndSize},
+	{name: "baseline", opt: wasmtime.OptLevelNone, winch: true},
+}
+
+// engines compile as package canister does: Cranelift validates, and takes the modules that Winch cannot compile.
+type engines struct {
+	cranelift, winch *wasmtime.Engine // winch is nil unless the level and the CPU allow it
+	onWinch, others  int              // numbers of compiled modules
+}
+
+// newEngines makes the engines of a level, for modules with 32-bit memories, or with 64-bit ones too.
+func newEngines(t *testing.T, l level, wide bool) *engines {
+	e := &engines{cranelift: newEngine(t, level{opt: l.opt}, wide)}
+	t.Cleanup(e.cranelift.Close)
+	if l.winch && cpu.X86.HasAVX2 {
+		e.winch = newEngine(t, l, wide)
+		t.Cleanup(func() {
+			e.winch.Close()
+			if e.onWinch <= e.others {
+				t.Errorf("Winch compiled %d modules, and Cranelift %d", e.onWinch, e.others)
+			}
+		})
+	}
+	return e
+}
+
+// compile returns a module, and the engine that runs it.
+func (e *engines) compile(wasm []byte) (*wasmtime.Module, *wasmtime.Engine, error) {
+	if e.winch != nil {
+		if m, err := wasmtime.NewModule(e.winch, wasm); err == nil {
+			e.onWinch++
+			return m, e.winch, nil
+		}
+	}
+	e.others++
+	m, err := wasmtime.NewModule(e.cranelift, wasm)
+	return m, e.cranelift, err
+}
+
+func newEngine(t *testing.T, l level, wide bool) *wasmtime.Engine {
 	c := wasmtime.NewConfig()
 	c.SetCraneliftNanCanonicalization(true)
-	c.SetCraneliftOptLevel(level)
-	c.SetWasmTailCall(true)
+	c.SetCraneliftOptLevel(l.opt)
+	if l.winch {
+		c.SetStrategy(2) // WASMTIME_STRATEGY_WINCH
+	}
+	c.SetWasmTailCall(!l.winch)
 	c.SetWasmThreads(false)
 	c.SetWasmRelaxedSIMD(false)
 	c.SetWasmMultiMemory(false)
@@ -53,7 +97,7 @@ func newEngine(t *testing.T, level wasmtime.OptLevel, wide bool) *wasmtime.Engin
 // stage is a script being played.
 type stage struct {
 	t       *testing.T
-	engine  *wasmtime.Engine
+	engines *engines
 	sum     *tally
 	script  string
 	line    int
@@ -129,15 +173,15 @@ func (s *stage) load(wasm []byte, reason string) *pair {
 
 // start instantiates a module, and does for a prepared one what its installer does.
 func (s *stage) start(wasm []byte, p *program.Program) (*side, error) {
-	store := wasmtime.NewStore(s.engine)
+	module, engine, err := s.engines.compile(wasm)
+	store := wasmtime.NewStore(engine)
 	this := &side{store: store, funcs: make(map[string]*wasmtime.Func)}
-	module, err := wasmtime.NewModule(s.engine, wasm)
 	if err != nil {
 		s.errorf("the engine refuses what preparation took: %v", err)
 		return this, err
 	}
 	defer module.Close()
-	linker := wasmtime.NewLinker(s.engine)
+	linker := wasmtime.NewLinker(engine)
 	defer linker.Close()
 	linker.AllowShadowing(true) // a module may import one function twice
 	for _, imp := range module.Imports() {
@@ -201,12 +245,12 @@ var tolerated = map[string]*regexp.Regexp{
 func (s *stage) mustRefuse(c command, wasm []byte) {
 	p, err := s.prepare(wasm)
 	if err == nil {
-		err = wasmtime.ModuleValidate(s.engine, p.Wasm)
+		err = wasmtime.ModuleValidate(s.engines.cranelift, p.Wasm)
 	}
 	switch {
 	case err != nil:
 		s.sum.invalid++
-	case wasmtime.ModuleValidate(s.engine, wasm) == nil:
+	case wasmtime.ModuleValidate(s.engines.cranelift, wasm) == nil:
 		s.sum.outdated++
 	case tolerated[s.script] != nil && tolerated[s.script].MatchString(c.Text):
 		s.sum.tolerated++

@@ -19,8 +19,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/bytecodealliance/wasmtime-go/v48"
 )
 
 const (
@@ -70,15 +68,13 @@ func TestPreparedModulesPassTheSuite(t *testing.T) {
 	dir := suiteDir(t)
 	for _, l := range levels {
 		t.Run(l.name, func(t *testing.T) {
-			engine := newEngine(t, l.level, false)
-			defer engine.Close()
-			checkRecord(t, playSuites(t, dir, engine))
+			checkRecord(t, playSuites(t, dir, newEngines(t, l, false)))
 		})
 	}
 }
 
 // playSuites plays all suites and gives the record.
-func playSuites(t *testing.T, dir string, engine *wasmtime.Engine) string {
+func playSuites(t *testing.T, dir string, e *engines) string {
 	var record strings.Builder
 	for _, suite := range suites {
 		scripts, err := filepath.Glob(filepath.Join(dir, suite, "testdata", "*.json"))
@@ -88,7 +84,7 @@ func playSuites(t *testing.T, dir string, engine *wasmtime.Engine) string {
 		sum := &tally{refused: make(map[string]int)}
 		for _, path := range scripts {
 			t.Run(suite+"/"+strings.TrimSuffix(filepath.Base(path), ".json"), func(t *testing.T) {
-				play(t, engine, path, sum)
+				play(t, e, path, sum)
 			})
 		}
 		fmt.Fprintf(&record, "%s: %d modules prepared, %d assertions equal, %d invalid modules refused, %d are valid by now, %d mended, %d commands skipped\n",
@@ -164,8 +160,8 @@ func readScript(t *testing.T, path string) []command {
 }
 
 // play runs one script.
-func play(t *testing.T, engine *wasmtime.Engine, path string, sum *tally) {
-	s := &stage{t: t, engine: engine, sum: sum, named: make(map[string]*pair), script: filepath.Base(path)}
+func play(t *testing.T, e *engines, path string, sum *tally) {
+	s := &stage{t: t, engines: e, sum: sum, named: make(map[string]*pair), script: filepath.Base(path)}
 	defer s.close()
 	for _, c := range readScript(t, path) {
 		s.line = c.Line

@@ -115,7 +115,7 @@ func (s *stage) narrow(store *wasmtime.Store, f *wasmtime.Func, c command) *wasm
 	if err != nil {
 		s.t.Fatalf("%v\n%s", err, text)
 	}
-	module, err := wasmtime.NewModule(s.engine, wasm)
+	module, err := wasmtime.NewModule(store.Engine, wasm)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -61,9 +61,7 @@ func TestWideMemories(t *testing.T) {
 	}
 	for _, l := range levels {
 		t.Run(l.name, func(t *testing.T) {
-			engine := newEngine(t, l.level, true)
-			defer engine.Close()
-			s := &stage{t: t, engine: engine, sum: &tally{refused: make(map[string]int)}, script: "wide"}
+			s := &stage{t: t, engines: newEngines(t, l, true), sum: &tally{refused: make(map[string]int)}, script: "wide"}
 			defer s.close()
 			s.current = s.load(wasm, "")
 			for i, c := range wideCases {
