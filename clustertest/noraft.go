@@ -25,7 +25,7 @@ type explorer struct {
 
 // newExplorer installs the programs on a new state machine. It compiles them and their upgrades into cacheDir.
 func newExplorer(ps *programs, cacheDir string) (*explorer, error) {
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: cacheDir})
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: cacheDir, OptLevel: canister.OptBaseline})
 	if err != nil {
 		return nil, err
 	}

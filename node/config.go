@@ -48,7 +48,7 @@ type Config struct {
 
 	// Tracker selects how dirty pages are found; "" is memstore.TrackerAuto, which picks the fastest available.
 	Tracker memstore.Tracker
-	// OptLevel is the Wasm compiler's optimization level; "" is canister.OptSpeed.
+	// OptLevel is the Wasm compiler's optimization level; "" is canister.OptTiered.
 	OptLevel canister.OptLevel
 	// ModuleCache is the directory of compiled modules; "" puts it in DataDir. Replicas on one host may share it, and
 	// then compile each module once. It holds executable code, so it must not be writable by others.
@@ -165,7 +165,8 @@ type Wrap struct {
 	// to the addresses that a membership change has stored.
 	RaftAddr func(address string) string
 	// Configure may change the caches and thresholds in a component's configuration, each time before the component
-	// is opened. config is a *raftguard.Config, and with Start also an *fsm.Config or a *snapshot.Config.
+	// is opened. config is a *raftguard.Config, and with Start also an *fsm.Config, a *snapshot.Config or a
+	// *canister.EngineConfig.
 	Configure func(config any)
 }
 
@@ -205,7 +206,7 @@ func (c Config) WithDefaults() Config {
 		c.Tracker = memstore.Fastest()
 	}
 	if c.OptLevel == "" {
-		c.OptLevel = canister.OptSpeed
+		c.OptLevel = canister.OptTiered
 	}
 	if c.LogStore == "" {
 		c.LogStore = string(logstore.Bolt)

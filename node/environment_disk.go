@@ -55,9 +55,11 @@ func (m *machineWithEngine) Close() error {
 }
 
 func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
-	engine, err := canister.NewEngine(canister.EngineConfig{
-		CacheDir: cmp.Or(env.cfg.ModuleCache, env.dir.File(datadir.ModulesDir)), OptLevel: env.cfg.OptLevel,
-	})
+	engine, err := canister.NewEngine(configured(&env.cfg.Wrap, canister.EngineConfig{
+		CacheDir: cmp.Or(env.cfg.ModuleCache, env.dir.File(datadir.ModulesDir)),
+		OptLevel: env.cfg.OptLevel,
+		Logger:   env.logger,
+	}))
 	if err != nil {
 		return fmt.Errorf("open engine: %w", err)
 	}

@@ -23,9 +23,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
+	"github.com/lockstep-raft/lockstep/internal/precompile"
 )
 
 // workFolder is the working directory of a driver. Its contents depend only on the plan and the load.
@@ -92,7 +92,10 @@ func (t *Tracer) linkModules(ctx context.Context, to string, p *plan.Plan, o Opt
 	}
 	levels := map[canister.OptLevel]bool{canister.OptSpeed: true} // for the replay of the log
 	for _, r := range p.Replicas {
-		levels[cmp.Or(canister.OptLevel(r.Opt), canister.OptSpeed)] = true
+		// A replica of the default level finds the code of OptSpeed, and so never uses Winch.
+		for _, level := range precompile.Levels(cmp.Or(canister.OptLevel(r.Opt), canister.OptSpeed)) {
+			levels[level] = true
+		}
 	}
 	for level := range levels {
 		for _, m := range modules {
@@ -108,15 +111,7 @@ func (t *Tracer) linkModules(ctx context.Context, to string, p *plan.Plan, o Opt
 // compile compiles a module into a folder, once. An invalid module is not an error: its installation reports that.
 func (t *Tracer) compile(dir string, wasm []byte, level canister.OptLevel) error {
 	once, _ := t.compiled.LoadOrStore(dir, sync.OnceValue(func() error {
-		engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: dir, OptLevel: level})
-		if err != nil {
-			return err
-		}
-		defer engine.Close()
-		prepared, err := canister.Config{Limits: fsm.NewestLimits().Canister, Rules: fsm.NewestRules}.Prepare(wasm)
-		if err == nil {
-			_, err = engine.Compile(prepared)
-		}
+		_, err := precompile.Module(dir, level, wasm)
 		if _, invalid := errors.AsType[*program.Refusal](err); invalid {
 			return nil
 		}

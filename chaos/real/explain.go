@@ -141,7 +141,8 @@ func compareLogs(who [2]*member, logs [2]raft.LogStore) ([]string, error) {
 
 // stateAt replays a log up to a round and returns the path of a checkpoint of that state.
 func (r *run) stateAt(ctx context.Context, m *member, f *replay.Folder, round uint64) (string, error) {
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: m.replayOptions().ModuleCache})
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: m.replayOptions().ModuleCache,
+		OptLevel: canister.OptTiered})
 	if err != nil {
 		return "", err
 	}

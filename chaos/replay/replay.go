@@ -31,7 +31,7 @@ type Options struct {
 	// Tracker and Workers are as in fsm.Config.
 	Tracker memstore.Tracker
 	Workers int
-	// OptLevel and ModuleCache are as in canister.EngineConfig.
+	// OptLevel and ModuleCache are as in canister.EngineConfig, but an empty level is canister.OptTiered.
 	OptLevel    canister.OptLevel
 	ModuleCache string
 }

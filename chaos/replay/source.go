@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -186,8 +187,9 @@ func (s *source) subject(at start) (Machine, error) {
 		return restore(m, at)
 	}
 	if s.engine == nil {
+		level := cmp.Or(s.cfg.Options.OptLevel, canister.OptTiered)
 		var err error
-		if s.engine, err = newEngine(s.cfg.Options.OptLevel, s.cfg.Options.ModuleCache); err != nil {
+		if s.engine, err = newEngine(level, s.cfg.Options.ModuleCache); err != nil {
 			return nil, err
 		}
 	}

@@ -28,17 +28,17 @@ type request struct {
 	Log     bool
 	Turn    string // the result of Turn.encode
 	Jostles uint8  // 1 enables random goroutine delays
-	// Prepares makes the child exit once it has installed the canisters.
-	Prepares bool
-	Test     *testRequest `json:",omitempty"`
+	// StopsIfCold is 1 for Options.stopIfCold. It is a digit because the request's length affects the run.
+	StopsIfCold uint8
+	Test        *testRequest `json:",omitempty"`
 }
 
 // reply is the result that a child writes to answerFile.
 type reply struct {
-	Result     Result
-	Error      string
-	Compiled   uint64
-	TestOutput []byte `json:",omitempty"`
+	Result      Result
+	Error       string
+	CacheMisses uint64
+	TestOutput  []byte `json:",omitempty"`
 }
 
 // IsChild reports whether this process was started to run one simulation. A program that uses Pool must call it at the
@@ -84,7 +84,7 @@ func readRequest(answer *os.File, find func(string) (*Seams, error)) (*request, 
 }
 
 func (q *request) options(find func(string) (*Seams, error)) (Options, error) {
-	o := Options{prepareOnly: q.Prepares, Dir: workDir, Modules: q.Modules, Load: q.Load, History: &skipHeaderWriter{File: os.NewFile(historyFile, "history")},
+	o := Options{stopIfCold: q.StopsIfCold == 1, Dir: workDir, Modules: q.Modules, Load: q.Load, History: &skipHeaderWriter{File: os.NewFile(historyFile, "history")},
 		Faults: &skipHeaderWriter{File: os.NewFile(faultsFile, "faults")}}
 	logs := os.NewFile(logsFile, "logs")
 	if q.Log {
@@ -114,7 +114,7 @@ func respond(to *os.File, r Result, err error) {
 }
 
 func writeReply(to *os.File, out reply, err error) {
-	out.Compiled = out.Result.compiled
+	out.CacheMisses = out.Result.cacheMisses
 	if err != nil {
 		out.Error = err.Error()
 	}

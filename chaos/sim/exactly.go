@@ -79,10 +79,8 @@ func (d *childDir) command(ctx context.Context, answer *os.File) *exec.Cmd {
 // start starts the child process of a simulation, under package exact if possible, and returns a function that waits
 // for it. o.Inexact gets the reason why the run may not be reproducible, if any.
 func (o *Outcome) start(child *exec.Cmd, heartbeats *os.File) (wait func() error, err error) {
-	if err := Exact(); err != nil || o.prepareOnly {
-		if err != nil {
-			o.Inexact = err.Error()
-		}
+	if err := Exact(); err != nil {
+		o.Inexact = err.Error()
 		if child.Env == nil {
 			child.Env = os.Environ()
 		}

@@ -124,7 +124,8 @@ func (x *explanation) run(ctx context.Context) ([]string, error) {
 	cs := wrong[0]
 	from, _, _ := x.ex.replayer.origin()
 	r, err := replay.Replay(ctx, replay.Config{Log: x.log, Checkpoints: []string{cs.path}, From: from, Known: x.knownRoot,
-		Options: replay.Options{ModuleCache: x.ex.modules}, Scratch: x.ex.dir})
+		Options: replay.Options{ModuleCache: x.ex.modules, OptLevel: levelOf("", x.ex.replayer.opts.Load)},
+		Scratch: x.ex.dir})
 	if err != nil {
 		return lines, err
 	}

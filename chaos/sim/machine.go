@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -42,12 +43,22 @@ func (c *cluster) newMachine(replica int, opt string, cfg fsm.Config) (Machine, 
 
 // engine returns the engine of an optimisation level; replicas of one level share it.
 func (c *cluster) engine(opt string) (*canister.Engine, error) {
+	opt = string(levelOf(opt, c.opts.Load))
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.engines[opt]; e != nil {
 		return e, nil
 	}
-	e, err := canister.NewEngine(canister.EngineConfig{CacheDir: c.opts.Modules, OptLevel: canister.OptLevel(opt)})
+
+	// Tiered replicas switch at some time in the first half of the run, among the faults.
+	eighths := time.Duration(1 + c.plan.Seed/10%4)
+	e, err := canister.NewEngine(canister.EngineConfig{
+		CacheDir: c.opts.Modules,
+		OptLevel: canister.OptLevel(opt),
+		Warmup:   max(c.plan.Time.Run*eighths/8, time.Millisecond),
+		Logger:   c.opts.Logger,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("open engine: %w", err)
 	}

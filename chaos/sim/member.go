@@ -12,7 +12,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
@@ -66,7 +65,7 @@ func (m *member) config() node.Config {
 	m.mu.Lock()
 	o := m.options
 	m.mu.Unlock()
-	cfg := node.Config{ID: string(ground.ServerID(m.number)), ClusterID: "sim", Tracker: memstore.Tracker(o.Tracker), OptLevel: canister.OptLevel(o.Opt),
+	cfg := node.Config{ID: string(ground.ServerID(m.number)), ClusterID: "sim", Tracker: memstore.Tracker(o.Tracker), OptLevel: levelOf(o.Opt, m.c.opts.Load),
 		Workers: o.Workers, CheckpointEvery: uint64(o.Checkpoint), CheckpointsKept: o.Kept, TrailingLogs: uint64(o.Trailing),
 		RoundMessages: o.Messages, RoundBytes: o.Bytes, RoundsInFlight: o.Inflight, AppendEntries: o.Append,
 		ElectionTimeout: m.c.plan.Cluster.Election, RequestTimeout: 10 * time.Second, PeerTimeout: m.c.net.Timeout,

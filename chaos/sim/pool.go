@@ -69,10 +69,10 @@ type Outcome struct {
 	// ended for either reason.
 	limit, stallTimeout time.Duration
 	timedOut            bool
-	// prepareOnly is set for a run that only fills the module cache, and ends once the canisters are installed
-	// (prepare.go). compiled counts the modules that the run had to compile.
-	prepareOnly bool
-	compiled    uint64
+	// stopIfCold ends the run after its setup if that has missed the module cache. cacheMisses counts the run's misses
+	// (prepare.go).
+	stopIfCold  bool
+	cacheMisses uint64
 	// incidents holds the run's unusual events (incidents.go), for the search for the point of no return. It is set
 	// only for a failed run and for that search's reruns.
 	incidents []history.Event
@@ -142,15 +142,7 @@ func (p *Pool) Run(ctx context.Context, j Job) Outcome {
 
 func (p *Pool) runOnce(ctx context.Context, j Job) Outcome {
 	began := time.Now()
-	if Exact() == nil && j.Test == nil { // a test has compiled its modules
-		p.prepare(ctx, j)
-	}
-	o := Outcome{Job: j}
-	o.Err = p.runChild(ctx, &o)
-	if o.compiled > 0 && o.Inexact == "" && p.Modules != "" { // an unforeseen module is now cached: run again
-		o = Outcome{Job: j}
-		o.Err = p.runChild(ctx, &o)
-	}
+	o := p.runWarm(ctx, j)
 	o.Took = time.Since(began)
 	if o.Err != nil && ctx.Err() != nil {
 		o.Err, o.Result = ErrInterrupted, Result{Verdict: check.Unfinished(
@@ -201,8 +193,12 @@ func (p *Pool) runChild(ctx context.Context, o *Outcome) (err error) {
 	starts := time.Duration(len(o.Plan.Replicas) + len(o.Plan.Faults))
 	o.limit, o.stallTimeout = p.Limit, cmp.Or(p.stallTimeout, LimitOf(o.Plan)+starts*o.Load.Start().Allowance())
 	jostles := uint8(min(o.Order, 1))
+	var stopsIfCold uint8
+	if o.stopIfCold {
+		stopsIfCold = 1
+	}
 	d, err := p.newChildDir(o, request{Jostles: jostles, Plan: o.Plan.String(), Plant: o.Plant, Load: o.Load, Log: p.Log,
-		Turn: o.Turn.encode(), Prepares: o.prepareOnly, Test: newTestRequest(o.Test)})
+		Turn: o.Turn.encode(), StopsIfCold: stopsIfCold, Test: newTestRequest(o.Test)})
 	if err != nil {
 		return err
 	}
@@ -237,7 +233,7 @@ func (p *Pool) runChild(ctx context.Context, o *Outcome) (err error) {
 	waitErr := wait()
 	o.Output = withoutFeatureWarnings(output.String())
 	if decodeErr == nil {
-		o.Result, o.compiled = r.Result, r.Compiled
+		o.Result, o.cacheMisses = r.Result, r.CacheMisses
 		o.Result.Real = time.Since(began) // the child's clock may be simulated
 		if o.Test != nil {
 			o.Test.Output = r.TestOutput

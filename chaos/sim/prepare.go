@@ -1,27 +1,46 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
-	"fmt"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 
-	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/precompile"
 )
 
-// Compiling a module changes a process's allocations, and so the course of a deterministic run. Therefore, before a
-// plan runs under package exact, a separate child fills the module cache: it installs the canisters and exits.
+// Compiling a module changes a process's allocations, and so the course of a deterministic run. Therefore a run under
+// package exact counts only if it has found all code in the module cache. The pool compiles the modules that it knows
+// of. A run that needs others, or other limits, fills the cache itself, and is repeated.
 
-// preparations records the modules that a pool has compiled, by workload and optimisation level.
-type preparations struct {
-	done atomic.Pointer[sync.Map] // from key to *sync.Once; a pointer keeps Pool comparable
+// maxAttempts bounds the runs of one job: one that ends after its setup, one that compiles a module later on, and one
+// with a warm cache.
+const maxAttempts = 3
+
+// levelOf returns the level of a replica whose plan says opt. A user's modules change with every edit, so they get the
+// quick compiler. The built-in ones stay in the cache, and test the code that real replicas run most of the time.
+func levelOf(opt string, load *workload.Load) canister.OptLevel {
+	if load != nil {
+		return cmp.Or(canister.OptLevel(opt), canister.OptBaseline)
+	}
+	return cmp.Or(canister.OptLevel(opt), canister.OptSpeed)
 }
 
-func (p *preparations) of(key string) *sync.Once {
+// preparation is a module at one level.
+type preparation struct {
+	module [sha256.Size]byte
+	level  canister.OptLevel
+}
+
+// preparations records what a pool has compiled.
+type preparations struct {
+	done atomic.Pointer[sync.Map] // from preparation to *sync.Once; a pointer keeps Pool comparable
+}
+
+func (p *preparations) of(key preparation) *sync.Once {
 	p.done.CompareAndSwap(nil, new(sync.Map))
 	once, _ := p.done.Load().LoadOrStore(key, new(sync.Once))
 	return once.(*sync.Once)
@@ -30,39 +49,48 @@ func (p *preparations) of(key string) *sync.Once {
 // prepare compiles a job's modules, unless the pool already has them. It ignores errors; the job's own run will report
 // them.
 func (p *Pool) prepare(ctx context.Context, j Job) {
-	levels := map[string]bool{"": true} // the level used for replays
-	for _, r := range j.Plan.Replicas {
-		levels[r.Opt] = true
+	_, modules, err := j.Load.Open(j.Plan.Workload.Name)
+	if err != nil {
+		return
 	}
-	modules := modulesOf(&j)
-	for _, level := range slices.Sorted(maps.Keys(levels)) {
-		p.prepared.of(modules + level).Do(func() {
-			quiet := &plan.Plan{Seed: 1, Time: j.Plan.Time, Workload: j.Plan.Workload, Replicas: []plan.Options{{Opt: level}}}
-			o := Outcome{Job: Job{Plan: quiet, Load: j.Load}, prepareOnly: true}
-			o.Err = p.runChild(ctx, &o)
-		})
-	}
-}
 
-// modulesOf returns a hash that identifies the set of modules that a job installs.
-func modulesOf(j *Job) string {
-	h := sha256.New()
-	fmt.Fprintln(h, j.Plan.Workload.Name, j.Plan.Workload.Answers)
-	if j.Load != nil {
-		for _, m := range j.Load.Modules {
-			fmt.Fprintln(h, m.Name, len(m.Wasm))
-			h.Write(m.Wasm)
+	for _, m := range modules {
+		hash := sha256.Sum256(m.Wasm)
+		for _, r := range j.Plan.Replicas {
+			for _, level := range precompile.Levels(levelOf(r.Opt, j.Load)) {
+				if ctx.Err() != nil {
+					return
+				}
+				p.prepared.of(preparation{hash, level}).Do(func() { _, _ = precompile.Module(p.Modules, level, m.Wasm) })
+			}
 		}
 	}
-	return hex.EncodeToString(h.Sum(nil))
 }
 
-// compiled returns the number of modules that the engines have compiled.
-func (c *cluster) compiled() (n uint64) {
+// runWarm runs a job until its run has found all code in the module cache.
+func (p *Pool) runWarm(ctx context.Context, j Job) (o Outcome) {
+	repeats := Exact() == nil && p.Modules != ""
+	isTest := j.Test != nil // a test has compiled its modules, and expects its clients to run
+	if repeats && !isTest {
+		p.prepare(ctx, j)
+	}
+
+	for attempt := range maxAttempts {
+		o = Outcome{Job: j, stopIfCold: repeats && !isTest && attempt == 0}
+		o.Err = p.runChild(ctx, &o)
+		if !repeats || o.cacheMisses == 0 {
+			break
+		}
+	}
+	return o
+}
+
+// cacheMisses returns how often the engines have lacked a module's code.
+func (c *cluster) cacheMisses() (n uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range c.engines {
-		n += e.Compiled()
+		n += e.CacheMisses()
 	}
 	return n
 }

@@ -37,7 +37,8 @@ func (c *cluster) newReplayer() *replayer {
 	return &replayer{
 		plan: c.plan, opts: &c.opts, seams: c.seams, dir: c.dir,
 		log: c.log, members: c.members, heartbeat: &c.heartbeat,
-		newMachine: func(cfg fsm.Config) (Machine, error) { return c.newMachine(0, "", cfg) },
+		// The first replica's code is compiled already.
+		newMachine: func(cfg fsm.Config) (Machine, error) { return c.newMachine(0, c.plan.Replicas[0].Opt, cfg) },
 		samples:    samples{dir: c.dir, every: c.plan.Time.Run / samplesPerRun},
 	}
 }

@@ -68,7 +68,7 @@ func (c *cluster) run() {
 	if !c.setUp() {
 		return
 	}
-	if c.opts.prepareOnly {
+	if c.cacheMisses() > 0 && c.opts.stopIfCold {
 		c.converge()
 		return
 	}
@@ -199,7 +199,7 @@ func (c *cluster) conclude(ctx context.Context) (Result, error) {
 		}
 	}
 
-	r.compiled = c.compiled()
+	r.cacheMisses = c.cacheMisses()
 	r.Real, r.CPU = c.real.elapsed()
 	_ = os.RemoveAll(c.dir) // leftovers only waste space
 	return r, nil

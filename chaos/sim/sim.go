@@ -37,10 +37,10 @@ type Options struct {
 	// Turn makes the run branch or stop at a given time.
 	Turn Turn
 
-	test        *goTest   // replaces the workload's clients (gotest.go); may be nil
-	prepareOnly bool      // end the run once the canisters are installed (prepare.go)
-	incidents   io.Writer // receives the run's unusual events (incidents.go); may be nil
-	heartbeats  io.Writer // receives a byte whenever the run makes progress (stall.go); may be nil
+	test       *goTest   // replaces the workload's clients (gotest.go); may be nil
+	stopIfCold bool      // end the run after a setup that has missed the module cache (prepare.go)
+	incidents  io.Writer // receives the run's unusual events (incidents.go); may be nil
+	heartbeats io.Writer // receives a byte whenever the run makes progress (stall.go); may be nil
 }
 
 // Result is the outcome of a run.
@@ -61,5 +61,5 @@ type Result struct {
 	// States are the replicas' saved states, if the run was stopped at its branch point (Options.Turn).
 	States []State `json:",omitempty"`
 
-	compiled uint64 // number of modules that the run compiled
+	cacheMisses uint64 // see prepare.go
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/precompile"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -34,12 +34,14 @@ type Compiler struct {
 	Kept    *usercache.Mirror // keeps what is compiled for later commands; may be nil
 
 	levels sync.Map // a *sync.Once for each canister.OptLevel
+	// programs keeps the prepared modules, as its keys, so that the command's other steps need not prepare them again.
+	programs sync.Map
 }
 
-// Compile compiles the large modules at the optimisation level opt ("" for the default), and waits until that is done.
-// Each level is compiled only once.
+// Compile compiles the large modules at the optimisation level opt, and waits until that is done. "" is the
+// default of real replicas. Each level is compiled only once.
 func (c *Compiler) Compile(ctx context.Context, opt string) {
-	level := cmp.Or(canister.OptLevel(opt), canister.OptSpeed)
+	level := cmp.Or(canister.OptLevel(opt), canister.OptTiered)
 	once, _ := c.levels.LoadOrStore(level, new(sync.Once))
 	once.(*sync.Once).Do(func() {
 		for _, m := range c.Modules {
@@ -77,19 +79,13 @@ func (c *Compiler) stopped(ctx context.Context) bool {
 // a sentence, such as "was compiled before".
 func (c *Compiler) compileOne(wasm []byte, level canister.OptLevel) string {
 	began := time.Now()
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: c.Cache, OptLevel: level})
-	if err == nil {
-		defer engine.Close()
-		var p *canister.Program
-		if p, err = (canister.Config{Limits: fsm.NewestLimits().Canister,
-			Rules: fsm.NewestRules}).Prepare(wasm); err == nil {
-			_, err = engine.Compile(p)
-		}
-	}
-	switch {
-	case err != nil:
+	r, err := precompile.Module(c.Cache, level, wasm)
+	if err != nil {
 		return "is not compiled: " + err.Error()
-	case engine.Compiled() == 0:
+	}
+
+	c.programs.Store(r.Program, nil)
+	if !r.Compiled {
 		return "was compiled before"
 	}
 	return fmt.Sprintf("is compiled after %v", time.Since(began).Round(100*time.Millisecond))
@@ -147,12 +143,20 @@ func (a *App) ShareCompiled(more bool, say func(string), stop <-chan struct{}) (
 	return nil
 }
 
-// Compile fills the cache of ShareCompiled at the default optimisation level, which replays use, and at the level of
-// each replica. Replicas use different levels on purpose, to expose compiler bugs.
-func (a *App) Compile(ctx context.Context, replicas ...plan.Options) {
-	a.compiler.Compile(ctx, "")
+// Compile fills the cache of ShareCompiled at the level of each replica, and at defaultLevel for those that have none,
+// or if there are no replicas. Replicas use different levels on purpose, to expose compiler bugs.
+func (a *App) Compile(ctx context.Context, defaultLevel canister.OptLevel, replicas ...plan.Options) {
+	if len(replicas) == 0 {
+		replicas = []plan.Options{{}}
+	}
 	for _, r := range replicas {
-		a.compiler.Compile(ctx, r.Opt)
+		levels := []canister.OptLevel{defaultLevel}
+		if r.Opt != "" {
+			levels = precompile.Levels(canister.OptLevel(r.Opt))
+		}
+		for _, level := range levels {
+			a.compiler.Compile(ctx, string(level))
+		}
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 // Expensive features belong in a few seeds. They are chosen by the seed's remainder, so that every range of seeds has
 // its share of them, and so that the choice does not depend on what a cache holds.
 const (
-	// mixOptsEvery is the period of the seeds that mix optimisation levels. Each level compiles every module again.
+	// mixOptsEvery is the period of the seeds that mix compilers and their levels. Each level compiles every module again.
 	mixOptsEvery = 10
 	// allTrackersEvery is the period of the seeds that choose from all trackers, including the slow baselines.
 	allTrackersEvery = 6
@@ -114,7 +114,8 @@ func optsOf(seed uint64) []string {
 	if seed%mixOptsEvery != 0 {
 		return []string{""} // the default
 	}
-	return []string{string(canister.OptNone), string(canister.OptSpeed), string(canister.OptSpeedAndSize)}
+	return []string{string(canister.OptNone), string(canister.OptSpeed), string(canister.OptSpeedAndSize),
+		string(canister.OptBaseline), string(canister.OptTiered)}
 }
 
 // varyReplicas lowers the replicas' thresholds, in three plans of four.

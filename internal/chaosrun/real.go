@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/real"
@@ -66,7 +67,7 @@ func (r *processes) generate(seed uint64, shape plan.Shape) *plan.Plan {
 }
 
 func (r *processes) Run(ctx context.Context, j Job) Outcome {
-	r.config.App.Compile(ctx, j.Plan.Replicas...)
+	r.config.App.Compile(ctx, canister.OptTiered, j.Plan.Replicas...)
 	o := r.run(j, func(options real.Options) (real.ExactResult, error) {
 		result, err := real.Run(ctx, j.Plan, options)
 		return real.ExactResult{Result: result}, err

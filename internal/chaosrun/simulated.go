@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
@@ -80,7 +81,7 @@ func (s *Simulator) Generate(seed uint64, shape plan.Shape) *plan.Plan {
 // Run implements Runner. An interrupted simulation is abandoned, and leaves no files.
 func (s *Simulator) Run(ctx context.Context, j Job) Outcome {
 	c := &s.config
-	c.App.Compile(ctx, j.Plan.Replicas...)
+	c.App.Compile(ctx, canister.OptBaseline, j.Plan.Replicas...)
 	job := sim.Job{Plan: j.Plan, Plant: c.Plant, Rerun: j.Rerun, Shrink: j.Shrink, Order: j.Order, Twice: j.Twice,
 		Turn: c.Turn}
 	if job.Load, _ = c.App.Load(j.Plan.Seed); job.Load != nil { // it succeeded when the App was opened

@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -74,10 +76,20 @@ func apply(o plan.Options, layer plan.Layer, config any) {
 	}
 }
 
+// tieredWarmup is the time from each start of a real replica with opt=tiered to its switch of compilers.
+const tieredWarmup = 700 * time.Millisecond
+
 // Node returns a node's configuration with the replica's knobs set, also for the components that the node opens.
 func Node(o plan.Options, layer plan.Layer, config node.Config) node.Config {
 	apply(o, layer, &config)
-	config.Wrap.Configure = func(component any) { apply(o, layer, component) }
+	config.Wrap.Configure = func(component any) {
+		apply(o, layer, component)
+
+		// With the usual warm-up, a run would end before the switch. It would not switch at all with a warm cache.
+		if engine, ok := component.(*canister.EngineConfig); ok && o.Opt == string(canister.OptTiered) {
+			engine.Warmup = tieredWarmup
+		}
+	}
 	return config
 }
 

@@ -97,7 +97,8 @@ func (b *benchRounds) run(c *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("measure rounds: %w", err)
 	}
-	b.config.Node, b.config.Bare = []string{self, "node"}, []string{self, "bench", bareCommand}
+	b.config.Node = []string{self, "node", "--opt-level", "speed"} // the steady state, without the default's warm-up
+	b.config.Bare = []string{self, "bench", bareCommand}
 	b.config.Progress = func(what string) { fmt.Fprintln(c.ErrOrStderr(), what) }
 	ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer forget()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/bench"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
@@ -123,7 +124,7 @@ func (b *benchChaos) openModules(c *cobra.Command, app *application.App) error {
 	}
 	if len(app.Modules) > 0 {
 		b.config.Own = func(ctx context.Context, p *plan.Plan) sim.Job {
-			app.Compile(ctx, p.Replicas...)
+			app.Compile(ctx, canister.OptBaseline, p.Replicas...)
 			load, _ := app.Load(p.Seed) // it already succeeded in Open
 			return sim.Job{Plan: app.Adapt(p), Load: load}
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -117,7 +118,7 @@ func (o *drillOptions) openApp(ctx context.Context, c *cobra.Command, app *appli
 	}
 	if err = app.ShareCompiled(false, say, nil); err == nil {
 		o.own.Cache = app.Spec.Cache
-		app.Compile(ctx)
+		app.Compile(ctx, canister.OptTiered)
 	}
 	return err
 }

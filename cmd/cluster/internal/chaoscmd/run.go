@@ -98,7 +98,7 @@ run could not be executed.`,
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
 		"mechanism that finds dirty pages (auto picks the fastest available): "+cli.Trackers())
 	f.StringVar(&o.optLevel, "opt-level", "",
-		"optimisation level of the WebAssembly compiler (default: speed): "+cli.OptLevels())
+		"optimisation level of the WebAssembly compiler (default: tiered): "+cli.OptLevels())
 	f.StringVar(&o.data, "data", "",
 		"data directory of the cluster, kept after the run; created if missing, and an existing cluster is "+
 			"resumed and modified")

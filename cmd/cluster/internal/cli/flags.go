@@ -36,7 +36,8 @@ func Trackers() string {
 
 // OptLevels lists the levels of optimisation.
 func OptLevels() string {
-	return fmt.Sprintf("%s, %s, %s", canister.OptNone, canister.OptSpeed, canister.OptSpeedAndSize)
+	return fmt.Sprintf("%s, %s, %s, %s, %s", canister.OptNone, canister.OptSpeed, canister.OptSpeedAndSize,
+		canister.OptBaseline, canister.OptTiered)
 }
 
 // ParsePeer reads ID=RAFT,HTTP.

@@ -72,7 +72,7 @@ or the log ends before --to, 3 the replay could not run.`,
 	f.StringVar(&o.tracker, "tracker", string(memstore.TrackerAuto),
 		"mechanism that finds dirty pages (auto picks the fastest available): "+cli.Trackers())
 	f.StringVar(&o.optLevel, "opt-level", "",
-		"optimisation level of the WebAssembly compiler (default: speed): "+cli.OptLevels())
+		"optimisation level of the WebAssembly compiler (default: tiered): "+cli.OptLevels())
 	f.IntVar(&o.workers, "workers", 0, "number of canisters executed in parallel within a round (0: one per CPU)")
 	f.StringVar(&o.scratch, "scratch", "",
 		"directory for states written while locating a mismatch (default: the system's temporary directory)")

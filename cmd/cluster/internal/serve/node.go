@@ -132,7 +132,7 @@ func (o *NodeOptions) Register(c *cobra.Command) {
 	f.StringVar(&o.logStore, "log-store", "bolt",
 		"storage for a new Raft log: bolt (raft-boltdb) or wal (Lockstep's own); an existing log keeps its format")
 	f.StringVar(&o.optLevel, "opt-level", "",
-		"optimisation level of the WebAssembly compiler (default: speed): "+cli.OptLevels())
+		"optimisation level of the WebAssembly compiler (default: tiered): "+cli.OptLevels())
 	f.StringVar(&o.moduleCache, "module-cache", "",
 		"cache compiled modules in this `directory`, which must be writable only by you; replicas on one "+
 			"machine can share it (default: inside --data)")
