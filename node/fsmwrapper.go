@@ -64,12 +64,14 @@ func (c *fsmWrapper) Apply(entry *raft.Log) any {
 	response := c.Machine.Apply(entry)
 	c.running.Store(0)
 	c.timer.end()
+
 	if result, ok := response.(*fsm.RoundResult); ok {
 		c.metrics.ApplySeconds.Observe(c.timer.last().Seconds())
 		c.metrics.Rounds.Inc()
 		c.metrics.Messages.Add(float64(len(result.Results)))
 		c.metrics.MessagesRun.Add(uint64(len(result.Results)))
 		c.metrics.Tracer.Applied(entry, result)
+
 		c.clocks.Applied(result.Time)
 		c.onRound(entry)
 		c.appliedBytes.Add(uint64(len(entry.Data)))

@@ -134,19 +134,24 @@ func (b *Batcher) enqueue(p *Proposal) error {
 	if err := b.checkRules(&p.message); err != nil {
 		return err
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.closed != nil {
 		return wire.Refused(b.closed)
 	}
+
 	reserve := 0
 	if k := p.message.Kind; k == fsm.KindOpenSession || k == fsm.KindStop || k == fsm.KindLimits {
 		reserve = operatorReserve
 	}
-	if b.waiting+1 > b.cfg.QueueMessages+reserve || b.bytes+p.size > b.cfg.QueueBytes+reserve*fsm.MinLimitsBytes {
+	tooMany := b.waiting+1 > b.cfg.QueueMessages+reserve
+	tooLarge := b.bytes+p.size > b.cfg.QueueBytes+reserve*fsm.MinLimitsBytes
+	if tooMany || tooLarge {
 		return wire.Refused(fmt.Errorf("%w: %d messages of %d bytes wait, at most %d of %d may", wire.ErrBusy,
 			b.waiting, b.bytes, b.cfg.QueueMessages, b.cfg.QueueBytes))
 	}
+
 	p.batcher = b
 	b.queue = append(b.queue, p)
 	b.waiting++
@@ -166,6 +171,7 @@ func (b *Batcher) withdraw(p *Proposal) bool {
 	return true
 }
 
+// leaveLocked stops counting p as queued. p stays in b.queue until takeLocked compacts it.
 func (b *Batcher) leaveLocked(p *Proposal) {
 	p.left = true
 	b.waiting--
@@ -187,9 +193,11 @@ const (
 	RetryInterval = 20 * time.Millisecond
 )
 
+// run is the batcher's loop. Whenever it is woken, it proposes all rounds that are due.
 func (b *Batcher) run() {
 	look := time.NewTimer(RetryInterval)
 	defer look.Stop()
+
 	leads := b.hooks.Leads == nil
 	for {
 		select {
@@ -205,12 +213,15 @@ func (b *Batcher) run() {
 		case <-b.quit:
 			return
 		}
+
 		batch, wait := b.nextBatch()
 		for ; wait == 0; batch, wait = b.nextBatch() {
 			b.propose(batch)
 		}
+
 		// A deposed leader also needs the timer while it has messages: they wait for a round that Raft will refuse.
-		if look.Stop(); leads || b.Queued() > 0 {
+		look.Stop()
+		if leads || b.Queued() > 0 {
 			look.Reset(wait)
 		}
 	}
@@ -222,15 +233,18 @@ func (b *Batcher) begin() {
 	b.mu.Lock()
 	b.held++
 	b.mu.Unlock()
+
 	b.rounds.Go(func() {
 		for message, needed := b.hooks.First(b.ctx); needed; message, needed = b.hooks.First(b.ctx) {
 			p := &Proposal{message: message, left: true, done: make(chan proposalResult, 1)}
 			b.mu.Lock()
 			b.inFlight++
 			b.mu.Unlock()
+
 			b.propose([]*Proposal{p})
 			<-p.done
 		}
+
 		b.mu.Lock()
 		b.held--
 		b.mu.Unlock()
@@ -265,39 +279,52 @@ func (b *Batcher) isHeld() bool {
 func (b *Batcher) nextBatch() (batch []*Proposal, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch {
-	case b.closed != nil || b.held > 0 || b.inFlight >= b.cfg.RoundsInFlight ||
-		b.hooks.Bootstrapping != nil && b.hooks.Bootstrapping():
+
+	blocked := b.closed != nil || b.held > 0 || b.inFlight >= b.cfg.RoundsInFlight
+	if blocked || b.hooks.Bootstrapping != nil && b.hooks.Bootstrapping() {
 		return nil, RetryInterval
-	case b.waiting == 0:
-		if b.inFlight > 0 || b.hooks.Work == nil {
-			return nil, RetryInterval
-		}
-		if wait := time.Until(b.retryAt); wait > 0 {
-			return nil, wait
-		}
-		if wait := b.hooks.Work(); wait > 0 && !b.wanted {
-			return nil, min(wait, PollInterval)
-		}
-		b.wanted = false
-		b.inFlight++
-		return nil, 0
 	}
-	if b.cfg.RoundsInFlight == 1 && b.waiting < b.cfg.RoundMessages && b.bytes < b.cfg.RoundBytes {
+	if b.waiting == 0 {
+		return nil, b.nextEmptyRoundLocked()
+	}
+
+	// The clients of the last round may be about to send again. Waiting for them saves a round.
+	hasRoom := b.waiting < b.cfg.RoundMessages && b.bytes < b.cfg.RoundBytes
+	if b.cfg.RoundsInFlight == 1 && hasRoom {
 		if wait := b.pace.Wait(time.Now(), b.waiting); wait > 0 {
 			return nil, wait
 		}
 	}
+
 	// After a round with a slow message, take only quick messages, so that slow ones cannot starve them.
 	batch, size := b.takeLocked(!b.wasSlow)
 	if len(batch) == 0 {
 		batch, size = b.takeLocked(true)
 	}
+
 	b.inFlight++
 	b.wanted = false
 	b.metrics.RoundMessages.Observe(float64(len(batch)))
 	b.metrics.RoundBytes.Observe(float64(size))
 	return batch, 0
+}
+
+// nextEmptyRoundLocked is nextBatch for an empty queue. It returns 0 if a round without messages is due, and counts
+// that round as in flight.
+func (b *Batcher) nextEmptyRoundLocked() (wait time.Duration) {
+	if b.inFlight > 0 || b.hooks.Work == nil {
+		return RetryInterval
+	}
+	if wait := time.Until(b.retryAt); wait > 0 {
+		return wait
+	}
+	if wait := b.hooks.Work(); wait > 0 && !b.wanted {
+		return min(wait, PollInterval)
+	}
+
+	b.wanted = false
+	b.inFlight++
+	return 0
 }
 
 // takeLocked removes one round's messages from the queue, and returns them with their size in bytes. Unless allowSlow
@@ -308,13 +335,17 @@ func (b *Batcher) takeLocked(allowSlow bool) (batch []*Proposal, size int) {
 		if p.left || !filter.admit(p) {
 			continue
 		}
-		if len(batch) == b.cfg.RoundMessages || len(batch) > 0 && size+p.size > b.cfg.RoundBytes {
+
+		// The first message always fits, or one larger than RoundBytes would block the queue.
+		tooLarge := len(batch) > 0 && size+p.size > b.cfg.RoundBytes
+		if len(batch) == b.cfg.RoundMessages || tooLarge {
 			break
 		}
 		b.leaveLocked(p)
 		size += p.size
 		batch = append(batch, p)
 	}
+
 	b.queue = slices.DeleteFunc(b.queue, func(p *Proposal) bool { return p.left })
 	b.wasSlow = filter.slow
 	return batch, size
@@ -333,6 +364,8 @@ func (b *Batcher) propose(batch []*Proposal) {
 		b.finish(batch, nil, wire.Refused(err))
 		return
 	}
+
+	// Apply is called here and not on the new goroutine, so that rounds enter the log in their order.
 	start := time.Now()
 	future := b.raft.Apply(data, b.cfg.RequestTimeout)
 	b.rounds.Go(func() {
@@ -367,12 +400,16 @@ func (b *Batcher) finish(batch []*Proposal, result *fsm.RoundResult, err error) 
 	if err == nil && len(result.Results) != len(batch) {
 		panic(fmt.Sprintf("round of %d messages has %d results", len(batch), len(result.Results)))
 	}
+
+	// Record the round's end before any client learns of it, so that the pace counts their next messages as new
+	// arrivals.
 	b.mu.Lock()
 	b.pace.Ended(time.Now(), len(batch), b.waiting)
 	if err == nil {
 		b.costs.learn(batch, result, b.hooks.ApplyTime())
 	}
 	b.mu.Unlock()
+
 	for i, p := range batch {
 		if err != nil {
 			p.done <- proposalResult{err: err}
@@ -383,6 +420,7 @@ func (b *Batcher) finish(batch []*Proposal, result *fsm.RoundResult, err error) 
 				Duplicate: result.Results[i].Round < result.Round},
 		}
 	}
+
 	b.mu.Lock()
 	b.inFlight--
 	if err != nil && len(batch) == 0 {

@@ -37,6 +37,8 @@ func (p *Proposal) Wait(ctx context.Context) (wire.Answer, error) {
 	if r, ended := ctxwait.Receive(ctx, p.done); ended {
 		return b.finalAnswer(ctx, r)
 	}
+
+	// ctx is done. Only a message that never left the queue is known not to have run.
 	if b.withdraw(p) {
 		return wire.Answer{}, wire.Refused(fmt.Errorf("gave up before the message was proposed: %w",
 			context.Cause(ctx)))
@@ -56,6 +58,8 @@ func (b *Batcher) finalAnswer(ctx context.Context, r proposalResult) (wire.Answe
 	if r.err != nil || r.answer.Status != fsm.StatusPending || b.hooks.Await == nil {
 		return r.answer, r.err
 	}
+
+	// The calls run in later rounds, which the loop must propose even if no client sends anything.
 	b.poke()
 	answer, err := b.hooks.Await(ctx, r.answer.Ref)
 	if err != nil {
