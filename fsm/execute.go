@@ -22,6 +22,8 @@ func (w *roundWork) execute() error {
 	if err := forEachConcurrently(w.machine.cfg.Workers, busy, (*turn).run); err != nil {
 		return err
 	}
+
+	// Turns end in any order. Their effects on the shared state are applied here, in the same order on every replica.
 	for _, id := range ids {
 		w.collect(w.turns[id])
 	}
@@ -37,12 +39,14 @@ func (w *roundWork) readBack() error {
 		record.State = record.live.State()
 		records = append(records, &record)
 	}
+
 	w.machine.cfg.Trace.Hashing(true)
 	err := forEachConcurrently(w.machine.cfg.Workers, records, func(r *canisterRecord) error {
 		r.hash = hashCanister(r, w.machine.pages)
 		return nil
 	})
 	w.machine.cfg.Trace.Hashing(false)
+
 	w.next.putCanisters(records)
 	return err
 }
@@ -59,6 +63,7 @@ func forEachConcurrently[T any](workers int, items []T, do func(T) error) error 
 		}
 		return nil
 	}
+
 	var group errgroup.Group
 	group.SetLimit(workers)
 	for _, item := range items {

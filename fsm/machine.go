@@ -195,12 +195,16 @@ func (m *Machine) ApplyRound(index uint64, round *Round) (*RoundResult, error) {
 	if err := m.Stopped(); err != nil {
 		return nil, err
 	}
+
+	// Both checks concern the state of earlier rounds. A replica whose state is wrong must not build on it.
 	if err := m.compare(round.Attested); err != nil {
 		return nil, m.stop(err)
 	}
 	if err := m.auditSlices(round); err != nil {
 		return nil, m.stop(err)
 	}
+
+	// The round works on a copy of the state, so a failure leaves m.state and the published state as they were.
 	work := &m.work
 	defer func() { *work = roundWork{} }()
 	m.beginRound(work, round)
@@ -209,10 +213,14 @@ func (m *Machine) ApplyRound(index uint64, round *Round) (*RoundResult, error) {
 		return nil, m.stop(err)
 	}
 	m.state = work.next
-	result := &RoundResult{Round: m.state.Round, Index: index, Time: m.state.Time, Root: root, Results: work.results, Completed: work.completed}
+
+	result := &RoundResult{Round: m.state.Round, Index: index, Time: m.state.Time, Root: root,
+		Results: work.results, Completed: work.completed}
 	for _, t := range work.turns {
 		result.Fuel += t.fuel
 	}
+
+	// Until publish, m.current is the previous round's state, with which reportModules compares.
 	m.reportModules(&m.current.state)
 	m.publish(&published{state: m.state, root: root, world: m.current.world}, index)
 	m.note(result)
@@ -225,6 +233,7 @@ func (w *roundWork) outcome() (root pagetrie.Hash, err error) {
 	if err := w.run(); err != nil {
 		return root, err
 	}
+
 	limits, err := w.machine.limits.of(w.next.Limits)
 	if err != nil {
 		return root, err
@@ -240,6 +249,7 @@ func (m *Machine) compare(a Attestation) error {
 	if a.Round == 0 {
 		return nil
 	}
+
 	m.mu.RLock()
 	own, known := m.roots.get(a.Round)
 	m.mu.RUnlock()

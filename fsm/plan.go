@@ -48,11 +48,15 @@ type duplicate struct{ at, of int }
 
 // beginRound makes w, which must be zero, the work of the machine's next round.
 func (m *Machine) beginRound(w *roundWork, round *Round) {
-	w.machine, w.round, w.next = m, round, m.state
+	w.machine = m
+	w.round = round
+	w.results = make([]Result, len(round.Messages))
+	w.turns = make(map[CanisterID]*turn)
+
+	w.next = m.state
 	w.next.Round++
-	w.next.Time = max(w.next.Time+1, round.Time)
+	w.next.Time = max(w.next.Time+1, round.Time) // a leader's clock may be behind the previous round's time
 	w.next.advanceClock(&m.state, round.Time)
-	w.results, w.turns = make([]Result, len(round.Messages)), make(map[CanisterID]*turn)
 	w.seed = roundSeed(m.Latest().Root, w.next.Time)
 }
 
@@ -63,7 +67,10 @@ func roundSeed(before pagetrie.Hash, time int64) pagetrie.Hash {
 
 // run applies the round's messages to w.next. An error is a host failure.
 func (w *roundWork) run() error {
+	// Forget expired requests before planning looks up request IDs.
 	w.expireRequests()
+
+	// A canister with queued calls or a due timer takes part even if no message of the round is for it.
 	for _, c := range w.next.canisters {
 		if w.wakes(c) {
 			w.turn(c.ID)
@@ -74,17 +81,23 @@ func (w *roundWork) run() error {
 			return err
 		}
 	}
+
 	if err := w.execute(); err != nil {
 		return err
 	}
 	for _, d := range w.copies {
 		w.results[d.at] = w.results[d.of]
 	}
+
 	w.expireOutcalls(w.next.Time, "the replicas agreed on no response within a minute")
+
+	// Routing follows execution, so a canister never runs a call in the round in which it was made.
 	if err := w.route(); err != nil {
 		return err
 	}
 	w.expireStops()
+
+	// Routing changes queues and runs management calls, so the canisters' records and the results are final only now.
 	if err := w.readBack(); err != nil {
 		return err
 	}
@@ -93,6 +106,8 @@ func (w *roundWork) run() error {
 	return nil
 }
 
+// plan decides what happens to message i of the round. An ordinary update joins its canister's turn, and runs in
+// execute. Any other message is answered or carried out at once. An error is a host failure.
 func (w *roundWork) plan(i int) error {
 	msg := &w.round.Messages[i]
 	if err := msg.Validate(); err != nil {
@@ -103,6 +118,7 @@ func (w *roundWork) plan(i int) error {
 		w.refuse(i, fmt.Sprintf("the message needs rule set %d, the cluster has %d", rules, w.next.Rules))
 		return nil
 	}
+
 	switch msg.Kind {
 	case KindOpenSession:
 		w.openSession(i)
@@ -113,22 +129,31 @@ func (w *roundWork) plan(i int) error {
 		w.outcall(i)
 		return nil
 	}
-	if msg.Session != 0 && !w.admit(i) || msg.request() != nil && !w.admitRequest(i) {
+
+	if msg.Session != 0 && !w.admit(i) {
 		return nil
 	}
+	if msg.request() != nil && !w.admitRequest(i) {
+		return nil
+	}
+
+	// The limit is checked after admission, so that a retry gets its first result even if the limit has changed since.
 	if limit := w.next.limitsFor(msg.Kind).ArgBytes; uint64(len(msg.Arg)) > limit {
 		w.refuse(i, fmt.Sprintf("argument is %d bytes long, the cluster allows %d", len(msg.Arg), limit))
 		return nil
 	}
+
 	if msg.Kind != KindUpdate {
 		return w.change(i)
 	}
 	if msg.Canister == ManagementCanister {
+		// The call may read or change any canister, so the messages before it must have run.
 		if err := w.execute(); err != nil {
 			return err
 		}
 		return w.manage(w.client(i), msg.Method, msg.Arg)
 	}
+
 	id, found := w.machine.names[msg.Canister]
 	if !found {
 		w.refuse(i, fmt.Sprintf("there is no canister %q", msg.Canister))
@@ -149,11 +174,15 @@ func (w *roundWork) admit(i int) bool {
 			Text: fmt.Sprintf("session %d is not open: open a new one", msg.Session)}
 		return false
 	}
+
+	// The session table is updated only at the end of the round (keepResults). Until then, a message of this round is
+	// the session's newest.
 	newest, stored := s.Sequence, true
 	earlier, ranNow := w.newest[msg.Session]
 	if ranNow {
 		newest, stored = w.round.Messages[earlier].Sequence, false
 	}
+
 	switch {
 	case msg.Sequence > newest:
 		if w.newest == nil {
@@ -168,7 +197,8 @@ func (w *roundWork) admit(i int) bool {
 	case stored:
 		w.results[i] = s.storedResult()
 	default:
-		w.copies = append(w.copies, duplicate{i, earlier})
+		// The first copy may not have run yet. run copies its result after execution.
+		w.copies = append(w.copies, duplicate{at: i, of: earlier})
 	}
 	return false
 }
@@ -194,6 +224,7 @@ func (w *roundWork) openSession(i int) {
 	for sessions.count >= w.next.Limits.Sessions {
 		sessions.remove(w.next.Round, w.machine.order.oldest())
 	}
+
 	id := w.next.NextSession
 	w.next.NextSession++
 	w.machine.order.used(id)
@@ -206,9 +237,12 @@ func (w *roundWork) openSession(i int) {
 func (w *roundWork) keepResults() {
 	for i := range w.round.Messages {
 		id := w.round.Messages[i].Session
-		if newest, ran := w.newest[id]; !ran || newest != i || w.next.sessions.get(id) == nil {
+		newest, ran := w.newest[id]
+		isNewest := ran && newest == i
+		if !isNewest || w.next.sessions.get(id) == nil {
 			continue
 		}
+
 		s := &session{ID: id, LastUse: w.use(i), Sequence: w.round.Messages[i].Sequence}
 		w.keep(s, w.results[i])
 		w.next.sessions.put(w.next.Round, s)

@@ -87,21 +87,27 @@ func (w *sharedWorld) drop(v memstore.Version) (err error) {
 // publish makes p the state that other goroutines see. index is the index of the last log entry applied to it.
 // If older states cannot be freed, it stops the machine.
 func (m *Machine) publish(p *published, index uint64) {
-	p.pin, p.index = p.world.pages.Pin(), index
+	p.pin = p.world.pages.Pin()
+	p.index = index
+
 	m.mu.Lock()
-	p.users = 1
+	p.users = 1 // the machine's own reference
 	p.world.alive = append(p.world.alive, p)
 	old := m.current
-	m.current, m.index = p, index
+	m.current = p
+	m.index = index
 	m.roots.add(Attestation{Round: p.state.Round, Root: p.root})
 	m.wakeLocked()
+
+	// The old state is released after p has joined the world's list, since a world closes with its last state.
 	err := m.window.add(m, p)
 	if old != nil {
 		err = errors.Join(err, m.releaseLocked(old))
 	}
 	m.mu.Unlock()
+
 	if err != nil {
-		_ = m.stop(err) // it returns err
+		_ = m.stop(err) // outside m.mu, which stop takes
 	}
 }
 
@@ -145,6 +151,7 @@ func (m *Machine) leaveLocked(p *published) (last bool, err error) {
 	if p.users > 0 {
 		return false, nil
 	}
+
 	w := p.world
 	w.alive = slices.DeleteFunc(w.alive, func(other *published) bool { return other == p })
 	if len(w.alive) > 0 {

@@ -22,6 +22,8 @@ func (m *Machine) Apply(entry *raft.Log) any {
 	if err := m.Stopped(); err != nil {
 		return err
 	}
+
+	// Skipping a committed entry would make this replica diverge, so an unreadable one stops it.
 	round, err := DecodeRound(entry.Data)
 	if snapshot.IsOtherVersion(err) {
 		return m.stop(fmt.Errorf("log index %d: %w", entry.Index, err))
@@ -29,6 +31,7 @@ func (m *Machine) Apply(entry *raft.Log) any {
 	if err != nil {
 		return m.stop(fmt.Errorf("log index %d: %w: the log is damaged; restore this replica from its peers", entry.Index, err))
 	}
+
 	result, err := m.ApplyRound(entry.Index, round)
 	if err != nil {
 		return err

@@ -89,6 +89,8 @@ func hashHead(c *canisterRecord, pages pagetrie.Hasher) pagetrie.Hash {
 	fields := c.head()
 	text := append(make(cborWriter, 0, shortText), "lockstep/canister-head/2"...)
 	head := pagetrie.Hash(sha256x2.Sum(text.canisterHead(&fields)))
+
+	// Each later addition wraps the hash only if the canister has it. Roots of older states then stay as they were.
 	if len(c.chunks.list) > 0 {
 		head = hashList("lockstep/canister-with-chunks/1", []pagetrie.Hash{head, c.chunks.hash(pages)})
 	}
@@ -120,8 +122,11 @@ func (s *State) root(pages pagetrie.Hasher, limits pagetrie.Hash) pagetrie.Hash 
 	text = append(text, limits[:]...)
 	text = binary.BigEndian.AppendUint64(text, uint64(s.NextSession))
 	text = binary.BigEndian.AppendUint64(text, uint64(s.NextCanister))
+
 	sessions := s.sessions.root()
 	text = append(text, sessions[:]...)
+
+	// readBack has hashed the records that a round changed. Restored records have no hash yet.
 	text = binary.BigEndian.AppendUint64(text, uint64(len(s.canisters)))
 	for _, c := range s.canisters {
 		if c.hash == (pagetrie.Hash{}) {

@@ -109,6 +109,7 @@ func (r *Round) Encode() ([]byte, error) {
 	if len(payload)+roundHeaderBytes > MaxRoundBytes {
 		return nil, fmt.Errorf("encode round: %d bytes, at most %d are allowed", len(payload)+roundHeaderBytes, MaxRoundBytes)
 	}
+
 	out := make([]byte, roundHeaderBytes, roundHeaderBytes+len(payload))
 	copy(out, roundMagic)
 	out[4] = version
@@ -174,6 +175,7 @@ func checkRound(data []byte) error {
 	case !knownRound(data[4]):
 		return fmt.Errorf("%w: %w", ErrBadRound, otherRound(data[4]))
 	}
+
 	want, got := binary.LittleEndian.Uint32(data[5:]), crc32.Checksum(data[roundHeaderBytes:], castagnoli)
 	if want != got {
 		return fmt.Errorf("%w: checksum %08x, the header says %08x", ErrBadRound, got, want)
@@ -186,13 +188,16 @@ func DecodeRound(data []byte) (*Round, error) {
 	if err := checkRound(data); err != nil {
 		return nil, err
 	}
+
 	round := new(Round)
 	if err := round.decode(data[4], data[roundHeaderBytes:]); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrBadRound, err)
 	}
+
 	if len(round.Messages) > MaxRoundMessages {
 		return nil, fmt.Errorf("%w: %d messages, at most %d are allowed", ErrBadRound, len(round.Messages), MaxRoundMessages)
 	}
+	// Encode always chooses the oldest version that can hold the messages.
 	if data[4] != round.version() {
 		return nil, fmt.Errorf("%w: format version %d, its messages are of version %d", ErrBadRound, data[4], round.version())
 	}

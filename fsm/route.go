@@ -10,9 +10,8 @@ import (
 // route delivers the calls and responses that the round's executions have sent to their recipients' queues. It takes
 // the senders in the order that senders returns, and each sender's items in the order sent. It runs calls to the
 // management canister instead of queueing them, one at a time.
-
 func (w *roundWork) route() error {
-	// the management canister may create further messages
+	// Delivery can fill outboxes again, with rejects and with the management canister's answers.
 	for senders := w.senders(); len(senders) > 0; senders = w.senders() {
 		if !w.weighed {
 			w.weigh()
@@ -56,12 +55,13 @@ func (w *roundWork) weigh() {
 	}
 }
 
+// deliver handles one item of an outbox. A call that cannot be queued is answered with a reject.
 func (w *roundWork) deliver(e envelope) error {
 	if e.item.Response {
 		w.deliverResponse(e.to, e.item)
 		return nil
 	}
-	if len(e.callee) == 0 {
+	if len(e.callee) == 0 { // the management canister's principal is empty
 		return w.manage(e.item.Origin, e.item.Method, e.item.Data)
 	}
 	if w.isDeposit(e) {
@@ -80,6 +80,7 @@ func (w *roundWork) deliverCall(e envelope) (code uint32, reason string) {
 	if !isCanister || w.next.canister(CanisterID(id)) == nil {
 		return codeDestination, fmt.Sprintf("there is no canister %s", canister.PrincipalText(e.callee))
 	}
+
 	limits, callee := &w.next.Limits, w.turn(CanisterID(id))
 	argBytes := max(limits.ArgBytes, w.next.sizes.under(limits.ArgBytes).Call)
 	switch {
@@ -90,6 +91,7 @@ func (w *roundWork) deliverCall(e envelope) (code uint32, reason string) {
 	case w.queueBytes+e.item.bytes() > limits.CallBytes:
 		return codeTransient, fmt.Sprintf("%d bytes wait in the cluster's queues, the call of %d bytes would be more than it allows", w.queueBytes, e.item.bytes())
 	}
+
 	w.queueBytes += e.item.bytes()
 	callee.record.push(e.item)
 	return 0, ""
@@ -102,6 +104,8 @@ func (w *roundWork) deliverResponse(to CanisterID, response *queued) {
 		w.next.supply.burn(response.Origin.Cycles)
 		return
 	}
+
+	// Calls may fill only half of this space, so a queue full of calls still has room for responses.
 	if w.queueBytes+response.bytes() > 2*w.next.Limits.CallBytes {
 		response = rejection(response.Call, codeFatal, "the cluster's queues had no place for the response").refunding(response.Origin)
 	}

@@ -50,13 +50,19 @@ func (w *roundWork) turn(id CanisterID) *turn {
 	if t := w.turns[id]; t != nil {
 		return t
 	}
+
 	t := &w.first
 	if t.round != nil {
 		t = new(turn)
 	}
-	t.round, t.record = w, *w.next.canister(id)
+	t.round = w
+
+	// Published states share the record and its lists, so the turn works on copies.
+	t.record = *w.next.canister(id)
 	t.record.callState = t.record.callState.clone()
-	w.turns[id], w.sorted = t, nil
+
+	w.turns[id] = t
+	w.sorted = nil
 	return t
 }
 
@@ -81,6 +87,7 @@ func (t *turn) run() error {
 		steps = steps[len(steps)-2:]
 	}
 	t.begun = true
+
 	for _, step := range steps {
 		if err := step(t); err != nil {
 			return fmt.Errorf("round %d, canister %s: %w", t.round.next.Round, t.record.Name, err)
@@ -93,16 +100,20 @@ func (t *turn) run() error {
 // takeQueue processes the items queued before the round began, up to the turn's limits.
 func (t *turn) takeQueue() error {
 	t.record.expire(t.round.next.Time)
+
+	// The count is fixed in advance, and fuel is checked only between items. What remains waits for the next round.
 	limits, fuel := &t.round.next.Limits, uint64(0)
 	for range min(uint64(len(t.record.Queue)), limits.TurnMessages) {
 		if fuel >= limits.TurnFuel {
 			break
 		}
+
 		q := t.record.pop()
 		if t.round.next.Rules >= Rules5 && q.expired(t.round.next.Time) {
 			t.burned = t.burned.Add(q.Origin.Cycles) // like the refund of a late response
 			continue
 		}
+
 		used, err := t.take(q)
 		if err != nil {
 			return err
@@ -114,20 +125,25 @@ func (t *turn) takeQueue() error {
 
 // take processes one queue item and returns the fuel used.
 func (t *turn) take(q *queued) (uint64, error) {
+	// A response is never turned away: its call was accepted, and the caller's context waits for it.
 	if q.Response {
 		return t.takeResponse(q)
 	}
 	if err := t.runHook(); err != nil {
 		return 0, err
 	}
+
 	code, reason := t.turnsAway()
-	if least := t.record.settings().MinimumCallCycles; code == 0 && q.Origin.Cycles.Less(least) && q.Origin.Canister != t.record.ID {
+	least := t.record.settings().MinimumCallCycles
+	underpaid := q.Origin.Cycles.Less(least) && q.Origin.Canister != t.record.ID
+	if code == 0 && underpaid {
 		code, reason = codeError, fmt.Sprintf("canister %q takes only calls with at least %s cycles", t.record.Name, least)
 	}
 	if code != 0 {
 		t.respond(q.Origin, Result{Status: StatusRejected, RejectCode: code, Text: reason})
 		return 0, nil
 	}
+
 	return t.open(q.Origin, canister.Input{Entry: canister.EntryUpdate, Method: q.Method, Arg: q.Data}, t.number())
 }
 
@@ -152,6 +168,8 @@ func (t *turn) runTimer() error {
 	if !t.record.timerDue(t.round.next.Time, &t.round.next.Limits) {
 		return nil
 	}
+
+	// The timer fires once. It is cleared first, so that the task can set it again.
 	t.record.Timer = 0
 	if !t.record.live.Module().Has(canister.EntryTimer) {
 		return nil
@@ -187,15 +205,18 @@ func (t *turn) runMessages() error {
 func (t *turn) runJobs() error {
 	jobs := t.jobs
 	t.jobs = nil
+
 	for _, i := range jobs {
 		if err := t.runHook(); err != nil {
 			return err
 		}
+
 		msg := &t.round.round.Messages[i]
 		if _, reason := t.turnsAway(); reason != "" {
 			t.round.refuse(i, reason)
 			continue
 		}
+
 		in := canister.Input{Entry: canister.EntryUpdate, Method: msg.Method, Arg: msg.Arg}
 		if _, err := t.open(t.round.client(i), in, uint64(i)); err != nil {
 			return fmt.Errorf("message %d (method %s): %w", i, msg.Method, err)
@@ -267,6 +288,7 @@ func (t *turn) settleStop() {
 	if t.record.Life != Stopping || len(t.record.Contexts) > 0 {
 		return
 	}
+
 	t.record.Life = Stopped
 	t.record.Version++
 	stops := t.record.Stops
@@ -315,15 +337,19 @@ func (w *roundWork) complete(a clientAnswer) {
 	if w.step != nil && a.result.Status != StatusPending {
 		w.next.supply.burn(a.origin.Cycles) // see Steering.Cycles
 	}
+
 	if a.origin.Ref.Round == w.next.Round {
 		w.results[a.origin.Ref.Position] = a.result
 		return
 	}
+
 	w.completed = append(w.completed, Completion{Ref: a.origin.Ref, Result: a.result})
 	s := w.next.sessions.get(a.origin.Session)
 	if s == nil || s.Result.Ref != a.origin.Ref { // the session was evicted, or has run a newer message since
 		return
 	}
+
+	// Published states share the session's record, so change a copy.
 	answered := *s
 	w.keep(&answered, a.result)
 	w.next.sessions.put(w.next.Round, &answered)
@@ -334,6 +360,7 @@ func (w *roundWork) ids() []CanisterID {
 	if w.sorted != nil {
 		return w.sorted
 	}
+
 	ids := make([]CanisterID, 0, len(w.turns))
 	for id := range w.turns {
 		ids = append(ids, id)
