@@ -51,6 +51,7 @@ func (c *Canister) Together(run func() error) error {
 	c.shared.on = true
 	err := run()
 	c.shared.on = false
+
 	if c.broken != nil {
 		return err
 	}
@@ -63,13 +64,17 @@ func (c *Canister) Together(run func() error) error {
 // the stable pages that it writes. So does an execution that grew the memory, because callers read the memory's size
 // from State.
 func (c *Canister) share(e keptExecution) bool {
-	s, before, stable := c.shared, c.state.Load(), c.live.stable
+	s := c.shared
 	s.wary = max(s.wary-1, 0)
-	if !s.on || s.wary > 0 || s.fuel+e.fuel > sharedFuel || stable.Written() > 0 || c.live.size() != before.Memory.Size {
+
+	mayShare := s.on && s.wary == 0 && s.fuel+e.fuel <= sharedFuel
+	if !mayShare || c.live.stable.Written() > 0 || c.live.size() != c.state.Load().Memory.Size {
 		return false
 	}
+
 	e.env.Log = nil // its output was already logged
-	s.kept, s.fuel = append(s.kept, e), s.fuel+e.fuel
+	s.kept = append(s.kept, e)
+	s.fuel += e.fuel
 	return true
 }
 
@@ -91,11 +96,14 @@ func (c *Canister) redo() error {
 				return err
 			}
 		}
+
 		t, occasion, _, _ := e.in.lookup(c.module.Program)
 		out, err := c.live.run(t, e.in.execution(e.env, occasion, c.config.Limits.Fuel))
 		if err != nil {
 			return err
 		}
+
+		// The first run's outcome stands. If this run differs, the state no longer matches that outcome.
 		if !out.Status.Committed() || out.Fuel != e.fuel {
 			return fmt.Errorf("message %d used %d units of fuel; run again on the same state, it ended as %s with %d", e.env.Message, e.fuel, out.Status, out.Fuel)
 		}

@@ -80,6 +80,7 @@ static int call_here(lockstep_run *run) {
 	strcpy(run->message, "a trap without a code");
 	if (err)
 		return failed(run, err);
+
 	lockstep_run *outer = current;
 	current = run;
 	run->stopped = 0;
@@ -87,7 +88,8 @@ static int call_here(lockstep_run *run) {
 		args[i].word = run->args[i];
 	err = wasmtime_func_call_unchecked(run->context, &run->func, args, 2, &trap);
 	current = outer;
-	lockstep_look(run);
+	lockstep_look(run); // the call may have grown the memory
+
 	int end = LOCKSTEP_RETURNED;
 	if (trap || err)
 		lockstep_frames(&run->trace, trap, err);
@@ -102,6 +104,7 @@ static int call_here(lockstep_run *run) {
 			end = wasmtime_trap_code(trap, &run->trap) ? LOCKSTEP_TRAPPED : LOCKSTEP_FAILED;
 		wasm_trap_delete(trap);
 	}
+
 	read_fuel(run);
 	return err ? failed(run, err) : end;
 }
@@ -135,9 +138,11 @@ static void *host_call(void *env, void *caller, lockstep_raw *args, size_t len) 
 	read_fuel(run);
 	uint64_t before = run->fuel;
 	lockstep_look(run);
+
 	go_task t = {run->host, (uintptr_t)env, args, 0};
 	lockstep_on_thread_stack(run_go, &t);
 	int stop = t.stop;
+
 	void *err = run->fuel != before ? write_fuel(run) : NULL;
 	if (err) { // cannot happen: the counter is a mutable i64
 		wasmtime_error_delete(err);

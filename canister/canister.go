@@ -196,11 +196,13 @@ func (c *Canister) Execute(env Env, in Input) (Outcome, error) {
 	return out, nil
 }
 
+// execute runs one entry point in a transaction, and then rolls it back, leaves it open or commits it.
 func (c *Canister) execute(env Env, in Input) (Outcome, error) {
 	t, occasion, keep, out := in.lookup(c.module.Program)
-	if out.Status != 0 {
+	if out.Status != 0 { // there is nothing to run, as for an unknown method
 		return out, nil
 	}
+
 	if err := c.begin(in.kind(), keep); err != nil {
 		return Outcome{}, err
 	}
@@ -208,10 +210,13 @@ func (c *Canister) execute(env Env, in Input) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
+
 	switch {
 	case !keep:
+		// begin has committed the shared transaction, so only this execution is undone.
 		return out, c.rollback()
 	case !out.Status.Committed():
+		// The rollback also undoes the earlier executions of a shared transaction.
 		if err := c.rollback(); err != nil {
 			return Outcome{}, err
 		}
@@ -237,7 +242,9 @@ func (c *Canister) begin(kind uint64, keep bool) error {
 
 // commit commits the open transaction and makes its result the canister's state.
 func (c *Canister) commit() error {
-	c.shared.kept, c.shared.fuel = nil, 0
+	c.shared.kept = nil
+	c.shared.fuel = 0
+
 	state, err := c.live.commit()
 	if err == nil {
 		c.state.Store(&state)

@@ -75,9 +75,13 @@ func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 	if x.Env.MaxFuel != 0 {
 		x.Fuel = min(x.Fuel, x.Env.MaxFuel)
 	}
+
+	// A sleep in this execution moves the canister's clock, so read it first.
 	ahead := in.ahead(x.Env.Time)
 	in.host.Start(x, in.certified)
 	end, err := in.path.call(f, t.args, x.Fuel)
+
+	// Output and coverage are reported however the call ended.
 	in.host.FlushLog()
 	if in.probed != nil && in.config.Observer != nil {
 		in.config.Observer.Observe(in.module, in.module.Probes.Read(in.probed))
@@ -85,12 +89,14 @@ func (in *instance) run(t target, x systemapi.Execution) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, fmt.Errorf("run canister: %w", err)
 	}
+
 	spent := x.Fuel - end.left
 	if end.kind == callReturned {
 		out := in.returned(spent, x)
 		out.Ahead = ahead
 		return out, nil
 	}
+
 	out, err := in.cutShort(end, spent, x.Fuel)
 	out.Ahead = ahead
 	if out.Status == Trapped {
@@ -162,8 +168,11 @@ func (in *instance) stopped(spent, fuel uint64) (Outcome, error) {
 func (in *instance) trapped(code trapCode, spent, fuel uint64) (Outcome, error) {
 	switch code {
 	case trapStackOverflow:
+		// The module counts its own stack depth, so that it traps at the same point everywhere. The engine's limit
+		// depends on the host, so reaching it cannot be an outcome.
 		return Outcome{}, fmt.Errorf("run canister: %w", in.code.overflowError())
 	case trapUnreachable:
+		// Package program's checks trap with unreachable too. Their globals show whether one of them did.
 		switch depth := uint32(in.depth.Get(in.store).I32()); {
 		case in.meter.Get(in.store).I64() == program.FuelExhausted:
 			return outOfFuel(fuel), nil
@@ -174,6 +183,7 @@ func (in *instance) trapped(code trapCode, spent, fuel uint64) (Outcome, error) 
 			return failed(Trapped, textStackExhausted, spent), nil
 		}
 	}
+
 	text, known := trapTexts[code]
 	if !known {
 		return Outcome{}, fmt.Errorf("run canister: unexpected trap %d", code)

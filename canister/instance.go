@@ -182,6 +182,7 @@ func (in *instance) beginKind(s State, kind uint64) error {
 	if in.tracked == nil {
 		return nil
 	}
+
 	if err := in.tracked.AuditExpiring(); err != nil {
 		return err
 	}
@@ -195,6 +196,7 @@ func (in *instance) commit() (State, error) {
 	if s.Stable, err = in.stable.commit(in.kept.Stable); err != nil {
 		return s, err
 	}
+
 	if in.tracked == nil {
 		return s, nil
 	}
@@ -207,6 +209,7 @@ func (in *instance) commit() (State, error) {
 func (in *instance) rollback(s State) error {
 	in.stable.begin(s.Stable)
 	if in.tracked != nil {
+		// The tracker cannot roll back a memory that has grown (memstore.ErrGrown), so shrink it first.
 		if err := in.shrinkTo(s.Memory.Size); err != nil {
 			return err
 		}
@@ -214,6 +217,8 @@ func (in *instance) rollback(s State) error {
 			return err
 		}
 	}
+
+	// A trap leaves the stack counter at the depth of the trap.
 	return errors.Join(in.globals.write(s.Globals), in.depth.Set(in.store, wasmtime.ValI32(0)))
 }
 

@@ -53,6 +53,7 @@ func (c *thinCall) call(f *wasmtime.Func, args []uint64, fuel uint64) (callEnd, 
 	for i, a := range args {
 		c.run.args[i] = C.uint64_t(a)
 	}
+
 	switch C.lockstep_call(c.run) {
 	case C.LOCKSTEP_RETURNED:
 		return callEnd{kind: callReturned, left: uint64(c.run.fuel)}, nil
@@ -116,16 +117,19 @@ func thinDefine(linker *wasmtime.Linker, wide bool, i int) error {
 //export lockstepHostCall
 func lockstepHostCall(handle C.uintptr_t, index C.uintptr_t, raw *C.lockstep_raw) C.int {
 	c := cgo.Handle(handle).Value().(*thinCall)
+	// index is the env of thinDefine: the function's number, doubled, plus 1 for a 64-bit memory.
 	f := systemapi.Funcs(index&1 != 0)[index>>1]
 	params, results := f.Type.Params, f.Type.Results
+
 	slots := unsafe.Slice((*[2]uint64)(unsafe.Pointer(raw)), max(len(params), len(results)))
 	words := c.words[:len(params)]
 	for i, t := range params {
 		words[i] = slots[i][0]
 		if t == program.I32 || t == program.F32 {
-			words[i] &= 0xffffffff
+			words[i] &= 0xffffffff // a 32-bit value fills only the low half of its slot
 		}
 	}
+
 	result, err := c.host.Dispatch(f, words)
 	if err != nil {
 		return 1
