@@ -115,23 +115,31 @@ func (w *roundWork) bootstrap(i int) error {
 	if err := checkRules(c.Rules); err != nil {
 		return fmt.Errorf("round %d moves the cluster to other rules: %w", w.next.Round, err)
 	}
+
 	if err := w.execute(); err != nil { // earlier messages of the round run under the previous rules
 		return err
 	}
+
 	s := &w.next
 	if s.Round == 1 && i == 0 {
 		s.Limits, s.sizes = defaultLimits(c.Rules), defaultSizes(c.Rules)
 	}
-	if s.Rules < Rules4 && c.Rules >= Rules4 {
+
+	enters := func(rules Rules) bool { return s.Rules < rules && c.Rules >= rules }
+	if enters(profileRules) {
 		w.enterRules4()
 	}
-	if s.Rules < Rules5 && c.Rules >= Rules5 {
+	if enters(stopTimeoutRules) {
 		w.timePendingStops()
+	}
+	if enters(agentClockRules) {
 		s.startClock()
 	}
-	if s.Rules = max(s.Rules, c.Rules); c.Rules >= Rules4 {
+	s.Rules = max(s.Rules, c.Rules)
+	if c.Rules >= signingRules {
 		s.takeSecret(&w.round.Messages[i])
 	}
+
 	if w.round.Messages[i].Kind == KindRestore && s.Cluster.origin() != c.Cluster.origin() {
 		s.Cluster = c.Cluster
 		s.NextSession += SessionID(sessionGap + binary.BigEndian.Uint64(c.Cluster[:])%sessionGap)

@@ -131,7 +131,7 @@ func (w *roundWork) logTrap(id CanisterID, o *canister.Outcome) {
 		return
 	}
 	text := o.Text
-	if w.next.Rules >= Rules5 {
+	if w.next.Rules >= logRules {
 		text = rejects.LoggedTrap(text)
 	}
 	w.machine.logs.add(id, w.next.Time, "[TRAP]: "+text)
@@ -139,7 +139,7 @@ func (w *roundWork) logTrap(id CanisterID, o *canister.Outcome) {
 
 // logHookTrap is like logTrap, for an installation or upgrade. Their traps are logged from Rules5 on.
 func (w *roundWork) logHookTrap(id CanisterID, o *canister.Outcome) {
-	if w.next.Rules >= Rules5 {
+	if w.next.Rules >= logRules {
 		w.logTrap(id, o)
 	}
 }

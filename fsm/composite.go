@@ -94,7 +94,7 @@ func (q *compositeQuery) ask(caller *canisterRecord, call canister.Call) (canist
 		return reject(codeDestination, "there is no canister %s", canister.PrincipalText(call.Callee))
 	case callee.Life != Running:
 		return reject(codeError, "canister %q is %s", callee.Name, callee.Life)
-	case q.atWork[callee.ID] >= maxNested && q.state.state.Rules < Rules5:
+	case q.atWork[callee.ID] >= maxNested && q.state.state.Rules < compositeDepthRules:
 		return reject(codeTransient, "canister %q is at work %d times in this query already", callee.Name, maxNested)
 	case q.atWork[callee.ID] >= maxNested && q.depth > maxDepth:
 		return canister.Outcome{}, errTooDeep

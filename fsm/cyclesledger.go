@@ -18,7 +18,7 @@ const CyclesLedgerBalance uint64 = 1e18
 
 // isDeposit reports whether e is a deposit call that the stub cycles ledger must answer.
 func (w *roundWork) isDeposit(e envelope) bool {
-	if w.next.Rules < Rules4 || e.item.Method != "deposit" {
+	if w.next.Rules < cyclesRules || e.item.Method != "deposit" {
 		return false
 	}
 	id, _ := canister.CanisterOf(e.callee)

@@ -18,7 +18,7 @@ func (w *roundWork) heartbeat(c *canisterRecord) bool {
 		return false
 	}
 	due := uint64(w.next.Round)%every == 0
-	if w.next.Rules < Rules5 {
+	if w.next.Rules < idleHeartbeatRules {
 		return due
 	}
 	period := w.next.heartbeatPeriod()
@@ -50,7 +50,7 @@ func (s *State) heartbeatPeriod() int64 { return int64(s.Limits.HeartbeatRounds)
 // nextHeartbeat returns the time at which the leader must propose a round for heartbeats, or 0 if it need not.
 func (s *State) nextHeartbeat() int64 {
 	period := s.heartbeatPeriod()
-	if s.Rules < Rules5 || period == 0 || s.Time > math.MaxInt64-period ||
+	if s.Rules < idleHeartbeatRules || period == 0 || s.Time > math.MaxInt64-period ||
 		!slices.ContainsFunc(s.canisters, (*canisterRecord).hasHeartbeat) {
 		return 0
 	}

@@ -125,7 +125,7 @@ var (
 
 // placeholder returns the module of a canister that is created or uninstalled under rules.
 func placeholder(rules Rules) []byte {
-	if rules >= Rules5 {
+	if rules >= markedPlaceholderRules {
 		return emptyModule5
 	}
 	return emptyModule
@@ -133,7 +133,7 @@ func placeholder(rules Rules) []byte {
 
 // empty reports whether a canister has no code.
 func (c *canisterRecord) empty() bool {
-	if c.Rules >= Rules5 {
+	if c.Rules >= markedPlaceholderRules {
 		return c.Module == emptyModule5Hash
 	}
 	return c.CodeBytes == uint64(len(emptyModule))
@@ -152,7 +152,7 @@ func (w *roundWork) create(n *creation, c *command) (CanisterID, Result, error) 
 	}
 	record := canisterRecord{ID: id, Name: name, Controllers: n.controllers, Limits: n.limits, Life: Running,
 		callState: newCallState(), Cycles: n.cycles}
-	if w.next.Rules >= Rules4 {
+	if w.next.Rules >= profileRules {
 		record.profile = newProfile(n.kept)
 		w.noteChange(&record, c.from, c.senderVersion, creationDetails(&record))
 	}
@@ -164,7 +164,7 @@ func (w *roundWork) create(n *creation, c *command) (CanisterID, Result, error) 
 	if err := w.enterModule(&record, c, live, outcome); err != nil {
 		return 0, r, err
 	}
-	if w.next.Rules >= Rules5 && record.empty() {
+	if w.next.Rules >= versionRules && record.empty() {
 		record.Version = 0
 	}
 	if n.minted {
@@ -205,7 +205,7 @@ func (w *roundWork) newLive(record *canisterRecord, c *command) (*canister.Canis
 		return fail(w.refusal("%s", refusal), err)
 	}
 	env := w.env(record, c.from.Caller, c.number)
-	if w.next.Rules >= Rules5 { // canister_init sees the new version, and not the timer of an earlier module
+	if w.next.Rules >= versionRules { // canister_init sees the new version, and not the timer of an earlier module
 		env.Version, env.Timer = env.Version+1, 0
 	}
 	live, outcome, err := canister.Install(config, module, env, c.arg)
@@ -301,7 +301,7 @@ func (w *roundWork) reinstall(t *turn, c *command) (Result, error) {
 	if live == nil {
 		return r, err
 	}
-	if w.next.Rules >= Rules5 {
+	if w.next.Rules >= logRules {
 		w.machine.logs.purge(record.ID, logged)
 	}
 	w.retire(record, true)

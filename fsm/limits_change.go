@@ -67,7 +67,7 @@ const MinLimitsBytes = 4 << 10
 // relaxed for KindLimits, so that limits that were set too low can always be raised again.
 func (s *State) limitsFor(kind Kind) Limits {
 	l := s.Limits
-	if kind == KindLimits && s.Rules >= Rules3 {
+	if kind == KindLimits && s.Rules >= raisableLimitsRules {
 		l.ArgBytes, l.ModuleBytes = max(l.ArgBytes, MinLimitsBytes), MaxModuleBytes
 	}
 	return l

@@ -21,7 +21,7 @@ const (
 // weight returns the charge against Limits.TurnFuel for an execution that used the given fuel. From Rules2 on, it adds
 // pageFuel for each page that the execution could have touched with that much fuel.
 func (t *turn) weight(fuel uint64) uint64 {
-	if t.round.next.Rules < Rules2 || t.record.live == nil {
+	if t.round.next.Rules < pageWeightRules || t.record.live == nil {
 		return fuel
 	}
 	pages := min(uint64(t.record.live.State().Memory.Size), fuel/touchFuel)

@@ -218,7 +218,7 @@ func (q *request) later() Result {
 // reply encodes Candid text as a reply, using the method's result types.
 func (q *request) reply(text string) Result {
 	m := management.Methods[q.method]
-	if q.roundWork != nil && q.next.Rules < Rules2 && management1.Methods[q.method] != nil {
+	if q.roundWork != nil && q.next.Rules < replyTypeRules && management1.Methods[q.method] != nil {
 		m = management1.Methods[q.method]
 	}
 	data, err := candid.Encode(text, m.Results)
@@ -257,7 +257,7 @@ func (q *request) onTarget(c command) (Result, error) {
 // empty Candid reply.
 func (q *request) carryOut(t *turn, c command) (Result, error) {
 	c.from, c.number, c.senderVersion = q.from, t.number(), q.senderVersion()
-	c.conforming = q.next.Rules >= Rules5
+	c.conforming = q.next.Rules >= conformingInstallRules
 	r, err := q.command(t, &c)
 	if err == nil && r.Status == StatusReplied {
 		r = q.reply("()")

@@ -25,7 +25,7 @@ type creation struct {
 // newCreation returns the defaults for a canister that a caller creates.
 func (w *roundWork) newCreation(caller []byte) creation {
 	n := creation{canisterSettings: canisterSettings{controllers: [][]byte{caller}, limits: w.next.Limits.Canister}}
-	if w.next.Rules >= Rules4 {
+	if w.next.Rules >= cyclesRules {
 		n.kept, n.cycles, n.minted = defaultSettings(), Cycles{Lo: InitialCycles}, true
 	}
 	return n
@@ -40,7 +40,7 @@ func (q *request) createCanister() (Result, error) {
 	if err == nil {
 		err = withCode(codeError, n.limits.Validate())
 	}
-	if err == nil && q.next.Rules >= Rules4 {
+	if err == nil && q.next.Rules >= cyclesRules {
 		err = q.readEndowment(&n)
 	}
 	if err != nil {
@@ -48,7 +48,7 @@ func (q *request) createCanister() (Result, error) {
 	}
 	id, r, err := q.create(&n, &command{kind: KindInstall, from: q.from, module: placeholder(q.next.Rules),
 		senderVersion: q.senderVersion()})
-	if r.Status == StatusRefused && q.rules >= Rules5 && q.next.full() {
+	if r.Status == StatusRefused && q.rules >= managementCodeRules && q.next.full() {
 		r = rejected(codeFatal, "%s", r.Text)
 	}
 	if err != nil || r.Status != StatusReplied {

@@ -31,7 +31,7 @@ func reworded(err error, code uint32, format string, args ...any) error {
 // is 4 (CANISTER_REJECT), unless err is a codedError.
 func (q *request) bad(err error) Result {
 	r := rejected(codeError, "%s: %v", q.method, err)
-	if q.rules < Rules5 {
+	if q.rules < managementCodeRules {
 		return r
 	}
 	r.RejectCode = codeReject
@@ -48,13 +48,13 @@ const noSuchMethod = "there is no such method"
 func absent(from origin, method string, rules Rules) Result {
 	code, why := uint32(codeDestination), whyAbsent(method, rules)
 	switch {
-	case rules >= Rules5 && method == logsMethod:
+	case rules >= managementCodeRules && method == logsMethod:
 		return rejected(codeReject, "%s can be called only as a query", method)
-	case rules >= Rules5 && why == noSuchMethod && from.Kind == fromCanister:
+	case rules >= managementCodeRules && why == noSuchMethod && from.Kind == fromCanister:
 		return rejected(codeError, "IC0536: Management canister has no method '%s'", method)
-	case rules >= Rules5 && why == noSuchMethod:
+	case rules >= managementCodeRules && why == noSuchMethod:
 		return rejected(codeError, "Management canister has no method '%s'", method)
-	case rules >= Rules2:
+	case rules >= rejectCodeRules:
 		code = codeReject
 	}
 	return rejected(code, "the management canister of this cluster has no method %q: %s", method, why)

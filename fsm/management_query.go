@@ -19,7 +19,8 @@ const (
 // queryManagement answers a query to the management canister from a published state. asker is the calling canister in
 // a composite query, or 0 for a client.
 func (m *Machine) queryManagement(s *State, q Query, asker CanisterID) Result {
-	if q.Method != statusMethod && q.Method != logsMethod && (q.Method != metricsMethod || s.Rules < Rules5) {
+	isMetrics := q.Method == metricsMethod && s.Rules >= metricsQueryRules
+	if q.Method != statusMethod && q.Method != logsMethod && !isMetrics {
 		return notAQuery(q.Method, max(s.Rules, Rules2))
 	}
 	r := request{method: q.Method, rules: s.Rules}
@@ -58,7 +59,7 @@ func notAQuery(method string, rules Rules) Result {
 		return rejected(codeReject, intro+"it has no method %q: %s", method, whyAbsent(method, rules))
 	}
 	queries := statusMethod
-	if rules >= Rules5 {
+	if rules >= metricsQueryRules {
 		queries += " and " + metricsMethod
 	}
 	return rejected(codeReject, intro+"it takes %s as an update, and only %s as a query too", method, queries)

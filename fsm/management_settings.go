@@ -49,14 +49,14 @@ func (s *canisterSettings) change(rules Rules, r candid.Raw, cluster canister.Li
 		{"reply_limit", &s.limits.ReplyBytes, &cluster.ReplyBytes}, {"compute_allocation", nil, nil}, {"memory_allocation", nil, nil},
 		{"freezing_threshold", nil, nil}, {"reserved_cycles_limit", nil, nil}, {"wasm_memory_threshold", nil, nil},
 	} {
-		if l.limit == nil && rules >= Rules4 {
+		if l.limit == nil && rules >= profileRules {
 			continue
 		}
 		if err := setLimit(r, l.name, l.limit, l.usual); err != nil {
 			return fmt.Errorf("settings: %s: %w", l.name, err)
 		}
 	}
-	if rules >= Rules5 {
+	if rules >= conformingSettingsRules {
 		return s.conform(r)
 	}
 	return nil
@@ -91,9 +91,9 @@ func (s *canisterSettings) conform(r candid.Raw) error {
 func (s *canisterSettings) changeUnder(rules Rules, r candid.Raw, cluster canister.Limits) error {
 	var err error
 	switch {
-	case rules >= Rules4:
+	case rules >= profileRules:
 		err = s.kept.change(r)
-	case rules >= Rules2:
+	case rules >= checkedSettingsRules:
 		err = checkUnkept(r)
 	}
 	if err != nil {

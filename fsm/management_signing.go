@@ -44,7 +44,7 @@ func (k *keySecret) load(encoded []byte) error {
 // cluster derives its signing keys. The secret must be random. If the charter's rule set is older than Rules4, m is
 // returned unchanged.
 func (m Message) WithSecret(secret [32]byte) Message {
-	if c, err := decodeBootstrap(m.Arg); err == nil && c.Rules >= Rules4 {
+	if c, err := decodeBootstrap(m.Arg); err == nil && c.Rules >= signingRules {
 		m.Extra = &MessageExtra{Secret: secret[:]}
 	}
 	return m

@@ -36,7 +36,7 @@ func (s *State) status(c *canisterRecord, state canister.State) string {
 		snapshots += snapshot.bytes()
 	}
 	sections, migratable := uint64(0), false
-	if s.Rules >= Rules5 {
+	if s.Rules >= fullStatusRules {
 		sections, migratable = metadataBytes(c.live.Module().Program), c.Life == Stopped && len(c.Queue) == 0
 		chunks = uint64(len(c.chunks.list)) * chunkBytes
 	}

@@ -12,7 +12,8 @@ import (
 // worded returns the failure r of a call in the Internet Computer's wording. ok is false if r stays as it is: under
 // older rules, and for a reply or a canister's own reject.
 func (s *State) worded(r *Result, callee []byte, query bool) (_ rejects.Reject, ok bool) {
-	if s.Rules < Rules5 || r.Status == StatusReplied || r.Status == StatusRejected && r.RejectCode == codeReject {
+	ownReject := r.Status == StatusRejected && r.RejectCode == codeReject
+	if s.Rules < rejectTextRules || r.Status == StatusReplied || ownReject {
 		return rejects.Reject{}, false
 	}
 	call := rejects.Call{Canister: canister.PrincipalText(callee), Query: query}
@@ -36,7 +37,7 @@ func (s *State) forCaller(r Result, callee []byte) Result {
 // callsComposite reports whether the update from o names a composite query, and its sender reads the Internet
 // Computer's wording for that: it is a canister or an agent. A client's message must be one of the current round.
 func (t *turn) callsComposite(o origin, method string) bool {
-	if t.round.next.Rules < Rules5 || !isComposite(&t.record, method) {
+	if t.round.next.Rules < rejectTextRules || !isComposite(&t.record, method) {
 		return false
 	}
 	return o.Kind != fromClient || t.round.round.Messages[o.Ref.Position].request() != nil
@@ -44,7 +45,7 @@ func (t *turn) callsComposite(o origin, method string) bool {
 
 // forManagementCaller is like forCaller, for a call of the management canister with the argument arg.
 func (s *State) forManagementCaller(r Result, arg []byte) Result {
-	if s.Rules < Rules5 || r.Status == StatusReplied {
+	if s.Rules < rejectTextRules || r.Status == StatusReplied {
 		return r
 	}
 	if reject, ok := s.worded(&r, managedCanister(arg), false); ok {

@@ -133,7 +133,7 @@ func (w *roundWork) expireRequests() {
 		if len(index.long) > 0 && index.long[0] == first {
 			index.long.pop()
 		}
-		if w.next.Rules >= Rules5 {
+		if w.next.Rules >= agentClockRules {
 			expiries = append(expiries, w.next.requests.record(first.id).expiry)
 		}
 		w.next.requests.remove(first.id)

@@ -69,7 +69,7 @@ func (s *State) retentionTime() int64 { return s.Time + s.clock.Offset }
 
 // AgentTimeAt returns the AgentTime of the next round, if that is proposed when the leader's clock shows clock.
 func (i StateInfo) AgentTimeAt(clock int64) int64 {
-	if i.Rules >= Rules5 && clock > 0 && (i.AgentTime < i.Time || i.Time-clock > clockTolerance) {
+	if i.Rules >= agentClockRules && clock > 0 && (i.AgentTime < i.Time || i.Time-clock > clockTolerance) {
 		return clock
 	}
 	return max(i.Time+1, clock)
@@ -78,7 +78,7 @@ func (i StateInfo) AgentTimeAt(clock int64) int64 {
 // advanceClock sets agent time and retention time for a new round. s has the round's time, and before is the state of
 // the previous round.
 func (s *State) advanceClock(before *State, clock int64) {
-	if s.Rules < Rules5 {
+	if s.Rules < agentClockRules {
 		return
 	}
 	now := StateInfo{Rules: before.Rules, Time: before.Time, AgentTime: before.agentTime()}.AgentTimeAt(clock)

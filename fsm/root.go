@@ -97,7 +97,7 @@ func hashHead(c *canisterRecord, pages pagetrie.Hasher) pagetrie.Hash {
 	if c.profile != nil {
 		head = c.hashExtra(head, pages)
 	}
-	if c.Rules == Rules1 {
+	if c.Rules == Rules1 { // the first release had no rule sets to hash
 		return head
 	}
 	text = binary.BigEndian.AppendUint64(append(text[:0], "lockstep/canister-head/3"...), uint64(c.Rules))
@@ -142,7 +142,7 @@ func (s *State) appendRootPrefix(text []byte) []byte {
 	switch {
 	case !s.chartered():
 		return append(text, "lockstep/state/2"...)
-	case s.Rules < Rules4:
+	case s.Rules < partsRules:
 		text = binary.BigEndian.AppendUint64(append(text, "lockstep/state/3"...), uint64(s.Rules))
 		return append(text, s.Cluster[:]...)
 	}

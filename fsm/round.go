@@ -127,14 +127,14 @@ func (r *Round) version() byte {
 
 // roundVersion returns the oldest version of a round that can hold the message.
 func (m *Message) roundVersion() byte {
-	if m.Rules() >= Rules4 {
+	if m.Rules() >= extendedRoundRules {
 		return extendedRound
 	}
 	if m.Kind != KindCharter && m.Kind != KindRestore {
 		return plainRound
 	}
 	switch c, err := decodeBootstrap(m.Arg); {
-	case err == nil && c.Rules >= Rules4:
+	case err == nil && c.Rules >= extendedRoundRules:
 		return extendedRound
 	case m.Kind == KindRestore:
 		return restoreRound

@@ -80,16 +80,55 @@ const (
 	NewestRules = Rules5
 )
 
+// The first rule set with each change. Code compares with these names, so that a condition says which change it is
+// about. Only the tables that exist for each rule set, such as managementMethods4, go by the numbers.
+const (
+	pageWeightRules      = Rules2 // pages count against Limits.TurnFuel
+	rejectCodeRules      = Rules2 // new codes for an empty canister and for an absent management method
+	replyTypeRules       = Rules2 // management replies have the types of ManagementInterface
+	checkedSettingsRules = Rules2 // a setting that is not stored must have its default value
+
+	installFuelRules    = Rules3 // a new cluster has more InstallFuel
+	raisableLimitsRules = Rules3 // ArgBytes and ModuleBytes do not apply to a change of limits
+
+	cyclesRules        = Rules4 // canisters have balances, and the cycles ledger takes deposits
+	profileRules       = Rules4 // canisters have stored settings and a history
+	partsRules         = Rules4 // the root and the state table have cluster-wide parts
+	extendedRoundRules = Rules4 // rounds may have the version extendedRound
+	signingRules       = Rules4 // a bootstrap entry carries the secret for signing keys
+
+	agentClockRules         = Rules5 // requests expire by a clock that recovers from jumps
+	compositeDepthRules     = Rules5 // a canister may be at work more than maxNested times in a composite query
+	conformingInstallRules  = Rules5 // see command.conforming
+	conformingSettingsRules = Rules5 // see canisterSettings.conform
+	expiredCallRules        = Rules5 // a call that expired in the queue is not delivered
+	fullStatusRules         = Rules5 // canister_status reports metadata, chunks and readiness for migration
+	idleHeartbeatRules      = Rules5 // heartbeats run in an idle cluster
+	largerSizesRules        = Rules5 // a new cluster allows larger calls and query replies
+	loadWithCallsRules      = Rules5 // a snapshot can be loaded while calls are outstanding
+	logRules                = Rules5 // traps are logged as on the Internet Computer; reinstalling purges the log
+	managementCodeRules     = Rules5 // management calls fail with the Internet Computer's codes
+	markedPlaceholderRules  = Rules5 // the module of an empty canister has a custom section
+	metricsQueryRules       = Rules5 // canister_metrics can be called as a query
+	rejectTextRules         = Rules5 // canisters and agents read the Internet Computer's reject texts
+	snapshotGlobalsRules    = Rules5 // see request.listedGlobals
+	stopTimeoutRules        = Rules5 // stop requests time out
+	versionRules            = Rules5 // a canister's version changes as on the Internet Computer
+)
+
+// boundedLimitsRules is the only rule set under which boundLimits lowers the limits of a new cluster.
+const boundedLimitsRules = Rules2
+
 // NewestLimits returns the default limits of a cluster bootstrapped under NewestRules.
 func NewestLimits() Limits { return defaultLimits(NewestRules) }
 
 // defaultLimits returns the limits of a cluster that is bootstrapped under rules.
 func defaultLimits(rules Rules) Limits {
 	l := DefaultLimits()
-	if rules == Rules2 {
+	if rules == boundedLimitsRules {
 		boundLimits(&l)
 	}
-	if rules >= Rules3 {
+	if rules >= installFuelRules {
 		l.Canister.InstallFuel = 40_000_000_000 // moving a Go map of 200 MB through stable memory takes 9 billion
 	}
 	return l

@@ -26,7 +26,7 @@ type largerSizes struct {
 
 // defaultSizes returns the sizes of a cluster that is bootstrapped under rules.
 func defaultSizes(rules Rules) largerSizes {
-	if rules < Rules5 {
+	if rules < largerSizesRules {
 		return largerSizes{}
 	}
 	return largerSizes{QueryReply: 3 << 20, Call: 10 << 20}

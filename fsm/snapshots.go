@@ -264,7 +264,7 @@ func (q *request) loadSnapshot() (Result, error) {
 	}
 	source, r := q.targetAt(id[8:], false)
 	if source == nil {
-		if q.rules >= Rules5 && r.RejectCode == codeError {
+		if q.rules >= managementCodeRules && r.RejectCode == codeError {
 			r = rejected(codeReject, "Only a controller of the canister that snapshot %x belongs to can load it", id)
 		}
 		return r, nil
@@ -290,7 +290,7 @@ func (q *request) loadSnapshot() (Result, error) {
 // another canister; its pages are then copied, since canisters never share pages. As in the Internet Computer's
 // specification, the global timer is left unchanged, unless it was uploaded with the snapshot.
 func (w *roundWork) enterSnapshot(c *canisterRecord, s *canisterSnapshot, foreign bool) (Result, error) {
-	if n := len(c.Calls); n > 0 && w.next.Rules < Rules5 {
+	if n := len(c.Calls); n > 0 && w.next.Rules < loadWithCallsRules {
 		return w.refusal("canister %q waits for %d responses, whose callbacks belong to its current state: "+
 			"stop it first", c.Name, n), nil
 	}

@@ -14,7 +14,7 @@ import (
 
 // listedGlobals returns the globals in the metadata of snapshot s.
 func (q *request) listedGlobals(s *canisterSnapshot) ([]canister.Global, error) {
-	if q.rules < Rules5 || s.uploaded() {
+	if q.rules < snapshotGlobalsRules || s.uploaded() {
 		return s.Globals, nil
 	}
 	layout, err := globalsLayout(loadPages(q.machine.pages, s.memories[codeMemory], s.CodeBytes), s.Rules, len(s.Globals))

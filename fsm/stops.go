@@ -31,7 +31,7 @@ func (t *turn) stop(o origin) {
 		t.countRequest()
 	}
 	t.record.Stops = append(t.record.Stops, o)
-	if t.round.next.Rules >= Rules5 {
+	if t.round.next.Rules >= stopTimeoutRules {
 		t.round.timeStop(t.record.ID, o)
 	}
 	if o.Kind == fromClient {
@@ -57,7 +57,7 @@ func (t *turn) start(o origin) {
 
 // countRequest raises the canister's version, from Rules5 on, for a start or stop that leaves its status as it is.
 func (t *turn) countRequest() {
-	if t.round.next.Rules >= Rules5 {
+	if t.round.next.Rules >= versionRules {
 		t.record.Version++
 	}
 }

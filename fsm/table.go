@@ -59,7 +59,7 @@ func (t *StateTable) Encode() ([]byte, error) {
 			with.CanisterChunks = append(with.CanisterChunks, t.Canisters[i].chunks)
 		}
 		out = with
-		if t.Rules >= Rules4 {
+		if t.Rules >= partsRules {
 			extended := &tableWithParts{Version: extendedTable, Parts: t.parts, Table: *with}
 			for i := range t.Canisters {
 				extended.CanisterExtras = append(extended.CanisterExtras, t.Canisters[i].extra)
@@ -145,7 +145,7 @@ func (with *tableWithBootstrap) unwrap(version uint64) (*StateTable, error) {
 	}
 	if with.Charter.Cluster == (ClusterIdentity{}) || with.Version != bootstrapTable || t.Version != plainTable ||
 		len(with.CanisterRules) != len(t.Canisters) || len(with.CanisterChunks) != len(t.Canisters) ||
-		(with.Charter.Rules >= Rules4) != (version == extendedTable) {
+		(with.Charter.Rules >= partsRules) != (version == extendedTable) {
 		return nil, errors.New("its charter does not fit it")
 	}
 	t.Version = version

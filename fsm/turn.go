@@ -109,7 +109,7 @@ func (t *turn) takeQueue() error {
 		}
 
 		q := t.record.pop()
-		if t.round.next.Rules >= Rules5 && q.expired(t.round.next.Time) {
+		if t.round.next.Rules >= expiredCallRules && q.expired(t.round.next.Time) {
 			t.burned = t.burned.Add(q.Origin.Cycles) // like the refund of a late response
 			continue
 		}
@@ -151,7 +151,7 @@ func (t *turn) take(q *queued) (uint64, error) {
 // not running, or has too many outstanding calls. Otherwise the code is 0.
 func (t *turn) turnsAway() (code uint32, reason string) {
 	switch {
-	case t.record.empty() && t.round.next.Rules >= Rules2:
+	case t.record.empty() && t.round.next.Rules >= rejectCodeRules:
 		return codeError, fmt.Sprintf("canister %q has no module", t.record.Name)
 	case t.record.empty():
 		return codeDestination, fmt.Sprintf("canister %q has no module", t.record.Name)
