@@ -143,6 +143,8 @@ func (t *adaptive) begin() error {
 		t.kind = &kind{once: newBitset(t.chunks()), dense: newBitset(t.chunks())}
 		t.kinds[t.m.kind] = t.kind
 	}
+
+	// Faults are counted per thread, so the guest must stay on this one until endFaults.
 	t.sampler = nil
 	runtime.LockOSThread()
 	t.locked = true
@@ -151,14 +153,17 @@ func (t *adaptive) begin() error {
 		t.faults = threadFaults()
 		return nil
 	}
+
 	if err := t.setDense(t.kind.dense); err != nil {
 		return err
 	}
+	// Every hot page is compared after the message. Many pages that another kind made hot are not worth that.
 	if len(t.hot) > t.limits.hotShared && t.hotKind != t.m.kind {
 		if err := t.closeHot(); err != nil {
 			return err
 		}
 	}
+
 	t.beginPrefault()
 	t.startFaults()
 	return nil
@@ -167,13 +172,15 @@ func (t *adaptive) begin() error {
 // startFaults starts counting the thread's page faults and, if it is worthwhile, sampling their addresses. Counting
 // starts before sampling and ends after it, so equal numbers of samples and faults mean that every fault was sampled.
 func (t *adaptive) startFaults() {
-	want := (t.few(t.kind.count) || t.kind.astray && t.kind.count <= samplerMost) && t.m.tracked >= t.limits.sampleSize
+	needsHints := t.kind.astray && t.kind.count <= samplerMost
+	want := (t.few(t.kind.count) || needsHints) && t.m.tracked >= t.limits.sampleSize
 	if s := threadSampler(); s != nil {
 		s.turn(want)
 		if want {
 			t.sampler = s
 		}
 	}
+
 	t.faults = threadFaults()
 	if t.sampler != nil {
 		t.sampler.start()
@@ -184,17 +191,21 @@ func (t *adaptive) startFaults() {
 // true if t.addrs has the address of every one. It also stops prefaulting, and unlocks the goroutine from its thread.
 func (t *adaptive) endFaults() (n uint64, known bool, err error) {
 	err = t.endPrefault()
+
 	t.addrs = t.addrs[:0]
 	// A different sampler means that the thread that called Begin has exited, and its sampler is gone.
 	if t.sampler != nil && t.sampler == threadSampler() {
 		t.addrs, known = t.sampler.read(t.addrs)
 	}
-	if n = threadFaults(); max(n, t.faults) == unknownFaults {
+
+	n = threadFaults()
+	if max(n, t.faults) == unknownFaults {
 		n = unknownFaults
 	} else {
 		n -= t.faults
 		t.m.stats.Faults += n
 	}
+
 	base, end := t.m.base, t.m.addr(uint32(t.m.tracked))
 	astray := 0
 	// A fault's address is the page's first write, so use its cache line as the hint for the comparison.
@@ -208,6 +219,7 @@ func (t *adaptive) endFaults() (n uint64, known bool, err error) {
 		}
 	}
 	t.kind.astray = mostly(astray, len(t.addrs))
+
 	t.m.stats.Syscalls += 2
 	t.unlock()
 	if err == nil {
@@ -232,6 +244,7 @@ func (t *adaptive) Collect(runs []PageRun) ([]PageRun, error) {
 	if !t.warm {
 		return t.collectCold(runs)
 	}
+
 	found, err := t.find(t.pages[:0], faults, known)
 	if err != nil {
 		return nil, err
@@ -240,6 +253,7 @@ func (t *adaptive) Collect(runs []PageRun) ([]PageRun, error) {
 	if err := t.audit(found); err != nil {
 		return nil, err
 	}
+
 	t.remember(found)
 	return t.join(runs, found), nil
 }
@@ -279,6 +293,8 @@ func (t *adaptive) join(runs []PageRun, found []uint32) []PageRun {
 	if len(t.hot) > 0 {
 		found = t.withHot(found, false)
 	}
+
+	// Both lists ascend. Before each dense chunk come the single pages below it.
 	end := uint32(t.m.tracked)
 	k := 0
 	for w, x := range t.dense {

@@ -11,16 +11,19 @@ import (
 // them again or makes it hot. faults is the thread's number of page faults during the message, and known reports
 // whether t.addrs has the address of every one.
 func (t *adaptive) find(found []uint32, faults uint64, known bool) ([]uint32, error) {
+	// The methods are tried from the cheapest to the most expensive; see adaptive.
 	if faults == 0 {
 		return found, nil
 	}
 	if known && t.few(len(t.addrs)) {
 		return t.findSampled(found)
 	}
+
 	guess, done, err := t.findPredicted(found, faults)
 	if done || err != nil {
 		return guess, err
 	}
+
 	if max(faults, uint64(len(t.hot))) <= uint64(t.limits.hotShared) {
 		return t.findFew(found)
 	}
@@ -55,20 +58,26 @@ func (t *adaptive) settle(found []uint32) error {
 	if len(last) > 4*len(found)+few { // the last message wrote far more pages, so it predicts nothing
 		last = nil
 	}
+
 	for k, p := range found {
 		for len(last) > 0 && last[0] < p {
 			last = last[1:]
 		}
-		hot := len(last) > 0 && last[0] == p || t.m.store.branching.Load() && len(t.hot) < few/2
+		repeated := len(last) > 0 && last[0] == p
+		hot := repeated || t.m.store.branching.Load() && len(t.hot) < few/2
+
 		var gap uint8
 		if len(found) <= few && len(t.hot) < few {
 			gap = t.writeGap(p)
-			hot = hot || gap > 0 || p > 0 && t.isHot.has(p-1) && (k == 0 || found[k-1] != p-1)
+			followsHot := p > 0 && t.isHot.has(p-1) && (k == 0 || found[k-1] != p-1)
+			hot = hot || gap > 0 || followsHot
 		}
+
 		if !hot || !t.heatUp(p, gap) {
 			again = t.appendRearm(again, p)
 		}
 	}
+
 	t.sortHot()
 	return t.rearmAll(again)
 }
@@ -107,6 +116,8 @@ func (t *adaptive) findPredicted(found []uint32, faults uint64) (_ []uint32, don
 	if len(last) == 0 || uint64(len(last)) < faults || !t.few(len(last)) {
 		return found, false, nil
 	}
+
+	// Scan pages that are near each other with one system call.
 	n := len(found)
 	var runs []PageRun
 	for k := 0; k < len(last); {
@@ -117,6 +128,7 @@ func (t *adaptive) findPredicted(found []uint32, faults uint64) (_ []uint32, don
 			return found, false, err
 		}
 	}
+
 	found = t.appendArmed(found, runs)
 	if uint64(len(found)-n) != faults || slices.ContainsFunc(found[n:], t.m.unchanged) {
 		return found[:n], false, nil
@@ -171,11 +183,13 @@ func (t *adaptive) findAll(found []uint32) ([]uint32, error) {
 	if t.kind.same {
 		query = queryWritten
 	}
+
 	runs, err := t.scanClosed(query)
 	if err != nil {
 		return nil, err
 	}
-	if found = t.appendArmed(found, runs); t.kind.same {
+	found = t.appendArmed(found, runs)
+	if t.kind.same {
 		err = t.settle(found)
 	}
 	return found, err

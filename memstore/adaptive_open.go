@@ -15,6 +15,7 @@ func (t *adaptive) committed(changed []PageIndex, grown PageCount) error {
 	m := t.m
 	t.earn(changed)
 	t.ownOpened()
+
 	if t.warm {
 		if t.sampler == nil {
 			t.kind.astray = mostly(int(m.searched.Load()), len(changed))
@@ -25,6 +26,7 @@ func (t *adaptive) committed(changed []PageIndex, grown PageCount) error {
 		t.thinDense(changed)
 		return t.watchFrom(grown)
 	}
+
 	t.learn(changed)
 	return t.payRent(countPages(m.runs) - len(changed))
 }
@@ -57,12 +59,15 @@ func (t *adaptive) remember(found []uint32) {
 	if len(found) > 0 {
 		k.same = 2*common(found, k.last) > max(len(found), len(k.last))
 	}
-	if k.last = k.last[:0]; len(found)+len(t.hot) <= t.limits.rememberMax {
+
+	k.last = k.last[:0]
+	if len(found)+len(t.hot) <= t.limits.rememberMax {
 		k.last = append(k.last, found...)
 		if len(t.hot) > 0 {
 			k.last = slices.Compact(t.withHot(k.last, true))
 		}
 	}
+
 	once := t.spare
 	clear(once)
 	many := func(c uint32, surely bool) {
@@ -71,6 +76,7 @@ func (t *adaptive) remember(found []uint32) {
 			k.dense.set(c)
 		}
 	}
+
 	for i := 0; i < len(found); {
 		c, n := found[i]>>chunkShift, 0
 		for ; i < len(found) && found[i]>>chunkShift == c; i++ {
@@ -209,6 +215,8 @@ func (t *adaptive) Rollback() error {
 	if !t.warm {
 		return t.rollbackCold()
 	}
+
+	// The candidates are found as for a commit, and the next message of this kind learns from them too.
 	found, err := t.find(t.pages[:0], faults, known)
 	if err != nil {
 		return err
@@ -220,6 +228,8 @@ func (t *adaptive) Rollback() error {
 	for _, p := range found {
 		t.owns(PageRun{p, p + 1})
 	}
+
+	// find has protected most written pages again. Restoring one is another write, so it must be protected once more.
 	var changed []PageIndex
 	var again []PageRun
 	for _, r := range t.m.runs {
@@ -236,6 +246,7 @@ func (t *adaptive) Rollback() error {
 	if err := t.rearmAll(again); err != nil {
 		return err
 	}
+
 	t.thinDense(changed)
 	return t.coolHot(changed)
 }

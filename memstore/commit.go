@@ -38,12 +38,14 @@ func (m *Memory) Commit(size PageCount) (Commit, error) {
 	if m.query {
 		panic("memstore: Commit of a query's memory")
 	}
+
 	if err := m.checkSize(size); err != nil {
 		return Commit{}, m.fail("commit", err)
 	}
 	if err := m.verify(); err != nil {
 		return Commit{}, m.fail("commit", err)
 	}
+
 	c, err := m.commit(size)
 	if err != nil {
 		return Commit{}, m.fail("commit", err)
@@ -52,6 +54,7 @@ func (m *Memory) Commit(size PageCount) (Commit, error) {
 	return c, nil
 }
 
+// commit finds the candidates, compares them, saves the dirty ones, and prepares the tracker for the next message.
 func (m *Memory) commit(size PageCount) (Commit, error) {
 	t0 := m.clock()
 	runs, err := m.tracker.Collect(m.runs[:0])
@@ -59,16 +62,20 @@ func (m *Memory) commit(size PageCount) (Commit, error) {
 		return Commit{}, err
 	}
 	runs = clip(runs, uint32(m.tracked))
+	// No tracker watches the pages that the message has added. Those that it never touched are still zero.
 	if size > m.tracked {
 		runs = populatedOrAll(m, runs, PageRun{uint32(m.tracked), uint32(size)})
 	}
 	m.runs = runs
+
 	t1 := m.clock()
-	if len(runs) == 0 && size == m.size && size == m.version.Size {
+	sameSize := size == m.size && size == m.version.Size
+	if len(runs) == 0 && sameSize {
 		m.stats.Find += t1 - t0
 		return Commit{Version: m.version}, m.tracker.committed(nil, m.tracked)
 	}
 	changed := m.compare(runs)
+
 	t2 := m.clock()
 	handles, err := m.save(changed)
 	if err != nil {
@@ -76,13 +83,16 @@ func (m *Memory) commit(size PageCount) (Commit, error) {
 	}
 	replaced := m.merge(changed, handles)
 	m.version.Size = size
-	m.store.retire(replaced)
+	m.store.retire(replaced) // not freed yet: queries and checkpoints may still read the old version
+
+	// The tracker runs last, since it may compare with the new version or reload pages from it.
 	t3 := m.clock()
 	old := m.tracked
 	m.size, m.tracked = size, size
 	if err := m.tracker.committed(changed, old); err != nil {
 		return Commit{}, err
 	}
+
 	m.stats.Changed += uint64(len(changed))
 	m.stats.Find += t1 - t0 + m.clock() - t3
 	m.stats.Compare += t2 - t1
@@ -107,10 +117,12 @@ func (m *Memory) compare(runs []PageRun) []PageIndex {
 	m.stats.Candidate += uint64(n)
 	m.stats.Compared += uint64(n)
 	m.searched.Store(0)
+
 	grain := m.store.batchSize(parallelGrain)
 	if n < 2*grain {
 		return m.compareRuns(runs, nil)
 	}
+
 	m.ownLines(max(uint32(m.size), runs[len(runs)-1].End)) // the message may have grown the memory beyond m.size
 	// Load the handle table now, so that the parallel workers only read it.
 	for _, r := range runs {
@@ -120,6 +132,7 @@ func (m *Memory) compare(runs []PageRun) []PageIndex {
 			}
 		}
 	}
+
 	parts := splitRuns(runs, grain)
 	found := make([][]PageIndex, len(parts))
 	parallel(len(parts), 1, func(lo, hi int) {
@@ -135,7 +148,8 @@ func (m *Memory) compareRuns(runs []PageRun, changed []PageIndex) []PageIndex {
 	for _, r := range runs {
 		for i := r.Start; i < r.End; i++ {
 			b.page[b.n] = i
-			if b.n++; b.n == compareBatch {
+			b.n++
+			if b.n == compareBatch {
 				changed = m.compareBatched(&b, changed)
 			}
 		}
@@ -155,8 +169,11 @@ func splitRuns(runs []PageRun, pages int) [][]PageRun {
 			cut := PageRun{r.Start, min(r.End, r.Start+uint32(room))}
 			part = append(part, cut)
 			r.Start = cut.End
-			if room -= cut.pages(); room == 0 {
-				parts, part, room = append(parts, part), nil, pages
+			room -= cut.pages()
+			if room == 0 {
+				parts = append(parts, part)
+				part = nil
+				room = pages
 			}
 		}
 	}
@@ -172,10 +189,13 @@ func (m *Memory) save(changed []PageIndex) ([]pagetrie.Value, error) {
 	if len(changed) == 0 {
 		return nil, nil
 	}
+
+	// Take a slot for every page at once, so that the workers need no lock. Those of zero pages are returned below.
 	slots := make([]uint32, len(changed))
 	if err := m.store.allocate(slots); err != nil {
 		return nil, err
 	}
+
 	handles := make([]pagetrie.Value, len(changed))
 	parallel(len(changed), m.store.batchSize(parallelGrain), func(lo, hi int) {
 		for k := lo; k < hi; k++ {
@@ -184,6 +204,7 @@ func (m *Memory) save(changed []PageIndex) ([]pagetrie.Value, error) {
 			}
 		}
 	})
+
 	var unused []uint32
 	for k, h := range handles {
 		if h == 0 {
@@ -202,6 +223,7 @@ func (m *Memory) merge(changed []PageIndex, handles []pagetrie.Value) []pagetrie
 	if len(changed) == 0 {
 		return nil
 	}
+
 	var replaced []pagetrie.Value
 	// Look up all old handles before the first setHandle: a lookup may load a chunk of m.handles from the old version,
 	// which would overwrite new handles.
@@ -210,6 +232,7 @@ func (m *Memory) merge(changed []PageIndex, handles []pagetrie.Value) []pagetrie
 			replaced = append(replaced, old)
 		}
 	}
+
 	for k, i := range changed {
 		m.setHandle(i, handles[k], handles[k] != 0)
 	}
@@ -254,6 +277,8 @@ func (m *Memory) verify() error {
 	if m.store.unverified.Load() == 0 || m.tracked == 0 {
 		return nil
 	}
+
+	// A page that the guest has read is in the page tables.
 	m.verified.extend(m.tracked)
 	for _, r := range populatedOrAll(m, nil, PageRun{0, uint32(m.tracked)}) {
 		for i := r.Start; i < r.End; i++ {

@@ -35,6 +35,7 @@ func (m *Memory) compareBatched(b *batch, changed []PageIndex) []PageIndex {
 	for k, i := range b.page[:b.n] {
 		b.live[k], b.old[k] = m.addr(i), m.oldAddr(i)
 	}
+
 	// Load one word of each line first. The loop is so short that the CPU has all its cache misses in flight at once.
 	for k, i := range b.page[:b.n] {
 		at := uintptr(*m.line(i)) * lineSize
@@ -44,6 +45,8 @@ func (m *Memory) compareBatched(b *batch, changed []PageIndex) []PageIndex {
 		at := uintptr(*m.line(i)) * lineSize
 		b.peek[k] |= lineXor(b.live[k]+at, b.old[k]+at)
 	}
+
+	// Only a page that is equal in its hinted line must be compared in full.
 	for k := range b.n {
 		b.equal[k] = b.peek[k] == 0
 	}

@@ -60,6 +60,7 @@ func (t *signalTracker) reset() error {
 	if err := t.region.err(); err != nil || t.fresh {
 		return err
 	}
+
 	if err := t.fence(); err != nil {
 		return err
 	}
@@ -68,6 +69,7 @@ func (t *signalTracker) reset() error {
 			return err
 		}
 	}
+
 	t.region.forget()
 	t.m.expiring = t.m.expiring[:0]
 	t.fresh = true
@@ -118,6 +120,8 @@ func (t *signalTracker) Collect(runs []PageRun) ([]PageRun, error) {
 	if err := t.region.err(); err != nil {
 		return nil, err
 	}
+
+	// The handler lists pages in the order of their faults, and includes those that were only read.
 	var dirty []uint32
 	for _, p := range t.region.marked() {
 		if t.region.state[p]&stateDirty != 0 {
@@ -125,6 +129,7 @@ func (t *signalTracker) Collect(runs []PageRun) ([]PageRun, error) {
 		}
 	}
 	slices.Sort(dirty)
+
 	for _, p := range dirty {
 		runs = appendRun(runs, p, p+1)
 		t.m.expiring = appendRun(t.m.expiring, p, p+1)

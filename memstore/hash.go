@@ -133,6 +133,7 @@ func (s *Store) hashed(h pagetrie.Value, slot uint32) (sum pagetrie.Hash, ok boo
 	if t, i := s.arena.table(slot); atomic.LoadUint32(&t.hashed[i]) == uint32(h>>32) {
 		return t.hashes[i], true
 	}
+
 	b := s.fileOf(h)
 	if b == nil || b.hash == nil {
 		return sum, false
@@ -145,8 +146,14 @@ func (s *Store) hashed(h pagetrie.Value, slot uint32) (sum pagetrie.Hash, ok boo
 // keepHash caches sum as the hash of the page behind h, unless another goroutine is doing so.
 func (s *Store) keepHash(h pagetrie.Value, slot uint32, sum pagetrie.Hash) {
 	t, i := s.arena.table(slot)
+	// state is the generation of the handle whose hash the slot caches. It is set last, so that a reader never sees
+	// half a hash.
 	state := &t.hashed[i]
-	if old := atomic.LoadUint32(state); old != uint32(h>>32) && old != hashBusy && atomic.CompareAndSwapUint32(state, old, hashBusy) {
+	old := atomic.LoadUint32(state)
+	if old == uint32(h>>32) || old == hashBusy {
+		return
+	}
+	if atomic.CompareAndSwapUint32(state, old, hashBusy) {
 		t.hashes[i] = sum
 		atomic.StoreUint32(state, uint32(h>>32))
 	}

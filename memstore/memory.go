@@ -241,6 +241,7 @@ func (m *Memory) BeginKind(kind uint64) error {
 	if err := m.want(idle, "Begin"); err != nil {
 		return err
 	}
+
 	m.stats.Messages++
 	if err := m.tracker.begin(); err != nil {
 		return m.fail("begin message", err)
@@ -262,12 +263,14 @@ func (m *Memory) Rollback(size PageCount) error {
 	if err := m.verify(); err != nil { // a trap also depends on the pages that were read
 		return m.fail("roll back message", err)
 	}
+
 	// Nothing can be restored if the memory has grown, or was adopted (MemoryConfig.Adopt) and so has no old contents.
 	if size > m.size || m.tracked < m.size {
 		m.tracker.abandon()
 		m.state = grown
 		return ErrGrown
 	}
+
 	if err := m.tracker.Rollback(); err != nil {
 		return m.fail("roll back message", err)
 	}
@@ -400,7 +403,9 @@ func (m *Memory) handle(i uint32) pagetrie.Value {
 	if h := m.handles[i]; h != 0 || m.filled[chunk] {
 		return h
 	}
-	if m.misses[chunk]++; m.misses[chunk] >= fillAfter {
+
+	m.misses[chunk]++
+	if m.misses[chunk] >= fillAfter {
 		m.fill(chunk)
 		return m.handles[i]
 	}

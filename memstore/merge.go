@@ -15,6 +15,7 @@ func (s *Store) mergePages(pages pagetrie.Map, changed []PageIndex, handles []pa
 			runs++
 		}
 	}
+
 	if len(changed) >= runs*s.batchSize(unionRun) {
 		return mergeByUnion(pages, changed, handles)
 	}
@@ -34,6 +35,7 @@ func mergeByInsert(pages pagetrie.Map, changed []PageIndex, handles []pagetrie.V
 }
 
 func mergeByUnion(pages pagetrie.Map, changed []PageIndex, handles []pagetrie.Value) pagetrie.Map {
+	// A union cannot remove a key, so pages that became zero are removed from the old map first.
 	b := pages.Edit()
 	delta := make([]pagetrie.Entry, 0, len(changed))
 	for k, i := range changed {

@@ -73,10 +73,11 @@ func (t *protectTracker) Collect(runs []PageRun) ([]PageRun, error) {
 	if err := t.takeWrites(); err != nil {
 		return nil, err
 	}
-	if t.region == nil {
+	if t.region == nil { // cold, perhaps only since takeWrites
 		t.m.stats.FullScans++
 		return t.m.privateOrAll(runs), nil
 	}
+
 	for _, r := range t.open {
 		runs = t.appendCandidates(runs, r)
 	}
@@ -101,15 +102,20 @@ func (t *protectTracker) takeWrites() error {
 	if t.region == nil {
 		return nil
 	}
+
 	t.region.count(&t.m.stats)
 	if err := t.region.err(); hopeless(err) {
 		return err
 	} else if err != nil {
 		return t.disarm()
 	}
-	if t.faulted, t.open = t.region.takeWrites(t.faulted, t.open); len(t.faulted) == 0 {
+
+	t.faulted, t.open = t.region.takeWrites(t.faulted, t.open)
+	if len(t.faulted) == 0 {
 		return nil
 	}
+
+	// The handler's ranges are in the order of the faults, and may overlap.
 	slices.SortFunc(t.open, func(a, b PageRun) int { return cmp.Compare(a.Start, b.Start) })
 	joined := t.open[:0]
 	for _, r := range t.open {
@@ -131,7 +137,10 @@ func (t *protectTracker) Rollback() error {
 	if err != nil {
 		return err
 	}
-	t.m.runs, t.restored = runs, t.restored[:0]
+	t.m.runs = runs
+
+	// The candidates are writable, so restoring them takes no fault.
+	t.restored = t.restored[:0]
 	for _, r := range runs {
 		for i := r.Start; i < r.End; i++ {
 			if t.m.put(i) {
@@ -161,6 +170,9 @@ func (t *protectTracker) settle(changed []PageIndex, candidates int) error {
 	if t.region != nil {
 		return t.closeIdle()
 	}
+
+	// The memory is cold. Add what this message cost over what it would have cost armed, and arm the memory once the
+	// sum exceeds the price of arming.
 	if openMappings.halfUsed() { // the rest is for the memories that gain from arming even without open pages
 		faults = max(faults, min(len(changed), t.limits.denseFaults))
 	}
@@ -169,6 +181,7 @@ func (t *protectTracker) settle(changed []PageIndex, candidates int) error {
 	if 2*int64(faults) > mostMappings()/2 { // the handler would run out of mappings
 		t.rent = 0
 	}
+
 	if t.rent <= t.limits.armPrice+armScans*walk || t.m.tracked == 0 {
 		return nil
 	}
