@@ -22,12 +22,13 @@ func insert(n node, e Entry, token uint64) (node, effect) {
 		if !x.matches(e.Key) {
 			return join(x, newBucket([]Entry{e}, token), token), added
 		}
+		// Keep the placeholder if nothing changes, so that the parent is not copied.
 		if y, eff := x.open().insert(e, token); eff != unchanged {
 			return y, eff
 		}
 		return x, unchanged
 	case *leaf:
-		if (e.Key ^ x.base) < fanOut {
+		if (e.Key ^ x.base) < fanOut { // the key is in the leaf's block
 			return x.insert(e, token)
 		}
 		return join(x, newBucket([]Entry{e}, token), token), added
@@ -39,6 +40,7 @@ func insert(n node, e Entry, token uint64) (node, effect) {
 		if x.fitsIn(at, e.Key) {
 			return x.add(at, e, token), added
 		}
+		// The entries no longer form a bucket. Their shape follows from their keys alone.
 		var room [bucketMax + 1]Entry
 		return shape(x.burst(at, e, &room), token), added
 	}
@@ -51,6 +53,7 @@ func (l *leaf) insert(e Entry, token uint64) (*leaf, effect) {
 	if had && l.vals[s] == e.Value {
 		return l, unchanged
 	}
+
 	c := l.own(token)
 	c.vals[s] = e.Value
 	c.stale |= uint32(bit(s))
@@ -65,6 +68,7 @@ func (l *leaf) insert(e Entry, token uint64) (*leaf, effect) {
 func (x *inner) insert(e Entry, token uint64) (*inner, effect) {
 	s := x.slot(e.Key)
 	i := x.rank(s) - 1
+
 	if x.starts.has(s) {
 		if kid := x.kids.at(i); heavy(kid) {
 			fresh, eff := insert(kid, e, token)
@@ -79,6 +83,8 @@ func (x *inner) insert(e Entry, token uint64) (*inner, effect) {
 		}
 		return x.insertBucket(i, e, token)
 	}
+
+	// No child starts at s, but a bucket can span several slots.
 	if i, ok := x.bucketFor(s, i); ok {
 		return x.insertBucket(i, e, token)
 	}
@@ -99,7 +105,9 @@ func (x *inner) bucketFor(s uint, i int) (int, bool) {
 			return i, true
 		}
 	}
-	if i++; i < x.kids.count() && !heavy(x.kids.at(i)) {
+
+	i++
+	if i < x.kids.count() && !heavy(x.kids.at(i)) {
 		start := (x.starts &^ upTo(s)).lowest()
 		if (x.starts & buddies(s, start)).count() == 1 {
 			return i, true
@@ -120,9 +128,11 @@ func (x *inner) insertBucket(i int, e Entry, token uint64) (*inner, effect) {
 		}
 		return x.setKid(i, start, fresh, token), eff
 	}
+
 	var y *inner
 	if b.fitsIn(at, e.Key) {
 		fresh := b.add(at, e, token)
+		// A bucket starts at the slot of its first key, so a new first key may move it.
 		if s := x.slot(e.Key); s < start {
 			y = x.splice(bit(start), bit(s), []node{fresh}, token)
 		} else {
@@ -144,6 +154,8 @@ func (b *bucket) fitsIn(i int, key uint64) bool {
 	if len(b.ents()) == bucketMax {
 		return false
 	}
+
+	// Count the keys in key's block. They are sorted, so they lie around i.
 	from, to := i, i
 	for from > 0 && b.ents()[from-1].Key^key < fanOut {
 		from--

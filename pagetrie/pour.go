@@ -25,6 +25,8 @@ func (u *union) pour(n node, ents []Entry, win bool) (node, bool) {
 			return x, false
 		}
 	}
+
+	// The entries do not all lie in n's key range, so n's shape may change with each of them.
 	changed := false
 	for _, e := range ents {
 		var eff effect
@@ -61,6 +63,7 @@ func (u *union) pourLeaf(l *leaf, ents []Entry, win bool) (*leaf, bool) {
 		if had && (!win || c.vals[s] == e.Value) {
 			continue
 		}
+
 		c, changed = c.own(u.token), true
 		c.vals[s] = e.Value
 		c.present |= bit(s)
@@ -72,11 +75,13 @@ func (u *union) pourLeaf(l *leaf, ents []Entry, win bool) (*leaf, bool) {
 func (u *union) pourInner(x *inner, ents []Entry, win bool) (*inner, bool) {
 	y, changed := x, false
 	for len(ents) > 0 {
+		// Take the n entries that fall into one slot.
 		s := y.slot(ents[0].Key)
 		n := 1
 		for n < len(ents) && y.slot(ents[n].Key) == s {
 			n++
 		}
+
 		if i := y.rank(s) - 1; y.starts.has(s) && heavy(y.kids.at(i)) {
 			before := u.overlap
 			if kid, ch := u.pour(y.kids.at(i), ents[:n], win); ch {

@@ -63,6 +63,7 @@ func (d *digester) node(n node) Hash {
 	if digest, ok := digestOf(n); ok {
 		return digest
 	}
+
 	d.stages = spareStages.Get().(*stages)
 	d.collect(n)
 	d.finish(maxHeight)

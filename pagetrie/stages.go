@@ -34,13 +34,15 @@ func (d *digester) collect(n node) int {
 	switch x := n.(type) {
 	case *bucket:
 		if x.state.Load() != known {
-			if d.buckets = append(d.buckets, x); len(d.buckets) == stageSize {
+			d.buckets = append(d.buckets, x)
+			if len(d.buckets) == stageSize {
 				d.runBottom()
 			}
 		}
 	case *leaf:
 		if atomic.LoadUint32(&x.stale) != 0 {
-			if d.leaves = append(d.leaves, x); len(d.leaves) == stageSize {
+			d.leaves = append(d.leaves, x)
+			if len(d.leaves) == stageSize {
 				d.runBottom()
 			}
 		}
@@ -55,12 +57,16 @@ func (d *digester) collectBranch(x *inner) int {
 	if stale == 0 {
 		return 0
 	}
+
+	// Only the children in stale slots can lack a digest. The height counts only queued nodes.
 	height := 0
 	for rest := stale & x.starts; rest != 0; rest &= rest - 1 {
 		height = max(height, d.collect(x.kids.at((x.starts & below(rest.lowest())).count())))
 	}
 	height++
-	if d.branches[height] = append(d.branches[height], x); len(d.branches[height]) == stageSize {
+
+	d.branches[height] = append(d.branches[height], x)
+	if len(d.branches[height]) == stageSize {
 		d.finish(height)
 	}
 	return height
@@ -89,6 +95,7 @@ func (d *digester) runBottom() {
 			d.wanted = append(d.wanted, e.Value)
 		}
 	}
+
 	hashes := d.hashWanted()
 	d.runLeaves(hashes[:ofLeaves])
 	d.runBuckets(hashes[ofLeaves:])
@@ -103,6 +110,8 @@ func (d *digester) wantLeaves() {
 	for i := range d.leaves {
 		d.touched += d.freshLeaf[i].touch()
 	}
+
+	// Other goroutines may be reading the cached digests, so the new ones go into a copy.
 	for i, l := range d.leaves {
 		d.freshLeaf[i] = d.freshLeaf[i].copy()
 		for groups := groupsOf(d.stale[i]) & groupsOf(l.present); groups != 0; groups &= groups - 1 {
@@ -123,11 +132,14 @@ func (d *digester) runLeaves(hashes []Hash) {
 		}
 	}
 	d.lanes.run()
+
+	// A leaf's digest hashes its groups' hashes, so it needs a second run.
 	for i, l := range d.leaves {
 		fresh := d.freshLeaf[i]
 		d.end(appendLeaf(d.lanes.begin(), l.base, l.present, &fresh.groups), &fresh.node)
 	}
 	d.lanes.run()
+
 	for i, l := range d.leaves {
 		l.publish(d.freshLeaf[i])
 	}
@@ -178,18 +190,22 @@ func (d *digester) runBuckets(hashes []Hash) {
 	d.buckets = d.buckets[:0]
 }
 
+// runBranches computes the digests of the queued branches of one height. Their children's digests must be known.
 func (d *digester) runBranches(height int) {
 	all := d.branches[height]
 	for i, x := range all {
 		d.stale[i] = bitmap(atomic.LoadUint32(&x.stale))
 		d.freshBranch[i] = x.digests.Load()
 	}
+
+	// Prefetch the cached digests of all nodes first, so that the cache misses overlap.
 	for i := range all {
 		d.touched += d.freshBranch[i].touch()
 	}
 	for i := range all {
 		d.touched += d.freshBranch[i].touchKids(groupsOf(d.stale[i]))
 	}
+
 	for i, x := range all {
 		fresh := d.freshBranch[i].copy()
 		d.freshBranch[i] = fresh
@@ -200,11 +216,14 @@ func (d *digester) runBranches(height int) {
 		}
 	}
 	d.lanes.run()
+
+	// A branch's digest hashes its groups' hashes, so it needs a second run.
 	for i, x := range all {
 		fresh := d.freshBranch[i]
 		d.end(appendBranch(d.lanes.begin(), x.base, x.shift, x.starts, &fresh.groups), &fresh.node)
 	}
 	d.lanes.run()
+
 	for i, x := range all {
 		x.publish(d.freshBranch[i])
 	}

@@ -24,11 +24,15 @@ type union struct {
 	touched uint64 // meaningless; keeps the prefetch in warm from being optimised away
 }
 
+// nodes returns the union of two subtrees, in which a's values win. It adds the number of keys in both to u.overlap,
+// from which branches computes sizes without counting.
 func (u *union) nodes(a, b node) node {
 	if alike(a, b) {
 		u.overlap += a.entries()
 		return a
 	}
+
+	// A bucket has few entries, so they are inserted into the other side.
 	x, aLight := a.(*bucket)
 	y, bLight := b.(*bucket)
 	switch {
@@ -39,6 +43,8 @@ func (u *union) nodes(a, b node) node {
 	case bLight:
 		return u.warmPour(a, y.ents(), false)
 	}
+
+	// Both are leaves or branches. Their key ranges are aligned, so they are disjoint or one contains the other.
 	shift, disjoint := apart(a, b)
 	if disjoint {
 		return join(a, b, u.token)
@@ -47,6 +53,7 @@ func (u *union) nodes(a, b node) node {
 		u.overlap += b.entries()
 		return a
 	}
+
 	l, aLeaf := a.(*leaf)
 	r, bLeaf := b.(*leaf)
 	if aLeaf && bLeaf {
@@ -65,7 +72,7 @@ func (u *union) buckets(a, b *bucket) node {
 	var room [2 * bucketMax]Entry
 	all := mergeEntries(room[:0], a.ents(), b.ents())
 	u.overlap += len(a.ents()) + len(b.ents()) - len(all)
-	if len(all) == len(a.ents()) {
+	if len(all) == len(a.ents()) { // b adds no key, so share a
 		return a
 	}
 	return shape(all, u.token)
@@ -93,6 +100,7 @@ func (u *union) leaves(a, b *leaf) *leaf {
 	if both == b.present {
 		return a
 	}
+
 	var c *leaf
 	if b.digests.Load() != nil { // b has the digests worth keeping, so merge a into it
 		c = b.own(u.token)
@@ -106,6 +114,7 @@ func (u *union) leaves(a, b *leaf) *leaf {
 		c.present |= a.present
 		return c
 	}
+
 	c = a.own(u.token)
 	for rest := b.present &^ a.present; rest != 0; rest &= rest - 1 {
 		s := rest.lowest() & slotMask
@@ -134,6 +143,8 @@ func (u *union) branches(a, b node, shift uint8) node {
 	if !u.aligned(&out, &sa, &sb) {
 		u.halves(&out, run{0, fanOut, shift}, &sa, &sb)
 	}
+
+	// If the result equals an operand, return that, so that versions keep sharing the node and its digests.
 	x, _ := peek(a).(*inner)
 	y, _ := peek(b).(*inner)
 	if x != nil && x.shift == shift && x.starts == out.starts && x.kids.equal(out.kids[:out.n]) {
@@ -142,6 +153,8 @@ func (u *union) branches(a, b node, shift uint8) node {
 	if y != nil && y.shift == shift && y.starts == out.starts && y.kids.equal(out.kids[:out.n]) {
 		return b
 	}
+
+	// Prefer b's digests: a is usually the small, new delta, and b the hashed memory.
 	c := out.branch(a.anchor(), shift, a.entries()+b.entries()-(u.overlap-before), u.token)
 	if y != nil && y.shift == shift && y.digests.Load() != nil {
 		c.inherit(y)
@@ -157,6 +170,7 @@ func (u *union) aligned(out *slots, a, b *side) bool {
 	if a.light() || b.light() || !a.kids.heavy() || !b.kids.heavy() {
 		return false
 	}
+
 	out.starts = a.starts | b.starts
 	i, j := 0, 0
 	for rest := out.starts; rest != 0; rest &= rest - 1 {
@@ -170,6 +184,7 @@ func (u *union) aligned(out *slots, a, b *side) bool {
 		default:
 			out.kids[out.n] = b.kids.at(j)
 		}
+
 		out.n++
 		if inA {
 			i++
@@ -206,6 +221,7 @@ func (u *union) halves(out *slots, r run, a, b *side) {
 		out.add(r.from, u.slot(a, b))
 		return
 	}
+
 	half := r.width / 2
 	aLo, aHi := a.cut(r.from+half, r.shift)
 	bLo, bHi := b.cut(r.from+half, r.shift)
@@ -221,6 +237,7 @@ func (u *union) runs(out *slots, r run, a, b *side) bool {
 	if r.width > 1 && !light(all) {
 		return false
 	}
+
 	u.overlap += len(a.run) + len(b.run) - len(all)
 	var n node
 	switch {
@@ -247,12 +264,14 @@ func (u *union) slot(a, b *side) node {
 // inherit gives the new branch x the cached digests of old, a branch with the same prefix. It marks the slots whose
 // child differs as stale, so that only those are hashed again.
 func (x *inner) inherit(old *inner) {
+	// Load stale before digests, as leaf.own does.
 	stale := loadStale(old)
 	d := old.digests.Load()
 	if d == nil {
 		return
 	}
 	x.digests.Store(d)
+
 	i, j := 0, 0
 	for rest := old.starts | x.starts; rest != 0; rest &= rest - 1 {
 		s := rest.lowest()
