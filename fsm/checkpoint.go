@@ -89,6 +89,7 @@ func (p *published) checkpoint() (snapshot.State, error) {
 	table := StateTable{Index: p.index, Round: s.Round, Time: s.Time, NextSession: s.NextSession,
 		NextCanister: s.NextCanister, Limits: s.Limits, Sessions: s.sessions.all(), Rules: s.Rules, Cluster: s.Cluster}
 	out := snapshot.State{Round: uint64(s.Round), Root: p.root}
+
 	memories := p.world.memories(s)
 	since := p.world.since()
 	for _, m := range memories {
@@ -99,6 +100,7 @@ func (p *published) checkpoint() (snapshot.State, error) {
 		out.Memories = append(out.Memories, c.describeSnapshots(&entry, pages)...)
 		table.Canisters = append(table.Canisters, entry)
 	}
+
 	var err error
 	if table.parts, err = s.storeParts(); err != nil {
 		return out, err
@@ -119,6 +121,7 @@ func describeMemory(m, since namedMemory, pages *memstore.Store) snapshot.Memory
 	page := func(handle pagetrie.Value) snapshot.Page {
 		return snapshot.Page{Hash: pages.HashValue(handle), Bytes: pages.Page(handle)}
 	}
+
 	out := snapshot.Memory{Name: m.name, Size: uint64(m.version.Size), Root: m.root}
 	out.Pages = func(yield func(uint64, snapshot.Page) bool) {
 		for key, handle := range m.version.Pages.All() {
@@ -130,6 +133,8 @@ func describeMemory(m, since namedMemory, pages *memstore.Store) snapshot.Memory
 	if since.name == "" {
 		return out
 	}
+
+	// The two tries share all unchanged nodes, so Diff visits only the dirty pages.
 	out.SinceRoot = since.root
 	out.Changes = func(yield func(uint64, snapshot.Page) bool) {
 		for c := range pagetrie.Diff(since.version.Pages, m.version.Pages) {

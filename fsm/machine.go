@@ -161,13 +161,17 @@ func (w *world) close() error {
 
 // enter makes w the machine's state at a log index. The previous world is freed when its last user releases it.
 func (m *Machine) enter(w world, index uint64, root pagetrie.Hash) {
-	m.state, m.names, m.order = w.state, w.names, newSessionOrder(&w.state.sessions)
+	m.state = w.state
+	m.names = w.names
+	m.order = newSessionOrder(&w.state.sessions)
 	m.requests = newRequestIndex(&w.state.requests)
+
 	m.mu.Lock()
 	m.pages = w.pages
 	m.roots.reset()
 	m.pending.reset(&w.state)
 	m.mu.Unlock()
+
 	shared := &sharedWorld{world: w}
 	shared.wrote(&w.state)
 	m.publish(&published{state: w.state, root: root, world: shared}, index)

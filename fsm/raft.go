@@ -76,6 +76,8 @@ func (c *capture) Persist(sink raft.SnapshotSink) error {
 	if err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
+
+	// Close publishes the checkpoint. Only then can the next one be written as a difference from this state.
 	if err := sink.Close(); err != nil {
 		return err
 	}
@@ -91,6 +93,7 @@ func (p *published) persist(sink raft.SnapshotSink) (err error) {
 	if !ok {
 		return fmt.Errorf("write checkpoint %s: sink is a %T, which can't take a state", sink.ID(), sink)
 	}
+
 	state, err := p.checkpoint()
 	if err != nil {
 		return fmt.Errorf("write checkpoint %s: %w", sink.ID(), err)
@@ -111,6 +114,9 @@ func (m *Machine) Restore(reader io.ReadCloser) error {
 	if err := m.Stopped(); err != nil {
 		return errors.Join(err, reader.Close())
 	}
+
+	// The checkpoint's files are mapped, not streamed. The restored state holds its own reference to them
+	// (Machine.load).
 	checkpoint, err := snapshot.FromReader(reader)
 	if err != nil {
 		return errors.Join(fmt.Errorf("restore: %w", err), reader.Close())

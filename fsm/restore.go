@@ -19,6 +19,7 @@ func (m *Machine) RestoreCheckpoint(c *snapshot.Checkpoint) error {
 		return fmt.Errorf("restore checkpoint of round %d: %w", c.Round, err)
 	}
 	m.enter(w, index, c.Root)
+
 	// The state table records the log index of the last round. The checkpoint may also cover a later membership change,
 	// so advance the applied index to it: reads wait for that index too.
 	m.StoreConfiguration(min(c.ConfigurationIndex, c.Index), c.Configuration)
@@ -32,13 +33,18 @@ func (m *Machine) load(c *snapshot.Checkpoint) (world, uint64, error) {
 	if err != nil {
 		return world{}, 0, err
 	}
+
+	// The new state gets a page store of its own, since queries may still be reading the old state.
 	pages, err := memstore.OpenStore(m.cfg.Store)
 	if err != nil {
 		return world{}, 0, err
 	}
 	w := newWorld(table.state(), pages)
-	c.Hold()
-	w.checkpoint, w.verification = c, &verification{}
+
+	c.Hold() // until the world is closed: its pages and tries are read from the files on demand
+	w.checkpoint = c
+	w.verification = &verification{}
+
 	if err := m.fill(&w, table, c); err != nil {
 		return world{}, 0, errors.Join(err, w.close())
 	}
@@ -55,7 +61,8 @@ func (t *StateTable) state() State {
 func (m *Machine) fill(w *world, table *StateTable, c *snapshot.Checkpoint) (err error) {
 	defer pagetrie.CatchUnreadable(&err)
 	for _, s := range table.Sessions {
-		if s == nil || s.ID == 0 || s.ID >= table.NextSession || w.state.sessions.get(s.ID) != nil {
+		issued := s != nil && s.ID != 0 && s.ID < table.NextSession
+		if !issued || w.state.sessions.get(s.ID) != nil {
 			return errors.New("state table: its sessions are not in order")
 		}
 		w.state.sessions.put(w.state.Round, s)
@@ -63,6 +70,7 @@ func (m *Machine) fill(w *world, table *StateTable, c *snapshot.Checkpoint) (err
 	if err := w.state.loadParts(table.parts); err != nil {
 		return err
 	}
+
 	memories := make(map[string]memstore.Version, len(c.Memories))
 	for _, memory := range c.Memories {
 		v, err := w.mapMemory(memory)
@@ -76,6 +84,8 @@ func (m *Machine) fill(w *world, table *StateTable, c *snapshot.Checkpoint) (err
 			return fmt.Errorf("canister %s: %w", table.Canisters[i].Head.Name, err)
 		}
 	}
+
+	// The root is computed as after a round, so it checks the table and the memories' roots together.
 	root, err := w.root()
 	if err == nil && root != c.Root {
 		err = fmt.Errorf("state root is %s, the checkpoint says %s: it is damaged", root, c.Root)
@@ -87,12 +97,15 @@ func (m *Machine) fill(w *world, table *StateTable, c *snapshot.Checkpoint) (err
 // version. The pages are not copied: they are mapped from the files.
 func (w *world) mapMemory(memory *snapshot.MemoryFile) (memstore.Version, error) {
 	pages := w.pages
+
+	// A layer's pages get consecutive handles, of which first holds the lowest.
 	first := make([]pagetrie.Value, len(memory.Layers))
 	for i, layer := range memory.Layers {
 		if layer.Len() == 0 { // the layer stores no pages to map; it only marks pages as zero
 			w.files = append(w.files, restoredFile{memory: memory, layer: layer})
 			continue
 		}
+
 		area := memstore.PageArea{File: layer.File, Offset: layer.DataOffset, Pages: memstore.PageCount(layer.Len()),
 			Contents: layer.Contents(),
 			Hash:     func(i memstore.PageCount) pagetrie.Hash { return layer.Hash(uint64(i)) },
@@ -103,6 +116,7 @@ func (w *world) mapMemory(memory *snapshot.MemoryFile) (memstore.Version, error)
 		}
 		w.files = append(w.files, restoredFile{memory, layer, first[i]})
 	}
+
 	trie, err := memory.Stored(first)
 	if err != nil {
 		return memstore.Version{}, fmt.Errorf("map memory %s: %w", memory.Name, err)
@@ -111,6 +125,8 @@ func (w *world) mapMemory(memory *snapshot.MemoryFile) (memstore.Version, error)
 	if err := memory.CheckRoot(v.Pages.Root(pages)); err != nil {
 		return memstore.Version{}, fmt.Errorf("map memory %s: %w", memory.Name, err)
 	}
+
+	// The extents let an instance map the memory without loading the whole trie.
 	return v.Known(func(yield func(memstore.Row) bool) {
 		memory.Extents(func(page uint64, at snapshot.PageRef, count uint64) bool {
 			return yield(memstore.Row{Start: memstore.PageIndex(page), Count: memstore.PageCount(count), First: first[at.Layer] + pagetrie.Value(at.Position)})
@@ -122,21 +138,26 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 	memory, haveMemory := memories[memoryName(t.Head.ID)]
 	stable, haveStable := memories[stableName(t.Head.ID)]
 	code, haveCode := memories[codeName(t.Head.ID)]
-	if !haveMemory || !haveStable || !haveCode || t.CodeBytes > uint64(code.Size)*memstore.PageSize {
+	complete := haveMemory && haveStable && haveCode
+	if !complete || t.CodeBytes > uint64(code.Size)*memstore.PageSize {
 		return errors.New("the checkpoint does not hold its memories and its module")
 	}
+
 	record, err := t.record()
 	if err != nil {
 		return err
 	}
-	if record.ID == 0 || !w.state.used(record.ID) || w.state.canister(record.ID) != nil || w.names[record.Name] != 0 {
+	issued := record.ID != 0 && w.state.used(record.ID)
+	if !issued || w.state.canister(record.ID) != nil || w.names[record.Name] != 0 {
 		return errors.New("the canister table is not in order")
 	}
+
 	bytes := loadPages(w.pages, code, t.CodeBytes)
 	config := m.canisterConfig(record.Limits, record.Rules)
-	config.Store = w.pages
+	config.Store = w.pages // the machine's store is still the old state's
 	program, err := config.Prepare(bytes)
 	if err != nil || program.Hash != record.Module {
+		// A corrupt module may also fail to parse. Report the corruption, which is the cause.
 		if sum := canister.ModuleHash(sha256x2.Sum(bytes)); sum != record.Module {
 			return fmt.Errorf("its module has hash %s, the checkpoint says %s", sum, record.Module)
 		}
@@ -146,6 +167,7 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 	if err != nil {
 		return err
 	}
+
 	record.Code = code
 	record.chunks = chunkStore{t.chunks, memories[chunksName(t.Head.ID)]}
 	if err := record.chunks.check(); err != nil {
@@ -158,11 +180,13 @@ func (m *Machine) restoreCanister(w *world, t *CanisterTable, memories map[strin
 			return err
 		}
 	}
+
 	record.live, err = canister.Restore(config, module, record.State)
 	if err != nil {
 		return err
 	}
-	w.live[record.live], w.names[record.Name] = struct{}{}, record.ID
+	w.live[record.live] = struct{}{}
+	w.names[record.Name] = record.ID
 	w.state.putCanisters([]*canisterRecord{record})
 	return nil
 }
@@ -173,6 +197,7 @@ func (t *CanisterTable) record() (*canisterRecord, error) {
 	h := &t.Head
 	c := &canisterRecord{ID: h.ID, Name: h.Name, Module: h.Module, CodeBytes: t.CodeBytes, Controllers: h.Controllers, Limits: h.Limits, Rules: t.Rules, Version: h.Version,
 		Life: h.Life, Timer: h.Timer, callState: callState{NextContext: h.NextContext, NextCall: h.NextCall, Stops: h.Stops}}
+
 	outstanding := map[contextID]uint64{}
 	last := callID(0)
 	for _, call := range t.Calls {
@@ -183,6 +208,8 @@ func (t *CanisterTable) record() (*canisterRecord, error) {
 		outstanding[call.Context]++
 		c.addCall(call)
 	}
+
+	// Each context must have exactly the calls that it counts, and each call a context.
 	for _, context := range t.Contexts {
 		if context == nil || context.ID >= h.NextContext || context.Outstanding == 0 || outstanding[context.ID] != context.Outstanding {
 			return nil, errors.New("its call contexts do not fit its calls")
@@ -193,12 +220,14 @@ func (t *CanisterTable) record() (*canisterRecord, error) {
 	if len(outstanding) > 0 || len(c.Contexts) != len(t.Contexts) {
 		return nil, errors.New("its calls do not fit its call contexts")
 	}
+
 	for _, q := range t.Queue {
 		if q == nil {
 			return nil, errors.New("its queue has a nil entry")
 		}
 		c.push(q)
 	}
+
 	switch {
 	case c.Life < Running || c.Life > Stopped:
 		return nil, fmt.Errorf("invalid lifecycle state %d", c.Life)

@@ -91,6 +91,7 @@ func (c *checkpointer) quitting() bool {
 	}
 }
 
+// run takes a checkpoint whenever one is due or asked for. last is the round from which the interval counts.
 func (c *checkpointer) run() {
 	last := c.machine.restored.Load()
 	for !c.quitting() {
@@ -108,11 +109,14 @@ func (c *checkpointer) run() {
 		case <-c.quit:
 			return
 		}
+
 		round := uint64(c.machine.Latest().Round)
 		last = max(last, c.machine.restored.Load()) // a checkpoint from the leader counts too
-		if round < last+c.every && !replace && !c.budget.due(c.machine.appliedBytes.Load()) {
+		due := round >= last+c.every || replace || c.budget.due(c.machine.appliedBytes.Load())
+		if !due {
 			continue
 		}
+
 		// If this checkpoint fails, the next attempt comes after another full interval.
 		last = round
 		take := c.take
@@ -160,7 +164,9 @@ func (c *checkpointer) replaceCorrupt() (round uint64, ok bool) {
 	c.logger.Info("verifying all checkpoints, and replacing the corrupt one",
 		"round", uint64(c.machine.Latest().Round))
 	_ = c.readAll() // quarantines the corrupt ones
-	if round, ok = c.take(); ok {
+
+	round, ok = c.take()
+	if ok {
 		if err := c.readAll(); snapshot.IsDamage(err) {
 			c.stop(&raftguard.StorageError{
 				Op:  "replace a corrupt checkpoint",
@@ -168,6 +174,7 @@ func (c *checkpointer) replaceCorrupt() (round uint64, ok bool) {
 			})
 		}
 	}
+
 	select {
 	case <-c.corrupt: // drop the signal that readAll caused
 	default:
@@ -234,6 +241,7 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 			"round", round, "why", err)
 		return round, false
 	}
+
 	took := time.Since(start)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -245,7 +253,11 @@ func (c *checkpointer) take() (round uint64, ok bool) {
 		c.failed()
 		return round, false
 	}
-	c.failure, c.saved, c.taken = "", round, time.Now()
+
+	c.failure = ""
+	c.saved = round
+	c.taken = time.Now()
+
 	c.metrics.CheckpointSeconds.Observe(took.Seconds())
 	c.metrics.CheckpointsTaken.Add(1)
 	if metas, err := c.store.List(); err == nil && len(metas) > 0 {

@@ -241,6 +241,7 @@ func openWith(fsys FS, dir string, wholeTrees bool, open layerOpener) (*Checkpoi
 	if c.Table, err = readTable(fsys, dir, m); err != nil {
 		return nil, err
 	}
+
 	for i := range m.Memories {
 		mem, err := openMemory(open, dir, &m.Memories[i])
 		if err != nil {
@@ -250,6 +251,7 @@ func openWith(fsys FS, dir string, wholeTrees bool, open layerOpener) (*Checkpoi
 		mem.in = c
 		c.Memories = append(c.Memories, mem)
 	}
+
 	if err := c.openTrees(fsys, wholeTrees); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}

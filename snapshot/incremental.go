@@ -37,9 +37,11 @@ func (s *Store) unpin(c *Checkpoint) {
 	if c == nil {
 		return
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.pins[c.ID]--; s.pins[c.ID] == 0 {
+	s.pins[c.ID]--
+	if s.pins[c.ID] == 0 {
 		delete(s.pins, c.ID)
 	}
 	_ = c.Close() // its files were only read, so the error does not matter
@@ -56,15 +58,18 @@ func (k *Sink) writeMemory(mem Memory, before *Checkpoint) ([]FileEntry, error) 
 	if old == nil || len(old.Layers) == 0 || len(old.Layers) == MaxLayers {
 		return k.writeBase(mem)
 	}
-	changes, fits := collectChanges(mem, old)
+
+	// If few pages are unchanged, a new base costs hardly more than an overlay, and leaves one file instead of many.
+	changes, total := collectChanges(mem, old)
 	var rest uint64 // unchanged pages, which a new base file would write again
-	if n := countStored(changes); fits > n {
-		rest = fits - n
+	if n := countStored(changes); total > n {
+		rest = total - n
 	}
 	if rest <= k.spare {
 		k.spare -= rest
 		return k.writeBase(mem)
 	}
+
 	layers, err := k.linkLayers(before.Dir, old.Layers)
 	if err != nil {
 		return k.writeBase(mem) // linking failed: the file system has no hard links, or too many to this file
@@ -72,6 +77,7 @@ func (k *Sink) writeMemory(mem Memory, before *Checkpoint) ([]FileEntry, error) 
 	if len(changes) == 0 {
 		return layers, nil
 	}
+
 	e, err := k.writeOverlay(changes)
 	if err != nil {
 		return nil, err
@@ -93,6 +99,7 @@ func collectChanges(mem Memory, old *MemoryFile) (changes []change, pages uint64
 	if mem.Changes != nil && mem.SinceRoot == old.Root {
 		seq = mem.Changes
 	}
+
 	index := &pageIndex{}
 	for page, p := range seq {
 		changes = append(changes, change{page, p})
@@ -104,6 +111,8 @@ func collectChanges(mem Memory, old *MemoryFile) (changes []change, pages uint64
 			break // out of order: the overlay's writer will report it
 		}
 	}
+
+	// Count the pages by stacking the changes on the old layers, without visiting the unchanged ones.
 	indexes := []*pageIndex{}
 	for _, l := range old.Layers {
 		indexes = append(indexes, l.index)
@@ -117,6 +126,8 @@ func compareHashes(mem Memory, old *MemoryFile) iter.Seq2[uint64, Page] {
 	return func(yield func(uint64, Page) bool) {
 		next, stop := iter.Pull2(old.Pages())
 		defer stop()
+
+		// Both lists ascend. A page that only the old one has, has become zero.
 		was, ref, more := next()
 		for page, p := range mem.Pages {
 			for ; more && was < page; was, ref, more = next() {
@@ -124,6 +135,7 @@ func compareHashes(mem Memory, old *MemoryFile) iter.Seq2[uint64, Page] {
 					return
 				}
 			}
+
 			same := more && was == page && old.Hash(ref) == p.Hash
 			if more && was == page {
 				was, ref, more = next()
@@ -132,6 +144,7 @@ func compareHashes(mem Memory, old *MemoryFile) iter.Seq2[uint64, Page] {
 				return
 			}
 		}
+
 		for ; more; was, ref, more = next() {
 			if !yield(was, Page{}) {
 				return
@@ -167,6 +180,7 @@ func (k *Sink) linkLayers(dir string, layers []*PageFile) ([]FileEntry, error) {
 			}
 			k.linked[name] = true
 		}
+
 		k.surveyed[fileOf(l.Entry)] = l
 		entries = append(entries, l.Entry)
 	}

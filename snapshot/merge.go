@@ -47,20 +47,27 @@ func (c *Config) planMerge(sizes []uint64) int {
 	if n < 2 {
 		return 0
 	}
+
 	base, newest, overlays := sizes[0], sizes[n-1], uint64(0)
 	for _, s := range sizes[1:] {
 		overlays += s
 	}
+
 	// Merge all layers if the overlays exceed MergePercent of the base. Also merge if one more overlay like the
 	// newest would exceed it, but only once they reach a third of the base: any earlier, the base would be rewritten
 	// for too few changes.
 	limit := base * uint64(c.MergePercent)
-	if overlays*100 > limit || overlays*3 >= base && (overlays+newest)*100 > limit {
+	over := overlays*100 > limit
+	overNextTime := overlays*3 >= base && (overlays+newest)*100 > limit
+	if over || overNextTime {
 		return n
 	}
 	if n-1 < c.MergeOverlays {
 		return 0
 	}
+
+	// Merge a minimum run of the newest overlays, and then older ones until one is much larger than those. That one is
+	// probably the result of an earlier merge, and would be rewritten for little gain.
 	least := max(c.MergeOverlays*mergeRun/MaxOverlays, 2)
 	run, merged := 0, uint64(0)
 	for run < n-1 {
@@ -94,13 +101,16 @@ func (s *Store) merge() (MergeReport, error) {
 	if c == nil || !c.needsMerge(&s.config) {
 		return MergeReport{}, nil
 	}
+
+	// The result is a new checkpoint of the same log entry. c stays valid until that is published, so a crash loses
+	// nothing.
 	k, err := s.newSink(Manifest{Index: c.Index, Term: c.Term, ConfigurationIndex: c.ConfigurationIndex, Configuration: c.Configuration})
 	if err != nil {
 		return MergeReport{}, fmt.Errorf("merge: %w", err)
 	}
 	r, err := k.merge(c)
 	if err != nil {
-		_ = k.fail(s.blameBase(c, err))
+		_ = k.fail(s.blameBase(c, err)) // Close removes the folder and returns the error
 	}
 	k.written = true
 	k.merged = true
@@ -147,6 +157,7 @@ func (k *Sink) merge(c *Checkpoint) (MergeReport, error) {
 	if err := k.writeFile(tableName, c.Table); err != nil {
 		return r, err
 	}
+
 	for i, mem := range c.Memories {
 		e := c.Manifest.Memories[i]
 		run := mem.planMerge(&k.store.config)
@@ -155,12 +166,14 @@ func (k *Sink) merge(c *Checkpoint) (MergeReport, error) {
 		if e.Layers, err = k.linkLayers(c.Dir, kept); err != nil {
 			return r, err
 		}
+
 		if run > 0 {
 			merged, err := k.mergeMemory(c.Dir, &c.Manifest.Memories[i], len(kept))
 			if err != nil {
 				return r, fmt.Errorf("memory %q: %w", mem.Name, err)
 			}
-			r.Memories, r.Files = r.Memories+1, r.Files+run
+			r.Memories++
+			r.Files += run
 			for _, f := range merged {
 				r.Pages += f.Pages
 			}
@@ -188,12 +201,13 @@ func (k *Sink) mergeLayers(mem *MemoryFile, from int) ([]FileEntry, error) {
 		indexes = append(indexes, l.index)
 	}
 	extents := overlay(indexes, from)
-	if from == 0 {
+	if from == 0 { // a base has no older layer to hide, so it needs no ranges of zeros
 		extents = stored(extents)
 	}
 	if len(extents) == 0 {
 		return nil, nil
 	}
+
 	w, err := k.newPageFile()
 	if err != nil {
 		return nil, err
@@ -201,6 +215,7 @@ func (k *Sink) mergeLayers(mem *MemoryFile, from int) ([]FileEntry, error) {
 	w.index.reserve(extents)
 	buf := takeBatch()
 	defer buf.release()
+
 	c := newPageCopy(mem, w, k.store.config.Hashing, buf)
 	for _, e := range extents {
 		if err := c.extent(e); err != nil {
@@ -222,7 +237,9 @@ func (s *Store) mergeInBackground() {
 	if s.config.Merge != MergeInBackground || s.closed.Load() {
 		return
 	}
-	if s.wantMerge = true; s.merging {
+
+	s.wantMerge = true
+	if s.merging {
 		return
 	}
 	s.merging = true

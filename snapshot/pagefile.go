@@ -214,10 +214,12 @@ func (w *pageFileWriter) write(parts [][]byte, n int) error {
 			return err
 		}
 	}
+
 	if err := writeGathered(w.file, parts, w.off); err != nil {
 		return fmt.Errorf("write checkpoint page file at offset %d: %w", w.off, err)
 	}
 	w.off += int64(n)
+
 	if w.off-w.begun >= writeoutBytes {
 		beginWriteout(w.file, w.begun, w.off-w.begun)
 		w.begun = w.off

@@ -60,12 +60,14 @@ func (r *receiver) write(p []byte) error {
 			r.section.name = "what follows the last page"
 			return r.fault("the stream continues past its end")
 		}
+
 		n := min(uint64(len(p)), r.left)
 		if r.section.take == nil {
 			r.got = append(r.got, p[:n]...)
 		} else if err := r.section.take(p[:n]); err != nil {
 			return err
 		}
+
 		r.offset += int64(n)
 		r.left -= n
 		p = p[n:]
@@ -79,14 +81,17 @@ func (r *receiver) write(p []byte) error {
 // advance ends the current section if it is complete, and any empty sections that follow it.
 func (r *receiver) advance() error {
 	for r.left == 0 && r.section.name != "" {
+		// The name is kept for the errors of end.
 		done, got := r.section, r.got
-		r.section, r.got = section{name: done.name}, nil
+		r.section = section{name: done.name}
+		r.got = nil
 		if err := done.end(got); err != nil {
 			return err
 		}
 		if r.section.end != nil {
 			continue // the end function has already begun the next section
 		}
+
 		r.section.name = ""
 		if len(r.queue) > 0 {
 			next := r.queue[0]
@@ -136,6 +141,7 @@ func (r *receiver) decodeManifest(b []byte) error {
 		r.offset += fault.offset - int64(len(b))
 		return fault.or("the manifest of the checkpoint that was sent", r.fault("%s", fault.fault))
 	}
+
 	if err := r.sink.expects(m); err != nil {
 		return r.fault("%v", err)
 	}
@@ -145,6 +151,7 @@ func (r *receiver) decodeManifest(b []byte) error {
 	if n := m.bytes(); n > r.sink.store.config.MaxBytes {
 		return r.fault("checkpoint of %d bytes, at most %d are accepted", n, r.sink.store.config.MaxBytes)
 	}
+
 	r.manifest = m
 	r.queue = append(r.queue, r.beginTable)
 	for _, mem := range m.Memories {
@@ -160,7 +167,10 @@ func (r *receiver) decodeManifest(b []byte) error {
 // Store.admits).
 func (k *Sink) expects(m *Manifest) error {
 	w := &k.raft
-	if m.Index != w.Index || m.Term != w.Term || m.ConfigurationIndex != w.ConfigurationIndex || !slices.Equal(m.Configuration.Servers, w.Configuration.Servers) {
+	sameEntry := m.Index == w.Index && m.Term == w.Term
+	sameMembers := m.ConfigurationIndex == w.ConfigurationIndex &&
+		slices.Equal(m.Configuration.Servers, w.Configuration.Servers)
+	if !sameEntry || !sameMembers {
 		return fmt.Errorf("it is of index %d, term %d, configuration %d; announced were %d, %d, %d (or other servers)",
 			m.Index, m.Term, m.ConfigurationIndex, w.Index, w.Term, w.ConfigurationIndex)
 	}
@@ -210,6 +220,7 @@ func (r *receiver) endIndex(b []byte) error {
 		r.offset = start
 		return r.fault("the page index is not the one the manifest names")
 	}
+
 	x, fault := decodePageIndex(b)
 	if fault != nil {
 		r.offset = start + fault.offset
@@ -221,6 +232,8 @@ func (r *receiver) endIndex(b []byte) error {
 	if x.pages != r.entry.Pages {
 		return r.fault("the index names %d pages, the manifest says %d", x.pages, r.entry.Pages)
 	}
+
+	// A stream has the index before the pages, so that they can be verified. The file has it after them.
 	r.index = x
 	if err := r.create(unfinishedName); err != nil {
 		return err
@@ -235,6 +248,7 @@ func (r *receiver) takePages(p []byte) error {
 		r.got = make([]byte, 0, min(r.left, uint64(batchPages*PageSize+len(p))))
 	}
 	r.got = append(r.got, p...)
+
 	whole := len(r.got) / PageSize * PageSize
 	if whole < batchPages*PageSize && uint64(len(p)) < r.left {
 		return nil
@@ -248,6 +262,7 @@ func (r *receiver) writePages(whole int) error {
 		r.offset = r.start + int64(bad*PageSize)
 		return r.fault("page %d %s", r.index.page(bad), fault)
 	}
+
 	if _, err := r.file.WriteAt(r.got[:whole], int64(r.page*PageSize)); err != nil {
 		return err
 	}
@@ -282,6 +297,7 @@ func (r *receiver) finish() error {
 	if r.section.name != "" {
 		return r.fault("the stream ends early")
 	}
+
 	r.section.name = "the received checkpoint"
 	err := r.sink.writeManifest(r.manifest)
 	if wrong := (*rootError)(nil); IsDamage(err) || errors.As(err, &wrong) { // the received data is inconsistent
@@ -290,6 +306,8 @@ func (r *receiver) finish() error {
 	if err != nil {
 		return err
 	}
+
+	// writeManifest has checked the roots while it built the trees. A memory without layers has no tree.
 	for _, e := range r.manifest.Memories {
 		m := &MemoryFile{Name: e.Name, Size: e.Size, Root: e.Root}
 		if root := m.rootOf(pagetrie.Map{}.Root(nil), r.sink.store.config.Hashing); len(e.Layers) == 0 && root != e.Root {

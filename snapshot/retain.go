@@ -101,11 +101,14 @@ func (s *Store) retainLocked() error {
 	var temps []string
 	kept, last := 0, layout.Checkpoint{}
 	for _, p := range s.newestFirstLocked() {
+		// A merge publishes the same log entry under a higher sequence number, which sorts first.
 		replaced := kept > 0 && p.name.Index == last.Index && p.name.Term == last.Term
 		if !replaced && kept < s.config.Keep {
-			kept, last = kept+1, p.name
+			kept++
+			last = p.name
 			continue
 		}
+
 		if s.pins[p.name.String()] > 0 {
 			continue
 		}
@@ -118,6 +121,7 @@ func (s *Store) retainLocked() error {
 	if len(temps) == 0 {
 		return nil
 	}
+
 	if err := s.fs.SyncDir(s.config.Dir); err != nil {
 		return fmt.Errorf("remove checkpoints: %w", err)
 	}

@@ -55,6 +55,7 @@ func (s *Store) newSink(r Manifest) (*Sink, error) {
 	n := s.freeNameLocked(r.Index, r.Term)
 	s.taken[n.String()] = true
 	s.mu.Unlock()
+
 	k := &Sink{store: s, name: n, temp: join(s.config.Dir, layout.TempPrefix+n.String()), raft: r, spare: sparePages,
 		bases: map[pagetrie.Hash]FileEntry{}, linked: map[string]bool{}, surveyed: surveyed{}}
 	err := s.fs.Mkdir(k.temp)
@@ -109,6 +110,7 @@ func (k *Sink) WriteState(st State) error {
 	if k.written || k.receiver != nil {
 		return k.fail(errors.New("the sink has been written to before"))
 	}
+
 	if _, err := inBackground(func() (struct{}, error) { return struct{}{}, k.writeState(st) }); err != nil {
 		return k.fail(err)
 	}
@@ -127,6 +129,7 @@ func (k *Sink) Write(p []byte) (int, error) {
 	if k.written {
 		return 0, k.fail(errors.New("the sink has been written to before"))
 	}
+
 	if k.receiver == nil {
 		k.receiver = newReceiver(k)
 	}
@@ -157,6 +160,8 @@ func (k *Sink) Close() error {
 	if k.done {
 		return k.result
 	}
+
+	// The folder must be durable before publish gives it a checkpoint's name.
 	if k.failed == nil {
 		if err := k.complete(); err != nil {
 			_ = k.fail(err)
@@ -167,9 +172,12 @@ func (k *Sink) Close() error {
 			_ = k.fail(err)
 		}
 	}
+
 	k.result = k.failed
 	_ = k.finish(k.failed != nil) // if removal fails, OpenStore deletes the temporary folder later
-	if k.result == nil && k.written && !k.merged {
+
+	mayNeedMerge := k.written && !k.merged
+	if k.result == nil && mayNeedMerge {
 		k.store.mergeInBackground()
 	}
 	return k.result
@@ -222,12 +230,14 @@ func (k *Sink) finish(remove bool) error {
 func (s *Store) publish(k *Sink) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	final := join(s.config.Dir, k.name.String())
+
 	if s.config.Admit != nil {
 		if err := s.config.Admit(k.temp); err != nil {
 			return err
 		}
 	}
+
+	final := join(s.config.Dir, k.name.String())
 	if err := s.fs.Rename(k.temp, final); err != nil {
 		return fmt.Errorf("publish: %w", err)
 	}
@@ -243,6 +253,8 @@ func (s *Store) publish(k *Sink) error {
 		return errors.Join(fmt.Errorf("publish: %w", err), undo)
 	}
 	defer c.Close()
+
+	// Older checkpoints are removed only now that this one is durable.
 	s.published[k.name.String()] = newPublished(k.name, c)
 	return errors.Join(s.retainLocked(), s.dropLogsLocked(k.name.Index))
 }

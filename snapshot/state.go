@@ -46,12 +46,15 @@ func (k *Sink) writeState(st State) error {
 	defer k.store.writing.Unlock()
 	before := k.store.base()
 	defer k.store.unpin(before)
+
 	m := k.raft
 	m.Round, m.Root = st.Round, st.Root
 	m.TableBytes, m.TableDigest = uint64(len(st.Table)), tableDigest(st.Table)
+	// A checkpoint of the same log entry with another root would mean divergence.
 	if err := k.store.agrees(&m); err != nil {
 		return err
 	}
+
 	if err := k.writeFile(tableName, st.Table); err != nil {
 		return err
 	}
@@ -65,6 +68,7 @@ func (k *Sink) writeState(st State) error {
 		}
 		m.Memories = append(m.Memories, MemoryEntry{Name: mem.Name, Size: mem.Size, Root: mem.Root, Layers: layers})
 	}
+
 	slices.SortFunc(m.Memories, func(a, b MemoryEntry) int { return strings.Compare(a.Name, b.Name) })
 	return k.writeManifest(&m)
 }
@@ -86,12 +90,14 @@ func (k *Sink) writeManifest(m *Manifest) error {
 	if err := m.validate(); err != nil {
 		return err
 	}
+
 	if err := k.writeTrees(m); err != nil {
 		return err
 	}
 	if err := k.unsynced.sync(); err != nil {
 		return err
 	}
+
 	b := m.encode()
 	if len(b) > MaxManifestBytes {
 		return fmt.Errorf("the manifest has %d bytes, at most %d are allowed", len(b), MaxManifestBytes)
@@ -128,6 +134,8 @@ func (k *Sink) writeBase(mem Memory) ([]FileEntry, error) {
 	if e, ok := k.bases[mem.Root]; ok {
 		return []FileEntry{e}, nil
 	}
+
+	// The file is created with the first page, so that a memory of zeros has none.
 	var w *pageFileWriter
 	for page, p := range mem.Pages {
 		if page >= mem.Size {
@@ -146,6 +154,7 @@ func (k *Sink) writeBase(mem Memory) ([]FileEntry, error) {
 	if w == nil {
 		return nil, nil // the memory is all zero
 	}
+
 	e, err := w.finish(k.raft.Index)
 	if err != nil {
 		return nil, err

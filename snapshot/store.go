@@ -197,11 +197,13 @@ func OpenStore(c Config) (*Store, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
+
 	c = c.withDefaults()
 	s := &Store{config: c, fs: c.FS, published: map[string]*published{}, taken: map[string]bool{}, pins: map[string]int{}, tickets: map[string]*Transfer{}}
 	if err := mkdirAll(s.fs, filepath.Clean(c.Dir)); err != nil {
 		return nil, fmt.Errorf("make checkpoint store: %w", err)
 	}
+
 	names, err := s.fs.List(c.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("list checkpoint store: %w", err)
@@ -209,6 +211,7 @@ func OpenStore(c Config) (*Store, error) {
 	if err := s.readable(names); err != nil {
 		return nil, fmt.Errorf("open checkpoint store: %w", err)
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, n := range names {
@@ -351,6 +354,7 @@ func (s *Store) openPublished(id string) (*Checkpoint, error) {
 	if p == nil {
 		return nil, fmt.Errorf("open checkpoint %s: %w", id, ErrNoCheckpoint)
 	}
+
 	open := openFolder
 	if s.config.VerifyOnOpen == VerifyOnUse {
 		open = openLazily
@@ -363,6 +367,8 @@ func (s *Store) openPublished(id string) (*Checkpoint, error) {
 		}
 		return nil, err
 	}
+
+	// With VerifyOnUse, corruption may be found long after this call.
 	c.blame = func(err error) error { return s.blame(c.ID, err) }
 	return c, nil
 }

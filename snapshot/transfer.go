@@ -44,6 +44,7 @@ func (s *Store) BeginTransfer() (*Transfer, error) {
 	if busy {
 		return nil, errors.New("begin transfer: another one is open")
 	}
+
 	log, err := openPageLog(s.fs, s.config)
 	if err != nil {
 		s.endTransfer()
@@ -65,6 +66,7 @@ func (t *Transfer) Have(limit int64) (*Have, error) {
 	if h.bytes() <= limit {
 		return h, nil
 	}
+
 	t.store.unpin(t.base)
 	t.base = nil
 	if err := t.pages.forget(); err != nil {
@@ -84,6 +86,7 @@ func (t *Transfer) have() *Have {
 			names[m.Name] = true
 		}
 	}
+
 	for name := range names {
 		m := t.combine(name, nil)
 		have := &haveMemory{}
@@ -134,6 +137,7 @@ func (t *Transfer) Receive(r io.Reader, admit func(*Manifest) error, progress fu
 	if t.sink != nil {
 		return errors.New("receive checkpoint: the transfer has been used")
 	}
+
 	d := &deltaReader{r: r, progress: progress}
 	m, err := d.manifest()
 	if err == nil {
@@ -142,15 +146,19 @@ func (t *Transfer) Receive(r io.Reader, admit func(*Manifest) error, progress fu
 	if err != nil {
 		return err
 	}
+
 	if t.sink, err = t.store.newTransferSink(m); err != nil {
 		return err
 	}
-	if err = t.pages.retain(m); err == nil {
+	err = t.pages.retain(m)
+	if err == nil {
+		// The page log is flushed after an error too, so that the next attempt has these pages.
 		err = errors.Join(t.assemble(d, m), t.pages.flush())
 	}
 	if err == nil {
 		err = t.verify()
 	}
+
 	d.report()
 	if err != nil {
 		return errors.Join(fmt.Errorf("receive checkpoint: %w", err), t.sink.Cancel())
@@ -238,16 +246,19 @@ func (t *Transfer) table(d *deltaReader, m *Manifest) error {
 	if err != nil {
 		return err
 	}
+
 	sum := sha256.New()
 	sum.Write([]byte(tableContext))
 	for off := uint64(0); off < m.TableBytes && err == nil; {
 		var b []byte
-		if b, err = d.bytes(min(m.TableBytes-off, batchPages*PageSize), "table"); err == nil {
+		b, err = d.bytes(min(m.TableBytes-off, batchPages*PageSize), "table")
+		if err == nil {
 			sum.Write(b)
 			_, err = f.WriteAt(b, int64(off))
 			off += uint64(len(b))
 		}
 	}
+
 	if err == nil && Digest(sum.Sum(nil)) != m.TableDigest {
 		err = d.fault("SHA-256 of the table is not the manifest's")
 	}
@@ -264,10 +275,13 @@ func (t *Transfer) memory(d *deltaReader, e MemoryEntry) ([]FileEntry, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// The page hashes are checked against the manifest first, and then each page against its hash.
 	whole := t.combine(e.Name, delta)
 	if err := d.matches(whole, e); err != nil {
 		return nil, err
 	}
+
 	for position := range delta.pages {
 		b, err := d.bytes(PageSize, fmt.Sprintf("pages of memory %q", e.Name))
 		if err != nil {
@@ -296,17 +310,19 @@ func (t *Transfer) layers(e MemoryEntry, delta *pageIndex) ([]FileEntry, error) 
 			return nil, err
 		}
 	}
+
 	// All pages that are not in the base are in the log by now.
 	if err := t.pages.flush(); err != nil {
 		return nil, err
 	}
 	top := overlay([]*pageIndex{t.pages.indexOf(e.Name), delta.zeroOnly()}, 0)
-	if len(base) == 0 {
+	if len(base) == 0 { // the new file is a base, which has no ranges of zeros
 		top = stored(top)
 	}
 	if len(top) == 0 {
 		return entries, nil
 	}
+
 	w, err := newPageFileWriter(t.sink)
 	if err != nil {
 		return nil, err

@@ -42,19 +42,26 @@ func (k *Sink) redeem(ticket string) error {
 	if t == nil {
 		return errors.New("the ticket does not match any checkpoint that was assembled here")
 	}
+
+	// Raft created k from the announcement, so check the checkpoint against that too.
 	if err := k.expects(&t.result.Manifest); err != nil {
 		return err
 	}
+
 	if err := removeAll(s.fs, k.temp); err != nil {
 		return err
 	}
 	t.sink.mu.Lock()
 	t.sink.done = true // k owns the folder now, so t.sink must not remove it
 	t.sink.mu.Unlock()
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t.taken, k.temp = k, t.sink.temp
-	k.written, k.merged, k.receiver = true, true, nil
+	t.taken = k
+	k.temp = t.sink.temp
+	k.written = true
+	k.merged = true
+	k.receiver = nil // the ticket was the whole stream
 	return nil
 }
 

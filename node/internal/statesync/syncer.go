@@ -153,6 +153,7 @@ func (s *Syncer) Send(
 	if err != nil {
 		return fmt.Errorf("send checkpoint to node %s: %w", to, err)
 	}
+
 	stream, err := s.network.OpenSync(to)
 	if err != nil {
 		return err
@@ -162,11 +163,13 @@ func (s *Syncer) Send(
 		return raft.ErrTransportShutdown
 	}
 	defer s.leave(stream)
+
 	conn := newSyncConn(stream, s.timeout)
 	answer, err := s.sendOn(conn, string(to), req, reader)
 	if err != nil {
 		return fmt.Errorf("send checkpoint to node %s: %w", to, err)
 	}
+
 	resp.RPCHeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
 	resp.Term, resp.Success = answer.term, answer.success
 	if answer.err != "" {
@@ -183,11 +186,12 @@ func (s *Syncer) sendOn(
 	if err := conn.send(kindOffer, o.encode()); err != nil {
 		return syncAnswer{}, err
 	}
+
 	kind, body, err := conn.await(max(o.maxHaveSize, maxSyncAnswerBytes))
 	if err != nil {
 		return syncAnswer{}, err
 	}
-	if kind == kindAnswer {
+	if kind == kindAnswer { // the follower needs no pages, or refuses
 		return decodeSyncAnswer(body)
 	}
 	if kind != kindHave {
@@ -198,6 +202,7 @@ func (s *Syncer) sendOn(
 	if err != nil {
 		return syncAnswer{}, err
 	}
+
 	t := s.transfers.begin(transferSending, to, req.LastLogIndex, conn)
 	answer, err := s.sendDelta(conn, have, reader, t)
 	t.end(errors.Join(err, answer.asError()))
@@ -221,11 +226,14 @@ func (s *Syncer) sendDelta(
 		// Closing interrupts WriteDelta below, which may still be sending.
 		_ = conn.Close()
 	}()
+
 	w := &chunkWriter{conn: conn, wrote: t.moved}
 	report, err := reader.WriteDelta(w, have, t.sized)
 	if err == nil {
 		err = w.flush()
 	}
+
+	// The local checkpoint is corrupt. The follower would wait for the rest, so end the connection.
 	if snapshot.IsDamage(err) {
 		_ = conn.Close()
 		<-answered
@@ -234,6 +242,8 @@ func (s *Syncer) sendDelta(
 	if err == nil {
 		t.movedPages(report.Pages)
 	}
+
+	// After any other error, the follower's answer is the better explanation: it may have refused early.
 	if failed := <-answered; failed != nil {
 		return syncAnswer{}, errors.Join(err, failed)
 	}
@@ -246,6 +256,7 @@ func (s *Syncer) receive(from string, stream net.Conn) {
 		return
 	}
 	defer s.leave(stream)
+
 	conn := newSyncConn(stream, s.timeout)
 	kind, body, err := conn.receive(offerBytes, nil)
 	var o offer
@@ -257,6 +268,8 @@ func (s *Syncer) receive(from string, stream net.Conn) {
 		_ = conn.send(kindAnswer, syncAnswer{err: err.Error()}.encode()) // best effort, for a peer of another version
 		return
 	}
+
+	// Verifying and installing a large checkpoint can take longer than the leader's timeout.
 	quiet := conn.keepAlive()
 	answer, ok := s.take(from, conn, o)
 	quiet()
@@ -273,9 +286,12 @@ func (s *Syncer) take(from string, conn *syncConn, o offer) (answer syncAnswer, 
 		return syncAnswer{err: err.Error()}, true
 	}
 	defer done()
+
+	// Some offers can be answered without a transfer, such as one from a deposed leader.
 	if decided, response, err := s.raft.Decide(o.term, o.index); decided {
 		return answerOf(raft.RPCResponse{Response: response, Error: err}), true
 	}
+
 	incoming, err := s.checkpoints.BeginTransfer()
 	if err != nil {
 		return syncAnswer{err: err.Error()}, true
@@ -311,10 +327,13 @@ func (s *Syncer) acquire(conn *syncConn, term uint64) (done func(), err error) {
 			return nil, fmt.Errorf("a checkpoint of the leader of term %d is being received, this one is of term %d",
 				other.term, term)
 		}
+
+		// The other transfer needs the lock to end. A third may start meanwhile, hence the loop.
 		s.mu.Unlock()
 		other.preempt()
 		s.mu.Lock()
 	}
+
 	s.current = mine
 	return func() {
 		s.mu.Lock()
@@ -334,6 +353,7 @@ func (s *Syncer) assemble(from string, conn *syncConn, o offer, incoming *snapsh
 	if err != nil {
 		return raft.RPCResponse{Error: err}, true
 	}
+
 	t := s.transfers.begin(TransferReceiving, from, o.index, conn)
 	var manifest *snapshot.Manifest
 	chunks := &chunkReader{conn: conn, check: func() error { return s.stillWanted(o.term) }}
@@ -349,6 +369,7 @@ func (s *Syncer) assemble(from string, conn *syncConn, o offer, incoming *snapsh
 		t.end(err)
 		return raft.RPCResponse{Error: err}, true
 	}
+
 	ticket := incoming.Ticket()
 	request := installRequest(from, o.term, manifest, int64(len(ticket)))
 	response, ok := s.raft.Install(raft.RPC{Command: request, Reader: bytes.NewReader(ticket)})
