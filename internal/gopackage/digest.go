@@ -208,9 +208,10 @@ func (d *digester) initialization(constructor *types.Func) []ast.Node {
 
 // functionValues returns the user's functions that a field can hold, as state.Config.Functions does.
 func (d *digester) functionValues() map[string][]state.Function {
+	everywhere := func(ast.Node) bool { return true }
 	var values []ast.Node
 	for _, decl := range d.source.declarations() {
-		d.forFunctionValues(decl, func(n ast.Node) {
+		d.forFunctionValues(decl, everywhere, func(n ast.Node) {
 			if id, named := n.(*ast.Ident); named {
 				values = append(values, d.declarationsOf(d.info.Uses[id])...)
 			} else {
@@ -239,7 +240,8 @@ func (d *digester) functionValues() map[string][]state.Function {
 }
 
 // forFunctionValues calls found for each function literal and each name of a function below n that is not called.
-func (s *source) forFunctionValues(n ast.Node, found func(ast.Node)) {
+// It calls enter for every node, and skips the children of those for which enter returns false.
+func (s *source) forFunctionValues(n ast.Node, enter func(ast.Node) bool, found func(ast.Node)) {
 	called := map[ast.Node]bool{}
 	ast.Inspect(n, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -256,6 +258,6 @@ func (s *source) forFunctionValues(n ast.Node, found func(ast.Node)) {
 				found(n)
 			}
 		}
-		return true
+		return enter(n)
 	})
 }

@@ -61,27 +61,21 @@ func (c *variableChecker) usedLater(id *ast.Ident) {
 	}
 }
 
-// findFunctionValues notes the functions that n mentions without calling them.
+// findFunctionValues notes the functions that n mentions without calling them, and the goroutines that it starts.
 func (c *variableChecker) findFunctionValues(n ast.Node) {
-	called := map[ast.Node]bool{}
-	ast.Inspect(n, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.GoStmt:
+	enter := func(n ast.Node) bool {
+		if _, isGo := n.(*ast.GoStmt); isGo {
 			c.runsLater(n)
-		case *ast.CallExpr:
-			called[ast.Unparen(n.Fun)] = true
-		case *ast.SelectorExpr:
-			called[n.Sel] = called[n]
-		case *ast.FuncLit:
-			if !called[n] {
-				c.runsLater(n)
-			}
-		case *ast.Ident:
-			if !called[n] {
-				c.usedLater(n)
-			}
 		}
 		return !c.isOnce(n)
+	}
+
+	c.forFunctionValues(n, enter, func(n ast.Node) {
+		if id, named := n.(*ast.Ident); named {
+			c.usedLater(id)
+		} else {
+			c.runsLater(n)
+		}
 	})
 }
 
