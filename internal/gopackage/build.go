@@ -54,6 +54,7 @@ func Build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if err != nil {
 		return nil, fmt.Errorf("build %s: %w", dir, err)
 	}
+
 	if temporary {
 		m.Warnings = append(m.Warnings, temporaryCacheWarning)
 	}
@@ -69,14 +70,18 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	d, err := candid.Parse(did)
 	if err != nil {
 		return nil, fmt.Errorf("its Candid interface is invalid: %w", err)
 	}
+
 	files, err := s.generate(p, d)
 	if err != nil {
 		return nil, err
 	}
+
+	// Coverage is optional, so a package that cannot be instrumented is still built.
 	m, err := s.linkCached(ctx, files, o)
 	if err != nil && o.Cover {
 		s.warnings = append(s.warnings, dir+": there is no line coverage: "+err.Error())
@@ -85,6 +90,8 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// The sections come from the analysis, which runs every time, so they are not part of the cached module.
 	wasm := appendSection(m.Wasm, wasmprogram.PublicSection+"candid:service", did)
 	wasm = appendSection(wasm, wasmprogram.PublicSection+Metadata, strings.Join(s.userPaths(), "\n"))
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, s.constants().section())
@@ -112,11 +119,13 @@ func (s *source) userPaths() (paths []string) {
 
 // analyze returns the package's program and its Candid interface, or all refusals.
 func (s *source) analyze() (p *program, did string, err error) {
-	if p = s.findProgram(); p != nil {
+	p = s.findProgram()
+	if p != nil {
 		did = s.describe(p)
 		s.lint(p)
 		s.checkState(p)
 	}
+
 	if len(s.refusals) > 0 {
 		return nil, "", errors.New("the package cannot run in a replica:\n" + strings.Join(s.refusals, "\n"))
 	}
@@ -140,6 +149,7 @@ func (s *source) link(ctx context.Context, files overlay) ([]byte, error) {
 	if scratch, err = filepath.Abs(scratch); err != nil { // the go command runs in another directory
 		return nil, err
 	}
+
 	list, out := filepath.Join(scratch, "overlay.json"), filepath.Join(scratch, "module.wasm")
 	if err := files.write(list, s.settings.replaced); err != nil {
 		return nil, err
@@ -166,6 +176,7 @@ func (o overlay) write(path string, base map[string]string) error {
 			replace[name] = replacement
 		}
 	}
+
 	list, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {
 		return err

@@ -16,13 +16,20 @@ func (s *source) linkCached(ctx context.Context, files overlay, o Options) (m Mo
 	if o.Cache == nil {
 		return s.linkWith(ctx, files, o)
 	}
+
 	key, err := s.linkKey(ctx, files, o)
-	if err != nil || gob.NewDecoder(bytes.NewReader(o.Cache.Get(key))).Decode(&m) == nil {
+	if err != nil {
 		return m, err
 	}
+	// A missing entry fails to decode, like a corrupt one.
+	if gob.NewDecoder(bytes.NewReader(o.Cache.Get(key))).Decode(&m) == nil {
+		return m, nil
+	}
+
 	if m, err = s.linkWith(ctx, files, o); err != nil {
 		return m, err
 	}
+
 	// A file that was edited since go list ran would put the new program under the key of the old one.
 	if now, err := list(ctx, s.root.Dir); err == nil {
 		var entry bytes.Buffer
@@ -59,9 +66,10 @@ func (s *source) linkKey(ctx context.Context, files overlay, o Options) (string,
 	if err != nil {
 		return "", fmt.Errorf("go env: %w", err)
 	}
+
 	h := sha256.New()
 	fmt.Fprintf(h, "%d %t %q %q %q\n", cacheVersion, o.Cover, linkFlags(s.settings), o.Flags.Args, settings)
-	lines := strings.Split(string(settings), "\n")
+	lines := strings.Split(string(settings), "\n") // the first two are GOMOD and GOWORK
 	for _, path := range append([]string{s.settings.modfile}, lines[:min(2, len(lines))]...) {
 		text, _ := s.settings.readFile(path) // GOWORK may be "" or "off"
 		fmt.Fprintf(h, "%q\n", text)

@@ -44,11 +44,12 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 		files[filepath.Join(dir, "oneofs.go")] = s.oneofFile(parent + "guest")
 	}
 
+	// The user's module cannot import this one's internal packages, so it gets a copy of them under its own path.
 	return files, fs.WalkDir(guestFiles, "guest", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
-		if name == "guest/state/regexp.go" && !s.isStandard("regexp") {
+		if name == "guest/state/regexp.go" && !s.isStandard("regexp") { // it would enlarge the module
 			return nil
 		}
 

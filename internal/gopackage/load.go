@@ -78,6 +78,7 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
+
 	switch text := strings.TrimSpace(stderr.String()); {
 	case err == nil:
 		return out, nil
@@ -108,6 +109,7 @@ func load(ctx context.Context, dir string) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s := &source{all: all, fset: token.NewFileSet(), info: &types.Info{
 		Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
 		Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{}}}
@@ -126,6 +128,7 @@ func list(ctx context.Context, dir string) (all []*listed, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
 		l := new(listed)
 		if err := d.Decode(l); err != nil {
@@ -151,11 +154,14 @@ func (s *source) check() error {
 			return os.Open(exports[path])
 		})}
 	s.importer = imported
+
+	// Dependencies come first in s.all, so each of the user's packages is checked before those that import it.
 	config := types.Config{Importer: imported, Sizes: wasmSizes}
 	for _, l := range s.all {
 		if !l.isUsers() {
 			continue
 		}
+
 		p := &checked{listed: l}
 		for _, name := range l.GoFiles {
 			path := filepath.Join(l.Dir, name)
@@ -169,11 +175,14 @@ func (s *source) check() error {
 			}
 			p.files = append(p.files, file)
 		}
+
 		var err error
 		if p.types, err = config.Check(l.ImportPath, s.fset, p.files, s.info); err != nil {
 			return fmt.Errorf("it compiles, but its types cannot be read; is go newer than this program? %w", err)
 		}
-		s.users, s.root, imported.own[l.ImportPath] = append(s.users, p), p, p.types
+		s.users = append(s.users, p)
+		s.root = p
+		imported.own[l.ImportPath] = p.types
 	}
 	return nil
 }

@@ -55,6 +55,7 @@ func (m *Method) prepare() {
 	t := m.fn.Type()
 	m.context = t.NumIn() > 0 && t.In(0) == reflect.TypeFor[context.Context]()
 	m.fails = t.NumOut() > 0 && t.Out(t.NumOut()-1) == reflect.TypeFor[error]()
+
 	for i := range t.NumIn() {
 		isContext, isOptions := i == 0 && m.context, i == t.NumIn()-1 && m.options
 		if !isContext && !isOptions {
@@ -74,6 +75,7 @@ func (m *Method) call(arg []byte) ([]reflect.Value, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if m.context {
 		in = append([]reflect.Value{reflect.ValueOf(context.Background())}, in...)
 	}
@@ -98,12 +100,15 @@ func (m *Method) serve() {
 		reject(errorText(err))
 		return
 	}
+
+	// An error that the method returns is the Err case of a reply. Only an invalid argument is a reject.
 	const caseOk, caseErr = 0, 1 // cases are sorted by the hash of their names
 	data := append(buffer[:0], m.Header...)
 	if err := m.failure(out); err != nil {
 		reply(codec.AppendText(append(data, caseErr), errorText(err)))
 		return
 	}
+
 	if m.fails {
 		data = append(data, caseOk)
 	}
@@ -131,6 +136,7 @@ func (p Program) create(arg []byte) any {
 	if out[0].IsNil() {
 		trap("New returned nil")
 	}
+
 	state := out[0].Interface()
 	methods = p.Bind(state)
 	for i := range methods {

@@ -33,6 +33,7 @@ func run(handler func()) {
 			trap(strings.ToValidUTF8(fmt.Sprint("panic: ", p), "\uFFFD") + places(false))
 		}
 	}()
+
 	holdBackWorker()
 	watchdog.Reset(maxWait)
 	handler()

@@ -125,12 +125,14 @@ func takeSaved() []byte {
 	if stablePages() == 0 {
 		return nil
 	}
+
 	header := stableRead(0, headerSize)
 	version, size := binary.LittleEndian.Uint64(header), binary.LittleEndian.Uint64(header[8:])
 	// The version differs if another kind of module has run since the state was saved.
 	if version+1 != canisterVersion() || size > min(stablePages()*pageSize-headerSize, 1<<32) {
 		return nil
 	}
+
 	data, zeros := stableRead(headerSize, size), make([]byte, min(headerSize+size, pageSize))
 	for at := uint64(0); at < headerSize+size; at += pageSize {
 		stableWrite(at, zeros)
@@ -145,6 +147,7 @@ func (p Program) restore(data []byte) error {
 	}
 	resumeClock(header)
 
+	// New gets the old version's argument again, unless the upgrade has one of its own.
 	arg := header.Argument
 	const noArguments = "DIDL\x00\x00"
 	if own := argument(); len(own) > 0 && string(own) != noArguments {

@@ -59,6 +59,7 @@ func (l *loader) run(create func() *Baseline) (err error) {
 		l.ties = l.readTies()
 	}
 
+	// create runs New. The new version's types and objects are known only after that.
 	l.start = create()
 	l.plan = newPlan(l.start, l.ties.byFields)
 	l.field = &rootField
@@ -133,6 +134,7 @@ func (l *loader) entries(saved *savedMap) {
 	m := reflect.NewAt(c.to.typ, unsafe.Pointer(&saved.memory)).Elem()
 	key, value := reflect.New(c.key.to.typ).Elem(), reflect.New(c.elem.to.typ).Elem()
 	keyAt, valueAt := key.Addr().UnsafePointer(), value.Addr().UnsafePointer()
+
 	l.at, l.origin = saved.start, allocated
 	for range saved.count {
 		l.field = saved.field
@@ -144,6 +146,8 @@ func (l *loader) entries(saved *savedMap) {
 		m.SetMapIndex(key, value)
 	}
 	check(l.at == saved.end)
+
+	// Keys that were distinct can become equal, for example if the new version drops one of their fields.
 	if m.Len() != saved.count {
 		fail("%s: only %d of its %d keys are distinct in the new version", saved.field.label, m.Len(), saved.count)
 	}

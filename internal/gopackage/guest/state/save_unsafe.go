@@ -28,6 +28,7 @@ func Save(start *Baseline, now Moment) (data []byte, err error) {
 		}
 	}
 
+	// A type whose marshaler turns out to lose data is saved by its fields instead, which takes another pass.
 	var byFields []string
 	for {
 		w := newWriter(start, byFields)
@@ -67,7 +68,7 @@ func newWriter(start *Baseline, byFields []string) *writer {
 func (w *writer) write(start *Baseline, now Moment) {
 	w.plan.presetMark() // the list of shapes must be complete before the blocks are written
 	w.walk(start.root)
-	maps := w.out
+	maps := w.out // walk has written them, but the format has them after the blocks
 	blocks, blockOf := merge(w.spans.list)
 
 	w.out = make([]byte, 0, len(maps)+32*len(blockOf)+4096)
@@ -94,6 +95,7 @@ func (w *writer) write(start *Baseline, now Moment) {
 	w.out = w.ties.append(w.out, shapes)
 
 	w.out = appendNumber(w.out, w.refer(w.plan.shapes[0].elem, reflect.ValueOf(start.root).UnsafePointer(), 1))
+	// The tables are written already, so a span or shape that was found after walk is missing from them.
 	if len(w.spans.list) != len(blockOf) || len(w.plan.shapes) != shapes {
 		fail("the state changed while it was saved: a marshaler or a goroutine writes to it")
 	}
@@ -214,6 +216,7 @@ func (w *writer) entries(found foundMap) {
 	m := reflect.NewAt(s.typ, unsafe.Pointer(&found.at)).Elem()
 	key, value := reflect.New(s.key.typ).Elem(), reflect.New(s.elem.typ).Elem()
 	keyAt, valueAt := key.Addr().UnsafePointer(), value.Addr().UnsafePointer()
+
 	w.out = appendNumber(w.out, m.Len())
 	start := w.beginText()
 	for entry := m.MapRange(); entry.Next(); {
@@ -339,10 +342,12 @@ func (w *writer) marshal(s *shape, p unsafe.Pointer) {
 	if s.size == 0 {
 		return
 	}
+
 	v := reflect.NewAt(s.typ, p)
 	if w.out = appendBool(w.out, usedBytes(p, s.size) > 0); w.out[len(w.out)-1] == 0 {
 		return
 	}
+
 	data, err := marshalers[s.class-asBinary].marshal(v.Interface())
 	if err != nil {
 		fail("%s: %v: %w", w.field.label, s, MarshalerError{err})
