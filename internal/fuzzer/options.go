@@ -3,6 +3,7 @@ package fuzzer
 import (
 	"time"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
@@ -30,3 +31,20 @@ const (
 	TechniqueGuidance Technique = "guidance" // coverage instrumentation, the corpus, and solving comparisons
 	TechniqueStates   Technique = "states"   // resuming from saved states, instead of replaying from the initial state
 )
+
+// Cranelift's code makes a search of a Go program about 1.4 times as fast as Winch's. Up to these limits, that gains
+// less than the compiler takes.
+const (
+	shortSteps    = 45_000
+	shortDuration = 20 * time.Second
+)
+
+// level returns the compiler's level for the search.
+func (o *Options) level() canister.OptLevel {
+	fewSteps := o.Steps > 0 && o.Steps <= shortSteps
+	littleTime := o.Duration > 0 && o.Duration <= shortDuration
+	if fewSteps || littleTime {
+		return canister.OptBaseline
+	}
+	return canister.OptTiered
+}

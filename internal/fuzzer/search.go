@@ -62,7 +62,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	}
 	s.phase("compiling")
 	probes := !o.Without.Has(TechniqueGuidance)
-	if s.engine, err = t.NewEngine(probes); err != nil {
+	if s.engine, err = t.NewEngineAt(o.level(), probes); err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()

@@ -14,9 +14,15 @@ import (
 // startTime is the time of a new machine. It is fixed, so that saved sequences are reproducible.
 var startTime = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC).UnixNano()
 
-// NewEngine returns an engine for the target's machines. With probes, its modules report their coverage.
+// NewEngine returns an engine for the target's machines, with the quick compiler. With probes, its modules report their
+// coverage.
 func (t *Target) NewEngine(probes bool) (*canister.Engine, error) {
-	return canister.NewEngine(canister.EngineConfig{CacheDir: t.Config.Cache, Probes: probes})
+	return t.NewEngineAt(canister.OptBaseline, probes)
+}
+
+// NewEngineAt is like NewEngine, with the given level. The level changes no step of a search.
+func (t *Target) NewEngineAt(level canister.OptLevel, probes bool) (*canister.Engine, error) {
+	return canister.NewEngine(canister.EngineConfig{CacheDir: t.Config.Cache, OptLevel: level, Probes: probes})
 }
 
 // CompileUpgrades compiles each canister's module under test, so that an invalid module is an error at the start and
