@@ -55,11 +55,13 @@ func (p Program) install(arg []byte) *state.Baseline {
 	config := StateConfig
 	config.Build += fmt.Sprint(reflect.ValueOf(p.Bind).Pointer(), reflect.ValueOf(&installed).Pointer())
 
+	var root any
 	installed.baseline = state.NewBaseline(config, bytes.Clone(arg), func() any {
-		root := p.create(bytes.Clone(arg)) // New's parameters may alias it
+		root = p.create(bytes.Clone(arg)) // New's parameters may alias it
 		runGoroutines()
 		return root
 	})
+	publish(root)
 	return installed.baseline
 }
 
