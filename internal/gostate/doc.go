@@ -1,0 +1,31 @@
+// Package gostate reads the state of a Go program from its linear memory, by field names. It needs no source, and does
+// not run the program: the memory holds Go's own type descriptors.
+//
+//	module ──ReadProgram──▶ Program ──Open(memory)──▶ State ──Show(path)──▶ Node ──▶ text, JSON
+//	                                                    └──Compare(other)──▶ Changes
+//
+// A value is a type descriptor (types.go) and an address. Its view (view.go) says how it reads: as a leaf, a text, a
+// record, a list or a table. Common types of libraries have views of their own (wellknown.go, containers.go). Show and
+// Compare know only views.
+//
+// # Paths
+//
+// A path names a value as Go code would, without the receiver, dereferences and type assertions: leases["L"][0].Until.
+// A last step [20:] selects the elements, entries or bytes from that position on. Entries are in the order of their keys.
+//
+// # Invariants
+//
+//   - No wrong value is shown. Go versions whose layouts are not listed in program.go are refused. Modules carry a
+//     sample value, which Open reads first (anchor.go). A map whose entries do not add up to its count is unreadable.
+//   - The memory is untrusted. Every address is checked, and Options bound the work and the size of a result. A value
+//     that cannot be read says so in its place.
+//   - Results are printable text, and depend only on the values: not on addresses, nor on the order of a map.
+//   - Variables of packages and of closures are not part of the state, and are not shown.
+//
+// The package starts no goroutines. A State is not safe for concurrent use.
+//
+// # Sources
+//
+// In Go 1.24 to 1.26: internal/abi (type.go, map.go), internal/runtime/maps, internal/sync/hashtriemap.go, and in the
+// runtime symtab.go (moduledata) and chan.go.
+package gostate

@@ -1,0 +1,212 @@
+package gostate
+
+import (
+	"cmp"
+	"hash/fnv"
+	"slices"
+)
+
+// This file decides which entries and elements of two states correspond. Pairs are always compared in full, so a poor
+// match can make a difference look larger, but never hides one.
+
+// collected has the items of a list or table, in 16 bytes each.
+type collected struct {
+	keyType, elemType *goType
+	items             []collectedItem
+}
+
+type collectedItem struct {
+	hash      uint64 // of the key's text, or of the beginning of the element's
+	key, elem uint32 // addresses
+}
+
+func (c *collected) key(i int) value  { return value{c.keyType, uint64(c.items[i].key)} }
+func (c *collected) elem(i int) value { return value{c.elemType, uint64(c.items[i].elem)} }
+
+// elementLimits bound the part of an element by which it is recognized.
+var elementLimits = inlineLimits{values: 32, items: 4, bytes: 64}
+
+func (s *State) collect(w view) (c collected) {
+	for key, elem := range w.each {
+		// In a valid memory, each item has bytes of its own.
+		s.check(max(key.at, elem.at), 0, 0)
+		if uint64(len(c.items)) > s.size() {
+			fail("it has more items than the memory has bytes")
+		}
+		s.spend(pageSteps)
+
+		h := fnv.New64a()
+		if w.form == tableForm {
+			h.Write([]byte(s.inline(key, keyLimits)))
+		} else {
+			h.Write([]byte(s.inline(elem, elementLimits)))
+		}
+		c.keyType, c.elemType = key.t, elem.t
+		c.items = append(c.items, collectedItem{hash: h.Sum64(), key: uint32(key.at), elem: uint32(elem.at)})
+	}
+	return c
+}
+
+// compareTables joins two tables by their keys.
+func (c *comparison) compareTables(before, after view) {
+	a, b := c.a.collect(before), c.b.collect(after)
+	byHash := func(x, y collectedItem) int { return cmp.Compare(x.hash, y.hash) }
+	slices.SortFunc(a.items, byHash)
+	slices.SortFunc(b.items, byHash)
+
+	// The changes come in the order of hashes, so the limit leaves an arbitrary but repeatable choice of them.
+	first := len(c.changes.List)
+	var groups []changedEntry
+	for i, j := 0, 0; i < len(a.items) || j < len(b.items); {
+		hash := ^uint64(0)
+		if i < len(a.items) {
+			hash = a.items[i].hash
+		}
+		if j < len(b.items) {
+			hash = min(hash, b.items[j].hash)
+		}
+		left, right := c.a.takeEntries(&a, &i, hash), c.b.takeEntries(&b, &j, hash)
+
+		for len(left) > 0 || len(right) > 0 {
+			start := len(c.changes.List)
+			var key string
+			key, left, right = c.compareFirstEntries(left, right)
+			if end := len(c.changes.List); end > start {
+				groups = append(groups, changedEntry{key, slices.Clone(c.changes.List[start:end])})
+			}
+		}
+	}
+
+	slices.SortStableFunc(groups, func(x, y changedEntry) int { return compareKeys(x.key, y.key) })
+	c.changes.List = c.changes.List[:first]
+	for _, g := range groups {
+		c.changes.List = append(c.changes.List, g.changes...)
+	}
+}
+
+// changedEntry has the changes below one key.
+type changedEntry struct {
+	key     string
+	changes []Change
+}
+
+// keyedEntry is an entry together with its key's variable.
+type keyedEntry struct {
+	entry
+	keyValue value
+	elemText string // only if other entries have the same key text
+}
+
+// takeEntries returns the entries from *next on that have the given hash, and advances *next. There is more than one if
+// hashes collide, or if the keys are pointers to equal values.
+func (s *State) takeEntries(c *collected, next *int, hash uint64) (entries []keyedEntry) {
+	for ; *next < len(c.items) && c.items[*next].hash == hash; *next++ {
+		key := c.key(*next)
+		entries = append(entries, keyedEntry{entry: entry{s.inline(key, keyLimits), c.elem(*next)}, keyValue: key})
+	}
+	if len(entries) > 1 {
+		for i := range entries {
+			entries[i].elemText = s.inline(entries[i].elem, elementLimits)
+		}
+		slices.SortFunc(entries, func(x, y keyedEntry) int {
+			return cmp.Or(cmp.Compare(x.key, y.key), cmp.Compare(x.elemText, y.elemText))
+		})
+	}
+	return entries
+}
+
+// compareFirstEntries compares the entry with the lowest key of two sorted lists, and returns the others.
+func (c *comparison) compareFirstEntries(left, right []keyedEntry) (key string, _, _ []keyedEntry) {
+	switch {
+	case len(right) == 0 || len(left) > 0 && left[0].key < right[0].key:
+		c.compareItems(pathStep{state: c.a, key: left[0].keyValue}, left[0].elem, value{})
+		return left[0].key, left[1:], right
+	case len(left) == 0 || right[0].key < left[0].key:
+		c.compareItems(pathStep{state: c.b, key: right[0].keyValue}, value{}, right[0].elem)
+		return right[0].key, left, right[1:]
+	}
+	c.compareItems(pathStep{state: c.b, key: right[0].keyValue}, left[0].elem, right[0].elem)
+	return right[0].key, left[1:], right[1:]
+}
+
+// lookahead is how far compareLists searches for the end of a run of changed elements, on each side.
+const lookahead = 256
+
+// compareLists goes through two lists in step. Where their elements differ, it skips to the nearest equal pair.
+func (c *comparison) compareLists(before, after view) {
+	a, b := c.a.collect(before), c.b.collect(after)
+
+	// The common end is set aside first, so that a run of any length before it is found.
+	endA, endB := len(a.items), len(b.items)
+	start := 0
+	for start < min(endA, endB) && a.items[start].hash == b.items[start].hash {
+		start++
+	}
+	for endA > start && endB > start && a.items[endA-1].hash == b.items[endB-1].hash {
+		endA--
+		endB--
+	}
+
+	i, j := 0, 0
+	// advance pairs up the next n and m elements. Those that are left over were removed or added.
+	advance := func(n, m int) {
+		for k := range max(n, m) {
+			switch {
+			case k >= m:
+				c.compareItems(pathStep{index: i + k}, a.elem(i+k), value{})
+			case k >= n:
+				c.compareItems(pathStep{index: j + k}, value{}, b.elem(j+k))
+			default:
+				c.compareItems(pathStep{index: j + k}, a.elem(i+k), b.elem(j+k))
+			}
+		}
+		i += n
+		j += m
+	}
+
+	advance(start, start)
+	for i < endA && j < endB {
+		n, m := c.nearestMatch(a.items[i:endA], b.items[j:endB])
+		if n == 0 && m == 0 {
+			n, m = 1, 1
+		}
+		advance(n, m)
+	}
+	advance(endA-i, endB-j)
+	advance(len(a.items)-endA, len(b.items)-endB)
+}
+
+// nearestMatch returns the fewest elements to skip in a and b until they begin alike. If it finds no match, it skips as
+// many in both as it has searched.
+func (c *comparison) nearestMatch(a, b []collectedItem) (n, m int) {
+	if a[0].hash == b[0].hash {
+		return 0, 0
+	}
+	// If the lists go on in step, one element has changed, even if its new value also occurs nearby.
+	if len(a) == len(b) && (len(a) == 1 || a[1].hash == b[1].hash) {
+		return 1, 1
+	}
+
+	firstInA, firstInB := map[uint64]int{}, map[uint64]int{}
+	for k := range min(max(len(a), len(b)), lookahead) {
+		c.a.spend(pageSteps)
+		if k < len(a) {
+			if _, seen := firstInA[a[k].hash]; !seen {
+				firstInA[a[k].hash] = k
+			}
+			if m, found := firstInB[a[k].hash]; found {
+				return k, m
+			}
+		}
+		if k < len(b) {
+			if _, seen := firstInB[b[k].hash]; !seen {
+				firstInB[b[k].hash] = k
+			}
+			if n, found := firstInA[b[k].hash]; found {
+				return n, k
+			}
+		}
+	}
+	both := min(len(a), len(b), lookahead)
+	return both, both
+}

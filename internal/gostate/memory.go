@@ -1,0 +1,157 @@
+package gostate
+
+import (
+	"encoding/binary"
+	"fmt"
+)
+
+// PageSize is the unit in which a Memory is read.
+const PageSize = 4096
+
+// Memory is the linear memory of a program. It must not change while a State reads it.
+type Memory struct {
+	// Pages is the memory's size.
+	Pages uint64
+	// ReadPage fills buf, which has PageSize bytes, with a page below Pages.
+	ReadPage func(page uint64, buf []byte) error
+}
+
+// The reader's functions return plain values, and panic with one of these types. catchUnreadable and catchFailure
+// recover them.
+type (
+	// unreadable says why one value cannot be read. Others may still be readable.
+	unreadable string
+	// failure ends the whole operation.
+	failure struct{ err error }
+)
+
+func (u unreadable) Error() string { return string(u) }
+
+func fail(format string, args ...any) { panic(unreadable(fmt.Sprintf(format, args...))) }
+
+// catchUnreadable calls read, and returns why it met an unreadable value, or "".
+func catchUnreadable(read func()) (reason unreadable) {
+	defer func() {
+		if p := recover(); p != nil {
+			var ok bool
+			if reason, ok = p.(unreadable); !ok {
+				panic(p)
+			}
+		}
+	}()
+	read()
+	return ""
+}
+
+// catchFailure calls read, and returns what stopped it.
+func catchFailure(read func()) (err error) {
+	defer func() {
+		switch p := recover().(type) {
+		case nil:
+		case failure:
+			err = p.err
+		case unreadable:
+			err = p
+		default:
+			panic(p)
+		}
+	}()
+	read()
+	return nil
+}
+
+// cachedPages is the size of a reader's cache: 32 MiB, if all are used.
+const cachedPages = 8192
+
+// reader reads a Memory through a direct-mapped cache, and counts its work.
+type reader struct {
+	memory Memory
+	cache  map[uint64]*cachedPage // by page number modulo cachedPages
+	last   *cachedPage
+	// steps is the work that the running operation may still do.
+	steps int64
+}
+
+type cachedPage struct {
+	number uint64
+	bytes  [PageSize]byte
+}
+
+// pageSteps is the work of fetching a page, compared with reading a word from the cache.
+const pageSteps = 32
+
+func (r *reader) size() uint64 { return r.memory.Pages * PageSize }
+
+// spend counts n steps of work.
+func (r *reader) spend(n uint64) {
+	if r.steps -= int64(min(n, 1<<40)); r.steps < 0 {
+		panic(failure{ErrTooLarge})
+	}
+}
+
+// check fails unless count items of the given size at an address lie within the memory.
+func (r *reader) check(at, count, size uint64) {
+	if at > r.size() || size > 0 && count > (r.size()-at)/size {
+		fail("address %#x is outside the memory", at)
+	}
+}
+
+// rest returns the bytes from an address to the end of its page. They are valid until the next read.
+func (r *reader) rest(at uint64) []byte {
+	r.spend(1)
+	number := at / PageSize
+	if r.last != nil && r.last.number == number {
+		return r.last.bytes[at%PageSize:]
+	}
+
+	r.check(at, 1, 1)
+	page := r.cache[number%cachedPages]
+	if page == nil || page.number != number {
+		r.spend(pageSteps)
+		if page == nil {
+			page = new(cachedPage)
+			r.cache[number%cachedPages] = page
+		}
+		if err := r.memory.ReadPage(number, page.bytes[:]); err != nil {
+			delete(r.cache, number%cachedPages)
+			r.last = nil
+			panic(failure{err})
+		}
+		page.number = number
+	}
+	r.last = page
+	return page.bytes[at%PageSize:]
+}
+
+// chunks passes n bytes at an address to visit, a page at a time.
+func (r *reader) chunks(at, n uint64, visit func([]byte)) {
+	r.check(at, n, 1)
+	for n > 0 {
+		chunk := r.rest(at)
+		chunk = chunk[:min(n, uint64(len(chunk)))]
+		r.spend(uint64(len(chunk)) / 64)
+		visit(chunk)
+		at += uint64(len(chunk))
+		n -= uint64(len(chunk))
+	}
+}
+
+// bytes returns a copy of n bytes. The caller must have bounded n.
+func (r *reader) bytes(at, n uint64) (b []byte) {
+	r.chunks(at, n, func(chunk []byte) { b = append(b, chunk...) })
+	return b
+}
+
+// uint reads an unsigned integer of up to 8 bytes.
+func (r *reader) uint(at, size uint64) uint64 {
+	var word [8]byte
+	if n := copy(word[:size], r.rest(at)); uint64(n) < size {
+		copy(word[n:size], r.rest(at+uint64(n)))
+	}
+	return binary.LittleEndian.Uint64(word[:])
+}
+
+// word reads a pointer or an int. Both have 8 bytes in Go's WebAssembly, although addresses fit into 4.
+func (r *reader) word(at uint64) uint64 { return r.uint(at, wordSize) }
+
+const wordSize = 8

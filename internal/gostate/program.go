@@ -1,0 +1,111 @@
+package gostate
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"go/version"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/program"
+)
+
+// knownVersions are the versions of Go whose layouts this package reads. To add one, compare the sources that doc.go
+// names, and run make go-versions with it.
+var knownVersions = []string{"go1.24", "go1.25", "go1.26"}
+
+var (
+	// ErrNotGo is returned for a module that was not built from a Go package.
+	ErrNotGo = errors.New("it was not built from a Go package")
+	// ErrUnknownLayout is matched by the errors for a Go program whose fields cannot be read reliably.
+	ErrUnknownLayout = errors.New("its fields cannot be read")
+	// ErrTooLarge is returned if reading would take more than Options.Steps.
+	ErrTooLarge = errors.New("the state is too large to read in one step: name a part of it")
+)
+
+// Program describes the module of a Go package.
+type Program struct {
+	version  string   // of Go
+	packages []string // the import paths outside the standard library
+}
+
+// ReadProgram reads a module, which may be gzipped. It returns ErrNotGo or an ErrUnknownLayout if the module's states
+// cannot be read.
+func ReadProgram(module []byte) (*Program, error) {
+	sections := customSections(gunzip(module))
+	packages, isGo := sections[program.PublicSection+program.GoMetadata]
+	if !isGo {
+		return nil, ErrNotGo
+	}
+
+	p := &Program{version: goVersion(sections["producers"]), packages: strings.Fields(string(packages))}
+	release, _, _ := strings.Cut(p.version, " ") // experiments follow
+	switch {
+	case p.version == "":
+		return nil, fmt.Errorf("%w: the module does not say which version of Go built it", ErrUnknownLayout)
+	case !slices.Contains(knownVersions, version.Lang(release)):
+		return nil, fmt.Errorf("%w: it was built with %s, and this release knows the layouts of %s", ErrUnknownLayout,
+			printable(p.version), strings.Join(knownVersions, ", "))
+	}
+	return p, nil
+}
+
+// maxModule bounds a decompressed module, in bytes.
+const maxModule = 1 << 30
+
+func gunzip(module []byte) []byte {
+	compressed, err := gzip.NewReader(bytes.NewReader(module))
+	if err != nil {
+		return module
+	}
+	module, _ = io.ReadAll(io.LimitReader(compressed, maxModule)) // a truncated module lacks its sections
+	return module
+}
+
+// customSections returns a module's custom sections by name, as far as it is well formed.
+func customSections(module []byte) map[string][]byte {
+	const header = "\x00asm\x01\x00\x00\x00"
+	sections := map[string][]byte{}
+	rest, ok := bytes.CutPrefix(module, []byte(header))
+	for ok && len(rest) > 0 {
+		id := rest[0]
+		var section []byte
+		section, rest, ok = cutSized(rest[1:])
+		if name, contents, named := cutSized(section); ok && id == 0 && named {
+			sections[string(name)] = contents
+		}
+	}
+	return sections
+}
+
+// cutSized splits off the bytes that follow a length.
+func cutSized(b []byte) (sized, rest []byte, ok bool) {
+	n, width := binary.Uvarint(b)
+	if width <= 0 || n > uint64(len(b)-width) {
+		return nil, nil, false
+	}
+	return b[width:][:n], b[width:][n:], true
+}
+
+// goVersion returns the version of the language Go in a producers section, or "".
+func goVersion(producers []byte) string {
+	_, after, found := bytes.Cut(producers, []byte("\x08language\x01\x02Go"))
+	if !found {
+		return ""
+	}
+	text, _, _ := cutSized(after)
+	return string(text)
+}
+
+// printable returns a name from the module, quoted if a terminal would not show it as it is.
+func printable(name string) string {
+	if quoted := strconv.Quote(name); strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`) != name {
+		return quoted
+	}
+	return name
+}

@@ -1,0 +1,198 @@
+package gostate
+
+import (
+	"encoding/binary"
+	"reflect"
+	"strings"
+)
+
+// goType is a type descriptor, without the types that it refers to. Those are read when they are needed, so that a
+// recursive type takes no recursion.
+type goType struct {
+	at   uint64 // the descriptor's address
+	kind reflect.Kind
+	size uint64
+	name string // as reflect.Type.String returns it
+	// direct is set if an interface holds the value itself, and not its address.
+	direct bool
+	// pointers is set if a value contains pointers.
+	pointers bool
+
+	// A struct has fields. pkg is the import path that qualifies their unexported names, if there are any.
+	pkg    string
+	fields []structField
+}
+
+type structField struct {
+	name   string
+	typeAt uint64
+	offset uint64
+}
+
+// The offsets in an abi.Type. The words that depend on the kind begin at typeEnd.
+const (
+	typePointerBytes = 8
+	typeFlags        = 20
+	typeKind         = 23
+	typeName         = 40
+	typeEnd          = 48
+)
+
+const (
+	flagExtraStar = 1 << 1 // the name begins with a * that is not part of it
+	flagDirect    = 1 << 5 // in the kind before Go 1.26, and in the flags since; the other of the two bits is unused
+	kindMask      = 1<<5 - 1
+)
+
+// Limits that no real program reaches.
+const (
+	maxNameBytes = 4096
+	maxFields    = 1 << 14
+)
+
+// scalarSizes has the sizes of the kinds that read without following a pointer.
+var scalarSizes = map[reflect.Kind]uint64{
+	reflect.Bool: 1, reflect.Int8: 1, reflect.Uint8: 1, reflect.Int16: 2, reflect.Uint16: 2,
+	reflect.Int32: 4, reflect.Uint32: 4, reflect.Float32: 4,
+	reflect.Int: 8, reflect.Uint: 8, reflect.Int64: 8, reflect.Uint64: 8, reflect.Uintptr: 8, reflect.Float64: 8,
+	reflect.Complex64: 8, reflect.Complex128: 16,
+}
+
+// anyType stands for the empty interface where no descriptor of it is at hand.
+var anyType = &goType{kind: reflect.Interface, size: 2 * wordSize, name: "any", pointers: true}
+
+// typeAt returns the descriptor at an address.
+func (s *State) typeAt(at uint64) *goType {
+	if t := s.types[at]; t != nil {
+		return t
+	}
+
+	s.spend(pageSteps) // each stays in the cache
+	flags, kind := s.uint(at+typeFlags, 1), s.uint(at+typeKind, 1)
+	t := &goType{
+		at:       at,
+		kind:     reflect.Kind(kind & kindMask),
+		size:     s.word(at),
+		direct:   (flags|kind)&flagDirect != 0,
+		pointers: s.word(at+typePointerBytes) != 0,
+	}
+	size, isScalar := scalarSizes[t.kind]
+	validKind := t.kind > reflect.Invalid && t.kind <= reflect.UnsafePointer
+	if at == 0 || !validKind || isScalar && t.size != size || t.size > 1<<32 {
+		fail("no type at %#x", at)
+	}
+
+	// A type that package reflect has made at run time has a negative offset, which only the runtime can resolve.
+	t.name = t.kind.String()
+	if offset := int32(s.uint(at+typeName, 4)); offset >= 0 {
+		t.name = s.name(s.typesBase + uint64(offset))
+		if flags&flagExtraStar != 0 {
+			t.name = strings.Replace(t.name, "*", "", 1)
+		}
+	}
+
+	if t.kind == reflect.Struct {
+		s.readFields(t)
+	}
+	s.types[at] = t
+	return t
+}
+
+// part returns the i-th word of the part of a descriptor that depends on its kind.
+func (s *State) part(t *goType, i uint64) uint64 { return s.word(t.at + typeEnd + i*wordSize) }
+
+// elem returns the element type of a pointer, array, slice or channel.
+func (s *State) elem(t *goType) *goType { return s.typeAt(s.part(t, 0)) }
+
+func (s *State) readFields(t *goType) {
+	const fieldBytes = 3 * wordSize // name, type, offset
+	if pkg := s.part(t, 0); pkg != 0 {
+		t.pkg = s.name(pkg)
+	}
+
+	first, count := s.part(t, 1), s.part(t, 2)
+	if count > maxFields {
+		fail("a struct has %d fields", count)
+	}
+	for i := range count {
+		at := first + i*fieldBytes
+		f := structField{name: s.name(s.word(at)), typeAt: s.word(at + wordSize), offset: s.word(at + 2*wordSize)}
+		if f.offset > t.size {
+			fail("field %s is outside its struct", f.name)
+		}
+		t.fields = append(t.fields, f)
+	}
+}
+
+// name reads an abi.Name: a byte of flags, a length and the text.
+func (s *State) name(at uint64) string {
+	n, width := binary.Uvarint(s.bytes(at+1, 3))
+	if width <= 0 {
+		fail("no name at %#x", at)
+	}
+	s.spend(min(n, maxNameBytes))
+	return printable(string(s.bytes(at+1+uint64(width), min(n, maxNameBytes))))
+}
+
+// packageOf returns the import path of a named type's package, or "".
+func (s *State) packageOf(t *goType) string {
+	const flagUncommon = 1
+	if s.uint(t.at+typeFlags, 1)&flagUncommon == 0 {
+		return ""
+	}
+
+	// An abi.UncommonType follows the words of the kind.
+	words := map[reflect.Kind]uint64{reflect.Struct: 4, reflect.Pointer: 1, reflect.Func: 1, reflect.Slice: 1,
+		reflect.Array: 3, reflect.Chan: 2, reflect.Map: 8, reflect.Interface: 4}[t.kind]
+	offset := int32(s.uint(t.at+typeEnd+words*wordSize, 4))
+	if offset <= 0 {
+		return ""
+	}
+	return s.name(s.typesBase + uint64(offset))
+}
+
+// value is a variable in the memory.
+type value struct {
+	t  *goType
+	at uint64
+}
+
+// field returns a field of a struct. ok is false if there is none of that name and kind.
+func (s *State) field(v value, name string, kind reflect.Kind) (f value, ok bool) {
+	for _, f := range v.t.fields {
+		if f.name == name {
+			t := s.typeAt(f.typeAt)
+			return value{t, v.at + f.offset}, t.kind == kind
+		}
+	}
+	return value{}, false
+}
+
+// mustField is like field for a type whose layout is known.
+func (s *State) mustField(v value, name string, kind reflect.Kind) value {
+	f, ok := s.field(v, name, kind)
+	if !ok {
+		fail("%s has no field %s of kind %v", v.t.name, name, kind)
+	}
+	return f
+}
+
+// pointee returns the variable that a pointer refers to. Its address is 0 for nil.
+func (s *State) pointee(pointer value) value { return value{s.elem(pointer.t), s.word(pointer.at)} }
+
+// dynamic returns the value in an interface. Its type is nil for a nil interface.
+func (s *State) dynamic(v value) value {
+	typeAt := s.word(v.at)
+	if typeAt == 0 {
+		return value{}
+	}
+
+	if hasMethods := v.t != anyType && s.part(v.t, 2) > 0; hasMethods {
+		typeAt = s.word(typeAt + wordSize) // the word is an itab
+	}
+	t := s.typeAt(typeAt)
+	if t.direct {
+		return value{t, v.at + wordSize}
+	}
+	return value{t, s.word(v.at + wordSize)}
+}
