@@ -48,6 +48,15 @@ func TestStoredDataOpens(t *testing.T) {
 	}
 }
 
+// TestStoredStateHasFieldNames reads a Go program that was built before modules had an anchor.
+func TestStoredStateHasFieldNames(t *testing.T) {
+	testscript.Run(t, testscript.Params{Files: []string{"testdata/stored_state.txtar"}, Cmds: storedCommands(),
+		RequireExplicitExec: true,
+		Setup: func(env *testscript.Env) error {
+			return unpackArchive(env.WorkDir, filepath.Join(storedDir, "818a33bf", "stored.tar.zst"))
+		}})
+}
+
 // expects is the condition [expects:NAME]: the file expect beside the archive has a value NAME.
 func expects(archive, condition string) (bool, error) {
 	name, known := strings.CutPrefix(condition, "expects:")

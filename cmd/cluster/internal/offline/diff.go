@@ -7,65 +7,121 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/storedstate"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
+// diffOptions are the flags of `cluster diff`.
+type diffOptions struct {
+	pages           int // to show of each memory
+	rounds          []uint
+	path            string
+	across, inBytes bool
+	asJSON          bool
+	ctl.Credentials
+}
+
 func NewDiffCommand() *cobra.Command {
-	var asJSON, across bool
-	var show int
-	var with ctl.Credentials
+	var o diffOptions
 	c := &cobra.Command{
 		Use:     "diff A B",
-		Short:   "Compare two checkpoints, or two live replicas: canisters, globals, pages, bytes",
+		Short:   "Compare two rounds, replicas or backups: fields of Go programs, pages, bytes",
 		GroupID: cli.GroupDisk,
-		Long: `Compares the states in two checkpoints. It compares hashes first, skips the memories whose hashes
-are equal, and reads only the differing pages that it shows. The last line reports how much was
-read. If a directory holds several checkpoints, as a replica's does, the newest is used. The two
-checkpoints need not be of the same round.
+		Long: `Compares the states in two checkpoints or backups. Hashes decide whether they differ. For a Go
+program it then lists the fields that differ. For other canisters, or if no field differs, it shows
+the differing bytes, as --bytes always does. If a directory holds several checkpoints, as a
+replica's does, the newest is used. The two states need not be of the same round.
+
+--round selects rounds from the log of a stopped replica. With two rounds, B may be left out.
 
 A and B can also be the client addresses (host:port) of two live replicas, including a diverged one.
-The replicas keep running while their states after the same round are compared, and only hashes and
-differences are transferred. A replica retains the states of up to 17 recent rounds. If one has
-fallen further behind, for example because it diverged and stopped, the two have no round in common:
-use --across-rounds.
+The replicas keep running while their states after the same round are compared. Only hashes and
+differences are transferred, and the memory of a Go program that differs. A replica retains the
+states of up to 17 recent rounds. If one has fallen further behind, for example because it diverged
+and stopped, the two have no round in common: use --across-rounds.
 
 Exit codes: 0 equal, 1 different, 2 undecided (the live replicas had no round in common), 3 a state
 could not be read.`,
 		Example: `  cluster diff ./demo/n1 ./demo/n2
-  cluster diff a/checkpoint-100-2-0 a/checkpoint-200-2-0
+  cluster diff ./demo --round 61,62
+  cluster diff monday.backup tuesday.backup --path leases
   cluster diff 127.0.0.1:8001 127.0.0.1:8002
   cluster diff n1 n2    # replicas of cluster up`,
-		Args: cli.Arguments(2, 2),
+		Args: func(c *cobra.Command, args []string) error {
+			if len(o.rounds) == 2 {
+				return cli.Arguments(1, 2)(c, args)
+			}
+			return cli.Arguments(2, 2)(c, args)
+		},
 		RunE: func(c *cobra.Command, args []string) error {
-			for i, arg := range args {
-				if _, err := os.Stat(arg); err != nil { // a replica's folder has the replica's name
-					args[i] = ctl.ResolveName(arg)
-				}
-			}
-			if a, b := with.HostPort(args[0]), with.HostPort(args[1]); isAddress(a) && isAddress(b) {
-				return diffLive(c.Context(), c.OutOrStdout(),
-					liveDiff{addresses: [2]string{a, b}, Credentials: with, across: across, show: show}, asJSON)
-			}
-			if isAddress(args[0]) || isAddress(args[1]) {
-				return cli.UsageError(c, fmt.Errorf("compare two folders or two live replicas: "+
-					"%s and %s are one of each, or a folder is not there", args[0], args[1]))
-			}
-			return diffFolders(c, [2]string{args[0], args[1]}, show, asJSON)
+			return o.run(c, [2]string{resolveReplica(args[0]), resolveReplica(args[len(args)-1])})
 		},
 	}
-	c.Flags().IntVar(&show, "pages", 16,
+
+	f := c.Flags()
+	f.UintSliceVar(&o.rounds, "round", nil, "compare the states after this round, or with `N,M` after N in A and M in B")
+	f.StringVar(&o.path, "path", "", "list only the differences in this part of a Go program's state, such as leases")
+	f.BoolVar(&o.inBytes, "bytes", false, "show differing bytes, also for Go programs")
+	f.IntVar(&o.pages, "pages", 16,
 		"number of differing pages to show for each canister's heap, and for its stable memory")
-	c.Flags().BoolVar(&across, "across-rounds", false,
+	f.BoolVar(&o.across, "across-rounds", false,
 		"if two live replicas retain no round in common, compare their newest states anyway")
-	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
-	with.RegisterCredentials(c)
+	f.BoolVar(&o.asJSON, "json", false, "print JSON")
+	o.RegisterCredentials(c)
 	return c
+}
+
+func (o *diffOptions) run(c *cobra.Command, sources [2]string) error {
+	a, b := o.HostPort(sources[0]), o.HostPort(sources[1])
+	live := isAddress(a) && isAddress(b)
+	switch {
+	case len(o.rounds) > 2 || slices.Contains(o.rounds, 0):
+		return cli.UsageError(c, errors.New("--round: want N or N,M, counted from 1"))
+	case o.inBytes && o.path != "":
+		return cli.UsageError(c, errors.New("--path does not go with --bytes"))
+	case live && o.across && len(o.rounds) > 0:
+		return cli.UsageError(c, errors.New("--round does not go with --across-rounds"))
+	case !live && (isAddress(sources[0]) || isAddress(sources[1])):
+		return cli.UsageError(c, fmt.Errorf("compare two folders or two live replicas: "+
+			"%s and %s are one of each, or a folder is not there", sources[0], sources[1]))
+	}
+
+	if live {
+		return diffLive(c.Context(), c.OutOrStdout(), liveDiff{addresses: [2]string{a, b}, diffOptions: *o})
+	}
+
+	// Two checkpoints need no temporary folder, and so can be compared where nothing can be written.
+	if o.takesCheckpoint(sources[0]) && o.takesCheckpoint(sources[1]) {
+		return o.diffStored(c, sources, "")
+	}
+	return cli.WithScratch(c, func(scratch string) error { return o.diffStored(c, sources, scratch) })
+}
+
+// takesCheckpoint reports whether a source's newest checkpoint is compared as it is. Other sources are unpacked, or
+// their log is applied.
+func (o *diffOptions) takesCheckpoint(source string) bool {
+	if len(o.rounds) > 0 || isBackup(source) || isReport(source) {
+		return false
+	}
+	_, _, err := storedstate.Checkpoints(source)
+	return !errors.Is(err, storedstate.ErrNoCheckpoint)
+}
+
+// round returns the round to compare on side 0 or 1, or 0 for the newest.
+func (o *diffOptions) round(side int) uint64 {
+	if len(o.rounds) == 0 {
+		return 0
+	}
+	return uint64(o.rounds[min(side, len(o.rounds)-1)])
 }
 
 // isAddress reports whether text is a host:port rather than an existing path.
@@ -91,6 +147,8 @@ type diffResult struct {
 	B          diffSide                `json:"b"`
 	Equal      bool                    `json:"equal"`
 	Difference *replay.StateDifference `json:"difference,omitempty"`
+	// Programs has the differing fields of the Go programs among the differing canisters.
+	Programs []fieldDifference `json:"programs,omitempty"`
 	// FirstRound is the first round for which the live replicas report different roots, or 0.
 	FirstRound uint64 `json:"first_round,omitempty"`
 	// Trips is the number of requests that were sent to compare live replicas. Read is the bytes of hashes and pages
@@ -104,39 +162,61 @@ type diffResult struct {
 	Pages  uint64 `json:"pages_read"`
 }
 
-func diffFolders(command *cobra.Command, dirs [2]string, show int, asJSON bool) (err error) {
-	var opened [2]*snapshot.Checkpoint
-	for i, dir := range dirs {
-		path, err := newestCheckpoint(command.ErrOrStderr(), dir)
-		if err != nil {
+// diffStored compares two checkpoints, backups, data folders or reports.
+func (o *diffOptions) diffStored(c *cobra.Command, sources [2]string, scratch string) (err error) {
+	var opened [2]*openState
+	for i, source := range sources {
+		if opened[i], err = o.openSide(c, source, i, scratch); err != nil {
 			return err
 		}
-		if opened[i], err = snapshot.OpenDir(path); err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, opened[i].Close()) }()
+		defer func() { err = errors.Join(err, opened[i].close()) }()
 	}
-	d, err := replay.Compare(opened[0], opened[1], show)
+
+	d, err := replay.Compare(opened[0].checkpoint, opened[1].checkpoint, o.pages)
 	if err != nil {
 		return err
 	}
-	result := diffResult{A: sideOf(opened[0]), B: sideOf(opened[1]), Equal: d.Empty(), Difference: d,
+	result := diffResult{A: opened[0].side, B: opened[1].side, Equal: d.Empty(), Difference: d,
 		Hashes: d.Hashes, Pages: d.PagesRead}
-	err = printDiff(command.OutOrStdout(), &result, asJSON)
-	if !asJSON {
-		cli.Printf(command.OutOrStdout(),
-			"compared by hashes: %d page hashes, of memories whose roots differ; %d pages read\n",
+	if !o.inBytes {
+		sides := [2][]statesource.Canister{opened[0].canisters, opened[1].canisters}
+		if result.Programs, err = compareFields(d, sides, o.path); err != nil {
+			return err
+		}
+	}
+
+	err = o.print(c.OutOrStdout(), &result)
+	if !o.asJSON && len(result.Programs) == 0 {
+		cli.Printf(c.OutOrStdout(), "compared by hashes: %d page hashes, of memories whose roots differ; %d pages read\n",
 			result.Hashes, result.Pages)
 	}
 	return err
+}
+
+// openSide opens side 0 or 1 of a comparison.
+func (o *diffOptions) openSide(c *cobra.Command, source string, side int, scratch string) (*openState, error) {
+	if o.takesCheckpoint(source) {
+		path, err := newestCheckpoint(c.ErrOrStderr(), source)
+		if err != nil {
+			return nil, err
+		}
+		return openCheckpoint(path)
+	}
+
+	// Exit code 1 means "different" here, so a corrupt backup must not have it.
+	state, err := openStored(c, source, o.round(side), scratch)
+	if exit, ok := errors.AsType[*cli.ExitError](err); ok && exit.Code == cli.ExitBad {
+		err = exit.Err
+	}
+	return state, err
 }
 
 func sideOf(c *snapshot.Checkpoint) diffSide {
 	return diffSide{Path: c.Dir, Round: c.Round, Index: c.Index, Root: c.Root.String()}
 }
 
-func printDiff(w io.Writer, r *diffResult, asJSON bool) error {
-	if asJSON {
+func (o *diffOptions) print(w io.Writer, r *diffResult) error {
+	if o.asJSON {
 		encoder := json.NewEncoder(w)
 		encoder.SetIndent("", "  ")
 		if err := encoder.Encode(r); err != nil {
@@ -149,7 +229,7 @@ func printDiff(w io.Writer, r *diffResult, asJSON bool) error {
 		if r.FirstRound != 0 {
 			cli.Printf(w, "their roots are known to differ from round %d on\n", r.FirstRound)
 		}
-		printStateDifference(w, r.Difference)
+		printDifference(w, r.Difference, r.Programs, o.path)
 	}
 	if !r.Equal {
 		return &cli.ExitError{Code: cli.ExitBad}
@@ -157,8 +237,11 @@ func printDiff(w io.Writer, r *diffResult, asJSON bool) error {
 	return nil
 }
 
-// printStateDifference prints a difference as text.
-func printStateDifference(w io.Writer, d *replay.StateDifference) {
+// printStateDifference prints a difference as text, in bytes.
+func printStateDifference(w io.Writer, d *replay.StateDifference) { printDifference(w, d, nil, "") }
+
+// printDifference prints a difference as text. The programs' fields at a path take the place of their bytes.
+func printDifference(w io.Writer, d *replay.StateDifference, programs []fieldDifference, path string) {
 	if d.Empty() {
 		fmt.Fprintln(w, "equal")
 		return
@@ -171,11 +254,21 @@ func printStateDifference(w io.Writer, d *replay.StateDifference) {
 			fmt.Fprintf(w, "canister %s: only in %s\n", c.Name, map[string]string{"a": "A", "b": "B"}[c.Only])
 			continue
 		}
-		fmt.Fprintf(w, "canister %s: %d pages differ\n", c.Name, c.Pages)
-		for _, f := range c.Fields {
-			fmt.Fprintf(w, "  %s: %s | %s\n", f.Name, orNone(f.A), orNone(f.B))
+
+		at := slices.IndexFunc(programs, func(p fieldDifference) bool { return p.Name == c.Name })
+		showBytes := at < 0 || !programs[at].print(w, path)
+		if showBytes {
+			fmt.Fprintf(w, "canister %s: %d pages differ\n", c.Name, c.Pages)
 		}
-		printPages(w, "memory", c.MemoryDifference)
+		for _, f := range c.Fields {
+			isRuntimes := strings.HasPrefix(f.Name, "global ") && f.Name != "global timer" // such as the stack pointer
+			if showBytes || !isRuntimes {
+				fmt.Fprintf(w, "  %s: %s | %s\n", f.Name, orNone(f.A), orNone(f.B))
+			}
+		}
+		if showBytes {
+			printPages(w, "memory", c.MemoryDifference)
+		}
 		if c.Stable != nil {
 			fmt.Fprintf(w, "  stable memory: %d pages differ\n", c.Stable.Pages)
 			printPages(w, "stable memory", *c.Stable)

@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/replay"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -18,16 +17,14 @@ import (
 type liveDiff struct {
 	client    *node.Client
 	addresses [2]string
-	across    bool // compare different rounds if they have none in common
-	show      int
 	held      [2]*node.HeldState
-	ctl.Credentials
+	diffOptions
 }
 
 // diffLive compares two running replicas and prints the differences. It pins the state of one round on both, and
 // descends their page tries where the hashes differ.
-func diffLive(ctx context.Context, w io.Writer, d liveDiff, asJSON bool) (err error) {
-	config := node.ClientConfig{Addresses: d.addresses[:], Timeout: 20 * time.Second}
+func diffLive(ctx context.Context, w io.Writer, d liveDiff) (err error) {
+	config := node.ClientConfig{Addresses: d.addresses[:], Timeout: liveTimeout}
 	if err := d.Secure(&config); err != nil {
 		return err
 	}
@@ -42,7 +39,7 @@ func diffLive(ctx context.Context, w io.Writer, d liveDiff, asJSON bool) (err er
 	}
 	var out diffResult
 	out.A, out.B = d.side(0), d.side(1)
-	out.Difference, err = replay.CompareLive(ctx, d.held[0], d.held[1], d.show)
+	out.Difference, err = replay.CompareLive(ctx, d.held[0], d.held[1], d.pages)
 	if err != nil {
 		return err
 	}
@@ -54,12 +51,33 @@ func diffLive(ctx context.Context, w io.Writer, d liveDiff, asJSON bool) (err er
 			return err
 		}
 	}
-	err = printDiff(w, &out, asJSON)
-	if !asJSON {
+	if out.Programs, err = d.compareFields(ctx, out.Difference); err != nil {
+		return err
+	}
+
+	err = d.print(w, &out)
+	if !d.asJSON && len(out.Programs) == 0 {
 		cli.Printf(w, "compared by hashes: %d requests, %d nodes and %d pages read, %s\n", out.Trips, out.Nodes,
 			out.Pages, cli.BytesText(out.Read))
 	}
 	return err
+}
+
+// compareFields compares the Go programs whose memories differ.
+func (d *liveDiff) compareFields(ctx context.Context, found *replay.StateDifference) (_ []fieldDifference, err error) {
+	if d.inBytes || len(found.Canisters) == 0 {
+		return nil, nil
+	}
+
+	var sides [2][]statesource.Canister
+	for i, held := range d.held {
+		live := &liveMemories{ctx: ctx, held: held}
+		defer func() { err = errors.Join(err, live.close()) }()
+		if sides[i], err = live.canisters(); err != nil {
+			return nil, err
+		}
+	}
+	return compareFields(found, sides, d.path)
 }
 
 func (d *liveDiff) side(i int) diffSide {
@@ -82,6 +100,10 @@ func (d *liveDiff) drop(ctx context.Context) {
 // the other for that round. If that fails, it swaps the replicas and tries again. With --across-rounds, it then settles
 // for each replica's newest round.
 func (d *liveDiff) hold(ctx context.Context) error {
+	if len(d.rounds) > 0 {
+		return errors.Join(d.take(ctx, 0, d.round(0)), d.take(ctx, 1, d.round(1)))
+	}
+
 	var refused [2]error
 	for try := range 6 {
 		i := try % 2

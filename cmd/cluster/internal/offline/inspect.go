@@ -17,33 +17,63 @@ import (
 )
 
 func NewInspectCommand() *cobra.Command {
-	var asJSON bool
+	var o stateOptions
+	var showState bool
 	c := &cobra.Command{
 		Use:     "inspect DIR",
-		Short:   "Show what a checkpoint or backup holds: canisters, pages, files, limits",
+		Short:   "Show what a checkpoint or backup holds, or a Go program's state by field names",
 		GroupID: cli.GroupDisk,
-		Long: `Shows the contents of a checkpoint or a backup file. If DIR holds several checkpoints, as a
-replica's or a cluster's directory does, the newest is shown. In a directory, only the checkpoint's
-metadata is verified; use "cluster verify" to check the memory pages too.
+		Long: `Shows the contents of a checkpoint or a backup file: canisters, pages, files and limits. If DIR
+holds several checkpoints, as a replica's or a cluster's directory does, the newest is shown. In a
+directory, only the checkpoint's metadata is verified; use "cluster verify" to check the memory
+pages too.
 
-Exit codes: 0 shown, 1 the checkpoint is corrupt, 3 it is missing or could not be read.`,
-		Example: "  cluster inspect ./demo/n1",
-		Args:    cli.Arguments(1, 1),
-		RunE: func(c *cobra.Command, args []string) error {
-			if isBackup(args[0]) {
-				return readBackup(c, args[0], func(folder string) error {
-					return inspectAs(c, folder, args[0],
-						asJSON)
-				})
+With --state, it shows the fields of each Go program instead, without running it. DIR may then also
+be a chaos report, or the address or name of a running replica. Without DIR, it reads the cluster of
+"cluster up". A stopped replica's log counts too, so --round can select any round since its oldest
+checkpoint. Large values are cut, with the --path that shows more.
+
+Exit codes: 0 shown, 1 the checkpoint is corrupt, 3 it is missing or could not be read, or --state
+has nothing to show.`,
+		Example: `  cluster inspect ./demo/n1
+  cluster inspect --state monday.backup
+  cluster inspect --state ./demo --round 61 --path 'leases["L"]'`,
+		Args: func(c *cobra.Command, args []string) error {
+			if showState {
+				return cli.Arguments(0, 1)(c, args)
 			}
+			return cli.Arguments(1, 1)(c, args)
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			for _, name := range []string{"round", "path", "ca", "token-file"} {
+				if c.Flags().Changed(name) && !showState {
+					return cli.UsageError(c, fmt.Errorf("--%s goes with --state", name))
+				}
+			}
+
+			switch {
+			case c.Flags().Changed("round") && o.round == 0:
+				return cli.UsageError(c, errors.New("--round 0: rounds count from 1"))
+			case showState:
+				return inspectState(c, strings.Join(args, ""), &o)
+			case isBackup(args[0]):
+				return readBackup(c, args[0], func(folder string) error { return inspectAs(c, folder, args[0], o.asJSON) })
+			}
+
 			path, err := newestCheckpoint(c.ErrOrStderr(), args[0])
 			if err != nil {
 				return corruptionExit(err)
 			}
-			return inspectAs(c, path, path, asJSON)
+			return inspectAs(c, path, path, o.asJSON)
 		},
 	}
-	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+
+	f := c.Flags()
+	f.BoolVar(&showState, "state", false, "show the state of Go programs by field names")
+	f.Uint64Var(&o.round, "round", 0, "with --state: show the state after this round (default: the newest)")
+	f.StringVar(&o.path, "path", "", "with --state: show only this part, such as leases or 'leases[\"L\"][0]'")
+	f.BoolVar(&o.asJSON, "json", false, "print JSON")
+	o.RegisterCredentials(c)
 	return c
 }
 
