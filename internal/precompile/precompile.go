@@ -1,5 +1,3 @@
-// Package precompile fills a cache of compiled modules before a cluster starts. Its replicas then neither run into
-// timeouts nor, in a deterministic run, take another course than with a warm cache.
 package precompile
 
 import (

@@ -1,5 +1,3 @@
-// Package statesource connects package gostate to the places that hold a program's module and memory: checkpoints, and
-// the states of a running state machine.
 package statesource
 
 import (

@@ -68,7 +68,8 @@ could not be read.`,
 	}
 
 	f := c.Flags()
-	f.UintSliceVar(&o.rounds, "round", nil, "compare the states after this round, or with `N,M` after N in A and M in B")
+	f.UintSliceVar(&o.rounds, "round", nil,
+		"compare the states after this round, or with `N,M` after N in A and M in B")
 	f.StringVar(&o.path, "path", "", "list only the differences in this part of a Go program's state, such as leases")
 	f.BoolVar(&o.inBytes, "bytes", false, "show differing bytes, also for Go programs")
 	f.IntVar(&o.pages, "pages", 16,
@@ -187,7 +188,8 @@ func (o *diffOptions) diffStored(c *cobra.Command, sources [2]string, scratch st
 
 	err = o.print(c.OutOrStdout(), &result)
 	if !o.asJSON && len(result.Programs) == 0 {
-		cli.Printf(c.OutOrStdout(), "compared by hashes: %d page hashes, of memories whose roots differ; %d pages read\n",
+		cli.Printf(c.OutOrStdout(),
+			"compared by hashes: %d page hashes, of memories whose roots differ; %d pages read\n",
 			result.Hashes, result.Pages)
 	}
 	return err

@@ -57,7 +57,9 @@ has nothing to show.`,
 			case showState:
 				return inspectState(c, strings.Join(args, ""), &o)
 			case isBackup(args[0]):
-				return readBackup(c, args[0], func(folder string) error { return inspectAs(c, folder, args[0], o.asJSON) })
+				return readBackup(c, args[0], func(folder string) error {
+					return inspectAs(c, folder, args[0], o.asJSON)
+				})
 			}
 
 			path, err := newestCheckpoint(c.ErrOrStderr(), args[0])

@@ -109,7 +109,8 @@ func (s *shownStates) checkAny() error {
 	const advice = "cluster diff shows the bytes in which two states differ"
 	switch {
 	case len(reasons) == 0:
-		return fmt.Errorf("%s has no program that was built from a Go package, in round %d; %s", s.Source, s.Round, advice)
+		return fmt.Errorf("%s has no program that was built from a Go package, in round %d; %s",
+			s.Source, s.Round, advice)
 	case needsBytes:
 		reasons = append(reasons, advice)
 	}

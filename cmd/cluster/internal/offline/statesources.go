@@ -163,7 +163,8 @@ func openLive(c *cobra.Command, address string, o *stateOptions) (*openState, er
 }
 
 // holdNewest holds the state after a round on the replica where that round is highest. It fails only if all do.
-func holdNewest(ctx context.Context, client *node.Client, addresses []string, round uint64) (*node.HeldState, string, error) {
+func holdNewest(ctx context.Context, client *node.Client, addresses []string,
+	round uint64) (*node.HeldState, string, error) {
 	var best *node.HeldState
 	var bestAddress string
 	var errs []error
