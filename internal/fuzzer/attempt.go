@@ -1,8 +1,10 @@
 package fuzzer
 
 import (
+	"math/big"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
@@ -18,68 +20,6 @@ type tried struct {
 	gaps    []gap
 	// closeness says how nearly a failed call passed its last comparison of amounts, as in gap.
 	closeness float64
-}
-
-// checks says after which steps a walk checks the invariants. A check takes about as long as a call. Refusals are
-// checked like successes, since they can leave changes behind.
-type checks uint8
-
-const (
-	checkAlways  checks = iota
-	checkNovel          // only after steps that reach new code: the steps are measured, or lead up to another
-	checkNothing        // the steps were checked before, or are undone at once
-)
-
-func (w *walker) skipsChecks() bool {
-	c := w.coverage
-	w.checksFrom = len(c.comparisons)
-	if w.checks == checkNovel {
-		c.tracing = c.tracing && c.novelty == nothingNew // the invariants' comparisons are not wanted
-		return c.novelty == nothingNew
-	}
-	return w.checks == checkNothing
-}
-
-// setChecks sets w.checks, and returns a function that restores it.
-func (w *walker) setChecks(c checks) (restore func()) {
-	was := w.checks
-	w.checks = c
-	return func() { w.checks = was }
-}
-
-// send applies the call d and the deliveries that follow, and reports whether it failed.
-func (w *walker) send(d *draft) (failed bool, err error) {
-	center := d.target.Center
-	defer func() { w.coverage.tracing, w.coverage.method = false, 0 }()
-	if w.Paused(center) {
-		return true, runner.ErrCutShort
-	}
-	before := w.Stats.Centers[center].Succeeded
-	w.Watch, w.coverage.path, w.coverage.method = runner.Watch{Center: center}, 0, 1<<(center%32)
-	if err = w.step(d.Step); err == nil && !d.target.Query {
-		err = w.settle(maxSettle)
-	}
-	return w.Stats.Centers[center].Succeeded == before, err
-}
-
-// askQuery runs a query, and returns the values in its reply. It leaves the sequence as it was, since a query changes
-// nothing.
-func (w *walker) askQuery(query *draft) ([]value.Fact, error) {
-	if w.Paused(query.target.Center) {
-		return nil, nil
-	}
-	before := w.Position
-	failed, err := w.send(query)
-	if err != nil {
-		return nil, err
-	}
-	w.Position = before
-	// A lookup that finds nothing has the wrong argument.
-	reply := w.Stats.Messages.Facts(w.Watch.Result.Reply)
-	failed = failed || len(reply) == 0
-	query.record(w.generator.valuer, !failed)
-	w.learnLinks(query, !failed)
-	return reply, nil
 }
 
 // try makes the call d. If that fails, try goes back to the state w.pinned.
@@ -106,16 +46,6 @@ func (w *walker) try(d *draft) (t tried, err error) {
 		t.outcome.call = d
 	}
 	return t, err
-}
-
-// undoWork is the cost of going back one call (see budget), which restores far fewer pages than other restores.
-const undoWork = 40_000
-
-// undo goes back to the state w.pinned.
-func (w *walker) undo() error {
-	err := w.goTo(w.pinned.Trace, w.pinned)
-	w.Work -= runner.RestoreWork - undoWork
-	return err
 }
 
 // vary tries calls of m until one succeeds, and returns that. If it gives up, it returns the most promising failure.
@@ -204,9 +134,6 @@ func (w *walker) tryVariation(m *runner.Method, base *draft, best tried, goal *h
 	return w.try(d)
 }
 
-// maxRemedies limits the remedies that one attempt applies.
-const maxRemedies = 8
-
 // attempt tries to make a successful call of m, and reports whether it did. If no variation of the call succeeds, it
 // applies remedies, which nest up to the given depth. goal, if not nil, is the failed call for which this one is a
 // remedy.
@@ -237,63 +164,6 @@ func (w *walker) attempt(m *runner.Method, goal *history, depth int) (bool, erro
 	}
 	w.methods[m.Center].failures++
 	return false, err
-}
-
-// remedy waits or calls another method, and then tries the failed call t again. It returns the new result if that
-// succeeded or got further. Otherwise it returns t, and mostly undoes the remedy. Each error learns which remedies
-// help, such as a deposit for missing funds.
-func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) {
-	g, remedies := w.generator, &t.outcome.remedies
-	priors := make([]float64, len(w.updates)+1) // the last option is a wait
-	for i, m := range w.updates {
-		if r := &w.methods[m.Center]; !w.Paused(m.Center) {
-			priors[i] = float64(min(1+5*r.successes, 20)) / 20
-		}
-	}
-	if w.delays {
-		priors[len(w.updates)] = 2
-	}
-	option, applied := remedies.choose(g.valuer, priors), true
-	before, calls := new(w.Save()), w.history
-	w.nested = append(w.nested, before)
-	defer func() { w.nested = w.nested[:len(w.nested)-1] }()
-	if option == len(w.updates) {
-		w.pinned = before
-		if applied, err = w.waitFor(t.call); err == nil && !applied && g.WithProbability(30) {
-			applied, err = true, w.wait()
-		}
-	} else {
-		applied, err = w.attempt(w.updates[option], w.asGoal(t), depth)
-	}
-	next := t
-	if err == nil && applied {
-		next, err = w.vary(t.call.target, t.call, goal)
-	}
-	if err != nil {
-		return t, err
-	}
-	helped := !next.failed || next.outcome.fuel > t.outcome.fuel ||
-		next.outcome == t.outcome && t.closeness > 0 && next.closeness > 1.02*t.closeness
-	if applied || option == len(w.updates) || g.WithProbability(30) {
-		// A method that has moved the comparison the wrong way may move it the right way with another argument.
-		moved := next.outcome == t.outcome && next.closeness < 0.98*t.closeness
-		remedies.record(g.valuer, option, nil, helped || moved && w.insists)
-	}
-	if helped {
-		return next, nil
-	}
-	// Some remedies work only when they are repeated, such as a limited change of a price.
-	if next.outcome == t.outcome && option < len(w.updates) && g.WithProbability(25) {
-		return t, nil
-	}
-	w.history = calls
-	return t, w.goTo(before.Trace, before)
-}
-
-// asGoal returns the caller and the values of a failed call, as a model for its remedy.
-func (w *walker) asGoal(t tried) *history {
-	caller := value.Fact{Class: value.Principal, Encoded: value.EncodePrincipal(t.call.Caller)}
-	return &history{call: t.call, facts: append(slices.Clip(w.Stats.Messages.Facts(t.call.Arg)), caller, caller)}
 }
 
 // accept ends an attempt with the successful call t, and reports whether a successful call remains. It may first push
@@ -341,31 +211,78 @@ func (w *walker) accept(t tried, isRemedy bool) (_ bool, err error) {
 // rareHits is the number of hits below which an outcome counts as rare.
 const rareHits = 16
 
-// probe tries variations of the successful call t in its place, since a missing check shows only in a call that passes
-// all others. It ends with one of the calls that succeeded.
-func (w *walker) probe(t tried) (tried, error) {
-	for range min(2*len(t.call.decisions), 12) {
-		if err := w.undo(); err != nil {
-			return t, err
+// maxExamples limits methodRecord.examples.
+const maxExamples = 12
+
+// extend adds a successful call to the history, and returns the values in its reply.
+func (w *walker) extend(t tried) []value.Fact {
+	reply := w.Stats.Messages.Facts(t.reply)
+	w.history = &history{call: t.call, facts: w.placedFacts(t.call, reply), gaps: t.gaps, path: t.path, trace: w.Trace,
+		situation: w.afterCall(t), older: w.history, length: w.history.len() + 1}
+	return reply
+}
+
+// succeeded adds a successful call to the history, and counts its milestones.
+func (w *walker) succeeded(t tried) {
+	g, record := w.generator, &w.methods[t.call.target.Center]
+	reply := w.extend(t)
+	if record.depth == 0 || w.history.length < record.depth {
+		record.depth = w.history.length
+	}
+	if !w.replaying {
+		record.successes++
+		for _, c := range t.call.decisions {
+			if c.class == value.Integer && candid.Integer(c.at.kind, c.encoded).Cmp(big.NewInt(100*trifle)) > 0 {
+				c.slot.large = true
+			}
 		}
-		d, err := w.newDraft(t.call.target, t.call, nil)
-		if err != nil {
-			return t, err
-		}
-		if d.SameCall(&t.call.Step) {
-			continue
-		}
-		next, err := w.try(d)
-		if err != nil {
-			return t, err
-		}
-		w.learnLinks(d, !next.failed)
-		if d.record(w.generator.valuer, !next.failed); !next.failed && w.generator.WithProbability(50) {
-			t = next
+		known := func(d *draft) bool { return d.SameCall(&t.call.Step) }
+		switch {
+		case len(t.call.decisions) == 0 || t.call.isTrifling() || slices.ContainsFunc(record.examples, known):
+		case len(record.examples) < maxExamples:
+			record.examples = append(record.examples, t.call)
+		case g.WithProbability(25):
+			record.examples[g.IntN(maxExamples)] = t.call
 		}
 	}
-	if err := w.undo(); err != nil {
-		return t, err
+	for i := range w.methods {
+		if m := &w.methods[i]; m.failures > 0 && g.WithProbability(50) {
+			m.failures--
+		}
 	}
-	return w.try(t.call)
+	w.reach(t.outcome)
+	w.reach(w.milestones.find(kindPath, value.Mix(value.Mix(0, uint64(t.call.target.Center)), uint64(t.path))))
+	w.notePair()
+	w.notePeaks(t.call, reply)
+	w.noteGaps()
+}
+
+// play makes the move d as it is, and reports whether it succeeded.
+func (w *walker) play(d *draft) (bool, error) { return w.playMove(d, false) }
+
+// playMove is like play. If greedy is set, it raises an amount of the call to its limit, and counts that as a new call.
+func (w *walker) playMove(d *draft, greedy bool) (bool, error) {
+	if d.target == w.event {
+		return true, w.happen(d.Step)
+	}
+	defer func(was bool) { w.replaying = was }(w.replaying)
+	w.pinned, w.replaying = new(w.Save()), w.replaying || !greedy
+	t, err := w.try(d)
+	if greedy && err == nil && !t.failed {
+		t, err = w.extreme(t, true)
+	}
+	if err != nil || t.failed {
+		return false, err
+	}
+	w.succeeded(t)
+	return true, nil
+}
+
+func (w *walker) observe(query *draft) error {
+	reply, err := w.askQuery(query)
+	if len(reply) > 0 {
+		w.Values = w.Values.WithMessage(w.Watch.Result.Reply)
+		w.notePeaks(query, reply)
+	}
+	return err
 }

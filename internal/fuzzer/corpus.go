@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
@@ -105,4 +106,63 @@ func (s *search) saveCorpus() error {
 		}
 	}
 	return nil
+}
+
+// entry is a sequence in the corpus. Its last step reached new coverage.
+type entry struct {
+	trace *sequence.Trace
+	// after is the saved state after the sequence, and beforeCall the one before its last call. Both are nil if the
+	// states were not saved, or were discarded to free memory.
+	after, beforeCall *runner.State
+	novelty           novelty
+	picks             int
+	seeded            bool // the sequence came from the corpus folder or the other seeds, and is not saved again
+}
+
+// pickEntry returns a random entry of the corpus. It prefers entries that reached a new coverage edge, are short, or
+// have seldom been picked.
+func (w *worker) pickEntry() *entry {
+	score := func(e *entry) int {
+		s := (e.picks + 1) * (20 + min(e.trace.Size(), 200))
+		if e.after == nil {
+			s *= 1 + e.trace.Size()/50
+		}
+		if e.novelty == newEdge {
+			return s
+		}
+		return 4 * s
+	}
+	best := generate.Pick(w.generator, w.corpus)
+	for range 4 {
+		if e := generate.Pick(w.generator, w.corpus); score(e) < score(best) {
+			best = e
+		}
+	}
+	best.picks++
+	return best
+}
+
+// split restores the state before one of the last calls of a corpus entry, and returns the steps from that call on.
+// It returns no steps if the entry's last solveLength steps have no suitable call.
+func (w *worker) split(e *entry) ([]sequence.Step, error) {
+	var calls []*sequence.Trace
+	for t := e.trace; t != nil && len(calls) < 8 && e.trace.Len()-t.Len() < solveLength; t = t.Before {
+		if t.Times > solveLength {
+			break
+		}
+		if t.Action == sequence.Call {
+			calls = append(calls, t)
+		}
+	}
+	if len(calls) == 0 {
+		return nil, nil
+	}
+	call, saved := calls[0], e.beforeCall
+	if e.trace.Size() <= 2*solveLength && w.generator.WithProbability(40) {
+		call = generate.Pick(w.generator, calls)
+	}
+	if saved != nil && saved.Trace != call.Before {
+		saved = nil
+	}
+	return e.trace.Since(call.Before.Len()), w.goTo(call.Before, saved)
 }

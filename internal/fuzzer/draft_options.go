@@ -273,3 +273,14 @@ func (d *drafter) lookUp(q *runner.Method, at spot) *big.Int {
 	}
 	return d.sometimesRelated(f.Integer())
 }
+
+// maxLookups limits walker.queries.
+const maxLookups = 24
+
+func hasInteger(t *candid.Type, depth int) bool {
+	if t = t.Resolved(); depth > generate.MaxDepth || value.ClassOf(t) == value.Blob {
+		return false
+	}
+	return t.Kind.IsInteger() || t.Elem != nil && hasInteger(t.Elem, depth+1) ||
+		slices.ContainsFunc(t.Fields, func(f candid.Field) bool { return hasInteger(f.Type, depth+1) })
+}

@@ -363,3 +363,10 @@ func (g *generator) upgrade() sequence.Step {
 
 // payers are the callers that attach cycles. They are canisters outside the application.
 var payers = [][]byte{sequence.Outsider, canister.Principal(1<<20 + 1)}
+
+// isUser reports whether the search may call as the encoded principal. It must not pose as one of the application's
+// canisters.
+func (w *walker) isUser(encoded []byte) bool {
+	equal := func(user []byte) bool { return bytes.Equal(user, value.Contents(value.Principal, encoded)) }
+	return slices.ContainsFunc(w.generator.allCallers, equal) || slices.ContainsFunc(payers, equal)
+}

@@ -1,7 +1,6 @@
 package fuzzer
 
 import (
-	"bytes"
 	"hash/fnv"
 	"slices"
 
@@ -206,11 +205,4 @@ func (r *replay) relinked(h *history) *draft {
 		}
 	}
 	return d
-}
-
-// isUser reports whether the search may call as the encoded principal. It must not pose as one of the application's
-// canisters.
-func (w *walker) isUser(encoded []byte) bool {
-	equal := func(user []byte) bool { return bytes.Equal(user, value.Contents(value.Principal, encoded)) }
-	return slices.ContainsFunc(w.generator.allCallers, equal) || slices.ContainsFunc(payers, equal)
 }

@@ -1,7 +1,6 @@
 package fuzzer
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -241,16 +240,71 @@ func (w *walker) outcomeHash(r *fsm.Result, failed bool) uint64 {
 	return h
 }
 
-// notePair counts the success of the newest call in the history after the one before it.
-func (w *walker) notePair() {
-	if h := w.history; h.older != nil {
-		key := value.Mix(value.Mix(0, uint64(h.call.target.Center)), uint64(h.older.call.target.Center))
-		if w.methods[h.call.target.Center].depth > 1 && w.methods[h.older.call.target.Center].depth > 1 {
-			key = value.Mix(key, uint64(h.older.path))
+// scoreOf estimates how promising the state of m is. A method counts for more the more moves it needs before it. The
+// last two moves count most, and a long history counts against it.
+func (w *walker) scoreOf(m *milestone) float64 {
+	var centers []int
+	sum, least := 1.0, 6.0
+	for h := m.history; h != nil && (m.short || len(centers) < 3); h = h.older {
+		center := h.call.target.Center
+		depth := float64(max(min(w.methods[center].depth, 6), 1))
+		if m.history.length-h.length < 2 && h.call.target != w.event && m.kind == kindPair {
+			least = min(least, depth)
 		}
-		if bytes.Equal(h.call.Caller, h.older.call.Caller) {
-			key++
+		if !slices.Contains(centers, center) {
+			centers, sum = append(centers, center), sum+depth
 		}
-		w.reach(w.milestones.find(kindPair, key))
 	}
+	if m.kind == kindGap {
+		sum = (sum + 10) * (m.peak + 0.1)
+	}
+	if repeats := float64(m.history.len() - len(centers)); m.short && m.kind == kindPath && repeats <= 3 {
+		sum += 2 * repeats
+	} else if m.short {
+		sum *= min(1, float64(len(centers)+3)/float64(m.history.len()+1))
+	}
+	return sum * least / 6
+}
+
+// pickMilestone returns the milestone at which the next walk starts, or nil.
+func (w *walker) pickMilestone() *milestone {
+	g := w.generator
+	if blocked := w.blocked(); blocked != nil && g.WithProbability(4+1000/(50+blocked.picks)) {
+		return blocked
+	}
+	kind := g.Weighted([]int{kindOutcome: 15, kindPair: 35, kindPeak: 5, kindPath: 28, kindGap: 12, milestoneKinds: 5})
+	if kind == int(kindGap) && len(w.milestones.byKind[kind]) == 0 {
+		kind = int(kindPath)
+	}
+	if kind == int(milestoneKinds) {
+		return nil
+	}
+	return w.rare(w.milestones.byKind[kind])
+}
+
+// raise keeps the current state in m if height is a new peak, and reports whether it did.
+func (w *walker) raise(m *milestone, height float64) bool {
+	if w.sought != nil {
+		return height >= m.peak && w.reach(m)
+	}
+	shorter := height == m.peak && w.history.len() < m.history.len()
+	if m.state != nil && height <= m.peak && !shorter || !w.keep(m) {
+		return false
+	}
+	m.peak, m.short = height, m.short && shorter
+	m.score = w.scoreOf(m)
+	return true
+}
+
+// reachError is like reach for the outcome of a failed call. While the call's method seldom succeeds, the outcome keeps
+// the state in which the call came closest.
+func (w *walker) reachError(t tried) bool {
+	m := t.outcome
+	if m.method.successes >= rareHits || t.closeness == m.peak {
+		return w.reach(m)
+	}
+	if w.sought == nil {
+		m.hits++
+	}
+	return w.raise(m, t.closeness)
 }

@@ -1,12 +1,12 @@
 package fuzzer
 
 import (
+	"bytes"
 	"cmp"
 	"math/bits"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
@@ -26,20 +26,6 @@ func (w *walker) notePeaks(d *draft, reply []value.Fact) {
 			}
 		}
 	}
-}
-
-// raise keeps the current state in m if height is a new peak, and reports whether it did.
-func (w *walker) raise(m *milestone, height float64) bool {
-	if w.sought != nil {
-		return height >= m.peak && w.reach(m)
-	}
-	shorter := height == m.peak && w.history.len() < m.history.len()
-	if m.state != nil && height <= m.peak && !shorter || !w.keep(m) {
-		return false
-	}
-	m.peak, m.short = height, m.short && shorter
-	m.score = w.scoreOf(m)
-	return true
 }
 
 // gap is a comparison of two amounts in a property or a check.
@@ -117,19 +103,6 @@ func (w *walker) gapsIn(comparisons []program.Comparison) (gaps []gap) {
 	return gaps
 }
 
-// reachError is like reach for the outcome of a failed call. While the call's method seldom succeeds, the outcome keeps
-// the state in which the call came closest.
-func (w *walker) reachError(t tried) bool {
-	m := t.outcome
-	if m.method.successes >= rareHits || t.closeness == m.peak {
-		return w.reach(m)
-	}
-	if w.sought == nil {
-		m.hits++
-	}
-	return w.raise(m, t.closeness)
-}
-
 // noteGaps keeps the current state for each gap that the newest move has changed, if its method has never left it so
 // narrow. The narrowest gap may be a dead end, so it keeps one state each for one, two and more callers of the method.
 func (w *walker) noteGaps() {
@@ -148,25 +121,16 @@ func (w *walker) noteGaps() {
 	}
 }
 
-// look asks a few queries, whose replies are values for later calls and may have peaks.
-func (w *walker) look() error {
-	for range (len(w.queries) + 2) / 3 {
-		query, err := w.newDraft(generate.Pick(w.generator, w.queries), nil, w.history)
-		if err == nil {
-			err = w.observe(query)
+// notePair counts the success of the newest call in the history after the one before it.
+func (w *walker) notePair() {
+	if h := w.history; h.older != nil {
+		key := value.Mix(value.Mix(0, uint64(h.call.target.Center)), uint64(h.older.call.target.Center))
+		if w.methods[h.call.target.Center].depth > 1 && w.methods[h.older.call.target.Center].depth > 1 {
+			key = value.Mix(key, uint64(h.older.path))
 		}
-		if err != nil {
-			return err
+		if bytes.Equal(h.call.Caller, h.older.call.Caller) {
+			key++
 		}
+		w.reach(w.milestones.find(kindPair, key))
 	}
-	return nil
-}
-
-func (w *walker) observe(query *draft) error {
-	reply, err := w.askQuery(query)
-	if len(reply) > 0 {
-		w.Values = w.Values.WithMessage(w.Watch.Result.Reply)
-		w.notePeaks(query, reply)
-	}
-	return err
 }

@@ -12,17 +12,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
-// entry is a sequence in the corpus. Its last step reached new coverage.
-type entry struct {
-	trace *sequence.Trace
-	// after is the saved state after the sequence, and beforeCall the one before its last call. Both are nil if the
-	// states were not saved, or were discarded to free memory.
-	after, beforeCall *runner.State
-	novelty           novelty
-	picks             int
-	seeded            bool // the sequence came from the corpus folder or the other seeds, and is not saved again
-}
-
 const (
 	// maxEntries bounds a worker's corpus.
 	maxEntries = 4096
@@ -259,6 +248,38 @@ func (w *worker) shed() error {
 	if w.Pages > w.firstPages+runner.MaxSavedPages {
 		w.walker.milestones.discard(0)
 		w.Collect()
+	}
+	return nil
+}
+
+// opening runs a worker's first sequence: it checks the initial state, drains all pending calls and timers, and
+// upgrades each canister once.
+func (w *worker) opening() error {
+	if err := w.Begin(); err != nil {
+		return err
+	}
+	if err := w.step(sequence.Step{Action: sequence.Rest}); err != nil {
+		return err
+	}
+	return w.upgradeAll()
+}
+
+// replaySeed applies a sequence from the corpus folder or the workload, omitting disabled faults.
+func (w *worker) replaySeed(steps []sequence.Step) error {
+	if err := w.goTo(nil, &w.First); err != nil {
+		return err
+	}
+	steps = slices.DeleteFunc(slices.Clone(steps), func(s sequence.Step) (off bool) {
+		sequence.FaultsOf(&s, func(f sequence.Fault) { off = off || w.Config.Off.Has(f) })
+		return off
+	})
+	return w.steps(append(steps, sequence.Step{Action: sequence.Rest}))
+}
+
+// methodOf returns the method that a call would reach now, or nil.
+func (w *worker) methodOf(s *sequence.Step) *runner.Method {
+	if release := w.ReleaseOf(w.Named(s.Canister)); release != nil {
+		return release.ByName[s.Method]
 	}
 	return nil
 }
