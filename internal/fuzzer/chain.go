@@ -20,55 +20,77 @@ const (
 	chainWidth     = 4
 )
 
-// chains searches chains from the current state, which is that of the peak or gap m, or a rework of it. After each
-// call they first try the method that reached m.
-func (w *walker) chains(m *milestone) error {
-	start, moves, n := new(w.Save()), w.history, 1
+// chains searches chains from a peak or a gap, since an amount that is used again may raise the peak.
+type chains struct {
+	// enables learns for each cost center which methods succeed only because of a call of its method.
+	enables []*slot
+	// favored, if not nil, is the method that reached the milestone. It is tried first after each call.
+	favored *runner.Method
+}
+
+func (c *chains) apply(w *walker, tn *turn) (bool, error) {
+	m := tn.from
+	if m.failed || m.peak <= 0 || !w.generator.WithProbability(60) {
+		return false, nil
+	}
+
+	c.favored = nil
+	if m.history != nil {
+		c.favored = m.history.call.target
+	}
+	n := 1
 	if m.kind == kindGap && m.peak < 1 {
 		n = 4
 	}
-	w.nested = append(w.nested, start)
-	defer func() { w.nested, w.favored = w.nested[:len(w.nested)-1], nil }()
-	if m.history != nil {
-		w.favored = m.history.call.target
-	}
-	for {
-		if err := w.chain(); err != nil || n == 1 {
-			return err
+
+	start, moves := new(w.Save()), w.history
+	defer w.hold(start)()
+	for ; ; n-- {
+		if err := c.chain(w); err != nil || n == 1 {
+			return true, err
 		}
-		w.history, n = moves, n-1
-		if err := w.goTo(start.Trace, start); err != nil {
-			return err
+		if err := w.returnTo(start, moves); err != nil {
+			return true, err
 		}
 	}
 }
 
 // chain makes a call with the greatest amount that it can, and searches the chains that begin with it.
-func (w *walker) chain() error {
+func (c *chains) chain(w *walker) error {
 	g, before, start := w.generator, new(w.Save()), w.history
-	defer func(extremes, overlaps, kept int) {
-		w.extremes, w.overlaps, w.keptFailures, w.nested = extremes, overlaps, kept, w.nested[:len(w.nested)-1]
-	}(w.extremes, w.overlaps, w.keptFailures)
-	w.extremes, w.overlaps, w.keptFailures, w.nested = 100, 0, 0, append(w.nested, before)
-	priors := w.provenUpdates()
+	defer w.hold(before)()
+	defer func(was style) { w.style = was }(w.style)
+	w.style.extremes = 100
+	w.style.overlaps = 0
+	w.style.keptFailures = 0
+
+	priors := provenUpdates(w)
 	for i, m := range w.updates {
-		priors[i] *= w.methods[m.Center].enables.total.estimate()
+		priors[i] *= c.enablesOf(m).total.estimate()
 	}
 	for left := chainWidth; left > 0 && w.history == start && slices.Max(priors) > 0; left-- {
 		i := new(slot).choose(g.valuer, priors)
 		priors[i] /= 4
-		if _, err := w.attempt(w.updates[i], nil, 0); err != nil {
+		if _, err := w.attempt(request{method: w.updates[i]}); err != nil {
 			return err
 		}
 	}
 	if w.history == start {
 		return nil
 	}
-	return w.follow(before, maxChainLength-1, new(g.LogUniform(4, 16)))
+	return c.follow(w, before, maxChainLength-1, new(g.LogUniform(4, 16)))
+}
+
+// enablesOf returns what is known of the methods that m enables.
+func (c *chains) enablesOf(m *runner.Method) *slot {
+	for len(c.enables) <= m.Center {
+		c.enables = append(c.enables, new(slot))
+	}
+	return c.enables[m.Center]
 }
 
 // provenUpdates returns priors for w.updates: 1 for the methods that have succeeded and may be called now, else 0.
-func (w *walker) provenUpdates() []float64 {
+func provenUpdates(w *walker) []float64 {
 	priors := make([]float64, len(w.updates))
 	for i, m := range w.updates {
 		if w.methods[m.Center].successes > 0 && !w.Paused(m.Center) {
@@ -80,27 +102,26 @@ func (w *walker) provenUpdates() []float64 {
 
 // follow searches the chains of up to length calls that continue the newest move, which was made in the state before.
 // It ends after *left successful calls. Each method learns which others it enables.
-func (w *walker) follow(before *runner.State, length int, left *int) error {
-	here, h, priors := new(w.Save()), w.history, w.provenUpdates()
-	w.nested = append(w.nested, here)
-	defer func() { w.nested = w.nested[:len(w.nested)-1] }()
-	enables := &w.methods[h.call.target.Center].enables
+func (c *chains) follow(w *walker, before *runner.State, length int, left *int) error {
+	here, h, priors := new(w.Save()), w.history, provenUpdates(w)
+	defer w.hold(here)()
+
+	enables := c.enablesOf(h.call.target)
 	for n := 0; n < chainWidth && length > 0 && *left > 0 && slices.Max(priors) > 0; n++ {
 		if w.history != h {
-			w.history = h
-			if err := w.goTo(here.Trace, here); err != nil {
+			if err := w.returnTo(here, h); err != nil {
 				return err
 			}
 		}
 		i := enables.choose(w.generator.valuer, priors)
-		if j := slices.Index(w.updates, w.favored); j >= 0 && priors[j] > 0 {
+		if j := slices.Index(w.updates, c.favored); j >= 0 && priors[j] > 0 {
 			i = j
 		}
 		priors[i] = 0
-		ok, err := w.playEnabled(w.updates[i], before, here)
+		ok, err := playEnabled(w, w.updates[i], before, here)
 		if enables.record(w.generator.valuer, i, nil, ok); ok && err == nil {
 			*left--
-			err = w.follow(here, length-1, left)
+			err = c.follow(w, here, length-1, left)
 		}
 		if err != nil {
 			return err
@@ -111,8 +132,8 @@ func (w *walker) follow(before *runner.State, length int, left *int) error {
 
 // playEnabled makes a call of m that continues the newest move, if that call fails in the state before the move and
 // succeeds in the current state, here. It reports whether it did.
-func (w *walker) playEnabled(m *runner.Method, before, here *runner.State) (bool, error) {
-	d, err := w.continuation(m)
+func playEnabled(w *walker, m *runner.Method, before, here *runner.State) (bool, error) {
+	d, err := continuation(w, m)
 	if err != nil {
 		return false, err
 	}
@@ -121,10 +142,12 @@ func (w *walker) playEnabled(m *runner.Method, before, here *runner.State) (bool
 	if err != nil || t.failed {
 		return false, err
 	}
-	w.succeeded(t)
+	if err := w.succeeded(t); err != nil {
+		return false, err
+	}
+
 	after, failed := new(w.Save()), false
-	w.nested = append(w.nested, after)
-	defer func() { w.nested = w.nested[:len(w.nested)-1] }()
+	defer w.hold(after)()
 	if err = w.goTo(before.Trace, before); err == nil {
 		failed, err = w.send(d)
 	}
@@ -136,20 +159,20 @@ func (w *walker) playEnabled(m *runner.Method, before, here *runner.State) (bool
 
 // continuation returns a call of m that passes on the amount of the newest move. Its caller is the user that the move
 // named, or else the move's caller.
-func (w *walker) continuation(m *runner.Method) (d *draft, err error) {
+func continuation(w *walker, m *runner.Method) (d *draft, err error) {
 	g, last := w.generator, w.history.call
 	holder, amount := last.Caller, -1
 	for i, c := range last.decisions {
-		if i > 0 && c.class == value.Principal && w.isUser(c.encoded) {
+		if i > 0 && c.class == value.Principal && w.generator.isUser(c.encoded) {
 			holder = value.Contents(value.Principal, c.encoded)
 		} else if c.isAmount() && (amount < 0 || g.WithProbability(50)) {
 			amount = i
 		}
 	}
 	if examples := w.methods[m.Center].examples; len(examples) > 0 {
-		d, err = w.adapted(generate.Pick(g, examples), nil)
+		d, err = w.drafts.adapted(generate.Pick(g, examples), nil)
 	} else {
-		d, err = w.newDraft(m, nil, nil)
+		d, err = w.drafts.newDraft(m, nil, nil)
 	}
 	if err != nil || d.Cycles > 0 && !sequence.IsCanister(holder) {
 		return d, err
@@ -159,7 +182,7 @@ func (w *walker) continuation(m *runner.Method) (d *draft, err error) {
 		case i == 0:
 			d = d.with(i, value.EncodePrincipal(holder))
 		case c.class == value.Principal && g.WithProbability(80):
-			d = d.with(i, value.EncodePrincipal(w.otherUser(holder)))
+			d = d.with(i, value.EncodePrincipal(otherUser(w, holder)))
 		case c.isAmount() && amount >= 0 && last.integer(amount).Sign() > 0:
 			d, amount = d.withInteger(i, last.integer(amount)), -1
 		}
@@ -168,7 +191,7 @@ func (w *walker) continuation(m *runner.Method) (d *draft, err error) {
 }
 
 // otherUser returns a user other than the given one. It prefers users who have made few calls.
-func (w *walker) otherUser(user []byte) (other []byte) {
+func otherUser(w *walker, user []byte) (other []byte) {
 	least := 0
 	for tries := 0; tries < 3 || other == nil; tries++ {
 		candidate, calls := generate.Pick(w.generator, w.Users[:4]).Principal, 0

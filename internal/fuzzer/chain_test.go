@@ -48,12 +48,13 @@ user3 calls app.vote (record { proposal = 0; choice = variant { No } })`))
 		}
 	}
 	start, moves := new(w.Save()), w.history
-	w.nested = []*runner.State{start}
+	defer w.hold(start)()
+	var search chains
 	for err == nil && w.Executed < 100_000 {
-		w.newStyle()
+		newStyle(w)
 		w.history, w.generator.Callers = moves, append(w.generator.Callers[:0], w.actors...)
 		check(w.goTo(start.Trace, start))
-		err = w.chain()
+		err = search.chain(w)
 	}
 	if f, failed := errors.AsType[*runner.Counterexample](err); !failed ||
 		f.Error() != "app.invariant_no_more_votes_than_tokens is false" {

@@ -119,6 +119,32 @@ type entry struct {
 	seeded            bool // the sequence came from the corpus folder or the other seeds, and is not saved again
 }
 
+// addEntry adds the current sequence to the corpus. In a full corpus it replaces a random entry.
+func (w *worker) addEntry() {
+	e := &entry{trace: w.Trace, novelty: w.coverage.novelty, seeded: w.seeding}
+	if w.saves() {
+		e.after = new(w.Save())
+		e.beforeCall = w.beforeCall
+	}
+
+	if len(w.corpus) < maxEntries {
+		w.corpus = append(w.corpus, e)
+	} else {
+		// A strategy may still refer to the old entry, but its pages are no longer kept.
+		i := w.generator.IntN(maxEntries)
+		w.corpus[i].after, w.corpus[i].beforeCall = nil, nil
+		w.corpus[i] = e
+	}
+	w.shownEntries.Store(uint64(len(w.corpus)))
+
+	if e.novelty == newEdge {
+		w.lastEdge = w.Work
+		for _, notify := range w.onNewEdge {
+			notify(e)
+		}
+	}
+}
+
 // pickEntry returns a random entry of the corpus. It prefers entries that reached a new coverage edge, are short, or
 // have seldom been picked.
 func (w *worker) pickEntry() *entry {

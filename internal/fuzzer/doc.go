@@ -13,7 +13,15 @@
 //	            ▼
 //	          new coverage? add the sequence to the corpus (coverage.go, corpus.go)
 //
-// The strategy walk (walk.go) builds sequences of successful calls for business logic.
+// The strategy walk builds sequences of successful calls for business logic. At each stage of its loop it consults
+// the heuristics of that stage (heuristic.go):
+//
+//	walker.walk ─▶ advance ─▶ attempt ─▶ vary ─▶ try ─▶ accept ─▶ succeeded        (walk.go, attempt.go)
+//	  Start        Move       Blocked    Refused Tried  Accepted  Recorded
+//	  Shorten, Resume, Pursue                           FollowUp  Replied
+//
+// A strategy is added or removed by one line in newStrategies, and a heuristic by one in newHeuristics.
+// BenchmarkWithout measures each.
 //
 // # Invariants
 //

@@ -94,6 +94,30 @@ func (d *draft) isTrifling() bool {
 	return false
 }
 
+// drafts generates the calls of walks, and holds what they have learned about each slot.
+type drafts struct {
+	w     *walker
+	slots map[uint64]*slot
+	// queries are the queries in which integers are looked up.
+	queries []*runner.Method
+	// refusal holds the reply of the previous try, if that failed.
+	refusal []byte
+}
+
+func newDrafts(w *walker) *drafts {
+	all := &drafts{w: w, slots: map[uint64]*slot{}}
+	numeric := func(t *candid.Type) bool { return hasInteger(t, 0) }
+	for _, a := range w.Apps {
+		for _, m := range a.Last.Methods {
+			usable := m.Query && m.Described && slices.ContainsFunc(a.Interface.Methods[m.Name].Results, numeric)
+			if usable && len(all.queries) < maxLookups {
+				all.queries = append(all.queries, m)
+			}
+		}
+	}
+	return all
+}
+
 // drafter generates one draft.
 type drafter struct {
 	*valuer
@@ -128,8 +152,8 @@ const (
 
 // newDraft generates a call of m. If base is not nil, the call is a variation of it, with one or a few decisions made
 // anew. If goal is not nil, the call prefers its caller and values.
-func (w *walker) newDraft(m *runner.Method, base *draft, goal *history) (*draft, error) {
-	d := &drafter{valuer: w.generator.valuer, w: w, model: goal, directed: goal != nil}
+func (all *drafts) newDraft(m *runner.Method, base *draft, goal *history) (*draft, error) {
+	d := &drafter{valuer: all.w.generator.valuer, w: all.w, model: goal, directed: goal != nil}
 	if base != nil && len(base.decisions) > 0 {
 		changed := d.IntN(len(base.decisions))
 		for i, c := range base.decisions {
@@ -143,8 +167,8 @@ func (w *walker) newDraft(m *runner.Method, base *draft, goal *history) (*draft,
 }
 
 // adapted generates a call of m from an example, which succeeded in another state.
-func (w *walker) adapted(example *draft, goal *history) (*draft, error) {
-	d := &drafter{valuer: w.generator.valuer, w: w, model: goal, directed: goal != nil, adapts: true}
+func (all *drafts) adapted(example *draft, goal *history) (*draft, error) {
+	d := &drafter{valuer: all.w.generator.valuer, w: all.w, model: goal, directed: goal != nil, adapts: true}
 	for _, c := range example.decisions {
 		if !d.WithProbability(25) {
 			d.keep = append(d.keep, c)
@@ -211,17 +235,17 @@ const optionLinked = -1
 // decide makes the decision of the slot at a spot, and returns its value. from returns the value that an option gives,
 // or nil if it has none now; option 0 always has one. If from is nil, only the option is chosen.
 func (d *drafter) decide(at spot, priors []float64, from func(s *slot, option int) []byte) []byte {
-	s := d.w.slots[at.path]
+	s := d.w.drafts.slots[at.path]
 	if s == nil {
-		if s = new(slot); len(d.w.slots) < maxSlots {
-			d.w.slots[at.path] = s
+		if s = new(slot); len(d.w.drafts.slots) < maxSlots {
+			d.w.drafts.slots[at.path] = s
 		}
 	}
 	c := decision{slot: s, option: optionLinked, class: at.class, at: field{kind: at.kind}}
 	kept := slices.IndexFunc(d.keep, func(c decision) bool { return c.slot == s })
 	if c.encoded = d.served(at); c.encoded == nil && (kept < 0 || d.adapts) {
 		isCaller := len(d.decisions) == 0 && d.parent == nil
-		if f := d.linked(s); f != nil && (!isCaller || d.w.isUser(f.Encoded)) {
+		if f := d.linked(s); f != nil && (!isCaller || d.w.generator.isUser(f.Encoded)) {
 			c.encoded = encodedAs(f, &c)
 		}
 	}

@@ -40,7 +40,7 @@ func (d *drafter) callerFrom(s *slot, option int) []byte {
 		return s.earlier(d.valuer)
 	case callerNamed:
 		return encodedOf(d.recall(func(f *value.Fact) bool {
-			return f.Class == value.Principal && d.w.isUser(f.Encoded)
+			return f.Class == value.Principal && d.w.generator.isUser(f.Encoded)
 		}))
 	}
 	return value.EncodePrincipal(generate.Pick(d, d.w.generator.allCallers))
@@ -68,7 +68,7 @@ func (d *drafter) factFrom(option int, c value.Class, at spot) *value.Fact {
 	case option == optionLabel:
 		return d.recall(labelled)
 	case option == optionRefusal:
-		facts = d.w.Stats.Messages.Facts(d.w.refusal)
+		facts = d.w.Stats.Messages.Facts(d.w.drafts.refusal)
 	case d.model != nil:
 		facts = d.model.facts
 	}
@@ -149,7 +149,7 @@ const (
 	integerSibling  // derived from another integer of this call
 	integerDuration
 	integerDeadline
-	// Option integerLookup+i is a value in the reply of query i of walker.queries.
+	// Option integerLookup+i is a value in the reply of query i of drafts.queries.
 	integerLookup
 )
 
@@ -160,7 +160,7 @@ var integerPriors = [integerLookup]float64{optionGeneral: 1, optionWorked: 1, op
 	integerRelated: 1.5, integerSibling: 1, integerDuration: 0.6, integerDeadline: 0.6}
 
 func (d *drafter) decideInteger(at spot) []byte {
-	k, priors := at.kind, d.w.integerPriors
+	k, priors := at.kind, d.w.style.integerPriors
 	if d.target.Query {
 		priors = priors[:integerLookup]
 	}
@@ -181,7 +181,7 @@ func (d *drafter) decideInteger(at spot) []byte {
 				}
 			}
 		case option >= integerLookup:
-			if n = d.lookUp(d.w.queries[option-integerLookup], at); n == nil {
+			if n = d.lookUp(d.w.drafts.queries[option-integerLookup], at); n == nil {
 				s.options[option].add(false)
 			}
 		default:
@@ -195,7 +195,7 @@ func (d *drafter) decideInteger(at spot) []byte {
 }
 
 func (d *drafter) sometimesRelated(n *big.Int) *big.Int {
-	if d.WithProbability(d.w.inexact) {
+	if d.WithProbability(d.w.style.inexact) {
 		return d.related(n)
 	}
 	return n
@@ -211,7 +211,7 @@ func (d *drafter) integerFrom(option int, at spot) *big.Int {
 	case integerShare:
 		return times(generate.Pick(d, everydayNumbers), 1, 1, 1, 100)
 	case integerAmount:
-		return times(d.w.unit, 1, 1, 2, 3, 5, 10, 10, 20, 50, 100, 100, 1000)
+		return times(d.w.style.unit, 1, 1, 2, 3, 5, 10, 10, 20, 50, 100, 100, 1000)
 	case integerConstant:
 		if len(d.amounts) > 0 {
 			return d.Near(times(generate.Pick(d, d.amounts), 1, 1, 1, 2, 10, 100), 15)
@@ -274,7 +274,7 @@ func (d *drafter) lookUp(q *runner.Method, at spot) *big.Int {
 	return d.sometimesRelated(f.Integer())
 }
 
-// maxLookups limits walker.queries.
+// maxLookups limits drafts.queries.
 const maxLookups = 24
 
 func hasInteger(t *candid.Type, depth int) bool {

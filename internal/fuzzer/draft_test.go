@@ -13,7 +13,7 @@ func newTestWalker(t *testing.T, app runner.Canister) *walker {
 	t.Helper()
 	w := newTestWorker(t, newTestTarget(t, testConfig{}, app), true).walker
 	w.Ended, w.until = nil, 1<<62
-	w.newStyle()
+	newStyle(w)
 	if err := w.beginAtStart(); err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func newTestWalker(t *testing.T, app runner.Canister) *walker {
 
 func drafted(t *testing.T, w *walker, name string) *draft {
 	t.Helper()
-	d, err := w.newDraft(w.Apps[0].Last.ByName[name], nil, nil)
+	d, err := w.drafts.newDraft(w.Apps[0].Last.ByName[name], nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,11 +81,12 @@ func TestDrift(t *testing.T) {
 	w := newTestWalker(t, described(t, app, "service : { inc : (nat32, nat) -> () }"))
 	call := drafted(t, w, "inc").withInteger(1, big.NewInt(777)).withInteger(2, big.NewInt(1e9))
 	amounts := map[int64]bool{}
+	var h drifter
 	for i := range 40 {
 		w.pinned = new(w.Save())
 		got, err := w.try(call)
 		if err == nil {
-			got, err = w.drift(got)
+			got, err = h.drift(w, got)
 		}
 		if err != nil || got.failed || w.Trace.Len() != i+1 || !w.Trace.SameCall(&got.call.Step) {
 			t.Fatalf("call %d: failed %v, error %v, %d steps", i, got.failed, err, w.Trace.Len())
@@ -95,7 +96,7 @@ func TestDrift(t *testing.T) {
 		}
 		amounts[got.call.integer(2).Int64()] = true
 	}
-	if tries := call.decisions[1].slot.drifts.tries; len(amounts) < 15 || tries > 20 {
+	if tries := h.changes.of(call.decisions[1].slot).tries; len(amounts) < 15 || tries > 20 {
 		t.Errorf("%d different amounts in 40 calls, and %v tries with another ID", len(amounts), tries)
 	}
 }

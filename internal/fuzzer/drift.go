@@ -8,12 +8,25 @@ import (
 // Walks copy the calls that succeeded and push them to their limits, so a few values soon fill every history. Those may
 // be a dead end, such as a price that no deposit covers, or a file that takes the whole quota.
 
+// drifter changes the integers of half of the successful calls that are not remedies.
+type drifter struct {
+	// changes counts for each slot the calls in which its integer was changed, and those that succeeded.
+	changes sideTable[slot, rate]
+}
+
+func (h *drifter) apply(w *walker, tn *turn) (_ bool, err error) {
+	if tn.request.goal == nil && w.generator.WithProbability(50) {
+		tn.last, err = h.drift(w, tn.last)
+	}
+	return tn.last.failed, err
+}
+
 // drift tries the successful call t with other integers, and ends with the last of these calls that succeeded. It
 // seldom changes integers that must stay as they are, such as IDs.
-func (w *walker) drift(t tried) (_ tried, err error) {
+func (h *drifter) drift(w *walker, t tried) (_ tried, err error) {
 	g, call := w.generator, t.call
 	for i, c := range call.decisions {
-		if !c.isInteger() || g.Float64() > 0.02+1.5*c.slot.drifts.estimate() {
+		if !c.isInteger() || g.Float64() > 0.02+1.5*h.changes.of(c.slot).estimate() {
 			continue
 		}
 		d := call.withInteger(i, g.rescaled(call.integer(i)))
@@ -26,7 +39,7 @@ func (w *walker) drift(t tried) (_ tried, err error) {
 		if err != nil {
 			return t, err
 		}
-		if c.slot.drifts.add(!t.failed); !t.failed {
+		if h.changes.of(c.slot).add(!t.failed); !t.failed {
 			call = d
 		}
 	}

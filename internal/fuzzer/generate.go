@@ -32,7 +32,7 @@ const (
 type profile struct {
 	choices [choices]int
 	// methods holds the relative frequency with which each method is called. It is indexed by the method's cost
-	// center (see budget).
+	// center (see package runner).
 	methods []int
 	// The probability of each fault in percent: a rejected request, a timeout, a trap in a callback, and a full queue.
 	rejects, timeouts, traps, full int
@@ -366,7 +366,7 @@ var payers = [][]byte{sequence.Outsider, canister.Principal(1<<20 + 1)}
 
 // isUser reports whether the search may call as the encoded principal. It must not pose as one of the application's
 // canisters.
-func (w *walker) isUser(encoded []byte) bool {
+func (g *generator) isUser(encoded []byte) bool {
 	equal := func(user []byte) bool { return bytes.Equal(user, value.Contents(value.Principal, encoded)) }
-	return slices.ContainsFunc(w.generator.allCallers, equal) || slices.ContainsFunc(payers, equal)
+	return slices.ContainsFunc(g.allCallers, equal) || slices.ContainsFunc(payers, equal)
 }

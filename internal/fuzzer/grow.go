@@ -20,9 +20,9 @@ func (g *generator) growthLength(most int) int {
 }
 
 // repeatable looks for an update call that succeeds several times in a row, and returns it with the estimated CPU cost
-// of one execution (see budget). Half the time it picks the costliest of a few such calls, which tends to add most to
-// the state. It returns the zero step if it finds none. The state is restored after each trial.
-func (w *worker) repeatable() (best sequence.Step, work uint64, err error) {
+// of one execution (see package runner). Half the time it picks the costliest of a few such calls, which tends to add
+// most to the state. It returns the zero step if it finds none. The state is restored after each trial.
+func repeatable(w *worker) (best sequence.Step, work uint64, err error) {
 	const tries, sample = 12, 3
 	g := w.generator
 	w.pinned = new(w.Save())
@@ -54,13 +54,15 @@ func (w *worker) repeatable() (best sequence.Step, work uint64, err error) {
 }
 
 // repeatCall is the strategy that repeats one call many times, and then tests the resulting large state.
-func (w *worker) repeatCall() error {
+type repeatCall struct{ unguided }
+
+func (repeatCall) explore(w *worker) error {
 	g := w.generator
 	allowed := w.until - w.Work
 	if err := w.start(g.LogUniform(1, 12) - 1); err != nil {
 		return err
 	}
-	s, each, err := w.repeatable()
+	s, each, err := repeatable(w)
 	if err != nil || s.Action == 0 {
 		return err
 	}
@@ -69,12 +71,14 @@ func (w *worker) repeatCall() error {
 	if err := w.step(s); err != nil {
 		return err
 	}
-	return w.afterGrowth()
+	return afterGrowth(w)
 }
 
 // longRun is the strategy that calls a few methods with many different arguments, and then tests the resulting large
 // state.
-func (w *worker) longRun() error {
+type longRun struct{ unguided }
+
+func (longRun) explore(w *worker) error {
 	g := w.generator
 	until := w.until
 	if err := w.start(g.LogUniform(1, 12) - 1); err != nil {
@@ -95,12 +99,12 @@ func (w *worker) longRun() error {
 			return err
 		}
 	}
-	return w.afterGrowth()
+	return afterGrowth(w)
 }
 
 // afterGrowth tests the large state that a strategy has built: it applies random steps, upgrades the canisters, applies
 // more random steps, and finally drains all pending calls and timers to check the at_rest_* properties.
-func (w *worker) afterGrowth() error {
+func afterGrowth(w *worker) error {
 	w.until = w.Work + shortWork
 	if w.generator.WithProbability(50) {
 		w.generator.newProfile(0)

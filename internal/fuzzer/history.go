@@ -9,7 +9,7 @@ import (
 )
 
 // history is an immutable list of the moves of a walk, newest first. A move is a successful call with the deliveries
-// that follow it, or an event (see walker.event).
+// that follow it, or an event (see player.event).
 type history struct {
 	call *draft
 	// facts are the caller, and the values in the call's argument and reply.
@@ -70,7 +70,7 @@ type replay struct {
 	greedy bool
 }
 
-func (w *walker) newReplay() *replay { return &replay{w: w, twins: map[*history]*history{}} }
+func newReplay(w *walker) *replay { return &replay{w: w, twins: map[*history]*history{}} }
 
 // run plays moves. A value that a call took from an earlier move follows that move's twin.
 func (r *replay) run(moves []*history) error {
@@ -90,8 +90,7 @@ func (r *replay) move(h *history, d *draft) error {
 		ok, err = w.play(h.call)
 	}
 	if err == nil && !ok && r.repairs > 0 && w.generator.WithProbability(r.repairs) {
-		w.resumed = d
-		ok, err = w.attempt(d.target, nil, 1)
+		ok, err = w.attempt(request{method: d.target, first: d, depth: 1})
 	}
 	if ok {
 		r.twins[h] = w.history

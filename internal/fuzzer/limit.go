@@ -9,10 +9,26 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
-// extreme moves one integer of the successful call t to the greatest or least value with which the call still succeeds,
-// such as a whole balance or the most that may be borrowed, and makes that call in place of t. If greedy is set, it
-// raises an amount. It returns the last call that it has made.
-func (w *walker) extreme(t tried, greedy bool) (tried, error) {
+// extremes pushes an integer of a successful call to its limit.
+type extremes struct{}
+
+func (extremes) apply(w *walker, tn *turn) (_ bool, err error) {
+	g, isRemedy := w.generator, tn.request.goal != nil
+	switch {
+	case w.style.extremes == 100:
+		tn.last, err = pushToLimit(w, tn.last, true)
+	case isRemedy && w.style.insists && g.WithProbability(80),
+		g.WithProbability(w.style.extremes),
+		(isRemedy || tn.last.outcome.hits < 4*rareHits) && g.WithProbability(45):
+		tn.last, err = pushToLimit(w, tn.last, false)
+	}
+	return tn.last.failed, err
+}
+
+// pushToLimit moves one integer of the successful call t to the greatest or least value with which the call still
+// succeeds, such as a whole balance or the most that may be borrowed, and makes that call in place of t. If greedy is
+// set, it raises an amount. It returns the last call that it has made.
+func pushToLimit(w *walker, t tried, greedy bool) (tried, error) {
 	g, call, weights := w.generator, t.call, make([]int, len(t.call.decisions))
 	for i, c := range call.decisions {
 		if c.isAmount() {
@@ -29,18 +45,18 @@ func (w *walker) extreme(t tried, greedy bool) (tried, error) {
 	if n.Sign() < 0 {
 		return t, nil
 	}
-	if greedy || g.WithProbability(50) || !w.insists && g.WithProbability(30) {
+	if greedy || g.WithProbability(50) || !w.style.insists && g.WithProbability(30) {
 		direction = 1
 	}
 	if err := w.undo(); err != nil {
 		return t, err
 	}
-	limit, err := w.nearestLimit(call, i, direction)
+	limit, err := w.boundaries.nearestLimit(call, i, direction)
 	bounded := limit != nil
 	if err == nil && !bounded {
 		if limit = n; g.WithProbability(30) {
 			far := farthest(n, call.decisions[i].at.kind, direction > 0)
-			limit, bounded, err = findLimit(n, far, generate.Pick(g, []int{7, 7, 64}), w.passes(call, i))
+			limit, bounded, err = findLimit(n, far, generate.Pick(g, []int{7, 7, 64}), passesWith(w, call, i))
 		}
 	}
 	if err == nil {
@@ -49,12 +65,12 @@ func (w *walker) extreme(t tried, greedy bool) (tried, error) {
 	if err != nil || t.failed || greedy || !bounded || !call.decisions[i].isAmount() && limit.Cmp(n) == 0 {
 		return t, err
 	}
-	return w.ratchet(t, func(n *big.Int) *draft { return call.withInteger(i, n) }, limit, direction)
+	return ratchet(w, t, limitAt{call: call, decision: i, n: limit, direction: direction})
 }
 
-// passes returns a function that reports whether the call d succeeds with another value for integer i. The function
+// passesWith returns a function that reports whether the call d succeeds with another value for integer i. The function
 // starts and ends in the state w.pinned.
-func (w *walker) passes(d *draft, i int) func(*big.Int) (bool, error) {
+func passesWith(w *walker, d *draft, i int) func(*big.Int) (bool, error) {
 	return func(n *big.Int) (bool, error) {
 		if n.Sign() < 0 {
 			return false, nil
@@ -67,21 +83,31 @@ func (w *walker) passes(d *draft, i int) func(*big.Int) (bool, error) {
 	}
 }
 
-// ratchet follows the successful call t, whose integer n was at its limit, with calls that each go a little further in
-// the given direction. They succeed if a call moves its own limit, as a bounded change of a price does. with returns
-// the call for an integer. ratchet returns the last successful call.
-func (w *walker) ratchet(t tried, with func(*big.Int) *draft, n *big.Int, direction int) (tried, error) {
-	percent := int64(32 * direction)
+// limitAt says that an integer of a call has its limit at n, in a direction.
+type limitAt struct {
+	call      *draft
+	decision  int
+	n         *big.Int
+	direction int
+}
+
+// ratchet follows the successful call t, whose integer was at a limit, with calls that each go a little further in
+// its direction. They succeed if a call moves its own limit, as a bounded change of a price does. ratchet returns the
+// last successful call.
+func ratchet(w *walker, t tried, limit limitAt) (tried, error) {
+	n, percent := limit.n, int64(32*limit.direction)
 	for left := generate.Pick(w.generator, []int{0, 3, 12, 40}); left > 0 && percent != 0; {
 		further := new(big.Int).Mul(n, big.NewInt(100+percent))
 		if further.Quo(further, big.NewInt(100)).Cmp(n) == 0 {
 			break
 		}
 		before, moves := w.pinned, w.history
-		w.pinned, w.nested = new(w.Save()), append(w.nested, before)
+		w.pinned = new(w.Save())
+		release := w.hold(before)
 		w.extend(t)
-		next, err := w.try(with(further))
-		if w.nested = w.nested[:len(w.nested)-1]; err != nil {
+		next, err := w.try(limit.call.withInteger(limit.decision, further))
+		release()
+		if err != nil {
 			return t, err
 		}
 		if next.failed {

@@ -66,9 +66,9 @@ func valueHash(c value.Class, k candid.Kind, encoded []byte) uint64 {
 }
 
 // placedFacts returns the caller of d and the values of its argument and reply, with their places and hashes.
-func (w *walker) placedFacts(d *draft, reply []value.Fact) (facts []value.Fact) {
+func (d *draft) placedFacts(cache value.Cache, reply []value.Fact) (facts []value.Fact) {
 	caller := []value.Fact{{Class: value.Principal, Encoded: value.EncodePrincipal(d.Caller)}}
-	for i, list := range [][]value.Fact{caller, w.Stats.Messages.Facts(d.Arg), reply} {
+	for i, list := range [][]value.Fact{caller, cache.Facts(d.Arg), reply} {
 		for j, f := range list {
 			f.Place = value.Mix(value.Mix(uint64(i), uint64(f.Label)), uint64(f.Class))
 			f.Hash = valueHash(f.Class, f.Kind, f.Encoded)
@@ -83,15 +83,15 @@ func (w *walker) placedFacts(d *draft, reply []value.Fact) (facts []value.Fact) 
 	return facts
 }
 
-// learnLinks counts the result of the call d in the links of its slots. After a success it adds the links that the
-// call's values suggest.
-func (w *walker) learnLinks(d *draft, success bool) {
+// learnLinks counts the result of the call d, made after moves, in the links of its slots. After a success it adds the
+// links that the call's values suggest.
+func (d *draft) learnLinks(moves *history, success bool) {
 	for _, c := range d.decisions {
 		if c.class == value.None {
 			continue
 		}
 		hash := valueHash(c.class, c.at.kind, c.encoded)
-		for h, n := w.history, 0; success && h != nil && n < linkReach; h, n = h.older, n+1 {
+		for h, n := moves, 0; success && h != nil && n < linkReach; h, n = h.older, n+1 {
 			for i := range h.facts {
 				if f := &h.facts[i]; f.Hash == hash && f.Class == c.class {
 					c.slot.addLink(link{center: h.call.target.Center, place: f.Place})
@@ -100,7 +100,7 @@ func (w *walker) learnLinks(d *draft, success bool) {
 		}
 		for i := range c.slot.links {
 			l := &c.slot.links[i]
-			if source, applies := l.source(w.history, hash); source != nil {
+			if source, applies := l.source(moves, hash); source != nil {
 				l.equal.add(success)
 			} else if applies {
 				l.unequal.add(success)
@@ -200,7 +200,7 @@ func (r *replay) relinked(h *history) *draft {
 		if linked == nil || linked.Hash == hash {
 			continue
 		}
-		if encoded := encodedAs(linked, &c); encoded != nil && (i > 0 || r.w.isUser(encoded)) {
+		if encoded := encodedAs(linked, &c); encoded != nil && (i > 0 || r.w.generator.isUser(encoded)) {
 			d = d.with(i, encoded)
 		}
 	}

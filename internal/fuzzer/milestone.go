@@ -31,11 +31,8 @@ type milestone struct {
 	method *methodRecord
 	// fuel is the least fuel that a call with this outcome has used. It tells a later check from an earlier one.
 	fuel uint64
-	// escapes counts the variations of calls with this error, and remedies the remedies for it (see walker.remedy).
-	escapes  rate
-	remedies slot
-	// blame learns which integer of a call causes this error (see walker.passCheck).
-	blame slot
+	// escapes counts the variations of calls with this error, and those that got past it.
+	escapes rate
 	// peak is the greatest value so far, for kindPeak and kindGap, and the greatest closeness of an error.
 	peak float64
 }
@@ -71,8 +68,13 @@ const (
 
 // milestones holds the milestones of a worker.
 type milestones struct {
+	w      *walker
 	byKey  map[uint64]*milestone
 	byKind [milestoneKinds][]*milestone
+	// sought is the milestone whose history is being shortened, or nil. No other is counted meanwhile. reached is set
+	// once it has a shorter history.
+	sought  *milestone
+	reached bool
 }
 
 // find returns the milestone with a kind and key, which it adds if there is room.
@@ -106,9 +108,10 @@ func (all *milestones) discard(size int) {
 	}
 }
 
-// weightedMilestone returns a random milestone of list that has a state, with a probability in proportion to its
+// weighted returns a random milestone of list that has a state, with a probability in proportion to its
 // weight, or nil.
-func (w *walker) weightedMilestone(list []*milestone, weight func(*milestone) float64) (chosen *milestone) {
+func (all *milestones) weighted(list []*milestone, weight func(*milestone) float64) (chosen *milestone) {
+	w := all.w
 	sum := 0.0
 	for _, m := range list {
 		if m.state != nil {
@@ -122,19 +125,32 @@ func (w *walker) weightedMilestone(list []*milestone, weight func(*milestone) fl
 }
 
 // rare returns a random milestone of list, or nil. It prefers those that lie deep and were seldom picked.
-func (w *walker) rare(list []*milestone) *milestone {
-	return w.weightedMilestone(list, func(m *milestone) float64 {
+func (all *milestones) rare(list []*milestone) *milestone {
+	return all.weighted(list, func(m *milestone) float64 {
 		score := m.score
 		if m.isAccident() {
 			return 0
 		}
 		if m.kind == kindPath {
 			score *= 1 + 30/float64(20+m.hits)
-		} else if m.failed && !w.isFrontier(m) {
+		} else if m.failed && !m.isFrontier() {
 			score /= 2
 		}
 		return score * score * score / float64((2+m.picks)*(2+m.picks))
 	})
+}
+
+// failedCall sometimes returns a call of m that has reached a rare error, as a base for variations, if m has no
+// successful example yet. Otherwise it returns nil.
+func (all *milestones) failedCall(m *runner.Method) *draft {
+	record := &all.w.methods[m.Center]
+	if len(record.examples) > 0 || !all.w.generator.WithProbability(50) {
+		return nil
+	}
+	if known := all.rare(record.outcomes); known != nil && known.call != nil && known.call.target == m {
+		return known.call
+	}
+	return nil
 }
 
 // isAccident reports whether the walks from m have hardly ever reached it again. A path in an allocator or a garbage
@@ -144,16 +160,16 @@ func (m *milestone) isAccident() bool {
 }
 
 // isFrontier reports whether an error is the latest check that a method has reached, and the method seldom passes it.
-func (w *walker) isFrontier(m *milestone) bool {
+func (m *milestone) isFrontier() bool {
 	later := func(other *milestone) bool { return other.failed && other.fuel > m.fuel }
 	return m.method.successes < rareHits && !slices.ContainsFunc(m.method.outcomes, later)
 }
 
 // blocked returns the latest error of a random method that has never succeeded, or nil. It prefers errors that
 // need earlier moves: a method that fails in the initial state mostly waits for another one to succeed.
-func (w *walker) blocked() *milestone {
-	return w.weightedMilestone(w.milestones.byKind[kindOutcome], func(m *milestone) float64 {
-		if !m.failed || m.method.successes > 0 || !w.isFrontier(m) {
+func (all *milestones) blocked() *milestone {
+	return all.weighted(all.byKind[kindOutcome], func(m *milestone) float64 {
+		if !m.failed || m.method.successes > 0 || !m.isFrontier() {
 			return 0
 		}
 		depth := float64(1 + min(m.history.len(), 4))
@@ -163,13 +179,14 @@ func (w *walker) blocked() *milestone {
 
 // reach counts a hit of m in the current state, and reports whether m now holds that state. A history that was
 // shortened is mostly replaced only by an equally short history.
-func (w *walker) reach(m *milestone) bool {
-	if w.sought != nil {
-		if m != w.sought || w.reached || w.history.len() >= m.history.len() {
+func (all *milestones) reach(m *milestone) bool {
+	w := all.w
+	if all.sought != nil {
+		if m != all.sought || all.reached || w.history.len() >= m.history.len() {
 			return false
 		}
-		w.reached = w.keep(m)
-		return w.reached
+		all.reached = all.keep(m)
+		return all.reached
 	}
 	m.hits++
 	switch longer := w.history.len() - m.history.len(); {
@@ -181,30 +198,32 @@ func (w *walker) reach(m *milestone) bool {
 	default:
 		return false
 	}
-	return w.keep(m)
+	return all.keep(m)
 }
 
-func (w *walker) keep(m *milestone) bool {
+func (all *milestones) keep(m *milestone) bool {
+	w := all.w
 	if w.Trace.Size() > maxResumeLength {
 		return false
 	}
 	m.state, m.history, m.actors = new(w.Save()), w.history, w.actors
-	m.score = w.scoreOf(m)
+	m.score = all.scoreOf(m)
 	return true
 }
 
 // outcomeOf returns the milestone for the way in which a call of m ended.
-func (w *walker) outcomeOf(m *runner.Method, r *fsm.Result, failed bool) *milestone {
-	key, known := value.Mix(uint64(m.Center), w.outcomeHash(r, failed)), &w.methods[m.Center].outcomes
+func (all *milestones) outcomeOf(m *runner.Method, r *fsm.Result, failed bool) *milestone {
+	w := all.w
+	key, known := value.Mix(uint64(m.Center), all.outcomeHash(r, failed)), &w.methods[m.Center].outcomes
 	if failed { // several checks may return the same error, such as false
 		key = value.Mix(key, uint64(w.coverage.path))
 	}
-	if len(*known) >= maxOutcomes && w.milestones.byKey[value.Mix(key, uint64(kindOutcome))] == nil {
+	if len(*known) >= maxOutcomes && all.byKey[value.Mix(key, uint64(kindOutcome))] == nil {
 		if key = uint64(m.Center) << 1; failed {
 			key++
 		}
 	}
-	outcome := w.milestones.find(kindOutcome, key)
+	outcome := all.find(kindOutcome, key)
 	if outcome.method == nil && len(*known) < maxOutcomes {
 		*known = append(*known, outcome)
 	}
@@ -217,7 +236,8 @@ func (w *walker) outcomeOf(m *runner.Method, r *fsm.Result, failed bool) *milest
 
 // outcomeHash identifies the kind of a result: its status, the cases of the variants, options and Booleans before its
 // first vector, and the kind of an error's text.
-func (w *walker) outcomeHash(r *fsm.Result, failed bool) uint64 {
+func (all *milestones) outcomeHash(r *fsm.Result, failed bool) uint64 {
+	w := all.w
 	h := value.Mix(0, uint64(r.Status))
 	addText := func(text string) {
 		for _, b := range []byte(w.Stats.Masked(text)) {
@@ -242,7 +262,8 @@ func (w *walker) outcomeHash(r *fsm.Result, failed bool) uint64 {
 
 // scoreOf estimates how promising the state of m is. A method counts for more the more moves it needs before it. The
 // last two moves count most, and a long history counts against it.
-func (w *walker) scoreOf(m *milestone) float64 {
+func (all *milestones) scoreOf(m *milestone) float64 {
+	w := all.w
 	var centers []int
 	sum, least := 1.0, 6.0
 	for h := m.history; h != nil && (m.short || len(centers) < 3); h = h.older {
@@ -266,45 +287,47 @@ func (w *walker) scoreOf(m *milestone) float64 {
 	return sum * least / 6
 }
 
-// pickMilestone returns the milestone at which the next walk starts, or nil.
-func (w *walker) pickMilestone() *milestone {
+// pick returns the milestone at which the next walk starts, or nil.
+func (all *milestones) pick() *milestone {
+	w := all.w
 	g := w.generator
-	if blocked := w.blocked(); blocked != nil && g.WithProbability(4+1000/(50+blocked.picks)) {
+	if blocked := all.blocked(); blocked != nil && g.WithProbability(4+1000/(50+blocked.picks)) {
 		return blocked
 	}
 	kind := g.Weighted([]int{kindOutcome: 15, kindPair: 35, kindPeak: 5, kindPath: 28, kindGap: 12, milestoneKinds: 5})
-	if kind == int(kindGap) && len(w.milestones.byKind[kind]) == 0 {
+	if kind == int(kindGap) && len(all.byKind[kind]) == 0 {
 		kind = int(kindPath)
 	}
 	if kind == int(milestoneKinds) {
 		return nil
 	}
-	return w.rare(w.milestones.byKind[kind])
+	return all.rare(all.byKind[kind])
 }
 
 // raise keeps the current state in m if height is a new peak, and reports whether it did.
-func (w *walker) raise(m *milestone, height float64) bool {
-	if w.sought != nil {
-		return height >= m.peak && w.reach(m)
+func (all *milestones) raise(m *milestone, height float64) bool {
+	w := all.w
+	if all.sought != nil {
+		return height >= m.peak && all.reach(m)
 	}
 	shorter := height == m.peak && w.history.len() < m.history.len()
-	if m.state != nil && height <= m.peak && !shorter || !w.keep(m) {
+	if m.state != nil && height <= m.peak && !shorter || !all.keep(m) {
 		return false
 	}
 	m.peak, m.short = height, m.short && shorter
-	m.score = w.scoreOf(m)
+	m.score = all.scoreOf(m)
 	return true
 }
 
 // reachError is like reach for the outcome of a failed call. While the call's method seldom succeeds, the outcome keeps
 // the state in which the call came closest.
-func (w *walker) reachError(t tried) bool {
+func (all *milestones) reachError(t tried) bool {
 	m := t.outcome
 	if m.method.successes >= rareHits || t.closeness == m.peak {
-		return w.reach(m)
+		return all.reach(m)
 	}
-	if w.sought == nil {
+	if all.sought == nil {
 		m.hits++
 	}
-	return w.raise(m, t.closeness)
+	return all.raise(m, t.closeness)
 }

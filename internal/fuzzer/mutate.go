@@ -8,7 +8,9 @@ import (
 )
 
 // fresh is the strategy that generates a sequence from the initial state, without guidance.
-func (w *worker) fresh() error {
+type fresh struct{ unguided }
+
+func (fresh) explore(w *worker) error {
 	n := w.generator.LogUniform(8, 250)
 	err := w.start(n / 2)
 	if err == nil {
@@ -21,7 +23,9 @@ func (w *worker) fresh() error {
 }
 
 // extend is the strategy that picks a sequence from the corpus and appends generated steps to it.
-func (w *worker) extend() error {
+type extend struct{ guided }
+
+func (extend) explore(w *worker) error {
 	e := w.pickEntry()
 	w.generator.newProfile(0)
 	if err := w.goTo(e.trace, e.after); err != nil {
@@ -32,7 +36,9 @@ func (w *worker) extend() error {
 
 // mutate is the strategy that reruns a sequence from the corpus with one call changed, and then appends generated
 // steps. The call gets another caller or a mutated argument, or is sent twice.
-func (w *worker) mutate() error {
+type mutate struct{ guided }
+
+func (mutate) explore(w *worker) error {
 	g := w.generator
 	g.newProfile(0)
 	steps, err := w.split(w.pickEntry())

@@ -11,21 +11,54 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
-// notePeaks keeps the current state for each integer in a reply to d that is greater than ever.
-func (w *walker) notePeaks(d *draft, reply []value.Fact) {
-	for i := range reply {
-		f := &reply[i]
+// pathMilestones counts the way that a successful call took through the code.
+type pathMilestones struct{}
+
+func (pathMilestones) apply(w *walker, tn *turn) (bool, error) {
+	key := value.Mix(value.Mix(0, uint64(tn.last.call.target.Center)), uint64(tn.last.path))
+	w.milestones.reach(w.milestones.find(kindPath, key))
+	return false, nil
+}
+
+// pairMilestones counts the success of the newest call in the history after the one before it.
+type pairMilestones struct{}
+
+func (pairMilestones) apply(w *walker, _ *turn) (bool, error) {
+	h := w.history
+	if h.older == nil {
+		return false, nil
+	}
+
+	key := value.Mix(value.Mix(0, uint64(h.call.target.Center)), uint64(h.older.call.target.Center))
+	if w.methods[h.call.target.Center].depth > 1 && w.methods[h.older.call.target.Center].depth > 1 {
+		key = value.Mix(key, uint64(h.older.path))
+	}
+	if bytes.Equal(h.call.Caller, h.older.call.Caller) {
+		key++
+	}
+	w.milestones.reach(w.milestones.find(kindPair, key))
+	return false, nil
+}
+
+// peakMilestones keeps the current state for each integer in a reply that is greater than ever.
+type peakMilestones struct{}
+
+func (peakMilestones) apply(w *walker, tn *turn) (bool, error) {
+	d := tn.last.call
+	for i := range tn.reply {
+		f := &tn.reply[i]
 		if f.Class != value.Integer {
 			continue
 		}
 		// The least integers are IDs and counts, and the greatest are timestamps and hashes.
 		if n := f.Integer(); n.Sign() > 0 && n.BitLen() > 8 && n.BitLen() < 58 {
 			peak := w.milestones.find(kindPeak, value.Mix(value.Mix(0, uint64(d.target.Center)), uint64(f.Label)))
-			if w.raise(peak, float64(n.Int64())) && d.target.Query {
+			if w.milestones.raise(peak, float64(n.Int64())) && d.target.Query {
 				peak.call = d
 			}
 		}
 	}
+	return false, nil
 }
 
 // gap is a comparison of two amounts in a property or a check.
@@ -36,8 +69,33 @@ type gap struct {
 	closeness float64
 }
 
+// gapMeter measures how nearly a failed call passed its last comparison of amounts, and the gaps in the properties
+// after a successful one.
+type gapMeter struct {
+	// amountSites holds the places in the code at which amounts are compared.
+	amountSites map[uint32]bool
+}
+
+func (m *gapMeter) apply(w *walker, tn *turn) (bool, error) {
+	// The call's own comparisons come before w.checksFrom, and those of the invariants after it.
+	comparisons := w.coverage.comparisons
+	if !tn.last.failed {
+		m.findAmountSites(w, comparisons, tn.last)
+		tn.last.gaps = m.gapsIn(comparisons[w.checksFrom:])
+		return false, nil
+	}
+
+	for _, c := range slices.Backward(comparisons[:w.checksFrom]) {
+		if g, ok := m.gapOf(c); ok && !nearlyEqual(c) {
+			tn.last.closeness = g.closeness
+			break
+		}
+	}
+	return false, nil
+}
+
 // findAmountSites marks the places at which an operand is a large integer of the call t or of a recent move.
-func (w *walker) findAmountSites(comparisons []program.Comparison, t tried) {
+func (m *gapMeter) findAmountSites(w *walker, comparisons []program.Comparison, t tried) {
 	if !w.generator.WithProbability(25) {
 		return
 	}
@@ -62,7 +120,7 @@ func (w *walker) findAmountSites(comparisons []program.Comparison, t tried) {
 	}
 	for _, c := range comparisons {
 		if !nearlyEqual(c) && min(c.A, c.B) > 100*trifle && (isAmount(c.A) || isAmount(c.B)) {
-			w.amountSites[c.Site] = true
+			m.amountSites[c.Site] = true
 		}
 	}
 }
@@ -75,9 +133,9 @@ func nearlyEqual(c program.Comparison) bool { return max(c.A, c.B)-min(c.A, c.B)
 const maxAmountOperand = 1 << 55
 
 // gapOf returns the gap of c, if it compares two amounts.
-func (w *walker) gapOf(c program.Comparison) (g gap, ok bool) {
+func (m *gapMeter) gapOf(c program.Comparison) (g gap, ok bool) {
 	least, most := min(c.A, c.B), max(c.A, c.B)
-	if least <= 10*trifle || most > maxAmountOperand || !w.amountSites[c.Site] {
+	if least <= 10*trifle || most > maxAmountOperand || !m.amountSites[c.Site] {
 		return g, false
 	}
 	key := uint64(c.Site)<<2 + uint64(1+cmp.Compare(c.A, c.B))
@@ -85,12 +143,12 @@ func (w *walker) gapOf(c program.Comparison) (g gap, ok bool) {
 }
 
 // gapsIn returns the narrowest gap with each key. It returns nil only if there are no comparisons.
-func (w *walker) gapsIn(comparisons []program.Comparison) (gaps []gap) {
+func (m *gapMeter) gapsIn(comparisons []program.Comparison) (gaps []gap) {
 	if len(comparisons) > 0 {
 		gaps = []gap{}
 	}
 	for _, c := range comparisons {
-		g, ok := w.gapOf(c)
+		g, ok := m.gapOf(c)
 		if !ok {
 			continue
 		}
@@ -103,9 +161,12 @@ func (w *walker) gapsIn(comparisons []program.Comparison) (gaps []gap) {
 	return gaps
 }
 
-// noteGaps keeps the current state for each gap that the newest move has changed, if its method has never left it so
-// narrow. The narrowest gap may be a dead end, so it keeps one state each for one, two and more callers of the method.
-func (w *walker) noteGaps() {
+// gapMilestones keeps the current state for each gap that the newest move has changed, if its method has never left it
+// so narrow. The narrowest gap may be a dead end, so it keeps one state each for one, two and more callers of the
+// method.
+type gapMilestones struct{}
+
+func (gapMilestones) apply(w *walker, _ *turn) (bool, error) {
 	h, before := w.history, w.history.older
 	for before != nil && before.call.target == w.event && before.call.Action != sequence.Call {
 		before = before.older
@@ -115,22 +176,9 @@ func (w *walker) noteGaps() {
 			continue
 		}
 		m := w.milestones.find(kindGap, value.Mix(value.Mix(uint64(h.callers(3)), g.key), uint64(h.call.target.Center)))
-		if old := m.peak; w.raise(m, g.closeness) && g.closeness > old+0.02 {
+		if old := m.peak; w.milestones.raise(m, g.closeness) && g.closeness > old+0.02 {
 			m.picks /= 2
 		}
 	}
-}
-
-// notePair counts the success of the newest call in the history after the one before it.
-func (w *walker) notePair() {
-	if h := w.history; h.older != nil {
-		key := value.Mix(value.Mix(0, uint64(h.call.target.Center)), uint64(h.older.call.target.Center))
-		if w.methods[h.call.target.Center].depth > 1 && w.methods[h.older.call.target.Center].depth > 1 {
-			key = value.Mix(key, uint64(h.older.path))
-		}
-		if bytes.Equal(h.call.Caller, h.older.call.Caller) {
-			key++
-		}
-		w.reach(w.milestones.find(kindPair, key))
-	}
+	return false, nil
 }

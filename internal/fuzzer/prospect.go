@@ -17,7 +17,13 @@ type situation struct {
 	last, all uint64
 }
 
-// maxProspects limits walker.prospects.
+// prospects learns in which situations each method succeeds, and chooses the method to call next.
+type prospects struct {
+	w     *walker
+	rates map[uint64]rate // see keys
+}
+
+// maxProspects limits prospects.rates.
 const maxProspects = 1 << 18
 
 func (h *history) now() situation {
@@ -28,7 +34,8 @@ func (h *history) now() situation {
 }
 
 // afterCall returns the situation after the successful call t.
-func (w *walker) afterCall(t tried) situation {
+func (p *prospects) afterCall(t tried) situation {
+	w := p.w
 	s, center := w.history.now(), t.call.target.Center
 	if w.methods[center].depth > 1 || s.all == 0 {
 		s.last = value.Mix(1, uint64(center)) << 1
@@ -46,36 +53,38 @@ func (s situation) afterWait() situation {
 	return s
 }
 
-// prospectKeys returns the keys of walker.prospects for m: after the same last call, and in the same situation.
-func (w *walker) prospectKeys(m *runner.Method) [2]uint64 {
+// keys returns the keys of p.rates for m: after the same last call, and in the same situation.
+func (p *prospects) keys(m *runner.Method) [2]uint64 {
+	w := p.w
 	s := w.history.now()
 	return [2]uint64{value.Mix(value.Mix(0, s.last), uint64(m.Center)),
 		value.Mix(value.Mix(1, s.all), uint64(m.Center))}
 }
 
-// countAttempt counts the result of an attempt that began with the given keys.
-func (w *walker) countAttempt(keys [2]uint64, success bool) {
-	if len(w.prospects) >= maxProspects {
-		clear(w.prospects)
+// count counts the result of an attempt that began with the given keys.
+func (p *prospects) count(keys [2]uint64, success bool) {
+	if len(p.rates) >= maxProspects {
+		clear(p.rates)
 	}
 	for _, key := range keys {
-		r := w.prospects[key]
+		r := p.rates[key]
 		r.add(success)
-		w.prospects[key] = r
+		p.rates[key] = r
 	}
 }
 
 // nextMethod returns an update method, or nil. It prefers those that lie deep, are likely to succeed now, and have
 // seldom done so in this situation.
-func (w *walker) nextMethod() (chosen *runner.Method) {
+func (p *prospects) nextMethod() (chosen *runner.Method) {
+	w := p.w
 	sum := 0.0
 	for m := range w.Callable {
 		r := &w.methods[m.Center]
 		if m.Query || w.Paused(m.Center) {
 			continue
 		}
-		keys := w.prospectKeys(m)
-		wide, narrow := w.prospects[keys[0]], w.prospects[keys[1]]
+		keys := p.keys(m)
+		wide, narrow := p.rates[keys[0]], p.rates[keys[1]]
 		chance := (narrow.successes + 2*(wide.estimate()+0.01)) / (narrow.tries + 2)
 		weight := float64(m.Weight) * r.weight * chance / math.Sqrt((narrow.successes+1)*float64(r.successes+5))
 		weight /= float64(1 + r.failures*r.failures)

@@ -9,59 +9,93 @@ import (
 // maxRemedies limits the remedies that one attempt applies.
 const maxRemedies = 8
 
-// remedy waits or calls another method, and then tries the failed call t again. It returns the new result if that
-// succeeded or got further. Otherwise it returns t, and mostly undoes the remedy. Each error learns which remedies
-// help, such as a deposit for missing funds.
-func (w *walker) remedy(t tried, goal *history, depth int) (_ tried, err error) {
-	g, remedies := w.generator, &t.outcome.remedies
-	priors := make([]float64, len(w.updates)+1) // the last option is a wait
-	for i, m := range w.updates {
-		if r := &w.methods[m.Center]; !w.Paused(m.Center) {
-			priors[i] = float64(min(1+5*r.successes, 20)) / 20
+// remedies gets a call past an error that no variation avoids, by waiting or by calling another method first. Each
+// error learns which remedies help, such as a deposit for missing funds.
+type remedies struct {
+	// learned has an option for each of walker.updates, and a last one for a wait.
+	learned sideTable[milestone, slot]
+}
+
+func (r *remedies) apply(w *walker, tn *turn) (_ bool, err error) {
+	if len(w.updates) == 0 {
+		return false, nil
+	}
+	for n, left := 0, tn.request.depth; err == nil && tn.last.failed && left > 0 && n < maxRemedies; n++ {
+		before := tn.last
+		if !w.style.insists && w.generator.Float64() > 0.05+3*r.learned.of(before.outcome).total.estimate() {
+			break
+		}
+		tn.last, err = r.remedy(w, before, tn.request)
+		if tn.last.outcome == before.outcome && tn.last.closeness <= before.closeness {
+			left--
 		}
 	}
-	if w.delays {
-		priors[len(w.updates)] = 2
-	}
-	option, applied := remedies.choose(g.valuer, priors), true
-	before, calls := new(w.Save()), w.history
-	w.nested = append(w.nested, before)
-	defer func() { w.nested = w.nested[:len(w.nested)-1] }()
-	if option == len(w.updates) {
+	return !tn.last.failed, err
+}
+
+// remedy applies one remedy for the failed call t of an attempt, and then tries that call again. It returns the new
+// result if that succeeded or got further. Otherwise it returns t, and mostly undoes the remedy.
+func (r *remedies) remedy(w *walker, t tried, of request) (_ tried, err error) {
+	g, learned := w.generator, r.learned.of(t.outcome)
+	option := learned.choose(g.valuer, remedyPriors(w))
+	isWait := option == len(w.updates)
+	before, moves := new(w.Save()), w.history
+	defer w.hold(before)()
+
+	var applied bool
+	if isWait {
 		w.pinned = before
-		if applied, err = w.waitFor(t.call); err == nil && !applied && g.WithProbability(30) {
-			applied, err = true, w.wait()
+		applied, err = w.boundaries.waitFor(t.call)
+		if err == nil && !applied && g.WithProbability(30) {
+			applied = true
+			err = w.wait()
 		}
 	} else {
-		applied, err = w.attempt(w.updates[option], w.asGoal(t), depth)
+		applied, err = w.attempt(request{method: w.updates[option], goal: asGoal(w, t), depth: of.depth - 1})
 	}
 	next := t
 	if err == nil && applied {
-		next, err = w.vary(t.call.target, t.call, goal)
+		next, err = w.vary(t.call.target, t.call, of.goal)
 	}
 	if err != nil {
 		return t, err
 	}
-	helped := !next.failed || next.outcome.fuel > t.outcome.fuel ||
-		next.outcome == t.outcome && t.closeness > 0 && next.closeness > 1.02*t.closeness
-	if applied || option == len(w.updates) || g.WithProbability(30) {
+
+	sameError := next.outcome == t.outcome
+	closer := sameError && t.closeness > 0 && next.closeness > 1.02*t.closeness
+	helped := !next.failed || next.outcome.fuel > t.outcome.fuel || closer
+	if applied || isWait || g.WithProbability(30) {
 		// A method that has moved the comparison the wrong way may move it the right way with another argument.
-		moved := next.outcome == t.outcome && next.closeness < 0.98*t.closeness
-		remedies.record(g.valuer, option, nil, helped || moved && w.insists)
+		moved := sameError && next.closeness < 0.98*t.closeness
+		learned.record(g.valuer, option, nil, helped || moved && w.style.insists)
 	}
 	if helped {
 		return next, nil
 	}
+
 	// Some remedies work only when they are repeated, such as a limited change of a price.
-	if next.outcome == t.outcome && option < len(w.updates) && g.WithProbability(25) {
+	if sameError && !isWait && g.WithProbability(25) {
 		return t, nil
 	}
-	w.history = calls
-	return t, w.goTo(before.Trace, before)
+	return t, w.returnTo(before, moves)
+}
+
+// remedyPriors returns the priors of the options in remedies.learned.
+func remedyPriors(w *walker) []float64 {
+	priors := make([]float64, len(w.updates)+1)
+	for i, m := range w.updates {
+		if !w.Paused(m.Center) {
+			priors[i] = float64(min(1+5*w.methods[m.Center].successes, 20)) / 20
+		}
+	}
+	if w.style.delays {
+		priors[len(w.updates)] = 2
+	}
+	return priors
 }
 
 // asGoal returns the caller and the values of a failed call, as a model for its remedy.
-func (w *walker) asGoal(t tried) *history {
+func asGoal(w *walker, t tried) *history {
 	caller := value.Fact{Class: value.Principal, Encoded: value.EncodePrincipal(t.call.Caller)}
 	return &history{call: t.call, facts: append(slices.Clip(w.Stats.Messages.Facts(t.call.Arg)), caller, caller)}
 }

@@ -86,7 +86,7 @@ func TestEndlessLoopCostsABoundedShare(t *testing.T) {
 	}
 }
 
-func newTestWorker(t *testing.T, target testTarget, probes bool) *worker {
+func newTestWorker(t testing.TB, target testTarget, probes bool) *worker {
 	t.Helper()
 	engine, err := target.NewEngine(probes)
 	if err != nil {

@@ -18,8 +18,6 @@ type slot struct {
 	// large is set once a call has succeeded with a large integer in this slot.
 	large bool
 	links []link
-	// drifts counts the calls in which drift has changed the integer in this slot.
-	drifts rate
 }
 
 // rate counts tries and their successes.

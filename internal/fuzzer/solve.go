@@ -25,13 +25,25 @@ const (
 	solveCandidates = 8
 )
 
-// solver holds the comparisons that a worker has seen.
+// solver is the strategy that picks a call from an earlier sequence, records the comparisons that it executes, and
+// tries arguments that make their operands equal.
 type solver struct {
+	guided
+	// unsolved are the corpus entries that reached new edges and that the solver has not tried yet.
+	unsolved []*entry
 	// tried counts how often the solver has tried to satisfy each goal: a comparison in the code, and the operand value
 	// to match.
 	tried map[goal]int
 	// first holds the comparisons that the sequence executed with its original argument.
 	first []program.Comparison
+}
+
+func newSolver(w *worker) *solver {
+	s := &solver{}
+	w.onNewEdge = append(w.onNewEdge, func(e *entry) {
+		s.unsolved = append(s.unsolved[max(0, len(s.unsolved)-maxEntries):], e)
+	})
+	return s
 }
 
 type goal struct {
@@ -97,13 +109,11 @@ func (g *generator) fields(arg []byte) (fields []field) {
 	return fields[:min(len(fields), solveFields)]
 }
 
-// solve is the strategy that picks a call from an earlier sequence, records the comparisons that it executes, and tries
-// arguments that make their operands equal.
-func (w *worker) solve() error {
+func (s *solver) explore(w *worker) error {
 	var e *entry
-	switch n := len(w.unsolved); {
+	switch n := len(s.unsolved); {
 	case n > 0 && w.generator.WithProbability(70):
-		e, w.unsolved = w.unsolved[n-1], w.unsolved[:n-1]
+		e, s.unsolved = s.unsolved[n-1], s.unsolved[:n-1]
 	case w.latest != nil && w.generator.WithProbability(50):
 		e = &entry{trace: w.latest}
 	default:
@@ -118,12 +128,12 @@ func (w *worker) solve() error {
 		return nil
 	}
 	w.pinned, steps = new(w.Save()), append(steps, sequence.Step{Action: sequence.Rest})
-	if err := w.traced(steps, steps[0].Arg); err != nil {
+	if err := traced(w, steps, steps[0].Arg); err != nil {
 		return err
 	}
-	w.solver.first = append(w.solver.first[:0], w.coverage.comparisons...)
+	s.first = append(s.first[:0], w.coverage.comparisons...)
 	for _, f := range fields {
-		if err := w.solveField(steps, f); err != nil {
+		if err := s.solveField(w, steps, f); err != nil {
 			return err
 		}
 	}
@@ -131,7 +141,7 @@ func (w *worker) solve() error {
 }
 
 // variant restores the state w.pinned and applies steps, with arg as the argument of the first step.
-func (w *worker) variant(steps []sequence.Step, arg []byte) error {
+func variant(w *worker, steps []sequence.Step, arg []byte) error {
 	saved := w.pinned
 	if !w.saves() {
 		saved = nil
@@ -152,13 +162,13 @@ func (w *worker) variant(steps []sequence.Step, arg []byte) error {
 
 // traced applies steps from the state w.pinned, with arg as the first step's argument, and records the comparisons that
 // the canisters execute in w.coverage.
-func (w *worker) traced(steps []sequence.Step, arg []byte) error {
+func traced(w *worker, steps []sequence.Step, arg []byte) error {
 	w.coverage.tracing, w.coverage.comparisons = true, w.coverage.comparisons[:0]
 	defer func() { w.coverage.tracing = false }()
-	return w.variant(steps, arg)
+	return variant(w, steps, arg)
 }
 
-func (w *worker) solveField(steps []sequence.Step, f field) error {
+func (s *solver) solveField(w *worker, steps []sequence.Step, f field) error {
 	g, arg := w.generator, steps[0].Arg
 	current, delta := f.get(arg), big.NewInt(1)
 	if g.WithProbability(20) { // for code that compares byte by byte
@@ -172,15 +182,15 @@ func (w *worker) solveField(steps []sequence.Step, f field) error {
 	if changed == nil {
 		return nil
 	}
-	if err := w.traced(steps, changed); err != nil {
+	if err := traced(w, steps, changed); err != nil {
 		return err
 	}
-	for _, n := range w.candidates(current, delta) {
+	for _, n := range s.candidates(w, current, delta) {
 		candidate, lastEdge := f.set(arg, n), w.lastEdge
 		if candidate == nil {
 			continue
 		}
-		if err := w.variant(steps, candidate); err != nil {
+		if err := variant(w, steps, candidate); err != nil {
 			return err
 		}
 		if w.lastEdge != lastEdge {
@@ -191,9 +201,9 @@ func (w *worker) solveField(steps []sequence.Step, f field) error {
 }
 
 // candidates returns values for a field that may make the operands of a comparison equal. It derives them from two
-// traced runs: w.solver.first with the field set to current, and w.coverage with it set to current+delta.
-func (w *worker) candidates(current, delta *big.Int) (list []*big.Int) {
-	s, g := &w.solver, w.generator
+// traced runs: s.first with the field set to current, and w.coverage with it set to current+delta.
+func (s *solver) candidates(w *worker, current, delta *big.Int) (list []*big.Int) {
+	g := w.generator
 	if s.tried == nil || len(s.tried) > 1<<16 {
 		s.tried = map[goal]int{}
 	}

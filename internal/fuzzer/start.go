@@ -8,10 +8,20 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
-// beginAfterRefusal starts a walk with a refused call that is not undone. A change that the call has left behind may
+// startAfterRefusal starts a walk with a refused call that is not undone. A change that the call has left behind may
 // show only in later calls, so the walk often repeats its history with the greatest amounts.
-func (w *walker) beginAfterRefusal() error {
-	m := w.weightedMilestone(w.milestones.byKind[kindOutcome], func(m *milestone) float64 {
+type startAfterRefusal struct{}
+
+func (s startAfterRefusal) apply(w *walker, tn *turn) (bool, error) {
+	if !w.generator.WithProbability(8) {
+		return false, nil
+	}
+	tn.length = w.generator.LogUniform(2, 8)
+	return true, s.begin(w)
+}
+
+func (startAfterRefusal) begin(w *walker) error {
+	m := w.milestones.weighted(w.milestones.byKind[kindOutcome], func(m *milestone) float64 {
 		if !m.failed || m.call == nil {
 			return 0
 		}
@@ -21,65 +31,100 @@ func (w *walker) beginAfterRefusal() error {
 		return w.beginAtStart()
 	}
 	w.actors = m.actors
-	w.generator.Callers = append(w.generator.Callers[:0], w.actors...)
-	if !m.short {
-		if err := w.shorten(m); err != nil {
-			return err
-		}
+	w.callAsActors()
+	if _, err := w.consult(stageShorten, &turn{from: m, urgent: true}); err != nil {
+		return err
 	}
+
 	moves := m.history.moves()
-	w.history = m.history
-	err := w.goTo(m.state.Trace, m.state)
+	err := w.returnTo(m.state, m.history)
 	if err == nil {
 		err = w.happen(m.call.Step)
 	}
 	if err != nil || len(moves) == 0 || w.generator.WithProbability(40) {
 		return err
 	}
-	r := w.newReplay()
-	r.greedy, r.repairs = true, 100
+
+	r := newReplay(w)
+	r.greedy = true
+	r.repairs = 100
 	return r.run(moves[len(moves)-w.generator.LogUniform(1, min(len(moves), 5)):])
 }
 
-// resume starts a walk at the milestone m, or after a rework of its history.
-func (w *walker) resume(m *milestone) (err error) {
-	g := w.generator
-	m.picks++
-	if w.actors = m.actors; !m.short && w.shortening < w.Work/shorteningShare {
-		if err := w.shorten(m); err != nil {
-			return err
-		}
+// startAtMilestone starts a walk at the milestone that was picked for it, if any.
+type startAtMilestone struct{}
+
+func (startAtMilestone) apply(w *walker, tn *turn) (bool, error) {
+	g, m := w.generator, tn.from
+	if m == nil {
+		return false, nil
 	}
+	tn.length = g.LogUniform(2, 8)
+	m.picks++
+	w.actors = m.actors
+	if _, err := w.consult(stageShorten, tn); err != nil {
+		return true, err
+	}
+
 	if len(w.actors) < 5 && g.WithProbability(25) {
 		w.actors = append(slices.Clip(w.actors), generate.Pick(g, w.Users[:4]).Principal)
 	}
-	g.Callers = append(g.Callers[:0], w.actors...)
-	if m.history != nil && g.WithProbability(50) {
-		err = w.rework(m.history)
-	} else {
-		w.history, err = m.history, w.goTo(m.state.Trace, m.state)
+	w.callAsActors()
+
+	resumed, err := w.consult(stageResume, tn)
+	if err == nil && !resumed {
+		err = w.returnTo(m.state, m.history)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		_, err = w.consult(stagePursue, tn)
 	}
-	return w.pursue(m)
+	return true, err
 }
 
-// beginInCorpus starts a walk with the calls and waits of one of the latest sequences that reached new code, which may
+// retryError tries to get the failed call of a milestone past its error.
+type retryError struct{}
+
+func (retryError) apply(w *walker, tn *turn) (bool, error) {
+	m := tn.from
+	if !m.failed || m.call == nil || w.Paused(m.call.target.Center) {
+		return false, nil
+	}
+	if m.picks%25 == 0 {
+		m.peak = 0 // the closest state may be a dead end
+	}
+
+	w.style.insists = m.method.successes == 0
+	defer func() { w.style.insists = false }()
+	_, err := w.attempt(request{method: m.call.target, first: m.call, depth: 2})
+	return true, err
+}
+
+// startInCorpus starts a walk with the calls and waits of one of the latest sequences that reached new code, which may
 // be another strategy's.
-func (w *walker) beginInCorpus() error {
+type startInCorpus struct{}
+
+func (s startInCorpus) apply(w *walker, _ *turn) (bool, error) {
+	if len(w.corpus) == 0 || !w.generator.WithProbability(15) {
+		return false, nil
+	}
+	return true, s.begin(w)
+}
+
+func (startInCorpus) begin(w *walker) error {
 	e, skip := w.corpus[0], w.generator.LogUniform(1, 16)
 	for i := len(w.corpus) - 1; i >= 0 && skip > 0; i-- {
 		if c := w.corpus[i]; c.novelty == newEdge && c.trace.Size() <= maxResumeLength {
 			e, skip = c, skip-1
 		}
 	}
+
 	w.actors = [][]byte{w.Users[0].Principal, w.Users[1].Principal}
 	for t := e.trace; t != nil && len(w.actors) < 5; t = t.Before {
 		if t.Action == sequence.Call {
 			w.actors = append(w.actors, t.Caller)
 		}
 	}
+
 	err := w.rewind(nil)
 	for _, s := range e.trace.Steps() {
 		s.Label = 0
@@ -91,26 +136,5 @@ func (w *walker) beginInCorpus() error {
 			_, err = w.play(&draft{Step: s, target: m})
 		}
 	}
-	return err
-}
-
-// pursue begins a walk from the milestone m. After an error, it tries to get that call past it. After a peak or a gap,
-// it may search chains, since an amount that is used again may raise the peak.
-func (w *walker) pursue(m *milestone) error {
-	if !m.failed {
-		if m.peak > 0 && w.generator.WithProbability(60) {
-			return w.chains(m)
-		}
-		return nil
-	}
-	if m.call == nil || w.Paused(m.call.target.Center) {
-		return nil
-	}
-	if m.picks%25 == 0 {
-		m.peak = 0 // the closest state may be a dead end
-	}
-	w.resumed, w.insists = m.call, m.method.successes == 0
-	defer func() { w.insists = false }()
-	_, err := w.attempt(m.call.target, nil, 2)
 	return err
 }

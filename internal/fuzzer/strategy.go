@@ -1,20 +1,55 @@
 package fuzzer
 
-import "github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+import (
+	"slices"
 
-// strategy is a method of generating one sequence.
-type strategy struct {
-	// share is the relative part of a worker's estimated CPU time that the strategy gets while coverage is growing, and
-	// stalled the part once it has stopped growing.
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+)
+
+// strategy is one way to generate a sequence. Each worker has its own values, which hold all that only the strategy
+// needs. To add one, implement this interface and add a line to newStrategies. To switch one off, remove its line.
+type strategy interface {
+	// weight returns the factor for the strategy's share of the time, or 0 if it cannot run now.
+	weight(w *worker) uint64
+	// explore generates one sequence, and applies it with w.step. It returns every error of a step, since violations
+	// are errors too.
+	explore(w *worker) error
+}
+
+// unguided is embedded by a strategy that can always run.
+type unguided struct{}
+
+func (unguided) weight(*worker) uint64 { return 1 }
+
+// guided is embedded by a strategy that starts from a sequence in the corpus.
+type guided struct{}
+
+func (guided) weight(w *worker) uint64 { return uint64(min(len(w.corpus), 1)) }
+
+// scheduled is a strategy with its part of a worker's time.
+type scheduled struct {
+	strategy
+	// share is the relative part of the worker's work that the strategy gets while coverage is growing, and stalled the
+	// part once it has stopped growing.
 	share, stalled uint64
-	// guided is set if the strategy starts from a sequence in the corpus, and so cannot run while the corpus is empty.
-	guided bool
-	// walks is set for the strategy walk. It needs saved states, and its shares are multiplied by walker.shares.
-	walks bool
-	// work returns the cost at which one sequence of this strategy is cut short, given the worker's total cost so far.
-	// Costs are in units of fuel (see budget).
+	// work returns the work at which one sequence is cut short, given the worker's total so far.
 	work func(total uint64) uint64
-	run  func(*worker) error
+	// spent is the work of the strategy's sequences so far, divided by its share.
+	spent uint64
+}
+
+// newStrategies returns the strategies of a worker. They share its random numbers, so any change here changes what a
+// seed finds.
+func newStrategies(w *worker) []*scheduled {
+	return []*scheduled{
+		{strategy: fresh{}, share: 34, stalled: 24, work: short},
+		{strategy: extend{}, share: 24, stalled: 14, work: short},
+		{strategy: mutate{}, share: 10, stalled: 6, work: short},
+		{strategy: newSolver(w), share: 18, stalled: 8, work: short},
+		{strategy: repeatCall{}, share: 7, stalled: 24, work: long},
+		{strategy: longRun{}, share: 7, stalled: 24, work: long},
+		{strategy: w.walker, share: 100, stalled: 100, work: short},
+	}
 }
 
 // These constants limit the cost of a sequence, in units of fuel (about a nanosecond of CPU time each; see budget).
@@ -30,46 +65,39 @@ const (
 func short(uint64) uint64 { return shortWork }
 
 // long returns the cost limit of a sequence that builds a large state, given the worker's total cost so far. Both are
-// in units of fuel (see budget). The limit grows with the total, so that one sequence does not dominate the search.
+// in units of fuel (see package runner). The limit grows with the total, so that one sequence does not dominate the
+// search.
 func long(total uint64) uint64 { return min(max(shortWork/4, total/3), 20_000_000_000) }
 
-var strategies = [...]strategy{
-	{share: 34, stalled: 24, work: short, run: (*worker).fresh},
-	{share: 24, stalled: 14, guided: true, work: short, run: (*worker).extend},
-	{share: 10, stalled: 6, guided: true, work: short, run: (*worker).mutate},
-	{share: 18, stalled: 8, guided: true, work: short, run: (*worker).solve},
-	{share: 7, stalled: 24, work: long, run: (*worker).repeatCall},
-	{share: 7, stalled: 24, work: long, run: (*worker).longRun},
-	{share: 100, stalled: 100, guided: true, walks: true, work: short,
-		run: func(w *worker) error { return w.walker.walk() }},
-}
-
-// stallWork is how much a worker may spend without reaching new code, in units of fuel (see budget), before it favors
-// the strategies that build large states.
+// stallWork is how much a worker may spend without reaching new code, in units of fuel (see package runner), before it
+// favors the strategies that build large states.
 const stallWork = 500_000_000
 
-// nextStrategy returns the index of the strategy to run next: the one that has used the least CPU time so far, as
-// estimated by budget, relative to its share.
-func (w *worker) nextStrategy() (best int) {
-	for i, s := range strategies {
-		if s.guided && len(w.corpus) == 0 || s.walks && !w.walks() {
-			w.spent[i] = w.spent[0]
-		} else if w.spent[i] < w.spent[best] {
-			best = i
+// nextStrategy returns the strategy that has done the least work relative to its share, or nil if none can run.
+func (w *worker) nextStrategy() (best *scheduled) {
+	first := slices.IndexFunc(w.strategies, func(s *scheduled) bool { return s.weight(w) > 0 })
+	if first < 0 {
+		return nil
+	}
+
+	best = w.strategies[first]
+	for _, s := range w.strategies {
+		if s.weight(w) == 0 {
+			// Without this, the strategy would later have the worker to itself until it had caught up.
+			s.spent = w.strategies[first].spent
+		} else if s.spent < best.spent {
+			best = s
 		}
 	}
 	return best
 }
 
-// charge adds work, the cost of a sequence in units of fuel, to the total of strategy i. The cost is divided by the
-// strategy's share, so that a strategy with a larger share gets to run more.
-func (w *worker) charge(i int, work uint64) {
-	share := strategies[i].share
+// charge adds the work of a sequence to the total of its strategy. It is divided by the strategy's share, so that a
+// strategy with a larger share gets to run more.
+func (w *worker) charge(s *scheduled, work uint64) {
+	share := s.share
 	if w.Work > w.lastEdge+stallWork {
-		share = strategies[i].stalled
+		share = s.stalled
 	}
-	if strategies[i].walks {
-		share *= w.walker.shares()
-	}
-	w.spent[i] += max(work, runner.StepWork) / share
+	s.spent += max(work, runner.StepWork) / (share * max(s.weight(w), 1))
 }

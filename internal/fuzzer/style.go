@@ -24,40 +24,56 @@ type style struct {
 	copies int
 	// delays allows waits that make a failed call succeed.
 	delays bool
+	// insists is set while remedies are applied however seldom they have helped (see retryError).
+	insists bool
 }
 
 // newStyle makes the random choices for the next walk.
-func (w *walker) newStyle() {
+func newStyle(w *walker) {
 	g := w.generator
-	v := g.valuer
 	g.newProfile(0)
-	if g.full = 0; g.WithProbability(70) {
+	g.full = 0
+	if g.WithProbability(70) {
 		g.rejects, g.timeouts, g.traps = 0, 0, 0
 	}
-	w.style = style{unit: int64(math.Pow10(g.IntN(11))), integerPriors: w.integerPriors[:0],
-		tries: generate.Pick(v, []int{3, 5, 8}), depth: generate.Pick(v, []int{0, 1, 1, 1, 2}),
-		waits: g.sometimes(sequence.FaultTime, 0, 4, 10, 20), inexact: generate.Pick(v, []int{0, 25, 50}),
-		extremes: generate.Pick(v, []int{0, 0, 10, 40, 100}), copies: generate.Pick(v, []int{20, 60, 90}),
-		overlaps: generate.Pick(v, []int{0, 0, 50}), keptFailures: generate.Pick(v, []int{0, 0, 0, 30}),
-		delays: g.sometimes(sequence.FaultTime, 0, 1, 1, 1, 1) == 1}
+
+	s := style{
+		unit:         int64(math.Pow10(g.IntN(11))),
+		tries:        generate.Pick(g, []int{3, 5, 8}),
+		depth:        generate.Pick(g, []int{0, 1, 1, 1, 2}),
+		waits:        g.sometimes(sequence.FaultTime, 0, 4, 10, 20),
+		inexact:      generate.Pick(g, []int{0, 25, 50}),
+		extremes:     generate.Pick(g, []int{0, 0, 10, 40, 100}),
+		copies:       generate.Pick(g, []int{20, 60, 90}),
+		overlaps:     generate.Pick(g, []int{0, 0, 50}),
+		keptFailures: generate.Pick(g, []int{0, 0, 0, 30}),
+		delays:       g.sometimes(sequence.FaultTime, 0, 1, 1, 1, 1) == 1,
+	}
 	if len(g.amounts) > 0 && g.WithProbability(60) {
-		w.unit = max(generate.Pick(v, g.amounts), generate.Pick(v, g.amounts))
+		s.unit = max(generate.Pick(g, g.amounts), generate.Pick(g, g.amounts))
 	}
+
 	for _, prior := range integerPriors {
-		w.integerPriors = append(w.integerPriors, prior*generate.Pick(v, []float64{0.2, 1, 1, 3}))
+		s.integerPriors = append(s.integerPriors, prior*generate.Pick(g, []float64{0.2, 1, 1, 3}))
 	}
-	lookups := generate.Pick(v, []float64{1, 5, 20})
+	lookups := generate.Pick(g, []float64{1, 5, 20})
 	if g.WithProbability(20) { // mostly whole balances
-		lookups, w.inexact = 60, 0
+		lookups = 60
+		s.inexact = 0
 	}
-	for range w.queries {
-		w.integerPriors = append(w.integerPriors, lookups/float64(len(w.queries)))
+	for range w.drafts.queries {
+		s.integerPriors = append(s.integerPriors, lookups/float64(len(w.drafts.queries)))
 	}
-	percent := generate.Pick(v, []int{100, 80, 60})
+	w.style = s
+
+	// Some walks nearly leave out some methods, as profiles do.
+	percent := generate.Pick(g, []int{100, 80, 60})
 	for i := range w.methods {
 		m := &w.methods[i]
-		if m.weight, m.failures = 0.01, 0; g.WithProbability(percent) {
-			m.weight = generate.Pick(v, []float64{1, 1, 3})
+		m.failures = 0
+		m.weight = 0.01
+		if g.WithProbability(percent) {
+			m.weight = generate.Pick(g, []float64{1, 1, 3})
 		}
 	}
 }

@@ -1,64 +1,36 @@
 package fuzzer
 
 import (
+	"math/big"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // Business logic refuses most random calls, and its bugs lie behind several calls that succeed: a deposit, a loan, a
 // fall of the price, a liquidation. A walk is a sequence of successful calls. For each, it varies the call until it
-// succeeds, and undoes the tries that failed (attempt.go). It learns which values each field needs (slot.go, link.go,
-// draft.go, boundary.go, drift.go), and which methods can succeed when (prospect.go). It starts from the states of rare
-// events (milestone.go, peak.go), or from edits of the histories that led to them (history.go, rework.go). It also
-// searches chains of calls that enable one another (chain.go).
+// succeeds, and undoes the tries that failed (attempt.go). It learns which values each field needs (draft.go, slot.go,
+// link.go), which methods can succeed when (prospect.go), and which states are rare (milestone.go). All else that it
+// does is a heuristic (heuristic.go).
 
-// walker is the state of the strategy walk in one worker.
+// walker is the strategy walk: its main loop, and the knowledge that its heuristics share.
 type walker struct {
-	*worker
-	style
-	milestones milestones
-	slots      map[uint64]*slot
-	prospects  map[uint64]rate // see prospectKeys
-	// methods is indexed by cost center (see budget).
-	methods []methodRecord
-	// queries are the queries in which integers are looked up.
-	queries []*runner.Method
-	// event stands for the method of the moves that are not successful calls: waits, upgrades, rests and refusals.
-	event *runner.Method
-	// amountSites holds the places at which properties compare amounts (see gapsIn).
-	amountSites map[uint32]bool
-	// replaying is set while earlier calls are made again. They do not count as successes of their methods.
-	replaying bool
-	// sought is the milestone whose history is being shortened, or nil. reached is set once it has a shorter one.
-	sought  *milestone
-	reached bool
-	checks  checks
-	// shortening is the work that shorten has taken so far (see budget).
-	shortening uint64
-	// checksFrom is the number of traced comparisons before those of the latest check of the invariants.
-	checksFrom int
-	// before and after are buffers for the comparisons of two runs.
-	before, after []program.Comparison
+	*player
+	style      style
+	heuristics []staged
+
 	// updates are the update methods of the configured canisters.
 	updates []*runner.Method
-	// nested holds the state before each remedy that is being applied.
-	nested []*runner.State
-	// history holds the moves of the current sequence, and actors its main users.
-	history *history
-	actors  [][]byte
-	// resumed, if not nil, is the failed call with which the next attempt begins.
-	resumed *draft
-	// favored, if not nil, is the method that chains try first.
-	favored *runner.Method
-	// insists is set while remedies are applied however seldom they have helped.
-	insists bool
-	// refusal holds the reply of the previous try, if that failed.
-	refusal []byte
+	// actors are the main users of the current sequence.
+	actors [][]byte
+
+	// methods is indexed by cost center.
+	methods    []methodRecord
+	drafts     *drafts
+	milestones *milestones
+	prospects  *prospects
+	boundaries *boundaryFinder
 }
 
 // methodRecord is what walks have learned about a method.
@@ -66,8 +38,6 @@ type methodRecord struct {
 	successes int
 	outcomes  []*milestone
 	examples  []*draft // successful calls
-	// enables learns which methods succeed only because of a call of this one (see follow).
-	enables slot
 	// depth is the length of the shortest history that ends with a success of the method.
 	depth int
 	// weight is the method's relative frequency in the current walk, and failures the number of its recent attempts
@@ -76,28 +46,58 @@ type methodRecord struct {
 	failures int
 }
 
+// maxExamples limits methodRecord.examples.
+const maxExamples = 12
+
+// addSuccess counts a new successful call of the method, and may keep it as an example.
+func (r *methodRecord) addSuccess(g *generator, call *draft) {
+	r.successes++
+	for i, c := range call.decisions {
+		if c.isInteger() && call.integer(i).Cmp(big.NewInt(100*trifle)) > 0 {
+			c.slot.large = true
+		}
+	}
+
+	known := func(d *draft) bool { return d.SameCall(&call.Step) }
+	switch {
+	case len(call.decisions) == 0 || call.isTrifling() || slices.ContainsFunc(r.examples, known):
+	case len(r.examples) < maxExamples:
+		r.examples = append(r.examples, call)
+	case g.WithProbability(25):
+		r.examples[g.IntN(maxExamples)] = call
+	}
+}
+
 func newWalker(of *worker) *walker {
-	w := &walker{worker: of, slots: map[uint64]*slot{}, methods: make([]methodRecord, of.Target.Centers+1),
-		event: &runner.Method{Center: of.Target.Centers}, amountSites: map[uint32]bool{}}
-	w.Runner.SkipsChecks = w.skipsChecks
-	w.milestones.byKey, w.prospects = map[uint64]*milestone{}, map[uint64]rate{}
-	numeric := func(t *candid.Type) bool { return hasInteger(t, 0) }
+	// The last record is that of player.event.
+	w := &walker{player: newPlayer(of), heuristics: newHeuristics(), methods: make([]methodRecord, of.Centers+1)}
+	w.drafts = newDrafts(w)
+	w.milestones = &milestones{w: w, byKey: map[uint64]*milestone{}}
+	w.prospects = &prospects{w: w, rates: map[uint64]rate{}}
+	w.boundaries = &boundaryFinder{w: w}
+
 	for _, a := range w.Apps {
 		for _, m := range a.Last.Methods {
 			if !m.Query {
 				w.updates = append(w.updates, m)
-			} else if m.Described && len(w.queries) < maxLookups &&
-				slices.ContainsFunc(a.Interface.Methods[m.Name].Results, numeric) {
-				w.queries = append(w.queries, m)
 			}
 		}
 	}
 	return w
 }
 
-// shares returns a factor for the time that walks get. It grows with the updates that have not succeeded as a first
-// call, since an application without them has no deep business logic.
-func (w *walker) shares() uint64 {
+// leastWalked is the number of update methods from which the strategy walk runs.
+const leastWalked = 3
+
+// weight implements strategy. It grows with the updates that have not succeeded as a first call, since an application
+// without them has no deep business logic.
+func (w *walker) weight(*worker) uint64 {
+	// The other strategies have the start of a search to themselves, since they find shallow bugs sooner.
+	tooEarly := w.Work <= 2*stallWork || len(w.corpus) == 0
+	if tooEarly || !w.saves() || len(w.updates) < leastWalked {
+		return 0
+	}
+
 	deep := 0
 	for _, m := range w.updates {
 		if w.methods[m.Center].depth != 1 {
@@ -107,10 +107,80 @@ func (w *walker) shares() uint64 {
 	return uint64(min(1+3*deep, len(w.updates)-leastWalked+1, 10))
 }
 
+// explore implements strategy.
+func (w *walker) explore(*worker) error { return w.walk() }
+
+// walk builds one sequence of successful calls.
+func (w *walker) walk() error {
+	g := w.generator
+	start := &turn{from: w.milestones.pick()}
+	start.length = g.LogUniform(6, 24)
+	newStyle(w)
+
+	begun, err := w.consult(stageStart, start)
+	if err == nil && !begun {
+		err = w.beginAtStart()
+	}
+	w.callAsActors()
+
+	for i, n := 0, start.length; i < n && err == nil; i++ {
+		before := w.history
+		err = w.advance()
+
+		// A rare success may not come again soon, so build on it at once.
+		h := w.history
+		called := h != before && h.call.target != w.event
+		if called && w.methods[h.call.target.Center].successes < rareHits {
+			n = max(n, i+6)
+		}
+	}
+	if err != nil {
+		return err
+	}
+
+	return w.finish(generate.Pick(g, []int{0, 0, 0, 0, 1, 3}))
+}
+
+// consult applies the heuristics of a stage until one is done, and reports whether one was.
+func (w *walker) consult(at stage, tn *turn) (done bool, err error) {
+	for _, h := range w.heuristics {
+		if h.stage != at {
+			continue
+		}
+		if done, err := h.apply(w, tn); done || err != nil {
+			return done, err
+		}
+	}
+	return false, nil
+}
+
+// advance takes one step of a walk.
+func (w *walker) advance() error {
+	if done, err := w.consult(stageMove, &turn{}); done || err != nil {
+		return err
+	}
+	return w.callNext()
+}
+
+// callNext attempts a call of a promising update method, if any may be called.
+func (w *walker) callNext() error {
+	m := w.prospects.nextMethod()
+	if m == nil {
+		return nil
+	}
+	_, err := w.attempt(request{method: m, depth: w.style.depth})
+	return err
+}
+
+// callAsActors makes the walk's main users the callers of generated calls.
+func (w *walker) callAsActors() { w.generator.Callers = append(w.generator.Callers[:0], w.actors...) }
+
 // beginAtStart starts a walk at the initial state, with a few users.
 func (w *walker) beginAtStart() error {
 	g := w.generator
 	err := w.rewind(nil)
+
+	// Only canisters can attach cycles.
 	w.actors = nil
 	paid := slices.ContainsFunc(w.Payments, func(p runner.Payments) bool { return p.Accepted > 0 })
 	if paid && g.WithProbability(70) {
@@ -125,68 +195,6 @@ func (w *walker) beginAtStart() error {
 	if err != nil {
 		return err
 	}
+
 	return w.upgradeOlder(w.happen)
-}
-
-// walk is the strategy that builds a sequence of successful calls.
-func (w *walker) walk() (err error) {
-	g, from := w.generator, w.pickMilestone()
-	n := g.LogUniform(6, 24)
-	switch w.newStyle(); {
-	case g.WithProbability(8):
-		n, err = g.LogUniform(2, 8), w.beginAfterRefusal()
-	case from != nil:
-		n, err = g.LogUniform(2, 8), w.resume(from)
-	case len(w.corpus) > 0 && g.WithProbability(15):
-		err = w.beginInCorpus()
-	default:
-		err = w.beginAtStart()
-	}
-	g.Callers = append(g.Callers[:0], w.actors...)
-	for i := 0; i < n && err == nil; i++ {
-		before := w.history
-		err = w.advance()
-		h := w.history
-		if h != before && h.call.target != w.event && w.methods[h.call.target.Center].successes < rareHits {
-			n = max(n, i+6) // build on a rare success at once
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return w.finish(generate.Pick(g, []int{0, 0, 0, 0, 1, 3}))
-}
-
-// advance takes one step of a walk.
-func (w *walker) advance() error {
-	g := w.generator
-	switch {
-	case g.WithProbability(w.waits):
-		return w.wait()
-	case g.choices[chooseUpgrade] > 0 && g.WithProbability(1):
-		if s := g.upgrade(); s.Action != 0 {
-			return w.happen(s)
-		}
-	case g.WithProbability(g.choices[chooseRest]):
-		return w.step(sequence.Step{Action: sequence.Rest})
-	case w.history != nil && g.WithProbability(15):
-		return w.splice()
-	case w.history != nil && g.WithProbability(8):
-		_, err := w.repeatMoves(nil, nil)
-		return err
-	}
-	if m := w.nextMethod(); m != nil {
-		_, err := w.attempt(m, nil, w.depth)
-		return err
-	}
-	return nil
-}
-
-// leastWalked is the number of update methods from which the strategy walk runs.
-const leastWalked = 3
-
-// walks reports whether the strategy walk runs now. The others have the start of a search to themselves, since they
-// find shallow bugs sooner.
-func (w *worker) walks() bool {
-	return w.saves() && len(w.walker.updates) >= leastWalked && w.Work > 2*stallWork
 }

@@ -61,10 +61,11 @@ func TestGapsIgnoreArithmetic(t *testing.T) {
 		{Site: 1, A: 954 << 49, B: 875 << 49},          // digits of big integers
 		{Site: 3, A: 5_260_536, B: 67_108_864 + 1<<12}, // addresses
 	}
+	meter := gapMeter{amountSites: map[uint32]bool{}}
 	for range 100 { // sites are sampled
-		w.findAmountSites(comparisons, tried{call: &draft{Step: sequence.Step{Arg: arg}}})
+		meter.findAmountSites(w, comparisons, tried{call: &draft{Step: sequence.Step{Arg: arg}}})
 	}
-	if gaps := w.gapsIn(comparisons); len(gaps) != 1 || gaps[0].closeness != 0.5 {
+	if gaps := meter.gapsIn(comparisons); len(gaps) != 1 || gaps[0].closeness != 0.5 {
 		t.Errorf("gaps %v, want only that of the balance", gaps)
 	}
 }
@@ -74,7 +75,7 @@ func TestWalksLeaveAccidentalPaths(t *testing.T) {
 	accident := &milestone{kind: kindPath, state: &w.First, score: 30, hits: 1, picks: 20}
 	repeatable := &milestone{kind: kindPath, state: &w.First, score: 3, hits: 8, picks: 20}
 	for range 20 {
-		if m := w.rare([]*milestone{accident, repeatable}); m != repeatable {
+		if m := w.milestones.rare([]*milestone{accident, repeatable}); m != repeatable {
 			t.Fatalf("picked %+v", m)
 		}
 	}
@@ -97,7 +98,7 @@ func TestLinkLift(t *testing.T) {
 func TestShortenKeepsOnlyTheNeededMoves(t *testing.T) {
 	w := newTestWorker(t, typedTarget(t), true).walker
 	w.Ended, w.until = nil, 1<<62
-	w.newStyle()
+	newStyle(w)
 	if err := w.beginAtStart(); err != nil {
 		t.Fatal(err)
 	}
@@ -108,12 +109,12 @@ func TestShortenKeepsOnlyTheNeededMoves(t *testing.T) {
 		}
 	}
 	w.generator.Callers = w.actors
-	if ok, err := w.attempt(inc, nil, 0); err != nil || !ok {
+	if ok, err := w.attempt(request{method: inc}); err != nil || !ok {
 		t.Fatal(ok, err)
 	}
 	m := w.milestones.byKind[kindOutcome][0]
 	before := m.history.len()
-	if err := w.shorten(m); err != nil {
+	if err := new(shortener).shorten(w, m); err != nil {
 		t.Fatal(err)
 	}
 	if before < 6 || m.history.len() != 1 || m.history.call.target != inc || m.state.Trace.Len() != 1 {
@@ -234,7 +235,7 @@ func TestWalksContinueAfterRefusals(t *testing.T) {
 			t.Fatalf("%s: success %v, error %v", name, ok, err)
 		}
 	}
-	if err := w.beginAfterRefusal(); err != nil {
+	if err := (startAfterRefusal{}).begin(w); err != nil {
 		t.Fatal(err)
 	}
 	_, err := play("inc")

@@ -33,32 +33,33 @@ type worker struct {
 	search    *search
 	index     int
 
+	strategies []*scheduled
+	// walker is one of the strategies. Its milestones hold saved states, as the corpus does.
+	walker *walker
+
 	corpus []*entry
-	// unsolved are the corpus entries that reached new edges and that the solver has not tried yet.
-	unsolved []*entry
-	solver   solver
-	walker   *walker
+	// onNewEdge holds the functions that are called with each entry that has reached a new edge.
+	onNewEdge []func(*entry)
 	// beforeCall is the saved state before the current sequence's last call. pinned is a saved state that the current
 	// strategy returns to repeatedly.
 	beforeCall, pinned *runner.State
+	// held holds further saved states that the current strategy still needs (see hold).
+	held []*runner.State
 	// latest is the most recent short sequence of the strategy fresh. The solver sometimes starts from it.
 	latest *sequence.Trace
 	// seeding is set until the opening sequence and those from the workload and the corpus folder have run.
 	seeding bool
 	// firstPages is the number of memory pages in the initial state.
 	firstPages uint64
-	// until is the value of budget.work, the worker's total cost so far, at which the current sequence is cut short.
+	// until is the value of Work, the worker's total cost so far, at which the current sequence is cut short.
 	until uint64
 	// restPaidAt limits how often a step that drains pending calls and timers (Rest) may raise its sequence's cost
-	// limit by restWork: not before budget.work has reached this value. It keeps an application whose calls or timers
+	// limit by restWork: not before Work has reached this value. It keeps an application whose calls or timers
 	// never end from dominating the search.
 	restPaidAt uint64
-	// lastEdge is the value of budget.work, the worker's total cost so far, when it last covered a new control-flow
+	// lastEdge is the value of Work, the worker's total cost so far, when it last covered a new control-flow
 	// edge.
 	lastEdge uint64
-	// spent holds, for each strategy, the cost of its sequences so far divided by its share. The strategy with the
-	// lowest value runs next.
-	spent []uint64
 
 	// found holds the first example of each distinct violation, and warnings the shortest example of each distinct
 	// warning.
@@ -82,11 +83,18 @@ func (s *search) newWorker(index int) (*worker, error) {
 	if w.Runner, err = s.target.NewRunner(fsm.Config{Engine: s.engine, Observer: w.coverage}); err != nil {
 		return nil, err
 	}
-	w.Bounded, w.firstPages, w.spent = true, w.Pages, make([]uint64, len(strategies))
-	w.Wanted, w.Warn, w.Kept, w.Ended = w.isNew, w.noteWarning, w.savedStates, w.sequenceEnded
+	w.firstPages = w.Pages
+
+	w.Bounded = true
+	w.Wanted = w.isNew
+	w.Warn = w.noteWarning
+	w.Kept = w.savedStates
+	w.Ended = w.sequenceEnded
+
 	w.generator = &generator{valuer: newValuer(w.Runner, rand.New(rand.NewPCG(s.options.Seed, uint64(index))))}
 	w.generator.findCallers()
 	w.walker = newWalker(w)
+	w.strategies = newStrategies(w)
 	return w, nil
 }
 
@@ -117,30 +125,45 @@ func (w *worker) sequenceEnded() bool {
 	return w.done() || w.Work > w.until || w.Pages > w.firstPages+maxPages || w.Trace.Len() >= maxLength
 }
 
+// maxIdle is the number of sequences in a row without a step after which a worker gives up.
+const maxIdle = 1000
+
 // run searches until the worker is done. Errors are failures of the host.
 func (w *worker) run(seeds [][]sequence.Step) error {
+	// The seeds run first, so that their coverage does not count as new when a strategy reaches it again.
 	w.seeding = true
 	err := w.runSequence(1<<62, w.opening)
 	for i := 0; i < len(seeds) && err == nil && !w.done(); i++ {
 		err = w.runSequence(seedWork, func() error { return w.replaySeed(seeds[i]) })
 	}
 	w.seeding = false
-	for idle := 0; err == nil && !w.done() && idle < 1000; {
-		before, executed := w.Work, w.Executed
-		i := w.nextStrategy()
-		err = w.runSequence(strategies[i].work(w.Work), func() error { return strategies[i].run(w) })
-		w.charge(i, w.Work-before)
-		if idle++; w.Executed > executed {
+
+	// Options.Steps counts only steps that apply, so it would never end a search in which none does.
+	for idle := 0; err == nil && !w.done() && idle < maxIdle; {
+		s := w.nextStrategy()
+		if s == nil {
+			break
+		}
+
+		work, executed := w.Work, w.Executed
+		err = w.runSequence(s.work(w.Work), func() error { return s.explore(w) })
+		w.charge(s, w.Work-work)
+
+		idle++
+		if w.Executed > executed {
 			idle = 0
 		}
 	}
 	return err
 }
 
-// runSequence calls run to generate and apply one sequence, which is cut short once its cost exceeds work, in units of
-// fuel (see budget). If it ends in a violation, runSequence records that and returns nil.
+// runSequence calls run to generate and apply one sequence, which is cut short once it has taken the given work. If it
+// ends in a violation, runSequence records that and returns nil.
 func (w *worker) runSequence(work uint64, run func() error) error {
-	w.until, w.RetryFullFuel, w.pinned = w.Work+work, false, nil
+	w.until = w.Work + work
+	w.RetryFullFuel = false
+	w.pinned = nil
+
 	err := run()
 	if f, failed := errors.AsType[*runner.Counterexample](err); failed {
 		w.found = append(w.found, finding{f, w.Executed})
@@ -148,6 +171,8 @@ func (w *worker) runSequence(work uint64, run func() error) error {
 	} else if err != nil && err != runner.ErrCutShort {
 		return err
 	}
+
+	// Up to LeastCollect of the pages may be garbage that the runner has not freed yet.
 	if w.Pages > w.firstPages+runner.MaxSavedPages+runner.LeastCollect {
 		return w.shed()
 	}
@@ -157,36 +182,31 @@ func (w *worker) runSequence(work uint64, run func() error) error {
 // step applies s, and adds the sequence so far to the corpus if s reached new coverage. It skips steps that are not
 // applicable.
 func (w *worker) step(s sequence.Step) error {
+	// The strategies that change an entry's last call resume from here.
 	if s.Action == sequence.Call && w.saves() {
 		w.beforeCall = new(w.Save())
 	}
+
+	// Telling calls that never end from slow ones takes more work than a sequence has, so a rest gets extra work. The
+	// worker must then spend a multiple of the excess elsewhere before another rest does.
 	if s.Action == sequence.Rest && w.Work >= w.restPaidAt {
 		before := w.Work
 		w.until = max(w.until, w.Work+restWork)
-		defer func() { w.restPaidAt = w.Work + runner.CreditShare*(max(w.Work-before, shortWork)-shortWork) }()
+		defer func() {
+			excess := max(w.Work-before, shortWork) - shortWork
+			w.restPaidAt = w.Work + runner.CreditShare*excess
+		}()
 	}
+
 	w.coverage.novelty = nothingNew
-	switch err := w.Apply(s); {
-	case err == runner.ErrSkipped:
+	err := w.Apply(s)
+	if err == runner.ErrSkipped {
 		return nil
-	case err != nil || w.coverage.novelty == nothingNew:
-		return err
 	}
-	e := &entry{trace: w.Trace, novelty: w.coverage.novelty, seeded: w.seeding}
-	if w.saves() {
-		e.after, e.beforeCall = new(w.Save()), w.beforeCall
+	if err == nil && w.coverage.novelty != nothingNew {
+		w.addEntry()
 	}
-	if len(w.corpus) < maxEntries {
-		w.corpus = append(w.corpus, e)
-	} else {
-		old := &w.corpus[w.generator.IntN(maxEntries)]
-		(*old).after, (*old).beforeCall, *old = nil, nil, e
-	}
-	if e.novelty == newEdge {
-		w.lastEdge, w.unsolved = w.Work, append(w.unsolved[max(0, len(w.unsolved)-maxEntries):], e)
-	}
-	w.shownEntries.Store(uint64(len(w.corpus)))
-	return nil
+	return err
 }
 
 func (w *worker) saves() bool { return len(w.search.options.Without) == 0 }
@@ -212,8 +232,14 @@ func (w *worker) goTo(t *sequence.Trace, saved *runner.State) error {
 	return w.steps(t.Steps())
 }
 
+// hold keeps the pages of a saved state until release is called. Holds are released in reverse order.
+func (w *worker) hold(s *runner.State) (release func()) {
+	w.held = append(w.held, s)
+	return func() { w.held = w.held[:len(w.held)-1] }
+}
+
 func (w *worker) savedStates() []fsm.SavedState {
-	states := append([]*runner.State{w.beforeCall, w.pinned}, w.walker.nested...)
+	states := append([]*runner.State{w.beforeCall, w.pinned}, w.held...)
 	for _, e := range w.corpus {
 		states = append(states, e.after, e.beforeCall)
 	}
