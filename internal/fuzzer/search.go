@@ -60,6 +60,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	if err != nil {
 		return nil, err
 	}
+
 	s.phase("compiling")
 	probes := !o.Without.Has(TechniqueGuidance)
 	if s.engine, err = t.NewEngineAt(o.level(), probes); err != nil {
@@ -69,13 +70,20 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	if err := s.startWorkers(); err != nil {
 		return nil, err
 	}
+
 	s.phase("searching")
 	if err := s.runWorkers(ctx, seeds); err != nil {
 		return nil, err
 	}
-	last, total := s.timeline[len(s.timeline)-1], runner.NewStats(t)
-	result.Steps, result.Seconds, result.Corpus, result.Timeline = last.Steps, last.Seconds, last.Corpus, s.timeline
+
+	// Take the counts and save the corpus before shrinking, which reuses the first worker and drops its corpus.
+	last := s.timeline[len(s.timeline)-1]
+	result.Steps = last.Steps
+	result.Seconds = last.Seconds
+	result.Corpus = last.Corpus
+	result.Timeline = s.timeline
 	result.Interrupted = ctx.Err() != nil
+	total := runner.NewStats(t)
 	for _, w := range s.workers {
 		total.Add(w.Stats)
 		result.CutShort += w.Cut
@@ -83,6 +91,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	if err := s.saveCorpus(); err != nil {
 		result.Notes = append(result.Notes, "The corpus was not saved: "+err.Error())
 	}
+
 	if err := s.finish(ctx, result); err != nil {
 		return nil, err
 	}
@@ -138,6 +147,7 @@ func (s *search) runWorkers(ctx context.Context, seeds [][]sequence.Step) error 
 		ctx, cancel = context.WithTimeout(ctx, d)
 		defer cancel()
 	}
+
 	group, ctx := errgroup.WithContext(ctx)
 	defer context.AfterFunc(ctx, func() { s.limit.Store(0) })()
 	for _, w := range s.workers {
@@ -145,6 +155,7 @@ func (s *search) runWorkers(ctx context.Context, seeds [][]sequence.Step) error 
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- group.Wait() }()
+
 	ticker := time.NewTicker(progressEvery)
 	defer ticker.Stop()
 	for tick, every := 0, 1; ; tick++ {
@@ -160,6 +171,8 @@ func (s *search) runWorkers(ctx context.Context, seeds [][]sequence.Step) error 
 		if p := s.progress(); tick%every == 0 {
 			s.timeline = append(s.timeline, p)
 		}
+
+		// A full timeline keeps every second point, and then grows half as fast.
 		if len(s.timeline) == maxTimeline {
 			for i := range maxTimeline / 2 {
 				s.timeline[i] = s.timeline[2*i]

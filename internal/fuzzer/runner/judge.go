@@ -109,6 +109,7 @@ func (r *Runner) Begin() error {
 func (r *Runner) checkInvariants() error {
 	changed, all := r.changed, r.changedAll
 	r.changed, r.changedAll = changed[:0], false
+
 	for i := range r.Canisters {
 		c := &r.Canisters[i]
 		release := r.ReleaseOf(c)
@@ -117,7 +118,9 @@ func (r *Runner) checkInvariants() error {
 		}
 		own := all || slices.Contains(changed, c.ID)
 		for _, p := range release.invariants {
-			if !own && (len(changed) == 0 || !isComposite(c, p)) {
+			// A composite query can read other canisters, so a change in any of them counts.
+			mayDiffer := own || len(changed) > 0 && isComposite(c, p)
+			if !mayDiffer {
 				continue
 			}
 			f, err := r.check(p, sequence.ProblemInvariant)
@@ -169,10 +172,13 @@ func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, er
 	if r.only != nil && *r.only != k && problem != sequence.ProblemAtRest {
 		return nil, nil
 	}
+
+	// A property that is too slow to answer would otherwise take all of the search's time.
 	if count.unanswered && r.Paused(p.Center) {
 		count.Unknown++
 		return nil, nil
 	}
+
 	result, err := r.ask(p, fsm.Query{Canister: p.Canister, Method: p.Name, Arg: propertyArg, Caller: r.Owner()})
 	if err != nil && !errors.Is(err, ErrCutShort) {
 		return nil, err
@@ -181,21 +187,26 @@ func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, er
 	if err != nil || result.Status == fsm.StatusOutOfFuel {
 		count.slow = true
 	}
+
 	if verdict == appproperty.Fails && r.mayCallStopped(p) {
 		// The query may have failed because it called a stopped canister. An invariant is checked again when that
 		// canister starts, like the invariants of the stopped canister itself, so this check does not count.
 		r.narrator.checked(p, appproperty.Unknown, "")
-		if count.unanswered = true; problem == sequence.ProblemAtRest {
+		count.unanswered = true
+		if problem == sequence.ProblemAtRest {
 			count.Unknown++
 		}
 		return nil, nil
 	}
+
 	r.narrator.checked(p, verdict, reason)
-	if count.unanswered = verdict == appproperty.Unknown; count.unanswered {
+	count.unanswered = verdict == appproperty.Unknown
+	if count.unanswered {
 		count.Unknown++
 		return nil, nil
 	}
-	if count.Calls++; verdict == appproperty.Holds {
+	count.Calls++
+	if verdict == appproperty.Holds {
 		count.Succeeded++
 		return nil, nil
 	}

@@ -169,14 +169,17 @@ func (r *Runner) ReleaseOf(c *fsm.ExploredCanister) *Release {
 	return r.createdRelease(c)
 }
 
-// Apply applies a step, and returns a violation as a *failure. It appends the step to the trace unless there is
+// Apply applies a step, and returns a violation as a *Counterexample. It appends the step to the trace unless there is
 // another error, such as ErrSkipped or ErrCutShort. A step without a label gets a new one.
 func (r *Runner) Apply(s sequence.Step) error {
 	if s.Label == 0 {
 		s.Label = r.Labels + 1
 	}
-	r.Labels, r.current, r.issued = max(r.Labels, s.Label), s.Label, r.issued[:0]
+	r.Labels = max(r.Labels, s.Label)
+	r.current = s.Label
+	r.issued = r.issued[:0]
 	r.narrator.begin(&s)
+
 	var err error
 	compound := s.Times > 0 || s.Action == sequence.Upgrade || s.Action == sequence.Rest
 	if compound {
@@ -184,7 +187,12 @@ func (r *Runner) Apply(s sequence.Step) error {
 	} else {
 		err = r.applySimple(&s)
 	}
-	if _, failed := err.(*Counterexample); (err == nil || failed) && !(compound && r.Expand && s.Times > 0) {
+
+	// The parts of an expanded repetition are in the trace already. An upgrade or a rest does more than its parts, so
+	// it is added after them.
+	_, failed := err.(*Counterexample)
+	expanded := r.Expand && s.Times > 0
+	if (err == nil || failed) && !expanded {
 		r.Trace = r.Trace.Then(s)
 	}
 	return r.conclude(err)
@@ -225,11 +233,15 @@ const LastTime = 7_258_118_400_000_000_000
 func (r *Runner) stepped(s *sequence.Step) error {
 	r.Executed++
 	r.Stats.count(s)
+
 	pages := r.Explorer.Pages()
 	r.Work += (pages - min(pages, r.Pages)) * PageWork
-	if r.Pages = pages; pages >= r.collectAt {
+	r.Pages = pages
+	if pages >= r.collectAt {
 		r.Collect()
 	}
+
+	// Without the invariants, the step itself may still have failed, as by a trap that counts as a violation.
 	if r.SkipsChecks != nil && r.SkipsChecks() {
 		r.changed, r.changedAll = r.changed[:0], false
 		return r.verdict()
@@ -256,7 +268,8 @@ type explorerStep func(fsm.Steering) (fsm.StepResult, error)
 func (r *Runner) execute(s *sequence.Step, from Flight, do explorerStep) (result fsm.StepResult, err error) {
 	tried, refused := 0, false
 	steering := fsm.Steering{TrapCallback: s.Trap, Seed: uint64(s.Number), Cycles: fsm.Cycles{Lo: s.Cycles}}
-	r.answerWanted, r.answerUsed = s.Answer, 0
+	r.answerWanted = s.Answer
+	r.answerUsed = 0
 	if s.Full > 0 {
 		self := r.runsIn(s, &from)
 		steering.QueueFull = func(c *canister.Call) bool {
@@ -268,6 +281,8 @@ func (r *Runner) execute(s *sequence.Step, from Flight, do explorerStep) (result
 			return tried >= s.Full
 		}
 	}
+
+	// The budget may call this function twice, the second time with the real fuel limit.
 	err = r.run(from.center, false, func(maxFuel uint64) (fuel uint64, err error) {
 		steering.MaxFuel, tried, refused = maxFuel, 0, false
 		result, err = do(steering)
@@ -276,10 +291,13 @@ func (r *Runner) execute(s *sequence.Step, from Flight, do explorerStep) (result
 		}
 		return fuel, err
 	})
+
+	// The trace records what happened: no full queue if no call met it, and the answer that was used.
 	if !refused {
 		s.Full = 0
 	}
 	s.Answer = r.answerUsed
+
 	r.refresh()
 	for i := range result.Executions {
 		r.executedOne(&result.Executions[i], &from)

@@ -10,7 +10,7 @@ import (
 )
 
 // The limits on the effort spent shrinking a violation, and shrinking the example of a warning. They are in units of
-// fuel, about a nanosecond of CPU time each (see budget).
+// fuel, about a nanosecond of CPU time each (see package runner).
 const (
 	violationWork = 12_000_000_000
 	warningWork   = 200_000_000
@@ -63,19 +63,23 @@ type shrinker struct {
 }
 
 // Minimize returns a simpler failure with the key of f, and whether shrinking was completed. work limits its effort, in
-// units of fuel (see budget); the execution that crosses the limit still runs to its end. r must not be used for a
-// search afterwards.
+// units of fuel (see package runner); the execution that crosses the limit still runs to its end. r must not be used
+// for a search afterwards.
 func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 	stop func() bool) (_ *runner.Counterexample, complete bool, err error) {
 	s := &shrinker{r: r, best: f, steps: f.Trace.Steps(), until: r.Work + work, stop: stop}
 	r.Focus(f.Key)
 	r.Kept = s.savedStates
 	r.Ended = s.spent
+
+	// Free the pages of the search's saved states, to make room for the shrinker's.
 	if err := r.Restore(&r.First); err != nil {
 		return f, false, err
 	}
 	r.Collect()
 	s.mostPages = r.Pages + runner.MaxSavedPages
+
+	// The last step alone is the cheapest candidate. After that, one reduction can enable another, so all are repeated.
 	if n := len(s.steps); n > 2 {
 		s.try(s.steps[n-1:])
 	}
@@ -88,6 +92,8 @@ func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 		s.simplifyValues()
 	}
 	complete = !s.spent()
+
+	// Merging gets work of its own: it matters most for a long sequence, which has used up the rest.
 	s.until += work / 8
 	s.merge()
 	return s.best, complete, s.err
@@ -110,19 +116,25 @@ func (s *shrinker) try(candidate []sequence.Step) bool {
 	if s.spent() {
 		return false
 	}
+
+	// Resume from the last mark in the prefix that the candidate shares with the best sequence. An expansion must run
+	// every step to record its parts.
 	r, from := s.r, 0
 	s.trial = map[int]*runner.State{0: &r.First}
 	for i := 0; i < min(len(candidate), len(s.steps)) && candidate[i].Equal(&s.steps[i]) && !r.Expand; i++ {
 		if mark := s.marks[i+1]; mark != nil {
-			from, s.trial[i+1] = i+1, mark
+			from = i + 1
+			s.trial[from] = mark
 		}
 	}
 	err := r.Restore(s.trial[from])
+
 	// Reserve the candidate's labels, so that the parts of an expanded step get new ones.
 	for _, next := range candidate {
 		r.Labels = max(r.Labels, next.Label)
 	}
 	r.AllowFullFuel()
+
 	every := len(candidate)/32 + 1
 	for _, next := range candidate[from:] {
 		if err != nil {
@@ -134,9 +146,12 @@ func (s *shrinker) try(candidate []sequence.Step) bool {
 			s.trial[r.Trace.Len()] = new(r.Save())
 		}
 	}
+
 	f, failed := errors.AsType[*runner.Counterexample](err)
 	if failed {
-		s.best, s.steps, s.marks = f, f.Trace.Steps(), s.trial
+		s.best = f
+		s.steps = f.Trace.Steps()
+		s.marks = s.trial
 	} else if err != nil && err != runner.ErrCutShort {
 		s.err = err
 	}
