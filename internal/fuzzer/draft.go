@@ -292,7 +292,7 @@ func (d *drafter) option(path uint64, priors ...float64) int {
 // spot is a position in an argument.
 type spot struct {
 	path  uint64
-	label uint32 // as in fact
+	label uint32 // as in value.Fact
 	depth int
 	// class and kind are those of the value, if it has a class.
 	class value.Class

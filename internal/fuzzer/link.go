@@ -12,7 +12,7 @@ import (
 // named. It compares the calls in which the slot had such a value with those in which it had another.
 type link struct {
 	center         int    // of the earlier move's method
-	place          uint64 // as in fact
+	place          uint64 // as in value.Fact
 	equal, unequal rate
 }
 

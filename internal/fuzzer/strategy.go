@@ -52,7 +52,7 @@ func newStrategies(w *worker) []*scheduled {
 	}
 }
 
-// These constants limit the cost of a sequence, in units of fuel (about a nanosecond of CPU time each; see budget).
+// These constants limit the cost of a sequence, in units of fuel (about a nanosecond of CPU time each).
 // shortWork is the limit for an ordinary sequence, and seedWork for one from the corpus folder or the workload.
 // restWork is the extra allowance for draining pending calls and timers before the at_rest_* properties are checked. It
 // is large enough to tell calls and timers that never end from slow ones.

@@ -11,8 +11,8 @@ import (
 // Business logic refuses most random calls, and its bugs lie behind several calls that succeed: a deposit, a loan, a
 // fall of the price, a liquidation. A walk is a sequence of successful calls. For each, it varies the call until it
 // succeeds, and undoes the tries that failed (attempt.go). It learns which values each field needs (draft.go, slot.go,
-// link.go), which methods can succeed when (prospect.go), and which states are rare (milestone.go). All else that it
-// does is a heuristic (heuristic.go).
+// link.go), which methods can succeed when (prospect.go), and which states are rare (milestone.go). Heuristics
+// steer it at each stage (heuristic.go).
 
 // walker is the strategy walk: its main loop, and the knowledge that its heuristics share.
 type walker struct {

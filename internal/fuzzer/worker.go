@@ -57,8 +57,7 @@ type worker struct {
 	// limit by restWork: not before Work has reached this value. It keeps an application whose calls or timers
 	// never end from dominating the search.
 	restPaidAt uint64
-	// lastEdge is the value of Work, the worker's total cost so far, when it last covered a new control-flow
-	// edge.
+	// lastEdge is the value of Work, the worker's total cost so far, when it last covered a new control-flow edge.
 	lastEdge uint64
 
 	// found holds the first example of each distinct violation, and warnings the shortest example of each distinct

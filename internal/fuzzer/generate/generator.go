@@ -46,7 +46,7 @@ type Generator struct {
 	env Environment
 	// constants holds the constants of each canister's module, by canister name.
 	constants map[string]Constants
-	// learned holds encoded arguments to take values from (see learn).
+	// learned holds encoded arguments to take values from (see Learn).
 	learned [][]byte
 	// weights holds the relative probability of each source of values in the current sequence.
 	weights [sources]int

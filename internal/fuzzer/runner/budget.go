@@ -76,7 +76,7 @@ func (b *budget) exceeds(i int, share uint64) bool {
 }
 
 // run performs one execution by calling do, and charges it to cost center i. do receives a fuel limit, where 0 means
-// the canister's own limit, and returns the fuel used. If b.bounded is set, run first tries a lower limit, the center's
+// the canister's own limit, and returns the fuel used. If b.Bounded is set, run first tries a lower limit, the center's
 // allowance. If that is too little, run calls do again with 0, or returns ErrCutShort if the budget does not permit
 // another full execution yet.
 func (b *budget) run(i int, upgrade bool, do func(maxFuel uint64) (uint64, error)) error {

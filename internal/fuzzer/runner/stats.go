@@ -52,7 +52,7 @@ func (c *Counts) add(other *Counts) {
 type Stats struct {
 	Centers []Counts
 	faults  map[sequence.Fault]uint64
-	// Passed is the sum of Counts.passed over all users' calls.
+	// Passed is the sum of Counts.Passed over all users' calls.
 	Passed   uint64
 	refusals refusals
 	// maskedTexts caches the results of the method masked.
