@@ -62,6 +62,11 @@ func objectFields(line string) []string {
 	fields := strings.Split(list, ", ")
 	for i, field := range fields {
 		name, kind, typed := strings.Cut(field, " ")
+		if key, isMap := strings.CutPrefix(kind, "map["); isMap {
+			// A list has a type's text from its last dot on, so a key from another package loses this prefix.
+			kind = key
+			fields[i] = name + " " + kind
+		}
 		if base := kind[strings.LastIndexAny(kind, "]*")+1:]; typed && types.Universe.Lookup(base) == nil {
 			fields[i] = name + " " + strings.ToLower(base)
 		}

@@ -16,6 +16,8 @@ type Report struct { Count int }
 func (Report) Merge(...Report) {}
 func New() *Report { return nil }
 type row struct { Cells []cell 'json:"cells"' }
+type Kind string
+type totals struct { ByKind map[Kind]uint64 'json:"by_kind"' }
 type cell struct { Text string 'json:"text"' }
 `
 
@@ -26,8 +28,11 @@ import "example.org/m/p/internal/wire"
 type Report = wire.Summary
 func New() *Report { return nil }
 type row struct { Cells []wire.Cell 'json:"cells"' }
+type Kind = wire.Kind
+type totals struct { ByKind map[wire.Kind]uint64 'json:"by_kind"' }
 -- p/internal/wire/wire.go --
 package wire
+type Kind string
 type Summary struct { Count int }
 func (Summary) Merge(...Summary) {}
 type Cell struct { Text string 'json:"text"' }
