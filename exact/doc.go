@@ -24,6 +24,7 @@
 //	file times                        stat returns virtual times (filetimes.go)
 //	other programs' ports             Options.PrivateNetwork gives the run a network namespace (network.go)
 //	TCP's timers, counters, PIDs      Options.Sealed removes them, for a program that can do without (sealed.go)
+//	resident pages                    with Options.Sealed, all pages look resident (residency.go)
 //	child processes                   they share the clock and the scheduler (stops.go)
 //
 // With Options.Orders the seed also explores schedules. It preempts goroutines at system calls (orders.go) and source

@@ -26,7 +26,8 @@ func (sc *scheduler) stopped(t *thread, status int) {
 	switch {
 	case event == asks:
 		_ = syscall.PtraceGetRegs(t.id, &t.regs)
-		if sc.stepped = sc.observation.claims(t) || sc.observeCall(t); sc.stepped {
+		sc.stepped = sc.sealed && t.answerResidency() || sc.observation.claims(t) || sc.observeCall(t)
+		if sc.stepped {
 			return
 		}
 		sc.calls++

@@ -54,5 +54,6 @@ type Options struct {
 	// Sealed makes several Go processes that talk over pipes and TCP on 127.0.0.1 repeat without warnings. It implies
 	// PrivateNetwork, and Start fails where the system forbids that. The program must not spin, use UDP, or depend on
 	// the IDs of its child processes, and it must do without the machine's counters, such as CPU time and disk space.
+	// To mincore and PAGEMAP_SCAN, all its pages look resident.
 	Sealed bool
 }

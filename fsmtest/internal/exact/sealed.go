@@ -22,6 +22,7 @@ import (
 //	process IDs               getpid and getppid return a fixed number
 //	the program's location    os.Executable returns /proc/self/exe
 //	the machine's counters    sysinfo returns constants; other calls, and files such as /proc/self/statm, fail
+//	resident pages            all pages look resident, and none is huge (residency.go)
 //	long computations         are never preempted
 
 const (
@@ -35,8 +36,8 @@ const sysPerfEventOpen = 298
 var refusedCalls = []uint32{sysPerfEventOpen, syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_STATFS,
 	syscall.SYS_FSTATFS}
 
-// sealFilter returns a seccomp program that refuses refusedCalls, intercepts readlinkat, and ignores SO_KEEPALIVE, whose
-// timer counts real time.
+// sealFilter returns a seccomp program that refuses refusedCalls, intercepts readlinkat, mincore and PAGEMAP_SCAN, and
+// ignores SO_KEEPALIVE, whose timer counts real time.
 func sealFilter() (p []byte) {
 	const nr, second, third, answer = 0, 16 + 8, 16 + 2*8, 0x50000 // SECCOMP_RET_ERRNO
 	add := func(code uint16, yes, no uint8, k uint32) {
@@ -47,8 +48,15 @@ func sealFilter() (p []byte) {
 		add(jumpIfEqual, 0, 1, call)
 		add(end, 0, 0, answer|uint32(syscall.ENOSYS))
 	}
-	add(jumpIfEqual, 0, 1, syscall.SYS_READLINKAT)
+	for _, call := range []uint32{syscall.SYS_READLINKAT, syscall.SYS_MINCORE} {
+		add(jumpIfEqual, 0, 1, call)
+		add(end, 0, 0, retTrace)
+	}
+	add(jumpIfEqual, 0, 4, syscall.SYS_IOCTL)
+	add(load, 0, 0, second)
+	add(jumpIfEqual, 0, 1, pagemapScan)
 	add(end, 0, 0, retTrace)
+	add(end, 0, 0, allow)
 	add(jumpIfEqual, 0, 5, syscall.SYS_SETSOCKOPT)
 	add(load, 0, 0, second)
 	add(jumpIfEqual, 0, 3, syscall.SOL_SOCKET)
@@ -71,6 +79,9 @@ func (sc *scheduler) seal(m *image) (err error) {
 	}
 	_ = syscall.Close(input)
 	if sc.tcp, err = watchTCP(m.in.id); err != nil {
+		return err
+	}
+	if err := m.disableHugePages(); err != nil {
 		return err
 	}
 	return m.listen(sealFilter())
