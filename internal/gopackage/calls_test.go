@@ -104,7 +104,7 @@ func TestCalls(t *testing.T) {
 		{`add (5)`, `^\(5 : int64\)$`},
 		{`sum (1, vec {2; 3})`, `Ok = record { 6 : nat64; 3 : int64 }`},
 		{`fail ()`, `Err = "failed after a change"`},
-		{`panic ()`, `trapped: .*panic: assignment to entry in nil map, ` + r.at("panics") + `$`},
+		{`panic ()`, `trapped: .*panic: assignment to entry in nil map, ` + r.at("panics") + ` in calls\.\(\*\w+\)\.Panic$`},
 		{`block ()`, `trapped: .*blocked: .*` + r.at("blocks")},
 		{`block_beside_ticker ()`, `trapped: .*blocked: .*` + r.at("locks twice")},
 		{`exit ()`, `trapped: .*proc_exit\(7\).*os.Exit was called, ` + r.at("exits")},

@@ -63,19 +63,37 @@ func runMethod(handler func()) {
 // maxPlaces limits the source lines that a trap names.
 const maxPlaces = 8
 
-// places lists the source lines on the stack of this goroutine, or of all, that are outside the standard library and
-// this package.
+// places lists the source lines, each with its function, on the stack of this goroutine, or of all. It leaves out the
+// standard library and this package.
 func places(all bool) (text string) {
 	stack := make([]byte, 64<<10)
-	n := 0
+	n, function := 0, ""
 	for line := range strings.Lines(string(stack[:runtime.Stack(stack, all)])) {
+		// A frame has two lines: the function with its arguments, and then its place after a tab.
 		place, isPlace := strings.CutPrefix(line, "\t")
+		if !isPlace {
+			function = line
+			continue
+		}
+
 		place, _, _ = strings.Cut(strings.TrimSpace(place), " +0x")
-		if isPlace && isUsers(place) && n < maxPlaces && !strings.Contains(text+",", " "+path.Base(place)+",") {
-			text, n = text+", at "+path.Base(place), n+1
+		at := ", at " + path.Base(place) + " in "
+		if isUsers(place) && n < maxPlaces && !strings.Contains(text, at) {
+			text += at + frameFunction(function)
+			n++
 		}
 	}
 	return text
+}
+
+// frameFunction returns a name such as leases.(*Locks).Renew, for a function's line in a stack trace.
+func frameFunction(line string) string {
+	if creator, ok := strings.CutPrefix(line, "created by "); ok {
+		line, _, _ = strings.Cut(strings.TrimSpace(creator), " in goroutine")
+	} else if arguments := strings.LastIndexByte(line, '('); arguments > 0 {
+		line = line[:arguments]
+	}
+	return path.Base(line)
 }
 
 // Modules has the paths of the modules in the build. The generated main package sets it.
