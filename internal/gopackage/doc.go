@@ -5,6 +5,8 @@
 //	                              └──▶ refusals and warnings                      │ with package guest
 //	                                                         module ◀──go build -overlay
 //
+// WriteTest turns a failure into a plain Go test for the package, and runs that natively (nativetest.go).
+//
 // # Invariants
 //
 //   - Nothing is written to the user's module: the generated files exist only in an overlay.

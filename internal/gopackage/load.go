@@ -27,9 +27,9 @@ type listed struct {
 	GoFiles               []string
 	Standard              bool
 	Module                *struct {
-		Path    string
-		Main    bool
-		Replace *struct{ Version string }
+		Path, GoVersion string
+		Main            bool
+		Replace         *struct{ Version string }
 	}
 }
 

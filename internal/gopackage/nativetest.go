@@ -1,0 +1,258 @@
+package gopackage
+
+import (
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/format"
+	"go/types"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// Scenario is a failure of a program, as a list of calls.
+type Scenario struct {
+	// Description says what fails, for the test's comment.
+	Description string
+	// Start is the time of the installation, and Arg its argument.
+	Start time.Time
+	Arg   []byte
+	// Calls are the updates that took effect. A call that trapped was undone, so it belongs here only as the last of a
+	// scenario without a Property; that one may also be a query.
+	Calls []ScenarioCall
+	// Property is the module's name of the property that fails, or "" if the last call panics.
+	Property string
+	// End is the time at which the property fails, if that is after the last call.
+	End time.Time
+}
+
+// ScenarioCall is a call of a Scenario.
+type ScenarioCall struct {
+	// Step is the number by which the failure's description refers to the call.
+	Step int
+	// Time is the time of its round.
+	Time time.Time
+	// Method is the module's name of the method, and Arg its argument in Candid.
+	Method string
+	Arg    []byte
+	// Times, if it is above 1, repeats the call, each time Every later.
+	Times int
+	Every time.Duration
+}
+
+// maxTestCalls bounds the calls of a test. A longer one would be no help.
+const maxTestCalls = 1000
+
+// bubbleEpoch is the time at which the clock of testing/synctest begins. It cannot go back.
+var bubbleEpoch = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
+
+// testStyle has the choices of a test that do not come from its scenario.
+type testStyle struct {
+	name string // of the function
+	// oldTimers is set if the module's version of Go has timers that testing/synctest refuses.
+	oldTimers bool
+	// leavesGoroutines is set if the program keeps goroutines waiting, for which testing/synctest panics.
+	leavesGoroutines bool
+}
+
+// testWriter writes the file of a test.
+type testWriter struct {
+	literals
+	testStyle
+	program  *program
+	scenario *Scenario
+	body     strings.Builder
+	// inBubble is set if the test runs in virtual time.
+	inBubble bool
+	// The names of the state and of the closures.
+	state, at, verify string
+}
+
+// writeTest returns the source of a test that plays a scenario on the program.
+func (s *source) writeTest(p *program, scenario *Scenario, style testStyle) ([]byte, error) {
+	w := &testWriter{testStyle: style, program: p, scenario: scenario, inBubble: s.mayWait(),
+		literals: literals{source: s, imported: map[string]string{}, taken: map[string]bool{"v": true, "err": true}}}
+	switch {
+	case len(scenario.Calls) > maxTestCalls:
+		return nil, fmt.Errorf("it has over %d calls", maxTestCalls)
+	case w.inBubble && scenario.Start.Before(bubbleEpoch):
+		return nil, errors.New("it begins before the year 2000, and the clock of testing/synctest cannot go back")
+	}
+
+	w.testName, w.state = w.declare("t"), w.declare("s")
+	w.at, w.verify = w.declare("at"), w.declare("check")
+	w.writeStart()
+	w.writeCheck()
+	w.writeCalls()
+	if w.literals.err != nil {
+		return nil, w.literals.err
+	}
+	return format.Source(w.file())
+}
+
+// mayWait reports whether the program may read the clock or start a goroutine.
+func (s *source) mayWait() bool {
+	if slices.ContainsFunc(s.all, func(l *listed) bool { return !l.Standard && !l.isUsers() }) {
+		return true
+	}
+
+	found := false
+	for _, p := range s.users {
+		for _, imported := range p.types.Imports() {
+			found = found || slices.Contains([]string{"time", "context", "sync"}, imported.Path())
+		}
+		for _, file := range p.files {
+			ast.Inspect(file, func(n ast.Node) bool {
+				_, isGo := n.(*ast.GoStmt)
+				found = found || isGo
+				return !found
+			})
+		}
+	}
+	return found
+}
+
+func (w *testWriter) printf(format string, args ...any) { fmt.Fprintf(&w.body, format+"\n", args...) }
+
+// method returns the function for a name in the module.
+func (w *testWriter) method(name string) *types.Func {
+	i := slices.IndexFunc(w.program.methods, func(m method) bool { return m.name == name })
+	if i < 0 {
+		w.check(fmt.Errorf("the package has no method %q", name))
+		return w.program.constructor
+	}
+	return w.program.methods[i].fn
+}
+
+func (w *testWriter) writeStart() {
+	if w.inBubble {
+		w.printf("// The clock is virtual, so waiting takes no time.")
+		w.printf("%s := func(d %s) { %s(%s(%s.Add(d))) }", w.at, w.std("time", "Duration"), w.std("time", "Sleep"),
+			w.std("time", "Until"), w.time(w.scenario.Start))
+		w.printf("%s(0)\n", w.at)
+	}
+
+	call := "New(" + w.arguments(w.program.constructor, w.scenario.Arg, w.program.options) + ")"
+	if _, fails := resultsOf(w.program.constructor); !fails {
+		w.printf("%s := %s", w.state, call)
+		return
+	}
+	w.printf("%s, err := %s\nif err != nil {\n%s.Fatal(err)\n}", w.state, call, w.testName)
+}
+
+// failureMark begins the message with which a test fails for a property.
+const failureMark = "the property is false "
+
+// writeCheck declares the closure that follows each call.
+func (w *testWriter) writeCheck() {
+	if w.scenario.Property == "" {
+		return
+	}
+
+	w.printf("%s := func(step int) {\n%s.Helper()", w.verify, w.testName)
+	if w.inBubble {
+		w.printf("%s", w.std("testing/synctest", "Wait()"))
+	}
+	fn := w.method(w.scenario.Property)
+	call := w.state + "." + fn.Name() + "(" + w.arguments(fn, nil, false) + ")"
+	message := failureMark + "after step %d: " + fn.Name()
+	if _, fails := resultsOf(fn); fails {
+		w.printf("if err := %s; err != nil {\n%s.Fatalf(%q, step, err)\n}", call, w.testName, message+": %v")
+	} else {
+		w.printf("if !%s {\n%s.Fatalf(%q, step)\n}", call, w.testName, message)
+	}
+	w.printf("}")
+}
+
+func (w *testWriter) writeCalls() {
+	// A property at rest need not hold in between.
+	property := w.scenario.Property
+	checksEach := strings.HasPrefix(property, "invariant")
+	now, step := w.scenario.Start, 0
+	wait := func(until time.Time) {
+		if w.inBubble && until.After(now) {
+			w.printf("%s(%s)", w.at, w.duration(until.Sub(w.scenario.Start)))
+			now = until
+		}
+	}
+
+	for _, c := range w.scenario.Calls {
+		step = c.Step
+		w.printf("\n// Step %d", step)
+		wait(c.Time)
+		w.writeCall(c)
+		switch {
+		case checksEach:
+			w.printf("%s(%d)", w.verify, step)
+		case w.inBubble:
+			w.printf("%s", w.std("testing/synctest", "Wait()"))
+		}
+	}
+
+	checked := checksEach && len(w.scenario.Calls) > 0 && !(w.inBubble && w.scenario.End.After(now))
+	if property != "" && !checked {
+		w.printf("")
+		wait(w.scenario.End)
+		w.printf("%s(%d)", w.verify, step)
+	}
+}
+
+func (w *testWriter) writeCall(c ScenarioCall) {
+	fn := w.method(c.Method)
+	call := w.state + "." + fn.Name() + "(" + w.arguments(fn, c.Arg, false) + ")"
+	switch {
+	case c.Times > 1:
+		// A range over a number would need a recent version of Go in go.mod.
+		w.printf("for i := 0; i < %d; i++ {\n%s", c.Times, call)
+		if w.inBubble && c.Every > 0 {
+			w.printf("%s(%s)", w.std("time", "Sleep"), w.duration(c.Every))
+		}
+		w.printf("}")
+	case fn.Signature().Results().Len() > 0:
+		w.printf("%s.Log(%s)", w.testName, call)
+	default:
+		w.printf("%s", call)
+	}
+}
+
+// blockedGoroutines is part of the panic of testing/synctest if goroutines outlive the test.
+const blockedGoroutines = "blocked goroutines remain"
+
+// file returns the whole file, once the body has been written.
+func (w *testWriter) file() []byte {
+	var header string
+	body, param := w.body.String(), w.testName+" *"+w.std("testing", "T")
+	if w.inBubble {
+		header = "//go:build go1.25\n\n"
+		if w.oldTimers {
+			header += "//go:debug asynctimerchan=0\n\n"
+		}
+		body = fmt.Sprintf("%s(%s, func(%s) {\n%s})\n", w.std("testing/synctest", "Test"), w.testName, param, body)
+	}
+	if w.inBubble && w.leavesGoroutines {
+		body = fmt.Sprintf("// The program's goroutines never end, which is no failure.\ndefer func() {\n"+
+			"if p := recover(); p != nil && !%s(%s(p), %q) {\npanic(p)\n}\n}()\n\n%s",
+			w.std("strings", "Contains"), w.std("fmt", "Sprint"), blockedGoroutines, body)
+	}
+
+	comment := wrapComment(w.name + " makes the calls of this failure: " + w.scenario.Description)
+	return fmt.Appendf(nil, "%spackage %s\n\n%s\n%sfunc %s(%s) {\n%s}\n", header, w.root.Name, w.importBlock(), comment,
+		w.name, param, body)
+}
+
+// wrapComment returns text as a comment. The text may be the program's, so nothing in it can end the comment.
+func wrapComment(text string) string {
+	const width, maxBytes = 110, 1000
+	isSpace := func(r rune) bool { return !unicode.IsGraphic(r) || unicode.IsSpace(r) }
+	comment, line := "", "//"
+	for word := range strings.FieldsFuncSeq(strings.ToValidUTF8(text[:min(len(text), maxBytes)], "?"), isSpace) {
+		if len(line)+len(word) > width && line != "//" {
+			comment += line + "\n"
+			line = "//"
+		}
+		line += " " + word
+	}
+	return comment + line + "\n"
+}

@@ -1,0 +1,237 @@
+package gopackage
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	gobuild "go/build"
+	"go/version"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+)
+
+// NativeTest is a plain Go test that plays a Scenario. It belongs in the program's package, and imports only the
+// standard library and the packages of the arguments' types.
+type NativeTest struct {
+	// File is a name that the package's directory does not have, and Func the name of the test function.
+	File, Func string
+	Source     []byte
+	// Failed counts the Runs in which the test has failed as the scenario does. The order of maps and random numbers
+	// differ between native runs.
+	Failed, Runs int
+}
+
+const (
+	testRuns = 20
+	// testTimeout bounds one run, and allRunsTimeout the time after which no further run begins.
+	testTimeout, allRunsTimeout = 10 * time.Second, 20 * time.Second
+)
+
+// WriteTest writes a test for a scenario of the package in dir, compiles it for the host and runs it. It changes nothing
+// in dir. The error says why there is no test, as the end of a sentence.
+func WriteTest(ctx context.Context, dir string, flags Flags, scenario Scenario) (test *NativeTest, err error) {
+	scratch, err := os.MkdirTemp("", "lockstep-test-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(scratch)
+	if scratch, err = filepath.Abs(scratch); err != nil { // the go command runs in another directory
+		return nil, err
+	}
+
+	_, err = withGoCache(ctx, func(ctx context.Context) error {
+		return withSettings(ctx, dir, flags, func(ctx context.Context) error {
+			s, err := load(ctx, dir)
+			if err != nil {
+				return err
+			}
+			r := &testRunner{source: s, scenario: &scenario, scratch: scratch}
+			test, err = r.writeAndRun(ctx)
+			return err
+		})
+	})
+	return test, err
+}
+
+// testRunner compiles and runs one test.
+type testRunner struct {
+	*source
+	scenario *Scenario
+	scratch  string
+	// ownTests are the paths of the user's test files.
+	ownTests []string
+}
+
+func (r *testRunner) writeAndRun(ctx context.Context) (*NativeTest, error) {
+	p := r.findProgram()
+	if p != nil {
+		r.describe(p) // it finds the options of New, and the cases of oneofs
+	}
+	if len(r.refusals) > 0 {
+		return nil, errors.New("the package has changed: " + r.refusals[0])
+	}
+
+	r.ownTests, _ = filepath.Glob(filepath.Join(globEscaper.Replace(r.root.Dir), "*_test.go"))
+	test := r.name(p)
+	style := testStyle{name: test.Func, oldTimers: version.Compare("go"+r.root.Module.GoVersion, "go1.23") < 0}
+
+	for {
+		var err error
+		if test.Source, err = r.writeTest(p, r.scenario, style); err != nil {
+			return nil, err
+		}
+		if err := r.compile(ctx, test); err != nil {
+			return nil, err
+		}
+
+		// Only a run shows whether a goroutine of the program, or of a library, stays behind.
+		output, err := r.run(ctx, test)
+		if err != nil {
+			return nil, err
+		}
+		if !style.leavesGoroutines && bytes.Contains(output, []byte(blockedGoroutines)) {
+			style.leavesGoroutines = true
+			continue
+		}
+		return test, r.count(ctx, test, output)
+	}
+}
+
+// name returns a test without source, whose names are new to the package.
+func (r *testRunner) name(p *program) *NativeTest {
+	name, prefix := r.scenario.Property, ""
+	if name == "" && len(r.scenario.Calls) > 0 {
+		name, prefix = r.scenario.Calls[len(r.scenario.Calls)-1].Method, "PanicIn"
+	}
+	subject := "Failure"
+	if i := slices.IndexFunc(p.methods, func(m method) bool { return m.name == name }); i >= 0 {
+		subject = p.methods[i].fn.Name()
+		if rest := strings.TrimPrefix(subject, "Invariant"); prefix == "" && rest != "" && rest[0] < 'a' {
+			subject = strings.TrimPrefix(rest, "_")
+		}
+	}
+
+	var existing []byte
+	for _, path := range r.ownTests {
+		text, _ := os.ReadFile(path) // the go command reports an unreadable file
+		existing = append(existing, text...)
+	}
+	for n, suffix := 1, ""; ; n, suffix = n+1, strconv.Itoa(n+1) {
+		stem := prefix + subject + suffix
+		test := &NativeTest{File: codec.SnakeCase(stem) + "_test.go", Func: "Test" + stem}
+		isTaken := bytes.Contains(existing, []byte("func "+test.Func+"(")) || r.root.types.Scope().Lookup(test.Func) != nil
+		if !isTaken && !slices.Contains(r.ownTests, filepath.Join(r.root.Dir, test.File)) && isForAllPlatforms(test.File) {
+			return test
+		}
+	}
+}
+
+// isForAllPlatforms reports whether a file's name has no ending such as _linux.
+func isForAllPlatforms(name string) bool {
+	nowhere := gobuild.Context{GOOS: "none", GOARCH: "none", Compiler: "gc",
+		OpenFile: func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("package p")), nil }}
+	matches, _ := nowhere.MatchFile("", name)
+	return matches
+}
+
+func (r *testRunner) binary() string { return filepath.Join(r.scratch, "native.test") }
+
+// compile builds the test for the host. The user's own tests are left out: they may be slow to build, or not compile.
+func (r *testRunner) compile(ctx context.Context, test *NativeTest) error {
+	replaced := map[string]string{}
+	for name, replacement := range r.settings.replaced {
+		replaced[name] = replacement
+	}
+	for _, path := range r.ownTests {
+		replaced[path] = ""
+	}
+	list := filepath.Join(r.scratch, "overlay.json")
+	if err := (overlay{filepath.Join(r.root.Dir, test.File): test.Source}).write(list, replaced); err != nil {
+		return err
+	}
+
+	ldflags := "-ldflags=" + strings.Join(append([]string{"-s", "-w"}, r.settings.variables...), " ")
+	args := slices.Concat([]string{"test", "-c", "-vet=off", "-race=false", "-cover=false"}, r.settings.args,
+		[]string{ldflags, "-overlay", list, "-o", r.binary(), "."})
+	cmd := newGoCommand(ctx, r.root.Dir, args...)
+	cmd.Env = append(cmd.Env, "GOOS=", "GOARCH=")
+	output, err := cmd.CombinedOutput()
+
+	switch _, missing := os.Stat(r.binary()); {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
+		lines := strings.SplitN(strings.TrimSpace(string(output)), "\n", 3) // the first names the package
+		return fmt.Errorf("it would not compile for this machine: %s", lines[min(1, len(lines)-1)])
+	case missing != nil: // the file's build constraint has excluded it
+		return errors.New("it needs the virtual time of testing/synctest, and so Go 1.25 or newer")
+	}
+	return nil
+}
+
+// run runs the test once, in a process of its own: a panic ends it, and package variables must begin anew. It returns
+// the output of a failure, or nil.
+func (r *testRunner) run(ctx context.Context, test *NativeTest) ([]byte, error) {
+	cmd := exec.CommandContext(ctx, r.binary(), "-test.run=^"+test.Func+"$", "-test.timeout="+testTimeout.String())
+	cmd.Dir = r.scratch
+	cmd.WaitDelay = time.Second
+	var output tailBuffer
+	cmd.Stdout, cmd.Stderr = &output, &output
+
+	switch err := cmd.Run(); {
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case err == nil:
+		return nil, nil
+	case errors.As(err, new(*exec.ExitError)):
+		return output.bytes, nil
+	default:
+		return nil, fmt.Errorf("it cannot be run: %w", err)
+	}
+}
+
+// count sets test.Failed and test.Runs. first is the output of the first run.
+func (r *testRunner) count(ctx context.Context, test *NativeTest, first []byte) (err error) {
+	began := time.Now()
+	for output := first; ; {
+		test.Runs++
+		if r.failsAlike(output) {
+			test.Failed++
+		}
+		if test.Runs == testRuns || time.Since(began) > allRunsTimeout {
+			return nil
+		}
+		if output, err = r.run(ctx, test); err != nil {
+			return err
+		}
+	}
+}
+
+// failsAlike reports whether a test's output shows the scenario's failure, and not a timeout or a deadlock.
+func (r *testRunner) failsAlike(output []byte) bool {
+	has := func(text string) bool { return bytes.Contains(output, []byte(text)) }
+	if r.scenario.Property != "" {
+		return has(failureMark)
+	}
+	return (has("panic: ") || has("fatal error: ")) && !has("panic: test timed out") && !has("panic: deadlock")
+}
+
+// tailBuffer keeps at least the last megabyte that is written to it.
+type tailBuffer struct{ bytes []byte }
+
+func (b *tailBuffer) Write(p []byte) (int, error) {
+	const kept = 1 << 20
+	if b.bytes = append(b.bytes, p...); len(b.bytes) > 2*kept {
+		b.bytes = slices.Clone(b.bytes[len(b.bytes)-kept:])
+	}
+	return len(p), nil
+}
