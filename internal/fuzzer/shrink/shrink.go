@@ -93,9 +93,10 @@ func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 	}
 	complete = !s.spent()
 
-	// Merging gets work of its own: it matters most for a long sequence, which has used up the rest.
+	// Merging and naming get work of their own: they matter most for a long sequence, which has used up the rest.
 	s.until += work / 8
 	s.merge()
+	s.nameTexts()
 	return s.best, complete, s.err
 }
 
