@@ -1,7 +1,10 @@
 package main
 
 import (
+	"fmt"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -18,17 +21,27 @@ func TestFuzzFindsTheLeaseBug(t *testing.T) {
 	if r.Verdict != runner.Violation || r.Violations[0].Steps != 4 || !strings.Contains(r.Summary, "is held by") {
 		t.Fatalf("%s: %s", r.Verdict, r.Summary)
 	}
+	if steps := strings.Join(r.Violations[0].Lines, "\n"); strings.Contains(steps, `""`) {
+		t.Errorf("the bug needs no empty text:\n%s", steps)
+	}
 	if again := leases.fuzz(t, "buggy", "--replay", r.Violations[0].File); again.Verdict != runner.Violation {
 		t.Errorf("the saved sequence does not fail again: %s", again.Summary)
 	}
 	// The search of the fixed version begins with the saved sequence.
 	corpus := filepath.Dir(r.Violations[0].File)
-	r = leases.fuzz(t, "fixed", "--seed=1", "--jobs=1", "--steps=3000", "--corpus", corpus)
+	out := t.TempDir()
+	r = leases.fuzz(t, "fixed", "--seed=1", "--jobs=1", "--steps=3000", "--corpus", corpus, "--out", out)
 	c := r.Canisters[0]
 	if r.Verdict != runner.Held || c.Upgrades.Succeeded == 0 {
 		t.Errorf("%s after %d upgrades: %s", r.Verdict, c.Upgrades.Succeeded, r.Summary)
 	}
 	if c.Statements == nil || c.Statements.Total-c.Statements.Reached != 1 {
 		t.Errorf("statements: %+v, want all but the invariant's error", c.Statements)
+	}
+
+	functions, err := exec.Command("go", "tool", "cover", "-func", filepath.Join(out, "cover.out")).CombinedOutput()
+	want := fmt.Sprintf(`Renew\s+100.0%%(?s:.*)InvariantOneHolder\s+\d\d\.\d%%(?s:.*)total:.*%.1f%%`, c.Statements.Percent)
+	if err != nil || !regexp.MustCompile(want).Match(functions) {
+		t.Errorf("go tool cover: %v\n%s", err, functions)
 	}
 }

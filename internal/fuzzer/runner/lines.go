@@ -31,6 +31,8 @@ type FileCoverage struct {
 	Name string
 	StatementCoverage
 	Lines []Line
+
+	blocks map[string]bool // see profileBlocks
 }
 
 // Line is a line of source.
@@ -57,7 +59,7 @@ func (c *CanisterResult) addSource(files []gopackage.File) {
 	}
 	c.Functions, c.Statements = ordinary, new(StatementCoverage)
 	for _, file := range files {
-		f := FileCoverage{Name: file.Name, Lines: sourceLines(file, reached)}
+		f := FileCoverage{Name: file.Name, Lines: sourceLines(file, reached), blocks: profileBlocks(file, reached)}
 		for _, b := range file.Blocks {
 			f.add(b.Statements, reached[b.ID])
 			c.Statements.add(b.Statements, reached[b.ID])

@@ -174,8 +174,8 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 	return cases
 }
 
-// save writes the failing sequences and the report, and returns the report's path, or "" if it wrote no report. It also
-// sets each violation's File and Again.
+// save writes the failing sequences, the cover profile and the report. It returns the report's path, or "" if it wrote
+// none. It also sets each violation's File and Again.
 func (f *fuzzOutput) save(r *runner.Result) (report string, err error) {
 	again := func(v *runner.Failure) { v.Again = f.o.replayCommand(v.File) }
 	for _, v := range r.Violations {
@@ -190,6 +190,12 @@ func (f *fuzzOutput) save(r *runner.Result) (report string, err error) {
 	if err := os.MkdirAll(f.o.out, 0o777); err != nil {
 		return "", err
 	}
+	if profile := r.CoverProfile(); profile != nil {
+		if err := fsutil.WriteFile(filepath.Join(f.o.out, "cover.out"), profile, 0o666); err != nil {
+			return "", err
+		}
+	}
+
 	var html bytes.Buffer
 	if err := htmlreport.Write(&html, r); err != nil {
 		return "", err

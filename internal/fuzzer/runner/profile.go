@@ -1,0 +1,55 @@
+package runner
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+// profileBlocks returns whether each block of a file was reached, by the beginning of its line in a cover profile.
+func profileBlocks(file gopackage.File, reached map[int]bool) map[string]bool {
+	starts := []int{0}
+	for line := range bytes.Lines(file.Text) {
+		starts = append(starts, starts[len(starts)-1]+len(line))
+	}
+	position := func(offset int) string {
+		line := min(sort.SearchInts(starts, offset+1), len(starts)-1) // the last block may end with the file
+		return fmt.Sprintf("%d.%d", line, offset-starts[line-1]+1)
+	}
+
+	blocks := map[string]bool{}
+	for _, b := range file.Blocks {
+		blocks[fmt.Sprintf("%s:%s,%s %d", file.Name, position(b.Start), position(b.End), b.Statements)] = reached[b.ID]
+	}
+	return blocks
+}
+
+// CoverProfile returns the coverage of Go source in the format of go test -coverprofile, or nil if there is none.
+func (r *Result) CoverProfile() []byte {
+	// Several programs may share a package.
+	reached := map[string]bool{}
+	for _, c := range r.Canisters {
+		for _, f := range c.Files {
+			for block, ran := range f.blocks {
+				reached[block] = reached[block] || ran
+			}
+		}
+	}
+	if len(reached) == 0 {
+		return nil
+	}
+
+	profile := []byte("mode: set\n")
+	for _, block := range slices.Sorted(maps.Keys(reached)) {
+		count := 0
+		if reached[block] {
+			count = 1
+		}
+		profile = fmt.Appendf(profile, "%s %d\n", block, count)
+	}
+	return profile
+}
