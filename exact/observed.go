@@ -14,7 +14,7 @@ import (
 // virtual time passes, and the run gets a warning. The calls that concern file times are observed too (filetimes.go).
 
 const (
-	sysStatx = 332
+	sysRenameat2, sysStatx, sysFchmodat2 = 316, 332, 452
 
 	// unusedPID is above Linux's PID_MAX_LIMIT, so a signal for it reaches no process.
 	unusedPID = 1<<22 + 1
@@ -26,14 +26,23 @@ const (
 
 const warnNumbers = "it got the number of a process or thread, which the system chooses"
 
-var observedCalls = []uint32{
+// changingCalls change the times of a file or directory, but do not count as writes in /proc/PID/io.
+var changingCalls = []uint32{
+	syscall.SYS_MKDIR, syscall.SYS_MKDIRAT, syscall.SYS_RMDIR, syscall.SYS_UNLINK, syscall.SYS_UNLINKAT,
+	syscall.SYS_RENAME, syscall.SYS_RENAMEAT, sysRenameat2,
+	syscall.SYS_LINK, syscall.SYS_LINKAT, syscall.SYS_SYMLINK, syscall.SYS_SYMLINKAT,
+	syscall.SYS_TRUNCATE, syscall.SYS_FTRUNCATE, syscall.SYS_FALLOCATE,
+	syscall.SYS_CHMOD, syscall.SYS_FCHMOD, syscall.SYS_FCHMODAT, sysFchmodat2,
+}
+
+var observedCalls = append([]uint32{
 	syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID,
 	syscall.SYS_GETRUSAGE, syscall.SYS_TIMES, syscall.SYS_SYSINFO, syscall.SYS_OPENAT, syscall.SYS_OPEN,
-	syscall.SYS_MKDIRAT, syscall.SYS_MKDIR, syscall.SYS_ADJTIMEX, sysClockAdjtime,
+	syscall.SYS_ADJTIMEX, sysClockAdjtime,
 	syscall.SYS_SETITIMER, syscall.SYS_ALARM, syscall.SYS_TIMER_SETTIME, syscall.SYS_TIMERFD_SETTIME,
 	syscall.SYS_STAT, syscall.SYS_LSTAT, syscall.SYS_FSTAT, syscall.SYS_NEWFSTATAT, sysStatx,
 	syscall.SYS_UTIME, syscall.SYS_UTIMES, syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT,
-}
+}, changingCalls...)
 
 // observesCall reports whether the thread's pending system call is one of observedCalls, and the run observes those.
 func (sc *scheduler) observesCall(t *thread) bool {
@@ -58,6 +67,11 @@ func (sc *scheduler) observeCall(t *thread) bool {
 // noteCall handles a system call that is observed but not emulated. It raises a warning if the result may differ
 // between runs, and tracks file times and kernel timers.
 func (sc *scheduler) noteCall(t *thread) {
+	if slices.Contains(changingCalls, uint32(t.call())) {
+		sc.files.opened = true
+		return
+	}
+
 	switch t.call() {
 	case syscall.SYS_GETPID, syscall.SYS_GETPPID, syscall.SYS_GETTID:
 		switch {
@@ -77,8 +91,6 @@ func (sc *scheduler) noteCall(t *thread) {
 		sc.opens(t.of.text(t.argument(0)), t.argument(1))
 	case syscall.SYS_OPENAT:
 		sc.opens(t.of.text(t.argument(1)), t.argument(2))
-	case syscall.SYS_MKDIR, syscall.SYS_MKDIRAT:
-		sc.files.opened = true
 	case syscall.SYS_UTIME, syscall.SYS_UTIMES, syscall.SYS_FUTIMESAT, syscall.SYS_UTIMENSAT:
 		sc.files.opened = true
 		sc.setsFileTimes(t)
