@@ -163,7 +163,8 @@ race-bounds:
 
 # These tests, and those that -short skips, repeat one operation of the checkpoint store many times. Only make sweeps runs them
 # under the race detector.
-REPETITIVE := RandomDamage|OpeningFindsDamage|BadDeltas|DiskStaysWithinBound
+REPETITIVE := RandomDamage|OpeningFindsDamage|BadDeltas|DiskStaysWithinBound|EveryLength|BadStreams|TransferOnAFullDisk
+REPETITIVE := $(REPETITIVE)|StoredMemory|CheckpointCostsWhatChanged
 race-state:
 	@$(JOBTEST) -race $(if $(LOCKSTEP_SWEEPS),,-short '-skip=^Test($(REPETITIVE))$$') ./snapshot
 	@$(JOBTEST) -race -short '-skip=^TestSessionTableAgainstMap$$' ./fsm

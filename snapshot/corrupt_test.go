@@ -234,7 +234,7 @@ func corruption(rng *rand.Rand, dir *inode, older []*inode) string {
 // TestNoPartialRestore: a corrupt checkpoint is refused before anything of it is handed out, and the one before is
 // offered.
 func TestNoPartialRestore(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range seeds(300, 60) {
 		s, mem, id := layeredStore(t, 20)
 		rng := rand.New(rand.NewPCG(seed, 1))
 		dir := mem.find("/store/" + id)

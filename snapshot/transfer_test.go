@@ -149,7 +149,7 @@ func (p *transferPair) finish(t testing.TB, transfer *Transfer, delta []byte) {
 
 // TestTransferSendsWhatIsMissing counts bytes.
 func TestTransferSendsWhatIsMissing(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range seeds(30, 9) {
 		wiped := seed%3 == 0
 		p := newTransferPair(t, seed, wiped)
 		transfer := p.begin(t)
