@@ -3,6 +3,7 @@
 package gostate_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"flag"
@@ -42,6 +43,9 @@ var kindsModule = sync.OnceValues(func() (workload.Module, error) {
 	built, err := gopackage.Build(context.Background(), dir, gopackage.Options{})
 	if err != nil {
 		return workload.Module{}, err
+	}
+	if !bytes.Contains(built.Wasm, []byte(*toolchain)) {
+		return workload.Module{}, fmt.Errorf("the module was not built with %s", *toolchain)
 	}
 	return workload.ParseModule("kinds", built.Wasm)
 })
