@@ -25,6 +25,7 @@
 //	other programs' ports             Options.PrivateNetwork gives the run a network namespace (network.go)
 //	TCP's timers, counters, PIDs      Options.Sealed removes them, for a program that can do without (sealed.go)
 //	resident pages                    with Options.Sealed, all pages look resident (residency.go)
+//	counts of page faults             with Options.Light, they cannot be read (faultcounts.go)
 //	child processes                   they share the clock and the scheduler (stops.go)
 //
 // With Options.Orders the seed also explores schedules. It preempts goroutines at system calls (orders.go) and source

@@ -4,8 +4,10 @@ package exact
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
+	"syscall"
 	"testing"
 )
 
@@ -44,6 +46,28 @@ func TestLightRunsDoNotKnowTheirPath(t *testing.T) {
 	command := exec.Command(os.Args[0], "subject", "path")
 	command.Stdout = &out
 	if err := must(Start(command, Options{Light: true})).Wait(); err != nil || out.String() != "/proc/self/exe" {
+		t.Errorf("%v: %s", err, &out)
+	}
+}
+
+func init() {
+	subjects["faults"] = func() {
+		const getTHPDisable = 42
+		var usage syscall.Rusage
+		_, _, sampling := syscall.RawSyscall6(sysPerfEventOpen, 0, 0, 0, 0, 0, 0)
+		noHugePages, _, _ := syscall.RawSyscall6(syscall.SYS_PRCTL, getTHPDisable, 0, 0, 0, 0, 0)
+		fmt.Print(syscall.Getrusage(syscall.RUSAGE_THREAD, &usage) == syscall.ENOSYS, sampling == syscall.ENOSYS,
+			noHugePages, syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	}
+}
+
+// TestLightRunsCannotCountPageFaults: the host decides their number.
+func TestLightRunsCannotCountPageFaults(t *testing.T) {
+	needTracing(t)
+	var out bytes.Buffer
+	command := exec.Command(os.Args[0], "subject", "faults")
+	command.Stdout = &out
+	if err := must(Start(command, Options{Light: true})).Wait(); err != nil || out.String() != "true true 1 <nil>" {
 		t.Errorf("%v: %s", err, &out)
 	}
 }

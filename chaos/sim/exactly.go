@@ -45,7 +45,8 @@ func Lacks() []string {
 	lacks, _ := probe() // Exact reports the error
 	lacks = slices.Clone(lacks)
 	for _, fact := range memstore.Probe().Facts {
-		if what, _, refused := strings.Cut(fact, ": no: "); refused {
+		what, _, refused := strings.Cut(fact, ": no: ")
+		if refused && !strings.Contains(what, "perf_event_open") { // no exact run has that
 			lacks = append(lacks, what)
 		}
 	}

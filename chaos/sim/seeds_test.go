@@ -15,8 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
-// A short slice of the plans of `cluster chaos --seeds`, of which the first runs twice. LOCKSTEP_SEEDS=100-200 runs
-// others. Seed 2 has a large memory, with which the tracker adaptive does not always repeat a run.
+// A short slice of the plans of `cluster chaos --seeds`, of which the first two run twice. LOCKSTEP_SEEDS=100-200 runs
+// others.
 func TestSeeds(t *testing.T) {
 	exact := facility.Available(t, sim.Exact(), facility.Ptrace)
 	from, to := sim.SeedRange(t, 1, sweep.Size[uint64](6, 20))
@@ -33,7 +33,7 @@ func TestSeeds(t *testing.T) {
 	defer command.Close()
 	jobs := func(yield func(sim.Job) bool) {
 		for seed := from; seed <= to; seed++ {
-			if !yield(sim.Job{Plan: command.Generate(seed, plan.Shape{}), Twice: seed == from && exact}) {
+			if !yield(sim.Job{Plan: command.Generate(seed, plan.Shape{}), Twice: seed-from < 2 && exact}) {
 				return
 			}
 		}

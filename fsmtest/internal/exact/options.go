@@ -24,7 +24,8 @@ type Options struct {
 	// Next is like Quit, but shows the goroutine that runs in place of the delayed one.
 	Next bool
 	// Light makes signals and page faults run at native speed. The program must not start other programs or use the
-	// network. It cannot be combined with Tests, Leaks, Deadlocks, Limit or PrivateNetwork.
+	// network. It cannot be combined with Tests, Leaks, Deadlocks, Limit or PrivateNetwork. The program gets no huge
+	// pages, and cannot count a thread's page faults: perf_event_open and getrusage(RUSAGE_THREAD) fail.
 	Light bool
 	// Calm makes the watchdog check the running thread less often, which is cheaper. It suits programs that seldom
 	// spin, or block in a system call that is not intercepted, since those cases then take longer to detect. It also

@@ -278,6 +278,9 @@ func (sc *scheduler) prepareFirst(m *image) (err error) {
 	if err == nil {
 		err = sc.observation.install(m)
 	}
+	if err == nil && sc.wantsLight {
+		err = m.hideFaultCounts()
+	}
 	if err == nil && sc.wantsLight && !sc.places {
 		sc.light, err = m.listenLightly()
 	}

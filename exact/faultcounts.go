@@ -1,0 +1,33 @@
+//go:build linux && amd64
+
+package exact
+
+import (
+	"encoding/binary"
+	"syscall"
+)
+
+// The number of page faults depends on the host: on its free huge pages, and on how many neighbours of a page its cache
+// holds. Light runs are for programs that watch their page faults, so they must not learn that number.
+
+// hideFaultCounts makes the calls fail that count or sample a thread's page faults, and turns huge pages off. The CPU
+// time of the whole process stays readable, for a program's report.
+func (m *image) hideFaultCounts() error {
+	if err := m.disableHugePages(); err != nil {
+		return err
+	}
+
+	const nr, first, refuse = 0, 16, 0x50000 | uint32(syscall.ENOSYS) // SECCOMP_RET_ERRNO
+	var p []byte
+	add := func(code uint16, yes, no uint8, k uint32) {
+		p = binary.LittleEndian.AppendUint32(append(binary.LittleEndian.AppendUint16(p, code), yes, no), k)
+	}
+	add(load, 0, 0, nr)
+	add(jumpIfEqual, 3, 0, sysPerfEventOpen)
+	add(jumpIfEqual, 0, 3, syscall.SYS_GETRUSAGE)
+	add(load, 0, 0, first)
+	add(jumpIfEqual, 0, 1, syscall.RUSAGE_THREAD)
+	add(end, 0, 0, refuse)
+	add(end, 0, 0, allow)
+	return m.listen(p)
+}
