@@ -95,6 +95,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm := appendSection(m.Wasm, wasmprogram.PublicSection+"candid:service", did)
 	wasm = appendSection(wasm, wasmprogram.PublicSection+Metadata, strings.Join(s.userPaths(), "\n"))
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, s.constants().section())
+	wasm = appendSection(wasm, NamesSection, p.names.section())
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
 	}

@@ -25,12 +25,14 @@ type describer struct {
 	named       []types.Type
 	names       []string // of named
 	definitions []string
+	goNames     Names
 	obstacle    string // why no message can carry a type of the current signature, or ""
 }
 
 // describe returns the program's Candid interface. It removes the methods that no message can call from the program.
 func (s *source) describe(p *program) string {
-	d := &describer{source: s}
+	p.names = Names{Methods: map[string]string{}, Fields: map[string]string{}}
+	d := &describer{source: s, goNames: p.names}
 	service := "service : " + d.constructor(p) + " -> {\n"
 
 	var offered, leftOut []method
@@ -42,6 +44,7 @@ func (s *source) describe(p *program) string {
 			continue
 		}
 		offered = append(offered, m)
+		p.names.Methods[m.name] = m.fn.Name()
 		service += fmt.Sprintf("  \"%s\" : %s;\n", m.name, signature)
 	}
 
@@ -239,6 +242,7 @@ func (d *describer) record(t types.Type, s *types.Struct) string {
 			return d.unsendable(t, "whose fields "+other+" and "+f.Name()+" would get the same name")
 		}
 		ids[candid.Hash(name)] = f.Name()
+		d.goNames.addField(name, f.Name())
 		fields = append(fields, fmt.Sprintf(`"%s" : %s`, name, d.typ(f.Type())))
 	}
 

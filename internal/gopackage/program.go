@@ -22,6 +22,7 @@ type program struct {
 	hasInterfaces bool // in its state
 	watched       watchList
 	leftOut       []string // the Go names of the methods that no message can call
+	names         Names
 	hazards       []state.Loss
 	options       bool // New's last parameter is variadic, and no message can carry it
 }
