@@ -24,6 +24,8 @@ type Scenario struct {
 	Calls []ScenarioCall
 	// Property is the module's name of the property that fails, or "" if the last call panics.
 	Property string
+	// PropertyPanics is set if the property fails by a panic.
+	PropertyPanics bool
 	// End is the time at which the property fails, if that is after the last call.
 	End time.Time
 }

@@ -219,7 +219,7 @@ func (r *testRunner) count(ctx context.Context, test *NativeTest, first []byte) 
 // failsAlike reports whether a test's output shows the scenario's failure, and not a timeout or a deadlock.
 func (r *testRunner) failsAlike(output []byte) bool {
 	has := func(text string) bool { return bytes.Contains(output, []byte(text)) }
-	if r.scenario.Property != "" {
+	if r.scenario.Property != "" && !r.scenario.PropertyPanics {
 		return has(failureMark)
 	}
 	return (has("panic: ") || has("fatal error: ")) && !has("panic: test timed out") && !has("panic: deadlock")
