@@ -37,7 +37,7 @@ type Program struct {
 // ReadProgram reads a module, which may be gzipped. It returns ErrNotGo or an ErrUnknownLayout if the module's states
 // cannot be read.
 func ReadProgram(module []byte) (*Program, error) {
-	sections := customSections(gunzip(module))
+	sections := CustomSections(module)
 	packages, isGo := sections[program.PublicSection+program.GoMetadata]
 	if !isGo {
 		return nil, ErrNotGo
@@ -67,11 +67,11 @@ func gunzip(module []byte) []byte {
 	return module
 }
 
-// customSections returns a module's custom sections by name, as far as it is well formed.
-func customSections(module []byte) map[string][]byte {
+// CustomSections returns a module's custom sections by name, as far as it is well formed. It may be gzipped.
+func CustomSections(module []byte) map[string][]byte {
 	const header = "\x00asm\x01\x00\x00\x00"
 	sections := map[string][]byte{}
-	rest, ok := bytes.CutPrefix(module, []byte(header))
+	rest, ok := bytes.CutPrefix(gunzip(module), []byte(header))
 	for ok && len(rest) > 0 {
 		id := rest[0]
 		var section []byte

@@ -3,6 +3,7 @@ package statesource
 import (
 	"fmt"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/memstore"
@@ -12,6 +13,9 @@ import (
 // Canister is a canister in one state. It is valid while its source is open.
 type Canister struct {
 	Name string
+	// Hash identifies the module. Version increases with every committed execution.
+	Hash    canister.ModuleHash
+	Version uint64
 	// Code holds the module in its first CodeBytes bytes.
 	Code      gostate.Memory
 	CodeBytes uint64
@@ -20,6 +24,15 @@ type Canister struct {
 
 // Program reads the canister's module. The errors are those of gostate.ReadProgram, or of the source.
 func (c *Canister) Program() (*gostate.Program, error) {
+	module, err := c.Module()
+	if err != nil {
+		return nil, err
+	}
+	return gostate.ReadProgram(module)
+}
+
+// Module returns the canister's binary.
+func (c *Canister) Module() ([]byte, error) {
 	if c.CodeBytes > min(fsm.MaxModuleBytes, c.Code.Pages*gostate.PageSize) {
 		return nil, fmt.Errorf("the state has no module of %d bytes", c.CodeBytes)
 	}
@@ -31,7 +44,7 @@ func (c *Canister) Program() (*gostate.Program, error) {
 			return nil, err
 		}
 	}
-	return gostate.ReadProgram(module[:c.CodeBytes])
+	return module[:c.CodeBytes], nil
 }
 
 // Open returns the state of a Go program.
@@ -56,8 +69,8 @@ func FromCheckpoint(c *snapshot.Checkpoint) ([]Canister, error) {
 		if code == nil || memory == nil {
 			return nil, fmt.Errorf("checkpoint %s lacks the module or the memory of canister %s", c.Dir, k.Name)
 		}
-		canisters = append(canisters, Canister{Name: k.Name, Code: fileMemory(code), CodeBytes: k.CodeBytes,
-			Memory: fileMemory(memory)})
+		canisters = append(canisters, Canister{Name: k.Name, Hash: k.Module, Version: k.Version,
+			Code: fileMemory(code), CodeBytes: k.CodeBytes, Memory: fileMemory(memory)})
 	}
 	return canisters, nil
 }
@@ -86,15 +99,28 @@ func FromView(v *fsm.StateView) (canisters []Canister) {
 		k, _ := v.Canister(part.ID)
 		code, _ := v.Memory(k.Code)
 		memory, _ := v.Memory(k.Memory)
-		canisters = append(canisters, Canister{Name: k.Name, Code: viewMemory(v, code), CodeBytes: k.CodeBytes,
-			Memory: viewMemory(v, memory)})
+		canisters = append(canisters, Canister{Name: k.Name, Hash: k.Module, Version: k.Version,
+			Code: machineMemory(v.Page, code), CodeBytes: k.CodeBytes, Memory: machineMemory(v.Page, memory)})
 	}
 	return canisters
 }
 
-func viewMemory(v *fsm.StateView, m memstore.Version) gostate.Memory {
+// FromExplorer returns the canisters of an Explorer's current state.
+func FromExplorer(e *fsm.Explorer) (canisters []Canister) {
+	for _, k := range e.Canisters(nil) {
+		if k.Module == nil {
+			continue
+		}
+		memory, code, codeBytes := e.Memories(k.ID)
+		canisters = append(canisters, Canister{Name: k.Name, Hash: k.Module.Program.Hash, Version: k.Version,
+			Code: machineMemory(e.Page, code), CodeBytes: codeBytes, Memory: machineMemory(e.Page, memory)})
+	}
+	return canisters
+}
+
+func machineMemory(read func(memstore.Version, uint64) ([]byte, error), m memstore.Version) gostate.Memory {
 	return gostate.Memory{Pages: uint64(m.Size), ReadPage: func(page uint64, buf []byte) error {
-		contents, err := v.Page(m, page)
+		contents, err := read(m, page)
 		clear(buf[copy(buf, contents):]) // a zero page has no contents
 		return err
 	}}
