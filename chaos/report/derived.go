@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/story"
 )
 
 // scanHistory opens the history in dir and passes it to read. It returns the error of read or of the Scanner.
@@ -72,9 +73,22 @@ func writeDerived(dir, plan string, o *outline, v check.Verdict) error {
 				return err
 			}
 			x.interfaces = readInterfaces(dir)
+			x.story = readStory(dir)
 			return renderPage(files[0], p, x)
 		})
 	}))
+}
+
+// maxStoryBytes limits the size of a story's file that is read.
+const maxStoryBytes = 16 << 20
+
+// readStory returns the story in a report directory. It returns nil if there is no valid one: a page can do without.
+func readStory(dir string) (s *story.Story) {
+	text, err := readSmall(filepath.Join(dir, story.File), maxStoryBytes)
+	if err != nil || json.Unmarshal(text, &s) != nil {
+		return nil
+	}
+	return s
 }
 
 // derive makes the second pass over a history, and returns what the page needs of it. files are the table of roots and

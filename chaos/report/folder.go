@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/story"
 )
 
 // The file names in a report directory.
@@ -82,7 +83,8 @@ func Create(dir, plan string, c history.RecorderConfig) (*Run, error) {
 
 // Occupied returns the name of a file in dir that a report would overwrite, or "".
 func Occupied(dir string) string {
-	for _, name := range []string{HistoryFile, PageFile, VerdictFile, PlanFile, FaultsFile, RootsFile, OutputFile} {
+	for _, name := range []string{HistoryFile, PageFile, VerdictFile, PlanFile, FaultsFile, RootsFile, OutputFile,
+		story.File} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
 			return name
 		}

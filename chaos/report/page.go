@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -70,6 +71,8 @@ type extracts struct {
 	recent     *recentCalls
 	lists      callLists
 	interfaces interfaces
+	// story is that of the false property, or nil.
+	story *story.Story
 }
 
 // renderPage is like Render, but uses only the header of p.Log and not its events.
@@ -93,6 +96,7 @@ func renderPage(w io.Writer, p Page, x extracts) error {
 		"V": p.Verdict, "H": p.Log.Header, "Plan": beginning(p.Plan), "Cut": p.Log.Cut, "Died": p.Died,
 		"Title": title(p.Verdict), "Text": afterColon(p.Verdict.Sentence), "Violations": violations(p.Verdict), "Marks": marks(p.Verdict),
 		"Facts": facts(p), "Fitting": until(p.Verdict) == history.NoReturn, "Lines": lines, "Newest": lines[nil],
+		"Story": x.story, "Properties": check.Properties,
 	})
 }
 

@@ -148,7 +148,7 @@ func wantVerdict(t testing.TB, r *runner.Result, want runner.Verdict, text strin
 	if r.Verdict != want || !strings.Contains(r.Summary, text) {
 		scenario := ""
 		if len(r.Violations) > 0 {
-			scenario = strings.Join(r.Violations[0].Story(), "\n")
+			scenario = strings.Join(r.Violations[0].EventLines(), "\n")
 		}
 		t.Fatalf("%s: %s\n%s\nwant %s with %q", r.Verdict, r.Summary, scenario, want, text)
 	}

@@ -40,7 +40,7 @@ func TestShrinkingNeedsNoSearch(t *testing.T) {
 	v, err := shrink.Violation(t.Context(), r, f, shrink.Confirmation{Engine: engine, Phase: func(string) {}})
 	check(err)
 	if want := []string{"1  user1 calls app.inc ()"}; !v.Confirmed || v.ShrunkFrom != 3 ||
-		!slices.Equal(v.Story(), want) {
-		t.Errorf("confirmed %v, shrunk from %d steps to %q; want %q", v.Confirmed, v.ShrunkFrom, v.Story(), want)
+		!slices.Equal(v.EventLines(), want) {
+		t.Errorf("confirmed %v, shrunk from %d steps to %q; want %q", v.Confirmed, v.ShrunkFrom, v.EventLines(), want)
 	}
 }

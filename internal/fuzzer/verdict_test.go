@@ -26,7 +26,7 @@ func TestOneWayCallIsNoTrap(t *testing.T) {
 	r := replayedText(t, newTestTarget(t, cfg, notify("-1", "7"), peer), "1 user1 calls app.notify",
 		"run peer.pong of 1", "return peer.pong of 1", "4 user1 calls app.notify", "reject peer.pong of 4")
 	wantVerdict(t, r, runner.Violation, "traps after 5 steps")
-	if line := r.Violations[0].Story()[2]; !strings.HasSuffix(line, "ignores the response to its one-way call") {
+	if line := r.Violations[0].EventLines()[2]; !strings.HasSuffix(line, "ignores the response to its one-way call") {
 		t.Errorf("the reply is described as %q", line)
 	}
 }
@@ -66,7 +66,7 @@ func TestPlainTextIsShownAsText(t *testing.T) {
 		"1b5b":             {`bytes "\1b\5b"`, "hex 1b5b"},
 	} {
 		f := replayedText(t, target, "user1 calls app.f hex "+digits).Violations[0]
-		got := slices.Concat(f.Story(), f.Example())
+		got := slices.Concat(f.EventLines(), f.Example())
 		if !slices.Equal(got, []string{"1  user1 calls app.f " + want[0] + `, which replies "pong"`,
 			"1 user1 calls app.f " + want[1]}) {
 			t.Errorf("hex %s is shown as %q", digits, got)

@@ -32,6 +32,11 @@ type Config struct {
 	// FailOn lists the warnings that count as violations.
 	FailOn sequence.Set[sequence.Problem]
 
+	// Start is the time of the first installation, in nanoseconds since 1970. 0 means a fixed time.
+	Start int64
+	// Private is as in record.Options, for the stories of failures.
+	Private string
+
 	// Cache is the folder of compiled modules; "" for none.
 	Cache string
 }

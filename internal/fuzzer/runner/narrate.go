@@ -57,12 +57,18 @@ type narrator struct {
 	inPart          bool
 	omitted         int
 	prints          []string
+	// result is that of the latest call or upgrade.
+	result fsm.Result
 	// failed has the last failed check of each property.
 	failed map[string]Event
 }
 
 func (n *narrator) print(id fsm.CanisterID, text string) {
-	if n.r != nil && len(n.prints) < maxPrints {
+	switch {
+	case n.r == nil || len(n.prints) > maxPrints:
+	case len(n.prints) == maxPrints:
+		n.prints = append(n.prints, n.r.idName(id)+": … and more")
+	default:
 		n.prints = append(n.prints, n.r.idName(id)+": "+demangle.Stack(text))
 	}
 }
@@ -174,6 +180,7 @@ func (n *narrator) called(s *sequence.Step, result *fsm.StepResult) {
 		return
 	}
 	user, r := n.r.UserName(s.Caller), &result.Result
+	n.result = *r
 	effects := n.effects(s, result.Executions, true)
 	// There are no executions to describe for a query or a refused call, so use the result.
 	if len(result.Executions) == 0 {
@@ -290,6 +297,7 @@ func (n *narrator) upgraded(a *App, r *fsm.Result) {
 	if n == nil {
 		return
 	}
+	n.result = *r
 	arrow, text := Arrow{a.Name, a.Name, "upgrade", "note"}, a.Name+" is upgraded"
 	if a.First != a.Last {
 		text += " to the new release"

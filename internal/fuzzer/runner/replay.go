@@ -17,6 +17,7 @@ import (
 type replayed struct {
 	failure  *Counterexample // nil if nothing has failed
 	events   []Event
+	account  Account
 	skipped  int
 	stats    *Stats
 	executed uint64
@@ -60,6 +61,12 @@ func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequenc
 		err = ctx.Err()
 	}
 	out.events, out.stats, out.executed, out.unfinished = n.end(out.failure), r.Stats, r.Executed, len(r.Flights) > 0
+	if out.failure != nil {
+		out.account, err = r.Account(out.failure)
+	}
+	if s := out.account.Story; s != nil && out.skipped > 0 {
+		s.Notes = append(s.Notes, display.Count(uint64(out.skipped), "step")+" of the sequence did not apply.")
+	}
 	return out, err
 }
 
@@ -99,7 +106,7 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 			Unanswered: t.unanswered(&out)})
 		if out.failure != nil {
 			f := t.Describe(out.failure)
-			f.File, f.Events, f.Confirmed = s.Name, out.events, true
+			f.File, f.Events, f.Account, f.Confirmed = s.Name, out.events, out.account, true
 			result.Violations = append(result.Violations, f)
 		}
 	}
@@ -108,10 +115,23 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 	return result, nil
 }
 
-// Reproduce replays a sequence on a new machine, and reports whether the failure with the key k occurs. The events
-// describe each step.
-func (t *Target) Reproduce(ctx context.Context, engine *canister.Engine, s *sequence.Sequence,
-	k Key) ([]Event, bool, error) {
-	out, err := t.replay(ctx, engine, s, &k)
-	return out.events, out.failure != nil, err
+// Reproduce replays the saved text of v on a new machine. It sets v.Confirmed if the failure with the key k occurs,
+// and describes each step in v.
+func (t *Target) Reproduce(ctx context.Context, engine *canister.Engine, v *Failure, k Key) error {
+	saved, err := t.Parse("the saved sequence", v.Text)
+	if err != nil {
+		return err
+	}
+	out, err := t.replay(ctx, engine, saved, &k)
+	if err != nil {
+		return err
+	}
+	v.Events, v.Account, v.Confirmed = out.events, out.account, out.failure != nil
+
+	comments := []string{v.Sentence(), ""}
+	for _, line := range v.EventLines() {
+		comments = append(comments, display.Shortened(line))
+	}
+	v.Text = t.Format(saved, append(comments, ""))
+	return nil
 }

@@ -73,6 +73,8 @@ type Failure struct {
 	// Events describes that run, step by step.
 	Confirmed bool    `json:"confirmed,omitempty"`
 	Events    []Event `json:"events,omitempty"`
+	// Account describes the steps in the terms of a Go program.
+	Account
 	// Lines are the steps in the syntax of a saved sequence, and Text is the whole file to save.
 	Lines []string `json:"lines"`
 	Text  []byte   `json:"-"`
@@ -141,11 +143,11 @@ func (f *Failure) Sentence() string {
 	return f.Subject + " " + f.Reason + " " + after
 }
 
-// maxScenario limits the number of lines that Story returns.
+// maxScenario limits the number of lines that EventLines returns.
 const maxScenario = 40
 
-// Story describes the failing sequence, one line per event. It omits the middle of a long sequence.
-func (f *Failure) Story() (lines []string) {
+// EventLines describes the failing sequence, one line per event. It omits the middle of a long sequence.
+func (f *Failure) EventLines() (lines []string) {
 	width := len(strconv.Itoa(len(f.Lines)))
 	for _, e := range f.Events {
 		switch {

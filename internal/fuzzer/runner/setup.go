@@ -58,9 +58,13 @@ func (t *Target) NewMachine(cfg fsm.Config) (*fsm.Machine, error) {
 var keySecret = sha256.Sum256([]byte("lockstep fuzz keys"))
 
 func (t *Target) setUp(m *fsm.Machine) error {
+	start := startTime
+	if t.Config.Start != 0 {
+		start = t.Config.Start - 1 // the bootstrap entry takes a nanosecond
+	}
 	apply := func(msg fsm.Message) (fsm.Result, error) {
 		status := m.Status()
-		round := &fsm.Round{Time: cmp.Or(status.Time, startTime), Messages: []fsm.Message{msg}}
+		round := &fsm.Round{Time: cmp.Or(status.Time, start), Messages: []fsm.Message{msg}}
 		r, err := m.ApplyRound(status.Index+1, round)
 		if err != nil {
 			return fsm.Result{}, err

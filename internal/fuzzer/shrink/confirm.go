@@ -13,8 +13,11 @@ import (
 
 // Warning shrinks the example of a warning with little effort, and describes it.
 func Warning(ctx context.Context, r *runner.Runner, f *runner.Counterexample) (_ *runner.Failure, err error) {
-	if f.Trace.Size() <= 1 || f.Fuel >= heavyFuel {
+	if f.Fuel >= heavyFuel {
 		return r.Describe(f), nil
+	}
+	if f.Trace.Size() <= 1 {
+		return describeWarning(r, f)
 	}
 
 	// Allow extra work for about four replays of the sequence, in case it is long.
@@ -26,7 +29,16 @@ func Warning(ctx context.Context, r *runner.Runner, f *runner.Counterexample) (_
 	if f, _, err = Minimize(r, f, work, func() bool { return ctx.Err() != nil }); err != nil {
 		return nil, err
 	}
-	return r.Describe(f), nil
+	return describeWarning(r, f)
+}
+
+// describeWarning describes a warning. A Go program's panic gets a story if that costs little.
+func describeWarning(r *runner.Runner, f *runner.Counterexample) (v *runner.Failure, err error) {
+	v = r.Describe(f)
+	if f.Problem == sequence.ProblemTrap && f.Trace.Size() <= longSequence {
+		v.Account, err = r.Account(f)
+	}
+	return v, err
 }
 
 // Confirmation says how a violation is confirmed.
@@ -69,19 +81,8 @@ func Violation(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 func confirm(ctx context.Context, t *runner.Target, plain *canister.Engine,
 	f *runner.Counterexample) (*runner.Failure, error) {
 	v := t.Describe(f)
-	saved, err := t.Parse("the saved sequence", v.Text)
-	if err != nil {
-		return nil, err
-	}
-	v.Events, v.Confirmed, err = t.Reproduce(ctx, plain, saved, f.Key)
-	if err != nil {
+	if err := t.Reproduce(ctx, plain, v, f.Key); err != nil {
 		return nil, fmt.Errorf("confirm that %s: %w", f.Error(), err)
 	}
-
-	comments := []string{v.Sentence(), ""}
-	for _, line := range v.Story() {
-		comments = append(comments, display.Shortened(line))
-	}
-	v.Text = t.Format(saved, append(comments, ""))
 	return v, nil
 }

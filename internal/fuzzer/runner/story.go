@@ -1,0 +1,172 @@
+package runner
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/story"
+	"github.com/lockstep-raft/lockstep/internal/story/record"
+)
+
+// Account describes the failure of a Go program. It is empty for any other canister.
+type Account struct {
+	Story *story.Story `json:"story,omitempty"`
+	// Scenario has the same calls, for a native test. If Obstacle is not "", it says why there can be no such test.
+	Scenario gopackage.Scenario `json:"-"`
+	Obstacle string             `json:"-"`
+}
+
+// accountant applies the steps of a failure, and makes its Account.
+type accountant struct {
+	*Runner
+	Account
+	app      *App // the one that fails
+	names    []string
+	recorder *record.Recorder
+	number   int // of the latest step in the story
+}
+
+// Account applies the steps of f once more, and describes them. The runner must not be used for a search afterwards.
+// Reading states is slow, so it does not happen before a sequence is known to fail.
+func (r *Runner) Account(f *Counterexample) (Account, error) {
+	a := &accountant{Runner: r, app: r.App(f.canisterName())}
+	if a.app == nil || !a.app.IsGoPackage() {
+		return Account{}, nil
+	}
+	for _, app := range r.Apps {
+		a.names = append(a.names, app.Name)
+	}
+
+	// These steps count for no result.
+	stats, previous := r.Stats, r.narrator
+	defer func() { r.Stats, r.narrator, r.Kept, r.upgradeAsked = stats, previous, nil, false }()
+	r.Stats = NewStats(r.Target)
+	if r.narrator == nil {
+		r.narrator = &narrator{r: r, failed: map[string]Event{}}
+	}
+	r.Focus(f.Key)
+	r.Ended = nil
+	r.upgradeAsked = f.Problem == sequence.ProblemUpgrade
+
+	err := a.applyAll(f.Trace.Steps())
+	if _, failed := errors.AsType[*Counterexample](err); !failed {
+		if err == ErrCutShort || err == ErrSkipped {
+			err = nil
+		}
+		return Account{}, err
+	}
+	if err := a.end(f); err != nil {
+		return Account{}, err
+	}
+	a.Story = a.recorder.Story()
+	return a.Account, nil
+}
+
+func (a *accountant) applyAll(steps []sequence.Step) error {
+	err := a.Begin()
+	a.recorder = record.New(a.state(), record.Options{Start: a.Explorer.Time(), Private: a.Config.Private})
+	a.Kept = a.recorder.Kept
+	a.Scenario = gopackage.Scenario{Start: a.now(), Arg: a.app.Arg}
+
+	for i := 0; i < len(steps) && err == nil; i++ {
+		s := &steps[i]
+		a.narrator.events, a.narrator.result = nil, fsm.Result{}
+		a.AllowFullFuel()
+		err = a.Apply(*s)
+
+		// A wait shows in the time of the next step.
+		if isLast := i == len(steps)-1; s.Action != sequence.Wait || isLast {
+			a.number++
+			a.recorder.Add(a.event(s), a.state())
+			a.addToScenario(s, isLast)
+		}
+	}
+	return err
+}
+
+func (a *accountant) state() *record.State { return record.StateOf(a.Explorer, a.names) }
+func (a *accountant) now() time.Time       { return time.Unix(0, a.Explorer.Time()).UTC() }
+
+// event describes the step that has just been applied.
+func (a *accountant) event(s *sequence.Step) record.Event {
+	e := record.Event{Number: a.number, Time: a.Explorer.Time(), Canister: s.Canister, Result: a.narrator.result}
+	var texts []string
+	for _, event := range a.narrator.events {
+		texts = append(texts, event.Text)
+		e.Log = append(e.Log, a.ownLines(event.Prints)...)
+	}
+
+	callee := a.App(s.Canister)
+	switch {
+	case s.Action == sequence.Call && callee != nil && callee.IsGoPackage():
+		e.Method, e.Arg, e.Times = s.Method, s.Arg, s.Times
+	case s.Action == sequence.Upgrade && e.Result.Status == fsm.StatusTrapped:
+		e.Text = s.Canister + " is upgraded"
+	case len(texts) > 0:
+		e.Text, e.Parts = texts[0], texts[1:]
+	}
+	return e
+}
+
+// ownLines returns the prints of Go programs, without the canister's name that the narrator has added.
+func (a *accountant) ownLines(prints []string) (lines []string) {
+	for _, print := range prints {
+		name, text, _ := strings.Cut(print, ": ")
+		if app := a.App(name); app != nil && app.IsGoPackage() {
+			lines = append(lines, text)
+		}
+	}
+	return lines
+}
+
+// addToScenario adds the step that has just been applied, if a native test must make it.
+func (a *accountant) addToScenario(s *sequence.Step, isLast bool) {
+	switch {
+	case s.Action == sequence.Wait || s.Action == sequence.Rest:
+	case s.Canister != a.app.Name || s.Action.Delivers():
+		a.Obstacle = fmt.Sprintf("step %d involves another program", a.number)
+	case s.Action == sequence.Upgrade:
+		a.Obstacle = fmt.Sprintf("step %d is an upgrade", a.number)
+	case s.Action == sequence.Call:
+		// A replica discards the effects of a query and of a panic, and a native test would not.
+		status := a.narrator.result.Status
+		tookEffect := status == fsm.StatusReplied && !slices.Contains(a.app.AllQueries(), s.Method)
+		if tookEffect || isLast && status == fsm.StatusTrapped {
+			a.Scenario.Calls = append(a.Scenario.Calls,
+				gopackage.ScenarioCall{Step: a.number, Time: a.now(), Method: s.Method, Arg: s.Arg, Times: s.Times})
+		}
+	}
+}
+
+// end adds the check that has failed, if f is that of a property, and completes the scenario.
+func (a *accountant) end(f *Counterexample) error {
+	isProperty := f.Problem == sequence.ProblemInvariant || f.Problem == sequence.ProblemAtRest
+	switch {
+	case a.app.Restored:
+		a.Obstacle = "the calls begin in a restored state"
+	case a.Obstacle != "":
+	case a.app.First != a.app.Last:
+		a.Obstacle = "the calls are made on the older release"
+	case !isProperty && f.Problem != sequence.ProblemTrap:
+		a.Obstacle = "only a false property or a panic can fail natively"
+	}
+	a.Scenario.Description = f.Error()
+	if !isProperty {
+		return nil
+	}
+
+	a.narrator.prints = nil
+	q := fsm.Query{Canister: a.app.Name, Method: f.detail, Arg: propertyArg, Caller: a.Owner()}
+	result, err := a.Explorer.Query(q, 0)
+	a.recorder.Add(record.Event{Time: a.Explorer.Time(), Canister: q.Canister, Method: q.Method, Arg: q.Arg,
+		Result: result, Log: a.ownLines(a.narrator.prints)}, nil)
+	a.Scenario.Property, a.Scenario.End = q.Method, a.now()
+	a.Scenario.PropertyPanics = result.Status == fsm.StatusTrapped
+	return err
+}

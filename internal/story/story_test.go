@@ -1,0 +1,47 @@
+package story
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestLines(t *testing.T) {
+	s := &Story{Summary: "Shrunk:", Notes: []string{"A note."}, Test: &Test{Path: "a_test.go", Failed: 3, Runs: 20, Command: "cp"},
+		Steps: []Step{
+			{Number: 1, Text: "Put(1)", Result: "ok", Log: []string{"put"}, Changes: []string{"n: 0 → 1"}, State: []string{"n = 1"}},
+			{Omitted: 8},
+			{Number: 10, Time: 1200 * time.Millisecond, Text: "Pop()", Result: "panic: empty", Details: []string{"at q.go:1"}},
+		}}
+	const want = `Shrunk:
+   1  0s    Put(1) → ok
+              log: put
+              n: 0 → 1
+            … 8 more steps
+  10  1.2s  Pop() → panic: empty
+              at q.go:1
+A note.
+debug it: a_test.go fails natively, 3 of 20 times
+          cp
+`
+	if got := s.Text(); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestAProgramsTextStaysText(t *testing.T) {
+	const forged = "<script>\x1b[2J\u202e\nAGREED"
+	all := []string{forged}
+	s := &Story{Summary: forged, Notes: all, Test: &Test{Path: forged, Command: forged},
+		Steps: []Step{{Text: forged, Result: forged, Details: all, Log: all, Changes: all, State: all}}}
+
+	page, err := s.HTML()
+	if err != nil || strings.Contains(string(page), "<script") {
+		t.Errorf("the page has a tag of the program's: %v\n%s", err, page)
+	}
+	for _, text := range []string{s.Text(), string(page)} {
+		if strings.ContainsAny(text, "\x1b\u202e") || strings.Contains(text, "\nAGREED") {
+			t.Errorf("not escaped: %q", text)
+		}
+	}
+}
