@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/fsm"
 )
 
 // Turn describes a branch point: a moment at which a deterministic run stops, or continues differently than it
@@ -27,6 +28,8 @@ type Turn struct {
 	// Calm ends all faults and the workload at the branch point. Afterwards, clients send only the messages that check
 	// liveness.
 	Calm bool
+	// Round, in place of the fields above, stops the run once a replica has applied that round; 0 means no such stop.
+	Round uint64
 
 	// skipExplain skips the search for a violation's cause. skipProbe makes a Calm run omit even the messages that
 	// check liveness. skipReplay skips the final replay of the log.
@@ -40,12 +43,13 @@ const never = 10_000 * time.Hour
 // encode returns a fixed-length encoding, so that the child allocates the same for every Turn.
 func (t Turn) encode() string {
 	digit := map[bool]int{true: 1}
-	return fmt.Sprintf("%016x %016x %d %d %d %d", uint64(t.At), t.Seed, digit[t.Calm], digit[t.skipExplain], digit[t.skipProbe], digit[t.skipReplay])
+	return fmt.Sprintf("%016x %016x %016x %d %d %d %d", uint64(t.At), t.Seed, t.Round,
+		digit[t.Calm], digit[t.skipExplain], digit[t.skipProbe], digit[t.skipReplay])
 }
 
 func decodeTurn(text string) (t Turn, err error) {
 	var calm, brief, still, unreplayed int
-	_, err = fmt.Sscanf(text, "%x %x %d %d %d %d", &t.At, &t.Seed, &calm, &brief, &still, &unreplayed)
+	_, err = fmt.Sscanf(text, "%x %x %x %d %d %d %d", &t.At, &t.Seed, &t.Round, &calm, &brief, &still, &unreplayed)
 	t.Calm, t.skipExplain, t.skipProbe, t.skipReplay = calm == 1, brief == 1, still == 1, unreplayed == 1
 	return t, err
 }
@@ -53,6 +57,7 @@ func decodeTurn(text string) (t Turn, err error) {
 // scheduleTurn starts the timer for the run's branch point. When the timer fires, the callback end is called if the run
 // is to stop there. Otherwise the run's randomness is reseeded and, for Turn.Calm, faults and clients stop.
 func (c *cluster) scheduleTurn(end func()) {
+	c.end = end
 	at := c.opts.Turn.At
 	if at == 0 {
 		at = never
@@ -70,6 +75,14 @@ func (c *cluster) scheduleTurn(end func()) {
 			c.calmOnce.Do(func() { close(c.calm) })
 		}
 	})
+}
+
+// stopAtRound ends the run if a replica has applied the round of its Turn. It leaves time for the invariants to be
+// checked after that round.
+func (c *cluster) stopAtRound(applied fsm.RoundNumber) {
+	if round := c.opts.Turn.Round; round != 0 && uint64(applied) >= round && !c.halted.Swap(true) {
+		time.AfterFunc(2*sampleEvery, c.end)
+	}
 }
 
 // isCalm reports whether faults and clients have been told to stop.
@@ -148,7 +161,7 @@ func (c *cluster) saveStates() ([]State, error) {
 	found := make([]*capturedState, len(c.members))
 	for i, m := range c.members { // all at the same moment
 		if inc := m.current(); inc != nil {
-			found[i] = inc.captureState(0)
+			found[i] = inc.captureState(c.opts.Turn.Round)
 		}
 	}
 	states := make([]State, len(found))
@@ -215,8 +228,11 @@ func (t Turn) stoppedVerdict(v check.Verdict) check.Verdict {
 		return v
 	}
 	v.Judgement, v.Untested = check.Undecided, false
-	v.Sentence = fmt.Sprintf("UNDECIDED: the run was stopped at %v, as requested. Nothing was wrong by then: %d "+
-		"rounds, %d answered calls.", t.At, v.Totals.Rounds,
-		v.Totals.OK)
+	moment := t.At.String()
+	if t.Round != 0 {
+		moment = fmt.Sprint("round ", t.Round)
+	}
+	v.Sentence = fmt.Sprintf("UNDECIDED: the run was stopped at %s, as requested. Nothing was wrong by then: %d "+
+		"rounds, %d answered calls.", moment, v.Totals.Rounds, v.Totals.OK)
 	return v
 }

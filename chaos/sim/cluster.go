@@ -58,6 +58,7 @@ type cluster struct {
 	failed   chan struct{} // closed when something is wrong: the run ends early
 	calm     chan struct{} // closed when faults and clients must stop: see Turn
 	halted   atomic.Bool   // the run was stopped at its branch point; see Turn
+	end      func()        // concludes the run at once
 	reapers  sync.WaitGroup
 	ended    atomic.Bool
 	// mutedAt is the time at which provokeDivergence began, or nil.

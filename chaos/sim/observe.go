@@ -55,6 +55,7 @@ func (inc *incarnation) recordApplied(entry *raft.Log, data []byte, result *fsm.
 	}
 
 	c.heartbeat.beat()
+	c.stopAtRound(result.Round)
 	inc.recordSoleLeader()
 	inc.observe(stepcheck.Applied{Index: entry.Index})
 	inc.m.setApplied(entry.Index)

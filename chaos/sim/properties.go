@@ -2,9 +2,14 @@ package sim
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty/propertymonitor"
 )
@@ -61,6 +66,30 @@ func (w *propertyWatch) observe(q fsm.Query, r fsm.Result) { w.monitor.Observe(q
 
 // finish checks the properties on the final state.
 func (w *propertyWatch) finish(c propertymonitor.Cluster) { w.monitor.Finish(context.Background(), c) }
+
+// maxResultLogBytes bounds Result.Log.
+const maxResultLogBytes = 128 << 20
+
+// logOfFalseProperty returns Result.Log. The run is over, so this cannot change its course.
+func (c *cluster) logOfFalseProperty(v *check.Verdict) (entries []raft.Log) {
+	i := slices.IndexFunc(v.Findings, func(f check.Finding) bool { return f.Checker == check.Properties })
+	isGo := func(m workload.Module) bool { return m.IsGoPackage() }
+	if v.Leading != check.Properties || c.opts.Turn.skipExplain || !slices.ContainsFunc(c.work.Modules, isGo) {
+		return nil
+	}
+
+	size := 0
+	for _, r := range c.log.all() {
+		if uint64(r.number) > v.Findings[i].Violation.Round {
+			break
+		}
+		if size += len(r.entry.Data); size > maxResultLogBytes {
+			return nil
+		}
+		entries = append(entries, r.entry)
+	}
+	return entries
+}
 
 // healedCluster implements propertymonitor.Cluster.
 type healedCluster struct{ *cluster }

@@ -192,6 +192,7 @@ func (c *cluster) conclude(ctx context.Context) (Result, error) {
 		r.Verdict = check.Failed(err)
 	} else {
 		r.Verdict, r.Causes = c.judge(ctx)
+		r.Log = c.logOfFalseProperty(&r.Verdict)
 	}
 	for _, f := range r.Verdict.Faults {
 		if f.Struck > 0 {

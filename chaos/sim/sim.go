@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -60,6 +62,9 @@ type Result struct {
 	Ahead time.Duration
 	// States are the replicas' saved states, if the run was stopped at its branch point (Options.Turn).
 	States []State `json:",omitempty"`
+	// Log has the entries up to the round of a false property, if that is the first violation and the load has a Go
+	// package. It is empty if they are very large.
+	Log []raft.Log `json:",omitempty"`
 
 	cacheMisses uint64 // see prepare.go
 }

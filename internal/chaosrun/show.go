@@ -26,6 +26,10 @@ const (
 	shownCanisters = "canisters.log"
 )
 
+// ShowState is the value of --show that allows a report to hold the state of --data. It is no trace, and is not for
+// Config.Show.
+const ShowState = "state"
+
 // ValidateShow validates the values of --show.
 func ValidateShow(show []string) error {
 	for _, what := range show {
@@ -33,7 +37,7 @@ func ValidateShow(show []string) error {
 		if canister && name != "" && !strings.ContainsAny(name, "/ ") || what == showLogs || what == showMessages {
 			continue
 		}
-		return fmt.Errorf("--show %q: use logs, messages or canister=NAME", what)
+		return fmt.Errorf("--show %q: use logs, messages or canister=NAME, or state", what)
 	}
 	return nil
 }

@@ -106,7 +106,7 @@ func (s *Simulator) Run(ctx context.Context, j Job) Outcome {
 		return Outcome{Job: j, Verdict: out.Result.Verdict, Took: out.Took, Err: err, Interrupted: true, Abandoned: true}
 	}
 	var err error
-	if j.Certain && c.Turn.At == 0 && j.Dir != "" && out.Result.Verdict.Judgement == check.Violated {
+	if j.Certain && c.Turn.At == 0 && c.Turn.Round == 0 && j.Dir != "" && out.Result.Verdict.Judgement == check.Violated {
 		step("the run failed: searching for the moment from which that was inevitable")
 		out.Result.Verdict.Certain, err = s.Pool.Certain(ctx, out)
 	}
