@@ -1,0 +1,127 @@
+package diagnose
+
+import (
+	"cmp"
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/chaos/replay"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// Source returns the logs that may reach a round, the most promising first.
+type Source func(fsm.RoundNumber) []log
+
+// log is a state, and the entries that follow it.
+type log struct {
+	// checkpoint is the state's folder, or "" for the empty state. round is its last round.
+	checkpoint string
+	round      fsm.RoundNumber
+	entries    iter.Seq2[*raft.Log, error]
+}
+
+// Entries returns the Source of a simulation's log. start is nil for the empty state.
+func Entries(start *workload.State, entries []raft.Log) Source {
+	l := log{entries: func(yield func(*raft.Log, error) bool) {
+		for i := 0; i < len(entries) && yield(&entries[i], nil); i++ {
+		}
+	}}
+	if start != nil {
+		l.checkpoint, l.round = start.Checkpoint, fsm.RoundNumber(start.Round)
+	}
+	return func(fsm.RoundNumber) []log {
+		if len(entries) == 0 {
+			return nil
+		}
+		return []log{l}
+	}
+}
+
+const (
+	// usualRounds is the length of a log above which a later checkpoint is the better start.
+	usualRounds = 20_000
+	// maxLogs is the number of replicas whose logs are tried.
+	maxLogs = 3
+)
+
+// Folder returns the Source of the stopped replicas in a cluster's folder.
+func Folder(dir string) Source {
+	return func(round fsm.RoundNumber) (logs []log) {
+		replicas, _ := layout.Replicas(dir) // without a log, the story says so
+		for _, replica := range replicas {
+			if l, found := logOf(replica, round); found {
+				logs = append(logs, l)
+			}
+		}
+
+		// An early start is the most likely to include the cause.
+		slices.SortStableFunc(logs, func(a, b log) int { return cmp.Compare(a.round, b.round) })
+		return logs[:min(len(logs), maxLogs)]
+	}
+}
+
+// logOf returns a replica's log from its oldest state that is before a round, and not too long before it.
+func logOf(replica string, round fsm.RoundNumber) (l log, found bool) {
+	folder, err := replay.OpenFolder(replica)
+	if err != nil {
+		return l, false
+	}
+	defer folder.Close()
+	first, err := folder.Log.FirstIndex()
+	if err != nil || first == 0 {
+		return l, false
+	}
+
+	if first == 1 {
+		l, found = log{entries: entriesOf(replica, 1)}, true
+	}
+	for _, path := range folder.Checkpoints {
+		c, err := snapshot.OpenDirLazily(path)
+		if err != nil {
+			continue
+		}
+		index, at := c.Index, fsm.RoundNumber(c.Round)
+		usable := c.Close() == nil && first <= index+1 && at <= round
+		if usable && (!found || round-l.round > usualRounds) {
+			l, found = log{checkpoint: path, round: at, entries: entriesOf(replica, index+1)}, true
+		}
+	}
+	return l, found
+}
+
+func entriesOf(replica string, from uint64) iter.Seq2[*raft.Log, error] {
+	return func(yield func(*raft.Log, error) bool) {
+		folder, err := replay.OpenFolder(replica)
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		defer folder.Close()
+
+		for index := from; ; index++ {
+			entry := new(raft.Log)
+			err := folder.Log.GetLog(index, entry)
+			if errors.Is(err, raft.ErrLogNotFound) || !yield(entry, err) {
+				return
+			}
+		}
+	}
+}
+
+// restore gives a new machine the state of a checkpoint, unless that is "".
+func restore(m *fsm.Machine, checkpoint string) error {
+	if checkpoint == "" {
+		return nil
+	}
+	c, err := snapshot.OpenDirLazily(checkpoint)
+	if err != nil {
+		return err
+	}
+	return errors.Join(m.RestoreCheckpoint(c), c.Close())
+}
