@@ -51,6 +51,8 @@ type RunConfig struct {
 	// Judging is called at intervals of Every, on Run's goroutine, while the run checks its history or writes its
 	// report. It gets the name of that step and its time so far. It may be nil.
 	Judging func(step string, elapsed time.Duration)
+	// Stopped, if not nil, is called with the verdict when the replicas have stopped, before their folder is removed.
+	Stopped func(*Cluster, *Verdict)
 	Every   time.Duration
 	Log     *slog.Logger
 	// Report is the directory to write a report of the run to (see package report), or "" for none. It must not already
@@ -79,7 +81,7 @@ func Run(ctx context.Context, c RunConfig) (*Verdict, error) {
 		r.Every = time.Second
 	}
 	verdict, err := r.run()
-	return verdict, errors.Join(err, r.close())
+	return verdict, errors.Join(err, r.close(verdict))
 }
 
 // run holds the state of one call to Run.
@@ -285,8 +287,8 @@ func (r *run) canisters() []string {
 	return names
 }
 
-// close stops everything that is still running.
-func (r *run) close() error {
+// close stops everything that is still running. verdict may be nil.
+func (r *run) close(verdict *Verdict) error {
 	if r.driver != nil {
 		r.driver.Stop(r.ctx)
 	}
@@ -301,5 +303,9 @@ func (r *run) close() error {
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, stopWithin)
 	defer cancel()
-	return errors.Join(r.cluster.Stop(ctx), r.cluster.Close())
+	err := r.cluster.Stop(ctx)
+	if r.Stopped != nil && verdict != nil {
+		r.Stopped(r.cluster, verdict)
+	}
+	return errors.Join(err, r.cluster.Close())
 }

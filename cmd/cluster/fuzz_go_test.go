@@ -24,6 +24,12 @@ func TestFuzzFindsTheLeaseBug(t *testing.T) {
 	if steps := strings.Join(r.Violations[0].Lines, "\n"); strings.Contains(steps, `""`) {
 		t.Errorf("the bug needs no empty text:\n%s", steps)
 	}
+	told := r.Violations[0].Story.Text()
+	const renewal = `(?m)^  3  \S+ +Renew\("\w", "\w"\) → \{Owner: .*\n +leases\["\w"\]\[0\]\.Until: \S+ → \S+\n` +
+		`.* InvariantOneHolder\(\) → error: .*\ndebug it: \S+/_tests/one_holder_test.go fails natively, (\d+) of`
+	if !regexp.MustCompile(renewal).MatchString(told) {
+		t.Errorf("the story does not show the renewal and its test:\n%s", told)
+	}
 	if again := leases.fuzz(t, "buggy", "--replay", r.Violations[0].File); again.Verdict != runner.Violation {
 		t.Errorf("the saved sequence does not fail again: %s", again.Summary)
 	}

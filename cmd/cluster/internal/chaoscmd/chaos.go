@@ -174,7 +174,9 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 			"(only in a simulation or with --exact)")
 	f.StringSliceVar(&o.show, "show", nil,
 		"add details to a simulation's report (repeatable): \"logs\" for the replicas' logs, \"messages\" for the "+
-			"messages between replicas, \"canister=NAME\" for the messages that this canister executed")
+			"messages between replicas, \"canister=NAME\" for the messages that this canister executed. "+
+			"In any run, \"state\" shows and keeps the state of a failed Go program even with --data, which may be "+
+			"private")
 	o.turn.register(c)
 	f.BoolVar(&o.certain, "certain", true,
 		"after a simulation fails, run it about 20 more times to find the moment from which the failure was "+

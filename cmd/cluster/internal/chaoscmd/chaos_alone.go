@@ -14,9 +14,9 @@ import (
 // chaosFlags are the flags of the command, in the order of its help.
 var chaosFlags = []string{
 	"sim", "real", "exact", "seed", "seeds", "budget", "shard", "plan", "duration", "nodes", "out", "jobs", "runs",
-	"order", "show", "until", "then-seed", "then-calm", "certain", "planted", "plant", "shrink", "rejudge", "json",
-	"junit", "verbose", "module", "did", "init", "caller", "limits", "call", "query", "workload", "tracker",
-	"module-cache", "no-properties", "data", "allow-outcall", "outcalls", "listen", "lie",
+	"order", "show", "until", "until-round", "then-seed", "then-calm", "certain", "planted", "plant", "shrink",
+	"rejudge", "json", "junit", "verbose", "module", "did", "init", "caller", "limits", "call", "query", "workload",
+	"tracker", "module-cache", "no-properties", "data", "allow-outcall", "outcalls", "listen", "lie",
 }
 
 // given returns the names of the flags that the user set.
@@ -35,6 +35,8 @@ func (o *chaosOptions) checkAlone(given []string) error {
 	switch {
 	case o.turn.until == 0 && slices.Contains(given, "until"):
 		return errors.New("--until 0s: use a moment after the start")
+	case o.turn.round == 0 && slices.Contains(given, "until-round"):
+		return errors.New("--until-round 0: use a round from 1 on")
 	case o.turn.seed == 0 && slices.Contains(given, "then-seed"):
 		return errors.New("--then-seed 0: use a seed from 1 on")
 	case o.lie && o.sim:
@@ -101,10 +103,15 @@ func (o *chaosOptions) checkExact() error {
 	return nil
 }
 
+// traces returns the values of --show that name a simulation's traces.
+func (o *chaosOptions) traces() []string {
+	return slices.DeleteFunc(slices.Clone(o.show), func(what string) bool { return what == chaosrun.ShowState })
+}
+
 // checkShow validates --show.
 func (o *chaosOptions) checkShow() error {
-	if len(o.show) > 0 && (o.real || o.planted || o.shrink || o.seeds != "" || o.rejudge != "") {
+	if len(o.traces()) > 0 && (o.real || o.planted || o.shrink || o.seeds != "" || o.rejudge != "") {
 		return errors.New("--show is for one simulated plan: --seed or --plan")
 	}
-	return chaosrun.ValidateShow(o.show)
+	return chaosrun.ValidateShow(o.traces())
 }

@@ -105,7 +105,9 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 	}
 	b.out.step(b.done() + " done")
 	chaosrun.Batch(ctx, o.runner, jobs, func(outcome chaosrun.Outcome) {
-		err = errors.Join(err, o.addRun(b, chaosRun{Outcome: outcome}))
+		r := chaosRun{Outcome: outcome}
+		o.diagnose(ctx, &r)
+		err = errors.Join(err, o.addRun(b, r))
 		if b.long() {
 			b.out.pace(&pace, &b.sum, &b.total)
 		}

@@ -58,7 +58,8 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 		fmt.Fprintln(t.w, briefRow("run", strings.Fields(line)))
 	}
 	_ = cli.Paint(t.w, "\n"+cli.Fill(briefWidth, "", "  ", cli.Phrases(oneLine(v.Sentence)))+"\n")
-	if !t.briefCalls(r) {
+	cli.Printf(t.w, "%s", r.story.Text())
+	if !r.story.HasSteps() && !t.briefCalls(r) {
 		t.briefWhere(v)
 	}
 }

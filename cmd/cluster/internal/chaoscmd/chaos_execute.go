@@ -20,14 +20,18 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun"
+	"github.com/lockstep-raft/lockstep/internal/story"
 )
 
 // chaosRun is a finished run, with what the output needs to know of the flags.
 type chaosRun struct {
 	chaosrun.Outcome
-	// number is the run's position among --runs, as text, or "". until is --until.
-	number string
-	until  time.Duration
+	// number is the run's position among --runs, as text, or "". until is --until, and untilRound --until-round.
+	number     string
+	until      time.Duration
+	untilRound uint64
+	// story is that of a Go program's false property, or nil.
+	story *story.Story
 }
 
 // page returns the path of the report's HTML page, or "" if there is none.
@@ -61,7 +65,8 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			out.step("running the command under faults")
 		}
 		j.Step = out.step
-		r := chaosRun{Outcome: o.runner.Run(ctx, j), until: o.turn.until}
+		r := chaosRun{Outcome: o.runner.Run(ctx, j), until: o.turn.until, untilRound: o.turn.round}
+		o.diagnose(ctx, &r)
 		if r.Abandoned && o.out == "" {
 			r.Err = errors.Join(r.Err, os.Remove(dir))
 		}
@@ -153,7 +158,7 @@ func (o *chaosOptions) job(p *plan.Plan, dir, rerun string) chaosrun.Job {
 // cannot be combined with --shrink.
 func shrinkCommand(rerun string) string {
 	own, _, _ := strings.Cut(rerun, " -- ")
-	for _, flag := range []string{"--until", "--seeds"} {
+	for _, flag := range []string{"--until", "--until-round", "--seeds"} {
 		if strings.Contains(own, " "+flag+" ") {
 			return ""
 		}

@@ -30,6 +30,9 @@ func (r *chaosRun) figures(counted bool) string {
 		if r.until > total.simulated && len(r.Sim.States) == 0 && total.simulated > 0 {
 			text += fmt.Sprintf("\n--until %v had no effect: the run was over before that", r.until)
 		}
+		if r.untilRound > 0 && len(r.Sim.States) == 0 {
+			text += fmt.Sprintf("\n--until-round %d had no effect: the run was over before that", r.untilRound)
+		}
 		return text
 	case r.Real == nil:
 		return r.number

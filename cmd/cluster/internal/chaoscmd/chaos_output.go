@@ -173,6 +173,12 @@ func (t *chaosOutput) explain(r *chaosRun) {
 			continue
 		}
 		cli.Printf(t.w, "\n%s\n", oneLine(v.String()))
+		if f.Checker == check.Properties && r.story != nil {
+			cli.Printf(t.w, "%s", r.story.Text())
+			if r.story.HasSteps() { // the report has the run's own last calls and events
+				continue
+			}
+		}
 		t.calls(r.callsBefore(v))
 		for _, root := range v.Roots {
 			fmt.Fprintf(t.w, "  root of %-22s %s\n", root.Who, root.Text)
@@ -229,6 +235,9 @@ func (r *chaosRun) fields() map[string]any {
 		"figures": r.figures(false), "struck": r.Struck, "verified": r.Verified}
 	if page := r.page(); page != "" {
 		m["report"] = page
+	}
+	if r.story != nil {
+		m["story"] = r.story
 	}
 	if r.Command != nil {
 		m["command"] = r.Command
@@ -293,6 +302,9 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 		t.row("    ", "because of "+d.Words())
 	}
 	t.row("    ", r.Verdict.Sentence)
+	for _, line := range r.story.Lines() {
+		fmt.Fprintln(t.w, "    "+line)
+	}
 	if page := r.page(); page != "" {
 		fmt.Fprintf(t.w, "    report   %s\n", page)
 		if r.Command != nil {

@@ -19,9 +19,10 @@ import (
 // chaosCommand is a running `cluster chaos`: its flags, and the layer that they have chosen.
 type chaosCommand struct {
 	*chaosOptions
-	app    *application.App
-	layer  chaosrun.Layer
-	runner chaosrun.Runner
+	app       *application.App
+	layer     chaosrun.Layer
+	runner    chaosrun.Runner
+	diagnoses *diagnoses
 	// interrupt is closed when the user interrupts the command. It may be nil.
 	interrupt <-chan struct{}
 }
@@ -88,9 +89,10 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	}
 	o.shard.identifyProgram(o.app, o.outcalls.Answers)
 	out.step("preparing the run")
+	o.diagnoses = newDiagnoses(o.own.Modules, out.step)
 	config := runnerConfig(o.app)
 	config.Parallel, config.Say, config.Interrupt = o.jobs, out.say, o.interrupt
-	config.Plant, config.Turn, config.Show = o.plant, o.turn.turn(), o.show
+	config.Plant, config.Turn, config.Show = o.plant, o.turn.turn(), o.traces()
 	config.Lie, config.Command = o.lie, o.command.template
 	config.AllowOutcalls, config.OutcallAnswers = o.outcalls.Allow, o.outcalls.Answers
 	if o.runner, err = o.layer.Open(config); err != nil {
@@ -131,6 +133,9 @@ func (o *chaosCommand) openApp(ctx context.Context, out *chaosOutput) error {
 		if most := o.layer.MaxStateBytes; most > 0 && s.Bytes > most {
 			return fmt.Errorf("%s has %s of state, and a simulation takes at most %s: use --real",
 				s.Source, cli.BytesText(s.Bytes), cli.BytesText(most))
+		}
+		if round := o.turn.round; round != 0 && round <= uint64(s.Round) {
+			return fmt.Errorf("--until-round %d: %s is of round %d, so use a later one", round, s.Source, s.Round)
 		}
 		out.say(stateText(s))
 	}

@@ -14,10 +14,13 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/story"
+	"github.com/lockstep-raft/lockstep/internal/story/diagnose"
 )
 
 // runDrills runs the chosen drills on replica processes, and reports on them.
@@ -31,7 +34,8 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 		return err
 	}
 	r := &drillreport.Report{Subject: o.subject(), Seed: o.seed, Started: time.Now(), Flags: o.flagsToRepeat(c),
-		NotJudged: notJudged(&o.own, app.Modules, app.Canisters)}
+		NotJudged: notJudged(&o.own, app.Modules, app.Canisters), Stories: map[string]*story.Story{}}
+	diagnoses := newDiagnoses(o.own.Modules, func(step string) { cli.SetStep(c, step) })
 	for i, d := range chosen {
 		if r.Interrupted {
 			r.NotRun = append(r.NotRun, d.Name)
@@ -46,15 +50,35 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 		config.Load, config.ModuleCache = o.load, o.own.Cache
 		config.Args = append(config.Args, o.outcalls.Args()...)
 		result := drill.Run(ctx, d, config)
+		kept := result.Folder
+		r.Stories[d.Name] = diagnoses.story(ctx, o.failedRun(app, &result), diagnose.Folder(kept), kept)
 		r.Results, r.Interrupted = append(r.Results, result), ctx.Err() != nil
 		o.junit.Add(r.Case(&result))
 		if !o.asJSON {
 			r.PrintDrill(c.OutOrStdout(), &result)
-		} else if err := cli.PrintJSON(c, &result); err != nil {
+		} else if err := cli.PrintJSON(c, drillEvent{&result, r.Stories[d.Name]}); err != nil {
 			return err
 		}
 	}
 	return o.finish(c, r)
+}
+
+// drillEvent is the JSON output for one drill.
+type drillEvent struct {
+	*drill.Result
+	Story *story.Story `json:"story,omitempty"`
+}
+
+// failedRun describes a drill in which a property may have been false.
+func (o *drillOptions) failedRun(app *application.App, result *drill.Result) diagnose.Config {
+	c := diagnose.Config{Modules: app.Modules, Cache: o.own.Cache}
+	if result.Properties != nil && result.Folder != "" {
+		c.Findings = []check.Finding{*result.Properties}
+	}
+	if o.own.Data != "" {
+		c.Private = privateFolderNote(result.Folder)
+	}
+	return c
 }
 
 // finish writes the report, prints the summary, and returns the command's exit code as an error.

@@ -8,6 +8,8 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/chaosrun"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -30,6 +33,7 @@ type fuzzOptions struct {
 	outcalls             cli.Outcalls
 	notes                []string // remarks about --data
 	off, failOn, without []string
+	show                 []string
 	selfCalls, keepGoing bool
 	seed, steps          uint64
 	duration             time.Duration
@@ -102,6 +106,8 @@ run.`,
 	f.StringArrayVar(&o.replays, "replay", nil,
 		"replay this saved sequence, or all in a directory, instead of searching (repeatable)")
 	f.StringVar(&o.out, "out", "fuzz", "`directory` for report.html and for the call sequences that cause violations")
+	f.StringSliceVar(&o.show, "show", nil,
+		"with `state`, show the fields and log lines of a Go program's failure even with --data, which may be private")
 	f.BoolVar(&o.json, "json", false, "print the result as JSON")
 	o.junit.register(c)
 	markRefusals(c, &o.junit, &o.shard)
@@ -174,7 +180,10 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 		return cfg, fmt.Errorf("invalid --jobs %d: want 1 to %d", o.jobs, maxFuzzJobs)
 	case o.out == "":
 		return cfg, errors.New("invalid --out: want a directory")
+	case slices.ContainsFunc(o.show, func(what string) bool { return what != chaosrun.ShowState }):
+		return cfg, fmt.Errorf("invalid --show %q: want %s", strings.Join(o.show, ","), chaosrun.ShowState)
 	}
+	cfg.Private = privateNote(o.own.Data, o.show)
 	if !changed("seed") {
 		cfg.Seed = 1 + rand.Uint64N(1_000_000)
 	}
@@ -287,6 +296,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	if err != nil {
 		return err
 	}
+	out.addNativeTests(ctx, result)
 	return out.end(result)
 }
 

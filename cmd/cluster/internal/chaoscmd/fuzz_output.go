@@ -2,6 +2,7 @@ package chaoscmd
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -124,6 +125,25 @@ func (f *fuzzOutput) found(v *runner.Failure) {
 	cli.Printf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, v.Sentence())
 }
 
+// addNativeTests writes a native test for each violation of a Go package, if the command writes files.
+func (f *fuzzOutput) addNativeTests(ctx context.Context, r *runner.Result) {
+	if !f.saves() {
+		return
+	}
+	tests := nativeTests{modules: f.o.own.Modules, step: func(step string) { cli.SetStep(f.c, step) }}
+	for _, v := range r.Violations {
+		tests.add(ctx, v.Canister, &v.Account, f.o.out)
+	}
+}
+
+// stepLines describes the steps of a violation.
+func stepLines(v *runner.Failure) []string {
+	if v.Story != nil {
+		return v.Story.Lines()
+	}
+	return v.EventLines()
+}
+
 // end saves and prints the result, and returns the exit code as an error. It prints even if saving fails.
 func (f *fuzzOutput) end(r *runner.Result) error {
 	cli.SetStep(f.c, "")
@@ -157,7 +177,7 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 	}
 	for _, v := range r.Violations {
 		c := junit.Case{Name: violationName(v), Status: junit.Violation,
-			Message: v.Sentence(), Details: strings.Join(v.Story(), "\n"), Again: v.Again}
+			Message: v.Sentence(), Details: strings.Join(stepLines(v), "\n"), Again: v.Again}
 		if !v.Confirmed {
 			c.Status, c.Message = junit.Undecided, c.Message+", but that did not repeat"
 		}
@@ -227,6 +247,7 @@ func saveSequence(dir string, v *runner.Failure) (string, error) {
 const (
 	shownWarnings     = 6
 	shownWarningLines = 4
+	shownPanicLines   = 20
 	shownMethods      = 6
 )
 
@@ -244,6 +265,12 @@ func fuzzText(r *runner.Result, report string) string {
 			break
 		}
 		line("warning: %s %s", w.Subject, w.Reason)
+		if w.Story != nil {
+			for _, step := range display.Abridged(w.Story.Lines(), shownPanicLines) {
+				line("  %s", step)
+			}
+			continue
+		}
 		for _, step := range display.Abridged(w.Example(), shownWarningLines) {
 			line("    %s", cli.Escape(display.Shortened(step), ""))
 		}
@@ -314,8 +341,12 @@ func violationText(v *runner.Failure) string {
 	if v.Confirmed {
 		fmt.Fprintf(&b, "\nVIOLATION: %s\n", v.Sentence())
 	}
-	for _, line := range v.Story() {
-		fmt.Fprintf(&b, "  %s\n", line)
+	if v.Story != nil {
+		b.WriteString(v.Story.Text())
+	} else {
+		for _, line := range v.EventLines() {
+			fmt.Fprintf(&b, "  %s\n", line)
+		}
 	}
 	if v.ShrinkingCut {
 		b.WriteString("note   shrinking ended early, so a shorter sequence may exist\n")

@@ -107,6 +107,7 @@ func (r *chaosRun) junitCase(name string) junit.Case {
 	if page := r.page(); page != "" {
 		c.Details = "report: " + page
 	}
+	c.Details = r.story.Text() + c.Details
 	return c
 }
 

@@ -16,8 +16,12 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/story"
+	"github.com/lockstep-raft/lockstep/internal/story/diagnose"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -157,6 +161,14 @@ func (o *runOptions) run(c *cobra.Command) error {
 			out.installed(canisters)
 		}
 	}
+	var told *story.Story
+	config.Stopped = func(cluster *chaos.Cluster, v *chaos.Verdict) {
+		if v.Judgement == chaos.Violated {
+			step := func(step string) { cli.SetStep(c, step) }
+			told = newDiagnoses(o.own.Modules, step).story(ctx, o.failedRun(cluster, v, config.Modules),
+				diagnose.Folder(cluster.Path()), "")
+		}
+	}
 	verdict, err := chaos.Run(ctx, config)
 	if err != nil {
 		code := cli.ExitFault
@@ -168,13 +180,28 @@ func (o *runOptions) run(c *cobra.Command) error {
 	if notice != "" {
 		out.say(notice)
 	}
-	if err := out.verdict(verdict); err != nil {
+	if err := out.verdict(verdict, told); err != nil {
 		return err
 	}
 	if code := verdict.Judgement.Check().ExitCode(); code != 0 {
 		return &cli.ExitError{Code: code}
 	}
 	return nil
+}
+
+// failedRun describes a run in which a property was false.
+func (o *runOptions) failedRun(cluster *chaos.Cluster, v *chaos.Verdict, modules []workload.Module) diagnose.Config {
+	c := diagnose.Config{Findings: v.Checks, Modules: modules, Cache: cluster.ModuleCache(), Report: o.report}
+	if cluster.Fresh() {
+		return c
+	}
+
+	// The state and the earlier calls of a continued cluster may be production's.
+	c.Private = privateFolderNote(o.data)
+	for _, r := range v.Replicas {
+		c.Since = max(c.Since, r.Round-min(r.Round, fsm.RoundNumber(v.Rounds.Rounds)))
+	}
+	return c
 }
 
 // config validates the flags, reads the files that they name, and returns the run's configuration. It starts nothing.

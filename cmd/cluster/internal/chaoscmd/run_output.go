@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -25,7 +26,7 @@ type runOutput interface {
 	ending(why string)
 	settling()
 	judging(step string, elapsed time.Duration)
-	verdict(*chaos.Verdict) error
+	verdict(*chaos.Verdict, *story.Story) error
 }
 
 // textOutput prints human-readable output.
@@ -143,7 +144,7 @@ func (t *textOutput) judging(step string, elapsed time.Duration) {
 	t.screen.Show([]string{fmt.Sprintf("%s … %.0fs", step, elapsed.Seconds())})
 }
 
-func (t *textOutput) verdict(v *chaos.Verdict) error {
+func (t *textOutput) verdict(v *chaos.Verdict, told *story.Story) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	fmt.Fprintln(t.w)
@@ -151,7 +152,7 @@ func (t *textOutput) verdict(v *chaos.Verdict) error {
 	if err := v.Write(&text); err != nil {
 		return err
 	}
-	if err := cli.Paint(t.w, text.String()); err != nil {
+	if err := cli.Paint(t.w, text.String()+told.Text()); err != nil {
 		return err
 	}
 	if !t.cluster.Temporary() {
@@ -244,10 +245,11 @@ func (j *jsonOutput) settling() {}
 
 func (j *jsonOutput) judging(string, time.Duration) {}
 
-func (j *jsonOutput) verdict(v *chaos.Verdict) error {
+func (j *jsonOutput) verdict(v *chaos.Verdict, told *story.Story) error {
 	j.print(struct {
 		Event string `json:"event"`
 		*chaos.Verdict
-	}{"verdict", v})
+		Story *story.Story `json:"story,omitempty"`
+	}{"verdict", v, told})
 	return j.err
 }

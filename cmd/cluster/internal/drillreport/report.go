@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Report holds the results of the drills of one command.
 type Report struct {
+	// Stories has the story of each drill in which a property of a Go program was false, by the drill's name.
+	Stories map[string]*story.Story
 	// Subject names the user's modules or state. It is empty if the drills ran only their own canisters.
 	Subject string    `json:"subject,omitempty"`
 	Seed    uint64    `json:"seed"`

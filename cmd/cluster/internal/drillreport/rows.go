@@ -13,7 +13,7 @@ import (
 // row is one labelled statement about a drill.
 type row struct {
 	Label, Text string
-	// Verbatim marks a path or a command, which is never wrapped.
+	// Verbatim marks a path, a command or a story, which is never wrapped.
 	Verbatim bool
 }
 
@@ -50,6 +50,9 @@ func (r *Report) rows(d *drill.Result) (rows []row) {
 		add("reason", textfile.Escape(d.Reason, ""))
 	} else {
 		add("reason", d.Reason)
+	}
+	if lines := r.Stories[d.Name].Lines(); lines != nil {
+		rows = append(rows, row{Label: "calls", Text: strings.Join(lines, "\n"), Verbatim: true})
 	}
 	if d.Folder != "" {
 		rows = append(rows, row{Label: "evidence", Text: d.Folder, Verbatim: true})

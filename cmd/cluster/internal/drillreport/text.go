@@ -19,7 +19,7 @@ func (r *Report) PrintDrill(w io.Writer, d *drill.Result) {
 			label = strings.Repeat(" ", len(label))
 		}
 		if previous = row.Label; row.Verbatim {
-			fmt.Fprintln(w, label+row.Text)
+			fmt.Fprintln(w, label+strings.ReplaceAll(row.Text, "\n", "\n"+strings.Repeat(" ", len(label))))
 		} else {
 			PrintProse(w, label, row.Text)
 		}

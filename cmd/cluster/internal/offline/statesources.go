@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -45,14 +47,17 @@ func openStored(c *cobra.Command, source string, round uint64, scratch string) (
 		return nil, err
 	}
 
-	kept := source
+	kept := []string{source}
 	if isReport(source) {
-		if kept = statesOfReport(source); kept == "" {
+		if kept = statesOfReport(source); kept == nil {
 			return nil, fmt.Errorf("the report %s has kept no state. %s", source, repeatAdvice(source, round))
 		}
 	}
-	found, err := findState(c, kept, dir, round)
-	if err != nil && kept != source && round > 0 {
+	found, err := findState(c, kept[0], dir, round)
+	for i := 1; i < len(kept) && err != nil; i++ {
+		found, err = findState(c, kept[i], dir, round)
+	}
+	if err != nil && kept[0] != source && round > 0 {
 		return nil, fmt.Errorf("the report %s has not kept round %d. %s", source, round, repeatAdvice(source, round))
 	}
 	if err != nil {
@@ -84,15 +89,25 @@ func isReport(dir string) bool {
 	return err == nil
 }
 
-// statesOfReport returns the folder in which a report keeps states, or "". A simulation keeps checkpoints, and a failed
-// run of real processes their data folders.
-func statesOfReport(dir string) string {
-	for _, name := range []string{"states", "data"} {
-		if path := filepath.Join(dir, name); isDir(path) {
-			return path
+// statesOfReport returns the folders in which a report keeps states. First come those with one checkpoint, the newest
+// first: of the round of a false property, or of a stopped simulation's replica. A failed run of real processes also
+// keeps their data folders.
+func statesOfReport(dir string) (folders []string) {
+	indexes := map[string]uint64{}
+	entries, _ := os.ReadDir(filepath.Join(dir, "states")) // most reports have none
+	for _, e := range entries {
+		folder := filepath.Join(dir, "states", e.Name())
+		if found, _, _ := layout.Checkpoints(folder); len(found) > 0 {
+			folders = append(folders, folder)
+			indexes[folder] = found[len(found)-1].Index
 		}
 	}
-	return ""
+	slices.SortStableFunc(folders, func(a, b string) int { return cmp.Compare(indexes[b], indexes[a]) })
+
+	if data := filepath.Join(dir, "data"); isDir(data) {
+		folders = append(folders, data)
+	}
+	return folders
 }
 
 // repeatAdvice says how to get the state of a report's run after a round.

@@ -1,0 +1,104 @@
+package chaoscmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/real"
+	"github.com/lockstep-raft/lockstep/internal/chaosrun"
+	"github.com/lockstep-raft/lockstep/internal/story"
+	"github.com/lockstep-raft/lockstep/internal/story/diagnose"
+)
+
+// maxDiagnoses is the number of one command's failures that are shrunk and printed. Later ones are mostly the same.
+const maxDiagnoses = 3
+
+// privateData begins the note of a story about --data.
+const privateData = "Fields and log lines are left out, since --data may be private. "
+
+// privateNote returns the note of a story that must not show the state, or "" if it may. data and show are the flags.
+func privateNote(data string, show []string) string {
+	if data == "" || slices.Contains(show, chaosrun.ShowState) {
+		return ""
+	}
+	return privateData + "Add --show state to see them."
+}
+
+// privateFolderNote is like privateNote, for a command that keeps its cluster's folder.
+func privateFolderNote(dir string) string {
+	return privateData + "To see the fields: cluster inspect --state" + commandLine(dir)
+}
+
+// diagnoses makes the stories of the false properties in one command's runs.
+type diagnoses struct {
+	tests nativeTests
+	made  int
+}
+
+func newDiagnoses(modules []string, step func(string)) *diagnoses {
+	return &diagnoses{tests: nativeTests{modules: modules, step: step}}
+}
+
+// story returns the story of a run, or nil, and adds it to the run's report. Without a report, a native test goes into
+// the folder evidence. After maxDiagnoses runs, only reports get a story, which is not shrunk.
+func (d *diagnoses) story(ctx context.Context, c diagnose.Config, source diagnose.Source,
+	evidence string) *story.Story {
+	c.Brief = d.made >= maxDiagnoses
+	if !c.Applies() || c.Brief && c.Report == "" {
+		return nil
+	}
+
+	d.tests.step("a property is false: replaying its calls")
+	defer d.tests.step("")
+	found := diagnose.Run(ctx, c, source)
+	if found == nil {
+		return nil
+	}
+	if !c.Brief && found.Story.HasSteps() {
+		d.tests.add(ctx, found.Canister, &found.Account, cmp.Or(c.Report, evidence))
+	}
+	d.made++
+
+	if c.Report != "" {
+		if err := diagnose.AddToReport(c.Report, found.Story); err != nil {
+			found.Story.Notes = append(found.Story.Notes, fmt.Sprintf("The report lacks these calls: %v.", err))
+		}
+	}
+	if c.Brief {
+		return nil
+	}
+	return found.Story
+}
+
+// diagnose gives a run its story, if it has failed for a property of a Go program.
+func (o *chaosCommand) diagnose(ctx context.Context, r *chaosRun) {
+	if r.Err != nil || r.Verdict.Leading != check.Properties {
+		return
+	}
+	c := diagnose.Config{Findings: r.Verdict.Findings, Modules: o.app.Modules, Cache: o.app.Spec.Cache,
+		Private: privateNote(o.own.Data, o.show), Report: r.Dir}
+
+	if r.Sim != nil {
+		load, _ := o.app.Load(r.Plan.Seed) // it succeeded for the run
+		r.story = o.diagnoses.story(ctx, c, diagnose.Entries(load.Start(), r.Sim.Log), "")
+		return
+	}
+	if r.Dir == "" {
+		return
+	}
+	data := filepath.Join(r.Dir, real.DataFolder)
+	r.story = o.diagnoses.story(ctx, c, diagnose.Folder(data), "")
+
+	// The replicas' folders are copies of the private state. They are needed as evidence only if replicas are at fault.
+	otherBroken := slices.ContainsFunc(r.Verdict.Findings, func(f check.Finding) bool {
+		return f.State == check.Broken && f.Checker != check.Properties
+	})
+	if c.Private != "" && c.Applies() && !otherBroken {
+		r.Err = os.RemoveAll(data)
+	}
+}

@@ -1,0 +1,115 @@
+package chaoscmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/story"
+)
+
+const (
+	// testsFolder holds the native tests. It may be inside the user's module, where the underscore hides it from Go.
+	testsFolder = "_tests"
+	// maxNativeTests is the number of tests that one command writes. Each takes a compilation and 20 runs.
+	maxNativeTests = 3
+)
+
+// nativeTests writes the native Go tests for one command's failures.
+type nativeTests struct {
+	// modules are the values of --module.
+	modules []string
+	// step announces the work.
+	step    func(string)
+	written int
+}
+
+// packageOf returns the directory of a canister's package, or "" if it was not given as source.
+func (n *nativeTests) packageOf(canister string) string {
+	for _, text := range n.modules {
+		if name, path := application.SplitModule(text); name == canister && gopackage.IsPackage(path) {
+			return path
+		}
+	}
+	return ""
+}
+
+// add writes the test for a canister's failure below the folder out, or a temporary one if that is "". It adds the
+// test to the failure's story, or the reason why there is none.
+func (n *nativeTests) add(ctx context.Context, canister string, a *runner.Account, out string) {
+	dir := n.packageOf(canister)
+	if dir == "" || a.Story == nil || ctx.Err() != nil {
+		return
+	}
+
+	var err error
+	switch {
+	case a.Obstacle != "":
+		err = errors.New(a.Obstacle)
+	case n.written == maxNativeTests:
+		err = fmt.Errorf("a command writes only %d", maxNativeTests)
+	default:
+		n.written++
+		n.step("writing a native test")
+		a.Story.Test, err = writeNativeTest(ctx, dir, a.Scenario, out)
+		n.step("")
+	}
+	if err != nil {
+		a.Story.Notes = append(a.Story.Notes, fmt.Sprintf("There is no native test: %v.", err))
+	}
+}
+
+func writeNativeTest(ctx context.Context, dir string, s gopackage.Scenario, out string) (*story.Test, error) {
+	test, err := gopackage.WriteTest(ctx, dir, gopackage.Flags{}, s)
+	if err == nil && out == "" {
+		out, err = os.MkdirTemp("", "lockstep-failure-")
+	}
+	if err != nil {
+		return nil, err
+	}
+	path, err := saveNativeTest(filepath.Join(out, testsFolder), test)
+	if err != nil {
+		return nil, err
+	}
+
+	command := "cp" + commandLine(asOperand(path), asOperand(dir)) +
+		" && go test" + commandLine("-C", dir, "-run", "^"+test.Func+"$")
+	return &story.Test{Path: path, Failed: test.Failed, Runs: test.Runs, Command: command}, nil
+}
+
+// asOperand keeps a path from being read as a flag.
+func asOperand(path string) string {
+	if strings.HasPrefix(path, "-") {
+		return "./" + path
+	}
+	return path
+}
+
+// saveNativeTest writes a test into dir, and returns its path. If another test has its name there, it goes into a
+// numbered folder, since the name was chosen to suit the package. A file with the same test is reused.
+func saveNativeTest(dir string, test *gopackage.NativeTest) (string, error) {
+	for n, folder := 2, dir; ; n, folder = n+1, filepath.Join(dir, strconv.Itoa(n)) {
+		if err := os.MkdirAll(folder, 0o777); err != nil {
+			return "", err
+		}
+
+		path := filepath.Join(folder, test.File)
+		old, err := os.ReadFile(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return path, fsutil.WriteFile(path, test.Source, 0o666)
+		}
+		if err != nil || bytes.Equal(old, test.Source) {
+			return path, err
+		}
+	}
+}
