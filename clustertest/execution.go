@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
+	"github.com/lockstep-raft/lockstep/internal/story"
 )
 
 const (
@@ -73,6 +74,8 @@ type outcome struct {
 	Took     time.Duration
 
 	harmless bool // no fault of a simulated cluster had an effect
+	// story is set by the run for a report, if a property of a Go program is false.
+	story *story.Story
 }
 
 func (o *outcome) passes() bool { return o.Failure == nil && o.Needs == 0 }

@@ -96,10 +96,19 @@ func (ts *tester) writeReport(f *finding) (notes []string) {
 	}
 	var again outcome
 	if f.testCase.layer() == NoRaft {
-		again = ts.runNoRaft(f.testCase)
+		again = ts.retellNoRaft(f)
 	} else {
 		again = ts.runSimulated(context.Background(), f.testCase, dir)
 	}
+	if f.outcome.Failure.same(again.Failure) && again.story != nil {
+		// The list has the clients' queries and notes too, so the file keeps it.
+		text := f.text(keptCalls+1) + "\n" + again.story.Text()
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			notes = append(notes, "the report is incomplete: "+err.Error())
+		}
+		f.outcome.story = again.story
+	}
+
 	page := filepath.Join(dir, report.PageFile)
 	if !f.outcome.Failure.same(again.Failure) {
 		notes = append(notes, "The case did not fail like this again. Take random choices from Client.Rand, do not "+
@@ -117,7 +126,12 @@ func (f *finding) text(most int) string {
 		b.WriteString("undecided: ")
 	}
 	fmt.Fprintf(&b, "%s\n\n", f.outcome.Failure.Text)
-	b.WriteString(listCalls(f.outcome.Calls, most))
+	if !f.outcome.story.HasSteps() {
+		b.WriteString(listCalls(f.outcome.Calls, most))
+	}
+	if f.outcome.story != nil {
+		b.WriteString(f.outcome.story.Text() + "\n")
+	}
 	if p, err := f.testCase.plan(); err == nil && len(p.Faults) > 0 && f.outcome.Failure.isRepeated() {
 		b.WriteString("faults, timed from the installation:\n")
 		for i := range p.Faults {

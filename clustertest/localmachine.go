@@ -171,11 +171,13 @@ func (m *localMachine) step(msg *fsm.Message, seed uint64,
 	if m.stopped {
 		return r, false
 	}
+	m.x.story.takePrinted() // by queries
 	r, err := take(fsm.Steering{Seed: m.run.testCase.Seed})
 	if m.broken(err) {
 		return r, false
 	}
 	m.round++
+	m.x.story.stepped(m.x, msg, &r)
 	m.canisters = m.x.Canisters(m.canisters[:0])
 	round := simtest.Round{Result: &fsm.RoundResult{Round: m.round, Time: m.x.Time(), Completed: r.Completed}}
 	if msg != nil {
@@ -220,7 +222,7 @@ func (m *localMachine) keepState() {
 	if m.x.Pages() < m.collectAt {
 		return
 	}
-	keep := []fsm.SavedState{m.x.initial}
+	keep := append(m.x.story.kept(), m.x.initial)
 	for _, s := range m.recent {
 		keep = append(keep, s.SavedState)
 	}

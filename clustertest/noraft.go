@@ -21,15 +21,17 @@ type explorer struct {
 	initial fsm.SavedState
 	round   fsm.RoundNumber // that of the initial state
 	close   func() error
+	story   *storyRecorder // nil unless a failed case runs again
 }
 
-// newExplorer installs the programs on a new state machine. It compiles them and their upgrades into cacheDir.
-func newExplorer(ps *programs, cacheDir string) (*explorer, error) {
+// newExplorer installs the programs on a new state machine. It compiles them and their upgrades into cacheDir. log
+// is as fsm.Config.CanisterLog.
+func newExplorer(ps *programs, cacheDir string, log func(fsm.CanisterID, string)) (*explorer, error) {
 	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: cacheDir, OptLevel: canister.OptBaseline})
 	if err != nil {
 		return nil, err
 	}
-	m, err := fsm.New(fsm.Config{Engine: engine, Workers: 1, StatesKept: -1, RootsKept: 1})
+	m, err := fsm.New(fsm.Config{Engine: engine, Workers: 1, StatesKept: -1, RootsKept: 1, CanisterLog: log})
 	if err != nil {
 		engine.Close()
 		return nil, err

@@ -86,7 +86,7 @@ func run(t *testing.T, o Options, test func(*Client), f folders) (err error) {
 	// The explorer compiles into the pool's folder, where the simulations find the modules too. The user's cache
 	// keeps them for the next test.
 	compiled := application.RestoreCompiled(pool.Modules, ts.programs.all())
-	ts.explorer, err = newExplorer(ts.programs, pool.Modules)
+	ts.explorer, err = newExplorer(ts.programs, pool.Modules, nil)
 	if err != nil {
 		return err
 	}

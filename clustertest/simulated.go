@@ -50,6 +50,7 @@ func (ts *tester) runSimulated(ctx context.Context, tc *testCase, reportDir stri
 		if err = errors.Join(err, report.Complete(reportDir, job.Plan.String(), out.Result.Verdict)); err != nil {
 			ts.t.Logf("the report is incomplete: %v", err)
 		}
+		o.story = ts.storyOfSimulation(ctx, &out, reportDir)
 	}
 	return o
 }
