@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -16,6 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/proxy"
 	"github.com/lockstep-raft/lockstep/chaos/internal/replicahooks"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/story/roundlog"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -83,6 +86,12 @@ func (m *member) config() ([]byte, error) {
 		AllowOutcalls: r.AllowOutcalls, OutcallFile: r.answersFile(), Certs: r.certs(), Proxies: map[string]string{}}
 	if r.Command != nil {
 		c.RequestTimeout = commandRequestTimeout
+	}
+
+	// A false property of a Go program is explained from its rounds.
+	isJudgedGo := func(m workload.Module) bool { return m.IsGoPackage() && m.Properties.Len() > 0 }
+	if r.Load != nil && slices.ContainsFunc(r.Load.Modules, isJudgedGo) {
+		c.Rounds = filepath.Join(r.data, roundlog.Folder)
 	}
 	for _, other := range r.members {
 		c.Peers = append(c.Peers, other.peer())

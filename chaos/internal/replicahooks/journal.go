@@ -10,12 +10,16 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/story/roundlog"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // journal reports a replica's starts and the writes to its log.
 type journal struct {
+	// rounds receives the applied rounds. It may be nil.
+	rounds *roundlog.Writer
+
 	config *ReplicaConfig
 	faults *storeFaults
 	emit   func(history.Event)

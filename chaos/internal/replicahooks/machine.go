@@ -9,12 +9,17 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/story/roundlog"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
 // wrapMachine implements node.Wrap.Machine. It wraps the state machine to report its rounds and checkpoints.
 func (j *journal) wrapMachine(under node.Machine) node.Machine {
+	if j.rounds == nil && j.config != nil && j.config.Rounds != "" {
+		j.rounds = roundlog.NewWriter(j.config.Rounds)
+	}
 	return &journalMachine{Machine: under, journal: j, pending: map[fsm.Ref]messageID{}}
 }
 
@@ -48,11 +53,20 @@ func (m *journalMachine) Restore(from io.ReadCloser) error {
 // Apply implements raft.FSM.
 func (m *journalMachine) Apply(entry *raft.Log) any {
 	ids, digest := sessionMessages(entry), m.journal.applying(entry)
+	var before pagetrie.Hash
+	if m.journal.rounds != nil {
+		before = m.Status().Root
+	}
 	response := m.Machine.Apply(entry)
 	result, ok := response.(*fsm.RoundResult)
 	if !ok {
 		return response
 	}
+	if w := m.journal.rounds; w != nil {
+		head := roundlog.Head{Number: uint64(result.Round), Index: entry.Index, Before: before, After: result.Root}
+		w.Add(roundlog.Round{Head: head, Data: entry.Data})
+	}
+
 	if e, changed := m.cycles.After(m.Status()); changed {
 		m.journal.emit(e)
 	}

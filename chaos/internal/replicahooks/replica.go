@@ -39,6 +39,8 @@ type ReplicaConfig struct {
 	// become node.Config.OutcallAnswers.
 	AllowOutcalls []string
 	OutcallFile   string
+	// Rounds, if not empty, is the folder for package roundlog.
+	Rounds string `json:",omitempty"`
 	// Certs, if not empty, is the folder that IssueCerts has filled. The Raft port and the client port then require
 	// TLS.
 	Certs string

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"iter"
+	"path/filepath"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -12,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/story/roundlog"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -40,6 +42,24 @@ func Entries(start *workload.State, entries []raft.Log) Source {
 			return nil
 		}
 		return []log{l}
+	}
+}
+
+// RealRun returns the Source of the data folder of a chaos run with real processes. start is as for Entries.
+func RealRun(start *workload.State, dir string) Source {
+	var first uint64
+	if start != nil {
+		first = start.Round
+	}
+	return func(round fsm.RoundNumber) (logs []log) {
+		for _, history := range roundlog.Histories(filepath.Join(dir, roundlog.Folder), first, uint64(round)) {
+			var entries []raft.Log
+			for _, r := range history {
+				entries = append(entries, raft.Log{Index: r.Index, Type: raft.LogCommand, Data: r.Data})
+			}
+			logs = append(logs, Entries(start, entries)(round)...)
+		}
+		return append(logs, Folder(dir)(round)...)
 	}
 }
 

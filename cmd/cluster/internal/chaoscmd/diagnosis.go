@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/chaosrun"
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/story/diagnose"
+	"github.com/lockstep-raft/lockstep/internal/story/roundlog"
 )
 
 // maxDiagnoses is the number of one command's failures that are shrunk and printed. Later ones are mostly the same.
@@ -77,14 +78,17 @@ func (d *diagnoses) story(ctx context.Context, c diagnose.Config, source diagnos
 
 // diagnose gives a run its story, if it has failed for a property of a Go program.
 func (o *chaosCommand) diagnose(ctx context.Context, r *chaosRun) {
-	if r.Err != nil || r.Verdict.Leading != check.Properties {
+	if r.Err != nil || r.Verdict.Judgement != check.Violated {
 		return
 	}
-	c := diagnose.Config{Findings: r.Verdict.Findings, Modules: o.app.Modules, Cache: o.app.Spec.Cache,
-		Private: privateNote(o.own.Data, o.show), Report: r.Dir}
+	c := diagnose.Config{Modules: o.app.Modules, Cache: o.app.Spec.Cache, Private: privateNote(o.own.Data, o.show),
+		Report: r.Dir}
+	if r.Verdict.Leading == check.Properties { // else the cluster may be at fault
+		c.Findings = r.Verdict.Findings
+	}
+	load, _ := o.app.Load(r.Plan.Seed) // it succeeded for the run
 
 	if r.Sim != nil {
-		load, _ := o.app.Load(r.Plan.Seed) // it succeeded for the run
 		r.story = o.diagnoses.story(ctx, c, diagnose.Entries(load.Start(), r.Sim.Log), "")
 		return
 	}
@@ -92,13 +96,15 @@ func (o *chaosCommand) diagnose(ctx context.Context, r *chaosRun) {
 		return
 	}
 	data := filepath.Join(r.Dir, real.DataFolder)
-	r.story = o.diagnoses.story(ctx, c, diagnose.Folder(data), "")
+	r.story = o.diagnoses.story(ctx, c, diagnose.RealRun(load.Start(), data), "")
 
 	// The replicas' folders are copies of the private state. They are needed as evidence only if replicas are at fault.
+	unwanted := filepath.Join(data, roundlog.Folder)
 	otherBroken := slices.ContainsFunc(r.Verdict.Findings, func(f check.Finding) bool {
 		return f.State == check.Broken && f.Checker != check.Properties
 	})
 	if c.Private != "" && c.Applies() && !otherBroken {
-		r.Err = os.RemoveAll(data)
+		unwanted = data
 	}
+	r.Err = os.RemoveAll(unwanted)
 }
