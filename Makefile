@@ -86,7 +86,7 @@ check-here: dist/host
 # The parts of check-all. Some need root, Debian's packages or 12 GB of memory: see each target. `make -k` goes on after a failure.
 PARTS := check-platforms check-packages check-recovery check-members check-plants check-escaped check-pairs check-exact \
 	check-fuzz check-fsmtest check-flaky check-soak check-sweeps
-check-platforms := platforms installs ic-clients arm64 starters
+check-platforms := platforms go-versions installs ic-clients arm64 starters
 check-packages := upgrade-check package-check story monitoring-check campaign-examples
 check-recovery := restore-campaign power-loss drills
 check-members := members-campaign chaos-coverage
@@ -177,7 +177,7 @@ race-concurrent:
 # Runs the tests of which make check runs a slice (internal/dev/sweep) in full, and the bulky tests under the race detector.
 .PHONY: sweeps
 sweeps:
-	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant
+	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./internal/gostate
 	LOCKSTEP_SWEEPS=1 $(MAKE) $(RUN_JOBS) race-node race-rest race-state $(CONTAINED_JOBS)
 
 # Installs the commands from a git URL, and builds programs that import the module by its new and its old path.
@@ -199,6 +199,12 @@ soak:
 	for backup in dist/soak/*.backup; do \
 		dist/soak/cluster drill restore --data $$backup && dist/soak/cluster drill --all --data $$backup || exit 1; \
 	done
+
+# Reads states from modules of the older versions of Go that a package may be built with. Go downloads their toolchains.
+.PHONY: go-versions
+GO_VERSIONS ?= go1.24.0 go1.25.0
+go-versions:
+	for version in $(GO_VERSIONS); do $(GOTEST) -count=1 ./internal/gostate -go $$version || exit 1; done
 
 # Grows three states of a Go program until its memory is full, and deletes again. Needs 12 GB of memory, and half an hour.
 .PHONY: go-memory
