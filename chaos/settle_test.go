@@ -27,7 +27,7 @@ func runWithShortTimeout(t *testing.T, c RunConfig) (*Verdict, check.Verdict) {
 	if err == nil {
 		_ = syscall.Kill(r.cluster.Process(2).PID, syscall.SIGCONT) // or its end is waited for in vain
 	}
-	if err := errors.Join(err, r.close()); err != nil {
+	if err := errors.Join(err, r.close(nil)); err != nil {
 		t.Fatal(err)
 	}
 	l, err := report.Load(c.Report)
