@@ -33,11 +33,13 @@ func (m refusesControl) Apply(entry *raft.Log) any {
 
 func TestAuditControlIsAccountedFor(t *testing.T) {
 	for _, c := range []struct {
-		name, plant, memory string
-		judgement           check.Judgement
-		ending              string
+		name, plant, memory, limits string
+		judgement                   check.Judgement
+		ending                      string
 	}{
 		{name: "runs", memory: "(memory 1)", judgement: check.Agreed, ending: "held. NO UPDATE REPLIED"},
+		{name: "runs after new limits", memory: "(memory 1)", limits: "Fuel=5000000", judgement: check.Agreed,
+			ending: "held. NO UPDATE REPLIED"},
 		{name: "cannot run", memory: "(memory 1)", plant: refusedControl, judgement: check.Undecided,
 			ending: "the control of the memory audit could not run: an empty round was not applied"},
 		{name: "skipped", judgement: check.Agreed,
@@ -47,6 +49,7 @@ func TestAuditControlIsAccountedFor(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		m.Limits = c.limits
 		load := &workload.Load{Name: "app", Text: []byte(`{"canister":"app","method":"put"}`),
 			Modules: []workload.Module{m}}
 		v := testPool(t).Run(t.Context(), Job{Plant: c.plant, Load: load, Plan: parse(t,

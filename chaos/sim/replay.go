@@ -73,8 +73,11 @@ func (c *replayer) replay(ctx context.Context, from *snapshot.Checkpoint, t mems
 	if c.opts.Turn.skipReplay {
 		return errReplaySkipped
 	}
+
+	// An older state would keep the instance that an upgrade or new limits have replaced. No audit reads that memory, so
+	// the control must not choose it.
 	control := &auditControl{Tracking: t}
-	machine, err := c.newMachine(fsm.Config{Tracker: control, Workers: 1, RootsKept: rootsKept})
+	machine, err := c.newMachine(fsm.Config{Tracker: control, Workers: 1, RootsKept: rootsKept, StatesKept: -1})
 	if err != nil {
 		return err
 	}
