@@ -25,19 +25,30 @@ type replayed struct {
 	unfinished bool
 }
 
+// newNarratedRunner returns a runner that describes its steps, with the canisters' output.
+func (t *Target) newNarratedRunner(engine *canister.Engine) (*Runner, error) {
+	n := &narrator{failed: map[string]Event{}}
+	r, err := t.NewRunner(fsm.Config{Engine: engine, CanisterLog: n.print})
+	if err != nil {
+		return nil, err
+	}
+	n.r, r.narrator = r, n
+	return r, nil
+}
+
 // replay applies a sequence to a new state machine with the canisters' real fuel limits, and then drains all pending
 // calls and timers to check the at_rest_* properties. If only is not nil, it ignores all failures but the one with that
 // key.
 func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequence.Sequence,
 	only *Key) (_ replayed, err error) {
 	var out replayed
-	n := &narrator{failed: map[string]Event{}}
-	r, err := t.NewRunner(fsm.Config{Engine: engine, CanisterLog: n.print})
+	r, err := t.newNarratedRunner(engine)
 	if err != nil {
 		return out, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	n.r, r.narrator, r.only, r.selfCalls = r, n, only, r.selfCalls || s.SelfCalls
+	n := r.narrator
+	r.only, r.selfCalls = only, r.selfCalls || s.SelfCalls
 	r.Ended = func() bool { return ctx.Err() != nil }
 	r.Wanted = func(f *Counterexample) bool {
 		if only != nil {

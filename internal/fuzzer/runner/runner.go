@@ -53,6 +53,7 @@ type Runner struct {
 	budget
 	judge
 	environment
+	engine   *canister.Engine
 	machine  *fsm.Machine
 	Explorer *fsm.Explorer
 	First    State
@@ -98,7 +99,8 @@ func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &Runner{Target: t, machine: m, Explorer: fsm.NewExplorer(m), selfCalls: t.Config.SelfCalls, Stats: NewStats(t)}
+	r := &Runner{Target: t, engine: cfg.Engine, machine: m, Explorer: fsm.NewExplorer(m),
+		selfCalls: t.Config.SelfCalls, Stats: NewStats(t)}
 	if t.Config.Outcalls != nil {
 		r.Explorer.AnswerOutcalls(r.respond)
 	}

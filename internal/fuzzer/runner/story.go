@@ -32,29 +32,36 @@ type accountant struct {
 	number   int // of the latest step in the story
 }
 
-// Account applies the steps of f once more, and describes them. The runner must not be used for a search afterwards.
-// Reading states is slow, so it does not happen before a sequence is known to fail.
-func (r *Runner) Account(f *Counterexample) (Account, error) {
-	a := &accountant{Runner: r, app: r.App(f.canisterName())}
-	if a.app == nil || !a.app.IsGoPackage() {
+// Account applies the steps of f once more, and describes them. Reading states is slow, so it does not happen before a
+// sequence is known to fail.
+func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
+	app := r.App(f.canisterName())
+	if app == nil || !app.IsGoPackage() {
 		return Account{}, nil
 	}
+
+	// The machine of a search discards the programs' output.
+	if r.narrator == nil {
+		if r, err = r.newNarratedRunner(r.engine); err != nil {
+			return Account{}, err
+		}
+		defer func() { err = errors.Join(err, r.Close()) }()
+	}
+
+	a := &accountant{Runner: r, app: app}
 	for _, app := range r.Apps {
 		a.names = append(a.names, app.Name)
 	}
 
 	// These steps count for no result.
-	stats, previous := r.Stats, r.narrator
-	defer func() { r.Stats, r.narrator, r.Kept, r.upgradeAsked = stats, previous, nil, false }()
+	stats := r.Stats
+	defer func() { r.Stats, r.Kept, r.upgradeAsked = stats, nil, false }()
 	r.Stats = NewStats(r.Target)
-	if r.narrator == nil {
-		r.narrator = &narrator{r: r, failed: map[string]Event{}}
-	}
 	r.Focus(f.Key)
 	r.Ended = nil
 	r.upgradeAsked = f.Problem == sequence.ProblemUpgrade
 
-	err := a.applyAll(f.Trace.Steps())
+	err = a.applyAll(f.Trace.Steps())
 	if _, failed := errors.AsType[*Counterexample](err); !failed {
 		if err == ErrCutShort || err == ErrSkipped {
 			err = nil
