@@ -72,6 +72,10 @@ func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequenc
 		err = ctx.Err()
 	}
 	out.events, out.stats, out.executed, out.unfinished = n.end(out.failure), r.Stats, r.Executed, len(r.Flights) > 0
+	if t.Config.Private != "" {
+		t.dropGoPrints(out.events)
+	}
+
 	if out.failure != nil {
 		out.account, err = r.Account(out.failure)
 	}

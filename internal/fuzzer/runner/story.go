@@ -124,12 +124,28 @@ func (a *accountant) event(s *sequence.Step) record.Event {
 // ownLines returns the prints of Go programs, without the canister's name that the narrator has added.
 func (a *accountant) ownLines(prints []string) (lines []string) {
 	for _, print := range prints {
-		name, text, _ := strings.Cut(print, ": ")
-		if app := a.App(name); app != nil && app.IsGoPackage() {
+		if text, isGo := a.goPrint(print); isGo {
 			lines = append(lines, text)
 		}
 	}
 	return lines
+}
+
+// goPrint returns the text of an element of Event.Prints, and reports whether a Go program has printed it.
+func (t *Target) goPrint(print string) (text string, isGo bool) {
+	name, text, _ := strings.Cut(print, ": ")
+	app := t.App(name)
+	return text, app != nil && app.IsGoPackage()
+}
+
+// dropGoPrints removes the log lines that a private story leaves out. JSON and the page show events too.
+func (t *Target) dropGoPrints(events []Event) {
+	for i := range events {
+		events[i].Prints = slices.DeleteFunc(slices.Clone(events[i].Prints), func(print string) bool {
+			_, isGo := t.goPrint(print)
+			return isGo
+		})
+	}
 }
 
 // addToScenario adds the step that has just been applied, if a native test must make it.
