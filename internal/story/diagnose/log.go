@@ -86,6 +86,33 @@ func Folder(dir string) Source {
 	}
 }
 
+// Imported is like Folder, for a cluster that was created from the state start, unless that is nil. Replicas remove
+// their copies of that state long before the log that follows it.
+func Imported(start *workload.State, dir string) Source {
+	return func(round fsm.RoundNumber) []log {
+		logs := Folder(dir)(round)
+		if start == nil {
+			return logs
+		}
+
+		replicas, _ := layout.Replicas(dir) // without a log, the story says so
+		i := slices.IndexFunc(replicas, func(replica string) bool { return hasEntry(replica, start.Index+1) })
+		if i < 0 {
+			return logs
+		}
+		return slices.Insert(logs, 0, log{checkpoint: start.Checkpoint, round: fsm.RoundNumber(start.Round),
+			entries: entriesOf(replicas[i], start.Index+1)})
+	}
+}
+
+// hasEntry reports whether a replica's log has an entry with that index.
+func hasEntry(replica string, index uint64) bool {
+	for _, err := range entriesOf(replica, index) {
+		return err == nil
+	}
+	return false
+}
+
 // logOf returns a replica's log from its oldest state that is before a round, and not too long before it.
 func logOf(replica string, round fsm.RoundNumber) (l log, found bool) {
 	folder, err := replay.OpenFolder(replica)

@@ -51,7 +51,8 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 		config.Args = append(config.Args, o.outcalls.Args()...)
 		result := drill.Run(ctx, d, config)
 		kept := result.Folder
-		r.Stories[d.Name] = diagnoses.story(ctx, o.failedRun(app, &result), diagnose.Folder(kept), kept)
+		source := diagnose.Imported(o.load.Start(), kept)
+		r.Stories[d.Name] = diagnoses.story(ctx, o.failedRun(app, &result), source, kept)
 		r.Results, r.Interrupted = append(r.Results, result), ctx.Err() != nil
 		o.junit.Add(r.Case(&result))
 		if !o.asJSON {
