@@ -94,6 +94,29 @@ func (s *Story) Lines() (lines []string) {
 	return lines
 }
 
+// Tail returns a copy with the last steps that fit in n lines, at least one, after a gap for the others. Only whole
+// steps are left out, since changes would otherwise appear below the wrong call.
+func (s *Story) Tail(n int) *Story {
+	first := len(s.Steps)
+	for ; first > 0; first-- {
+		n -= 1 + len(s.Steps[first-1].Effects())
+		if n < 0 && first < len(s.Steps) {
+			break
+		}
+	}
+
+	var gap Step
+	for _, step := range s.Steps[:first] {
+		gap.Omitted += max(step.Omitted, 1)
+	}
+
+	tail := *s
+	if gap.Omitted > 0 {
+		tail.Steps = append([]Step{gap}, s.Steps[first:]...)
+	}
+	return &tail
+}
+
 // Text returns Lines, each with a line end.
 func (s *Story) Text() string {
 	var b strings.Builder

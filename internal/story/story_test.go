@@ -29,6 +29,21 @@ debug it: a_test.go fails natively, 3 of 20 times
 	}
 }
 
+func TestTailKeepsWholeSteps(t *testing.T) {
+	s := &Story{Steps: []Step{
+		{Number: 1, Text: "A()"},
+		{Omitted: 8},
+		{Number: 10, Text: "B()", Changes: []string{"b1", "b2"}},
+		{Number: 11, Text: "C()", Changes: []string{"c1"}},
+	}}
+	const last = "          … 10 more steps\n  11  0s  C()\n            c1\n"
+	for lines, want := range map[int]string{1: last, 4: last, 7: s.Text()} {
+		if got := s.Tail(lines).Text(); got != want {
+			t.Errorf("in %d lines: got\n%s\nwant\n%s", lines, got, want)
+		}
+	}
+}
+
 func TestAProgramsTextStaysText(t *testing.T) {
 	const forged = "<script>\x1b[2J\u202e\nAGREED"
 	all := []string{forged}

@@ -266,7 +266,7 @@ func fuzzText(r *runner.Result, report string) string {
 		}
 		line("warning: %s %s", w.Subject, w.Reason)
 		if w.Story != nil {
-			for _, step := range display.Abridged(w.Story.Lines(), shownPanicLines) {
+			for _, step := range w.Story.Tail(shownPanicLines).Lines() {
 				line("  %s", step)
 			}
 			continue
