@@ -24,7 +24,7 @@ func (s *shrinker) nameTexts() {
 			}
 			if old := texts[n]; len(old) != 1 || old[0] < 'a' || old[0] > 'z' {
 				// Texts at other positions may be equal only because both were shrunk, such as a lock and its owner.
-				_ = s.rename(old, letter, n) || s.rename(old, letter, anyPosition)
+				_ = s.rename(old, letter, n) || s.rename(old, letter, anyPosition) || len(old) == 0 && s.shiftLetters()
 			}
 		}
 	}
@@ -60,6 +60,32 @@ func (s *shrinker) rename(old []byte, letter byte, position int) bool {
 			})
 		}
 	})
+}
+
+// shiftLetters tries to replace "" by "a", and each letter by the next. This keeps the order of the texts, for a failure
+// that needs "" only as the smallest one.
+func (s *shrinker) shiftLetters() bool {
+	return s.change(func(steps []sequence.Step) {
+		for i := range steps {
+			if s.isNameable(&steps[i]) {
+				steps[i].Arg = rewriteParts(steps[i].Arg, nextLetter)
+			}
+		}
+	})
+}
+
+// nextLetter returns the encoded letter that follows a text, or nil if the value is neither "" nor a letter before "z".
+func nextLetter(p candid.Part, encoded []byte) []byte {
+	if value.ClassOf(p.Type) != value.Text {
+		return nil
+	}
+	switch text := value.Contents(value.Text, encoded); {
+	case len(text) == 0:
+		return value.AppendContents(nil, value.Text, []byte{'a'})
+	case len(text) == 1 && text[0] >= 'a' && text[0] < 'z':
+		return value.AppendContents(nil, value.Text, []byte{text[0] + 1})
+	}
+	return nil
 }
 
 // textsOf returns the texts in a Candid message, in order.
