@@ -115,9 +115,12 @@ help:
 	@printf '  %-17s %s\n' package "a .deb and a .tar.gz in dist/" canisters "the C canisters of the tests" \
 		bench-rounds "a comparison with etcd" mutants "how many mutants tests and chaos find"
 
+# The analyzer cgocall opens the source at the path in cgo's output. With -trimpath that output is shared between checkouts,
+# and may name one that is gone. So cgocall runs apart, on the few packages that use cgo.
 vet:
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
-	$(GO) vet $(ALL)
+	$(GO) vet -cgocall=false $(ALL)
+	$(GO) vet -trimpath=false -cgocall $$($(GO) list -find -f '{{if .CgoFiles}}{{.ImportPath}}{{end}}' $(ALL))
 	$(GO) tool staticcheck ./...
 	cd fsmtest && $(GO) vet ./... && $$(cd .. && $(GO) tool -n staticcheck) ./...
 
