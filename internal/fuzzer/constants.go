@@ -3,7 +3,6 @@ package fuzzer
 import (
 	"bytes"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -22,7 +21,7 @@ type valuer struct {
 	r *runner.Runner
 	// words holds the short strings in each canister's data segments, by canister name.
 	words map[string][][]byte
-	// amounts and durations are the round constants of all modules (see roundConstants).
+	// amounts and durations are the round constants of all modules (see value.RoundConstants).
 	amounts   []int64
 	durations []time.Duration
 	// accepting caches the results of payable.
@@ -88,7 +87,7 @@ func (v *valuer) readConstants(a *runner.App, m *canister.Module) {
 	if len(integers) == 0 {
 		integers = c.Integers
 	}
-	amounts, durations := roundConstants(integers)
+	amounts, durations := value.RoundConstants(integers)
 	v.amounts = append(v.amounts, amounts...)
 	v.durations = append(v.durations, durations...)
 }
@@ -107,45 +106,4 @@ func wordsOf(p *program.Program) (words [][]byte) {
 		}
 	}
 	return words
-}
-
-// integerTags lists the low bits that a compiler adds to an integer: none, and those of Motoko's Nat and Int with
-// 32-bit and 64-bit memory, and of its Nat64.
-var integerTags = []struct {
-	bits  uint
-	value int64
-}{{0, 0}, {1, 0}, {2, 2}, {4, 4}}
-
-// roundConstants returns those of a module's constants that a programmer probably wrote as an amount or a duration:
-// the multiples of 100 with few other digits, and the multiples of a minute in seconds.
-func roundConstants(constants []int64) (amounts []int64, durations []time.Duration) {
-	for _, c := range constants {
-		for _, tag := range integerTags {
-			n := c >> tag.bits
-			if n < 60 || c-n<<tag.bits != tag.value {
-				continue
-			}
-			digits := n
-			for digits%10 == 0 {
-				digits /= 10
-			}
-			if n%100 == 0 && digits < 100 {
-				amounts = append(amounts, n)
-			}
-			switch d := time.Duration(n); {
-			case d%time.Second == 0 && isRoundDuration(d):
-				durations = append(durations, d)
-			case n%60 == 0 && n < 1e9 && isRoundDuration(d*time.Second):
-				durations = append(durations, d*time.Second)
-			}
-		}
-	}
-	slices.Sort(amounts)
-	slices.Sort(durations)
-	return slices.Compact(amounts), slices.Compact(durations)
-}
-
-func isRoundDuration(d time.Duration) bool {
-	return d <= 2*time.Minute || d%time.Minute == 0 && d <= 2*time.Hour || d%time.Hour == 0 && d <= 4*value.Day ||
-		d%value.Day == 0 && d <= 4*366*value.Day
 }

@@ -4,15 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"slices"
 	"testing"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 func TestWalksBuildOnSuccesses(t *testing.T) {
@@ -166,16 +163,6 @@ func TestFindLimit(t *testing.T) {
 		if err != nil || got.Int64() != tc.want || bounded != tc.bounded {
 			t.Errorf("%s: %v, bounded %v, error %v; want %d, %v", name, got, bounded, err, tc.want, tc.bounded)
 		}
-	}
-}
-
-func TestRoundConstants(t *testing.T) {
-	amounts, durations := roundConstants([]int64{1e8<<2 | 2, int64(value.Day)<<4 | 4, 3600, 0x5eed5eed, -1000})
-	if !slices.Contains(amounts, 1e8) || slices.Contains(amounts, 0x5eed5eed) || slices.Min(amounts) < 0 {
-		t.Errorf("amounts %v", amounts)
-	}
-	if !slices.Contains(durations, value.Day) || !slices.Contains(durations, time.Hour) {
-		t.Errorf("durations %v, want an hour and a day among them", durations)
 	}
 }
 

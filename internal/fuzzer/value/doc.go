@@ -5,7 +5,8 @@
 //	   └─────▶ List: the arguments and replies of a sequence (list.go)
 //	type ────▶ Sizes: its smallest value; Signature: the arguments of a method (types.go)
 //
-// times.go encodes and simplifies the times and durations of a Go package.
+// times.go encodes and simplifies the times and durations of a Go package. round.go finds the amounts and durations
+// among a module's constants.
 //
 // # Invariants
 //
