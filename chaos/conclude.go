@@ -23,7 +23,7 @@ func (r *run) judge(elapsed time.Duration, settled bool, goal fsm.RoundNumber) (
 		Checks: &checks, Audits: r.audits,
 		Views: r.observer.Views(), Processes: r.processes(), Counts: r.observer.Counts(),
 		Disagreement: r.observer.Disagreement(), Settled: settled, Traffic: r.driver.Traffic(), early: r.early,
-		generated: r.Generated,
+		generated: r.Generated, own: r.hasOwnCanister(),
 	}
 	if settled { // a timer may have made rounds since then
 		complete := r.observer.countsUpTo(max(goal, leastReported(e.Views)))

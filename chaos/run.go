@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/testdata"
 )
 
 // RunConfig configures Run.
@@ -285,6 +286,15 @@ func (r *run) canisters() []string {
 		}
 	}
 	return names
+}
+
+// hasOwnCanister reports whether any of the run's canisters is not a built-in one.
+func (r *run) hasOwnCanister() bool {
+	isGo := func(m workload.Module) bool { return m.IsGoPackage() }
+	return slices.ContainsFunc(r.Modules, isGo) || slices.ContainsFunc(r.canisters(), func(name string) bool {
+		_, _, err := testdata.Canister(name)
+		return err != nil
+	})
 }
 
 // close stops everything that is still running. verdict may be nil.

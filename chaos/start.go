@@ -37,8 +37,9 @@ func (r *run) startOnce(ctx context.Context) error {
 		if r.record != nil { // of an earlier try
 			return r.record.add, nil
 		}
+		load := &workload.Load{Modules: r.Modules, Generated: r.Generated}
 		header := history.Header{Replicas: replicas, Program: r.Version, Canisters: r.canisters(),
-			Parameters: loadinfo.Parameters(&workload.Load{Modules: r.Modules, Generated: r.Generated})}
+			Parameters: loadinfo.Parameters(load), GoMethods: loadinfo.GoMethods(load)}
 		var err error
 		r.record, err = newRecord(header, r.plan(replicas), r.Report)
 		if err == nil && r.Report != "" {

@@ -58,6 +58,8 @@ type Evidence struct {
 
 	early     string // why the run ended before reaching its goal, or ""
 	generated bool   // RunConfig.Generated
+	// own is set if the run has a canister of the user's.
+	own bool
 }
 
 // Verdict is the result of a run.
@@ -73,6 +75,8 @@ type Verdict struct {
 	Elapsed time.Duration `json:"elapsed_ns"`
 	// Checks holds the finding of each checker of package check.
 	Checks []check.Finding `json:"checks,omitempty"`
+	// Successes is copied from check.Verdict.Successes.
+	Successes check.Successes `json:"successes,omitempty"`
 	// Warnings are copied from check.Verdict.Warnings.
 	Warnings []string `json:"warnings,omitempty"`
 	// Audits has the full memory audit of each replica.
@@ -130,8 +134,11 @@ func Judge(e Evidence) Verdict {
 		v.Judgement = Violated
 	}
 	v.Sentence = strings.ToUpper(string(v.Judgement)) + ": " + reasons + "."
+	if e.Checks != nil && e.own {
+		v.Successes = e.Checks.Successes
+	}
 	if judgement == check.Agreed {
-		v.Sentence = agreement(v, e.UnderWay) + check.NoneReplied(v.Traffic.Methods)
+		v.Sentence = agreement(v, e.UnderWay) + check.NoneReplied(v.Traffic.Methods) + v.Successes.Sentence()
 	}
 	v.Sentence += checkpointTrouble(v)
 	if e.Checks != nil {

@@ -20,6 +20,8 @@ type Batch struct {
 	Calls  uint64
 	// Untested counts the undecided runs that have Verdict.Untested set.
 	Untested uint64
+	// Successes is the sum over the runs.
+	Successes Successes
 
 	skipped []string // the different notes on steps that runs have left out, sorted
 }
@@ -46,6 +48,7 @@ func (b *Batch) Add(v Verdict) {
 			b.skipped = slices.Insert(b.skipped, i, note)
 		}
 	}
+	b.Successes = b.Successes.Plus(v.Successes)
 	b.Rounds += v.Totals.Rounds
 	b.Calls += v.Totals.OK
 }
@@ -142,6 +145,7 @@ func (b *Batch) Sentence(wanted []history.MarkName) string {
 	}
 	text := fmt.Sprintf("%s: %d agreed, %d with a violation, %d undecided, %d failed; %d rounds, %d calls.", plural(total, "run", "runs"),
 		b.Runs[Agreed], b.Runs[Violated], b.Runs[Undecided], b.Runs[HarnessError], b.Rounds, b.Calls)
+	text += b.Successes.Sentence()
 	if b.Untested > 0 && b.Runs[Agreed] > 0 {
 		text += fmt.Sprintf(" %s only tested too little, which does not make the batch undecided.",
 			plural(b.Untested, "undecided run", "undecided runs"))

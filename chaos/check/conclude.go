@@ -127,7 +127,7 @@ func (s *Suite) agreed(v *Verdict) string {
 	if n := s.truth.Newest() - v.Totals.Rounds; n > 0 {
 		text += "; " + plural(n, "later round was", "later rounds were") + " still under way"
 	}
-	text += "." + NoneReplied(v.Calls)
+	text += "." + NoneReplied(v.Calls) + v.Successes.Sentence()
 	for _, note := range skippedSteps(v) {
 		text += " " + note
 	}

@@ -189,6 +189,7 @@ func (s *Suite) First() *Violation { return s.first }
 // Finish runs the final checks and returns the verdict. ctx limits the replays. The Suite must not be used afterwards.
 func (s *Suite) Finish(ctx context.Context) Verdict {
 	v := Verdict{Totals: s.totals, Calls: s.counts.counts.List()}
+	v.Successes = SuccessesOf(v.Calls, &s.cfg.Header)
 	v.Totals.Unknown += uint64(len(s.calls.open))
 	v.Totals.Rounds = s.rounds()
 	for i := range s.checkers {

@@ -74,6 +74,8 @@ type Verdict struct {
 	Totals Totals       `json:"totals"`
 	// Calls counts the outcomes of each method's calls.
 	Calls []CallCount `json:"calls,omitempty"`
+	// Successes counts the successful calls of each of the user's methods.
+	Successes Successes `json:"successes,omitempty"`
 	// Warnings name methods that never succeeded, stopped replying, reached a limit or held up rounds. They do not
 	// change the Judgement.
 	Warnings []string `json:"warnings,omitempty"`

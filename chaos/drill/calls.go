@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/loadinfo"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
@@ -119,6 +122,13 @@ func (c *calls) warnings() []string {
 		all = append(all, "after the disaster, "+why)
 	}
 	return all
+}
+
+// successes says how many calls of each method have succeeded, or returns "" if there were none.
+func (c *calls) successes() string {
+	load := &workload.Load{Modules: c.modules}
+	h := history.Header{Canisters: load.Canisters(), GoMethods: loadinfo.GoMethods(load)}
+	return strings.TrimSpace(check.SuccessesOf(c.list(), &h).Sentence())
 }
 
 // list returns the outcomes by method.

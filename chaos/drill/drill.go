@@ -193,6 +193,9 @@ func Run(ctx context.Context, d Drill, c Config) Result {
 	case sent == 0 && r.cfg.Load != nil:
 		result.Facts = append(result.Facts, "WARNING: "+noReply)
 	default:
+		if counts := r.calls.successes(); counts != "" {
+			result.Facts = append(result.Facts, counts)
+		}
 		for _, warning := range r.calls.warnings() {
 			result.Facts = append(result.Facts, "WARNING: "+warning)
 		}

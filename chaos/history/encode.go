@@ -185,6 +185,12 @@ func (h Header) withShortCommands() Header {
 		return h
 	}
 
+	// The names only change how counts read, so they go first.
+	h.GoMethods = nil
+	if _, err := encodeHeader(h); err == nil {
+		return h
+	}
+
 	tooLong := func(command string) bool { return len(appendText(nil, command)) > maxCommandBytes }
 	if tooLong(h.Command) {
 		const shown = 200

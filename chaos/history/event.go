@@ -255,6 +255,9 @@ type Header struct {
 	// Rerun and Shrink are the commands that repeat the run and that reduce its plan.
 	Rerun  string `json:"rerun,omitempty"`
 	Shrink string `json:"shrink,omitempty"`
+	// GoMethods maps the methods of the user's Go packages, as in "shop.get_id", to their names in the source. It
+	// lacks the properties.
+	GoMethods map[string]string `json:"go_methods,omitempty"`
 	// Parameters are further settings of the run, which reports display in this order.
 	Parameters []Parameter `json:"parameters,omitempty"`
 }

@@ -163,7 +163,8 @@ func (r *run) prepare() error {
 	budget := r.plan.Budget()
 	header := history.Header{Replicas: len(r.plan.Replicas), Seed: r.plan.Seed, Plan: history.DigestOf([]byte(r.plan.String())),
 		Layer: "real", Program: r.Version, Canisters: r.Load.Canisters(), MayStall: budget.MayStall, MayLose: budget.MayLose, Excused: budget.Excused,
-		Rerun: r.Rerun, Shrink: r.Shrink, Parameters: append(parameters(r.plan), loadinfo.Parameters(r.Load)...)}
+		Rerun: r.Rerun, Shrink: r.Shrink, Parameters: append(parameters(r.plan), loadinfo.Parameters(r.Load)...),
+		GoMethods: loadinfo.GoMethods(r.Load)}
 	if r.Command != nil {
 		header.Command = cmp.Or(r.Command.Title, strings.Join(r.Command.Args, " "))
 	}

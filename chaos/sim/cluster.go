@@ -144,7 +144,7 @@ func (c *cluster) addChecks() {
 func headerOf(p *plan.Plan, load *workload.Load) history.Header {
 	budget := p.Budget()
 	return history.Header{Replicas: len(p.Replicas), Seed: p.Seed, Plan: history.DigestOf([]byte(p.String())), Layer: "sim",
-		Canisters: load.Canisters(), Parameters: loadinfo.Parameters(load),
+		Canisters: load.Canisters(), Parameters: loadinfo.Parameters(load), GoMethods: loadinfo.GoMethods(load),
 		MayStall: budget.MayStall, MayLose: budget.MayLose, Excused: budget.Excused}
 }
 

@@ -1,10 +1,13 @@
 package workload
 
 import (
+	"encoding/json"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
 // hotValues is the number of texts, blobs and integers that calls to a Go package mostly use. Two calls with two text
@@ -47,4 +50,17 @@ func hotValue(t *candid.Type, r *rand.Rand) []byte {
 		return append([]byte{n}, make([]byte, t.Kind.Bits()/8-1)...)
 	}
 	return nil
+}
+
+// readGoMethods sets m.GoMethods. The modules of older releases have no names.
+func (m *Module) readGoMethods(p *program.Program) {
+	var names struct{ Methods map[string]string }
+	section, _ := p.Metadata(program.GoMetadata + ":names")
+	if json.Unmarshal(section, &names) != nil {
+		return
+	}
+	for _, property := range slices.Concat(m.Properties.Invariants, m.Properties.AtRest) {
+		delete(names.Methods, property)
+	}
+	m.GoMethods = names.Methods
 }

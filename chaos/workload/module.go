@@ -36,6 +36,8 @@ type Module struct {
 	Warning string
 	// LeftOut has the methods of a Go package that the module does not offer, since no message can carry their types.
 	LeftOut []string `json:",omitempty"`
+	// GoMethods maps the methods of a Go package, other than its properties, to their names in the source.
+	GoMethods map[string]string `json:",omitempty"`
 	// Interface is the module's Candid description, or nil. Arg is the default installation argument: generated Candid
 	// values of the types that the interface requires, or else empty.
 	Interface *candid.Description `json:"-"`
@@ -106,6 +108,7 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 			m.goInterface = string(did)
 		}
 	}
+	m.readGoMethods(p)
 	return m, nil
 }
 

@@ -30,3 +30,19 @@ func Parameters(load *workload.Load) (parameters []history.Parameter) {
 	}
 	return parameters
 }
+
+// GoMethods returns the header's GoMethods for a load, which may be nil.
+func GoMethods(load *workload.Load) (names map[string]string) {
+	if load == nil {
+		return nil
+	}
+	for _, m := range load.Modules {
+		for method, name := range m.GoMethods {
+			if names == nil {
+				names = map[string]string{}
+			}
+			names[m.Name+"."+method] = name
+		}
+	}
+	return names
+}

@@ -21,6 +21,8 @@ type Tally struct {
 	Marks    map[history.MarkName]uint64 `json:"marks"`
 	Struck   map[string]uint64           `json:"struck"`
 	Causes   []*Cause                    `json:"causes"`
+	// Successes counts the calls of the user's methods in a chaos campaign.
+	Successes check.Successes `json:"successes,omitempty"`
 }
 
 // Cause is a group of runs that failed, or were undecided, for the same reason.
@@ -57,11 +59,12 @@ const (
 // SetBatch copies the counts of b, and shares its maps.
 func (t *Tally) SetBatch(b *check.Batch) {
 	t.Runs, t.Untested, t.Rounds, t.Calls, t.Marks, t.Struck = b.Runs, b.Untested, b.Rounds, b.Calls, b.Marks, b.Struck
+	t.Successes = b.Successes
 }
 
 func (t *Tally) batch() *check.Batch {
 	return &check.Batch{Runs: t.Runs, Untested: t.Untested, Rounds: t.Rounds, Calls: t.Calls, Marks: t.Marks,
-		Struck: t.Struck}
+		Struck: t.Struck, Successes: t.Successes}
 }
 
 // Total returns the number of runs.
@@ -99,6 +102,7 @@ func (t *Tally) add(other *Tally) {
 	}
 	t.Untested, t.Steps = t.Untested+other.Untested, t.Steps+other.Steps
 	t.Rounds, t.Calls = t.Rounds+other.Rounds, t.Calls+other.Calls
+	t.Successes = t.Successes.Plus(other.Successes)
 	for m, n := range other.Marks {
 		t.Marks[m] += n
 	}

@@ -325,6 +325,9 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 			"marks": sum.Marks, "missing": sum.Missing(wanted), "idle": sum.Idle(), "rounds": sum.Rounds,
 			"calls": sum.Calls, "figures": end.figures, "interruption": end.interruption,
 			"checks": found.checks, "causes": found.causes, "twice": found.twice, "differ": found.differ}
+		if sum.Successes != nil {
+			m["successes"] = sum.Successes
+		}
 		if end.next != "" {
 			m["next"], m["next_seed"] = end.next, b.next()
 		}
