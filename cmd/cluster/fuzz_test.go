@@ -137,7 +137,7 @@ func TestFuzzCampaign(t *testing.T) {
 // TestOutsideJudgeExample runs the command in the manual's section on programs that cannot be changed, and checks that
 // the section's code is that of examples/ledger.
 func TestOutsideJudgeExample(t *testing.T) {
-	const page, dir = "../../docs/fuzzing.md", "../../examples/ledger"
+	const page, dir = "../../docs/internet-computer/testing.md", "../../examples/ledger"
 	manual, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

@@ -6,7 +6,7 @@
 //	                     Codec.Format (text.go)
 //
 // The words of the text are here too: the simulated users (user.go), the faults that steps inject (fault.go), and the
-// problems that a sequence can show (problem.go). docs/fuzzing.md has the grammar.
+// problems that a sequence can show (problem.go). docs/reference/sequences.md has the grammar.
 //
 // # Invariants
 //

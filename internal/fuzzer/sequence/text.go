@@ -13,7 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// A saved sequence is a text file; docs/fuzzing.md has its grammar. Its first line is the format's name and version.
+// A saved sequence is a text file; docs/reference/sequences.md has its grammar. Its first line is the format's name and
+// version.
 const (
 	formatName    = "lockstep-fuzz"
 	formatVersion = 2

@@ -81,7 +81,7 @@ run.`,
 	o.outcalls.RegisterFile(c)
 	f := c.Flags()
 	f.StringSliceVar(&o.off, "no", nil,
-		"do not inject these `faults` (see docs/fuzzing.md): "+
+		"do not inject these `faults` (see docs/reference/fuzzing.md): "+
 			"all, or some of "+sequence.Set[sequence.Fault](sequence.Faults).String())
 	f.BoolVar(&o.selfCalls, "self-calls", false, "also inject faults into a canister's calls to itself")
 	f.StringSliceVar(&o.failOn, "fail-on", nil,
