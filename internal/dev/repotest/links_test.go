@@ -77,8 +77,8 @@ func TestDocumentsLeadToEveryPage(t *testing.T) {
 
 // The top of docs/ stays short enough to read; CONTRIBUTING.md says where other pages belong.
 func TestGuidesStayShort(t *testing.T) {
-	const maxPages, maxWords = 12, 20_000
-	pages, words := 0, 0
+	const maxPages, maxWords = 12, 1100 // a page's words include its code and output
+	pages := 0
 	for _, name := range documents(t) {
 		if filepath.Dir(name) != "docs" {
 			continue
@@ -88,10 +88,12 @@ func TestGuidesStayShort(t *testing.T) {
 			t.Fatal(err)
 		}
 		pages++
-		words += len(strings.Fields(string(text)))
+		if words := len(strings.Fields(string(text))); words > maxWords {
+			t.Errorf("%s has %d words, want at most %d", name, words, maxWords)
+		}
 	}
-	if pages > maxPages || words > maxWords {
-		t.Errorf("docs/ has %d pages with %d words, want at most %d and %d", pages, words, maxPages, maxWords)
+	if pages > maxPages {
+		t.Errorf("docs/ has %d pages, want at most %d", pages, maxPages)
 	}
 }
 
