@@ -2,6 +2,7 @@ package candidjson
 
 import (
 	"bytes"
+	"errors"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -44,8 +45,16 @@ func TestConversions(t *testing.T) {
 		{`text`, `alice`, `invalid JSON`},
 		{`text, text`, `"a" "b"`, `more than one value`},
 		{`text, text`, `["a"]`, `1 arguments, the method takes 2`},
-		{`nat8`, `256`, `argument 1: 256 does not fit`},
-		{`nat8`, `"1"`, `argument 1: a text is no nat8`},
+		{`nat8`, `256`, `argument 1: 256 does not fit into uint8`},
+		{`int64`, `-9223372036854775808`, `-9223372036854775808`},
+		{`int64`, `9223372036854775808`, `does not fit into int64`},
+		{`nat64`, `-1`, `-1 does not fit into uint64`},
+		{`nat64`, `1.5`, `want an integer, got 1.5`},
+		{`text`, `true`, `want a string, got true`},
+		{`List`, `5`, `want an object, got a number`},
+		{`List`, `[[1]]`, `want an object, got an array of length 1`},
+		{`vec bool`, `{}`, `want an array, got an object`},
+		{`nat8`, `"1"`, `argument 1: want an integer, got a string`},
 		{`List`, `{"user": 1}`, `unknown field "user"`},
 		{`List`, `{"user_id": 1, "UserID": 2}`, `given twice`},
 		{`vec record { int8; bool }`, `{"1; true}; record {2": true}`, `is no number`},
@@ -78,5 +87,32 @@ func TestGeneratedValuesSurvive(t *testing.T) {
 		if got, err := Encode(text, types); !bytes.Equal(got, want) {
 			t.Fatalf("seed %d: %s gives %x (%v), want %x", seed, text, got, err, want)
 		}
+	}
+}
+
+func TestEncodeWithin(t *testing.T) {
+	types := parseTypes(t, `vec record { a : int64; b : int64; c : text }`)
+	for _, text := range []string{`[[{}, {}]]`, `[[{"c": "` + strings.Repeat("x", 99) + `"}]]`} {
+		message, _ := Encode(text, types)
+		if _, err := EncodeWithin(text, types, len(message)); err != nil {
+			t.Errorf("%s at its own size: %v", text, err)
+		}
+		if _, err := EncodeWithin(text, types, len(message)-1); !errors.Is(err, ErrTooLarge) {
+			t.Errorf("%s in a byte less: got %v, want ErrTooLarge", text, err)
+		}
+	}
+
+	// The conversion stops at the limit, so it never sees the invalid element.
+	if _, err := EncodeWithin(`[[{}, {}, {}, "invalid"]]`, types, 40); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("got %v, want ErrTooLarge", err)
+	}
+}
+
+func TestExampleIsValid(t *testing.T) {
+	types := parseTypes(t, `text, opt List, Decimal, Time, Duration, blob, vec bool, vec record { text; bool }, text`)
+	const want = `["key",{"next":null,"user_id":0},"1","0001-01-01T00:00:00Z","0s","",[],{},""]`
+	got := Example(types, []string{"key"})
+	if _, err := Encode(got, types); got != want || err != nil {
+		t.Errorf("got %s (%v), want %s", got, err, want)
 	}
 }

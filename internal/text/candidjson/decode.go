@@ -31,6 +31,29 @@ func Decode(message []byte, types []*candid.Type) (string, error) {
 	return p.out.String(), p.err
 }
 
+// TypesOf returns the types that a message declares for its values, for use with Decode. A message has only the IDs of
+// fields, so their names are taken from names. complete is false if one is missing there.
+func TypesOf(message []byte, names map[uint32]string) (types []*candid.Type, complete bool, err error) {
+	parts, err := candid.Parts(nil, message)
+	if err != nil {
+		return nil, false, err
+	}
+
+	complete = true
+	for _, part := range parts {
+		t := part.Type.Resolved()
+		if part.Parent < 0 {
+			types = append(types, t)
+		}
+		for i := 0; i < len(t.Fields) && !isTuple(t); i++ {
+			f := &t.Fields[i]
+			f.Name = names[f.ID]
+			complete = complete && f.Name != ""
+		}
+	}
+	return types, complete, nil
+}
+
 // printer prints Candid values as JSON. It keeps the first error.
 type printer struct {
 	out  bytes.Buffer
@@ -142,6 +165,10 @@ func (p *printer) record(r candid.Raw, t *candid.Type) {
 		p.sequence("[]", len(t.Fields), func(i int) { p.value(p.item(r, uint32(i)), t.Fields[i].Type) })
 		return
 	}
-	fields := slices.SortedFunc(slices.Values(t.Fields), func(a, b candid.Field) int { return cmp.Compare(a.Name, b.Name) })
+	fields := byName(t.Fields)
 	p.sequence("{}", len(fields), func(i int) { p.member(fields[i].String(), p.item(r, fields[i].ID), fields[i].Type) })
+}
+
+func byName(fields []candid.Field) []candid.Field {
+	return slices.SortedFunc(slices.Values(fields), func(a, b candid.Field) int { return cmp.Compare(a.Name, b.Name) })
 }

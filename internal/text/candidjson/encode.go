@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,15 @@ func IsEncoded(arg []byte) bool { return len(arg) == 0 || bytes.HasPrefix(arg, [
 // Encode converts a JSON array of arguments to a Candid message. If there is one type, text may also be that argument
 // alone, unless it is an array.
 func Encode(text string, types []*candid.Type) ([]byte, error) {
+	return EncodeWithin(text, types, math.MaxInt)
+}
+
+// ErrTooLarge means that a message would exceed the limit of EncodeWithin.
+var ErrTooLarge = errors.New("the arguments are too large")
+
+// EncodeWithin is like Encode, but fails with ErrTooLarge if the message would have more than maxBytes. It stops early,
+// since missing fields are filled in and a short text can therefore stand for a huge message.
+func EncodeWithin(text string, types []*candid.Type, maxBytes int) ([]byte, error) {
 	d := json.NewDecoder(strings.NewReader(text))
 	d.UseNumber()
 	var parsed any
@@ -40,7 +50,7 @@ func Encode(text string, types []*candid.Type) ([]byte, error) {
 	if len(args) != len(types) {
 		return nil, fmt.Errorf("%d arguments, the method takes %d: want a JSON array of them", len(args), len(types))
 	}
-	var w writer
+	w := writer{room: maxBytes}
 	w.WriteByte('(')
 	for i, t := range types {
 		if err := w.value(args[i], t, 0); err != nil {
@@ -52,15 +62,26 @@ func Encode(text string, types []*candid.Type) ([]byte, error) {
 	for errors.Unwrap(err) != nil && strings.HasPrefix(err.Error(), "candid: ") {
 		err = errors.Unwrap(err) // it names a position in a text that the user has not seen
 	}
+	if len(data) > maxBytes {
+		return nil, ErrTooLarge
+	}
 	return data, err
 }
 
 // writer converts parsed JSON to Candid text.
-type writer struct{ strings.Builder }
+type writer struct {
+	strings.Builder
+	room int // the bytes that further values may take in the message
+}
 
 func (w *writer) value(v any, t *candid.Type, depth int) error {
 	t = t.Resolved()
+	if len(t.Fields) == 0 { // a record has no bytes of its own
+		w.room -= max(1, t.Kind.Bits()/8)
+	}
 	switch {
+	case w.room < 0:
+		return ErrTooLarge
 	case depth > maxDepth:
 		return fmt.Errorf("nested deeper than %d levels", maxDepth)
 	case t.Kind == candid.Opt && v != nil:
@@ -69,6 +90,10 @@ func (w *writer) value(v any, t *candid.Type, depth int) error {
 	case v == nil && t.Kind != candid.Variant:
 		v = zero(t)
 	}
+	if err := checkScalar(v, t); err != nil {
+		return err
+	}
+
 	switch v := v.(type) {
 	case string:
 		return w.text(v, t)
@@ -147,7 +172,7 @@ func (w *writer) timestamp(s string) error {
 
 func (w *writer) list(items []any, t *candid.Type, depth int) error {
 	if t.Kind != candid.Vec && (!isTuple(t) || len(items) != len(t.Fields)) {
-		return fmt.Errorf("an array of %d elements is no %s", len(items), t.Kind)
+		return mismatch(fmt.Sprintf("an array of length %d", len(items)), t)
 	}
 	w.WriteString(t.Kind.String() + " {")
 	for i, item := range items {
@@ -180,7 +205,7 @@ func (w *writer) object(members map[string]any, t *candid.Type, depth int) error
 		return w.list(pairs, t, depth)
 	}
 	if t.Kind != candid.Record && (t.Kind != candid.Variant || len(members) != 1) {
-		return fmt.Errorf("an object of %d members is no %s", len(members), t.Kind)
+		return mismatch("an object", t)
 	}
 	given, err := byField(members, t.Fields)
 	if err != nil {
