@@ -108,6 +108,8 @@ func TestRolesOnAFollower(t *testing.T) {
 		"POST /v1/canisters/counter/start": true,
 		"GET asks.canister.localhost/":     true,
 
+		"GET /v1/json": false, "POST /v1/json/sessions": true,
+
 		"GET db.test/?canisterId=ryjl3-tyaaa-aaaaa-aaaba-cai": false, // plain
 		"GET db.test/?canisterId=r7inp-6aaaa-aaaaa-aaabq-cai": true,  // asks
 	} {

@@ -50,7 +50,8 @@ var importPolicy = []struct {
 	{"node/internal/datadir", []string{"internal/layout", "internal/host/fsutil", "fsm", "internal/logstore", "internal/logstore/wal", "node/internal/wire",
 		"node/link", "node/logfile", "pagetrie", "raftguard", "snapshot"}, []string{"github.com/hashicorp/raft"}},
 	{"node/internal/icapi", []string{"canister", "fsm", "internal/ic", "internal/releasenumber", "node/internal/wire"}, nil},
-	{"node/internal/httpapi", []string{"canister", "fsm", "internal/ic/envelope", "node/internal/icapi", "internal/access", "internal/host/hostlimit",
+	{"node/internal/httpapi", []string{"canister", "fsm", "internal/gopackage/guest/codec", "internal/gopackage/metadata", "internal/text/candidjson",
+		"internal/ic/envelope", "node/internal/icapi", "internal/access", "internal/host/hostlimit",
 		"internal/host/connbuffer", "internal/text/textfile", "internal/host/ctxwait", "node/internal/telemetry", "node/internal/wire", "pagetrie"},
 		[]string{"github.com/prometheus/client_golang/prometheus/promhttp"}},
 	{"node/internal/membership", []string{"canister", "fsm", "internal/host/ctxwait", "node/internal/raftconfig",
@@ -121,6 +122,7 @@ var importPolicy = []struct {
 	{"chaos/plan", nil, nil}, // fsmtest has a copy
 	{"chaos/internal/proxy", nil, nil},
 	{"chaos/internal/leaderproxy", nil, nil},
+	{"chaos/internal/commandcalls", []string{"canister", "chaos", "fsm", "internal/gopackage/guest/codec", "internal/ic", "node", "pagetrie"}, nil},
 	{"chaos/internal/crashfs", []string{"internal/layout", "snapshot", "chaos/ground", "chaos/plan"}, nil},
 	{"chaos/internal/localcluster",
 		[]string{"internal/layout", "internal/host/fsutil", "snapshot", "node", "chaos/history", "chaos/tempdir", "chaos/internal/child",

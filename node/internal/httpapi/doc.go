@@ -5,6 +5,12 @@
 //	    on a follower:  forwarded once to the leader (forward.go)
 //	    on the leader:  inspect_message.go ► compile.go ► Replica.Submit ► response.go
 //
+// # JSON
+//
+// The paths below /v1/json call Go programs in JSON (json_calls.go). The leader converts the arguments with the
+// program's interface before it proposes the message, so the log has the same bytes as for any other client. The opt-in
+// is a path because the other routes ignore unknown headers and parameters, and accept any body.
+//
 // # Limits
 //
 // The header Lockstep-Timeout sets a request's time limit, an hour at most; the default is Config.RequestTimeout. A

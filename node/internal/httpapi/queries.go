@@ -15,6 +15,22 @@ const queryName = "query"
 
 // query handles GET or POST /v1/canisters/{canister}/query/{method}.
 func (s *Server) query(w http.ResponseWriter, r *http.Request) {
+	s.acceptQuery(w, r, func(rep Replica, q fsm.Query, consistency string) {
+		a, err := s.read(r.Context(), rep, q, consistency)
+		if err != nil {
+			s.end(w, queryName, nil, wire.Refused(err))
+			return
+		}
+		markCalled(w, a.Mark(q.Canister))
+		s.end(w, queryName, newResponse(s.cfg.ID, a), nil)
+	})
+}
+
+// acceptQuery reads a query, and calls answer once the local state has the requested consistency. If it does not call
+// answer, it has responded with an error or by forwarding the request.
+func (s *Server) acceptQuery(
+	w http.ResponseWriter, r *http.Request, answer func(rep Replica, q fsm.Query, consistency string),
+) {
 	const name = queryName
 	ctx := r.Context()
 	rep, err := s.backend.Serving()
@@ -55,13 +71,7 @@ func (s *Server) query(w http.ResponseWriter, r *http.Request) {
 		s.end(w, name, nil, err)
 		return
 	}
-	a, err := s.read(ctx, rep, q, consistency)
-	if err != nil {
-		s.end(w, name, nil, wire.Refused(err))
-		return
-	}
-	markCalled(w, a.Mark(q.Canister))
-	s.end(w, name, newResponse(s.cfg.ID, a), nil)
+	answer(rep, q, consistency)
 }
 
 // limits handles GET /v1/limits as a linearizable read.

@@ -28,6 +28,14 @@ func (s *Server) routeTable() []route {
 	const read, write = access.Read, access.Write
 	metrics := promhttp.HandlerFor(s.cfg.Metrics.Registry, promhttp.HandlerOpts{})
 	return []route{
+		{"POST /v1/json/{canister}/update/{method}", s.updateJSON, write,
+			"call a Go program\t" + `curl -d '["text", 5]' ~/v1/json/NAME/update/METHOD`},
+		{"POST /v1/json/{canister}/query/{method}", s.queryJSON, read,
+			"(or .../query/METHOD; JSON in and out, and 200 only if the method succeeded)"},
+		{"GET /v1/json/{canister}/query/{method}", s.queryJSON, read, ""},
+		{"POST /v1/json/sessions", s.openSessionJSON, write,
+			"(exactly once: curl -X POST ~/v1/json/sessions, then the headers shown below)"},
+		{"GET /v1/json", s.listPrograms, read, "their methods\tcurl ~/v1/json"},
 		{"POST /v1/canisters/{canister}", s.install, write,
 			"install a canister\tcurl --data-binary @FILE.wasm ~/v1/canisters/NAME\n" +
 				"(Wasm or WAT; the argument of canister_init is ?arg=TEXT or the header Lockstep-Arg)\n" +

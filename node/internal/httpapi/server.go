@@ -79,6 +79,8 @@ type Server struct {
 	// holds are the states that clients have pinned for reading.
 	holds holds
 	ic    icapi.Service
+	// programs caches the interfaces of Go programs.
+	programs programCache
 }
 
 // Listen binds the client port. Requests are served after Start.

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"encoding/binary"
 	"net/http"
 
@@ -35,17 +36,21 @@ func (s *Server) openSession(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer in.release()
-	ctx := r.Context()
-	var a wire.Answer
-	err := in.replica.AwaitBootstrap(ctx)
-	if err == nil {
-		a, err = in.replica.Submit(ctx, msg)
-	}
+	a, session, err := submitOpenSession(r.Context(), in.replica, msg)
 	response := newResponse(s.cfg.ID, a)
-	if len(a.Reply) == 8 {
-		response.Session = binary.BigEndian.Uint64(a.Reply)
-	}
+	response.Session = session
 	in.answer(response, err)
+}
+
+// submitOpenSession submits a message that opens a session, and returns the session's number, or 0 if there is none.
+func submitOpenSession(ctx context.Context, rep Replica, msg fsm.Message) (a wire.Answer, session uint64, err error) {
+	if err = rep.AwaitBootstrap(ctx); err == nil {
+		a, err = rep.Submit(ctx, msg)
+	}
+	if len(a.Reply) == 8 {
+		session = binary.BigEndian.Uint64(a.Reply)
+	}
+	return a, session, err
 }
 
 // accepted is a request that the leader has read and must answer.

@@ -4,6 +4,7 @@ const every = 1000, kept = 120 /* the width of the drawings */, eventsKept = 200
 const at = id => document.getElementById(id);
 const history = []; // {time, counts} for each look
 let nextLine = 1;
+let listedModules = ""; // the canisters whose methods are shown
 
 // plain escapes the control codes other than line feed and tab, and the codes that reorder text.
 function plain(text) {
@@ -80,6 +81,48 @@ function showCanisters(replicas) {
   at("none").hidden = found.length !== 0;
 }
 
+function element(tag, text) {
+  const e = document.createElement(tag);
+  e.textContent = plain(text);
+  return e;
+}
+
+// copyButton copies the text of code. Browsers offer the clipboard only over HTTPS and on loopback: elsewhere it selects the text.
+function copyButton(code) {
+  const button = element("button", "Copy");
+  button.onclick = async () => {
+    getSelection().selectAllChildren(code);
+    try {
+      await navigator.clipboard.writeText(code.textContent);
+      button.textContent = "Copied";
+    } catch {
+      button.textContent = "Selected";
+    }
+    setTimeout(() => button.textContent = "Copy", 2 * every);
+  };
+  return button;
+}
+
+// showMethods lists the methods of Go programs. It redraws them only after a module has changed, so that a selection stays.
+async function showMethods(canisters) {
+  const modules = JSON.stringify(canisters.map(c => [c.name, c.module]));
+  if (modules === listedModules) return;
+  const report = await ask("/v1/json").catch(() => null); // a replica that is not serving has no list
+  if (!report) return;
+  listedModules = modules;
+
+  at("methods").replaceChildren();
+  for (const p of report.programs) {
+    for (const m of p.methods) {
+      const title = document.createElement("dt"), line = document.createElement("dd"), command = element("code", m.curl);
+      title.append(element("code", `${p.name}.${m.name}(${m.parameters.join(", ")})`), " ", element("small", m.kind));
+      line.append(command, copyButton(command));
+      at("methods").append(title, line);
+    }
+  }
+  at("programs").hidden = report.programs.length === 0;
+}
+
 // rate compares one process with itself, since each counts messages from its own start. It takes the one that was furthest: another may be catching up.
 function rate(before, after, field) {
   for (const a of [...before.counts].sort((x, y) => y.round - x.round)) {
@@ -134,7 +177,7 @@ async function moveOn() {
 }
 
 async function look() {
-  let verdict;
+  let verdict, own;
   try {
     const [cluster, events] = await Promise.all([ask("/v1/cluster"), ask(`/v1/logs?from=${nextLine}`)]);
     cluster.replicas.sort((a, b) => a.id.localeCompare(b.id, "en", { numeric: true })); // the same order on every replica
@@ -145,11 +188,13 @@ async function look() {
     showCanisters(cluster.replicas);
     showRates(cluster.replicas, Date.parse(cluster.time));
     showEvents(events);
+    own = cluster.replicas.find(r => r.id === events.node)?.status;
   } catch (err) {
     verdict = ["bad", `This replica does not answer (${err.message}). What is below is old.`];
   }
   document.querySelector("header").className = verdict[0];
   if (at("verdict").textContent !== verdict[1]) at("verdict").textContent = verdict[1];
+  if (own) await showMethods(own.canisters ?? []);
   setTimeout(look, every);
 }
 look();

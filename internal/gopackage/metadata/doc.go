@@ -1,0 +1,3 @@
+// Package metadata names what the build of a Go package stores in its module. It is separate from the build so that a
+// replica can read a module's metadata without linking Go's type checker.
+package metadata

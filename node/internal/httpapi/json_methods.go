@@ -1,0 +1,140 @@
+package httpapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// programsReport is the body of /v1/json.
+type programsReport struct {
+	Programs []programReport `json:"programs"`
+}
+
+type programReport struct {
+	Name    string         `json:"name"`
+	Methods []methodReport `json:"methods"`
+}
+
+type methodReport struct {
+	Name       string   `json:"name"`
+	Kind       string   `json:"kind"` // update or query, as in the method's path
+	Parameters []string `json:"parameters"`
+	// Curl is a line for a POSIX shell that calls the method with example arguments.
+	Curl string `json:"curl"`
+}
+
+// listPrograms handles GET /v1/json. It reads the local state, so that the dashboard needs no leader.
+func (s *Server) listPrograms(w http.ResponseWriter, r *http.Request) {
+	rep, err := s.backend.Serving()
+	if err != nil {
+		s.failCall(w, wire.Refused(err))
+		return
+	}
+	m := rep.Machine()
+	goNames, err := goMethodNames(r.Context(), m)
+	if err != nil {
+		s.failCall(w, wire.Refused(err))
+		return
+	}
+
+	report := programsReport{Programs: []programReport{}}
+	for _, name := range slices.Sorted(maps.Keys(goNames)) {
+		p, err := s.programs.lookup(m, name)
+		if err != nil {
+			continue // it has just been replaced or deleted
+		}
+		program := programReport{Name: name, Methods: []methodReport{}}
+		for _, method := range slices.Sorted(maps.Keys(p.Methods)) {
+			entry := methodReport{Name: cmp.Or(goNames[name][method], method), Kind: "update",
+				Parameters: p.parameters(method)}
+			if isQuery(p.Methods[method]) {
+				entry.Kind = "query"
+			}
+			path := "/v1/json/" + url.PathEscape(name) + "/" + entry.Kind + "/" + url.PathEscape(entry.Name)
+			entry.Curl = s.curlLine(r, path, candidjson.Example(p.Methods[method].Args, entry.Parameters))
+			program.Methods = append(program.Methods, entry)
+		}
+		report.Programs = append(report.Programs, program)
+	}
+	writeJSON(w, http.StatusOK, report)
+}
+
+// goMethodNames returns a map for each Go program, from its methods' exported names to those in its source. The map is
+// empty if the module does not have them.
+func goMethodNames(ctx context.Context, m Machine) (map[string]map[string]string, error) {
+	view, err := m.View(ctx, fsm.NewestRound)
+	if err != nil {
+		return nil, err
+	}
+
+	programs := map[string]map[string]string{}
+	for _, c := range view.Canisters() {
+		if c.Program == nil {
+			continue
+		}
+		if did, _ := c.Program.Metadata("candid:service"); metadata.IsInterface(string(did)) {
+			var names struct{ Methods map[string]string }
+			_ = json.Unmarshal(c.Program.Sections[metadata.NamesSection], &names)
+			programs[c.Name] = names.Methods
+		}
+	}
+	return programs, view.Release()
+}
+
+// signatureToken matches what parameters needs of a signature: quoted names, and the marks that delimit types.
+var signatureToken = regexp.MustCompile(`"[^"]*"|[{},)]`)
+
+// parameters returns the names of a method's parameters, with _ for an unnamed one. Package candid discards them, so
+// they are read from the method's line in the interface: "acquire" : ("lock" : text, "owner" : text) -> ….
+func (p *goProgram) parameters(method string) []string {
+	names := slices.Repeat([]string{"_"}, len(p.Methods[method].Args))
+	_, rest, _ := strings.Cut(p.did, "\n  \""+method+"\" : (")
+	signature, _, _ := strings.Cut(rest, "\n")
+
+	i, depth := 0, 0
+	for _, token := range signatureToken.FindAllString(signature, -1) {
+		switch {
+		case token == ")" || i >= len(names):
+			return names
+		case token == "{":
+			depth++
+		case token == "}":
+			depth--
+		case token == ",":
+			i++
+		case depth == 0:
+			names[i] = strings.Trim(token, `"`)
+		}
+	}
+	return names
+}
+
+// curlLine returns a command that posts body to path, at the address by which r has reached this node. It names the
+// variables with a client's credentials, and never contains a token.
+func (s *Server) curlLine(r *http.Request, path, body string) string {
+	scheme, options := "http", ""
+	if s.cfg.Keys != nil {
+		scheme, options = "https", ` --cacert "$LOCKSTEP_CA"`
+	}
+	if s.cfg.TokensFile != "" {
+		options += ` -H "Authorization: Bearer $LOCKSTEP_TOKEN"`
+	}
+	address := scheme + "://" + cmp.Or(r.Host, s.Addr()) + path
+	return fmt.Sprintf("curl%s -d %s %s", options, shellQuote(body), shellQuote(address))
+}
+
+// shellQuote returns text as one word of a POSIX shell, in which nothing is expanded.
+func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
