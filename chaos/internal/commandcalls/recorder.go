@@ -70,8 +70,10 @@ func (r *Recorder) listen(request *http.Request) listener {
 		return nil
 	case path == "/v1/messages":
 		return r.listenStream(request)
+	case strings.HasPrefix(path, jsonPrefix):
+		return r.listenJSON(request)
 	}
-	e, ok := invocation(request)
+	e, ok := invocation(request, "/v1/canisters/")
 	if !ok {
 		return nil
 	}
@@ -79,9 +81,10 @@ func (r *Recorder) listen(request *http.Request) listener {
 	return &wholeBody{done: func(code int, body []byte) { c.end(result(c.class, code, body)) }}
 }
 
-// invocation returns the Invoked event of a request of the HTTP API, or false if it is no call.
-func invocation(request *http.Request) (e history.Event, ok bool) {
-	path, ok := strings.CutPrefix(request.URL.Path, "/v1/canisters/")
+// invocation returns the Invoked event of a request of the HTTP API, or false if it is no call. prefix precedes the
+// canister's name in the path.
+func invocation(request *http.Request, prefix string) (e history.Event, ok bool) {
+	path, ok := strings.CutPrefix(request.URL.Path, prefix)
 	if !ok {
 		return e, false
 	}

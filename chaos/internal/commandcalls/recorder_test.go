@@ -11,6 +11,7 @@ import (
 	"testing/iotest"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/ic/agent"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 )
@@ -90,12 +91,27 @@ func TestRequests(t *testing.T) {
 			"1 update kv:upgrade(v2)|1 ok replied ok"},
 		{"DELETE /v1/canisters/kv", "", 200, replied, "1 update kv:delete()|1 ok replied ok"},
 		{"DELETE /v1/canisters/kv?canisterId=aaaaa-aa", "", 200, replied, "1 update kv:delete()|1 ok replied ok"},
+		{"POST /v1/json/kv/update/PutID Lockstep-Session=6 Lockstep-Sequence=2", "[1]", 200,
+			`{"outcome":"ok","result":{"a":1},"status":"replied","round":4}`, `1 update kv.put_id([1]) 6/2|1 ok replied {"a":1}`},
+		{"GET /v1/json/kv/query/Get?arg=1", "", 500, `{"outcome":"panic","error":"oh","status":"trapped"}`,
+			"1 query kv.get(1)|1 ok trapped: oh"},
+		{"POST /v1/json/kv/update/put", "", 400, `{"error":"bad","outcome":"refused"}`, "1 update kv.put()|1 refused bad"},
+		{"POST /v1/json/kv/update/put", "", 504, `{"error":"lost","outcome":"unknown"}`, "1 update kv.put()|1 unknown lost"},
+		{"POST /v1/json/sessions", "", 200, `{"outcome":"ok","session":2,"status":"replied"}`, ""},
 		{"GET /v1/canisters/kv/interface", "", 200, "{}", ""},
 		{"POST http://kv.localhost/v1/canisters/kv/update/put", "", 200, replied, ""},
 	} {
 		h := newHarness(t)
 		h.exchange(c.request, c.body, c.code, c.response)
 		h.want(strings.FieldsFunc(c.want, func(r rune) bool { return r == '|' })...)
+	}
+}
+
+// Otherwise a method that only ever returns errors would pass as tested.
+func TestGoErrorInJSONIsRecordedAsAnError(t *testing.T) {
+	e := jsonResult(history.Update, []byte(`{"outcome":"error","error":"busy","status":"replied","round":4}`))
+	if class := callresult.Of(e.Text, []byte(e.Data.Bytes), nil); class != callresult.ErrorReply || e.Ran != 4 {
+		t.Errorf("%+v has the class %d, want an error reply in round 4", e, class)
 	}
 }
 

@@ -187,11 +187,15 @@ func (x *exchange) judge(response *http.Response, body []byte) (outcome string, 
 		x.attempts--
 		return refused, errors.New("the canister asks for an update")
 	}
-	var reported failure
+	var reported struct {
+		failure
+		Status string `json:"status"`
+	}
 	fromReplica := json.Unmarshal(body, &reported) == nil &&
 		(reported.Outcome == refused || reported.Outcome == unknown)
 	switch {
 	case code < http.StatusBadRequest, response.Header.Get(headerCalled) != "": // a canister's page has any status
+	case fromReplica && reported.Status != "": // the state machine's decision on a call in JSON, which is final
 	case transient(code) && fromReplica:
 		return reported.Outcome, errors.New(reported.Error)
 	case transient(code) && x.once: // the IC interface answers in text

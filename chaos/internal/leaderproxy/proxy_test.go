@@ -74,6 +74,9 @@ var behaviors = map[string]http.HandlerFunc{
 	},
 	"refuse":  answer(503, `{"error":"no leader","outcome":"refused"}`),
 	"unknown": answer(504, `{"error":"lost","outcome":"unknown"}`),
+	"decided": func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"outcome":"refused","error":"stopped","status":"refused"}`, http.StatusConflict)
+	},
 	"forbid":  answer(403, `{"error":"inspected","outcome":"refused"}`),
 	"text503": answer(503, "try again"),
 	"upgrade": func(w http.ResponseWriter, r *http.Request) {
@@ -103,6 +106,11 @@ func TestOnlySafeRequestsAreRepeated(t *testing.T) {
 		{update + session, "die unknown half refuse ok", ok},
 		{update + session, "die forbid", maybe},
 		{"POST /v1/canisters/query/update/put", "die", maybe},
+		{"POST /v1/json/kv/update/Put", "die", maybe},
+		{"POST /v1/json/kv/update/Put" + session, "die unknown refuse ok", ok},
+		{"POST /v1/json/kv/update/Put" + session, "die decided", "409 "},
+		{"POST /v1/json/kv/query/Get", "die half ok", ok},
+		{"POST /v1/json/sessions", "die ok", ok},
 		{"POST /v1/members" + session, "die", maybe},
 		{"POST /v1/messages" + session, "die", maybe},
 		{"DELETE /v1/canisters/kv", "die", maybe},

@@ -48,14 +48,16 @@ func classify(r *http.Request) class {
 		return class{readOnly: true, call: true}
 	case path == "/v1/messages":
 		return class{stream: true}
-	case len(parts) > 2 && parts[0] == "v1" && parts[1] == "canisters":
+	case path == "/v1/sessions", path == "/v1/json/sessions": // a second session does no harm
+		return class{readOnly: true, call: true}
+	case len(parts) > 2 && parts[0] == "v1" && (parts[1] == "canisters" || parts[1] == "json"):
 		query := get || len(parts) > 3 && parts[3] == "query"
 		stale := query && r.URL.Query().Get("consistency") == "stale"
 		call := len(parts) > 4 && (parts[3] == "update" || parts[3] == "query") ||
 			len(parts) == 4 && parts[3] == "interface" // cluster call reads it first, and gives up without it
 		return class{local: stale, readOnly: query, once: inSession, call: call || !get}
-	case path == "/v1/sessions", path == "/v1/modules": // a second session or compilation does no harm
-		return class{readOnly: true, call: path == "/v1/sessions"}
+	case path == "/v1/modules": // a second compilation does no harm
+		return class{readOnly: true}
 	case path == "/v1/limits":
 		return class{readOnly: get, once: inSession}
 	case path == "/v1/status", path == "/v1/cluster", path == "/v1/roots", path == "/metrics":

@@ -1,0 +1,68 @@
+package commandcalls
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// jsonPrefix begins the path of a call of a Go program in JSON.
+const jsonPrefix = "/v1/json/"
+
+// listenJSON is listen for a path below jsonPrefix.
+func (r *Recorder) listenJSON(request *http.Request) listener {
+	parts := strings.Split(strings.TrimPrefix(request.URL.Path, jsonPrefix), "/")
+	if len(parts) != 3 || parts[1] != "update" && parts[1] != "query" {
+		return nil
+	}
+	e, ok := invocation(request, jsonPrefix)
+	if !ok {
+		return nil
+	}
+
+	// Both spellings of a method count as one. A replica ignores the caller.
+	e.Text = parts[0] + "." + codec.SnakeCase(parts[2])
+	e.Caller = ""
+	c := r.begin(e)
+	return &wholeBody{done: func(_ int, body []byte) { c.end(jsonResult(c.class, body)) }}
+}
+
+// jsonResult returns the Returned event for the response to a call in JSON. Its HTTP status does not say whether the
+// state machine has decided, as it does for bytes: the field status does.
+func jsonResult(class history.Class, body []byte) history.Event {
+	var answer struct {
+		node.Response
+		Outcome string          `json:"outcome"`
+		Result  json.RawMessage `json:"result"`
+		Error   string          `json:"error"`
+	}
+	switch {
+	case json.Unmarshal(body, &answer) != nil:
+		return unknown("the response is incomplete or not readable")
+	case answer.Status == 0 && answer.Outcome == node.OutcomeRefused.String():
+		return history.Event{Outcome: history.Refused, Text: answer.Error}
+	case answer.Status == 0:
+		return unknown(answer.Error)
+	}
+
+	response := &answer.Response
+	switch {
+	case answer.Outcome == "ok":
+		response.Reply = answer.Result
+	case answer.Outcome == "error" && answer.Status == fsm.StatusReplied:
+		// This cannot fail: a decoded JSON string is UTF-8.
+		response.Reply, _ = candid.Encode("(variant { Err = "+candid.Quote([]byte(answer.Error))+" })", nil)
+	default:
+		response.Text = answer.Error
+	}
+	e := sender.ReturnedEvent(class, response)
+	e.Digest = 0 // the reply's bytes are unknown
+	return e
+}
