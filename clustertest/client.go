@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -36,6 +37,8 @@ type Client struct {
 	name   string // unique in the run
 	source *rand.PCG
 	loop   loopState
+	// looping is set from the first step of a loop until its end.
+	looping atomic.Bool
 
 	mu       sync.Mutex
 	fate     *rand.Rand // decides the routes of calls
@@ -138,6 +141,13 @@ func (c *Client) Parallel(n int, f func(*Client)) {
 	if prefix == rootName+".1." {
 		prefix = ""
 	}
+
+	// A client that only waits for its children does not prevent their pauses, unless it is in a step itself.
+	if !c.looping.Load() {
+		c.run.active.Add(-1)
+		defer c.run.active.Add(1)
+	}
+
 	var clients sync.WaitGroup
 	for id := 1; id <= n; id++ {
 		child := c.run.newClient(id, prefix+strconv.Itoa(id))

@@ -39,6 +39,8 @@
 //
 //   - A run passes only if everything in it was judged. A layer passes only if a call succeeded in one of its runs.
 //   - A step of [Client.Loop] has its own seed, so it makes the same choices when other steps are removed.
+//   - A pause begins only while all of the test's code waits in Loop or Parallel. It never separates the clients' clock
+//     from the programs'.
 //   - The judge trails the log by a bounded window. A query that falls behind it is refused, never left unjudged.
 //
 // # Goroutines

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -69,11 +70,12 @@ type outcome struct {
 	Needs need
 	// Untested is the reason why the run says nothing about the program, or "".
 	Untested string
-	// Answered counts the answered calls, and Took is the virtual time until the test returned.
+	// Answered counts the answered calls, and Took is the virtual time until the test returned, without pauses.
 	Answered int
 	Took     time.Duration
 
-	harmless bool // no fault of a simulated cluster had an effect
+	pauses   []takenPause // those before the failure or the end
+	harmless bool         // no fault of a simulated cluster had an effect
 	// story is set by the run for a report, if a property of a Go program is false.
 	story *story.Story
 }
@@ -101,6 +103,12 @@ type execution struct {
 	returned atomic.Bool
 	// passed is set once the run has been reported without a failure.
 	passed atomic.Bool
+
+	clock loopClock
+	// active counts the clients that prevent a pause: all but those that wait in Loop, or in Parallel outside a step.
+	active atomic.Int64
+	// idle lets the time of a pause pass. It is nil on a cluster, whose cases have no pauses.
+	idle func(time.Duration)
 
 	mu        sync.Mutex
 	result    outcome
@@ -131,15 +139,16 @@ func (e *execution) main(test func(*Client), stop <-chan struct{}) {
 	defer e.cancel()
 	time.Sleep(e.testCase.Start)
 
-	began := time.Now()
+	began := e.clock.now()
+	limit := e.clock.setLimit(e.testCase.Duration - e.testCase.Start + simtest.Overtime)
+	defer limit.Stop()
+
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		e.drive(e.newClient(0, rootName), test)
 	}()
 
-	limit := time.NewTimer(e.testCase.Duration - e.testCase.Start + simtest.Overtime)
-	defer limit.Stop()
 	select {
 	case <-done:
 		e.returned.Store(e.ctx.Err() == nil)
@@ -148,7 +157,7 @@ func (e *execution) main(test func(*Client), stop <-chan struct{}) {
 	case <-e.ctx.Done():
 	case <-limit.C:
 		text := fmt.Sprintf("the test has not returned after %v of virtual time, which is Options.Duration and %v more",
-			time.Since(began).Round(time.Second), simtest.Overtime)
+			e.clock.since(began).Round(time.Second), simtest.Overtime)
 		if last := e.getLastError(); last != "" {
 			text += "; the last call without success: " + last
 		}
@@ -157,11 +166,14 @@ func (e *execution) main(test func(*Client), stop <-chan struct{}) {
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.result.Took = time.Since(began)
+	e.result.Took = e.clock.since(began)
 }
 
 // drive runs a client's function and its clean-ups on the calling goroutine.
 func (e *execution) drive(c *Client, f func(*Client)) {
+	e.active.Add(1)
+	defer e.active.Add(-1)
+
 	r, returned := c.TB.(*reporter), false
 	defer func() {
 		switch p := recover(); {
@@ -248,6 +260,7 @@ func (e *execution) conclude(listCalls bool) outcome {
 	for _, s := range steps {
 		o.Steps = append(o.Steps, *s)
 	}
+	o.pauses = slices.DeleteFunc(slices.Clone(o.pauses), func(p takenPause) bool { return p.steps > len(steps) })
 	if o.Failure != nil || listCalls {
 		o.Calls = e.journal.judge.lastCalls()
 	}

@@ -132,6 +132,7 @@ func (f *finding) text(most int) string {
 	if f.outcome.story != nil {
 		b.WriteString(f.outcome.story.Text() + "\n")
 	}
+	b.WriteString(listPauses(f.outcome.pauses))
 	if p, err := f.testCase.plan(); err == nil && len(p.Faults) > 0 && f.outcome.Failure.isRepeated() {
 		b.WriteString("faults, timed from the installation:\n")
 		for i := range p.Faults {

@@ -16,6 +16,9 @@ func (ts *tester) generateNoRaft(seed uint64) *testCase {
 	if seed%40 == 10 {
 		tc.Rate, tc.Calm = 200, true
 	}
+	if seed%3 == 0 { // 3 and the number of rates are coprime, so pauses meet every rate
+		tc.Pauses = ts.pauseLengths
+	}
 	return tc
 }
 

@@ -105,7 +105,8 @@ func loadVersion(t testing.TB, name, path string) (*version, error) {
 		return nil, fmt.Errorf("%s cannot be installed as %s: %w", path, name, err)
 	}
 	_, isGo := p.Metadata(gopackage.Metadata)
-	return &version{Path: path, Go: isGo, Module: m, Queries: slices.Concat(p.Queries, p.CompositeQueries)}, nil
+	return &version{Path: path, Go: isGo, Module: m, Queries: slices.Concat(p.Queries, p.CompositeQueries),
+		constants: gopackage.ConstantsOf(p).Integers}, nil
 }
 
 // readModule returns the contents of a module file, or builds the Go package in a directory.

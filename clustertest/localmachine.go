@@ -48,6 +48,9 @@ type localMachine struct {
 	// recent holds earlier states, oldest first.
 	recent    []keptState
 	collectAt uint64
+	// busy is closed when the work that is left for the latest pause reaches 0.
+	busy     chan struct{}
+	workLeft int
 }
 
 // localSession has the newest message of a session.
@@ -177,6 +180,7 @@ func (m *localMachine) step(msg *fsm.Message, seed uint64,
 		return r, false
 	}
 	m.round++
+	m.countWork()
 	m.x.story.stepped(m.x, msg, &r)
 	m.canisters = m.x.Canisters(m.canisters[:0])
 	round := simtest.Round{Result: &fsm.RoundResult{Round: m.round, Time: m.x.Time(), Completed: r.Completed}}

@@ -89,7 +89,7 @@ func (m *localMachine) startCalls(executions []fsm.Execution, seed uint64) (call
 // deliver delivers the request and the response of a call between programs, each after a random delay.
 func (m *localMachine) deliver(k fsm.CallKey, random *rand.Rand, calm bool) {
 	const timeout = 5 * time.Minute // the longest for which a call can ask
-	began := time.Now()
+	began := m.run.clock.now()
 	for more := true; more; {
 		delay, seed := between(random, latency, 10*latency), uint64(0)
 		if !calm {
@@ -97,7 +97,8 @@ func (m *localMachine) deliver(k fsm.CallKey, random *rand.Rand, calm bool) {
 		}
 		time.Sleep(delay)
 		m.mu.Lock()
-		more = m.deliverNext(k, seed, time.Since(began) > timeout)
+		m.countWork()
+		more = m.deliverNext(k, seed, m.run.clock.since(began) > timeout)
 		m.mu.Unlock()
 	}
 }

@@ -120,6 +120,7 @@ func (ts *tester) runNoRaft(tc *testCase) outcome {
 // since a client that fails may leave a mutex locked.
 func (ts *tester) execute(e *execution, m *localMachine, report func(outcome)) {
 	e.cluster = &network{machine: m, journal: e.journal}
+	e.idle = m.idle
 	go m.runTimers()
 	e.main(ts.test, nil)
 	if e.failure() == nil {

@@ -22,7 +22,7 @@ type Options struct {
 	// and 30 without Raft. With -short it is 1.
 	Seeds int
 	// Duration is the virtual time for which [Client.Loop] goes on and faults are generated: from 5 s to an hour. 0
-	// means 15 s.
+	// means 15 s, and adds long pauses to some runs without Raft; see [Client.Loop].
 	Duration time.Duration
 	// Layer restricts the runs to one layer. The zero value uses both.
 	Layer Layer

@@ -35,6 +35,8 @@ type version struct {
 
 	program *program
 	methods []*method
+	// constants are the integers in the source of a Go package. A child does not get them.
+	constants []int64
 }
 
 type method struct {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -44,6 +45,8 @@ type tester struct {
 	pool     *sim.Pool
 	// failedBefore is set if the test had failed when it called Run.
 	failedBefore bool
+	// pauseLengths is testCase.Pauses for the runs that have pauses.
+	pauseLengths []time.Duration
 
 	// needs is the most that a run has needed, and took the longest virtual time that one has taken.
 	needs need
@@ -66,6 +69,7 @@ func run(t *testing.T, o Options, test func(*Client), f folders) (err error) {
 		return errors.New("clustertest.Run was called twice in one test: give each call its own t.Run")
 	}
 	t.Cleanup(func() { running.Delete(t) })
+	mayPause := o.Duration == 0
 	if err := o.complete(); err != nil {
 		return err
 	}
@@ -74,6 +78,9 @@ func run(t *testing.T, o Options, test func(*Client), f folders) (err error) {
 	ts.programs, err = loadPrograms(t, o.Programs)
 	if err != nil {
 		return err
+	}
+	if mayPause {
+		ts.pauseLengths = ts.programs.pauseLengths()
 	}
 
 	pool, remove, err := sim.TempPool()
@@ -195,6 +202,8 @@ func (ts *tester) runLayer(layer Layer) error {
 type layerTotals struct {
 	runs, answered int
 	harmless       int // runs in which no fault had an effect
+	// duePauses counts the pauses that were scheduled, and pauses those that were taken.
+	duePauses, pauses int
 	// tested is set if any run has tested the program. Otherwise untested is the last run's reason.
 	tested   bool
 	untested string
@@ -203,6 +212,8 @@ type layerTotals struct {
 func (s *layerTotals) add(o *outcome) {
 	s.runs++
 	s.answered += o.Answered
+	s.duePauses += len(o.Steps) - len(iterations(o.Steps))
+	s.pauses += len(o.pauses)
 	if o.harmless {
 		s.harmless++
 	}
@@ -223,6 +234,14 @@ func (ts *tester) concludeLayer(layer Layer, sum *layerTotals) error {
 		ts.t.Log("no fault had an effect on a simulated cluster; more seeds or a longer test would meet one")
 	}
 	ts.t.Logf("%s: %s, %s", layer, count(sum.runs, "run"), count(sum.answered, "answered call"))
+
+	switch {
+	case sum.pauses > 0:
+		ts.t.Logf("%s: %s of durations in the source", layer, count(sum.pauses, "pause"))
+	case sum.duePauses > 0:
+		ts.t.Logf("no run had a pause, so timeouts of up to %v may be untested: a pause needs all clients to wait in "+
+			"Loop, and no other goroutine of the test. Set Options.Duration for longer runs", slices.Max(ts.pauseLengths))
+	}
 	return nil
 }
 

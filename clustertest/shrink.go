@@ -70,7 +70,10 @@ func (s *shrinker) tryWithoutRaft() {
 }
 
 func size(tc *testCase, o *outcome) string {
-	text := count(len(o.Steps), "step")
+	text := count(len(iterations(o.Steps)), "step")
+	if len(o.pauses) > 0 {
+		text += " and " + count(len(o.pauses), "pause")
+	}
 	if p, err := tc.plan(); err == nil && !tc.Scripted {
 		text += " and " + count(len(p.Faults), "fault")
 	}
@@ -114,11 +117,49 @@ func (s *shrinker) shrinkNoRaft() {
 	for {
 		calmer := s.calm()
 		shorter := s.fewerSteps()
-		if calmer || shorter {
+		if calmer || shorter || s.joinPauses() {
 			continue
 		}
 		if !s.fewerPairs() { // the most expensive pass, so it is the last resort
-			return
+			break
+		}
+	}
+	s.simplerPauses()
+}
+
+// joinPauses moves the time of a pause into another. It reports whether it has removed one in that way.
+func (s *shrinker) joinPauses() bool {
+	steps := s.best.Steps
+	for from := range steps {
+		for to := range steps {
+			bothPauses := steps[from].isPause() && steps[to].isPause()
+			if from == to || !bothPauses {
+				continue
+			}
+			joined := slices.Clone(steps)
+			joined[to].Pause += steps[from].Pause
+			if s.try(s.best.withSteps(slices.Delete(joined, from, from+1))) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// simplerPauses gives each pause the length of the shortest duration in the source with which the case fails. That
+// duration is probably the timeout that matters.
+func (s *shrinker) simplerPauses() {
+	for i := 0; i < len(s.best.Steps); i++ {
+		if !s.best.Steps[i].isPause() {
+			continue
+		}
+		for _, d := range s.pauseLengths {
+			steps := slices.Clone(s.best.Steps)
+			before := steps[i].Pause
+			steps[i].Pause = d
+			if d == before || s.try(s.best.withSteps(steps)) || d > before {
+				break
+			}
 		}
 	}
 }

@@ -17,8 +17,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// caseFormat is the version of the files under testdata.
-const caseFormat = 1
+// The versions of the files under testdata. Only a case with pauses is saved in pauseFormat, so that earlier releases
+// can read the others.
+const (
+	caseFormat  = 1
+	pauseFormat = 2
+)
 
 // testCase is the input of one run, and the contents of a saved file.
 type testCase struct {
@@ -36,6 +40,8 @@ type testCase struct {
 	Duration time.Duration `json:"duration_ns"`
 	Rate     float64       `json:"rate"`
 	Steps    []step        `json:"steps"`
+	// Pauses are the durations from which the pauses among generated steps get their lengths.
+	Pauses []time.Duration `json:"pauses_ns,omitempty"`
 	// Plan holds the lines of the cluster's plan. It is empty for the layer NoRaft.
 	Plan []string `json:"plan,omitempty"`
 }
@@ -58,7 +64,32 @@ func (tc testCase) withPlan(p *plan.Plan) *testCase {
 
 func (tc testCase) withSteps(steps []step) *testCase {
 	tc.Steps = append([]step{}, steps...)
+	tc.Pauses = nil
 	return &tc
+}
+
+func (tc *testCase) listsPause() bool { return slices.ContainsFunc(tc.Steps, step.isPause) }
+
+func (tc *testCase) hasPauses() bool { return len(tc.Pauses) > 0 || tc.listsPause() }
+
+// checkPauses returns an error if the case has pauses that no run can take.
+func (tc *testCase) checkPauses() error {
+	if tc.Format < pauseFormat || tc.layer() != NoRaft {
+		return fmt.Errorf("it has pauses, which need format %d and no plan", pauseFormat)
+	}
+
+	lengths := slices.Clone(tc.Pauses)
+	for _, s := range tc.Steps {
+		if s.isPause() {
+			lengths = append(lengths, s.Pause)
+		}
+	}
+	for _, d := range lengths {
+		if d <= 0 || d > maxPaused {
+			return fmt.Errorf("invalid pause %v: want more than 0 and at most %v", d, maxPaused)
+		}
+	}
+	return nil
 }
 
 // bare returns the case without the fields that do not affect a run.
@@ -86,9 +117,9 @@ func (tc *testCase) outdated(o *outcome) string {
 	if o.Needs != 0 {
 		return "the test now scripts faults or chooses replicas"
 	}
-	taken := testCase{Steps: o.Steps}
-	for _, s := range tc.Steps {
-		saved, now := tc.stepsOf(s.Loop)[0], taken.stepsOf(s.Loop)
+	listed, taken := testCase{Steps: iterations(tc.Steps)}, testCase{Steps: iterations(o.Steps)}
+	for _, s := range listed.Steps {
+		saved, now := listed.stepsOf(s.Loop)[0], taken.stepsOf(s.Loop)
 		if len(now) == 0 {
 			return fmt.Sprintf("it has steps for the loop of client %s, which the test did not run", s.Loop)
 		}
@@ -101,6 +132,9 @@ func (tc *testCase) outdated(o *outcome) string {
 			return fmt.Sprintf("client %s began with %s, and now begins with %s", s.Loop, saved.Call,
 				orNothing(now[0].Call))
 		}
+	}
+	if tc.listsPause() && len(o.pauses) == 0 {
+		return "it has a pause, for which the test's clients no longer come to rest"
 	}
 	return o.Untested
 }
@@ -142,13 +176,15 @@ func readCase(path string) (*testCase, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	switch err = d.Decode(tc); {
-	case tc.Format > caseFormat:
-		return nil, fmt.Errorf("it has format %d, and this version reads format %d", tc.Format, caseFormat)
+	case tc.Format > pauseFormat:
+		return nil, fmt.Errorf("it has format %d, and this version reads formats up to %d", tc.Format, pauseFormat)
 	case err != nil:
 		return nil, err
-	case tc.Format != caseFormat || tc.Rate <= 0 || tc.Duration < minDuration || tc.Duration > maxDuration ||
+	case tc.Format < caseFormat || tc.Rate <= 0 || tc.Duration < minDuration || tc.Duration > maxDuration ||
 		tc.Start < 0 || tc.Start > tc.Duration:
 		return nil, errors.New("its format, rate, duration or start is invalid")
+	case tc.hasPauses():
+		err = tc.checkPauses()
 	case tc.layer() == Simulated:
 		_, err = tc.plan()
 	}
@@ -156,7 +192,11 @@ func readCase(path string) (*testCase, error) {
 }
 
 // save writes the case into dir, and returns the file's path.
-func (tc *testCase) save(dir string) (string, error) {
+func (tc testCase) save(dir string) (string, error) {
+	if tc.hasPauses() {
+		tc.Format = pauseFormat
+	}
+
 	text, err := json.MarshalIndent(tc, "", "\t")
 	if err == nil {
 		err = os.MkdirAll(dir, 0o777)

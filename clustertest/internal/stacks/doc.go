@@ -4,5 +4,6 @@
 // for a sync.Mutex is not. So if the mutex's holder sleeps or waits for a call, both wait for ever. [AwaitStall] finds
 // that state. A slow bubble always has a goroutine that can run, and is never reported.
 //
-// [OwnPanic] tells a panic of the test's code from one of a replica.
+// [OwnPanic] tells a panic of the test's code from one of a replica. [All] lets the caller inspect the goroutines
+// of a bubble.
 package stacks

@@ -59,6 +59,16 @@ func dump() string {
 	}
 }
 
+// All reports whether ok returns true for the trace of every goroutine in a bubble.
+func All(bubble string, ok func(trace string) bool) bool {
+	for trace := range strings.SplitSeq(dump(), "\n\n") {
+		if m := header.FindStringSubmatch(trace); m != nil && m[3] == bubble && !ok(trace) {
+			return false
+		}
+	}
+	return true
+}
+
 // waiter is a goroutine that is blocked, but not durably.
 type waiter struct{ id, state, trace string }
 
