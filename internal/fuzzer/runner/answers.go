@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
@@ -183,28 +184,7 @@ func sameAnswer(a, b *fsm.Result) bool {
 	if a.Status != b.Status || a.Status == fsm.StatusRejected && a.Text != b.Text {
 		return false
 	}
-	return bytes.Equal(a.Reply, b.Reply) || bytes.Equal(sortVectors(a.Reply), sortVectors(b.Reply))
-}
-
-// sortVectors returns a Candid message with the elements of each vector, other than a blob, in the order of their
-// bytes. It returns any other message as it is.
-func sortVectors(message []byte) []byte {
-	parts, err := candid.Parts(nil, message)
-	if err != nil {
-		return message
-	}
-	sorted, elements := bytes.Clone(message), map[int][][]byte{}
-	for i, p := range slices.Backward(parts) { // elements before their vector
-		if own := elements[i]; len(own) > 1 {
-			slices.SortFunc(own, bytes.Compare)
-			joined := bytes.Join(own, nil)
-			copy(sorted[p.End-len(joined):], joined)
-		}
-		if p.Parent >= 0 && parts[p.Parent].Type.Kind == candid.Vec {
-			elements[p.Parent] = append(elements[p.Parent], sorted[p.Start:p.End])
-		}
-	}
-	return sorted
+	return callresult.SameReply(a.Reply, b.Reply)
 }
 
 // resultText formats the result of a query of a, at full length.
