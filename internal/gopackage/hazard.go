@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 )
 
 // A hazard is a way in which the state may depend on something that an upgrade changes, and that memory does not show.
@@ -110,8 +111,5 @@ func (s *source) isStandard(path string) bool {
 	return slices.ContainsFunc(s.all, func(l *listed) bool { return l.Standard && l.ImportPath == path })
 }
 
-// IsRefusal reports whether the text of a trap says that a Go package has refused an upgrade, because it cannot show
-// that the state would be kept. A marshaler's failure or a panic is no refusal.
-func IsRefusal(trap string) bool {
-	return strings.Contains(trap, "the state cannot be kept: ") || strings.Contains(trap, "the state cannot be saved: ")
-}
+// IsRefusal reports whether the text of a trap says that a Go package has refused an upgrade.
+func IsRefusal(trap string) bool { return rejects.IsUpgradeRefusal(trap) }

@@ -120,3 +120,9 @@ func Brief(text string) string {
 	}
 	return text
 }
+
+// IsUpgradeRefusal reports whether the text of a trap says that a Go package has refused an upgrade, because it cannot
+// show that the state would be kept. A marshaler's failure or a panic is no refusal.
+func IsUpgradeRefusal(trap string) bool {
+	return strings.Contains(trap, "the state cannot be kept: ") || strings.Contains(trap, "the state cannot be saved: ")
+}
