@@ -1,0 +1,236 @@
+package playback
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+)
+
+// Clock is the clock of a simulated cluster's rounds. Its methods must not block.
+type Clock interface {
+	Now() time.Time
+	// Skip moves the clock forward. It returns how long it takes until rounds have the new time.
+	Skip(time.Duration) (delay time.Duration)
+}
+
+const (
+	// One in generatedEvery messages is generated, for the methods and arguments that the corpus lacks.
+	generatedEvery = 10
+	// maxWidth bounds the sequences that are played at a time, unless all of them wait for answers.
+	maxWidth = 4
+	// maxYields bounds the calls of other sequences before a wait ends.
+	maxYields = 24
+	// maxRecipeTries is how often a recipe is preferred, while its method has not succeeded.
+	maxRecipeTries = 8
+	// maxSkipped bounds the waits of a run together: the time of rounds overflows in the year 2262.
+	maxSkipped = 100 * 365 * value.Day
+)
+
+// Player interleaves the sequences of a script, for all clients of one run.
+type Player struct {
+	script Script
+	clock  Clock // nil in real time
+	width  int
+
+	// mu guards the fields below, and the tracks.
+	mu     sync.Mutex
+	random *rand.Rand
+	tracks []*track
+	// wanted holds the recipes of the methods that have not succeeded yet, once for each try that is left.
+	wanted  []recipe
+	skipped time.Duration
+}
+
+// NewPlayer returns the player of a script from Script.Encode. With a nil clock, it leaves out the waits.
+func NewPlayer(script []byte, seed uint64, clock Clock) (*Player, error) {
+	p := &Player{clock: clock, random: rand.New(rand.NewPCG(seed, 0x706c6179))}
+	if err := json.Unmarshal(script, &p.script); err != nil {
+		return nil, fmt.Errorf("decode the corpus: %w", err)
+	}
+	p.script = slices.DeleteFunc(p.script, func(s Sequence) bool {
+		return !slices.ContainsFunc(s, func(step Step) bool { return step.Method != "" })
+	})
+	p.width = 1 + p.random.IntN(maxWidth)
+	p.wanted = slices.Repeat(p.script.recipes(), maxRecipeTries)
+	return p, nil
+}
+
+func (p *Player) now() time.Time {
+	if p.clock == nil {
+		return time.Now()
+	}
+	return p.clock.Now()
+}
+
+// start adds a track.
+func (p *Player) start() *track {
+	t := newTrack(p.chooseSteps(), p.now())
+	p.tracks = append(p.tracks, t)
+	return t
+}
+
+// chooseSteps returns the steps of a new track. They begin with a call.
+func (p *Player) chooseSteps() Sequence {
+	if len(p.wanted) > 0 && p.random.IntN(4) > 0 {
+		r := p.wanted[0]
+		p.wanted = p.wanted[1:]
+		return slices.DeleteFunc(slices.Clone(p.script[r.sequence][:r.length]), func(s Step) bool { return !s.Succeeded })
+	}
+
+	// Most calls of a search fail, and a run has time for only a few hundred. But a failed call may matter too, most of
+	// all the last one, which reached new code. Leaving out some successful calls leads to states that the search did
+	// not save.
+	sequence := p.script[p.random.IntN(len(p.script))]
+	dropFailed := []float64{0, 0.5, 0.9, 0.9}[p.random.IntN(4)]
+	dropOthers := []float64{0, 0, 0.1, 0.3}[p.random.IntN(4)]
+	var steps Sequence
+	for i, step := range sequence {
+		drop := dropOthers
+		if !step.Succeeded {
+			drop = dropFailed
+		}
+		if i >= len(sequence)-2 || p.random.Float64() >= drop {
+			steps = append(steps, step)
+		}
+	}
+	if steps[0].Method == "" {
+		return sequence
+	}
+	return steps
+}
+
+// pick returns an idle track for the next step. A long wait would end the deadlines of the other sequences, so a track
+// that waits lets them go first for a while.
+func (p *Player) pick() *track {
+	if len(p.tracks) < p.width {
+		return p.start()
+	}
+
+	now := p.now()
+	var ready []*track
+	var soonest *track
+	for _, t := range p.tracks {
+		switch {
+		case t.busy:
+		case p.clock == nil || t.wait(now) <= 0:
+			ready = append(ready, t)
+		case t.yields == 0:
+			return t
+		default:
+			t.yields--
+			if soonest == nil || t.wait(now) < soonest.wait(now) {
+				soonest = t
+			}
+		}
+	}
+
+	switch {
+	case len(ready) > 0:
+		return ready[p.random.IntN(len(ready))]
+	case soonest != nil:
+		return soonest
+	}
+	return p.start()
+}
+
+// endWait moves the clock to the end of t's wait. It returns the delay until rounds have that time.
+func (p *Player) endWait(t *track) (delay time.Duration) {
+	wait := min(t.wait(p.now()), (maxSkipped-p.skipped)/4)
+	if p.clock == nil || wait <= 0 {
+		return 0
+	}
+	p.skipped += wait
+	return p.clock.Skip(wait)
+}
+
+// advance ends the first step of t, and after the last one the track.
+func (p *Player) advance(t *track) {
+	t.steps = t.steps[1:]
+	t.retries = 0
+	t.yields = p.random.IntN(maxYields)
+	if len(t.steps) == 0 {
+		p.tracks = slices.DeleteFunc(p.tracks, func(other *track) bool { return other == t })
+	}
+}
+
+// take reserves a track and returns its call, which is to be sent after the delay. It returns no track if the client is
+// to send a generated message.
+func (p *Player) take() (t *track, m workload.Message, delay time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.script) == 0 || p.random.IntN(generatedEvery) == 0 {
+		return nil, m, 0
+	}
+
+	t = p.pick()
+	delay = p.endWait(t)
+	step := t.steps[0]
+	if step.Method == "" {
+		p.advance(t)
+		return nil, m, delay
+	}
+
+	t.busy = true
+	return t, workload.Message{Canister: step.Canister, Method: step.Method, Query: step.Query, Caller: step.Caller,
+		Arg: t.argument(p.now().Add(delay), p.random)}, delay
+}
+
+// release ends the call of a track.
+func (p *Player) release(t *track, r fsm.Result) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t.busy = false
+
+	switch {
+	case r.Status == 0: // it may have run, so it is not repeated
+	case callresult.Of(r.Status.String(), r.Reply, nil) == callresult.Succeeded:
+		t.learn(r.Reply)
+		method := t.steps[0].title()
+		p.wanted = slices.DeleteFunc(p.wanted, func(r recipe) bool { return r.method == method })
+	case t.mayRetry():
+		t.retries++
+		return
+	}
+	p.advance(t)
+}
+
+// Client is one client's source of messages. It implements workload.Messages.
+type Client struct {
+	player    *Player
+	generated func() workload.Message
+	track     *track // of the message in flight, or nil
+}
+
+// Client returns a new client. It takes some of its messages from generated.
+func (p *Player) Client(generated func() workload.Message) *Client {
+	return &Client{player: p, generated: generated}
+}
+
+// Next returns the next message. In a simulation it may sleep for a moment, while the clock moves.
+func (c *Client) Next() workload.Message {
+	c.Answered(fsm.Result{})
+	t, m, delay := c.player.take()
+	if delay > 0 {
+		time.Sleep(delay)
+	}
+	if c.track = t; t == nil {
+		return c.generated()
+	}
+	return m
+}
+
+// Answered reports the result of the last message, which lets its sequence go on. The status is 0 if it has none.
+func (c *Client) Answered(r fsm.Result) {
+	if c.track != nil {
+		c.player.release(c.track, r)
+		c.track = nil
+	}
+}
