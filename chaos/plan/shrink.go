@@ -201,6 +201,7 @@ func (s *shrinker) smallerWorkload() error {
 		func(p *Plan) { p.Workload.Inspections = 0 },
 		func(p *Plan) { p.Workload.Burst = 0 },
 		func(p *Plan) { p.Workload.Answers = "" },
+		dropFirstUpgrade, dropLastUpgrade,
 		func(p *Plan) { p.Workload.Sessions = 0 },
 		func(p *Plan) { p.Workload.Stale = 0 },
 		func(p *Plan) { p.Workload.Queries = 0 },

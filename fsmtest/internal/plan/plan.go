@@ -131,6 +131,9 @@ type Workload struct {
 	// the run, with a replica's options. With "all", a client also manages a canister of its own during the faults, and
 	// judges each reply. Only simulated runs of built-in workloads have them.
 	Answers string
+	// Upgrades lists the times at which a client upgrades the user's canisters, in ascending order and separated by
+	// commas, such as "2s,7.5s".
+	Upgrades string
 }
 
 // Allow lists the failures that a correct cluster may show under the plan's faults.

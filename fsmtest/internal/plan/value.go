@@ -205,7 +205,7 @@ func (w *Workload) values() []value {
 		numberValue("duplicates", &w.Duplicates, 1), numberValue("sessions", &w.Sessions, 1),
 		numberValue("streams", &w.Streams, 1), numberValue("library", &w.Library, 1),
 		numberValue("inspections", &w.Inspections, 1000), intValue("burst", &w.Burst, 0, 1000),
-		wordValue("answers", &w.Answers, []string{"recorded", "all"}),
+		wordValue("answers", &w.Answers, []string{"recorded", "all"}), timesValue("upgrades", &w.Upgrades),
 	}
 }
 
