@@ -24,6 +24,9 @@ type Caller interface {
 	Call(ctx context.Context, m workload.Message) (fsm.Status, error)
 }
 
+// learner is a source of messages that wants the result of each.
+type learner interface{ Answered(fsm.Result) }
+
 // DriverConfig configures StartDriver.
 type DriverConfig struct {
 	// Clients is the number of concurrent clients, at least 1. Each has one message in flight at a time.
@@ -156,20 +159,24 @@ func (d *Driver) client(number int) {
 				continue
 			}
 		}
-		if status := d.send(caller, messages.Next()); status == fsm.StatusSessionExpired {
+		result := d.send(caller, messages.Next())
+		if l, ok := messages.(learner); ok {
+			l.Answered(result)
+		}
+		if result.Status == fsm.StatusSessionExpired {
 			caller = nil
 		}
 	}
 }
 
 // send sends one message and records its outcome. It returns status 0 after an error.
-func (d *Driver) send(caller Caller, m workload.Message) fsm.Status {
+func (d *Driver) send(caller Caller, m workload.Message) fsm.Result {
 	began := time.Now()
 	status, err := caller.Call(d.call, m)
 	if err != nil {
 		d.book(m, endOf(err), err.Error(), nil)
 		d.failed(fmt.Errorf("%s.%s: %w", m.Canister, m.Method, err))
-		return 0
+		return fsm.Result{}
 	}
 	reason := ""
 	if r, ok := caller.(reasoner); ok {
@@ -186,12 +193,12 @@ func (d *Driver) send(caller Caller, m workload.Message) fsm.Status {
 	if m.Query {
 		d.traffic.Queries[status.String()]++
 		d.queries.RecordValue(took) // within bounds: no error
-		return status
+		return fsm.Result{Status: status, Reply: reply}
 	}
 	d.traffic.Updates[status.String()]++
 	d.updates.RecordValue(took)
 	d.recent.RecordValue(took)
-	return status
+	return fsm.Result{Status: status, Reply: reply}
 }
 
 func endOf(err error) string {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // notTaken is the outcome of a call that no replica accepted, and which therefore had no effect.
@@ -18,6 +19,8 @@ type callCounts struct {
 	streaks map[openCall]*streak
 	// changedLimits is set once a client has asked to change limits.
 	changedLimits bool
+	// noted holds the different warnings that clients have recorded as notes.
+	noted []string
 }
 
 type openCall struct {
@@ -27,6 +30,11 @@ type openCall struct {
 
 func (c *callCounts) learn(e *history.Event) {
 	switch e.Kind {
+	case history.Note:
+		text, warns := strings.CutPrefix(e.Text, "warning: ") // see package sender
+		if text = textfile.Escape(text, ""); warns && len(c.noted) < maxWarnings && !slices.Contains(c.noted, text) {
+			c.noted = append(c.noted, text)
+		}
 	case history.Invoked:
 		c.changedLimits = c.changedLimits || strings.HasSuffix(e.Text, ":limits")
 		if e.Text == "" || strings.HasPrefix(e.Text, ":") { // not a call to a canister: it opens a session

@@ -120,6 +120,7 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 		}
 	}
 	slices.Sort(all)
+	all = append(all, s.counts.noted...)
 	for _, p := range s.cfg.Header.Parameters {
 		if p.Name == "methods left out" { // see package loadinfo
 			all = append(all, "no message can call "+p.Value+", so that code was not tested")
@@ -147,7 +148,8 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 	}
 	// Built-in workloads have methods that fail on purpose. If nothing succeeded, the judgement says so.
 	if len(s.cfg.Header.Canisters) > 0 && NothingDone(calls) == "" && s.onlyErrors(calls) == "" {
-		all = append(all, NeverSucceeded(calls)...)
+		explained := func(c CallCount) bool { return len(s.counts.noted) > 0 && strings.HasSuffix(c.Method, ":upgrade") }
+		all = append(all, NeverSucceeded(slices.DeleteFunc(slices.Clone(calls), explained))...)
 	}
 	for _, warning := range NeverSucceeded(s.commandCounts.counts.List()) {
 		all = append(all, "the command's "+warning)

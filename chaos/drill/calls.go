@@ -13,12 +13,14 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
+	"github.com/lockstep-raft/lockstep/internal/playback"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
 // calls generates the messages that a drill sends to the user's canisters, and counts their outcomes.
 type calls struct {
 	modules []workload.Module
+	player  *playback.Player // nil without a corpus
 
 	// mu guards the fields below.
 	mu     sync.Mutex
@@ -41,22 +43,33 @@ func newCalls(load *workload.Load, seed uint64) (*calls, error) {
 		return c, nil
 	}
 	w, modules, err := load.Open("") // adds the built-in canisters that the workload calls
-	if err == nil {
-		c.stream, c.modules = w.Stream(seed, 0, 1), modules
+	if err != nil {
+		return c, err
+	}
+	c.stream, c.modules = w.Stream(seed, 0, 1), modules
+	if load.Corpus != nil {
+		c.player, err = playback.NewPlayer(load.Corpus, seed, nil)
 	}
 	return c, err
 }
 
-// next returns the next message. It returns false if there are no messages, or if this one's method has run out of fuel
-// before.
-func (c *calls) next() (workload.Message, bool) {
+// next returns the next message, and a function for its result. It returns false if there are no messages, or if this
+// one's method has run out of fuel before.
+func (c *calls) next() (_ workload.Message, answered func(fsm.Result), ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	answered = func(fsm.Result) {}
 	if c.stream == nil {
-		return workload.Message{}, false
+		return workload.Message{}, answered, false
 	}
-	m := c.stream.Next()
-	return m, !c.exhausted[m.Title()]
+
+	next := c.stream.Next
+	if c.player != nil {
+		client := c.player.Client(next)
+		next, answered = client.Next, client.Answered
+	}
+	m := next()
+	return m, answered, !c.exhausted[m.Title()]
 }
 
 // count records the outcome of a message. It returns the outcome's name (the response's status, "not-taken" or
@@ -151,11 +164,16 @@ func (r *Result) Replied() (replied, sent uint64) {
 // callNext sends the next message to the user's canisters and counts its outcome. No outcome fails the drill, since a
 // canister may refuse a message.
 func (r *harness) callNext() {
-	if m, ok := r.calls.next(); ok {
-		response, err := r.send(&m)
-		if r.calls.count(&m, &response, err); err == nil {
-			r.sampleProperties()
-		}
+	m, answered, ok := r.calls.next()
+	if !ok {
+		answered(fsm.Result{})
+		return
+	}
+
+	response, err := r.send(&m)
+	answered(fsm.Result{Status: response.Status, Reply: response.Reply})
+	if r.calls.count(&m, &response, err); err == nil {
+		r.sampleProperties()
 	}
 }
 

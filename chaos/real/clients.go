@@ -33,6 +33,9 @@ func (r *run) newWork() (*sender.Work, error) {
 	if err == nil && len(w.Queries) == 0 && spec.Queries+spec.Stale > 0 {
 		return nil, fmt.Errorf("workload %s has no query to send: omit queries= and stale=", spec.Name)
 	}
+	if err == nil {
+		err = w.OpenCorpus(r.Load, nil)
+	}
 	return w, err
 }
 
@@ -63,7 +66,7 @@ func startClients(r *run, w *sender.Work, c *caller) *clients {
 		if float64(w.Spec.Clients-1-i) < w.Spec.Library*float64(w.Spec.Clients) { // the first ones have the streams
 			cl.library = &libraryClient{run: r}
 		}
-		s := &sender.Client{Work: w, Line: cl, Random: cl.random, Next: updatesOf(w, i)}
+		s := w.NewClient(cl, cl.random, updatesOf(w, i))
 		cs.wg.Go(func() {
 			for err := s.Run(); err != nil; err = s.Run() {
 				r.record(history.Event{Kind: history.Note, Text: err.Error()})
@@ -73,7 +76,19 @@ func startClients(r *run, w *sender.Work, c *caller) *clients {
 	if r.inspector != nil {
 		cs.wg.Go(cs.inspect)
 	}
+	if w.Upgrades() {
+		cs.wg.Go(cs.upgrade)
+	}
 	return cs
+}
+
+// upgrade runs the client that upgrades the user's canisters. Its number follows those of the prober and of backups.
+func (cs *clients) upgrade() {
+	spec := &cs.work.Spec
+	cl := &client{clients: cs, number: spec.Clients + 2, replica: 1, random: rand.New(rand.NewPCG(spec.Seed, 1<<32))}
+	u := &sender.Upgrader{Client: sender.Client{Work: cs.work, Line: cl}, Monitor: cs.run.monitor, Record: cs.run.record,
+		Sleep: func(d time.Duration) bool { return ctxwait.Sleep(cs.ctx, d) && cs.ctx.Err() == nil }}
+	u.Run()
 }
 
 // updatesOf returns a function that yields a client's next message. It skips the workload's queries, up to 64 in a row,
@@ -127,6 +142,8 @@ type client struct {
 	streams bool
 	// library is nil unless the client calls through node.Client (library.go).
 	library *libraryClient
+	// result is that of the last call.
+	result fsm.Result
 }
 
 // Pause sleeps for d. Once the plan's number of messages has been sent, it also waits for the faults to end.
@@ -164,11 +181,9 @@ func (c *client) nextReplica() { c.replica = 1 + c.replica%len(c.caller.addresse
 func (c *client) Query(m fsm.Query, class history.Class) {
 	q := &request{class: class, node: c.replica, canister: m.Canister, method: m.Method, arg: m.Arg, caller: m.Caller}
 	before := c.run.tracker.view().newest
-	e, status := c.call(q)
+	e, _ := c.call(q)
 	if e.Outcome == history.OK {
-		_, reason := e.Answer()
-		result := fsm.Result{Status: status, Reply: q.reply, Text: reason, Round: fsm.RoundNumber(e.Round)}
-		c.run.monitor.Observe(m, result)
+		c.run.monitor.Observe(m, c.result)
 	}
 	switch {
 	case e.Outcome != history.OK:
@@ -186,6 +201,8 @@ func (c *client) Update(m fsm.Message) (fsm.Status, bool) {
 	}
 	return status, e.Outcome == history.OK
 }
+
+func (c *client) Result() fsm.Result { return c.result }
 
 func (c *client) Duplicate(m fsm.Message) {
 	c.call(requestOf(m, 1+c.random.IntN(len(c.caller.addresses))))
@@ -224,6 +241,10 @@ func (c *client) call(q *request) (history.Event, fsm.Status) {
 		if old := newest.Load(); e.Round <= old || newest.CompareAndSwap(old, e.Round) {
 			break
 		}
+	}
+	c.result = fsm.Result{}
+	if _, reason := e.Answer(); e.Outcome == history.OK {
+		c.result = fsm.Result{Status: status, Reply: q.reply, Text: reason, Round: fsm.RoundNumber(e.Round)}
 	}
 	c.run.record(e)
 	c.run.recordAudit(q, &e, status, 0)

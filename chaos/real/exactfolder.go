@@ -23,6 +23,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/precompile"
@@ -98,7 +99,7 @@ func (t *Tracer) linkModules(ctx context.Context, to string, p *plan.Plan, o Opt
 		}
 	}
 	for level := range levels {
-		for _, m := range modules {
+		for _, m := range workload.Versions(modules) {
 			from := filepath.Join(cmp.Or(o.ModuleCache, t.modules.Path), fmt.Sprintf("exact-%x-%s", sha256.Sum256(m.Wasm), level))
 			if err := cmp.Or(ctx.Err(), t.compile(from, m.Wasm, level), linkCompiled(from, to)); err != nil {
 				return err

@@ -72,6 +72,8 @@ type client struct {
 	lastLeader int
 	// replica gets all calls, unless it is 0.
 	replica int
+	// result is that of the last call.
+	result fsm.Result
 }
 
 // ops is the counter that numbers client calls.
@@ -81,7 +83,7 @@ func (c *cluster) startClients() *clients {
 	cs := &clients{c: c, stop: make(chan struct{})}
 	for i := range c.plan.Workload.Clients {
 		cl := &client{clients: cs, number: i, rng: c.rng.fork()}
-		s := &sender.Client{Work: c.work, Line: cl, Random: cl.rng, Next: c.work.Stream(i).Next}
+		s := c.work.NewClient(cl, cl.rng, c.work.Stream(i).Next)
 		cs.wg.Go(func() {
 			if err := s.Run(); err != nil {
 				c.fail(err)
@@ -90,6 +92,7 @@ func (c *cluster) startClients() *clients {
 	}
 	cs.startReaders()
 	cs.startOperator()
+	cs.startUpgrader()
 	return cs
 }
 
@@ -157,6 +160,8 @@ func (cl *client) Update(m fsm.Message) (fsm.Status, bool) {
 	a, err := cl.send(m)
 	return a.Status, err == nil
 }
+
+func (cl *client) Result() fsm.Result { return cl.result }
 
 func (cl *client) Duplicate(m fsm.Message) { cl.Update(m) }
 
@@ -265,8 +270,10 @@ func messageName(m *fsm.Message) string {
 
 func (cl *client) recordReturn(op uint64, to int, a node.Answer, err error) {
 	e := history.Event{Kind: history.Returned, Op: op, Outcome: history.OK, Node: uint8(to), Client: uint32(cl.number)}
+	cl.result = fsm.Result{}
 	switch {
 	case err == nil:
+		cl.result = a.Result
 		e.Index, e.Round, e.Ran, e.Root = a.Index, uint64(a.Round), ranIn(&a.Result), a.Root
 		e.Digest, e.Text = digestOf(&a.Result), history.AnswerText(a.Status.String(), a.Text)
 		e.Data = sender.ReplyValue(a.Reply)

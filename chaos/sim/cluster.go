@@ -115,6 +115,9 @@ func newCluster(p *plan.Plan, o Options) (*cluster, error) {
 	} else if c.work, err = newWork(p.Workload, o.Load); err != nil {
 		return nil, err
 	}
+	if err := c.work.OpenCorpus(o.Load, &corpusClock{c: c}); err != nil {
+		return nil, err
+	}
 
 	c.net = newNetwork(p.Seed, 2*time.Second, &ground.Watchdog{})
 	c.net.Told = incidentListener{&tracer{start: c.startTime, to: o.Messages}, c}

@@ -54,7 +54,7 @@ func (p *Pool) prepare(ctx context.Context, j Job) {
 		return
 	}
 
-	for _, m := range modules {
+	for _, m := range workload.Versions(modules) {
 		hash := sha256.Sum256(m.Wasm)
 		for _, r := range j.Plan.Replicas {
 			for _, level := range precompile.Levels(levelOf(r.Opt, j.Load)) {

@@ -16,6 +16,9 @@ type Load struct {
 	Modules []Module
 	// Generated reports that Draw has chosen the methods, not the user.
 	Generated bool `json:",omitempty"`
+	// Corpus, if not nil, holds the rehearsed sequences of a fuzzer's corpus, in a form of no lasting meaning. Clients
+	// play them, and take only some messages from Text.
+	Corpus []byte `json:",omitempty"`
 	// State is the state that the run starts from; nil is the empty state.
 	State *State `json:",omitempty"`
 	// OutcallAnswers is node.Config.OutcallAnswers in a simulation.

@@ -51,6 +51,11 @@ type Module struct {
 	Limits string `json:",omitempty"`
 	// Properties lists the canister's query methods that state invariants or at-rest properties, which runs check.
 	Properties appproperty.Set `json:",omitzero"`
+	// KeepsState is set if an upgrade should keep the canister's state: the module is a Go package, has a hook for
+	// upgrades, or keeps its memory.
+	KeepsState bool `json:"-"`
+	// Upgrade, if not nil, lets a plan upgrade the canister.
+	Upgrade *Upgrade `json:",omitempty"`
 	// Installed reports that the canister is part of the state that the run starts from, so the run does not install it.
 	Installed bool `json:",omitempty"`
 }
@@ -95,6 +100,7 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	m := Module{Name: name, Wasm: wasm, Hash: p.Hash, Updates: p.Updates, Queries: p.Queries, composites: p.CompositeQueries}
 	m.Ticks = p.Has(program.TimerExport) || p.Has(program.HeartbeatExport)
 	_, m.goPackage = p.Metadata(program.GoMetadata)
+	m.KeepsState = m.goPackage || p.KeepMemory || p.Has(program.PreUpgradeExport) || p.Has(program.PostUpgradeExport)
 	if names, ok := p.Metadata(program.GoMetadata + ":left-out"); ok {
 		m.LeftOut = strings.Fields(string(names))
 	}
@@ -130,9 +136,12 @@ func (m *Module) findProperties() {
 	m.Properties = appproperty.Find(exports, m.Interface)
 }
 
-// Installation returns the message that creates the canister.
+// Installation returns the message that creates the canister, with the older version if it has one.
 func (m *Module) Installation() fsm.Message {
 	msg := fsm.Message{Kind: fsm.KindInstall, Canister: m.Name, Module: m.Wasm, Arg: m.Arg, Caller: m.Caller}
+	if u := m.Upgrade; u != nil && u.From != nil {
+		msg.Module, msg.Arg = u.From.Wasm, u.From.Arg
+	}
 	if len(m.Variables) > 0 {
 		msg.Extra = &fsm.MessageExtra{Variables: m.Variables}
 	}

@@ -30,6 +30,8 @@ type App struct {
 	Progress, Warn func(string)
 	// Slow, if not nil, is called when a build or a compilation begins, and done when it has ended.
 	Slow func(step string) (done func())
+	// MayUpgrade makes Open prepare the upgrades of Spec.Modules, for plans.
+	MayUpgrade bool
 
 	// Modules are those of Spec.Modules, or those in the state of Spec.Data.
 	Modules []workload.Module
@@ -41,8 +43,9 @@ type App struct {
 	Canisters []chaos.Canister
 
 	state     *workload.State
-	text      []byte // the contents of Spec.Workload
-	noQueries bool   // the workload has no queries
+	text      []byte  // the contents of Spec.Workload
+	noQueries bool    // the workload has no queries
+	corpus    *corpus // nil without Spec.Corpus
 	compiler  Compiler
 	temporary []*tempdir.Dir
 	// sources has the source of each built Go package. If it is nil, packages are built without line coverage.
@@ -51,9 +54,21 @@ type App struct {
 
 // Open reads the modules or the stored state, and the messages for them.
 func (a *App) Open(ctx context.Context) error {
+	open := a.openInstalled
 	if a.Spec.Data != "" {
-		return a.openData(ctx)
+		open = a.openData
 	}
+	if err := a.checkCorpus(); err != nil {
+		return err
+	}
+	if err := open(ctx); err != nil || a.Spec.Corpus == "" {
+		return err
+	}
+	return a.OpenCorpus(ctx, a.Spec.Corpus)
+}
+
+// openInstalled implements Open for the modules that a run installs.
+func (a *App) openInstalled(ctx context.Context) error {
 	if len(a.Spec.Modules) == 0 {
 		return nil
 	}
@@ -73,6 +88,11 @@ func (a *App) Open(ctx context.Context) error {
 	for _, m := range all {
 		a.Canisters = append(a.Canisters,
 			chaos.Canister{Name: m.Name, Principal: principals[m.Name], Properties: m.Properties})
+	}
+	if a.MayUpgrade {
+		if err := a.openUpgrades(ctx, principals); err != nil {
+			return err
+		}
 	}
 	return a.giveArguments(a.Modules, principals)
 }
@@ -120,6 +140,15 @@ func (a *App) parseWorkload() (*workload.Workload, error) {
 // Load returns the clients' workload for a seed, or nil to use a plan's built-in one. If Load succeeds for one seed, it
 // succeeds for all.
 func (a *App) Load(seed uint64) (*workload.Load, error) {
+	load, err := a.loadMessages(seed)
+	if err == nil && a.corpus != nil {
+		load.Corpus, err = a.corpus.script.Encode(seed)
+	}
+	return load, err
+}
+
+// loadMessages is Load without the corpus.
+func (a *App) loadMessages(seed uint64) (*workload.Load, error) {
 	switch {
 	case a.Spec.Workload != "":
 		return &workload.Load{Name: a.Spec.Workload, Text: a.text, Modules: a.Modules, State: a.state}, nil

@@ -137,9 +137,10 @@ func (a *App) ShareCompiled(more bool, say func(string), stop <-chan struct{}) (
 		if *cache, err = a.tempDir("lockstep-modules-"); err != nil {
 			return fmt.Errorf("make a folder for compiled modules: %w", err)
 		}
-		a.compiler.Kept = RestoreCompiled(*cache, a.Modules)
+		a.compiler.Kept = RestoreCompiled(*cache, workload.Versions(a.Modules))
 	}
-	a.compiler.Cache, a.compiler.Modules, a.compiler.Say, a.compiler.Stop = *cache, a.Modules, say, stop
+	a.compiler.Cache, a.compiler.Say, a.compiler.Stop = *cache, say, stop
+	a.compiler.Modules = workload.Versions(a.Modules)
 	return nil
 }
 

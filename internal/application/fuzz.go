@@ -82,6 +82,12 @@ func (t *fuzzTarget) addStored(ctx context.Context, scratch string) (err error) 
 	if t.Modules, err = t.copyState(ctx, scratch); err != nil {
 		return err
 	}
+	t.addRestored()
+	return nil
+}
+
+// addRestored adds the canisters of App.Stored, without their modules.
+func (t *fuzzTarget) addRestored() {
 	for i := range t.Modules {
 		t.cfg.Canisters = append(t.cfg.Canisters,
 			runner.Canister{ID: t.Stored.Contents.Canisters[i].ID, Restored: true})
@@ -93,7 +99,6 @@ func (t *fuzzTarget) addStored(ctx context.Context, scratch string) (err error) 
 		}
 		return errors.Join(m.RestoreCheckpoint(checkpoint), checkpoint.Close())
 	}
-	return nil
 }
 
 // addModules adds the canisters of Spec.Modules in the order of their names, as other commands install them. Their IDs
@@ -121,10 +126,10 @@ func (t *fuzzTarget) addModules(ctx context.Context, next fsm.CanisterID) error 
 }
 
 // unnamed removes the NAME= that a flag's values may have even if there is only one canister.
-func (t *fuzzTarget) unnamed(values []string) (out []string) {
+func (a *App) unnamed(values []string) (out []string) {
 	for _, v := range values {
-		if len(t.Modules) == 1 {
-			v = strings.TrimPrefix(v, t.Modules[0].Name+"=")
+		if len(a.Modules) == 1 {
+			v = strings.TrimPrefix(v, a.Modules[0].Name+"=")
 		}
 		out = append(out, v)
 	}
@@ -168,11 +173,11 @@ func (t *fuzzTarget) apply(flag string, values map[string]string, err error,
 	return err
 }
 
-func (t *fuzzTarget) setOld(ctx context.Context, k *runner.Canister, path string) error {
+func (a *App) setOld(ctx context.Context, k *runner.Canister, path string) error {
 	if k.Restored {
 		return fmt.Errorf("canister %s begins with its module in --data", k.Name)
 	}
-	old, err := t.readModule(ctx, "--upgrade-from", k.Name+"="+path)
+	old, err := a.readModule(ctx, "--upgrade-from", k.Name+"="+path)
 	if err != nil {
 		return err
 	}

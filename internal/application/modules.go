@@ -156,7 +156,7 @@ func (a *App) giveArguments(modules []workload.Module, principals map[string]str
 			m.Variables = appproperty.Variables(principals)
 		}
 		if text, given := texts[m.Name]; given {
-			m.Arg, err = initArgument(m, text)
+			err = setInit(m, text)
 		}
 		if err != nil && len(own) > 1 {
 			return fmt.Errorf("--init of %s: %w", m.Name, err)

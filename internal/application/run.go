@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/playback"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -27,12 +28,15 @@ type Run struct {
 // describe the application. It may set c.Started, which a caller's own callback must then call. Unlike a chaos run,
 // this one may resume a cluster that has canisters already, and may send Spec.Workload to the built-in canisters.
 func (a *App) OpenRun(ctx context.Context, c *chaos.RunConfig) (r Run, err error) {
+	if err := a.checkCorpus(); err != nil {
+		return r, err
+	}
 	if err := a.openModules(ctx); err != nil {
 		return r, err
 	}
 	onlyQueries := !slices.ContainsFunc(a.Modules, func(m workload.Module) bool { return len(m.Updates) > 0 })
 	var w *workload.Workload
-	if len(a.Modules) > 0 && !a.Spec.HasMessages() {
+	if len(a.Modules) > 0 && (!a.Spec.HasMessages() || a.Spec.Corpus != "") {
 		r.Name = "every exported method with generated arguments, from its Candid interface if it has one"
 		err = a.probe(c)
 	} else if w, err = a.runWorkload(c); err == nil {
@@ -49,6 +53,10 @@ func (a *App) OpenRun(ctx context.Context, c *chaos.RunConfig) (r Run, err error
 		return r, err
 	}
 
+	if a.Spec.Corpus != "" {
+		r.Name = "the sequences of the corpus " + a.Spec.Corpus
+		return r, a.playCorpus(ctx, c)
+	}
 	if a.Spec.Workload != "" && len(c.Needed) > 0 {
 		bindWhenRunning(ctx, c, &w)
 	}
@@ -119,6 +127,28 @@ func (a *App) probe(c *chaos.RunConfig) error {
 	}
 	_, err = workload.Probe(modules, seed, 0)
 	return err
+}
+
+// playCorpus makes the clients play Spec.Corpus, with only some of the messages that they have.
+func (a *App) playCorpus(ctx context.Context, c *chaos.RunConfig) error {
+	if err := a.giveArguments(a.Modules, appproperty.Principals(namesOf(c.Modules))); err != nil {
+		return err
+	}
+	if err := a.OpenCorpus(ctx, a.Spec.Corpus); err != nil {
+		return err
+	}
+	script, err := a.corpus.script.Encode(c.Seed)
+	if err != nil {
+		return err
+	}
+	player, err := playback.NewPlayer(script, c.Seed, nil)
+	if err != nil {
+		return err
+	}
+
+	generated := c.Messages
+	c.Messages = func(client int) workload.Messages { return player.Client(generated(client).Next) }
+	return nil
 }
 
 // runWorkload returns the workload of a.Calls or of Spec.Workload, or else the default one. It sets c.Modules and

@@ -14,7 +14,9 @@ type Spec struct {
 	Modules, Interfaces, Inits, Limits, Calls, Queries []string
 	Caller, Workload, Data, Tracker                    string
 	NoProperties                                       bool
-	// UpgradeFrom and UpgradeArgs are only for App.OpenFuzz.
+	// Corpus is the directory whose sequences clients play. It is not for App.OpenFuzz.
+	Corpus string
+	// UpgradeFrom and UpgradeArgs are for App.OpenFuzz, and for App.Open with App.MayUpgrade.
 	UpgradeFrom, UpgradeArgs []string
 	// Cache is the directory of compiled modules. It does not change a run.
 	Cache string
@@ -40,6 +42,7 @@ func (s *Spec) Args() (args []string) {
 	add("call", s.Calls...)
 	add("query", s.Queries...)
 	add("workload", s.Workload)
+	add("corpus", s.Corpus)
 	add("tracker", s.Tracker)
 	if s.NoProperties && args != nil {
 		args = append(args, "--no-properties")
@@ -48,7 +51,9 @@ func (s *Spec) Args() (args []string) {
 }
 
 // HasMessages reports whether the Spec says which messages to send.
-func (s *Spec) HasMessages() bool { return s.Workload != "" || len(s.Calls)+len(s.Queries) > 0 }
+func (s *Spec) HasMessages() bool {
+	return s.Workload != "" || s.Corpus != "" || len(s.Calls)+len(s.Queries) > 0
+}
 
 // Validate returns an error for flags that conflict, or that need modules or a state. It reads no files.
 func (s *Spec) Validate() error {
@@ -63,6 +68,8 @@ func (s *Spec) Validate() error {
 		return errors.New("--tracker is for --module: other runs test the trackers")
 	case len(s.Limits) > 0:
 		return errors.New("--limits is for --module")
+	case s.Corpus != "":
+		return errors.New("--corpus is for --module: name the program that the sequences call")
 	case s.Args() != nil:
 		return errors.New("--did, --init, --caller, --call, --query and --workload are for --module")
 	}
@@ -80,6 +87,9 @@ func (s *Spec) ValidateData() error {
 func (s *Spec) validateMessages() error {
 	if s.Workload != "" && len(s.Calls)+len(s.Queries) > 0 {
 		return errors.New("--workload and --call or --query: choose one")
+	}
+	if s.Corpus != "" && (s.Workload != "" || len(s.Calls)+len(s.Queries) > 0) {
+		return errors.New("--corpus and --call, --query or --workload: choose one")
 	}
 	return nil
 }

@@ -42,7 +42,7 @@ func (r *processes) Close() error                { return nil }
 func (r *processes) Generate(seed uint64, shape plan.Shape) *plan.Plan {
 	command := r.config.Command
 	if command == nil {
-		return r.config.App.Adapt(r.generate(seed, shape))
+		return r.config.addUpgrades(r.config.App.Adapt(r.generate(seed, shape)))
 	}
 	shape.Time.Run, shape.Command = cmp.Or(shape.Time.Run, defaultLapTime), true
 	p := r.generate(seed, shape)
@@ -104,6 +104,8 @@ func (r *processes) run(j Job, execute func(real.Options) (real.ExactResult, err
 	}
 	if temporary && (!j.KeepFailed || o.Verdict.Judgement == check.Agreed && o.Differs == "") {
 		o.Dir, o.Err = "", errors.Join(err, os.RemoveAll(j.Dir))
+	} else if err == nil {
+		o.Err = c.App.SaveCorpus(j.Dir)
 	}
 	return o
 }
@@ -154,7 +156,7 @@ func (t *traced) Close() error                { return t.tracer.Close() }
 func (t *traced) Generate(seed uint64, shape plan.Shape) *plan.Plan {
 	p := t.generate(seed, shape)
 	real.CutPower(p)
-	return t.config.App.Adapt(p)
+	return t.config.addUpgrades(t.config.App.Adapt(p))
 }
 
 // Run implements Runner. The Tracer compiles the modules itself.

@@ -75,7 +75,7 @@ func (s *Simulator) Generate(seed uint64, shape plan.Shape) *plan.Plan {
 	shape.Workloads = []string{
 		"small", "managed", "cycles", "fuel", "uniform", "agents", "demo", "bank", "guests", "motoko",
 	}
-	return addOverlaps(s.config.App.Adapt(generate(seed, shape, plan.Generate, s.config.builtin())))
+	return s.config.addUpgrades(addOverlaps(s.config.App.Adapt(generate(seed, shape, plan.Generate, s.config.builtin()))))
 }
 
 // Run implements Runner. An interrupted simulation is abandoned, and leaves no files.
@@ -129,7 +129,7 @@ func (s *Simulator) conclude(j Job, out *sim.Outcome) Outcome {
 	}
 	var showErr, outputErr, saveErr error
 	if load := out.Load; load != nil {
-		saveErr = report.SaveInterfaces(j.Dir, load.Modules)
+		saveErr = errors.Join(report.SaveInterfaces(j.Dir, load.Modules), s.config.App.SaveCorpus(j.Dir))
 	}
 	o.Shown, showErr = finishTraces(j.Dir, s.config.Show)
 	if out.Output != "" {

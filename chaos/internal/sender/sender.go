@@ -26,6 +26,8 @@ type Line interface {
 	// Duplicate resends a message that was already answered.
 	Duplicate(fsm.Message)
 	Query(fsm.Query, history.Class)
+	// Result returns the result of the last Update or Query. Its status is 0 if that had none.
+	Result() fsm.Result
 	// SendSigned sends a signed call or query once, and reports whether it was answered.
 	SendSigned(*Request) bool
 }
@@ -40,6 +42,8 @@ type Client struct {
 	Random *rand.Rand
 	// Next returns this client's next message of the workload.
 	Next func() workload.Message
+	// Answered, if not nil, receives the result of each message from Next.
+	Answered func(fsm.Result)
 
 	session  fsm.SessionID
 	sequence uint64
@@ -54,9 +58,15 @@ func (c *Client) Run() error {
 			c.Read()
 		case x < spec.Queries+spec.Stale:
 			c.Line.Query(queryOf(c.generateQuery()), history.StaleQuery)
+		case c.Work.traffic.isHeld():
+			time.Sleep(time.Millisecond) // a plan without a rate has no pauses
 		default:
-			if err := c.send(c.Next()); err != nil {
+			result, err := c.send(c.Next())
+			if err != nil {
 				return err
+			}
+			if c.Answered != nil {
+				c.Answered(result)
 			}
 		}
 	}
@@ -87,40 +97,69 @@ func (c *Client) query(m workload.Message) {
 	}
 }
 
-// send sends a message of the workload. An update goes into the client's session, unless it is signed.
-func (c *Client) send(m workload.Message) error {
+// send sends a message of the workload, and returns its result. The status is 0 if there is none, or if the message is
+// signed. An update goes into the client's session, unless it is signed.
+func (c *Client) send(m workload.Message) (fsm.Result, error) {
+	traffic := &c.Work.traffic
 	if m.Query {
+		traffic.noteQuery(m)
 		c.query(m)
-		return nil
+		if m.Signer != "" {
+			return fsm.Result{}, nil
+		}
+		return c.Line.Result(), nil
 	}
+
+	traffic.inFlight.Add(1)
+	traffic.updates.Add(1)
+	defer traffic.inFlight.Add(-1)
 	if m.Signer != "" {
 		c.sendSigned(c.newRequest(m))
-		return nil
-	}
-	if c.session == 0 {
-		if c.session, c.sequence = c.Line.OpenSession(), 0; c.session == 0 {
-			return nil
-		}
+		return fsm.Result{}, nil
 	}
 	msg, err := m.Replicated(c.Work.Modules)
 	if err != nil {
-		return err
+		return fsm.Result{}, err
 	}
-	c.sequence++
-	msg.Session, msg.Sequence = c.session, c.sequence
-	status, answered := c.Line.Update(msg)
-	for try := 1; !answered && try < maxTries && c.Line.BackOff(); try++ {
-		status, answered = c.Line.Update(msg)
+	result := c.update(&msg)
+	if msg.Session == 0 {
+		return result, nil
 	}
-	switch {
-	case !answered:
-	case status == fsm.StatusSessionExpired:
-		c.session = 0
-	case c.Random.Float64() < c.Work.Spec.Duplicates:
+
+	answered := result.Status != 0 && result.Status != fsm.StatusSessionExpired
+	if answered && c.Random.Float64() < c.Work.Spec.Duplicates {
 		c.Line.Duplicate(msg)
 	}
 	if share := c.Work.Spec.Sessions; share > 0 && c.Random.Float64() < share {
 		c.session = 0
 	}
-	return nil
+	return result, nil
+}
+
+func (c *Client) openSession() {
+	c.session = c.Line.OpenSession()
+	c.sequence = 0
+}
+
+// update numbers msg in the client's session, and sends it until it is answered or has had its tries.
+func (c *Client) update(msg *fsm.Message) fsm.Result {
+	if c.session == 0 {
+		if c.openSession(); c.session == 0 {
+			return fsm.Result{}
+		}
+	}
+	c.sequence++
+	msg.Session, msg.Sequence = c.session, c.sequence
+
+	status, answered := c.Line.Update(*msg)
+	for try := 1; !answered && try < maxTries && c.Line.BackOff(); try++ {
+		status, answered = c.Line.Update(*msg)
+	}
+	if !answered {
+		return fsm.Result{}
+	}
+	if status == fsm.StatusSessionExpired {
+		c.session = 0
+	}
+	return c.Line.Result()
 }

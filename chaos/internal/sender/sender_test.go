@@ -20,12 +20,15 @@ type script struct {
 	sessions fsm.SessionID
 	calls    []string
 	requests []fsm.RequestID
+	status   fsm.Status
 }
 
 func (s *script) Pause(time.Duration) bool       { return s.ends != "" }
 func (s *script) BackOff() bool                  { return s.ends != "" }
 func (s *script) Query(fsm.Query, history.Class) { s.calls = append(s.calls, "query") }
 func (s *script) Duplicate(fsm.Message)          { s.calls = append(s.calls, "again") }
+
+func (s *script) Result() fsm.Result { return fsm.Result{Status: s.status} }
 
 func (s *script) SendSigned(r *Request) bool {
 	s.requests = append(s.requests, r.Message().Extra.Request.ID)
@@ -41,6 +44,7 @@ func (s *script) OpenSession() fsm.SessionID {
 func (s *script) Update(m fsm.Message) (fsm.Status, bool) {
 	status, answered := map[byte]fsm.Status{'r': fsm.StatusReplied, 'e': fsm.StatusSessionExpired}[s.ends[0]]
 	s.ends, s.calls = s.ends[1:], append(s.calls, fmt.Sprintf("%d.%d", m.Session, m.Sequence))
+	s.status = status
 	return status, answered
 }
 

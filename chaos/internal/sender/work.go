@@ -1,9 +1,12 @@
 package sender
 
 import (
+	"math/rand/v2"
+
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/playback"
 )
 
 // Work is the workload of a plan's clients.
@@ -14,6 +17,9 @@ type Work struct {
 	// Queries holds the queries that clients pick from at random. It must not be empty if Spec.Queries or Spec.Stale,
 	// the fractions of calls that are queries, is above 0.
 	Queries []workload.Message
+
+	player  *playback.Player // nil without a corpus
+	traffic traffic
 }
 
 // wantedQueries is the number of queries to generate for Work.Queries.
@@ -28,6 +34,24 @@ func OpenWork(spec plan.Workload, load *workload.Load) (*Work, error) {
 	}
 	w.Queries = w.Workload.Queries(spec.Seed, wantedQueries)
 	return w, nil
+}
+
+// OpenCorpus makes the clients play the corpus of the load, if it has one. clock is nil in real time.
+func (w *Work) OpenCorpus(load *workload.Load, clock playback.Clock) (err error) {
+	if load != nil && load.Corpus != nil {
+		w.player, err = playback.NewPlayer(load.Corpus, w.Spec.Seed, clock)
+	}
+	return err
+}
+
+// NewClient returns a client that sends the corpus if there is one, and the messages of next.
+func (w *Work) NewClient(line Line, random *rand.Rand, next func() workload.Message) *Client {
+	c := &Client{Work: w, Line: line, Random: random, Next: next}
+	if w.player != nil {
+		played := w.player.Client(next)
+		c.Next, c.Answered = played.Next, played.Answered
+	}
+	return c
 }
 
 // Stream returns the message stream of the given client. Clients are numbered from 0.

@@ -3,6 +3,7 @@ package propertymonitor
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -38,6 +39,8 @@ type tracked struct {
 	failed    bool      // found false, and recorded as a violation
 	exhausted bool      // ran out of fuel, so it is not sampled again
 	next      time.Time // earliest time of the next sample
+	// since is the first round in which the canister has the version with this property.
+	since fsm.RoundNumber
 }
 
 func (p *tracked) name() string { return p.query.Canister + "." + p.query.Method }
@@ -58,8 +61,25 @@ func (m *Monitor) add(modules []workload.Module) {
 		for i, method := range slices.Concat(set.Invariants, set.AtRest) {
 			q := fsm.Query{Canister: module.Name, Method: method, Arg: []byte(appproperty.Arg), Caller: module.Caller}
 			p := &tracked{slot: uint32(len(m.properties)), query: q, atRest: i >= len(set.Invariants)}
+			if u := module.Upgrade; u != nil && u.From != nil {
+				p.since = math.MaxUint64
+			}
 			m.properties = append(m.properties, p)
 			m.unknown(p, "was not judged before the run ended")
+		}
+	}
+}
+
+// Upgraded reports the round in which a canister has left its older version. Its properties count from then on.
+func (m *Monitor) Upgraded(canister string, round fsm.RoundNumber) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, p := range m.properties {
+		if p.query.Canister == canister {
+			p.since = round
 		}
 	}
 }
@@ -71,7 +91,7 @@ func (m *Monitor) Sample(ctx context.Context, query Querier) {
 	}
 	for _, p := range m.open(false) {
 		m.mu.Lock()
-		due := !p.exhausted && !time.Now().Before(p.next)
+		due := !p.exhausted && p.since != math.MaxUint64 && !time.Now().Before(p.next)
 		m.mu.Unlock()
 		if !due {
 			continue
@@ -113,6 +133,10 @@ func (m *Monitor) open(atRest bool) []*tracked {
 func (m *Monitor) note(p *tracked, r fsm.Result) (appproperty.Verdict, string) {
 	verdict, reason := appproperty.Judge(r)
 	m.mu.Lock()
+	if r.Round < p.since {
+		m.mu.Unlock()
+		return appproperty.Unknown, "was not judged"
+	}
 	first := verdict == appproperty.Fails && !p.failed
 	p.failed = p.failed || first
 	p.exhausted = p.exhausted || r.Status == fsm.StatusOutOfFuel

@@ -27,6 +27,7 @@ var applicationUsage = map[string]string{
 	"query": "query for clients to call, in the syntax of --call (repeatable)",
 	"workload": "JSON Lines file that lists or generates the messages for your canisters " +
 		"(format: docs/reference/workloads.md)",
+	"corpus": "`directory` of call sequences from cluster fuzz --corpus, which the clients play and interleave",
 	"tracker": "mechanism that all replicas use to find the memory pages that your canisters write; cluster run " +
 		"--help lists the choices (default: the plan chooses for each replica)",
 	"module-cache": "cache compiled modules in this `directory`, which must be writable only by you (default: " +
@@ -58,6 +59,8 @@ func addApplicationFlags(c *cobra.Command, s *application.Spec, names ...string)
 			f.BoolVar(&s.NoProperties, name, false, usage)
 		case lists[name] != nil:
 			f.StringArrayVar(lists[name], name, nil, usage)
+		case name == "corpus":
+			f.Var((*pathFlag)(&s.Corpus), name, usage)
 		default:
 			f.StringVar(texts[name], name, "", usage)
 		}
@@ -65,6 +68,20 @@ func addApplicationFlags(c *cobra.Command, s *application.Spec, names ...string)
 	if c.Flags().Lookup("init") != nil {
 		cli.Alias(c, "arg", "init")
 	}
+}
+
+// pathFlag is a flag that must not be empty. An unset variable in a script would otherwise turn the flag off.
+type pathFlag string
+
+func (p *pathFlag) String() string { return string(*p) }
+func (p *pathFlag) Type() string   { return "string" }
+
+func (p *pathFlag) Set(text string) error {
+	if text == "" {
+		return errors.New("want a directory")
+	}
+	*p = pathFlag(text)
+	return nil
 }
 
 // addDataFlags adds --data, and the flags that say how a drill calls the user's canisters. source names the flags that

@@ -85,6 +85,13 @@ extra queries to the same query methods, at the rate that the plan sets. ARG has
 in "cluster call". Without ARG, arguments are generated from the Candid interface, or are empty if
 there is none.
 
+--corpus makes the clients play the call sequences that "cluster fuzz --corpus" has saved. A
+simulation skips their waits by moving the clock. With --seeds or --budget, and no calls of yours, a
+short search first makes such a corpus for a Go package. If it finds a violation, no seed runs.
+
+Some generated plans upgrade your program during the faults, if it is a Go package or has upgrade
+hooks. With --upgrade-from, all do.
+
 To have your application checked too, export properties: queries without arguments that return a
 Boolean. Those named invariant_* must be true throughout the run. Those named at_rest_* must be true
 at the end, when no call is outstanding and timers have run.
@@ -192,7 +199,12 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 		"print a single run's whole plan, the outcomes of its calls and the evidence for violations, even on a "+
 			"terminal")
 	addApplicationFlags(c, &o.own,
-		append(moduleFlags, "workload", "tracker", "module-cache", "data", "no-properties")...)
+		append(moduleFlags, "workload", "corpus", "upgrade-from", "upgrade-arg", "tracker", "module-cache", "data",
+			"no-properties")...)
+	cli.SetUsage(c, "upgrade-from", "older Go package or .wasm file to install first; each run upgrades it to --module "+
+		"during the faults. With several canisters, NAME=PATH (repeatable)")
+	cli.SetUsage(c, "upgrade-arg", "argument for upgrades, as ARG, or as NAME=ARG if there are several canisters "+
+		"(repeatable; default: the install argument)")
 	o.outcalls.Register(c)
 	cli.SetUsage(c, "allow-outcall",
 		"with --real: let canisters send HTTP requests (outcalls) to this `HOST:PORT`; not with --exact or --data "+
@@ -226,7 +238,7 @@ func (o *chaosOptions) check(given []string) (seeds campaign.Range, err error) {
 		bad("--sim and --real: choose one")
 	}
 	errs = append(errs, o.checkExact(), o.checkAlone(given), o.checkCommand(given), o.checkOutcalls(),
-		o.own.ValidateOutside(o.out))
+		o.checkUpgrades(), o.own.ValidateOutside(o.out))
 	if err := o.own.Validate(); err != nil {
 		errs = append(errs, err)
 	}

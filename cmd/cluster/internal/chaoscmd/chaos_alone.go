@@ -16,7 +16,8 @@ var chaosFlags = []string{
 	"sim", "real", "exact", "seed", "seeds", "budget", "shard", "plan", "duration", "nodes", "out", "jobs", "runs",
 	"order", "show", "until", "until-round", "then-seed", "then-calm", "certain", "planted", "plant", "shrink",
 	"rejudge", "json", "junit", "verbose", "module", "did", "init", "caller", "limits", "call", "query", "workload",
-	"tracker", "module-cache", "no-properties", "data", "allow-outcall", "outcalls", "listen", "lie",
+	"tracker", "module-cache", "no-properties", "data", "allow-outcall", "outcalls", "listen", "lie", "corpus",
+	"upgrade-from", "upgrade-arg",
 }
 
 // given returns the names of the flags that the user set.

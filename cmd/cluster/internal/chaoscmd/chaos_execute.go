@@ -57,7 +57,7 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 		} else if o.runner.Repeats() {
 			o.order++
 		}
-		j := o.job(p, dir, o.again(dir))
+		j := o.job(p, dir, o.repeatWithCopy(dir))
 		if j.Certain = o.certain; o.command.args == nil || out.json { // a status line would garble a command's output
 			j.Progressed = out.progress
 			out.step("preparing the run")

@@ -63,6 +63,10 @@ func (o *chaosCommand) onePlan(given *plan.Plan) (*plan.Plan, error) {
 		if err := o.runner.Supports(o.app.Adapt(given)); err != nil {
 			return nil, fmt.Errorf("--plan %s: %w", o.planFile, err)
 		}
+		if possible, _ := o.app.Upgrades(); given.Workload.Upgrades != "" && !possible {
+			return nil, fmt.Errorf("--plan %s has upgrades=, which needs a --module whose upgrade keeps its state, "+
+				"and no command", o.planFile)
+		}
 		return given, nil
 	}
 	for o.seed == 0 {

@@ -82,12 +82,18 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	defer closeCommand()
 	out.step("reading the application")
 	o.app = cli.NewApp(c, o.own)
+	o.app.MayUpgrade = o.command.args == nil // a command may install other versions itself
 	defer o.app.Close()
 	o.shard.watch(o.app)
 	if err := o.openApp(ctx, out); err != nil {
 		return err
 	}
+	removeCorpus, err := o.prepareCorpus(ctx, c, b)
+	defer func() { removeCorpus(err) }()
 	o.shard.identifyProgram(o.app, o.outcalls.Answers)
+	if err != nil {
+		return err
+	}
 	out.step("preparing the run")
 	o.diagnoses = newDiagnoses(o.own.Modules, out.step)
 	config := runnerConfig(o.app)

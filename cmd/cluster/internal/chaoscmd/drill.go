@@ -81,6 +81,7 @@ nothing), 3 usage error or a drill could not run.`,
 	f.BoolVar(&o.all, "all", false, "run every drill")
 	addApplicationFlags(c, &o.own, "module", "init")
 	addDataFlags(c, &o.own, "--module or --data")
+	addApplicationFlags(c, &o.own, "corpus")
 	f.StringVar(&o.out.Dir, "out", "", "write report.html and drills.json to this `directory`, replacing earlier ones "+
 		"(default: a temporary one if the output is a terminal, otherwise none)")
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,

@@ -131,6 +131,9 @@ func (o *drillOptions) openApp(ctx context.Context, c *cobra.Command, app *appli
 	if o.load, err = app.Load(o.seed); err != nil || o.load == nil {
 		return err
 	}
+	if err := app.SaveCorpus(o.out.Dir); err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
 	say := func(text string) { cli.Printf(c.ErrOrStderr(), "%s\n", text) }
 	if app.Stored != nil {
 		if !c.Flags().Changed("nodes") {

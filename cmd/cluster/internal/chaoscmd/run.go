@@ -43,6 +43,8 @@ type runOptions struct {
 	keep            bool
 	logLevel        string
 	asJSON          bool
+	// saveCorpus copies the corpus, if there is one, into the folder of a report.
+	saveCorpus func(report string) error
 }
 
 func NewRunCommand() *cobra.Command {
@@ -81,7 +83,7 @@ run could not be executed.`,
 	f.SortFlags = false
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
 		"number of replicas of a new cluster; for an existing --data directory, omit it or give the same number")
-	addApplicationFlags(c, &o.own, append(moduleFlags, "no-properties", "workload")...)
+	addApplicationFlags(c, &o.own, append(moduleFlags, "no-properties", "workload", "corpus")...)
 	cli.SetUsage(c, "module", "a program to install: [NAME=]PATH, where PATH is the directory of a Go package, or a "+
 		".wasm or .wat file (repeatable)")
 	cli.SetUsage(c, "workload",
@@ -170,6 +172,9 @@ func (o *runOptions) run(c *cobra.Command) error {
 		}
 	}
 	verdict, err := chaos.Run(ctx, config)
+	if err == nil {
+		err = o.saveCorpus(o.report)
+	}
 	if err != nil {
 		code := cli.ExitFault
 		if errors.Is(err, chaos.ErrInterrupted) || context.Cause(ctx) == cli.ErrInterruptedTwice {
@@ -246,10 +251,13 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 		Clients: o.clients, Rounds: o.rounds, Log: log, Report: o.report, Seed: o.seed,
 		Version: cli.BuildVersion().Program(),
 	}
-	work, err := cli.NewApp(c, o.own).OpenRun(c.Context(), &config)
+	app := cli.NewApp(c, o.own)
+	defer app.Close()
+	work, err := app.OpenRun(c.Context(), &config)
 	if err != nil {
 		return fail(err)
 	}
+	o.saveCorpus = app.SaveCorpus
 	if o.workload = work.Name; len(o.own.Calls)+len(o.own.Queries) > 0 {
 		calls := o.own
 		calls.Modules = nil

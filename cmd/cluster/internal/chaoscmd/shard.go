@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
@@ -101,6 +102,9 @@ func (s *shardFlag) identifyProgram(app *application.App, more ...[]byte) {
 	var names []string
 	for _, m := range app.Modules {
 		names, more = append(names, m.Name), append(more, m.Wasm)
+	}
+	for _, old := range workload.Versions(app.Modules)[len(app.Modules):] {
+		more = append(more, old.Wasm)
 	}
 	if app.Stored != nil {
 		more = append(more, []byte(app.Stored.Root.String()))

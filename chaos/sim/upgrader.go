@@ -1,0 +1,24 @@
+package sim
+
+import (
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
+)
+
+// startUpgrader starts the client that upgrades the user's canisters, if the run has upgrades.
+func (cs *clients) startUpgrader() {
+	c := cs.c
+	if !c.work.Upgrades() {
+		return
+	}
+
+	// Its number follows those of the prober, the readers and the operator.
+	w := &c.plan.Workload
+	cl := &client{clients: cs, number: w.Clients + 2 + readerCount(w), rng: c.rng.fork()}
+	sleep := func(d time.Duration) bool { return ground.Sleep(d, cs.stop) && !c.isCalm() }
+	u := &sender.Upgrader{Client: sender.Client{Work: c.work, Line: cl}, Monitor: c.properties.monitor,
+		Record: c.record, Sleep: sleep}
+	cs.wg.Go(u.Run)
+}

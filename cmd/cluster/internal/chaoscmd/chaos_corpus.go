@@ -1,0 +1,187 @@
+package chaoscmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
+	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/outcall"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// The search of a campaign has one job, and this seed and number of steps, so that all shards get the same corpus.
+const (
+	campaignSearchSeed  = 1
+	campaignSearchSteps = 20_000
+)
+
+// searchFolder is the folder within --out for the violation that a campaign's search has found.
+const searchFolder = "search"
+
+// noSeedRan ends the output of a campaign whose search has found a violation.
+const noSeedRan = "No seed ran: the search for calls found this violation first, without faults of a cluster."
+
+// searchesFirst reports whether the command is a campaign on a Go package that must choose its own calls.
+func (o *chaosCommand) searchesFirst() bool {
+	isGo := func(m workload.Module) bool { return m.IsGoPackage() }
+	chooses := !o.own.HasMessages() && o.command.args == nil && o.own.Data == ""
+	return o.seeds != "" && chooses && slices.ContainsFunc(o.app.Modules, isGo)
+}
+
+// prepareCorpus makes the corpus of a campaign, if it needs one, and keeps any corpus where the commands that repeat a
+// seed can name it. The caller must call done with the campaign's result.
+func (o *chaosCommand) prepareCorpus(ctx context.Context, c *cobra.Command, b *batch) (done func(error), err error) {
+	done = func(error) {}
+	if o.seeds == "" {
+		return done, nil
+	}
+	if err := o.checkSeedDirs(b.seeds.First, b.seeds.Last); err != nil { // before the search takes its time
+		return done, err
+	}
+
+	if o.searchesFirst() {
+		dir, err := os.MkdirTemp("", "lockstep-corpus-")
+		if err != nil {
+			return done, err
+		}
+		// Without --out, it stays if the output has a command that names it.
+		done = func(result error) {
+			if named := b.whole > 0 && (result != nil || o.asJSON || b.sum.Untested > 0); o.out != "" || !named {
+				_ = os.RemoveAll(dir) // leftovers only waste space
+			}
+		}
+		if err := o.makeCorpus(ctx, c, b, dir); err != nil {
+			return done, err
+		}
+	}
+
+	if o.own.Corpus = o.app.Spec.Corpus; o.out != "" {
+		o.own.Corpus = o.app.CorpusIn(o.out)
+	}
+	return done, o.app.SaveCorpus(o.out)
+}
+
+// makeCorpus searches, and opens the corpus that the search writes to dir. It reports a violation, and then returns the
+// command's exit.
+func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batch, dir string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		select {
+		case <-o.interrupt:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+
+	b.out.step("searching for calls that succeed")
+	cfg, result, err := o.search(ctx, dir)
+	if err == nil && result.Verdict == runner.Violation {
+		return o.reportSearch(ctx, newFuzzOutput(c, &fuzzOptions{own: o.own, outcalls: o.outcalls}, cfg), b, result)
+	}
+	if err == nil {
+		err = o.app.OpenCorpus(ctx, dir)
+	}
+	switch {
+	case ctx.Err() != nil:
+		return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: no seed ran")}
+	case errors.Is(err, application.ErrEmptyCorpus):
+		b.out.say("the search found no calls, so the clients generate theirs")
+		return nil
+	case err != nil:
+		return err
+	}
+
+	b.out.say("the clients play the calls of a search of " + display.Count(result.Steps, "step"))
+	return nil
+}
+
+func (o *chaosCommand) search(ctx context.Context, dir string) (_ *fuzzConfig, _ *runner.Result, err error) {
+	cfg := &fuzzConfig{Options: fuzzer.Options{Seed: campaignSearchSeed, Steps: campaignSearchSteps, Jobs: 1, Corpus: dir}}
+	if cfg.Config, err = o.app.RunnerConfig(); err != nil {
+		return nil, nil, err
+	}
+	defer o.app.SaveCompiled()
+
+	// The search has only the new version, whose upgrade to itself the user has not asked for then.
+	if o.own.NoProperties || len(o.own.UpgradeFrom)+len(o.own.UpgradeArgs) > 0 {
+		cfg.Off = sequence.Set[sequence.Fault]{sequence.FaultUpgrades}
+	}
+	if answers, err := outcall.ParseAnswers(o.outcalls.Answers); err == nil { // it fails without --outcalls
+		cfg.Outcalls = answers.Alternatives
+	}
+
+	target, err := runner.NewTarget(cfg.Config)
+	if err != nil {
+		return nil, nil, err
+	}
+	result, err := fuzzer.Search(ctx, target, cfg.Options, fuzzer.Listener{})
+	return cfg, result, err
+}
+
+// reportSearch saves and prints the violation of a campaign's search, as cluster fuzz does. It returns the exit.
+func (o *chaosCommand) reportSearch(ctx context.Context, f *fuzzOutput, b *batch, r *runner.Result) (err error) {
+	own := &f.o.own
+	own.Tracker, own.NoProperties, own.UpgradeFrom, own.UpgradeArgs = "", false, nil, nil // the search had none
+	if f.o.out = filepath.Join(o.out, searchFolder); o.out == "" {
+		if f.o.out, err = os.MkdirTemp("", "lockstep-search-"); err != nil {
+			return err
+		}
+	}
+	f.addNativeTests(ctx, r)
+	report, err := f.save(r)
+	b.out.step("")
+
+	v := r.Violations[0]
+	sentence := fmt.Sprintf("VIOLATION: %s. %s", strings.TrimSuffix(v.Sentence(), "."), noSeedRan)
+	o.junit.Add(junit.Case{Name: "search", Status: junit.Violation, Message: sentence,
+		Details: strings.Join(stepLines(v), "\n"), Again: v.Again})
+	if s := b.shard.summary; s != nil {
+		s.State, s.Notice, s.Next = campaign.Finished, noSeedRan, b.shard.First(b.seeds)
+		s.Runs[check.Violated] = 1
+		e := campaign.Example{Seed: r.Seed, Sentence: sentence, Again: v.Again}
+		if v.File != "" {
+			e.Again, e.Sequence = f.o.replayCommand(""), filepath.Join(searchFolder, filepath.Base(v.File))
+		}
+		s.AddFailure(violationName(v), check.Violated, e)
+	}
+
+	if b.out.json {
+		b.out.object("summary", map[string]any{"judgement": check.Violated, "sentence": sentence, "runs": b.sum.Runs,
+			"search": r, "report": report})
+	} else {
+		err = errors.Join(err, cli.Paint(b.out.w, violationText(v)+"\n"+noSeedRan+"\n"))
+	}
+	return &cli.ExitError{Code: check.Violated.ExitCode(), Err: err}
+}
+
+// checkUpgrades returns an error if the flags for upgrades would have no effect.
+func (o *chaosOptions) checkUpgrades() error {
+	if len(o.own.UpgradeFrom)+len(o.own.UpgradeArgs) > 0 && (len(o.own.Modules) == 0 || o.command.args != nil) {
+		return errors.New("--upgrade-from and --upgrade-arg are for --module, and do not go with a command")
+	}
+	return nil
+}
+
+// repeatWithCopy returns the command that repeats a single run, with the copy of the corpus in its report.
+func (o *chaosCommand) repeatWithCopy(report string) string {
+	given := o.own.Corpus
+	defer func() { o.own.Corpus = given }()
+	o.own.Corpus = o.app.CorpusIn(report)
+	return o.again(report)
+}

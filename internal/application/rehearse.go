@@ -1,0 +1,107 @@
+package application
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/playback"
+)
+
+// A run on a cluster has time for few calls. These bound the calls of a sequence, and the repetitions of one call.
+const (
+	maxSequenceCalls = 2000
+	maxRepetitions   = 16
+)
+
+// rehearse runs each sequence alone and without Raft, to learn the times and replies of its calls. It judges nothing.
+func rehearse(ctx context.Context, target *runner.Target, files []corpusFile) (script playback.Script, err error) {
+	engine, err := target.NewEngine(false)
+	if err != nil {
+		return nil, err
+	}
+	defer engine.Close()
+	r, err := target.NewRunner(fsm.Config{Engine: engine})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	r.SkipsChecks = func() bool { return true }
+	r.Ended = func() bool { return ctx.Err() != nil }
+
+	for _, f := range files {
+		played, err := rehearseSequence(r, f.steps)
+		if err = errors.Join(err, context.Cause(ctx)); err != nil {
+			return nil, err
+		}
+		script = append(script, played)
+	}
+	return script, nil
+}
+
+// rehearseSequence leaves out the faults and upgrades among the steps: on a cluster, those are up to the plan.
+func rehearseSequence(r *runner.Runner, steps []sequence.Step) (played playback.Sequence, err error) {
+	if err := r.Restore(&r.First); err != nil {
+		return nil, err
+	}
+
+	for _, s := range steps {
+		switch s.Action {
+		case sequence.Call:
+			for i := 0; err == nil && i < min(max(s.Times, 1), maxRepetitions); i++ {
+				var call playback.Step
+				if call, err = rehearseCall(r, s); err == nil {
+					played = append(played, call)
+				}
+			}
+		case sequence.Wait, sequence.Timer, sequence.Heartbeat:
+			s.Full = 0
+			err = r.Apply(s)
+		}
+
+		// A call that is cut short would be too slow for a cluster too.
+		if err != nil && err != runner.ErrSkipped && err != runner.ErrCutShort {
+			return nil, err
+		}
+		if err = nil; len(played) >= maxSequenceCalls {
+			break
+		}
+	}
+
+	end := time.Unix(0, r.Explorer.Time())
+	if len(played) > 0 && end.Sub(played[len(played)-1].At) >= time.Millisecond {
+		played = append(played, playback.Step{At: end})
+	}
+	return played, nil
+}
+
+// rehearseCall makes a call, and completes those that it causes. It returns runner.ErrSkipped for a call that no client
+// can make.
+func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
+	app := r.App(s.Canister)
+	if app == nil || s.Cycles > 0 {
+		return playback.Step{}, runner.ErrSkipped
+	}
+	if sequence.IsCanister(s.Caller) {
+		s.Caller = anonymous
+	}
+	s.Times, s.Full = 1, 0
+
+	method := app.Last.ByName[s.Method]
+	call := playback.Step{Canister: s.Canister, Method: s.Method, Caller: s.Caller, Arg: s.Arg, Query: method.Query,
+		At: time.Unix(0, r.Explorer.Time())}
+	r.Watch = runner.Watch{Center: method.Center}
+	err := r.Apply(s)
+
+	result := &r.Watch.Result
+	call.Succeeded = callresult.Of(result.Status.String(), result.Reply, nil) == callresult.Succeeded
+	if call.Succeeded && len(result.Reply) <= playback.MaxReplyBytes {
+		call.Reply = bytes.Clone(result.Reply)
+	}
+	return call, err
+}
