@@ -148,7 +148,9 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 	}
 	// Built-in workloads have methods that fail on purpose. If nothing succeeded, the judgement says so.
 	if len(s.cfg.Header.Canisters) > 0 && NothingDone(calls) == "" && s.onlyErrors(calls) == "" {
-		explained := func(c CallCount) bool { return len(s.counts.noted) > 0 && strings.HasSuffix(c.Method, ":upgrade") }
+		explained := func(c CallCount) bool {
+			return len(s.counts.noted) > 0 && strings.HasSuffix(c.Method, ":upgrade")
+		}
 		all = append(all, NeverSucceeded(slices.DeleteFunc(slices.Clone(calls), explained))...)
 	}
 	for _, warning := range NeverSucceeded(s.commandCounts.counts.List()) {

@@ -75,7 +75,8 @@ func (s *Simulator) Generate(seed uint64, shape plan.Shape) *plan.Plan {
 	shape.Workloads = []string{
 		"small", "managed", "cycles", "fuel", "uniform", "agents", "demo", "bank", "guests", "motoko",
 	}
-	return s.config.addUpgrades(addOverlaps(s.config.App.Adapt(generate(seed, shape, plan.Generate, s.config.builtin()))))
+	p := s.config.App.Adapt(generate(seed, shape, plan.Generate, s.config.builtin()))
+	return s.config.addUpgrades(addOverlaps(p))
 }
 
 // Run implements Runner. An interrupted simulation is abandoned, and leaves no files.

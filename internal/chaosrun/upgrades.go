@@ -12,8 +12,8 @@ import (
 // maxAimedUpgrades bounds the upgrades that a plan aims at faults. Each sends the whole module through the log.
 const maxAimedUpgrades = 2
 
-// addUpgrades adds upgrades of the user's program to a third of the generated plans, or to all if the user has asked for
-// them. Its random choices are independent of the plan's others.
+// addUpgrades adds upgrades of the user's program to a third of the generated plans, or to all if the user has asked
+// for them. Its random choices are independent of the plan's others.
 func (c *Config) addUpgrades(p *plan.Plan) *plan.Plan {
 	const upgradesEvery = 3
 	possible, asked := c.App.Upgrades()

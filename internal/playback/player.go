@@ -82,7 +82,8 @@ func (p *Player) chooseSteps() Sequence {
 	if len(p.wanted) > 0 && p.random.IntN(4) > 0 {
 		r := p.wanted[0]
 		p.wanted = p.wanted[1:]
-		return slices.DeleteFunc(slices.Clone(p.script[r.sequence][:r.length]), func(s Step) bool { return !s.Succeeded })
+		steps := slices.Clone(p.script[r.sequence][:r.length])
+		return slices.DeleteFunc(steps, func(s Step) bool { return !s.Succeeded })
 	}
 
 	// Most calls of a search fail, and a run has time for only a few hundred. But a failed call may matter too, most of

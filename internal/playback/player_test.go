@@ -133,12 +133,12 @@ func TestRewrite(t *testing.T) {
 	}
 	replace := map[scalar]string{{value.Integer, "7"}: "300", {value.Text, "a"}: "longer"}
 	for name, tc := range map[string]struct{ in, want string }{
-		"Candid":                 {encode(`(7 : nat, vec { "a"; "b" })`), encode(`(300 : nat, vec { "longer"; "b" })`)},
-		"too large for its type": {encode(`(7 : nat8)`), encode(`(7 : nat8)`)},
-		"JSON in a blob":         {encode(`(blob "[7,7.5]")`), encode(`(blob "[300,7.5]")`)},
-		"JSON behind a kind":     {"\x02" + `{"a": "a", "n":7}`, "\x02" + `{"a": "longer", "n":300}`},
-		"nested protobuf":        {encode(`(blob "\08\07\12\03\0a\01a")`), encode(`(blob "\08\ac\02\12\08\0a\06longer")`)},
-		"other bytes":            {encode(`(blob "\12\ff\07")`), encode(`(blob "\12\ff\07")`)},
+		"Candid":         {encode(`(7 : nat, vec { "a"; "b" })`), encode(`(300 : nat, vec { "longer"; "b" })`)},
+		"too large":      {encode(`(7 : nat8)`), encode(`(7 : nat8)`)},
+		"JSON in a blob": {encode(`(blob "[7,7.5]")`), encode(`(blob "[300,7.5]")`)},
+		"kind and JSON":  {"\x02" + `{"a": "a", "n":7}`, "\x02" + `{"a": "longer", "n":300}`},
+		"protobuf":       {encode(`(blob "\08\07\12\03\0a\01a")`), encode(`(blob "\08\ac\02\12\08\0a\06longer")`)},
+		"other bytes":    {encode(`(blob "\12\ff\07")`), encode(`(blob "\12\ff\07")`)},
 	} {
 		got := rewrite([]byte(tc.in), func(_ string, s scalar) scalar {
 			if with, ok := replace[s]; ok {

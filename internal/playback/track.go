@@ -123,8 +123,8 @@ const (
 	numberRange = 2 * 365 * value.Day
 )
 
-// timeOf returns the time that s stands for, and a function that encodes another one in the same way. That is nil unless
-// s is a time near now, or a number that counts up to one from 1970.
+// timeOf returns the time that s stands for, and a function that encodes another one in the same way. That is nil
+// unless s is a time near now, or a number that counts up to one from 1970.
 func timeOf(s scalar, now time.Time) (_ time.Time, encode func(time.Time) scalar) {
 	if s.class == value.Time {
 		if at, err := time.Parse(time.RFC3339Nano, s.text); err == nil && at.Sub(now).Abs() <= timeRange {

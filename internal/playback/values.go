@@ -98,7 +98,7 @@ func rewritePart(place string, t *candid.Type, encoded []byte, visit visitor) []
 	return nil
 }
 
-// rewriteContents is rewrite for the contents of a text or blob. They may be a command, also behind a byte for its kind.
+// rewriteContents is rewrite for the contents of a text or blob. They may be a command, also behind a kind byte.
 func rewriteContents(place string, class value.Class, contents []byte, visit visitor) []byte {
 	for skip := range min(2, len(contents)) {
 		kind, command := contents[:skip:skip], contents[skip:]

@@ -72,7 +72,7 @@ func (u *Upgrader) answersBefore(k *upgraded) (a answers) {
 	return a
 }
 
-// queriesOf returns different queries of k, other than properties: the newest that clients have sent, then generated ones.
+// queriesOf returns different queries of k, other than properties: those that clients sent last, then generated ones.
 func (u *Upgrader) queriesOf(k *upgraded) (list []fsm.Query) {
 	properties := slices.Concat(k.Properties.Invariants, k.Properties.AtRest)
 	for _, m := range slices.Concat(u.Work.traffic.recentQueries(), u.Work.Queries) {

@@ -54,7 +54,8 @@ func (u *Upgrader) Run() {
 	var canisters []*upgraded
 	for i := range u.Work.Modules {
 		if m := &u.Work.Modules[i]; m.Upgrade != nil {
-			canisters = append(canisters, &upgraded{Module: m, slot: upgradeSlots + uint32(i), old: m.Upgrade.From != nil})
+			k := &upgraded{Module: m, slot: upgradeSlots + uint32(i), old: m.Upgrade.From != nil}
+			canisters = append(canisters, k)
 		}
 	}
 
@@ -76,7 +77,8 @@ func (u *Upgrader) Run() {
 		}
 		if k.old {
 			u.Record(history.Event{Kind: history.Judged, Outcome: history.Unknown, Slot: k.slot,
-				Text: fmt.Sprintf("the new version of %s was not tested, since the upgrade to it %s", k.Name, k.reason)})
+				Text: fmt.Sprintf("the new version of %s was not tested, since the upgrade to it %s", k.Name,
+					k.reason)})
 		}
 	}
 }

@@ -201,8 +201,8 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 	addApplicationFlags(c, &o.own,
 		append(moduleFlags, "workload", "corpus", "upgrade-from", "upgrade-arg", "tracker", "module-cache", "data",
 			"no-properties")...)
-	cli.SetUsage(c, "upgrade-from", "older Go package or .wasm file to install first; each run upgrades it to --module "+
-		"during the faults. With several canisters, NAME=PATH (repeatable)")
+	cli.SetUsage(c, "upgrade-from", "older Go package or .wasm file to install first; each run upgrades it to "+
+		"--module during the faults. With several canisters, NAME=PATH (repeatable)")
 	cli.SetUsage(c, "upgrade-arg", "argument for upgrades, as ARG, or as NAME=ARG if there are several canisters "+
 		"(repeatable; default: the install argument)")
 	o.outcalls.Register(c)

@@ -112,7 +112,8 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 }
 
 func (o *chaosCommand) search(ctx context.Context, dir string) (_ *fuzzConfig, _ *runner.Result, err error) {
-	cfg := &fuzzConfig{Options: fuzzer.Options{Seed: campaignSearchSeed, Steps: campaignSearchSteps, Jobs: 1, Corpus: dir}}
+	cfg := new(fuzzConfig)
+	cfg.Options = fuzzer.Options{Seed: campaignSearchSeed, Steps: campaignSearchSteps, Jobs: 1, Corpus: dir}
 	if cfg.Config, err = o.app.RunnerConfig(); err != nil {
 		return nil, nil, err
 	}
