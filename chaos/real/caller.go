@@ -48,6 +48,9 @@ func newCaller(c node.ClientConfig, record func(history.Event)) *caller {
 		http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64, TLSClientConfig: c.TLS.Clone()}}}
 }
 
+// timeoutPerMiB is added to callTimeout for the module of an upgrade.
+const timeoutPerMiB = 3 * time.Second
+
 // client returns a client that finds the leader and retries. timeout bounds one attempt. The caller must close it.
 func (c *caller) client(timeout time.Duration) (*node.Client, error) {
 	config := c.config
@@ -137,7 +140,11 @@ func (q *request) path() string {
 // send sends a request. It returns the Returned event, without its call number, and the result's status, or 0 if there
 // is no result.
 func (c *caller) send(ctx context.Context, q *request) (history.Event, fsm.Status) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	timeout := callTimeout
+	if q.change == fsm.KindUpgrade { // on a busy machine, a Go package's megabytes take seconds
+		timeout += time.Duration(len(q.arg)>>20) * timeoutPerMiB
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if q.signed != nil {
 		return c.sendSigned(ctx, q)

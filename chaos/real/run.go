@@ -374,7 +374,14 @@ func (r *run) settle(ctx context.Context, clients *clients) (converged time.Dura
 	if !r.tracker.wait(quiet+busyreplica.MaxExtension, waiting.Done(), progress) {
 		return 0
 	}
-	if clients.stop(); !r.awaitVoters(ctx, waiting) {
+	stopping := time.Now()
+	clients.stop()
+	if r.work.Upgrades() { // waiting for a slow upgrade is no part of converging
+		began = began.Add(time.Since(stopping))
+		waiting, cancel = r.busy.WithTimeout(ctx, max(time.Until(began.Add(quiet)), reportTimeout))
+		defer cancel()
+	}
+	if !r.awaitVoters(ctx, waiting) {
 		return 0
 	}
 	r.audit(ctx, quiet)

@@ -20,6 +20,10 @@ const (
 	warningNote = "warning: "
 	// retryUpgradeEvery is the pause before another try to leave an older version.
 	retryUpgradeEvery = time.Second
+	// lastTries is the number of such tries after the clients have stopped.
+	lastTries = 3
+	// maxLateness is how long after its time an upgrade still begins. A backlog would fill the quiet period.
+	maxLateness = time.Second
 )
 
 // Upgrader is the client that upgrades the user's canisters at the times in the plan.
@@ -49,7 +53,7 @@ func (w *Work) Upgrades() bool {
 }
 
 // Run upgrades until the plan has no more times, or the clients must stop. A canister that still has its older version
-// by then gets a last try.
+// by then gets some last tries.
 func (u *Upgrader) Run() {
 	var canisters []*upgraded
 	for i := range u.Work.Modules {
@@ -61,6 +65,9 @@ func (u *Upgrader) Run() {
 
 	began, times := time.Now(), u.Work.Spec.UpgradeTimes()
 	for _, at := range times {
+		if time.Since(began) > at+maxLateness {
+			continue
+		}
 		if !u.Sleep(at - time.Since(began)) {
 			break
 		}
@@ -70,8 +77,12 @@ func (u *Upgrader) Run() {
 	}
 
 	for _, k := range canisters {
-		for running := true; running && k.old && !k.failed; {
-			if running = u.Sleep(retryUpgradeEvery); !running || len(times) > 0 {
+		for left := lastTries; left > 0 && k.old && !k.failed; {
+			running := u.Sleep(retryUpgradeEvery)
+			if !running {
+				left--
+			}
+			if !running || len(times) > 0 {
 				u.upgrade(k)
 			}
 		}
