@@ -90,6 +90,7 @@ func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 		s.expand()
 		s.simplifySteps()
 		s.simplifyValues()
+		s.removeCounted()
 	}
 	complete = !s.spent()
 
