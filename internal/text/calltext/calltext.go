@@ -55,6 +55,24 @@ func Reply(method string, reply []byte, d *candid.Description) string {
 	return p.String()
 }
 
+// Value formats the only value in a message, which has the type t.
+func Value(message []byte, t *candid.Type) string {
+	var p printer
+	if values, types, ok := decode(message, []*candid.Type{t}); ok && len(values) == 1 {
+		if p.value(values[0], types[0]); !p.failed {
+			return p.String()
+		}
+	}
+	return binary(message)
+}
+
+// Bytes formats a text in quotes, and other bytes in hexadecimal.
+func Bytes(b []byte) string {
+	var p printer
+	p.bytes(b)
+	return p.String()
+}
+
 // Error formats a reply that is an error, without an interface. The reply may be cut.
 func Error(reply []byte) string {
 	parts, err := candid.Parts(nil, reply)
