@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
@@ -99,6 +100,9 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
 	}
+	if len(p.commands) > 0 {
+		wasm = appendSection(wasm, command.Section, p.commands.Encode())
+	}
 	return &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source}, nil
 }
 
@@ -125,6 +129,7 @@ func (s *source) analyze() (p *program, did string, err error) {
 		did = s.describe(p)
 		s.lint(p)
 		s.checkState(p)
+		s.findCommands(p)
 	}
 
 	if len(s.refusals) > 0 {

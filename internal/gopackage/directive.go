@@ -5,6 +5,8 @@ import (
 	"go/types"
 	"regexp"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/command/infer"
 )
 
 // directives are the comments of the form //lockstep:WORD in the user's packages.
@@ -12,6 +14,8 @@ type directives struct {
 	queries map[types.Object]bool // methods
 	ignored map[types.Object]bool // methods and package variables
 	dropped []string              // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
+	// directed has the types of commands that the user has named, by method.
+	directed map[types.Object][]infer.Directive
 }
 
 // directivePattern also accepts a space after the slashes, and any letter case: ignoring a mistyped directive would
@@ -19,7 +23,8 @@ type directives struct {
 var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
 
 func (s *source) readDirectives() directives {
-	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{}}
+	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
+		directed: map[types.Object][]infer.Directive{}}
 	for _, p := range s.users {
 		for _, file := range p.files {
 			documented := s.documented(file)
@@ -68,6 +73,12 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 			return
 		}
 		d.queries[objects[0]] = true
+	case "command":
+		if len(objects) != 1 || !isMethod(objects[0]) {
+			s.refuse(c.Pos(), "//lockstep:command must stand directly above a method")
+		} else if directive, ok := s.readCommand(objects[0].Pkg(), c.Pos(), fields); ok {
+			d.directed[objects[0]] = append(d.directed[objects[0]], directive)
+		}
 	case "ignore":
 		if len(objects) == 0 {
 			s.refuse(c.Pos(), "//lockstep:ignore must stand directly above a method or a package variable")
@@ -81,7 +92,7 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		}
 		d.dropped = append(d.dropped, fields...)
 	default:
-		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want query, ignore or drop", match[1])
+		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want query, command, ignore or drop", match[1])
 	}
 }
 

@@ -56,11 +56,16 @@ func formatOf(o types.Object) []string {
 	return nil
 }
 
-// textExamples returns texts that t's UnmarshalText is likely to accept. If the source reveals fewer than two, it adds
-// one of every format.
+// textExamples returns texts that t's UnmarshalText is likely to accept.
 func (s *source) textExamples(t types.Type) []string {
-	f := exampleFinder{source: s, seen: map[types.Object]bool{}}
 	method, _, _ := types.LookupFieldOrMethod(t, true, nil, "UnmarshalText")
+	return s.parserExamples(method)
+}
+
+// parserExamples returns texts that a method is likely to accept. If the source reveals fewer than two, it adds one of
+// every format.
+func (s *source) parserExamples(method types.Object) []string {
+	f := exampleFinder{source: s, seen: map[types.Object]bool{}}
 	if f.visit(method); len(f.examples) < 2 {
 		f.add("key0", "key1", "2", "0.5", "en", "USD")
 		for _, format := range formats {

@@ -44,6 +44,10 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 		files[filepath.Join(dir, "oneofs.go")] = s.oneofFile(parent + "guest")
 	}
 
+	if slices.ContainsFunc(p.methods, func(m method) bool { return returnsAny(m.fn) }) {
+		files[filepath.Join(dir, "json.go")] = fmt.Appendf(nil, jsonTemplate, languageVersion, parent+"guest")
+	}
+
 	// The user's module cannot import this one's internal packages, so it gets a copy of them under its own path.
 	return files, fs.WalkDir(guestFiles, "guest", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
@@ -129,6 +133,17 @@ func (s *source) modulePaths() (paths []string) {
 	}
 	return paths
 }
+
+// jsonTemplate is a file of its own, since package json would enlarge every module.
+const jsonTemplate = `%spackage main
+
+import (
+	"encoding/json"
+	%q
+)
+
+func init() { guest.MarshalJSON = json.Marshal }
+`
 
 const mainTemplate = `%spackage main
 

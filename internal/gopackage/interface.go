@@ -130,6 +130,10 @@ func (d *describer) params(params []*types.Var) string {
 }
 
 func (d *describer) results(fn *types.Func) string {
+	if returnsAny(fn) {
+		return "(variant { Ok : text; Err : text })"
+	}
+
 	results, fails := resultsOf(fn)
 	var list []string
 	for _, t := range results {

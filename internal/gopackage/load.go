@@ -112,7 +112,8 @@ func load(ctx context.Context, dir string) (*source, error) {
 
 	s := &source{all: all, fset: token.NewFileSet(), info: &types.Info{
 		Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
-		Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{}}}
+		Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{},
+		Instances: map[*ast.Ident]types.Instance{}}}
 	s.settings = settingsOf(ctx)
 	s.warnings = slices.Clone(s.settings.warnings)
 	if len(s.all) == 0 || !s.all[len(s.all)-1].isUsers() {

@@ -39,6 +39,8 @@ type ScenarioCall struct {
 	// Method is the module's name of the method, and Arg its argument in Candid.
 	Method string
 	Arg    []byte
+	// Comment, unless it is "", says what the argument's bytes mean.
+	Comment string
 	// Times, if it is above 1, repeats the call, each time Every later.
 	Times int
 	Every time.Duration
@@ -182,7 +184,8 @@ func (w *testWriter) writeCalls() {
 
 	for _, c := range w.scenario.Calls {
 		step = c.Step
-		w.printf("\n// Step %d", step)
+		title := strings.TrimSuffix(fmt.Sprintf("Step %d: %s", step, c.Comment), ": ")
+		w.body.WriteString("\n" + wrapComment(title))
 		wait(c.Time)
 		w.writeCall(c)
 		switch {

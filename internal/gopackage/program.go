@@ -9,6 +9,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
@@ -23,6 +24,7 @@ type program struct {
 	watched       watchList
 	leftOut       []string // the Go names of the methods that no message can call
 	names         Names
+	commands      command.Methods
 	hazards       []state.Loss
 	options       bool // New's last parameter is variadic, and no message can carry it
 }
@@ -164,4 +166,10 @@ func resultsOf(fn *types.Func) (results []types.Type, fails bool) {
 		return results[:n-1], true
 	}
 	return results, false
+}
+
+// returnsAny reports whether fn returns an empty interface, as the Apply of a raft.FSM does, and at most an error too.
+func returnsAny(fn *types.Func) bool {
+	results, _ := resultsOf(fn)
+	return len(results) == 1 && types.Identical(results[0].Underlying(), types.NewInterfaceType(nil, nil))
 }

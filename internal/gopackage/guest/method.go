@@ -32,6 +32,7 @@ type Method struct {
 	params, results []*codec.Type
 	context, fails  bool // the first parameter is a context; the last result is an error
 	options         bool // as Program.Options
+	untyped         bool // the only other result is an empty interface
 }
 
 var (
@@ -62,7 +63,10 @@ func (m *Method) prepare() {
 			m.params = append(m.params, types.Of(t.In(i)))
 		}
 	}
-	for i := 0; m.Header != "" && i < t.NumOut(); i++ { // New has no reply
+
+	m.untyped = (t.NumOut() == 1 || t.NumOut() == 2 && m.fails) && t.Out(0).Kind() == reflect.Interface &&
+		t.Out(0).NumMethod() == 0
+	for i := 0; m.Header != "" && !m.untyped && i < t.NumOut(); i++ { // New has no reply
 		if i < t.NumOut()-1 || !m.fails {
 			m.results = append(m.results, types.Of(t.Out(i)))
 		}
@@ -87,10 +91,27 @@ func (m *Method) call(arg []byte) ([]reflect.Value, error) {
 
 // failure returns the error among a method's results, if any.
 func (m *Method) failure(out []reflect.Value) error {
-	if !m.fails || out[len(out)-1].IsNil() {
-		return nil
+	if m.fails && !out[len(out)-1].IsNil() {
+		return out[len(out)-1].Interface().(error)
 	}
-	return out[len(out)-1].Interface().(error)
+	if m.untyped {
+		err, _ := out[0].Interface().(error)
+		return err
+	}
+	return nil
+}
+
+// MarshalJSON is json.Marshal. The generated main package sets it if a method returns an empty interface.
+var MarshalJSON func(any) ([]byte, error)
+
+// untypedText returns a result of type any in JSON. One that JSON cannot carry must not undo the call, so it becomes
+// the name of its type, as a string.
+func untypedText(v any) string {
+	text, err := MarshalJSON(v)
+	if err != nil {
+		text, _ = MarshalJSON(reflect.TypeOf(v).String()) // a string always marshals
+	}
+	return strings.ToValidUTF8(string(text), "\uFFFD")
 }
 
 // serve runs the method with the message's argument, and answers.
@@ -109,6 +130,10 @@ func (m *Method) serve() {
 		return
 	}
 
+	if m.untyped {
+		reply(codec.AppendText(append(data, caseOk), untypedText(out[0].Interface())))
+		return
+	}
 	if m.fails {
 		data = append(data, caseOk)
 	}

@@ -1,0 +1,77 @@
+package gopackage
+
+import (
+	"go/ast"
+	"go/constant"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/command"
+	"github.com/lockstep-raft/lockstep/internal/command/infer"
+)
+
+// findCommands describes the commands that the program's methods decode from their arguments.
+func (s *source) findCommands(p *program) {
+	var files []*ast.File
+	for _, pkg := range s.users {
+		files = append(files, pkg.files...)
+	}
+
+	// The module decodes no command itself, so it need not know their oneofs.
+	defer func(known []*types.Named) { s.oneofs = known }(slices.Clone(s.oneofs))
+	program := infer.New(infer.Source{Files: files, Info: s.info, Constructor: p.constructor,
+		Examples: s.parserExamples, OneofCases: s.oneofCases})
+
+	p.commands = command.Methods{}
+	for _, m := range p.methods {
+		var found *command.Method
+		if directives := p.directed[m.fn.Origin()]; directives == nil {
+			found = program.Method(m.fn, paramsOf(m.fn))
+		} else if found = program.Directed(m.fn, paramsOf(m.fn), directives); found == nil {
+			s.refuse(m.fn.Pos(), "%s has //lockstep:command, but no parameter that is a []byte or a string", m.fn.Name())
+		}
+		if found != nil {
+			p.commands[m.name] = found
+		}
+	}
+}
+
+const commandSyntax = "want //lockstep:command FORMAT TYPE, where FORMAT is json, gob or protobuf. " +
+	"If a byte before the encoding says its kind, add that constant"
+
+// readCommand parses the words of a directive //lockstep:command, which stands at pos in pkg.
+func (s *source) readCommand(pkg *types.Package, pos token.Pos, words []string) (d infer.Directive, ok bool) {
+	if len(words) > 0 {
+		d.Format = command.Format(strings.ToLower(words[0]))
+	}
+	isFormat := d.Format == command.JSON || d.Format == command.Gob || d.Format == command.Protobuf
+	if len(words) < 2 || len(words) > 3 || !isFormat {
+		s.refuse(pos, commandSyntax)
+		return d, false
+	}
+
+	named, err := types.Eval(s.fset, pkg, pos, words[1])
+	if err != nil || !named.IsType() {
+		s.refuse(pos, "//lockstep:command: %s is no type in this file", words[1])
+		return d, false
+	}
+	d.Type = withoutPointer(named.Type)
+	if d.Format == command.Protobuf && !infer.HasProtobufTags(d.Type) && !isMessage(d.Type) {
+		s.refuse(pos, "//lockstep:command: %s is no protobuf message", words[1])
+		return d, false
+	}
+	if len(words) == 2 {
+		return d, true
+	}
+
+	kind, err := types.Eval(s.fset, pkg, pos, "byte("+words[2]+")")
+	if err != nil || kind.Value == nil {
+		s.refuse(pos, "//lockstep:command: %s is no constant from 0 to 255", words[2])
+		return d, false
+	}
+	n, _ := constant.Uint64Val(kind.Value)
+	d.Kind, d.KindName = new(byte(n)), words[2]
+	return d, true
+}
