@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -26,9 +27,10 @@ type Module struct {
 	Hash canister.ModuleHash
 	// Updates and Queries are the methods that it exports.
 	Updates, Queries []string
-	composites       []string // its composite queries
-	goPackage        bool     // it was built from a Go package
-	goInterface      string   // the text of Interface, if that is a Go package's own
+	composites       []string        // its composite queries
+	goPackage        bool            // it was built from a Go package
+	goInterface      string          // the text of Interface, if that is a Go package's own
+	commands         command.Methods // what a Go package's methods decode; only generating calls needs them
 	// Ticks is set if the module exports a timer or a heartbeat handler, which can create rounds without any client
 	// message.
 	Ticks bool `json:"-"`
@@ -112,6 +114,8 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 		m.Describe(d)
 		if did, ok := p.Metadata("candid:service"); ok && m.goPackage {
 			m.goInterface = string(did)
+			section, _ := p.Metadata(command.Metadata)
+			m.commands = command.Load(section, d)
 		}
 	}
 	m.readGoMethods(p)
@@ -128,6 +132,7 @@ func (m *Module) IsGoPackage() bool { return m.goPackage }
 func (m *Module) Describe(d *candid.Description) {
 	m.Interface, m.Arg = d, madeUp(d.Init, rand.New(rand.NewPCG(0, 0)))
 	m.goInterface = ""
+	m.commands = nil
 	m.findProperties()
 }
 

@@ -21,6 +21,9 @@ func madeUp(types []*candid.Type, r *rand.Rand) []byte {
 
 // generatedArg generates an argument for a method of the module's interface.
 func (m *Module) generatedArg(method string, r *rand.Rand) []byte {
+	if arg := generatedCommand(m.commands[method], r); arg != nil {
+		return arg
+	}
 	arg := madeUp(m.Interface.Methods[method].Args, r)
 	if m.goPackage {
 		return useHotValues(arg, r)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -49,5 +50,37 @@ func TestFuzzFindsTheLeaseBug(t *testing.T) {
 	want := fmt.Sprintf(`Renew\s+100.0%%(?s:.*)InvariantOneHolder\s+\d\d\.\d%%(?s:.*)total:.*%.1f%%`, c.Statements.Percent)
 	if err != nil || !regexp.MustCompile(want).Match(functions) {
 		t.Errorf("go tool cover: %v\n%s", err, functions)
+	}
+}
+
+func TestFuzzDecodesCommands(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a Go module")
+	}
+	history := knownApp{args: []string{"--module", "history=../../cmd/cluster/testdata/commands"}}
+	r := history.fuzz(t, "", "--seed=1", "--jobs=1", "--steps=1500", "--keep-going")
+	if r.Verdict != runner.Violation || r.Violations[0].Steps != 2 {
+		t.Fatalf("%s: %s", r.Verdict, r.Summary)
+	}
+
+	// The story has values, and the saved sequence has the bytes that the program received.
+	v := r.Violations[0]
+	const story = `(?s)Apply\(kindAppend \+ Append\{.*Apply\(kindRollback \+ Rollback\{Token: "\w{8}"\}\).* fails natively`
+	if !regexp.MustCompile(story).MatchString(v.Story.Text()) {
+		t.Errorf("the story does not show the commands:\n%s", v.Story.Text())
+	}
+	if !strings.Contains(v.Lines[1], `history.apply (blob "\02{\"Token\":\"`) {
+		t.Errorf("saved: %s", v.Lines[1])
+	}
+
+	succeeded := map[string]bool{}
+	for _, kind := range r.Canisters[0].Methods[0].Commands {
+		succeeded[kind.Name] = kind.Succeeded > 0
+	}
+	if want := map[string]bool{"kindAppend": true, "kindRollback": true, "kindSeal": false}; !maps.Equal(succeeded, want) {
+		t.Errorf("succeeded: %v, want %v", succeeded, want)
+	}
+	if notes := strings.Join(r.Notes, "\n"); !strings.Contains(notes, "xml.Unmarshal") || !strings.Contains(notes, "--call") {
+		t.Errorf("no note names the unknown format:\n%s", notes)
 	}
 }

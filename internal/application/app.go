@@ -119,6 +119,7 @@ func (a *App) configure() error {
 	if err := a.describe(); err != nil {
 		return err
 	}
+	a.warnOfUnknownCommands()
 	return a.readMessages()
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
@@ -140,6 +142,18 @@ func (a *App) describe() error {
 		}
 	}
 	return nil
+}
+
+// warnOfUnknownCommands names the methods that will get random bytes, although they decode commands.
+func (a *App) warnOfUnknownCommands() {
+	for _, m := range a.Modules {
+		methods := command.Of(m.Wasm, m.Interface)
+		for _, name := range slices.Sorted(maps.Keys(methods)) {
+			if advice := methods[name].Advice(m.Name + "." + name); advice != "" && !a.Spec.HasMessages() {
+				a.Warn(advice)
+			}
+		}
+	}
 }
 
 // giveArguments gives those of modules that are the user's their install arguments, and the environment variables that

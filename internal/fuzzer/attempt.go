@@ -200,7 +200,7 @@ func (w *walker) try(d *draft) (tried, error) {
 
 // extend adds a successful call to the history, and returns the values in its reply.
 func (w *walker) extend(t tried) []value.Fact {
-	reply := w.Stats.Messages.Facts(t.reply)
+	reply := w.ReplyFacts(t.reply)
 	w.history = &history{
 		call:      t.call,
 		facts:     t.call.placedFacts(w.Stats.Messages, reply),

@@ -109,7 +109,8 @@ func newDrafts(w *walker) *drafts {
 	numeric := func(t *candid.Type) bool { return hasInteger(t, 0) }
 	for _, a := range w.Apps {
 		for _, m := range a.Last.Methods {
-			usable := m.Query && m.Described && slices.ContainsFunc(a.Interface.Methods[m.Name].Results, numeric)
+			usable := m.Query && m.Described && slices.ContainsFunc(a.Interface.Methods[m.Export].Results, numeric)
+			usable = usable && !m.Invalid
 			if usable && len(all.queries) < maxLookups {
 				all.queries = append(all.queries, m)
 			}

@@ -99,7 +99,7 @@ func (m *gapMeter) findAmountSites(w *walker, comparisons []program.Comparison, 
 	if !w.generator.WithProbability(25) {
 		return
 	}
-	facts := slices.Concat(w.Stats.Messages.Facts(t.call.Arg), w.Stats.Messages.Facts(t.reply))
+	facts := slices.Concat(w.Stats.Messages.Facts(t.call.Arg), w.ReplyFacts(t.reply))
 	if h := w.recentMove(); h != nil {
 		facts = append(facts, h.facts...)
 	}

@@ -91,7 +91,7 @@ func (p *player) askQuery(query *draft) ([]value.Fact, error) {
 	}
 	p.Position = before
 	// A lookup that finds nothing has the wrong argument.
-	reply := p.Stats.Messages.Facts(p.Watch.Result.Reply)
+	reply := p.ReplyFacts(p.Watch.Result.Reply)
 	failed = failed || len(reply) == 0
 	query.record(p.generator.valuer, !failed)
 	query.learnLinks(p.history, !failed)

@@ -80,7 +80,7 @@ func (p *prospects) nextMethod() (chosen *runner.Method) {
 	sum := 0.0
 	for m := range w.Callable {
 		r := &w.methods[m.Center]
-		if m.Query || w.Paused(m.Center) {
+		if m.Query || m.Invalid || w.Paused(m.Center) {
 			continue
 		}
 		keys := p.keys(m)

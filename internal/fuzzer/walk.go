@@ -78,7 +78,7 @@ func newWalker(of *worker) *walker {
 
 	for _, a := range w.Apps {
 		for _, m := range a.Last.Methods {
-			if !m.Query {
+			if !m.Query && !m.Invalid {
 				w.updates = append(w.updates, m)
 			}
 		}

@@ -92,6 +92,9 @@ func (v *Generator) Argument(m *value.Signature) []byte {
 	if len(m.Args) > 0 {
 		return Pick(v, m.Args)
 	}
+	if len(m.Samples) > 0 && v.WithProbability(50) {
+		return Pick(v, m.Samples)
+	}
 	v.Canister, v.Room = m.Canister, MaxValues
 	if !m.Described {
 		return v.untyped()

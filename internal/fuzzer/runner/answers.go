@@ -56,11 +56,12 @@ func (r *Runner) answersBefore(a *App) ([]answer, error) {
 // last update that had an effect, with values from that update.
 func (r *Runner) queriesToCompare(a *App, recent []sequence.Step) (list []answer) {
 	add := func(m *Method, caller, arg []byte) {
+		arg, fits := m.message(arg)
 		same := func(b answer) bool {
 			return b.method == m && bytes.Equal(b.query.Caller, caller) && bytes.Equal(b.query.Arg, arg)
 		}
-		if !r.Paused(m.Center) && !slices.ContainsFunc(list, same) {
-			q := fsm.Query{Canister: a.Name, Method: m.Name, Arg: arg, Caller: caller}
+		if fits && !r.Paused(m.Center) && !slices.ContainsFunc(list, same) {
+			q := fsm.Query{Canister: a.Name, Method: m.Export, Arg: arg, Caller: caller}
 			list = append(list, answer{method: m, query: q})
 		}
 	}

@@ -77,7 +77,7 @@ func (l errorTallies) mostCommon(m *Method, d *candid.Description) (common []Err
 			if callresult.Of(e.first.Status.String(), e.first.Reply, nil) == callresult.ErrorReply {
 				text = "Err: "
 			}
-			text += calltext.Reply(m.Name, e.first.Reply, d)
+			text += calltext.Reply(m.Export, e.first.Reply, d)
 		}
 		if text = display.OneLine(display.Shortened(text)); e.varies {
 			text += " and similar"

@@ -92,6 +92,7 @@ func (n *narrator) begin(s *sequence.Step) {
 	case s.Action == sequence.Upgrade:
 		n.emit(s.Canister + " is upgraded")
 	case s.Times > 0:
+		s = n.r.sent(s)
 		n.emit(fmt.Sprintf("%s calls %s%s, %d times", n.r.UserName(s.Caller),
 			n.callText(s.Canister, s.Method, s.Arg), cyclesText(s), s.Times))
 	}
@@ -179,6 +180,7 @@ func (n *narrator) called(s *sequence.Step, result *fsm.StepResult) {
 	if n == nil {
 		return
 	}
+	s = n.r.sent(s)
 	user, r := n.r.UserName(s.Caller), &result.Result
 	n.result = *r
 	effects := n.effects(s, result.Executions, true)

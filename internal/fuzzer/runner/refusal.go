@@ -49,7 +49,7 @@ func newRefusals(apps []*App) refusals {
 		for _, release := range []*Release{a.First, a.Last} {
 			for _, m := range release.ByName {
 				if r.queries[m.Center] = m.Query; m.Described {
-					r.addCases(release.Module.Interface.Methods[m.Name].Results)
+					r.addCases(release.Module.Interface.Methods[m.Export].Results)
 				}
 			}
 		}

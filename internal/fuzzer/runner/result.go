@@ -51,6 +51,7 @@ type Result struct {
 	Timeline []Progress `json:"timeline,omitempty"`
 
 	leftOut []string // the methods of Go packages that no message can call
+	unknown []string // those whose commands have a type that was not found
 }
 
 // Failure is a violation or a warning.
@@ -126,6 +127,8 @@ type NamedCounts struct {
 	Counts
 	// Errors are the most common errors of a method, most frequent first.
 	Errors []ErrorCount `json:"errors,omitempty"`
+	// Commands has the counts for each kind of command, if the method decodes several from its arguments.
+	Commands []NamedCounts `json:"commands,omitempty"`
 }
 
 // Sentence returns a one-line description of the failure that includes the length of the failing sequence.
@@ -188,7 +191,7 @@ func (t *Target) Describe(f *Counterexample) *Failure {
 	if gopackage.IsRefusal(f.reason) && len(f.reason) <= maxRefusalBytes { // it ends in the line that accepts the loss
 		v.Reason = display.OneLine(f.reason)
 	}
-	v.Text = t.Format(s, []string{v.Sentence()})
+	v.Text = t.Format(s, append([]string{v.Sentence()}, t.commandComments(s.Steps)...))
 	return v
 }
 

@@ -180,6 +180,7 @@ func (r *Runner) Apply(s sequence.Step) error {
 	r.Labels = max(r.Labels, s.Label)
 	r.current = s.Label
 	r.issued = r.issued[:0]
+	r.decodeStep(&s)
 	r.narrator.begin(&s)
 
 	var err error
@@ -324,7 +325,7 @@ func (r *Runner) executedOne(x *fsm.Execution, from *Flight) {
 		r.Payments[from.center].Accepted++
 	}
 	if x.Outcome.Status == canister.Replied {
-		r.Values = r.Values.WithMessage(x.Outcome.Reply)
+		r.noteReply(x.Outcome.Reply)
 	}
 	for i, call := range x.Outcome.Calls {
 		f := Flight{Key: x.FirstCall, Canister: r.nameOf(call.Callee), method: call.Method, of: r.current,

@@ -17,14 +17,15 @@ func (r *Runner) call(s *sequence.Step) error {
 		return ErrSkipped
 	}
 	m := release.ByName[s.Method]
-	if s.Cycles > 0 && (m.Query || !sequence.IsCanister(s.Caller)) {
+	arg, fits := m.message(s.Arg)
+	if !fits || s.Cycles > 0 && (m.Query || !sequence.IsCanister(s.Caller)) {
 		return ErrSkipped
 	}
 	r.Values = r.Values.WithMessage(s.Arg)
 	if s.Inert = true; m.Query {
-		return r.query(s, c, m)
+		return r.query(s, c, m, arg)
 	}
-	msg := fsm.Message{Kind: fsm.KindUpdate, Caller: s.Caller, Canister: s.Canister, Method: s.Method, Arg: s.Arg}
+	msg := fsm.Message{Kind: fsm.KindUpdate, Caller: s.Caller, Canister: s.Canister, Method: m.Export, Arg: arg}
 	if s.Cycles > 0 {
 		r.Payments[m.Center].Offered++
 	} else if accepted, err := r.inspect(c, m, &msg); err != nil || !accepted {
@@ -61,18 +62,18 @@ func (r *Runner) inspect(c *fsm.ExploredCanister, m *Method, msg *fsm.Message) (
 	return accepted, err
 }
 
-// query runs a user's query.
-func (r *Runner) query(s *sequence.Step, c *fsm.ExploredCanister, m *Method) error {
+// query runs a user's query, which receives arg.
+func (r *Runner) query(s *sequence.Step, c *fsm.ExploredCanister, m *Method, arg []byte) error {
 	s.Full = 0
-	result, err := r.ask(m, fsm.Query{Canister: s.Canister, Method: s.Method, Arg: s.Arg, Caller: s.Caller})
+	result, err := r.ask(m, fsm.Query{Canister: s.Canister, Method: m.Export, Arg: arg, Caller: s.Caller})
 	if err != nil {
 		return err
 	}
 	r.answered(m.Center, &result)
-	r.Values = r.Values.WithMessage(result.Reply)
+	r.noteReply(result.Reply)
 	// A query has no state to clean up, so a trap is a valid way to pass on the reject of a stopped callee.
 	trapped := result.Status == fsm.StatusTrapped && !r.mayCallStopped(m)
-	r.observeEnd(c, site{text: m.String(), key: r.groupOf(c.Name) + "." + m.Name},
+	r.observeEnd(c, site{text: m.String(), key: r.groupOf(c.Name) + "." + m.Export},
 		ending{trapped, result.Fuel, result.Text})
 	r.narrator.called(s, &fsm.StepResult{Result: result})
 	return nil

@@ -86,6 +86,7 @@ func (a *accountant) applyAll(steps []sequence.Step) error {
 		a.narrator.events, a.narrator.result = nil, fsm.Result{}
 		a.AllowFullFuel()
 		err = a.Apply(*s)
+		s = a.sent(s)
 
 		// A wait shows in the time of the next step.
 		if isLast := i == len(steps)-1; s.Action != sequence.Wait || isLast {
@@ -161,8 +162,9 @@ func (a *accountant) addToScenario(s *sequence.Step, isLast bool) {
 		status := a.narrator.result.Status
 		tookEffect := status == fsm.StatusReplied && !slices.Contains(a.app.AllQueries(), s.Method)
 		if tookEffect || isLast && status == fsm.StatusTrapped {
-			a.Scenario.Calls = append(a.Scenario.Calls,
-				gopackage.ScenarioCall{Step: a.number, Time: a.now(), Method: s.Method, Arg: s.Arg, Times: s.Times})
+			call := gopackage.ScenarioCall{Step: a.number, Time: a.now(), Method: s.Method, Arg: s.Arg, Times: s.Times,
+				Comment: a.app.Last.commands[s.Method].Text(s.Arg)}
+			a.Scenario.Calls = append(a.Scenario.Calls, call)
 		}
 	}
 }

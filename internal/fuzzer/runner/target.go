@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
@@ -48,20 +49,26 @@ type Release struct {
 	atRest     []*Method
 	ignored    []appproperty.Ignored
 	uncallable []string // the methods whose argument types have no value
+	commands   command.Methods
 }
 
-// Method is an exported method.
+// Method is an exported method, or a kind of command that one decodes (see command.go).
 type Method struct {
 	value.Signature
-	Name  string
-	Query bool
+	// Name is that in a step, and Export that in the module. They differ for a kind of command.
+	Name, Export string
+	Query        bool
+	// Invalid is set for a method whose valid arguments are those of its kinds.
+	Invalid bool
+	kinds   []*Method
+	form    *command.Form // of a kind
 	// Weight is the relative frequency with which the method is called. It comes from Config.Calls, as do the
 	// prescribed arguments.
 	Weight int
 	Center int
 }
 
-func (m *Method) String() string { return m.Canister + "." + m.Name }
+func (m *Method) String() string { return m.Canister + "." + m.Export }
 
 // NewTarget validates cfg and returns its Target. It does not compile the modules.
 func NewTarget(cfg Config) (*Target, error) {
@@ -125,7 +132,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 		if r.ByName[export] != nil {
 			continue
 		}
-		f := &Method{Name: export, Query: !slices.Contains(m.Updates, export), Center: center(export)}
+		f := &Method{Name: export, Export: export, Query: !slices.Contains(m.Updates, export), Center: center(export)}
 		f.Canister = name
 		if m.Interface != nil && m.Interface.Methods[export] != nil {
 			f.Described, f.Types = true, append([]*candid.Type{}, m.Interface.Methods[export].Args...)
@@ -144,6 +151,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 			r.Methods = append(r.Methods, f)
 		}
 	}
+	r.addCommands(center)
 	return r
 }
 

@@ -19,6 +19,9 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 		for _, name := range a.LeftOut {
 			r.leftOut = append(r.leftOut, a.Name+"."+name)
 		}
+		if r.Replays == nil {
+			a.addUnknownCommands(r)
+		}
 	}
 	if r.Violations == nil {
 		r.Violations = []*Failure{}
@@ -34,16 +37,13 @@ func (a *App) result(total *Stats, coverage Coverage) CanisterResult {
 	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.Last.ignored,
 		Upgrades:  total.Centers[a.upgrades],
 		Functions: coverage.functions(a.Hash), Properties: []NamedCounts{}, Methods: []NamedCounts{}}
-	counts := func(m *Method) NamedCounts {
-		n := NamedCounts{Name: m.Name, Query: m.Query, Counts: total.Centers[m.Center]}
-		n.Why, n.Errors = display.OneLine(display.Shortened(n.Why)), n.errors.mostCommon(m, a.Interface)
-		return n
-	}
 	for _, p := range a.Last.properties() {
-		c.Properties = append(c.Properties, counts(p))
+		c.Properties = append(c.Properties, a.countsOf(p, total))
 	}
 	for _, m := range a.Last.Methods {
-		c.Methods = append(c.Methods, counts(m))
+		if m.form == nil {
+			c.Methods = append(c.Methods, a.countsOf(m, total))
+		}
 	}
 	if m := coverage[a.Hash]; m != nil {
 		_, c.Go = m.Module.Program.Metadata(gopackage.Metadata)
@@ -64,6 +64,10 @@ func (r *Result) NeverSucceeded() []NamedCounts {
 		for _, m := range c.Methods {
 			switch m.Name = display.OneLine(sequence.MethodText(c.Name, m.Name)); {
 			case m.Succeeded+m.Served > 0:
+				for _, kind := range m.failingCommands() {
+					kind.Name = m.Name + " with " + display.OneLine(kind.Name)
+					updates = append(updates, kind)
+				}
 			case m.Query:
 				queries = append(queries, m)
 			default:
@@ -89,14 +93,18 @@ func (r *Result) failingUpdates() string {
 		}
 	}
 	if never == 0 || r.Replays != nil {
-		return ""
+		return r.failingCommands()
 	}
-	return fmt.Sprintf("%d of %s never succeeded", never, display.Count(all, "update"))
+	return fmt.Sprintf("%d of %s never succeeded", never, display.Count(all, "update")) +
+		clause(", and ", r.failingCommands())
 }
 
 // reservations returns the end of the summary of a search that held, which says what weakens that verdict.
 func (r *Result) reservations() string {
 	text := r.failingUpdates()
+	if len(r.unknown) > 0 {
+		text = strings.Join(r.unknown, ", ") + " got random bytes for commands" + clause(", and ", text)
+	}
 	if slices.ContainsFunc(r.Warnings, (*Failure).isRefusal) {
 		text = "an upgrade was refused" + clause(", and ", text)
 	}

@@ -93,4 +93,6 @@ type Signature struct {
 	Header    []byte
 	// Args are prescribed arguments to choose from. Without them, arguments are generated.
 	Args [][]byte
+	// Samples are arguments to choose from besides generated ones.
+	Samples [][]byte
 }

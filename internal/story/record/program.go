@@ -13,6 +13,7 @@ import (
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
+	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/gostate/statesource"
@@ -30,6 +31,7 @@ type program struct {
 	service  *candid.Description
 	methods  map[string]string
 	packages []string // outside the standard library
+	commands command.Methods
 }
 
 // programs reads each module once.
@@ -62,6 +64,7 @@ func readProgram(c *statesource.Canister) *program {
 	p.methods = names.Methods
 	p.packages = strings.Fields(string(sections[wasmprogram.PublicSection+gopackage.Metadata]))
 	if service, err := candid.Parse(string(sections[wasmprogram.PublicSection+"candid:service"])); err == nil {
+		p.commands = command.Load(sections[command.Section], service)
 		names.Rename(service)
 		p.service = service
 	}
@@ -77,7 +80,11 @@ func (ps *programs) describe(e *entry) story.Step {
 
 	if e.Method != "" {
 		method := cmp.Or(p.methods[e.Method], e.Method)
-		step.Text = ps.withoutDay(calltext.Call(method, e.Arg, p.service))
+		step.Text = calltext.Call(method, e.Arg, p.service)
+		if decoded := p.commands[e.Method].Text(e.Arg); decoded != "" {
+			step.Text = calltext.Plain(method) + decoded
+		}
+		step.Text = ps.withoutDay(step.Text)
 		if len(e.after.Canisters) > 1 {
 			step.Text = e.Canister + "." + step.Text
 		}
