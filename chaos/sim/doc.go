@@ -107,6 +107,7 @@
 //	ground's late, Receive   one per asynchronous message, until it is delivered
 //	faults                   rollingRestart, wipe, wipeCarefully, staleInstall, transferLeadership, changeMembership,
 //	                         healWhen and ground's Swizzle, until the fault or the run ends
+//	faultScheduler.provoke   one per fault that waits for a checkpoint, and one per request until raft answers it
 //	propertyWatch.start      one, if the application has properties, until the clients have ended
 //	explainer.startCapture   one, from the first violation until the replicas' states are captured
 //

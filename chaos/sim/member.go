@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -29,6 +30,8 @@ type member struct {
 	gate   ground.Gate
 	faults diskFaults
 	rng    *lockedRand
+	// checkpointsBegun counts the checkpoints of its own that it has begun to write.
+	checkpointsBegun atomic.Uint64
 
 	mu        sync.Mutex
 	device    *device

@@ -21,6 +21,8 @@ type faultScheduler struct {
 	// plan.Moment, or for the lag after it.
 	active  map[int]endFunc
 	waiting map[int]*occurrence
+	// provoking holds the faults for which checkpoints are requested (provoke.go). Closing a channel ends that.
+	provoking map[int]chan struct{}
 }
 
 // occurrence is a plan.Moment and the number of the replica on which it occurred. subject is 0 while the moment is
@@ -61,7 +63,7 @@ func (m *moments) notify(moment plan.Moment, subject int) {
 // runFaults begins and ends the plan's faults at their scheduled times, and returns when Time.Run is over.
 func (c *injector) runFaults() {
 	s := &faultScheduler{injector: c, start: time.Now(), steps: c.plan.Steps(), active: map[int]endFunc{},
-		waiting: map[int]*occurrence{}}
+		waiting: map[int]*occurrence{}, provoking: map[int]chan struct{}{}}
 
 	// A moment may insert an earlier step during a sleep, so each turn looks for the next step anew.
 	for !c.isCalm() {
@@ -107,6 +109,7 @@ func (s *faultScheduler) schedule(o occurrence) {
 		}
 		if begin, end, ok := s.plan.Faults[number-1].Aimed(time.Since(s.start)); ok {
 			wanted.subject = o.subject
+			s.stopProvoking(number)
 			s.insert(plan.Step{At: begin, Fault: number, Begin: true})
 			s.insert(plan.Step{At: end, Fault: number})
 		}
@@ -156,11 +159,14 @@ func (s *faultScheduler) runStep(step plan.Step) {
 		s.endFault(step.Fault)
 	case f.When != "" && o == nil:
 		s.waiting[step.Fault] = &occurrence{moment: f.When}
+		s.provokeMoment(step.Fault)
 	default:
 		delete(s.waiting, step.Fault)
 		s.recordBegin(step.Fault)
 		roles := s.rolesAt(o)
-		s.active[step.Fault] = injectors[f.Kind](s.injector, injection{f, step.Fault, roles, f.Nodes.Resolve(roles)})
+		begun := injection{f, step.Fault, roles, f.Nodes.Resolve(roles)}
+		s.active[step.Fault] = injectors[f.Kind](s.injector, begun)
+		s.provokeEffect(begun)
 		if f.For == 0 {
 			s.endFault(step.Fault)
 		}
@@ -193,6 +199,7 @@ func (s *faultScheduler) recordBegin(number int) {
 
 // endFault ends a fault, unless it is over. A fault whose moment has not come is recorded as one without an effect.
 func (s *faultScheduler) endFault(number int) {
+	s.stopProvoking(number)
 	end, begun := s.active[number]
 	var hits uint64
 	switch {
@@ -215,6 +222,9 @@ func (s *faultScheduler) endFaults() {
 	defer s.updateAwaited()
 	defer clear(s.active)
 	clear(s.waiting)
+	for _, number := range slices.Sorted(maps.Keys(s.provoking)) {
+		s.stopProvoking(number)
+	}
 	if s.hasFailed() {
 		return
 	}

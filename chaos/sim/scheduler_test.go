@@ -76,6 +76,32 @@ func TestFaultsWaitForTheirMoments(t *testing.T) {
 	}
 }
 
+// No checkpoint falls due in this plan, and no leader commits rounds while the clock fault waits.
+const provokingPlan = `lockstep-plan 1
+seed 1
+time run=6s quiet=10s window=1s
+cluster election=300ms checkpoint-delay=20ms
+workload name=trivial clients=2 rate=10
+replica 1 checkpoint=5000 trailing=1
+replica 2 checkpoint=5000 trailing=1
+replica 3 checkpoint=5000 trailing=1
+at 450ms for 300ms partition nodes=leader
+at 500ms for 200ms clock nodes=subject skew=1s when=checkpoint lag=50ms
+at 2s for 500ms crash-in nodes=1 mode=publish after=1
+at 3.5s for 500ms crash-in nodes=2 mode=compact
+at 5s for 500ms disk-error nodes=3 op=checkpoint
+`
+
+func TestFaultsGetTheCheckpointsThatTheyWaitFor(t *testing.T) {
+	for order := range uint64(3) {
+		o := testPool(t).Run(t.Context(), Job{Plan: parse(t, provokingPlan), Order: order})
+		agree(t, o)
+		if int(o.Result.Struck) != len(o.Plan.Faults) {
+			t.Errorf("order %d: not every fault had an effect: %+v", order, o.Result.Verdict.Faults)
+		}
+	}
+}
+
 func readEvents(t *testing.T, path string) []history.Event {
 	t.Helper()
 	file, err := os.Open(path)

@@ -150,6 +150,7 @@ type watchedSink struct {
 
 // WriteState implements the optional sink method that the state machine uses.
 func (w *watchedSink) WriteState(s snapshot.State) error {
+	w.inc.m.checkpointsBegun.Add(1)
 	w.inc.notifyMoment(plan.AtCheckpoint)
 	if err := w.inc.m.faults.Stall(w.inc.dead); err != nil {
 		return err
