@@ -65,6 +65,7 @@ type adaptive struct {
 	runs    []PageRun // scratch space for scanClosed
 	spare   bitset    // scratch space for kind.once
 	bring   copyInState
+	derived *derivedFaults // nil if the faults come from the kernel
 }
 
 // adaptiveLimits are the tracker's thresholds; tests make them small.
@@ -94,6 +95,18 @@ func defaultLimits() adaptiveLimits {
 	}
 }
 
+// scaledLimits returns the thresholds for StoreConfig.TrackerPages.
+func scaledLimits(pages int) adaptiveLimits {
+	unit := uint32(pages)
+	return adaptiveLimits{
+		armPage:  time.Microsecond,
+		hotPages: pages * 3 / 4, hotShared: pages / 4, hotIdle: 2, hotGap: 3, hotSweep: 2,
+		denseOpen: pages, denseClose: pages / 2,
+		walkPages: pages * 3 / 2, sampleSize: PageCount(8 * pages), rememberMax: 2 * pages,
+		prefault: prefaultLimits{unit: unit, period: max(unit/16, 1), steps: 1, total: 20, dense: unit / 4},
+	}
+}
+
 // kind records which pages recent messages of one kind (see Memory.BeginKind) wrote, to predict the next one.
 type kind struct {
 	// last lists the pages that the last message wrote, including hot ones, in ascending order. It is empty if there
@@ -120,7 +133,14 @@ type hotPage struct {
 const maxKinds = 64
 
 func newAdaptive(m *Memory) Mechanism {
-	return &adaptive{m: m, limits: defaultLimits(), kinds: map[uint64]*kind{}, audits: 2}
+	t := &adaptive{m: m, limits: defaultLimits(), kinds: map[uint64]*kind{}, audits: 2}
+	if pages := m.store.scale; pages > 0 {
+		t.limits = scaledLimits(pages)
+		if Fastest() != TrackerAdaptive {
+			t.derived = new(derivedFaults)
+		}
+	}
+	return t
 }
 
 func (t *adaptive) chunks() int { return int(t.m.reserved+chunkPages-1) / chunkPages }
@@ -151,7 +171,7 @@ func (t *adaptive) begin() error {
 	if !t.warm {
 		t.beginPrefault()
 		t.faults = threadFaults()
-		return nil
+		return t.startDeriving()
 	}
 
 	if err := t.setDense(t.kind.dense); err != nil {
@@ -166,14 +186,19 @@ func (t *adaptive) begin() error {
 
 	t.beginPrefault()
 	t.startFaults()
-	return nil
+	return t.startDeriving()
+}
+
+// wantsSamples reports whether the addresses of the running message's faults are worth their cost.
+func (t *adaptive) wantsSamples() bool {
+	needsHints := t.kind.astray && t.kind.count <= samplerMost
+	return (t.few(t.kind.count) || needsHints) && t.m.tracked >= t.limits.sampleSize
 }
 
 // startFaults starts counting the thread's page faults and, if it is worthwhile, sampling their addresses. Counting
 // starts before sampling and ends after it, so equal numbers of samples and faults mean that every fault was sampled.
 func (t *adaptive) startFaults() {
-	needsHints := t.kind.astray && t.kind.count <= samplerMost
-	want := (t.few(t.kind.count) || needsHints) && t.m.tracked >= t.limits.sampleSize
+	want := t.wantsSamples()
 	if s := threadSampler(); s != nil {
 		s.turn(want)
 		if want {
@@ -204,6 +229,10 @@ func (t *adaptive) endFaults() (n uint64, known bool, err error) {
 	} else {
 		n -= t.faults
 		t.m.stats.Faults += n
+	}
+	if t.derived != nil && err == nil {
+		err = t.deriveFaults()
+		n, known = uint64(len(t.addrs)), t.wantsSamples()
 	}
 
 	base, end := t.m.base, t.m.addr(uint32(t.m.tracked))

@@ -23,7 +23,9 @@ func (t *adaptive) beginPrefault() {
 	if fd, err := uffd(); t.warm && err == nil {
 		t.prefaulter.arm(fd)
 	}
-	t.prefaulter.begin(t.m.tracked)
+	if t.derived == nil { // else deriveFaults takes the place of the traps
+		t.prefaulter.begin(t.m.tracked)
+	}
 }
 
 // endPrefault stops prefaulting and returns any error from it.

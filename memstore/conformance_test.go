@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
@@ -105,16 +104,40 @@ func eager(m *Memory) Mechanism {
 	case *cowTracker:
 		t.least = 4
 	case *protectTracker:
-		t.limits = protectLimits{faultPrice: 3, scanPrice: 100, denseFaults: 6, scanLeast: 8, bridgeLeast: 2}
+		t.limits = scaledProtectLimits(8)
 	case *adaptive:
-		t.limits = adaptiveLimits{
-			armPage: time.Microsecond, hotPages: 6, hotShared: 2, hotIdle: 2, hotGap: 3, hotSweep: 2,
-			denseOpen: 8, denseClose: 4,
-			walkPages: 12, sampleSize: 64, rememberMax: 16,
-			prefault: prefaultLimits{unit: 8, period: 1, steps: 1, total: 20, dense: 2},
-		}
+		t.limits = scaledLimits(8)
 	}
 	return m.tracker
+}
+
+// deriving is eager for an adaptive tracker on a host without perf events.
+func deriving(m *Memory) Mechanism {
+	atWork(m.tracker).(*adaptive).derived = new(derivedFaults)
+	return eager(m)
+}
+
+// Derived faults must serve a correct tracker, and must not hide the bugs that only the kernel's faults would show.
+func TestDerivedFaults(t *testing.T) {
+	skipUnavailable(t, TrackerAdaptive)
+	dir := t.TempDir()
+	for seed := range uint64(programs(t, 20)) {
+		if _, err := conform(dir, TrackerAdaptive, newSeeded(seed, 30), deriving); err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+	}
+
+	for _, bug := range []string{"leaves pages open", "forgets what was brought in", "forgets what was opened"} {
+		var err error
+		for seed := uint64(0); seed < 200 && err == nil; seed++ {
+			_, err = conform(dir, TrackerAdaptive, newSeeded(seed, 30), func(m *Memory) Mechanism {
+				return &saboteur{Mechanism: deriving(m), m: m, bug: bug}
+			})
+		}
+		if err == nil {
+			t.Errorf("200 programs ran under a tracker that %s, and none noticed", bug)
+		}
+	}
 }
 
 // skipUnavailable skips where the kernel lacks a tracker's mechanism.
@@ -178,6 +201,11 @@ func (s *saboteur) Collect(runs []PageRun) ([]PageRun, error) {
 		}
 	}
 	if a, ok := atWork(s.Mechanism).(*adaptive); ok && s.bug == "forgets what was opened" && a.prefaulter != nil {
+		if a.derived != nil { // no trap has opened anything yet
+			if err := a.deriveFaults(); err != nil {
+				return nil, err
+			}
+		}
 		for _, r := range a.prefaulter.takeOpened(nil) { // arming them loses their marks
 			if err := errors.Join(s.m.watch(r), s.m.arm(r)); err != nil {
 				return nil, err

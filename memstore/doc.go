@@ -60,7 +60,8 @@
 // the guest fills a cold (not yet write-protected) memory in order, the handler prefaults huge pages. If it writes many
 // pages of one 2 MiB chunk of an armed memory, the handler also removes the chunk's protection, and all its pages
 // become candidates. Without perf events (kernel.perf_event_paranoid above 2, seccomp) this is off. A thread's perf
-// events end with the thread (thread.c).
+// events end with the thread (thread.c). Simulations have no perf events. With StoreConfig.TrackerPages they still reach
+// these paths, with faults that are derived from the page tables (adaptive_derive.go).
 //
 // Once a memory has been used enough, adaptive arms (write-protects) it. For each first write to a page, a worker
 // goroutine of the Store then "copies in" 64 other pages: it triggers their copy-on-write in advance and arms them

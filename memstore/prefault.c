@@ -145,6 +145,8 @@ static int replace(ms_prefault *a, uint32_t unit) {
 
 // trap_after sets how many faults from now on the thread is trapped.
 static void trap_after(ms_prefault *a, uint64_t faults) {
+	if (!thread) // the faults are simulated
+		return;
 	a->syscalls++;
 	ioctl(thread->trap, PERF_EVENT_IOC_PERIOD, &faults);
 	thread->period = faults;
@@ -152,7 +154,7 @@ static void trap_after(ms_prefault *a, uint64_t faults) {
 
 // turn switches the thread's trap on or off.
 static void turn(int on) {
-	if (ioctl(thread->trap, on ? PERF_EVENT_IOC_ENABLE : PERF_EVENT_IOC_DISABLE, 0) == 0)
+	if (thread && ioctl(thread->trap, on ? PERF_EVENT_IOC_ENABLE : PERF_EVENT_IOC_DISABLE, 0) == 0)
 		thread->trapping = on;
 }
 
@@ -286,13 +288,27 @@ ms_thread *ms_prefault_thread(void) {
 	return thread = t && t->trap >= 0 ? t : NULL;
 }
 
-int ms_prefault_begin(ms_prefault *a) {
-	if (!ms_prefault_thread())
-		return 0;
+void ms_prefault_restart(ms_prefault *a) {
 	a->run = 0;
 	a->direction = 0;
 	a->last = ~(uint32_t)0;
 	a->near = 0;
+}
+
+void ms_prefault_simulate(ms_prefault *a, uintptr_t addr) {
+	uintptr_t unit = ((addr - a->base) >> SHIFT) / a->unit;
+	if (unit < MS_PREFAULT_UNITS && has(a->uffd < 0 ? a->brought : a->opened, unit))
+		return; // the handler would have saved this fault
+	if (!a->near && ++a->simulated < a->period)
+		return;
+	a->simulated = 0;
+	fault(a, addr);
+}
+
+int ms_prefault_begin(ms_prefault *a) {
+	if (!ms_prefault_thread())
+		return 0;
+	ms_prefault_restart(a);
 	if (thread->period != a->period)
 		trap_after(a, a->period);
 	atomic_signal_fence(memory_order_seq_cst);

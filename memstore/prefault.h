@@ -37,6 +37,7 @@ typedef struct {
 	int32_t direction;  // 1 or -1; 0 before the first trap
 	uint32_t run;       // cold: traps in a row; armed: units opened since the last dense one
 	int near;           // the next fault traps
+	uint32_t simulated; // simulated faults since the last one that trapped
 
 	uint64_t signals, syscalls, copied;
 	int failed;         // errno of the first call that failed and left wrong bytes
@@ -51,6 +52,13 @@ ms_thread *ms_prefault_thread(void);
 // cannot have a trap.
 int ms_prefault_begin(ms_prefault *a);
 void ms_prefault_end(ms_prefault *a);
+
+// ms_prefault_restart forgets the run of the previous message.
+void ms_prefault_restart(ms_prefault *a);
+
+// ms_prefault_simulate counts a fault at addr, and handles it if it would have trapped. It needs no perf event. The
+// memory must not be watched.
+void ms_prefault_simulate(ms_prefault *a, uintptr_t addr);
 
 // ms_prefault_free frees a, which is not watched any more.
 void ms_prefault_free(ms_prefault *a);

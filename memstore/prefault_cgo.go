@@ -59,6 +59,16 @@ func (a *prefaulter) begin(pages PageCount) {
 	a.watching = C.ms_prefault_begin(a.c) != 0
 }
 
+// simulate takes the place of begin and of the traps, after a message that has faulted at addrs. end must follow.
+func (a *prefaulter) simulate(pages PageCount, addrs []uintptr) {
+	a.c.pages = C.uint32_t(pages)
+	a.watching = true
+	C.ms_prefault_restart(a.c)
+	for _, addr := range addrs {
+		C.ms_prefault_simulate(a.c, C.uintptr_t(addr))
+	}
+}
+
 // end stops watching, and adds the counters to s.
 func (a *prefaulter) end(s *Stats) error {
 	if !a.watching {

@@ -54,7 +54,16 @@ const (
 	armScans = 2
 )
 
+// scaledProtectLimits returns the thresholds for StoreConfig.TrackerPages.
+func scaledProtectLimits(pages int) protectLimits {
+	return protectLimits{faultPrice: 3, scanPrice: 100, denseFaults: min(pages*3/4, denseFaults), scanLeast: pages,
+		bridgeLeast: 2}
+}
+
 func newProtect(m *Memory) Mechanism {
+	if pages := m.store.scale; pages > 0 {
+		return &protectTracker{m: m, limits: scaledProtectLimits(pages)}
+	}
 	return &protectTracker{m: m, limits: protectLimits{
 		faultPrice: 24, scanPrice: 8, armPrice: 256, denseFaults: denseFaults, scanLeast: 64, bridgeLeast: 8,
 	}}

@@ -30,6 +30,10 @@ type StoreConfig struct {
 	// SpareSlabs bounds the empty slabs, of 2 MiB each, that stay resident for later commits. 0 means 256, and a
 	// negative number none.
 	SpareSlabs int
+	// TrackerPages, from 4 to 512, lowers the thresholds of TrackerAdaptive and TrackerProtect, so that they treat
+	// about this many pages as they would treat 2 MiB. It is for tests with small memories, and costs time. On a host
+	// without perf events, TrackerAdaptive then derives its page faults from the page tables. 0 keeps the defaults.
+	TrackerPages int
 }
 
 // CopyInConfig configures copy-in: making private copies of pages between messages, so that a later first write need
@@ -50,6 +54,8 @@ type CopyInConfig struct {
 const (
 	maxReserve = 16 << 40
 
+	leastTrackerPages = 4
+
 	copyInPerWrite = 64
 	copyInLeast    = 1 << 20
 	copyInMemory   = 512 << 20
@@ -62,6 +68,9 @@ func (c StoreConfig) Validate() error {
 	}
 	if c.BatchPages < 0 || c.Extents < 0 {
 		return fmt.Errorf("BatchPages %d and Extents %d: neither may be negative", c.BatchPages, c.Extents)
+	}
+	if n := c.TrackerPages; n != 0 && (n < leastTrackerPages || n > chunkPages) {
+		return fmt.Errorf("TrackerPages %d: want 0, or %d to %d", n, leastTrackerPages, chunkPages)
 	}
 	return nil
 }
@@ -88,6 +97,7 @@ type Store struct {
 	batchPages int // StoreConfig.BatchPages
 	extents    int // StoreConfig.Extents
 	spareSlabs int // StoreConfig.SpareSlabs
+	scale      int // StoreConfig.TrackerPages
 	copying    copyQueue
 	running    atomic.Int32 // number of memories that are running a message
 	// branching is set by Branch. branched is the set of slots allocated since then that are still in use; mu guards
@@ -122,6 +132,7 @@ func OpenStore(c StoreConfig) (*Store, error) {
 	s := &Store{current: -1, epoch: 1, copyIn: c.CopyIn.withDefaults()}
 	s.batchPages, s.extents = c.BatchPages, cmp.Or(c.Extents, maxExtents)
 	s.spareSlabs = max(cmp.Or(c.SpareSlabs, keepMost), 0)
+	s.scale = c.TrackerPages
 	s.warmed.L = &s.mu
 	slots, limit := uint32(zoneSlots), uint32(maxSlots)
 	if c.ReserveBytes != 0 {

@@ -103,11 +103,21 @@ func With[C any](o plan.Options, config C) C {
 // chooses its own number, or in one case of four keeps the default. builtin says whether the plan's own workload runs.
 func Generate(random *rand.Rand, p *plan.Plan, layer plan.Layer, builtin bool) {
 	for _, k := range table {
-		if random.IntN(2) == 0 || !k.appliesTo(layer) || k.builtinOnly && !builtin {
+		// Few replicas have a given tracker, so its knobs are on in every plan. Their choices have a source of their
+		// own, so that the trackers do not affect the rest of the plan.
+		random := random
+		if k.trackers != nil {
+			random = rand.New(rand.NewPCG(p.Seed, 0x747261636b6572))
+		}
+		on := k.trackers != nil || random.IntN(2) != 0
+		if !on || !k.appliesTo(layer) || k.builtinOnly && !builtin {
 			continue
 		}
+
 		for i := range p.Replicas {
-			if o := &p.Replicas[i]; random.IntN(4) > 0 {
+			o := &p.Replicas[i]
+			affected := k.trackers == nil || slices.Contains(k.trackers, o.Tracker)
+			if affected && random.IntN(4) > 0 {
 				pair := fmt.Sprintf("%s:%d", k.name, k.values[random.IntN(len(k.values))])
 				o.Knobs = strings.TrimPrefix(o.Knobs+","+pair, ",")
 			}

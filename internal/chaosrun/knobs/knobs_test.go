@@ -76,7 +76,7 @@ func TestInvalidKnobs(t *testing.T) {
 func TestGenerateMixesKnobs(t *testing.T) {
 	off, mixed := map[string]bool{}, map[string]bool{}
 	for seed := range uint64(40) {
-		p := &plan.Plan{Replicas: make([]plan.Options, 3)}
+		p := &plan.Plan{Seed: seed, Replicas: []plan.Options{{Tracker: "adaptive"}, {}, {}}}
 		Generate(rand.New(rand.NewPCG(seed, 0)), p, plan.Sim, true)
 		if err := Validate(p); err != nil {
 			t.Fatal(err)

@@ -20,8 +20,11 @@ type knob struct {
 	set func(config any, n int)
 	// simOnly is set if a real replica's operator would notice the knob. Real replicas ignore it.
 	simOnly bool
-	// builtinOnly is set if the knob makes the report of a divergence less exact. Runs of a user's program omit it.
+	// builtinOnly is set if the knob makes the report of a divergence less exact, or large programs slow. Runs of a
+	// user's program omit it.
 	builtinOnly bool
+	// trackers, if not nil, lists the only trackers that the knob affects.
+	trackers []string
 }
 
 var table = []knob{
@@ -49,6 +52,9 @@ var table = []knob{
 		set: of(func(c *fsm.Config, n int) { c.Store.CopyIn.LeastBytes = uint64(n) })},
 	{name: "copy-in-most", least: 1, most: 1 << 30, values: []int{32 << 10, 512 << 10},
 		set: of(func(c *fsm.Config, n int) { c.Store.CopyIn.MemoryBytes = uint64(n) })},
+	{name: "tracker-pages", least: 4, most: 512, values: []int{4, 8, 32}, builtinOnly: true,
+		trackers: []string{"adaptive", "protect"},
+		set:      of(func(c *fsm.Config, n int) { c.Store.TrackerPages = n })},
 }
 
 // none stands for zero in a field whose zero value selects the default.
