@@ -33,6 +33,7 @@ func (c *cluster) provokeDivergence() {
 			m.gate.Close()
 		}
 	}
+	inc.observeConverged(machine) // the replica logs the strangers that it refuses, so its log must be muted
 	inc.observe(inc.misattest(machine))
 }
 

@@ -28,7 +28,7 @@
 // Package check judges the history. The checks here supply the events and replays that need a view inside the
 // simulation. Each has its own state, and cluster.addChecks gives it only the parts of the cluster that it uses.
 //
-//	stepcheck.Suite   compares each step of a replica with the rules on syncs, votes, reads and divergence
+//	stepcheck.Suite   compares each step of a replica with the rules on syncs, votes, joining, reads and divergence
 //	accountAudit      records the bank workload's totals (accounts.go)
 //	propertyWatch     queries the application's properties (properties.go)
 //	memoryAudit       compares live memory with the state (memoryaudit.go)
@@ -100,7 +100,7 @@
 //	member.supervise         one per replica, until the cluster stops; startProcess, while it starts
 //	incarnation.reap         one per crash, until the old incarnation has stopped
 //	sender.Client.Run        one per client, and client.probe after the last fault, until clients.awaitProgress
-//	checkedReplica.Deliver   one per vote request of the simulation's own, until it is answered (steps.go)
+//	checkedReplica.Deliver   one per request of the simulation's own, until it is answered (steps.go)
 //	readers.run              one, and one per call that it starts, if the plan has bursts of queries (readers.go)
 //	operator.run             one, if the plan has an operator, until the clients stop (operator.go)
 //	ground's pipeline.run    one per follower that raft replicates to, until Close

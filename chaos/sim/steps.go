@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/link"
 )
 
 // newStepChecks returns the observers of the replicas' steps. Plain raft is not held to their rules. Nor can a replica
@@ -55,7 +56,7 @@ func (r checkedReplica) FollowedTerm() uint64 {
 }
 
 // Deliver starts a goroutine, which ends with the response or a timeout.
-func (r checkedReplica) Deliver(req *raft.RequestVoteRequest) {
+func (r checkedReplica) Deliver(req any) {
 	t := r.inc.network()
 	go func() { _, _ = t.Receive(nil, req, nil, t.Net.Timeout) }() // incarnation.Answered sees the response
 }
@@ -86,6 +87,17 @@ func (inc *incarnation) query(ctx context.Context, q fsm.Query) (node.Answer, er
 		inc.observe(stepcheck.Queried{Arrived: arrived, Voters: voters})
 	}
 	return a, nil
+}
+
+// observeConverged shows the replica's handshake state to the checks, unless its state has no cluster identity.
+func (inc *incarnation) observeConverged(machine *fsm.Machine) {
+	s := stepcheck.Converged{Peers: inc.network().identities.Load(), Cluster: link.Identity(machine.Status().Cluster)}
+	s.Stored, _ = deviceMarker{inc.m, inc}.Identity() // it does not fail
+
+	// An imported state has its old cluster's identity until the new cluster has one.
+	if s.Cluster.Known() && inc.m.c.opts.Load.Start() == nil {
+		inc.observe(s)
+	}
 }
 
 // observeConfiguration reports a configuration entry that the replica is about to apply. It skips the bootstrap

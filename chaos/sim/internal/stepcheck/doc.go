@@ -4,7 +4,7 @@
 // a history rarely shows it. The observers here see the step itself, and the replica's disk at that moment.
 //
 //	package sim ── Step (step.go) ──► Suite.Observe ──► durability ────────────────► sync-checked events
-//	     ▲                                 │            votes, reads, divergence ──► rule-checked events
+//	     ▲                                 │            all other observers ───────► rule-checked events
 //	     └──────────── Replica ◄───────────┘                                               │
 //	                                                     package check: "durability", "protocol" ──► verdict
 //

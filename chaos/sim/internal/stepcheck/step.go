@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/node/link"
 )
 
 // Replica is one run of a replica, from power on to power off. Its methods are safe for concurrent use.
@@ -27,7 +28,7 @@ type Replica interface {
 	// FollowedTerm returns the newest term whose leader the replica has acknowledged since it opened its stores.
 	FollowedTerm() uint64
 	// Deliver sends the replica a request, and does not wait. The response is observed as Responding.
-	Deliver(*raft.RequestVoteRequest)
+	Deliver(request any)
 }
 
 // Step is an action of a replica: one of the types below. The slices and pointers in a Step are read-only.
@@ -83,6 +84,14 @@ type (
 	}
 )
 
+// Converged shows a replica after the run's last round. Observers may present handshakes to it.
+type Converged struct {
+	// Peers is its handshake state.
+	Peers *link.Acquaintances
+	// Cluster is the cluster identity in its replicated state, and Stored the one in its marker.
+	Cluster, Stored link.Identity
+}
+
 // Misattested is the replica's reaction to a round that attests a wrong root.
 type Misattested struct {
 	Wrong fsm.Attestation
@@ -110,6 +119,7 @@ func (Requesting) isStep()  {}
 func (Responding) isStep()  {}
 func (Confirmed) isStep()   {}
 func (Queried) isStep()     {}
+func (Converged) isStep()   {}
 func (Misattested) isStep() {}
 
 // Voters returns the numbers of a configuration's voters, in ascending order.

@@ -16,6 +16,8 @@ type observer interface {
 var registry = []func(*Suite) observer{
 	startDurability,
 	startVotes,
+	startRejoining,
+	startAdmission,
 	startReads,
 	startDivergence,
 }

@@ -11,22 +11,23 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/node/link"
 )
 
 // fakeReplica is replica 1 of three, with an empty disk.
 type fakeReplica struct {
 	crashed, joining bool
 	checkpoint       uint64
-	probes           []*raft.RequestVoteRequest
+	probes           []any
 }
 
-func (r *fakeReplica) Number() int                          { return 1 }
-func (r *fakeReplica) Connected() bool                      { return !r.crashed }
-func (r *fakeReplica) Look(f func(*ground.Image))           { f(&ground.Image{First: 1}) }
-func (r *fakeReplica) SyncedCheckpoint() uint64             { return r.checkpoint }
-func (r *fakeReplica) Joining() (bool, uint64)              { return r.joining, 0 }
-func (r *fakeReplica) FollowedTerm() uint64                 { return 0 }
-func (r *fakeReplica) Deliver(req *raft.RequestVoteRequest) { r.probes = append(r.probes, req) }
+func (r *fakeReplica) Number() int                { return 1 }
+func (r *fakeReplica) Connected() bool            { return !r.crashed }
+func (r *fakeReplica) Look(f func(*ground.Image)) { f(&ground.Image{First: 1}) }
+func (r *fakeReplica) SyncedCheckpoint() uint64   { return r.checkpoint }
+func (r *fakeReplica) Joining() (bool, uint64)    { return r.joining, 0 }
+func (r *fakeReplica) FollowedTerm() uint64       { return 0 }
+func (r *fakeReplica) Deliver(req any)            { r.probes = append(r.probes, req) }
 
 // violation returns the text of the violation that the steps reveal, or "". It checks either syncs or rules.
 func violation(r Replica, syncs bool, steps ...Step) (text string) {
@@ -43,10 +44,22 @@ func grant(candidate int, term, lastIndex uint64) Step {
 		Response: &raft.RequestVoteResponse{Granted: true}}
 }
 
+func follow(term uint64) Step {
+	return Responding{Request: &raft.AppendEntriesRequest{Term: term}, Response: &raft.AppendEntriesResponse{Success: true}}
+}
+
+// converged returns the step of a replica of the cluster id whose handshake and marker have the given identities.
+func converged(id, presented, stored link.Identity) Step {
+	own := link.Hello{Cluster: "sim", From: "n1", Holding: link.HoldsRounds, Identity: presented, Settled: true,
+		Members: []string{"n1", "n2", "n3"}}
+	return Converged{Peers: link.NewAcquaintances(own, func(link.Mismatch) {}), Cluster: id, Stored: stored}
+}
+
 func TestSteps(t *testing.T) {
 	early, late := time.Unix(1, 0), time.Unix(2, 0)
 	all := []int{1, 2, 3}
 	diverged := &fsm.DivergedError{}
+	id, other := link.Identity{1, 15: 2}, link.Identity{3, 15: 2}
 
 	for _, c := range []struct {
 		name    string
@@ -78,6 +91,14 @@ func TestSteps(t *testing.T) {
 		{name: "forgotten term", steps: []Step{grant(2, 3, 1), Starting{}, Started{Term: 2}}, want: "had reached term 3"},
 		{name: "quarantine during the start", steps: []Step{grant(2, 3, 1), Starting{}, DataLost{}, Started{Term: 2}}},
 
+		{name: "current leader after a loss", steps: []Step{Applying{Index: 5, Term: 3}, DataLost{}, follow(3)}},
+		{name: "deposed leader after a loss", steps: []Step{Applying{Index: 5, Term: 3}, DataLost{}, follow(2)},
+			want: "follows a leader of term 2"},
+
+		{name: "strangers refused", steps: []Step{converged(id, id, id)}},
+		{name: "wrong identity", steps: []Step{converged(id, other, id)}, want: "presents the cluster identity"},
+		{name: "identity not stored", steps: []Step{converged(id, id, link.Identity{})}, want: "has stored the cluster"},
+
 		{name: "confirmed read", steps: []Step{Confirmed{Peer: 2, Sent: late}, Queried{Arrived: late, Voters: all}}},
 		{name: "outdated confirmation", steps: []Step{Confirmed{Peer: 2, Sent: early}, Queried{Arrived: late, Voters: all}},
 			want: "only [1] have confirmed"},
@@ -99,7 +120,21 @@ func TestRestartedVoterIsAskedForASecondVote(t *testing.T) {
 	if len(r.probes) != 1 {
 		t.Fatalf("%d probes, want 1", len(r.probes))
 	}
-	if p := r.probes[0]; !IsProbe(p) || p.Term != 3 || ground.ReplicaOf(p.Addr) != 3 {
+	if p := r.probes[0].(*raft.RequestVoteRequest); !IsProbe(p) || p.Term != 3 || ground.ReplicaOf(p.Addr) != 3 {
 		t.Errorf("the probe is %+v, want one from node 3 in term 3", p)
+	}
+}
+
+func TestEmptiedReplicaGetsOutdatedRequests(t *testing.T) {
+	var r fakeReplica
+	violation(&r, false, Starting{}, Started{}, Applying{Index: 6, Term: 3}, DataLost{}, Starting{}, Started{})
+	if len(r.probes) != 2 {
+		t.Fatalf("%d probes, want 2", len(r.probes))
+	}
+	if p := r.probes[0].(*raft.RequestVoteRequest); p.LastLogIndex != 1 {
+		t.Errorf("the probe is %+v, want a candidate without history", p)
+	}
+	if p := r.probes[1].(*raft.AppendEntriesRequest); p.Term != 2 {
+		t.Errorf("the probe is %+v, want a leader of term 2", p)
 	}
 }

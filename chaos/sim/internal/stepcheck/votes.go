@@ -235,9 +235,8 @@ func IsProbe(req *raft.RequestVoteRequest) bool { return req.LastLogIndex == pro
 // probe asks the replica for a vote. It counts as a comparison, since a refusal leads to no other.
 func (v *votes) probe(r Replica, b ballot) {
 	v.add(true)
-	id := []byte(ground.ServerID(b.candidate))
 	r.Deliver(&raft.RequestVoteRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: id, Addr: id},
+		RPCHeader: probeHeader(b.candidate),
 		Term:      b.term, LastLogIndex: probeIndex, LastLogTerm: b.term,
 		LeadershipTransfer: true, // else raft refuses it for having a leader
 	})
