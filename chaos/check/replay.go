@@ -16,7 +16,8 @@ const replayDoc = `Replaying the committed log on another state machine yields t
 start from the empty state and from the run's checkpoints, with other options than the replicas had. A simulated run
 also keeps samples of the checkpoints that it writes. Each must be valid, restore to its root, and run the rounds that
 followed it. Judged against applied, executed and returned events. With answers=, the run also replays a log that an
-earlier release has recorded, which must give that release's roots and results, and leak no page.`
+earlier release has recorded, which must give that release's roots and results, and leak no page. Generated
+checkpoints are then merged, sent and corrupted, and compared with a model.`
 
 // Replay replays part of the run's committed log.
 type Replay struct {

@@ -50,7 +50,8 @@
 // # Known answers
 //
 // Replicas that share a bug still agree. A plan's answers= therefore adds a client that knows each reply in advance
-// (operator.go), and a final replay of a log whose outcomes a release has recorded (recorded.go).
+// (operator.go), a final replay of a log whose outcomes a release has recorded, and generated checkpoints that are
+// compared with a model (recorded.go).
 //
 // # Crash
 //

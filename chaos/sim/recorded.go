@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/internal/recorded"
+	"github.com/lockstep-raft/lockstep/chaos/internal/storemodel"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/knobs"
 	"github.com/lockstep-raft/lockstep/memstore"
@@ -41,4 +42,20 @@ func (c *replayer) replayRecorded(ctx context.Context, visit func(check.Replayed
 		return err
 	}
 	return visit(check.Replayed{From: fmt.Sprintf("a release's recording, with node %d's options,", replica+1), Err: err})
+}
+
+// replayGenerated compares generated checkpoints with a model. Like replayRecorded, it reports its steps as round 0.
+func (c *replayer) replayGenerated(ctx context.Context, visit func(check.Replayed) error) error {
+	if c.opts.Turn.skipReplay {
+		return errReplaySkipped
+	}
+	err := storemodel.Run(ctx, storemodel.Config{Seed: c.plan.Seed, Dir: filepath.Join(c.dir, "generated"),
+		OnStep: func() error {
+			c.heartbeat.beat()
+			return visit(check.Replayed{})
+		}})
+	if err == nil || ctx.Err() != nil || isHostFailure(err) {
+		return err
+	}
+	return visit(check.Replayed{Err: err})
 }

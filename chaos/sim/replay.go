@@ -44,7 +44,7 @@ func (c *cluster) newReplayer() *replayer {
 }
 
 // replays returns the final replays of the committed log: one from its origin and one from checkpoints of the run.
-// With recorded, a replay of a recorded log follows (recorded.go).
+// With recorded, a replay of a recorded log and generated checkpoints follow (recorded.go).
 func (c *replayer) replays(recorded bool) []check.Replay {
 	_, origin, _ := c.origin()
 	replays := []check.Replay{
@@ -59,7 +59,8 @@ func (c *replayer) replays(recorded bool) []check.Replay {
 		}},
 	}
 	if recorded {
-		replays = append(replays, check.Replay{Name: "a recorded log", Run: c.replayRecorded})
+		replays = append(replays, check.Replay{Name: "a recorded log", Run: c.replayRecorded},
+			check.Replay{Name: "generated checkpoints", Run: c.replayGenerated})
 	}
 	return replays
 }
