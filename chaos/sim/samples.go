@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -37,6 +38,9 @@ type sample struct {
 	dir          string
 	replica      int
 	index, round uint64
+	bytes        int64
+	// tracker is the tracker that it is restored with.
+	tracker memstore.Tracker
 }
 
 // samples holds a run's samples.
@@ -62,7 +66,7 @@ func (s *samples) take(inc *incarnation, index, round uint64) error {
 	dir := filepath.Join(s.dir, fmt.Sprintf("sample-%d-%d-%d", len(s.taken), inc.m.number, index))
 	size, err := inc.files.Export(index, dir)
 	if size > 0 {
-		s.taken = append(s.taken, sample{dir, inc.m.number, index, round})
+		s.taken = append(s.taken, sample{dir: dir, replica: inc.m.number, index: index, round: round, bytes: size})
 		s.bytes += size
 		s.next = time.Now().Add(s.every)
 	}
@@ -87,6 +91,7 @@ func (c *replayer) replaySamples(ctx context.Context, visit func(check.Replayed)
 		return errReplaySkipped
 	}
 	for i, s := range c.samples.all() {
+		s.tracker = c.sampleTracker(i, s)
 		replay := c.replaySample
 		if i%scarceEvery == 1 {
 			replay = c.replayWithFewFiles
@@ -96,6 +101,21 @@ func (c *replayer) replaySamples(ctx context.Context, visit func(check.Replayed)
 		}
 	}
 	return nil
+}
+
+// maxVariedBytes bounds the samples that are restored with any tracker. Some trackers copy a whole memory for each
+// message.
+const maxVariedBytes = 4 << 20
+
+// sampleTracker returns the tracker for sample i. Few replicas have a slow tracker, and fewer restore a checkpoint with
+// it, so the samples of built-in workloads take turns in all trackers.
+func (c *replayer) sampleTracker(i int, s sample) memstore.Tracker {
+	if c.opts.Load != nil || s.bytes > maxVariedBytes {
+		return memstore.TrackerCow
+	}
+	// The reference tracker has a replay of its own.
+	trackers := slices.DeleteFunc(memstore.Trackers(), func(t memstore.Tracker) bool { return t == c.referenceTracker() })
+	return trackers[(c.plan.Seed*3+uint64(i))%uint64(len(trackers))]
 }
 
 // replayWithFewFiles is like replaySample, with a low limit on open files if the process can have one.
@@ -115,8 +135,11 @@ func (c *replayer) replaySample(ctx context.Context, s sample, visit func(check.
 	from := fmt.Sprintf("node %d's checkpoint of round %d", s.replica, s.round)
 	var rounds int
 	var found error
-	err := c.replayDir(ctx, s.dir, func(r check.Replayed) error {
+	err := c.replayDir(ctx, s, func(r check.Replayed) error {
 		r.From = from
+		if s.tracker != memstore.TrackerCow {
+			r.From += ", tracker=" + string(s.tracker) + ","
+		}
 		if rounds, found = rounds+1, visit(r); found != nil || rounds == sampleRounds {
 			return errSampleDone
 		}
@@ -128,20 +151,23 @@ func (c *replayer) replaySample(ctx context.Context, s sample, visit func(check.
 	case ctx.Err() != nil || isHostFailure(err):
 		return err
 	}
+	if s.tracker != memstore.TrackerCow {
+		err = fmt.Errorf("%w (tracker=%s)", err, s.tracker)
+	}
 	return visit(check.Replayed{From: from, Round: s.round + uint64(rounds), Index: s.index, Err: err})
 }
 
 // replayDir verifies every byte of a checkpoint, and replays the log from it.
-func (c *replayer) replayDir(ctx context.Context, dir string, visit func(check.Replayed) error) error {
-	if _, err := snapshot.Verify(dir, fsm.Hashing()); err != nil {
+func (c *replayer) replayDir(ctx context.Context, s sample, visit func(check.Replayed) error) error {
+	if _, err := snapshot.Verify(s.dir, fsm.Hashing()); err != nil {
 		return err
 	}
-	checkpoint, err := snapshot.OpenDirLazily(dir)
+	checkpoint, err := snapshot.OpenDirLazily(s.dir)
 	if err != nil {
 		return err
 	}
 	c.heartbeat.beat()
-	return errors.Join(c.replay(ctx, checkpoint, memstore.TrackerCow, visit), checkpoint.Close())
+	return errors.Join(c.replay(ctx, checkpoint, s.tracker, visit), checkpoint.Close())
 }
 
 // isHostFailure reports whether the operating system has failed, and not a checkpoint.

@@ -22,6 +22,8 @@ const (
 	// answersEvery is the period of the seeds that compare with known answers. It is odd, so that they replay each of
 	// the four recorded logs in turn.
 	answersEvery = 3
+	// defaultTrackerEvery is the period of the seeds in which a replica names no tracker, as most real ones do.
+	defaultTrackerEvery = 4
 	// workloadsEvery is the period of rareWorkloads.
 	workloadsEvery = 20
 )
@@ -74,6 +76,9 @@ func generate(seed uint64, shape plan.Shape, base func(uint64, plan.Shape) *plan
 		shape.Replicas, shape.Time.Run = cmp.Or(shape.Replicas, 3), cmp.Or(shape.Time.Run, largeRunTime)
 	}
 	p := base(seed, shape)
+	if builtin && seed%defaultTrackerEvery == 0 {
+		p.Replicas[len(p.Replicas)-1].Tracker = ""
+	}
 	random := rand.New(rand.NewPCG(seed, 0x6b6e6f6273))
 	if !shape.Same {
 		varyReplicas(random, p, shape.Layer, builtin)

@@ -62,7 +62,10 @@ func TestGeneratedPlans(t *testing.T) {
 			if (p.Workload.Answers != "") != (layer == "simulated" && seed%3 == 0) {
 				t.Errorf("%s seed %d: only every third simulated plan has known answers\n%s", layer, seed, p)
 			}
-			if seed%6 != 0 && has(func(o plan.Options) bool { return !slices.Contains(fast, o.Tracker) }) {
+			if has(func(o plan.Options) bool { return o.Tracker == "" }) != (seed%4 == 0) {
+				t.Errorf("%s seed %d: only every fourth seed has the default tracker\n%s", layer, seed, p)
+			}
+			if seed%6 != 0 && has(func(o plan.Options) bool { return o.Tracker != "" && !slices.Contains(fast, o.Tracker) }) {
 				t.Errorf("%s seed %d: only every sixth seed has slow trackers\n%s", layer, seed, p)
 			}
 			restarts := slices.ContainsFunc(p.Faults, func(f plan.Fault) bool { return f.Kind == plan.Restart })
