@@ -37,6 +37,26 @@ func TestBootstrapUnderFaults(t *testing.T) {
 	}
 }
 
+// Replicas that run without faults must form a cluster. If they cannot run, the harness has failed instead.
+func TestClusterThatNeverForms(t *testing.T) {
+	for _, startErr := range []error{nil, os.ErrPermission} {
+		dir := t.TempDir()
+		synctest.Test(t, func(t *testing.T) {
+			f := newBootstrapRun(t, 1, dir)
+			f.c.setStartErr(startErr)
+			f.c.members[0].setShouldRun(true, false) // a minority
+			if f.c.setUp() {
+				t.Error("the setup has succeeded")
+			}
+			f.c.explainer.awaitCapture()
+			if harnessFailed := f.c.err != nil; !f.c.hasFailed() || harnessFailed != (startErr != nil) {
+				t.Errorf("start error %v: the run has failed: %v, with the harness's error %v", startErr, f.c.hasFailed(), f.c.err)
+			}
+			f.end()
+		})
+	}
+}
+
 // bootstrapRun is a cluster that has not bootstrapped yet when the faults begin.
 type bootstrapRun struct {
 	*testing.T

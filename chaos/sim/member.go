@@ -225,15 +225,21 @@ func (m *member) startProcess(inc *incarnation) {
 	err := inc.start()
 	if err != nil && inc.ctx.Err() == nil {
 		inc.record(history.Event{Kind: history.Stopped, Text: "it does not start: " + err.Error()})
-		m.c.mu.Lock()
-		m.c.startErr = err
-		m.c.mu.Unlock()
+		m.c.setStartErr(err)
 	}
+}
+
+// setStartErr keeps the reason why a replica did not start or stay up, for the error of a failed setup.
+func (c *cluster) setStartErr(err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.startErr = err
 }
 
 // handleExit cleans up after a replica that stopped by itself, and records why. A replica that diverged is barred from
 // restarting.
 func (m *member) handleExit(inc *incarnation, reason error) {
+	m.c.setStartErr(reason)
 	e := history.Event{Kind: history.Stopped, Text: fmt.Sprint(reason)}
 	var diverged *fsm.DivergedError
 	if errors.As(reason, &diverged) {

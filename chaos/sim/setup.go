@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/node"
@@ -85,20 +86,39 @@ func (c *cluster) install(m workload.Module) error {
 	return nil
 }
 
-// submitWithRetries submits m to the leader. It retries for up to a minute of virtual time.
+// setupTimeout is the virtual time for which a message of the setup is retried.
+const setupTimeout = time.Minute
+
+// submitWithRetries submits m to the leader. It retries for up to setupTimeout.
 func (c *cluster) submitWithRetries(m fsm.Message) (node.Answer, error) {
-	deadline := time.Now().Add(time.Minute)
+	deadline := time.Now().Add(setupTimeout)
 	for {
 		a, err := c.submit(max(c.currentLeader(), 1), m)
 		switch {
 		case err == nil:
 			return a, nil
 		case time.Now().After(deadline):
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			return a, fmt.Errorf("no leader after a minute: %w", errors.Join(err, c.startErr))
+			return a, c.giveUpSetup(err)
 		case !ground.Sleep(50*time.Millisecond, c.failed):
 			return a, errors.New("the run ended")
 		}
 	}
+}
+
+// ampleElections is a number of election timeouts in which healthy replicas surely elect a leader.
+const ampleElections = 30
+
+// giveUpSetup returns the error of a setup whose last attempt has failed with err. No fault has begun yet, so a cluster
+// that has not committed a single round violates liveness, unless the host or the user's input can be the cause.
+func (c *cluster) giveUpSetup(err error) error {
+	c.mu.Lock()
+	replicaErr := c.startErr
+	c.mu.Unlock()
+
+	excused := replicaErr != nil || c.opts.Load != nil || setupTimeout < ampleElections*c.electionTimeout()
+	if !excused && c.log.count() == 0 {
+		c.record(history.Event{Kind: history.Stuck, Node: uint8(max(c.currentLeader(), 1)),
+			Text: "the cluster has committed no round in a minute without faults"})
+	}
+	return fmt.Errorf("no leader after a minute: %w", errors.Join(err, replicaErr))
 }
