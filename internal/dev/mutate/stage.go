@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -22,7 +23,8 @@ const (
 	chaosLimit, testLimit              = 30 * time.Second, 10 * time.Second
 )
 
-const lanes = 2
+// lanes is the number of trials that run at a time.
+var lanes = min(runtime.NumCPU(), 2)
 
 // trial is one command that may find a mutant.
 type trial struct {
