@@ -3,6 +3,7 @@ package playback
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -23,13 +24,11 @@ type Clock interface {
 
 const (
 	// One in generatedEvery messages is generated, for the methods and arguments that the corpus lacks.
-	generatedEvery = 10
-	// maxWidth bounds the sequences that are played at a time, unless all of them wait for answers.
-	maxWidth = 4
+	generatedEvery = 8
+	// maxWidth bounds the sequences that are played at a time besides a recipe, unless all of them wait for answers.
+	maxWidth = 3
 	// maxYields bounds the calls of other sequences before a wait ends.
 	maxYields = 24
-	// maxRecipeTries is how often a recipe is preferred, while its method has not succeeded.
-	maxRecipeTries = 8
 	// maxSkipped bounds the waits of a run together: the time of rounds overflows in the year 2262.
 	maxSkipped = 100 * 365 * value.Day
 )
@@ -39,14 +38,18 @@ type Player struct {
 	script Script
 	clock  Clock // nil in real time
 	width  int
+	// recipes holds those of each method, and methods its keys in order.
+	recipes map[string][]recipe
+	methods []string
 
 	// mu guards the fields below, and the tracks.
 	mu     sync.Mutex
 	random *rand.Rand
 	tracks []*track
-	// wanted holds the recipes of the methods that have not succeeded yet, once for each try that is left.
-	wanted  []recipe
-	skipped time.Duration
+	// directed is the track that plays a recipe, or nil. served counts each method's successes and recipes.
+	directed *track
+	served   map[string]int
+	skipped  time.Duration
 }
 
 // NewPlayer returns the player of a script from Script.Encode. With a nil clock, it leaves out the waits.
@@ -59,7 +62,11 @@ func NewPlayer(script []byte, seed uint64, clock Clock) (*Player, error) {
 		return !slices.ContainsFunc(s, func(step Step) bool { return step.Method != "" })
 	})
 	p.width = 1 + p.random.IntN(maxWidth)
-	p.wanted = slices.Repeat(p.script.recipes(), maxRecipeTries)
+	p.recipes, p.served = p.script.recipes(), map[string]int{}
+	p.methods = slices.Sorted(maps.Keys(p.recipes))
+	if len(p.methods) > 0 {
+		p.width++
+	}
 	return p, nil
 }
 
@@ -70,22 +77,32 @@ func (p *Player) now() time.Time {
 	return p.clock.Now()
 }
 
-// start adds a track.
-func (p *Player) start() *track {
-	t := newTrack(p.chooseSteps(), p.now())
+// start adds a track. One track always plays a recipe, since whole sequences spend most calls on the easy methods.
+func (p *Player) start() (t *track) {
+	if p.directed == nil && len(p.methods) > 0 {
+		t = newTrack(p.chooseRecipe(), p.now())
+		p.directed = t
+	} else {
+		t = newTrack(p.chooseSequence(), p.now())
+	}
 	p.tracks = append(p.tracks, t)
 	return t
 }
 
-// chooseSteps returns the steps of a new track. They begin with a call.
-func (p *Player) chooseSteps() Sequence {
-	if len(p.wanted) > 0 && p.random.IntN(4) > 0 {
-		r := p.wanted[0]
-		p.wanted = p.wanted[1:]
-		steps := slices.Clone(p.script[r.sequence][:r.length])
-		return slices.DeleteFunc(steps, func(s Step) bool { return !s.Succeeded })
-	}
+// chooseRecipe returns the successful calls of a recipe for the method that has succeeded least. Each recipe counts as
+// a success, so that a method which cannot succeed here leaves turns to the others.
+func (p *Player) chooseRecipe() Sequence {
+	method := slices.MinFunc(p.methods, func(a, b string) int { return p.served[a] - p.served[b] })
+	p.served[method]++
 
+	list := p.recipes[method]
+	r := list[p.random.IntN(1+p.random.IntN(len(list)))] // mostly a short one
+	steps := slices.Clone(p.script[r.sequence][:r.length])
+	return slices.DeleteFunc(steps, func(s Step) bool { return !s.Succeeded || s.Query && s.Reply == nil })
+}
+
+// chooseSequence returns most steps of a random sequence. They begin with a call.
+func (p *Player) chooseSequence() Sequence {
 	// Most calls of a search fail, and a run has time for only a few hundred. But a failed call may matter too, most of
 	// all the last one, which reached new code. Leaving out some successful calls leads to states that the search did
 	// not save.
@@ -111,7 +128,7 @@ func (p *Player) chooseSteps() Sequence {
 // pick returns an idle track for the next step. A long wait would end the deadlines of the other sequences, so a track
 // that waits lets them go first for a while.
 func (p *Player) pick() *track {
-	if len(p.tracks) < p.width {
+	if len(p.tracks) < p.width || p.directed == nil && len(p.methods) > 0 {
 		return p.start()
 	}
 
@@ -157,8 +174,13 @@ func (p *Player) advance(t *track) {
 	t.steps = t.steps[1:]
 	t.retries = 0
 	t.yields = p.random.IntN(maxYields)
-	if len(t.steps) == 0 {
-		p.tracks = slices.DeleteFunc(p.tracks, func(other *track) bool { return other == t })
+	if len(t.steps) > 0 {
+		return
+	}
+
+	p.tracks = slices.DeleteFunc(p.tracks, func(other *track) bool { return other == t })
+	if p.directed == t {
+		p.directed = nil
 	}
 }
 
@@ -194,8 +216,7 @@ func (p *Player) release(t *track, r fsm.Result) {
 	case r.Status == 0: // it may have run, so it is not repeated
 	case callresult.Of(r.Status.String(), r.Reply, nil) == callresult.Succeeded:
 		t.learn(r.Reply)
-		method := t.steps[0].title()
-		p.wanted = slices.DeleteFunc(p.wanted, func(r recipe) bool { return r.method == method })
+		p.served[t.steps[0].title()]++
 	case t.mayRetry():
 		t.retries++
 		return

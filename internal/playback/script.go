@@ -2,7 +2,6 @@ package playback
 
 import (
 	"encoding/json"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -39,8 +38,8 @@ const (
 // Encode returns the part of the script that the run of a seed plays, for NewPlayer.
 func (s Script) Encode(seed uint64) ([]byte, error) {
 	needed := map[int]bool{}
-	for _, r := range s.recipes() {
-		needed[r.sequence] = true
+	for _, list := range s.recipes() {
+		needed[list[0].sequence] = true
 	}
 
 	var chosen Script
@@ -58,32 +57,32 @@ func (s Script) Encode(seed uint64) ([]byte, error) {
 	return json.Marshal(chosen)
 }
 
-// A recipe is the beginning of a sequence, up to a successful call of an update method.
+// A recipe is the beginning of a sequence, up to its first successful call of an update method.
 type recipe struct {
-	method           string
 	sequence, length int
 	// updates counts the successful updates in it.
 	updates int
 }
 
-// recipes returns the recipe with the fewest updates for each method that has one, in the order of the methods.
-func (s Script) recipes() (list []recipe) {
-	best := map[string]recipe{}
+// recipes returns the recipes of each method that has some, those with the fewest updates first.
+func (s Script) recipes() map[string][]recipe {
+	all := map[string][]recipe{}
 	for i, sequence := range s {
-		updates := 0
+		updates, seen := 0, map[string]bool{}
 		for j, step := range sequence {
 			if !step.Succeeded || step.Query {
 				continue
 			}
 			updates++
-			if old, known := best[step.title()]; !known || updates < old.updates {
-				best[step.title()] = recipe{method: step.title(), sequence: i, length: j + 1, updates: updates}
+			if method := step.title(); !seen[method] {
+				seen[method] = true
+				all[method] = append(all[method], recipe{sequence: i, length: j + 1, updates: updates})
 			}
 		}
 	}
 
-	for _, method := range slices.Sorted(maps.Keys(best)) {
-		list = append(list, best[method])
+	for _, list := range all {
+		slices.SortStableFunc(list, func(a, b recipe) int { return a.updates - b.updates })
 	}
-	return list
+	return all
 }
