@@ -34,6 +34,7 @@ func rehearse(ctx context.Context, target *runner.Target, files []corpusFile) (s
 	r.SkipsChecks = func() bool { return true }
 	r.Ended = func() bool { return ctx.Err() != nil }
 
+	began := time.Unix(0, r.Explorer.Time())
 	for _, f := range files {
 		played, err := rehearseSequence(r, f.steps)
 		if err = errors.Join(err, context.Cause(ctx)); err != nil {
@@ -41,7 +42,23 @@ func rehearse(ctx context.Context, target *runner.Target, files []corpusFile) (s
 		}
 		script = append(script, played)
 	}
-	return script, nil
+	return script.WithShortRecipes(func(calls playback.Sequence) (playback.Sequence, error) {
+		played, err := rehearseSequence(r, stepsOf(calls, began))
+		return played, errors.Join(err, context.Cause(ctx))
+	})
+}
+
+// stepsOf returns the steps that make rehearsed calls again, at their times. now is the time of the initial state.
+func stepsOf(calls playback.Sequence, now time.Time) (steps []sequence.Step) {
+	for _, c := range calls {
+		if wait := c.At.Sub(now); wait > 0 {
+			steps = append(steps, sequence.Step{Action: sequence.Wait, Number: int64(wait)})
+			now = c.At
+		}
+		steps = append(steps,
+			sequence.Step{Action: sequence.Call, Caller: c.Caller, Canister: c.Canister, Method: c.Method, Arg: c.Arg})
+	}
+	return steps
 }
 
 // rehearseSequence leaves out the faults and upgrades among the steps: on a cluster, those are up to the plan.

@@ -96,9 +96,10 @@ func (p *Player) chooseRecipe() Sequence {
 	p.served[method]++
 
 	list := p.recipes[method]
-	r := list[p.random.IntN(1+p.random.IntN(len(list)))] // mostly a short one
-	steps := slices.Clone(p.script[r.sequence][:r.length])
-	return slices.DeleteFunc(steps, func(s Step) bool { return !s.Succeeded || s.Query && s.Reply == nil })
+	if p.random.IntN(4) > 0 {
+		list = list[:min(len(list), shortRecipes)]
+	}
+	return list[p.random.IntN(len(list))].steps(p.script)
 }
 
 // chooseSequence returns most steps of a random sequence. They begin with a call.

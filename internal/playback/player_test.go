@@ -123,6 +123,26 @@ func TestWaitsAreBounded(t *testing.T) {
 	}
 }
 
+func TestShortRecipes(t *testing.T) {
+	noise := step("noise", "", "", 0)
+	long := Sequence{noise, step("open", "", "", 0), noise, step("close", "", "", 0)}
+	all, err := Script{long}.WithShortRecipes(func(calls Sequence) (played Sequence, _ error) {
+		open := false
+		for _, c := range calls {
+			open = open || c.Method == "open"
+			c.Succeeded = open || c.Method != "close"
+			played = append(played, c)
+		}
+		return played, nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := all.recipes()["app.close"][0].steps(all); len(got) != 2 || got[0].Method != "open" {
+		t.Errorf("the shortest recipe is %v", got)
+	}
+}
+
 func TestRewrite(t *testing.T) {
 	encode := func(text string) string {
 		message, err := candid.Encode(text, nil)

@@ -3,7 +3,6 @@ package playback
 import (
 	"encoding/json"
 	"math/rand/v2"
-	"slices"
 	"time"
 )
 
@@ -55,34 +54,4 @@ func (s Script) Encode(seed uint64) ([]byte, error) {
 		}
 	}
 	return json.Marshal(chosen)
-}
-
-// A recipe is the beginning of a sequence, up to its first successful call of an update method.
-type recipe struct {
-	sequence, length int
-	// updates counts the successful updates in it.
-	updates int
-}
-
-// recipes returns the recipes of each method that has some, those with the fewest updates first.
-func (s Script) recipes() map[string][]recipe {
-	all := map[string][]recipe{}
-	for i, sequence := range s {
-		updates, seen := 0, map[string]bool{}
-		for j, step := range sequence {
-			if !step.Succeeded || step.Query {
-				continue
-			}
-			updates++
-			if method := step.title(); !seen[method] {
-				seen[method] = true
-				all[method] = append(all[method], recipe{sequence: i, length: j + 1, updates: updates})
-			}
-		}
-	}
-
-	for _, list := range all {
-		slices.SortStableFunc(list, func(a, b recipe) int { return a.updates - b.updates })
-	}
-	return all
 }

@@ -51,6 +51,10 @@ func (t *track) argument(now time.Time, random *rand.Rand) []byte {
 
 	// The call may have failed because another sequence has taken its name.
 	if novel := t.novel(); t.retries > 0 && len(novel) > 0 {
+		isNumber := func(s scalar) bool { return s.class == value.Integer }
+		if texts := slices.DeleteFunc(slices.Clone(novel), isNumber); t.retries == 1 && len(texts) > 0 {
+			novel = texts // a number is more often an amount
+		}
 		s := novel[random.IntN(len(novel))]
 		t.sent[s] = fresh(s, random)
 	}
