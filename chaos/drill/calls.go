@@ -48,7 +48,7 @@ func newCalls(load *workload.Load, seed uint64) (*calls, error) {
 	}
 	c.stream, c.modules = w.Stream(seed, 0, 1), modules
 	if load.Corpus != nil {
-		c.player, err = playback.NewPlayer(load.Corpus, seed, nil)
+		c.player, err = playback.NewPlayer(load.Corpus, seed, nil, modules)
 	}
 	return c, err
 }

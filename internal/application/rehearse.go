@@ -111,7 +111,7 @@ func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 
 	method := app.Last.ByName[s.Method]
 	call := playback.Step{Canister: s.Canister, Method: s.Method, Caller: s.Caller, Arg: s.Arg, Query: method.Query,
-		At: time.Unix(0, r.Explorer.Time())}
+		At: time.Unix(0, r.Explorer.Time()), Kind: app.Last.KindOf(&s)}
 	r.Watch = runner.Watch{Center: method.Center}
 	err := r.Apply(s)
 

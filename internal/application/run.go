@@ -141,7 +141,7 @@ func (a *App) playCorpus(ctx context.Context, c *chaos.RunConfig) error {
 	if err != nil {
 		return err
 	}
-	player, err := playback.NewPlayer(script, c.Seed, nil)
+	player, err := playback.NewPlayer(script, c.Seed, nil, a.Modules)
 	if err != nil {
 		return err
 	}

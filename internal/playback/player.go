@@ -52,8 +52,9 @@ type Player struct {
 	skipped  time.Duration
 }
 
-// NewPlayer returns the player of a script from Script.Encode. With a nil clock, it leaves out the waits.
-func NewPlayer(script []byte, seed uint64, clock Clock) (*Player, error) {
+// NewPlayer returns the player of a script from Script.Encode. With a nil clock, it leaves out the waits. modules
+// describe the commands that methods take in bytes.
+func NewPlayer(script []byte, seed uint64, clock Clock, modules []workload.Module) (*Player, error) {
 	p := &Player{clock: clock, random: rand.New(rand.NewPCG(seed, 0x706c6179))}
 	if err := json.Unmarshal(script, &p.script); err != nil {
 		return nil, fmt.Errorf("decode the corpus: %w", err)
@@ -61,6 +62,7 @@ func NewPlayer(script []byte, seed uint64, clock Clock) (*Player, error) {
 	p.script = slices.DeleteFunc(p.script, func(s Sequence) bool {
 		return !slices.ContainsFunc(s, func(step Step) bool { return step.Method != "" })
 	})
+	p.script.decodeCommands(modules)
 	p.width = 1 + p.random.IntN(maxWidth)
 	p.recipes, p.served = p.script.recipes(), map[string]int{}
 	p.methods = slices.Sorted(maps.Keys(p.recipes))
@@ -204,7 +206,7 @@ func (p *Player) take() (t *track, m workload.Message, delay time.Duration) {
 
 	t.busy = true
 	return t, workload.Message{Canister: step.Canister, Method: step.Method, Query: step.Query, Caller: step.Caller,
-		Arg: t.argument(p.now().Add(delay), p.random)}, delay
+		Arg: step.message(t.argument(p.now().Add(delay), p.random))}, delay
 }
 
 // release ends the call of a track.

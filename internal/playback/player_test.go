@@ -36,7 +36,7 @@ func play(t *testing.T, s Sequence, clock Clock, serve func(method, arg string) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := NewPlayer(encoded, 1, clock)
+	p, err := NewPlayer(encoded, 1, clock, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,11 @@ package playback
 import (
 	"encoding/json"
 	"math/rand/v2"
+	"strings"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/command"
 )
 
 // Script is a rehearsed corpus.
@@ -21,12 +25,42 @@ type Step struct {
 	Succeeded        bool
 	// Reply is nil if the call failed, or if the reply has more than MaxReplyBytes.
 	Reply []byte
+	// Kind names the kind of command in Arg, if the method decodes one. Each kind is to succeed, like a method.
+	Kind string `json:",omitempty"`
+
+	// In a Player, Arg is the typed argument of form, if that is not nil.
+	form *command.Form
 }
 
 // MaxReplyBytes bounds the replies from which later calls take values.
 const MaxReplyBytes = 4096
 
-func (s *Step) title() string { return s.Canister + "." + s.Method }
+func (s *Step) title() string { return strings.TrimSpace(s.Canister + "." + s.Method + " " + s.Kind) }
+
+// decodeCommands replaces the commands in the steps by their typed arguments, in which a track finds the values.
+func (s Script) decodeCommands(modules []workload.Module) {
+	methods := map[string]command.Methods{}
+	for _, m := range modules {
+		methods[m.Name] = command.Of(m.Wasm, m.Interface)
+	}
+
+	for _, sequence := range s {
+		for i := range sequence {
+			step := &sequence[i]
+			if form, typed := methods[step.Canister][step.Method].Decode(step.Arg); form != nil {
+				step.form, step.Arg = form, typed
+			}
+		}
+	}
+}
+
+// message returns the bytes to send for arg, which is an adapted copy of s.Arg.
+func (s *Step) message(arg []byte) []byte {
+	if s.form == nil {
+		return arg
+	}
+	return s.form.Encode(arg)
+}
 
 // Limits on the sequences that one run gets, beyond those that make each update succeed.
 const (

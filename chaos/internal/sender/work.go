@@ -39,7 +39,7 @@ func OpenWork(spec plan.Workload, load *workload.Load) (*Work, error) {
 // OpenCorpus makes the clients play the corpus of the load, if it has one. clock is nil in real time.
 func (w *Work) OpenCorpus(load *workload.Load, clock playback.Clock) (err error) {
 	if load != nil && load.Corpus != nil {
-		w.player, err = playback.NewPlayer(load.Corpus, w.Spec.Seed, clock)
+		w.player, err = playback.NewPlayer(load.Corpus, w.Spec.Seed, clock, w.Modules)
 	}
 	return err
 }

@@ -228,3 +228,11 @@ func (a *App) addUnknownCommands(r *Result) {
 		}
 	}
 }
+
+// KindOf returns the name of the kind of command in a call's bytes, or "".
+func (r *Release) KindOf(call *sequence.Step) string {
+	if form, _ := r.commands[call.Method].Decode(call.Arg); form != nil {
+		return form.Name
+	}
+	return ""
+}
