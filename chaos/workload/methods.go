@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
@@ -61,6 +62,7 @@ func (w *Workload) bindPart(p *part, modules []Module) error {
 }
 
 func (w *Workload) check(m Message, modules []Module) error {
+	m.Method = w.exported(m)
 	i := slices.IndexFunc(modules, func(module Module) bool { return module.Name == m.Canister })
 	if m.Change == 0 && m.Canister != fsm.ManagementCanister && i >= 0 && modules[i].Wasm != nil && !modules[i].exports(m) {
 		return fmt.Errorf("canister %s exports no %s %q: it has %s", m.Canister, kindOf(m), m.Method,
@@ -70,6 +72,18 @@ func (w *Workload) check(m Message, modules []Module) error {
 		return fmt.Errorf("argument of %s: %w", m.Title(), err)
 	}
 	return nil
+}
+
+// exported returns the exported name of a message's method. That of a Go package may be written as in its source.
+func (w *Workload) exported(m Message) string {
+	d := w.interfaces[m.Canister]
+	if d == nil || !w.goPackages[m.Canister] || d.Methods[m.Method] != nil {
+		return m.Method
+	}
+	if name := gonames.Exported(m.Method); d.Methods[name] != nil {
+		return name
+	}
+	return m.Method
 }
 
 // encoded returns the bytes of a message's argument, encoding it if it is Candid text or a Go package's JSON.
@@ -122,6 +136,11 @@ func (m *Module) exports(call Message) bool {
 // methods lists the module's methods for an error message.
 func (m *Module) methods() string {
 	all := slices.Concat(m.Updates, m.Queries, m.composites)
+	names := gonames.OfInterface(m.goInterface)
+	for i := range all {
+		all[i] = names.Method(all[i])
+	}
+
 	const most = 20
 	switch {
 	case len(all) == 0:

@@ -171,6 +171,7 @@ func (w *Workload) Message(seed, index uint64) Message {
 		panic(fmt.Sprintf("workload %s: message %d of %d is in no line", w.name, at, w.length))
 	}
 	m := w.blocks[b].message(mixSeeds(seed, pass, uint64(b)), at-w.blocks[b].start)
+	m.Method = w.exported(m)
 	if arg, err := w.encoded(m); err == nil { // otherwise the generated text is invalid Candid, which the canister will report
 		m.Arg = arg
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/command"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
@@ -96,7 +97,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm := appendSection(m.Wasm, wasmprogram.PublicSection+"candid:service", did)
 	wasm = appendSection(wasm, wasmprogram.PublicSection+Metadata, strings.Join(s.userPaths(), "\n"))
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, s.constants().section())
-	wasm = appendSection(wasm, NamesSection, p.names.section())
+	wasm = appendSection(wasm, metadata.NamesSection, p.names.JSON())
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
 	}

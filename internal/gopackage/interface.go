@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
 
@@ -25,13 +26,13 @@ type describer struct {
 	named       []types.Type
 	names       []string // of named
 	definitions []string
-	goNames     Names
+	goNames     gonames.Names
 	obstacle    string // why no message can carry a type of the current signature, or ""
 }
 
 // describe returns the program's Candid interface. It removes the methods that no message can call from the program.
 func (s *source) describe(p *program) string {
-	p.names = Names{Methods: map[string]string{}, Fields: map[string]string{}}
+	p.names = gonames.Names{Methods: map[string]string{}, Fields: map[string]string{}}
 	d := &describer{source: s, goNames: p.names}
 	service := "service : " + d.constructor(p) + " -> {\n"
 
@@ -56,7 +57,7 @@ func (s *source) describe(p *program) string {
 		s.refusals = append(s.refusals, s.leftOut...)
 		s.refuse(p.constructor.Pos(), "%s has no update left, so clients could change nothing", s.typeName(p.state))
 	}
-	return interfaceHeader + strings.Join(d.definitions, "") + service + "}\n"
+	return interfaceHeader + strings.Join(d.definitions, "") + service + "}\n" + p.names.Comment()
 }
 
 // fsmAdvice is for a package that is a state machine of hashicorp/raft.
@@ -246,7 +247,7 @@ func (d *describer) record(t types.Type, s *types.Struct) string {
 			return d.unsendable(t, "whose fields "+other+" and "+f.Name()+" would get the same name")
 		}
 		ids[candid.Hash(name)] = f.Name()
-		d.goNames.addField(name, f.Name())
+		d.goNames.AddField(name, f.Name())
 		fields = append(fields, fmt.Sprintf(`"%s" : %s`, name, d.typ(f.Type())))
 	}
 

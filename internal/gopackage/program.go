@@ -5,11 +5,9 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/internal/command"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
@@ -23,8 +21,8 @@ type program struct {
 	hasInterfaces bool // in its state
 	watched       watchList
 	leftOut       []string // the Go names of the methods that no message can call
-	names         Names
 	commands      command.Methods
+	names         gonames.Names
 	hazards       []state.Loss
 	options       bool // New's last parameter is variadic, and no message can carry it
 }
@@ -97,7 +95,7 @@ func (s *source) findMethods(p *program) {
 			continue
 		}
 		m := method{fn: fn, name: codec.SnakeCase(fn.Name()), kind: update}
-		if name := propertyName(fn.Name()); name != "" {
+		if name := gonames.Property(fn.Name()); name != "" {
 			m.name, m.kind = name, property
 			s.checkProperty(fn)
 		} else if p.queries[fn.Origin()] {
@@ -115,21 +113,6 @@ func (s *source) findMethods(p *program) {
 	s.checkStrayProperties(p)
 }
 
-// propertyName returns the name in the module of a method that is a property, or "" for another method.
-func propertyName(name string) string {
-	for _, prefix := range []string{"Invariant", "AtRest"} {
-		rest, ok := strings.CutPrefix(name, prefix)
-		if !ok {
-			continue
-		}
-		if first, _ := utf8.DecodeRuneInString(rest); rest == "" || unicode.IsLower(first) { // Invariant, Invariants
-			rest = "All" + strings.TrimPrefix(rest, "s")
-		}
-		return codec.SnakeCase(prefix) + "_" + codec.SnakeCase(strings.TrimPrefix(rest, "_"))
-	}
-	return ""
-}
-
 func (s *source) checkProperty(fn *types.Func) {
 	results, fails := resultsOf(fn)
 	isBool := !fails && len(results) == 1 && types.Identical(results[0], types.Typ[types.Bool])
@@ -142,7 +125,7 @@ func (s *source) checkProperty(fn *types.Func) {
 func (s *source) checkStrayProperties(p *program) {
 	scope := s.root.types.Scope()
 	for _, name := range scope.Names() {
-		if fn, ok := scope.Lookup(name).(*types.Func); ok && propertyName(name) != "" {
+		if fn, ok := scope.Lookup(name).(*types.Func); ok && gonames.Property(name) != "" {
 			s.warn(fn.Pos(), "%s is not checked: a property is a method of %s", name, s.typeName(p.state))
 		}
 	}

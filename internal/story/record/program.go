@@ -15,6 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/gostate/statesource"
 	"github.com/lockstep-raft/lockstep/internal/story"
@@ -60,7 +62,7 @@ func readProgram(c *statesource.Canister) *program {
 	p.layout, p.err = gostate.ReadProgram(module)
 
 	sections := gostate.CustomSections(module)
-	names := gopackage.ParseNames(sections[gopackage.NamesSection])
+	names := gonames.Parse(sections[metadata.NamesSection])
 	p.methods = names.Methods
 	p.packages = strings.Fields(string(sections[wasmprogram.PublicSection+gopackage.Metadata]))
 	if service, err := candid.Parse(string(sections[wasmprogram.PublicSection+"candid:service"])); err == nil {

@@ -7,12 +7,11 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
@@ -80,12 +79,12 @@ type goCall struct {
 func (p *goProgram) newCall(method string, text []byte, maxBytes uint64) (goCall, error) {
 	call := goCall{program: p, method: method}
 	if p.Methods[method] == nil {
-		call.method = codec.SnakeCase(method)
+		call.method = gonames.Exported(method)
 	}
 	m := p.Methods[call.method]
 	if m == nil {
 		return goCall{}, notFound("the program has no method %.100q: it has %s", method,
-			strings.Join(slices.Sorted(maps.Keys(p.Methods)), ", "))
+			gonames.OfInterface(p.did).Join(slices.Sorted(maps.Keys(p.Methods))))
 	}
 
 	// encoding/json would replace invalid bytes, and so turn two different keys into one.

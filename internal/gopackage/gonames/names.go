@@ -1,4 +1,4 @@
-package gopackage
+package gonames
 
 import (
 	"cmp"
@@ -6,11 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
 )
-
-// NamesSection is the custom section that has a module's Names as JSON.
-const NamesSection = wasmprogram.PrivateSection + Metadata + ":names"
 
 // Names maps the names in a module's Candid interface to those in its source.
 type Names struct {
@@ -19,22 +15,24 @@ type Names struct {
 	Fields map[string]string `json:"fields"`
 }
 
-// ParseNames reads a NamesSection. Modules of release 0.4.0 have none, and so no names.
-func ParseNames(section []byte) (n Names) {
+// Parse reads a metadata.NamesSection. Modules of release 0.4.0 have none, and so no names.
+func Parse(section []byte) (n Names) {
 	if json.Unmarshal(section, &n) != nil {
 		return Names{}
 	}
 	return n
 }
 
-func (n Names) addField(name, inSource string) {
+// AddField records the name of a field in the source.
+func (n Names) AddField(name, inSource string) {
 	if other, seen := n.Fields[name]; seen && other != inSource {
 		inSource = ""
 	}
 	n.Fields[name] = inSource
 }
 
-func (n Names) section() string {
+// JSON returns the contents of a metadata.NamesSection.
+func (n Names) JSON() string {
 	text, _ := json.Marshal(n) // strings always marshal
 	return string(text)
 }
