@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -103,6 +104,8 @@ func (x *restoration) verify() (err error) {
 	if err != nil {
 		return err
 	}
+	x.out.terms = goterms.Of(modules...)
+	x.out.goReplies = map[int]string{}
 	start := x.state.Start()
 	if x.config.Messages != nil {
 		if x.messages, err = x.config.Messages(start, modules); err != nil {
@@ -201,6 +204,7 @@ func (x *restoration) ask(m *workload.Message) error {
 		x.out.FirstAnswer = time.Since(x.out.Started)
 	}
 	ended, reason := x.calls.count(m, &response, err)
+	x.keepGoReply(m, &response)
 	x.out.keep(m, Answer{Ended: ended, Text: x.replyText(m, &response, reason)})
 	if died := x.died(); died != nil {
 		return died

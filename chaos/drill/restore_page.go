@@ -49,5 +49,6 @@ func (r *RestoreResult) WritePage(w io.Writer) error {
 			100 * float64(p.Elapsed) / float64(total)})
 		at += p.Elapsed
 	}
-	return page.Execute(&textfile.Writer{Raw: w}, map[string]any{"R": r, "Bars": bars, "Style": template.CSS(report.Style())})
+	return page.Execute(&textfile.Writer{Raw: w}, map[string]any{"R": r, "Bars": bars, "Terms": r.terms,
+		"Style": template.CSS(report.Style())})
 }

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -46,6 +48,10 @@ type RestoreResult struct {
 	// RepliesCompared counts the query replies that were fetched from further replicas and found equal to the first
 	// reply.
 	RepliesCompared int `json:"replies_compared"`
+
+	terms goterms.Terms
+	// goReplies has the replies of Go packages in Go's terms, by their index in Answers.
+	goReplies map[int]string
 }
 
 // Phase is one step of Restore. Done is false if the step failed, which ends the drill.
@@ -96,6 +102,26 @@ func (r *RestoreResult) keep(m *workload.Message, a Answer) {
 		a.Text = fmt.Sprintf("%.*s…", answerRunes, a.Text)
 	}
 	r.Answers = append(r.Answers, a)
+}
+
+// ShownAnswers returns Answers as the page shows them: those of a Go package have its own names and plain values.
+func (r *RestoreResult) ShownAnswers() []Answer {
+	shown := slices.Clone(r.Answers)
+	for i := range shown {
+		a := &shown[i]
+		a.Method = r.terms.Text(a.Method)
+		a.Text = cmp.Or(r.goReplies[i], r.terms.Text(a.Text))
+	}
+	return shown
+}
+
+// keepGoReply keeps the reply for the next element of Answers, if it is a Go package's.
+func (x *restoration) keepGoReply(m *workload.Message, response *node.Response) {
+	i := slices.IndexFunc(x.calls.modules, func(module workload.Module) bool { return module.Name == m.Canister })
+	isGoReply := i >= 0 && x.calls.modules[i].IsGoPackage() && response.Status == fsm.StatusReplied
+	if isGoReply && len(x.out.Answers) < keptAnswers {
+		x.out.goReplies[len(x.out.Answers)] = goterms.NewPrinter(&x.calls.modules[i]).Reply(m.Method, response.Reply)
+	}
 }
 
 // replyText returns a reply on one line: as Candid, as text or in hexadecimal. Without a reply it returns reason.

@@ -98,7 +98,7 @@ func (c *call) text(types interfaces, withCanister bool) string {
 		return "logs " + calltext.Plain(c.invoked.Text)
 	}
 	canister, method, isMethod := types.split(c.invoked.Text)
-	d := types[canister]
+	d := types.byName[canister]
 	if !isMethod {
 		d = nil
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // interfacesFolder holds a file NAME.did for each canister with a known interface.
@@ -38,31 +40,44 @@ func SaveInterfaces(dir string, modules []workload.Module) error {
 			return err
 		}
 	}
-	return nil
+
+	terms := goterms.Of(modules...)
+	if len(terms) == 0 {
+		return nil
+	}
+	return write(dir, goterms.File, func(w io.Writer) error { return json.NewEncoder(w).Encode(terms) })
 }
 
-// interfaces maps the names of canisters to their interfaces.
-type interfaces map[string]*candid.Description
+// interfaces describes the canisters of a run.
+type interfaces struct {
+	// byName has each known interface. That of a Go package has the names in its source.
+	byName map[string]*candid.Description
+	terms  goterms.Terms
+}
 
 // readInterfaces returns the interfaces in a report directory. It skips invalid files: calls can be shown without them.
 func readInterfaces(dir string) interfaces {
-	all := interfaces{}
+	all := interfaces{byName: map[string]*candid.Description{}, terms: goterms.Saved(dir)}
 	entries, _ := os.ReadDir(filepath.Join(dir, interfacesFolder))
 	for _, entry := range entries {
 		text, readErr := readSmall(filepath.Join(dir, interfacesFolder, entry.Name()), maxInterfaceBytes)
 		if d, err := candid.Parse(string(text)); readErr == nil && err == nil {
-			all[strings.TrimSuffix(entry.Name(), ".did")] = d
+			name := strings.TrimSuffix(entry.Name(), ".did")
+			all.terms[name].Rename(d)
+			all.byName[name] = d
 		}
 	}
 	return all
 }
 
 // split splits the title of a call, which is CANISTER.METHOD or CANISTER:CHANGE. Both names may contain dots, so the
-// method begins at the last dot unless an interface says otherwise.
+// method begins at the last dot unless an interface says otherwise. A Go method gets its name in the source.
 func (all interfaces) split(title string) (canister, name string, isMethod bool) {
 	for i, r := range title {
-		if d := all[title[:i]]; r == '.' && d != nil && d.Methods[title[i+1:]] != nil {
-			return title[:i], title[i+1:], true
+		if d := all.byName[title[:i]]; r == '.' && d != nil {
+			if method := all.terms[title[:i]].Method(title[i+1:]); d.Methods[method] != nil {
+				return title[:i], method, true
+			}
 		}
 	}
 	i := strings.LastIndexAny(title, ".:")

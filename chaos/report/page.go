@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/internal/story"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -77,6 +78,11 @@ type extracts struct {
 
 // renderPage is like Render, but uses only the header of p.Log and not its events.
 func renderPage(w io.Writer, p Page, x extracts) error {
+	terms := x.interfaces.terms
+	for i := range x.timeline.Problems {
+		x.timeline.Problems[i].Text = terms.Text(x.timeline.Problems[i].Text)
+	}
+
 	data, err := json.Marshal(x.timeline)
 	if err != nil {
 		return fmt.Errorf("render report: %w", err)
@@ -94,9 +100,22 @@ func renderPage(w io.Writer, p Page, x extracts) error {
 	return pageTemplate.Execute(&textfile.Writer{Raw: w}, map[string]any{
 		"Style": template.CSS(pageCSS), "Script": template.JS(pageJS + lookJS + aroundJS), "Data": template.JS(data), "Calls": template.JS(embedded),
 		"V": p.Verdict, "H": p.Log.Header, "Plan": beginning(p.Plan), "Cut": p.Log.Cut, "Died": p.Died,
-		"Title": title(p.Verdict), "Text": afterColon(p.Verdict.Sentence), "Violations": violations(p.Verdict), "Marks": marks(p.Verdict),
-		"Facts": facts(p), "Fitting": until(p.Verdict) == history.NoReturn, "Lines": lines, "Newest": lines[nil],
-		"Story": x.story, "Properties": check.Properties,
+		"Title": title(p.Verdict), "Text": afterColon(terms.Text(p.Verdict.Sentence)), "Violations": violations(p.Verdict), "Marks": marks(p.Verdict),
+		"Facts": facts(p, terms), "Fitting": until(p.Verdict) == history.NoReturn, "Lines": lines, "Newest": lines[nil],
+		"Story": x.story, "Properties": check.Properties, "Terms": terms, "Findings": shownFindings(p, terms),
+	})
+}
+
+// shownFindings returns the findings for the table of checks. If all programs are Go packages, it leaves out the checks
+// of the Internet Computer's features, unless they have something to report.
+func shownFindings(p Page, terms goterms.Terms) []check.Finding {
+	hasOther := slices.ContainsFunc(p.Log.Header.Canisters, func(name string) bool { return !terms.IsGo(name) })
+	if len(terms) == 0 || hasOther {
+		return p.Verdict.Findings
+	}
+	return slices.DeleteFunc(slices.Clone(p.Verdict.Findings), func(f check.Finding) bool {
+		quiet := f.State == check.Held || f.State == check.Unseen
+		return quiet && (f.Checker == "cycles" || f.Checker == "conservation")
 	})
 }
 
@@ -177,7 +196,7 @@ func canisters(p Page) string {
 }
 
 // facts returns the run's key figures for the top of the page.
-func facts(p Page) []history.Parameter {
+func facts(p Page, terms goterms.Terms) []history.Parameter {
 	t := p.Verdict.Totals
 	all := []history.Parameter{
 		{Name: "seed", Value: fmt.Sprint(p.Log.Header.Seed)},
@@ -190,7 +209,7 @@ func facts(p Page) []history.Parameter {
 		{Name: "unknown", Value: fmt.Sprint(t.Unknown)},
 	}
 	if canisters := canisters(p); canisters != "" {
-		all = append(all, history.Parameter{Name: "canisters", Value: canisters})
+		all = append(all, history.Parameter{Name: terms.Prose("canisters"), Value: canisters})
 	}
 	if command := p.Log.Header.Command; command != "" {
 		all = append(all, history.Parameter{Name: "command", Value: command})

@@ -14,7 +14,9 @@ import (
 type Story struct {
 	// Summary says where the steps come from. It may be empty.
 	Summary string `json:"summary,omitempty"`
-	Steps   []Step `json:"steps,omitempty"`
+	// Start is the call of the constructor, if that has arguments and the steps begin in the state that it returns.
+	Start string `json:"start,omitempty"`
+	Steps []Step `json:"steps,omitempty"`
 	// Notes are sentences about what is left out.
 	Notes []string `json:"notes,omitempty"`
 	// Test is the native test that makes the same calls, or nil.
@@ -75,6 +77,9 @@ func (s *Story) Lines() (lines []string) {
 	for _, step := range s.Steps {
 		numberWidth = max(numberWidth, len(step.Label()))
 		timeWidth = max(timeWidth, utf8.RuneCountInString(step.Clock()))
+	}
+	if s.Start != "" {
+		lines = append(lines, fmt.Sprintf("  %*s  %*s  %s", numberWidth, "", timeWidth, "", s.Start))
 	}
 	for _, step := range s.Steps {
 		head := fmt.Sprintf("  %*s  %-*s  ", numberWidth, step.Label(), timeWidth, step.Clock())

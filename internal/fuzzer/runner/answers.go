@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // An upgrade to the module that a canister already runs should keep its state. The runner asks the same queries before
@@ -169,14 +170,31 @@ func (r *Runner) compareAnswers(a *App, before []answer) error {
 		}
 		r.Stats.Centers[a.upgrades].compared = true
 		if now := &after[0].result; !sameAnswer(&old.result, now) {
-			was, is := difference(r.resultText(a, &old.result), r.resultText(a, now))
 			r.report(&Counterexample{Key: Key{sequence.ProblemState, a.Name, old.method.Name},
 				subject: "the answer of " + old.method.String(), Fuel: now.Fuel,
-				reason: fmt.Sprintf("changes in an upgrade: from %s to %s, for %s with %s", was, is,
-					r.UserName(old.query.Caller), r.valueText(a.Name, old.query.Arg))})
+				reason: "changes in an upgrade: " + r.changeText(a, &old, now)})
 		}
 	}
 	return nil
+}
+
+// changeText describes how the answer to a query has changed, and the query.
+func (r *Runner) changeText(a *App, old *answer, now *fsm.Result) string {
+	if !a.IsGoPackage() {
+		was, is := difference(r.resultText(a, &old.result), r.resultText(a, now))
+		return fmt.Sprintf("from %s to %s, for %s with %s", was, is, r.UserName(old.query.Caller),
+			r.valueText(a.Name, old.query.Arg))
+	}
+
+	p := goterms.NewPrinter(&a.Module)
+	text := func(result *fsm.Result) string {
+		if result.Status != fsm.StatusReplied {
+			return r.resultText(a, result)
+		}
+		return p.WholeReply(old.method.Name, result.Reply)
+	}
+	was, is := difference(text(&old.result), text(now))
+	return fmt.Sprintf("from %s to %s, for %s", was, is, p.Call(old.method.Name, old.query.Arg))
 }
 
 // sameAnswer reports whether two results of a query mean the same. It ignores the order within vectors, since an

@@ -118,7 +118,7 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 		result.Steps += out.executed
 		result.Replays = append(result.Replays, Replay{File: s.Name, Steps: len(s.Steps), Skipped: out.skipped,
 			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events,
-			Unanswered: t.unanswered(&out)})
+			Unanswered: t.unanswered(&out), GoLines: t.goLines(s.Steps)})
 		if out.failure != nil {
 			f := t.Describe(out.failure)
 			f.File, f.Events, f.Account, f.Confirmed = s.Name, out.events, out.account, true

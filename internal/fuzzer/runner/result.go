@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/text/calltext"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // Verdict is the outcome of a search or a replay.
@@ -50,6 +51,9 @@ type Result struct {
 	Corpus   int        `json:"corpus"`
 	Timeline []Progress `json:"timeline,omitempty"`
 
+	// Terms word the text and the page for a user with Go packages.
+	Terms goterms.Terms `json:"-"`
+
 	leftOut []string // the methods of Go packages that no message can call
 	unknown []string // those whose commands have a type that was not found
 }
@@ -84,6 +88,8 @@ type Failure struct {
 	Name  string `json:"-"`
 	File  string `json:"file,omitempty"`
 	Again string `json:"again,omitempty"`
+
+	goLines []string // see Target.goLines
 }
 
 // Replay describes one replayed file.
@@ -98,6 +104,8 @@ type Replay struct {
 	// Unanswered are the properties that had no answer in the final state.
 	Unanswered []string `json:"unanswered,omitempty"`
 	Events     []Event  `json:"events"`
+	// GoLines are the steps in the terms of Go packages, or nil if there is none.
+	GoLines []string `json:"-"`
 }
 
 // CanisterResult describes how well one canister was tested.
@@ -164,8 +172,13 @@ func (f *Failure) EventLines() (lines []string) {
 	return display.Abridged(lines, maxScenario)
 }
 
-// Example returns Lines for display: an argument that is plain text is in quotes, and not in hexadecimal.
+// Example returns Lines for display: an argument that is plain text is in quotes, and not in hexadecimal. The calls
+// of a Go package are as Go would write them.
 func (f *Failure) Example() []string {
+	if f.goLines != nil {
+		return f.goLines
+	}
+
 	lines := slices.Clone(f.Lines)
 	for i, line := range lines {
 		call, digits, _ := strings.Cut(line, " hex ")
@@ -187,7 +200,7 @@ func (t *Target) Describe(f *Counterexample) *Failure {
 	}
 	v := &Failure{Problem: f.Problem, Canister: f.canisterName(), Subject: display.OneLine(f.subject),
 		Reason: display.OneLine(display.Shortened(f.reason)),
-		Steps:  f.Trace.Size(), Lines: t.Lines(s.Steps), Name: fileName(f)}
+		Steps:  f.Trace.Size(), Lines: t.Lines(s.Steps), Name: fileName(f), goLines: t.goLines(s.Steps)}
 	if gopackage.IsRefusal(f.reason) && len(f.reason) <= maxRefusalBytes { // it ends in the line that accepts the loss
 		v.Reason = display.OneLine(f.reason)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/story/record"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // Account describes the failure of a Go program. It is empty for any other canister.
@@ -20,6 +21,8 @@ type Account struct {
 	// Scenario has the same calls, for a native test. If Obstacle is not "", it says why there can be no such test.
 	Scenario gopackage.Scenario `json:"-"`
 	Obstacle string             `json:"-"`
+
+	waits int // the steps that Story leaves out, because they only let time pass
 }
 
 // accountant applies the steps of a failure, and makes its Account.
@@ -72,6 +75,9 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 		return Account{}, err
 	}
 	a.Story = a.recorder.Story()
+	if !app.Restored && r.Config.Private == "" {
+		a.Story.Start = goterms.NewPrinter(app.First.Module).Constructor(app.Arg)
+	}
 	return a.Account, nil
 }
 
@@ -93,6 +99,8 @@ func (a *accountant) applyAll(steps []sequence.Step) error {
 			a.number++
 			a.recorder.Add(a.event(s), a.state())
 			a.addToScenario(s, isLast)
+		} else {
+			a.waits++
 		}
 	}
 	return err

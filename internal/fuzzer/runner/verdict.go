@@ -14,6 +14,7 @@ import (
 // coverage gets a note.
 func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bool) {
 	r.Faults = total.faults
+	r.Terms = t.Terms()
 	for _, a := range t.Apps {
 		r.Canisters = append(r.Canisters, a.result(total, coverage))
 		for _, name := range a.LeftOut {

@@ -1,0 +1,61 @@
+package runner
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+)
+
+// Terms returns the terms of the target's Go packages.
+func (t *Target) Terms() goterms.Terms {
+	var modules []workload.Module
+	for _, a := range t.Apps {
+		modules = append(modules, a.Module)
+	}
+	return goterms.Of(modules...)
+}
+
+// goLines is like Lines, but has the calls of Go packages as Go would write them. It returns nil if the target has no
+// Go package.
+func (t *Target) goLines(steps []sequence.Step) []string {
+	printers := map[string]goterms.Printer{}
+	for _, a := range t.Apps {
+		if a.IsGoPackage() {
+			printers[a.Name] = goterms.NewPrinter(&a.Module)
+		}
+	}
+	if len(printers) == 0 {
+		return nil
+	}
+
+	lines := t.Lines(steps)
+	for i, s := range steps {
+		p, isGo := printers[s.Canister]
+		if s.Action != sequence.Call || !isGo {
+			continue
+		}
+		lines[i] = fmt.Sprintf("%d %s.%s", s.Label, s.Canister, p.Call(s.Method, s.Arg))
+		if s.Times > 1 {
+			lines[i] += fmt.Sprintf(", %d times", s.Times)
+		}
+	}
+	return lines
+}
+
+// OnlyGo reports whether all programs are Go packages.
+func (r *Result) OnlyGo() bool {
+	return !slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return !r.Terms.IsGo(c.Name) })
+}
+
+// WaitsNote explains why a story numbers fewer steps than the failure's sentence counts, or returns "".
+func (f *Failure) WaitsNote() string {
+	if f.Story == nil || f.waits == 0 {
+		return ""
+	}
+	return fmt.Sprintf("The %s include %s, which only the times show:", display.Count(uint64(f.Steps), "step"),
+		display.Count(uint64(f.waits), "wait"))
+}

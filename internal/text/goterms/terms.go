@@ -1,0 +1,79 @@
+package goterms
+
+import (
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/text/calltext"
+	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+)
+
+// Terms has the names of each Go program, by the program's name. Empty Terms change no text.
+type Terms map[string]gonames.Names
+
+// Of returns the terms of those modules that are Go packages.
+func Of(modules ...workload.Module) Terms {
+	t := Terms{}
+	for _, m := range modules {
+		if m.IsGoPackage() {
+			t[m.Name] = gonames.Parse(gostate.CustomSections(m.Wasm)[metadata.NamesSection])
+		}
+	}
+	return t
+}
+
+// IsGo reports whether the named program is a Go package.
+func (t Terms) IsGo(name string) bool {
+	_, ok := t[name]
+	return ok
+}
+
+// Printer formats the calls of one Go program.
+type Printer struct {
+	names   gonames.Names
+	service *candid.Description // with the names in the source, or nil
+}
+
+// NewPrinter returns the Printer of a module that was built from a Go package.
+func NewPrinter(m *workload.Module) Printer {
+	sections := gostate.CustomSections(m.Wasm)
+	p := Printer{names: gonames.Parse(sections[metadata.NamesSection])}
+
+	// Renaming changes a description, and m.Interface is shared.
+	if service, err := candid.Parse(string(sections[program.PublicSection+"candid:service"])); err == nil {
+		p.names.Rename(service)
+		p.service = service
+	}
+	return p
+}
+
+// Call formats a call of an exported method, as in Acquire("L", "alice").
+func (p Printer) Call(method string, arg []byte) string {
+	return calltext.Call(p.names.Method(method), arg, p.service)
+}
+
+// Reply formats a reply of an exported method.
+func (p Printer) Reply(method string, reply []byte) string {
+	return calltext.Reply(p.names.Method(method), reply, p.service)
+}
+
+// WholeReply formats a reply as the JSON of `cluster call`. Unlike Reply it cuts nothing, so replies can be compared.
+func (p Printer) WholeReply(method string, reply []byte) string {
+	if p.service != nil && p.service.Methods[p.names.Method(method)] != nil {
+		if text, err := candidjson.Decode(reply, p.service.Methods[p.names.Method(method)].Results); err == nil {
+			return text
+		}
+	}
+	return p.Reply(method, reply)
+}
+
+// Constructor formats the call of New with an install argument. It returns "" if New takes no arguments.
+func (p Printer) Constructor(arg []byte) string {
+	if p.service == nil || len(p.service.Init) == 0 {
+		return ""
+	}
+	return calltext.Call("New", arg, &candid.Description{Methods: map[string]*candid.Method{"New": {Args: p.service.Init}}})
+}
