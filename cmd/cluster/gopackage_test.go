@@ -29,6 +29,7 @@ func TestGoPackages(t *testing.T) {
 		return setup(env)
 	}
 	params.Cmds["poll"] = scriptPoll
+	params.Cmds["plainwords"] = scriptPlainWords
 	testscript.Run(t, params)
 }
 
@@ -60,4 +61,27 @@ func scriptPoll(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Check(ts.Exec(args[1], args[2:]...))
 		return pattern.MatchString(ts.ReadFile("stdout"))
 	})
+}
+
+var (
+	// foreignWords matches what a user with a Go package must not have to read: the Internet Computer's terms, Candid
+	// text, and the names that the scripts' methods have in their modules.
+	foreignWords = regexp.MustCompile(`(?i:candid\b|canister|principal|cycles)|-cai\b|user\d calls|DIDL|` +
+		`\b(record|variant|vec) \{|add_ids|invariant_\w+|\b(acquire|compare)\(|\.(acquire|compare)\b`)
+	// scriptsRead matches the parts of an output that keep those: the property in a piped verdict, and the user's own
+	// flags in a command to repeat.
+	scriptsRead = regexp.MustCompile(`(?m)^VIOLATION: .*?\.invariant_\w+|--call \S+( add_ids)?`)
+)
+
+// scriptPlainWords is "plainwords [FILE…]": the last command's output and the files must have no foreignWords.
+func scriptPlainWords(ts *testscript.TestScript, neg bool, files []string) {
+	if neg {
+		ts.Fatalf("usage: plainwords [FILE…]")
+	}
+	for _, name := range append(files, "stdout", "stderr") {
+		text := scriptsRead.ReplaceAllString(ts.ReadFile(name), "")
+		if at := foreignWords.FindStringIndex(text); at != nil {
+			ts.Fatalf("%s has %q in: %s", name, text[at[0]:at[1]], text[max(at[0]-80, 0):min(at[1]+80, len(text))])
+		}
+	}
 }

@@ -9,7 +9,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -51,7 +52,8 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 	}
 	call.Canister, call.Method = m.Name, word
 	if query && !slices.Contains(m.AllQueries(), word) {
-		return call, fmt.Errorf("method %q of module %s is an update: use --call", word, m.Name)
+		return call, fmt.Errorf("method %q of module %s is an update: use --call",
+			goterms.Of(*m)[m.Name].Method(word), m.Name)
 	}
 	if !query && !slices.Contains(m.Updates, word) && !slices.Contains(m.Queries, word) {
 		return call, fmt.Errorf("method %q of module %s is a composite query: use --query", word, m.Name)
@@ -117,7 +119,7 @@ func findMethod(modules []workload.Module, word string) (*workload.Module, strin
 func exportedName(m *workload.Module, method string) (name string, ok bool) {
 	all := slices.Concat(m.Updates, m.AllQueries())
 	if m.IsGoPackage() && !slices.Contains(all, method) {
-		method = codec.SnakeCase(method)
+		method = gonames.Exported(method)
 	}
 	return method, slices.Contains(all, method)
 }
@@ -127,7 +129,8 @@ func notExported(m *workload.Module, method string) error {
 }
 
 func methodNames(m *workload.Module) string {
-	return textfile.Escape(cmp.Or(strings.Join(slices.Concat(m.Updates, m.AllQueries()), ", "), "none"), "")
+	methods := goterms.Of(*m)[m.Name].Join(slices.Concat(m.Updates, m.AllQueries()))
+	return textfile.Escape(cmp.Or(methods, "none"), "")
 }
 
 func moduleNames(modules []workload.Module) string {

@@ -29,9 +29,11 @@ const largeModule = 256 << 10
 type Compiler struct {
 	Cache   string
 	Modules []workload.Module
-	Say     func(string)
-	Stop    <-chan struct{}   // cancels the wait; may be nil
-	Kept    *usercache.Mirror // keeps what is compiled for later commands; may be nil
+	// Say receives a line before and after each compilation. If it is nil, Slow announces the compilation instead.
+	Say  func(string)
+	Slow func(workload.Module) (done func())
+	Stop <-chan struct{}   // cancels the wait; may be nil
+	Kept *usercache.Mirror // keeps what is compiled for later commands; may be nil
 
 	levels sync.Map // a *sync.Once for each canister.OptLevel
 	// programs keeps the prepared modules, as its keys, so that the command's other steps need not prepare them again.
@@ -53,14 +55,20 @@ func (c *Compiler) Compile(ctx context.Context, opt string) {
 }
 
 func (c *Compiler) await(ctx context.Context, m workload.Module, level canister.OptLevel) {
-	c.Say(fmt.Sprintf("compiling %s (%.1f MB) at opt-level %s, once for all replicas", m.Name, float64(len(m.Wasm))/1e6,
+	say := c.Say
+	if say == nil {
+		say = func(string) {}
+		defer c.Slow(m)()
+	}
+
+	say(fmt.Sprintf("compiling %s (%.1f MB) at opt-level %s, once for all replicas", m.Name, float64(len(m.Wasm))/1e6,
 		level))
 	ended := make(chan string, 1)
 	go func() { ended <- c.compileOne(m.Wasm, level) }() // if abandoned, it runs until the process exits
 	select {
 	case how := <-ended:
 		c.Kept.Save()
-		c.Say(m.Name + " " + how)
+		say(m.Name + " " + how)
 	case <-c.Stop:
 	case <-ctx.Done():
 	}
@@ -141,6 +149,7 @@ func (a *App) ShareCompiled(more bool, say func(string), stop <-chan struct{}) (
 	}
 	a.compiler.Cache, a.compiler.Say, a.compiler.Stop = *cache, say, stop
 	a.compiler.Modules = workload.Versions(a.Modules)
+	a.compiler.Slow = a.Compiling
 	return nil
 }
 

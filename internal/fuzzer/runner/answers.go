@@ -191,10 +191,10 @@ func (r *Runner) changeText(a *App, old *answer, now *fsm.Result) string {
 		if result.Status != fsm.StatusReplied {
 			return r.resultText(a, result)
 		}
-		return p.WholeReply(old.method.Name, result.Reply)
+		return p.WholeReply(old.query.Method, result.Reply)
 	}
 	was, is := difference(text(&old.result), text(now))
-	return fmt.Sprintf("from %s to %s, for %s", was, is, p.Call(old.method.Name, old.query.Arg))
+	return fmt.Sprintf("from %s to %s, for %s", was, is, p.Call(old.query.Method, old.query.Arg))
 }
 
 // sameAnswer reports whether two results of a query mean the same. It ignores the order within vectors, since an

@@ -33,7 +33,7 @@ func (t *Target) goLines(steps []sequence.Step) []string {
 	}
 
 	lines := t.Lines(steps)
-	for i, s := range steps {
+	for i, s := range t.Encoded(steps) {
 		p, isGo := printers[s.Canister]
 		if s.Action != sequence.Call || !isGo {
 			continue

@@ -4,6 +4,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
@@ -33,8 +34,9 @@ func (t Terms) IsGo(name string) bool {
 
 // Printer formats the calls of one Go program.
 type Printer struct {
-	names   gonames.Names
-	service *candid.Description // with the names in the source, or nil
+	names    gonames.Names
+	service  *candid.Description // with the names in the source, or nil
+	commands command.Methods
 }
 
 // NewPrinter returns the Printer of a module that was built from a Go package.
@@ -44,6 +46,7 @@ func NewPrinter(m *workload.Module) Printer {
 
 	// Renaming changes a description, and m.Interface is shared.
 	if service, err := candid.Parse(string(sections[program.PublicSection+"candid:service"])); err == nil {
+		p.commands = command.Of(m.Wasm, m.Interface)
 		p.names.Rename(service)
 		p.service = service
 	}
@@ -52,6 +55,9 @@ func NewPrinter(m *workload.Module) Printer {
 
 // Call formats a call of an exported method, as in Acquire("L", "alice").
 func (p Printer) Call(method string, arg []byte) string {
+	if decoded := p.commands[method].Text(arg); decoded != "" {
+		return calltext.Plain(p.names.Method(method)) + decoded
+	}
 	return calltext.Call(p.names.Method(method), arg, p.service)
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // The files in a shard's folder.
@@ -63,6 +64,8 @@ type Summary struct {
 	Next uint64 `json:"next,omitempty"`
 	// Notice says why the user's properties were not checked, if that is so.
 	Notice string `json:"notice,omitempty"`
+	// Terms word the merged text and page for a user with Go packages.
+	Terms goterms.Terms `json:"go_names,omitempty"`
 	Paths
 	Tally
 }

@@ -10,10 +10,19 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // searches reports whether the shards are those of cluster fuzz.
 func (r *Result) searches() bool { return r.first != nil && r.Seeds == nil }
+
+// terms returns the terms of the shards' Go packages.
+func (r *Result) terms() goterms.Terms {
+	if r.first == nil {
+		return nil
+	}
+	return r.first.Terms
+}
 
 // word returns the verdict as the shards' command spells it.
 func (r *Result) word() string {
@@ -39,7 +48,7 @@ func (r *Result) countRuns(n uint64) string {
 func (r *Result) Print(w io.Writer) error {
 	row := func(label, text string) {
 		if text != "" {
-			fmt.Fprintln(w, cli.Hang(w, fmt.Sprintf("%-10s ", label), cli.Escape(text, "")))
+			fmt.Fprintln(w, cli.Hang(w, fmt.Sprintf("%-10s ", label), cli.Escape(r.terms().Text(text), "")))
 		}
 	}
 	verbatim := func(label, text string) {
@@ -75,7 +84,7 @@ func (r *Result) Print(w io.Writer) error {
 		verbatim("next", "--seeds "+r.Next)
 	}
 	verbatim("report", r.Report)
-	return cli.Paint(w, fmt.Sprintf("\n%s: %s\n", r.word(), cli.Escape(r.headline(), "")))
+	return cli.Paint(w, fmt.Sprintf("\n%s: %s\n", r.word(), cli.Escape(cli.Verdict(w, r.terms(), r.headline()), "")))
 }
 
 // headline returns the sentence, after the first doubt if that is what keeps the campaign from passing.

@@ -7,10 +7,15 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos"
+	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -33,6 +38,57 @@ func canisterLines(canisters []chaos.Canister) (lines []string) {
 		lines[i] = cli.Escape(lines[i], "")
 	}
 	return lines
+}
+
+// programLines is like canisterLines for the brief output. A Go package has no principal there.
+func programLines(canisters []chaos.Canister, terms goterms.Terms) (lines []string) {
+	var others []chaos.Canister
+	for _, c := range canisters {
+		if terms.IsGo(c.Name) {
+			lines = append(lines, goProgramLine(c.Name, c.Properties, terms))
+		} else {
+			others = append(others, c)
+		}
+	}
+
+	for _, line := range canisterLines(others) {
+		label, text, _ := strings.Cut(line, " ")
+		lines = append(lines, briefLabel(label)+strings.TrimSpace(text))
+	}
+	return lines
+}
+
+// goProgramLine names a Go package and its properties.
+func goProgramLine(name string, properties appproperty.Set, terms goterms.Terms) string {
+	text := name
+	if properties.Len() > 0 {
+		text += ", checked by " + terms[name].Join(slices.Concat(properties.Invariants, properties.AtRest))
+	}
+	return cli.Fill(runWidth, briefLabel("program"), briefIndent, strings.Fields(oneLine(text)))
+}
+
+// shownTraps is the most methods that trapWarnings names.
+const shownTraps = 5
+
+// trapWarnings returns a line for each method that trapped or ran out of fuel, unless the verdict gives that reason.
+// The brief output has no table of calls, and must not hide a panic.
+func trapWarnings(calls []check.CallCount, verdict string) string {
+	var lines []string
+	for _, c := range calls {
+		failed := c.Ended == fsm.StatusTrapped.String() || c.Ended == fsm.StatusOutOfFuel.String()
+		reason := c.ShortReason()
+		reported := strings.Contains(verdict, c.Method+" ") && strings.Contains(verdict, reason)
+		if failed && !reported {
+			line := fmt.Sprintf("warning: %s of %s ended %s: %s", display.Count(c.Calls, "call"), c.Title(), c.Ended,
+				reason)
+			lines = append(lines, strings.TrimSuffix(line, ": ")+"\n")
+		}
+	}
+
+	if more := len(lines) - shownTraps; more > 0 {
+		lines = append(lines[:shownTraps], fmt.Sprintf("warning: --verbose shows %d more such methods\n", more))
+	}
+	return strings.Join(lines, "")
 }
 
 // notJudged returns a notice that says why no property of the user's canisters will be checked. It returns "" if some
@@ -61,6 +117,13 @@ func (t *chaosOutput) introduce(app *application.App) {
 	t.notJudged = notJudged(&app.Spec, app.Modules, app.Canisters)
 	if t.json && len(app.Canisters) > 0 {
 		t.object("canisters", map[string]any{"canisters": app.Canisters})
+		return
+	}
+	if t.brief {
+		t.terms, t.own = goterms.Of(app.Modules...), len(app.Modules) > 0
+		for _, line := range programLines(app.Canisters, t.terms) {
+			t.say(line)
+		}
 		return
 	}
 	for _, line := range canisterLines(app.Canisters) {

@@ -109,8 +109,8 @@ If the command fails, that is a violation. If it passes without calling a canist
 took effect, or with most of its calls unanswered, the run is undecided. The run's own clients call
 your canisters only if you give --call, --query or --workload.
 
-On a terminal, a single run prints a one-screen summary. With --verbose or in a pipe, it prints the
-whole plan, the outcomes of calls and the evidence for violations.
+A single run prints a one-screen summary, and in a pipe also the evidence for violations. With
+--verbose, it prints the whole plan, the outcomes of calls and that evidence.
 
 "cluster chaos explain" describes the faults, checks and rarely reached code paths that are named in
 plans and verdicts.
@@ -196,8 +196,7 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 	o.junit.register(c)
 	markRefusals(c, &o.junit, &o.shard)
 	f.BoolVar(&o.verbose, "verbose", false,
-		"print a single run's whole plan, the outcomes of its calls and the evidence for violations, even on a "+
-			"terminal")
+		"print a single run's whole plan, the outcomes of its calls and the evidence for violations")
 	addApplicationFlags(c, &o.own,
 		append(moduleFlags, "workload", "corpus", "upgrade-from", "upgrade-arg", "tracker", "module-cache", "data",
 			"no-properties")...)

@@ -22,11 +22,11 @@ const (
 	briefCalls  = 5           // most calls shown before a violation
 )
 
-// output returns the printer that suits the flags and the command's standard output.
+// output returns the printer that suits the flags.
 func (o *chaosOptions) output(c *cobra.Command) *chaosOutput {
 	out := newChaosOutput(c.OutOrStdout(), o.asJSON)
 	out.step = func(step string) { cli.SetStep(c, step) }
-	out.brief = out.screen.Terminal && !o.verbose && !o.asJSON
+	out.brief = !o.verbose && !o.asJSON
 	return out
 }
 
@@ -57,7 +57,21 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 	for line := range strings.Lines(r.figures(counted)) {
 		fmt.Fprintln(t.w, briefRow("run", strings.Fields(line)))
 	}
-	_ = cli.Paint(t.w, "\n"+cli.Fill(briefWidth, "", "  ", cli.Phrases(oneLine(v.Sentence)))+"\n")
+	if t.own {
+		cli.Printf(t.w, "%s", t.terms.Text(trapWarnings(v.Calls, v.Sentence)))
+	}
+
+	sentence := t.sentence(v.Sentence)
+	if t.screen.Terminal {
+		sentence = cli.Fill(briefWidth, "", "  ", cli.Phrases(sentence))
+	}
+	_ = cli.Paint(t.w, "\n"+sentence+"\n")
+
+	// Of a run in CI, the log may be all that is left, so a pipe gets the whole evidence.
+	if !t.screen.Terminal && !r.story.HasSteps() {
+		t.explain(r)
+		return
+	}
 	cli.Printf(t.w, "%s", r.story.Text())
 	if !r.story.HasSteps() && !t.briefCalls(r) {
 		t.briefWhere(v)
@@ -99,7 +113,7 @@ func (t *chaosOutput) certainRow(c *check.Certain) string {
 	if !t.brief {
 		return cli.Hang(t.w, "certain  ", c.String())
 	}
-	return briefRow("certain", strings.Fields("the failure was unavoidable "+c.String()))
+	return briefRow("certain", strings.Fields("the failure was unavoidable "+t.terms.Text(c.String())))
 }
 
 // faultsByKind summarises how many faults of each kind had an effect, most frequent kind first. It returns the summary
@@ -154,5 +168,7 @@ func checksByState(findings []check.Finding) string {
 }
 
 func briefRow(label string, words []string) string {
-	return cli.Fill(briefWidth, label+briefIndent[len(label):], briefIndent, words)
+	return cli.Fill(briefWidth, briefLabel(label), briefIndent, words)
 }
+
+func briefLabel(label string) string { return label + briefIndent[len(label):] }

@@ -16,6 +16,7 @@ func TestBriefVerdict(t *testing.T) {
 	var got strings.Builder
 	out := newChaosOutput(&got, false)
 	out.brief = true
+	out.screen.Terminal = true
 	out.verdict(chaosRun{Outcome: chaosrun.Outcome{Job: chaosrun.Job{Rerun: "cluster chaos --seed 1"}, Verdict: check.Verdict{
 		Judgement: check.Violated,
 		Sentence:  "VIOLATION: the roots differ.",

@@ -151,7 +151,7 @@ func (o *chaosCommand) reportSearch(ctx context.Context, f *fuzzOutput, b *batch
 	v := r.Violations[0]
 	sentence := fmt.Sprintf("VIOLATION: %s. %s", strings.TrimSuffix(v.Sentence(), "."), noSeedRan)
 	o.junit.Add(junit.Case{Name: "search", Status: junit.Violation, Message: sentence,
-		Details: strings.Join(stepLines(v), "\n"), Again: v.Again})
+		Details: strings.Join(stepLines(r, v), "\n"), Again: v.Again})
 	if s := b.shard.summary; s != nil {
 		s.State, s.Notice, s.Next = campaign.Finished, noSeedRan, b.shard.First(b.seeds)
 		s.Runs[check.Violated] = 1
@@ -166,7 +166,7 @@ func (o *chaosCommand) reportSearch(ctx context.Context, f *fuzzOutput, b *batch
 		b.out.object("summary", map[string]any{"judgement": check.Violated, "sentence": sentence, "runs": b.sum.Runs,
 			"search": r, "report": report})
 	} else {
-		err = errors.Join(err, cli.Paint(b.out.w, violationText(v)+"\n"+noSeedRan+"\n"))
+		err = errors.Join(err, cli.Paint(b.out.w, violationText(b.out.w, r, v)+"\n"+noSeedRan+"\n"))
 	}
 	return &cli.ExitError{Code: check.Violated.ExitCode(), Err: err}
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun"
 	"github.com/lockstep-raft/lockstep/internal/story"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // chaosRun is a finished run, with what the output needs to know of the flags.
@@ -188,7 +189,12 @@ func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 	}
 	j := chaosrun.Job{Dir: o.rejudge, Rerun: rerunOf(o.rejudge)}
 	r := chaosRun{Outcome: chaosrun.Outcome{Job: j, Verdict: v}}
-	o.output(c).verdict(r)
+	out := o.output(c)
+	cli.SetTerms(c, goterms.Saved(o.rejudge))
+	if out.brief {
+		out.terms = cli.Terms(c)
+	}
+	out.verdict(r)
 	result := r.junitCase("report " + o.rejudge)
 	result.Status, result.Again = junit.Status(v.Judgement), cmp.Or(result.Again, givenCommand(c))
 	o.junit.Add(result)

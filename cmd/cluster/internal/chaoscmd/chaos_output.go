@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // chaosOutput prints the output of `cluster chaos`, as text or as JSON Lines. It is safe for concurrent use.
@@ -29,6 +30,10 @@ type chaosOutput struct {
 	step func(string)
 	// notJudged is the notice that says why no property of the application is checked, or "" if some are.
 	notJudged string
+	// terms are those of the user's Go packages, and own is set if the user has given programs. Only the brief output
+	// has them.
+	terms goterms.Terms
+	own   bool
 }
 
 func newChaosOutput(w io.Writer, asJSON bool) *chaosOutput {
@@ -56,7 +61,17 @@ func (t *chaosOutput) say(text string) {
 
 // row prints a label and prose, which a terminal wraps. The caller must hold mu.
 func (t *chaosOutput) row(label, prose string) {
-	fmt.Fprintln(t.w, cli.Hang(t.w, label, oneLine(prose)))
+	fmt.Fprintln(t.w, cli.Hang(t.w, label, oneLine(t.terms.Text(prose))))
+}
+
+// verdictRow is like row for a verdict.
+func (t *chaosOutput) verdictRow(label, verdict string) {
+	fmt.Fprintln(t.w, cli.Hang(t.w, label, t.sentence(verdict)))
+}
+
+// sentence words a verdict, on one line.
+func (t *chaosOutput) sentence(verdict string) string {
+	return oneLine(cli.Verdict(t.w, t.terms, verdict))
 }
 
 // oneLine escapes the line breaks of a text that may quote a program, which could otherwise forge a verdict.
@@ -67,7 +82,7 @@ func (t *chaosOutput) quoted(text string) string {
 	if t.json {
 		return text
 	}
-	return oneLine(text)
+	return t.sentence(text)
 }
 
 // plan prints a run's full plan.
@@ -97,6 +112,9 @@ func (t *chaosOutput) progress(p real.Progress) {
 		t.object("progress", map[string]any{"elapsed_ns": p.Elapsed, "phase": p.Phase, "round": p.Round,
 			"leader": p.Leader, "up": p.Up,
 			"faults": p.Begun, "verified": p.Verified})
+		return
+	}
+	if t.brief && !t.screen.Terminal {
 		return
 	}
 	t.mu.Lock()
@@ -172,7 +190,7 @@ func (t *chaosOutput) explain(r *chaosRun) {
 		if v == nil || f.State != check.Broken {
 			continue
 		}
-		cli.Printf(t.w, "\n%s\n", oneLine(v.String()))
+		cli.Printf(t.w, "\n%s\n", oneLine(t.terms.Text(v.String())))
 		if f.Checker == check.Properties && r.story != nil {
 			cli.Printf(t.w, "%s", r.story.Text())
 			if r.story.HasSteps() { // the report has the run's own last calls and events
@@ -222,7 +240,7 @@ func (t *chaosOutput) events(title string, events []history.Event) {
 		e := &events[i]
 		label := "    " + history.Clock(e.At) + "  "
 		if e.Data != (history.Event{}).Data { // an argument or a reply is not wrapped
-			fmt.Fprintln(t.w, label+oneLine(e.Words()))
+			fmt.Fprintln(t.w, label+oneLine(t.terms.Text(e.Words())))
 		} else {
 			t.row(label, e.Words())
 		}
@@ -301,7 +319,7 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 	for _, d := range r.Causes {
 		t.row("    ", "because of "+d.Words())
 	}
-	t.row("    ", r.Verdict.Sentence)
+	t.verdictRow("    ", r.Verdict.Sentence)
 	for _, line := range r.story.Lines() {
 		fmt.Fprintln(t.w, "    "+line)
 	}
@@ -337,7 +355,7 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	fmt.Fprintln(t.w)
-	_ = cli.Paint(t.w, end.sentence(b, wanted)+"\n"+end.figures+"\n")
+	_ = cli.Paint(t.w, cli.Verdict(t.w, t.terms, end.sentence(b, wanted))+"\n"+end.figures+"\n")
 	b.found.print(t.w)
 	if end.next != "" {
 		fmt.Fprintf(t.w, "next     %s\n", end.next)

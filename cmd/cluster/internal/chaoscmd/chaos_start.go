@@ -148,5 +148,9 @@ func (o *chaosCommand) openApp(ctx context.Context, out *chaosOutput) error {
 	if out.introduce(o.app); o.command.args != nil {
 		out.notJudged = "" // the user's command tests the application
 	}
-	return o.app.ShareCompiled(o.command.args != nil, out.say, o.interrupt)
+	sayCompiling := out.say
+	if out.brief {
+		sayCompiling = nil
+	}
+	return o.app.ShareCompiled(o.command.args != nil, sayCompiling, o.interrupt)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // restoreOptions are the flags of `cluster drill restore`.
@@ -120,12 +121,14 @@ func (o *restoreOptions) restore(c *cobra.Command) error {
 			restored = modules
 			return o.messages(c, s, modules)
 		}})
-	o.junit.Add(drillreport.RestoreCase(&r, givenCommand(c)))
+	cli.SetTerms(c, goterms.Of(restored...))
+	shown := drillreport.Restore{RestoreResult: &r, NotJudged: whyNotJudged(&o.own, restored), Terms: cli.Terms(c)}
+	o.junit.Add(shown.Case(givenCommand(c)))
 	page, written := o.out.Write(&r)
 	if o.asJSON {
 		err = cli.PrintJSON(c, &r)
 	} else {
-		err = drillreport.PrintRestore(c.OutOrStdout(), &r, whyNotJudged(&o.own, restored), page)
+		err = shown.Print(c.OutOrStdout(), page)
 	}
 	return drillExit(r.Verdict, errors.Join(err, written))
 }

@@ -34,7 +34,8 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 		return err
 	}
 	r := &drillreport.Report{Subject: o.subject(), Seed: o.seed, Started: time.Now(), Flags: o.flagsToRepeat(c),
-		NotJudged: notJudged(&o.own, app.Modules, app.Canisters), Stories: map[string]*story.Story{}}
+		NotJudged: notJudged(&o.own, app.Modules, app.Canisters), Stories: map[string]*story.Story{},
+		Terms: cli.Terms(c)}
 	diagnoses := newDiagnoses(o.own.Modules, func(step string) { cli.SetStep(c, step) })
 	for i, d := range chosen {
 		if r.Interrupted {
@@ -141,10 +142,18 @@ func (o *drillOptions) openApp(ctx context.Context, c *cobra.Command, app *appli
 		}
 		say(stateText(app.Stored))
 	}
-	for _, line := range canisterLines(app.Canisters) {
+
+	lines := programLines(app.Canisters, cli.Terms(c))
+	var sayCompiling func(string)
+	if o.verbose {
+		lines = canisterLines(app.Canisters)
+		sayCompiling = say
+	}
+	for _, line := range lines {
 		say(line)
 	}
-	if err = app.ShareCompiled(false, say, nil); err == nil {
+
+	if err = app.ShareCompiled(false, sayCompiling, nil); err == nil {
 		o.own.Cache = app.Spec.Cache
 		app.Compile(ctx, canister.OptTiered)
 	}

@@ -264,6 +264,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	if err != nil {
 		return err
 	}
+	cli.SetTerms(c, target.Terms())
 	sequences, err := o.readReplays(target)
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -37,7 +38,8 @@ type fuzzOutput struct {
 	compiled func()
 }
 
-// pipeProgressSeconds is the time between progress lines if standard error is no terminal.
+// pipeProgressSeconds is the least time between progress lines if standard error is no terminal. The time then
+// doubles, so that a long search does not fill a log.
 const pipeProgressSeconds = 10
 
 func newFuzzOutput(c *cobra.Command, o *fuzzOptions, cfg *fuzzConfig) *fuzzOutput {
@@ -63,7 +65,12 @@ func (f *fuzzOutput) begin() error {
 	for _, k := range f.cfg.Canisters {
 		width = max(width, len(k.Name))
 	}
+	terms := cli.Terms(f.c)
 	for _, k := range f.cfg.Canisters {
+		if terms.IsGo(k.Name) {
+			fmt.Fprintln(w, goProgramLine(k.Name, k.Properties, terms))
+			continue
+		}
 		fmt.Fprintf(w, "%-*s  %s  %s\n", width, k.Name, canister.PrincipalText(canister.Principal(uint64(k.ID))),
 			display.Count(uint64(k.Properties.Len()), "property"))
 	}
@@ -106,7 +113,7 @@ func (f *fuzzOutput) phase(name string) {
 }
 
 func (f *fuzzOutput) progress(p runner.Progress) {
-	if !f.screen.Terminal && p.Seconds < f.shown+pipeProgressSeconds {
+	if !f.screen.Terminal && p.Seconds < f.shown+max(f.shown, pipeProgressSeconds) {
 		return
 	}
 	f.shown = p.Seconds
@@ -122,7 +129,7 @@ func (f *fuzzOutput) progress(p runner.Progress) {
 
 func (f *fuzzOutput) found(v *runner.Failure) {
 	f.screen.Settle()
-	cli.Printf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, v.Sentence())
+	cli.Printf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, cli.Terms(f.c).Text(v.Sentence()))
 }
 
 // addNativeTests writes a native test for each violation of a Go package, if the command writes files.
@@ -137,9 +144,12 @@ func (f *fuzzOutput) addNativeTests(ctx context.Context, r *runner.Result) {
 }
 
 // stepLines describes the steps of a violation.
-func stepLines(v *runner.Failure) []string {
+func stepLines(r *runner.Result, v *runner.Failure) []string {
 	if v.Story != nil {
 		return v.Story.Lines()
+	}
+	if r.OnlyGo() {
+		return v.Example()
 	}
 	return v.EventLines()
 }
@@ -159,7 +169,7 @@ func (f *fuzzOutput) end(r *runner.Result) error {
 			Report string `json:"report,omitempty"`
 		}{r, report})
 	} else {
-		err = cli.Paint(f.c.OutOrStdout(), fuzzText(r, report))
+		err = cli.Paint(f.c.OutOrStdout(), fuzzText(f.c.OutOrStdout(), r, report))
 	}
 	code := fuzzJudgement(r.Verdict).ExitCode()
 	if err = errors.Join(err, saveErr); code == cli.ExitOK {
@@ -177,7 +187,7 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 	}
 	for _, v := range r.Violations {
 		c := junit.Case{Name: violationName(v), Status: junit.Violation,
-			Message: v.Sentence(), Details: strings.Join(stepLines(v), "\n"), Again: v.Again}
+			Message: v.Sentence(), Details: strings.Join(stepLines(r, v), "\n"), Again: v.Again}
 		if !v.Confirmed {
 			c.Status, c.Message = junit.Undecided, c.Message+", but that did not repeat"
 		}
@@ -251,8 +261,8 @@ const (
 	shownMethods      = 6
 )
 
-// fuzzText formats the result of a search as human-readable text. The verdict comes last, with any failing sequences.
-func fuzzText(r *runner.Result, report string) string {
+// fuzzText formats the result of a search as text for out. The verdict comes last, with any failing sequences.
+func fuzzText(out io.Writer, r *runner.Result, report string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	for i, w := range r.Warnings {
@@ -264,7 +274,7 @@ func fuzzText(r *runner.Result, report string) string {
 			line("warning: the report has %s", display.Count(uint64(len(r.Warnings)-i), noun))
 			break
 		}
-		line("warning: %s %s", w.Subject, w.Reason)
+		line("warning: %s", r.Terms.Text(w.Subject+" "+w.Reason))
 		if w.Story != nil {
 			for _, step := range w.Story.Tail(shownPanicLines).Lines() {
 				line("  %s", step)
@@ -276,7 +286,7 @@ func fuzzText(r *runner.Result, report string) string {
 		}
 	}
 	if len(r.Violations) == 0 && r.Replays == nil {
-		b.WriteString(neverSucceededText(r.NeverSucceeded()))
+		b.WriteString(r.Terms.Text(neverSucceededText(r.NeverSucceeded())))
 	}
 	for _, p := range r.Replays {
 		if !p.Failed {
@@ -289,13 +299,13 @@ func fuzzText(r *runner.Result, report string) string {
 		}
 	}
 	for _, note := range r.Notes {
-		line("%s", note)
+		line("%s", r.Terms.Text(note))
 	}
 	if r.Verdict != runner.Violation {
-		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), r.Summary)
+		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), cli.Verdict(out, r.Terms, r.Summary))
 	}
 	for _, v := range r.Violations {
-		b.WriteString(violationText(v))
+		b.WriteString(violationText(out, r, v))
 	}
 	if report != "" {
 		line("report %s", report)
@@ -336,15 +346,18 @@ func replayText(p *runner.Replay) string {
 	return text
 }
 
-func violationText(v *runner.Failure) string {
+func violationText(out io.Writer, r *runner.Result, v *runner.Failure) string {
 	var b strings.Builder
 	if v.Confirmed {
-		fmt.Fprintf(&b, "\nVIOLATION: %s\n", v.Sentence())
+		fmt.Fprintf(&b, "\nVIOLATION: %s\n", cli.Verdict(out, r.Terms, v.Sentence()))
+	}
+	if note := v.WaitsNote(); note != "" {
+		b.WriteString(note + "\n")
 	}
 	if v.Story != nil {
 		b.WriteString(v.Story.Text())
 	} else {
-		for _, line := range v.EventLines() {
+		for _, line := range stepLines(r, v) {
 			fmt.Fprintf(&b, "  %s\n", line)
 		}
 	}

@@ -1,6 +1,7 @@
 package chaoscmd
 
 import (
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +15,7 @@ func TestFuzzTextCountsOmittedWarnings(t *testing.T) {
 		"the report has 1 more warning\n": {Warnings: failures(shownWarnings + 1)},
 		"the report has 2 warnings\n":     {Warnings: failures(2), Violations: failures(1)},
 	} {
-		if got := fuzzText(r, ""); !strings.Contains(got, want) {
+		if got := fuzzText(io.Discard, r, ""); !strings.Contains(got, want) {
 			t.Errorf("the text lacks %q:\n%s", want, got)
 		}
 	}

@@ -20,6 +20,15 @@ import (
 type junitFlag struct {
 	path string
 	*junit.File
+	command *cobra.Command
+}
+
+// Add adds a case, with its message in the user's terms. Its name stays, since CI systems track cases by name.
+func (j *junitFlag) Add(c junit.Case) {
+	if j.File != nil {
+		c.Message = cli.Terms(j.command).Text(c.Message)
+		j.File.Add(c)
+	}
 }
 
 func (j *junitFlag) register(c *cobra.Command) {
@@ -40,10 +49,11 @@ func (j *junitFlag) record(c *cobra.Command, own *application.Spec, run func() e
 	if j.File, err = junit.Create(j.path, c.CommandPath(), givenCommand(c)); err != nil {
 		return fmt.Errorf("--junit: %w", err)
 	}
+	j.command = c
 	err = run()
 	exit, message := exitOf(err), ""
 	if exit.Err != nil {
-		message = exit.Err.Error()
+		message = cli.Terms(c).Text(exit.Err.Error())
 	}
 	if failed := j.Close(junit.Status(exit.Code), message); failed != nil {
 		return exitAlso(exit, fmt.Errorf("--junit: %w", failed))

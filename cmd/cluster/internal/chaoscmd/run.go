@@ -42,9 +42,11 @@ type runOptions struct {
 	data, report    string
 	keep            bool
 	logLevel        string
-	asJSON          bool
+	asJSON, verbose bool
 	// saveCorpus copies the corpus, if there is one, into the folder of a report.
 	saveCorpus func(report string) error
+	// compiling announces a slow compilation.
+	compiling func(workload.Module) (done func())
 }
 
 func NewRunCommand() *cobra.Command {
@@ -53,7 +55,7 @@ func NewRunCommand() *cobra.Command {
 		Use:     "run",
 		Short:   "Run a workload on a local cluster and check that all replicas agree",
 		GroupID: cli.GroupRun,
-		Long: `Starts one process per replica on this machine, installs canisters, sends messages from several
+		Long: `Starts one process per replica on this machine, installs programs, sends messages from several
 clients, and compares the replicas' roots after every round. It ends with a verdict. Ctrl-C stops
 the run early, still with a verdict; a second Ctrl-C aborts it. While it runs, you can use the
 cluster with curl, "cluster call" or "cluster status".
@@ -113,6 +115,8 @@ run could not be executed.`,
 	cli.RenamedFlag(c, "report", "out")
 	f.BoolVar(&o.keep, "keep", false, "without --data: do not remove the temporary data directory after the run")
 	f.StringVar(&o.logLevel, "log-level", "info", "log level of the replicas: debug, info, warn or error")
+	f.BoolVar(&o.verbose, "verbose", false,
+		"also print all settings and addresses, the progress of each replica, and tables of the calls and the replicas")
 	f.BoolVar(&o.asJSON, "json", false,
 		"print one JSON object per line for each event, such as start, progress and verdict")
 	return c
@@ -125,14 +129,20 @@ func (o *runOptions) run(c *cobra.Command) error {
 		return err
 	}
 	var out runOutput
-	if o.asJSON {
+	var sayCompiling func(string)
+	switch {
+	case o.asJSON:
 		out = newJSONOutput(c.OutOrStdout(), o)
-	} else {
+		sayCompiling = out.say
+	case o.verbose:
 		text := newTextOutput(c.OutOrStdout(), o)
 		if text.screen.Terminal {
 			config.Every = time.Second / 2
 		}
 		out = text
+		sayCompiling = out.say
+	default:
+		out = newBriefOutput(c, o)
 	}
 	stop, ctx, forget := cli.Interrupts(c.Context(),
 		func() { out.ending("interrupted: waiting for calls in flight; interrupt again to abort") })
@@ -147,8 +157,8 @@ func (o *runOptions) run(c *cobra.Command) error {
 		out.started(cluster)
 		// Precompile only for a new cluster. An existing one may have other limits, which change the compiled code.
 		if cluster.Fresh() {
-			precompiler = application.Compiler{Cache: cluster.ModuleCache(), Modules: config.Modules, Say: out.say,
-				Stop: stop, Kept: application.RestoreCompiled(cluster.ModuleCache(), config.Modules)}
+			precompiler = application.Compiler{Cache: cluster.ModuleCache(), Modules: config.Modules, Say: sayCompiling,
+				Slow: o.compiling, Stop: stop, Kept: application.RestoreCompiled(cluster.ModuleCache(), config.Modules)}
 			precompiler.Compile(ctx, o.optLevel)
 		}
 	}
@@ -253,6 +263,7 @@ func (o *runOptions) config(c *cobra.Command) (chaos.RunConfig, error) {
 	}
 	app := cli.NewApp(c, o.own)
 	defer app.Close()
+	o.compiling = app.Compiling
 	work, err := app.OpenRun(c.Context(), &config)
 	if err != nil {
 		return fail(err)

@@ -29,7 +29,7 @@ type runOutput interface {
 	verdict(*chaos.Verdict, *story.Story) error
 }
 
-// textOutput prints human-readable output.
+// textOutput prints the output of --verbose.
 type textOutput struct {
 	options *runOptions
 	mu      sync.Mutex // guards what is printed
@@ -82,22 +82,26 @@ func (t *textOutput) installed(canisters []chaos.Canister) {
 	t.say(strings.Join(canisterLines(canisters), "\n"))
 }
 
-// parameters returns the run's settings, whether given or chosen automatically.
-func (o *runOptions) parameters() [][2]string {
-	length := "until Ctrl-C"
+// length says when the run ends.
+func (o *runOptions) length() string {
 	switch {
 	case o.rounds > 0 && o.duration > 0:
-		length = fmt.Sprintf("%d rounds, at most %v", o.rounds, o.duration)
+		return fmt.Sprintf("%d rounds, at most %v", o.rounds, o.duration)
 	case o.rounds > 0:
-		length = fmt.Sprintf("%d rounds", o.rounds)
+		return fmt.Sprintf("%d rounds", o.rounds)
 	case o.duration > 0:
-		length = o.duration.String()
+		return o.duration.String()
 	}
+	return "until Ctrl-C"
+}
+
+// parameters returns the run's settings, whether given or chosen automatically.
+func (o *runOptions) parameters() [][2]string {
 	return [][2]string{
 		{"workload", o.workload},
 		{"seed", fmt.Sprint(o.seed)},
 		{"clients", fmt.Sprint(o.clients)},
-		{"length", length},
+		{"length", o.length()},
 		{"checkpoint", fmt.Sprintf("every %d rounds", o.checkpointEvery)},
 	}
 }

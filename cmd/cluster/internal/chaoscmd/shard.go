@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // shardFlag is --shard.
@@ -119,6 +120,7 @@ func (s *shardFlag) identifyProgram(app *application.App, more ...[]byte) {
 		names = []string{"built-in"}
 	}
 	s.summary.Program = fmt.Sprintf("%.100s (sha256 %.8x)", strings.Join(names, ", "), hash.Sum(nil))
+	s.summary.Terms = goterms.Of(app.Modules...)
 	s.summary.Progress(true)
 }
 

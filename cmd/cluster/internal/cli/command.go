@@ -84,6 +84,7 @@ func Execute(ctx context.Context, root *cobra.Command, s Streams, args []string)
 	ctx, s, endProgress := showProgress(ctx, s)
 	defer endProgress()
 	s = escaped(s)
+	ctx = context.WithValue(ctx, termsKey{}, new(termsSource))
 	for _, c := range root.Commands() {
 		commandNames.Store(c.Name(), true)
 	}
@@ -104,7 +105,7 @@ func Execute(ctx context.Context, root *cobra.Command, s Streams, args []string)
 		if exit.Code != ExitBad {
 			exit.Err = hostlimit.Explain(exit.Err)
 		}
-		text := textfile.Abridge(Escape("error: "+exit.Err.Error()+"\n", "\n\t"), maxErrorLine)
+		text := textfile.Abridge(Escape("error: "+termsOf(ctx).Text(exit.Err.Error())+"\n", "\n\t"), maxErrorLine)
 		reply := 0
 		if exit.Reply {
 			reply = strings.Index(text, "\n")

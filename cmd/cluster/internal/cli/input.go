@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // ReadLimited reads a file, or standard input for "-". It fails if the size in bytes exceeds the given limit.
@@ -58,7 +59,9 @@ func NewApp(c *cobra.Command, s application.Spec) *application.App {
 			FirstStep(c, nil)
 		}
 	}
-	return &application.App{Spec: s, Read: Files(c), Progress: progress,
+	app := &application.App{Spec: s, Read: Files(c), Progress: progress,
 		Slow: func(step string) func() { return SlowStep(c, step) },
 		Warn: func(note string) { Println(c.ErrOrStderr(), "warning:", note) }}
+	setTermsSource(c, func() goterms.Terms { return goterms.Of(app.Modules...) })
+	return app
 }

@@ -18,8 +18,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -28,9 +29,10 @@ import (
 type argOptions struct {
 	text, hex, base64, candid bool
 	file, did                 string
-	query                     bool   // the argument is for a query
-	goPackage                 bool   // the canister is a Go package, which also takes JSON
-	contents                  []byte // of file
+	query                     bool          // the argument is for a query
+	goPackage                 bool          // the canister is a Go package, which also takes JSON
+	names                     gonames.Names // of that package
+	contents                  []byte        // of file
 }
 
 func (o *argOptions) register(c *cobra.Command) {
@@ -83,6 +85,7 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 		return method{}, err
 	}
 	if o.text || o.hex || o.base64 || o.fileIsRaw(ctx, client, args[0]) {
+		o.resolveGoName(ctx, c, client, args)
 		arg, err := o.bytes(c, args[2:])
 		return method{arg: arg, show: showBytes}, err
 	}
@@ -101,6 +104,12 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	if err != nil {
 		return method{}, err
 	}
+
+	// Without an argument, a script gets a Go package's reply as Candid. A person gets JSON.
+	unspecified := o.goPackage && len(args) < 3 && o.file == "" && !o.candid
+	if unspecified && cli.NewScreen(c.OutOrStdout()).Terminal && !c.Flags().Changed("json") {
+		text = "[]"
+	}
 	isJSON := !candid.IsText(text)
 	if isJSON && (!o.goPackage || o.candid) {
 		return method{}, cli.UsageError(c, o.notCandid(text, args[0]))
@@ -109,15 +118,16 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	var types, results []*candid.Type
 	var names map[uint32]string
 	if d != nil {
+		typed := args[1]
 		if _, known := d.Methods[args[1]]; !known && o.goPackage {
-			args[1] = codec.SnakeCase(args[1]) // the user may write the method's name in Go
+			args[1] = gonames.Exported(args[1]) // the user may write the method's name in Go
 		}
 		m, known := d.Methods[args[1]]
 		if args[0] == fsm.ManagementCanister && (!known || o.query && !slices.Contains(m.Modes, "query")) {
 			return unknownMethod(c, args) // the canister reports the missing method
 		}
 		if !known {
-			return method{}, cli.UsageError(c, o.noMethod(d, args[0], args[1]))
+			return method{}, cli.UsageError(c, o.noMethod(d, args[0], typed))
 		}
 		types, results, names = append([]*candid.Type{}, m.Args...), m.Results, d.Names()
 	}
@@ -125,9 +135,12 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	if isJSON {
 		encode = candidjson.Encode
 	}
+	if unspecified && len(types) > 0 { // for the error
+		text, encode = "[]", candidjson.Encode
+	}
 	arg, err := encode(text, types)
 	if err != nil {
-		return method{}, cli.UsageError(c, fmt.Errorf("argument of %s: %w", args[1], err))
+		return method{}, cli.UsageError(c, fmt.Errorf("argument of %s: %w", o.names.Method(args[1]), err))
 	}
 	return method{arg: arg, show: func(reply []byte) string {
 		if isJSON {
@@ -140,6 +153,20 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 		}
 		return showCandid(reply, names)
 	}}, nil
+}
+
+// resolveGoName replaces the method in args with its exported name, if it is a Go package's and is written as in the
+// source. Other names cost no request.
+func (o *argOptions) resolveGoName(ctx context.Context, c *cobra.Command, client *node.Client, args []string) {
+	exported := gonames.Exported(args[1])
+	if exported == args[1] {
+		return
+	}
+	if terms := cli.LiveTerms(ctx, client, args[:1]); terms.IsGo(args[0]) {
+		cli.SetTerms(c, terms)
+		o.names = terms[args[0]]
+		args[1] = exported
+	}
 }
 
 // shownArgument is the number of characters of an argument that an error quotes.
@@ -161,12 +188,12 @@ func (o *argOptions) notCandid(text, canister string) error {
 
 // noMethod returns the error for a method that the canister's interface lacks.
 func (o *argOptions) noMethod(d *candid.Description, canister, name string) error {
-	advice := "; use --text or --hex to call an undeclared method"
-	if o.goPackage {
-		advice = "" // its interface is complete
+	methods := cli.Escape(o.names.Join(slices.Sorted(maps.Keys(d.Methods))), "")
+	if o.goPackage { // its interface is complete
+		return fmt.Errorf("%s has no method %q: it has %s", canister, name, methods)
 	}
-	methods := cli.Escape(strings.Join(slices.Sorted(maps.Keys(d.Methods)), ", "), "")
-	return fmt.Errorf("the interface of canister %s has no method %q: it has %s%s", canister, name, methods, advice)
+	return fmt.Errorf("the interface of canister %s has no method %q: it has %s; use --text or --hex to call an "+
+		"undeclared method", canister, name, methods)
 }
 
 // readFile reads --file, if it is set. rest is the command line after the method.
@@ -253,6 +280,10 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 		return nil, nil // the call itself will report the error
 	}
 	o.goPackage = gopackage.IsInterface(did)
+	if o.goPackage {
+		o.names = gonames.OfInterface(did)
+		cli.SetTerms(c, goterms.Terms{name: o.names})
+	}
 	d, err := candid.Parse(did)
 	if err != nil {
 		return nil, fmt.Errorf("the interface of canister %s: %w; give another one with --did, or use --text or --hex",

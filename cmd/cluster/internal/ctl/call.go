@@ -69,7 +69,7 @@ even if it is retried.
 				if err != nil {
 					return err
 				}
-				what := fmt.Sprintf("call %s of %s", args[1], args[0])
+				what := fmt.Sprintf("call %s of %s", a.names.Method(args[1]), args[0])
 				session, err := client.OpenSession(ctx)
 				if err != nil {
 					return &cli.ExitError{Code: cli.ExitFault,
@@ -82,7 +82,7 @@ even if it is retried.
 					}
 				}
 				r, err := session.Update(ctx, args[0], args[1], m.arg)
-				return o.finish(c, outcome{what: what, canister: args[0],
+				return o.finish(c, outcome{what: what, canister: args[0], method: args[1],
 					response: r, err: err, show: m.show, hint: m.hint})
 			})
 		},
@@ -123,7 +123,8 @@ replica that responds.
 				} else {
 					r, err = client.Query(ctx, args[0], args[1], m.arg)
 				}
-				return o.finish(c, outcome{what: fmt.Sprintf("query %s of %s", args[1], args[0]), canister: args[0],
+				what := fmt.Sprintf("query %s of %s", a.names.Method(args[1]), args[0])
+				return o.finish(c, outcome{what: what, canister: args[0], method: args[1],
 					response: r, err: err, show: m.show, hint: m.hint})
 			})
 		},

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -18,6 +20,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -170,7 +173,34 @@ func (o *ClientOptions) WithClient(c *cobra.Command, do func(context.Context, *n
 	if err != nil && timedOut {
 		err = withAdvice(err, faultLines(activeFaults(c.Context(), addresses))...)
 	}
+
+	if err != nil && needsTerms.MatchString(err.Error()) && !timedOut && len(cli.Terms(c)) == 0 {
+		cli.SetTerms(c, clusterTerms(ctx, client, addresses))
+	}
 	return err
+}
+
+// needsTerms matches the errors that would confuse a user with a Go package.
+var needsTerms = regexp.MustCompile(`canister "|the canister has no|invalid argument: not Candid`)
+
+// Bounds on the effort of wording an error.
+const (
+	termsTimeout  = 5 * time.Second
+	termsPrograms = 8
+)
+
+// clusterTerms returns the terms of the Go packages among a cluster's first programs. If there are any, the user
+// knows a misspelled name as a program too.
+func clusterTerms(ctx context.Context, client *node.Client, addresses []string) goterms.Terms {
+	ctx, cancel := context.WithTimeout(ctx, termsTimeout)
+	defer cancel()
+	status, _ := client.Status(ctx, FirstReachable(ctx, client, addresses)) // the error keeps its wording then
+
+	var names []string
+	for _, c := range status.Canisters[:min(len(status.Canisters), termsPrograms)] {
+		names = append(names, c.Name)
+	}
+	return cli.LiveTerms(ctx, client, names)
 }
 
 // withAdvice adds lines to a command's error. It keeps the exit code.
@@ -190,6 +220,7 @@ func withAdvice(err error, lines ...string) error {
 type outcome struct {
 	what     string
 	canister string
+	method   string   // as exported; "" for a lifecycle message
 	kind     fsm.Kind // kind of a lifecycle message, such as an install; 0 for a method call
 	response node.Response
 	err      error
@@ -234,8 +265,13 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 		return &cli.ExitError{Code: cli.ExitBad}
 	}
 	text := cli.Escape(r.Text, "")
-	if r.Status == fsm.StatusRejected {
+	names, isGo := cli.Terms(c)[end.canister]
+	switch {
+	case r.Status == fsm.StatusRejected && !isGo: // a Go package has no choice of codes
 		text = fmt.Sprintf("code %d: %s", r.RejectCode, text)
+	case r.Status == fsm.StatusRefused && isGo:
+		text = strings.Replace(text, "method "+strconv.Quote(end.method),
+			"method "+strconv.Quote(names.Method(end.method)), 1)
 	}
 	if (r.Status == fsm.StatusTrapped || r.Status == fsm.StatusRejected) && blamesArgument(r.Text) {
 		text += end.hint

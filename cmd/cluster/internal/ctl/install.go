@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -130,6 +131,7 @@ func (o *moduleOptions) send(c *cobra.Command, args []string, msg fsm.Message) e
 	if err != nil {
 		return fmt.Errorf("%s cannot be installed as %s: %w", args[1], args[0], err)
 	}
+	cli.SetTerms(c, goterms.Of(m))
 	if m.Warning != "" {
 		cli.Printf(c.ErrOrStderr(), "warning: %s: %s\n", args[1], m.Warning)
 	}
@@ -159,7 +161,11 @@ func (o *moduleOptions) argument(m workload.Module, kind fsm.Kind) ([]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	if text == "" {
+	needsJSON := m.IsGoPackage() && kind != fsm.KindUpgrade
+	switch {
+	case text == "" && needsJSON:
+		text = "[]"
+	case text == "":
 		text = "()"
 	}
 	if kind == fsm.KindUpgrade && strings.Join(strings.Fields(text), "") == "()" {

@@ -84,7 +84,8 @@ cannot be set below its current usage.
 			})
 		},
 	}
-	c.Flags().StringVar(&name, "canister", "", "change the limits of this canister")
+	c.Flags().StringVar(&name, "canister", "", "change the limits of this canister (alias: --program)")
+	cli.Alias(c, "program", "canister")
 	o.registerCaller(c)
 	return c
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/internal/text/demangle"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -75,6 +76,7 @@ type logReader struct {
 	speaker string
 	places  map[string]logPlace
 	only    string
+	terms   map[string]goterms.Terms // see termsOf
 }
 
 // logPlace records how far a replica's log has been read: the number of the next line, and the time of the last line
@@ -99,7 +101,7 @@ func (l *logReader) run(ctx context.Context, c *cobra.Command, follow bool) erro
 			return nil
 		}
 		if first && err == nil && len(lines) == 0 {
-			err = l.checkCanister(ctx)
+			err = l.checkCanister(ctx, c)
 		}
 		if err != nil && (!follow || denied(err)) {
 			return err
@@ -187,13 +189,14 @@ func (l *logReader) readOne(ctx context.Context, address string) (node.LogReport
 }
 
 // checkCanister returns an error if the named canister does not exist, to distinguish a typo from an empty log.
-func (l *logReader) checkCanister(ctx context.Context) error {
+func (l *logReader) checkCanister(ctx context.Context, c *cobra.Command) error {
 	if l.only == "" {
 		return nil
 	}
 	s, err := l.client.Status(ctx, l.speaker)
 	if err == nil && !slices.ContainsFunc(s.Canisters,
 		func(c node.CanisterReport) bool { return l.wants(&node.LogLine{Canister: c.ID, Name: c.Name}) }) {
+		cli.SetTerms(c, clusterTerms(ctx, l.client, l.addresses))
 		err = fmt.Errorf("there is no canister %q: cluster list names them", l.only)
 	}
 	return err
@@ -214,7 +217,25 @@ func (l *logReader) print(c *cobra.Command, line *shownLine) error {
 	if line.Level != "INFO" {
 		who += " " + line.Level
 	}
-	text := strings.ReplaceAll(cli.Escape(strings.TrimRight(demangle.Stack(line.Text), "\n"), "\n\t"), "\n", "\n    ")
+
+	text := line.Text
+	if goterms.IsTrapLine(text) {
+		text = l.termsOf(c.Context(), line.Name).TrapLine(line.Name, text)
+	}
+	text = strings.ReplaceAll(cli.Escape(strings.TrimRight(demangle.Stack(text), "\n"), "\n\t"), "\n", "\n    ")
 	_, err := fmt.Fprintf(l.out, "%s  %s  %s\n", line.Time.Local().Format("2006-01-02 15:04:05.000"), who, text)
 	return err
+}
+
+// termsOf returns the terms of a program. It asks the cluster only once for each name.
+func (l *logReader) termsOf(ctx context.Context, name string) goterms.Terms {
+	if l.terms == nil {
+		l.terms = map[string]goterms.Terms{}
+	}
+	if l.terms[name] == nil {
+		ctx, cancel := context.WithTimeout(ctx, silentAfter)
+		defer cancel()
+		l.terms[name] = cli.LiveTerms(ctx, l.client, []string{name})
+	}
+	return l.terms[name]
 }

@@ -16,9 +16,9 @@ func (r *Report) NotRunCase(name string) junit.Case {
 		Again: r.again(name)}
 }
 
-// RestoreCase describes a restore drill for --junit. again is the command that repeats it.
-func RestoreCase(r *drill.RestoreResult, again string) junit.Case {
-	c := newCase(&r.Result, append(restoreRows(r), row{Label: "evidence", Text: r.Folder}), again)
+// Case describes a restore drill for --junit. again is the command that repeats it.
+func (r Restore) Case(again string) junit.Case {
+	c := newCase(&r.Result, append(r.rows(), row{Label: "evidence", Text: r.Folder}), again)
 	c.Name = "restore"
 	return c
 }

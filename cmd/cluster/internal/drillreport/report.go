@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // Report holds the results of the drills of one command.
@@ -28,6 +29,8 @@ type Report struct {
 	NotJudged string `json:"-"`
 	// Flags are the flags that repeat a drill, as text for a shell, with a leading space.
 	Flags string `json:"-"`
+	// Terms word the text, the page and the JUnit cases for a user with Go packages.
+	Terms goterms.Terms `json:"-"`
 }
 
 // severity orders the verdicts. The most severe one of any drill is that of the report.

@@ -10,18 +10,27 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // printedAnswers bounds the answers in the text output.
 const printedAnswers = 20
 
-// PrintRestore prints the result of a restore drill. notJudged is the text for a state whose properties were not
-// checked, and page is the path of the report, or "".
-func PrintRestore(w io.Writer, r *drill.RestoreResult, notJudged, page string) error {
+// Restore is the result of a restore drill, with what its text needs to know.
+type Restore struct {
+	*drill.RestoreResult
+	// NotJudged is the text for a state whose properties were not checked.
+	NotJudged string
+	Terms     goterms.Terms
+}
+
+// Print prints the result. page is the path of the report, or "".
+func (r Restore) Print(w io.Writer, page string) error {
+	sentence := cli.Verdict(w, r.Terms, r.Sentence())
 	if !cli.NewScreen(w).Terminal { // scripts read the verdict from the first line
-		fmt.Fprintf(w, "%s: %s\n\n", r.Verdict, strings.ReplaceAll(r.Sentence(), "\n", " "))
+		fmt.Fprintf(w, "%s: %s\n\n", r.Verdict, strings.ReplaceAll(sentence, "\n", " "))
 	}
-	rows := append(restoreRows(r), row{Label: "judged", Text: Properties(r.Properties, notJudged)},
+	rows := append(r.rows(), row{Label: "judged", Text: Properties(r.Properties, r.NotJudged)},
 		row{Label: "evidence", Text: r.Folder, Verbatim: true}, row{Label: "report", Text: page, Verbatim: true})
 	for _, row := range rows {
 		switch label := fmt.Sprintf("%-15s  ", row.Label); {
@@ -32,16 +41,16 @@ func PrintRestore(w io.Writer, r *drill.RestoreResult, notJudged, page string) e
 			PrintProse(w, label, row.Text)
 		}
 	}
-	if err := printAnswers(w, r); err != nil {
+	if err := printAnswers(w, r.RestoreResult); err != nil {
 		return err
 	}
 	fmt.Fprintln(w)
-	return PrintVerdict(w, r.Verdict, r.Sentence())
+	return PrintVerdict(w, r.Verdict, sentence)
 }
 
-func restoreRows(r *drill.RestoreResult) (rows []row) {
+func (r Restore) rows() (rows []row) {
 	add := func(label, format string, args ...any) {
-		rows = append(rows, row{Label: label, Text: fmt.Sprintf(format, args...)})
+		rows = append(rows, row{Label: label, Text: r.Terms.Text(fmt.Sprintf(format, args...))})
 	}
 	if r.Root != "" {
 		add("state", "round %d, root %.12s…, %s, canisters: %d", r.Round, r.Root, cli.BytesText(r.Bytes),
@@ -82,7 +91,7 @@ func printAnswers(w io.Writer, r *drill.RestoreResult) error {
 	}
 	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
 	fmt.Fprint(t, "\nMETHOD\tENDED\tREPLY OR REASON\n")
-	for _, a := range r.Answers[:min(len(r.Answers), printedAnswers)] {
+	for _, a := range r.ShownAnswers()[:min(len(r.Answers), printedAnswers)] {
 		fmt.Fprintf(t, "%s\t%s\t%s\n", cli.Escape(a.Method, ""), a.Ended, a.Text)
 	}
 	if replied, sent := r.Replied(); sent > printedAnswers {

@@ -24,7 +24,7 @@ const warningPrefix = "WARNING: "
 func (r *Report) rows(d *drill.Result) (rows []row) {
 	add := func(label, text string) {
 		if text != "" {
-			rows = append(rows, row{Label: label, Text: text})
+			rows = append(rows, row{Label: label, Text: r.Terms.Text(text)})
 		}
 	}
 	add("destroyed", d.Destroyed)

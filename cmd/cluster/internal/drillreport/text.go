@@ -52,7 +52,7 @@ func (r *Report) PrintSummary(w io.Writer, page string) error {
 	if page != "" {
 		fmt.Fprintf(w, "report  %s\n", page)
 	}
-	return PrintVerdict(w, r.Verdict(), r.Sentence())
+	return PrintVerdict(w, r.Verdict(), cli.Verdict(w, r.Terms, r.Sentence()))
 }
 
 // PrintVerdict prints the last line of a command.

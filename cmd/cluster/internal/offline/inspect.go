@@ -201,7 +201,7 @@ func (i *inspection) print(w io.Writer) error {
 	cli.Printf(w, "%s on disk, table %s, sent to a new replica as %s\n\n", cli.BytesText(i.Bytes),
 		cli.BytesText(i.TableBytes), cli.BytesText(uint64(i.StreamBytes)))
 	t := cli.NewTable(w)
-	fmt.Fprintln(t, "CANISTER\tMODULE\tMEMORY\tPAGES\tSTABLE\tPAGES\tGLOBALS\tFILES")
+	fmt.Fprintln(t, "PROGRAM\tMODULE\tMEMORY\tPAGES\tSTABLE\tPAGES\tGLOBALS\tFILES")
 	for _, c := range i.Canisters {
 		fmt.Fprintf(t, "%d %s\t%.12s…\t%s\t%d\t%s\t%d\t%d\t%d\n", c.ID, c.Name, c.Module, cli.BytesText(c.MemoryBytes),
 			c.Pages, cli.BytesText(c.StableBytes), c.StablePages, c.Globals, len(c.Layers))

@@ -160,8 +160,8 @@ func openLive(c *cobra.Command, address string, o *stateOptions) (*openState, er
 	ctx := c.Context()
 	held, address, err := holdNewest(ctx, client, addresses, round)
 	if err != nil {
-		client.Close()
-		return nil, err
+		defer client.Close()
+		return nil, cmp.Or(futureRound(ctx, client, addresses, o.round), err)
 	}
 
 	live := &liveMemories{ctx: ctx, held: held}
@@ -175,6 +175,21 @@ func openLive(c *cobra.Command, address string, o *stateOptions) (*openState, er
 		return nil, errors.Join(err, state.close())
 	}
 	return state, nil
+}
+
+// futureRound returns an error if some replica answers, and none has reached the round.
+func futureRound(ctx context.Context, client *node.Client, addresses []string, round uint64) error {
+	var rounds []uint64
+	for _, address := range addresses {
+		if status, err := client.Status(ctx, address); err == nil {
+			rounds = append(rounds, uint64(status.Round))
+		}
+	}
+
+	if len(rounds) == 0 || slices.Max(rounds) >= round {
+		return nil
+	}
+	return fmt.Errorf("--round %d has not happened yet: the newest round is %d", round, slices.Max(rounds))
 }
 
 // holdNewest holds the state after a round on the replica where that round is highest. It fails only if all do.

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -106,6 +107,10 @@ func (m *upModules) print(w io.Writer) {
 				how += "; --init does not apply to it"
 			}
 		}
-		cli.Printf(w, "canister %s (%s) is %s\n", i.Name, i.Principal, how)
+		if goterms.Of(m.app.Modules...).IsGo(i.Name) {
+			cli.Printf(w, "program %s is %s\n", i.Name, how)
+		} else {
+			cli.Printf(w, "canister %s (%s) is %s\n", i.Name, i.Principal, how)
+		}
 	}
 }
