@@ -3,6 +3,7 @@ package sender
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +19,8 @@ import (
 const (
 	// comparedQueries bounds the queries of one comparison.
 	comparedQueries = 12
+	// queryTries is how often a query is sent that is refused at once, as by a follower.
+	queryTries = 3
 	// holdTime is how long the other clients are held back for each call. Under faults, they go on without it.
 	holdTime = 500 * time.Millisecond
 	// controlTime passes before a changed answer is asked for again, to see whether it depends on the clock.
@@ -34,8 +37,14 @@ type answers struct {
 
 // ask sends a query, and holds back the other clients' updates for the next step.
 func (u *Upgrader) ask(q fsm.Query) fsm.Result {
-	u.Work.traffic.hold(holdTime)
-	u.Line.Query(q, history.Query)
+	began := time.Now()
+	for range queryTries {
+		u.Work.traffic.hold(holdTime)
+		u.Line.Query(q, history.Query)
+		if u.Line.Result().Status != 0 || time.Since(began) > holdTime {
+			break
+		}
+	}
 	return u.Line.Result()
 }
 
@@ -103,15 +112,28 @@ func (u *Upgrader) compareAnswers(k *upgraded, before answers, round fsm.RoundNu
 
 		// The upgrade's round has a later time, so an answer that depends on the clock has changed anyway.
 		u.Work.traffic.hold(controlTime + holdTime)
-		if !u.Sleep(controlTime) || u.Line.OpenSession() == 0 {
+		if !u.Sleep(controlTime) {
 			return
 		}
+		for range queryTries {
+			if u.Line.OpenSession() != 0 { // that makes a round with the later time
+				break
+			}
+		}
 		if later := u.ask(q); later.Round > round && undisturbed() && callresult.SameReply(now.Reply, later.Reply) {
-			call := calltext.Call(q.Method, q.Arg, k.Interface)
-			u.warn("an upgrade of %s has changed the answer of %s from %s to %s", k.Name,
-				cmp.Or(k.GoMethods[q.Method], q.Method)+strings.TrimPrefix(call, q.Method),
-				calltext.Reply(q.Method, old.Reply, k.Interface), calltext.Reply(q.Method, now.Reply, k.Interface))
+			u.warnOfChange(k, q, old.Reply, now.Reply)
 		}
 		return
 	}
+}
+
+func (u *Upgrader) warnOfChange(k *upgraded, q fsm.Query, before, after []byte) {
+	arguments := strings.TrimPrefix(calltext.Call(q.Method, q.Arg, k.Interface), q.Method)
+	was, is := calltext.Reply(q.Method, before, k.Interface), calltext.Reply(q.Method, after, k.Interface)
+	change := fmt.Sprintf(" from %s to %s", was, is)
+	if was == is { // both are shortened
+		change = ""
+	}
+	u.warn("an upgrade of %s has changed the answer of %s%s%s", k.Name, cmp.Or(k.GoMethods[q.Method], q.Method),
+		arguments, change)
 }
