@@ -209,7 +209,11 @@ func facts(p Page, terms goterms.Terms) []history.Parameter {
 		{Name: "unknown", Value: fmt.Sprint(t.Unknown)},
 	}
 	if canisters := canisters(p); canisters != "" {
-		all = append(all, history.Parameter{Name: terms.Prose("canisters"), Value: canisters})
+		name := "canisters"
+		if len(terms) > 0 { // "program" is the label of Lockstep's version
+			name = "modules"
+		}
+		all = append(all, history.Parameter{Name: name, Value: canisters})
 	}
 	if command := p.Log.Header.Command; command != "" {
 		all = append(all, history.Parameter{Name: "command", Value: command})
