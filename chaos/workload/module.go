@@ -33,7 +33,7 @@ type Module struct {
 	commands         command.Methods // what a Go package's methods decode; only generating calls needs them
 	// Ticks is set if the module exports a timer or a heartbeat handler, which can create rounds without any client
 	// message.
-	Ticks bool `json:",omitempty"`
+	Ticks bool `json:"-"`
 	// Warning describes a likely mistake in a valid module, or is "".
 	Warning string
 	// LeftOut has the methods of a Go package that the module does not offer, since no message can carry their types.

@@ -14,6 +14,7 @@ type sentModule struct {
 	Description *candid.Description `json:",omitempty"`
 	Composites  []string            `json:",omitempty"`
 	GoPackage   bool                `json:",omitempty"`
+	HasTicks    bool                `json:",omitempty"`
 	// GoInterface has the names of fields and types, which Description loses and a workload's JSON needs.
 	GoInterface string `json:",omitempty"`
 }
@@ -21,7 +22,7 @@ type sentModule struct {
 // MarshalJSON implements json.Marshaler.
 func (m Module) MarshalJSON() ([]byte, error) {
 	return json.Marshal(sentModule{fields: (*fields)(&m), Description: m.Interface, Composites: m.composites,
-		GoPackage: m.goPackage, GoInterface: m.goInterface})
+		GoPackage: m.goPackage, HasTicks: m.Ticks, GoInterface: m.goInterface})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -33,6 +34,7 @@ func (m *Module) UnmarshalJSON(text []byte) error {
 	m.Interface = sent.Description
 	m.composites = sent.Composites
 	m.goPackage = sent.GoPackage
+	m.Ticks = sent.HasTicks
 	m.goInterface = sent.GoInterface
 	if m.goInterface == "" || m.Interface == nil {
 		return nil
