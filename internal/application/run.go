@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/playback"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -101,7 +101,7 @@ func goPackagesOf(ctx context.Context, addresses, names []string) (packages []wo
 	for _, name := range names {
 		// An error means that the canister is empty or gone, which its calls will report.
 		did, err := client.Interface(ctx, name)
-		if err != nil || !gopackage.IsInterface(did) {
+		if err != nil || !metadata.IsInterface(did) {
 			continue
 		}
 		d, err := candid.Parse(did)

@@ -12,13 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
-
-// interfaceHeader begins the interface of every Go package.
-const interfaceHeader = "// The interface of a Go package.\n"
-
-// IsInterface reports whether did is the Candid interface of a built Go package.
-func IsInterface(did string) bool { return strings.HasPrefix(did, interfaceHeader) }
 
 // describer writes the Candid interface of a program. Its types must match those of package codec.
 type describer struct {
@@ -57,7 +52,7 @@ func (s *source) describe(p *program) string {
 		s.refusals = append(s.refusals, s.leftOut...)
 		s.refuse(p.constructor.Pos(), "%s has no update left, so clients could change nothing", s.typeName(p.state))
 	}
-	return interfaceHeader + strings.Join(d.definitions, "") + service + "}\n" + p.names.Comment()
+	return metadata.InterfaceHeader + strings.Join(d.definitions, "") + service + "}\n" + p.names.Comment()
 }
 
 // fsmAdvice is for a package that is a state machine of hashicorp/raft.

@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -28,7 +28,7 @@ func (r *Recorder) listenJSON(request *http.Request) listener {
 	}
 
 	// Both spellings of a method count as one. A replica ignores the caller.
-	e.Text = parts[0] + "." + codec.SnakeCase(parts[2])
+	e.Text = parts[0] + "." + gonames.Exported(parts[2])
 	e.Caller = ""
 	c := r.begin(e)
 	return &wholeBody{done: func(_ int, body []byte) { c.end(jsonResult(c.class, body)) }}

@@ -122,7 +122,7 @@ var importPolicy = []struct {
 	{"chaos/plan", nil, nil}, // fsmtest has a copy
 	{"chaos/internal/proxy", nil, nil},
 	{"chaos/internal/leaderproxy", nil, nil},
-	{"chaos/internal/commandcalls", []string{"canister", "chaos", "fsm", "internal/gopackage/guest/codec", "internal/ic", "node", "pagetrie"}, nil},
+	{"chaos/internal/commandcalls", []string{"canister", "chaos", "fsm", "internal/gopackage/gonames", "internal/ic", "node", "pagetrie"}, nil},
 	{"chaos/internal/crashfs", []string{"internal/layout", "snapshot", "chaos/ground", "chaos/plan"}, nil},
 	{"chaos/internal/localcluster",
 		[]string{"internal/layout", "internal/host/fsutil", "snapshot", "node", "chaos/history", "chaos/tempdir", "chaos/internal/child",

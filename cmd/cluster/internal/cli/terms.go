@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -53,7 +53,7 @@ func termsSourceOf(ctx context.Context) (source *termsSource) {
 func LiveTerms(ctx context.Context, client *node.Client, names []string) goterms.Terms {
 	t := goterms.Terms{}
 	for _, name := range names {
-		if did, err := client.Interface(ctx, name); err == nil && gopackage.IsInterface(did) {
+		if did, err := client.Interface(ctx, name); err == nil && metadata.IsInterface(did) {
 			t[name] = gonames.OfInterface(did)
 		}
 	}

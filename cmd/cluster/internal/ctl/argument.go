@@ -17,8 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/application"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
@@ -220,7 +220,7 @@ func (o *argOptions) fileIsRaw(ctx context.Context, client *node.Client, caniste
 		return true
 	}
 	did, err := client.Interface(ctx, canister)
-	return err != nil || !gopackage.IsInterface(did) // the call itself will report the error
+	return err != nil || !metadata.IsInterface(did) // the call itself will report the error
 }
 
 // candidText returns the text of a Candid argument. rest is the command line after the method.
@@ -279,7 +279,7 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 	if err != nil || did == "" {
 		return nil, nil // the call itself will report the error
 	}
-	o.goPackage = gopackage.IsInterface(did)
+	o.goPackage = metadata.IsInterface(did)
 	if o.goPackage {
 		o.names = gonames.OfInterface(did)
 		cli.SetTerms(c, goterms.Terms{name: o.names})
