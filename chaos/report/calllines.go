@@ -99,10 +99,10 @@ func (c *call) text(types interfaces, withCanister bool) string {
 	}
 	canister, method, isMethod := types.split(c.invoked.Text)
 	d := types.byName[canister]
+	text := types.callText(canister, method, []byte(c.invoked.Data.Bytes))
 	if !isMethod {
-		d = nil
+		d, text = nil, calltext.Call(method, []byte(c.invoked.Data.Bytes), nil)
 	}
-	text := calltext.Call(method, []byte(c.invoked.Data.Bytes), d)
 	if size := c.invoked.Data.Size; size != 0 {
 		text = fmt.Sprintf("%s(<%d bytes>)", calltext.Plain(method), size)
 	}

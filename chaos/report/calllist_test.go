@@ -157,3 +157,28 @@ func TestPageLeadsWithTheMessageAndTheCallsAsText(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsOfGoProgramsShowTheirValues(t *testing.T) {
+	const forms = `{"apply":{"forms":[{"params":{"kind":"struct","fields":[{"shape":{"kind":"encoded","format":"json",
+		"carrier":"bytes","prefix":"AQ==","prefix_name":"kindPut","fields":[{"shape":{"kind":"string"}}]}}]}}]}}`
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, interfacesFolder), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string]string{
+		"interfaces/app.did":           "service : { apply : (blob) -> () }",
+		"interfaces/app.commands.json": forms,
+		"go-names.json":                `{"app":{"methods":{"apply":"Apply"}}}`,
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	encoded, _ := candid.Encode(`(blob "\01\"a\"")`, nil)
+	for arg, want := range map[string]string{string(encoded): `Apply(kindPut + "a")`, `[ "YQ==" ]`: `Apply("YQ==")`} {
+		if got := readInterfaces(dir).callText("app", "Apply", []byte(arg)); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

@@ -6,7 +6,7 @@
 //	faults.jsonl    the fault events
 //	roots.csv       round, index and each replica's root
 //	logs/n1.log …   each replica's output; for a simulated replica, its events as text
-//	interfaces/     NAME.did for each of the user's modules that has a Candid interface
+//	interfaces/     NAME.did for each of the user's modules that has a Candid interface, and NAME.commands.json
 //	verdict.json    the verdict, with every checker's finding
 //	output.txt      the output of a simulation that crashed
 //	report.html     the verdict, the violations, a timeline of faults, replicas, throughput and agreement, and

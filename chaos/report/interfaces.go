@@ -1,6 +1,7 @@
 package report
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -13,6 +14,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/command"
+	"github.com/lockstep-raft/lockstep/internal/text/calltext"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
@@ -36,6 +39,9 @@ func SaveInterfaces(dir string, modules []workload.Module) error {
 			_, err := io.WriteString(w, interfaceText(m.Interface))
 			return err
 		})
+		if err == nil {
+			err = saveCommands(dir, &m)
+		}
 		if err != nil {
 			return err
 		}
@@ -48,21 +54,40 @@ func SaveInterfaces(dir string, modules []workload.Module) error {
 	return write(dir, goterms.File, func(w io.Writer) error { return json.NewEncoder(w).Encode(terms) })
 }
 
+// commandsSuffix ends the name of the file that describes the commands which a Go package takes in bytes.
+const commandsSuffix = ".commands.json"
+
+func saveCommands(dir string, m *workload.Module) error {
+	commands := command.Of(m.Wasm, m.Interface)
+	if len(commands) == 0 {
+		return nil
+	}
+	return write(dir, filepath.Join(interfacesFolder, m.Name+commandsSuffix), func(w io.Writer) error {
+		_, err := io.WriteString(w, commands.Encode())
+		return err
+	})
+}
+
 // interfaces describes the canisters of a run.
 type interfaces struct {
 	// byName has each known interface. That of a Go package has the names in its source.
 	byName map[string]*candid.Description
 	terms  goterms.Terms
+	// commands is indexed by canister.
+	commands map[string]command.Methods
 }
 
 // readInterfaces returns the interfaces in a report directory. It skips invalid files: calls can be shown without them.
 func readInterfaces(dir string) interfaces {
-	all := interfaces{byName: map[string]*candid.Description{}, terms: goterms.Saved(dir)}
+	all := interfaces{byName: map[string]*candid.Description{}, terms: goterms.Saved(dir),
+		commands: map[string]command.Methods{}}
 	entries, _ := os.ReadDir(filepath.Join(dir, interfacesFolder))
 	for _, entry := range entries {
 		text, readErr := readSmall(filepath.Join(dir, interfacesFolder, entry.Name()), maxInterfaceBytes)
 		if d, err := candid.Parse(string(text)); readErr == nil && err == nil {
 			name := strings.TrimSuffix(entry.Name(), ".did")
+			section, _ := readSmall(filepath.Join(dir, interfacesFolder, name+commandsSuffix), maxInterfaceBytes)
+			all.commands[name] = command.Load(section, d)
 			all.terms[name].Rename(d)
 			all.byName[name] = d
 		}
@@ -85,6 +110,23 @@ func (all interfaces) split(title string) (canister, name string, isMethod bool)
 		return "", title, true
 	}
 	return title[:i], title[i+1:], title[i] == '.'
+}
+
+// callText formats a call of a method, which has the name that split returns.
+func (all interfaces) callText(canister, method string, arg []byte) string {
+	for exported, m := range all.commands[canister] {
+		if all.terms[canister].Method(exported) == method && m.Text(arg) != "" {
+			return calltext.Plain(method) + m.Text(arg)
+		}
+	}
+
+	// A user's command may call a Go program with a JSON array of the arguments.
+	var compact bytes.Buffer
+	if all.terms.IsGo(canister) && json.Compact(&compact, arg) == nil && compact.Bytes()[0] == '[' {
+		list := compact.String()
+		return calltext.Plain(method + "(" + list[1:len(list)-1] + ")")
+	}
+	return calltext.Call(method, arg, all.byName[canister])
 }
 
 // interfaceText returns a .did file for d's methods. A Description does not offer the names of its types, so they are

@@ -85,7 +85,7 @@ var importPolicy = []struct {
 		"internal/fuzzer/sequence", "internal/fuzzer/shrink", "internal/gostate", "internal/host/fsutil", "internal/layout",
 		"internal/story", "internal/text/display", "snapshot"}, []string{"github.com/hashicorp/raft"}},
 	{"chaos/report", []string{"canister/candid", "chaos", "fsm", "internal/host/fsutil", "internal/story", "internal/text",
-		"pagetrie"}, []string{"github.com/anishathalye/porcupine"}},
+		"internal/command", "pagetrie"}, []string{"github.com/anishathalye/porcupine"}},
 	{"internal/precompile", []string{"canister", "fsm"}, nil},
 	{"internal/storedstate", []string{"internal/layout", "internal/host/fsutil", "internal/logstore", "node/link",
 		"pagetrie", "snapshot", "fsm", "node/logfile", "chaos"},
