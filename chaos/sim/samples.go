@@ -104,8 +104,8 @@ func (c *replayer) replaySamples(ctx context.Context, visit func(check.Replayed)
 }
 
 // maxVariedBytes bounds the samples that are restored with any tracker. Some trackers copy a whole memory for each
-// message.
-const maxVariedBytes = 4 << 20
+// message. It includes the workload "large", since only long runs of pages are mapped from their files.
+const maxVariedBytes = 16 << 20
 
 // sampleTracker returns the tracker for sample i. Few replicas have a slow tracker, and fewer restore a checkpoint with
 // it, so the samples of built-in workloads take turns in all trackers.
