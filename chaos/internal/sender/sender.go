@@ -136,8 +136,13 @@ func (c *Client) send(m workload.Message) (fsm.Result, error) {
 	return result, nil
 }
 
+// openSession tries as often as for a message. The first try usually meets a follower, and giving up would drop the
+// workload's first messages, which often set up the state for all others.
 func (c *Client) openSession() {
 	c.session = c.Line.OpenSession()
+	for try := 1; c.session == 0 && try < maxTries && c.Line.BackOff(); try++ {
+		c.session = c.Line.OpenSession()
+	}
 	c.sequence = 0
 }
 

@@ -17,6 +17,7 @@ import (
 // script is a Line whose updates end as its letters say: replied, lost, or with an expired session.
 type script struct {
 	ends     string
+	refusals int // of the next attempts to open a session
 	sessions fsm.SessionID
 	calls    []string
 	requests []fsm.RequestID
@@ -37,6 +38,10 @@ func (s *script) SendSigned(r *Request) bool {
 }
 
 func (s *script) OpenSession() fsm.SessionID {
+	if s.refusals > 0 {
+		s.refusals--
+		return 0
+	}
 	s.sessions++
 	return s.sessions
 }
@@ -66,6 +71,17 @@ func TestSessionsAndTries(t *testing.T) {
 		if got := strings.Join(line.calls, " "); got != want {
 			t.Errorf("%s: sent %q, want %q", ends, got, want)
 		}
+	}
+}
+
+func TestRefusedSessionDropsNoMessage(t *testing.T) {
+	line, taken := &script{ends: "r", refusals: 2}, 0
+	c := Client{Work: &Work{}, Line: line, Random: rand.New(rand.NewPCG(1, 2)), Next: func() workload.Message {
+		taken++
+		return workload.Message{Canister: "kv", Method: "put"}
+	}}
+	if err := c.Run(); err != nil || taken != 1 {
+		t.Errorf("%d messages were taken from the workload to send one; error %v", taken, err)
 	}
 }
 
