@@ -15,59 +15,102 @@ import (
 
 var (
 	// tutorialBlock matches a block of code, with its language, and the block of output that may follow it.
-	tutorialBlock = regexp.MustCompile("(?s)\n```(go|sh)\n(.*?)```\n(?:\n```\n(.*?)```\n)?")
+	tutorialBlock = regexp.MustCompile("(?s)\n```(go|diff|sh)\n(.*?)```\n(?:\n```\n(.*?)```\n)?")
 	verdictWord   = regexp.MustCompile(`(?m)^[A-Z]{4,}\b`)
 )
 
-// TestTutorial follows docs/tutorial.md. It writes each Go block to the file that its first line names, and runs each
-// shell block, which must print the verdict that the page shows, and fail only with a violation.
+// TestTutorial follows docs/tutorial.md, and then the first test of docs/clustertest.md. It writes each Go block to
+// the file that its first line names, applies each diff to the last such file, and runs each shell block.
 func TestTutorial(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds Go packages, and starts clusters of processes")
 	}
-	t.Parallel()
-	page, err := os.ReadFile("../../docs/tutorial.md")
-	if err != nil {
-		t.Fatal(err)
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("no curl is installed")
 	}
+	t.Parallel()
+
+	tutorial := readText(t, "../../docs/tutorial.md")
+	if strings.Contains(tutorial, "../lockstep") || strings.Contains(tutorial, "lockstep-raft") {
+		t.Error("the tutorial needs Lockstep's sources, which a user of the package does not have")
+	}
+	firstTest, _, _ := strings.Cut(readText(t, "../../docs/clustertest.md"), "\n## Read a failure")
 	clone, _ := filepath.Abs("../..")
-	text := strings.ReplaceAll(string(page), "=../lockstep", "='"+clone+"'")
+	text := strings.NewReplacer(
+		"=../lockstep", "='"+clone+"'",
+		"--seeds 1-10", "--seeds 1-1", // a campaign of one seed takes the same steps, and costs less
+		"10 runs: 10 agreed", "1 run: 1 agreed",
+	).Replace(tutorial + firstTest)
+
 	home := t.TempDir()
 	defer endLeftOver(filepath.Join(home, "lockstep", ctl.LocalName))
 	env := append(os.Environ(), "XDG_RUNTIME_DIR="+home, "TMPDIR="+t.TempDir())
 	if cache := testcache.Modules(); cache != "" {
 		env = append(env, "LOCKSTEP_CACHE="+filepath.Join(cache, "tutorial"))
 	}
-	dir, verdicts := t.TempDir(), 0
+
+	dir, file, outputs := t.TempDir(), "", 0
 	for _, block := range tutorialBlock.FindAllStringSubmatch(text, -1) {
-		language, code, verdict := block[1], block[2], verdictWord.FindString(block[3])
-		if language == "go" {
+		language, code, shown := block[1], block[2], block[3]
+		switch language {
+		case "go":
 			name, source, _ := strings.Cut(strings.TrimPrefix(code, "// "), "\n")
-			if err := os.WriteFile(filepath.Join(dir, name), []byte(source), 0o600); err != nil {
-				t.Fatal(err)
+			file = filepath.Join(dir, name)
+			writeText(t, file, source)
+		case "diff":
+			before, after, _ := strings.Cut(strings.TrimPrefix(code, "-"), "\n+")
+			writeText(t, file, strings.Replace(readText(t, file), before+"\n", after, 1))
+		case "sh":
+			shell := exec.Command("sh", "-ec", code)
+			shell.Dir, shell.Env = dir, env
+			if strings.Contains(code, "go mod edit -replace") {
+				shell.Env = append(env, "GOWORK="+newWorkspace(t, dir, clone))
 			}
-			continue
+			runTutorialStep(t, shell, shown)
+			if _, below, ok := strings.Cut(code, "\ncd "); ok {
+				dir = filepath.Join(dir, strings.TrimSpace(below))
+			}
 		}
-		shell := exec.Command("sh", "-ec", code)
-		shell.Dir, shell.Env = dir, env
-		if strings.Contains(code, "go mod edit -replace") {
-			shell.Env = append(env, "GOWORK="+newWorkspace(t, dir, clone))
-		}
-		start := time.Now()
-		out, err := shell.CombinedOutput()
-		t.Logf("%s%s(%v)", code, out, time.Since(start).Round(time.Second))
-		if (err != nil) != (verdict == "VIOLATION") || !regexp.MustCompile(`(?m)^`+verdict).Match(out) {
-			t.Fatalf("the last step ended with %v, and the page shows the verdict %q", err, verdict)
-		}
-		if _, below, ok := strings.Cut(code, "\ncd "); ok {
-			dir = filepath.Join(dir, strings.TrimSpace(below))
-		}
-		if verdict != "" {
-			verdicts++
+		if shown != "" {
+			outputs++
 		}
 	}
-	if verdicts < 6 {
-		t.Errorf("only %d verdicts were compared", verdicts)
+	if outputs < 7 {
+		t.Errorf("only %d outputs were compared", outputs)
+	}
+}
+
+// runTutorialStep runs a shell block. It must print the verdict that the page shows, or else the page's output up to
+// its first ellipsis, and fail only where the page shows a failure.
+func runTutorialStep(t *testing.T, shell *exec.Cmd, shown string) {
+	t.Helper()
+	start := time.Now()
+	out, err := shell.CombinedOutput()
+	t.Logf("%s%s(%v)", shell.Args[2], out, time.Since(start).Round(time.Second))
+
+	want := verdictWord.FindString(shown)
+	if want == "" {
+		want, _, _ = strings.Cut(shown, "…")
+	}
+	fails := want == "VIOLATION" || want == "FAIL"
+	if (err != nil) != fails || !strings.Contains("\n"+string(out), "\n"+want) {
+		t.Fatalf("the last step ended with %v, and the page shows %q", err, want)
+	}
+}
+
+func readText(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func writeText(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
 	}
 }
 
