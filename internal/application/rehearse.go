@@ -72,7 +72,7 @@ func rehearseSequence(r *runner.Runner, steps []sequence.Step) (played playback.
 		case sequence.Call:
 			for i := 0; err == nil && i < min(max(s.Times, 1), maxRepetitions); i++ {
 				var call playback.Step
-				if call, err = rehearseCall(r, s); err == nil {
+				if call, err = rehearseRepaired(r, s, played); err == nil {
 					played = append(played, call)
 				}
 			}
@@ -97,6 +97,22 @@ func rehearseSequence(r *runner.Runner, steps []sequence.Step) (played playback.
 	return played, nil
 }
 
+// rehearseRepaired is like rehearseCall. If the call fails, it tries the IDs that the earlier calls have returned.
+func rehearseRepaired(r *runner.Runner, s sequence.Step, earlier playback.Sequence) (playback.Step, error) {
+	call, err := rehearseCall(r, s)
+	if err != nil || call.Succeeded {
+		return call, err
+	}
+
+	for _, arg := range earlier.Repairs(s.Arg, r.App(s.Canister).Last.Commands[s.Method]) {
+		s.Arg = arg
+		if repaired, err := rehearseCall(r, s); err != nil || repaired.Succeeded {
+			return repaired, err
+		}
+	}
+	return call, nil
+}
+
 // rehearseCall makes a call, and completes those that it causes. It returns runner.ErrSkipped for a call that no client
 // can make.
 func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
@@ -111,7 +127,11 @@ func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 
 	method := app.Last.ByName[s.Method]
 	call := playback.Step{Canister: s.Canister, Method: s.Method, Caller: s.Caller, Arg: s.Arg, Query: method.Query,
-		At: time.Unix(0, r.Explorer.Time()), Kind: app.Last.KindOf(&s)}
+		At: time.Unix(0, r.Explorer.Time())}
+	if form, _ := app.Last.Commands[s.Method].Decode(s.Arg); form != nil {
+		call.Kind = form.Name
+	}
+
 	r.Watch = runner.Watch{Center: method.Center}
 	err := r.Apply(s)
 

@@ -20,7 +20,7 @@ const validWeight = 8
 
 // addCommands adds a Method for each kind of command. center returns the cost center of a method.
 func (r *Release) addCommands(center func(name string) int) {
-	r.commands = command.Of(r.Module.Wasm, r.Module.Interface)
+	r.Commands = command.Of(r.Module.Wasm, r.Module.Interface)
 	if !slices.ContainsFunc(r.Methods, r.takesCommands) {
 		return
 	}
@@ -32,7 +32,7 @@ func (r *Release) addCommands(center func(name string) int) {
 		}
 
 		m.Invalid = true
-		for _, form := range r.commands[m.Name].Forms {
+		for _, form := range r.Commands[m.Name].Forms {
 			kind := &Method{Name: m.Name + " " + form.Name, Export: m.Name, Query: m.Query, Weight: m.Weight, form: form}
 			kind.Canister, kind.Described, kind.Types = m.Canister, true, form.Types()
 			kind.Header, kind.Center = candid.Header(kind.Types), center(kind.Name)
@@ -50,7 +50,7 @@ func (r *Release) addCommands(center func(name string) int) {
 
 // takesCommands reports whether the arguments of m are generated as commands.
 func (r *Release) takesCommands(m *Method) bool {
-	c := r.commands[m.Name]
+	c := r.Commands[m.Name]
 	return c != nil && len(c.Forms) > 0 && len(m.Args) == 0
 }
 
@@ -70,7 +70,7 @@ func (r *Runner) decodeStep(s *sequence.Step) {
 		return
 	}
 	release := r.ReleaseOf(r.Named(s.Canister))
-	if release == nil || release.commands == nil || release.ByName[s.Method] == nil {
+	if release == nil || release.Commands == nil || release.ByName[s.Method] == nil {
 		return
 	}
 
@@ -78,7 +78,7 @@ func (r *Runner) decodeStep(s *sequence.Step) {
 	if m.kinds == nil {
 		return
 	}
-	form, typed := release.commands[m.Name].Decode(s.Arg)
+	form, typed := release.Commands[m.Name].Decode(s.Arg)
 	if form == nil {
 		return
 	}
@@ -143,7 +143,7 @@ func (t *Target) Lines(steps []sequence.Step) []string { return t.Codec.Lines(t.
 func (t *Target) commandComments(steps []sequence.Step) (lines []string) {
 	for _, s := range t.Encoded(steps) {
 		if a := t.App(s.Canister); a != nil && s.Action == sequence.Call {
-			if text := a.Last.commands[s.Method].Text(s.Arg); text != "" {
+			if text := a.Last.Commands[s.Method].Text(s.Arg); text != "" {
 				lines = append(lines, fmt.Sprintf("Step %d: %s", s.Label, text))
 			}
 		}
@@ -212,7 +212,7 @@ func (r *Runner) ReplyFacts(reply []byte) []value.Fact {
 
 // encodedValues returns a message with the values that a reply has in JSON, if the application takes commands.
 func (r *Runner) encodedValues(reply []byte) []byte {
-	if !slices.ContainsFunc(r.Apps, func(a *App) bool { return len(a.Last.commands) > 0 }) {
+	if !slices.ContainsFunc(r.Apps, func(a *App) bool { return len(a.Last.Commands) > 0 }) {
 		return nil
 	}
 	return r.Stats.Messages.InJSON(reply)
@@ -222,17 +222,9 @@ func (r *Runner) encodedValues(reply []byte) []byte {
 func (a *App) addUnknownCommands(r *Result) {
 	for _, m := range a.Last.Methods {
 		name := sequence.MethodText(a.Name, m.Name)
-		if advice := a.Last.commands[m.Name].Advice(name); advice != "" && len(m.Args) == 0 {
+		if advice := a.Last.Commands[m.Name].Advice(name); advice != "" && len(m.Args) == 0 {
 			r.unknown = append(r.unknown, name)
 			r.Notes = append(r.Notes, display.OneLine(advice))
 		}
 	}
-}
-
-// KindOf returns the name of the kind of command in a call's bytes, or "".
-func (r *Release) KindOf(call *sequence.Step) string {
-	if form, _ := r.commands[call.Method].Decode(call.Arg); form != nil {
-		return form.Name
-	}
-	return ""
 }

@@ -171,7 +171,7 @@ func (a *accountant) addToScenario(s *sequence.Step, isLast bool) {
 		tookEffect := status == fsm.StatusReplied && !slices.Contains(a.app.AllQueries(), s.Method)
 		if tookEffect || isLast && status == fsm.StatusTrapped {
 			call := gopackage.ScenarioCall{Step: a.number, Time: a.now(), Method: s.Method, Arg: s.Arg, Times: s.Times,
-				Comment: a.app.Last.commands[s.Method].Text(s.Arg)}
+				Comment: a.app.Last.Commands[s.Method].Text(s.Arg)}
 			a.Scenario.Calls = append(a.Scenario.Calls, call)
 		}
 	}

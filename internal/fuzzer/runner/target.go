@@ -49,7 +49,8 @@ type Release struct {
 	atRest     []*Method
 	ignored    []appproperty.Ignored
 	uncallable []string // the methods whose argument types have no value
-	commands   command.Methods
+	// Commands describes what a Go package's methods decode from bytes.
+	Commands command.Methods
 }
 
 // Method is an exported method, or a kind of command that one decodes (see command.go).
