@@ -26,8 +26,15 @@ func (s *source) findCommands(p *program) {
 
 	p.commands = command.Methods{}
 	for _, m := range p.methods {
+		directives := p.directed[m.fn.Origin()]
+		for _, d := range directives {
+			if !program.Carries(d) {
+				s.refuse(m.fn.Pos(), "//lockstep:command: %s cannot carry the type %s", d.Format, s.typeName(d.Type))
+			}
+		}
+
 		var found *command.Method
-		if directives := p.directed[m.fn.Origin()]; directives == nil {
+		if directives == nil {
 			found = program.Method(m.fn, paramsOf(m.fn))
 		} else if found = program.Directed(m.fn, paramsOf(m.fn), directives); found == nil {
 			s.refuse(m.fn.Pos(), "%s has //lockstep:command, but no parameter that is a []byte or a string", m.fn.Name())
@@ -58,6 +65,10 @@ func (s *source) readCommand(pkg *types.Package, pos token.Pos, words []string) 
 		return d, false
 	}
 	d.Type = withoutPointer(named.Type)
+	if generic, ok := d.Type.(*types.Named); ok && generic.TypeParams().Len() > generic.TypeArgs().Len() {
+		s.refuse(pos, "//lockstep:command: %s needs its type arguments", words[1])
+		return d, false
+	}
 	if d.Format == command.Protobuf && !infer.HasProtobufTags(d.Type) && !isMessage(d.Type) {
 		s.refuse(pos, "//lockstep:command: %s is no protobuf message", words[1])
 		return d, false

@@ -245,6 +245,15 @@ func (*S) Add(int) {}
 
 //lockstep:command json S
 type T int
+
+//lockstep:command json G
+//lockstep:command json error
+//lockstep:command gob Hidden
+func (*S) Other([]byte) {}
+
+type G[T any] struct{ V T }
+
+type Hidden struct{ F func() }
 `} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -254,6 +263,7 @@ type T int
 	_, err := Build(t.Context(), dir, Options{})
 	for _, want := range []string{"p.go:7: want //lockstep:command FORMAT TYPE", "p.go:8: //lockstep:command: Missing is no type",
 		"p.go:9: //lockstep:command: S is no protobuf message", "p.go:10: //lockstep:command: 256 is no constant from 0 to 255",
+		"G needs its type arguments", "json cannot carry the type error", "gob cannot carry the type Hidden",
 		"p.go:14: Add has //lockstep:command, but no parameter", "p.go:16: //lockstep:command must stand directly above"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q in: %v", want, err)

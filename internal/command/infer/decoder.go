@@ -40,6 +40,8 @@ var (
 		"strings.ToLower", "strings.ToUpper"}
 	// decodingName matches the functions of other formats.
 	decodingName = regexp.MustCompile(`^(Must)?(Unmarshal|Decode|Deserialize)(Bytes|From\w+)?$|^NewDecoder(Bytes)?$`)
+	// convertingName matches the functions that decompress bytes, or read them from a text.
+	convertingName = regexp.MustCompile(`^(Decode|Decompress|NewReader)`)
 	// textPackage matches the packages whose Decode only converts bytes.
 	textPackage = regexp.MustCompile(`^(unicode/|encoding/(base\d+|hex|pem)$)`)
 )
@@ -69,7 +71,7 @@ func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result val
 	case slices.Contains(identities, name):
 		return args[0], true
 	case source == nil:
-		return nil, false
+		return w.callWithConverted(format, args)
 	case slices.Contains(readers, name):
 		return source, true
 	case format != "" && fn.Name() == "NewDecoder":
@@ -81,8 +83,25 @@ func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result val
 		return w.callBinary(fn, source.input)
 	case decodingName.MatchString(fn.Name()) && !textPackage.MatchString(fn.Pkg().Path()) && !w.unreached:
 		w.foreign = cmp.Or(w.foreign, fn.Pkg().Name()+"."+fn.Name())
+	case convertingName.MatchString(fn.Name()):
+		w.escape(args)
+		return converted{fn.Pkg().Name() + "." + fn.Name()}, true
 	}
 	return nil, false
+}
+
+// callWithConverted is callLibrary for a call without bytes of the input. It follows converted bytes to a decoder.
+func (w *walk) callWithConverted(format command.Format, args tuple) (result value, known bool) {
+	c, ok := args[0].(converted)
+	if !ok {
+		return nil, false
+	}
+
+	if format != "" && !w.unreached {
+		w.foreign = cmp.Or(w.foreign, c.by)
+	}
+	w.escape(args)
+	return c, true
 }
 
 // argumentType returns the type of argument i of a call, or nil if one call supplies all arguments.

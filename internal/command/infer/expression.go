@@ -193,6 +193,9 @@ func (w *walk) index(e *ast.IndexExpr) value {
 	}
 
 	w.escape(key)
+	if c, ok := key.(constant); ok && c.isString() && isInput && in.at.decoding != nil {
+		w.keyed = true
+	}
 	if at, ok := offsetOf(key); ok && isInput && isBytes(in.at.typ) {
 		return w.number(in, header{offset: at, width: 1})
 	}

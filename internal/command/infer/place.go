@@ -114,6 +114,8 @@ type facts struct {
 	foreign string
 	// untyped has the bytes that are decoded into a variable whose type is not known.
 	untyped []*place
+	// keyed is set if a decoded value is a map, which the program reads by constant keys.
+	keyed bool
 	// parsed is set if the program reads single bytes of an argument.
 	parsed bool
 	// incomplete is set if the walk has left out code.

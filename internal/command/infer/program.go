@@ -142,6 +142,8 @@ func (p *Program) Method(fn *types.Func, params []*types.Var) *command.Method {
 			m.Unknown = "it decodes them with " + c.facts.foreign
 		case slices.ContainsFunc(c.facts.untyped, isLost):
 			m.Unknown = "the variable that it decodes them into could have any type"
+		case c.facts.keyed:
+			m.Unknown = "it decodes them into a map"
 		case c.facts.parsed && m.Forms == nil:
 			m.Unknown = "it takes their bytes apart itself"
 		}
@@ -160,6 +162,16 @@ type Directive struct {
 	// Kind, unless it is nil, is the byte before the encoding, and KindName its spelling.
 	Kind     *byte
 	KindName string
+}
+
+// Carries reports whether the format of a directive has a value of its type, other than an empty one.
+func (p *Program) Carries(d Directive) bool {
+	b := builder{analysis: &analysis{Program: p}, kindCase: &kindCase{facts: newFacts()}, format: d.Format, whole: true,
+		room: new(maxShapes)}
+	shape := b.value(&place{typ: d.Type})
+	fields, isStruct := d.Type.Underlying().(*types.Struct)
+	isEmptied := isStruct && fields.NumFields() > 0 && shape != nil && shape.Kind == command.Struct && shape.Fields == nil
+	return shape != nil && (!isEmptied || d.Format == command.Protobuf)
 }
 
 // Directed is like Method, but takes the types of the commands from directives. They describe the last parameter that

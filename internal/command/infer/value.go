@@ -39,6 +39,9 @@ type stream struct {
 	index  int
 }
 
+// converted is the result of a library's function for some bytes of the input, such as their decompression.
+type converted struct{ by string }
+
 // function is a declared function or a literal.
 type function struct {
 	declared *types.Func

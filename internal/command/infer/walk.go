@@ -47,7 +47,7 @@ func (w *walk) escape(v value) {
 			w.escape(item)
 		}
 		return
-	case nil, constant:
+	case nil, constant, converted:
 		return
 	}
 

@@ -4,6 +4,7 @@ package styles
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"encoding/xml"
@@ -267,6 +268,17 @@ func (s *State) OtherFormat(data []byte) (string, error) {
 	var put Put
 	err := xml.Unmarshal(data, &put)
 	return put.Key, err
+}
+
+func (s *State) InBase64(text string) (string, error) {
+	data, _ := base64.StdEncoding.DecodeString(text)
+	return s.Switch(data)
+}
+
+func (s *State) IntoMap(data []byte) (string, error) {
+	var m map[string]any
+	err := json.Unmarshal(data, &m)
+	return fmt.Sprint(m["op"]), err
 }
 
 func (s *State) ByHand(data []byte) (string, error) { return string(data[1 : 1+data[0]]), nil }
