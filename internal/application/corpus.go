@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/playback"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // corpus is the folder of Spec.Corpus, as it was read.
@@ -66,6 +67,9 @@ func (a *App) OpenCorpus(ctx context.Context, dir string) error {
 		return err
 	}
 	a.SaveCompiled()
+	for _, kinds := range c.script.FailingKinds(a.Modules) {
+		a.Warn("no sequence of the corpus has a successful " + display.OneLine(kinds))
+	}
 	a.corpus, a.Spec.Corpus = c, dir
 	return nil
 }

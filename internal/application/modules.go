@@ -2,6 +2,7 @@ package application
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -149,7 +150,7 @@ func (a *App) warnOfUnknownCommands() {
 	for _, m := range a.Modules {
 		methods := command.Of(m.Wasm, m.Interface)
 		for _, name := range slices.Sorted(maps.Keys(methods)) {
-			if advice := methods[name].Advice(m.Name + "." + name); advice != "" && !a.Spec.HasMessages() {
+			if advice := methods[name].Advice(m.Name + "." + cmp.Or(m.GoMethods[name], name)); advice != "" && !a.Spec.HasMessages() {
 				a.Warn(advice)
 			}
 		}

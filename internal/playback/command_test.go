@@ -26,11 +26,12 @@ func gobModule(t *testing.T) workload.Module {
 	data := &command.Shape{Kind: command.Encoded, Format: command.Gob, Carrier: command.Bytes,
 		Fields: []command.Field{{Shape: create}}}
 	params := &command.Shape{Kind: command.Struct, Fields: []command.Field{{Shape: data}}}
-	methods := command.Methods{"apply": {Forms: []*command.Form{{Params: params}}}}
+	methods := command.Methods{"apply": {Forms: []*command.Form{{Name: "create", Params: params}}}}
 
 	sized := func(b []byte) []byte { return append(binary.AppendUvarint(nil, uint64(len(b))), b...) }
 	section := sized(append(sized([]byte(command.Section)), methods.Encode()...))
-	return workload.Module{Name: "app", Interface: d, Wasm: slices.Concat([]byte("\x00asm\x01\x00\x00\x00\x00"), section)}
+	return workload.Module{Name: "app", Updates: []string{"apply"}, Interface: d,
+		Wasm: slices.Concat([]byte("\x00asm\x01\x00\x00\x00\x00"), section)}
 }
 
 func TestCommandsGetNewNamesAndKeepTheirKind(t *testing.T) {
@@ -72,5 +73,18 @@ func TestCommandsGetNewNamesAndKeepTheirKind(t *testing.T) {
 	}
 	if len(created) < 20 {
 		t.Errorf("100 calls created only %d names", len(created))
+	}
+}
+
+func TestFailingKinds(t *testing.T) {
+	modules := []workload.Module{gobModule(t)}
+	script := Script{{{Canister: "app", Method: "apply", Kind: "create"}, step("apply", "", "", 0)}}
+	if got := script.FailingKinds(modules); !slices.Equal(got, []string{"app.apply with create"}) {
+		t.Errorf("after a failed call: %q", got)
+	}
+
+	script[0][0].Succeeded = true
+	if got := script.FailingKinds(modules); got != nil {
+		t.Errorf("after a successful call: %q", got)
 	}
 }

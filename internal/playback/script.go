@@ -1,6 +1,7 @@
 package playback
 
 import (
+	"cmp"
 	"encoding/json"
 	"math/rand/v2"
 	"strings"
@@ -88,4 +89,30 @@ func (s Script) Encode(seed uint64) ([]byte, error) {
 		}
 	}
 	return json.Marshal(chosen)
+}
+
+// FailingKinds returns a text such as "kv.Apply with delete, compact" for each update that has kinds of commands which
+// never succeed in s. A verdict counts only the method, whose other kinds would hide them.
+func (s Script) FailingKinds(modules []workload.Module) (texts []string) {
+	recipes := s.recipes()
+	for _, m := range modules {
+		methods := command.Of(m.Wasm, m.Interface)
+		for _, name := range m.Updates {
+			if methods[name] == nil {
+				continue
+			}
+
+			var failing []string
+			for _, form := range methods[name].Forms {
+				step := Step{Canister: m.Name, Method: name, Kind: form.Name}
+				if !form.Other && form.Name != "" && recipes[step.title()] == nil {
+					failing = append(failing, form.Name)
+				}
+			}
+			if failing != nil {
+				texts = append(texts, m.Name+"."+cmp.Or(m.GoMethods[name], name)+" with "+strings.Join(failing, ", "))
+			}
+		}
+	}
+	return texts
 }

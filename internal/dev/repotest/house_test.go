@@ -142,7 +142,7 @@ var importPolicy = []struct {
 		[]string{"github.com/spf13/cobra", "github.com/spf13/pflag", "go.yaml.in/yaml/v3", "golang.org/x/sys"}},
 	{"internal/playback", []string{"internal/command", "canister/candid", "chaos/workload", "fsm", "internal/callresult",
 		"internal/fuzzer/value"}, nil},
-	{"internal/application", []string{"internal/text/goterms", "internal/command", "internal/callresult", "internal/host/fsutil", "internal/playback",
+	{"internal/application", []string{"internal/text/display", "internal/text/goterms", "internal/command", "internal/callresult", "internal/host/fsutil", "internal/playback",
 		"canister", "chaos", "fsm", "internal/appproperty", "internal/fuzzer/runner",
 		"internal/fuzzer/sequence", "internal/gopackage", "internal/precompile",
 		"internal/host/usercache", "internal/layout", "internal/storedstate", "internal/text/textfile", "memstore", "node",
