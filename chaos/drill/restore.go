@@ -63,6 +63,8 @@ func Restore(ctx context.Context, c RestoreConfig) RestoreResult {
 		x.out.Verdict, x.out.Reason = Undecided, "it restores, but "+noCanisters
 	case replied == 0:
 		x.out.Notes = append(x.out.Notes, noReply)
+	case x.required:
+		x.out.Notes = append(x.out.Notes, onlyErrors(&x.out.Result)...)
 	}
 	return x.out
 }
@@ -258,6 +260,17 @@ func unanswered(result *Result) string {
 		}
 	}
 	return ""
+}
+
+// onlyErrors returns a note for each method whose replies were all errors. The user may expect that, so it is no
+// objection. But it is also how a query for a known key shows that the backup lacks it.
+func onlyErrors(result *Result) (notes []string) {
+	for _, c := range result.Calls {
+		if c.Ended == fsm.StatusReplied.String() && c.Errors == c.Calls {
+			notes = append(notes, c.Method+" only returned errors, which does not fail the drill")
+		}
+	}
+	return notes
 }
 
 // objections returns the reasons why a completed restore still fails the drill.
