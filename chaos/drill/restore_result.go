@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/node"
@@ -119,9 +120,15 @@ func (r *RestoreResult) ShownAnswers() []Answer {
 func (x *restoration) keepGoReply(m *workload.Message, response *node.Response) {
 	i := slices.IndexFunc(x.calls.modules, func(module workload.Module) bool { return module.Name == m.Canister })
 	isGoReply := i >= 0 && x.calls.modules[i].IsGoPackage() && response.Status == fsm.StatusReplied
-	if isGoReply && len(x.out.Answers) < keptAnswers {
-		x.out.goReplies[len(x.out.Answers)] = goterms.NewPrinter(&x.calls.modules[i]).Reply(m.Method, response.Reply)
+	if !isGoReply || len(x.out.Answers) >= keptAnswers {
+		return
 	}
+
+	text := goterms.NewPrinter(&x.calls.modules[i]).Reply(m.Method, response.Reply)
+	if callresult.Of(response.Status.String(), response.Reply, nil) == callresult.ErrorReply {
+		text = "error: " + text
+	}
+	x.out.goReplies[len(x.out.Answers)] = text
 }
 
 // replyText returns a reply on one line: as Candid, as text or in hexadecimal. Without a reply it returns reason.
