@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
@@ -58,4 +59,19 @@ func (f *Failure) WaitsNote() string {
 	}
 	return fmt.Sprintf("The %s include %s, which only the times show:", display.Count(uint64(f.Steps), "step"),
 		display.Count(uint64(f.waits), "wait"))
+}
+
+// commentLines describes the steps for the comment of a saved sequence. Those of a Go program are the calls and
+// results of its story, without the changes of state.
+func (f *Failure) commentLines() []string {
+	if !f.Story.HasSteps() {
+		return f.EventLines()
+	}
+
+	calls := story.Story{Summary: f.WaitsNote(), Start: f.Story.Start, Steps: slices.Clone(f.Story.Steps)}
+	for i := range calls.Steps {
+		step := &calls.Steps[i]
+		step.Log, step.Changes = nil, nil
+	}
+	return calls.Lines()
 }

@@ -143,8 +143,8 @@ func (t *Target) Reproduce(ctx context.Context, engine *canister.Engine, v *Fail
 	}
 	v.Events, v.Account, v.Confirmed = out.events, out.account, out.failure != nil
 
-	comments := []string{v.Sentence(), ""}
-	for _, line := range v.EventLines() {
+	comments := []string{t.Terms().Text(v.Sentence()), ""}
+	for _, line := range v.commentLines() {
 		comments = append(comments, display.Shortened(line))
 	}
 	v.Text = t.Format(saved, append(comments, ""))
