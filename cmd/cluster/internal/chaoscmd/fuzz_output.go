@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -302,6 +303,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 		line("%s", r.Terms.Text(note))
 	}
 	if r.Verdict != runner.Violation {
+		b.WriteString(propertyHint(r))
 		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), cli.Verdict(out, r.Terms, r.Summary))
 	}
 	for _, v := range r.Violations {
@@ -311,6 +313,17 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 		line("report %s", report)
 	}
 	return b.String()
+}
+
+// propertyHint says how to state a property, if the application has a Go package and no property. Otherwise it returns
+// "".
+func propertyHint(r *runner.Result) string {
+	hasProperty := func(c runner.CanisterResult) bool { return len(c.Properties) > 0 }
+	if len(r.Terms) == 0 || slices.ContainsFunc(r.Canisters, hasProperty) {
+		return ""
+	}
+	return "warning: your rules were not checked. To state one, add a method whose name starts with Invariant:\n" +
+		"    func (s *YourType) InvariantBalanced() error   // returns nil while the rule holds\n"
 }
 
 // neverSucceededText returns a warning that names the methods, and the most common errors of the first ones.

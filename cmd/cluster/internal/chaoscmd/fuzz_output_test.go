@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 func TestFuzzTextCountsOmittedWarnings(t *testing.T) {
@@ -17,6 +18,25 @@ func TestFuzzTextCountsOmittedWarnings(t *testing.T) {
 	} {
 		if got := fuzzText(io.Discard, r, ""); !strings.Contains(got, want) {
 			t.Errorf("the text lacks %q:\n%s", want, got)
+		}
+	}
+}
+
+func TestFuzzTextSaysHowToStateAProperty(t *testing.T) {
+	for _, tc := range []struct {
+		name       string
+		terms      goterms.Terms
+		properties []runner.NamedCounts
+		want       bool
+	}{
+		{name: "a Go package without one", terms: goterms.Terms{"app": {}}, want: true},
+		{name: "a Go package with one", terms: goterms.Terms{"app": {}}, properties: make([]runner.NamedCounts, 1)},
+		{name: "another module"},
+	} {
+		r := &runner.Result{Verdict: runner.Held, Terms: tc.terms,
+			Canisters: []runner.CanisterResult{{Name: "app", Properties: tc.properties}}}
+		if got := fuzzText(io.Discard, r, ""); strings.Contains(got, "starts with Invariant") != tc.want {
+			t.Errorf("%s:\n%s", tc.name, got)
 		}
 	}
 }
