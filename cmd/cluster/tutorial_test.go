@@ -39,7 +39,7 @@ func TestTutorial(t *testing.T) {
 	text := strings.NewReplacer(
 		"=../lockstep", "='"+clone+"'",
 		"--seeds 1-10", "--seeds 1-1", // a campaign of one seed takes the same steps, and costs less
-		"10 runs: 10 agreed", "1 run: 1 agreed",
+		"AGREED: 10 runs: 10 agreed", "1 run: 1 agreed", // only a terminal has the word in this line
 	).Replace(tutorial + firstTest)
 
 	home := t.TempDir()

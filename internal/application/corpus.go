@@ -60,7 +60,7 @@ func (a *App) OpenCorpus(ctx context.Context, dir string) error {
 	if c.files, err = a.readCorpus(target, dir); err != nil {
 		return fmt.Errorf("--corpus %s: %w", dir, err)
 	}
-	done := a.slow("trying the sequences of the corpus")
+	done := a.slow("checking the calls that the clients will play")
 	c.script, err = rehearse(ctx, target, c.files)
 	done()
 	if err != nil {

@@ -64,6 +64,12 @@ func (t *Test) Sentence() string {
 // HasSteps reports whether s, which may be nil, can replace another list of the calls.
 func (s *Story) HasSteps() bool { return s != nil && len(s.Steps) > 0 }
 
+// NoFaults starts the Summary of calls that have failed without a cluster too.
+const NoFaults = "It needs no faults"
+
+// NeedsNoFaults reports whether s, which may be nil, has such calls.
+func (s *Story) NeedsNoFaults() bool { return s != nil && strings.HasPrefix(s.Summary, NoFaults) }
+
 // Lines returns the story for a terminal, with control codes escaped. A nil story has none.
 func (s *Story) Lines() (lines []string) {
 	if s == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
+	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -129,7 +130,7 @@ func summary(t *runner.Target, v *runner.Failure, c *calls, before int) (string,
 	}
 
 	// Faults may have shaped the state in a checkpoint.
-	text := "It needs no faults"
+	text := story.NoFaults
 	if c.installation == nil {
 		text = fmt.Sprintf("From the state after round %d on, it needs no faults", c.round)
 	}

@@ -10,8 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Size limits of the brief output, which fits the result of a single run on one screen.
@@ -76,6 +78,32 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 	if !r.story.HasSteps() && !t.briefCalls(r) {
 		t.briefWhere(v)
 	}
+}
+
+// briefSummary returns the result of a batch for a terminal: the verdict, with each sentence on a line of its own.
+func (t *chaosOutput) briefSummary(b *batch, wanted []history.MarkName, end *batchEnd) string {
+	// A rare path that no run reached may be the reason for an undecided batch. Otherwise their number is enough.
+	text := end.sentence(b, wanted)
+	if missing := b.sum.Missing(wanted); len(missing) > 0 && end.judgement != check.Undecided {
+		text = end.sentence(b, []history.MarkName{}) + fmt.Sprintf(" Not tested: %s of the replicas, which more seeds "+
+			"may reach (--verbose names them).", display.Count(uint64(len(missing)), "rare path"))
+	}
+	word := strings.ToUpper(end.judgement.String())
+	if end.judgement == check.HarnessError {
+		word = "ERROR"
+	}
+
+	var lines, sentence []string
+	prefix := word + ": "
+	phrases := cli.Phrases(t.sentence(text))
+	for i, phrase := range phrases {
+		sentence = append(sentence, phrase)
+		if strings.HasSuffix(phrase, ".") || i == len(phrases)-1 {
+			lines = append(lines, cli.Fill(runWidth, prefix, "    ", sentence))
+			prefix, sentence = "  ", nil
+		}
+	}
+	return strings.Join(lines, "\n") + "\n" + briefRow("speed", strings.Fields(end.figures)) + "\n"
 }
 
 // briefCalls prints the last calls before the leading violation, and reports whether there are any.
@@ -149,12 +177,18 @@ func faultKind(line string) string {
 }
 
 // checksByState summarises the results of a run's checks in one line. It counts the checks that passed or had no data,
-// and names all others.
+// and names all others. After a false property it names only the violations: the checks that were left open then have
+// no bearing on the user's bug.
 func checksByState(findings []check.Finding) string {
 	names := map[check.State][]string{}
 	for _, f := range findings {
 		names[f.State] = append(names[f.State], f.Checker)
 	}
+	if slices.Equal(names[check.Broken], []string{check.Properties}) {
+		delete(names, check.Open)
+		delete(names, check.Unseen)
+	}
+
 	text := fmt.Sprintf("%d held", len(names[check.Held]))
 	for _, state := range []check.State{check.Broken, check.Open, check.Excused} {
 		if len(names[state]) > 0 {
@@ -162,7 +196,7 @@ func checksByState(findings []check.Finding) string {
 		}
 	}
 	if n := len(names[check.Unseen]); n > 0 {
-		text += fmt.Sprintf("; %d had no data", n)
+		text += fmt.Sprintf("; %d had nothing to check", n)
 	}
 	return text
 }

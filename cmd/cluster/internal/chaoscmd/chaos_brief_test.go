@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun"
+	"github.com/lockstep-raft/lockstep/internal/story"
 )
 
 func TestBriefVerdict(t *testing.T) {
@@ -72,6 +73,56 @@ func TestBriefRewordsRows(t *testing.T) {
 		out.verdict(chaosRun{Outcome: tc.outcome})
 		if !strings.Contains(got.String(), tc.want) {
 			t.Errorf("brief=%v: no %q in:\n%s", tc.brief, tc.want, &got)
+		}
+	}
+}
+
+// A false property that needs no faults is explained by its calls, not by the cluster's events or its other checks.
+func TestBriefVerdictOfAFalseProperty(t *testing.T) {
+	var got strings.Builder
+	out := newChaosOutput(&got, false)
+	out.brief = true
+	out.verdict(chaosRun{story: &story.Story{Summary: story.NoFaults + ":"}, Outcome: chaosrun.Outcome{
+		Verdict: check.Verdict{
+			Judgement: check.Violated,
+			Certain:   &check.Certain{At: time.Second},
+			Findings: []check.Finding{
+				{Checker: "log-matching", State: check.Held},
+				{Checker: "liveness", State: check.Open},
+				{Checker: "replay-equivalence", State: check.Unseen},
+				{Checker: check.Properties, State: check.Broken},
+			},
+		}}})
+	if text := got.String(); strings.Contains(text, "certain") ||
+		!strings.Contains(text, "\nchecks   1 held; violated: properties\n") {
+		t.Errorf("got:\n%s", text)
+	}
+}
+
+func TestSummaryOfABatch(t *testing.T) {
+	const counts = "2 runs: 2 agreed, 0 with a violation, 0 undecided, 0 failed; 600 rounds, 1100 calls."
+	const missed = " Nothing is proved about what never happened: disk-full."
+	for _, tc := range []struct {
+		name            string
+		brief, terminal bool
+		judgement       check.Judgement
+		want            string
+	}{
+		{name: "a terminal", brief: true, terminal: true, judgement: check.Agreed, want: "AGREED: " + counts +
+			"\n  Not tested: 1 rare path of the replicas, which more seeds may reach (--verbose names them)." +
+			"\nspeed    fast\n"},
+		{name: "undecided on a terminal", brief: true, terminal: true, judgement: check.Undecided,
+			want: "UNDECIDED: " + counts + "\n " + missed + "\nspeed    fast\n"},
+		{name: "a pipe", brief: true, judgement: check.Agreed, want: counts + missed + "\nfast\nverdict  agreed\n"},
+		{name: "verbose", judgement: check.Agreed, want: counts + missed + "\nfast\n"},
+	} {
+		var got strings.Builder
+		out := newChaosOutput(&got, false)
+		out.brief, out.screen.Terminal = tc.brief, tc.terminal
+		b := &batch{sum: check.Batch{Runs: [4]uint64{check.Agreed: 2}, Rounds: 600, Calls: 1100}}
+		out.summary(b, []history.MarkName{history.MarkDiskFull}, &batchEnd{judgement: tc.judgement, figures: "fast"})
+		if got.String() != "\n"+tc.want {
+			t.Errorf("%s: got:%s\nwant:\n%s", tc.name, &got, tc.want)
 		}
 	}
 }

@@ -146,7 +146,8 @@ func (t *chaosOutput) verdict(r chaosRun) {
 		fmt.Fprintln(t.w)
 		t.row("because  ", "of "+d.Words())
 	}
-	if r.Verdict.Certain != nil {
+	// If the calls fail without a cluster too, the cluster's events explain nothing.
+	if explained := t.brief && r.story.NeedsNoFaults(); r.Verdict.Certain != nil && !explained {
 		fmt.Fprintf(t.w, "\n%s\n", t.certainRow(r.Verdict.Certain))
 	}
 	if page := r.page(); page != "" {
@@ -355,7 +356,14 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	fmt.Fprintln(t.w)
-	_ = cli.Paint(t.w, cli.Verdict(t.w, t.terms, end.sentence(b, wanted))+"\n"+end.figures+"\n")
+	if t.brief && t.screen.Terminal {
+		_ = cli.Paint(t.w, t.briefSummary(b, wanted, end))
+	} else {
+		_ = cli.Paint(t.w, cli.Verdict(t.w, t.terms, end.sentence(b, wanted))+"\n"+end.figures+"\n")
+	}
+	if t.brief && !t.screen.Terminal { // scripts match the start of the sentence, so the word cannot go there
+		fmt.Fprintf(t.w, "verdict  %s\n", end.judgement)
+	}
 	b.found.print(t.w)
 	if end.next != "" {
 		fmt.Fprintf(t.w, "next     %s\n", end.next)
