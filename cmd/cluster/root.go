@@ -28,10 +28,11 @@ const (
 package or a WebAssembly module, with Raft, and checks that all replicas have the same state.
 
 Start here:   cluster run`
-	terms = `A canister is an installed program. A round is a batch of messages in the Raft log, and its root is
-the hash of the whole state after it. Fuel counts the instructions that a message executes. A
-principal is the ID of a caller or a canister. Candid is the format of arguments and replies, and a
-.did file declares a canister's methods and their Candid types.`
+	terms = `A round is a batch of calls in the Raft log, and its root is the hash of the whole state after it.
+Fuel counts the instructions that a call executes. A Go package takes its arguments as JSON.
+
+For modules in other languages: a canister is an installed program, a principal is the ID of a
+caller or a canister, and Candid is the format of arguments, whose types a .did file declares.`
 )
 
 // newRootCommand returns the root command with all its subcommands.

@@ -14,31 +14,31 @@ import (
 var applicationUsage = map[string]string{
 	"module": "run your program instead of the built-in ones: [NAME=]PATH, where PATH is the directory of a Go " +
 		"package, or a .wasm or .wat file (repeatable)",
-	"did": "Candid interface (.did) file to use instead of the one embedded in your module; with several modules, " +
-		"NAME=FILE (repeatable)",
+	"did": "for other languages: Candid interface (.did) file to use instead of the module's own; with several " +
+		"modules, NAME=FILE (repeatable)",
 	"init": "install argument of the --module, as ARG, or as NAME=ARG if there are several modules (repeatable; " +
-		"alias: --arg). In ARG, ${OTHER} stands for the principal of the module named OTHER. By default, the " +
-		"argument is generated from the Candid interface, or is empty if there is none",
-	"caller": "principal (caller ID) that installs and calls your canisters (default: 2vxsx-fae, anonymous)",
-	"limits": "resource limits (see cluster limits) to set on your canisters after they are installed, such as " +
+		"alias: --arg). For a Go package, ARG is a JSON array of the arguments of New. In ARG, ${OTHER} stands for " +
+		"the ID of the module named OTHER. By default, the argument is generated, or is empty if its types are unknown",
+	"caller": "caller ID (a principal) that installs and calls your programs (default: 2vxsx-fae, anonymous)",
+	"limits": "resource limits (see cluster limits) to set on your programs after they are installed, such as " +
 		"Fuel=20000000,MemoryBytes=1GiB",
-	"call": "update for clients to call: '[WEIGHT] [NAME.]METHOD [ARG]', such as '3 inc ()'; WEIGHT is its relative " +
-		"frequency, NAME its canister (repeatable)",
+	"call": "update for clients to call: '[WEIGHT] [NAME.]METHOD [ARG]', such as '3 Add [5]'; WEIGHT is its " +
+		"relative frequency, NAME its program (repeatable)",
 	"query": "query for clients to call, in the syntax of --call (repeatable)",
-	"workload": "JSON Lines file that lists or generates the messages for your canisters " +
+	"workload": "JSON Lines file that lists or generates the messages for your programs " +
 		"(format: docs/reference/workloads.md)",
 	"corpus": "`directory` of call sequences from cluster fuzz --corpus, which the clients play and interleave",
-	"tracker": "mechanism that all replicas use to find the memory pages that your canisters write; cluster run " +
+	"tracker": "mechanism that all replicas use to find the memory pages that your programs write; cluster run " +
 		"--help lists the choices (default: the plan chooses for each replica)",
 	"module-cache": "cache compiled modules in this `directory`, which must be writable only by you (default: " +
 		"lockstep in your cache directory, or $LOCKSTEP_CACHE)",
 	"data": "start from a copy of the state in this backup file, or in this data directory of a replica or cluster",
-	"no-properties": "do not check the application's properties: its Boolean queries named invariant_* and " +
-		"at_rest_*",
+	"no-properties": "do not check the application's properties: its methods Invariant… and AtRest… (in other " +
+		"languages, invariant_* and at_rest_*)",
 	"upgrade-from": "older Go package or .wasm file to install first, to test the upgrade from it to --module; " +
-		"with several canisters, NAME=PATH (repeatable)",
-	"upgrade-arg": "argument for upgrades, as ARG, or as NAME=ARG if there are several canisters (repeatable; " +
-		"default: the install argument). The install argument of a canister from --data is unknown: if it takes " +
+		"with several programs, NAME=PATH (repeatable)",
+	"upgrade-arg": "argument for upgrades, as ARG, or as NAME=ARG if there are several programs (repeatable; " +
+		"default: the install argument). The install argument of a program from --data is unknown: if it takes " +
 		"one, it is upgraded only if you set this flag",
 }
 
@@ -88,12 +88,12 @@ func (p *pathFlag) Set(text string) error {
 // those come from.
 func addDataFlags(c *cobra.Command, s *application.Spec, source string) {
 	addApplicationFlags(c, s, "data", "call", "query", "workload", "caller", "did", "no-properties")
-	cli.SetUsage(c, "call", "update to send to a canister of "+source+": '[WEIGHT] [NAME.]METHOD [ARG]'; WEIGHT is "+
-		"its relative frequency, NAME its canister (repeatable)")
+	cli.SetUsage(c, "call", "update to send to a program of "+source+": '[WEIGHT] [NAME.]METHOD [ARG]'; WEIGHT is "+
+		"its relative frequency, NAME its program (repeatable)")
 	cli.SetUsage(c, "query", "query to send, in the syntax of --call (repeatable)")
-	cli.SetUsage(c, "caller", "principal (caller ID) that calls your canisters (default: 2vxsx-fae, anonymous)")
-	cli.SetUsage(c, "did", "Candid interface (.did) file to use instead of the one embedded in a canister of "+source+
-		"; with several canisters, NAME=FILE")
+	cli.SetUsage(c, "caller", "caller ID (a principal) that calls your programs (default: 2vxsx-fae, anonymous)")
+	cli.SetUsage(c, "did", "for other languages: Candid interface (.did) file to use for a program of "+source+
+		"; with several programs, NAME=FILE")
 }
 
 // commandLine returns arguments as text for a shell, with a leading space.

@@ -82,8 +82,7 @@ the others, and make the result undecided only if no run agreed.
 --module runs your own modules. Clients send the --call and --query calls in proportion to their
 weights, or follow a --workload file. By default they call every exported method. They also send
 extra queries to the same query methods, at the rate that the plan sets. ARG has the same syntax as
-in "cluster call". Without ARG, arguments are generated from the Candid interface, or are empty if
-there is none.
+in "cluster call". Without ARG, arguments are generated, or are empty if their types are unknown.
 
 --corpus makes the clients play the call sequences that "cluster fuzz --corpus" has saved. A
 simulation skips their waits by moving the clock. With --seeds or --budget, and no calls of yours, a
@@ -92,22 +91,23 @@ short search first makes such a corpus for a Go package. If it finds a violation
 Some generated plans upgrade your program during the faults, if it is a Go package or has upgrade
 hooks. With --upgrade-from, all do.
 
-To have your application checked too, export properties: queries without arguments that return a
-Boolean. Those named invariant_* must be true throughout the run. Those named at_rest_* must be true
-at the end, when no call is outstanding and timers have run.
+To have your application checked too, give it properties: methods without arguments that return
+error or bool. Those named Invariant… must hold throughout the run. Those named AtRest… must hold at
+the end, when no call is outstanding and timers have run. In other languages, properties are Boolean
+queries named invariant_* and at_rest_*.
 
 --data starts every run from a copy of your own state: a backup file, or the data directory of a
 replica or cluster, written by any release of Lockstep. Flags such as --call, --query and --limits
-apply to the canisters in that state too, but --init does not. A simulation can load at most 512 MiB
+apply to the programs in that state too, but --init does not. A simulation can load at most 512 MiB
 of state.
 
 A COMMAND after "--", such as your test suite, runs against a real cluster, and the plan repeats
 until the command exits. $LOCKSTEP_URL and $LOCKSTEP_NODES give it the address of a proxy that stays
 up during faults. The proxy listens on --listen. By default, it uses the address of the network with
 "mode: connected" in ./icp.yaml (the project file of the icp tool), or a free port if there is none.
-If the command fails, that is a violation. If it passes without calling a canister, before any fault
+If the command fails, that is a violation. If it passes without calling a program, before any fault
 took effect, or with most of its calls unanswered, the run is undecided. The run's own clients call
-your canisters only if you give --call, --query or --workload.
+your programs only if you give --call, --query or --workload.
 
 A single run prints a one-screen summary, and in a pipe also the evidence for violations. With
 --verbose, it prints the whole plan, the outcomes of calls and that evidence.
@@ -181,7 +181,7 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 			"(only in a simulation or with --exact)")
 	f.StringSliceVar(&o.show, "show", nil,
 		"add details to a simulation's report (repeatable): \"logs\" for the replicas' logs, \"messages\" for the "+
-			"messages between replicas, \"canister=NAME\" for the messages that this canister executed. "+
+			"messages between replicas, \"canister=NAME\" for the messages that this program executed. "+
 			"In any run, \"state\" shows and keeps the state of a failed Go program even with --data, which may be "+
 			"private")
 	o.turn.register(c)
@@ -201,12 +201,12 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 		append(moduleFlags, "workload", "corpus", "upgrade-from", "upgrade-arg", "tracker", "module-cache", "data",
 			"no-properties")...)
 	cli.SetUsage(c, "upgrade-from", "older Go package or .wasm file to install first; each run upgrades it to "+
-		"--module during the faults. With several canisters, NAME=PATH (repeatable)")
-	cli.SetUsage(c, "upgrade-arg", "argument for upgrades, as ARG, or as NAME=ARG if there are several canisters "+
+		"--module during the faults. With several programs, NAME=PATH (repeatable)")
+	cli.SetUsage(c, "upgrade-arg", "argument for upgrades, as ARG, or as NAME=ARG if there are several programs "+
 		"(repeatable; default: the install argument)")
 	o.outcalls.Register(c)
 	cli.SetUsage(c, "allow-outcall",
-		"with --real: let canisters send HTTP requests (outcalls) to this `HOST:PORT`; not with --exact or --data "+
+		"with --real: let programs send HTTP requests (outcalls) to this `HOST:PORT`; not with --exact or --data "+
 			"(repeatable; default: none)")
 	f.StringVar(&o.command.listen, "listen", "",
 		"loopback `address`, [HOST:]PORT, at which the COMMAND after -- reaches the cluster")

@@ -4,7 +4,7 @@ package chaoscmd
 const chaosShortHelp = "" +
 	`Runs a cluster under a plan of faults: crashes, pauses, partitions, failing disks. Then it checks
 that the replicas had the same state after every round, that Raft's guarantees held, and that your
-program's properties (Boolean queries named invariant_* and at_rest_*) are true.
+program's properties hold: in a Go package, its methods named Invariant… and AtRest….
 
 Usage:
   cluster chaos [flags] [-- COMMAND...]

@@ -56,8 +56,8 @@ With --module, each drill installs your program, and is undecided unless one of 
 succeeds before the disaster. With --data, each drill starts from a copy of your state: a backup
 file, or the data directory of a replica or cluster, written by any release of Lockstep. Clients
 send the --call and --query calls in proportion to their weights, or follow a --workload file. By
-default they call every exported method. Your properties are checked: Boolean queries named
-invariant_* must always be true, and those named at_rest_* must be true at the end.
+default they call every exported method. Your properties are checked: methods named Invariant… must
+always hold, and those named AtRest… at the end (in other languages, invariant_* and at_rest_*).
 
 The command ends with a summary and a verdict. A failed drill keeps its directory and prints the
 path. "cluster drill restore" checks and times the restore of a backup.
@@ -87,9 +87,9 @@ nothing), 3 usage error or a drill could not run.`,
 	f.IntVar(&o.nodes, "nodes", chaos.DefaultNodes,
 		"minimum number of replicas; some drills start more. If you omit this flag and --data comes from a cluster "+
 			"with more voters, that number is used")
-	f.IntVar(&o.size, "size", 4, "approximate memory size of the built-in canisters that the drill installs, in MiB")
+	f.IntVar(&o.size, "size", 4, "approximate memory size of the built-in programs that the drill installs, in MiB")
 	addApplicationFlags(c, &o.own, "limits")
-	cli.SetUsage(c, "limits", "resource limits (see cluster limits) to set on your canisters, such as Fuel=20000000")
+	cli.SetUsage(c, "limits", "resource limits (see cluster limits) to set on your programs, such as Fuel=20000000")
 	o.outcalls.RegisterFile(c)
 	f.Uint64Var(&o.seed, "seed", 0, "seed for messages and delays (0: a random seed)")
 	f.BoolVar(&o.quick, "quick", false, "run simplified drills in this process, without Raft; many finish each second")

@@ -51,29 +51,30 @@ const maxFuzzJobs = 256
 func NewFuzzCommand() *cobra.Command {
 	o := &fuzzOptions{}
 	c := &cobra.Command{
-		Use:     "fuzz --module [NAME=]FILE...",
+		Use:     "fuzz --module [NAME=]PATH...",
 		GroupID: cli.GroupTest,
 		Short:   "Search for calls, delivery orders and faults that break an application",
 		Long: `Searches for a sequence of calls, delivery orders and faults that breaks an application, shrinks it,
 and saves it as a text file. It runs the state machine in this process, without Raft.
 
-The application states its rules as Boolean queries without arguments:
-  invariant_*   must be true after every step
-  at_rest_*     must be true when no call is outstanding and timers have run
-An upgrade that traps or runs out of fuel is a violation too.
+The application states its rules as methods without arguments that return error or bool:
+  Invariant…   must hold after every step
+  AtRest…      must hold when no call is outstanding and timers have run
+An upgrade that panics, traps or runs out of fuel is a violation too.
 
-The calls come from the simulated users user1, user2, user3, owner (who installs the modules) and
-anonymous. If a module has canister_inspect_message, a canister named outsider calls too, since that
-hook does not see calls from canisters. In the arguments of --init, --upgrade-arg, --call and
---query, ${NAME} stands for the principal (the ID) of that user or module.
+In other languages, the rules are Boolean queries named invariant_* and at_rest_*. The calls come
+from the simulated users user1, user2, user3, owner (who installs the modules) and anonymous. If a
+module has canister_inspect_message, a canister named outsider calls too, since that hook does not
+see calls from canisters. In the arguments of --init, --upgrade-arg, --call and --query, ${NAME}
+stands for the principal (the ID) of that user or module.
 
 Exit codes: 0 no violation was found, 1 a violation, 2 undecided (for example, there was nothing to
 check, no update succeeded, or the search was interrupted), 3 usage error or the search could not
 run.`,
-		Example: `  cluster fuzz --module app.wasm
-  cluster fuzz --module bank.wasm --module shop.wasm --init 'shop=(principal "${bank}")'
-  cluster fuzz --module app=new.wasm --upgrade-from app=old.wasm
-  cluster fuzz --module app.wasm --replay fuzz/`,
+		Example: `  cluster fuzz --module ./locks
+  cluster fuzz --module ./locks --replay fuzz/
+  cluster fuzz --module locks=./new --upgrade-from locks=./old
+  cluster fuzz --module bank.wasm --module shop.wasm --init 'shop=(principal "${bank}")'`,
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
@@ -83,11 +84,11 @@ run.`,
 	f.StringSliceVar(&o.off, "no", nil,
 		"do not inject these `faults` (see docs/reference/fuzzing.md): "+
 			"all, or some of "+sequence.Set[sequence.Fault](sequence.Faults).String())
-	f.BoolVar(&o.selfCalls, "self-calls", false, "also inject faults into a canister's calls to itself")
+	f.BoolVar(&o.selfCalls, "self-calls", false, "also inject faults into a program's calls to itself")
 	f.StringSliceVar(&o.failOn, "fail-on", nil,
 		"treat these `warnings` as violations: a list of \"traps\" (a method traps), \"fuel\" (a method uses over "+
 			"half its fuel limit), \"memory\" (repeated calls keep growing the memory), \"calls\" (calls between "+
-			"canisters never finish), \"all\" (these four), \"state\" (an upgrade to the same module changes the "+
+			"programs never finish), \"all\" (these four), \"state\" (an upgrade to the same module changes the "+
 			"answer of a query). With \"never-succeeded\", a search is undecided unless every update succeeded once")
 	f.BoolVar(&o.keepGoing, "keep-going", false,
 		"keep searching after a violation; each parallel search (see --jobs) stops after 32 distinct violations")
@@ -122,19 +123,19 @@ func addFuzzApplicationFlags(c *cobra.Command, s *application.Spec) {
 	addApplicationFlags(c, s, append(moduleFlags, "upgrade-from", "upgrade-arg", "data", "workload", "module-cache")...)
 	cli.SetUsage(c, "module", "a program to test: [NAME=]PATH, where PATH is the directory of a Go package, or a "+
 		".wasm or .wat file (repeatable)")
-	cli.SetUsage(c, "did", "Candid interface (.did) file to use instead of the one embedded in a module; with "+
-		"several canisters, NAME=FILE (repeatable)")
+	cli.SetUsage(c, "did", "for other languages: Candid interface (.did) file to use for a module; with "+
+		"several programs, NAME=FILE (repeatable)")
 	cli.SetUsage(c, "init",
-		"install argument of the --module, as ARG, or as NAME=ARG if there are several canisters (repeatable; alias: "+
-			"--arg). By default, the argument is generated from the Candid interface, or is empty if there is none")
+		"install argument of the --module, as ARG, or as NAME=ARG if there are several programs (repeatable; alias: "+
+			"--arg). By default, the argument is generated, or is empty if its types are unknown")
 	cli.SetUsage(c, "data", "start from the state in this backup file or data directory. If a --module has the name "+
-		"of a canister in that state, the search tests upgrading the canister to that module")
-	cli.SetUsage(c, "caller", "principal (caller ID) of the user \"owner\", who installs the modules")
-	cli.SetUsage(c, "limits", "resource limits (see cluster limits) to set on every canister of --module and --data, "+
+		"of a program in that state, the search tests upgrading the program to that module")
+	cli.SetUsage(c, "caller", "caller ID (a principal) of the user \"owner\", who installs the modules")
+	cli.SetUsage(c, "limits", "resource limits (see cluster limits) to set on every program of --module and --data, "+
 		"such as Fuel=20000000,InstallFuel=1000000000")
 	cli.SetUsage(c, "call",
 		"update for the users to call: '[WEIGHT] [NAME.]METHOD [ARG]'; WEIGHT is its relative frequency, NAME its "+
-			"canister; without ARG, arguments are generated. With --call or --query, the users call only the methods "+
+			"program; without ARG, arguments are generated. With --call or --query, the users call only the methods "+
 			"that these flags name (repeatable)")
 	cli.SetUsage(c, "query", "query for the users to call, in the syntax of --call (repeatable)")
 	cli.SetUsage(c, "workload", "JSON Lines file of messages; the search runs the first 1000 once, and uses them as "+

@@ -61,12 +61,13 @@ the run early, still with a verdict; a second Ctrl-C aborts it. While it runs, y
 cluster with curl, "cluster call" or "cluster status".
 
 Without --module and --workload, it runs a demo. With only --module, it calls every exported method
-with small random arguments. A --workload file may call the built-in example canisters or those of
+with small random arguments. A --workload file may call the built-in example programs or those of
 --module.
 
-To have your application checked too, export properties: queries without arguments that return a
-Boolean. Those named invariant_* must be true throughout the run. Those named at_rest_* must be true
-at the end, when no call is outstanding and timers have run.
+To have your application checked too, give it properties: methods without arguments that return
+error or bool. Those named Invariant… must hold throughout the run. Those named AtRest… must hold at
+the end, when no call is outstanding and timers have run. In other languages, properties are Boolean
+queries named invariant_* and at_rest_*.
 
 Exit codes: 0 all replicas had the same root after every round, 1 they disagreed or a property is
 false, 2 undecided (a replica was lost or stalled, no update succeeded, no round completed for 30 s

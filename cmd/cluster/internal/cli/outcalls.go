@@ -20,14 +20,14 @@ type Outcalls struct {
 // Register adds both flags to c.
 func (o *Outcalls) Register(c *cobra.Command) {
 	c.Flags().StringArrayVar(&o.Allow, "allow-outcall", nil,
-		"let canisters send HTTP requests (outcalls) to this `HOST:PORT` (repeatable; default: none)")
+		"let programs send HTTP requests (outcalls) to this `HOST:PORT` (repeatable; default: none)")
 	o.RegisterFile(c)
 }
 
 // RegisterFile adds only --outcalls, for commands whose canisters may not reach the network.
 func (o *Outcalls) RegisterFile(c *cobra.Command) {
 	c.Flags().StringVar(&o.File, "outcalls", "",
-		"answer canisters' HTTP requests (outcalls) from this JSON Lines `file`; none is sent to the network "+
+		"answer programs' HTTP requests (outcalls) from this JSON Lines `file`; none is sent to the network "+
 			"(format: docs/internet-computer/outcalls.md)")
 }
 

@@ -44,7 +44,7 @@ func (o *argOptions) register(c *cobra.Command) {
 	f.StringVar(&o.file, "file", "",
 		"read the argument from a file (- for standard input) as raw bytes, and do not decode the reply as "+
 			"Candid; with --candid, the file is Candid text; for a Go package, it may be JSON, like ARG")
-	f.StringVar(&o.did, "did", "", "Candid interface (.did) file to use instead of the one embedded in the canister")
+	f.StringVar(&o.did, "did", "", "for other languages: Candid interface (.did) to use instead of the module's own")
 	for _, other := range []string{"candid", "file", "did"} {
 		c.MarkFlagsMutuallyExclusive("text", "hex", "base64", other)
 	}

@@ -14,20 +14,20 @@ import (
 )
 
 const callExits = `
-Exit codes: 0 success, 1 failure (rejected, trapped, out of fuel, no such canister …), 2 the outcome
+Exit codes: 0 success, 1 failure (rejected, trapped, out of fuel, no such program …), 2 the outcome
 is unknown, 3 the request was not executed or usage error.`
 
 const callArguments = `
-Candid is the Internet Computer's format for typed arguments and replies.
-If the canister embeds its Candid interface (candid:service metadata) or --did supplies it, ARG and
-the reply are Candid text, such as '(5, "text", record { name = "x" })'. ARG defaults to ().
-For a Go package, ARG may also be a JSON array of the arguments, such as '[5, "text"]' or '[]'. The
-reply is then printed as JSON. --file takes the same text, for arguments that are too long for ARG.
+For a Go package, ARG is a JSON array of the method's arguments, such as '[5, "text"]' or '[]', and
+the reply is printed as JSON. --file takes the same text, for arguments that are too long for ARG.
 
-Otherwise ARG is sent as Candid if it is in parentheses and parses as Candid, and as plain text if
-not. Integers have type int unless annotated, as in (5 : nat). Without ARG, the argument is empty.
-The reply is printed as Candid, as text or in hexadecimal, whichever fits first. The flags --text,
---hex and --candid override this detection.
+Modules in other languages (canisters) use Candid, the Internet Computer's format for typed values;
+a Go package accepts it too. If the module embeds its interface (candid:service metadata) or --did
+supplies it, ARG and the reply are Candid text, such as '(5, record { name = "x" })'. ARG defaults
+to (). Without an interface, ARG is sent as Candid if it is in parentheses and parses as Candid, and
+as plain text if not. Integers then have type int unless annotated, as in (5 : nat), and without ARG
+the argument is empty. The reply is printed as Candid, as text or in hexadecimal, whichever fits
+first. The flags --text, --hex and --candid override this detection.
 `
 
 func callArgs(c *cobra.Command, args []string) error { return cli.Arguments(2, 3)(c, splitTitle(args)) }
@@ -54,10 +54,11 @@ func NewCallCommand() *cobra.Command {
 		Use:     "call NAME METHOD [ARG]",
 		Short:   "Call an update method, which runs on every replica and can change state",
 		GroupID: cli.GroupUse,
-		Long: `Calls an update method of the canister NAME and prints the reply. The call executes at most once,
+		Long: `Calls an update method of the program NAME and prints the reply. The call executes at most once,
 even if it is retried.
 ` + callArguments + callExits,
-		Example: `  cluster call --node 127.0.0.1:8001 kv put colour=green
+		Example: `  cluster call locks Acquire '["door", "alice"]'
+  cluster call --node 127.0.0.1:8001 kv put colour=green
   cluster call --node 127.0.0.1:8001 --hex kv put 6b3d76
   cluster call --node 127.0.0.1:8001 store set '("k", 5)'
   cluster call --node 127.0.0.1:8001 aaaaa-aa create_canister '(record {})'`,
@@ -102,12 +103,13 @@ func NewQueryCommand() *cobra.Command {
 		Use:     "query NAME METHOD [ARG]",
 		Short:   "Call a query method: it reads one replica's state and changes nothing",
 		GroupID: cli.GroupUse,
-		Long: `Calls a query method of the canister NAME and prints the reply. The read is linearizable: it
+		Long: `Calls a query method of the program NAME and prints the reply. The read is linearizable: it
 reflects every write acknowledged before it. With --stale, it reads the local state of the first
 replica that responds.
 ` + callArguments + callExits,
-		Example: `  cluster query --node 127.0.0.1:8001 kv get colour`,
-		Args:    callArgs,
+		Example: `  cluster query bank Balance '["alice"]'
+  cluster query --node 127.0.0.1:8001 kv get colour`,
+		Args: callArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			args = splitTitle(args)
 			return o.WithClient(c, func(ctx context.Context, client *node.Client) error {

@@ -54,7 +54,7 @@ func (o *ClientOptions) Register(c *cobra.Command) {
 func (o *ClientOptions) registerCaller(c *cobra.Command) {
 	o.Register(c)
 	c.Flags().StringVar(&o.caller, "caller", "",
-		"principal (caller ID) to send the request as; it is not authenticated (default: 2vxsx-fae, anonymous)")
+		"caller ID (a principal) to send the request as; it is not authenticated (default: 2vxsx-fae, anonymous)")
 }
 
 // Addresses returns the replicas' client addresses, from --node, the environment or the local cluster.

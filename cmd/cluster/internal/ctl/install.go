@@ -25,14 +25,14 @@ func NewInstallCommand() *cobra.Command {
 	var mode string
 	c := &cobra.Command{
 		Use:     "install NAME PATH",
-		Short:   "Install a Go package or a WebAssembly module as a canister",
+		Short:   "Install a Go package or a WebAssembly module on every replica",
 		GroupID: cli.GroupUse,
-		Long: `Installs a program as the canister NAME on every replica. PATH is the directory of a Go package (see
+		Long: `Installs a program under the name NAME on every replica. PATH is the directory of a Go package (see
 "cluster build"), or a WebAssembly module in binary or text form. NAME has 1 to 64 characters from
 a-z, 0-9, '-', '_' and '.'. The module is validated locally before it is sent. Every replica
-compiles it before installing it, while other canisters keep running.
+compiles it before installing it, while other programs keep running.
 
---mode reinstall replaces an existing canister and discards its state; pending calls to it fail.
+--mode reinstall replaces an existing program and discards its state; pending calls to it fail.
 --mode upgrade is the same as "cluster upgrade".
 ` + callExits,
 		Example: `  cluster install locks ./locks
@@ -50,7 +50,7 @@ compiles it before installing it, while other canisters keep running.
 		},
 	}
 	c.Flags().StringVar(&mode, "mode", "install",
-		"install (a new canister), reinstall (discard the state) or upgrade (keep stable memory)")
+		"install (a new program), reinstall (discard the state) or upgrade (see cluster upgrade)")
 	o.register(c)
 	return c
 }
@@ -61,22 +61,21 @@ func NewUpgradeCommand() *cobra.Command {
 	var memory string
 	c := &cobra.Command{
 		Use:     "upgrade NAME PATH",
-		Short:   "Replace a canister's module and keep its stable memory",
+		Short:   "Replace a program's code and keep its state",
 		GroupID: cli.GroupUse,
 		Long: `PATH is the directory of a Go package, or a WebAssembly module. A Go package keeps its whole state,
-or the upgrade fails and names the field that would be lost.
+or the upgrade fails and names the field that would be lost. If any step fails, the program is
+unchanged. A program with outstanding calls cannot be upgraded: stop it first.
 
-The upgrade runs canister_pre_upgrade of the old module and canister_post_upgrade of the new. Stable
-memory, the canister's second memory for data that outlasts upgrades, is kept. The heap (its Wasm
-linear memory) is discarded, unless you pass --wasm-memory keep or both modules ask to keep it.
-Motoko modules built with enhanced orthogonal persistence ask for that. Globals are always reset.
-If any step fails, the canister is unchanged. A canister with outstanding calls cannot be upgraded:
-stop it first.
-
+For a module in another language, the upgrade runs canister_pre_upgrade of the old module and
+canister_post_upgrade of the new. Stable memory, the second memory for data that outlasts upgrades,
+is kept. The heap (the Wasm linear memory) is discarded, unless you pass --wasm-memory keep or both
+modules ask to keep it, as Motoko's enhanced orthogonal persistence does. Globals are always reset.
 A module without these hooks loses the state in its heap and globals. The upgrade still succeeds,
 and then prints a warning.
 ` + callExits,
-		Example: `  cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm
+		Example: `  cluster upgrade locks ./locks
+  cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm
   cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm --skip-pre-upgrade --wasm-memory replace`,
 		Args: cli.Arguments(2, 2),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -89,12 +88,12 @@ and then prints a warning.
 	}
 	c.Flags().BoolVar(&skip, "skip-pre-upgrade", false, "skip canister_pre_upgrade, losing any data that it would save")
 	c.Flags().StringVar(&memory, "wasm-memory", "",
-		"\"keep\" or \"replace\" the canister's heap (its Wasm linear memory). By default, it is kept only if both "+
+		"\"keep\" or \"replace\" the program's heap (its Wasm linear memory). By default, it is kept only if both "+
 			"the old and the new module ask for that")
 	o.register(c)
 	cli.SetUsage(c, "arg",
-		"argument for the new module's canister_post_upgrade: Candid text in parentheses, such as '(5)', or plain "+
-			"text; JSON for a Go package; alias: --init")
+		"argument of the upgrade: a JSON array for a Go package; for another module's canister_post_upgrade, "+
+			"Candid text such as '(5)', or plain text; alias: --init")
 	return c
 }
 
@@ -110,8 +109,8 @@ type moduleOptions struct {
 
 func (o *moduleOptions) register(c *cobra.Command) {
 	c.Flags().StringVar(&o.arg, "arg", "",
-		"argument for the module's canister_init or canister_post_upgrade: Candid text in parentheses, such as "+
-			"'(5)', or plain text; JSON for a Go package; alias: --init")
+		"arguments of a Go package's New, as a JSON array; for another module's canister_init or "+
+			"canister_post_upgrade, Candid text such as '(5)', or plain text; alias: --init")
 	cli.Alias(c, "init", "arg")
 	o.registerCaller(c)
 	timeout := c.Flags().Lookup("timeout")

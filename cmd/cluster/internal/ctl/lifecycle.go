@@ -16,20 +16,19 @@ import (
 )
 
 func NewStopCommand() *cobra.Command {
-	return newLifecycleCommand(fsm.KindStop, "Stop a canister: it rejects new messages",
-		`Rejects new messages to the canister, and waits until its outstanding calls have returned and their
+	return newLifecycleCommand(fsm.KindStop, "Stop a program: it rejects new messages",
+		`Rejects new messages to the program, and waits until its outstanding calls have returned and their
 callbacks have run.`)
 }
 
 func NewStartCommand() *cobra.Command {
-	return newLifecycleCommand(fsm.KindStart, "Start a stopped canister again",
-		`Lets the canister accept messages again. Pending stop requests fail.`)
+	return newLifecycleCommand(fsm.KindStart, "Start a stopped program again",
+		`Lets the program accept messages again. Pending stop requests fail.`)
 }
 
 func NewDeleteCommand() *cobra.Command {
-	return newLifecycleCommand(fsm.KindDelete, "Delete a stopped canister permanently",
-		`Deletes the canister and all its state. It must be stopped first. Its principal (canister ID) is
-never reused.`)
+	return newLifecycleCommand(fsm.KindDelete, "Delete a stopped program permanently",
+		`Deletes the program and all its state. It must be stopped first. Its ID is never reused.`)
 }
 
 // newLifecycleCommand returns a command whose only argument is a canister's name.
@@ -55,20 +54,20 @@ func NewLimitsCommand() *cobra.Command {
 	var name string
 	c := &cobra.Command{
 		Use:     "limits [NAME=NUMBER]...",
-		Short:   "Show or change the cluster's resource limits, or change a canister's",
+		Short:   "Show or change the cluster's resource limits, or change a program's",
 		GroupID: cli.GroupUse,
 		Long: `Without arguments, lists the cluster's resource limits, such as MemoryBytes, or Fuel, which bounds
 the instructions that one message executes. docs/reference/limits.md describes them. With
-arguments, changes the cluster's limits, or one canister's with --canister. A change takes effect in
+arguments, changes the cluster's limits, or one program's with --program. A change takes effect in
 the same round on every replica.
 
-A canister inherits the cluster's MemoryBytes, StableBytes, Fuel, InstallFuel, ReplyBytes and
-StackUnits when it is installed, and keeps them until you change them with --canister. Its limits
+A program inherits the cluster's MemoryBytes, StableBytes, Fuel, InstallFuel, ReplyBytes and
+StackUnits when it is installed, and keeps them until you change them with --program. Its limits
 cannot be set below its current usage.
 ` + callExits,
 		Example: `  cluster limits --node 127.0.0.1:8001
   cluster limits --node 127.0.0.1:8001 Sessions=100 ArgBytes=1048576
-  cluster limits --node 127.0.0.1:8001 --canister game MemoryBytes=1GiB Fuel=1000000`,
+  cluster limits --node 127.0.0.1:8001 --program game MemoryBytes=1GiB Fuel=1000000`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
@@ -84,7 +83,7 @@ cannot be set below its current usage.
 			})
 		},
 	}
-	c.Flags().StringVar(&name, "canister", "", "change the limits of this canister (alias: --program)")
+	c.Flags().StringVar(&name, "canister", "", "change the limits of this program (alias: --program)")
 	cli.Alias(c, "program", "canister")
 	o.registerCaller(c)
 	return c

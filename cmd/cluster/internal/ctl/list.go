@@ -24,10 +24,10 @@ func NewListCommand() *cobra.Command {
 	var o ClientOptions
 	c := &cobra.Command{
 		Use:     "list",
-		Short:   "List the canisters of a running cluster",
+		Short:   "List the programs of a running cluster",
 		GroupID: cli.GroupUse,
-		Long: `Lists each canister's name, principal (canister ID), state, module hash and memory size. It asks the
-leader or, if there is none, the first replica that responds.
+		Long: `Lists each program's name, ID (the column PRINCIPAL), state, module hash and memory size. It asks
+the leader or, if there is none, the first replica that responds.
 
 Exit codes: 0 listed, 3 no replica responded or usage error.`,
 		Args: cli.Arguments(0, 0),

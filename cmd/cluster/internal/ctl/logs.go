@@ -26,18 +26,18 @@ func NewLogsCommand() *cobra.Command {
 	var o ClientOptions
 	var follow bool
 	c := &cobra.Command{
-		Use:     "logs [CANISTER]",
-		Short:   "Show canister output and replica events",
+		Use:     "logs [PROGRAM]",
+		Short:   "Show program output and replica events",
 		GroupID: cli.GroupUse,
-		Long: `Shows canister output, traps and replica events such as starts, leader changes and checkpoints. With
-CANISTER (a name or principal), it shows only that canister's output. A trap is followed by its
+		Long: `Shows program output, traps and replica events such as starts, leader changes and checkpoints. With
+PROGRAM (a name or an ID), it shows only that program's output. A trap is followed by its
 stack trace, innermost call first.
 
 Events come only from the replicas of --node, not from their peers. All replicas execute the same
-messages, so canister output is read from one of them. Each replica keeps its last 10,000 lines in
+messages, so program output is read from one of them. Each replica keeps its last 10,000 lines in
 memory, up to 4 MiB. After a restart it replays recent rounds, and their lines appear again.
 
-Exit codes: 0 shown or stopped with Ctrl-C, 3 no replica responded, no such canister, or usage
+Exit codes: 0 shown or stopped with Ctrl-C, 3 no replica responded, no such program, or usage
 error.`,
 		Example: `  cluster logs
   cluster logs counter --follow`,
@@ -125,7 +125,7 @@ func (l *logReader) run(ctx context.Context, c *cobra.Command, follow bool) erro
 }
 
 // read returns the new lines, sorted by time: the events of all replicas, and the canister output of l.speaker. If
-// l.only is set, it returns only that canister's output. It fails only if no replica answers.
+// l.only is set, it returns only that program's output. It fails only if no replica answers.
 func (l *logReader) read(ctx context.Context) ([]shownLine, error) {
 	var lines []shownLine
 	var errs []error

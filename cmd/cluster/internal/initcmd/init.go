@@ -32,7 +32,7 @@ func NewInitCommand() *cobra.Command {
 	}
 	c := &cobra.Command{
 		Use:     "init [--lang " + strings.Join(names, "|") + "] DIR",
-		Short:   "Create a small Go package, or a canister in another language, to start from",
+		Short:   "Create a small Go package, or a program in another language, to start from",
 		GroupID: cli.GroupRun,
 		Long: `Writes an ordinary Go package to DIR: a bank with a property and a unit test. Every command that
 takes a module takes its directory. DIR is created if needed, and gets a go.mod unless it is inside

@@ -47,7 +47,7 @@ func NewBackupCommand() *cobra.Command {
 		Use:     "backup FILE",
 		Short:   "Write the state of a running cluster to one file",
 		GroupID: cli.GroupRestore,
-		Long: `Takes a checkpoint and writes it to a new file. It holds all canisters, client sessions and limits,
+		Long: `Takes a checkpoint and writes it to a new file. It holds all programs, client sessions and limits,
 and includes every write acknowledged so far. The cluster keeps running. Use - as FILE for standard
 output. "cluster restore" creates a cluster from the file, even if you compress it with gzip.
 

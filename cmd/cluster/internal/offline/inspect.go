@@ -23,7 +23,7 @@ func NewInspectCommand() *cobra.Command {
 		Use:     "inspect DIR",
 		Short:   "Show what a checkpoint or backup holds, or a Go program's state by field names",
 		GroupID: cli.GroupDisk,
-		Long: `Shows the contents of a checkpoint or a backup file: canisters, pages, files and limits. If DIR
+		Long: `Shows the contents of a checkpoint or a backup file: programs, pages, files and limits. If DIR
 holds several checkpoints, as a replica's or a cluster's directory does, the newest is shown. In a
 directory, only the checkpoint's metadata is verified; use "cluster verify" to check the memory
 pages too.

@@ -54,7 +54,7 @@ type origins struct{ list *[]string }
 
 func allowOriginFlag(f *pflag.FlagSet, list *[]string) {
 	f.Var(origins{list}, "allow-origin",
-		"let web pages from this origin call canisters from a browser, such as a development server at "+
+		"let web pages from this origin call programs from a browser, such as a development server at "+
 			"http://localhost:5173 (repeatable)")
 }
 

@@ -136,7 +136,7 @@ func (o *NodeOptions) Register(c *cobra.Command) {
 	f.StringVar(&o.moduleCache, "module-cache", "",
 		"cache compiled modules in this `directory`, which must be writable only by you; replicas on one "+
 			"machine can share it (default: inside --data)")
-	f.IntVar(&o.workers, "workers", 0, "number of canisters executed in parallel within a round (0: one per CPU)")
+	f.IntVar(&o.workers, "workers", 0, "number of programs executed in parallel within a round (0: one per CPU)")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error; the log goes to standard error")
 	f.BoolVar(&o.expose, "expose", false, "let other machines reach the client port even without TLS and tokens")
 	f.BoolVar(&o.stopWithStdin, "stop-with-stdin", false,

@@ -58,7 +58,7 @@ set.
 With --data, the cluster's directory is kept and the next start resumes from it. With or without it,
 each user can run only one "cluster up" at a time.
 
---module never replaces a canister that --data already has. If its module is the same, it keeps its
+--module never replaces a program that --data already has. If its module is the same, it keeps its
 state. Otherwise the command fails and changes nothing: use "cluster upgrade".
 
 Exit codes: 0 stopped on request or running in the background, 3 it could not start.`,
