@@ -59,11 +59,16 @@ func (s *source) describe(p *program) string {
 const fsmAdvice = `To test a raft.FSM as it is, use the package fsmtest. ` +
 	`To run it on Lockstep's replicas, see "Moving a raft.FSM" in docs/go-programs.md`
 
+// appliesLog reports whether fn is the Apply of a raft.FSM.
+func appliesLog(fn *types.Func) bool {
+	params := paramsOf(fn)
+	takesLog := len(params) == 1 && isNamed(withoutPointer(params[0].Type()), "github.com/hashicorp/raft", "Log")
+	return fn.Name() == "Apply" && takesLog
+}
+
 // leaveOut reports a method that no message can call.
 func (s *source) leaveOut(m method, obstacle string) {
-	params := paramsOf(m.fn)
-	takesLog := len(params) == 1 && isNamed(withoutPointer(params[0].Type()), "github.com/hashicorp/raft", "Log")
-	if m.fn.Name() == "Apply" && takesLog {
+	if appliesLog(m.fn) {
 		s.refuse(m.fn.Pos(), "Apply makes this package a raft.FSM, but a program's commands are its methods. %s",
 			fsmAdvice)
 		return
@@ -126,7 +131,8 @@ func (d *describer) params(params []*types.Var) string {
 }
 
 func (d *describer) results(fn *types.Func) string {
-	if returnsAny(fn) {
+	// A raft.FSM relies on indexes that only Raft keeps in order, and on its own snapshots. leaveOut refuses it.
+	if returnsAny(fn) && !appliesLog(fn) {
 		return "(variant { Ok : text; Err : text })"
 	}
 
