@@ -170,8 +170,10 @@ func (a *accountant) addToScenario(s *sequence.Step, isLast bool) {
 		status := a.narrator.result.Status
 		tookEffect := status == fsm.StatusReplied && !slices.Contains(a.app.AllQueries(), s.Method)
 		if tookEffect || isLast && status == fsm.StatusTrapped {
-			call := gopackage.ScenarioCall{Step: a.number, Time: a.now(), Method: s.Method, Arg: s.Arg, Times: s.Times,
-				Comment: a.app.Last.Commands[s.Method].Text(s.Arg)}
+			call := gopackage.ScenarioCall{Step: a.number, Time: a.now(), Method: s.Method, Arg: s.Arg, Times: s.Times}
+			if decoded := a.app.Last.Commands[s.Method].Text(s.Arg); decoded != "" {
+				call.Comment = a.app.GoMethods[s.Method] + decoded
+			}
 			a.Scenario.Calls = append(a.Scenario.Calls, call)
 		}
 	}
