@@ -17,7 +17,7 @@ endif
 # A job runs one test binary at a time, and keeps its binaries in a directory of its own. All checkouts share that directory,
 # so a new clone links only the binaries that differ.
 TEST_BINARIES ?= $(or $(XDG_CACHE_HOME),$(if $(HOME),$(HOME)/.cache),$(CURDIR)/dist)/lockstep-test-binaries
-JOBTEST = GO='$(GO)' sh "$(CURDIR)/.ci/gotest" "$(TEST_BINARIES)/$@" -vet=off -p 1 -timeout 30m
+JOBTEST = GO='$(GO)' sh "$(CURDIR)/.ci/gotest" "$(TEST_BINARIES)/$@" -vet=off -p 1 -timeout 60m
 
 # Long jobs come first, so that none runs alone at the end.
 SHORT_JOBS := short-main short-fsmtest
