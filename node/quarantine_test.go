@@ -409,13 +409,15 @@ func TestDeletedFolderEndsTheReplica(t *testing.T) {
 
 // A checkpoint that finds the data folder missing stops the replica without waiting for the periodic check.
 func TestCheckpointLooksAtTheGround(t *testing.T) {
-	c, _ := startCounting(t, 1, 0, func(cfg *Config) { cfg.CheckpointEvery = 3 })
+	// The set-up takes a few rounds. It must begin no checkpoint, which would write to the folder during its removal.
+	const every = 20
+	c, _ := startCounting(t, 1, 0, func(cfg *Config) { cfg.CheckpointEvery = every })
 	r := c.nodes[0].current()
 	r.watcher.Close() // only the checkpointer checks the folder now
 	if err := os.RemoveAll(filepath.Join(c.cfgs[0].DataDir, datadir.CheckpointsDir)); err != nil {
 		t.Fatal(err)
 	}
-	for range 4 {
+	for range every + 1 {
 		if err := c.postOnce(c.cfgs[0].Peers[0].HTTP, "/v1/canisters/counter/update/add", []byte{1}); err != nil {
 			break // it has ended
 		}
