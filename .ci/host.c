@@ -31,6 +31,7 @@
 
 // Older headers lack these. System calls from 424 on have the same number on all architectures.
 enum { NR_IO_URING_SETUP = 425, NR_PIDFD_OPEN = 434, NR_CLONE3 = 435, NR_PIDFD_GETFD = 438, NR_PROCESS_MADVISE = 440 };
+enum { NR_LANDLOCK_CREATE_RULESET = 444, LANDLOCK_VERSION = 1, NEW_LISTENER = 1 << 3 };
 enum { USER_MODE_ONLY = 1, WP_ASYNC = 1 << 15, POPULATE_READ = 22 };
 struct scan_argument { uint64_t size, rest[11]; };
 #define SCAN _IOWR('f', 16, struct scan_argument)
@@ -93,10 +94,18 @@ static int has_namespaces(void) {
 		mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;
 }
 
+static int has_sandbox(void) {
+	struct sock_filter allow = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW);
+	return syscall(NR_LANDLOCK_CREATE_RULESET, NULL, 0, LANDLOCK_VERSION) > 0 &&
+		prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+		syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, NEW_LISTENER, &(struct sock_fprog){1, &allow}) >= 0;
+}
+
 static const struct { const char *name; int (*probe)(void); } facilities[] = {
 	{"pagemap", has_pagemap}, {"PAGEMAP_SCAN", has_pagemap_scan}, {"userfaultfd", has_userfaultfd},
 	{"MADV_POPULATE", has_populate}, {"perf_event_open", has_perf_events}, {"ptrace", has_ptrace},
 	{"pidfd_getfd", has_pidfd_getfd}, {"personality", has_personality}, {"namespaces", has_namespaces},
+	{"sandbox", has_sandbox},
 };
 
 static int print_offered(void) {

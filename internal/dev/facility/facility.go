@@ -24,6 +24,7 @@ const (
 	PidfdGetfd  Name = "pidfd_getfd"
 	Personality Name = "personality" // turning address randomisation off
 	Namespaces  Name = "namespaces"  // for an ordinary user
+	Sandbox     Name = "sandbox"     // Landlock, and a seccomp filter with a listener
 )
 
 // Variable is the environment variable that lists the facilities whose tests must not skip.
@@ -76,6 +77,7 @@ func denied(err error) bool {
 		syscall.EROFS,                      // a container's /proc/sys
 		syscall.ENOSYS,                     // not built in, or seccomp
 		syscall.ENODEV, syscall.EOPNOTSUPP, // no such perf event; gVisor returns ENODEV
+		syscall.EBUSY,  // an outer seccomp filter has the only listener
 		syscall.ENOENT, // no /proc/self/pagemap, or no such type of perf event
 		syscall.ENOTTY: // no PAGEMAP_SCAN
 		return true

@@ -97,6 +97,7 @@ var importPolicy = []struct {
 	{"internal/host/cputime", nil, []string{"golang.org/x/sys"}},
 	{"internal/host/hostlimit", nil, []string{"github.com/KimMachineGun/automemlimit"}},
 	{"internal/host/portreserve", nil, nil},
+	{"internal/host/sandbox", nil, []string{"golang.org/x/sys"}},
 	{"internal/host/usercache", nil, nil},
 	{"internal/ic/agent", []string{"canister/systemapi", "internal/ic"}, []string{"github.com/fxamacker/cbor/v2"}},
 	{"internal/ic/certificate", nil, []string{"github.com/consensys/gnark-crypto", "github.com/fxamacker/cbor/v2"}},
@@ -149,7 +150,7 @@ var importPolicy = []struct {
 		"snapshot", "internal/text/candidjson", "testdata"}, nil},
 	{"internal/command", []string{"canister/candid", "canister/program", "internal/gopackage/guest/codec",
 		"internal/gostate", "internal/text/calltext"}, []string{"google.golang.org/protobuf"}},
-	{"internal/gopackage", []string{"internal/command", "internal/ic/rejects", "canister/candid", "canister/program", "internal/host/usercache"}, nil},
+	{"internal/gopackage", []string{"internal/command", "internal/ic/rejects", "canister/candid", "canister/program", "internal/host/usercache", "internal/host/sandbox"}, nil},
 	{"internal/gopackage/guest", nil, nil}, // compiled into the user's module
 	{"internal/chaosrun", []string{"canister", "chaos", "internal/application", "internal/chaosrun/knobs",
 		"internal/host/hostlimit", "memstore"}, nil},
@@ -323,13 +324,14 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 		folder, _, _ := strings.Cut(name, "/")
 		home := folder == "memstore" || folder == "canister"
 		walk := folder == "fsmtest" || strings.HasPrefix(name, "internal/gopackage/guest/") // look into users' state
+		kernel := folder == "exact" || strings.HasPrefix(name, "internal/host/sandbox/")    // make raw system calls
 		base := strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")
 		for _, imported := range imports(t, name) {
 			if imported == "C" && !(home && strings.HasSuffix(base, "_cgo")) {
 				t.Errorf("%s uses cgo: only memstore/*_cgo.go and canister/*_cgo.go may", name)
 			}
-			if imported == "unsafe" && !(home && strings.HasSuffix(base, "_cgo") || (home || walk || folder == "exact") && strings.HasSuffix(base, "_unsafe")) {
-				t.Errorf("%s imports unsafe: only memstore, canister, exact, fsmtest and gopackage/guest may, in *_unsafe.go, and in *_cgo.go", name)
+			if imported == "unsafe" && !(home && strings.HasSuffix(base, "_cgo") || (home || walk || kernel) && strings.HasSuffix(base, "_unsafe")) {
+				t.Errorf("%s imports unsafe: only memstore, canister, exact, sandbox, fsmtest and gopackage/guest may, in *_unsafe.go, and in *_cgo.go", name)
 			}
 		}
 	}

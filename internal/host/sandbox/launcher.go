@@ -1,0 +1,122 @@
+//go:build linux && (amd64 || arm64)
+
+package sandbox
+
+import (
+	"errors"
+	"os"
+	"runtime"
+	"strconv"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// launcherName, as the name of this binary, makes it the launcher of the program in its arguments.
+	launcherName = "lockstep-sandbox-launcher"
+	// controlSocket is the launcher's socket. A report on it is an errno in one byte and the step that has failed, or a
+	// zero with the filter's listener.
+	controlSocket = 3
+)
+
+// Restrictions cannot be applied between the fork and the exec of package os/exec, so they need a process in between.
+func init() {
+	if len(os.Args) < 2 || os.Args[0] != launcherName {
+		return
+	}
+
+	step, err := launch(os.Args[1:])
+	errno, ok := errors.AsType[syscall.Errno](err)
+	if !ok {
+		errno = unix.EINVAL
+	}
+	_, _ = unix.Write(controlSocket, append([]byte{byte(errno)}, step...)) // without it, Run reports an early end
+	os.Exit(1)
+}
+
+// launch restricts this process and replaces it with a program. It returns only if a step fails.
+func launch(args []string) (step string, err error) {
+	// The restrictions apply to one thread, and execve ends all others.
+	runtime.LockOSThread()
+
+	if err := closeDescriptorsOnExec(); err != nil {
+		return "/proc", err
+	}
+	// A core dump would be written outside the folder.
+	if err := unix.Setrlimit(unix.RLIMIT_CORE, &unix.Rlimit{}); err != nil {
+		return "setrlimit", err
+	}
+	// If the program exhausts the memory, the kernel should kill it and no other. Not all containers allow this.
+	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
+
+	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
+		return "prctl", err
+	}
+	if err := confineWrites("."); err != nil {
+		return "Landlock", err
+	}
+	listener, err := installFilter(newFilter(uint32(os.Getpid())))
+	if err != nil {
+		return "seccomp", err
+	}
+	if err := unix.Sendmsg(controlSocket, []byte{0}, unix.UnixRights(listener), nil, 0); err != nil {
+		return "sendmsg", err
+	}
+	return "execve", syscall.Exec(args[0], args, os.Environ())
+}
+
+// closeDescriptorsOnExec keeps all but the standard streams from the program. Package os/exec passes on those that this
+// process has inherited, and Landlock does not confine a file that is already open.
+func closeDescriptorsOnExec() error {
+	entries, err := os.ReadDir("/proc/self/fd")
+	for _, entry := range entries {
+		if fd, _ := strconv.Atoi(entry.Name()); fd > unix.Stderr {
+			unix.CloseOnExec(fd)
+		}
+	}
+	return err
+}
+
+// The versions of Landlock that have added rights.
+const (
+	landlockRefer    = 2 // before it, no file can move to another directory
+	landlockTruncate = 3
+)
+
+// confineWrites lets the calling thread change only the files below dir, and write to /dev/null.
+func confineWrites(dir string) error {
+	version, err := landlockVersion()
+	if err != nil {
+		return err
+	}
+
+	allowed := uint64(unix.LANDLOCK_ACCESS_FS_WRITE_FILE | unix.LANDLOCK_ACCESS_FS_MAKE_REG |
+		unix.LANDLOCK_ACCESS_FS_REMOVE_FILE | unix.LANDLOCK_ACCESS_FS_MAKE_DIR | unix.LANDLOCK_ACCESS_FS_REMOVE_DIR)
+	if version >= landlockRefer {
+		allowed |= unix.LANDLOCK_ACCESS_FS_REFER
+	}
+	if version >= landlockTruncate {
+		allowed |= unix.LANDLOCK_ACCESS_FS_TRUNCATE
+	}
+
+	// The filter denies the calls that make other kinds of files.
+	ruleset, err := newRuleset(allowed)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(ruleset)
+
+	for path, access := range map[string]uint64{dir: allowed, os.DevNull: unix.LANDLOCK_ACCESS_FS_WRITE_FILE} {
+		fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
+		if err != nil {
+			return err
+		}
+		err = allowBeneath(ruleset, fd, access)
+		unix.Close(fd)
+		if err != nil {
+			return err
+		}
+	}
+	return restrictSelf(ruleset)
+}

@@ -1,0 +1,134 @@
+//go:build linux && (amd64 || arm64)
+
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// Run runs a program in the sandbox, and kills it when ctx ends. A program that fails or is killed is no error.
+func Run(ctx context.Context, c Command) (Result, error) {
+	version, err := landlockVersion()
+	if err != nil {
+		return Result{}, fmt.Errorf("%w (Landlock: %w)", ErrUnavailable, err)
+	}
+
+	// The supervisor compares this path with those in /proc, which are absolute and have no links.
+	dir, err := filepath.Abs(c.Dir)
+	if err == nil {
+		dir, err = filepath.EvalSymlinks(dir)
+	}
+	if err != nil {
+		return Result{}, err
+	}
+
+	// Pdeathsig follows the thread that starts the child, and not its process.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+
+	cmd, control, err := startLauncher(ctx, c, dir)
+	if err != nil {
+		return Result{}, err
+	}
+	defer unix.Close(control)
+
+	// Some kernels report the end of a filter's process only once that has been reaped.
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
+
+	s := supervisor{dir: dir, movesFiles: version >= landlockRefer}
+	if s.listener, err = awaitLaunch(control); err == nil {
+		defer unix.Close(s.listener)
+		err = s.serve()
+	}
+	if err != nil {
+		_ = cmd.Process.Kill() // it may have ended
+	}
+
+	exit := <-exited
+	if err != nil && ctx.Err() == nil {
+		return Result{}, err
+	}
+	if exit != nil && ctx.Err() == nil && !errors.As(exit, new(*exec.ExitError)) {
+		return Result{}, exit
+	}
+	return Result{Succeeded: exit == nil, Denied: s.denied}, nil
+}
+
+// startLauncher starts this binary as the launcher, and returns a socket on which that reports.
+func startLauncher(ctx context.Context, c Command, dir string) (cmd *exec.Cmd, control int, err error) {
+	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
+	if err != nil {
+		return nil, 0, os.NewSyscallError("socketpair", err)
+	}
+	theirs := os.NewFile(uintptr(pair[1]), "control")
+	defer theirs.Close()
+
+	cmd = exec.CommandContext(ctx, "/proc/self/exe")
+	cmd.Args = append([]string{launcherName, c.Path}, c.Args...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "TMPDIR="+dir, "GOTMPDIR="+dir)
+	cmd.Stdout, cmd.Stderr = c.Output, c.Output
+	cmd.ExtraFiles = []*os.File{theirs}
+	// In a session of its own, the program cannot open the user's terminal as /dev/tty.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
+
+	if err := cmd.Start(); err != nil {
+		unix.Close(pair[0])
+		return nil, 0, err
+	}
+	return cmd, pair[0], nil
+}
+
+// awaitLaunch waits until the launcher has become the program, and returns the listener of its filter.
+func awaitLaunch(control int) (listener int, err error) {
+	report, rights, err := receive(control)
+	switch {
+	case err != nil:
+		return 0, err
+	case len(report) > 0 && report[0] != 0:
+		return 0, fmt.Errorf("%w (%s: %w)", ErrUnavailable, report[1:], syscall.Errno(report[0]))
+	case len(rights) != 1:
+		return 0, errors.New("the sandbox's launcher has ended early")
+	}
+
+	// A successful execve closes the socket.
+	if report, _, err = receive(control); len(report) > 0 {
+		err = fmt.Errorf("%s: %w", report[1:], syscall.Errno(report[0]))
+	}
+	if err != nil {
+		unix.Close(rights[0])
+		return 0, err
+	}
+	return rights[0], nil
+}
+
+// receive returns the launcher's next report with its descriptors. The report is empty once the socket is closed.
+func receive(control int) (report []byte, rights []int, err error) {
+	report = make([]byte, 256)
+	ancillary := make([]byte, unix.CmsgSpace(4))
+	for {
+		n, ancillaryLength, _, _, err := unix.Recvmsg(control, report, ancillary, unix.MSG_CMSG_CLOEXEC)
+		if err == unix.EINTR {
+			continue
+		}
+		if err != nil {
+			return nil, nil, os.NewSyscallError("recvmsg", err)
+		}
+
+		messages, err := unix.ParseSocketControlMessage(ancillary[:ancillaryLength])
+		if len(messages) > 0 {
+			rights, err = unix.ParseUnixRights(&messages[0])
+		}
+		return report[:n], rights, err
+	}
+}

@@ -1,0 +1,183 @@
+//go:build linux && (amd64 || arm64)
+
+package sandbox
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// supervisor answers the system calls that the filter does not allow by itself.
+type supervisor struct {
+	listener int
+	dir      string
+	// movesFiles is set if Landlock lets a file move to another directory.
+	movesFiles bool
+	// denied is the first action that was denied.
+	denied string
+}
+
+// serve answers calls until the program has ended.
+func (s *supervisor) serve() error {
+	for {
+		ready := []unix.PollFd{{Fd: int32(s.listener), Events: unix.POLLIN}}
+		_, err := unix.Poll(ready, -1)
+		switch {
+		case err == nil && ready[0].Revents&unix.POLLHUP != 0:
+			return nil
+		case err == nil:
+			err = s.answer()
+		}
+
+		// ENOENT means that a signal has interrupted the call. It comes again if the program repeats it.
+		if err != nil && err != unix.EINTR && err != unix.ENOENT {
+			return os.NewSyscallError("seccomp", err)
+		}
+	}
+}
+
+func (s *supervisor) answer() error {
+	r, err := receiveRequest(s.listener)
+	if err != nil {
+		return err
+	}
+
+	reply := response{id: r.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+	action := s.forbiddenAction(r)
+	if action != "" {
+		reply = response{id: r.id, errno: -int32(unix.EPERM)}
+	}
+
+	// The arguments of an interrupted call may have been overwritten, so only a delivered denial counts.
+	for {
+		if err = sendResponse(s.listener, reply); err != unix.EINTR {
+			break
+		}
+	}
+	if err == nil {
+		s.denied = cmp.Or(s.denied, action)
+	}
+	return err
+}
+
+// ownStreams may be opened for writing, although they are outside the folder.
+var ownStreams = []string{os.DevNull, "/dev/stdout", "/dev/stderr"}
+
+// forbiddenAction describes a call that must be denied. It returns "" for one that may go on.
+func (s *supervisor) forbiddenAction(r *request) string {
+	if r.arch != auditArch {
+		return "make a system call of another architecture"
+	}
+
+	switch r.call {
+	case unix.SYS_OPENAT:
+		path := r.path(0)
+		// Before version 3, Landlock does not notice a truncation by a call that opens for reading.
+		if flags := r.args[2]; flags&unix.O_TRUNC != 0 && flags&unix.O_ACCMODE != unix.O_WRONLY &&
+			flags&unix.O_ACCMODE != unix.O_RDWR {
+			return "truncate " + path
+		}
+		if slices.Contains(ownStreams, path) {
+			return ""
+		}
+		return s.ifOutside("write", path)
+	case unix.SYS_MKDIRAT:
+		return s.ifOutside("create", r.path(0))
+	case unix.SYS_UNLINKAT:
+		return s.ifOutside("remove", r.path(0))
+	case unix.SYS_RENAMEAT, unix.SYS_RENAMEAT2:
+		from, to := r.path(0), r.path(2)
+		if !s.movesFiles && filepath.Dir(from) != filepath.Dir(to) {
+			return "move " + from
+		}
+		return cmp.Or(s.ifOutside("rename", from), s.ifOutside("write", to))
+	case unix.SYS_FLOCK:
+		path, _ := r.descriptorPath(0)
+		return s.ifOutside("lock", cmp.Or(path, unknownPath))
+	}
+	return describeCall(r.call)
+}
+
+// ifOutside returns an action on a path, or "" if that is in the folder. The folder has no links, so the text decides.
+func (s *supervisor) ifOutside(verb, path string) string {
+	if strings.HasPrefix(path, s.dir+"/") {
+		return ""
+	}
+	return verb + " " + path
+}
+
+// describeCall returns the action of a call that is denied whatever its arguments.
+func describeCall(call uint32) string {
+	switch call {
+	case unix.SYS_CLONE:
+		return "start a process"
+	case unix.SYS_PIDFD_OPEN: // package os tries it before either
+		return "start or signal a process"
+	case unix.SYS_KILL, unix.SYS_TKILL, unix.SYS_TGKILL:
+		return "signal another process"
+	case unix.SYS_SOCKET, unix.SYS_SOCKETPAIR:
+		return "open a socket"
+	case unix.SYS_TRUNCATE:
+		return "truncate a file"
+	case unix.SYS_LINKAT, unix.SYS_SYMLINKAT:
+		return "create a link"
+	case unix.SYS_FCHMOD, unix.SYS_FCHMODAT, unix.SYS_FCHMODAT2, unix.SYS_FCHOWN, unix.SYS_FCHOWNAT, unix.SYS_UTIMENSAT,
+		unix.SYS_SETXATTR, unix.SYS_LSETXATTR, unix.SYS_FSETXATTR:
+		return "change a file's metadata"
+	}
+	return fmt.Sprint("make system call ", call)
+}
+
+// unknownPath stands for a path that cannot be read, as on a host that forbids all tracing. It is in no folder.
+const unknownPath = "a file"
+
+// path returns the absolute path for two arguments from index on: a directory's descriptor, and a name.
+func (r *request) path(index int) string {
+	name, err := r.text(index + 1)
+	if err != nil {
+		return unknownPath
+	}
+	if filepath.IsAbs(name) {
+		return filepath.Clean(name)
+	}
+
+	dir, err := r.descriptorPath(index)
+	if err != nil {
+		return unknownPath
+	}
+	return filepath.Join(dir, name)
+}
+
+// descriptorPath returns the path of the file whose descriptor is an argument.
+func (r *request) descriptorPath(index int) (string, error) {
+	fd := int32(r.args[index])
+	if fd == unix.AT_FDCWD {
+		return os.Readlink(fmt.Sprintf("/proc/%d/cwd", r.thread))
+	}
+	return os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", r.thread, fd))
+}
+
+// text returns the string to which an argument points.
+func (r *request) text(index int) (string, error) {
+	memory, err := os.Open(fmt.Sprintf("/proc/%d/mem", r.thread))
+	if err != nil {
+		return "", err
+	}
+	defer memory.Close()
+
+	buffer := make([]byte, unix.PathMax)
+	n, _ := memory.ReadAt(buffer, int64(r.args[index])) // it fails at the end of the mapping, perhaps after the string
+	text, _, ended := bytes.Cut(buffer[:n], []byte{0})
+	if !ended {
+		return "", errors.New("the string has no end")
+	}
+	return string(text), nil
+}
