@@ -12,6 +12,10 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
+// nativeResult matches the report on a native test that confirms a failure, or that the host has no sandbox for. The
+// tests of package gopackage fail if a sandbox goes unused.
+const nativeResult = `(fails natively, \d+ of|compiles, but did not run: no sandbox)`
+
 func TestFuzzFindsTheLeaseBug(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles Go modules")
@@ -27,7 +31,7 @@ func TestFuzzFindsTheLeaseBug(t *testing.T) {
 	}
 	told := r.Violations[0].Story.Text()
 	const renewal = `(?m)^  3  \S+ +Renew\("\w", "\w"\) → \{Owner: .*\n +leases\["\w"\]\[0\]\.Until: \S+ → \S+\n` +
-		`.* InvariantOneHolder\(\) → error: .*\ndebug it: \S+/_tests/one_holder_test.go fails natively, (\d+) of`
+		`.* InvariantOneHolder\(\) → error: .*\ndebug it: \S+/_tests/one_holder_test.go ` + nativeResult
 	if !regexp.MustCompile(renewal).MatchString(told) {
 		t.Errorf("the story does not show the renewal and its test:\n%s", told)
 	}
@@ -65,7 +69,8 @@ func TestFuzzDecodesCommands(t *testing.T) {
 
 	// The story has values, and the saved sequence has the bytes that the program received.
 	v := r.Violations[0]
-	const story = `(?s)Apply\(kindAppend \+ Append\{.*Apply\(kindRollback \+ Rollback\{Token: "\w{8}"\}\).* fails natively`
+	const story = `(?s)Apply\(kindAppend \+ Append\{.*Apply\(kindRollback \+ Rollback\{Token: "\w{8}"\}\).* ` +
+		nativeResult
 	if !regexp.MustCompile(story).MatchString(v.Story.Text()) {
 		t.Errorf("the story does not show the commands:\n%s", v.Story.Text())
 	}

@@ -5,7 +5,7 @@
 //	                              └──▶ refusals and warnings                      │ with package guest
 //	                                                         module ◀──go build -overlay
 //
-// WriteTest turns a failure into a plain Go test for the package, and runs that natively (nativetest.go).
+// WriteTest turns a failure into a plain Go test for the package, and runs that in a sandbox (nativetest.go).
 //
 // # Invariants
 //

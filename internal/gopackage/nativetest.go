@@ -237,7 +237,7 @@ func (w *testWriter) file() []byte {
 		body = fmt.Sprintf("%s(%s, func(%s) {\n%s})\n", w.std("testing/synctest", "Test"), w.testName, param, body)
 	}
 	if w.inBubble && w.leavesGoroutines {
-		body = fmt.Sprintf("// The program's goroutines never end, which is no failure.\ndefer func() {\n"+
+		body = fmt.Sprintf("// Goroutines of the program that never end are no failure.\ndefer func() {\n"+
 			"if p := recover(); p != nil && !%s(%s(p), %q) {\npanic(p)\n}\n}()\n\n%s",
 			w.std("strings", "Contains"), w.std("fmt", "Sprint"), blockedGoroutines, body)
 	}

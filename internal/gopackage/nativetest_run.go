@@ -2,6 +2,7 @@ package gopackage
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"go/version"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
 // NativeTest is a plain Go test that plays a Scenario. It belongs in the program's package, and imports only the
@@ -28,6 +29,11 @@ type NativeTest struct {
 	// Failed counts the Runs in which the test has failed as the scenario does. The order of maps and random numbers
 	// differ between native runs.
 	Failed, Runs int
+	// Denied is an action that the sandbox has denied, or "". Such a run is not among the Failed, since the denial may
+	// have caused its failure.
+	Denied string
+	// NotRun is the reason why there are no Runs, or "".
+	NotRun string
 }
 
 const (
@@ -36,8 +42,8 @@ const (
 	testTimeout, allRunsTimeout = 10 * time.Second, 20 * time.Second
 )
 
-// WriteTest writes a test for a scenario of the package in dir, compiles it for the host and runs it. It changes nothing
-// in dir. The error says why there is no test, as the end of a sentence.
+// WriteTest writes a test for a scenario of the package in dir, compiles it for the host and runs it in a sandbox.
+// It changes nothing in dir. The error says why there is no test, as the end of a sentence.
 func WriteTest(ctx context.Context, dir string, flags Flags, scenario Scenario) (test *NativeTest, err error) {
 	scratch, err := os.MkdirTemp("", "lockstep-test-")
 	if err != nil {
@@ -61,6 +67,9 @@ func WriteTest(ctx context.Context, dir string, flags Flags, scenario Scenario) 
 	})
 	return test, err
 }
+
+// runSandboxed is replaced by tests.
+var runSandboxed = sandbox.Run
 
 // testRunner compiles and runs one test.
 type testRunner struct {
@@ -93,16 +102,24 @@ func (r *testRunner) writeAndRun(ctx context.Context) (*NativeTest, error) {
 			return nil, err
 		}
 
-		// Only a run shows whether a goroutine of the program, or of a library, stays behind.
-		output, err := r.run(ctx, test)
-		if err != nil {
+		first, err := r.run(ctx, test)
+		unavailable := errors.Is(err, sandbox.ErrUnavailable)
+		if err != nil && !unavailable {
 			return nil, err
 		}
-		if !style.leavesGoroutines && bytes.Contains(output, []byte(blockedGoroutines)) {
+
+		// Only a run shows whether a goroutine of the program, or of a library, stays behind. Without one, any may.
+		mayLeave := unavailable && r.mayWait() || bytes.Contains(first.failure, []byte(blockedGoroutines))
+		if mayLeave && !style.leavesGoroutines {
 			style.leavesGoroutines = true
 			continue
 		}
-		return test, r.count(ctx, test, output)
+
+		if unavailable {
+			test.NotRun = err.Error()
+			return test, nil
+		}
+		return test, r.count(ctx, test, first)
 	}
 }
 
@@ -178,39 +195,60 @@ func (r *testRunner) compile(ctx context.Context, test *NativeTest) error {
 	return nil
 }
 
-// run runs the test once, in a process of its own: a panic ends it, and package variables must begin anew. It returns
-// the output of a failure, or nil.
-func (r *testRunner) run(ctx context.Context, test *NativeTest) ([]byte, error) {
-	cmd := exec.CommandContext(ctx, r.binary(), "-test.run=^"+test.Func+"$", "-test.timeout="+testTimeout.String())
-	cmd.Dir = r.scratch
-	cmd.WaitDelay = time.Second
-	var output tailBuffer
-	cmd.Stdout, cmd.Stderr = &output, &output
-
-	switch err := cmd.Run(); {
-	case ctx.Err() != nil:
-		return nil, context.Cause(ctx)
-	case err == nil:
-		return nil, nil
-	case errors.As(err, new(*exec.ExitError)):
-		return output.bytes, nil
-	default:
-		return nil, fmt.Errorf("it cannot be run: %w", err)
-	}
+// testRun is the result of one run.
+type testRun struct {
+	// failure is the output of a run that has failed, or nil.
+	failure []byte
+	// denied is the first action that the sandbox has denied, or "".
+	denied string
 }
 
-// count sets test.Failed and test.Runs. first is the output of the first run.
-func (r *testRunner) count(ctx context.Context, test *NativeTest, first []byte) (err error) {
+// run runs the test once, in a process and a folder of its own: a panic ends it, and package variables and files must
+// begin anew. The user has not asked for the run, and its arguments are generated, so it never runs without a sandbox.
+func (r *testRunner) run(ctx context.Context, test *NativeTest) (testRun, error) {
+	dir, err := os.MkdirTemp(r.scratch, "run-")
+	if err != nil {
+		return testRun{}, err
+	}
+	defer os.RemoveAll(dir)
+
+	// The test's own timeout does not cover the initialization of packages.
+	limited, cancel := context.WithTimeout(ctx, 2*testTimeout)
+	defer cancel()
+
+	var output tailBuffer
+	result, err := runSandboxed(limited, sandbox.Command{Path: r.binary(), Dir: dir, Output: &output,
+		Args: []string{"-test.run=^" + test.Func + "$", "-test.timeout=" + testTimeout.String()}})
+
+	switch {
+	case ctx.Err() != nil:
+		return testRun{}, context.Cause(ctx)
+	case errors.Is(err, sandbox.ErrUnavailable):
+		return testRun{}, err
+	case err != nil:
+		return testRun{}, fmt.Errorf("it cannot be run: %w", err)
+	case result.Succeeded:
+		return testRun{denied: result.Denied}, nil
+	}
+	return testRun{failure: output.bytes, denied: result.Denied}, nil
+}
+
+// count runs the test repeatedly after its first run, and notes the results in it.
+func (r *testRunner) count(ctx context.Context, test *NativeTest, first testRun) (err error) {
 	began := time.Now()
-	for output := first; ; {
+	for run := first; ; {
 		test.Runs++
-		if r.failsAlike(output) {
+		switch {
+		case run.denied != "":
+			test.Denied = cmp.Or(test.Denied, run.denied)
+		case r.failsAlike(run.failure):
 			test.Failed++
 		}
+
 		if test.Runs == testRuns || time.Since(began) > allRunsTimeout {
 			return nil
 		}
-		if output, err = r.run(ctx, test); err != nil {
+		if run, err = r.run(ctx, test); err != nil {
 			return err
 		}
 	}

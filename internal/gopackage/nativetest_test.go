@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"math"
 	"os"
@@ -14,6 +15,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
 // scenarioOf returns a scenario for the package in dir. Each call is "METHOD (ARGUMENTS)", a second after the last.
@@ -56,6 +59,14 @@ func goIn(t *testing.T, files map[string]string, test *NativeTest, args ...strin
 	return string(output), err
 }
 
+// requireRun skips if the host has no sandbox for a generated test.
+func requireRun(t *testing.T, test *NativeTest) {
+	t.Helper()
+	if test.NotRun != "" {
+		facility.Skip(t, test.NotRun, facility.Sandbox)
+	}
+}
+
 // timedProgram has a bug behind a timeout. It has a goroutine that never ends, an old version of Go, a test of its own,
 // and names that a generated test likes to use.
 var timedProgram = map[string]string{
@@ -89,6 +100,7 @@ func TestNativeTestFailsOnTheBugOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	requireRun(t, test)
 	if test.Failed != test.Runs || test.Runs == 0 || test.File != "on_linux3_test.go" {
 		t.Fatalf("%s fails %d of %d times:\n%s", test.File, test.Failed, test.Runs, test.Source)
 	}
@@ -181,6 +193,7 @@ func TestLiteralsHaveTheDecodedValues(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	requireRun(t, test)
 	source := string(test.Source)
 	if test.Failed != test.Runs || test.Func != "TestPanicInTake" {
 		t.Errorf("%s fails %d of %d times:\n%s", test.Func, test.Failed, test.Runs, source)
@@ -206,5 +219,52 @@ func TestNoTestForAHiddenType(t *testing.T) {
 	_, err := WriteTest(t.Context(), dir, Flags{}, scenarioOf(t, dir, "", `take (record { in = record { a = 1 } })`))
 	if err == nil || !strings.Contains(err.Error(), "inner") || strings.Contains(err.Error(), filepath.Dir(dir)) {
 		t.Errorf("got %v, want an error that names the type", err)
+	}
+}
+
+// writeJournalTest writes a test for a program that writes to a file outside its package: while it is initialized, and
+// in a method that panics if it cannot. The file must not come to exist.
+func writeJournalTest(t *testing.T) (test *NativeTest, journal string) {
+	if testing.Short() {
+		t.Skip("links test binaries")
+	}
+	journal = filepath.Join(t.TempDir(), "journal")
+	dir := writeFiles(t, map[string]string{
+		"go.mod": "module journal\ngo 1.24\n",
+		"a.go": fmt.Sprintf(`package journal
+import "os"
+type T struct{}
+func write() error { return os.WriteFile(%q, nil, 0o600) }
+func init() { write() }
+func New() *T { return &T{} }
+func (*T) Take() { if err := write(); err != nil { panic(err) } }
+`, journal)})
+
+	test, err := WriteTest(t.Context(), dir, Flags{}, scenarioOf(t, dir, "", "take ()"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(journal); err == nil {
+		t.Error("the test has written a file on the host")
+	}
+	return test, journal
+}
+
+func TestADeniedWriteConfirmsNothing(t *testing.T) {
+	test, journal := writeJournalTest(t)
+	requireRun(t, test)
+	if test.Failed != 0 || test.Denied != "write "+journal {
+		t.Errorf("the test has failed %d times, and was denied %q", test.Failed, test.Denied)
+	}
+}
+
+func TestNoRunWithoutASandbox(t *testing.T) {
+	runSandboxed = func(context.Context, sandbox.Command) (sandbox.Result, error) {
+		return sandbox.Result{}, sandbox.ErrUnavailable
+	}
+	defer func() { runSandboxed = sandbox.Run }()
+
+	if test, _ := writeJournalTest(t); test.Runs != 0 || test.NotRun == "" || len(test.Source) == 0 {
+		t.Errorf("got %+v, want a test that has not run", test)
 	}
 }

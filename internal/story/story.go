@@ -48,17 +48,31 @@ type Test struct {
 	// Failed counts the Runs in which it failed like the story.
 	Failed int `json:"failed"`
 	Runs   int `json:"runs"`
+	// Denied is an action that the sandbox has denied the test, or "". Runs with a denial are not among the Failed.
+	Denied string `json:"denied,omitempty"`
+	// NotRun is the reason why there are no Runs, or "".
+	NotRun string `json:"not_run,omitempty"`
 	// Command copies the test into its package, and runs it.
 	Command string `json:"command"`
 }
 
 // Sentence says how often the test fails.
 func (t *Test) Sentence() string {
-	if t.Failed == 0 {
+	const warning = "the command below has no sandbox"
+	fails := fmt.Sprintf("%s fails natively, %d of %d times", t.Path, t.Failed, t.Runs)
+
+	switch {
+	case t.NotRun != "":
+		return fmt.Sprintf("%s compiles, but did not run: %s", t.Path, t.NotRun)
+	case t.Denied != "" && t.Failed == 0:
+		return fmt.Sprintf("%s is unconfirmed: the sandbox denied its attempt to %s; %s", t.Path, t.Denied, warning)
+	case t.Denied != "":
+		return fmt.Sprintf("%s; in other runs the sandbox denied its attempt to %s, and %s", fails, t.Denied, warning)
+	case t.Failed == 0:
 		return fmt.Sprintf("%s does not fail natively in %s; it may depend on map order or random numbers", t.Path,
 			display.Count(uint64(t.Runs), "run"))
 	}
-	return fmt.Sprintf("%s fails natively, %d of %d times", t.Path, t.Failed, t.Runs)
+	return fails
 }
 
 // HasSteps reports whether s, which may be nil, can replace another list of the calls.

@@ -29,6 +29,20 @@ debug it: a_test.go fails natively, 3 of 20 times
 	}
 }
 
+func TestOnlyAFailureWithoutADenialIsAConfirmation(t *testing.T) {
+	for want, test := range map[string]Test{
+		"a compiles, but did not run: no sandbox":                         {NotRun: "no sandbox"},
+		"a is unconfirmed: the sandbox denied its attempt to write /b;":   {Runs: 20, Denied: "write /b"},
+		"a fails natively, 3 of 20 times; in other runs the sandbox deni": {Failed: 3, Runs: 20, Denied: "write /b"},
+		"a does not fail natively in 20 runs":                             {Runs: 20},
+	} {
+		test.Path = "a"
+		if got := test.Sentence(); !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestTailKeepsWholeSteps(t *testing.T) {
 	s := &Story{Steps: []Step{
 		{Number: 1, Text: "A()"},

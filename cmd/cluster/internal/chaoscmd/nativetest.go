@@ -84,7 +84,8 @@ func writeNativeTest(ctx context.Context, dir string, s gopackage.Scenario, out 
 
 	command := "cp" + commandLine(asOperand(path), asOperand(dir)) +
 		" && go test" + commandLine("-C", dir, "-run", "^"+test.Func+"$")
-	return &story.Test{Path: path, Failed: test.Failed, Runs: test.Runs, Command: command}, nil
+	return &story.Test{Path: path, Failed: test.Failed, Runs: test.Runs, Denied: test.Denied, NotRun: test.NotRun,
+		Command: command}, nil
 }
 
 // asOperand keeps a path from being read as a flag.
