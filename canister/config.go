@@ -2,10 +2,10 @@ package canister
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -64,13 +64,13 @@ func (c EngineConfig) Validate() error {
 	switch c.OptLevel {
 	case "", OptNone, OptSpeed, OptSpeedAndSize, OptBaseline, OptTiered:
 	default:
-		errs = append(errs, fmt.Errorf("OptLevel %q: want %s, %s, %s, %s or %s", c.OptLevel, OptNone, OptSpeed,
+		errs = append(errs, frozen.Errorf("OptLevel %q: want %s, %s, %s, %s or %s", c.OptLevel, OptNone, OptSpeed,
 			OptSpeedAndSize, OptBaseline, OptTiered))
 	}
 	switch c.CallPath {
 	case "", CallThin, CallStock:
 	default:
-		errs = append(errs, fmt.Errorf("CallPath %q: want %s or %s", c.CallPath, CallThin, CallStock))
+		errs = append(errs, frozen.Errorf("CallPath %q: want %s or %s", c.CallPath, CallThin, CallStock))
 	}
 	return errors.Join(errs...)
 }

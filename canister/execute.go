@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // trapCode is a trap code of the engine's C API (wasmtime/trap.h).
@@ -146,7 +147,7 @@ func (in *instance) function(export string) (*wasmtime.Func, error) {
 	}
 	f := in.inst.GetFunc(in.store, export)
 	if f == nil {
-		return nil, fmt.Errorf("module %s does not export function %q", in.module.Program.Hash, export)
+		return nil, frozen.Errorf("module %s does not export function %q", in.module.Program.Hash, export)
 	}
 	in.funcs[export] = f
 	return f, nil

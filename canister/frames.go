@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/bytecodealliance/wasmtime-go/v48"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // The size of a native frame cannot be bounded well from the Wasm code. The optimiser moves instructions without side
@@ -70,7 +72,7 @@ func frameSizes(image []byte, compiler wasmtime.Strategy) ([]uint32, error) {
 		number, _, _ := strings.Cut(name, "]")
 		index, err := strconv.Atoi(number)
 		if err != nil {
-			return nil, fmt.Errorf("symbol %q: %w", s.Name, err)
+			return nil, frozen.Errorf("symbol %q: %w", s.Name, err)
 		}
 
 		code := image[text.Offset+s.Value:][:s.Size]

@@ -2,9 +2,9 @@ package canister
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -54,7 +54,7 @@ func (l Limits) Validate() error {
 	var errs []error
 	check := func(ok bool, format string, args ...any) {
 		if !ok {
-			errs = append(errs, fmt.Errorf(format, args...))
+			errs = append(errs, frozen.Errorf(format, args...))
 		}
 	}
 	check(l.MemoryBytes%memstore.WasmPageSize == 0, "MemoryBytes %d is not a multiple of 64 KiB", l.MemoryBytes)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // Env is the environment that an execution can observe.
@@ -89,5 +90,5 @@ func failed(s Status, text string, fuel uint64) Outcome {
 }
 
 func methodNotFound(kind, name string) Outcome {
-	return failed(MethodNotFound, systemapi.CleanText(fmt.Sprintf("the canister has no %s method %q", kind, name), systemapi.MaxTrapText), 0)
+	return failed(MethodNotFound, systemapi.CleanText(frozen.Sprintf("the canister has no %s method %q", kind, name), systemapi.MaxTrapText), 0)
 }

@@ -1,9 +1,8 @@
 package canister
 
 import (
-	"fmt"
-
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // UpgradeOptions configures Upgrade.
@@ -34,7 +33,7 @@ func ParseMemoryPersistence(text string) (MemoryPersistence, error) {
 	case "replace":
 		return MemoryReplace, nil
 	}
-	return 0, fmt.Errorf("%q is neither keep nor replace", text)
+	return 0, frozen.Errorf("%q is neither keep nor replace", text)
 }
 
 func (p MemoryPersistence) String() string {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -32,7 +33,7 @@ type AuditError struct {
 }
 
 func (e *AuditError) Error() string {
-	return fmt.Sprintf("memory audit failed after round %d: canister %q: %v; dirty-page tracking has missed a write",
+	return frozen.Sprintf("memory audit failed after round %d: canister %q: %v; dirty-page tracking has missed a write",
 		e.Round, e.Canister, e.MismatchError)
 }
 

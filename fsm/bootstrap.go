@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // ClusterIdentity distinguishes clusters, even those with the same name. It is zero until a Charter sets it.
@@ -20,7 +22,7 @@ func (c ClusterIdentity) MarshalText() ([]byte, error) { return []byte(c.String(
 // UnmarshalText parses the output of MarshalText.
 func (c *ClusterIdentity) UnmarshalText(text []byte) error {
 	if len(text) != 2*len(c) {
-		return fmt.Errorf("cluster identity %q has %d digits, not %d", text, len(text), 2*len(c))
+		return frozen.Errorf("cluster identity %q has %d digits, not %d", text, len(text), 2*len(c))
 	}
 	_, err := hex.Decode(c[:], text)
 	return err

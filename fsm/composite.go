@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // A call of a composite query is refused if its callee is on the call stack maxNested times already. From Rules5 on,
@@ -87,7 +88,7 @@ func (q *compositeQuery) ask(caller *canisterRecord, call canister.Call) (canist
 	id, _ := canister.CanisterOf(call.Callee)
 	callee := q.state.state.canister(CanisterID(id))
 	reject := func(code uint32, format string, args ...any) (canister.Outcome, error) {
-		return canister.Outcome{Status: canister.Rejected, RejectCode: code, Text: fmt.Sprintf(format, args...)}, nil
+		return canister.Outcome{Status: canister.Rejected, RejectCode: code, Text: frozen.Sprintf(format, args...)}, nil
 	}
 	switch {
 	case callee == nil:

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -191,7 +192,7 @@ func (e *Explorer) Query(q Query, maxFuel uint64) (Result, error) {
 	s := &e.m.state
 	c := s.canister(e.m.names[q.Canister])
 	if c == nil || c.empty() || c.Life != Running {
-		return Result{Status: StatusRefused, Text: fmt.Sprintf("canister %q is not running", q.Canister)}, nil
+		return Result{Status: StatusRefused, Text: frozen.Sprintf("canister %q is not running", q.Canister)}, nil
 	}
 	env := c.env(s, callerOf(q.Caller))
 	env.Log, env.MaxFuel = e.m.logOf(c.ID), maxFuel

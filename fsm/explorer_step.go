@@ -3,9 +3,9 @@ package fsm
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -83,7 +83,7 @@ const InjectedTrap = "the search has injected a trap"
 func (e *Explorer) Send(msg Message, s Steering) (StepResult, error) {
 	id, found := e.m.names[msg.Canister]
 	if !found {
-		text := fmt.Sprintf("there is no canister %q", msg.Canister)
+		text := frozen.Sprintf("there is no canister %q", msg.Canister)
 		return StepResult{Result: Result{Status: StatusRefused, Text: text}}, nil
 	}
 	return e.run(s, []Message{msg}, func(w *roundWork) error {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // Inspect runs canister_inspect_message on the newest published state. refusal is empty if the canister accepts the
@@ -42,7 +43,7 @@ func (m *Machine) inspect(p *published, msg *Message) (string, error) {
 	case outcome.Accepted:
 		return "", nil
 	case outcome.Text != "":
-		return fmt.Sprintf("canister %q did not accept the message: %s", msg.Canister, outcome.Text), nil
+		return frozen.Sprintf("canister %q did not accept the message: %s", msg.Canister, outcome.Text), nil
 	}
-	return fmt.Sprintf("canister %q did not accept the message", msg.Canister), nil
+	return frozen.Sprintf("canister %q did not accept the message", msg.Canister), nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // A canister's lifecycle is changed in two ways. Client messages run alone, after all earlier work in the round. Calls
@@ -97,7 +98,7 @@ func (w *roundWork) command(t *turn, c *command) (r Result, err error) {
 
 // refusal returns the result for a request that the state machine refuses.
 func (w *roundWork) refusal(format string, args ...any) Result {
-	return Result{Status: StatusRefused, Text: fmt.Sprintf(format, args...), Round: w.next.Round}
+	return Result{Status: StatusRefused, Text: frozen.Sprintf(format, args...), Round: w.next.Round}
 }
 
 // answer sends a result to the client or canister o that waits for it. It must not be called while canisters are
@@ -307,7 +308,7 @@ func (w *roundWork) reinstall(t *turn, c *command) (Result, error) {
 	w.retire(record, true)
 	switch {
 	case !c.conforming:
-		t.abandonCalls(fmt.Sprintf("canister %q was installed anew", record.Name))
+		t.abandonCalls(frozen.Sprintf("canister %q was installed anew", record.Name))
 	case bytes.Equal(c.module, emptyModule5):
 		t.abandonCalls("Canister has been uninstalled.")
 	}
@@ -354,7 +355,7 @@ func (w *roundWork) delete(t *turn) (Result, error) {
 	}
 	for _, q := range c.Queue {
 		if !q.Response {
-			t.respond(q.Origin, Result{Status: StatusRejected, RejectCode: codeDestination, Text: fmt.Sprintf("canister %q was deleted", c.Name)})
+			t.respond(q.Origin, Result{Status: StatusRejected, RejectCode: codeDestination, Text: frozen.Sprintf("canister %q was deleted", c.Name)})
 		} else {
 			t.burned = t.burned.Add(q.Origin.Cycles)
 		}

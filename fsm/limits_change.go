@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -28,7 +29,7 @@ func clusterLimits(l *Limits) map[string]*uint64 {
 
 // assign applies changes such as "Fuel=5000 ReplyBytes=1024" to the named limits, in order.
 func assign(limits map[string]*uint64, changes string) error {
-	fields := strings.Fields(changes)
+	fields := frozen.Fields(changes)
 	if len(fields) == 0 {
 		return fmt.Errorf("no limit is named: write NAME=NUMBER, names are %s", names(limits))
 	}
@@ -36,11 +37,11 @@ func assign(limits map[string]*uint64, changes string) error {
 		name, text, _ := strings.Cut(change, "=")
 		limit, known := limits[name]
 		if !known {
-			return fmt.Errorf("there is no limit %q; names are %s", name, names(limits))
+			return frozen.Errorf("there is no limit %q; names are %s", name, names(limits))
 		}
 		value, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			return fmt.Errorf("limit %s is to be %q: write NAME=NUMBER", name, text)
+			return frozen.Errorf("limit %s is to be %q: write NAME=NUMBER", name, text)
 		}
 		*limit = value
 	}

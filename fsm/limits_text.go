@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // units lists the suffixes of byte sizes.
@@ -16,7 +18,7 @@ var units = map[string]uint64{
 // leaves invalid changes as they are.
 func ExpandUnits(changes string) string {
 	var fields []string
-	for _, field := range strings.Fields(changes) {
+	for _, field := range frozen.Fields(changes) {
 		if _, isUnit := units[field]; isUnit && len(fields) > 0 { // join a unit to its number, as in "1 GiB"
 			fields[len(fields)-1] += field
 			continue

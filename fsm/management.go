@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // ManagementCanister is the name and principal of the management canister, which the state machine itself implements.
@@ -202,7 +203,7 @@ func whyAbsent(method string, rules Rules) string {
 }
 
 func rejected(code uint32, format string, args ...any) Result {
-	return Result{Status: StatusRejected, RejectCode: code, Text: fmt.Sprintf(format, args...)}
+	return Result{Status: StatusRejected, RejectCode: code, Text: frozen.Sprintf(format, args...)}
 }
 
 // later returns the Result for a management method that will answer in a later round. It is StatusPending if the caller
@@ -242,7 +243,7 @@ func (w *roundWork) rawRand(from origin) Result {
 
 func blobText(b []byte) string { return "blob " + candid.Quote(b) }
 
-func principalText(p []byte) string { return fmt.Sprintf("principal %q", canister.PrincipalText(p)) }
+func principalText(p []byte) string { return frozen.Sprintf("principal %q", canister.PrincipalText(p)) }
 
 // onTarget runs a lifecycle command on the canister that the argument's canister_id names.
 func (q *request) onTarget(c command) (Result, error) {
@@ -342,7 +343,7 @@ func (q *request) canisterMetadata() (Result, error) {
 		section, found = sections[program.PrivateSection+name]
 	}
 	if !found {
-		err := fmt.Errorf("canister %q has no metadata %q that the caller may read", t.record.Name, name)
+		err := frozen.Errorf("canister %q has no metadata %q that the caller may read", t.record.Name, name)
 		lacks := "metadata section with the name " + name
 		if t.record.empty() {
 			lacks = "Wasm module and hence no metadata is available"

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -39,7 +40,7 @@ func (q *request) uploadChunk() (Result, error) {
 
 // chunkError returns the error for a well-formed request that the chunk store cannot serve.
 func chunkError(format string, args ...any) error {
-	return withCode(codeError, fmt.Errorf(format, args...))
+	return withCode(codeError, frozen.Errorf(format, args...))
 }
 
 func chunkHash(sum []byte) string { return "record { hash = " + blobText(sum) + " }" }

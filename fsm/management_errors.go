@@ -3,7 +3,8 @@ package fsm
 import (
 	"cmp"
 	"errors"
-	"fmt"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // codedError is a failure of a management method for which the Internet Computer has a reject code other than that of
@@ -24,7 +25,7 @@ func withCode(code uint32, err error) error {
 
 // reworded returns err with a reject code and the Internet Computer's text.
 func reworded(err error, code uint32, format string, args ...any) error {
-	return &codedError{err, code, fmt.Sprintf(format, args...)}
+	return &codedError{err, code, frozen.Sprintf(format, args...)}
 }
 
 // bad returns the reject for a call that fails with err. Before Rules5 its code is 5 (CANISTER_ERROR). From then on it

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 	"github.com/lockstep-raft/lockstep/internal/ic/canisterkeys"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -74,7 +75,7 @@ func (q *request) key(r fieldReader, owner []byte) (canisterkeys.Key, canisterke
 	case *r.err != nil:
 		return nil, "", *r.err
 	case !slices.Contains(systemapi.KeyNames, name):
-		return nil, "", fmt.Errorf("there is no key named %.64q: use %s", name,
+		return nil, "", frozen.Errorf("there is no key named %.64q: use %s", name,
 			strings.Join(systemapi.KeyNames, ", "))
 	case q.next.secret == keySecret{}:
 		return nil, "", errors.New("the cluster's charter gave it no keys")

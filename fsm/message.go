@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // Kind is the type of a message.
@@ -107,7 +108,7 @@ const (
 // Validate reports all problems of the message that do not depend on the state. Call it before proposing the message.
 func (m *Message) Validate() error {
 	var errs []error
-	fail := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	fail := func(format string, args ...any) { errs = append(errs, frozen.Errorf(format, args...)) }
 	if len(m.Caller) > MaxCallerBytes {
 		fail("caller is %d bytes long, at most %d are allowed", len(m.Caller), MaxCallerBytes)
 	}
@@ -183,7 +184,7 @@ func validateName(what, name string, limit int) error {
 	case len(name) > limit:
 		return fmt.Errorf("%s name is %d bytes long, at most %d are allowed", what, len(name), limit)
 	case !utf8.ValidString(name):
-		return fmt.Errorf("%s name %q is not UTF-8", what, name)
+		return frozen.Errorf("%s name %q is not UTF-8", what, name)
 	}
 	return nil
 }
@@ -202,7 +203,7 @@ func ValidateCanisterName(name string) error {
 		if letterOrDigit || i > 0 && (r == '-' || r == '_' || r == '.') {
 			continue
 		}
-		return fmt.Errorf("canister name %q: character %q at %d is not allowed; names are of a-z and 0-9, after the first also of - _ and dots", name, r, i)
+		return frozen.Errorf("canister name %q: character %q at %d is not allowed; names are of a-z and 0-9, after the first also of - _ and dots", name, r, i)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // Limits of an HTTP outcall, as on the Internet Computer. The size of a request or response is the length of its body
@@ -120,7 +121,7 @@ func (h *HTTPRequest) validate() error {
 func headerBytes(headers []HTTPHeader) (size int, _ error) {
 	for _, h := range headers {
 		if size += len(h.Name) + len(h.Value); max(len(h.Name), len(h.Value)) > maxHeaderTextBytes {
-			return 0, fmt.Errorf("header %.40q has a name or value of more than %d bytes", h.Name, maxHeaderTextBytes)
+			return 0, frozen.Errorf("header %.40q has a name or value of more than %d bytes", h.Name, maxHeaderTextBytes)
 		}
 	}
 	switch {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -27,7 +28,7 @@ type OutcallResult struct {
 const maxOutcallText = 1024
 
 func outcallReject(code uint32, format string, args ...any) OutcallResult {
-	text := "http_request: " + fmt.Sprintf(format, args...)
+	text := "http_request: " + frozen.Sprintf(format, args...)
 	return OutcallResult{Code: code, Text: strings.ToValidUTF8(text[:min(len(text), maxOutcallText)], "?")}
 }
 
@@ -135,7 +136,7 @@ func outcallDifference(a, b OutcallResult) (what, inA, inB string) {
 			if r.Code == 0 {
 				return "a response"
 			}
-			return fmt.Sprintf("the reject %.200q", r.Text)
+			return frozen.Sprintf("the reject %.200q", r.Text)
 		}
 		return "their outcomes", show(a), show(b)
 	}
@@ -151,7 +152,7 @@ func outcallDifference(a, b OutcallResult) (what, inA, inB string) {
 	for _, h := range slices.Concat(x.Headers, y.Headers) {
 		// If the bodies differ, skip content-length and report the difference in the bodies instead.
 		if !slices.Equal(inX[h.Name], inY[h.Name]) && (h.Name != "content-length" || bytes.Equal(x.Body, y.Body)) {
-			return fmt.Sprintf("header %.64q", h.Name), showValues(inX[h.Name]), showValues(inY[h.Name])
+			return frozen.Sprintf("header %.64q", h.Name), showValues(inX[h.Name]), showValues(inY[h.Name])
 		}
 		delete(inX, h.Name)
 		delete(inY, h.Name)
@@ -174,7 +175,7 @@ func showValues(values []string) string {
 	if values == nil {
 		return "none"
 	}
-	return fmt.Sprintf("%.100q", strings.Join(values, ", "))
+	return frozen.Sprintf("%.100q", strings.Join(values, ", "))
 }
 
 // bytesDifference shows the bytes around the first offset at which a and b differ.

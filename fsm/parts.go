@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -96,7 +97,7 @@ func (s *State) loadParts(stored []storedPart) error {
 	for _, p := range stored {
 		i := slices.IndexFunc(rest, func(known namedPart) bool { return known.name == p.Name })
 		if i < 0 {
-			return fmt.Errorf("state table: part %q is unknown or out of order", p.Name)
+			return frozen.Errorf("state table: part %q is unknown or out of order", p.Name)
 		}
 		if err := rest[i].load(p.Encoded); err != nil {
 			return fmt.Errorf("state table: %s: %w", p.Name, err)

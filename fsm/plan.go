@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
@@ -156,7 +157,7 @@ func (w *roundWork) plan(i int) error {
 
 	id, found := w.machine.names[msg.Canister]
 	if !found {
-		w.refuse(i, fmt.Sprintf("there is no canister %q", msg.Canister))
+		w.refuse(i, frozen.Sprintf("there is no canister %q", msg.Canister))
 		return nil
 	}
 	t := w.turn(id)

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -78,14 +77,14 @@ func (c *canisterRecord) extra(pages pagetrie.Hasher) *canisterExtra {
 func (x *canisterExtra) describe() map[string]string {
 	p, s := x.Profile, &x.Profile.Settings
 	out := map[string]string{
-		"settings":        strings.TrimSpace(s.numbersText()),
+		"settings":        frozen.TrimSpace(s.numbersText()),
 		"visibility":      s.visibilityText(),
 		"history":         fmt.Sprintf("%d changes, digest %.12s", p.Changes, hashValue("lockstep/contents", p.History)),
 		"low-memory hook": x.LowMemory.String(),
 		"next snapshot":   fmt.Sprint(p.NextSnapshot),
 	}
 	for _, v := range s.Variables {
-		out[fmt.Sprintf("variable %q", v.Name)] = strconv.Quote(v.Value)
+		out[frozen.Sprintf("variable %q", v.Name)] = frozen.Quote(v.Value)
 	}
 	for _, s := range x.Snapshots {
 		out[fmt.Sprint("snapshot ", s.Head.Number)] = fmt.Sprintf("of version %d, digest %.12s", s.Head.Version, s.Root)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -67,15 +68,15 @@ func (m *Machine) query(p *published, q Query) (result QueryResult, err error) {
 	}
 	record := p.state.canisterNamed(q.Canister)
 	if record == nil {
-		out.Result = Result{Status: StatusRefused, Text: fmt.Sprintf("there is no canister %q", q.Canister), Round: p.state.Round}
+		out.Result = Result{Status: StatusRefused, Text: frozen.Sprintf("there is no canister %q", q.Canister), Round: p.state.Round}
 		return out, nil
 	}
 	if record.empty() {
-		out.Result = Result{Status: StatusRefused, Text: fmt.Sprintf("canister %q has no module", q.Canister), Round: p.state.Round}
+		out.Result = Result{Status: StatusRefused, Text: frozen.Sprintf("canister %q has no module", q.Canister), Round: p.state.Round}
 		return out, nil
 	}
 	if record.Life != Running {
-		out.Result = Result{Status: StatusRefused, Text: fmt.Sprintf("canister %q is %s", q.Canister, record.Life), Round: p.state.Round}
+		out.Result = Result{Status: StatusRefused, Text: frozen.Sprintf("canister %q is %s", q.Canister, record.Life), Round: p.state.Round}
 		return out, nil
 	}
 	outcome, err := m.runQuery(p, record, q)

@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -57,7 +58,7 @@ func (s *Status) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("unknown status %q", text)
+	return frozen.Errorf("unknown status %q", text)
 }
 
 // Result is the outcome of one message: a value that all replicas agree on.

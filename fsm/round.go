@@ -8,6 +8,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -151,7 +152,7 @@ func otherRound(version byte) error {
 // RoundVersion returns the format version of an encoded round, and an error if this release cannot read it.
 func RoundVersion(data []byte) (version byte, err error) {
 	if len(data) < roundHeaderBytes || string(data[:4]) != roundMagic {
-		return 0, fmt.Errorf("%w: it does not begin with %q", ErrBadRound, roundMagic)
+		return 0, frozen.Errorf("%w: it does not begin with %q", ErrBadRound, roundMagic)
 	}
 	if version = data[4]; !knownRound(version) {
 		return version, otherRound(version)
@@ -171,7 +172,7 @@ func checkRound(data []byte) error {
 	case len(data) > MaxRoundBytes:
 		return fmt.Errorf("%w: %d bytes, at most %d are allowed", ErrBadRound, len(data), MaxRoundBytes)
 	case string(data[:4]) != roundMagic:
-		return fmt.Errorf("%w: begins with %x, not with %q", ErrBadRound, data[:4], roundMagic)
+		return frozen.Errorf("%w: begins with %x, not with %q", ErrBadRound, data[:4], roundMagic)
 	case !knownRound(data[4]):
 		return fmt.Errorf("%w: %w", ErrBadRound, otherRound(data[4]))
 	}

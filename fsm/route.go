@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // route delivers the calls and responses that the round's executions have sent to their recipients' queues. It takes
@@ -87,7 +88,7 @@ func (w *roundWork) deliverCall(e envelope) (code uint32, reason string) {
 	case uint64(len(e.item.Data)) > argBytes:
 		return codeFatal, fmt.Sprintf("argument is %d bytes long, the cluster allows %d", len(e.item.Data), argBytes)
 	case callee.record.requests >= limits.QueueMessages:
-		return codeTransient, fmt.Sprintf("%d calls wait at canister %q, as many as the cluster allows", callee.record.requests, callee.record.Name)
+		return codeTransient, frozen.Sprintf("%d calls wait at canister %q, as many as the cluster allows", callee.record.requests, callee.record.Name)
 	case w.queueBytes+e.item.bytes() > limits.CallBytes:
 		return codeTransient, fmt.Sprintf("%d bytes wait in the cluster's queues, the call of %d bytes would be more than it allows", w.queueBytes, e.item.bytes())
 	}

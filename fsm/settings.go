@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // Variable is an environment variable of a canister.
@@ -133,7 +134,7 @@ func checkVariables(list []Variable) error {
 	for i, v := range list {
 		switch {
 		case max(len(v.Name), len(v.Value)) > systemapi.MaxVariableBytes:
-			return fmt.Errorf("environment variable %.40q: a name or value has at most %d bytes",
+			return frozen.Errorf("environment variable %.40q: a name or value has at most %d bytes",
 				v.Name, systemapi.MaxVariableBytes)
 		case !utf8.ValidString(v.Name) || !utf8.ValidString(v.Value):
 			return fmt.Errorf("environment variable %+q is not UTF-8", v.Name)

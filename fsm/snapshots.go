@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -132,7 +133,7 @@ func (c *canisterRecord) findSnapshot(id []byte) (int, error) {
 	if i >= 0 {
 		return i, nil
 	}
-	err := fmt.Errorf("canister %q has no snapshot %.64x", c.Name, id)
+	err := frozen.Errorf("canister %q has no snapshot %.64x", c.Name, id)
 	if len(id) > 8 && bytes.Equal(id[8:], canister.Principal(uint64(c.ID))) {
 		err = withCode(codeDestination, err) // any other ID is an invalid argument
 	}
@@ -166,7 +167,7 @@ func (q *request) takeSnapshot() (Result, error) {
 	case err != nil:
 		return q.bad(err), nil
 	case c.empty():
-		return q.bad(reworded(fmt.Errorf("canister %q has no module", c.Name), codeReject,
+		return q.bad(reworded(frozen.Errorf("canister %q has no module", c.Name), codeReject,
 			"Failed to create snapshot for empty canister %s", canister.PrincipalText(canister.Principal(uint64(c.ID))))), nil
 	}
 	if err := c.roomForSnapshot(replaced); err != nil {
@@ -226,7 +227,7 @@ func (q *request) replacedSnapshot(c *canisterRecord) (int, error) {
 // roomForSnapshot returns an error if c may not get a new snapshot that replaces the one at the given index, or -1.
 func (c *canisterRecord) roomForSnapshot(replaced int) error {
 	if replaced < 0 && len(c.snapshots) >= maxSnapshots {
-		return fmt.Errorf("canister %q has %d snapshots, as many as it may: delete or replace one", c.Name, maxSnapshots)
+		return frozen.Errorf("canister %q has %d snapshots, as many as it may: delete or replace one", c.Name, maxSnapshots)
 	}
 	return nil
 }

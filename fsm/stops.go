@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -22,7 +23,7 @@ func (t *turn) stop(o origin) {
 		t.respond(o, done)
 		return
 	case len(t.record.Stops) >= maxStops:
-		t.respond(o, Result{Status: StatusRefused, Text: fmt.Sprintf("%d others wait for canister %q to stop", maxStops, t.record.Name)})
+		t.respond(o, Result{Status: StatusRefused, Text: frozen.Sprintf("%d others wait for canister %q to stop", maxStops, t.record.Name)})
 		return
 	case t.record.Life == Running:
 		t.record.Life = Stopping
@@ -49,7 +50,7 @@ func (t *turn) start(o origin) {
 		t.countRequest()
 	}
 	for _, waiting := range t.record.Stops {
-		t.respond(waiting, Result{Status: StatusRejected, RejectCode: codeError, Text: fmt.Sprintf("canister %q was started again", t.record.Name)})
+		t.respond(waiting, Result{Status: StatusRejected, RejectCode: codeError, Text: frozen.Sprintf("canister %q was started again", t.record.Name)})
 	}
 	t.record.Stops = nil
 	t.respond(o, done)

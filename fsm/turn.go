@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // turn holds the work that one canister does in one round, and the results. Turns of different canisters run
@@ -137,7 +138,7 @@ func (t *turn) take(q *queued) (uint64, error) {
 	least := t.record.settings().MinimumCallCycles
 	underpaid := q.Origin.Cycles.Less(least) && q.Origin.Canister != t.record.ID
 	if code == 0 && underpaid {
-		code, reason = codeError, fmt.Sprintf("canister %q takes only calls with at least %s cycles", t.record.Name, least)
+		code, reason = codeError, frozen.Sprintf("canister %q takes only calls with at least %s cycles", t.record.Name, least)
 	}
 	if code != 0 {
 		t.respond(q.Origin, Result{Status: StatusRejected, RejectCode: code, Text: reason})
@@ -152,13 +153,13 @@ func (t *turn) take(q *queued) (uint64, error) {
 func (t *turn) turnsAway() (code uint32, reason string) {
 	switch {
 	case t.record.empty() && t.round.next.Rules >= rejectCodeRules:
-		return codeError, fmt.Sprintf("canister %q has no module", t.record.Name)
+		return codeError, frozen.Sprintf("canister %q has no module", t.record.Name)
 	case t.record.empty():
-		return codeDestination, fmt.Sprintf("canister %q has no module", t.record.Name)
+		return codeDestination, frozen.Sprintf("canister %q has no module", t.record.Name)
 	case t.record.Life != Running:
-		return codeError, fmt.Sprintf("canister %q is %s", t.record.Name, t.record.Life)
+		return codeError, frozen.Sprintf("canister %q is %s", t.record.Name, t.record.Life)
 	case uint64(len(t.record.Calls)) >= t.round.next.Limits.Calls:
-		return codeTransient, fmt.Sprintf("canister %q waits for %d responses, as many as the cluster allows: try again later",
+		return codeTransient, frozen.Sprintf("canister %q waits for %d responses, as many as the cluster allows: try again later",
 			t.record.Name, len(t.record.Calls))
 	}
 	return 0, ""

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // A message may decode to at most someValues values, plus valuesPerByte for each of its bytes. Values such as null take
@@ -67,7 +68,7 @@ type decoder struct {
 
 func (d *decoder) fail(format string, args ...any) {
 	if d.err == nil {
-		d.err = fmt.Errorf(format, args...)
+		d.err = frozen.Errorf(format, args...)
 	}
 }
 
@@ -401,7 +402,7 @@ func (d *decoder) reference(t *Type) {
 		if len(raw) > systemapi.MaxPrincipal {
 			d.fail("a principal of %d bytes", len(raw))
 		}
-		return strconv.Quote(systemapi.PrincipalText(raw))
+		return frozen.Quote(systemapi.PrincipalText(raw))
 	}
 	if t.Kind == Func && d.u8() != 1 {
 		d.err = errors.Join(d.err, errors.New("a reference that says nothing"))
@@ -429,7 +430,7 @@ func (d *decoder) quote(s string, blob bool) {
 			d.out.WriteString(`\n`)
 		case r < ' ' || r == 0x7f || r >= utf8.RuneSelf && size == 1:
 			fmt.Fprintf(&d.out, `\%02x`, s[i])
-		case !strconv.IsPrint(r):
+		case !frozen.IsPrint(r):
 			fmt.Fprintf(&d.out, `\u{%x}`, r)
 		default:
 			d.out.WriteString(s[i : i+size])

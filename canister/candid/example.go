@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // Limits on generated values. At a nesting depth greater than shallow, the generator tries to end the recursion: an opt
@@ -40,7 +42,7 @@ func (e example) value(t *Type, depth int) string {
 		if t.examples != nil {
 			return Quote([]byte(t.examples[e.IntN(len(t.examples))]))
 		}
-		return strconv.Quote("key" + strconv.Itoa(e.IntN(100)))
+		return frozen.Quote("key" + strconv.Itoa(e.IntN(100)))
 	case Float32, Float64:
 		return strconv.FormatFloat(float64(e.IntN(2001)-1000)/8, 'f', 3, 64)
 	case Principal:

@@ -2,9 +2,9 @@ package candid
 
 import (
 	"encoding/binary"
-	"fmt"
-	"strconv"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // The interface of a Go package declares a time.Time and a time.Duration as records with these fields. In text, such a
@@ -48,7 +48,7 @@ func (d *decoder) goTime(t *Type) bool {
 		return false
 	}
 	d.take(uint64(size))
-	d.out.WriteString(strconv.Quote(text))
+	d.out.WriteString(frozen.Quote(text))
 	return true
 }
 
@@ -57,14 +57,14 @@ func (e *encoder) goTime(text string, t *Type) error {
 	if len(t.Fields) == 1 {
 		duration, err := time.ParseDuration(text)
 		if err != nil {
-			return fmt.Errorf("%q is no duration: want one such as \"1m30s\"", text)
+			return frozen.Errorf("%q is no duration: want one such as \"1m30s\"", text)
 		}
 		e.out = binary.LittleEndian.AppendUint64(e.out, uint64(duration))
 		return nil
 	}
 	when, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
-		return fmt.Errorf("%q is no time: want one such as \"2030-01-31T12:00:00Z\"", text)
+		return frozen.Errorf("%q is no time: want one such as \"2030-01-31T12:00:00Z\"", text)
 	}
 	for _, f := range t.Fields {
 		if f.ID == secID {
@@ -80,7 +80,7 @@ func (e *encoder) goTime(text string, t *Type) error {
 func (e example) goTime(t *Type) string {
 	if len(t.Fields) == 1 {
 		unit := []time.Duration{10 * time.Millisecond, time.Second}[e.IntN(2)]
-		return strconv.Quote((time.Duration(e.IntN(61)) * unit).String())
+		return frozen.Quote((time.Duration(e.IntN(61)) * unit).String())
 	}
-	return strconv.Quote(time.Date(2020, 1, 1, e.IntN(11*365*24), 0, 0, 0, time.UTC).Format(time.RFC3339))
+	return frozen.Quote(time.Date(2020, 1, 1, e.IntN(11*365*24), 0, 0, 0, time.UTC).Format(time.RFC3339))
 }

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 type tokenKind uint8
@@ -42,7 +44,7 @@ func newParser(src string) *parser {
 
 func (p *parser) fail(format string, args ...any) {
 	if p.err == nil {
-		p.err = fmt.Errorf("candid: %s: %s", place(p.src, p.tok.at), fmt.Sprintf(format, args...))
+		p.err = fmt.Errorf("candid: %s: %s", place(p.src, p.tok.at), frozen.Sprintf(format, args...))
 	}
 	p.tok = token{at: p.tok.at}
 	p.pos = len(p.src)

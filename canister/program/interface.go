@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // checkImports returns an error if any import is unknown to the host or has the wrong type. The error lists those
@@ -70,8 +71,8 @@ const (
 // quotes or unprintable characters.
 func shown(name string) string {
 	name, rest := cut(name, maxShown)
-	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return r == ' ' || r == '"' || r == '\\' || !strconv.IsPrint(r) }) {
-		name = strconv.Quote(name)
+	if name == "" || strings.ContainsFunc(name, func(r rune) bool { return r == ' ' || r == '"' || r == '\\' || !frozen.IsPrint(r) }) {
+		name = frozen.Quote(name)
 	}
 	return name + rest
 }
@@ -79,15 +80,15 @@ func shown(name string) string {
 // quoted returns a name from the module in quotes, truncated if it is long.
 func quoted(name string) string {
 	name, rest := cut(name, maxShown)
-	return strconv.Quote(name) + rest
+	return frozen.Quote(name) + rest
 }
 
 // Printable makes a text that may contain names from the module fit for an error message. It truncates a long text, and
 // quotes a text that has unprintable characters.
 func Printable(text string) string {
 	text, rest := cut(text, maxPrintable)
-	if strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		text = strconv.Quote(text)
+	if strings.ContainsFunc(text, func(r rune) bool { return !frozen.IsPrint(r) }) {
+		text = frozen.Quote(text)
 	}
 	return text + rest
 }
@@ -176,7 +177,7 @@ func (m *module) checkExports(p *Program) error {
 }
 
 func (e export) refuse(format string, args ...any) error {
-	return &Refusal{Section: "export", Offset: e.offset, Reason: quoted(e.name) + ": " + fmt.Sprintf(format, args...)}
+	return &Refusal{Section: "export", Offset: e.offset, Reason: quoted(e.name) + ": " + frozen.Sprintf(format, args...)}
 }
 
 // addEntry records the export e as a method or entry point. The caller has checked its function type. It refuses an

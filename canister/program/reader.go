@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // Refusal is the error for a module that cannot become a canister. It depends only on the module and the configuration,
@@ -25,7 +27,7 @@ func (r *Refusal) Error() string {
 }
 
 func refuse(section, format string, args ...any) error {
-	return &Refusal{Section: section, Offset: -1, Reason: fmt.Sprintf(format, args...)}
+	return &Refusal{Section: section, Offset: -1, Reason: frozen.Sprintf(format, args...)}
 }
 
 // reader reads a module's bytes. It keeps the first error in err and returns zero values from then on, so a decoder may
@@ -40,7 +42,7 @@ type reader struct {
 
 func (r *reader) failAt(offset int, format string, args ...any) {
 	if r.err == nil {
-		r.err = &Refusal{Section: r.section, Offset: offset, Reason: fmt.Sprintf(format, args...)}
+		r.err = &Refusal{Section: r.section, Offset: offset, Reason: frozen.Sprintf(format, args...)}
 		r.pos = r.end
 	}
 }

@@ -2,9 +2,10 @@ package systemapi
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math/big"
 	"math/bits"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // Cycles is an amount of cycles, an unsigned number of 128 bits.
@@ -67,7 +68,7 @@ func (c *Cycles) UnmarshalText(text []byte) error {
 		*c, ok = CyclesOf(n)
 	}
 	if !ok {
-		return fmt.Errorf("invalid amount of cycles %q: want a decimal number below 2^128", text)
+		return frozen.Errorf("invalid amount of cycles %q: want a decimal number below 2^128", text)
 	}
 	return nil
 }

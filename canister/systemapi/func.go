@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // Func is one function that a canister may import.
@@ -34,7 +35,7 @@ type Trap string
 
 func (t Trap) Error() string { return string(t) }
 
-func trapf(format string, args ...any) error { return Trap(fmt.Sprintf(format, args...)) }
+func trapf(format string, args ...any) error { return Trap(frozen.Sprintf(format, args...)) }
 
 // ErrOutOfFuel is returned by a host function whose cost exceeds the remaining fuel.
 const ErrOutOfFuel = Trap("out of fuel")
@@ -135,7 +136,7 @@ func signature(s string, wide bool) (t program.FuncType) {
 		}
 		v, ok := letters[c]
 		if !ok {
-			panic(fmt.Sprintf("systemapi: signature %q", s))
+			panic(frozen.Sprintf("systemapi: signature %q", s))
 		}
 		*list = append(*list, v)
 	}

@@ -3,9 +3,10 @@ package systemapi
 import (
 	"encoding/base32"
 	"encoding/binary"
-	"fmt"
 	"hash/crc32"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // MaxPrincipal bounds a principal, in bytes.
@@ -46,15 +47,15 @@ func PrincipalText(principal []byte) string {
 
 // ParsePrincipal parses a principal. It accepts only the canonical text form.
 func ParsePrincipal(text string) ([]byte, error) {
-	raw, err := principalText.DecodeString(strings.ToUpper(strings.ReplaceAll(text, "-", "")))
+	raw, err := principalText.DecodeString(frozen.ToUpperASCII(strings.ReplaceAll(text, "-", "")))
 	if err != nil || len(raw) < 4 || len(raw) > 4+MaxPrincipal {
-		return nil, fmt.Errorf("%q is not a principal", text)
+		return nil, frozen.Errorf("%q is not a principal", text)
 	}
 	if binary.BigEndian.Uint32(raw) != crc32.ChecksumIEEE(raw[4:]) {
-		return nil, fmt.Errorf("principal %q: the checksum does not fit", text)
+		return nil, frozen.Errorf("principal %q: the checksum does not fit", text)
 	}
 	if PrincipalText(raw[4:]) != text {
-		return nil, fmt.Errorf("principal %q is written %s", text, PrincipalText(raw[4:]))
+		return nil, frozen.Errorf("principal %q is written %s", text, PrincipalText(raw[4:]))
 	}
 	return raw[4:], nil
 }

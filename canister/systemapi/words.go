@@ -1,6 +1,6 @@
 package systemapi
 
-import "strings"
+import "github.com/lockstep-raft/lockstep/internal/text/frozen"
 
 // Limits, in bytes, on the retained head and tail of an execution's standard error. The head usually holds a panic's
 // message.
@@ -30,7 +30,7 @@ func (w *words) String() string {
 	if w.cut {
 		text += " … "
 	}
-	return strings.TrimSpace(text + string(w.last))
+	return frozen.TrimSpace(text + string(w.last))
 }
 
 // LastWords returns the text to append to a trap's reason: the start and end of this execution's standard error, or ""

@@ -4,6 +4,8 @@ import (
 	"crypto/hkdf"
 	"crypto/sha512"
 	"fmt"
+
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // Algorithm is a signature scheme, named as in the management canister's interface.
@@ -41,7 +43,7 @@ func (s *Secret) Derive(a Algorithm, name string, path [][]byte) Key {
 	case Ed25519:
 		key = newEdKey(wideScalar(seed), make([]byte, 32))
 	default:
-		panic(fmt.Sprintf("signing: unknown algorithm %q", a))
+		panic(frozen.Sprintf("signing: unknown algorithm %q", a))
 	}
 	for _, index := range path {
 		key = key.child(index)
