@@ -80,7 +80,12 @@ type Streams struct {
 const maxErrorLine = 1200
 
 // Execute runs the command line and returns the exit code.
-func Execute(ctx context.Context, root *cobra.Command, s Streams, args []string) int {
+func Execute(ctx context.Context, root *cobra.Command, s Streams, args []string) (code int) {
+	defer reportPanic(s.Err, &code)
+	if c, _, err := root.Find(args); err == nil {
+		abortOnPanic(c)
+	}
+
 	ctx, s, endProgress := showProgress(ctx, s)
 	defer endProgress()
 	s = escaped(s)
