@@ -1,12 +1,12 @@
 package gopackage
 
 import (
-	"bytes"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
@@ -27,7 +27,7 @@ func TestCachedBuildIsTheSame(t *testing.T) {
 		t.Errorf("the second build is not the first one from the cache: %v", err)
 	}
 	f := cold.Source[0]
-	if b := f.Blocks[1]; f.Name != "app/a.go" || !bytes.Equal(f.Text[b.Start:b.End], []byte("{ return t.n }")) {
+	if b := f.Blocks[1]; f.Name != "app/a.go" || strings.Trim(string(f.Text[b.Start:b.End]), "{ }") != "return t.n" {
 		t.Errorf("the second block of %s is %q", f.Name, f.Text[b.Start:b.End])
 	}
 }

@@ -33,7 +33,10 @@ func (s *source) describe(p *program) string {
 
 	var offered, leftOut []method
 	for _, m := range p.methods {
-		signature, obstacle := d.try(func() string { return d.signature(m) })
+		signature, obstacle := "", "it has type parameters"
+		if m.fn.Signature().TypeParams() == nil {
+			signature, obstacle = d.try(func() string { return d.signature(m) })
+		}
 		if obstacle != "" {
 			leftOut = append(leftOut, m)
 			s.leaveOut(m, obstacle)

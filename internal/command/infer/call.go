@@ -99,15 +99,18 @@ func mayCreate(signature *types.Signature) bool {
 // frameOf returns the frame for a call of a declared function, with its type arguments.
 func (w *walk) frameOf(f *function) *frame {
 	frame, generic := newFrame(w.globals), f.declared.Origin().Signature()
-	params, args := generic.TypeParams(), f.typeArgs
-	if receiver := f.declared.Signature().Recv(); receiver != nil {
-		if named, ok := pointee(receiver.Type()).(*types.Named); ok {
-			params, args = generic.RecvTypeParams(), w.frame.concreteList(named.TypeArgs())
+	bind := func(params *types.TypeParamList, args []types.Type) {
+		for i := range min(params.Len(), len(args)) {
+			frame.typeArgs[params.At(i)] = args[i]
 		}
 	}
 
-	for i := range min(params.Len(), len(args)) {
-		frame.typeArgs[params.At(i)] = args[i]
+	// Since Go 1.27, a method may have type parameters of its own and those of its receiver.
+	bind(generic.TypeParams(), f.typeArgs)
+	if receiver := f.declared.Signature().Recv(); receiver != nil {
+		if named, ok := pointee(receiver.Type()).(*types.Named); ok {
+			bind(generic.RecvTypeParams(), w.frame.concreteList(named.TypeArgs()))
+		}
 	}
 	return frame
 }

@@ -111,11 +111,12 @@ func (w *walk) selector(e *ast.SelectorExpr) value {
 	}
 
 	path := selection.Index()
+	typeArgs := w.frame.concreteList(w.Info.Instances[e.Sel].TypeArgs)
 	switch selection.Kind() {
 	case types.FieldVal:
 		return w.fieldAt(w.eval(e.X), selection.Recv(), path)
 	case types.MethodExpr:
-		return &function{declared: selection.Obj().(*types.Func)}
+		return &function{declared: selection.Obj().(*types.Func), typeArgs: typeArgs}
 	}
 
 	// A method with a pointer receiver takes the address of a variable.
@@ -126,7 +127,7 @@ func (w *walk) selector(e *ast.SelectorExpr) value {
 	} else {
 		receiver = w.fieldAt(w.eval(e.X), selection.Recv(), path[:len(path)-1])
 	}
-	return &function{declared: fn, receiver: receiver, bound: true}
+	return &function{declared: fn, typeArgs: typeArgs, receiver: receiver, bound: true}
 }
 
 // fieldAt returns the field of v, a struct of type t, that a path of indices leads to.
@@ -293,16 +294,35 @@ func (w *walk) literal(e *ast.CompositeLit) value {
 func (w *walk) structLiteral(e *ast.CompositeLit, t types.Type, s *types.Struct) value {
 	r := &record{typ: t, fields: map[*types.Var]value{}}
 	for i, item := range e.Elts {
-		f := s.Field(i)
+		// Since Go 1.27, a key may name a promoted field. So there may be more elements than fields.
+		path := []int{i}
 		if pair, ok := item.(*ast.KeyValueExpr); ok {
-			f, item = fieldNamed(t, pair.Key.(*ast.Ident).Name), pair.Value
+			key := w.Info.Uses[pair.Key.(*ast.Ident)]
+			_, path, _ = types.LookupFieldOrMethod(s, false, key.Pkg(), key.Name())
+			item = pair.Value
 		}
 
 		// Assignments to fields are not followed, so the value may change unseen.
 		v := w.eval(item)
 		if _, isConstant := v.(constant); !isConstant {
-			r.fields[f.Origin()] = v
+			r.set(s, path, v)
 		}
 	}
 	return r
+}
+
+// set sets the field that a path of indices leads to from s, the type of r. It creates the embedded records on the way.
+func (r *record) set(s *types.Struct, path []int, v value) {
+	f := s.Field(path[0])
+	if len(path) == 1 {
+		r.fields[f.Origin()] = v
+		return
+	}
+
+	embedded, ok := r.fields[f.Origin()].(*record)
+	if !ok {
+		embedded = &record{typ: f.Type(), fields: map[*types.Var]value{}}
+		r.fields[f.Origin()] = embedded
+	}
+	embedded.set(pointee(f.Type()).Underlying().(*types.Struct), path[1:], v)
 }

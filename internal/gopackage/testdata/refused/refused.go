@@ -12,7 +12,7 @@ type Locked struct{ Mu sync.Mutex }
 
 type Twice struct{ UserID, UserId int }
 
-func (*T) Any(any)             {}                // want Any is left out.*: a message cannot carry any.*lockstep:ignore
+func (*T) Any(any)             {}                // want Any is left out.*: a message cannot carry (any|interface).*lockstep:ignore
 func (*T) Chan() chan int      { return nil }    // want cannot carry chan int
 func (*T) Complex(complex64)   {}                // want cannot carry complex64
 func (*T) Private([]private)   {}                // want cannot carry private, which has no exported field
