@@ -88,9 +88,6 @@ func (r *replica) at(comment string) string {
 }
 
 func TestCalls(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
 	r := newReplica(t)
 	methods := slices.Sorted(maps.Keys(r.module.Interface.Methods))
 	if slices.Contains(methods, "lock") || slices.Contains(methods, "push") ||

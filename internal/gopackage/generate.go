@@ -57,14 +57,15 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 			return nil
 		}
 
+		if slices.Contains(runtimeFiles, name) && !s.settings.isSupported() {
+			files[filepath.Join(dir, "guest/unsupported.go")] = s.settings.unsupportedFile()
+			return nil
+		}
+
 		text, err := guestFiles.ReadFile(name)
 		text = bytes.TrimPrefix(text, []byte("//go:build wasip1\n\n"))
 		text = bytes.ReplaceAll(text, []byte(`"`+guestParent), []byte(`"`+parent))
-		header := languageVersion
-		if rest, ok := bytes.CutPrefix(text, []byte("//go:build wasip1 && ")); ok {
-			header, text = strings.TrimSpace(languageVersion)+" && ", rest
-		}
-		files[filepath.Join(dir, name)] = append([]byte(header), text...)
+		files[filepath.Join(dir, name)] = append([]byte(languageVersion), text...)
 		return err
 	})
 }

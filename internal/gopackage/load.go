@@ -2,6 +2,7 @@ package gopackage
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,6 +19,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
 
 // listed is a package as `go list` describes it.
@@ -85,7 +88,7 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case errors.Is(err, exec.ErrNotFound):
-		return nil, errors.New("a directory is built as a Go package, which needs Go 1.24 or newer in PATH")
+		return nil, errors.New("a directory is built as a Go package, which needs " + goversion.Range() + " in PATH")
 	case strings.Contains(text, "go.mod file not found"):
 		return nil, errors.New("it is in no Go module: run `go mod init NAME` there")
 	case strings.Contains(text, "could not create module cache") || strings.Contains(text, "module cache not found"):
@@ -116,6 +119,7 @@ func load(ctx context.Context, dir string) (*source, error) {
 		Instances: map[*ast.Ident]types.Instance{}}}
 	s.settings = settingsOf(ctx)
 	s.warnings = slices.Clone(s.settings.warnings)
+	s.warnOfToolchain()
 	if len(s.all) == 0 || !s.all[len(s.all)-1].isUsers() {
 		return nil, errors.New("it is in no Go module of yours: run `go mod init NAME` there")
 	}
@@ -150,7 +154,7 @@ func (s *source) check() error {
 	for _, l := range s.all {
 		exports[l.ImportPath] = l.Export
 	}
-	imported := packages{own: map[string]*types.Package{},
+	imported := &packages{own: map[string]*types.Package{},
 		compiled: importer.ForCompiler(s.fset, "gc", func(path string) (io.ReadCloser, error) {
 			return os.Open(exports[path])
 		})}
@@ -178,8 +182,9 @@ func (s *source) check() error {
 		}
 
 		var err error
-		if p.types, err = config.Check(l.ImportPath, s.fset, p.files, s.info); err != nil {
-			return fmt.Errorf("it compiles, but its types cannot be read; is go newer than this program? %w", err)
+		p.types, err = config.Check(l.ImportPath, s.fset, p.files, s.info)
+		if err = cmp.Or(imported.failure, err); err != nil {
+			return fmt.Errorf("it compiles, but its types cannot be read: %w", err)
 		}
 		s.users = append(s.users, p)
 		s.root = p
@@ -192,12 +197,22 @@ func (s *source) check() error {
 type packages struct {
 	own      map[string]*types.Package
 	compiled types.Importer
+	// failure is an errExportData, or nil. The type checker keeps only the text of an importer's error.
+	failure error
 }
 
-func (p packages) Import(path string) (*types.Package, error) {
+func (p *packages) Import(path string) (_ *types.Package, err error) {
 	if own := p.own[path]; own != nil {
 		return own, nil
 	}
+
+	// The importer panics on a format that it does not know.
+	defer func() {
+		if reason := recover(); reason != nil {
+			err = fmt.Errorf("%w: %v", errExportData, reason)
+			p.failure = err
+		}
+	}()
 	return p.compiled.Import(path)
 }
 

@@ -14,6 +14,8 @@ import (
 type settings struct {
 	// args are flags for go list and go build, and env is added to their environment.
 	args, env []string
+	// goVersion is the GOVERSION of the toolchain that runs, or "" if go env fails.
+	goVersion string
 	// variables are the linker's -X flags.
 	variables []string
 	// modfile and overlayFile are absolute paths, or "".
@@ -55,7 +57,7 @@ func withSettings(ctx context.Context, dir string, f Flags, work func(context.Co
 		}
 		s.args = append(s.args, "-overlay="+list)
 	}
-	return work(context.WithValue(ctx, settingsKey{}, s))
+	return s.withToolchain(ctx, dir, work)
 }
 
 func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error) {
@@ -64,6 +66,8 @@ func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error
 	if err != nil {
 		return s, nil // go list fails too, and explains why
 	}
+	s.goVersion = env.GOVERSION
+
 	flags := parseFlags(slices.Concat(splitQuoted(env.GOFLAGS), f.Args))
 	if s.variables, err = flags.linkerVariables(); err != nil {
 		return nil, err
@@ -168,10 +172,10 @@ func isSameFile(a, b string) bool {
 }
 
 // goEnv is a part of the output of go env.
-type goEnv struct{ GOFLAGS, GOMOD, GOWORK, GOENV string }
+type goEnv struct{ GOFLAGS, GOMOD, GOWORK, GOENV, GOVERSION string }
 
 func readGoEnv(ctx context.Context, dir string) (env goEnv, err error) {
-	err = readGoJSON(ctx, dir, &env, "env", "-json", "GOFLAGS", "GOMOD", "GOWORK", "GOENV")
+	err = readGoJSON(ctx, dir, &env, "env", "-json", "GOFLAGS", "GOMOD", "GOWORK", "GOENV", "GOVERSION")
 	if env.GOWORK == "off" {
 		env.GOWORK = ""
 	}

@@ -7,11 +7,14 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
 
 // State is the state of a Go program in one memory.
 type State struct {
 	reader
+	release   goversion.Release
 	typesBase uint64 // the address from which the names of types are counted
 	types     map[uint64]*goType
 	root      value // the result of New: a pointer
@@ -28,6 +31,7 @@ const openSteps = 50_000_000
 // or if a known value does not read as it should.
 func (p *Program) Open(m Memory) (*State, error) {
 	s := &State{reader: reader{memory: m, cache: map[uint64]*cachedPage{}}, types: map[uint64]*goType{}}
+	s.release = p.release
 	s.begin(Options{Steps: openSteps})
 
 	var reason unreadable
@@ -45,7 +49,7 @@ func (p *Program) Open(m Memory) (*State, error) {
 	return s, nil
 }
 
-// The words of a runtime.moduledata that give the bounds of the zero-initialized variables, and of the types.
+// The words of a runtime.moduledata that give the bounds of the zero-initialized variables, and the start of the types.
 const (
 	moduleVariables = 28
 	moduleTypes     = 37
@@ -58,8 +62,8 @@ func (s *State) findRoot(p *Program) {
 	bounds := func(word uint64) (from, to uint64) {
 		return s.word(module + word*wordSize), s.word(module + (word+1)*wordSize)
 	}
-	var typesEnd uint64
-	s.typesBase, typesEnd = bounds(moduleTypes)
+	s.typesBase = s.word(module + moduleTypes*wordSize)
+	typesEnd := s.word(module + s.release.TypesEnd*wordSize)
 
 	var candidates []value
 	for at, end := bounds(moduleVariables); at < end; at += wordSize {

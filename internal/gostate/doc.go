@@ -15,7 +15,7 @@
 //
 // # Invariants
 //
-//   - No wrong value is shown. Go versions whose layouts are not listed in program.go are refused. Modules carry a
+//   - No wrong value is shown. Go versions that package goversion does not list are refused. Modules carry a
 //     sample value, which Open reads first (anchor.go). A map whose entries do not add up to its count is unreadable.
 //   - The memory is untrusted. Every address is checked, and Options bound the work and the size of a result. A value
 //     that cannot be read says so in its place.
@@ -26,6 +26,6 @@
 //
 // # Sources
 //
-// In Go 1.24 to 1.26: internal/abi (type.go, map.go), internal/runtime/maps, internal/sync/hashtriemap.go, and in the
+// In each version of Go: internal/abi (type.go, map.go), internal/runtime/maps, internal/sync/hashtriemap.go, and in the
 // runtime symtab.go (moduledata) and chan.go.
 package gostate

@@ -6,18 +6,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"go/version"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
-
-// knownVersions are the versions of Go whose layouts this package reads. To add one, compare the sources that doc.go
-// names, and run make go-versions with it.
-var knownVersions = []string{"go1.24", "go1.25", "go1.26"}
 
 var (
 	// ErrNotGo is returned for a module that was not built from a Go package.
@@ -32,6 +27,7 @@ var (
 type Program struct {
 	version  string   // of Go
 	packages []string // the import paths outside the standard library
+	release  goversion.Release
 }
 
 // ReadProgram reads a module, which may be gzipped. It returns ErrNotGo or an ErrUnknownLayout if the module's states
@@ -44,14 +40,15 @@ func ReadProgram(module []byte) (*Program, error) {
 	}
 
 	p := &Program{version: goVersion(sections["producers"]), packages: strings.Fields(string(packages))}
-	release, _, _ := strings.Cut(p.version, " ") // experiments follow
+	release, supported := goversion.Lookup(p.version)
 	switch {
 	case p.version == "":
 		return nil, fmt.Errorf("%w: the module does not say which version of Go built it", ErrUnknownLayout)
-	case !slices.Contains(knownVersions, version.Lang(release)):
+	case !supported:
 		return nil, fmt.Errorf("%w: it was built with %s, and this release knows the layouts of %s", ErrUnknownLayout,
-			printable(p.version), strings.Join(knownVersions, ", "))
+			printable(p.version), goversion.Range())
 	}
+	p.release = release
 	return p, nil
 }
 

@@ -143,7 +143,7 @@ func (s *State) packageOf(t *goType) string {
 
 	// An abi.UncommonType follows the words of the kind.
 	words := map[reflect.Kind]uint64{reflect.Struct: 4, reflect.Pointer: 1, reflect.Func: 1, reflect.Slice: 1,
-		reflect.Array: 3, reflect.Chan: 2, reflect.Map: 8, reflect.Interface: 4}[t.kind]
+		reflect.Array: 3, reflect.Chan: 2, reflect.Map: s.release.MapWords, reflect.Interface: 4}[t.kind]
 	offset := int32(s.uint(t.at+typeEnd+words*wordSize, 4))
 	if offset <= 0 {
 		return ""

@@ -19,12 +19,11 @@ import (
 // background describes the goroutines and timers of a program whose initialization has just ended.
 type background struct {
 	creators   []uintptr
-	goroutines int
 	afterFuncs []uintptr
 }
 
 func markBackground() background {
-	b := background{goroutines: runtime.NumGoroutine()}
+	var b background
 	if internals == nil {
 		return b
 	}
@@ -49,10 +48,7 @@ func (b background) losses(inPlace bool) (losses []state.Loss) {
 		add("os.Setenv", "a method has set an environment variable, which an upgrade would remove")
 	}
 	if internals == nil {
-		if max(b.goroutines, runtime.NumGoroutine()) > idleGoroutines {
-			add("runtime.goroutines", "the program has goroutines, whose data an upgrade would lose")
-		}
-		return losses
+		return append(losses, unsupportedLoss())
 	}
 
 	// Each goroutine of initialization must still be there, with its mark.

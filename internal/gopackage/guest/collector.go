@@ -44,6 +44,14 @@ type pacer struct {
 	mappedReady               uint64
 }
 
+// agreesWithMemStats reports whether the last counters have the values that the runtime's API reports. A field that was
+// added or removed before them would move them.
+func (p *pacer) agreesWithMemStats() bool {
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return p.totalAlloc == stats.TotalAlloc && p.mappedReady == stats.Sys-stats.HeapReleased
+}
+
 // memoryLimit is the limit that this package has set, or 0.
 var memoryLimit int64
 

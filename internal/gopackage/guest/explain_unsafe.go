@@ -1,4 +1,4 @@
-//go:build wasip1 && !go1.27
+//go:build wasip1
 
 package guest
 
@@ -8,7 +8,7 @@ import (
 )
 
 // The standard library has no hook for os.Exit or for the texts of system errors, so this file uses its internals. The
-// build constraint names the versions that have them; later ones keep Go's own messages.
+// builder leaves it out for a version of Go that is not supported.
 
 // exitHook is the type Hook of internal/runtime/exithook.
 type exitHook struct {

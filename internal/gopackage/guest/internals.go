@@ -4,9 +4,26 @@ package guest
 
 import "github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 
-// internals gives access to Go's runtime beyond its API. It is nil for a version of Go whose runtime this package does
-// not know. An upgrade then refuses what it cannot see, and the collector is left alone.
+// internals gives access to Go's runtime beyond its API. It is nil for a version of Go that is not supported. Upgrades
+// are then refused, and the collector is left alone.
 var internals runtimeInternals
+
+// unsupportedGo explains why internals is nil. The builder sets it.
+var unsupportedGo struct{ cause, advice string }
+
+// unsupportedLoss is the loss that a module without internals saves. It is no refusal, so that the next version can
+// still take the state.
+func unsupportedLoss() state.Loss {
+	return state.Loss{Name: "runtime.unsupported", Text: "the old module could not check its goroutines and timers, " +
+		"which an upgrade would end: " + unsupportedGo.cause}
+}
+
+// requireInternals refuses to load a state without internals: loading assumes the layouts of the runtime's values.
+func requireInternals() {
+	if internals == nil {
+		trap("the state cannot be kept: " + unsupportedGo.cause + ". " + unsupportedGo.advice)
+	}
+}
 
 type runtimeInternals interface {
 	state.Heap

@@ -1,14 +1,15 @@
-//go:build wasip1 && !go1.27
+//go:build wasip1
 
 package guest
 
 import (
 	"reflect"
+	"runtime"
 	"unsafe"
 )
 
-// This file implements runtimeInternals. The build constraint names the versions of Go that have been checked. The
-// offsets of fields differ between them, so they come from the runtime's own type information.
+// This file implements runtimeInternals. The builder leaves it out for a version of Go that is not supported. The
+// offsets of fields differ between versions, so they come from the runtime's own type information.
 
 //go:linkname typesByString reflect.typesByString
 func typesByString(name string) []unsafe.Pointer
@@ -83,7 +84,7 @@ type goRuntime struct {
 func init() {
 	span, g, p := runtimeStruct("mspan"), runtimeStruct("g"), runtimeStruct("p")
 	if span == nil || g == nil || p == nil {
-		return
+		refuseRuntime("its types")
 	}
 
 	complete := true
@@ -100,9 +101,19 @@ func init() {
 			r.main = g
 		}
 	})
-	if complete {
-		internals = r
+	switch {
+	case !complete || r.main == nil:
+		refuseRuntime("its goroutines or spans")
+	case !r.pacer().agreesWithMemStats():
+		refuseRuntime("its collector's counters")
 	}
+	internals = r
+}
+
+// refuseRuntime fails the installation on a runtime that differs from the supported release of its version.
+func refuseRuntime(part string) {
+	trap("the runtime of " + runtime.Version() + " is not as expected: " + part + " cannot be read. " +
+		"Build with an unchanged release of Go, and without GOEXPERIMENT")
 }
 
 func runtimeStruct(name string) reflect.Type {

@@ -108,6 +108,7 @@ func PreUpgrade() {
 // PostUpgrade calls New, and loads the saved state into its result.
 func (p Program) PostUpgrade() {
 	run(func() {
+		requireInternals()
 		percent := debug.SetGCPercent(-1) // nearly all that is allocated stays
 		switch err := p.restore(takeSaved()); {
 		case errors.Is(err, state.ErrNoState):

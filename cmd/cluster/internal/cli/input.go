@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
@@ -59,9 +60,18 @@ func NewApp(c *cobra.Command, s application.Spec) *application.App {
 			FirstStep(c, nil)
 		}
 	}
+
+	// Each build of a command would repeat a warning about the toolchain.
+	var warned sync.Map
+	warn := func(note string) {
+		if _, repeated := warned.LoadOrStore(note, true); !repeated {
+			Println(c.ErrOrStderr(), "warning:", note)
+		}
+	}
+
 	app := &application.App{Spec: s, Read: Files(c), Progress: progress,
 		Slow: func(step string) func() { return SlowStep(c, step) },
-		Warn: func(note string) { Println(c.ErrOrStderr(), "warning:", note) }}
+		Warn: warn}
 	setTermsSource(c, func() goterms.Terms { return goterms.Of(app.Modules...) })
 	return app
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
 
 // NewBuildCommand returns `cluster build`.
@@ -23,7 +24,7 @@ func NewBuildCommand() *cobra.Command {
 		GroupID: cli.GroupSetUp,
 		Long: `Builds the Go package in DIR, and writes its module. The same source and Go version give the same
 bytes. Commands that take a module also take DIR itself; the file is for keeping a version, or for a
-machine without Go. The build needs Go 1.24 or newer, and changes nothing in DIR.
+machine without Go. The build needs ` + goversion.Range() + `, and changes nothing in DIR.
 
   func New() *T                  returns the state; it may take the install argument
   func (t *T) Put(k, v string)   an exported method is an update, here "put"

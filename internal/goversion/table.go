@@ -1,0 +1,53 @@
+package goversion
+
+import (
+	"go/version"
+	"slices"
+	"strings"
+)
+
+// Release describes a supported minor version of Go, such as go1.26.
+type Release struct {
+	// Toolchain is the patch release that the tests run with, as GOTOOLCHAIN names it.
+	Toolchain string
+	// TypesEnd is the word of a runtime.moduledata that points to the end of the type descriptors.
+	TypesEnd uint64
+	// MapWords is the number of words that an abi.MapType adds to an abi.Type.
+	MapWords uint64
+}
+
+// Supported lists the supported versions, oldest first and without gaps. toolchains.sh reads its rows too.
+var Supported = []Release{
+	{Toolchain: "go1.24.0", TypesEnd: 38, MapWords: 8},
+	{Toolchain: "go1.25.0", TypesEnd: 38, MapWords: 8},
+	{Toolchain: "go1.26.8", TypesEnd: 38, MapWords: 8},
+	{Toolchain: "go1.27.3", TypesEnd: 39, MapWords: 11},
+}
+
+// Minor returns the minor version, such as go1.26, in a text of runtime.Version or of go env GOVERSION. Such a text
+// may name experiments, or a build between releases. Minor returns "" if it has no version.
+func Minor(text string) string {
+	name, _, _ := strings.Cut(strings.TrimPrefix(text, "devel "), " ")
+	return version.Lang(name)
+}
+
+// Lookup returns the row for a text that Minor takes, and whether there is one.
+func Lookup(text string) (Release, bool) {
+	i := slices.IndexFunc(Supported, func(r Release) bool { return Minor(r.Toolchain) == Minor(text) })
+	if i < 0 {
+		return Release{}, false
+	}
+	return Supported[i], true
+}
+
+// Oldest returns the first row of Supported.
+func Oldest() Release { return Supported[0] }
+
+// Newest returns the last row of Supported.
+func Newest() Release { return Supported[len(Supported)-1] }
+
+// Range returns the supported versions as a text, such as "Go 1.24 to 1.27".
+func Range() string {
+	number := func(r Release) string { return strings.TrimPrefix(Minor(r.Toolchain), "go") }
+	return "Go " + number(Oldest()) + " to " + number(Newest())
+}

@@ -1,0 +1,62 @@
+package goversion
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestLookup(t *testing.T) {
+	for text, want := range map[string]string{
+		"go1.24.13":                            "go1.24.0",
+		"go1.27rc1":                            "go1.27.3",
+		"go1.25.1 X:greenteagc":                "go1.25.0",
+		"go1.26.8-X:jsonv2":                    "go1.26.8",
+		"devel go1.25-0a1b2c3 Mon Jun 2":       "go1.25.0",
+		"go1.27-devel_0a1b2c3 Mon Jun 1 10:00": "go1.27.3",
+		"go1.23.9":                             "",
+		"go1.240.0":                            "",
+		"devel +0a1b2c3":                       "",
+		"":                                     "",
+	} {
+		if got, ok := Lookup(text); got.Toolchain != want || ok != (want != "") {
+			t.Errorf("%q: got %q and %t, want %q", text, got.Toolchain, ok, want)
+		}
+	}
+}
+
+func TestScriptPrintsEveryRow(t *testing.T) {
+	var want string
+	for i, r := range Supported {
+		want += r.Toolchain + "\n"
+		if minor := fmt.Sprint("go1.", 24+i); Minor(r.Toolchain) != minor {
+			t.Errorf("row %d is %s, want a release of %s", i, r.Toolchain, minor)
+		}
+	}
+	if got, err := exec.Command("sh", "toolchains.sh").Output(); err != nil || string(got) != want {
+		t.Errorf("got %q and %v, want %q", got, err, want)
+	}
+}
+
+// These files cannot read the table.
+func TestCopiesFollowTheTable(t *testing.T) {
+	newest := Newest().Toolchain
+	for _, tc := range []struct{ file, pattern, want string }{
+		{file: "packaging/Dockerfile", pattern: `golang:[\d.]+`, want: "golang:" + strings.TrimPrefix(newest, "go")},
+		{file: "docs/install.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
+		{file: "docs/tutorial.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
+		{file: "docs/reference/go-packages.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
+	} {
+		text, err := os.ReadFile("../../" + tc.file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		found := regexp.MustCompile(tc.pattern).FindAllString(string(text), -1)
+		if len(found) == 0 || strings.Join(found, "") != strings.Repeat(tc.want, len(found)) {
+			t.Errorf("%s has %q, want %q", tc.file, found, tc.want)
+		}
+	}
+}
