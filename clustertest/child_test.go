@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"go.uber.org/goleak"
 )
 
 // The functions run only in the child, so this process's T does not fail.
@@ -27,5 +29,28 @@ func TestFailureInTheChildFailsTheTest(parent *testing.T) {
 				t.Errorf("want %q once, and no saved case", c.want)
 			}
 		})
+	}
+}
+
+// checkLeaksInChild makes the simulation's process fail if the test leaves a goroutine there.
+func checkLeaksInChild(t *testing.T) {
+	if childOf == t.Name() {
+		t.Cleanup(func() { goleak.VerifyNone(t) })
+	}
+}
+
+func TestTheSimulationLeavesNoGoroutines(t *testing.T) {
+	checkLeaksInChild(t)
+	Run(t, counter(Simulated), increment)
+}
+
+func TestALeakInTheChildFailsTheTest(t *testing.T) {
+	checkLeaksInChild(t)
+	text := mustFail(t, counter(Simulated), func(c *Client) {
+		go func() { <-make(chan int) }()
+		c.Call("increment")
+	}, `unexpected goroutines`, `created by .*TestALeakInTheChild`)
+	if n := strings.Count(text, "created by"); n != 1 {
+		t.Errorf("%d goroutines are blamed, want 1", n)
 	}
 }

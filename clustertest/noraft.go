@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
 )
 
 // explorer runs test cases on the layer NoRaft, one at a time. Each begins in the state after the installations.
@@ -91,7 +91,7 @@ func (ts *tester) runNoRaft(tc *testCase) outcome {
 	bubble := make(chan string, 1)
 	go func() {
 		defer stop()
-		defer ignoreLeftGoroutines()
+		defer simtest.IgnoreLeftGoroutines()
 		synctest.Test(ts.t, func(*testing.T) {
 			e := newExecution(ts.t, ts.programs, tc, ts.options.Model)
 			machine = newLocalMachine(ts.explorer, e)
@@ -137,13 +137,4 @@ func (ts *tester) execute(e *execution, m *localMachine, report func(outcome)) {
 		report(e.conclude(false))
 	}
 	e.passed.Store(o.passes() && e.failure() == nil)
-}
-
-// ignoreLeftGoroutines recovers from the panic by which testing/synctest reports that a bubble has ended with blocked
-// goroutines. A test may leave behind goroutines that do not use a Client. They never run again.
-func ignoreLeftGoroutines() {
-	p := recover()
-	if p != nil && !strings.HasPrefix(fmt.Sprint(p), "deadlock: main bubble goroutine has exited") {
-		panic(p)
-	}
 }

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -40,11 +41,23 @@ func (c *injector) transferLeadership(f injection) endFunc {
 		if r == nil {
 			return
 		}
-		if r.LeadershipTransferToServer(ground.ServerID(target), raft.ServerAddress(ground.ServerID(target))).Error() == nil {
+		id := ground.ServerID(target)
+		if awaitTransfer(r.LeadershipTransferToServer(id, raft.ServerAddress(id)), c.shutdown) == nil {
 			c.record(history.Event{Kind: history.Mark, Node: uint8(target), Text: string(history.MarkTransfer)})
 		}
 	}()
 	return func() uint64 { return 1 }
+}
+
+// awaitTransfer waits for the end of a leadership transfer, or until stop is closed.
+//
+// Raft never completes a transfer that is still queued when it shuts down. Its future can wait for a channel too, but
+// has no method that sets it.
+func awaitTransfer(f raft.Future, stop chan struct{}) error {
+	if v := reflect.ValueOf(f); v.Kind() == reflect.Pointer { // else it has failed already
+		v.Elem().FieldByName("ShutdownCh").Set(reflect.ValueOf(stop))
+	}
+	return f.Error()
 }
 
 // changeMembership removes or demotes replicas, and makes them voters again when the fault ends. It does so in a new

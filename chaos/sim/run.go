@@ -49,6 +49,28 @@ func Run(ctx context.Context, p *plan.Plan, o Options, done func(Result, error))
 
 	c.run()
 	finish()
+
+	if o.test != nil {
+		c.shutDown()
+	}
+}
+
+// shutdownTime is the virtual time in which the goroutines of a cluster end. It outlasts the timeouts of its calls.
+const shutdownTime = 15 * time.Second
+
+// shutDown ends the goroutines of a concluded run, since a Go test may check that none is left. It does not wait for
+// any of them, so that one which hangs cannot keep virtual time running.
+func (c *cluster) shutDown() {
+	c.stopEarly()
+	for _, m := range c.members {
+		m.setShouldRun(false, true)
+		if inc := m.current(); inc != nil {
+			inc.powerOff() // its files are gone
+			go inc.reap()
+		}
+	}
+	close(c.shutdown)
+	time.Sleep(shutdownTime)
 }
 
 // overtime bounds the virtual time beyond the plan's, spent on the first election and on unanswered calls.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
 )
 
@@ -66,7 +67,7 @@ func (d *childDir) pass(child *exec.Cmd, dir string) (string, error) {
 
 // ServeTest is the child's side of Job.Test, for package clustertest. It runs the simulation that the parent asked
 // for, and answers. It then returns with virtual time stopped, so that the test's clean-ups run and its coverage is
-// written.
+// written. Unless the run has failed, the simulation's goroutines have ended by then.
 func ServeTest(t *testing.T, s simtest.Server) {
 	answer := os.NewFile(answerFile, "answer")
 	req, p, o := readRequest(answer, nil)
@@ -74,28 +75,49 @@ func ServeTest(t *testing.T, s simtest.Server) {
 	if o.Modules != "" {
 		o.Modules = filepath.Join(o.Dir, o.Modules)
 	}
+
 	type result struct {
 		reply
 		err error
+		// frozen is set if the run has failed, and stays as it is: it may be stuck.
+		frozen bool
 	}
-	results, never := make(chan result, 1), make(chan struct{})
-	go synctest.Test(t, func(*testing.T) {
+	results := make(chan result, 1)
+	never, ended := make(chan struct{}), make(chan struct{})
+	simulate := func(*testing.T) {
 		test := &goTest{testRequest: req.Test, ops: map[messageKey][]uint64{}}
 		done := func(r Result, err error) {
-			results <- result{reply{Result: r, TestOutput: test.output}, err}
-			<-never // it was made outside the bubble, so this stops virtual time
+			frozen := err != nil || test.output == nil || r.Verdict.Judgement == check.Violated
+			results <- result{reply: reply{Result: r, TestOutput: test.output}, err: err, frozen: frozen}
+			if frozen {
+				<-never // it was made outside the bubble, so this stops virtual time
+			}
 		}
+
 		var err error
 		if test.app, err = s.Start(req.Test.Input, o.Load.Modules); err != nil {
 			done(Result{}, err)
 		}
 		o.test = test
 		Run(context.Background(), p, o, done)
-	})
-	var r result
+	}
+	go func() {
+		defer close(ended)
+		defer simtest.IgnoreLeftGoroutines()
+		synctest.Test(t, simulate)
+	}()
+
+	r := result{frozen: true}
 	select {
 	case r = <-results:
 	case r.err = <-s.Abort:
 	}
 	writeReply(answer, r.reply, r.err)
+
+	if !r.frozen {
+		select {
+		case <-ended:
+		case <-s.Abort:
+		}
+	}
 }
