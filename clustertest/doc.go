@@ -41,6 +41,7 @@
 //   - A step of [Client.Loop] has its own seed, so it makes the same choices when other steps are removed.
 //   - A pause begins only while all of the test's code waits in Loop or Parallel. It never separates the clients' clock
 //     from the programs'.
+//   - A failure is only logged if it is the model's or a client's, and the run passes without its pauses.
 //   - The judge trails the log by a bounded window. A query that falls behind it is refused, never left unjudged.
 //
 // # Goroutines

@@ -122,6 +122,9 @@ type execution struct {
 func newExecution(t testing.TB, ps *programs, tc *testCase, model func() any) *execution {
 	e := &execution{t: t, programs: ps, testCase: tc, installed: versions{}, record: func(history.Event) {}}
 	e.ctx, e.cancel = context.WithCancel(context.Background())
+	if tc.PropertiesOnly {
+		model = nil
+	}
 	e.journal = newJournal(ps, model, e.cancel)
 	e.failedBefore = t.Failed()
 	return e
@@ -156,6 +159,9 @@ func (e *execution) main(test func(*Client), stop <-chan struct{}) {
 		e.journal.close()
 	case <-e.ctx.Done():
 	case <-limit.C:
+		if e.testCase.PropertiesOnly { // a client may be waiting for one that has failed
+			break
+		}
 		text := fmt.Sprintf("the test has not returned after %v of virtual time, which is Options.Duration and %v more",
 			e.clock.since(began).Round(time.Second), simtest.Overtime)
 		if last := e.getLastError(); last != "" {

@@ -52,7 +52,7 @@ type loopState struct {
 // its choices from c.Rand, and not rely on the number of steps before it.
 //
 // Unless Options.Duration is set, some runs without Raft have pauses: all clients wait in Loop for about as long as a
-// duration in a program's source. Their clock and the programs' advance together.
+// duration in a program's source. Their clock and the programs' advance together. See [Options.StrictPauses].
 func (c *Client) Loop() bool {
 	c.exitIfEnded()
 	l, tc := &c.loop, c.run.testCase

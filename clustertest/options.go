@@ -24,6 +24,9 @@ type Options struct {
 	// Duration is the virtual time for which [Client.Loop] goes on and faults are generated: from 5 s to an hour. 0
 	// means 15 s, and adds long pauses to some runs without Raft; see [Client.Loop].
 	Duration time.Duration
+	// StrictPauses makes the test fail if the model or a client fails only after a pause. Without it, such a failure is
+	// logged, since the test may assume that nothing expires. A false property or a program's panic fails it anyway.
+	StrictPauses bool
 	// Layer restricts the runs to one layer. The zero value uses both.
 	Layer Layer
 	// Without names kinds of faults that are not generated for simulated clusters, such as "clock" for clients that

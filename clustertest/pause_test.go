@@ -30,7 +30,7 @@ func withTimeout(t *testing.T, path string, d time.Duration) Options {
 	if err := os.WriteFile(path, []byte(strings.Replace(string(text), "(memory", section, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return Options{Programs: []Program{{Path: path}}, Seeds: 1, Layer: NoRaft}
+	return Options{Programs: []Program{{Path: path}}, Seeds: 1, Layer: NoRaft, StrictPauses: true}
 }
 
 // expiringModel is a counter that forgets its count after a minute without an increment. The program does not.
@@ -105,7 +105,7 @@ func TestFailureThatNeedsNoPauseIsSavedInFormat1(t *testing.T) {
 // The files of testdata/format2 never change.
 func TestStoredPausesStillFail(t *testing.T) {
 	o := expiring(t)
-	o.Duration = minDuration // it applies only to new runs
+	o.Duration, o.StrictPauses = minDuration, false // they apply only to new runs
 	mustMatch(t, run(t, o, incrementAndLinger, folders{cases: "testdata/format2", reports: t.TempDir()}),
 		`want: "1"`, `for 1m0s`, `found: +a saved case`)
 }

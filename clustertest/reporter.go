@@ -87,6 +87,11 @@ func (r *reporter) log(text string) {
 }
 
 func (r *reporter) fail(text string) {
+	if r.client.run.testCase.PropertiesOnly {
+		r.log("ignored: " + text)
+		return
+	}
+
 	site := callSite()
 	text = site + r.client.label() + ": " + text
 

@@ -47,6 +47,8 @@ type tester struct {
 	failedBefore bool
 	// pauseLengths is testCase.Pauses for the runs that have pauses.
 	pauseLengths []time.Duration
+	// excused counts the runs whose failure was only logged, since it needs a pause.
+	excused int
 
 	// needs is the most that a run has needed, and took the longest virtual time that one has taken.
 	needs need
@@ -236,6 +238,9 @@ func (ts *tester) concludeLayer(layer Layer, sum *layerTotals) error {
 	ts.t.Logf("%s: %s, %s", layer, count(sum.runs, "run"), count(sum.answered, "answered call"))
 
 	switch {
+	case layer == NoRaft && ts.excused > 0:
+		ts.t.Logf("%s: %s failed only after a pause; set Options.StrictPauses to fail the test for that", layer,
+			count(ts.excused, "run"))
 	case sum.pauses > 0:
 		ts.t.Logf("%s: %s of durations in the source", layer, count(sum.pauses, "pause"))
 	case sum.duePauses > 0:
@@ -250,9 +255,14 @@ var simulations = make(chan struct{}, runtime.GOMAXPROCS(0))
 
 // runBatch runs one or more seeds, from first on.
 func (ts *tester) runBatch(layer Layer, first, last uint64) ([]*testCase, []outcome) {
+	ts.t.Helper()
 	if layer == NoRaft { // all such runs share one explorer
 		tc := ts.generateNoRaft(first)
-		return []*testCase{tc}, []outcome{ts.runNoRaft(tc)}
+		o := ts.runNoRaft(tc)
+		if o.Failure != nil && len(o.pauses) > 0 && !ts.options.StrictPauses {
+			tc, o = ts.judgePaused(tc, o)
+		}
+		return []*testCase{tc}, []outcome{o}
 	}
 
 	n := min(last-first, uint64(cap(simulations))-1) + 1

@@ -356,7 +356,7 @@ func TestStoredCasesStillFail(t *testing.T) {
 
 func TestUnreadableCase(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"format": 3, "new": 1}`: "has format 3, and this version reads formats up to 2",
+		`{"format": 4, "new": 1}`: "has format 4, and this version reads formats up to 3",
 		`{"format": 1}`:           "is invalid",
 		`{"format": 1, "se`:       "unexpected EOF",
 

@@ -125,6 +125,12 @@ func (s *shrinker) shrinkNoRaft() {
 		}
 	}
 	s.simplerPauses()
+
+	// Without a pause, the model and the clients can judge the case again.
+	if tc := *s.best; tc.PropertiesOnly && !tc.hasPauses() {
+		tc.PropertiesOnly = false
+		s.try(&tc)
+	}
 }
 
 // joinPauses moves the time of a pause into another. It reports whether it has removed one in that way.

@@ -17,11 +17,12 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 )
 
-// The versions of the files under testdata. Only a case with pauses is saved in pauseFormat, so that earlier releases
-// can read the others.
+// The versions of the files under testdata. A case is saved in the oldest one that can express it, so that earlier
+// releases can read it.
 const (
-	caseFormat  = 1
-	pauseFormat = 2
+	caseFormat       = 1
+	pauseFormat      = 2
+	propertiesFormat = 3
 )
 
 // testCase is the input of one run, and the contents of a saved file.
@@ -42,6 +43,8 @@ type testCase struct {
 	Steps    []step        `json:"steps"`
 	// Pauses are the durations from which the pauses among generated steps get their lengths.
 	Pauses []time.Duration `json:"pauses_ns,omitempty"`
+	// PropertiesOnly is set if the run has no model and ignores the clients' failures; see Options.StrictPauses.
+	PropertiesOnly bool `json:"properties_only,omitempty"`
 	// Plan holds the lines of the cluster's plan. It is empty for the layer NoRaft.
 	Plan []string `json:"plan,omitempty"`
 }
@@ -176,13 +179,15 @@ func readCase(path string) (*testCase, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	switch err = d.Decode(tc); {
-	case tc.Format > pauseFormat:
-		return nil, fmt.Errorf("it has format %d, and this version reads formats up to %d", tc.Format, pauseFormat)
+	case tc.Format > propertiesFormat:
+		return nil, fmt.Errorf("it has format %d, and this version reads formats up to %d", tc.Format, propertiesFormat)
 	case err != nil:
 		return nil, err
 	case tc.Format < caseFormat || tc.Rate <= 0 || tc.Duration < minDuration || tc.Duration > maxDuration ||
 		tc.Start < 0 || tc.Start > tc.Duration:
 		return nil, errors.New("its format, rate, duration or start is invalid")
+	case tc.PropertiesOnly && (tc.Format < propertiesFormat || tc.layer() != NoRaft):
+		return nil, fmt.Errorf("it has properties_only, which needs format %d and no plan", propertiesFormat)
 	case tc.hasPauses():
 		err = tc.checkPauses()
 	case tc.layer() == Simulated:
@@ -193,7 +198,10 @@ func readCase(path string) (*testCase, error) {
 
 // save writes the case into dir, and returns the file's path.
 func (tc testCase) save(dir string) (string, error) {
-	if tc.hasPauses() {
+	switch {
+	case tc.PropertiesOnly:
+		tc.Format = propertiesFormat
+	case tc.hasPauses():
 		tc.Format = pauseFormat
 	}
 

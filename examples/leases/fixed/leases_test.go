@@ -34,7 +34,7 @@ func (m *model) Renew(c clustertest.Call, lock, owner string) (Lease, error) {
 }
 
 func TestLeases(t *testing.T) {
-	options := clustertest.Options{Model: func() any { return new(model) }}
+	options := clustertest.Options{Model: func() any { return new(model) }, StrictPauses: true}
 	clustertest.Run(t, options, func(c *clustertest.Client) {
 		c.Parallel(3, func(c *clustertest.Client) {
 			for owner := []string{"alice", "bob", "carol"}[c.ID-1]; c.Loop(); {
