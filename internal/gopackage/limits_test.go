@@ -58,7 +58,7 @@ func TestRuntimeLimits(t *testing.T) {
 	}
 }
 
-// TestFullMemory needs about 12 GB of memory. The target go-memory of the Makefile runs it.
+// TestFullMemory needs about 12 GB of memory. make go-memory runs it.
 func TestFullMemory(t *testing.T) {
 	if *fill == "" {
 		t.Skip("-fill names no kind of state")
