@@ -2,6 +2,8 @@
 // history from which Rejudge computes a new verdict.
 //
 //	plan            the plan's text
+//	lockstep-build.txt
+//	                the executable that made the run; Rejudge keeps it
 //	history.jsonl   all events
 //	faults.jsonl    the fault events
 //	roots.csv       round, index and each replica's root

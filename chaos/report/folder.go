@@ -60,7 +60,7 @@ func Create(dir, plan string, c history.RecorderConfig) (*Run, error) {
 			observe(e)
 		}
 	}
-	if err := write(dir, PlanFile, func(w io.Writer) error { _, err := io.WriteString(w, plan); return err }); err != nil {
+	if err := writePlan(dir, plan); err != nil {
 		return nil, err
 	}
 	for _, o := range []struct {
@@ -114,7 +114,7 @@ func (r *Run) Close() error {
 // KeepOutput writes the plan and the output of a simulation process to dir. It is for simulations that crashed, and so
 // left no other results.
 func KeepOutput(dir, plan, output string) error {
-	return errors.Join(write(dir, PlanFile, func(w io.Writer) error { _, err := io.WriteString(w, plan); return err }),
+	return errors.Join(writePlan(dir, plan),
 		write(dir, OutputFile, func(w io.Writer) error { _, err := io.WriteString(w, output); return err }))
 }
 
@@ -128,7 +128,7 @@ func (r *Run) Finish(v check.Verdict) error {
 
 // Complete writes the remaining files into a directory that holds the history of a finished run.
 func Complete(dir, plan string, v check.Verdict) error {
-	if err := write(dir, PlanFile, func(w io.Writer) error { _, err := io.WriteString(w, plan); return err }); err != nil {
+	if err := writePlan(dir, plan); err != nil {
 		return err
 	}
 	var o *outline

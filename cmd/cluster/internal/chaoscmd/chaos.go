@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
@@ -45,6 +46,9 @@ type chaosOptions struct {
 	junit     junitFlag
 	shard     shardFlag
 	budget    time.Duration
+
+	// origin describes the run that --plan comes from. It is nil if that is unknown.
+	origin *report.Origin
 }
 
 func NewChaosCommand() *cobra.Command {
@@ -174,8 +178,8 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 		"number of parallel runs for --seeds (default: one per CPU and at most one per GiB of memory, "+
 			"but only 1 for --real without --exact)")
 	f.IntVar(&o.runs, "runs", 0,
-		"repeat the plan until a run fails, at most this many times (default 1). --shrink needs a failed run to "+
-			"start from, so its default is 20 (5 with --real)")
+		"repeat the plan until a run fails, at most this many times (default 1). For --shrink, and for the plan "+
+			"of a failed run's report, the default is 20 (5 with --real)")
 	f.Uint64Var(&o.order, "order", 0,
 		"number that selects how concurrent events interleave; change it to get a different run of the same plan "+
 			"(only in a simulation or with --exact)")

@@ -58,18 +58,15 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 		} else if o.runner.Repeats() {
 			o.order++
 		}
-		j := o.job(p, dir, o.repeatWithCopy(dir))
-		if j.Certain = o.certain; o.command.args == nil || out.json { // a status line would garble a command's output
-			j.Progressed = out.progress
-			out.step("preparing the run")
-		} else {
-			out.step("running the command under faults")
-		}
-		j.Step = out.step
-		r := chaosRun{Outcome: o.runner.Run(ctx, j), until: o.turn.until, untilRound: o.turn.round}
-		o.diagnose(ctx, &r)
+		r := o.runIn(ctx, out, p, dir)
 		if r.Abandoned && o.out == "" {
 			r.Err = errors.Join(r.Err, os.Remove(dir))
+		}
+		if r.Err == nil && r.Verdict.Judgement == check.Agreed && o.doubtsPass() {
+			r = o.seekRecordedFailure(ctx, out, p, r)
+			if r.Dir != dir && o.out == "" {
+				r.Err = errors.Join(r.Err, os.RemoveAll(dir))
+			}
 		}
 		runs.Add(r.Verdict)
 		result := r.junitCase(o.caseName(p, n))
@@ -107,6 +104,22 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 		}
 		return o.exit(judgement, r.Err)
 	}
+}
+
+// runIn runs a plan once, with its report in dir.
+func (o *chaosCommand) runIn(ctx context.Context, out *chaosOutput, p *plan.Plan, dir string) chaosRun {
+	j := o.job(p, dir, o.repeatWithCopy(dir))
+	if j.Certain = o.certain; o.command.args == nil || out.json { // a status line would garble a command's output
+		j.Progressed = out.progress
+		out.step("preparing the run")
+	} else {
+		out.step("running the command under faults")
+	}
+	j.Step = out.step
+
+	r := chaosRun{Outcome: o.runner.Run(ctx, j), until: o.turn.until, untilRound: o.turn.round}
+	o.diagnose(ctx, &r)
+	return r
 }
 
 // caseName names a run of one plan for --junit.

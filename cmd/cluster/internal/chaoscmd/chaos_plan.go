@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
-// readPlan returns the plan of --plan, or nil.
+// readPlan returns the plan of --plan, or nil. It sets o.origin.
 func (o *chaosOptions) readPlan(c *cobra.Command) (*plan.Plan, error) {
 	if o.planFile == "" {
 		return nil, nil
@@ -38,6 +38,7 @@ func (o *chaosOptions) readPlan(c *cobra.Command) (*plan.Plan, error) {
 	if err := validateReplicas(p); err != nil {
 		return nil, fmt.Errorf("--plan: %s: %w", o.planFile, err)
 	}
+	o.origin = originOf(o.planFile, string(text))
 	return p, nil
 }
 

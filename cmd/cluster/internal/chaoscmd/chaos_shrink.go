@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun"
+	"github.com/lockstep-raft/lockstep/internal/host/buildid"
 )
 
 // runShrink searches for the smallest plan that still fails in the same way, prints it and saves it.
@@ -131,7 +132,7 @@ func (o *chaosOptions) keepPlan(p *plan.Plan) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		_, err = f.WriteString(p.String())
+		_, err = f.WriteString(p.String() + failedWith + buildid.String() + "\n")
 		return path, errors.Join(err, f.Close())
 	}
 }

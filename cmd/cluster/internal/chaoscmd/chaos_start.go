@@ -73,6 +73,7 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 		return err
 	}
 	out := b.out
+	o.sayOtherBuild(out)
 	ctx, forget := o.interrupts(c.Context(), out)
 	defer forget()
 	closeCommand, err := o.openCommand(c, out)
