@@ -53,7 +53,8 @@ func (o *chaosCommand) doubtsPass() bool {
 
 // seekRecordedFailure runs a plan in further orders, after its first run has agreed. It returns the first run that
 // fails or is interrupted, and otherwise that first run. The other further runs keep no report.
-func (o *chaosCommand) seekRecordedFailure(ctx context.Context, out *chaosOutput, p *plan.Plan, first chaosRun) chaosRun {
+func (o *chaosCommand) seekRecordedFailure(ctx context.Context, out *chaosOutput, p *plan.Plan,
+	first chaosRun) chaosRun {
 	most := o.layer.RunsToFail
 	if o.command.args != nil { // the user has asked for one execution of it
 		out.say(fmt.Sprintf("this plan has failed before, and one run does not show a fix: try --runs %d", most))
@@ -74,7 +75,8 @@ func (o *chaosCommand) seekRecordedFailure(ctx context.Context, out *chaosOutput
 		case r.Err != nil, j == check.Violated, j == check.HarnessError:
 			return r
 		case ctx.Err() != nil || o.interrupted():
-			r.Verdict = check.Unfinished(fmt.Sprintf("interrupted in run %d of %d of a plan that has failed before", n, most))
+			r.Verdict = check.Unfinished(
+				fmt.Sprintf("interrupted in run %d of %d of a plan that has failed before", n, most))
 			return r
 		case j == check.Agreed:
 			agreed++
@@ -84,8 +86,8 @@ func (o *chaosCommand) seekRecordedFailure(ctx context.Context, out *chaosOutput
 		}
 	}
 
-	out.say(fmt.Sprintf("the failure did not recur in %d runs, of which %d agreed. A rare one may need more: use --runs",
-		most, agreed))
+	out.say(fmt.Sprintf("the failure did not recur in %d runs, of which %d agreed. "+
+		"A rare one may need more: use --runs", most, agreed))
 	return first
 }
 
