@@ -2,7 +2,11 @@
 
 package guest
 
-import "github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+import (
+	"reflect"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+)
 
 // internals gives access to Go's runtime beyond its API. It is nil for a version of Go that is not supported. Upgrades
 // are then refused, and the collector is left alone.
@@ -28,6 +32,8 @@ func requireInternals() {
 type runtimeInternals interface {
 	state.Heap
 
+	// pointerTypes is state.Config.TypesByString.
+	pointerTypes(name string) []reflect.Type
 	// goroutines returns the program's goroutines, except the calling one.
 	goroutines() []goroutine
 	// markGoroutines marks the blocked goroutines. A goroutine loses its mark when it runs.

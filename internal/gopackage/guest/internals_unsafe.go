@@ -124,6 +124,13 @@ func runtimeStruct(name string) reflect.Type {
 	return toType(pointers[0]).Elem()
 }
 
+func (*goRuntime) pointerTypes(name string) (types []reflect.Type) {
+	for _, t := range typesByString(name) {
+		types = append(types, toType(t))
+	}
+	return types
+}
+
 func word(p unsafe.Pointer, offset uintptr) *uintptr { return (*uintptr)(unsafe.Add(p, offset)) }
 
 func (r *goRuntime) Object(p unsafe.Pointer) (base unsafe.Pointer, size uintptr) {

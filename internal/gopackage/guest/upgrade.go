@@ -47,6 +47,7 @@ const (
 func (p Program) install(arg []byte) *state.Baseline {
 	if internals != nil {
 		StateConfig.Heap = internals
+		StateConfig.TypesByString = internals.pointerTypes
 	}
 	limitMemory()
 
@@ -78,8 +79,17 @@ func trapUpgrade(refusal string, err error) {
 	if errors.As(err, new(state.MarshalerError)) {
 		refusal = "a marshaler has failed: "
 	}
-	trap(refusal + errorText(err))
+
+	text := errorText(err)
+	if reasons := new(*state.Refusal); errors.As(err, reasons) && len(text) > maxRefusal {
+		fmt.Fprintln(os.Stderr, refusal+text)
+		text = (*reasons).Abridged(maxRefusal, "(the program's log has the whole text) ")
+	}
+	trap(refusal + text)
 }
+
+// maxRefusal leaves room for the beginning of a refusal in the 2 KiB of a trap's text.
+const maxRefusal = 1900
 
 // PreUpgrade saves the state in stable memory.
 func PreUpgrade() {

@@ -135,6 +135,17 @@ func TestPackageVariables(t *testing.T) {
 	}
 }
 
+func TestSentinelInAnEmptyInterface(t *testing.T) {
+	sentinel := errors.New("sentinel")
+	config := Config{Packages: own.Packages, Variables: []Variable{{Name: "p.err", Pointer: &sentinel}}}
+	old, next := only[any](nil), only[any](nil)
+	load := upgrade(t, config, old, func() { old.a = sentinel })
+	sentinel = errors.New("sentinel")
+	if expectError(t, load(next), ""); next.a != any(sentinel) {
+		t.Errorf("the state has %v, which is not the variable's value", next.a)
+	}
+}
+
 func TestUnusedSyncMapIsWatched(t *testing.T) {
 	var registry struct{ shards [2]sync.Map }
 	config := Config{Packages: own.Packages,

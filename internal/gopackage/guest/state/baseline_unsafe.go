@@ -25,6 +25,7 @@ type Baseline struct {
 // pointer to the state. Settle must follow, after Load if there is a saved state.
 func NewBaseline(c Config, argument []byte, create func() any) *Baseline {
 	c.Variables = append(slices.Clip(c.Variables), standardVariables()...)
+	typesByString = c.TypesByString
 	c.savable = map[reflect.Type]bool{}
 	layouts := map[reflect.Type]*layout{}
 	before := newGraph(&c, nil, layouts)
@@ -46,7 +47,7 @@ func NewBaseline(c Config, argument []byte, create func() any) *Baseline {
 		}
 		b.initial = append(b.initial, sum)
 	}
-	b.noteFields(newPlan(b, nil).shapes[0].elem, reflect.ValueOf(root).Elem())
+	b.noteFields(newPlan(b, nil, saving).shapes[0].elem, reflect.ValueOf(root).Elem())
 	return b
 }
 
@@ -72,9 +73,11 @@ func standardVariables() []Variable {
 
 // findOwners sets node.variable from the graph of the time before New.
 func (g *graph) findOwners(before *graph) {
-	// New may return the address of a variable. That is the state, and so is all that only it reaches.
+	// New may return the address of a variable. That is the state, and so is all that only it reaches. A sync.Map lies
+	// in its struct, but its entries do not.
 	inRoot := func(n *node) bool {
-		return g.root != nil && n.kind != presetNode && n.start() < g.root.end() && g.root.start() < n.end()
+		return g.root != nil && n.kind != presetNode && n.kind != mapNode &&
+			n.start() < g.root.end() && g.root.start() < n.end()
 	}
 	for i, start := range before.variables {
 		if start == nil {
@@ -140,7 +143,7 @@ func (g *graph) hasChanged(n *node) bool {
 }
 
 // forgiveVariables takes the present values of the package variables as the baseline. Unmarshalers that rebuild a
-// library's container change its variables, and do so again in the next upgrade.
+// library's container change its variables, and do so again in the next upgrade. A migration does not.
 func (g *graph) forgiveVariables() {
 	g.inLibrary = true // no new presets
 	for _, n := range g.nodes {
@@ -208,9 +211,10 @@ func endTinyBlock() {
 // isReadOnly reports whether p points to a constant, such as a function without captured variables. The linker puts
 // those below the variables.
 func isReadOnly(p unsafe.Pointer) bool {
-	const maxImageSize = 1 << 30
 	return uintptr(unsafe.Pointer(&firstVariable))-uintptr(p)-1 < maxImageSize
 }
+
+const maxImageSize = 1 << 30
 
 // firstVariable has a value and no pointers, so it lies in the first section of writable data.
 var firstVariable = 1

@@ -17,13 +17,32 @@ type Config struct {
 	// Variables has the package variables of the user and of libraries. An upgrade initializes them anew.
 	Variables []Variable
 
+	// PackageNames has the name of each package outside the standard library, by its path.
+	PackageNames map[string]string
+	// Durations has the user's types that are defined as a time.Duration, as reflect prints them.
+	Durations []string
+
+	// Version numbers the state's fields and their meaning. 0 stands for 1.
+	Version int
+	// Migrations read the states of other versions.
+	Migrations []Migration
+
 	// Build is a hash of all source code, and Initializer a hash of the part that initialization and New can reach.
 	Build, Initializer string
 	// Functions has the user's functions, by the path of their file as package runtime reports it.
 	Functions map[string][]Function
+	// Instances has the places that use a generic function as a value, likewise. The compiler may put a closure there.
+	Instances map[string][]Function
+	// Methods has the hashes of the user's methods that are used as values, by their names in package runtime.
+	Methods map[string]string
+	// Random has the fields, as TYPE.FIELD, and the variables to which initialization may give data that depends on the
+	// time or on randomness. The value is true if a closure may have captured that data.
+	Random map[string]bool
 
 	// Heap shows the data of closures. If it is nil, a closure with data is assumed to have changed.
 	Heap Heap
+	// TypesByString returns the module's pointer types that reflect prints as the given text. It may be nil.
+	TypesByString func(string) []reflect.Type
 	// KeepsMonotonic is set if the monotonic clock goes on across an upgrade, so that saved readings stay valid.
 	KeepsMonotonic bool
 

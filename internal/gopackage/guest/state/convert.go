@@ -3,6 +3,7 @@ package state
 import (
 	"reflect"
 	"slices"
+	"strings"
 )
 
 // conversion loads the values of a saved shape into a shape of the running program.
@@ -19,6 +20,10 @@ type fieldConversion struct {
 	from, to *field      // to is nil if the saved value is not loaded
 	convert  *conversion // likewise
 	dropped  bool        // the saved value may hold data nevertheless
+	// retyped is the new field if its type is incompatible, and the program does not drop it.
+	retyped *field
+	// elsewhere is set in a migration if the other pass loads the field.
+	elsewhere bool
 }
 
 // unit is like shape.unit.
@@ -40,11 +45,16 @@ type converter struct {
 	conversions map[shapePair]*conversion
 	// targets has a conversion for each saved shape that a pointer or slice of the new types refers to.
 	targets map[*shape]*conversion
+	split
 }
+
+// split is set in a migration. old takes those fields of root, the saved state's own struct, that it has.
+type split struct{ root, old *shape }
 
 // compatible reports whether a field may change its type in this way. It does not look into structs, whose fields are
 // judged one by one.
 func compatible(from, to *shape, seen map[shapePair]bool) bool {
+	to = to.matching(from)
 	if seen[shapePair{from, to}] {
 		return true
 	}
@@ -52,6 +62,8 @@ func compatible(from, to *shape, seen map[shapePair]bool) bool {
 	switch {
 	case from.class.isMarshaled():
 		return marshals(to.typ, from.class) && (from.name == to.name || !from.private && !to.private)
+	case changesUnit(from, to):
+		return false
 	case from.class == asUint && to.class == asInt:
 		return from.size < to.size
 	case from.class != to.class || from.length != to.length:
@@ -65,8 +77,23 @@ func compatible(from, to *shape, seen map[shapePair]bool) bool {
 		(from.elem == nil || compatible(from.elem, to.elem, seen))
 }
 
+// changesUnit reports whether only one of two integers counts nanoseconds. The other probably counts something else.
+func changesUnit(from, to *shape) bool {
+	const duration = "time.Duration"
+	switch {
+	case from.name == to.name:
+		return false
+	case from.name == duration:
+		return !to.duration
+	case to.name == duration:
+		return !from.duration
+	}
+	return to.duration && !strings.Contains(from.name, ".")
+}
+
 // convert returns the conversion between two compatible shapes.
 func (v *converter) convert(from, to *shape) *conversion {
+	to = to.matching(from)
 	if c := v.conversions[shapePair{from, to}]; c != nil {
 		return c
 	}
@@ -81,7 +108,7 @@ func (v *converter) convert(from, to *shape) *conversion {
 	if from.class == asPointer || from.class == asSlice {
 		from, to := from.elem, to.elem
 		for from.class == asArray {
-			from, to = from.elem, to.elem
+			from, to = from.elem, to.matching(from).elem
 		}
 		v.targets[from] = v.convert(from, to)
 	}
@@ -98,6 +125,9 @@ func (v *converter) matchFields(c *conversion) {
 		f := fieldConversion{from: &c.from.fields[i]}
 		f.dropped = v.config.drops(f.from.label) || v.config.drops(c.to.name+"."+f.from.name)
 		switch to := c.to.field(f.from.name); {
+		case c.from == v.root && (v.old.field(f.from.name) != nil) != (c.to == v.old):
+			f.elsewhere = true
+			kept = append(kept, to)
 		case f.dropped && slices.Contains(v.discarded, f.from.label):
 			kept = append(kept, to) // it has the value from New, as a skipped field has
 		case to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}):
@@ -105,8 +135,7 @@ func (v *converter) matchFields(c *conversion) {
 		case private:
 			c.changed = true
 		case to != nil && !f.dropped:
-			fail("%s had the type %v, and now has the type %v: add a field with another name for the new type, or "+
-				"write //lockstep:drop %[1]s to discard its data", to.label, f.from.shape, to.shape)
+			f.retyped = to
 		}
 		c.fields = append(c.fields, f)
 	}

@@ -49,13 +49,20 @@ func childrenOf(n *node) map[uint64]*node {
 // differs reports whether two loose sums show that initialization is nondeterministic, given that its source code is
 // the same in both versions.
 func (l *loader) differs(old, now looseSum) bool {
-	if !bytes.Equal(l.argument, l.start.argument) {
+	if !bytes.Equal(l.argument, l.start.argument) || now.retyped && !l.ties.annex.present {
 		return false
 	}
 	return old.typed != now.typed || old.untyped != now.untyped && l.ties.build == l.config.Build
 }
 
-// unstableVariables returns the package variables that the same code has initialized differently.
+// isRandom reports whether a field or variable has other data in the new version, and the source shows that it may
+// come from the time or from randomness. Untyped memory of two builds is hardly ever equal.
+func (l *loader) isRandom(name string, old, now looseSum) bool {
+	inClosure, isRandom := l.config.Random[name]
+	return isRandom && (old.typed != now.typed || inClosure && old.untyped != now.untyped)
+}
+
+// unstableVariables returns the package variables that initialization sets from the time or from randomness.
 func (l *loader) unstableVariables() (losses []loss) {
 	byName := map[string]int{}
 	for i, v := range l.config.Variables {
@@ -65,8 +72,28 @@ func (l *loader) unstableVariables() (losses []loss) {
 	}
 	for _, old := range l.ties.variables {
 		i, exists := byName[old.name]
-		if exists && l.config.Variables[i].Definition == old.definition && l.differs(old.sum, l.start.initial[i]) {
+		if !exists {
+			continue
+		}
+
+		now := l.start.initial[i]
+		isSameCode := l.config.Variables[i].Definition == old.definition
+		if isSameCode && l.differs(old.sum, now) || l.isRandom(old.name, old.sum, now) {
 			losses = append(losses, loss{kind: unstable, name: old.name})
+		}
+	}
+	return losses
+}
+
+// carryCounters lets the libraries' counters go on from their saved values, and returns the other losses.
+func (l *loader) carryCounters(losses []loss) []loss {
+	for _, saved := range l.ties.annex.counters {
+		for _, v := range l.config.Variables {
+			if v.Name == saved.name && isCounter(&v) {
+				counter := v.Pointer.(*uint64)
+				*counter = max(*counter, saved.value)
+				losses = slices.DeleteFunc(losses, func(l loss) bool { return l.kind == changed && l.name == v.Name })
+			}
 		}
 	}
 	return losses
@@ -89,7 +116,7 @@ func (l *loader) findCounterparts(nodes []*node) {
 		case n == nil:
 		case n.permanent || n.existedBeforeNew() != m.beforeNew:
 			c.node = nil
-		case m.isMap && n.kind != mapNode || !m.isMap && n.kind != arrayNode:
+		case m.isMap && n.kind != mapNode && n.kind != channelNode || !m.isMap && n.kind != arrayNode:
 			c.node = nil
 		case !m.beforeNew:
 			filled = append(filled, c)
@@ -142,8 +169,9 @@ func (l *loader) findPresets(nodes []*node) (lost []string) {
 		}
 		l.presets = append(l.presets, n)
 
-		if saved.obstacle == "" {
-			saved.obstacle = l.presetObstacle(saved, n)
+		if saved.obstacle == "" && saved.marker == noMarker {
+			saved.isSuspect = l.isUnwatchedSyncMap(saved)
+			saved.obstacle = l.presetObstacle(i)
 		}
 		if saved.obstacle != "" {
 			lost = append(lost, saved.label)
@@ -152,48 +180,95 @@ func (l *loader) findPresets(nodes []*node) (lost []string) {
 	return lost
 }
 
-// presetObstacle returns why the preset n, which may be nil, cannot stand for a saved one, or "".
-func (l *loader) presetObstacle(saved *savedPreset, n *node) string {
-	if n != nil && l.ties.initializer == l.config.Initializer && l.differs(saved.sum, l.start.graph.looseSumOf(n)) {
-		return "which cannot be saved, and which New builds from the time or from randomness"
+// isUnwatchedSyncMap reports whether a preset is a sync.Map in the state's own struct that an earlier release has
+// saved. That took it for unchanged, whatever it held.
+func (l *loader) isUnwatchedSyncMap(saved *savedPreset) bool {
+	if l.ties.annex.present || saved.typ != syncMapType.String() || saved.path == 0 {
+		return false
 	}
-	if saved.own {
+	parent := l.ties.paths[saved.path-1].parent
+	return parent > 0 && l.ties.paths[parent-1] == savedPath{}
+}
+
+// presetObstacle returns why the new version's preset cannot stand for the saved one with this index, or "".
+func (l *loader) presetObstacle(index int) string {
+	saved, n := &l.ties.presets[index], l.presets[index]
+	if saved.isSuspect {
+		return "whose entries, if it has any, the release that built the old module does not save"
+	}
+	if n == nil && saved.own {
 		return ""
 	}
-
 	if n == nil {
 		return "which cannot be saved, and which the new version's New does not set in the same place"
 	}
-	hasData := n.layout.kind == reflect.Func && !isReadOnly(*(*unsafe.Pointer)(n.at))
+
+	value := reflect.NewAt(n.layout.typ, n.at).Elem()
+	if l.isSameClosure(index, value) {
+		return ""
+	}
+
+	sum := l.start.graph.looseSumOf(n)
+	isSameCode := l.ties.initializer == l.config.Initializer
+	switch {
+	case isSameCode && l.differs(saved.sum, sum) || l.isRandom(saved.label, saved.sum, sum):
+		return "which cannot be saved, and which New builds from the time or from randomness"
+	case saved.own:
+		return ""
+	case saved.typ == schemaType && saved.sum.typed != sum.typed:
+		return "which differs in the new version"
+	}
+
 	code, _ := l.config.codeOf(n.layout.typ, n.at)
-	if code != saved.code || hasData && !bytes.Equal(l.argument, l.start.argument) {
+	if code != saved.code || isClosure(value) && !bytes.Equal(l.argument, l.start.argument) {
 		return "which cannot be saved, and which may behave differently in the new version"
 	}
 	return ""
 }
 
-// checkPreset fails if nothing can stand for the saved preset with the given number.
-func (l *loader) checkPreset(number int) {
-	if number == 0 {
-		return
+// isSameClosure reports whether value has the code and the data of the saved preset with this index.
+func (l *loader) isSameClosure(index int, value reflect.Value) bool {
+	digests := l.ties.annex.digests
+	if len(digests) == 0 || digests[index] == 0 || !isClosure(value) {
+		return false
 	}
-	if saved := &l.ties.presets[number-1]; saved.obstacle != "" {
-		fail("%s holds %s, %s. %s", saved.label, withArticle(saved.typ), saved.obstacle, discardAdvice(saved.label))
+	if l.closures == nil { // the old version has checked that the objects are kept
+		l.closures = newDigester(l.start.graph, func(*node) bool { return true })
 	}
+	return l.closures.closureDigest(value) == digests[index]
 }
 
 // loadPreset stores the preset with the given number, which is not 0, at p.
 func (l *loader) loadPreset(number int, t reflect.Type, p unsafe.Pointer) {
-	l.checkPreset(number)
-	saved, n := &l.ties.presets[number-1], l.presets[number-1]
-	switch {
+	switch saved := &l.ties.presets[number-1]; {
+	case saved.marker != noMarker:
+		l.loadMarked(saved, t, p)
+	case l.standIns != nil:
+		l.loadStandIn(number, t, p)
+	case saved.obstacle != "":
+		// A migration can read a container without its functions.
+		inContainer := t.Kind() == reflect.Func && l.top != nil && l.top.shape.class != asOpaque
+		if inContainer || saved.typ == schemaType {
+			l.needsMigration()
+		}
+		l.refuseLost(saved.label, "%s holds %s, %s", withArticle(saved.typ), saved.obstacle)
 	case saved.own: // the field has New's value already
-	case !sameLayout(n.layout.typ, t):
-		fail("%s holds %s, which has another type in the new version. %s", saved.label, withArticle(saved.typ),
-			discardAdvice(saved.label))
+	case !l.presets[number-1].valueAs(t).IsValid():
+		l.refuseSaved(saved.label, "%s holds %s, which has another type in the new version", withArticle(saved.typ))
 	default:
-		reflect.NewAt(t, p).Elem().Set(reflect.NewAt(t, n.at).Elem())
+		reflect.NewAt(t, p).Elem().Set(l.presets[number-1].valueAs(t))
 	}
+}
+
+// valueAs returns the value of the preset n for a variable of the type t, or the zero Value if it does not fit.
+func (n *node) valueAs(t reflect.Type) reflect.Value {
+	switch {
+	case sameLayout(n.layout.typ, t):
+		return reflect.NewAt(t, n.at).Elem()
+	case n.layout.typ == errorType && t == anyType: // see sentinelIn
+		return reflect.NewAt(errorType, n.at).Elem()
+	}
+	return reflect.Value{}
 }
 
 func withArticle(typeName string) string {
@@ -201,11 +276,4 @@ func withArticle(typeName string) string {
 		return "an " + typeName
 	}
 	return "a " + typeName
-}
-
-func discardAdvice(label string) string {
-	if label == rootField.label {
-		return "Only MarshalBinary and UnmarshalBinary in the old version could have kept it"
-	}
-	return "To discard the field's data and keep the rest, write this line in the new version: //lockstep:drop " + label
 }

@@ -17,19 +17,25 @@
 //	      a node that has changed, and is not saved in place ──▶ a loss
 //	Load: a path ──▶ the node of the new version's graph, which is filled in place or stands for the preset
 //
-// # Format, version 2
+// # Migrations
+//
+// If the saved state has another version than the program, Load fills the migration's struct in a second pass, and
+// then calls the migration (migrate_unsafe.go). In that struct, a stand-in takes the place of each preset.
+//
+// # Format, version 3
 //
 // Numbers are unsigned varints, and a text is a length and its bytes. A list begins with its length. Version 1 lacks
-// the parts marked with *.
+// the parts marked with *. Version 3 adds markers to the ties (container_unsafe.go). A state without markers is
+// written as version 2.
 //
-//	magic, version  "lockstep-go-state\n", 2
+//	magic, version  "lockstep-go-state\n", 2 or 3
 //	argument        text: the argument of New
 //	clock, origin*  8 bytes each; see Header
 //	shapes          list of class, name, size, length, private, key+1, elem+1,
 //	                list of (name, offset, shape, replaceable*); the first is the pointer to the state
 //	spans           list of block, byte offset in the block
 //	blocks          list of shape, elements, static, stored elements, text with their values; the others are zero
-//	maps            list of entries, text with their keys and values
+//	maps            list of entries, text with their keys and values; or a channel
 //	nonzero fields  list of text: the fields to which New gave data, as TYPE.FIELD
 //	losses          list of kind, text with a name, text with a detail
 //	ties*           see ties.append
@@ -40,6 +46,8 @@
 // # Invariants
 //
 //   - After Load, the program behaves as the saved one would, or Load returns an error that names a field or variable.
+//   - A module that reads only version 2 loads such a state rightly, or refuses it. What it need not know is in the
+//     annex, and what it must not ignore is a loss.
 //   - Save refuses as little as it can, since only the next version can be corrected: Load reports a locked mutex, a
 //     value that could not be saved, and a package variable that has changed.
 //   - The depth of recursion depends on the types only, and on values in interfaces: in the state, up to maxNesting.

@@ -22,7 +22,9 @@ func (p *plan) nameTypes(initial []reflect.Type) {
 		types = append(types, reflect.TypeOf(pointer).Elem())
 	}
 	for _, s := range p.shapes {
-		types = append(types, s.typ)
+		if s.typ != nil {
+			types = append(types, s.typ)
+		}
 	}
 	for _, t := range append(types, initial...) {
 		if name := p.nameOf(t); p.named[name] == nil {
@@ -73,7 +75,19 @@ func (p *plan) typeNamed(name string) reflect.Type {
 			break
 		}
 	}
-	return nil
+	return p.linkedType(name)
+}
+
+// savedType is like typeNamed, for the name of a saved value's type. A migration may have another type for it.
+func (p *plan) savedType(name string) reflect.Type {
+	return p.typeNamed(mapNames(name, func(name string) string {
+		path, short := splitName(name)
+		isUsers := strings.HasPrefix(name, ".") || slices.Contains(p.Packages, path)
+		if pointer := p.oldTypes[short]; pointer != nil && isUsers {
+			return p.nameOf(reflect.TypeOf(pointer).Elem())
+		}
+		return name
+	}))
 }
 
 // dynamicShape returns the shape of class asDynamic for t.
@@ -97,11 +111,16 @@ func (p *plan) presetMark() *shape { return p.add(reflect.TypeFor[func()](), "")
 // isPortable reports whether the next version can rebuild a value of the type t in an interface that may hold a
 // library's private types. A library's error is not: a copy would not match errors.Is.
 func (p *plan) isPortable(t reflect.Type) bool {
+	if portable, known := p.portable[t]; known {
+		return portable
+	}
+
 	named := t
 	if t.Kind() == reflect.Pointer {
 		named = t.Elem()
 	}
-	return p.typeNamed(p.nameOf(t)) == t && !(t.Implements(errorType) && p.isLibraryType(named))
+	p.portable[t] = p.typeNamed(p.nameOf(t)) == t && !(t.Implements(errorType) && p.isLibraryType(named))
+	return p.portable[t]
 }
 
 // tooDeep returns the shape of class asDynamic for the values beyond maxNesting, which are not saved.

@@ -342,11 +342,3 @@ func (g *graph) entries(n *node) func(yield func(key, value typedValue) bool) {
 		}
 	}
 }
-
-// channel is the beginning of the runtime's hchan.
-type channel struct {
-	length, capacity int
-	buffer           unsafe.Pointer
-	_                uint16
-	closed           uint32
-}

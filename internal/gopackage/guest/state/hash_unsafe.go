@@ -37,7 +37,14 @@ func (h hasher) node(n *node) (sum uint64) {
 		return sum
 	case channelNode:
 		c := (*channel)(n.at)
-		return h.values(mix(uint64(c.length), uint64(c.closed)), n.layout.elem, c.buffer, c.capacity)
+		sum = mix(uint64(c.length), uint64(c.closed))
+		if h.mode == exact {
+			sum = mix(sum, uint64(c.first*min(c.length/2, 1))) // the order of two values or more
+		}
+		if h.mode == exact && c.timer != nil {
+			sum = h.timer(sum, c.timer)
+		}
+		return h.values(sum, n.layout.elem, c.buffer, c.capacity)
 	case untypedNode:
 		if h.mode == exact {
 			return mixBytes(1, withoutNeighbors(n))
@@ -70,6 +77,9 @@ func (h hasher) values(sum uint64, l *layout, p unsafe.Pointer, n int) uint64 {
 func (h hasher) value(sum uint64, l *layout, p unsafe.Pointer) uint64 {
 	switch l.kind {
 	case reflect.Invalid:
+		if l.template && h.mode == exact {
+			return hashTemplate(sum, reflect.NewAt(l.typ, p).Elem())
+		}
 		return sum
 	case reflect.String:
 		return mixString(sum, *(*string)(p))
@@ -102,6 +112,38 @@ func (h hasher) value(sum uint64, l *layout, p unsafe.Pointer) uint64 {
 		}
 	}
 	return mixBytes(sum, unsafe.Slice((*byte)(p), l.size))
+}
+
+// timer hashes what Stop and Reset change in the runtime's timer at p, but not the time of its next tick.
+func (h hasher) timer(sum uint64, p unsafe.Pointer) uint64 {
+	if h.config.TypesByString == nil {
+		return sum
+	}
+	for _, pointer := range h.config.TypesByString("*runtime.timer") {
+		timer := reflect.NewAt(pointer.Elem(), p).Elem()
+		if when, period := timer.FieldByName("when"), timer.FieldByName("period"); when.IsValid() && period.IsValid() {
+			sum = mix(mix(sum, uint64(min(when.Int(), 1))), uint64(period.Int()))
+		}
+	}
+	return sum
+}
+
+// hashTemplate hashes what Parse and New change in an html/template.Template: the trees of its set. The first Execute
+// rewrites their nodes, which loses nothing.
+func hashTemplate(sum uint64, template reflect.Value) uint64 {
+	space := template.FieldByName("nameSpace")
+	if !space.IsValid() || space.IsNil() {
+		return sum
+	}
+
+	for entry := space.Elem().FieldByName("set").MapRange(); entry.Next(); {
+		part := mixString(1, entry.Key().String())
+		if tree := entry.Value().Elem().FieldByName("Tree"); !tree.IsNil() {
+			part = mixString(mix(part, uint64(tree.Pointer())), tree.Elem().FieldByName("text").String())
+		}
+		sum += part // the order of maps varies
+	}
+	return sum
 }
 
 // withoutNeighbors returns the bytes of untyped memory, with zeros in place of other objects.
@@ -170,7 +212,12 @@ func (g *graph) isUntypedMap(n *node) bool {
 }
 
 // looseSum is the loose hash of all that a node reached when initialization ended.
-type looseSum struct{ typed, untyped uint64 }
+type looseSum struct {
+	typed, untyped uint64
+	// retyped is set if it covers a pointer for which realType knows more than a module without annexes did. It is not
+	// saved.
+	retyped bool
+}
 
 // looseSumOf leaves out the objects that the state reaches, since an upgrade overwrites them.
 func (g *graph) looseSumOf(start *node) (sum looseSum) {
@@ -182,6 +229,7 @@ func (g *graph) looseSumOf(start *node) (sum looseSum) {
 			sum.untyped += n.loose
 		} else {
 			sum.typed += n.loose
+			sum.retyped = sum.retyped || n.kind == arrayNode && n.layout.retyped
 		}
 	}
 	return sum

@@ -2,6 +2,7 @@ package state
 
 import (
 	"reflect"
+	"slices"
 	"unsafe"
 )
 
@@ -32,8 +33,27 @@ func (w *writer) needsPreset(s *shape, p unsafe.Pointer) bool {
 	return v.IsValid() && (w.isIntact(s.typ, p) || !w.plan.isPortable(v.Type()))
 }
 
+// sentinelIn returns the error in the interface at p, if that has another type than error, and only a preset can
+// stand for its value. Otherwise it returns nil.
+func (w *writer) sentinelIn(s *shape, p unsafe.Pointer) *error {
+	if s.typ != anyType {
+		return nil
+	}
+	err, isError := (*(*any)(p)).(error)
+	if !isError || w.plan.typeNamed(w.plan.nameOf(reflect.TypeOf(err))) != nil {
+		return nil
+	}
+
+	sentinel := new(error)
+	*sentinel = err
+	if !w.isIntact(errorType, unsafe.Pointer(sentinel)) {
+		return nil
+	}
+	return sentinel
+}
+
 func (w *writer) scanInterface(s *shape, p unsafe.Pointer) {
-	if w.needsPreset(s, p) {
+	if w.needsPreset(s, p) || w.sentinelIn(s, p) != nil {
 		return
 	}
 	if d, box := w.unbox(s, p); d != nil && d.elem != nil && d.elem.refers {
@@ -45,7 +65,11 @@ func (w *writer) scanInterface(s *shape, p unsafe.Pointer) {
 
 func (w *writer) interfaceValue(s *shape, p unsafe.Pointer) {
 	if w.needsPreset(s, p) {
-		w.out = appendNumber(appendNumber(w.out, w.plan.presetMark().index+1), w.presetNumber(s.typ, p))
+		w.presetInInterface(s.typ, p)
+		return
+	}
+	if sentinel := w.sentinelIn(s, p); sentinel != nil {
+		w.presetInInterface(errorType, unsafe.Pointer(sentinel))
 		return
 	}
 
@@ -59,6 +83,10 @@ func (w *writer) interfaceValue(s *shape, p unsafe.Pointer) {
 		w.value(d.elem, box)
 		w.nesting--
 	}
+}
+
+func (w *writer) presetInInterface(t reflect.Type, p unsafe.Pointer) {
+	w.out = appendNumber(appendNumber(w.out, w.plan.presetMark().index+1), w.presetNumber(t, p))
 }
 
 // dynamicType reads the type of an interface's value, which is nil if there is none.
@@ -76,7 +104,7 @@ func (l *loader) dynamicType() *shape {
 func (l *loader) convertDynamicTypes() {
 	for i := range l.saved {
 		if d := &l.saved[i]; d.class == asDynamic && d.elem != nil {
-			if t := l.plan.typeNamed(d.name); t != nil {
+			if t := l.plan.savedType(d.name); t != nil {
 				if to := l.plan.dynamicShape(t).elem; to != nil && compatible(d.elem, to, map[shapePair]bool{}) {
 					l.dynamic[d] = l.convert(d.elem, to)
 				}
@@ -86,7 +114,6 @@ func (l *loader) convertDynamicTypes() {
 }
 
 func (l *loader) interfaceValue(to *shape, p unsafe.Pointer) {
-	const discard = "rename the field and drop the old one to discard its data"
 	v, d := reflect.NewAt(to.typ, p).Elem(), l.dynamicType()
 	c := l.dynamic[d]
 	switch {
@@ -96,19 +123,21 @@ func (l *loader) interfaceValue(to *shape, p unsafe.Pointer) {
 	case d.class == asOpaque:
 		l.opaque(to.typ, p)
 		return
-	case c == nil && d.elem != nil && d.elem.class == asOpaque:
-		l.checkPreset(l.presetNumber())
-		fallthrough
-	case d.elem == nil:
-		fail("%s holds a %s, which cannot be saved: remove the value first, or %s", l.field.label, d, discard)
-	case c == nil && l.plan.typeNamed(d.name) == nil:
-		fail("%s holds a %s, which the new version does not declare: declare the type, or an alias of it, at package "+
-			"level, or %s", l.field.label, d, discard)
-	case c == nil:
-		fail("%s holds a %s, which the new version defines differently: keep the type, or %s", l.field.label, d, discard)
-	case !c.to.typ.Implements(to.typ):
-		fail("%s holds a %s, which does not implement %v in the new version", l.field.label, d, to.typ)
+	case c == nil && l.isApart && l.library != nil && to.open && d.elem != nil: // see standInFor
+		l.standIns.omitted++
+		l.skipDynamic(d)
+		v.SetZero()
+		return
+	case c == nil || !c.to.typ.Implements(to.typ):
+		l.refuseDynamic(d, to)
+		v.SetZero()
+		return
 	}
+
+	if !slices.Contains(d.holders, l.top) {
+		d.holders = append(d.holders, l.top)
+	}
+
 	box := reflect.New(c.to.typ)
 	if l.origin != allocated && !v.IsNil() && v.Elem().Type() == c.to.typ {
 		box.Elem().Set(v.Elem()) // New's objects may be reused
@@ -119,15 +148,55 @@ func (l *loader) interfaceValue(to *shape, p unsafe.Pointer) {
 	v.Set(box.Elem())
 }
 
+// refuseDynamic skips a value of the dynamic type d, which the interface to cannot hold.
+func (l *loader) refuseDynamic(d, to *shape) {
+	label := l.field.label
+	if d.elem == nil || d.elem.class == asOpaque {
+		l.refuse(label, "%s holds a %s, which cannot be saved: remove the value first, or rename the field and drop "+
+			"the old one to discard its data", d)
+	} else {
+		l.needsMigration()
+		switch key := (reasonKey{label, d.name}); {
+		case l.seen[key]:
+		case l.dynamic[d] != nil:
+			l.refuse(label, "%s holds a %s, which does not implement %v in the new version", d, to.typ)
+		case l.plan.savedType(d.name) == nil:
+			l.outdate(d.elem)
+			l.refuse(label, "%s holds a %s, which the new version does not declare, by its name or an alias, at package "+
+				"level", d)
+		default:
+			l.outdate(d.elem)
+			l.refuse(label, "%s holds a %s, which the new version defines differently", d)
+		}
+		l.seen[reasonKey{label, d.name}] = true
+	}
+	l.skipDynamic(d)
+}
+
+// skipDynamic skips a value of the dynamic type d.
+func (l *loader) skipDynamic(d *shape) {
+	if d.elem != nil {
+		l.nesting++
+		l.skip(d.elem)
+		l.nesting--
+	}
+}
+
+// outdate notes that the new version lacks the saved type s, or the struct that it points to.
+func (l *loader) outdate(s *shape) {
+	if s.class == asPointer {
+		s = s.elem
+	}
+	l.outdated[s] = true
+}
+
 func (l *loader) skipInterface() (holds bool) {
 	d := l.dynamicType()
 	if d != nil && d.class == asOpaque {
 		return l.skipPreset(l.presetNumber())
 	}
-	if d != nil && d.elem != nil {
-		l.nesting++
-		l.skip(d.elem)
-		l.nesting--
+	if d != nil {
+		l.skipDynamic(d)
 	}
 	return d != nil
 }

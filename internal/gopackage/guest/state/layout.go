@@ -18,6 +18,10 @@ type layout struct {
 	untrimmed bool
 	// unstable is set if a value of the type behaves differently in another instance of the module.
 	unstable bool
+	// template is set for an html/template.Template.
+	template bool
+	// retyped is set for a struct with a field whose type realType has replaced.
+	retyped bool
 
 	key, elem *layout
 	fields    []fieldLayout
@@ -46,6 +50,7 @@ func (g *graph) layoutOf(t reflect.Type) *layout {
 	switch c, elem := classOf(t); {
 	case isInertStruct(t):
 		l.kind = reflect.Invalid
+		l.template = fullName(t) == "html/template.Template"
 		l.untrimmed = true
 	case t == syncMapType:
 		l.untrimmed = true
@@ -87,8 +92,9 @@ func (g *graph) addFieldLayouts(l *layout) {
 
 		part := g.layoutOf(f.Type)
 		l.fields = append(l.fields, fieldLayout{layout: part, name: f.Name, step: mixString(0, f.Name), offset: f.Offset,
-			skipped: Skipped(f.Tag), replaceable: isUsers && g.config.isReplaceable(f.Type)})
+			skipped: Skipped(f.Tag), replaceable: isUsers && g.config.isReplaceable(f.Type) || isSchema(l.typ, f)})
 		l.untrimmed = l.untrimmed || part.untrimmed
+		l.retyped = l.retyped || part.retyped || f.Type != l.typ.Field(f.Index[0]).Type
 		if part.flat {
 			flatBytes += part.size
 		}

@@ -50,36 +50,14 @@ func (r *reader) losses() (losses []loss) {
 }
 
 // drops reports whether the program accepts the loss of a field, variable or goroutine.
-func (c *Config) drops(name string) bool {
-	return slices.ContainsFunc(c.Dropped, func(dropped string) bool {
+func (c *Config) drops(name string) bool { return Drops(c.Dropped, name) }
+
+// Drops reports whether a list such as Config.Dropped has a name.
+func Drops(list []string, name string) bool {
+	return slices.ContainsFunc(list, func(dropped string) bool {
 		prefix, isWildcard := strings.CutSuffix(dropped, ".*")
 		return dropped == name || isWildcard && strings.HasPrefix(name, prefix+".")
 	})
-}
-
-// maxListed limits the losses in one error.
-const maxListed = 10
-
-// refuse fails unless the program accepts all losses.
-func (c *Config) refuse(losses []loss) {
-	var texts, names []string
-	variables := false
-	for _, l := range losses {
-		if !c.drops(l.name) && !slices.Contains(names, l.name) && len(names) < maxListed {
-			texts = append(texts, l.String())
-			names = append(names, l.name)
-			variables = variables || l.kind != other
-		}
-	}
-	if len(names) == 0 {
-		return
-	}
-
-	text := strings.Join(texts, "; ")
-	if variables {
-		text += ". An upgrade initializes package variables anew, so keep such data in fields of the state"
-	}
-	fail("%s. To accept the loss, write this line in the new version: //lockstep:drop %s", text, strings.Join(names, " "))
 }
 
 func (l loss) String() string {

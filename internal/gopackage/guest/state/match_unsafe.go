@@ -30,15 +30,27 @@ func (w *writer) presetNumber(t reflect.Type, p unsafe.Pointer) int {
 			saved = savedPreset{label: use.label, typ: t.String(), own: unmoved && n.preset.own, code: code}
 		}
 	}
+	value := reflect.New(t).Elem()
+	value.Set(reflect.NewAt(t, p).Elem())
+	w.presetNumbers[use] = w.addPreset(saved, use, value)
+	return w.presetNumbers[use]
+}
+
+// addPreset adds a preset or a marker, and returns its number.
+func (w *writer) addPreset(saved savedPreset, use presetUse, value reflect.Value) int {
 	w.ties.presets = append(w.ties.presets, saved)
+	w.ties.annex.digests = append(w.ties.annex.digests, 0)
 	w.presetUses = append(w.presetUses, use)
-	w.presetNumbers[use] = len(w.presetUses)
+	w.presetValues = append(w.presetValues, value)
 	return len(w.presetUses)
 }
 
 // isIntact reports whether the value at p is a preset whose own data is unchanged. It is asked of the values that can
 // otherwise be saved part by part.
 func (w *writer) isIntact(t reflect.Type, p unsafe.Pointer) bool {
+	if w.whole {
+		return false
+	}
 	start, _ := w.graph.presets.find(t, p)
 	if start == nil {
 		return false
@@ -81,14 +93,15 @@ type matcher struct {
 // tie completes w.ties, and returns the losses of package variables.
 func (w *writer) tie(start *Baseline, blocks []span) []loss {
 	m := &matcher{writer: w, blocks: blocks, matched: map[int]*node{}, maps: map[unsafe.Pointer]*node{}}
-	objects := indexOf(w.graph.nodes, func(n *node) bool { return n.kind == arrayNode || n.kind == mapNode })
+	objects := indexOf(w.graph.nodes, func(n *node) bool { return n.kind != untypedNode })
 	for i := range blocks {
 		m.matchBlock(i, objects)
 		m.noteBlock(i)
 	}
 	for i, saved := range w.maps {
 		for n := range objects.overlapping(uintptr(saved.at), uintptr(saved.at)+1) {
-			if n.kind == mapNode && n.at == saved.at && sameLayout(n.layout.typ, saved.shape.typ) {
+			isSame := n.kind == channelNode || n.kind == mapNode && sameLayout(n.layout.typ, saved.shape.typ)
+			if n.at == saved.at && isSame {
 				m.maps[n.at] = n
 				m.addMatch(match{isMap: true, index: i}, n)
 				break
@@ -96,12 +109,32 @@ func (w *writer) tie(start *Baseline, blocks []span) []loss {
 		}
 	}
 
-	for i, use := range w.presetUses {
-		if saved := &w.ties.presets[i]; saved.obstacle == "" {
-			m.judgePreset(saved, use.node)
+	m.judgePresets(start)
+	return m.judgeVariables(start)
+}
+
+// judgePresets completes the presets, and their parts of the annex.
+func (m *matcher) judgePresets(start *Baseline) {
+	var closures *digester
+	apart := make([]reflect.Value, len(m.presetUses))
+	for i, use := range m.presetUses {
+		saved, value := &m.ties.presets[i], m.presetValues[i]
+		if saved.obstacle != "" || saved.marker != noMarker {
+			continue
+		}
+
+		switch m.judgePreset(saved, use.node); {
+		case saved.obstacle != "":
+		case isClosure(value):
+			if closures == nil {
+				closures = newDigester(m.graph, m.isKept)
+			}
+			m.ties.annex.digests[i] = closures.closureDigest(value)
+		case m.graph.canSaveApart(use.node):
+			apart[i] = value
 		}
 	}
-	return m.judgeVariables(start)
+	m.ties.annex.apart = saveApart(start, m.plan.byFields, apart)
 }
 
 // matchBlock looks for the object that contains a block, and has elements of its type.
@@ -170,9 +203,10 @@ func (m *matcher) noteBlock(index int) {
 // part will be the same object after the upgrade, and whole whether that part is all of n.
 func (m *matcher) savedAs(n *node) (through *field, inPlace, whole bool) {
 	switch {
-	case n.at == nil || n.kind == presetNode || n.kind == channelNode || n.layout == anchor:
+	case n.at == nil || n.kind == presetNode || n.layout == anchor:
 		return nil, false, false
-	case n.kind == mapNode:
+	case n.kind == mapNode && m.syncMaps[n.at]: // it is saved with the struct that it lies in
+	case n.kind == mapNode || n.kind == channelNode:
 		if i := m.mapIndex[n.at]; i > 0 {
 			return m.writer.maps[i-1].field, m.maps[n.at] != nil, true
 		}
@@ -247,6 +281,9 @@ func (m *matcher) judgeVariables(start *Baseline) (losses []loss) {
 		if l, harmed := m.damage(n, m.isKept); harmed {
 			l.name = v.Name
 			losses = append(losses, l)
+		}
+		if isCounter(&v) {
+			m.ties.annex.counters = append(m.ties.annex.counters, savedCounter{name: v.Name, value: *v.Pointer.(*uint64)})
 		}
 		m.ties.variables = append(m.ties.variables, savedVariable{name: v.Name, definition: v.Definition,
 			sum: start.initial[i]})

@@ -134,6 +134,9 @@ func (g *graph) weaken() {
 func (g *graph) strengthen() {
 	for _, n := range g.nodes {
 		n.verdict = unchecked
+		if n.preset != nil {
+			n.preset.judged = false
+		}
 		if n.at == nil {
 			n.at = unsafe.Pointer(n.handle.Value())
 		}

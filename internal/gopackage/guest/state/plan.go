@@ -13,15 +13,29 @@ type plan struct {
 	skips  bool // some field is skipped
 	// byFields has the names of the libraries' types whose marshalers lose data, and are not used.
 	byFields []string
+	purpose  purpose
+	// oldTypes is Migration.OldTypes while a migration's struct is loaded.
+	oldTypes map[string]any
 
-	named   map[string]reflect.Type // by nameOf
-	dynamic map[reflect.Type]*shape // of class asDynamic
+	portable map[reflect.Type]bool   // caches isPortable
+	named    map[string]reflect.Type // by nameOf
+	dynamic  map[reflect.Type]*shape // of class asDynamic
 }
 
+// purpose is what a plan is made for.
+type purpose uint8
+
+const (
+	saving purpose = iota
+	loading
+	// probing looks at the state without writing it. It looks into the values that have a hook.
+	probing
+)
+
 // newPlan returns the plan for the state of a program. The pointer to the state has the first shape.
-func newPlan(start *Baseline, byFields []string) *plan {
-	p := &plan{Config: start.config, byFields: byFields, byType: map[reflect.Type]*shape{},
-		named: map[string]reflect.Type{}, dynamic: map[reflect.Type]*shape{}}
+func newPlan(start *Baseline, byFields []string, use purpose) *plan {
+	p := &plan{Config: start.config, byFields: byFields, purpose: use, byType: map[reflect.Type]*shape{},
+		portable: map[reflect.Type]bool{}, named: map[string]reflect.Type{}, dynamic: map[reflect.Type]*shape{}}
 	p.add(reflect.TypeOf(start.root), rootField.label)
 	p.nameTypes(start.graph.dynamicTypes)
 	return p
@@ -32,7 +46,7 @@ func (p *plan) add(t reflect.Type, label string) *shape {
 	known := len(p.shapes)
 	added := p.shapeOf(t, label)
 	for _, s := range p.shapes[known:] {
-		s.height, s.refers = heightOf(s.typ), s.hasReferences()
+		s.height, s.refers = heightOf(s.typ), p.hasReferences(s)
 	}
 	return added
 }
@@ -44,7 +58,7 @@ func (p *plan) shapeOf(t reflect.Type, label string) *shape {
 	}
 	c, elem := classOf(t)
 	s := &shape{class: c, name: t.String(), size: t.Size(), typ: t, index: len(p.shapes), library: p.isLibraryType(t),
-		open: p.isOpenInterface(t)}
+		open: p.isOpenInterface(t), duration: c == asInt && slices.Contains(p.Durations, t.String())}
 	p.shapes = append(p.shapes, s)
 	p.byType[t] = s
 
@@ -54,18 +68,32 @@ func (p *plan) shapeOf(t reflect.Type, label string) *shape {
 	})
 
 	// A marshaler may omit data, and loses sharing. So the user's own is used only where the fields do not suffice.
-	if m, has := marshalerOf(t); has && !slices.Contains(p.byFields, p.nameOf(t)) {
+	m, has := marshalerOf(t)
+	isHook := has && !s.library && !s.private
+	if has && !slices.Contains(p.byFields, p.nameOf(t)) && !(isHook && p.purpose == probing) {
 		if plain := isPlain(t, map[reflect.Type]bool{}); s.private || !plain {
+			unhooked := *s
 			s.class = m
 			s.verified = plain && !isStandard(t)
+			if isHook && p.purpose == loading {
+				s.unhooked = &unhooked
+				p.addParts(s.unhooked, elem, label)
+			}
 			return s
 		}
 	}
 
+	p.addParts(s, elem, label)
+	return s
+}
+
+// addParts gives s the shapes of its elements, keys and fields.
+func (p *plan) addParts(s *shape, elem reflect.Type, label string) {
+	t := s.typ
 	if elem != nil {
 		s.elem = p.shapeOf(elem, label)
 	}
-	switch c {
+	switch s.class {
 	case asArray:
 		s.length = t.Len()
 	case asMap:
@@ -77,7 +105,6 @@ func (p *plan) shapeOf(t reflect.Type, label string) *shape {
 		}
 		p.addFields(s)
 	}
-	return s
 }
 
 func (p *plan) addFields(s *shape) {
@@ -89,7 +116,7 @@ func (p *plan) addFields(s *shape) {
 		}
 		label := s.name + "." + f.Name
 		s.fields = append(s.fields, field{name: f.Name, offset: f.Offset, shape: p.shapeOf(f.Type, label), label: label,
-			replaceable: !s.library && p.isReplaceable(f.Type)})
+			replaceable: !s.library && p.isReplaceable(f.Type) || isSchema(s.typ, f)})
 	}
 }
 
@@ -103,10 +130,16 @@ func heightOf(t reflect.Type) (height int) {
 	return height
 }
 
-func (s *shape) hasReferences() bool {
-	if s.class == asArray {
-		return s.elem.hasReferences()
+func (p *plan) hasReferences(s *shape) bool {
+	switch {
+	case s.class == asArray:
+		return p.hasReferences(s.elem)
+	case s.class == asOpaque:
+		return p.purpose == probing || isContainer(s.typ)
+	case s.unhooked != nil:
+		s.unhooked.refers = p.hasReferences(s.unhooked)
+		return s.unhooked.refers
 	}
 	return s.elem != nil || s.class == asInterface ||
-		slices.ContainsFunc(s.fields, func(f field) bool { return f.shape.hasReferences() })
+		slices.ContainsFunc(s.fields, func(f field) bool { return p.hasReferences(f.shape) })
 }

@@ -16,7 +16,8 @@ type preset struct {
 	// own is set if the value is a field of the state's own struct.
 	own bool
 
-	judged, intact bool // cache writer.isIntact
+	judged, intact bool     // cache writer.isIntact
+	sum            looseSum // set only for a migration
 }
 
 // presetIndex finds the nodes of presets.
@@ -79,30 +80,37 @@ func (c *Config) codeOf(t reflect.Type, p unsafe.Pointer) (code string, ok bool)
 	}
 
 	frame := ownFrame(v.Pointer())
-	for _, prefix := range []string{"runtime.", "type:", "hash/maphash."} {
-		if strings.HasPrefix(frame.Function, prefix) {
-			return "", false
-		}
+	if usesRuntimeHash(frame.Function) {
+		return "", false
 	}
 	if !isReadOnly(*(*unsafe.Pointer)(p)) {
 		return c.Initializer, true // which decides the captured variables too
 	}
-	if code = c.functionsAt(frame.File, frame.Line); code == "" {
+	if code = innermost(c.Functions[withoutVersion(frame.File)], frame.Line); code == "" {
 		code = frame.Function
 	}
 	return code, true
 }
 
-// functionsAt returns the hashes of the user's innermost functions on a line.
-func (c *Config) functionsAt(file string, line int) (hashes string) {
-	// The path of a replaced module has its version.
-	if module, rest, ok := strings.Cut(file, "@"); ok {
-		_, rest, _ = strings.Cut(rest, "/")
-		file = path.Join(module, rest)
-	}
+func usesRuntimeHash(function string) bool {
+	return strings.HasPrefix(function, "runtime.") || strings.HasPrefix(function, "type:") ||
+		strings.HasPrefix(function, "hash/maphash.")
+}
 
+// withoutVersion returns the path of a file without the version that a replaced module has in it.
+func withoutVersion(file string) string {
+	module, rest, ok := strings.Cut(file, "@")
+	if !ok {
+		return file
+	}
+	_, rest, _ = strings.Cut(rest, "/")
+	return path.Join(module, rest)
+}
+
+// innermost returns the hashes of the innermost functions on a line.
+func innermost(functions []Function, line int) (hashes string) {
 	shortest := 0
-	for _, f := range c.Functions[file] {
+	for _, f := range functions {
 		lines := f.LastLine - f.FirstLine + 1
 		switch {
 		case line < f.FirstLine || line > f.LastLine:

@@ -7,8 +7,9 @@ import (
 )
 
 const (
-	magic   = "lockstep-go-state\n"
-	version = 2
+	magic = "lockstep-go-state\n"
+	// version is the newest version of the format. A state without markers has plainVersion, which more modules read.
+	version, plainVersion = 3, 2
 	// maxMemory is the size of a module's address space. It bounds all that the length of the input does not.
 	maxMemory = 1 << 32
 )
@@ -81,7 +82,7 @@ type Header struct {
 }
 
 func (h Header) append(b []byte) []byte {
-	b = appendText(appendNumber(append(b, magic...), version), string(h.Argument))
+	b = appendText(appendNumber(append(b, magic...), plainVersion), string(h.Argument))
 	return appendHash(appendHash(b, uint64(h.Clock)), uint64(h.Origin))
 }
 

@@ -20,6 +20,10 @@ type object struct {
 	memory  unsafe.Pointer
 	convert *conversion
 	field   *field
+	top     *field // as in loader
+	library *shape // likewise
+	// isChannel is set for an entry of the list of maps that is a channel. convert is then that of its values.
+	isChannel bool
 }
 
 type savedMap = object
@@ -84,10 +88,9 @@ func (l *loader) block(ref int) (index int, offset uintptr) {
 	return int(s.block), uintptr(s.offset)
 }
 
-// bindRoot reads the reference to the state, and makes root the memory of its block.
-func (l *loader) bindRoot(c *conversion, root unsafe.Pointer) {
-	ref := l.reference()
-	check(l.at == len(l.data))
+// bindRoot makes root the memory of the state's block, to which ref refers.
+func (l *loader) bindRoot(ref int, c *conversion, root unsafe.Pointer) {
+	l.field, l.top = &rootField, &rootField
 	l.taken = append(l.taken, addressRange{root, c.to.size})
 	if ref == refEmpty {
 		return
@@ -101,10 +104,20 @@ func (l *loader) bindRoot(c *conversion, root unsafe.Pointer) {
 	l.bind(i, unit, root, theRoot)
 }
 
+// claimObject notes the first reference to an object, whose values c converts.
+func (l *loader) claimObject(o *object, c *conversion) {
+	o.convert = c
+	o.field = l.field
+	o.top = l.top
+	o.library = l.library
+}
+
 // bind sets the memory of a block, and queues the block for filling.
 func (l *loader) bind(index int, c *conversion, memory unsafe.Pointer, o origin) {
 	b := &l.blocks[index]
-	b.memory, b.convert, b.field, b.origin = memory, c, l.field, o
+	l.claimObject(&b.object, c)
+	b.memory = memory
+	b.origin = o
 	if o != borrowed {
 		l.blockQueue = append(l.blockQueue, index)
 	}
@@ -124,10 +137,16 @@ func (l *loader) pointer(c *conversion, current unsafe.Pointer) unsafe.Pointer {
 	}
 	p := l.resolve(ref, c, 1)
 
+	// Only a pointer can be such a cast. A slice with room for one element may be part of a longer array.
+	if b.note != nil && b.note.partial != "" && b.origin != borrowed {
+		l.refuseLost(b.note.partial, "%s holds a %v, which a library has cast from a larger object, and which cannot be "+
+			"saved", c.to.typ)
+	}
+
 	// A copy of a variable's map or slice is as good as the original once the variable has another value. A pointer
 	// may be compared with the variable.
 	if m := b.counterpart; m != nil && m.variable != "" && b.origin != borrowed && hasIdentity(c.to) {
-		l.config.refuse([]loss{{kind: shared, name: m.variable, detail: l.field.label}})
+		l.refuseLosses(loss{kind: shared, name: m.variable, detail: l.field.label})
 	}
 	return p
 }
@@ -165,11 +184,18 @@ func (l *loader) resolve(ref int, c *conversion, n int) unsafe.Pointer {
 		l.allocateBlock(i, unit)
 	}
 	at, room := b.convert.locate(b.count, offset, unit)
+	p := unsafe.Add(b.memory, at)
+	if room == 0 && b.origin == theRoot { // as the elements of a list.List point to it
+		p, room = l.migration.locateOld(offset, unit)
+	}
 	if units == 0 || n < 1 || room/units < n {
+		if b.top != nil && b.origin != theRoot {
+			l.migrated[b.top] = true
+		}
 		fail("%s shares memory with %s, but the new version does not save that memory as a %v: give both the same "+
 			"type, or store a copy", l.field.label, b.field.label, c.to.typ)
 	}
-	return unsafe.Add(b.memory, at)
+	return p
 }
 
 // allocateBlock allocates a block at its first reference, which is to values that c converts.
@@ -184,10 +210,6 @@ func (l *loader) allocateBlock(index int, c *conversion) {
 	if m := b.counterpart; m.fits(c.to.typ, b.count) && m.beforeNew {
 		l.bind(index, c, m.memory(), borrowed)
 		return
-	}
-	if b.note != nil && b.note.partial != "" {
-		fail("%s holds a %v, which a library has cast from a larger object, and which cannot be saved. %s",
-			b.note.partial, c.to.typ, discardAdvice(b.note.partial))
 	}
 	if l.fillsInPlace(b.counterpart, c.to.typ, b.count) {
 		l.bind(index, c, b.counterpart.memory(), identified)
@@ -268,6 +290,7 @@ func (l *loader) mapReference(c *conversion, current unsafe.Pointer) unsafe.Poin
 	if m.memory == nil {
 		l.allocateMap(i, c, current)
 	}
+	check(!m.isChannel)
 	if !sameLayout(m.convert.to.typ, c.to.typ) {
 		fail("%s and %s are the same map, but now have different types", m.field.label, l.field.label)
 	}
@@ -277,8 +300,7 @@ func (l *loader) mapReference(c *conversion, current unsafe.Pointer) unsafe.Poin
 // allocateMap allocates a map at its first reference, and queues it for filling.
 func (l *loader) allocateMap(index int, c *conversion, current unsafe.Pointer) {
 	m := &l.maps[index]
-	m.convert = c
-	m.field = l.field
+	l.claimObject(m, c)
 	if m.counterpart.fits(c.to.typ, 0) && m.counterpart.beforeNew {
 		m.memory = m.counterpart.memory()
 		return

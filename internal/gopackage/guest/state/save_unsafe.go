@@ -49,30 +49,75 @@ type writer struct {
 	spans    spanSet
 	maps     []foundMap
 	mapIndex map[unsafe.Pointer]int
+	syncMaps map[unsafe.Pointer]bool // those that are saved with their entries
+	zeroCode map[uintptr]bool        // caches returnsZero, by the entry of a function
+	hooked   []hookedValue
+
+	// walkedSpans and walkedMaps count those whose references are numbered.
+	walkedSpans, walkedMaps int
+	// whole is set if no preset may stand for a value that can be saved.
+	whole bool
+	// A probe calls these, unless they are nil, for each opaque value, and for each reference with its span's index.
+	visitOpaque func(*shape, unsafe.Pointer)
+	visitSpan   func(*span, int)
 
 	ties          ties
-	presetUses    []presetUse // one for each of ties.presets
+	presetUses    []presetUse     // one for each of ties.presets
+	presetValues  []reflect.Value // likewise
 	presetNumbers map[presetUse]int
 	pathNumbers   map[*node]int
 	lossy         []string // the types to add to plan.byFields
 }
 
 func newWriter(start *Baseline, byFields []string) *writer {
-	c := start.config
-	return &writer{plan: newPlan(start, byFields), graph: start.graph, field: &rootField,
-		mapIndex: map[unsafe.Pointer]int{}, presetNumbers: map[presetUse]int{}, pathNumbers: map[*node]int{},
-		ties: ties{build: c.Build, initializer: c.Initializer, references: map[int][][]string{}, byFields: byFields}}
+	return writerFor(start, newPlan(start, byFields, saving))
 }
 
-// write sets w.out to the saved state.
+// newProbe returns a writer that can only walk.
+func newProbe(start *Baseline, byFields []string) *writer {
+	return writerFor(start, newPlan(start, byFields, probing))
+}
+
+func writerFor(start *Baseline, p *plan) *writer {
+	p.presetMark() // the list of shapes must be complete before the blocks are written
+	return &writer{plan: p, graph: start.graph, field: &rootField, mapIndex: map[unsafe.Pointer]int{},
+		syncMaps: map[unsafe.Pointer]bool{}, zeroCode: map[uintptr]bool{}, presetNumbers: map[presetUse]int{},
+		pathNumbers: map[*node]int{},
+		ties:        ties{build: p.Build, initializer: p.Initializer, references: map[int][][]string{}, byFields: p.byFields}}
+}
+
+// write sets w.out to the saved state, unless it adds to w.lossy.
 func (w *writer) write(start *Baseline, now Moment) {
-	w.plan.presetMark() // the list of shapes must be complete before the blocks are written
-	w.walk(start.root)
-	maps := w.out // walk has written them, but the format has them after the blocks
+	root := w.refer(w.plan.shapes[0].elem, reflect.ValueOf(start.root).UnsafePointer(), 1)
+	blocks := w.writeObjects(Header{Argument: start.argument, Clock: now.Clock, Origin: now.Origin})
+	if len(w.lossy) > 0 {
+		return
+	}
+
+	losses := slices.Concat(w.plan.versionLosses(), w.tie(start, blocks))
+	for _, label := range w.graph.movedFields() {
+		losses = append(losses, loss{kind: other, name: label,
+			detail: "the tagged field " + label + " has moved with its struct, " +
+				"and would get the value of another struct"})
+	}
+	for _, l := range now.Losses {
+		losses = append(losses, loss{kind: other, name: l.Name, detail: l.Text})
+	}
+	losses = append(losses, w.hookLosses(start, blocks)...)
+
+	w.out = appendLosses(appendList(w.out, start.nonzero, appendText), losses)
+	w.writeTies()
+	w.out = appendNumber(w.out, root)
+}
+
+// writeObjects sets w.out to the parts of the format up to the maps, for all that the numbered spans reach. It returns
+// the blocks.
+func (w *writer) writeObjects(h Header) []span {
+	w.walkOn()
+	maps := w.out // walkOn has written them, but the format has them after the blocks
 	blocks, blockOf := merge(w.spans.list)
 
-	w.out = make([]byte, 0, len(maps)+32*len(blockOf)+4096)
-	w.out = Header{Argument: start.argument, Clock: now.Clock, Origin: now.Origin}.append(w.out)
+	w.out = h.append(make([]byte, 0, len(maps)+32*len(blockOf)+4096))
 	w.out = appendShapes(w.out, w.plan.shapes)
 	shapes := len(w.plan.shapes)
 	w.out = appendNumber(w.out, len(blockOf))
@@ -82,22 +127,18 @@ func (w *writer) write(start *Baseline, now Moment) {
 	w.blocks(blocks)
 	w.out = append(appendNumber(w.out, len(w.maps)), maps...)
 
-	losses := w.tie(start, blocks)
-	for _, label := range w.graph.movedFields() {
-		losses = append(losses, loss{kind: other, name: label,
-			detail: "the tagged field " + label + " has moved with its struct, " +
-				"and would get the value of another struct"})
-	}
-	for _, l := range now.Losses {
-		losses = append(losses, loss{kind: other, name: l.Name, detail: l.Text})
-	}
-	w.out = appendLosses(appendList(w.out, start.nonzero, appendText), losses)
-	w.out = w.ties.append(w.out, shapes)
-
-	w.out = appendNumber(w.out, w.refer(w.plan.shapes[0].elem, reflect.ValueOf(start.root).UnsafePointer(), 1))
-	// The tables are written already, so a span or shape that was found after walk is missing from them.
-	if len(w.spans.list) != len(blockOf) || len(w.plan.shapes) != shapes {
+	// The tables are written already, so what was found after the walk is missing from them.
+	if len(w.spans.list) != len(blockOf) || len(w.plan.shapes) != shapes || len(w.maps) != w.walkedMaps {
 		fail("the state changed while it was saved: a marshaler or a goroutine writes to it")
+	}
+	return blocks
+}
+
+// writeTies appends the ties, and sets the version that they need.
+func (w *writer) writeTies() {
+	w.out = w.ties.append(w.out, len(w.plan.shapes))
+	if w.ties.hasMarkers() {
+		w.out[len(magic)] = version
 	}
 }
 
@@ -109,20 +150,39 @@ type foundMap struct {
 
 var rootField = field{label: "the state"}
 
-// walk finds all spans and maps that are reachable from root. It writes the maps at once, since nothing can point into
-// one.
+// walk finds all spans and maps that are reachable from root.
 func (w *writer) walk(root any) {
 	w.refer(w.plan.shapes[0].elem, reflect.ValueOf(root).UnsafePointer(), 1)
-	for spans, maps := 0, 0; spans < len(w.spans.list) || maps < len(w.maps); {
-		for ; spans < len(w.spans.list); spans++ {
-			if s := w.spans.list[spans]; s.unit.refers {
+	w.walkOn()
+}
+
+// walkOn finds all that the numbered spans and maps reach. It writes the maps and channels at once, since nothing can
+// point into one.
+func (w *writer) walkOn() {
+	for w.walkedSpans < len(w.spans.list) || w.walkedMaps < len(w.maps) {
+		for ; w.walkedSpans < len(w.spans.list); w.walkedSpans++ {
+			if s := w.spans.list[w.walkedSpans]; s.unit.refers {
 				w.field = s.field
 				w.scan(s.unit, s.at, s.stored())
 			}
 		}
-		for ; maps < len(w.maps); maps++ {
-			w.entries(w.maps[maps])
+		for ; w.walkedMaps < len(w.maps); w.walkedMaps++ {
+			if found := w.maps[w.walkedMaps]; found.shape.class == asMap {
+				w.entries(found)
+			} else {
+				w.channel(found)
+			}
 		}
+	}
+}
+
+// element writes a value of a map or channel. A probe only scans it.
+func (w *writer) element(s *shape, p unsafe.Pointer) {
+	switch {
+	case w.plan.purpose != probing:
+		w.value(s, p)
+	case s.refers:
+		w.scan(s, p, 1)
 	}
 }
 
@@ -144,6 +204,8 @@ func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
 			w.refer(s.elem.elem, unsafe.Pointer((*time.Time)(p).Location()), 1)
 		case asInterface:
 			w.scanInterface(s, p)
+		case asOpaque:
+			w.scanOpaque(s, p)
 		}
 	}
 }
@@ -185,7 +247,11 @@ func (w *writer) refer(s *shape, p unsafe.Pointer, n int) int {
 		return refLocal
 	}
 	unit, units := s.unit()
-	return refSpans + w.spans.add(span{p, unit, n * units, w.field})
+	index := w.spans.add(span{p, unit, n * units, w.field})
+	if w.visitSpan != nil {
+		w.visitSpan(&w.spans.list[index], index)
+	}
+	return refSpans + index
 }
 
 func (w *writer) referToMap(s *shape, m unsafe.Pointer) int {
@@ -224,8 +290,8 @@ func (w *writer) entries(found foundMap) {
 		value.SetIterValue(entry)
 		w.reserve()
 		w.field = found.field
-		w.value(s.key, keyAt)
-		w.value(s.elem, valueAt)
+		w.element(s.key, keyAt)
+		w.element(s.elem, valueAt)
 	}
 	w.endText(start)
 }
@@ -284,11 +350,7 @@ func (w *writer) value(s *shape, p unsafe.Pointer) {
 	case asTime:
 		w.time(s, (*time.Time)(p))
 	case asOpaque:
-		number := 0
-		if usedBytes(p, s.size) > 0 {
-			number = w.presetNumber(s.typ, p)
-		}
-		w.out = appendNumber(w.out, number)
+		w.opaque(s, p)
 	case asLock:
 		w.out = appendBool(w.out, usedBytes(p, s.size) > 0)
 	case asInterface:
@@ -360,6 +422,7 @@ func (w *writer) marshal(s *shape, p unsafe.Pointer) {
 		w.lossy = append(w.lossy, w.plan.nameOf(s.typ))
 	case !s.library:
 		w.noteReferences(s, v.Elem())
+		w.noteHooked(s, v.Elem(), data)
 	}
 }
 

@@ -28,7 +28,7 @@ const (
 	asText      // likewise, from MarshalText
 	asInterface // 0 for nil, or 1 + the index of a shape of class asDynamic, and a value of its elem, if any
 	asDynamic   // has no values: it names the type of an interface's value, and has no elem if that cannot be saved
-	asOpaque    // 0 for the zero value, or 1 + the index of a preset. In an interface, its shape marks such a number
+	asOpaque    // 0 for the zero value, or 1 + the index of a preset or marker. In an interface, its shape precedes that
 	classes
 )
 
@@ -58,6 +58,9 @@ type shape struct {
 	key, elem *shape
 	fields    []field
 
+	// holders has the state's own fields through which Load has found values of a saved shape of class asDynamic.
+	holders []*field
+
 	// The rest is not saved, and is set only in the shapes of the running program.
 	typ       reflect.Type
 	sliceType reflect.Type // []typ; nil until it is needed
@@ -68,6 +71,22 @@ type shape struct {
 	open      bool // an interface that may hold a library's private types
 	verified  bool // its marshaler is used only if it keeps each value
 	skipped   []reflect.StructField
+	duration  bool // it is defined as a time.Duration
+
+	// unhooked is the shape that a type with a hook would have without it. Only Load sets it.
+	unhooked *shape
+	// For a channel or a sync.Map, contents is the shape of its values. marker is the number of its marker, or 0.
+	contents    *shape
+	marker      int
+	channelType reflect.Type // chan typ; nil until it is needed
+}
+
+// matching returns the form of s into which the saved shape is loaded. The old version may have had no hook.
+func (s *shape) matching(saved *shape) *shape {
+	if s.unhooked != nil && !saved.class.isMarshaled() {
+		return s.unhooked
+	}
+	return s
 }
 
 type field struct {

@@ -176,9 +176,9 @@ func TestStoredStateLoads(t *testing.T) {
 			t.Errorf("%s without the magic: %v", name, err)
 		}
 
-		data[len(magic)] = 3
+		data[len(magic)] = 4
 		_, err = ReadHeader(data)
-		expectError(t, err, "version 3, and this module reads up to version 2")
+		expectError(t, err, "version 4, and this module reads up to version 3")
 	}
 }
 
@@ -304,7 +304,7 @@ func FuzzLoad(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var s sample
 		start := starting(own, func() any { return &s })
-		if err := (&loader{reader: reader{data: data}, budget: 1 << 20}).run(start); err == nil {
+		if err := newLoader(data, 1<<20).run(start); err == nil {
 			newWriter(start(), nil).walk(&s) // follows every pointer
 		}
 	})

@@ -3,6 +3,7 @@ package state
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 )
 
 // ties is the part of a saved state that relates it to the initialization of its program. Version 1 has none.
@@ -16,6 +17,7 @@ type ties struct {
 	// references has the result of setReferences for the user's marshaled types, by the index of the shape.
 	references map[int][][]string
 	byFields   []string // as in plan
+	annex      annex
 }
 
 type savedVariable struct {
@@ -52,6 +54,14 @@ type savedPreset struct {
 	own  bool // the field is in the state's own struct, and still has its first value
 	code string
 	sum  looseSum
+
+	// A marker has only typ and these. Version 2 has no markers.
+	marker   markerKind
+	contents *shape // of a channel or a sync.Map
+
+	// Load sets the rest. isSuspect is set if the old version could not see changes of the value.
+	isSuspect  bool
+	conversion *conversion // the last one of contents
 }
 
 // blockNote has rare facts about a block.
@@ -110,7 +120,21 @@ func (t *ties) append(b []byte, shapes int) []byte {
 			return appendList(b, path, appendText)
 		})
 	}
-	return appendList(b, t.byFields, appendText)
+	b = appendList(b, append(slices.Clip(t.byFields), t.annex.String()), appendText)
+
+	if !t.hasMarkers() {
+		return b
+	}
+	for _, p := range t.presets {
+		if b = append(b, byte(p.marker)); p.contents != nil {
+			b = appendNumber(b, p.contents.index)
+		}
+	}
+	return b
+}
+
+func (t *ties) hasMarkers() bool {
+	return slices.ContainsFunc(t.presets, func(p savedPreset) bool { return p.marker != noMarker })
 }
 
 // readTies reads what ties.append wrote, and validates its indexes.
@@ -144,5 +168,14 @@ func (l *loader) readTies() (t ties) {
 		t.references[i] = readList(r, func() []string { return readList(r, r.string) })
 	}
 	t.byFields = readList(r, r.string)
+	t.cutAnnex()
+
+	for i := 0; i < len(t.presets) && r.version > plainVersion; i++ {
+		p := &t.presets[i]
+		if p.marker = markerKind(r.below(int(markerKinds))); p.marker == channelMarker || p.marker == syncMapMarker {
+			p.contents = &l.saved[r.below(len(l.saved))]
+			check(p.contents.class != asDynamic && (p.marker == channelMarker || p.contents.class == asInterface))
+		}
+	}
 	return t
 }

@@ -58,6 +58,7 @@ func listFields(t reflect.Type) (fields []reflect.StructField) {
 	}
 	for i := range t.NumField() {
 		if f := t.Field(i); f.Name != "_" && !isCache(t, f) {
+			f.Type = realType(t, f)
 			fields = append(fields, f)
 		}
 	}

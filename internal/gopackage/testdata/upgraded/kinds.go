@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
+	"html/template"
 	"io"
 	"log"
 	"log/slog"
@@ -156,6 +157,10 @@ func newKind(name string) kind {
 		return &audited{buffer, log.New(buffer, "", 0)}
 	case "sync.Map":
 		return new(synced)
+	case "executed template", "parsed template":
+		return &page{template.Must(template.New("page").Parse("<p>{{.}}")), name == "parsed template"}
+	case "running ticker", "stopped ticker", "reset ticker":
+		return &ticking{time.NewTicker(time.Millisecond), name}
 	case "comparison":
 		return &sorted{live: tree.NewSet(func(a, b int) int { return cmp.Compare(b, a) })}
 	case "later comparison":
@@ -432,6 +437,40 @@ type synced struct{ seen sync.Map }
 func (s *synced) step(int) any {
 	_, seen := s.seen.LoadOrStore(1, 1)
 	return seen
+}
+
+type page struct {
+	template *template.Template
+	parses   bool
+}
+
+func (p *page) step(n int) any {
+	if p.parses {
+		defer p.template.Parse(fmt.Sprint("edit ", n))
+		return p.template.Tree.Root.String()
+	}
+	var text strings.Builder
+	return []any{p.template.Execute(&text, "<"), &text}
+}
+
+type ticking struct {
+	ticker *time.Ticker
+	name   string
+}
+
+func (t *ticking) step(int) any {
+	switch t.name {
+	case "stopped ticker":
+		defer t.ticker.Stop()
+	case "reset ticker":
+		defer t.ticker.Reset(time.Hour)
+	}
+	select {
+	case <-t.ticker.C:
+		return "ticks"
+	case <-time.After(10 * time.Millisecond):
+		return "silent"
+	}
 }
 
 type sorted struct {

@@ -1,0 +1,246 @@
+package state
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// migrationAdvice returns the migration that would read the refused fields, with its types as Go source.
+func (l *loader) migrationAdvice() advice {
+	if len(l.migrated) == 0 {
+		return advice{}
+	}
+
+	d := newDeclarer(l)
+	root := l.saved[0].elem
+	name := fmt.Sprint("v", l.savedVersion)
+	types := "type " + name + " " + d.rootType(root)
+	for i := 0; i < len(d.queue); i++ {
+		types += "; type " + d.oldName(d.queue[i].name) + " " + d.structure(d.queue[i], nil)
+	}
+
+	directive := strings.Join(append([]string{fmt.Sprint("//lockstep:migrate ", l.savedVersion)}, d.pairs...), " ")
+	if l.migration != nil {
+		return advice{text: "To keep the data, let the migration under " + directive + " read these old types: ",
+			types: types}
+	}
+	method := fmt.Sprintf("func (s *%s) migrate(old *%s) error", structName(l.plan.shapes[0].elem.typ), name)
+	return advice{text: "To keep the data, add a migration that copies it: write " + directive + " above " + method +
+		", and declare the old types: ", types: types}
+}
+
+// declarer writes the saved types as Go source, on one line.
+type declarer struct {
+	*loader
+	// qualifier begins the names of the program's own types, as reflect prints them.
+	qualifier string
+	// renamed has the user's structs that need a declaration under another name, by their names.
+	renamed map[string]*shape
+	queue   []*shape // those of renamed that the text mentions
+	pairs   []string // OLD=TYPE for those that interfaces hold
+	depth   int
+}
+
+func newDeclarer(l *loader) *declarer {
+	qualifier, _, _ := strings.Cut(strings.TrimPrefix(l.saved[0].name, "*"), ".")
+	d := &declarer{loader: l, qualifier: qualifier + ".", renamed: map[string]*shape{}}
+
+	// A struct that reaches an outdated one is outdated too. The state's own struct has a name of its own.
+	reached := map[*shape]bool{}
+	for f := range l.migrated {
+		addParts(reached, f.shape)
+	}
+	for grown := true; grown; {
+		grown = false
+		for i := range l.saved {
+			s := &l.saved[i]
+			if !l.outdated[s] && s != l.saved[0].elem && (reached[s] && d.isGone(s) || d.hasOutdatedPart(s)) {
+				l.outdated[s] = true
+				grown = true
+			}
+		}
+	}
+	delete(l.outdated, l.saved[0].elem)
+	for i := range l.saved {
+		if s := &l.saved[i]; l.outdated[s] && s.class == asStruct && !s.private {
+			d.renamed[s.name] = s
+		}
+	}
+	return d
+}
+
+// isGone reports whether s is a struct of the user's that the new version's state does not have.
+func (d *declarer) isGone(s *shape) bool {
+	return s.class == asStruct && !s.private && d.current(s) == nil && d.plan.typeNamed("."+s.name) == nil
+}
+
+// addParts adds s and the shapes that it reaches to a set.
+func addParts(set map[*shape]bool, s *shape) {
+	if s == nil || set[s] {
+		return
+	}
+	set[s] = true
+	addParts(set, s.key)
+	addParts(set, s.elem)
+	for _, f := range s.fields {
+		addParts(set, f.shape)
+	}
+}
+
+func (d *declarer) hasOutdatedPart(s *shape) bool {
+	isChannelOfOutdated := slices.ContainsFunc(d.ties.presets, func(p savedPreset) bool {
+		return p.marker == channelMarker && p.typ == s.name && d.outdated[p.contents]
+	})
+	return d.outdated[s.key] || d.outdated[s.elem] || isChannelOfOutdated ||
+		slices.ContainsFunc(s.fields, func(f field) bool { return d.outdated[f.shape] })
+}
+
+// current returns the new version's shape with the name of a saved one, or nil.
+func (d *declarer) current(s *shape) *shape {
+	i := slices.IndexFunc(d.plan.shapes, func(now *shape) bool { return now.name == s.name && now.typ != nil })
+	if i < 0 {
+		return nil
+	}
+	return d.plan.shapes[i]
+}
+
+// rootType returns the type of the migration's parameter. It has the refused fields, and those that may share an
+// object of an outdated type with them.
+func (d *declarer) rootType(root *shape) string {
+	for i := range d.saved {
+		if s := &d.saved[i]; s.class == asDynamic && d.outdated[s] {
+			for _, f := range s.holders {
+				d.migrated[f] = true
+			}
+			mapNames(s.name, func(name string) string {
+				_, short := splitName(name)
+				if pair := short + "=" + d.oldName(short); d.mention(short) && !slices.Contains(d.pairs, pair) {
+					d.pairs = append(d.pairs, pair)
+				}
+				return name
+			})
+		}
+	}
+
+	if root.class != asStruct {
+		return d.structure(root, nil)
+	}
+	return d.structure(root, func(f *field) bool {
+		return d.migrated[f] || d.migrated[&rootField] || d.outdated[f.shape] ||
+			d.old != nil && d.old.field(f.name) != nil
+	})
+}
+
+// oldName returns the name for the old version of a struct, such as jobV1.
+func (d *declarer) oldName(name string) string {
+	letters := []rune(name)
+	if len(letters) > 0 {
+		letters[0] = unicode.ToLower(letters[0])
+	}
+	return fmt.Sprintf("%sV%d", string(letters), d.savedVersion)
+}
+
+// mention reports whether the struct with this name is renamed, and then queues its declaration.
+func (d *declarer) mention(name string) bool {
+	s := d.renamed[name]
+	if s != nil && !slices.Contains(d.queue, s) {
+		d.queue = append(d.queue, s)
+	}
+	return s != nil
+}
+
+// typeOf returns a saved type as the new version would write it.
+func (d *declarer) typeOf(s *shape) string {
+	isNamed := strings.Contains(s.name, ".") && !strings.ContainsAny(s.name[:1], "*[") && !strings.HasPrefix(s.name, "map[")
+	switch now := d.current(s); {
+	case s.class == asStruct && s.private:
+		return d.source(d.libraryName(s))
+	case s.class == asStruct && isNamed: // an unnamed struct has the label of its field
+		return d.structure(s, nil)
+	case s.class == asStruct && d.mention(s.name):
+		return d.oldName(s.name)
+	case s.class == asStruct && now != nil:
+		return d.source(now.typ.String())
+	case s.class == asStruct || s.class == asPointer && strings.HasSuffix(s.name, "]") || s.class > asMap:
+		return d.source(s.name) // only a pointer's name has the type arguments of a struct
+	case isNamed && !strings.HasPrefix(s.name, d.qualifier):
+		return d.source(s.name)
+	case isNamed && now != nil && !d.outdated[s] && compatible(s, now, map[shapePair]bool{}):
+		return d.source(s.name)
+	}
+	return d.structure(s, nil)
+}
+
+// libraryName returns the name of a library's struct with its package, if a pointer or the new version shows that.
+func (d *declarer) libraryName(s *shape) string {
+	for i := range d.saved {
+		if p := &d.saved[i]; p.elem == s && strings.HasPrefix(p.name, "*") {
+			return p.name[1:]
+		}
+	}
+	if now := d.current(s); now != nil {
+		return now.typ.String()
+	}
+	return s.name
+}
+
+// maxTypeDepth ends the text of a type that contains itself.
+const maxTypeDepth = 12
+
+// structure returns the underlying type of s. keep, unless it is nil, selects the fields of a struct.
+func (d *declarer) structure(s *shape, keep func(*field) bool) string {
+	if d.depth == maxTypeDepth {
+		return d.source(s.name)
+	}
+	d.depth++
+	defer func() { d.depth-- }()
+
+	switch s.class {
+	case asPointer:
+		return "*" + d.typeOf(s.elem)
+	case asSlice:
+		return "[]" + d.typeOf(s.elem)
+	case asArray:
+		return fmt.Sprintf("[%d]%s", s.length, d.typeOf(s.elem))
+	case asMap:
+		return "map[" + d.typeOf(s.key) + "]" + d.typeOf(s.elem)
+	case asStruct:
+		var fields []string
+		for i := range s.fields {
+			if f := &s.fields[i]; keep == nil || keep(f) {
+				fields = append(fields, f.name+" "+d.typeOf(f.shape))
+			}
+		}
+		return "struct { " + strings.Join(fields, "; ") + " }"
+	}
+
+	if basic, ok := basicNames[s.class]; ok && strings.Contains(s.name, ".") {
+		if s.class == asBool || s.class == asString {
+			return basic.String()
+		}
+		return fmt.Sprint(strings.TrimRight(basic.String(), "0123456789"), 8*s.size)
+	}
+	return d.source(s.name)
+}
+
+var basicNames = map[class]reflect.Kind{asBool: reflect.Bool, asInt: reflect.Int, asUint: reflect.Uint,
+	asFloat: reflect.Float64, asComplex: reflect.Complex64, asString: reflect.String}
+
+// source converts a type as reflect prints it. There, type arguments have the paths of their packages.
+func (d *declarer) source(typ string) string {
+	return mapNames(typ, func(name string) string {
+		isGeneric := strings.Contains(typ, name+"[")
+		name = name[strings.LastIndexByte(name, '/')+1:]
+		qualifier, short := splitName(name)
+		switch {
+		case qualifier != "" && !isGeneric && d.mention(short):
+			return d.oldName(short)
+		case qualifier+"." == d.qualifier:
+			return short
+		}
+		return name
+	})
+}

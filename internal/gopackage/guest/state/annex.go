@@ -1,0 +1,51 @@
+package state
+
+import "strings"
+
+// annex has the facts about a saved state that a reader may do without. Modules that read only version 2 must still
+// load such a state, or an upgrade could not be undone. So it travels as the last name of ties.byFields, where it
+// matches no type.
+type annex struct {
+	// present is false for a state that an earlier release has saved.
+	present bool
+	// digests has the result of closureDigest for each preset, or 0.
+	digests []uint64
+	// apart is the result of saveApart.
+	apart    []byte
+	counters []savedCounter
+}
+
+// savedCounter is the value of a package variable for which isCounter holds.
+type savedCounter struct {
+	name  string
+	value uint64
+}
+
+// annexMark begins the annex. No name of a type has it.
+const annexMark = "\x00"
+
+func (a *annex) String() string {
+	b := appendList([]byte(annexMark), a.digests, appendHash)
+	b = append(appendNumber(b, len(a.apart)), a.apart...)
+	return string(appendList(b, a.counters, func(b []byte, c savedCounter) []byte {
+		return appendHash(appendText(b, c.name), c.value)
+	}))
+}
+
+// cutAnnex moves the annex, if there is one, from t.byFields to t.annex. It ignores what a later release has added.
+func (t *ties) cutAnnex() {
+	last := len(t.byFields) - 1
+	if last < 0 || !strings.HasPrefix(t.byFields[last], annexMark) {
+		return
+	}
+
+	r := &reader{data: []byte(t.byFields[last]), at: len(annexMark)}
+	t.byFields = t.byFields[:last]
+	t.annex.present = true
+	t.annex.digests = readList(r, r.hash)
+	if apart := r.text(); len(apart) > 0 {
+		t.annex.apart = apart
+	}
+	t.annex.counters = readList(r, func() savedCounter { return savedCounter{name: r.string(), value: r.hash()} })
+	check(len(t.annex.digests) == len(t.presets))
+}
