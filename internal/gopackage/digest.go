@@ -188,6 +188,11 @@ func (d *digester) hash(nodes []ast.Node, context string) string {
 
 // initialization returns the code that may run before New has returned.
 func (d *digester) initialization(constructor *types.Func) []ast.Node {
+	return d.closure(d.initializers(constructor)...)
+}
+
+// initializers returns New, the init functions and the initializers of package variables.
+func (d *digester) initializers(constructor *types.Func) []ast.Node {
 	roots := d.declarationsOf(constructor)
 	for _, decl := range d.source.declarations() {
 		switch decl := decl.(type) {
@@ -203,7 +208,7 @@ func (d *digester) initialization(constructor *types.Func) []ast.Node {
 			}
 		}
 	}
-	return d.closure(roots...)
+	return roots
 }
 
 // functionValues returns the user's functions that a field can hold, as state.Config.Functions does.
@@ -237,6 +242,73 @@ func (d *digester) functionValues() map[string][]state.Function {
 		}
 	}
 	return byFile
+}
+
+// wrappedValues returns the function values for which the compiler generates a closure, as state.Config.Instances and
+// state.Config.Methods do.
+func (d *digester) wrappedValues() (instances map[string][]state.Function, methods map[string]string) {
+	instances, methods = map[string][]state.Function{}, map[string]string{}
+	for _, p := range d.users {
+		for i, file := range p.files {
+			called := map[*ast.Ident]bool{}
+			enter := func(n ast.Node) bool {
+				if call, ok := n.(*ast.CallExpr); ok {
+					called[genericName(call.Fun)] = true
+				}
+				return !isProtobuf(file)
+			}
+
+			d.forFunctionValues(file, enter, func(n ast.Node) {
+				id, named := n.(*ast.Ident)
+				if !named || called[id] {
+					return
+				}
+
+				fn := d.info.Uses[id].(*types.Func).Origin()
+				switch signature := fn.Signature(); {
+				case signature.TypeParams().Len()+signature.RecvTypeParams().Len() > 0:
+					name, line := p.ImportPath+"/"+p.GoFiles[i], d.fset.Position(id.Pos()).Line
+					instances[name] = append(instances[name], state.Function{FirstLine: line, LastLine: line, Hash: d.hashOf(fn)})
+				case signature.Recv() != nil && !types.IsInterface(signature.Recv().Type()):
+					methods[runtimeName(fn)] = d.hashOf(fn)
+				}
+			})
+		}
+	}
+	return instances, methods
+}
+
+// hashOf is like hashCode. A library's function has only its name.
+func (d *digester) hashOf(fn *types.Func) string {
+	if decl := d.declarations[fn]; decl != nil {
+		return d.hashCode(decl)
+	}
+	return fn.FullName()
+}
+
+// runtimeName returns the name that package runtime has for a method of a named type.
+func runtimeName(method *types.Func) string {
+	receiver := types.Unalias(method.Signature().Recv().Type())
+	name := withoutPointer(receiver).(*types.Named).Obj().Name()
+	if _, isPointer := receiver.(*types.Pointer); isPointer {
+		name = "(*" + name + ")"
+	}
+	return symbolPrefix(method.Pkg().Path()) + "." + name + "." + method.Name()
+}
+
+// genericName returns the name of the function in an expression such as f, p.f or p.f[T], or nil.
+func genericName(e ast.Expr) *ast.Ident {
+	switch e := ast.Unparen(e).(type) {
+	case *ast.Ident:
+		return e
+	case *ast.SelectorExpr:
+		return e.Sel
+	case *ast.IndexExpr:
+		return genericName(e.X)
+	case *ast.IndexListExpr:
+		return genericName(e.X)
+	}
+	return nil
 }
 
 // forFunctionValues calls found for each function literal and each name of a function below n that is not called.

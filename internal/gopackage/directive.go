@@ -7,13 +7,16 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/command/infer"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
 // directives are the comments of the form //lockstep:WORD in the user's packages.
 type directives struct {
-	queries map[types.Object]bool // methods
-	ignored map[types.Object]bool // methods and package variables
-	dropped []string              // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
+	queries    map[types.Object]bool // methods
+	ignored    map[types.Object]bool // methods and package variables
+	dropped    []string              // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
+	version    int                   // of the state; 0 if no directive gives it
+	migrations []migration
 	// directed has the types of commands that the user has named, by method.
 	directed map[types.Object][]infer.Directive
 }
@@ -86,15 +89,27 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		for _, o := range objects {
 			d.ignored[o] = true
 		}
+	case "version":
+		s.readVersion(d, c.Pos(), withoutRemark(fields))
+	case "migrate":
+		if len(objects) != 1 || !isMethod(objects[0]) {
+			s.refuse(c.Pos(), "//lockstep:migrate must stand directly above a method of the state")
+			return
+		}
+		s.readMigration(d, c.Pos(), objects[0].(*types.Func), withoutRemark(fields))
 	case "drop":
 		if len(fields) == 0 || !strings.Contains(fields[0], ".") {
 			s.refuse(c.Pos(), "want //lockstep:drop TYPE.FIELD")
 		}
 		d.dropped = append(d.dropped, fields...)
 	default:
-		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want query, command, ignore or drop", match[1])
+		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want query, command, ignore, drop, migrate or version",
+			match[1])
 	}
 }
+
+// drops reports whether the program accepts the loss with this name.
+func (d *directives) drops(name string) bool { return state.Drops(d.dropped, name) }
 
 func isMethod(o types.Object) bool {
 	_, ok := o.(*types.Func)

@@ -3,6 +3,7 @@ package gopackage
 import (
 	"fmt"
 	"go/ast"
+	"go/token"
 	"go/types"
 	"path/filepath"
 	"slices"
@@ -43,6 +44,10 @@ func (s *source) checkAssertions() {
 		}
 		_, isVariable := ast.Unparen(a.X).(*ast.Ident)
 		t, ok := withoutPointer(s.info.TypeOf(a.Type)).(*types.Named)
+		_, isPointer := types.Unalias(s.info.TypeOf(a.Type)).(*types.Pointer)
+		if ok && isPointer && t.TypeArgs().Len() > 0 && t.Obj().Parent() == t.Obj().Pkg().Scope() {
+			return true // an upgrade finds it among the module's types
+		}
 		if ok && !isVariable && s.owns(t.Obj().Pkg()) && !types.IsInterface(t) && !slices.Contains(listed, t.Obj()) {
 			s.warn(a.Pos(), "an upgrade fails while an interface of the state holds the type %s: declare it or, if it "+
 				"is generic, an alias of each instance at package level", t.Obj().Name())
@@ -63,6 +68,38 @@ func withoutPointer(t types.Type) types.Type {
 		t = p.Elem()
 	}
 	return types.Unalias(t)
+}
+
+// packageNames returns state.Config.PackageNames.
+func (s *source) packageNames() map[string]string {
+	names := map[string]string{}
+	for _, l := range s.all {
+		if !l.Standard {
+			names[l.ImportPath] = l.Name
+		}
+	}
+	return names
+}
+
+// durationTypes returns state.Config.Durations. A type does not show what it was defined as, but its declaration does.
+func (s *source) durationTypes() (names []string) {
+	durations := map[types.Type]bool{}
+	for grown := true; grown; {
+		grown = false
+		for _, decl := range s.declarations() {
+			decl, _ := decl.(*ast.GenDecl)
+			for i := 0; decl != nil && decl.Tok == token.TYPE && i < len(decl.Specs); i++ {
+				spec := decl.Specs[i].(*ast.TypeSpec)
+				n, base := s.info.Defs[spec.Name], types.Unalias(s.info.TypeOf(spec.Type))
+				if !durations[n.Type()] && (durations[base] || isNamed(base, "time", "Duration")) {
+					durations[n.Type()] = true
+					names = append(names, n.Pkg().Name()+"."+n.Name())
+					grown = true
+				}
+			}
+		}
+	}
+	return names
 }
 
 // addTypeLists adds a file to each of the user's packages that lists its types, so that an upgrade can find those of

@@ -33,9 +33,10 @@ type overlay map[string][]byte
 func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 	dir, parent := filepath.Join(s.root.Dir, mainDir), s.root.ImportPath+"/"+mainDir+"/"
 	files := overlay{filepath.Join(dir, "main.go"): s.mainFile(p, d, parent+"guest")}
-	if p.hasInterfaces {
+	if p.hasInterfaces || len(p.migrations) > 0 {
 		s.addTypeLists(files)
 	}
+	s.addMigrations(files, p)
 	s.addVariableLists(files, p.watched)
 	if len(p.watched.libraries)+len(p.watched.imported) > 0 {
 		files[filepath.Join(dir, "libraries.go")] = s.libraryFile(p, parent+"guest")
@@ -95,9 +96,15 @@ func (s *source) guestSettings(p *program) string {
 	set("Hazards", p.hazards)
 	set("StateConfig.Packages", s.ownPaths())
 	set("StateConfig.Dropped", p.dropped)
+	set("StateConfig.PackageNames", s.packageNames())
+	set("StateConfig.Durations", s.durationTypes())
+	set("StateConfig.Version", p.stateVersion())
 	set("StateConfig.Build", p.watched.build)
 	set("StateConfig.Initializer", p.watched.initializer)
 	set("StateConfig.Functions", p.watched.functions)
+	set("StateConfig.Instances", p.watched.instances)
+	set("StateConfig.Methods", p.watched.methods)
+	set("StateConfig.Random", p.watched.random)
 	return b.String()
 }
 
@@ -160,6 +167,11 @@ func init() {
 %s}
 
 func addTypes(types ...any) { guest.StateConfig.Types = append(guest.StateConfig.Types, types...) }
+
+func addMigration(from int, method any, oldTypes map[string]any) {
+	guest.StateConfig.Migrations = append(guest.StateConfig.Migrations,
+		state.Migration{From: from, Method: method, OldTypes: oldTypes})
+}
 
 func watch(name, pointer, definition, ignored any) {
 	guest.Watch(state.Variable{Name: name.(string), Pointer: pointer,

@@ -64,6 +64,7 @@ func (s *source) findProgram() *program {
 	}
 	p.state = results[0]
 	s.findMethods(p)
+	s.checkMigrations(p)
 	return p
 }
 

@@ -19,8 +19,10 @@ type watchList struct {
 	libraries []*types.Var
 	imported  []*types.Var // see importedVariables
 	// The rest is as in state.Config.
-	build, initializer string
-	functions          map[string][]state.Function
+	build, initializer   string
+	functions, instances map[string][]state.Function
+	methods              map[string]string
+	random               map[string]bool
 }
 
 // watchedVariable is a package variable of the user's. Its fields are as in state.Variable.
@@ -37,6 +39,8 @@ func (r *readChecker) findWatched() {
 	r.watched.build = r.hashPackages(func(*listed) bool { return true })
 	r.watched.initializer = d.hashInitializer(initialization)
 	r.watched.functions = d.functionValues()
+	r.watched.instances, r.watched.methods = d.wrappedValues()
+	r.watched.random = d.findRandom(r.program)
 
 	lazy := r.lazyVariables(d)
 	changesInInitialization := func(use *ast.Ident) bool {

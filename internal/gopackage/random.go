@@ -1,0 +1,283 @@
+package gopackage
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"regexp"
+	"slices"
+)
+
+// An upgrade takes a value that cannot be saved from the new New. If that has other data, the reason may be an edit,
+// such as another log level, or a new key from a random source. Memory does not tell the two apart, so the source must.
+
+var (
+	// randomSource matches the functions whose results depend on the time or on randomness, whatever their arguments.
+	randomSource = regexp.MustCompile(`^time\.(Now|Since|Until)$|^hash/maphash\.MakeSeed$|^crypto/rand\.|` +
+		`^math/rand(/v2)?\.([^N]|N$|Norm)|/(uuid|ulid|ksuid|xid|go-uuid|go-nanoid)\b[^()]*\.(New|Make|Generate|Must$)|` +
+		`\.Generate\w*Key`)
+	// logPackage matches the packages whose methods keep nothing of their arguments.
+	logPackage = regexp.MustCompile(`^log\b|/(zap|zerolog|logrus|go-hclog)$`)
+)
+
+// randomFlow follows values from those sources through the code that initialization calls. It ignores the order of
+// statements, and takes all values of a field for one. A value that it wrongly takes for random is refused only if it
+// cannot be saved, and differs between two versions.
+type randomFlow struct {
+	*digester
+	state types.Type
+	code  []ast.Node
+	// random has variables and fields, and the functions that may return such a value.
+	random map[types.Object]bool
+	grown  bool
+}
+
+// findRandom returns state.Config.Random.
+func (d *digester) findRandom(p *program) map[string]bool {
+	f := &randomFlow{digester: d, state: p.state, code: d.initializers(p.constructor), random: map[types.Object]bool{}}
+	for f.grown = true; f.grown; {
+		f.grown = false
+		for i := 0; i < len(f.code); i++ {
+			f.follow(f.code[i])
+		}
+	}
+
+	names := map[string]bool{}
+	for o := range d.declarations {
+		switch o := o.(type) {
+		case *types.Var:
+			if f.random[o] {
+				names[d.variableName(o)] = holdsCode(o.Type())
+			}
+		case *types.TypeName:
+			f.addFields(names, o.Name(), o.Type().Underlying())
+		}
+	}
+	return names
+}
+
+// addFields adds the labels of the random fields of t, if it is a struct. label is its name.
+func (f *randomFlow) addFields(names map[string]bool, label string, t types.Type) {
+	s, isStruct := t.(*types.Struct)
+	for i := 0; isStruct && i < s.NumFields(); i++ {
+		field := s.Field(i)
+		if f.random[field] {
+			names[label+"."+field.Name()] = names[label+"."+field.Name()] || holdsCode(field.Type())
+		}
+		f.addFields(names, label+"."+field.Name(), withoutPointer(field.Type())) // only an unnamed struct
+	}
+}
+
+// holdsCode reports whether t is a function or an interface, or a slice or map of those.
+func holdsCode(t types.Type) bool {
+	switch withoutContainers(t).Underlying().(type) {
+	case *types.Signature, *types.Interface:
+		return true
+	}
+	return false
+}
+
+func (f *randomFlow) mark(o types.Object) {
+	if v, ok := o.(*types.Var); ok {
+		if types.Identical(withoutPointer(v.Type()), withoutPointer(f.state)) {
+			return // the state is saved, and its fields are followed one by one
+		}
+		o = v.Origin()
+	}
+	if o != nil && !f.random[o] {
+		f.random[o] = true
+		f.grown = true
+	}
+}
+
+// markTarget marks the variable and the fields on the way to the place e.
+func (f *randomFlow) markTarget(e ast.Expr) {
+	switch e := ast.Unparen(e).(type) {
+	case *ast.Ident:
+		if v, ok := f.info.ObjectOf(e).(*types.Var); ok {
+			f.mark(v)
+		}
+	case *ast.SelectorExpr:
+		f.markTarget(e.Sel)
+		f.markTarget(e.X)
+	case *ast.IndexExpr:
+		f.markTarget(e.X)
+	case *ast.SliceExpr:
+		f.markTarget(e.X)
+	case *ast.StarExpr:
+		f.markTarget(e.X)
+	case *ast.UnaryExpr:
+		f.markTarget(e.X)
+	}
+}
+
+// follow marks what the statements of a declaration make random.
+func (f *randomFlow) follow(decl ast.Node) {
+	var function *types.Func
+	if fn, ok := decl.(*ast.FuncDecl); ok {
+		function = f.info.Defs[fn.Name].(*types.Func)
+		for result := range function.Signature().Results().Variables() {
+			if f.random[result] {
+				f.mark(function)
+			}
+		}
+	}
+
+	called := map[ast.Node]bool{}
+	ast.Inspect(decl, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.FuncLit:
+			return called[n] // any other runs later, if at all
+		case *ast.AssignStmt:
+			f.assign(n.Lhs, n.Rhs)
+		case *ast.ValueSpec:
+			var names []ast.Expr
+			for _, name := range n.Names {
+				names = append(names, name)
+			}
+			f.assign(names, n.Values)
+		case *ast.RangeStmt:
+			f.assign([]ast.Expr{n.Key, n.Value}, []ast.Expr{n.X})
+		case *ast.ReturnStmt:
+			if function != nil && slices.ContainsFunc(n.Results, f.isRandom) {
+				f.mark(function)
+			}
+		case *ast.CompositeLit:
+			f.followLiteral(n)
+		case *ast.CallExpr:
+			called[ast.Unparen(n.Fun)] = true
+			f.followCall(n)
+		}
+		return true
+	})
+}
+
+func (f *randomFlow) assign(targets, values []ast.Expr) {
+	for i := 0; i < len(targets) && len(values) > 0; i++ {
+		index, isEntry := targets[i].(*ast.IndexExpr)
+		if f.isRandom(values[min(i, len(values)-1)]) || isEntry && f.isRandom(index.Index) {
+			f.markTarget(targets[i])
+		}
+	}
+}
+
+func (f *randomFlow) followLiteral(literal *ast.CompositeLit) {
+	s, isStruct := withoutPointer(f.info.TypeOf(literal)).Underlying().(*types.Struct)
+	for i := 0; isStruct && i < len(literal.Elts); i++ {
+		switch pair, isKeyed := literal.Elts[i].(*ast.KeyValueExpr); {
+		case isKeyed && f.isRandom(pair.Value):
+			f.markTarget(pair.Key)
+		case !isKeyed && f.isRandom(literal.Elts[i]):
+			f.mark(s.Field(i))
+		}
+	}
+}
+
+func (f *randomFlow) followCall(call *ast.CallExpr) {
+	callees := f.calleesOf(call)
+	for _, callee := range callees {
+		if !slices.Contains(f.code, ast.Node(callee)) {
+			f.code = append(f.code, callee)
+		}
+
+		params := f.info.Defs[callee.Name].(*types.Func).Signature().Params()
+		for i := 0; i < len(call.Args) && params.Len() > 0; i++ {
+			param := params.At(min(i, params.Len()-1))
+			if f.isRandom(call.Args[i]) {
+				f.mark(param)
+			} else if f.random[param] && f.isBuffer(call.Args[i]) {
+				f.markTarget(call.Args[i])
+			}
+		}
+	}
+	if len(callees) > 0 || !f.isRandom(call) {
+		return
+	}
+
+	// A library may store the value in a buffer, or in the receiver.
+	for _, arg := range call.Args {
+		if f.isBuffer(arg) {
+			f.markTarget(arg)
+		}
+	}
+	if selector, ok := ast.Unparen(call.Fun).(*ast.SelectorExpr); ok && f.info.Selections[selector] != nil {
+		if pkg := f.info.Selections[selector].Obj().Pkg(); pkg != nil && !logPackage.MatchString(pkg.Path()) {
+			f.markTarget(selector.X)
+		}
+	}
+}
+
+// isBuffer reports whether an argument is a slice of bytes, or takes an address.
+func (f *randomFlow) isBuffer(arg ast.Expr) bool {
+	if unary, ok := ast.Unparen(arg).(*ast.UnaryExpr); ok {
+		return unary.Op == token.AND
+	}
+	t := f.info.TypeOf(arg)
+	return t != nil && types.Identical(t.Underlying(), types.NewSlice(types.Typ[types.Byte]))
+}
+
+// calleesOf returns the user's functions that a call may run.
+func (f *randomFlow) calleesOf(call *ast.CallExpr) (callees []*ast.FuncDecl) {
+	for _, decl := range f.declarationsOf(f.info.Uses[genericName(call.Fun)]) {
+		if fn, ok := decl.(*ast.FuncDecl); ok {
+			callees = append(callees, fn)
+		}
+	}
+	return callees
+}
+
+// isRandom reports whether the value of e may hold something random.
+func (f *randomFlow) isRandom(e ast.Expr) (random bool) {
+	ast.Inspect(e, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.Ident:
+			v, isVariable := f.info.Uses[n].(*types.Var)
+			random = random || isVariable && (f.random[v.Origin()] || v.Pkg().Path() == "crypto/rand")
+		case *ast.KeyValueExpr:
+			key, _ := n.Key.(*ast.Ident)
+			if v, ok := f.info.Uses[key].(*types.Var); ok && v.IsField() {
+				random = random || f.isRandom(n.Value)
+				return false
+			}
+		case *ast.SelectorExpr:
+			if v, ok := f.info.Uses[n.Sel].(*types.Var); ok && v.IsField() && f.owns(v.Pkg()) {
+				random = random || f.random[v.Origin()]
+				return false
+			}
+		case *ast.FuncLit:
+			random = random || f.capturesRandom(n)
+			return false
+		case *ast.CallExpr:
+			fn, _ := f.info.Uses[genericName(n.Fun)].(*types.Func)
+			callees := f.calleesOf(n)
+			literal, isLiteral := ast.Unparen(n.Fun).(*ast.FuncLit)
+			random = random || fn != nil && !f.owns(fn.Pkg()) && randomSource.MatchString(fn.FullName()) ||
+				slices.ContainsFunc(callees, func(callee *ast.FuncDecl) bool { return f.random[f.info.Defs[callee.Name]] }) ||
+				isLiteral && f.returnsRandom(literal)
+			return len(callees) == 0 && !random
+		}
+		return !random
+	})
+	return random
+}
+
+// capturesRandom reports whether a function literal uses a random local variable of the code around it.
+func (f *randomFlow) capturesRandom(literal *ast.FuncLit) bool {
+	for n := range ast.Preorder(literal) {
+		id, _ := n.(*ast.Ident)
+		v, ok := f.info.Uses[id].(*types.Var)
+		if ok && f.random[v] && !v.IsField() && v.Parent() != v.Pkg().Scope() {
+			return true
+		}
+	}
+	return false
+}
+
+func (f *randomFlow) returnsRandom(literal *ast.FuncLit) bool {
+	for n := range ast.Preorder(literal) {
+		if statement, ok := n.(*ast.ReturnStmt); ok && slices.ContainsFunc(statement.Results, f.isRandom) {
+			return true
+		}
+	}
+	return false
+}
