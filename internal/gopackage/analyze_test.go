@@ -2,6 +2,7 @@ package gopackage
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,7 +13,7 @@ import (
 
 // TestDiagnostics compares the refusals and warnings for a package with its comments of the form "// want PATTERN".
 func TestDiagnostics(t *testing.T) {
-	for _, name := range []string{"refused", "unsaved", "warned"} {
+	for _, name := range []string{"refused", "migrations", "unsaved", "warned"} {
 		t.Run(name, func(t *testing.T) {
 			if testing.Short() && name == "warned" {
 				t.Skip("compiles net/http for Wasm")
@@ -21,7 +22,7 @@ func TestDiagnostics(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, _, err := s.analyze(); (err != nil) != (name == "refused") {
+			if _, _, err := s.analyze(); (err != nil) != (name == "refused" || name == "migrations") {
 				t.Errorf("analyze returned %v", err)
 			}
 			file := filepath.Join("testdata", name, name+".go")
@@ -66,6 +67,52 @@ func TestWatchedVariables(t *testing.T) {
 	}
 	if want := []string{"lazy.ignored"}; !slices.Equal(p.dropped, want) {
 		t.Errorf("an upgrade may discard %v, want %v", p.dropped, want)
+	}
+}
+
+func TestRandomValues(t *testing.T) {
+	s, err := load(t.Context(), filepath.Join("testdata", "random"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, _, err := s.analyze()
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := map[string]bool{"T.key": false, "T.aead": true, "T.users": false, "user.token": false, "T.started": false,
+		"T.uptime": true, "T.salt": false, "T.nested": false, "T.nested.id": false, "random.epoch": false}
+	if !maps.Equal(p.watched.random, want) {
+		t.Errorf("got %v, want %v", p.watched.random, want)
+	}
+}
+
+func TestLibraryGoroutines(t *testing.T) {
+	s, err := load(t.Context(), writeFiles(t, map[string]string{
+		"go.mod":             "module m\ngo 1.24\nrequire example.com/db v1.0.0\n",
+		"vendor/modules.txt": "# example.com/db v1.0.0\n## explicit; go 1.24\nexample.com/db\n",
+		"vendor/example.com/db/db.go": `package db
+			import "time"
+			func Open() { go Sweep() }
+			func Accepted() { go Sweep() }
+			func Maybe(sweeps bool) { if sweeps { go Sweep() } }
+			func Idle() { go func() { select {} }() }
+			func Sweep() { for range time.Tick(1) {} }`,
+		"m.go": `package m
+			import "example.com/db"
+			//lockstep:drop example.com/db.Accepted
+			type T int
+			func New() *T { db.Open(); db.Accepted(); db.Maybe(false); db.Idle(); go db.Sweep(); return nil }
+			func (*T) Put() {}`,
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := s.analyze(); err != nil {
+		t.Fatal(err)
+	}
+	if w := s.warnings; len(w) != 2 || !strings.HasSuffix(w[0], "drop example.com/db.Open") ||
+		!strings.HasSuffix(w[1], "drop m.New") {
+		t.Errorf("the warnings are %q", w)
 	}
 }
 

@@ -36,7 +36,7 @@ func (p *program) addHazard(l state.Loss) {
 func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
 	name := c.functionName(fn)
 	add := func(at ast.Node, text string) {
-		if !slices.Contains(c.dropped, name) {
+		if !c.drops(name) {
 			c.warn(at.Pos(), "an upgrade will fail, since %s %s. If no data depends on that, write //lockstep:drop %[1]s",
 				name, text)
 		}

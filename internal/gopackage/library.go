@@ -68,6 +68,8 @@ func (s *source) findLibraryVariables(p *program) error {
 		}
 	}
 
+	s.checkLibraryGoroutines(p, libraries)
+
 	for _, l := range libraries {
 		variables, err := s.variablesOf(l)
 		if err != nil {

@@ -3,7 +3,6 @@ package gopackage
 import (
 	"cmp"
 	"fmt"
-	"go/ast"
 	"go/types"
 	"reflect"
 	"slices"
@@ -15,9 +14,9 @@ import (
 type stateChecker struct {
 	*source
 	*program
-	assigned map[*types.Var]bool // the fields that methods assign to
-	structs  []usedType          // the user's, checked or queued
-	warned   map[*types.Var]bool
+	later   *laterValues
+	structs []usedType // the user's, checked or queued
+	warned  map[*types.Var]bool
 }
 
 // usedType is a type in the state.
@@ -25,12 +24,21 @@ type usedType struct {
 	types.Type
 	// fromNew is set if New seems to create all its values. An upgrade keeps the functions in such a value.
 	fromNew bool
+	// constructed is set if a call seems to create the value anew, and with it the functions in it.
+	constructed bool
+}
+
+// part returns the type of a field or element that is created with the value of the type t.
+func (t usedType) part(typ types.Type) usedType {
+	t.Type = typ
+	return t
 }
 
 // checkState warns of what would fail an upgrade.
 func (s *source) checkState(p *program) {
-	c := &stateChecker{source: s, program: p, assigned: s.assignedFields(), warned: map[*types.Var]bool{}}
-	if why := c.obstacle(usedType{p.state, true}, new([]usedType)); why != "" {
+	d := newDigester(s)
+	c := &stateChecker{source: s, program: p, later: d.findLaterValues(p), warned: map[*types.Var]bool{}}
+	if why := c.obstacle(usedType{Type: p.state, fromNew: true}, new([]usedType)); why != "" {
 		s.warn(p.constructor.Pos(), "the state will survive no upgrade unless you give its type MarshalBinary and "+
 			"UnmarshalBinary now: %s", why)
 	}
@@ -40,29 +48,7 @@ func (s *source) checkState(p *program) {
 	if p.hasInterfaces {
 		s.checkAssertions()
 	}
-	s.checkVariables(p)
-}
-
-// assignedFields returns the fields that the user's methods assign to.
-func (s *source) assignedFields() map[*types.Var]bool {
-	assigned := map[*types.Var]bool{}
-	note := func(n ast.Node) bool {
-		assignment, ok := n.(*ast.AssignStmt)
-		for i := 0; ok && i < len(assignment.Lhs); i++ {
-			if selector, ok := assignment.Lhs[i].(*ast.SelectorExpr); ok {
-				if field, ok := s.info.Uses[selector.Sel].(*types.Var); ok {
-					assigned[field.Origin()] = true
-				}
-			}
-		}
-		return true
-	}
-	for _, decl := range s.declarations() {
-		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil {
-			ast.Inspect(fn, note)
-		}
-	}
-	return assigned
+	s.checkVariables(p, d)
 }
 
 func (c *stateChecker) checkStruct(t usedType) {
@@ -87,7 +73,8 @@ func (c *stateChecker) checkStruct(t usedType) {
 		// A dropped field is discarded whenever it cannot be saved, also long after the upgrade that needed it.
 		label := name + "." + f.Name()
 		dropped := slices.Contains(c.dropped, label)
-		why := c.obstacle(usedType{f.Type(), t.fromNew && !c.assigned[f.Origin()] && !dropped}, new([]usedType))
+		fromNew := (t.fromNew || isError(f.Origin().Type())) && !c.later.assigned[f.Origin()]
+		why := c.obstacle(usedType{Type: f.Type(), fromNew: fromNew && !dropped, constructed: dropped}, new([]usedType))
 		if why == "" || c.warned[f.Origin()] {
 			continue
 		}
@@ -114,21 +101,19 @@ func (c *stateChecker) obstacle(t usedType, seen *[]usedType) string {
 			return "it holds an address"
 		}
 	case *types.Signature:
-		if !t.fromNew {
+		if !t.fromNew && (t.constructed || c.later.makes(u)) {
 			return "it holds a function that a method may have stored"
 		}
 	case *types.Chan:
-		if isSignal := wasmSizes.Sizeof(u.Elem()) == 0; !t.fromNew || !isSignal {
-			return "it holds a channel"
-		}
+		return c.obstacle(usedType{Type: u.Elem()}, seen)
 	case *types.Interface:
 		return c.interfaceObstacle(t, seen)
 	case *types.Pointer:
-		return c.obstacle(usedType{u.Elem(), t.fromNew}, seen)
+		return c.obstacle(t.part(u.Elem()), seen)
 	case *types.Slice:
 		return c.obstacle(usedType{Type: u.Elem()}, seen)
 	case *types.Array:
-		return c.obstacle(usedType{u.Elem(), t.fromNew}, seen)
+		return c.obstacle(t.part(u.Elem()), seen)
 	case *types.Map:
 		return cmp.Or(c.obstacle(usedType{Type: u.Key()}, seen), c.obstacle(usedType{Type: u.Elem()}, seen))
 	case *types.Struct:
@@ -141,8 +126,11 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 	fields, _ := savedFields(t)
 	switch is := func(path, name string) bool { return isNamed(t.Type, path, name) }; {
 	case is("sync/atomic", "Pointer"):
-		return c.obstacle(usedType{t.Type.(*types.Named).TypeArgs().At(0), t.fromNew}, seen)
-	case is("unique", "Handle") || is("hash/maphash", "Seed") || is("sync", "Map") || is("time", "Timer"):
+		return c.obstacle(t.part(t.Type.(*types.Named).TypeArgs().At(0)), seen)
+	case is("sync", "Map") || is("github.com/hashicorp/go-memdb", "MemDB"): // package state sees behind their pointers
+		c.hasInterfaces = true
+		return ""
+	case is("unique", "Handle") || is("hash/maphash", "Seed") || is("time", "Timer"):
 		return "it holds the type " + c.typeName(t.Type)
 	case is("sync", "Pool") || is("sync", "Cond") || is("os", "File") || is("time", "Ticker"):
 		if !t.fromNew {
@@ -152,16 +140,33 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 	case isMessage(t.Type):
 		fields = fields[1:]
 	case len(fields) > 0 && c.isEditable(fields[0]):
-		addUsedType(&c.structs, t)
+		addUsedType(&c.structs, usedType{Type: t.Type, fromNew: t.fromNew})
 		return ""
 	}
 
+	// Unless a call constructs a library's value, that can only be New's, or a copy of it.
+	if named, ok := t.Type.(*types.Named); ok && !t.fromNew && !t.constructed {
+		t.constructed = c.later.constructed[named.Obj()]
+		t.fromNew = !t.constructed && !isMessage(t.Type)
+	}
 	for _, f := range fields {
-		if why := c.obstacle(usedType{withoutContainers(f.Type()), t.fromNew}, seen); why != "" {
+		part := t.part(withoutContainers(f.Type()))
+		if _, isFunction := part.Underlying().(*types.Signature); isFunction && part.Type != f.Type() {
+			continue // a list of callbacks, which is usually empty
+		}
+		if c.isEditableStruct(part.Type) { // the user's items in a container
+			part = usedType{Type: part.Type}
+		}
+		if why := c.obstacle(part, seen); why != "" {
 			return why
 		}
 	}
 	return ""
+}
+
+func (c *stateChecker) isEditableStruct(t types.Type) bool {
+	s, ok := withoutPointer(t).Underlying().(*types.Struct)
+	return ok && s.NumFields() > 0 && c.isEditable(s.Field(0))
 }
 
 // withoutContainers returns the type of the elements of a library's slices or maps, or t itself. The objects in those
@@ -198,8 +203,8 @@ func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 	case isError(t.Type) && !t.fromNew:
 		return "it holds an error, and only those of your own types and in package variables are kept"
 	case isNamed && c.owns(named.Obj().Pkg()):
-	case !t.fromNew:
-		return "its " + c.typeName(t.Type) + " may hold a library's private type"
+	case !t.fromNew && (!isNamed || c.isStandard(named.Obj().Pkg().Path())):
+		return "its " + c.typeName(t.Type) + " may hold a private type of the standard library"
 	default:
 		return ""
 	}
@@ -209,7 +214,7 @@ func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 			if !types.Implements(types.NewPointer(n.Type()), i) {
 				continue
 			}
-			if why := c.obstacle(usedType{n.Type(), t.fromNew}, seen); why != "" {
+			if why := c.obstacle(usedType{Type: n.Type(), fromNew: t.fromNew}, seen); why != "" {
 				return fmt.Sprintf("it may have the type %s, and %s", n.Name(), why)
 			}
 		}
@@ -220,7 +225,7 @@ func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 // addUsedType adds t to a set, and reports whether it is new.
 func addUsedType(set *[]usedType, t usedType) bool {
 	if slices.ContainsFunc(*set, func(other usedType) bool {
-		return t.fromNew == other.fromNew && types.Identical(t.Type, other.Type)
+		return t.fromNew == other.fromNew && t.constructed == other.constructed && types.Identical(t.Type, other.Type)
 	}) {
 		return false
 	}

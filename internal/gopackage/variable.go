@@ -21,7 +21,7 @@ type variableChecker struct {
 	onceCalls []*ast.CallExpr // for which isOnce holds
 }
 
-func (s *source) checkVariables(p *program) {
+func (s *source) checkVariables(p *program, d *digester) {
 	c := &variableChecker{source: s, program: p, warned: map[*types.Var]bool{},
 		bodies: map[*types.Func]*ast.FuncDecl{}, mutates: map[*types.Func]bool{}}
 	decls := s.declarations()
@@ -45,7 +45,7 @@ func (s *source) checkVariables(p *program) {
 			c.findHazards(fn, slices.Contains(c.later, ast.Node(fn)))
 		}
 	}
-	newReadChecker(c, decls).findWatched()
+	newReadChecker(c, decls).findWatched(d)
 }
 
 func (c *variableChecker) runsLater(n ast.Node) {
@@ -121,7 +121,7 @@ func (c *variableChecker) checkCode(n ast.Node) {
 			return
 		}
 		inOnce := slices.ContainsFunc(c.onceCalls, func(call *ast.CallExpr) bool { return encloses(call, id) })
-		if !inOnce && !slices.Contains(c.dropped, c.variableName(v)) {
+		if !inOnce && !c.drops(c.variableName(v)) {
 			c.warned[v] = true
 			c.warn(id.Pos(), "the package variable %s may change here, and an upgrade then fails: make it a field of "+
 				"the state or, if resetting it loses nothing, write //lockstep:ignore above its declaration", v.Name())

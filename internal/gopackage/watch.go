@@ -33,8 +33,7 @@ type watchedVariable struct {
 }
 
 // findWatched fills the program's watchList, and lets the next upgrade reset the ignored variables.
-func (r *readChecker) findWatched() {
-	d := newDigester(r.source)
+func (r *readChecker) findWatched(d *digester) {
 	initialization := d.initialization(r.constructor)
 	r.watched.build = r.hashPackages(func(*listed) bool { return true })
 	r.watched.initializer = d.hashInitializer(initialization)

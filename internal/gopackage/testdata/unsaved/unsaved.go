@@ -12,6 +12,7 @@ import (
 	"math/big"
 	"math/rand"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,28 +22,33 @@ import (
 
 //lockstep:drop T.dropped
 type T struct {
-	callback func()                // want field callback will survive no upgrade unless you give T MarshalBinary.*a function
-	jobs     map[string][]chan int // want it holds a channel
-	outs     []io.Writer           // want its io.Writer may hold
-	rules    []rule                // want it may have the type ruleFunc, and it holds a function
-	last     error                 // want it holds an error
-	cache    sync.Map              // want field cache .*sync.Map
-	seed     maphash.Seed          // want field seed .*maphash.Seed
-	address  uintptr               // want it holds an address
-	name     unique.Handle[string] // want it holds the type unique.Handle
+	callback func()                   // want field callback will survive no upgrade unless you give T MarshalBinary.*a function
+	jobs     map[string][]chan func() // want field jobs .*a function
+	outs     []io.Writer              // want its io.Writer may hold
+	rules    []rule                   // want it may have the type ruleFunc, and it holds a function
+	last     error                    // want it holds an error
+	seed     maphash.Seed             // want field seed .*maphash.Seed
+	address  uintptr                  // want it holds an address
+	name     unique.Handle[string]    // want it holds the type unique.Handle
 	boxes    []box[func()]
 	dropped  func() // want drop T.dropped lets every upgrade
 
+	loggers map[string]*log.Logger // want field loggers .*io.Writer
+
 	// An upgrade takes these from New.
-	now     func() time.Time
-	out     io.Writer
-	rule    rule
-	pool    sync.Pool
-	random  *rand.Rand
-	current atomic.Pointer[func()]
-	done    chan struct{}
+	orders   []func(a, b int) int
+	sentinel error
+	now      func() time.Time
+	out      io.Writer
+	rule     rule
+	pool     sync.Pool
+	random   *rand.Rand
+	current  atomic.Pointer[func()]
+	done     chan struct{}
 
 	sync.RWMutex
+	cache    sync.Map
+	queues   map[string]chan int
 	skipped  func() `lockstep:"-"`
 	covered  covered
 	promoted promoted
@@ -63,7 +69,12 @@ type T struct {
 
 func (t *T) Set() {
 	t.callback = t.Set
-	t.last = errEmpty
+	t.last = fmt.Errorf("set: %w", errEmpty)
+	t.sentinel = errEmpty
+	t.rules = append(t.rules, ruleFunc(func() bool { return true }))
+	t.loggers["a"] = log.New(t.out, "", 0)
+	t.orders = append(t.orders, t.orders[0])
+	slices.SortFunc([]int{}, func(a, b int) int { return a - b })
 }
 
 func (t *T) Key() string { return fmt.Sprintf("%p", t.amount) } // want will fail, since unsaved.T.Key turns an address into data
@@ -89,7 +100,7 @@ func (f ruleFunc) allows() bool { return f() }
 type task interface{ run() }
 
 type job struct {
-	done chan bool // want field done .*give job
+	seed maphash.Seed // want field seed .*give job
 }
 
 func (*job) run() {}
@@ -102,8 +113,9 @@ type intAliased = aliased[int]
 
 func (t *T) assert(parameter any) {
 	type local struct{}
-	_ = t.recent.Front().Value.(*entry[int]) // want holds the type entry: .*an alias of each instance
-	_ = t.value.Load().(local)               // want holds the type local
+	_ = t.recent.Front().Value.(entry[int]) // want holds the type entry: .*an alias of each instance
+	_ = t.value.Load().(local)              // want holds the type local
+	_ = t.recent.Front().Value.(*entry[string])
 	_, _, _ = t.value.Load().(aliased[int]), t.value.Load().(*node), parameter.(entry[int])
 }
 
