@@ -276,6 +276,9 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 	if (r.Status == fsm.StatusTrapped || r.Status == fsm.StatusRejected) && blamesArgument(r.Text) {
 		text += end.hint
 	}
+	if r.Status == fsm.StatusTrapped {
+		text = upgradeRefusalLines(text)
+	}
 	text += o.limitAdvice(end, r.Text) + refusalAdvice(end)
 	return &cli.ExitError{Code: cli.ExitBad, Reply: true,
 		Err: fmt.Errorf("%s: %s in round %d: %s", cli.Escape(end.what, ""), r.Status, r.Round, text)}

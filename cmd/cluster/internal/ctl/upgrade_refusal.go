@@ -1,0 +1,23 @@
+package ctl
+
+import (
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+// refusalBreaks puts a migration's source on lines of its own, where the user can copy it. Each line is indented, so
+// that none of a program's text passes for a line of this command.
+var refusalBreaks = strings.NewReplacer(
+	". To keep the data, ", ".\n  To keep the data, ",
+	" old types: type ", " old types:\n    type ",
+	"; type ", "\n    type ",
+	". To discard that data ", "\n  To discard that data ")
+
+// upgradeRefusalLines breaks the text of a trap into lines, if a Go package has refused an upgrade.
+func upgradeRefusalLines(text string) string {
+	if !gopackage.IsRefusal(text) {
+		return text
+	}
+	return refusalBreaks.Replace(text)
+}

@@ -1,0 +1,19 @@
+package ctl
+
+import "testing"
+
+func TestUpgradeRefusalLines(t *testing.T) {
+	const refusal = "the state cannot be kept: T.a holds data; T.b holds data. To keep the data, declare the old types: " +
+		"type v1 struct { a int; b jobV1 }; type jobV1 struct { id int }. To discard that data for good, drop it"
+	const want = `the state cannot be kept: T.a holds data; T.b holds data.
+  To keep the data, declare the old types:
+    type v1 struct { a int; b jobV1 }
+    type jobV1 struct { id int }
+  To discard that data for good, drop it`
+	if got := upgradeRefusalLines(refusal); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	if other := "panic: a; type b"; upgradeRefusalLines(other) != other {
+		t.Error("another trap is broken into lines")
+	}
+}
