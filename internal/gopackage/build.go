@@ -98,6 +98,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm = appendSection(wasm, wasmprogram.PublicSection+Metadata, strings.Join(s.userPaths(), "\n"))
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, s.constants().section())
 	wasm = appendSection(wasm, metadata.NamesSection, p.names.JSON())
+	wasm = appendSection(wasm, metadata.DeclarationsSection, metadata.Declarations(s.ownPaths(), p.dropped))
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
 	}
