@@ -19,9 +19,18 @@ type State struct {
 	types     map[uint64]*goType
 	root      value // the result of New: a pointer
 
+	program   *Program
+	module    uint64 // the address of the runtime's moduledata
+	staticEnd uint64 // the variables of packages end here, and the heap follows
+	functions map[uint64]string
+
 	// These belong to the running operation.
 	options  Options
-	inlining int // the nesting of inlineView
+	inlining int  // the nesting of inlineView
+	matching bool // within matchText
+	// upgradeTo is the new version during CompareUpgrade, and otherwise nil.
+	upgradeTo    *Program
+	declarations map[*goType]*typeDeclarations
 }
 
 // openSteps bounds the work of Open. It allows for a search through the code's tables of a very large module.
@@ -32,6 +41,7 @@ const openSteps = 50_000_000
 func (p *Program) Open(m Memory) (*State, error) {
 	s := &State{reader: reader{memory: m, cache: map[uint64]*cachedPage{}}, types: map[uint64]*goType{}}
 	s.release = p.release
+	s.program, s.functions = p, map[uint64]string{}
 	s.begin(Options{Steps: openSteps})
 
 	var reason unreadable
@@ -64,6 +74,9 @@ func (s *State) findRoot(p *Program) {
 	}
 	s.typesBase = s.word(module + moduleTypes*wordSize)
 	typesEnd := s.word(module + s.release.TypesEnd*wordSize)
+
+	s.module = module
+	_, s.staticEnd = bounds(moduleVariables)
 
 	var candidates []value
 	for at, end := bounds(moduleVariables); at < end; at += wordSize {

@@ -4,52 +4,52 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
-// Change is a difference between two states. A value that was added has no Before, and one that was removed no After.
-type Change struct {
-	Path   string `json:"path"`
-	Before string `json:"a,omitempty"`
-	After  string `json:"b,omitempty"`
-}
-
-// String returns the change as one line.
-func (c Change) String() string {
-	path := cmp.Or(c.Path, "state")
-	switch {
-	case c.Before == "":
-		return "+ " + path + " = " + c.After
-	case c.After == "":
-		return "- " + path + " = " + c.Before
-	}
-	return path + ": " + c.Before + " → " + c.After
-}
-
-// Changes are the differences between two states. If there are none and Incomplete is empty, all that Show can show of
-// the two is equal.
-type Changes struct {
-	List []Change `json:"changes"`
-	// More counts the changes beyond Options.Values.
-	More uint64 `json:"more,omitempty"`
-	// Incomplete says why a part of the states was not compared, or is "".
-	Incomplete string `json:"incomplete,omitempty"`
-}
-
-// maxComparedDepth bounds the recursion along a chain of pointers.
-const maxComparedDepth = 100_000
+const (
+	// maxComparedDepth bounds the recursion along a chain of pointers.
+	maxComparedDepth = 100_000
+	// maxOpaque bounds Changes.Opaque.
+	maxOpaque = 10
+)
 
 // comparison is a running Compare.
 type comparison struct {
 	a, b    *State
+	upgrade bool
 	changes Changes
-	// path has the steps to the values that are being compared.
-	path []pathStep
+	// found counts all changes, and listed those in the list: first the undeclared, then the declared.
+	found  uint64
+	listed [2]int
+
+	// path has the steps to the values that are being compared, and scope says how they count.
+	path  []pathStep
+	scope scope
 	// compared has the pairs of shared objects that were entered. A change in one is reported at the first path only.
-	compared map[[2]identity]struct{}
+	compared map[visit]bool
+	hooks    uint32 // the number of values with hooks that were entered
+
+	// pairings is for sharing.go, and paired is the number of the last. If paths is set, it receives the paths of the
+	// pairings whose numbers it has.
+	pairings []pairing
+	paired   uint32
+	paths    map[uint32]place
+}
+
+// scope is what holds for a value and all below it.
+type scope struct {
+	declared Declaration
+	hook     uint32 // as in pairing
+	// unpaired is set if sharing says nothing. guessed is set if the values may not correspond.
+	unpaired, guessed bool
+}
+
+// visit is a pair of objects in a scope. A loss that is declared at one path is not declared at the others.
+type visit struct {
+	before, after      identity
+	declared, unpaired bool
 }
 
 // pathStep is a step whose text is made only for a change.
@@ -63,6 +63,8 @@ type pathStep struct {
 // Compare returns the changes from a to b at or below a path; "" is the whole state. The states may be of different
 // versions of a program: fields are matched by their names. Elements of lists are matched by their contents, so that an
 // insertion is one change. A removed element has its index in a, and all others that in b.
+//
+// If no value differs, the changes are those in sharing.
 func Compare(a, b *State, path string, o Options) (Changes, error) {
 	parsed, err := parsePath(path)
 	if err != nil {
@@ -71,12 +73,37 @@ func Compare(a, b *State, path string, o Options) (Changes, error) {
 	if parsed.from > 0 {
 		return Changes{}, pathError("invalid path %q: a comparison takes a whole list or map", path)
 	}
+	return newComparison(a, b, false).complete(parsed.labels, o)
+}
 
-	a.begin(o)
-	b.begin(o)
-	c := &comparison{a: a, b: b, compared: map[[2]identity]struct{}{}}
-	c.changes.List = []Change{}
-	failed := catchFailure(func() { err = c.run(parsed.labels) })
+// CompareUpgrade is like Compare for the whole states directly before and after an upgrade. It marks the changes that
+// the new version has declared, and always compares sharing.
+func CompareUpgrade(before, after *State, o Options) (Changes, error) {
+	return newComparison(before, after, true).complete(nil, o)
+}
+
+func newComparison(a, b *State, upgrade bool) *comparison {
+	return &comparison{a: a, b: b, upgrade: upgrade, changes: Changes{List: []Change{}}, compared: map[visit]bool{}}
+}
+
+// complete compares the values and their sharing.
+func (c *comparison) complete(labels []string, o Options) (_ Changes, err error) {
+	pass := func(c *comparison) {
+		for _, s := range []*State{c.a, c.b} {
+			s.begin(o)
+			if c.upgrade {
+				s.upgradeTo, s.declarations = c.b.program, map[*goType]*typeDeclarations{}
+			}
+		}
+		err = c.run(labels)
+	}
+
+	failed := catchFailure(func() {
+		if pass(c); err == nil && (c.upgrade || c.found == 0) {
+			c.compareSharing(pass)
+		}
+	})
+	c.changes.Steps = 2*cmp.Or(o.Steps, defaultSteps) - max(c.a.steps, 0) - max(c.b.steps, 0)
 	if failed == ErrTooLarge {
 		c.changes.Incomplete = "the states are too large to compare in full"
 		return c.changes, nil
@@ -103,62 +130,20 @@ func (c *comparison) run(labels []string) error {
 	return nil
 }
 
-// shownSteps is the number of steps that a path keeps at each end.
-const shownSteps = 16
-
-func (c *comparison) pathText() string {
-	text := c.path[0].name
-	for i, p := range c.path[1:] {
-		switch left := len(c.path) - 1 - i; {
-		case i == shownSteps && left > shownSteps:
-			text += fmt.Sprintf(" … %d steps … ", left-shownSteps)
-		case i > shownSteps && left > shownSteps:
-		case p.state != nil:
-			text += "[" + p.state.inline(p.key, keyLimits) + "]"
-		case p.name != "":
-			text = join(text, "."+p.name)
-		default:
-			text += "[" + strconv.Itoa(p.index) + "]"
-		}
-	}
-	return text
-}
-
-// report records a change at the current path. One of the views may be nil.
-func (c *comparison) report(before, after *view) {
-	if len(c.changes.List) >= c.a.options.Values {
-		c.changes.More++
-		return
-	}
-
-	change := Change{Path: c.pathText()}
-	if before != nil {
-		change.Before = c.a.inlineView(*before, changeLimits)
-	}
-	if after != nil {
-		change.After = c.b.inlineView(*after, changeLimits)
-	}
-	c.changes.List = append(c.changes.List, change)
-}
-
-func (c *comparison) skip(reason string) {
-	if c.changes.Incomplete == "" {
-		c.changes.Incomplete = nameOf(c.pathText()) + " " + reason
-	}
-}
-
 // compareItems compares the items at one more step. An item that one side lacks has no type.
 func (c *comparison) compareItems(step pathStep, before, after value) {
 	depth := len(c.path)
 	c.path = append(c.path, step)
 
+	// A new lock is no news as a field, but it is as an entry or element.
+	isNews := func(w view) bool { return w.form != hiddenForm || step.name == "" }
 	switch {
 	case before.t == nil:
-		if w := c.b.view(after); w.form != hiddenForm {
+		if w := c.b.view(after); isNews(w) {
 			c.report(nil, &w)
 		}
 	case after.t == nil:
-		if w := c.a.view(before); w.form != hiddenForm {
+		if w := c.a.view(before); isNews(w) {
 			c.report(&w, nil)
 		}
 	default:
@@ -170,62 +155,106 @@ func (c *comparison) compareItems(step pathStep, before, after value) {
 func (c *comparison) compare(before, after view) {
 	before, after = emptyIfNil(before, after), emptyIfNil(after, before)
 	otherType := (before.boxed || after.boxed) && before.typeName != after.typeName
-	if before.form != after.form || otherType {
+	if before.form != after.form || otherType || before.state != after.state {
 		c.report(&before, &after)
 		return
 	}
+	c.pair(before.pointee, after.pointee)
 
 	switch before.form {
-	case hiddenForm:
-		return
-	case leafForm:
+	case leafForm, hiddenForm:
 		if before.text != after.text {
 			c.report(&before, &after)
-		} else if strings.HasPrefix(before.text, unreadablePrefix) {
+			return
+		}
+		if strings.HasPrefix(before.text, unreadablePrefix) {
 			c.skip("cannot be read")
 		}
-		return
 	case stringForm:
 		if !c.equalStrings(before, after) {
 			c.report(&before, &after)
+			return
 		}
+	}
+
+	if before.detail != after.detail && before.text == after.text {
+		c.report(&view{text: c.a.inlineView(before, changeLimits), state: before.detail},
+			&view{text: c.b.inlineView(after, changeLimits), state: after.detail})
+	}
+	if part := cmp.Or(before.opaque, after.opaque); part != "" {
+		c.leaveOut(part)
+	}
+	if before.each == nil && before.form != recordForm && before.unshown == nil {
+		c.pair(before.storage, after.storage)
 		return
 	}
 
+	depth, outer := len(c.path), c.scope
+	reason := catchUnreadable(func() { c.compareHooked(before, after) })
+	c.path, c.scope = c.path[:depth], outer
+	if reason != "" {
+		c.skip("cannot be read: " + string(reason))
+	}
+}
+
+// compareHooked is compareContents for values that may have a hook. It leaves the scope to its caller.
+func (c *comparison) compareHooked(before, after view) {
+	mayHaveHook := c.upgrade && c.scope.declared == "" && before.plain != nil
+	if !mayHaveHook || !c.a.declarationsOf(before.plain).hook {
+		c.compareContents(before, after)
+		return
+	}
+
+	// Libraries share values that never change, as decimals do their digits.
+	c.hooks++
+	c.scope.declared, c.scope.hook = Hooked, c.hooks
+	c.scope.unpaired = c.scope.unpaired || !c.a.declarationsOf(before.plain).ownHook
+	found, pairings := c.found, len(c.pairings)
+	c.compareContents(before, after)
+
+	// If the hook has built another form, the objects that were paired need not correspond.
+	if c.found > found {
+		c.pairings = c.pairings[:pairings]
+	}
+}
+
+// compareContents compares the fields, elements or entries of two values of one form.
+func (c *comparison) compareContents(before, after view) {
+	c.pair(before.storage, after.storage)
 	if len(c.path) > maxComparedDepth {
 		c.skip("is nested too deeply")
 		return
 	}
 	if before.identity != (identity{}) && after.identity != (identity{}) {
-		pair := [2]identity{before.identity, after.identity}
-		if _, done := c.compared[pair]; done {
+		strictest := visit{before: before.identity, after: after.identity}
+		v := strictest
+		v.declared, v.unpaired = c.scope.declared != "", c.scope.unpaired
+		if c.compared[v] || v != strictest && c.compared[strictest] {
 			return
 		}
-		c.compared[pair] = struct{}{}
+		c.compared[v] = true
 	}
 
-	depth, reported := len(c.path), c.count()
-	reason := catchUnreadable(func() {
-		switch before.form {
-		case recordForm:
-			c.compareRecords(before, after)
-		case listForm:
+	found := c.found
+	switch before.form {
+	case recordForm:
+		c.compareRecords(before, after)
+	case listForm:
+		if !c.equalFlatLists(before, after) {
 			c.compareLists(before, after)
-		case tableForm:
-			c.compareTables(before, after)
 		}
-	})
-	if c.path = c.path[:depth]; reason != "" {
-		c.skip("cannot be read: " + string(reason))
+	case tableForm:
+		c.compareTables(before, after)
+	}
+	if before.unshown != nil && after.unshown != nil {
+		c.compareRecords(view{fields: before.unshown}, view{fields: after.unshown})
 	}
 
 	// A program can tell nil from empty.
-	if before.text != after.text && c.count() == reported {
+	if before.text != after.text && c.found == found {
 		c.report(nilOr(before), nilOr(after))
 	}
 }
-
-func (c *comparison) count() uint64 { return uint64(len(c.changes.List)) + c.changes.More }
 
 // emptyIfNil returns a nil slice or map as an empty one, if the other side has a list or table. Its first items then
 // appear as additions, like all later ones.
@@ -243,6 +272,14 @@ func nilOr(w view) *view {
 		w.form = leafForm
 	}
 	return &w
+}
+
+// equalFlatLists reports whether two lists have one type and the same bytes. That saves reading a large array by its
+// elements.
+func (c *comparison) equalFlatLists(before, after view) bool {
+	sameType := before.flat != nil && after.flat != nil && before.flat.at == after.flat.at &&
+		c.a.program.hash == c.b.program.hash
+	return sameType && c.equalStrings(before, after)
 }
 
 func (c *comparison) equalStrings(before, after view) bool {
@@ -270,12 +307,21 @@ func (c *comparison) compareRecords(before, after view) {
 		return value{}
 	}
 
+	compareField := func(name string, old, now value) {
+		outer := c.scope
+		if d := cmp.Or(c.b.declarationOf(after, name), c.a.declarationOf(before, name)); d != "" {
+			c.scope.declared, c.scope.unpaired = d, true
+		}
+		c.compareItems(pathStep{name: name}, old, now)
+		c.scope = outer
+	}
+
 	for i, f := range before.fields {
-		c.compareItems(pathStep{name: f.name}, f.value, fieldOf(after, i, f.name))
+		compareField(f.name, f.value, fieldOf(after, i, f.name))
 	}
 	for i, f := range after.fields {
 		if fieldOf(before, i, f.name).t == nil {
-			c.compareItems(pathStep{name: f.name}, value{}, f.value)
+			compareField(f.name, value{}, f.value)
 		}
 	}
 }

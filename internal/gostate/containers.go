@@ -1,6 +1,9 @@
 package gostate
 
-import "reflect"
+import (
+	"reflect"
+	"strconv"
+)
 
 // The words of a maps.Map, and of a maps.table.
 const (
@@ -53,7 +56,8 @@ func (s *State) mapView(v value) view {
 			fail("the map counts %d entries, but has %d", count, found)
 		}
 	}
-	return view{form: tableForm, identity: identity{uint32(header), uint32(v.t.at)}, each: each}
+	return view{form: tableForm, identity: identity{uint32(header), uint32(v.t.at)}, each: each,
+		storage: extentOf(v.t, header, 1)}
 }
 
 // groups yields the addresses of a map's groups.
@@ -90,7 +94,7 @@ func (s *State) groups(header, groupSize uint64) func(yield func(uint64) bool) {
 
 // channel returns the view of a channel: the elements in its buffer.
 func (s *State) channel(v value) view {
-	const count, capacity, buffer, elemType, next = 0, 8, 16, 40, 56 // offsets in a runtime.hchan
+	const count, capacity, buffer, closed, elemType, next = 0, 8, 16, 28, 40, 56 // offsets in a runtime.hchan
 	c := s.word(v.at)
 	if c == 0 {
 		return leaf("nil")
@@ -101,18 +105,28 @@ func (s *State) channel(v value) view {
 	if s.word(c+elemType) != elem.at || n > size {
 		fail("no channel at %#x", c)
 	}
-	if elem.size == 0 {
-		return s.elements(elem, data, n)
-	}
 
-	s.check(data, size, elem.size)
-	return view{form: listForm, identity: identity{uint32(c), uint32(v.t.at)}, each: func(yield func(_, elem value) bool) {
-		for i := range n {
-			if s.spend(1); !yield(value{}, value{elem, data + (first+i)%size*elem.size}) {
-				return
+	var w view
+	if elem.size == 0 {
+		w = s.elements(elem, data, n)
+	} else {
+		s.check(data, size, elem.size)
+		w = view{form: listForm, identity: identity{uint32(c), uint32(v.t.at)}}
+		w.each = func(yield func(_, elem value) bool) {
+			for i := range n {
+				if s.spend(1); !yield(value{}, value{elem, data + (first+i)%size*elem.size}) {
+					return
+				}
 			}
 		}
-	}}
+	}
+
+	w.storage = extentOf(v.t, c, 1)
+	w.detail = "capacity " + strconv.FormatUint(size, 10)
+	if s.uint(c+closed, 4) != 0 {
+		w.state = "closed"
+	}
+	return w
 }
 
 // maxTreeDepth bounds the trees in containers. A cycle would exceed it.
@@ -157,7 +171,7 @@ func (s *State) syncMap(trie value) view {
 func (s *State) linkedList(list value) view {
 	root, length := s.mustField(list, "root", reflect.Struct), s.word(s.mustField(list, "len", reflect.Int).at)
 	s.check(0, length, root.t.size)
-	return view{form: listForm, each: func(yield func(_, elem value) bool) {
+	return view{form: listForm, linked: true, each: func(yield func(_, elem value) bool) {
 		element := root
 		for range length {
 			element = s.pointee(s.mustField(element, "next", reflect.Pointer))

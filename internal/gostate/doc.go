@@ -5,8 +5,9 @@
 //	                                                    └──Compare(other)──▶ Changes
 //
 // A value is a type descriptor (types.go) and an address. Its view (view.go) says how it reads: as a leaf, a text, a
-// record, a list or a table. Common types of libraries have views of their own (wellknown.go, containers.go). Show and
-// Compare know only views.
+// record, a list or a table. Common types of libraries have views of their own (wellknown.go, containers.go,
+// radix.go). Show and Compare know only views. A comparison also checks that the two states share the same objects
+// (sharing.go), and for an upgrade marks the losses that the program has declared (declared.go).
 //
 // # Paths
 //
@@ -20,12 +21,13 @@
 //   - The memory is untrusted. Every address is checked, and Options bound the work and the size of a result. A value
 //     that cannot be read says so in its place.
 //   - Results are printable text, and depend only on the values: not on addresses, nor on the order of a map.
-//   - Variables of packages and of closures are not part of the state, and are not shown.
+//   - What cannot be compared is never equal: Changes.NotCompared names it.
+//   - Variables of packages are not part of the state. Those of closures cannot be read.
 //
 // The package starts no goroutines. A State is not safe for concurrent use.
 //
 // # Sources
 //
 // In each version of Go: internal/abi (type.go, map.go), internal/runtime/maps, internal/sync/hashtriemap.go, and in the
-// runtime symtab.go (moduledata) and chan.go.
+// runtime symtab.go (moduledata), chan.go and time.go.
 package gostate

@@ -48,8 +48,12 @@ func (s *State) items(w view, from, limit int) (items []item, total int, reason 
 
 func (s *State) fieldItems(w view, from, limit int) (items []item, total int) {
 	for _, f := range w.fields {
+		// Entries are matched by the texts of their keys, which must not depend on what an upgrade may lose.
+		if s.matching && s.declarationOf(w, f.name) != "" {
+			continue
+		}
 		v := s.view(f.value)
-		if v.form == hiddenForm { // a pointer to a lock
+		if v.form == hiddenForm {
 			continue
 		}
 		if total >= from && len(items) < limit {

@@ -3,6 +3,7 @@ package gostate
 import (
 	"cmp"
 	"hash/fnv"
+	"reflect"
 	"slices"
 )
 
@@ -26,6 +27,23 @@ func (c *collected) elem(i int) value { return value{c.elemType, uint64(c.items[
 // elementLimits bound the part of an element by which it is recognized.
 var elementLimits = inlineLimits{values: 32, items: 4, bytes: 64}
 
+// tieLimits bound the part of an entry that tells it from others with the same key text.
+var tieLimits = inlineLimits{values: 4096, items: 4096, bytes: 64}
+
+// matchText returns a value as one line, without the fields that an upgrade may lose.
+func (s *State) matchText(v value, limits inlineLimits) string {
+	s.matching = true
+	defer func() { s.matching = false }()
+	return s.inline(v, limits)
+}
+
+func hashOf(text string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(text))
+	return h.Sum64()
+}
+
+// collect returns the items of w. Those of a list have no hashes yet.
 func (s *State) collect(w view) (c collected) {
 	for key, elem := range w.each {
 		// In a valid memory, each item has bytes of its own.
@@ -35,16 +53,20 @@ func (s *State) collect(w view) (c collected) {
 		}
 		s.spend(pageSteps)
 
-		h := fnv.New64a()
+		item := collectedItem{key: uint32(key.at), elem: uint32(elem.at)}
 		if w.form == tableForm {
-			h.Write([]byte(s.inline(key, keyLimits)))
-		} else {
-			h.Write([]byte(s.inline(elem, elementLimits)))
+			item.hash = hashOf(s.matchText(key, keyLimits))
 		}
 		c.keyType, c.elemType = key.t, elem.t
-		c.items = append(c.items, collectedItem{hash: h.Sum64(), key: uint32(key.at), elem: uint32(elem.at)})
+		c.items = append(c.items, item)
 	}
 	return c
+}
+
+func (s *State) hashElements(c collected) {
+	for i := range c.items {
+		c.items[i].hash = hashOf(s.matchText(c.elem(i), elementLimits))
+	}
 }
 
 // compareTables joins two tables by their keys.
@@ -94,40 +116,86 @@ type changedEntry struct {
 type keyedEntry struct {
 	entry
 	keyValue value
-	elemText string // only if other entries have the same key text
+	// If other entries have the same key text, keyHash and elemHash cover more of the entry. ambiguous is set if even
+	// those are the same.
+	keyHash, elemHash uint64
+	ambiguous         bool
 }
 
 // takeEntries returns the entries from *next on that have the given hash, and advances *next. There is more than one if
-// hashes collide, or if the keys are pointers to equal values.
+// hashes collide, if the keys are long, or if they are pointers to equal values.
 func (s *State) takeEntries(c *collected, next *int, hash uint64) (entries []keyedEntry) {
 	for ; *next < len(c.items) && c.items[*next].hash == hash; *next++ {
 		key := c.key(*next)
-		entries = append(entries, keyedEntry{entry: entry{s.inline(key, keyLimits), c.elem(*next)}, keyValue: key})
+		entries = append(entries, keyedEntry{entry: entry{s.matchText(key, keyLimits), c.elem(*next)}, keyValue: key})
 	}
-	if len(entries) > 1 {
-		for i := range entries {
-			entries[i].elemText = s.inline(entries[i].elem, elementLimits)
+	if len(entries) < 2 {
+		return entries
+	}
+
+	for i := range entries {
+		e := &entries[i]
+		e.keyHash, e.elemHash = hashOf(s.matchText(e.keyValue, tieLimits)), hashOf(s.matchText(e.elem, tieLimits))
+	}
+	order := func(x, y keyedEntry) int {
+		return cmp.Or(cmp.Compare(x.key, y.key), cmp.Compare(x.keyHash, y.keyHash), cmp.Compare(x.elemHash, y.elemHash))
+	}
+	slices.SortFunc(entries, order)
+	for i := 1; i < len(entries); i++ {
+		if order(entries[i-1], entries[i]) == 0 {
+			entries[i-1].ambiguous, entries[i].ambiguous = true, true
 		}
-		slices.SortFunc(entries, func(x, y keyedEntry) int {
-			return cmp.Or(cmp.Compare(x.key, y.key), cmp.Compare(x.elemText, y.elemText))
-		})
 	}
 	return entries
 }
 
 // compareFirstEntries compares the entry with the lowest key of two sorted lists, and returns the others.
 func (c *comparison) compareFirstEntries(left, right []keyedEntry) (key string, _, _ []keyedEntry) {
+	var order int
 	switch {
-	case len(right) == 0 || len(left) > 0 && left[0].key < right[0].key:
+	case len(right) == 0:
+		order = -1
+	case len(left) == 0:
+		order = 1
+	case left[0].keyHash != 0 && right[0].keyHash != 0:
+		order = cmp.Or(cmp.Compare(left[0].key, right[0].key), cmp.Compare(left[0].keyHash, right[0].keyHash))
+	default:
+		order = cmp.Compare(left[0].key, right[0].key)
+	}
+
+	switch {
+	case order < 0:
 		c.compareItems(pathStep{state: c.a, key: left[0].keyValue}, left[0].elem, value{})
 		return left[0].key, left[1:], right
-	case len(left) == 0 || right[0].key < left[0].key:
+	case order > 0:
 		c.compareItems(pathStep{state: c.b, key: right[0].keyValue}, value{}, right[0].elem)
 		return right[0].key, left, right[1:]
 	}
-	c.compareItems(pathStep{state: c.b, key: right[0].keyValue}, left[0].elem, right[0].elem)
+	c.compareEntries(left[0], right[0])
 	return right[0].key, left[1:], right[1:]
 }
+
+// compareEntries compares two entries whose keys read alike.
+func (c *comparison) compareEntries(before, after keyedEntry) {
+	outer, depth := c.scope, len(c.path)
+	defer func() { c.scope, c.path = outer, c.path[:depth] }()
+	if before.ambiguous && after.ambiguous {
+		c.leaveOut("which of its equal keys is which")
+		c.scope.unpaired, c.scope.guessed = true, true
+	}
+
+	step := pathStep{state: c.b, key: after.keyValue}
+	c.compareItems(step, before.elem, after.elem)
+
+	// The text of a key may be cut short, and does not say what a pointer shares.
+	if kind := after.keyValue.t.kind; kind != reflect.String && scalarSizes[kind] == 0 {
+		c.path = append(c.path, step)
+		c.compareItems(pathStep{name: keyStep}, before.keyValue, after.keyValue)
+	}
+}
+
+// keyStep stands for the key of an entry in a path.
+const keyStep = "(key)"
 
 // lookahead is how far compareLists searches for the end of a run of changed elements, on each side.
 const lookahead = 256
@@ -135,6 +203,21 @@ const lookahead = 256
 // compareLists goes through two lists in step. Where their elements differ, it skips to the nearest equal pair.
 func (c *comparison) compareLists(before, after view) {
 	a, b := c.a.collect(before), c.b.collect(after)
+	compareElements := func(i, j int) {
+		step := pathStep{index: j}
+		if before.linked && after.linked {
+			c.path = append(c.path, step)
+			c.pair(extentOf(a.elemType, a.elem(i).at, 1), extentOf(b.elemType, b.elem(j).at, 1))
+			c.path = c.path[:len(c.path)-1]
+		}
+		c.compareItems(step, a.elem(i), b.elem(j))
+	}
+
+	// An upgrade moves no element, so lists of one length need no alignment.
+	if !c.upgrade || len(a.items) != len(b.items) {
+		c.a.hashElements(a)
+		c.b.hashElements(b)
+	}
 
 	// The common end is set aside first, so that a run of any length before it is found.
 	endA, endB := len(a.items), len(b.items)
@@ -157,7 +240,7 @@ func (c *comparison) compareLists(before, after view) {
 			case k >= n:
 				c.compareItems(pathStep{index: j + k}, value{}, b.elem(j+k))
 			default:
-				c.compareItems(pathStep{index: j + k}, a.elem(i+k), b.elem(j+k))
+				compareElements(i+k, j+k)
 			}
 		}
 		i += n

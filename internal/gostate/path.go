@@ -104,7 +104,7 @@ func (s *State) findItem(w view, label string) *item {
 	switch w.form {
 	case recordForm:
 		for _, f := range w.fields {
-			if f.name == label {
+			if f.name == label && !isHidden(f.t) {
 				return &item{label, s.view(f.value)}
 			}
 		}

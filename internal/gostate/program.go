@@ -6,11 +6,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"strconv"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
 
@@ -28,6 +30,10 @@ type Program struct {
 	version  string   // of Go
 	packages []string // the import paths outside the standard library
 	release  goversion.Release
+	hash     uint64 // of the module, within this process
+
+	// own has the import paths of the user's packages, and dropped the names in their //lockstep:drop directives.
+	own, dropped []string
 }
 
 // ReadProgram reads a module, which may be gzipped. It returns ErrNotGo or an ErrUnknownLayout if the module's states
@@ -40,6 +46,9 @@ func ReadProgram(module []byte) (*Program, error) {
 	}
 
 	p := &Program{version: goVersion(sections["producers"]), packages: strings.Fields(string(packages))}
+	p.hash = maphash.Bytes(moduleSeed, module)
+	p.own, p.dropped = metadata.ParseDeclarations(sections[metadata.DeclarationsSection])
+
 	release, supported := goversion.Lookup(p.version)
 	switch {
 	case p.version == "":
@@ -51,6 +60,11 @@ func ReadProgram(module []byte) (*Program, error) {
 	p.release = release
 	return p, nil
 }
+
+var moduleSeed = maphash.MakeSeed()
+
+// HasDeclarations reports whether the module says which losses it accepts. Those of release 0.5.0 and earlier do not.
+func (p *Program) HasDeclarations() bool { return p.own != nil }
 
 // maxModule bounds a decompressed module, in bytes.
 const maxModule = 1 << 30

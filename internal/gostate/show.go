@@ -34,6 +34,7 @@ const (
 func (s *State) begin(o Options) {
 	o.Values = cmp.Or(o.Values, defaultValues)
 	s.options = o
+	s.upgradeTo, s.matching = nil, false
 	s.steps = cmp.Or(o.Steps, defaultSteps)
 }
 
@@ -45,6 +46,8 @@ type Node struct {
 	Kind string `json:"kind"`
 	// Value is the text of a value without children, mostly as Go would write it.
 	Value string `json:"value,omitempty"`
+	// State is "closed" for such a channel.
+	State string `json:"state,omitempty"`
 	// SameAs replaces the children of an object that is shown at another path.
 	SameAs   *string `json:"same_as,omitempty"`
 	Children []*Node `json:"children,omitempty"`
@@ -88,7 +91,7 @@ func (s *State) expandAll(root *Node) {
 		n := queue[0]
 		w := n.view
 		n.view = view{form: w.form, typeName: w.typeName, boxed: w.boxed}
-		n.Type, n.Kind = w.typeName, kindNames[w.form]
+		n.Type, n.Kind, n.State = w.typeName, kindNames[w.form], w.state
 
 		path, isShown := shownAt[w.identity]
 		switch {
@@ -131,7 +134,7 @@ func (s *State) expandChildren(n *Node, w view, left int) {
 	switch {
 	case n.depth >= shownDepth:
 		limit = 0
-	case w.form == recordForm && len(w.fields) > left && n.depth > 0: // a part of a struct would mislead
+	case w.form == recordForm && n.depth > 0 && shownFields(w) > left: // a part of a struct would mislead
 		limit = 0
 	case w.form == recordForm:
 		limit = len(w.fields)
@@ -157,6 +160,15 @@ func (s *State) expandChildren(n *Node, w view, left int) {
 	}
 }
 
+func shownFields(record view) (n int) {
+	for _, f := range record.fields {
+		if !isHidden(f.t) {
+			n++
+		}
+	}
+	return n
+}
+
 // lineWidth is the length up to which a value with children is written on one line.
 const lineWidth = 100
 
@@ -175,6 +187,9 @@ func (n *Node) Lines(more func(path string) string) (lines []string) {
 	case splits:
 		if n.view.boxed {
 			lines = append(lines, name+" is a "+n.Type)
+		}
+		if n.State != "" {
+			lines = append(lines, name+" is "+n.State)
 		}
 		for _, child := range n.Children {
 			lines = append(lines, child.Lines(more)...)
@@ -220,6 +235,9 @@ func (n *Node) oneLine(width int) (text string, whole bool) {
 	text = brackets[:1] + strings.Join(parts, ", ") + brackets[1:]
 	if n.view.boxed {
 		text = n.Type + text
+	}
+	if n.State != "" {
+		text += " (" + n.State + ")"
 	}
 	return text, true
 }

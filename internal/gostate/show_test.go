@@ -32,7 +32,7 @@ fixed.Boxed = float64(2)
 fixed.Builder = "built"
 fixed.Buffer = "rest"
 fixed.Events = ["e"]
-fixed.Callback = <func>
+fixed.Callback = <func kinds.New.func1>
 fixed.Logger = <slog.Logger>
 fixed.Reader = nil
 fixed.Set = {{X: 1, Y: -2}: {}}
@@ -70,8 +70,8 @@ func TestPaths(t *testing.T) {
 		`fixed.Set[{X: 1, Y: -2}]`:        `fixed.Set[{X: 1, Y: -2}] = {}`,
 		`fixed.Ring.Next.Next.Next.Value`: `fixed.Ring.Next.Next.Next.Value = 2`,
 
-		`fixes`:           `the state has no field fixes, but fixed, generated, many, queue, chain`,
-		`mu`:              `the state has no field mu, but fixed, generated, many, queue, chain`,
+		`fixes`:           `the state has no field fixes, but fixed, generated, many, queue, chain, desk`,
+		`mu`:              `the state has no field mu, but fixed, generated, many, queue, chain, desk`,
 		`fixed.Recent[2]`: `fixed.Recent has no element 2: its length is 2`,
 		`fixed.Shared[3]`: `fixed.Shared has no key 3, but 2`,
 		`fixed.Count.v`:   `fixed.Count has no part v: it is -7`,

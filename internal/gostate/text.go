@@ -1,6 +1,7 @@
 package gostate
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -100,10 +101,17 @@ func (s *State) inlineView(w view, limits inlineLimits) string {
 const maxInlining = 4
 
 func (in *inliner) write(w view) {
+	in.writeValue(w)
+	if w.state != "" {
+		in.out.WriteString(" (" + w.state + ")")
+	}
+}
+
+func (in *inliner) writeValue(w view) {
 	in.limits.values--
 	switch w.form {
 	case hiddenForm:
-		in.out.WriteString("{}")
+		in.out.WriteString(cmp.Or(w.text, "{}"))
 		return
 	case leafForm:
 		in.out.WriteString(withType(w, w.text))

@@ -104,8 +104,10 @@ func (s *State) part(t *goType, i uint64) uint64 { return s.word(t.at + typeEnd 
 // elem returns the element type of a pointer, array, slice or channel.
 func (s *State) elem(t *goType) *goType { return s.typeAt(s.part(t, 0)) }
 
+// fieldBytes is the size of an abi.StructField: its name, type and offset.
+const fieldBytes = 3 * wordSize
+
 func (s *State) readFields(t *goType) {
-	const fieldBytes = 3 * wordSize // name, type, offset
 	if pkg := s.part(t, 0); pkg != 0 {
 		t.pkg = s.name(pkg)
 	}
@@ -134,17 +136,26 @@ func (s *State) name(at uint64) string {
 	return printable(string(s.bytes(at+1+uint64(width), min(n, maxNameBytes))))
 }
 
-// packageOf returns the import path of a named type's package, or "".
-func (s *State) packageOf(t *goType) string {
+// uncommon returns the address of a type's abi.UncommonType, or 0 if it has neither a name nor methods.
+func (s *State) uncommon(t *goType) uint64 {
 	const flagUncommon = 1
 	if s.uint(t.at+typeFlags, 1)&flagUncommon == 0 {
-		return ""
+		return 0
 	}
 
 	// An abi.UncommonType follows the words of the kind.
 	words := map[reflect.Kind]uint64{reflect.Struct: 4, reflect.Pointer: 1, reflect.Func: 1, reflect.Slice: 1,
 		reflect.Array: 3, reflect.Chan: 2, reflect.Map: s.release.MapWords, reflect.Interface: 4}[t.kind]
-	offset := int32(s.uint(t.at+typeEnd+words*wordSize, 4))
+	return t.at + typeEnd + words*wordSize
+}
+
+// packageOf returns the import path of a named type's package, or "".
+func (s *State) packageOf(t *goType) string {
+	uncommon := s.uncommon(t)
+	if uncommon == 0 {
+		return ""
+	}
+	offset := int32(s.uint(uncommon, 4))
 	if offset <= 0 {
 		return ""
 	}

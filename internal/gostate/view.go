@@ -28,8 +28,19 @@ type view struct {
 	// identity is the address and type of an object that other values may share, and that may lead back to them.
 	identity identity
 
+	// pointee is the variable behind the last pointer, and storage the contents of a slice, map or channel.
+	pointee, storage extent
+
 	// text is a leaf's.
 	text string
+	// state is shown after a value, as in "[] (closed)". detail is shown only if nothing else differs.
+	state, detail string
+	// unshown has fields that are compared, but not shown.
+	unshown []namedValue
+	// opaque names a part of the value that cannot be read, and so not compared.
+	opaque string
+	// plain is the type of a value that reads as the language defines it, and nil for a well-known one.
+	plain *goType
 	// data and length are a string's address and bytes. isBytes is set if its type does not promise text.
 	data, length uint64
 	isBytes      bool
@@ -37,6 +48,10 @@ type view struct {
 	fields []namedValue
 	// each yields the items of a list or table. In a list, the keys have no type.
 	each func(yield func(key, elem value) bool)
+	// flat is the element type of a list that lies wholly in the bytes of data and length, or nil.
+	flat *goType
+	// linked is set for a list whose elements lie in objects of their own, to which a program may keep pointers.
+	linked bool
 }
 
 type identity struct{ at, typeAt uint32 }
@@ -47,6 +62,11 @@ type namedValue struct {
 }
 
 func leaf(text string) view { return view{form: leafForm, text: text} }
+
+// opaqueLeaf returns the view of a value that reads as its name, and has a part that cannot be compared.
+func opaqueLeaf(name, part string) view {
+	return view{form: leafForm, text: "<" + name + ">", opaque: part}
+}
 
 // maxIndirections bounds the pointers and interfaces that lead to one value. They can form a cycle.
 const maxIndirections = 64
@@ -67,14 +87,18 @@ const unreadablePrefix = "<unreadable: "
 func (s *State) follow(v value) view {
 	name, boxed := v.t.name, false
 	var shared identity
+	var pointee extent
 
 	for range maxIndirections {
 		s.spend(1)
 		var w view
 		switch inner, isAtomic := s.unwrapAtomic(v); {
 		case isAtomic && inner.at != 0:
-			if inner.at != v.at && inner.t.pointers {
-				shared = identity{uint32(inner.at), uint32(inner.t.at)}
+			if v.t.fields[len(v.t.fields)-1].offset != inner.at-v.at { // an atomic.Pointer
+				pointee = extentOf(inner.t, inner.at, inner.t.size)
+				if inner.t.pointers {
+					shared = identity{uint32(inner.at), uint32(inner.t.at)}
+				}
 			}
 			v = inner
 			continue
@@ -90,6 +114,7 @@ func (s *State) follow(v value) view {
 
 		case v.t.kind == reflect.Pointer:
 			if v = s.pointee(v); v.at != 0 {
+				pointee = extentOf(v.t, v.at, v.t.size)
 				if v.t.pointers {
 					shared = identity{uint32(v.at), uint32(v.t.at)}
 				}
@@ -109,6 +134,9 @@ func (s *State) follow(v value) view {
 		if w.identity == (identity{}) {
 			w.identity = shared
 		}
+		if v.t != nil && !isLocation(v.t) { // a location never changes, so a copy of it is as good
+			w.pointee = pointee
+		}
 		return w
 	}
 	fail("its pointers form a cycle")
@@ -118,11 +146,17 @@ func (s *State) follow(v value) view {
 // direct returns the view of a value that is neither a pointer nor an interface.
 func (s *State) direct(v value) view {
 	s.check(v.at, 1, v.t.size)
+	if w, ok := s.wellKnown(v); ok {
+		return w
+	}
+	w := s.plainView(v)
+	w.plain = v.t
+	return w
+}
+
+func (s *State) plainView(v value) view {
 	switch v.t.kind {
 	case reflect.Struct:
-		if w, ok := s.wellKnown(v); ok {
-			return w
-		}
 		return s.record(v)
 	case reflect.String:
 		return s.stringView(s.word(v.at), s.word(v.at+wordSize))
@@ -134,11 +168,13 @@ func (s *State) direct(v value) view {
 		return s.mapView(v)
 	case reflect.Chan:
 		return s.channel(v)
-	case reflect.Func, reflect.UnsafePointer:
+	case reflect.Func:
+		return s.function(v)
+	case reflect.UnsafePointer:
 		if s.word(v.at) == 0 {
 			return leaf("nil")
 		}
-		return leaf("<" + v.t.kind.String() + ">")
+		return opaqueLeaf("unsafe.Pointer", "the target of its unsafe.Pointer")
 	}
 	return leaf(s.scalar(v))
 }
@@ -174,16 +210,17 @@ func (s *State) stringView(data, length uint64) view {
 	return view{form: stringForm, data: data, length: length}
 }
 
-// record returns the view of a struct, without the fields that hold nothing of the user's.
+// record returns the view of a struct, without the fields that hold nothing of the user's. Locks are among its
+// fields, since they are compared.
 func (s *State) record(v value) view {
 	s.spend(uint64(len(v.t.fields)))
-	w := view{form: recordForm}
+	w := view{form: recordForm, fields: make([]namedValue, 0, len(v.t.fields))}
 	isMessage := false
 	for _, f := range v.t.fields {
 		field := value{s.typeAt(f.typeAt), v.at + f.offset}
 		isMessage = isMessage || isMessageState(field.t)
 		internal := isMessage && s.isMessageInternal(f.name, field)
-		if f.name != "_" && !isHidden(field.t) && !internal {
+		if f.name != "_" && !isMessageState(field.t) && !internal {
 			w.fields = append(w.fields, namedValue{f.name, field})
 		}
 	}
@@ -195,7 +232,10 @@ func (s *State) slice(v value) view {
 	if data == 0 {
 		return leaf("nil")
 	}
-	return s.elements(s.elem(v.t), data, s.word(v.at+wordSize))
+	elem, length := s.elem(v.t), s.word(v.at+wordSize)
+	w := s.elements(elem, data, length)
+	w.storage = extentOf(v.t, data, length*elem.size)
+	return w
 }
 
 // elements returns the view of n consecutive values.
@@ -210,11 +250,15 @@ func (s *State) elements(elem *goType, data, n uint64) view {
 		return leaf("[" + strconv.FormatUint(n, 10) + " empty values]")
 	}
 
-	return view{form: listForm, each: func(yield func(key, elem value) bool) {
+	w := view{form: listForm, each: func(yield func(key, elem value) bool) {
 		for i := range n {
 			if s.spend(1); !yield(value{}, value{elem, data + i*elem.size}) {
 				return
 			}
 		}
 	}}
+	if !elem.pointers {
+		w.flat, w.data, w.length = elem, data, n*elem.size
+	}
+	return w
 }

@@ -1,6 +1,8 @@
 package gostate
 
 import (
+	"bytes"
+	"fmt"
 	"math/big"
 	"reflect"
 	"slices"
@@ -24,11 +26,15 @@ func (t *goType) is(pkg string, fields ...string) bool {
 	return true
 }
 
-// isHidden reports whether a type holds nothing of the program's data: all of package sync, except Map.
+// isHidden reports whether a type holds nothing that a user wants to see: all of package sync, except Map and Once.
 func isHidden(t *goType) bool {
 	isSync := t.pkg == "sync" || t.pkg == "internal/sync"
-	return isSync && !t.is("sync", "m", "_") && !t.is("sync", "read", "dirty") || isMessageState(t)
+	return isSync && !isOnce(t) && !t.is("sync", "m", "_") && !t.is("sync", "read", "dirty") || isMessageState(t)
 }
+
+func isOnce(t *goType) bool { return t.is("sync", "done", "m") }
+
+func isLocation(t *goType) bool { return t.is("time", "name", "zone", "tx") }
 
 // isMessageState reports whether t is the first field of a generated protobuf message.
 func isMessageState(t *goType) bool {
@@ -41,8 +47,12 @@ func (s *State) isMessageInternal(name string, field value) bool {
 	return name == "sizeCache" || noUnknownFields
 }
 
-// opaquePackages have structs whose fields are machinery. Such a value reads as the name of its type.
-var opaquePackages = []string{"context", "internal/abi", "log", "log/slog", "os", "reflect", "runtime", "time"}
+// The fields of these packages' structs are machinery. Such a value reads as the name of its type. The fields are
+// compared in the first group. In the second, the program decides what they mean.
+var (
+	machineryPackages = []string{"context", "log", "log/slog", "time"}
+	opaquePackages    = []string{"internal/abi", "os", "reflect", "runtime"}
+)
 
 // wellKnown returns the view of a struct that reads better as something else.
 func (s *State) wellKnown(v value) (view, bool) {
@@ -50,12 +60,21 @@ func (s *State) wellKnown(v value) (view, bool) {
 	case t.pkg == "":
 		return view{}, false
 	case isHidden(t):
-		return view{form: hiddenForm}, true
+		return view{form: hiddenForm, text: s.lockText(v)}, true
+	case isOnce(t):
+		if s.isSet(v, "done") {
+			return leaf("<sync.Once, done>"), true
+		}
+		return leaf("<sync.Once>"), true
 
 	case t.is("time", "wall", "ext", "loc"):
-		return leaf(s.timeText(v)), true
-	case t.is("time", "name", "zone", "tx"):
-		return s.direct(s.mustField(v, "name", reflect.String)), true
+		w := leaf(s.timeText(v))
+		w.detail = s.locationText(s.pointee(s.mustField(v, "loc", reflect.Pointer)))
+		return w, true
+	case isLocation(t):
+		return leaf(s.locationText(v)), true
+	case t.is("time", "C", "initTimer"), t.is("time", "C", "initTicker"):
+		return s.timer(v), true
 	case t.is("math/big", "neg", "abs"):
 		return leaf(s.bigInt(v)), true
 	case t.is("math/big", "a", "b"):
@@ -64,12 +83,16 @@ func (s *State) wellKnown(v value) (view, bool) {
 	case t.is("errors", "s"):
 		return s.errorView(s.mustField(v, "s", reflect.String)), true
 	case t.is("fmt", "msg"):
-		return s.errorView(s.mustField(v, "msg", reflect.String)), true
+		w := s.errorView(s.mustField(v, "msg", reflect.String))
+		w.unshown = s.record(v).fields // the errors that it wraps
+		return w, true
 	case t.is("errors", "errs"):
 		return s.direct(s.mustField(v, "errs", reflect.Slice)), true
 
 	case t.is("regexp", "expr", "prog"):
-		return s.direct(s.mustField(v, "expr", reflect.String)), true
+		w := s.direct(s.mustField(v, "expr", reflect.String))
+		w.unshown = []namedValue{{"longest", s.mustField(v, "longest", reflect.Bool)}}
+		return w, true
 	case t.is("strings", "addr", "buf"):
 		return s.unread(s.mustField(v, "buf", reflect.Slice), 0), true
 	case t.is("bytes", "buf", "off", "lastRead"):
@@ -83,13 +106,115 @@ func (s *State) wellKnown(v value) (view, bool) {
 		return view{form: recordForm, fields: []namedValue{{"Value", s.mustField(v, "Value", reflect.Interface)}}}, true
 	case t.is("github.com/google/btree", "degree", "length", "root"):
 		return s.btree(s.mustField(v, "root", reflect.Pointer)), true
+	case isRadixTree(t):
+		return s.radixTree(v), true
+	case t.is(memDBPackage, "schema", "root", "primary"):
+		return s.memDB(v), true
 
 	case t.is("sync/atomic", "v") && strings.HasSuffix(t.name, ".Bool"):
 		return leaf(s.scalar(value{&goType{kind: reflect.Bool}, s.mustField(v, "v", reflect.Uint32).at})), true
-	case slices.Contains(opaquePackages, t.pkg):
-		return leaf("<" + t.name + ">"), true
 	}
-	return view{}, false
+	return s.machinery(v)
+}
+
+// machinery returns the view of a struct that reads as the name of its type.
+func (s *State) machinery(v value) (view, bool) {
+	w := view{form: leafForm}
+	switch t := v.t; {
+	case t.is("reflect", "t"):
+		w.detail = s.typeAt(v.at).name
+	case t.is("os", "file"):
+		if file := s.pointee(s.mustField(v, "file", reflect.Pointer)); file.at != 0 {
+			w.unshown = []namedValue{{"name", s.mustField(file, "name", reflect.String)}}
+		}
+	case t.is("html/template", "text", "nameSpace"):
+		w.detail = s.templateSources(v)
+
+	// A slog.Value hides its strings behind other pointers, and a Replacer is rebuilt on its first use.
+	case slices.Contains(opaquePackages, t.pkg), t.is("log/slog", "num", "any"), t.is("strings", "once", "oldnew"):
+		if !s.isZero(v) {
+			w.opaque = "the contents of its " + t.name
+		}
+	case slices.Contains(machineryPackages, t.pkg):
+		w.unshown = s.record(v).fields
+	default:
+		return view{}, false
+	}
+	w.text = "<" + v.t.name + ">"
+	return w, true
+}
+
+// templateSources describes the texts from which a set of html/template was parsed. Its trees change when it first
+// runs.
+func (s *State) templateSources(template value) string {
+	follow := func(v value, field string) value {
+		if v.at == 0 {
+			return v
+		}
+		return s.pointee(s.mustField(v, field, reflect.Pointer))
+	}
+	space := follow(template, "nameSpace")
+	if space.at == 0 {
+		return ""
+	}
+
+	var sources []string
+	set := s.mapView(s.mustField(space, "set", reflect.Map))
+	for name, member := range emptyIfNil(set, view{form: tableForm}).each {
+		if tree := follow(follow(s.pointee(member), "text"), "Tree"); tree.at != 0 {
+			text := s.mustField(tree, "text", reflect.String)
+			sources = append(sources, s.inline(name, changeLimits)+": "+s.inline(text, changeLimits))
+		}
+	}
+	slices.Sort(sources)
+	return strings.Join(sources, ", ")
+}
+
+func (s *State) isZero(v value) bool {
+	zero := true
+	s.chunks(v.at, v.t.size, func(chunk []byte) { zero = zero && len(bytes.TrimLeft(chunk, "\x00")) == 0 })
+	return zero
+}
+
+// isSet reports whether a struct has a field of that name that is not zero.
+func (s *State) isSet(v value, name string) bool {
+	f, _ := s.field(v, name, reflect.Invalid)
+	return f.t != nil && !s.isZero(f)
+}
+
+// lockText returns "held" for a lock or a sync.WaitGroup that would block, and otherwise "".
+func (s *State) lockText(v value) string {
+	held := false
+	switch t := v.t; {
+	case t.is("sync", "mu"):
+		held = s.uint(s.mustField(v, "mu", reflect.Struct).at, 4)&1 != 0
+	case t.is("sync", "w", "readerCount"):
+		held = s.isSet(v, "readerCount")
+	case t.is("sync", "state", "sema"): // the upper half is a WaitGroup's counter
+		held = s.word(s.mustField(v, "state", reflect.Struct).at)>>32 != 0
+	}
+	if held {
+		return "held"
+	}
+	return ""
+}
+
+// locationText returns the name of a time.Location, which may be nil, and its offset if that is fixed.
+func (s *State) locationText(location value) string {
+	if location.at == 0 {
+		return `"UTC"`
+	}
+	name := s.inline(s.mustField(location, "name", reflect.String), changeLimits)
+	if name == `""` && location.at < s.staticEnd { // time.Local gets its name on its first use
+		return `"Local"`
+	}
+
+	zones := s.mustField(location, "zone", reflect.Slice)
+	if s.word(zones.at+wordSize) != 1 {
+		return name
+	}
+	offset := s.word(s.mustField(value{s.elem(zones.t), s.word(zones.at)}, "offset", reflect.Int).at)
+	return fmt.Sprintf("%s%+ds", name, int64(offset))
 }
 
 // unwrapAtomic returns the variable that a type of package sync/atomic holds or points to. For a nil atomic.Pointer,
@@ -124,7 +249,7 @@ func (s *State) unread(buffer value, offset uint64) view {
 	return s.stringView(data+offset, length-offset)
 }
 
-// timeText formats a time.Time as the instant in UTC. Its location and its monotonic reading are left out.
+// timeText formats a time.Time as the instant in UTC. Its monotonic reading is left out.
 func (s *State) timeText(v value) string {
 	const (
 		hasMonotonic       = 1 << 63

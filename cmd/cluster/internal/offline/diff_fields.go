@@ -62,12 +62,21 @@ func compareProgram(name string, sides [2][]statesource.Canister, path string) (
 // print prints the changes, or why there are none to show. It reports whether they replace the differing bytes.
 func (d *fieldDifference) print(w io.Writer, path string) (replacesBytes bool) {
 	count := uint64(len(d.List)) + d.More
+	defer func() {
+		for _, part := range d.Opaque {
+			fmt.Fprintf(w, "  not compared: %s\n", part)
+		}
+	}()
+
 	switch {
 	case d.Error != "":
 		fmt.Fprintf(w, "%s: %s\n", d.Name, d.Error)
 		return false
 	case count == 0 && d.Incomplete != "":
 		fmt.Fprintf(w, "%s: no difference was found in its fields, but %s\n", d.Name, d.Incomplete)
+		return false
+	case count == 0 && len(d.Opaque) > 0:
+		fmt.Fprintf(w, "%s: no difference was found in its fields, but not all of them can be compared\n", d.Name)
 		return false
 	case count == 0 && path != "":
 		fmt.Fprintf(w, "%s: nothing differs at %s, but its memory differs elsewhere\n", d.Name, path)

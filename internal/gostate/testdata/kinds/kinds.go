@@ -22,6 +22,7 @@ type State struct {
 	many      map[int]record
 	queue     []record
 	chain     *link
+	desk      *desk
 }
 
 type fixed struct {

@@ -1,0 +1,137 @@
+package gostate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+)
+
+// Change is a difference between two states. A value that was added has no Before, and one that was removed no After.
+type Change struct {
+	Path   string `json:"path"`
+	Before string `json:"a,omitempty"`
+	After  string `json:"b,omitempty"`
+	// Declared is set by CompareUpgrade if the program has declared the loss.
+	Declared Declaration `json:"declared,omitempty"`
+	// Field is Path without its keys and indices, and so holds no data.
+	Field string `json:"-"`
+}
+
+// String returns the change as one line.
+func (c Change) String() string {
+	path := cmp.Or(c.Path, "state")
+	switch {
+	case c.Before == "":
+		return "+ " + path + " = " + c.After
+	case c.After == "":
+		return "- " + path + " = " + c.Before
+	}
+	return path + ": " + c.Before + " → " + c.After
+}
+
+// Changes are the differences between two states. They are equal only if there are none, and all was compared.
+type Changes struct {
+	List []Change `json:"changes"`
+	// More counts the changes beyond Options.Values, and MoreDeclared the declared ones, which have their own limit.
+	More         uint64 `json:"more,omitempty"`
+	MoreDeclared uint64 `json:"more_declared,omitempty"`
+	// Incomplete says why the comparison has skipped a part of the states, or is "".
+	Incomplete string `json:"incomplete,omitempty"`
+	// Opaque lists fields that hold what cannot be read from outside, such as the variables of a closure.
+	Opaque []string `json:"opaque,omitempty"`
+	// Steps is the work in both states, in the unit of Options.Steps.
+	Steps int64 `json:"-"`
+}
+
+// NotCompared returns the reasons why the states may differ in more than the changes.
+func (c *Changes) NotCompared() []string {
+	if c.Incomplete == "" {
+		return c.Opaque
+	}
+	return append([]string{c.Incomplete}, c.Opaque...)
+}
+
+// shownSteps is the number of steps that a path keeps at each end.
+const shownSteps = 16
+
+func (c *comparison) pathText() string {
+	text := c.path[0].name
+	for i, p := range c.path[1:] {
+		switch left := len(c.path) - 1 - i; {
+		case i == shownSteps && left > shownSteps:
+			text += fmt.Sprintf(" … %d steps … ", left-shownSteps)
+		case i > shownSteps && left > shownSteps:
+		case p.state != nil:
+			text += "[" + p.state.inline(p.key, keyLimits) + "]"
+		case p.name != "":
+			text = join(text, "."+p.name)
+		default:
+			text += "[" + strconv.Itoa(p.index) + "]"
+		}
+	}
+	return text
+}
+
+// fieldText returns the current path without its keys and indices. A field that leads to itself appears once.
+func (c *comparison) fieldText() string {
+	text, last := c.path[0].name, ""
+	for _, p := range c.path[1:min(len(c.path), 2*shownSteps)] {
+		if p.name == "" {
+			text += "[…]"
+		} else if p.name != last {
+			text = join(text, "."+p.name)
+		}
+		last = p.name
+	}
+	return text
+}
+
+// report records a change at the current path. One of the views may be nil.
+func (c *comparison) report(before, after *view) {
+	if c.scope.guessed {
+		c.skip("is in one of several entries that read alike")
+		return
+	}
+
+	c.found++
+	listed, more := &c.listed[0], &c.changes.More
+	if c.scope.declared != "" {
+		listed, more = &c.listed[1], &c.changes.MoreDeclared
+	}
+	if *listed >= c.a.options.Values {
+		*more++
+		return
+	}
+	*listed++
+
+	change := Change{Path: c.pathText(), Field: c.fieldText(), Declared: c.scope.declared}
+	if before != nil {
+		change.Before = c.a.inlineView(*before, changeLimits)
+	}
+	if after != nil {
+		change.After = c.b.inlineView(*after, changeLimits)
+	}
+	c.changes.List = append(c.changes.List, change)
+}
+
+// isGivenUp reports whether the program has declared that the current value is not kept at all.
+func (c *comparison) isGivenUp() bool {
+	return c.scope.declared == Tagged || c.scope.declared == Dropped
+}
+
+func (c *comparison) skip(reason string) {
+	if c.changes.Incomplete == "" && !c.isGivenUp() {
+		c.changes.Incomplete = nameOf(c.pathText()) + " " + reason
+	}
+}
+
+// leaveOut notes that a part of the current value cannot be compared.
+func (c *comparison) leaveOut(part string) {
+	if len(c.changes.Opaque) == maxOpaque || c.isGivenUp() {
+		return
+	}
+	if text := nameOf(c.fieldText()) + ": " + part; !slices.Contains(c.changes.Opaque, text) {
+		c.changes.Opaque = append(c.changes.Opaque, text)
+	}
+}

@@ -1,0 +1,96 @@
+package gostate
+
+import (
+	"bytes"
+	"path"
+	"sort"
+	"time"
+)
+
+// The words of a runtime.moduledata that lead to the functions' names. Each table is a slice.
+const (
+	moduleNames, moduleFuncs, moduleFuncIndex = 1, 13, 16
+	moduleFirstPC                             = 20
+)
+
+// pcShift is the position of a function's number in a code address of Go's WebAssembly.
+const pcShift = 16
+
+// functionName returns the name of the function that begins at a code address, or "" if none does.
+func (s *State) functionName(pc uint64) string {
+	if name, known := s.functions[pc]; known {
+		return name
+	}
+
+	// An entry of the index has the function's offset in the code, and that of its runtime._func. The last entry marks
+	// the end.
+	const entryBytes, nameOffset = 8, 4
+	moduleWord := func(i uint64) uint64 { return s.word(s.module + i*wordSize) }
+	index, count := moduleWord(moduleFuncIndex), moduleWord(moduleFuncIndex+1)
+	s.check(index, count, entryBytes)
+	offsetOf := func(i int) uint64 { return s.uint(index+uint64(i)*entryBytes, 4) - s.uint(index, 4) }
+
+	// Newer versions of Go count functions, and older ones code addresses.
+	offset := pc - moduleWord(moduleFirstPC)
+	if offsetOf(1) < 1<<pcShift {
+		offset >>= pcShift
+	}
+	i := sort.Search(int(count)-1, func(i int) bool { return offsetOf(i) >= offset })
+	if i >= int(count)-1 || offsetOf(i) != offset || pc%(1<<pcShift) != 0 {
+		return ""
+	}
+
+	function := moduleWord(moduleFuncs) + s.uint(index+uint64(i)*entryBytes+4, 4)
+	at := moduleWord(moduleNames) + s.uint(function+nameOffset, 4)
+	s.check(at, 1, 1)
+	name, _, _ := bytes.Cut(s.bytes(at, min(maxNameBytes, s.size()-at)), []byte{0})
+	s.functions[pc] = printable(path.Base(string(name)))
+	return s.functions[pc]
+}
+
+// function returns the view of a function value: its name.
+func (s *State) function(v value) view {
+	closure := s.word(v.at)
+	if closure == 0 {
+		return leaf("nil")
+	}
+	name := s.functionName(s.word(closure))
+	if name == "" {
+		fail("no function at %#x", closure)
+	}
+
+	// Only a function that has captured variables is on the heap. No descriptor says what follows its code address.
+	w := leaf("<func " + name + ">")
+	if closure >= s.staticEnd {
+		w.opaque = "the variables that its function has captured"
+	}
+	return w
+}
+
+// timer returns the view of a time.Timer or time.Ticker. The runtime's timer follows the struct.
+func (s *State) timer(v value) view {
+	// The fields when, period and f are neighbours. Their offset depends on the version of Go.
+	const firstOffset, lastOffset = 48, 64
+	for f := v.at + firstOffset; f <= v.at+lastOffset && s.uint(v.at+wordSize, 1) != 0; f += wordSize {
+		closure := s.word(f)
+		if closure == 0 || closure >= s.staticEnd {
+			continue
+		}
+		if name := s.functionName(s.word(closure)); name != "time.sendTime" && name != "time.goFunc" {
+			continue
+		}
+
+		switch when, period := s.word(f-2*wordSize), time.Duration(s.word(f-wordSize)); {
+		case when == 0:
+			return leaf("<" + v.t.name + ", stopped>")
+		case period > 0:
+			return leaf("<" + v.t.name + ", every " + period.String() + ">")
+		}
+		return opaqueLeaf(v.t.name+", pending", "the deadline of its timer")
+	}
+
+	if s.uint(v.at+wordSize, 1) == 0 { // the zero value
+		return leaf("<" + v.t.name + ">")
+	}
+	return opaqueLeaf(v.t.name, "the state of its timer")
+}

@@ -1,0 +1,131 @@
+package gostate
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Two states with equal values still differ if two paths lead to one object in the first, and to two in the second. A
+// comparison therefore lists the memory that it pairs. Pairs that overlap on one side must overlap in the same way on
+// the other. That covers pointers, maps, channels, pointers into structs and arrays, and slices of one array.
+
+// extent is the memory of a variable that a program can reach in several ways, and change.
+type extent struct{ at, size, typeAt uint32 }
+
+func extentOf(t *goType, at, size uint64) extent {
+	return extent{at: uint32(at), size: uint32(size), typeAt: uint32(t.at)}
+}
+
+// pairing says that two extents correspond.
+type pairing struct {
+	at           [2]uint32
+	size, typeAt uint32 // in the first state
+	// number counts the pairings of a comparison, from 1.
+	number uint32
+	// hook numbers the value with a hook in which the pairing lies, or is 0.
+	hook uint32
+}
+
+// conflict is two pairings that overlap on one side only.
+type conflict struct {
+	first, second uint32 // their numbers
+	// split is set if they overlap in the first state.
+	split bool
+}
+
+// pair notes that two extents correspond at the current path.
+func (c *comparison) pair(before, after extent) {
+	// Once a program has moved its pointers, any change would also appear as one of sharing.
+	useless := !c.upgrade && c.found > 0
+	if before.size == 0 || after.size == 0 || c.scope.unpaired || useless {
+		return
+	}
+
+	c.paired++
+	if c.paths != nil {
+		if _, wanted := c.paths[c.paired]; wanted {
+			c.paths[c.paired] = place{path: c.pathText(), field: c.fieldText()}
+		}
+		return
+	}
+	c.pairings = append(c.pairings, pairing{at: [2]uint32{before.at, after.at}, size: min(before.size, after.size),
+		typeAt: before.typeAt, number: c.paired, hook: c.scope.hook})
+}
+
+// conflicts returns the differences in sharing, in the order of the comparison.
+func (c *comparison) conflicts() (found []conflict) {
+	for side := range 2 {
+		found = append(found, c.conflictsOn(side)...)
+	}
+	slices.SortFunc(found, func(x, y conflict) int {
+		return cmp.Or(cmp.Compare(x.second, y.second), cmp.Compare(x.first, y.first))
+	})
+	return slices.CompactFunc(found, func(x, y conflict) bool { return x.second == y.second })
+}
+
+// conflictsOn returns the pairings that overlap on the given side, but not on the other.
+func (c *comparison) conflictsOn(side int) (found []conflict) {
+	// Another module may lay out its structs differently, so only equal addresses of one type say something there.
+	sameLayout := c.a.program.hash == c.b.program.hash
+	typeOf := func(p pairing) uint32 {
+		if sameLayout {
+			return 0
+		}
+		return p.typeAt
+	}
+	slices.SortFunc(c.pairings, func(x, y pairing) int {
+		return cmp.Or(cmp.Compare(x.at[side], y.at[side]), cmp.Compare(typeOf(x), typeOf(y)),
+			cmp.Compare(x.number, y.number))
+	})
+
+	end := func(p pairing) uint64 { return uint64(p.at[side]) + uint64(p.size) }
+	var widest pairing // the one so far that ends last
+	for _, p := range c.pairings {
+		overlaps := uint64(p.at[side]) < end(widest)
+		if !sameLayout {
+			overlaps = p.at[side] == widest.at[side] && p.typeAt == widest.typeAt
+		}
+		inStep := p.at[1]-p.at[0] == widest.at[1]-widest.at[0]
+		inOneHook := p.hook != 0 && p.hook == widest.hook // a hook arranges its own objects as it likes
+		if overlaps && !inStep && !inOneHook {
+			found = append(found, conflict{first: min(widest.number, p.number), second: max(widest.number, p.number),
+				split: side == 0})
+		}
+		if !overlaps || end(p) > end(widest) {
+			widest = p
+		}
+	}
+	return found
+}
+
+// place is a path, with and without its keys and indices.
+type place struct{ path, field string }
+
+// compareSharing adds the differences in sharing. Paths are too costly to keep for each pairing, so again repeats the
+// comparison to learn those of the conflicts.
+func (c *comparison) compareSharing(again func(*comparison)) {
+	conflicts := c.conflicts()
+	c.pairings = nil
+	listed := conflicts[:min(len(conflicts), max(c.a.options.Values-c.listed[0], 0))]
+	c.changes.More += uint64(len(conflicts))
+	if len(listed) == 0 {
+		return
+	}
+
+	second := newComparison(c.a, c.b, c.upgrade)
+	second.paths = map[uint32]place{}
+	for _, k := range listed {
+		second.paths[k.first], second.paths[k.second] = place{}, place{}
+	}
+	again(second)
+
+	c.changes.More -= uint64(len(listed))
+	for _, k := range listed {
+		other, at := nameOf(second.paths[k.first].path), second.paths[k.second]
+		change := Change{Path: at.path, Field: at.field, Before: "<shared with " + other + ">", After: "<not shared>"}
+		if !k.split {
+			change.Before, change.After = change.After, change.Before
+		}
+		c.changes.List = append(c.changes.List, change)
+	}
+}
