@@ -87,6 +87,10 @@ func (m *member) config() ([]byte, error) {
 	if r.Command != nil || r.work != nil && r.work.Upgrades() {
 		c.RequestTimeout = commandRequestTimeout
 	}
+	if r.work.UpgradesGo() {
+		c.WatchUpgrades = true
+		c.Private = r.Load.Start() != nil
+	}
 
 	// A false property of a Go program is explained from its rounds.
 	isJudgedGo := func(m workload.Module) bool { return m.IsGoPackage() && m.Properties.Len() > 0 }

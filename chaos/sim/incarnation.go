@@ -173,7 +173,7 @@ func (inc *incarnation) Open(stop func(error)) (*node.Parts, error) {
 	if s.Machine != nil {
 		p.Machine = s.Machine(inc.m.number, p.Machine)
 	}
-	p.Machine = &watchedMachine{Machine: p.Machine, inc: inc}
+	p.Machine = &watchedMachine{Machine: p.Machine, inc: inc, upgrades: inc.newUpgradeWatch()}
 	p.Network = inc.openNetwork()
 	p.Greeter = inc.transport.forPlan(inc.m.c.plan)
 	return p, nil

@@ -200,6 +200,8 @@ type watchedMachine struct {
 	node.Machine
 	inc    *incarnation
 	cycles sender.CycleWatch
+	// upgrades is nil if the run has none.
+	upgrades *sender.UpgradeWatch
 }
 
 // Apply implements raft.FSM.
@@ -211,7 +213,7 @@ func (w *watchedMachine) Apply(entry *raft.Log) any {
 	inc.recordStart()
 	inc.observe(stepcheck.Applying{Index: entry.Index, Term: entry.Term})
 	data := entry.Data
-	response := w.Machine.Apply(entry)
+	response := w.apply(entry)
 	if result, ok := response.(*fsm.RoundResult); ok {
 		inc.recordApplied(entry, data, result)
 		if e, changed := w.cycles.After(w.Status()); changed {
@@ -219,6 +221,14 @@ func (w *watchedMachine) Apply(entry *raft.Log) any {
 		}
 	}
 	return response
+}
+
+// apply lets the first replica that applies an entry judge its upgrades. The others have the same states.
+func (w *watchedMachine) apply(entry *raft.Log) any {
+	if w.upgrades != nil && w.inc.m.c.log.at(entry.Index) == nil {
+		return w.upgrades.Apply(w.Machine, entry)
+	}
+	return w.Machine.Apply(entry)
 }
 
 // StoreConfiguration implements raft.ConfigurationStore.

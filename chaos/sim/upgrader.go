@@ -22,3 +22,15 @@ func (cs *clients) startUpgrader() {
 		Record: c.record, Sleep: sleep}
 	cs.wg.Go(u.Run)
 }
+
+// newUpgradeWatch returns nil unless the run upgrades a Go package.
+func (inc *incarnation) newUpgradeWatch() *sender.UpgradeWatch {
+	c := inc.m.c
+	if !c.work.UpgradesGo() {
+		return nil
+	}
+
+	w := &sender.UpgradeWatch{Record: inc.record}
+	w.Witness.Private = c.opts.Load.Start() != nil
+	return w
+}

@@ -20,7 +20,13 @@ func (j *journal) wrapMachine(under node.Machine) node.Machine {
 	if j.rounds == nil && j.config != nil && j.config.Rounds != "" {
 		j.rounds = roundlog.NewWriter(j.config.Rounds)
 	}
-	return &journalMachine{Machine: under, journal: j, pending: map[fsm.Ref]messageID{}}
+
+	m := &journalMachine{Machine: under, journal: j, pending: map[fsm.Ref]messageID{}}
+	if j.config != nil && j.config.WatchUpgrades {
+		m.upgrades = &sender.UpgradeWatch{Record: j.emit}
+		m.upgrades.Witness.Private = j.config.Private
+	}
+	return m
 }
 
 // messageID identifies a message by session and sequence number.
@@ -35,6 +41,8 @@ type journalMachine struct {
 	// calls. It needs no lock, since raft applies one entry at a time.
 	pending map[fsm.Ref]messageID
 	cycles  sender.CycleWatch
+	// upgrades may be nil.
+	upgrades *sender.UpgradeWatch
 }
 
 // Restore implements raft.FSM.
@@ -57,7 +65,7 @@ func (m *journalMachine) Apply(entry *raft.Log) any {
 	if m.journal.rounds != nil {
 		before = m.Status().Root
 	}
-	response := m.Machine.Apply(entry)
+	response := m.apply(entry)
 	result, ok := response.(*fsm.RoundResult)
 	if !ok {
 		return response
@@ -88,6 +96,14 @@ func (m *journalMachine) Apply(entry *raft.Log) any {
 	m.journal.emit(history.Event{Kind: history.Applied, Index: entry.Index, Term: entry.Term, Digest: digest,
 		Round: uint64(result.Round), Root: result.Root})
 	return response
+}
+
+// apply lets only the leader judge an entry's upgrades. The others have the same states.
+func (m *journalMachine) apply(entry *raft.Log) any {
+	if m.upgrades != nil && m.journal.leads.Load() {
+		return m.upgrades.Apply(m.Machine, entry)
+	}
+	return m.Machine.Apply(entry)
 }
 
 // executed emits the Executed event of a completed message, unless the message has no session or did not run. A message

@@ -41,6 +41,9 @@ type ReplicaConfig struct {
 	OutcallFile   string
 	// Rounds, if not empty, is the folder for package roundlog.
 	Rounds string `json:",omitempty"`
+	// WatchUpgrades makes the leader judge upgrades with a sender.UpgradeWatch. Private keeps data out of its warnings.
+	WatchUpgrades bool `json:",omitempty"`
+	Private       bool `json:",omitempty"`
 	// Certs, if not empty, is the folder that IssueCerts has filled. The Raft port and the client port then require
 	// TLS.
 	Certs string

@@ -52,6 +52,12 @@ func (w *Work) Upgrades() bool {
 	})
 }
 
+// UpgradesGo reports whether the run needs an UpgradeWatch. w may be nil.
+func (w *Work) UpgradesGo() bool {
+	isGo := func(m workload.Module) bool { return m.Upgrade != nil && m.IsGoPackage() }
+	return w != nil && w.Upgrades() && slices.ContainsFunc(w.Modules, isGo)
+}
+
 // Run upgrades until the plan has no more times, or the clients must stop. A canister that still has its older version
 // by then gets some last tries.
 func (u *Upgrader) Run() {
@@ -159,5 +165,5 @@ func (u *Upgrader) judgeFailure(k *upgraded, r fsm.Result) {
 }
 
 func (u *Upgrader) warn(format string, args ...any) {
-	u.Record(history.Event{Kind: history.Note, Text: warningNote + fmt.Sprintf(format, args...)})
+	u.Record(warning(format, args...))
 }

@@ -37,20 +37,27 @@ type answer struct {
 	result fsm.Result
 }
 
-// answersBefore returns the answers that the upgrade of a, which comes next, should keep.
-func (r *Runner) answersBefore(a *App) ([]answer, error) {
+// shouldKeepState reports whether the upgrade of a, which comes next, should change nothing, and that matters.
+func (r *Runner) shouldKeepState(a *App) bool {
 	c := r.Named(a.Name)
 	if r.only != nil && r.only.Problem != sequence.ProblemState || r.ReleaseOf(c) != a.Last || c.Outstanding > 0 {
-		return nil, nil
+		return false
 	}
-	recent := r.Trace.Since(max(0, r.Trace.Len()-recentSteps))
-	recent = slices.DeleteFunc(recent, func(s sequence.Step) bool { return s.Canister != a.Name })
+
 	// An argument that differs from the installation's may change the configuration, but only the first time.
-	if a.UpgradeArg != nil && (a.Restored || !bytes.Equal(a.UpgradeArg, a.Arg)) &&
-		!slices.ContainsFunc(recent, func(s sequence.Step) bool { return s.Action == sequence.Upgrade }) {
-		return nil, nil
-	}
-	return r.askAll(r.queriesToCompare(a, recent))
+	otherArgument := a.UpgradeArg != nil && (a.Restored || !bytes.Equal(a.UpgradeArg, a.Arg))
+	isUpgrade := func(s sequence.Step) bool { return s.Action == sequence.Upgrade }
+	return !otherArgument || slices.ContainsFunc(r.recentStepsOf(a), isUpgrade)
+}
+
+func (r *Runner) recentStepsOf(a *App) []sequence.Step {
+	recent := r.Trace.Since(max(0, r.Trace.Len()-recentSteps))
+	return slices.DeleteFunc(recent, func(s sequence.Step) bool { return s.Canister != a.Name })
+}
+
+// answersBefore returns the answers that the upgrade of a should keep.
+func (r *Runner) answersBefore(a *App) ([]answer, error) {
+	return r.askAll(r.queriesToCompare(a, r.recentStepsOf(a)))
 }
 
 // queriesToCompare returns the latest queries among the recent steps of a, and each query as the user who made the

@@ -187,17 +187,29 @@ func refusesMigration(trap string) bool {
 		strings.Contains(trap, "stable variable") && strings.Contains(trap, "expected but not found")
 }
 
-// upgradeAndCompare upgrades a, and warns if that changes the answer of a query (see answers.go).
+// upgradeAndCompare upgrades a, and warns if that changes the answer of a query (answers.go) or a field (fields.go).
 func (r *Runner) upgradeAndCompare(a *App) (result fsm.Result, err error) {
-	var before []answer
-	r.narrator.silently(func() { before, err = r.answersBefore(a) })
-	if err == nil {
-		result, err = r.stopAndUpgrade(a)
+	if !r.shouldKeepState(a) {
+		return r.stopAndUpgrade(a)
 	}
-	if err == nil && result.Status == fsm.StatusReplied {
-		r.narrator.silently(func() { err = r.compareAnswers(a, before) })
+
+	var answers []answer
+	r.narrator.silently(func() { answers, err = r.answersBefore(a) })
+	if err != nil {
+		return result, err
 	}
-	return result, err
+	memory := r.memoryBefore(a)
+
+	result, err = r.stopAndUpgrade(a)
+	if err != nil || result.Status != fsm.StatusReplied {
+		return result, err
+	}
+
+	r.narrator.silently(func() { err = r.compareAnswers(a, answers) })
+	if err != nil {
+		return result, err
+	}
+	return result, r.compareFields(a, memory, result.Fuel)
 }
 
 func (r *Runner) stopAndUpgrade(a *App) (result fsm.Result, err error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gostate/witness"
 )
 
 // ErrSkipped reports that a step does not apply to the current state. Nothing has changed.
@@ -82,6 +83,10 @@ type Runner struct {
 	collectAt uint64
 	Pages     uint64
 
+	// witness compares fields across upgrades, and witnessWork is what that has cost.
+	witness     witness.Witness
+	witnessWork uint64
+
 	Watch    Watch
 	Stats    *Stats
 	narrator *narrator // nil unless the steps are to be described
@@ -104,6 +109,7 @@ func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
 	if t.Config.Outcalls != nil {
 		r.Explorer.AnswerOutcalls(r.respond)
 	}
+	r.witness.Private = t.Config.Private != ""
 	r.budget.centers = make([]center, t.Centers)
 	r.Payments = make([]Payments, t.Centers)
 	r.judge.Wanted = func(*Counterexample) bool { return false }

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 
@@ -30,7 +31,10 @@ type Counts struct {
 	errors     errorTallies
 	unanswered bool // the last check of a property got no answer
 	slow       bool // a check of the property ran out of fuel or was cut short
-	compared   bool // the answer of a query was compared across an upgrade
+	compared   bool // the answer of a query, or all fields, were compared across an upgrade
+
+	// notCompared and inHook are from the first witness.Finding of an upgrade that has them.
+	notCompared, inHook string
 }
 
 // Passed returns the number of calls that may have succeeded: an insertion can reply false or null for a new key.
@@ -40,6 +44,8 @@ func (c *Counts) add(other *Counts) {
 	c.Calls, c.Succeeded = c.Calls+other.Calls, c.Succeeded+other.Succeeded
 	c.Served, c.Unknown, c.declined = c.Served+other.Served, c.Unknown+other.Unknown, c.declined+other.declined
 	c.slow, c.compared = c.slow || other.slow, c.compared || other.compared
+	c.notCompared = cmp.Or(c.notCompared, other.notCompared)
+	c.inHook = cmp.Or(c.inHook, other.inHook)
 	if c.Why == "" {
 		c.Why = other.Why
 	}

@@ -109,9 +109,13 @@ func (r *Result) reservations() string {
 	if slices.ContainsFunc(r.Warnings, (*Failure).isRefusal) {
 		text = "an upgrade was refused" + clause(", and ", text)
 	}
-	changedAnswer := func(f *Failure) bool { return f.Problem == sequence.ProblemState && !f.isRefusal() }
+	changedAnswer := func(f *Failure) bool {
+		return f.Problem == sequence.ProblemState && !f.isRefusal() && !f.isChangedField()
+	}
 	if slices.ContainsFunc(r.Warnings, changedAnswer) {
 		text = "an upgrade changed the answer of a query" + clause(", and ", text)
+	} else if slices.ContainsFunc(r.Warnings, (*Failure).isChangedField) {
+		text = "an upgrade changed the state" + clause(", and ", text)
 	}
 	if len(r.leftOut) > 0 {
 		text = "no message can call " + strings.Join(r.leftOut, ", ") + clause(", and ", text)
@@ -141,6 +145,12 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		}) {
 			note("%s was upgraded to itself. If it has a migration, give the older release with --upgrade-from.",
 				c.Name)
+		}
+		if reasons := c.Upgrades.notCompared; reasons != "" {
+			note("The state of %s was not compared in full across upgrades (%s).", c.Name, reasons)
+		}
+		if field := c.Upgrades.inHook; field != "" {
+			note("An upgrade of %s changed %s. That is inside a hook, so it was not judged.", c.Name, field)
 		}
 		if len(r.Violations) > 0 || r.Replays != nil {
 			continue
