@@ -83,7 +83,7 @@ func newRootCommand() *cobra.Command {
 		ctl.NewCallCommand,
 		ctl.NewQueryCommand,
 		ctl.NewInstallCommand,
-		ctl.NewUpgradeCommand,
+		func() *cobra.Command { return ctl.NewUpgradeCommand(offline.RehearseUpgrade) },
 		ctl.NewStopCommand,
 		ctl.NewStartCommand,
 		ctl.NewDeleteCommand,

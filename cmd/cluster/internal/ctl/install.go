@@ -55,9 +55,12 @@ compiles it before installing it, while other programs keep running.
 	return c
 }
 
-func NewUpgradeCommand() *cobra.Command {
+// A Rehearser tries the upgrade to a module on a copy of the cluster's state, and prints the result.
+type Rehearser func(*cobra.Command, *ClientOptions, *workload.Module, fsm.Message) error
+
+func NewUpgradeCommand(rehearse Rehearser) *cobra.Command {
 	var o moduleOptions
-	var skip bool
+	var skip, dryRun bool
 	var memory string
 	c := &cobra.Command{
 		Use:     "upgrade NAME PATH",
@@ -73,8 +76,14 @@ is kept. The heap (the Wasm linear memory) is discarded, unless you pass --wasm-
 modules ask to keep it, as Motoko's enhanced orthogonal persistence does. Globals are always reset.
 A module without these hooks loses the state in its heap and globals. The upgrade still succeeds,
 and then prints a warning.
+
+--dry-run changes nothing. It upgrades a copy of the cluster's state on this machine, and lists the
+fields that would change, the reasons for a refusal, and the properties that would become false. It
+needs the rights of a backup. It exits with 0 if the upgrade would succeed, 1 for a refusal or a
+newly false property, and 2 if it could not rehearse or could not compare everything.
 ` + callExits,
 		Example: `  cluster upgrade locks ./locks
+  cluster upgrade locks ./locks --dry-run
   cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm
   cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm --skip-pre-upgrade --wasm-memory replace`,
 		Args: cli.Arguments(2, 2),
@@ -83,9 +92,14 @@ and then prints a warning.
 			if err != nil {
 				return cli.UsageError(c, fmt.Errorf("--wasm-memory: %w", err))
 			}
-			return o.send(c, args, fsm.Message{Kind: fsm.KindUpgrade, SkipPreUpgrade: skip, Memory: persistence})
+			msg := fsm.Message{Kind: fsm.KindUpgrade, SkipPreUpgrade: skip, Memory: persistence}
+			if dryRun {
+				return o.rehearse(c, args, msg, rehearse)
+			}
+			return o.send(c, args, msg)
 		},
 	}
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "rehearse on a copy of the state, and report what would change")
 	c.Flags().BoolVar(&skip, "skip-pre-upgrade", false, "skip canister_pre_upgrade, losing any data that it would save")
 	c.Flags().StringVar(&memory, "wasm-memory", "",
 		"\"keep\" or \"replace\" the program's heap (its Wasm linear memory). By default, it is kept only if both "+
@@ -119,25 +133,55 @@ func (o *moduleOptions) register(c *cobra.Command) {
 		"also after %v if the cluster accepts no messages", defaultTimeout)
 }
 
-// send reads and checks the module, and sends it.
-func (o *moduleOptions) send(c *cobra.Command, args []string, msg fsm.Message) error {
-	app := cli.NewApp(c, application.Spec{})
+// read reads and checks the module, and adds it and its argument to msg.
+func (o *moduleOptions) read(c *cobra.Command, app *application.App, args []string,
+	msg *fsm.Message) (m workload.Module, err error) {
 	file, err := app.ReadModule(c.Context(), args[1])
 	if err != nil {
-		return err
+		return m, err
 	}
-	m, err := application.ParseModule(args[0], file)
-	if err != nil {
-		return fmt.Errorf("%s cannot be installed as %s: %w", args[1], args[0], err)
+	if m, err = application.ParseModule(args[0], file); err != nil {
+		return m, fmt.Errorf("%s cannot be installed as %s: %w", args[1], args[0], err)
 	}
 	cli.SetTerms(c, goterms.Of(m))
 	if m.Warning != "" {
 		cli.Printf(c.ErrOrStderr(), "warning: %s: %s\n", args[1], m.Warning)
 	}
+
 	msg.Module = m.Wasm
 	if msg.Arg, err = o.argument(m, msg.Kind); err != nil {
-		return cli.UsageError(c, fmt.Errorf("--arg: %w", err))
+		return m, cli.UsageError(c, fmt.Errorf("--arg: %w", err))
 	}
+	return m, nil
+}
+
+// rehearse is like send, but passes the upgrade to r.
+func (o *moduleOptions) rehearse(c *cobra.Command, args []string, msg fsm.Message, r Rehearser) error {
+	m, err := o.read(c, cli.NewApp(c, application.Spec{}), args, &msg)
+	if err != nil {
+		return err
+	}
+	if o.caller != "" {
+		if msg.Caller, err = fsm.ParseCaller(o.caller); err != nil {
+			return cli.UsageError(c, fmt.Errorf("--caller: %w", err))
+		}
+	}
+
+	// Nothing is compiled before the transfer begins, so the usual timeout suffices.
+	if !c.Flags().Changed("timeout") {
+		o.timeout = defaultTimeout
+	}
+	return r(c, &o.ClientOptions, &m, msg)
+}
+
+// send reads the module, and sends it.
+func (o *moduleOptions) send(c *cobra.Command, args []string, msg fsm.Message) error {
+	app := cli.NewApp(c, application.Spec{})
+	m, err := o.read(c, app, args, &msg)
+	if err != nil {
+		return err
+	}
+
 	if !c.Flags().Changed("timeout") {
 		o.sessionTimeout = defaultTimeout
 	}

@@ -75,7 +75,7 @@ func TestModuleCommandsWaitForCompilation(t *testing.T) {
 		{name: "short timeout", flags: []string{"--timeout=1m"}, message: 2 * time.Minute, want: "is not known"},
 		{name: "long timeout", flags: []string{"--timeout=1m"}, session: 40 * time.Second, want: "done in round 7"},
 	} {
-		for _, c := range []*cobra.Command{NewInstallCommand(), NewUpgradeCommand()} {
+		for _, c := range []*cobra.Command{NewInstallCommand(), NewUpgradeCommand(nil)} {
 			synctest.Test(t, func(t *testing.T) {
 				sockets := make(pipeSockets)
 				server := &http.Server{Handler: slowReplica(test.session, test.message)}

@@ -99,19 +99,24 @@ type backup struct {
 // backupRetry is the pause between two attempts.
 const backupRetry = 500 * time.Millisecond
 
-// run takes the backup and prints the result. It retries transient errors until ctx is done, unless it has already
-// written to standard output.
+// run takes the backup and prints the result.
 func (b *backup) run(ctx context.Context) error {
 	if _, err := os.Lstat(b.path); err == nil && b.path != standardStream {
 		return fmt.Errorf("%s exists already: name a new file", b.path)
 	}
+	if err := b.retry(ctx, func(address string) error { return b.attempt(ctx, address) }); err != nil {
+		return err
+	}
+	return b.print()
+}
+
+// retry calls attempt with a replica's address. It retries transient errors until ctx is done, unless data has already
+// been written to standard output.
+func (b *backup) retry(ctx context.Context, attempt func(address string) error) error {
 	addresses, _ := b.Addresses(b.c) // they are valid: there is a client
 	for reported := false; ; reported = true {
-		err := b.attempt(ctx, ctl.FirstReachable(ctx, b.client, addresses))
-		if err == nil {
-			return b.print()
-		}
-		if b.began || !transient(err) {
+		err := attempt(ctl.FirstReachable(ctx, b.client, addresses))
+		if err == nil || b.began || !transient(err) {
 			return err
 		}
 		// Try another replica next: this one may be partitioned, or belong to an earlier cluster.

@@ -1,0 +1,158 @@
+package offline
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dryrun"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/node"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// RehearseUpgrade implements `cluster upgrade --dry-run`. It is a ctl.Rehearser.
+func RehearseUpgrade(c *cobra.Command, o *ctl.ClientOptions, m *workload.Module, upgrade fsm.Message) error {
+	// Bad flags are usage errors, as in every command. All that fails after this point leaves the question open.
+	if err := o.WithClient(c, func(context.Context, *node.Client) error { return nil }); err != nil {
+		return err
+	}
+
+	var report *dryrun.Report
+	err := cli.WithScratch(c, func(scratch string) error {
+		checkpoint, err := copyLiveState(c, o, filepath.Join(scratch, "state"))
+		if err != nil {
+			return fmt.Errorf("copy the state: %w", err)
+		}
+		defer checkpoint.Close()
+
+		cli.SetStep(c, "upgrading the copy")
+		report, err = dryrun.Run(dryrun.Config{Checkpoint: checkpoint, Module: m, Upgrade: upgrade, Now: time.Now()})
+		return err
+	})
+	if err != nil {
+		return &cli.ExitError{Code: cli.ExitUndecided,
+			Err: fmt.Errorf("the upgrade of %s was not rehearsed: %w", m.Name, err)}
+	}
+
+	if o.JSON {
+		err = cli.PrintJSON(c, report)
+	} else {
+		_, err = cli.Printf(c.OutOrStdout(), "%s", cli.Escape(rehearsalText(report, cli.Terms(c)), "\n\t"))
+	}
+	switch {
+	case err != nil:
+		return err
+	case report.Verdict == dryrun.Succeeds:
+		return nil
+	case report.Verdict == dryrun.Undecided:
+		return &cli.ExitError{Code: cli.ExitUndecided}
+	}
+	return &cli.ExitError{Code: cli.ExitBad}
+}
+
+// copyLiveState takes a backup, and unpacks it below dir.
+func copyLiveState(c *cobra.Command, o *ctl.ClientOptions, dir string) (*snapshot.Checkpoint, error) {
+	var path string
+	err := o.WithClient(c, func(ctx context.Context, client *node.Client) error {
+		b := &backup{backupOptions: &backupOptions{ClientOptions: *o}, c: c, client: client}
+		return b.retry(ctx, func(address string) error {
+			return b.download(ctx, address, func(from *node.Backup) (err error) {
+				counted := &cli.CountedReader{Reader: from, Command: c, Step: "receiving the state", Size: from.Size}
+				path, err = snapshot.Unpack(counted, dir, fsm.Hashing())
+				return err
+			})
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	return snapshot.OpenDir(path)
+}
+
+var declarationTexts = map[gostate.Declaration]string{
+	gostate.Tagged:  ` (tagged lockstep:"-")`,
+	gostate.Dropped: " (//lockstep:drop)",
+	gostate.Hooked:  " (inside a hook)",
+}
+
+// rehearsalText returns a report as lines, of which the last is the verdict.
+func rehearsalText(r *dryrun.Report, terms goterms.Terms) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s: rehearsed on a copy of round %d; the cluster is unchanged\n", r.Name, r.Round)
+	if r.Verdict == dryrun.Refused {
+		fmt.Fprintf(&b, "%s\nthe upgrade would fail\n", terms.Text(r.Refusal))
+		return b.String()
+	}
+
+	printRehearsedFields(&b, r)
+	broken := printRehearsedProperties(&b, r)
+	for _, reason := range r.NotCompared {
+		fmt.Fprintf(&b, "not compared: %s\n", reason)
+	}
+
+	fmt.Fprintf(&b, "the upgrade would succeed, with %d%% of its fuel", r.Fuel*100/max(r.MaxFuel, 1))
+	switch r.Verdict {
+	case dryrun.Breaks:
+		fmt.Fprintf(&b, ", but leave %s false", strings.Join(broken, ", "))
+	case dryrun.Undecided:
+		b.WriteString(", but may change more than is listed")
+	}
+	return b.String() + "\n"
+}
+
+func printRehearsedFields(w io.Writer, r *dryrun.Report) {
+	switch count := uint64(len(r.Changes)) + r.More; {
+	case count > 0:
+		fmt.Fprintf(w, "%s would change\n", display.Count(count, "field"))
+	case len(r.NotCompared) == 0:
+		fmt.Fprintln(w, "no field would change")
+	}
+
+	for _, change := range r.Changes {
+		fmt.Fprintf(w, "  %s%s\n", change, declarationTexts[change.Declared])
+	}
+	if r.More > 0 {
+		fmt.Fprintf(w, "  and %d more\n", r.More)
+	}
+}
+
+// printRehearsedProperties returns the names of the newly false ones.
+func printRehearsedProperties(w io.Writer, r *dryrun.Report) (broken []string) {
+	var holding uint64
+	for _, p := range r.Properties {
+		if p.IsNewlyFalse() {
+			broken = append(broken, p.Name)
+		}
+
+		switch {
+		case p.After == "holds":
+			holding++
+		case p.After != "fails": // it is among what was not compared
+		case p.Before == "holds":
+			fmt.Fprintf(w, "%s held before, and afterwards it %s\n", p.Name, p.Reason)
+		case p.Before == "fails":
+			fmt.Fprintf(w, "%s was false before, and afterwards it %s\n", p.Name, p.Reason)
+		case p.Before == "":
+			fmt.Fprintf(w, "%s is new, and afterwards it %s\n", p.Name, p.Reason)
+		default:
+			fmt.Fprintf(w, "%s had no answer before, and afterwards it %s\n", p.Name, p.Reason)
+		}
+	}
+
+	if holding > 0 {
+		fmt.Fprintf(w, "%s would hold\n", display.Count(holding, "property"))
+	}
+	return broken
+}

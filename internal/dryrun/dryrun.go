@@ -1,0 +1,205 @@
+package dryrun
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/snapshot"
+)
+
+// listedChanges bounds the changes of a report. Those that the program has declared have as many again.
+const listedChanges = 200
+
+// Config describes a rehearsal.
+type Config struct {
+	// Checkpoint has the state.
+	Checkpoint *snapshot.Checkpoint
+	// Module is the new version. Its name is that of the canister, or the canister's principal.
+	Module *workload.Module
+	// Upgrade has the argument, the caller and the options.
+	Upgrade fsm.Message
+	// Now is the time of the upgrade. The state's own time counts if it is later.
+	Now time.Time
+	// Cache is the folder of compiled modules, or "".
+	Cache string
+}
+
+// rehearsal is a running Run.
+type rehearsal struct {
+	Config
+	explorer *fsm.Explorer
+	limits   fsm.Limits
+	report   *Report
+}
+
+// Run rehearses an upgrade. An error means that it could not.
+func Run(c Config) (_ *Report, err error) {
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: c.Cache, OptLevel: canister.OptBaseline})
+	if err != nil {
+		return nil, err
+	}
+	defer engine.Close()
+	machine, err := fsm.New(fsm.Config{Engine: engine, StatesKept: -1})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, machine.Close()) }()
+	if err := machine.RestoreCheckpoint(c.Checkpoint); err != nil {
+		return nil, fmt.Errorf("restore the copy: %w", err)
+	}
+
+	r := &rehearsal{Config: c, limits: machine.Limits(), explorer: fsm.NewExplorer(machine)}
+	r.report = &Report{Name: c.Module.Name, Round: c.Checkpoint.Round, Changes: []gostate.Change{},
+		Properties: []Property{}}
+	r.explorer.Wait(max(c.Now.UnixNano()-r.explorer.Time(), 0))
+	if err := r.run(); err != nil {
+		return nil, err
+	}
+	r.report.Verdict = r.report.decide()
+	return r.report, nil
+}
+
+func (r *rehearsal) run() error {
+	r.resolveName()
+	before := r.memory()
+	start := r.explorer.Save()
+
+	// A round checks this before it plans a message, and an Explorer has no rounds.
+	if size := uint64(len(r.Upgrade.Arg)); size > r.limits.ArgBytes {
+		r.report.Refusal = fmt.Sprintf("%s: the argument has %d bytes, and the limit ArgBytes is %d", fsm.StatusRefused,
+			size, r.limits.ArgBytes)
+		return nil
+	}
+
+	upgrade := r.Upgrade
+	upgrade.Kind, upgrade.Canister, upgrade.Module = fsm.KindUpgrade, r.report.Name, r.Module.Wasm
+	step, err := r.explorer.Send(upgrade, fsm.Steering{})
+	if err != nil {
+		return err
+	}
+	r.report.Fuel, r.report.MaxFuel = step.Result.Fuel, r.canister().InstallFuel
+	if s := step.Result.Status; s != fsm.StatusReplied && s != fsm.StatusNoReply {
+		r.report.Refusal = fmt.Sprintf("%s: %s", s, step.Result.Text)
+		return nil
+	}
+
+	if err := r.compareFields(before, r.memory()); err != nil {
+		return err
+	}
+	return r.compareProperties(start)
+}
+
+// resolveName replaces a principal by its canister's name. A name takes precedence, as it does on the replicas.
+func (r *rehearsal) resolveName() {
+	if r.canister().Name != "" {
+		return
+	}
+	for _, c := range r.explorer.Canisters(nil) {
+		if canister.PrincipalText(canister.Principal(uint64(c.ID))) == r.report.Name {
+			r.report.Name = c.Name
+		}
+	}
+}
+
+// canister describes the canister in the current state. The result is zero if there is none.
+func (r *rehearsal) canister() fsm.ExploredCanister {
+	for _, c := range r.explorer.Canisters(nil) {
+		if c.Name == r.report.Name {
+			return c
+		}
+	}
+	return fsm.ExploredCanister{}
+}
+
+// memory returns the canister's current memory, or nil if it has no module.
+func (r *rehearsal) memory() *statesource.Canister {
+	all := statesource.FromExplorer(r.explorer)
+	if i := slices.IndexFunc(all, func(c statesource.Canister) bool { return c.Name == r.report.Name }); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+func (r *rehearsal) compareFields(before, after *statesource.Canister) error {
+	var states [2]*gostate.State
+	for i, c := range []*statesource.Canister{before, after} {
+		err := gostate.ErrNotGo
+		if c != nil {
+			states[i], err = c.Open()
+		}
+		if errors.Is(err, gostate.ErrNotGo) || errors.Is(err, gostate.ErrUnknownLayout) {
+			version := [...]string{"old", "new"}[i]
+			r.report.NotCompared = []string{fmt.Sprintf("the state of the %s version: %v", version, err)}
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	changes, err := gostate.CompareUpgrade(states[0], states[1], gostate.Options{Values: listedChanges})
+	r.report.Changes, r.report.More = changes.List, changes.More+changes.MoreDeclared
+	r.report.NotCompared = changes.NotCompared()
+	return err
+}
+
+// compareProperties judges the new version's properties in the current state, and then in the one before the upgrade.
+func (r *rehearsal) compareProperties(before fsm.SavedState) error {
+	names := slices.Concat(r.Module.Properties.Invariants, r.Module.Properties.AtRest)
+	after, err := r.ask(names)
+	if err != nil {
+		return err
+	}
+	if err := r.explorer.Restore(before); err != nil {
+		return err
+	}
+	earlier, err := r.ask(names)
+	if err != nil {
+		return err
+	}
+
+	inSource := goterms.Of(*r.Module)[r.Module.Name]
+	for i, name := range names {
+		verdict, reason := appproperty.Judge(after[i])
+		p := Property{Name: inSource.Method(name), After: verdict.String(), Reason: reason}
+		if _, exported := r.canister().Module.Program.Method(name); exported != "" {
+			old, _ := appproperty.Judge(earlier[i])
+			p.Before = old.String()
+		}
+		if verdict == appproperty.Unknown {
+			r.report.NotCompared = append(r.report.NotCompared, p.Name+" "+reason)
+		}
+		r.report.Properties = append(r.report.Properties, p)
+	}
+	return nil
+}
+
+// ask queries properties. It starts the canister first, which the user may have stopped for the upgrade.
+func (r *rehearsal) ask(names []string) (results []fsm.Result, err error) {
+	name, caller := r.report.Name, r.Upgrade.Caller
+	if r.canister().Life != fsm.Running {
+		start := fsm.Message{Kind: fsm.KindStart, Canister: name, Caller: caller}
+		if _, err := r.explorer.Send(start, fsm.Steering{}); err != nil {
+			return nil, err
+		}
+	}
+
+	for _, method := range names {
+		q := fsm.Query{Canister: name, Method: method, Arg: []byte(appproperty.Arg), Caller: caller}
+		result, err := r.explorer.Query(q, 0)
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, result)
+	}
+	return results, nil
+}
