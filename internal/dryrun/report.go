@@ -26,7 +26,7 @@ type Report struct {
 	// Round is the newest round in the copied state.
 	Round   uint64  `json:"round"`
 	Verdict Verdict `json:"verdict"`
-	// Refusal says why the upgrade has failed. It may have several lines.
+	// Refusal says why the upgrade has failed.
 	Refusal string `json:"refusal,omitempty"`
 	// Fuel is what the upgrade has used of MaxFuel.
 	Fuel    uint64 `json:"fuel"`

@@ -277,7 +277,7 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 		text += end.hint
 	}
 	if r.Status == fsm.StatusTrapped {
-		text = upgradeRefusalLines(text)
+		text = UpgradeRefusalLines(text)
 	}
 	text += o.limitAdvice(end, r.Text) + refusalAdvice(end)
 	return &cli.ExitError{Code: cli.ExitBad, Reply: true,

@@ -14,8 +14,8 @@ var refusalBreaks = strings.NewReplacer(
 	"; type ", "\n    type ",
 	". To discard that data ", "\n  To discard that data ")
 
-// upgradeRefusalLines breaks the text of a trap into lines, if a Go package has refused an upgrade.
-func upgradeRefusalLines(text string) string {
+// UpgradeRefusalLines breaks the text of a trap into lines, if a Go package has refused an upgrade.
+func UpgradeRefusalLines(text string) string {
 	if !gopackage.IsRefusal(text) {
 		return text
 	}

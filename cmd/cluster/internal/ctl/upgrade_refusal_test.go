@@ -10,10 +10,10 @@ func TestUpgradeRefusalLines(t *testing.T) {
     type v1 struct { a int; b jobV1 }
     type jobV1 struct { id int }
   To discard that data for good, drop it`
-	if got := upgradeRefusalLines(refusal); got != want {
+	if got := UpgradeRefusalLines(refusal); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
-	if other := "panic: a; type b"; upgradeRefusalLines(other) != other {
+	if other := "panic: a; type b"; UpgradeRefusalLines(other) != other {
 		t.Error("another trap is broken into lines")
 	}
 }

@@ -49,7 +49,7 @@ func RehearseUpgrade(c *cobra.Command, o *ctl.ClientOptions, m *workload.Module,
 	if o.JSON {
 		err = cli.PrintJSON(c, report)
 	} else {
-		_, err = cli.Printf(c.OutOrStdout(), "%s", cli.Escape(rehearsalText(report, cli.Terms(c)), "\n\t"))
+		_, err = cli.Printf(c.OutOrStdout(), "%s", rehearsalText(report, cli.Terms(c)))
 	}
 	switch {
 	case err != nil:
@@ -92,14 +92,14 @@ func rehearsalText(r *dryrun.Report, terms goterms.Terms) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: rehearsed on a copy of round %d; the cluster is unchanged\n", r.Name, r.Round)
 	if r.Verdict == dryrun.Refused {
-		fmt.Fprintf(&b, "%s\nthe upgrade would fail\n", terms.Text(r.Refusal))
+		fmt.Fprintf(&b, "%s\nthe upgrade would fail\n", ctl.UpgradeRefusalLines(cli.Escape(terms.Text(r.Refusal), "")))
 		return b.String()
 	}
 
 	printRehearsedFields(&b, r)
 	broken := printRehearsedProperties(&b, r)
 	for _, reason := range r.NotCompared {
-		fmt.Fprintf(&b, "not compared: %s\n", reason)
+		fmt.Fprintf(&b, "not compared: %s\n", cli.Escape(reason, ""))
 	}
 
 	fmt.Fprintf(&b, "the upgrade would succeed, with %d%% of its fuel", r.Fuel*100/max(r.MaxFuel, 1))
@@ -132,6 +132,7 @@ func printRehearsedFields(w io.Writer, r *dryrun.Report) {
 func printRehearsedProperties(w io.Writer, r *dryrun.Report) (broken []string) {
 	var holding uint64
 	for _, p := range r.Properties {
+		p.Name, p.Reason = cli.Escape(p.Name, ""), cli.Escape(p.Reason, "") // a program's text must not pass for a line
 		if p.IsNewlyFalse() {
 			broken = append(broken, p.Name)
 		}
