@@ -17,20 +17,18 @@ import (
 
 // The kinds of testdata/states. An upgrade must keep the first group, and may refuse the second.
 var (
-	keptKinds = []string{"values", "pointers", "ring", "interior", "interfaces", "pointer into the state",
-		"spare capacity", "tagged", "times", "numbers", "texts", "list", "sync", "ticker", "template", "builder", "writer",
-		"replacer", "digest", "dice", "wheel", "big.Float", "NaN keys", "logger", "log level", "dropped", "goroutine",
-		"hook", "google/btree"}
-	refusableKinds = []string{"sentinel", "boxed sentinel", "sync.Map", "error", "channel", "closed channel",
-		"stopped ticker", "reset ticker", "edited template", "edited text/template", "timer", "built URL",
-		"longest match", "handles", "log prefix", "cancelled context", "replaced function", "closure",
-		"closure over the state", "key", "token", "shared with a hook", "text form", "google/btree, ordered", "go-memdb",
-		"tidwall/btree"}
+	keptKinds = []string{"values", "pointers", "ring", "interior", "interfaces", "sentinel", "boxed sentinel",
+		"pointer into the state", "spare capacity", "tagged", "times", "numbers", "texts", "list", "sync", "sync.Map",
+		"channel", "closed channel", "ticker", "template", "edited template", "edited text/template", "builder", "writer",
+		"replacer", "digest", "dice", "wheel", "big.Float", "built URL", "longest match", "NaN keys", "log prefix", "logger",
+		"log level", "closure over the state", "dropped", "goroutine", "hook", "google/btree", "google/btree, ordered",
+		"tidwall/btree", "go-memdb"}
+	refusableKinds = []string{"error", "stopped ticker", "reset ticker", "timer", "handles", "cancelled context",
+		"replaced function", "closure", "key", "token", "shared with a hook", "text form"}
 )
 
 // knownLosses are the kinds that an upgrade is known to change. Their failures are reported as skips.
-var knownLosses = []string{"sync.Map", "stopped ticker", "reset ticker", "edited template", "key", "token",
-	"shared with a hook", "text form"}
+var knownLosses = []string{"key", "token"}
 
 // TestUpgradeKeepsTheStateOrFails crosses kinds of state with kinds of edit. Its slice makes all edits at once.
 func TestUpgradeKeepsTheStateOrFails(t *testing.T) {

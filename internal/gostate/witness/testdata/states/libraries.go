@@ -8,8 +8,6 @@ import (
 	tidwall "github.com/tidwall/btree"
 )
 
-//lockstep:drop github.com/tidwall/btree.gisoid
-
 type libraries struct {
 	tree     *btree.BTreeG[*task]
 	ordered  *btree.BTreeG[int]
