@@ -185,7 +185,9 @@ func (c *comparison) compare(before, after view) {
 		c.leaveOut(part)
 	}
 	if before.each == nil && before.form != recordForm && before.unshown == nil {
-		c.pair(before.storage, after.storage)
+		if c.scope.hook == 0 || !before.isBytes { // a hook may copy bytes
+			c.pair(before.storage, after.storage)
+		}
 		return
 	}
 
@@ -205,10 +207,9 @@ func (c *comparison) compareHooked(before, after view) {
 		return
 	}
 
-	// Libraries share values that never change, as decimals do their digits.
 	c.hooks++
 	c.scope.declared, c.scope.hook = Hooked, c.hooks
-	c.scope.unpaired = c.scope.unpaired || !c.a.declarationsOf(before.plain).ownHook
+	c.scope.unpaired = c.scope.unpaired || !c.a.declarationsOf(before.plain).keepsSharing
 	found, pairings := c.found, len(c.pairings)
 	c.compareContents(before, after)
 

@@ -31,8 +31,18 @@ const (
 // typeDeclarations is what a type declares.
 type typeDeclarations struct {
 	fields map[string]Declaration
-	// hook is set for a type whose marshaler may lose data. ownHook is set too, unless that is a library's.
-	hook, ownHook bool
+	// hook is set for a type whose marshaler may lose data. keepsSharing is set if it must not split objects: a
+	// library's may, as decimals share digits that never change, and so may one that a //lockstep:drop names.
+	hook, keepsSharing bool
+}
+
+// marshalerPairs are in the order in which an upgrade prefers them.
+var marshalerPairs = [][2]string{{"MarshalBinary", "UnmarshalBinary"}, {"GobEncode", "GobDecode"},
+	{"MarshalText", "UnmarshalText"}}
+
+// isOwn reports whether one of the user's packages declares t. The linker escapes the dots in a path's last element.
+func (s *State) isOwn(t *goType) bool {
+	return slices.Contains(s.program.own, strings.ReplaceAll(s.packageOf(t), "%2e", "."))
 }
 
 // declarationsOf returns what t declares. The directives are those of the new version.
@@ -54,10 +64,15 @@ func (s *State) declarationsOf(t *goType) *typeDeclarations {
 	}
 
 	// MarshalText is mostly meant for messages, so the user's own is no licence to lose data.
-	own := slices.Contains(s.program.own, strings.ReplaceAll(s.packageOf(t), "%2e", "."))
-	d.hook = s.declaresPair(t, "MarshalBinary", "UnmarshalBinary") || s.declaresPair(t, "GobEncode", "GobDecode") ||
-		!own && s.declaresPair(t, "MarshalText", "UnmarshalText")
-	d.ownHook = d.hook && own
+	own := s.isOwn(t)
+	for _, pair := range marshalerPairs {
+		if s.declaresPair(t, pair[0], pair[1]) {
+			accepted := s.upgradeTo.drops(t, pair[0])
+			d.hook = pair[0] != "MarshalText" || !own || accepted
+			d.keepsSharing = own && !accepted
+			break
+		}
+	}
 	s.declarations[t] = d
 	return d
 }
@@ -70,7 +85,7 @@ func (s *State) declarationOf(record view, field string) Declaration {
 	return s.declarationsOf(record.plain).fields[field]
 }
 
-// drops reports whether a //lockstep:drop names a field of t.
+// drops reports whether a //lockstep:drop names a field or method of t.
 func (p *Program) drops(t *goType, field string) bool {
 	name, _, _ := strings.Cut(t.name, "[")
 	_, name, _ = strings.Cut(name, ".")

@@ -86,8 +86,7 @@ func (c *comparison) conflictsOn(side int) (found []conflict) {
 			overlaps = p.at[side] == widest.at[side] && p.typeAt == widest.typeAt
 		}
 		inStep := p.at[1]-p.at[0] == widest.at[1]-widest.at[0]
-		inOneHook := p.hook != 0 && p.hook == widest.hook // a hook arranges its own objects as it likes
-		if overlaps && !inStep && !inOneHook {
+		if overlaps && !inStep && !c.hooksMaySplit(p, widest) {
 			found = append(found, conflict{first: min(widest.number, p.number), second: max(widest.number, p.number),
 				split: side == 0})
 		}
@@ -96,6 +95,15 @@ func (c *comparison) conflictsOn(side int) (found []conflict) {
 		}
 	}
 	return found
+}
+
+// hooksMaySplit reports whether two pairings need not agree. A hook arranges its own objects as it likes. Values with
+// hooks that were copied from each other share the objects of libraries, which mostly never change.
+func (c *comparison) hooksMaySplit(p, q pairing) bool {
+	if p.hook == 0 || q.hook == 0 {
+		return false
+	}
+	return p.hook == q.hook || !c.a.isOwn(c.a.typeAt(uint64(p.typeAt)))
 }
 
 // place is a path, with and without its keys and indices.

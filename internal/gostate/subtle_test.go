@@ -86,16 +86,20 @@ func TestEqualStates(t *testing.T) {
 func TestDeclaredLosses(t *testing.T) {
 	k := startKinds(t)
 	for change, want := range map[string]string{
-		"nothing":       ``,
-		"tagged":        `desk.Cache.N: 1 → 2 #tagged`,
-		"tagged in key": `desk.Members[{Name: "m", Hits: 1}].(key).Hits: 0 → 1 #tagged`,
-		"behind tagged": `desk.First.N: 1 → 2`,
-		"dropped":       `desk.Scratch: 0 → 1 #dropped`,
-		"hooked":        `desk.Hooked.Hits: 0 → 1 #hook`,
-		"split in hook": ``,
-		"split by hook": `desk.Hooked.Outside: <shared with desk.First> → <not shared>`,
-		"text":          `desk.Text.Hits: 0 → 1`,
-		"promoted":      `desk.Stamped.Hits: 0 → 1`,
+		"nothing":             ``,
+		"tagged":              `desk.Cache.N: 1 → 2 #tagged`,
+		"tagged in key":       `desk.Members[{Name: "m", Hits: 1}].(key).Hits: 0 → 1 #tagged`,
+		"behind tagged":       `desk.First.N: 1 → 2`,
+		"dropped":             `desk.Scratch: 0 → 1 #dropped`,
+		"hooked":              `desk.Hooked.Hits: 0 → 1 #hook`,
+		"split in hook":       ``,
+		"split by hook":       `desk.Hooked.Outside: <shared with desk.First> → <not shared>`,
+		"split between hooks": `desk.Copy.Best: <shared with desk.Hooked.Best> → <not shared>`,
+		"copies by hooks":     ``,
+		"accepted split":      ``,
+		"accepted omission":   `desk.Accepted.Hits: 0 → 1 #hook`,
+		"text":                `desk.Text.Hits: 0 → 1`,
+		"promoted":            `desk.Stamped.Hits: 0 → 1`,
 	} {
 		before, after := k.disturbed(change)
 		changes, err := gostate.CompareUpgrade(before, after, gostate.Options{})

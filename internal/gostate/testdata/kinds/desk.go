@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math/big"
 	"os"
 	"reflect"
 	"sync"
@@ -13,7 +14,7 @@ import (
 	"unsafe"
 )
 
-//lockstep:drop desk.Scratch
+//lockstep:drop desk.Scratch accepted.MarshalText
 
 // desk has values whose changes are easy to miss.
 type desk struct {
@@ -42,11 +43,14 @@ type desk struct {
 	Newest        *list.Element
 	Members       map[*member]int
 
-	Cache   *record `json:"cache" lockstep:"-"`
-	Scratch int
-	Hooked  hooked
-	Text    text
-	Stamped stamped
+	Cache    *record `json:"cache" lockstep:"-"`
+	Scratch  int
+	Hooked   hooked
+	Copy     hooked
+	Accepted accepted
+	Text     text
+	Key      []byte
+	Stamped  stamped
 }
 
 type member struct {
@@ -58,6 +62,8 @@ type hooked struct {
 	Hits         int
 	Best, Backup *record
 	Outside      *record
+	Key          []byte
+	Sum          *big.Int
 }
 
 func (*hooked) MarshalBinary() ([]byte, error) { return nil, nil }
@@ -67,6 +73,14 @@ type text struct{ Hits int }
 
 func (*text) MarshalText() ([]byte, error) { return nil, nil }
 func (*text) UnmarshalText([]byte) error   { return nil }
+
+type accepted struct {
+	Hits    int
+	Outside *record
+}
+
+func (*accepted) MarshalText() ([]byte, error) { return nil, nil }
+func (*accepted) UnmarshalText([]byte) error   { return nil }
 
 // stamped has the marshalers of its embedded field, which are no hook.
 type stamped struct {
@@ -94,6 +108,10 @@ func (s *State) Tidy() {
 	d.Members[&member{Name: "m"}] = 1
 	d.Hooked.Best = &record{N: 7}
 	d.Hooked.Backup, d.Hooked.Outside = d.Hooked.Best, d.First
+	d.Key = []byte("key")
+	d.Hooked.Key, d.Hooked.Sum = d.Key, big.NewInt(1)
+	d.Copy.Best, d.Copy.Sum = d.Hooked.Best, d.Hooked.Sum
+	d.Accepted.Outside = d.First
 	s.desk = d
 }
 
@@ -170,6 +188,14 @@ func (s *State) Disturb(change string) {
 		d.Hooked.Backup = clone(d.Hooked.Backup)
 	case "split by hook":
 		d.Hooked.Outside = clone(d.Hooked.Outside)
+	case "split between hooks":
+		d.Copy.Best = clone(d.Copy.Best)
+	case "copies by hooks":
+		d.Hooked.Key, d.Copy.Sum = []byte("key"), big.NewInt(1)
+	case "accepted split":
+		d.Accepted.Outside = clone(d.First)
+	case "accepted omission":
+		d.Accepted.Hits++
 	case "text":
 		d.Text.Hits++
 	case "promoted":
