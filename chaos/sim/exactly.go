@@ -95,11 +95,16 @@ func (o *Outcome) start(child *exec.Cmd, heartbeats *os.File) (wait func() error
 	// The parent's environment is not inherited, since it affects memory use. The collector stops the world to mark,
 	// since its progress would otherwise decide which goroutines assist it. PWD keeps the directory's name out of
 	// absolute paths. With madvdontneed=0, Go reuses released memory without page faults.
+	settings := "GODEBUG=gcstoptheworld=2,madvdontneed=0," + onlyFeatures()
 	if child.Env == nil { // commandTest has set one
-		child.Env = []string{"TMPDIR=" + workDir, "HOME=" + workDir}
+		// Two packages allocate paths while they are initialized, whose lengths depend on -trimpath and on where Go was
+		// installed. That can move a later garbage collection, which reorders goroutines. go/build derives its path
+		// from GOROOT. For expvar's handler, net/http notes the source file, except in its old mux; a simulation
+		// serves no HTTP.
+		child.Env = []string{"TMPDIR=" + workDir, "HOME=" + workDir, "GOROOT=/"}
+		settings += ",httpmuxgo121=1"
 	}
-	child.Env = slices.Concat([]string{"GOMAXPROCS=1", "GODEBUG=gcstoptheworld=2,madvdontneed=0," + onlyFeatures()},
-		child.Env, []string{"PWD=/proc/self/cwd"})
+	child.Env = slices.Concat([]string{"GOMAXPROCS=1", settings}, child.Env, []string{"PWD=/proc/self/cwd"})
 	r, err := exact.Start(child, exact.Options{Seed: exactrun.Seed(o.Plan.Seed, o.Order), Light: true})
 	if err != nil {
 		return nil, err
