@@ -15,7 +15,7 @@ import (
 // preempt at any instruction, so a correct program stays correct. A breakpoint is removed after a few hits, so hot
 // loops run at full speed.
 
-const lackOfLines = "interruptions between lines (the table of functions of Go 1.20 to 1.26)"
+const lackOfLines = "interruptions between lines (the table of functions of Go 1.20 to 1.27)"
 
 // mostHits is the maximum number of times that a breakpoint is hit before it is removed.
 const mostHits = 16

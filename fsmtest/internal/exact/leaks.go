@@ -14,7 +14,7 @@ import (
 // When all tests have passed, testing.M.Run calls runFuzzing, and prints PASS if that returns true. The leak check runs
 // on the main goroutine in place of that call.
 
-var errNoLeakCheck = errors.New("the check for leaks needs a test binary of Go 1.26, without -gcflags=all=-l")
+var errNoLeakCheck = errors.New("the check for leaks needs a test binary of Go 1.26 or 1.27, without -gcflags=all=-l")
 
 // windDown lists the successive virtual sleeps after the last test, which give the remaining goroutines time to exit or
 // to block.

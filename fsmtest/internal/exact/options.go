@@ -43,7 +43,7 @@ type Options struct {
 	// whichever tests ran before it. Other programs are not affected.
 	Tests bool
 	// Leaks makes a test binary fail if goroutines are blocked for good after its last test. Start fails for any
-	// program but a test binary of Go 1.26. See [Run.Finding].
+	// program but a test binary of Go 1.26 or 1.27. See [Run.Finding].
 	Leaks bool
 	// Deadlocks ends the run when nothing can wake the program or, with Tests, its current test. See [Run.Finding].
 	Deadlocks bool
