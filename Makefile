@@ -113,7 +113,8 @@ test-strict: dist/host ## test, but a skip for a facility that the host has is a
 	@$(call strict) $(MAKE) --no-print-directory test
 
 # The tests that depend on the host run again with the system calls of a container, and of an old kernel without ptrace.
-HOST_TESTS := ./exact ./cmd/exactly ./memstore ./memstore/bench ./internal/host/powerloss ./node/internal/durabilitytest
+HOST_TESTS := ./exact ./cmd/exactly ./memstore ./memstore/bench ./internal/host/powerloss ./internal/host/sandbox \
+	./node/internal/durabilitytest
 contained-docker: ## the tests that depend on the host, with a container's system calls
 contained-minimal: ## the same on an old kernel without ptrace
 $(CONTAINED_JOBS): contained-%: dist/host
