@@ -119,10 +119,8 @@ func (l *loader) loadApart(a *apart, index int, t reflect.Type) (v reflect.Value
 
 	inner := a.loader
 	inner.field = l.field
-	c := inner.convert(from, to)
-	p := inner.resolve(a.roots[index].reference, c, 1)
+	p := inner.resolve(a.roots[index].reference, inner.convert(from, to), 1)
 	inner.fill()
-	inner.refuseRetyped(c)
 	check(p != nil && len(inner.reasons) == 0)
 	return reflect.NewAt(t, p).Elem()
 }

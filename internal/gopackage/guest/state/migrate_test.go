@@ -210,6 +210,19 @@ func TestMigrationReadsUntouchedContainers(t *testing.T) {
 	}
 }
 
+// The new New's container has the new type of elements, but none of them.
+func TestMigrationReadsAnEmptyContainerOfARelease(t *testing.T) {
+	type before = []fields[func(a, b int) bool, *box[int64]]
+	type after = []fields[func(a, b int) bool, *box[time.Duration]]
+	data := asReleased(t, saveAfter(t, own, only(before{{a: ascending}}), func() {}))
+	expectError(t, loadInto(migrating(func(_ *onlyA[after], old *oldA[before]) error {
+		if len(old.a) != 1 {
+			return errors.New("the container is missing")
+		}
+		return nil
+	}), data, only(after{{a: ascending}})), "")
+}
+
 func TestMigrationGetsAWorkingLogger(t *testing.T) {
 	type state = onlyA[*log.Logger]
 	create := func() *state { return only(log.New(os.Stderr, "prefix", 0)) }
