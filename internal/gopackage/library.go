@@ -23,6 +23,7 @@ import (
 var harmless = regexp.MustCompile(`^(` +
 	`google\.golang\.org/(protobuf|genproto)|github\.com/(golang|gogo)/protobuf|golang\.org/x/sys|` +
 	`github\.com/google/uuid\.(last\w+|clockSeq|nodeID|ifname|pool|poolPos)|github\.com/gofrs/uuid|` +
+	`go\.mongodb\.org/mongo-driver/bson/primitive\.(objectIDCounter|processUnique)|` +
 	`github\.com/shopspring/decimal\.factorials|` +
 	`go\.uber\.org/zap|github\.com/(sirupsen/logrus|rs/zerolog|hashicorp/go-hclog)` +
 	`)($|/)`)
