@@ -86,7 +86,7 @@ func (v versions) keepsJobs() {
 	v.apply(v.change(fsm.KindUpgrade), `kept: the state has version 2, and the new module has version 1.*; `+
 		`Job.Timeout had the type time.Duration, and now has the type int64.*`+
 		`//lockstep:migrate 2 Job=jobV2 above func \(s \*State\) migrate\(old \*v2\) error.*`+
-		`type v2 struct \{ google googleTableV2; .* memdb \*memdb.MemDB; cache \*ttlcache.Cache\[int,\*jobV2\];.*`+
+		`type v2 struct \{ google googleTable\[int,\*jobV2\]; .* memdb \*memdb.MemDB; cache \*ttlcache.Cache\[int,\*jobV2\];.*`+
 		`type jobV2 struct \{ ID int; Owner string; Timeout time.Duration \}`)
 }
 

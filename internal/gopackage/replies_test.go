@@ -58,7 +58,7 @@ var refusals = []struct{ kind, refusal string }{
 	{"library counter", `the package variable example.com/tree.v2.lastID has changed.*drop example.com/tree.v2.lastID`},
 	{"library registry", `the package variable example.com/tree.v2.defaultRegistry has changed`},
 	{"library cache", ""},
-	{"unsafe cast", `leaves.leaf holds a tree.Header, which a library has cast`},
+	{"unsafe cast", `leaves.leaf holds a tree.Header, which a library has cast[^.]*\. To discard`},
 	{"lossy marshaler", ""},
 	{"hook", `a marshaler has failed: .* has left names.compare nil`},
 	{"careful hook", ""},

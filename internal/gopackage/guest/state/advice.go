@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 // migrationAdvice returns the migration that would read the refused fields, with its types as Go source.
 func (l *loader) migrationAdvice() advice {
+	maps.DeleteFunc(l.migrated, func(_ *field, helps bool) bool { return !helps })
 	if len(l.migrated) == 0 {
 		return advice{}
 	}
@@ -156,16 +158,18 @@ func (d *declarer) mention(name string) bool {
 func (d *declarer) typeOf(s *shape) string {
 	isNamed := strings.Contains(s.name, ".") && !strings.ContainsAny(s.name[:1], "*[") && !strings.HasPrefix(s.name, "map[")
 	switch now := d.current(s); {
-	case s.class == asStruct && s.private:
-		return d.source(d.libraryName(s))
+	case s.class == asStruct && (s.private || strings.HasSuffix(d.fullName(s), "]")):
+		return d.source(d.fullName(s))
 	case s.class == asStruct && isNamed: // an unnamed struct has the label of its field
 		return d.structure(s, nil)
 	case s.class == asStruct && d.mention(s.name):
 		return d.oldName(s.name)
-	case s.class == asStruct && now != nil:
-		return d.source(now.typ.String())
-	case s.class == asStruct || s.class == asPointer && strings.HasSuffix(s.name, "]") || s.class > asMap:
-		return d.source(s.name) // only a pointer's name has the type arguments of a struct
+	case s.class == asStruct:
+		return d.source(d.fullName(s))
+	case s.class > asMap:
+		return d.source(s.name)
+	case s.class == asPointer && strings.HasSuffix(s.name, "]"): // an atomic.Pointer, or a pointer to a generic type
+		return d.source(s.name)
 	case isNamed && !strings.HasPrefix(s.name, d.qualifier):
 		return d.source(s.name)
 	case isNamed && now != nil && !d.outdated[s] && compatible(s, now, map[shapePair]bool{}):
@@ -174,15 +178,23 @@ func (d *declarer) typeOf(s *shape) string {
 	return d.structure(s, nil)
 }
 
-// libraryName returns the name of a library's struct with its package, if a pointer or the new version shows that.
-func (d *declarer) libraryName(s *shape) string {
+// fullName returns the name of a saved struct with its package and type arguments. Without an annex, only a pointer to
+// it or the new version can show those.
+func (d *declarer) fullName(s *shape) string {
+	if names := d.ties.annex.structs; s.index < len(names) && names[s.index] != "" {
+		return names[s.index]
+	}
 	for i := range d.saved {
 		if p := &d.saved[i]; p.elem == s && strings.HasPrefix(p.name, "*") {
 			return p.name[1:]
 		}
 	}
-	if now := d.current(s); now != nil {
-		return now.typ.String()
+
+	isSame := func(a, b field) bool { return a.name == b.name }
+	for _, now := range d.plan.shapes {
+		if now.class == asStruct && now.name == s.name && slices.EqualFunc(now.fields, s.fields, isSame) {
+			return now.typ.String()
+		}
 	}
 	return s.name
 }

@@ -13,6 +13,8 @@ type annex struct {
 	// apart is the result of saveApart.
 	apart    []byte
 	counters []savedCounter
+	// structs has the full name of each shape that is a named struct, as reflect prints it, and "" for the others.
+	structs []string
 }
 
 // savedCounter is the value of a package variable for which isCounter holds.
@@ -27,9 +29,10 @@ const annexMark = "\x00"
 func (a *annex) String() string {
 	b := appendList([]byte(annexMark), a.digests, appendHash)
 	b = append(appendNumber(b, len(a.apart)), a.apart...)
-	return string(appendList(b, a.counters, func(b []byte, c savedCounter) []byte {
+	b = appendList(b, a.counters, func(b []byte, c savedCounter) []byte {
 		return appendHash(appendText(b, c.name), c.value)
-	}))
+	})
+	return string(appendList(b, a.structs, appendText))
 }
 
 // cutAnnex moves the annex, if there is one, from t.byFields to t.annex. It ignores what a later release has added.
@@ -47,5 +50,6 @@ func (t *ties) cutAnnex() {
 		t.annex.apart = apart
 	}
 	t.annex.counters = readList(r, func() savedCounter { return savedCounter{name: r.string(), value: r.hash()} })
+	t.annex.structs = readList(r, r.string)
 	check(len(t.annex.digests) == len(t.presets))
 }

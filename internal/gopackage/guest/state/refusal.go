@@ -12,8 +12,8 @@ import (
 type refusal struct {
 	reasons []reason
 	seen    map[reasonKey]bool
-	// migrated has the saved state's own fields that a migration would have to name, and outdated the saved structs
-	// that the new version defines differently.
+	// migrated has the saved state's own fields that a migration would have to name, or false for those that it could
+	// not read either. outdated has the saved structs that the new version defines differently.
 	migrated map[*field]bool
 	outdated map[*shape]bool
 	failures int // of whole objects
@@ -64,7 +64,7 @@ func (l *loader) refuseSaved(label, format string, args ...any) {
 
 // needsMigration notes that a migration could read the value that is being loaded.
 func (l *loader) needsMigration() {
-	if l.top != nil {
+	if _, judged := l.migrated[l.top]; !judged && l.top != nil {
 		l.migrated[l.top] = true
 	}
 }

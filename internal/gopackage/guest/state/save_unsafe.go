@@ -136,6 +136,14 @@ func (w *writer) writeObjects(h Header) []span {
 
 // writeTies appends the ties, and sets the version that they need.
 func (w *writer) writeTies() {
+	for _, s := range w.plan.shapes {
+		name := ""
+		if s.class == asStruct && s.typ.Name() != "" {
+			name = s.typ.String()
+		}
+		w.ties.annex.structs = append(w.ties.annex.structs, name)
+	}
+
 	w.out = w.ties.append(w.out, len(w.plan.shapes))
 	if w.ties.hasMarkers() {
 		w.out[len(magic)] = version
