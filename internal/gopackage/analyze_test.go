@@ -80,7 +80,8 @@ func TestRandomValues(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := map[string]bool{"T.key": false, "T.aead": true, "T.users": false, "user.token": false, "T.started": false,
-		"T.uptime": true, "T.salt": false, "T.nested": false, "T.nested.id": false, "random.epoch": false}
+		"T.uptime": true, "T.salt": false, "T.nested": false, "T.nested.id": false, "random.epoch": false,
+		"T.option": false, "T.once": false, "T.clocked": false}
 	if !maps.Equal(p.watched.random, want) {
 		t.Errorf("got %v, want %v", p.watched.random, want)
 	}

@@ -16,6 +16,8 @@ var (
 	randomSource = regexp.MustCompile(`^time\.(Now|Since|Until)$|^hash/maphash\.MakeSeed$|^crypto/rand\.|` +
 		`^math/rand(/v2)?\.([^N]|N$|Norm)|/(uuid|ulid|ksuid|xid|go-uuid|go-nanoid)\b[^()]*\.(New|Make|Generate|Must$)|` +
 		`\.Generate\w*Key`)
+	// runsCallback matches the names of functions that call their argument, as sync.Once.Do and buntdb's Update do.
+	runsCallback = regexp.MustCompile(`^(Do|Go|Once\w+|Update|Batch|Range|Each|ForEach)$`)
 	// logPackage matches the packages whose methods keep nothing of their arguments.
 	logPackage = regexp.MustCompile(`^log\b|/(zap|zerolog|logrus|go-hclog)$`)
 )
@@ -26,15 +28,25 @@ var (
 type randomFlow struct {
 	*digester
 	state types.Type
-	code  []ast.Node
-	// random has variables and fields, and the functions that may return such a value.
-	random map[types.Object]bool
-	grown  bool
+	code  []ast.Node // declarations and function literals
+	// values has the function literals and names of functions that initialization may call through a variable.
+	values []ast.Expr
+	// random has variables and fields, and returns the functions of code that may return such a value.
+	random  map[types.Object]bool
+	returns map[ast.Node]bool
+	grown   bool
 }
 
 // findRandom returns state.Config.Random.
 func (d *digester) findRandom(p *program) map[string]bool {
-	f := &randomFlow{digester: d, state: p.state, code: d.initializers(p.constructor), random: map[types.Object]bool{}}
+	f := &randomFlow{digester: d, state: p.state, code: d.initializers(p.constructor), random: map[types.Object]bool{},
+		returns: map[ast.Node]bool{}}
+	for _, decl := range d.initialization(p.constructor) {
+		d.forFunctionValues(decl, func(ast.Node) bool { return true }, func(n ast.Node) {
+			f.values = append(f.values, n.(ast.Expr))
+		})
+	}
+
 	for f.grown = true; f.grown; {
 		f.grown = false
 		for i := 0; i < len(f.code); i++ {
@@ -77,17 +89,31 @@ func holdsCode(t types.Type) bool {
 	return false
 }
 
-func (f *randomFlow) mark(o types.Object) {
-	if v, ok := o.(*types.Var); ok {
-		if types.Identical(withoutPointer(v.Type()), withoutPointer(f.state)) {
-			return // the state is saved, and its fields are followed one by one
-		}
-		o = v.Origin()
-	}
-	if o != nil && !f.random[o] {
-		f.random[o] = true
+func (f *randomFlow) mark(v *types.Var) {
+	// The state is saved, and its fields are followed one by one.
+	isState := types.Identical(withoutPointer(v.Type()), withoutPointer(f.state))
+	if !isState && !f.random[v.Origin()] {
+		f.random[v.Origin()] = true
 		f.grown = true
 	}
+}
+
+func (f *randomFlow) markResults(function ast.Node) {
+	if !f.returns[function] {
+		f.returns[function] = true
+		f.grown = true
+	}
+}
+
+// signatureOf returns the type of a function's declaration or literal, and nil for another node.
+func (f *randomFlow) signatureOf(n ast.Node) *types.Signature {
+	switch n := n.(type) {
+	case *ast.FuncDecl:
+		return f.info.Defs[n.Name].(*types.Func).Signature()
+	case *ast.FuncLit:
+		return f.info.TypeOf(n).(*types.Signature)
+	}
+	return nil
 }
 
 // markTarget marks the variable and the fields on the way to the place e.
@@ -113,21 +139,18 @@ func (f *randomFlow) markTarget(e ast.Expr) {
 
 // follow marks what the statements of a declaration make random.
 func (f *randomFlow) follow(decl ast.Node) {
-	var function *types.Func
-	if fn, ok := decl.(*ast.FuncDecl); ok {
-		function = f.info.Defs[fn.Name].(*types.Func)
-		for result := range function.Signature().Results().Variables() {
+	if signature := f.signatureOf(decl); signature != nil {
+		for result := range signature.Results().Variables() {
 			if f.random[result] {
-				f.mark(function)
+				f.markResults(decl)
 			}
 		}
 	}
 
-	called := map[ast.Node]bool{}
 	ast.Inspect(decl, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncLit:
-			return called[n] // any other runs later, if at all
+			return n == decl // another is followed if it is called
 		case *ast.AssignStmt:
 			f.assign(n.Lhs, n.Rhs)
 		case *ast.ValueSpec:
@@ -139,13 +162,12 @@ func (f *randomFlow) follow(decl ast.Node) {
 		case *ast.RangeStmt:
 			f.assign([]ast.Expr{n.Key, n.Value}, []ast.Expr{n.X})
 		case *ast.ReturnStmt:
-			if function != nil && slices.ContainsFunc(n.Results, f.isRandom) {
-				f.mark(function)
+			if slices.ContainsFunc(n.Results, f.isRandom) {
+				f.markResults(decl)
 			}
 		case *ast.CompositeLit:
 			f.followLiteral(n)
 		case *ast.CallExpr:
-			called[ast.Unparen(n.Fun)] = true
 			f.followCall(n)
 		}
 		return true
@@ -174,13 +196,15 @@ func (f *randomFlow) followLiteral(literal *ast.CompositeLit) {
 }
 
 func (f *randomFlow) followCall(call *ast.CallExpr) {
-	callees := f.calleesOf(call)
-	for _, callee := range callees {
-		if !slices.Contains(f.code, ast.Node(callee)) {
+	callees, _ := f.calleesOf(call)
+	for _, callee := range slices.Concat(callees, f.callbacksOf(call)) {
+		if !slices.Contains(f.code, callee) {
 			f.code = append(f.code, callee)
 		}
+	}
 
-		params := f.info.Defs[callee.Name].(*types.Func).Signature().Params()
+	for _, callee := range callees {
+		params := f.signatureOf(callee).Params()
 		for i := 0; i < len(call.Args) && params.Len() > 0; i++ {
 			param := params.At(min(i, params.Len()-1))
 			if f.isRandom(call.Args[i]) {
@@ -216,14 +240,45 @@ func (f *randomFlow) isBuffer(arg ast.Expr) bool {
 	return t != nil && types.Identical(t.Underlying(), types.NewSlice(types.Typ[types.Byte]))
 }
 
-// calleesOf returns the user's functions that a call may run.
-func (f *randomFlow) calleesOf(call *ast.CallExpr) (callees []*ast.FuncDecl) {
-	for _, decl := range f.declarationsOf(f.info.Uses[genericName(call.Fun)]) {
-		if fn, ok := decl.(*ast.FuncDecl); ok {
-			callees = append(callees, fn)
+// calleesOf returns the user's functions that a call may run, and whether it may run a random source.
+func (f *randomFlow) calleesOf(call *ast.CallExpr) (callees []ast.Node, isSource bool) {
+	fun := ast.Unparen(call.Fun)
+	_, isNamed := f.info.Uses[genericName(fun)].(*types.Func)
+	_, isLiteral := fun.(*ast.FuncLit)
+	candidates := []ast.Expr{fun}
+	if tv := f.info.Types[fun]; !isNamed && !isLiteral && tv.IsValue() { // any value of its type
+		candidates = slices.DeleteFunc(slices.Clone(f.values), func(value ast.Expr) bool {
+			return !types.Identical(f.info.TypeOf(value), tv.Type.Underlying())
+		})
+	}
+
+	for _, candidate := range candidates {
+		callees = append(callees, f.functionsOf(candidate)...)
+		fn, ok := f.info.Uses[genericName(candidate)].(*types.Func)
+		isSource = isSource || ok && !f.owns(fn.Pkg()) && randomSource.MatchString(fn.FullName())
+	}
+	return callees, isSource
+}
+
+// functionsOf returns the user's functions that a function literal or a name stands for.
+func (f *randomFlow) functionsOf(e ast.Expr) []ast.Node {
+	if literal, ok := ast.Unparen(e).(*ast.FuncLit); ok {
+		return []ast.Node{literal}
+	}
+	if fn, ok := f.info.Uses[genericName(e)].(*types.Func); ok {
+		return f.declarationsOf(fn)
+	}
+	return nil
+}
+
+// callbacksOf returns the user's functions that a call passes to a library that runs them at once.
+func (f *randomFlow) callbacksOf(call *ast.CallExpr) (callbacks []ast.Node) {
+	if fn, ok := f.info.Uses[genericName(call.Fun)].(*types.Func); ok && runsCallback.MatchString(fn.Name()) {
+		for _, arg := range call.Args {
+			callbacks = append(callbacks, f.functionsOf(arg)...)
 		}
 	}
-	return callees
+	return callbacks
 }
 
 // isRandom reports whether the value of e may hold something random.
@@ -248,13 +303,11 @@ func (f *randomFlow) isRandom(e ast.Expr) (random bool) {
 			random = random || f.capturesRandom(n)
 			return false
 		case *ast.CallExpr:
-			fn, _ := f.info.Uses[genericName(n.Fun)].(*types.Func)
-			callees := f.calleesOf(n)
-			literal, isLiteral := ast.Unparen(n.Fun).(*ast.FuncLit)
-			random = random || fn != nil && !f.owns(fn.Pkg()) && randomSource.MatchString(fn.FullName()) ||
-				slices.ContainsFunc(callees, func(callee *ast.FuncDecl) bool { return f.random[f.info.Defs[callee.Name]] }) ||
-				isLiteral && f.returnsRandom(literal)
-			return len(callees) == 0 && !random
+			callees, isSource := f.calleesOf(n)
+			returnsRandom := func(callee ast.Node) bool { return f.returns[callee] }
+			random = random || isSource || slices.ContainsFunc(slices.Concat(callees, f.callbacksOf(n)), returnsRandom)
+			_, isNamed := f.info.Uses[genericName(n.Fun)].(*types.Func)
+			return (len(callees) == 0 || !isNamed) && !random
 		}
 		return !random
 	})
@@ -267,15 +320,6 @@ func (f *randomFlow) capturesRandom(literal *ast.FuncLit) bool {
 		id, _ := n.(*ast.Ident)
 		v, ok := f.info.Uses[id].(*types.Var)
 		if ok && f.random[v] && !v.IsField() && v.Parent() != v.Pkg().Scope() {
-			return true
-		}
-	}
-	return false
-}
-
-func (f *randomFlow) returnsRandom(literal *ast.FuncLit) bool {
-	for n := range ast.Preorder(literal) {
-		if statement, ok := n.(*ast.ReturnStmt); ok && slices.ContainsFunc(statement.Results, f.isRandom) {
 			return true
 		}
 	}

@@ -27,9 +27,6 @@ var (
 		"replaced function", "closure", "key", "token", "shared with a hook", "text form"}
 )
 
-// knownLosses are the kinds that an upgrade is known to change. Their failures are reported as skips.
-var knownLosses = []string{"key", "token"}
-
 // TestUpgradeKeepsTheStateOrFails crosses kinds of state with kinds of edit. Its slice makes all edits at once.
 func TestUpgradeKeepsTheStateOrFails(t *testing.T) {
 	all := []string{"text", "method", "field", "New"}
@@ -51,8 +48,6 @@ func TestUpgradeKeepsTheStateOrFails(t *testing.T) {
 
 					refusal, loss := p.tryUpgrade(next)
 					switch {
-					case loss != "" && slices.Contains(knownLosses, kind):
-						t.Skipf("after %d changes: %s", n, loss)
 					case loss != "":
 						t.Errorf("after %d changes: %s", n, loss)
 					case refusal != "" && slices.Contains(keptKinds, kind):

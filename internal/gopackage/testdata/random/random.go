@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	mathrand "math/rand"
 	"os"
+	"sync"
 	"time"
 )
 
@@ -27,6 +28,9 @@ type T struct {
 	uptime  func() time.Duration
 	salt    [8]byte
 	nested  struct{ id string }
+	option  []byte
+	once    string
+	clocked time.Time
 
 	log   *slog.Logger
 	now   func() time.Time
@@ -47,7 +51,13 @@ func New() *T {
 	fill(t.salt[:])
 	t.nested.id = rand.Text()
 
-	t.stamp = func() string { return t.started.String() + time.Now().String() }
+	for _, apply := range []func(*T){func(t *T) { t.option = []byte(rand.Text()) }} {
+		apply(t)
+	}
+	new(sync.Once).Do(func() { t.once = rand.Text() })
+	t.clocked = t.now()
+
+	t.stamp = func() string { t.later = time.Now(); return t.started.String() }
 	t.dice = mathrand.New(mathrand.NewSource(int64(limit)))
 	t.log.Info("started", "took", time.Since(start))
 	return t
