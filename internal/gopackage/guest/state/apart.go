@@ -47,15 +47,17 @@ func saveApart(start *Baseline, byFields []string, values []reflect.Value) (data
 
 // canSaveApart reports whether the preset n holds data, and shares none with the saved state.
 func (g *graph) canSaveApart(n *node) bool {
-	if n.layout.kind == reflect.Func || !g.isInState(n) {
-		return false
-	}
+	return n.layout.kind != reflect.Func && g.isInState(n) && !g.reachesSavedState(n)
+}
+
+// reachesSavedState reports whether n refers to an object of the saved state other than through a closure.
+func (g *graph) reachesSavedState(n *node) bool {
 	for part := range g.reach(n, func(part *node) bool { return part.kind == untypedNode }) {
 		if g.isSavedState(part) {
-			return false
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 // isInState reports whether the path to n begins at the state, and not at a package variable.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"container/list"
 	"encoding/json"
 	"strings"
 	"testing"
@@ -68,6 +69,29 @@ func TestHookMustNotSplitAnObject(t *testing.T) {
 
 	counts := map[int]int{}
 	expectError(t, loadInto(own, save(t, both(&rowIndex{counts: counts}, counts)), new(fields[*rowIndex, map[int]int])), split)
+}
+
+// linked has a hook, and pointers into itself.
+type linked struct {
+	recent list.List
+	sets   []fields[func(a, b int) bool, *Row]
+}
+
+func (*linked) MarshalBinary() ([]byte, error) { return nil, nil }
+func (*linked) UnmarshalBinary([]byte) error   { return nil }
+
+func TestHookMayPointIntoItself(t *testing.T) {
+	old := new(onlyA[linked])
+	old.a.recent.PushBack(1)
+	expectError(t, loadInto(own, save(t, old), new(onlyA[linked])), "")
+}
+
+func TestHookMustNotSplitAnObjectOfNew(t *testing.T) {
+	create := func() *fields[*linked, *Row] {
+		row := new(Row)
+		return both(&linked{sets: []fields[func(a, b int) bool, *Row]{{ascending, row}}}, row)
+	}
+	expectError(t, upgrade(t, own, create(), func() {})(create()), "shares an object with fields.b")
 }
 
 // reference has a text form for messages, which was not meant as a hook.

@@ -15,7 +15,8 @@ import (
 type hookedValue struct {
 	shape *shape
 	field *field
-	copy  reflect.Value // a pointer; the value itself may have been in a buffer
+	place addressRange  // where the value was, which may be a buffer
+	copy  reflect.Value // a pointer
 	text  []byte        // from MarshalText
 }
 
@@ -23,7 +24,8 @@ func (s *shape) hookName() string { return structName(s.typ) + "." + marshalers[
 
 // noteHooked notes the value at v, for which the hook has returned data.
 func (w *writer) noteHooked(s *shape, v reflect.Value, data []byte) {
-	h := hookedValue{shape: s, field: w.field, copy: reflect.New(s.typ)}
+	h := hookedValue{shape: s, field: w.field, place: addressRange{v.Addr().UnsafePointer(), s.size},
+		copy: reflect.New(s.typ)}
 	h.copy.Elem().Set(v)
 	if s.class == asText {
 		h.text = bytes.Clone(data)
@@ -83,6 +85,7 @@ func (w *writer) splitObjects(start *Baseline, blocks []span) (losses []loss) {
 			i := sort.Search(len(blocks), func(i int) bool { return blocks[i].end() > s.start() })
 			switch {
 			case !isData:
+			case s.start() >= uintptr(h.place.at) && s.end() <= uintptr(h.place.at)+h.place.size: // as in a list.List
 			case i < len(blocks) && blocks[i].start() < s.end():
 				report(s.at, blocks[i].field)
 			case index < earlier && s.unit.class == asStruct && !s.unit.library: // a library may share its nodes
@@ -119,12 +122,22 @@ func (c *Config) omittedField(h hookedValue) (label string) {
 // roundTrip compares a value with its twin.
 type roundTrip struct {
 	*Config
-	seen map[unsafe.Pointer]bool
+	seen  map[unsafe.Pointer]bool
+	depth int
 }
+
+// maxRoundTripDepth keeps the comparison of a long list from exhausting the stack. Its beginning shows what is omitted.
+const maxRoundTripDepth = 1000
 
 // difference returns the label of a field whose data differs, or "". label is that of old and twin, which have the same
 // type. An unmarshaler may fill what was nil.
 func (r *roundTrip) difference(old, twin reflect.Value, label string) string {
+	if r.depth == maxRoundTripDepth {
+		return ""
+	}
+	r.depth++
+	defer func() { r.depth-- }()
+
 	equal := true
 	switch c, _ := classOf(old.Type()); {
 	case c == asOpaque || c == asLock:

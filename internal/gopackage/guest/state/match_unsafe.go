@@ -65,8 +65,11 @@ func (w *writer) isIntact(t reflect.Type, p unsafe.Pointer) bool {
 				break
 			}
 		}
+		preset.shares = preset.intact && w.graph.reachesSavedState(start)
 	}
-	return start.preset.intact
+
+	// A probe looks for the saved objects that a hook reaches.
+	return start.preset.intact && !(start.preset.shares && w.plan.purpose == probing)
 }
 
 // pathTo returns the number of the path to a node.

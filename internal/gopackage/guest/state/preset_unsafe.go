@@ -16,8 +16,8 @@ type preset struct {
 	// own is set if the value is a field of the state's own struct.
 	own bool
 
-	judged, intact bool     // cache writer.isIntact
-	sum            looseSum // set only for a migration
+	judged, intact, shares bool     // cache writer.isIntact
+	sum                    looseSum // set only for a migration
 }
 
 // presetIndex finds the nodes of presets.
