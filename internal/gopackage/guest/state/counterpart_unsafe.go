@@ -247,8 +247,8 @@ func (l *loader) loadPreset(number int, t reflect.Type, p unsafe.Pointer) {
 		l.loadStandIn(number, t, p)
 	case saved.obstacle != "":
 		// A migration can read a container without its functions.
-		inContainer := t.Kind() == reflect.Func && l.top != nil && l.top.shape.class != asOpaque
-		if inContainer || saved.typ == schemaType {
+		inContainer := l.library != nil || l.origin == allocated || saved.path > 0 && !saved.own
+		if t.Kind() == reflect.Func && inContainer || saved.typ == schemaType {
 			l.needsMigration()
 		}
 		l.refuseLost(saved.label, "%s holds %s, %s", withArticle(saved.typ), saved.obstacle)
