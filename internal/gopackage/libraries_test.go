@@ -30,6 +30,7 @@ func TestLibraries(t *testing.T) {
 	}{
 		{"kept", v.keepsJobs},
 		{"untouched", v.migratesUntouched},
+		{"goroutine", v.noticesGoroutineOfMigration},
 		{"fuel", v.migratesWithinFuel},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -95,6 +96,13 @@ func (v versions) migratesUntouched() {
 	v.upgradeTo(v.migrated)
 	v.call("add", 2)
 	v.expectJobs(2)
+}
+
+// The next upgrade would run New again, but not the migration.
+func (v versions) noticesGoroutineOfMigration() {
+	v.call("wait")
+	v.upgradeTo(v.migrated)
+	v.apply(v.change(fsm.KindUpgrade), "a goroutine that libraries.State.migrate has started is still waiting")
 }
 
 // migratesWithinFuel checks that a million entries would fit into the default limit.

@@ -32,7 +32,8 @@ func Watch(v state.Variable) { StateConfig.Variables = append(StateConfig.Variab
 var installed struct {
 	baseline    *state.Baseline
 	background  background
-	environment int // the number of variables
+	ofNew       background // as it was when New returned
+	environment int        // the number of variables
 }
 
 // During an upgrade, stable memory has a header and then the saved state. The header is the canister's version and the
@@ -62,6 +63,7 @@ func (p Program) install(arg []byte) *state.Baseline {
 		runGoroutines()
 		return root
 	})
+	installed.ofNew = markBackground()
 	publish(root)
 	return installed.baseline
 }
@@ -71,6 +73,9 @@ func endInitialization() {
 	runGoroutines()
 	installed.baseline.Settle()
 	installed.background = markBackground()
+	if installed.baseline.Migrated() { // the next upgrade would not start the migration's goroutines again
+		installed.background.creators = installed.ofNew.creators
+	}
 	installed.environment = len(os.Environ())
 }
 

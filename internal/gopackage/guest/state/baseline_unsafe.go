@@ -18,7 +18,8 @@ type Baseline struct {
 	graph    *graph
 	nonzero  []string // the fields within the state's own struct to which New gave data, as TYPE.FIELD
 	// initial has the loose sum of each of Config.Variables.
-	initial []looseSum
+	initial  []looseSum
+	migrated bool
 }
 
 // NewBaseline calls create, which must run New with the argument, and wait for its goroutines to block. It returns the
@@ -56,6 +57,9 @@ func (b *Baseline) Settle() { b.graph.weaken() }
 
 // Complete reports whether Load can fill all objects of New in place. Only then may goroutines of New refer to them.
 func (b *Baseline) Complete() bool { return !b.graph.incomplete }
+
+// Migrated reports whether Load has called a migration.
+func (b *Baseline) Migrated() bool { return b.migrated }
 
 // standardVariables returns the data of the standard library that a state often points to.
 func standardVariables() []Variable {

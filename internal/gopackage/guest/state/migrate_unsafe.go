@@ -148,6 +148,7 @@ func (m *migration) locateOld(offset uintptr, want *conversion) (p unsafe.Pointe
 // migrate calls the migration.
 func (l *loader) migrate() {
 	m := l.migration
+	l.start.migrated = true
 	arguments := []reflect.Value{reflect.ValueOf(l.start.root), reflect.NewAt(m.old.typ, m.memory)}
 	if err, failed := reflect.ValueOf(m.Method).Call(arguments)[0].Interface().(error); failed {
 		fail("the migration from version %d has failed: %w", m.From, err)

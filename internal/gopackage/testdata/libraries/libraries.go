@@ -59,6 +59,7 @@ type State struct {
 	recent  list.List
 
 	descending bool
+	waits      bool // the migration starts a goroutine
 	last       int
 	err        error
 	log        *slog.Logger
@@ -128,6 +129,8 @@ func (s *State) insert(j *Job) error {
 		return err
 	}))
 }
+
+func (s *State) Wait() { s.waits = true }
 
 // Fill adds jobs to one tree.
 func (s *State) Fill(n int) int {

@@ -57,6 +57,10 @@ type v1 struct {
 
 //lockstep:migrate 1 Job=jobV1
 func (s *State) migrate(old *v1) (err error) {
+	if s.waits {
+		go func() { select {} }()
+	}
+
 	onlyGoogle := old.ids.Len() == 0
 	old.google.tree.Ascend(func(r row[int, *jobV1]) bool {
 		j := &Job{ID: r.key, Owner: r.value.Owner, Timeout: time.Duration(r.value.Timeout) * time.Second}
