@@ -14,9 +14,10 @@ import (
 type stateChecker struct {
 	*source
 	*program
-	later   *laterValues
-	structs []usedType // the user's, checked or queued
-	warned  map[*types.Var]bool
+	digester *digester
+	later    *laterValues
+	structs  []usedType // the user's, checked or queued
+	warned   map[*types.Var]bool
 }
 
 // usedType is a type in the state.
@@ -37,7 +38,8 @@ func (t usedType) part(typ types.Type) usedType {
 // checkState warns of what would fail an upgrade.
 func (s *source) checkState(p *program) {
 	d := newDigester(s)
-	c := &stateChecker{source: s, program: p, later: d.findLaterValues(p), warned: map[*types.Var]bool{}}
+	c := &stateChecker{source: s, program: p, digester: d, later: d.findLaterValues(p),
+		warned: map[*types.Var]bool{}}
 	if why := c.obstacle(usedType{Type: p.state, fromNew: true}, new([]usedType)); why != "" {
 		s.warn(p.constructor.Pos(), "the state will survive no upgrade unless you give its type MarshalBinary and "+
 			"UnmarshalBinary now: %s", why)
@@ -91,7 +93,12 @@ func (c *stateChecker) checkStruct(t usedType) {
 
 // obstacle returns why t cannot be saved, or "". It queues the user's structs, whose fields are reported one by one.
 func (c *stateChecker) obstacle(t usedType, seen *[]usedType) string {
-	if t.Type = types.Unalias(t.Type); !addUsedType(seen, t) || hasMarshaler(t.Type) || isSavedSpecially(t.Type) {
+	t.Type = types.Unalias(t.Type)
+	if !addUsedType(seen, t) || isSavedSpecially(t.Type) {
+		return ""
+	}
+	if hasMarshaler(t.Type) {
+		c.checkTextHook(t.Type)
 		return ""
 	}
 

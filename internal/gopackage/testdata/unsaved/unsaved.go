@@ -51,6 +51,8 @@ type T struct {
 	queues   map[string]chan int
 	skipped  func() `lockstep:"-"`
 	covered  covered
+	refs     []ref
+	parsed   parsed
 	promoted promoted
 	shadows  shadows
 	head     atomic.Pointer[node]
@@ -123,6 +125,23 @@ type covered struct{ f func() }
 
 func (*covered) MarshalBinary() ([]byte, error) { return nil, nil }
 func (*covered) UnmarshalBinary([]byte) error   { return nil }
+
+type ref struct {
+	name string
+	hits int // want fails while the field hits holds data.*drop ref.MarshalText
+	note any
+}
+
+func (r ref) MarshalText() ([]byte, error)     { return []byte(r.name), nil }
+func (r *ref) UnmarshalText(text []byte) error { r.name = string(text); return nil }
+
+type parsed struct {
+	name string
+	note any
+}
+
+func (p parsed) MarshalText() ([]byte, error)     { return []byte(p.name), nil }
+func (p *parsed) UnmarshalText(text []byte) error { *p = parsed{string(text), nil}; return nil }
 
 type promoted struct {
 	covered
