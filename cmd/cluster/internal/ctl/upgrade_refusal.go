@@ -19,5 +19,15 @@ func UpgradeRefusalLines(text string) string {
 	if !gopackage.IsRefusal(text) {
 		return text
 	}
-	return refusalBreaks.Replace(text)
+
+	lines := strings.Split(refusalBreaks.Replace(text), "\n")
+	for i, line := range lines {
+		if len(line) > maxRefusalLine { // it has many reasons, or a struct with many fields
+			lines[i] = strings.ReplaceAll(line, "; ", ";\n      ")
+		}
+	}
+	return strings.Join(lines, "\n")
 }
+
+// maxRefusalLine is below the length at which the line of an error is abridged.
+const maxRefusalLine = 800

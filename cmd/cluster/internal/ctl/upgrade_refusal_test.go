@@ -1,6 +1,9 @@
 package ctl
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestUpgradeRefusalLines(t *testing.T) {
 	const refusal = "the state cannot be kept: T.a holds data; T.b holds data. To keep the data, declare the old types: " +
@@ -12,6 +15,10 @@ func TestUpgradeRefusalLines(t *testing.T) {
   To discard that data for good, drop it`
 	if got := UpgradeRefusalLines(refusal); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+	long := UpgradeRefusalLines("the state cannot be kept: " + strings.Repeat("T.a holds data; ", 100))
+	if lines := strings.Count(long, "\n"); lines != 100 {
+		t.Errorf("100 reasons take %d lines", lines)
 	}
 	if other := "panic: a; type b"; UpgradeRefusalLines(other) != other {
 		t.Error("another trap is broken into lines")
