@@ -1,3 +1,5 @@
+//lint:file-ignore U1000 Save and Load use the fields by reflection.
+
 package state
 
 import (
