@@ -23,6 +23,7 @@ type State struct {
 	module    uint64 // the address of the runtime's moduledata
 	staticEnd uint64 // the variables of packages end here, and the heap follows
 	functions map[uint64]string
+	spans     []heapSpan // nil until they are needed
 
 	// These belong to the running operation.
 	options  Options

@@ -38,7 +38,7 @@ type Changes struct {
 	MoreDeclared uint64 `json:"more_declared,omitempty"`
 	// Incomplete says why the comparison has skipped a part of the states, or is "".
 	Incomplete string `json:"incomplete,omitempty"`
-	// Opaque lists fields that hold what cannot be read from outside, such as the variables of a closure.
+	// Opaque lists fields that hold what cannot be read from outside, such as the target of an unsafe.Pointer.
 	Opaque []string `json:"opaque,omitempty"`
 	// Steps is the work in both states, in the unit of Options.Steps.
 	Steps int64 `json:"-"`
@@ -128,10 +128,14 @@ func (c *comparison) skip(reason string) {
 
 // leaveOut notes that a part of the current value cannot be compared.
 func (c *comparison) leaveOut(part string) {
-	if len(c.changes.Opaque) == maxOpaque || c.isGivenUp() {
-		return
+	if !c.isGivenUp() {
+		c.leaveOutAt(c.fieldText(), part)
 	}
-	if text := nameOf(c.fieldText()) + ": " + part; !slices.Contains(c.changes.Opaque, text) {
+}
+
+func (c *comparison) leaveOutAt(field, part string) {
+	text := nameOf(field) + ": " + part
+	if len(c.changes.Opaque) < maxOpaque && !slices.Contains(c.changes.Opaque, text) {
 		c.changes.Opaque = append(c.changes.Opaque, text)
 	}
 }

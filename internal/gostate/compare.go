@@ -30,6 +30,8 @@ type comparison struct {
 	// compared has the pairs of shared objects that were entered. A change in one is reported at the first path only.
 	compared map[visit]bool
 	hooks    uint32 // the number of values with hooks that were entered
+	// captures has the pointers in closures, each with the field of the first.
+	captures map[capture]string
 
 	// pairings is for sharing.go, and paired is the number of the last. If paths is set, it receives the paths of the
 	// pairings whose numbers it has.
@@ -83,7 +85,8 @@ func CompareUpgrade(before, after *State, o Options) (Changes, error) {
 }
 
 func newComparison(a, b *State, upgrade bool) *comparison {
-	return &comparison{a: a, b: b, upgrade: upgrade, changes: Changes{List: []Change{}}, compared: map[visit]bool{}}
+	return &comparison{a: a, b: b, upgrade: upgrade, changes: Changes{List: []Change{}}, compared: map[visit]bool{},
+		captures: map[capture]string{}}
 }
 
 // complete compares the values and their sharing.
@@ -99,7 +102,9 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 	}
 
 	failed := catchFailure(func() {
-		if pass(c); err == nil && (c.upgrade || c.found == 0) {
+		pass(c)
+		c.compareCaptures()
+		if err == nil && (c.upgrade || c.found == 0) {
 			c.compareSharing(pass)
 		}
 	})
@@ -180,6 +185,9 @@ func (c *comparison) compare(before, after view) {
 	if before.detail != after.detail && before.text == after.text {
 		c.report(&view{text: c.a.inlineView(before, changeLimits), state: before.detail},
 			&view{text: c.b.inlineView(after, changeLimits), state: after.detail})
+	}
+	if before.closure != 0 && after.closure != 0 {
+		c.compareClosures(before.closure, after.closure)
 	}
 	if part := cmp.Or(before.opaque, after.opaque); part != "" {
 		c.leaveOut(part)

@@ -22,12 +22,12 @@
 //     that cannot be read says so in its place.
 //   - Results are printable text, and depend only on the values: not on addresses, nor on the order of a map.
 //   - What cannot be compared is never equal: Changes.NotCompared names it.
-//   - Variables of packages are not part of the state. Those of closures cannot be read.
+//   - Variables of packages are not part of the state. Those of closures are not shown (closures.go).
 //
 // The package starts no goroutines. A State is not safe for concurrent use.
 //
 // # Sources
 //
 // In each version of Go: internal/abi (type.go, map.go), internal/runtime/maps, internal/sync/hashtriemap.go, and in the
-// runtime symtab.go (moduledata), chan.go and time.go.
+// runtime symtab.go (moduledata), chan.go, time.go and mheap.go (mspan).
 package gostate

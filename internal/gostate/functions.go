@@ -59,12 +59,7 @@ func (s *State) function(v value) view {
 		fail("no function at %#x", closure)
 	}
 
-	// Only a function that has captured variables is on the heap. No descriptor says what follows its code address.
-	w := leaf("<func " + name + ">")
-	if closure >= s.staticEnd {
-		w.opaque = "the variables that its function has captured"
-	}
-	return w
+	return view{form: leafForm, text: "<func " + name + ">", closure: closure}
 }
 
 // timer returns the view of a time.Timer or time.Ticker. The runtime's timer follows the struct.

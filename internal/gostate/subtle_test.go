@@ -69,13 +69,28 @@ func TestSubtleChanges(t *testing.T) {
 func TestEqualStates(t *testing.T) {
 	k := startKinds(t)
 	for change, want := range map[string]string{
-		"long keys":  ``,
-		"closure":    `not compared: desk.Step: the variables that its function has captured`,
-		"unsafe":     `not compared: desk.Raw: the target of its unsafe.Pointer`,
-		"equal keys": `not compared: desk.Members: which of its equal keys is which`,
+		"long keys":      ``,
+		"closure":        ``,
+		"nested closure": ``,
+		"counter":        `not compared: desk.Step: the variables that its function has captured`,
+		"unsafe":         `not compared: desk.Raw: the target of its unsafe.Pointer`,
+		"equal keys":     `not compared: desk.Members: which of its equal keys is which`,
 	} {
 		_, first := k.disturbed(change)
 		_, second := k.disturbed(change)
+		if got := summary(k.compare(first, second, "")); got != want {
+			t.Errorf("%s: got %s, want %s", change, got, want)
+		}
+	}
+}
+
+// TestDifferentClosures: closures of one function with other variables are never equal.
+func TestDifferentClosures(t *testing.T) {
+	k := startKinds(t)
+	_, first := k.disturbed("nested closure")
+	for _, change := range []string{"other constant", "other object", "other function"} {
+		_, second := k.disturbed(change)
+		const want = `not compared: desk.Step: the variables that its function has captured`
 		if got := summary(k.compare(first, second, "")); got != want {
 			t.Errorf("%s: got %s, want %s", change, got, want)
 		}

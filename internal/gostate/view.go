@@ -39,6 +39,8 @@ type view struct {
 	unshown []namedValue
 	// opaque names a part of the value that cannot be read, and so not compared.
 	opaque string
+	// closure is the address of a function value.
+	closure uint64
 	// plain is the type of a value that reads as the language defines it, and nil for a well-known one.
 	plain *goType
 	// data and length are a string's address and bytes. isBytes is set if its type does not promise text.
@@ -219,7 +221,7 @@ func (s *State) record(v value) view {
 	for _, f := range v.t.fields {
 		field := value{s.typeAt(f.typeAt), v.at + f.offset}
 		isMessage = isMessage || isMessageState(field.t)
-		internal := isMessage && s.isMessageInternal(f.name, field)
+		internal := isMessage && s.isMessageInternal(f.name, field) || s.isDefaultCost(v.t, f.name, field)
 		if f.name != "_" && !isMessageState(field.t) && !internal {
 			w.fields = append(w.fields, namedValue{f.name, field})
 		}

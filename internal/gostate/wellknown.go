@@ -47,6 +47,16 @@ func (s *State) isMessageInternal(name string, field value) bool {
 	return name == "sizeCache" || noUnknownFields
 }
 
+// isDefaultCost reports whether a field of an item of jellydator/ttlcache holds the function that returns no cost. The
+// library makes one for each item, and an upgrade replaces them through package reflect.
+func (s *State) isDefaultCost(item *goType, name string, field value) bool {
+	if name != "calculateCost" || item.pkg != "github.com/jellydator/ttlcache/v3" {
+		return false
+	}
+	function := s.functionAt(s.word(field.at))
+	return function == "reflect.makeFuncStub" || strings.Contains(strings.ToLower(function), ".newitem")
+}
+
 // The fields of these packages' structs are machinery. Such a value reads as the name of its type. The fields are
 // compared in the first group. In the second, the program decides what they mean.
 var (
@@ -105,7 +115,13 @@ func (s *State) wellKnown(v value) (view, bool) {
 	case t.is("container/list", "next", "prev", "list", "Value"): // its neighbours are shown with their list
 		return view{form: recordForm, fields: []namedValue{{"Value", s.mustField(v, "Value", reflect.Interface)}}}, true
 	case t.is("github.com/google/btree", "degree", "length", "root"):
-		return s.btree(s.mustField(v, "root", reflect.Pointer)), true
+		w := s.btree(s.mustField(v, "root", reflect.Pointer))
+		if context := s.pointee(s.mustField(v, "cow", reflect.Pointer)); context.at != 0 {
+			if less, found := s.field(context, "less", reflect.Func); found { // since the tree is generic
+				w.unshown = []namedValue{{"less", less}}
+			}
+		}
+		return w, true
 	case isRadixTree(t):
 		return s.radixTree(v), true
 	case t.is(memDBPackage, "schema", "root", "primary"):

@@ -20,8 +20,8 @@ const (
 	changedReason = "changes its state: "
 )
 
-// memoryBefore returns the current state of a, which stays readable until the step ends. It returns nil unless a is a Go
-// package whose fields are to be compared.
+// memoryBefore returns the current state of a, which stays readable until the step ends. It returns nil unless a is a
+// Go package whose fields are to be compared.
 func (r *Runner) memoryBefore(a *App) *statesource.Canister {
 	overBudget := r.Bounded && r.only == nil && r.witnessWork*witnessShare > r.Work
 	if !a.IsGoPackage() || overBudget {

@@ -82,6 +82,7 @@ type program struct {
 	*testing.T
 	*fsm.Explorer
 	module *workload.Module
+	kind   string
 }
 
 func install(t *testing.T, engine *canister.Engine, m *workload.Module, kind string) *program {
@@ -100,7 +101,7 @@ func install(t *testing.T, engine *canister.Engine, m *workload.Module, kind str
 			t.Fatalf("%v: %s: %s", msg.Kind, r.Status, r.Text)
 		}
 	}
-	return &program{T: t, Explorer: fsm.NewExplorer(machine), module: m}
+	return &program{T: t, Explorer: fsm.NewExplorer(machine), module: m, kind: kind}
 }
 
 func (p *program) send(m fsm.Message) fsm.Result {

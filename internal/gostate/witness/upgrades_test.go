@@ -22,10 +22,13 @@ var (
 		"channel", "closed channel", "ticker", "template", "edited template", "edited text/template", "builder", "writer",
 		"replacer", "digest", "dice", "wheel", "big.Float", "built URL", "longest match", "NaN keys", "log prefix", "logger",
 		"log level", "closure over the state", "dropped", "goroutine", "hook", "google/btree", "google/btree, ordered",
-		"tidwall/btree", "go-memdb"}
+		"tidwall/btree", "ttlcache", "go-memdb"}
 	refusableKinds = []string{"error", "stopped ticker", "reset ticker", "timer", "handles", "cancelled context",
 		"replaced function", "closure", "key", "token", "shared with a hook", "text form"}
 )
+
+// opaqueKinds have a value that cannot be compared from outside.
+var opaqueKinds = []string{"replacer", "closure"}
 
 // TestUpgradeKeepsTheStateOrFails crosses kinds of state with kinds of edit. Its slice makes all edits at once.
 func TestUpgradeKeepsTheStateOrFails(t *testing.T) {
@@ -93,11 +96,8 @@ func (p *program) tryUpgrade(to *workload.Module) (refusal, loss string) {
 			return "", "the witness has found " + c.String()
 		}
 	}
-	if changes.Incomplete != "" {
-		return "", "the witness has failed: " + changes.Incomplete
-	}
-	if len(changes.Opaque) > 0 {
-		p.Logf("not compared: %q", changes.Opaque)
+	if reasons := changes.NotCompared(); len(reasons) > 0 && !slices.Contains(opaqueKinds, p.kind) {
+		return "", "the witness has not compared " + reasons[0]
 	}
 
 	if got := goOn(); got != want {

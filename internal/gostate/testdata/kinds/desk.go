@@ -91,6 +91,17 @@ type stamped struct {
 func idle() {}
 func busy() {}
 
+func (r *record) touch() { r.N++ }
+
+//go:noinline
+func repeated[N int | uint](n N, f func()) func() {
+	return func() {
+		for i := N(0); i < n; i++ {
+			f()
+		}
+	}
+}
+
 func clone[T any](p *T) *T {
 	copied := *p
 	return &copied
@@ -123,6 +134,17 @@ func (s *State) Disturb(change string) {
 		d.Step = busy
 	case "closure":
 		d.Step = func() { d.Scratch++ }
+	case "nested closure":
+		d.Step = repeated(3, d.First.touch)
+	case "other constant":
+		d.Step = repeated(4, d.First.touch)
+	case "other object":
+		d.Step = repeated(3, d.Twin.touch)
+	case "other function":
+		d.Step = repeated(3, idle)
+	case "counter":
+		calls := 0
+		d.Step = func() { calls++ }
 	case "unsafe":
 		d.Raw = unsafe.Pointer(d)
 	case "close":

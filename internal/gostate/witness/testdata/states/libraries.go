@@ -2,9 +2,11 @@ package states
 
 import (
 	"math/rand/v2"
+	"time"
 
 	"github.com/google/btree"
 	"github.com/hashicorp/go-memdb"
+	"github.com/jellydator/ttlcache/v3"
 	tidwall "github.com/tidwall/btree"
 )
 
@@ -14,6 +16,7 @@ type libraries struct {
 	live     *tidwall.Map[string, int]
 	versions []*tidwall.Map[string, int]
 	db       *memdb.MemDB
+	expiring *ttlcache.Cache[string, int]
 }
 
 type service struct{ ID, Node string }
@@ -64,6 +67,17 @@ func libraryKind(name string) (k kind) {
 			all := []any{s.live.Keys(), s.live.Values()}
 			for _, version := range s.versions {
 				all = append(all, version.Values())
+			}
+			return all
+		}
+
+	case "ttlcache":
+		k.setUp = func(s *State) { s.expiring = ttlcache.New(ttlcache.WithTTL[string, int](time.Hour)) }
+		k.change = func(s *State, r *rand.Rand) { s.expiring.Set(word(r), r.IntN(9), ttlcache.DefaultTTL) }
+		k.show = func(s *State) any {
+			all := map[string]int{}
+			for key, item := range s.expiring.Items() {
+				all[key] = item.Value()
 			}
 			return all
 		}

@@ -1,0 +1,92 @@
+package gostate
+
+import (
+	"maps"
+	"slices"
+)
+
+// The variables of a closure have no types, so a difference in them cannot be told from a moved object, and is never
+// reported. But the usual closure can be shown to be the same: each of its words is a constant, another function, or a
+// pointer to an object that the comparison has reached by fields. Any other closure is named as not compared.
+
+const capturedVariables = "the variables that its function has captured"
+
+// maxClosureDepth bounds the closures within a closure.
+const maxClosureDepth = 8
+
+// capture is a pointer that a closure holds in each state.
+type capture [2]uint32
+
+// compareClosures compares the variables of two closures of one function. It leaves the pointers among them to
+// compareCaptures, since their objects may come later.
+func (c *comparison) compareClosures(before, after uint64) {
+	if c.isGivenUp() || c.paths != nil {
+		return
+	}
+
+	var pointers []capture
+	same := false
+	_ = catchUnreadable(func() { same = c.sameClosures(before, after, 0, &pointers) })
+	if !same {
+		c.leaveOut(capturedVariables)
+		return
+	}
+	for _, p := range pointers {
+		if _, known := c.captures[p]; !known {
+			c.captures[p] = c.fieldText()
+		}
+	}
+}
+
+// sameClosures reports whether two closures are the same, provided that the pointers which it adds correspond.
+func (c *comparison) sameClosures(before, after uint64, depth int, pointers *[]capture) bool {
+	if before < c.a.staticEnd && after < c.b.staticEnd {
+		return true
+	}
+	size := c.a.objectSize(before)
+	if size == 0 || size != c.b.objectSize(after) || depth > maxClosureDepth {
+		return false
+	}
+
+	for offset := uint64(wordSize); offset < size; offset += wordSize {
+		x, y := c.a.word(before+offset), c.b.word(after+offset)
+		nameX, nameY := c.a.functionAt(x), c.b.functionAt(y)
+		switch {
+		case nameX != "" || nameY != "":
+			if nameX != nameY || !c.sameClosures(x, y, depth+1, pointers) {
+				return false
+			}
+		case c.a.isInHeap(x) && c.b.isInHeap(y):
+			*pointers = append(*pointers, capture{uint32(x), uint32(y)})
+		case x == y:
+		case c.a.program.hash != c.b.program.hash && c.a.isStatic(x) && c.b.isStatic(y):
+			// Another module has its types, and the dictionaries of its generic functions, at other addresses.
+		default:
+			return false
+		}
+	}
+	return true
+}
+
+// functionAt returns the name of the function value at an address, or "" if there is none.
+func (s *State) functionAt(at uint64) string {
+	if !s.isStatic(at) && !(s.isInHeap(at) && s.objectSize(at) > 0) {
+		return ""
+	}
+	return s.functionName(s.word(at))
+}
+
+func (s *State) isStatic(at uint64) bool {
+	return at >= s.typesBase && at < s.staticEnd && at%wordSize == 0
+}
+func (s *State) isInHeap(at uint64) bool { return at >= s.staticEnd && at < s.size() }
+
+// compareCaptures names the closures with pointers to objects that the comparison has not paired.
+func (c *comparison) compareCaptures() {
+	for i := 0; i < len(c.pairings) && len(c.captures) > 0; i++ {
+		delete(c.captures, c.pairings[i].at)
+	}
+	for _, field := range slices.Sorted(maps.Values(c.captures)) {
+		c.leaveOutAt(field, capturedVariables)
+	}
+}

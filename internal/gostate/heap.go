@@ -1,0 +1,86 @@
+package gostate
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// A closure has no type descriptor, so only the allocator knows its size.
+
+// heapSpan is a range of the heap whose objects have one size.
+type heapSpan struct{ start, end, objectSize uint64 }
+
+// The offsets in a runtime.mspan.
+const (
+	spanStart, spanPages, spanObjects = 24, 32, 50
+	spanDivisor, spanState            = 92, 99
+	spanObjectSize                    = 104
+)
+
+const (
+	heapPageSize = 8192
+	// spanListCapacity is the least capacity of the runtime's list of all spans.
+	spanListCapacity = 8192
+	// moduleVariablesEnd is the word of a runtime.moduledata at which the variables without pointers end.
+	moduleVariablesEnd = moduleVariables + 3
+)
+
+// objectSize returns the size of the heap's object that begins at an address, or 0 if that is not known.
+func (s *State) objectSize(at uint64) uint64 {
+	if s.spans == nil {
+		s.spans = s.findSpans()
+	}
+	i, _ := slices.BinarySearchFunc(s.spans, at+1, func(h heapSpan, at uint64) int { return cmp.Compare(h.start, at) })
+	if i == 0 {
+		return 0
+	}
+	if h := s.spans[i-1]; at < h.end && (at-h.start)%h.objectSize == 0 {
+		return h.objectSize
+	}
+	return 0
+}
+
+// findSpans searches the runtime's variables for its list of all spans, and returns those of small objects in order.
+func (s *State) findSpans() []heapSpan {
+	spans := []heapSpan{}
+	from, to := s.word(s.module+moduleVariables*wordSize), s.word(s.module+moduleVariablesEnd*wordSize)
+	for at := from; at < to && len(spans) == 0; at += wordSize {
+		list := s.word(at)
+		if list < to || list >= s.size() || list%wordSize != 0 {
+			continue
+		}
+		length, capacity := s.word(at+wordSize), s.word(at+2*wordSize)
+		if length == 0 || length > capacity || capacity < spanListCapacity || capacity > (s.size()-list)/wordSize {
+			continue
+		}
+
+		for i := range length {
+			span := s.word(list + i*wordSize)
+			if span < to || span > s.size()-spanObjectSize-wordSize { // it is another slice
+				spans = spans[:0]
+				break
+			}
+			if h, ok := s.readSpan(span); ok {
+				spans = append(spans, h)
+			}
+		}
+	}
+	slices.SortFunc(spans, func(x, y heapSpan) int { return cmp.Compare(x.start, y.start) })
+	return spans
+}
+
+// readSpan reads a span that is in use for small objects. Its fields must agree with each other, so that another layout
+// gives no span rather than a wrong one.
+func (s *State) readSpan(at uint64) (h heapSpan, ok bool) {
+	const inUse = 1
+	h.start, h.objectSize = s.word(at+spanStart), s.word(at+spanObjectSize)
+	if s.uint(at+spanState, 1) != inUse || h.objectSize == 0 || h.objectSize > math.MaxUint16 {
+		return h, false
+	}
+
+	bytes := s.uint(at+spanObjects, 2) * h.objectSize
+	h.end = h.start + bytes
+	fits := h.start%heapPageSize == 0 && bytes <= s.word(at+spanPages)*heapPageSize
+	return h, fits && s.uint(at+spanDivisor, 4) == math.MaxUint32/h.objectSize+1
+}
