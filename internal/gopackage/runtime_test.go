@@ -35,7 +35,7 @@ func TestRuntimeInternals(t *testing.T) {
 	u.apply(fsm.Message{Kind: fsm.KindUpdate, Method: "exit", Arg: u.encode("()", nil)}, "(?s)os.Exit was called")
 
 	u.call("schedule")
-	u.apply(u.change(fsm.KindUpgrade), "(?s)trapped: .*time.AfterFunc timer of ledger.Ledger.Schedule")
+	u.apply(u.change(fsm.KindUpgrade), "(?s)trapped: .*time.AfterFunc timer.*drop ledger.Ledger.Schedule($|[^.])")
 }
 
 func TestGo127Features(t *testing.T) {

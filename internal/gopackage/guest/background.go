@@ -87,6 +87,7 @@ func functionName(pc uintptr) string {
 		}
 		name = strings.TrimSuffix(name, last)
 	}
+	name = state.MethodName(name)
 
 	// The path of the program's own package differs between versions that lie in different directories.
 	if rest, ok := strings.CutPrefix(name, StateConfig.Packages[len(StateConfig.Packages)-1]+"."); ok {

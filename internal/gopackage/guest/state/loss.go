@@ -56,8 +56,18 @@ func (c *Config) drops(name string) bool { return Drops(c.Dropped, name) }
 func Drops(list []string, name string) bool {
 	return slices.ContainsFunc(list, func(dropped string) bool {
 		prefix, isWildcard := strings.CutSuffix(dropped, ".*")
-		return dropped == name || isWildcard && strings.HasPrefix(name, prefix+".")
+		return MethodName(dropped) == MethodName(name) || isWildcard && strings.HasPrefix(name, prefix+".")
 	})
+}
+
+// MethodName returns PACKAGE.TYPE.METHOD for a name that ends in TYPE.METHOD twice, and any other name as it is. Before
+// Go 1.27, the compiler names a closure so if it has inlined the method into the wrapper of a method value.
+func MethodName(name string) string {
+	parts := strings.Split(name, ".")
+	if n := len(parts); n > 4 && slices.Equal(parts[n-4:n-2], parts[n-2:]) {
+		return strings.Join(parts[:n-2], ".")
+	}
+	return name
 }
 
 func (l loss) String() string {
