@@ -34,6 +34,7 @@ func mustBuild(t *testing.T, dir string) []byte {
 
 func TestBuildIsReproducibleAndWritesNothing(t *testing.T) {
 	dir := writeFiles(t, usesLibrary)
+	t.Setenv("GOFLAGS", "") // a module records some flags, such as -asmflags
 	first := mustBuild(t, dir+"/app")
 	t.Setenv("GOFLAGS", "-race -cover -ldflags=-s") // meant for the host
 	if !bytes.Equal(first, mustBuild(t, writeFiles(t, usesLibrary)+"/app")) {
