@@ -19,8 +19,8 @@ func (s *source) checkLibraryGoroutines(p *program, libraries []*library) {
 	}
 	warn := func(at ast.Node, starter string) {
 		if !p.drops(starter) {
-			s.warn(at.Pos(), "an upgrade will fail, since %s starts a library's goroutine that a timer wakes. If that holds "+
-				"no data, write //lockstep:drop %[1]s", starter)
+			s.warn(at.Pos(), "%s starts a library's goroutine, and upgrades fail once a timer has woken it. "+
+				"If it holds no data, write //lockstep:drop %[1]s", starter)
 		}
 	}
 
