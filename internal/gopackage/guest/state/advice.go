@@ -245,14 +245,31 @@ var basicNames = map[class]reflect.Kind{asBool: reflect.Bool, asInt: reflect.Int
 func (d *declarer) source(typ string) string {
 	return mapNames(typ, func(name string) string {
 		isGeneric := strings.Contains(typ, name+"[")
-		name = name[strings.LastIndexByte(name, '/')+1:]
 		qualifier, short := splitName(name)
+		qualifier = d.packageName(qualifier)
 		switch {
 		case qualifier != "" && !isGeneric && d.mention(short):
 			return d.oldName(short)
 		case qualifier+"." == d.qualifier:
 			return short
+		case qualifier != "":
+			return qualifier + "." + short
 		}
 		return name
 	})
+}
+
+// packageName returns the name of the package with a path, which may be a name already. That need not be the path's
+// last element, as with a major version.
+func (d *declarer) packageName(path string) string {
+	if name := d.config.PackageNames[strings.ReplaceAll(path, "%2e", ".")]; name != "" {
+		return name
+	}
+
+	// Only the standard library has no dot in its first element. Another unknown path is taken for that of the old
+	// version's own package, which may lie in another directory.
+	if host, _, isPath := strings.Cut(path, "/"); isPath && strings.Contains(host, ".") {
+		return strings.TrimSuffix(d.qualifier, ".")
+	}
+	return path[strings.LastIndexByte(path, '/')+1:]
 }

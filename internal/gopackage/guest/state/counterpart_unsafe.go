@@ -248,8 +248,11 @@ func (l *loader) loadPreset(number int, t reflect.Type, p unsafe.Pointer) {
 	case saved.obstacle != "":
 		// A migration can read a container without its functions.
 		inContainer := l.library != nil || l.origin == allocated || saved.path > 0 && !saved.own
-		if t.Kind() == reflect.Func && inContainer || saved.typ == schemaType {
+		switch kind := t.Kind(); {
+		case kind == reflect.Func && inContainer, saved.typ == schemaType:
 			l.needsMigration()
+		case !saved.isUntouched() && (kind == reflect.UnsafePointer || kind == reflect.Uintptr):
+			l.migrated[l.top] = false // the data behind it was not saved
 		}
 		l.refuseLost(saved.label, "%s holds %s, %s", withArticle(saved.typ), saved.obstacle)
 	case saved.own: // the field has New's value already

@@ -39,7 +39,7 @@ func (l *loader) loadStandIn(number int, t reflect.Type, p unsafe.Pointer) {
 		reflect.NewAt(t, p).Elem().Set(v)
 		return
 	case l.config.drops(saved.label):
-	case saved.path > 0 && !saved.isSuspect:
+	case saved.isUntouched():
 		l.refuseLost(saved.label, "%s holds %s that is as New made it, so the old version has not saved its data",
 			withArticle(saved.typ))
 	default:
@@ -47,6 +47,9 @@ func (l *loader) loadStandIn(number int, t reflect.Type, p unsafe.Pointer) {
 	}
 	reflect.NewAt(t, p).Elem().SetZero()
 }
+
+// isUntouched reports whether New has made the preset, and its data is still as it was then.
+func (p *savedPreset) isUntouched() bool { return p.path > 0 && !p.isSuspect }
 
 // standInFor returns the stand-in for a preset, or the zero Value if its data is lost.
 func (l *loader) standInFor(number int, t reflect.Type) reflect.Value {
@@ -58,7 +61,7 @@ func (l *loader) standInFor(number int, t reflect.Type) reflect.Value {
 		}))
 	}
 
-	untouched := saved.path > 0 && !saved.isSuspect
+	untouched := saved.isUntouched()
 	if untouched && !l.isApart {
 		if v := l.untouchedValue(number, t); v.IsValid() {
 			return v
