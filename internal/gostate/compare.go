@@ -46,6 +46,7 @@ type scope struct {
 	hook     uint32 // as in pairing
 	// unpaired is set if sharing says nothing. guessed is set if the values may not correspond.
 	unpaired, guessed bool
+	accepted          bool // as in pairing
 }
 
 // visit is a pair of objects in a scope. A loss that is declared at one path is not declared at the others.
@@ -217,7 +218,8 @@ func (c *comparison) compareHooked(before, after view) {
 
 	c.hooks++
 	c.scope.declared, c.scope.hook = Hooked, c.hooks
-	c.scope.unpaired = c.scope.unpaired || !c.a.declarationsOf(before.plain).keepsSharing
+	c.scope.unpaired = c.scope.unpaired || !c.a.declarationsOf(before.plain).ownHook
+	c.scope.accepted = c.a.declarationsOf(before.plain).accepted
 	found, pairings := c.found, len(c.pairings)
 	c.compareContents(before, after)
 

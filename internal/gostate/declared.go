@@ -31,9 +31,11 @@ const (
 // typeDeclarations is what a type declares.
 type typeDeclarations struct {
 	fields map[string]Declaration
-	// hook is set for a type whose marshaler may lose data. keepsSharing is set if it must not split objects: a
-	// library's may, as decimals share digits that never change, and so may one that a //lockstep:drop names.
-	hook, keepsSharing bool
+	// hook is set for a type whose marshaler may lose data. ownHook is set if that is the user's. Only then does
+	// sharing count: a library's hook may split objects, as decimals share digits that never change.
+	hook, ownHook bool
+	// accepted is set if a //lockstep:drop names the marshaler.
+	accepted bool
 }
 
 // marshalerPairs are in the order in which an upgrade prefers them.
@@ -42,7 +44,14 @@ var marshalerPairs = [][2]string{{"MarshalBinary", "UnmarshalBinary"}, {"GobEnco
 
 // isOwn reports whether one of the user's packages declares t. The linker escapes the dots in a path's last element.
 func (s *State) isOwn(t *goType) bool {
-	return slices.Contains(s.program.own, strings.ReplaceAll(s.packageOf(t), "%2e", "."))
+	path := strings.ReplaceAll(s.packageOf(t), "%2e", ".")
+	if s.program.HasDeclarations() || s.upgradeTo == nil {
+		return slices.Contains(s.program.own, path)
+	}
+
+	// A module of release 0.5.0 does not list them. Its own package is its last, and may have moved since.
+	packages := s.program.packages
+	return slices.Contains(s.upgradeTo.own, path) || len(packages) > 0 && path == packages[len(packages)-1]
 }
 
 // declarationsOf returns what t declares. The directives are those of the new version.
@@ -67,9 +76,9 @@ func (s *State) declarationsOf(t *goType) *typeDeclarations {
 	own := s.isOwn(t)
 	for _, pair := range marshalerPairs {
 		if s.declaresPair(t, pair[0], pair[1]) {
-			accepted := s.upgradeTo.drops(t, pair[0])
-			d.hook = pair[0] != "MarshalText" || !own || accepted
-			d.keepsSharing = own && !accepted
+			d.accepted = s.upgradeTo.drops(t, pair[0])
+			d.hook = pair[0] != "MarshalText" || !own || d.accepted
+			d.ownHook = own
 			break
 		}
 	}

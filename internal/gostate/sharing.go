@@ -24,6 +24,8 @@ type pairing struct {
 	number uint32
 	// hook numbers the value with a hook in which the pairing lies, or is 0.
 	hook uint32
+	// accepted is set if a //lockstep:drop names that hook.
+	accepted bool
 }
 
 // conflict is two pairings that overlap on one side only.
@@ -31,6 +33,8 @@ type conflict struct {
 	first, second uint32 // their numbers
 	// split is set if they overlap in the first state.
 	split bool
+	// accepted is set if one of them is accepted.
+	accepted bool
 }
 
 // pair notes that two extents correspond at the current path.
@@ -49,11 +53,22 @@ func (c *comparison) pair(before, after extent) {
 		return
 	}
 	c.pairings = append(c.pairings, pairing{at: [2]uint32{before.at, after.at}, size: min(before.size, after.size),
-		typeAt: before.typeAt, number: c.paired, hook: c.scope.hook})
+		typeAt: before.typeAt, number: c.paired, hook: c.scope.hook, accepted: c.scope.accepted})
 }
 
-// conflicts returns the differences in sharing, in the order of the comparison.
-func (c *comparison) conflicts() (found []conflict) {
+// conflicts returns the differences in sharing that are losses, and those that the program has accepted.
+func (c *comparison) conflicts() (lost, accepted []conflict) {
+	// The losses are found without the accepted pairings, one of which could hide a conflict between two others.
+	isAccepted := func(p pairing) bool { return p.accepted }
+	if slices.ContainsFunc(c.pairings, isAccepted) {
+		accepted = slices.DeleteFunc(c.allConflicts(), func(k conflict) bool { return !k.accepted })
+		c.pairings = slices.DeleteFunc(c.pairings, isAccepted)
+	}
+	return c.allConflicts(), accepted
+}
+
+// allConflicts returns the conflicts between c.pairings, in the order of the comparison.
+func (c *comparison) allConflicts() (found []conflict) {
 	for side := range 2 {
 		found = append(found, c.conflictsOn(side)...)
 	}
@@ -88,7 +103,7 @@ func (c *comparison) conflictsOn(side int) (found []conflict) {
 		inStep := p.at[1]-p.at[0] == widest.at[1]-widest.at[0]
 		if overlaps && !inStep && !c.hooksMaySplit(p, widest) {
 			found = append(found, conflict{first: min(widest.number, p.number), second: max(widest.number, p.number),
-				split: side == 0})
+				split: side == 0, accepted: p.accepted || widest.accepted})
 		}
 		if !overlaps || end(p) > end(widest) {
 			widest = p
@@ -112,10 +127,14 @@ type place struct{ path, field string }
 // compareSharing adds the differences in sharing. Paths are too costly to keep for each pairing, so again repeats the
 // comparison to learn those of the conflicts.
 func (c *comparison) compareSharing(again func(*comparison)) {
-	conflicts := c.conflicts()
+	lost, accepted := c.conflicts()
 	c.pairings = nil
-	listed := conflicts[:min(len(conflicts), max(c.a.options.Values-c.listed[0], 0))]
-	c.changes.More += uint64(len(conflicts))
+	c.changes.More += uint64(len(lost))
+	c.changes.MoreDeclared += uint64(len(accepted))
+
+	lost = lost[:min(len(lost), max(c.a.options.Values-c.listed[0], 0))]
+	accepted = accepted[:min(len(accepted), max(c.a.options.Values-c.listed[1], 0))]
+	listed := slices.Concat(lost, accepted)
 	if len(listed) == 0 {
 		return
 	}
@@ -127,12 +146,16 @@ func (c *comparison) compareSharing(again func(*comparison)) {
 	}
 	again(second)
 
-	c.changes.More -= uint64(len(listed))
+	c.changes.More -= uint64(len(lost))
+	c.changes.MoreDeclared -= uint64(len(accepted))
 	for _, k := range listed {
 		other, at := nameOf(second.paths[k.first].path), second.paths[k.second]
 		change := Change{Path: at.path, Field: at.field, Before: "<shared with " + other + ">", After: "<not shared>"}
 		if !k.split {
 			change.Before, change.After = change.After, change.Before
+		}
+		if k.accepted {
+			change.Declared = Hooked
 		}
 		c.changes.List = append(c.changes.List, change)
 	}

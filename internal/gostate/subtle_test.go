@@ -3,6 +3,7 @@
 package gostate_test
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 
@@ -111,7 +112,7 @@ func TestDeclaredLosses(t *testing.T) {
 		"split by hook":       `desk.Hooked.Outside: <shared with desk.First> → <not shared>`,
 		"split between hooks": `desk.Copy.Best: <shared with desk.Hooked.Best> → <not shared>`,
 		"copies by hooks":     ``,
-		"accepted split":      ``,
+		"accepted split":      `desk.Accepted.Outside: <shared with desk.First> → <not shared> #hook`,
 		"accepted omission":   `desk.Accepted.Hits: 0 → 1 #hook`,
 		"text":                `desk.Text.Hits: 0 → 1`,
 		"promoted":            `desk.Stamped.Hits: 0 → 1`,
@@ -122,5 +123,25 @@ func TestDeclaredLosses(t *testing.T) {
 		if got := summary(changes); got != want {
 			t.Errorf("%s: got %s, want %s", change, got, want)
 		}
+	}
+}
+
+// A module of release 0.5.0 does not list the user's packages. Its hooks must not pass for a library's.
+func TestSharingAcrossAnUpgradeFromARelease(t *testing.T) {
+	k := startKinds(t)
+	released, err := gostate.ReadProgram(bytes.ReplaceAll(k.module.Wasm, []byte(":declarations"), []byte(":xxxxxxxxxxxx")))
+	if err != nil || released.HasDeclarations() {
+		t.Fatalf("the module still has declarations, or cannot be read: %v", err)
+	}
+
+	k.disturbed("nothing")
+	before, err := released.Open(k.canister().Memory)
+	k.check(err)
+	k.call("disturb", "%q", "split by hook")
+
+	changes, err := gostate.CompareUpgrade(before, k.state(), gostate.Options{})
+	k.check(err)
+	if got, want := summary(changes), `desk.Hooked.Outside: <shared with desk.First> → <not shared>`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
