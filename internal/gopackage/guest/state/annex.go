@@ -15,6 +15,8 @@ type annex struct {
 	counters []savedCounter
 	// structs has the full name of each shape that is a named struct, as reflect prints it, and "" for the others.
 	structs []string
+	// durations has the user's named integer types that are defined as a time.Duration, and integers the others.
+	durations, integers []string
 }
 
 // savedCounter is the value of a package variable for which isCounter holds.
@@ -32,7 +34,10 @@ func (a *annex) String() string {
 	b = appendList(b, a.counters, func(b []byte, c savedCounter) []byte {
 		return appendHash(appendText(b, c.name), c.value)
 	})
-	return string(appendList(b, a.structs, appendText))
+	for _, names := range [][]string{a.structs, a.durations, a.integers} {
+		b = appendList(b, names, appendText)
+	}
+	return string(b)
 }
 
 // cutAnnex moves the annex, if there is one, from t.byFields to t.annex. It ignores what a later release has added.
@@ -51,5 +56,9 @@ func (t *ties) cutAnnex() {
 	}
 	t.annex.counters = readList(r, func() savedCounter { return savedCounter{name: r.string(), value: r.hash()} })
 	t.annex.structs = readList(r, r.string)
+	if r.at < len(r.data) {
+		t.annex.durations = readList(r, r.string)
+		t.annex.integers = readList(r, r.string)
+	}
 	check(len(t.annex.digests) == len(t.presets))
 }

@@ -77,16 +77,31 @@ func compatible(from, to *shape, seen map[shapePair]bool) bool {
 		(from.elem == nil || compatible(from.elem, to.elem, seen))
 }
 
+// setUnit notes whether a saved type is defined as a time.Duration. Modules of release 0.5.0 do not say, so the new
+// version's type of that name decides.
+func (l *loader) setUnit(saved *shape) {
+	annex := &l.ties.annex
+	saved.duration = slices.Contains(annex.durations, saved.name)
+	saved.unitKnown = saved.duration || slices.Contains(annex.integers, saved.name)
+	if !saved.unitKnown {
+		saved.duration = slices.Contains(l.config.Durations, saved.name)
+	}
+}
+
 // changesUnit reports whether only one of two integers counts nanoseconds. The other probably counts something else.
 func changesUnit(from, to *shape) bool {
 	const duration = "time.Duration"
 	switch {
+	case from.unitKnown && (to.duration || to.name == duration):
+		return !from.duration
 	case from.name == to.name:
-		return false
+		return from.duration != to.duration
 	case from.name == duration:
 		return !to.duration
 	case to.name == duration:
 		return !from.duration
+	case from.duration:
+		return !to.duration && !strings.Contains(to.name, ".")
 	}
 	return to.duration && !strings.Contains(from.name, ".")
 }

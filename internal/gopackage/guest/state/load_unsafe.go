@@ -2,7 +2,6 @@ package state
 
 import (
 	"reflect"
-	"slices"
 	"unsafe"
 )
 
@@ -89,7 +88,7 @@ func (l *loader) run(create func() *Baseline) (err error) {
 	l.config = l.start.config
 	l.plan = newPlan(l.start, l.ties.byFields, loading)
 	for i := range l.saved {
-		l.saved[i].duration = slices.Contains(l.config.Durations, l.saved[i].name)
+		l.setUnit(&l.saved[i])
 	}
 	l.chooseMigration()
 

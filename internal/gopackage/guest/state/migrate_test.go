@@ -316,7 +316,15 @@ func TestDurationNeedsAMigration(t *testing.T) {
 		{old: only(time.Second), new: only(timeout(0))},
 		{old: only(timeout(1)), new: only(time.Second)},
 		{old: only(int64(1)), new: only(seconds(0))},
+		{old: only(seconds(1)), new: only(timeout(0)), err: "had the type state.seconds"},
+		{old: only(timeout(1)), new: only(int64(0)), err: "had the type state.timeout"},
 	} {
-		expectError(t, loadInto(config, save(t, c.old), c.new), c.err)
+		expectError(t, loadInto(config, saveAfter(t, config, c.old, func() {}), c.new), c.err)
 	}
+
+	// A type keeps its name, and changes its definition. Only a module of release 0.5.0 cannot show that.
+	asInteger := save(t, only(timeout(1)))
+	expectError(t, loadInto(config, asInteger, only(timeout(0))), "had the type state.timeout")
+	expectError(t, loadInto(config, asReleased(t, asInteger), only(timeout(0))), "")
+	expectError(t, loadInto(own, saveAfter(t, config, only(timeout(1)), func() {}), only(timeout(0))), "had the type")
 }

@@ -142,6 +142,13 @@ func (w *writer) writeTies() {
 			name = s.typ.String()
 		}
 		w.ties.annex.structs = append(w.ties.annex.structs, name)
+
+		switch {
+		case s.duration:
+			w.ties.annex.durations = append(w.ties.annex.durations, s.name)
+		case s.class == asInt && slices.Contains(w.plan.Packages, s.typ.PkgPath()):
+			w.ties.annex.integers = append(w.ties.annex.integers, s.name)
+		}
 	}
 
 	w.out = w.ties.append(w.out, len(w.plan.shapes))
