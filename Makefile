@@ -90,9 +90,9 @@ compile: ## fill Go's build cache
 link: ## link the test binaries that are out of date
 	@$(LOCKED) $(GOTEST_KEPT) -c $(call packages,$(ALL)) >/dev/null
 
-# These jobs share binaries, which two of them must not link at once.
+# Jobs share binaries, which two of them must not link at once. All wait, or the long ones would lose their first places.
 ifdef IN_JOBS
-$(LONG_JOBS) $(CONTAINED_JOBS) race-bounds other-go: link
+$(CHECK_JOBS): link
 endif
 
 # The main module is most of this tier, so it runs two binaries at a time.
