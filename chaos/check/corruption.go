@@ -1,6 +1,7 @@
 package check
 
 import (
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -8,8 +9,9 @@ import (
 
 const corruptionDoc = `A checkpoint that the harness has corrupted is rejected. A node that starts from it verifies
 it, and quarantines it within 10 s of running. No replica installs it from that node unless it was rewritten. A stream
-that was read before the corruption is valid, however late it arrives. Judged by damaged, checkpoint,
-checkpoint-refused, started, install-sent, install-begin and installed events, and by those that show a node running.`
+that was read before the corruption is valid, however late it arrives. So is one whose corruption lies only in pages
+that later layers have replaced, since it leaves those out. Judged by damaged, checkpoint, checkpoint-refused, started,
+install-sent, install-begin and installed events, and by those that show a node running.`
 
 // corruption is the checker which verifies that nodes reject corrupt checkpoints.
 type corruption struct {
@@ -64,7 +66,9 @@ func (c *corruption) observe(e *history.Event) *Violation {
 	case history.Damaged:
 		if e.Index != 0 {
 			c.checked++
-			c.damaged[own] = *e
+			if _, again := c.damaged[own]; !again || isInStream(e) {
+				c.damaged[own] = *e
+			}
 		}
 	case history.Published:
 		delete(c.damaged, own)
@@ -90,13 +94,18 @@ func (c *corruption) observe(e *history.Event) *Violation {
 	case history.Installed:
 		s := c.streams[e.Node]
 		delete(c.streams, e.Node)
-		if s.from.index == e.Index && s.injected.Kind != 0 {
+		if s.from.index == e.Index && isInStream(&s.injected) {
 			return broken(e, "node %d installed the checkpoint at entry %d from node %d, where it was corrupted (%s)",
 				e.Node, e.Index,
 				s.from.node, s.injected.Text).against(s.injected)
 		}
 	}
 	return c.stillTrusted(e)
+}
+
+// isInStream reports whether e, which may be zero, has corrupted bytes that a stream of the checkpoint depends on.
+func isInStream(e *history.Event) bool {
+	return e.Kind != 0 && !strings.HasSuffix(e.Text, history.InSupersededPages)
 }
 
 // stillTrusted returns a violation if e's node has run on a corrupt checkpoint for verifiedWithin without rejecting it.

@@ -267,3 +267,7 @@ type Parameter struct {
 	Name  string `json:"name"`
 	Value string `json:"value"`
 }
+
+// InSupersededPages ends the Text of a Damaged event if the corruption lies only in pages that later layers of the
+// checkpoint have replaced. The checkpoint is corrupt, but a stream of it leaves those pages out.
+const InSupersededPages = ", in superseded pages"

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 )
@@ -40,8 +41,11 @@ func (f *FS) CorruptNewest(mode plan.Mode, r *rand.Rand) (index uint64, name, wh
 	if err != nil || len(data) == 0 {
 		return 0, "", ""
 	}
-	data, what = corruptBytes(data, mode, r)
-	if what == "" || f.replaceLocked(node, data) != nil {
+	corrupted, what := corruptBytes(slices.Clone(data), mode, r)
+	if what != "" && isSuperseded(filepath.Join(f.Tree(), newest), name, data, corrupted) {
+		what += history.InSupersededPages
+	}
+	if what == "" || f.replaceLocked(node, corrupted) != nil {
 		return 0, "", ""
 	}
 	return index, name, fmt.Sprintf("%s of %s: %s", name, newest, what)

@@ -129,7 +129,7 @@ var importPolicy = []struct {
 	{"chaos/internal/proxy", nil, nil},
 	{"chaos/internal/leaderproxy", nil, nil},
 	{"chaos/internal/commandcalls", []string{"canister", "chaos", "fsm", "internal/gopackage/gonames", "internal/ic", "node", "pagetrie"}, nil},
-	{"chaos/internal/crashfs", []string{"internal/layout", "snapshot", "chaos/ground", "chaos/plan"}, nil},
+	{"chaos/internal/crashfs", []string{"internal/layout", "snapshot", "chaos/ground", "chaos/history", "chaos/plan"}, nil},
 	{"chaos/internal/localcluster",
 		[]string{"internal/layout", "internal/host/fsutil", "snapshot", "node", "chaos/history", "chaos/tempdir", "chaos/internal/child",
 			"internal/host/portreserve"}, nil},
