@@ -10,6 +10,7 @@ import (
 	"go/token"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,17 +43,24 @@ func TestRuntimeLimits(t *testing.T) {
 	}
 	l := large{startProgram(t, "testdata/large", canister.OptBaseline)}
 
+	// Older versions of Go have larger frames. Their whole cycles also cost more, and a heap below package guest's
+	// smallHeap may take one.
+	depth, boundedFrom := 100_000, 0
+	if regexp.MustCompile(`(?s)\x02Go.go1\.2[45]\.`).Match(l.module.Wasm) {
+		depth, boundedFrom = 50_000, 16
+	}
+
 	// The first recursion leaves a large stack.
 	l.start(fsm.KindInstall, "blocks", false)
 	for range 3 {
-		l.update("recurse", 100_000, "^replied")
+		l.update("recurse", depth, "^replied")
 		l.update("recurse", 1_000_000, "^trapped: call stack exhausted")
 	}
 
 	// A whole collection of the last of these heaps takes over 1.5 billion units of fuel.
 	l.start(fsm.KindReinstall, "records", true)
 	for units := range 80 {
-		if r := l.update("add", 1, "^replied"); r.Fuel > 800_000_000 {
+		if r := l.update("add", 1, "^replied"); r.Fuel > 800_000_000 && units >= boundedFrom {
 			t.Fatalf("with %d MiB and a goroutine, a call took %d units of fuel", units, r.Fuel)
 		}
 	}
