@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 )
 
 // Constants are values from the source of the user's packages, for a fuzzer. The binary is a poor source of them: its
@@ -20,17 +21,15 @@ type Constants struct {
 
 const (
 	// constantsMetadata names the private metadata section that has a module's Constants as JSON.
-	constantsMetadata = Metadata + ":constants"
+	constantsMetadata = hints.ConstantsMetadata
 	// A module has at most maxConstants of each kind, and no string of more than maxStringBytes.
 	maxConstants, maxStringBytes = 1024, 64
 )
 
 // ConstantsOf returns the constants of a built package. Other modules have none.
-func ConstantsOf(p *wasmprogram.Program) (c Constants) {
-	if text, ok := p.Metadata(constantsMetadata); !ok || json.Unmarshal(text, &c) != nil {
-		return Constants{}
-	}
-	return c
+func ConstantsOf(p *wasmprogram.Program) Constants {
+	text, _ := p.Metadata(constantsMetadata)
+	return Constants(hints.ParseConstants(text))
 }
 
 // constants returns the values of the constant expressions in the user's packages, beginning with the root.

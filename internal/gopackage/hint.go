@@ -1,0 +1,205 @@
+package gopackage
+
+import (
+	"go/ast"
+	"go/constant"
+	"go/token"
+	"go/types"
+	"reflect"
+	"slices"
+	"strconv"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+)
+
+// maxHinted limits the constants of one hint, and the patterns of a module.
+const maxHinted = 64
+
+// hinter collects a program's hints. Its paths must match the types that describer writes.
+type hinter struct {
+	*source
+	section hints.Section
+	// compared has the constants with which the code compares each field or parameter.
+	compared map[types.Object]*Constants
+	// seen has the defined types that were entered. The interface has each of them once.
+	seen map[string]bool
+}
+
+// hints returns the contents of the section hints.Metadata.
+func (s *source) hints(p *program) string {
+	h := &hinter{source: s, compared: map[types.Object]*Constants{}, seen: map[string]bool{}}
+	h.section.Params = map[string][]string{}
+	for _, user := range s.users {
+		for _, file := range user.files {
+			ast.Inspect(file, h.inspect)
+		}
+	}
+
+	for _, m := range p.methods {
+		if m.kind != property {
+			h.addMethod(m)
+		}
+	}
+	return h.section.Encode()
+}
+
+// inspect notes comparisons with constants, and regular expressions.
+func (h *hinter) inspect(n ast.Node) bool {
+	switch n := n.(type) {
+	case *ast.BinaryExpr:
+		if n.Op.Precedence() == token.EQL.Precedence() {
+			h.compare(n.X, n.Y)
+			h.compare(n.Y, n.X)
+		}
+	case *ast.SwitchStmt:
+		for _, clause := range n.Body.List {
+			for _, e := range clause.(*ast.CaseClause).List {
+				h.compare(n.Tag, e)
+			}
+		}
+	case *ast.CallExpr:
+		h.addPattern(n)
+	}
+	return true
+}
+
+// compare notes a comparison, if it is one of a field or parameter with a constant.
+func (h *hinter) compare(variable, other ast.Expr) {
+	v := h.info.Types[other].Value
+	if v == nil || variable == nil {
+		return
+	}
+
+	variable = ast.Unparen(variable)
+	if pointer, ok := variable.(*ast.StarExpr); ok {
+		variable = pointer.X
+	}
+	if selector, ok := variable.(*ast.SelectorExpr); ok {
+		variable = selector.Sel
+	}
+	if id, ok := variable.(*ast.Ident); ok && h.info.Uses[id] != nil {
+		o := h.info.Uses[id]
+		if h.compared[o] == nil {
+			h.compared[o] = new(Constants)
+		}
+		addHinted(h.compared[o], v)
+	}
+}
+
+// addHinted is like Constants.add, but keeps the smallest numbers too.
+func addHinted(c *Constants, v constant.Value) {
+	if len(c.Integers)+len(c.Strings) == maxHinted {
+		return
+	}
+	if n, exact := constant.Int64Val(constant.ToInt(v)); exact {
+		c.Integers = addConstant(c.Integers, n)
+		return
+	}
+	c.add(v)
+}
+
+func (h *hinter) addPattern(call *ast.CallExpr) {
+	selector, ok := call.Fun.(*ast.SelectorExpr)
+	if !ok || len(call.Args) == 0 || len(h.section.Patterns) == maxHinted {
+		return
+	}
+	fn, ok := h.info.Uses[selector.Sel].(*types.Func)
+	compiles := ok && slices.Contains([]string{"regexp.MustCompile", "regexp.Compile", "regexp.MatchString"}, fn.FullName())
+	if v := h.info.Types[call.Args[0]].Value; compiles && v != nil {
+		h.section.Patterns = addConstant(h.section.Patterns, constant.StringVal(v))
+	}
+}
+
+func (h *hinter) addMethod(m method) {
+	for i, v := range paramsOf(m.fn) {
+		h.section.Params[m.name] = append(h.section.Params[m.name], codec.SnakeCase(v.Name()))
+		h.add(hints.Place{Method: m.name, Path: []string{strconv.Itoa(i)}}, v.Type(), v)
+	}
+
+	results, fails := resultsOf(m.fn)
+	for i, t := range results {
+		path := []string{strconv.Itoa(i)}
+		if fails && len(results) == 1 {
+			path = []string{"0", "Ok"}
+		} else if fails {
+			path = []string{"0", "Ok", strconv.Itoa(i)}
+		}
+		h.add(hints.Place{Method: m.name, Result: true, Path: path}, t, nil)
+	}
+}
+
+// add adds the hints for a value of type t, and for those within it. holder is its field or parameter, or nil.
+func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
+	t = types.Unalias(t)
+	named, isDefined := t.(*types.Named)
+	_, isBasic := t.Underlying().(*types.Basic)
+	if isNamed(t, "time", "Time") || isNamed(t, "time", "Duration") || isDefined && !isBasic && h.seen[t.String()] {
+		return
+	}
+	h.seen[t.String()] = true
+
+	at.Hint = hints.Hint{}
+	if isDefined && named.Obj().Pkg() != nil {
+		at.Type = named.Obj().Pkg().Name() + "." + named.Obj().Name()
+		at.Declared = hints.Constants(h.declared(named))
+	}
+	if c := h.compared[holder]; isBasic && c != nil {
+		at.Compared = hints.Constants(*c)
+	}
+	whole := isBasic || isText(t) && !embedsText(t)
+	if array, ok := t.Underlying().(*types.Array); ok && !whole {
+		at.Length = int(array.Len())
+	}
+	if !reflect.ValueOf(at.Hint).IsZero() {
+		h.section.Places = append(h.section.Places, at)
+	}
+	if !whole {
+		h.addInner(at, t, holder)
+	}
+}
+
+// addInner adds the hints for the elements or fields of t.
+func (h *hinter) addInner(at hints.Place, t types.Type, holder types.Object) {
+	inner := func(names ...string) hints.Place {
+		return hints.Place{Method: at.Method, Result: at.Result, Path: slices.Concat(at.Path, names)}
+	}
+
+	switch u := t.Underlying().(type) {
+	case *types.Map:
+		h.add(inner(hints.Element, "0"), u.Key(), nil)
+		h.add(inner(hints.Element, "1"), u.Elem(), nil)
+	case interface{ Elem() types.Type }:
+		h.add(inner(hints.Element), u.Elem(), holder)
+	case *types.Struct:
+		for i := range u.NumFields() {
+			if f := u.Field(i); isSent(u, i) {
+				h.add(inner(codec.SnakeCase(f.Name())), f.Type(), f)
+			}
+		}
+	}
+}
+
+// isSent reports whether messages carry field i of a struct.
+func isSent(s *types.Struct, i int) bool {
+	f := s.Field(i)
+	_, isStruct := f.Type().Underlying().(*types.Struct)
+	return codec.Sent(f.Exported() || f.Embedded() && isStruct, reflect.StructTag(s.Tag(i)))
+}
+
+// declared returns the constants of type t in its own package and in the user's.
+func (h *hinter) declared(t *types.Named) (all Constants) {
+	packages := []*types.Package{t.Obj().Pkg()}
+	for _, p := range h.users {
+		packages = append(packages, p.types)
+	}
+
+	for _, p := range packages {
+		for _, name := range p.Scope().Names() {
+			if c, ok := p.Scope().Lookup(name).(*types.Const); ok && types.Identical(c.Type(), t) {
+				addHinted(&all, c.Val())
+			}
+		}
+	}
+	return all
+}

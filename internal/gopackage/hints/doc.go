@@ -1,0 +1,12 @@
+// Package hints holds what the source of a Go package says about the values in its messages. The Candid interface
+// loses it: there, an enum is a plain text or integer, and an array is a list of any length.
+//
+//	gopackage.Build ─▶ Section, in the module ─▶ Load ─▶ Hints.Of(a type in the interface) ─▶ generated arguments
+//
+// # Invariants
+//
+//   - Hints only guide the generation of arguments. No replica reads them, and no verdict depends on them.
+//   - Load ignores what does not fit the interface, which the user may have replaced.
+//
+// The package starts no goroutines. Hints are immutable once loaded.
+package hints

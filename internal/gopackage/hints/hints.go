@@ -1,0 +1,150 @@
+package hints
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/program"
+)
+
+// These private metadata sections have a module's Section, and all Constants in its source, as JSON.
+const (
+	Metadata          = program.GoMetadata + ":hints"
+	ConstantsMetadata = program.GoMetadata + ":constants"
+)
+
+// Section is the stored form of the hints.
+type Section struct {
+	Places []Place `json:"places,omitempty"`
+	// Params has the names of each method's parameters.
+	Params map[string][]string `json:"params,omitempty"`
+	// Patterns are the constant regular expressions in the source.
+	Patterns []string `json:"patterns,omitempty"`
+}
+
+// Place is a position in the arguments or results of a method, with its hint.
+type Place struct {
+	Method string `json:"method"`
+	Result bool   `json:"result,omitempty"`
+	// Path is the number of an argument or result, followed by names or numbers of fields, and by Element.
+	Path []string `json:"path"`
+	Hint
+}
+
+// Element is the part of a path that leads into a pointer, a list or a map.
+const Element = "*"
+
+// Hint describes the values at one place.
+type Hint struct {
+	// Type is the name of the Go type, such as "uuid.UUID", or "" if that is predeclared or has no name.
+	Type string `json:"type,omitempty"`
+	// Length is that of an array.
+	Length int `json:"length,omitempty"`
+	// Declared are the constants of the type. Compared are those with which the code compares the field or parameter.
+	Declared Constants `json:"declared,omitzero"`
+	Compared Constants `json:"compared,omitzero"`
+}
+
+// Constants are values from the source.
+type Constants struct {
+	Integers []int64  `json:"integers,omitempty"`
+	Strings  []string `json:"strings,omitempty"`
+}
+
+// ParseConstants reads the section ConstantsMetadata. An invalid one has no constants.
+func ParseConstants(section []byte) (c Constants) {
+	if json.Unmarshal(section, &c) != nil {
+		return Constants{}
+	}
+	return c
+}
+
+// Encode returns the contents of the section Metadata.
+func (s *Section) Encode() string {
+	text, _ := json.Marshal(s) // integers and strings always marshal
+	return string(text)
+}
+
+// Hints are the hints of one module. The zero value has none.
+type Hints struct {
+	// Source has all constants in the user's packages.
+	Source  Constants
+	section Section
+	byType  map[*candid.Type]*Hint
+}
+
+// Load reads the hints of a module whose interface is d. metadata returns a private metadata section, or nil. The
+// modules of releases up to 0.5.0 have only Hints.Source.
+func Load(metadata func(name string) []byte, d *candid.Description) Hints {
+	h := Hints{Source: ParseConstants(metadata(ConstantsMetadata))}
+	if d == nil || json.Unmarshal(metadata(Metadata), &h.section) != nil {
+		return Hints{Source: h.Source}
+	}
+
+	h.byType = map[*candid.Type]*Hint{}
+	for i := range h.section.Places {
+		p := &h.section.Places[i]
+		if t := p.typeIn(d); t != nil {
+			h.byType[t] = &p.Hint
+		}
+	}
+	return h
+}
+
+// typeIn returns the type at the place, or nil if d has no such place.
+func (p *Place) typeIn(d *candid.Description) *candid.Type {
+	m := d.Methods[p.Method]
+	if m == nil || len(p.Path) == 0 {
+		return nil
+	}
+	types := m.Args
+	if p.Result {
+		types = m.Results
+	}
+	n, err := strconv.Atoi(p.Path[0])
+	if err != nil || n < 0 || n >= len(types) {
+		return nil
+	}
+
+	t := types[n].Resolved()
+	for _, name := range p.Path[1:] {
+		next := t.Elem
+		if i := slices.IndexFunc(t.Fields, func(f candid.Field) bool { return isNamed(f, name) }); i >= 0 {
+			next = t.Fields[i].Type
+		} else if name != Element || next == nil {
+			return nil
+		}
+		t = next.Resolved()
+	}
+	return t
+}
+
+func isNamed(f candid.Field, name string) bool {
+	return f.ID == candid.Hash(name) || strconv.FormatUint(uint64(f.ID), 10) == name
+}
+
+var noHint Hint
+
+// Of returns the hint for a type in the interface that Load got. It is never nil, and must not be changed.
+func (h *Hints) Of(t *candid.Type) *Hint {
+	if h.byType[t.Resolved()] == nil {
+		return &noHint
+	}
+	return h.byType[t.Resolved()]
+}
+
+// Param returns the name of a method's parameter, or "".
+func (h *Hints) Param(method string, i int) string {
+	if i >= len(h.section.Params[method]) {
+		return ""
+	}
+	return h.section.Params[method][i]
+}
+
+// Patterns returns the regular expressions in the source.
+func (h *Hints) Patterns() []string { return h.section.Patterns }
+
+// HasTypes reports whether the module has hints for its types.
+func (h *Hints) HasTypes() bool { return h.byType != nil }
