@@ -105,7 +105,7 @@ func rehearseRepaired(r *runner.Runner, s sequence.Step, earlier playback.Sequen
 	}
 
 	for _, arg := range earlier.Repairs(s.Arg, r.App(s.Canister).Last.Commands[s.Method]) {
-		s.Arg = arg
+		s.Arg, s.References = arg, nil
 		if repaired, err := rehearseCall(r, s); err != nil || repaired.Succeeded {
 			return repaired, err
 		}
@@ -134,6 +134,9 @@ func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 
 	r.Watch = runner.Watch{Center: method.Center}
 	err := r.Apply(s)
+	if err == nil && len(s.References) > 0 { // the argument has the IDs of this rehearsal now
+		call.Arg = r.Encoded([]sequence.Step{r.Trace.Step})[0].Arg
+	}
 
 	result := &r.Watch.Result
 	call.Succeeded = callresult.Of(result.Status.String(), result.Reply, nil) == callresult.Succeeded

@@ -126,8 +126,14 @@ func (startInCorpus) begin(w *walker) error {
 	}
 
 	err := w.rewind(nil)
+	labels := map[int]int{}
 	for _, s := range e.trace.Steps() {
-		s.Label = 0
+		// A walk plays a call again in other sequences, so the call can have neither a label nor references.
+		s.References = sequence.Relabeled(s.References, labels)
+		w.Resolve(&s)
+		labels[s.Label] = w.Labels + 1
+		s.Label, s.References = 0, nil
+
 		switch m := w.methodOf(&s); {
 		case err != nil || s.Times > 0:
 		case s.Action == sequence.Wait || s.Action == sequence.Upgrade:

@@ -61,7 +61,7 @@ func TestParseErrors(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                  "f: the file is empty",
 		"user1 calls x":     "f:1: this is not a sequence",
-		"lockstep-fuzz 3":   `f:1: the file has version "3"`,
+		"lockstep-fuzz 4":   `f:1: the file has version "4"`,
 		"+\n\n# c\ndance":   `f:4: unknown step "dance"`,
 		"+\n1 rest\n1 rest": "f:3: two steps have the label 1",
 		"+\nrest now":       `unexpected "now"`,

@@ -27,6 +27,12 @@ type literals struct {
 	// testName is the name of the *testing.T.
 	testName string
 	err      error // the first
+
+	// kept are the variables with values from replies. references are those of the current call, and isCommand is set
+	// if that has them within encoded bytes.
+	kept       []*kept
+	references []ScenarioReference
+	isCommand  bool
 }
 
 func (l *literals) check(err error) {
@@ -117,6 +123,10 @@ func (l *literals) arguments(fn *types.Func, message []byte, withoutOptions bool
 
 // value returns an expression that is assignable to t.
 func (l *literals) value(t types.Type, r candid.Raw) string {
+	if expr := l.fromReply(t, r); expr != "" {
+		return expr
+	}
+
 	basic, isBasic := t.Underlying().(*types.Basic)
 	switch t := types.Unalias(t); {
 	case l.err != nil:
@@ -372,8 +382,7 @@ func (l *literals) record(t types.Type, s *types.Struct, r candid.Raw) string {
 	var list []string
 	for i := range s.NumFields() {
 		f := s.Field(i)
-		_, isStruct := f.Type().Underlying().(*types.Struct)
-		if !codec.Sent(f.Exported() || f.Embedded() && isStruct, reflect.StructTag(s.Tag(i))) {
+		if !isSent(s, i) {
 			continue
 		}
 		raw, sent := l.field(r, codec.SnakeCase(f.Name()))

@@ -20,7 +20,7 @@ type Scenario struct {
 	Start time.Time
 	Arg   []byte
 	// Calls are the updates that took effect. A call that trapped was undone, so it belongs here only as the last of a
-	// scenario without a Property; that one may also be a query.
+	// scenario without a Property; that one may also be a query. So may a call to whose reply another refers.
 	Calls []ScenarioCall
 	// Property is the module's name of the property that fails, or "" if the last call panics.
 	Property string
@@ -39,6 +39,8 @@ type ScenarioCall struct {
 	// Method is the module's name of the method, and Arg its argument in Candid.
 	Method string
 	Arg    []byte
+	// References name the values in Arg that came from the replies of earlier calls.
+	References []ScenarioReference
 	// Comment, unless it is "", says what the argument's bytes mean.
 	Comment string
 	// Times, if it is above 1, repeats the call, each time Every later.
@@ -196,6 +198,12 @@ func (w *testWriter) writeCalls() {
 		}
 	}
 
+	for _, k := range w.kept {
+		if !k.used {
+			w.printf("_ = %s", k.name)
+		}
+	}
+
 	checked := checksEach && len(w.scenario.Calls) > 0 && !(w.inBubble && w.scenario.End.After(now))
 	if property != "" && !checked {
 		w.printf("")
@@ -206,20 +214,32 @@ func (w *testWriter) writeCalls() {
 
 func (w *testWriter) writeCall(c ScenarioCall) {
 	fn := w.method(c.Method)
+	w.references = c.References
+	w.isCommand = c.Comment != ""
 	call := w.state + "." + fn.Name() + "(" + w.arguments(fn, c.Arg, false) + ")"
+
 	switch {
-	case c.Times > 1:
-		// A range over a number would need a recent version of Go in go.mod.
-		w.printf("for i := 0; i < %d; i++ {\n%s", c.Times, call)
-		if w.inBubble && c.Every > 0 {
-			w.printf("%s(%s)", w.std("time", "Sleep"), w.duration(c.Every))
-		}
-		w.printf("}")
-	case fn.Signature().Results().Len() > 0:
+	case w.writeKeeping(c, fn, call):
+	case c.Times <= 1 && fn.Signature().Results().Len() > 0:
 		w.printf("%s.Log(%s)", w.testName, call)
 	default:
-		w.printf("%s", call)
+		w.repeat(c, call)
 	}
+}
+
+// repeat writes the statements of a call, in a loop if it is repeated.
+func (w *testWriter) repeat(c ScenarioCall, statements string) {
+	if c.Times <= 1 {
+		w.printf("%s", statements)
+		return
+	}
+
+	// A range over a number would need a recent version of Go in go.mod.
+	w.printf("for i := 0; i < %d; i++ {\n%s", c.Times, statements)
+	if w.inBubble && c.Every > 0 {
+		w.printf("%s(%s)", w.std("time", "Sleep"), w.duration(c.Every))
+	}
+	w.printf("}")
 }
 
 // blockedGoroutines is part of the panic of testing/synctest if goroutines outlive the test.

@@ -87,6 +87,7 @@ var importPolicy = []struct {
 		"internal/story", "internal/text/calltext", "internal/text/display"}, nil},
 	{"internal/story/diagnose", []string{"canister", "chaos", "fsm", "internal/appproperty", "internal/fuzzer/runner",
 		"internal/fuzzer/sequence", "internal/fuzzer/shrink", "internal/gostate", "internal/host/fsutil", "internal/layout",
+		"internal/callresult", "internal/fuzzer/value",
 		"internal/story", "internal/text/display", "snapshot"}, []string{"github.com/hashicorp/raft"}},
 	{"chaos/report", []string{"canister/candid", "chaos", "fsm", "internal/host/buildid", "internal/host/fsutil", "internal/story", "internal/text",
 		"internal/command", "pagetrie"}, []string{"github.com/anishathalye/porcupine"}},
@@ -124,7 +125,7 @@ var importPolicy = []struct {
 		[]string{"github.com/hashicorp/raft"}},
 	{"chaos/internal/loadinfo", []string{"chaos/history", "chaos/workload"}, nil},
 	{"chaos/internal/signer", []string{"internal/ic/envelope"}, nil},
-	{"chaos/workload", []string{"internal/gopackage/gonames", "internal/command", "chaos/internal/signer", "pagetrie", "internal/text/candidjson", "internal/text/textfile", "internal/appproperty", "canister", "fsm", "testdata"}, nil},
+	{"chaos/workload", []string{"internal/gopackage/gonames", "internal/gopackage/hints", "internal/command", "chaos/internal/signer", "pagetrie", "internal/text/candidjson", "internal/text/textfile", "internal/appproperty", "canister", "fsm", "testdata"}, nil},
 	{"chaos/plan", nil, nil}, // fsmtest has a copy
 	{"chaos/internal/proxy", nil, nil},
 	{"chaos/internal/leaderproxy", nil, nil},
@@ -171,8 +172,8 @@ var importPolicy = []struct {
 	{"internal/fuzzer", []string{"canister", "fsm", "internal/gopackage", "internal/host/fsutil"}, []string{"golang.org/x/sync"}},
 	// None of the fuzzer's other packages may import the search, which is internal/fuzzer itself.
 	{"internal/fuzzer/value", []string{"canister/candid", "internal/gopackage/guest/codec"}, nil},
-	{"internal/fuzzer/generate", []string{"canister/candid", "internal/fuzzer/value"}, nil},
-	{"internal/fuzzer/sequence", []string{"canister", "chaos/workload", "fsm", "internal/text/display", "internal/text/textfile"}, nil},
+	{"internal/fuzzer/generate", []string{"canister/candid", "internal/fuzzer/value", "internal/gopackage/hints"}, nil},
+	{"internal/fuzzer/sequence", []string{"canister", "chaos/workload", "fsm", "internal/fuzzer/value", "internal/text/display", "internal/text/textfile"}, nil},
 	{"internal/fuzzer/runner", []string{"internal/gostate", "internal/command", "canister", "chaos/workload", "fsm", "internal/appproperty", "internal/callresult",
 		"internal/fuzzer/sequence", "internal/fuzzer/value", "internal/gopackage", "internal/ic/rejects",
 		"internal/story", "internal/text/calltext", "internal/text/demangle", "internal/text/display", "internal/text/goterms"}, nil},

@@ -27,6 +27,8 @@ type Flight struct {
 	// center is the cost center (see budget) of the user's call, timer or heartbeat that led to this call.
 	center int
 	paid   bool // that user's call had cycles attached
+	// goPackage is set for a user's call to a Go package, which makes no further calls.
+	goPackage bool
 	// arg is the call's argument, and user the user whose call led to it, if any. They are used only to describe the
 	// sequence.
 	arg  []byte
@@ -38,6 +40,7 @@ type Position struct {
 	Trace   *sequence.Trace
 	Flights []Flight // oldest first
 	Values  *value.List
+	Calls   *value.Call
 	Labels  int // the highest step label assigned so far
 }
 
@@ -187,6 +190,7 @@ func (r *Runner) Apply(s sequence.Step) error {
 	r.current = s.Label
 	r.issued = r.issued[:0]
 	r.decodeStep(&s)
+	r.Resolve(&s)
 	r.narrator.begin(&s)
 
 	var err error
@@ -330,7 +334,7 @@ func (r *Runner) executedOne(x *fsm.Execution, from *Flight) {
 	if from.paid && !x.Outcome.CyclesAccepted.IsZero() {
 		r.Payments[from.center].Accepted++
 	}
-	if x.Outcome.Status == canister.Replied {
+	if x.Outcome.Status == canister.Replied && !from.goPackage {
 		r.noteReply(x.Outcome.Reply)
 	}
 	for i, call := range x.Outcome.Calls {
@@ -356,10 +360,12 @@ type Watch struct {
 	Result fsm.Result
 }
 
-// answered records the result of a user's call.
-func (r *Runner) answered(center int, result *fsm.Result) {
+// answered records the result of a user's call, and reports whether it may have succeeded (see Counts.Passed).
+func (r *Runner) answered(center int, result *fsm.Result) bool {
+	before := r.Stats.Centers[center].Passed()
 	r.Stats.answered(center, result)
 	if center == r.Watch.Center {
 		r.Watch.Result = *result
 	}
+	return r.Stats.Centers[center].Passed() > before
 }

@@ -21,7 +21,9 @@ func (r *Runner) call(s *sequence.Step) error {
 	if !fits || s.Cycles > 0 && (m.Query || !sequence.IsCanister(s.Caller)) {
 		return ErrSkipped
 	}
-	r.Values = r.Values.WithMessage(s.Arg)
+	if !m.goPackage {
+		r.Values = r.Values.WithMessage(s.Arg)
+	}
 	if s.Inert = true; m.Query {
 		return r.query(s, c, m, arg)
 	}
@@ -33,7 +35,7 @@ func (r *Runner) call(s *sequence.Step) error {
 		r.narrator.notAccepted(s)
 		return err
 	}
-	from := Flight{center: m.Center, paid: s.Cycles > 0}
+	from := Flight{center: m.Center, paid: s.Cycles > 0, goPackage: m.goPackage}
 	if r.narrator != nil {
 		from.user = r.UserName(s.Caller)
 	}
@@ -42,7 +44,9 @@ func (r *Runner) call(s *sequence.Step) error {
 	})
 	if err == nil {
 		s.Inert = len(result.Executions) == 0 || !result.Executions[0].Outcome.Status.Committed()
-		r.answered(m.Center, &result.Result)
+		if r.answered(m.Center, &result.Result) && m.goPackage {
+			r.noteSuccess(s, m, result.Result.Reply)
+		}
 		r.narrator.called(s, &result)
 	}
 	return err
@@ -69,8 +73,11 @@ func (r *Runner) query(s *sequence.Step, c *fsm.ExploredCanister, m *Method, arg
 	if err != nil {
 		return err
 	}
-	r.answered(m.Center, &result)
-	r.noteReply(result.Reply)
+	if succeeded := r.answered(m.Center, &result); !m.goPackage {
+		r.noteReply(result.Reply)
+	} else if succeeded {
+		r.noteSuccess(s, m, result.Reply)
+	}
 	// A query has no state to clean up, so a trap is a valid way to pass on the reject of a stopped callee.
 	trapped := result.Status == fsm.StatusTrapped && !r.mayCallStopped(m)
 	r.observeEnd(c, site{text: m.String(), key: r.groupOf(c.Name) + "." + m.Export},

@@ -33,6 +33,8 @@ type accountant struct {
 	names    []string
 	recorder *record.Recorder
 	number   int // of the latest step in the story
+	// numbers maps the labels of steps to their numbers in the story.
+	numbers map[int]int
 }
 
 // Account applies the steps of f once more, and describes them. Reading states is slow, so it does not happen before a
@@ -51,7 +53,7 @@ func (r *Runner) Account(f *Counterexample) (_ Account, err error) {
 		defer func() { err = errors.Join(err, r.Close()) }()
 	}
 
-	a := &accountant{Runner: r, app: app}
+	a := &accountant{Runner: r, app: app, numbers: map[int]int{}}
 	for _, app := range r.Apps {
 		a.names = append(a.names, app.Name)
 	}
@@ -89,16 +91,18 @@ func (a *accountant) applyAll(steps []sequence.Step) error {
 
 	for i := 0; i < len(steps) && err == nil; i++ {
 		s := &steps[i]
+		a.Resolve(s)
 		a.narrator.events, a.narrator.result = nil, fsm.Result{}
 		a.AllowFullFuel()
 		err = a.Apply(*s)
 		s = a.sent(s)
 
 		// A wait shows in the time of the next step.
-		if isLast := i == len(steps)-1; s.Action != sequence.Wait || isLast {
+		if s.Action != sequence.Wait || i == len(steps)-1 {
 			a.number++
+			a.numbers[s.Label] = a.number
 			a.recorder.Add(a.event(s), a.state())
-			a.addToScenario(s, isLast)
+			a.addToScenario(s, steps[i+1:])
 		} else {
 			a.waits++
 		}
@@ -122,6 +126,9 @@ func (a *accountant) event(s *sequence.Step) record.Event {
 	switch {
 	case s.Action == sequence.Call && callee != nil && callee.IsGoPackage():
 		e.Method, e.Arg, e.Times = s.Method, s.Arg, s.Times
+		if len(s.References) > 0 {
+			e.Parts = []string{referencesText(s, a.numbers)}
+		}
 	case s.Action == sequence.Upgrade && e.Result.Status == fsm.StatusTrapped:
 		e.Text = s.Canister + " is upgraded"
 	case len(texts) > 0:
@@ -157,8 +164,8 @@ func (t *Target) dropGoPrints(events []Event) {
 	}
 }
 
-// addToScenario adds the step that has just been applied, if a native test must make it.
-func (a *accountant) addToScenario(s *sequence.Step, isLast bool) {
+// addToScenario adds the step that has just been applied, if a native test must make it. later are the steps after it.
+func (a *accountant) addToScenario(s *sequence.Step, later []sequence.Step) {
 	switch {
 	case s.Action == sequence.Wait || s.Action == sequence.Rest:
 	case s.Canister != a.app.Name || s.Action.Delivers():
@@ -169,10 +176,14 @@ func (a *accountant) addToScenario(s *sequence.Step, isLast bool) {
 		// A replica discards the effects of a query and of a panic, and a native test would not.
 		status := a.narrator.result.Status
 		tookEffect := status == fsm.StatusReplied && !slices.Contains(a.app.AllQueries(), s.Method)
-		if tookEffect || isLast && status == fsm.StatusTrapped {
+		if tookEffect || len(later) == 0 && status == fsm.StatusTrapped || sequence.IsReferred(later, s.Label) {
 			call := gopackage.ScenarioCall{Step: a.number, Time: a.now(), Method: s.Method, Arg: s.Arg, Times: s.Times}
 			if decoded := a.app.Last.Commands[s.Method].Text(s.Arg); decoded != "" {
 				call.Comment = a.app.GoMethods[s.Method] + decoded
+			}
+			for _, r := range s.References {
+				call.References = append(call.References, gopackage.ScenarioReference{Value: r.Value.Text,
+					IsInteger: r.Value.IsInteger, Step: a.numbers[r.Of], Path: r.Path})
 			}
 			a.Scenario.Calls = append(a.Scenario.Calls, call)
 		}

@@ -15,6 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
 )
 
 // Target is an application that is ready to be searched or replayed.
@@ -51,6 +53,8 @@ type Release struct {
 	uncallable []string // the methods whose argument types have no value
 	// Commands describes what a Go package's methods decode from bytes.
 	Commands command.Methods
+	// Hints describe the values that a Go package takes.
+	Hints hints.Hints
 }
 
 // Method is an exported method, or a kind of command that one decodes (see command.go).
@@ -60,9 +64,10 @@ type Method struct {
 	Name, Export string
 	Query        bool
 	// Invalid is set for a method whose valid arguments are those of its kinds.
-	Invalid bool
-	kinds   []*Method
-	form    *command.Form // of a kind
+	Invalid   bool
+	goPackage bool
+	kinds     []*Method
+	form      *command.Form // of a kind
 	// Weight is the relative frequency with which the method is called. It comes from Config.Calls, as do the
 	// prescribed arguments.
 	Weight int
@@ -153,6 +158,14 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 		}
 	}
 	r.addCommands(center)
+
+	if m.IsGoPackage() {
+		sections := gostate.CustomSections(m.Wasm)
+		r.Hints = hints.Load(func(name string) []byte { return sections[program.PrivateSection+name] }, m.Interface)
+		for _, f := range r.ByName {
+			f.goPackage = true
+		}
+	}
 	return r
 }
 

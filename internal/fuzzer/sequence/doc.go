@@ -5,8 +5,9 @@
 //	1 user1 calls …      ◀─────────────────────   Trace: steps, with shared prefixes (step.go)
 //	                     Codec.Format (text.go)
 //
-// The words of the text are here too: the simulated users (user.go), the faults that steps inject (fault.go), and the
-// problems that a sequence can show (problem.go). docs/reference/sequences.md has the grammar.
+// The words of the text are here too: the simulated users (user.go), the faults that steps inject (fault.go), the
+// problems that a sequence can show (problem.go), and references to earlier replies (reference.go).
+// docs/reference/sequences.md has the grammar.
 //
 // # Invariants
 //

@@ -231,6 +231,8 @@ func (p *parser) modifiers(s *Step) (err error) {
 			err = p.cycles(s)
 		case word == "times" && s.Action == Call:
 			s.Times, err = p.number("count", 1, maxTimes)
+		case word == "with" && s.Action == Call:
+			err = p.reference(s)
 		case word == "trap" && callback:
 			s.Trap = true
 		case word == "queue-full" && s.Action <= Heartbeat:

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // Action is what a step does.
@@ -41,6 +42,8 @@ type Step struct {
 	// the step is a call or a delivery.
 	Canister, Method string
 	Arg              []byte
+	// References name the values in Arg that came from earlier replies. Copies of a step share them.
+	References []value.Reference
 	// Of and nth identify the outstanding call that the step acts on. Of is the label of the step that made the call,
 	// and nth is the number of calls of the same method that that step made before it.
 	Of, Nth int
@@ -112,6 +115,7 @@ func Renumbered(steps []Step) []Step {
 		s := &steps[i]
 		labels[s.Label] = i + 1
 		s.Label, s.Of = i+1, labels[s.Of]
+		s.References = Relabeled(s.References, labels)
 	}
 	return steps
 }
@@ -119,7 +123,8 @@ func Renumbered(steps []Step) []Step {
 // Equal reports whether two steps have the same text.
 func (a *Step) Equal(b *Step) bool {
 	return a.Label == b.Label && a.Action == b.Action && a.Of == b.Of && a.Nth == b.Nth && a.Times == b.Times &&
-		a.Number == b.Number && a.Trap == b.Trap && a.Full == b.Full && a.Answer == b.Answer && a.SameCall(b)
+		a.Number == b.Number && a.Trap == b.Trap && a.Full == b.Full && a.Answer == b.Answer && a.SameCall(b) &&
+		slices.EqualFunc(a.References, b.References, value.Reference.Equal)
 }
 
 // SameCall reports whether two steps have the same caller, method, argument and cycles.

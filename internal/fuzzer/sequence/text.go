@@ -17,7 +17,7 @@ import (
 // version.
 const (
 	formatName    = "lockstep-fuzz"
-	formatVersion = 2
+	formatVersion = 3
 )
 
 var actionWords = [...]string{Call: "calls", Run: "run", Return: "return", Drop: "drop",
@@ -39,14 +39,19 @@ type Sequence struct {
 }
 
 // versionOf returns the oldest version of the format that can express steps. Version 2 added cycles, the choice of an
-// outcall's answer, and users' calls to canisters that the application has created.
+// outcall's answer, and users' calls to canisters that the application has created. Version 3 added references to
+// replies.
 func (c *Codec) versionOf(steps []Step) int {
+	version := 1
 	for i := range steps {
-		if s := &steps[i]; s.Cycles > 0 || s.Answer > 0 || s.Action == Call && c.canister(s.Canister) == nil {
-			return 2
+		switch s := &steps[i]; {
+		case len(s.References) > 0:
+			return 3
+		case s.Cycles > 0 || s.Answer > 0 || s.Action == Call && c.canister(s.Canister) == nil:
+			version = 2
 		}
 	}
-	return 1
+	return version
 }
 
 // Format returns the text of a sequence, with comments at its head.
@@ -99,6 +104,9 @@ func (c *Codec) line(s *Step, methods *methodSet) string {
 	add(s.Times > 0, "times", strconv.Itoa(s.Times))
 	add(s.Trap, "trap")
 	add(s.Full > 0, "queue-full", strconv.Itoa(s.Full))
+	for _, r := range s.References {
+		words = append(words, referenceText(r, methods))
+	}
 	if s.Action == Call {
 		words = append(words, c.argumentText(methods, s.Method, s.Arg))
 	}

@@ -102,7 +102,10 @@ func (s *shrinker) merge() {
 		for ; end < len(s.steps) && run.Action == sequence.Call && s.steps[end].SameCall(&run); end++ {
 			times += max(s.steps[end].Times, 1)
 		}
-		if end > i+1 && times > 3 {
+
+		// A later step could no longer tell the replies apart.
+		referred := func(st sequence.Step) bool { return sequence.IsReferred(s.steps[end:], st.Label) }
+		if end > i+1 && times > 3 && !slices.ContainsFunc(s.steps[i:end], referred) {
 			run.Times, i = times, end-1
 		}
 		merged, i = append(merged, run), i+1

@@ -5,6 +5,9 @@
 //	   └─────▶ List: the arguments and replies of a sequence (list.go)
 //	type ────▶ Sizes: its smallest value; Signature: the arguments of a method (types.go)
 //
+// Call lists the successful calls of a Go package (call.go). A Reference ties a value in an argument to the Path in a
+// reply from which it came (reference.go, path.go).
+//
 // times.go encodes and simplifies the times and durations of a Go package. round.go finds the amounts and durations
 // among a module's constants.
 //

@@ -1,0 +1,52 @@
+package runner
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Resolve gives a call the values that its references have now, and then finds all of its references anew. So every
+// call in a trace has them, however it was generated or edited.
+func (r *Runner) Resolve(s *sequence.Step) {
+	if s.Action != sequence.Call {
+		return
+	}
+	release := r.ReleaseOf(r.Named(s.Canister))
+	if release == nil || !release.Module.IsGoPackage() {
+		return
+	}
+
+	if len(s.References) > 0 {
+		s.Arg = r.Stats.Messages.Resolve(r.Calls, s.Arg, s.References)
+	}
+	s.References = r.Stats.Messages.Bind(r.Calls, s.Arg, release.Hints.Source.Strings)
+}
+
+// noteSuccess offers the values of a successful call of a Go package to later calls. Those of a failed call would mostly
+// make these fail too.
+func (r *Runner) noteSuccess(s *sequence.Step, m *Method, reply []byte) {
+	call := value.Call{Label: r.current, Center: m.Center, Arg: s.Arg, Reply: reply, Decoded: r.encodedValues(reply)}
+	r.Calls = r.Calls.Then(call)
+	r.Values = r.Values.WithMessage(s.Arg).WithMessage(reply).WithMessage(call.Decoded)
+}
+
+// referencesText says where the values of a call came from, since a reader cannot tell random IDs apart at a glance.
+// numbers maps labels to the steps of the story.
+func referencesText(s *sequence.Step, numbers map[int]int) string {
+	var list []string
+	for _, r := range s.References {
+		text := r.Value.Text
+		if !r.Value.IsInteger {
+			text = fmt.Sprintf("%.8q", text)
+			if len(r.Value.Text) > 8 {
+				text = strings.TrimSuffix(text, `"`) + `…"`
+			}
+		}
+		list = append(list, fmt.Sprintf("%s from step %d", text, numbers[r.Of]))
+	}
+	return display.OneLine("with " + strings.Join(list, ", "))
+}

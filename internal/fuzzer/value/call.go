@@ -1,0 +1,29 @@
+package value
+
+// Call is a successful call of a Go package, as the head of the list of all such calls in a sequence. The list is
+// immutable, so saved states share it.
+type Call struct {
+	// Label is that of the call's step, and Center the cost center of its method (see package runner).
+	Label, Center int
+	// Arg and Reply are nil if they are longer than MaxMessageBytes. Decoded has the values that Reply holds in JSON
+	// (see Cache.InJSON), or is nil.
+	Arg, Reply, Decoded []byte
+	Older               *Call
+	// Memo is what the generator of arguments has derived from the call, or nil.
+	Memo any
+}
+
+// Then returns the list with another call. Of a step's repetitions it keeps the last, since a label names one reply.
+func (c *Call) Then(next Call) *Call {
+	if c != nil && c.Label == next.Label {
+		c = c.Older
+	}
+	if len(next.Arg) > MaxMessageBytes {
+		next.Arg = nil
+	}
+	if len(next.Reply) > MaxMessageBytes {
+		next.Reply = nil
+	}
+	next.Older = c
+	return &next
+}
