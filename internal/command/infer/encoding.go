@@ -158,21 +158,20 @@ func (b builder) special(t types.Type, p *place) (_ *command.Shape, isSpecial bo
 		if s := b.encoded(p, command.RawJSON); s != nil {
 			return s, true
 		}
-		return &command.Shape{Kind: command.Encoded, Format: command.JSON, Carrier: command.RawJSON,
-			Fields: []command.Field{{Shape: &command.Shape{Kind: command.String}}}}, true
+		return rawJSON(&command.Shape{Kind: command.String}), true
 	case "encoding/json.Number", "math/big.Int":
 		return &command.Shape{Kind: command.Int, Bits: 64}, true
 	}
 
-	// The UnmarshalJSON of a struct with fields mostly adds defaults or checks. Other parsers take a string.
-	parser := methodOf(t, nil, "UnmarshalText")
-	if has("UnmarshalJSON") && parser == nil {
-		parser = methodOf(t, nil, "UnmarshalJSON")
-	}
-	if parser == nil || types.IsInterface(t) || isPointer(t) || hasExportedField(t) && !has("UnmarshalText") {
+	switch {
+	case types.IsInterface(t):
 		return nil, false
+	case has("UnmarshalText") && !(has("UnmarshalJSON") && b.takesOnlyValues(t, p)):
+		return b.parsed(t, p, methodOf(t, nil, "UnmarshalText")), true
+	case has("UnmarshalJSON") && !hasExportedField(t): // that of a struct with fields mostly adds defaults or checks
+		return b.unmarshaled(t, p), true
 	}
-	return b.parsed(t, p, parser), true
+	return nil, false
 }
 
 func hasExportedField(t types.Type) bool {
