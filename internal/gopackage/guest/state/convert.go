@@ -100,8 +100,8 @@ func changesUnit(from, to *shape) bool {
 		return !to.duration
 	case to.name == duration:
 		return !from.duration
-	case from.duration:
-		return !to.duration && !strings.Contains(to.name, ".")
+	case from.duration: // a library's type may be a duration too, which only its source would show
+		return !to.duration && (to.unitKnown || !strings.Contains(to.name, "."))
 	}
 	return to.duration && !strings.Contains(from.name, ".")
 }

@@ -318,6 +318,7 @@ func TestDurationNeedsAMigration(t *testing.T) {
 		{old: only(int64(1)), new: only(seconds(0))},
 		{old: only(seconds(1)), new: only(timeout(0)), err: "had the type state.seconds"},
 		{old: only(timeout(1)), new: only(int64(0)), err: "had the type state.timeout"},
+		{old: only(timeout(1)), new: only(seconds(0)), err: "had the type state.timeout"},
 	} {
 		expectError(t, loadInto(config, saveAfter(t, config, c.old, func() {}), c.new), c.err)
 	}

@@ -58,7 +58,8 @@ func (p *plan) shapeOf(t reflect.Type, label string) *shape {
 	}
 	c, elem := classOf(t)
 	s := &shape{class: c, name: t.String(), size: t.Size(), typ: t, index: len(p.shapes), library: p.isLibraryType(t),
-		open: p.isOpenInterface(t), duration: c == asInt && slices.Contains(p.Durations, t.String())}
+		open: p.isOpenInterface(t), duration: c == asInt && slices.Contains(p.Durations, t.String()),
+		unitKnown: c == asInt && slices.Contains(p.Packages, t.PkgPath())}
 	p.shapes = append(p.shapes, s)
 	p.byType[t] = s
 

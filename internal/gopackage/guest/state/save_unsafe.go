@@ -146,7 +146,7 @@ func (w *writer) writeTies() {
 		switch {
 		case s.duration:
 			w.ties.annex.durations = append(w.ties.annex.durations, s.name)
-		case s.class == asInt && slices.Contains(w.plan.Packages, s.typ.PkgPath()):
+		case s.unitKnown:
 			w.ties.annex.integers = append(w.ties.annex.integers, s.name)
 		}
 	}

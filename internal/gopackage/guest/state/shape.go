@@ -72,7 +72,7 @@ type shape struct {
 	verified  bool // its marshaler is used only if it keeps each value
 	skipped   []reflect.StructField
 	duration  bool // it is defined as a time.Duration
-	unitKnown bool // the old version has said whether it is
+	unitKnown bool // it is one of the user's integers, of which the build says whether it is
 
 	// unhooked is the shape that a type with a hook would have without it. Only Load sets it.
 	unhooked *shape
