@@ -134,6 +134,9 @@ func summary(t *runner.Target, v *runner.Failure, c *calls, before int) (string,
 	if c.installation == nil {
 		text = fmt.Sprintf("From the state after round %d on, it needs no faults", c.round)
 	}
+	if slices.ContainsFunc(shrunk.Steps, func(s sequence.Step) bool { return s.Action == sequence.Upgrade }) {
+		text += " but an upgrade"
+	}
 	if after := countCalls(shrunk.Steps); after < before {
 		return fmt.Sprintf("%s. Shrunk from %s to %d:", text, display.Count(uint64(before), "call"), after), nil
 	}
