@@ -15,7 +15,7 @@ func TestUpdateThatAlwaysRepliesFalse(t *testing.T) {
 	app := watModule(t, "app", alwaysTrue, `(data (i32.const 200) "DIDL\00\01\7e\00")`,
 		fmt.Sprintf(method, "update f"), fmt.Sprintf(method, "query g"))
 	r := searched(t, testConfig{Steps: 300, Jobs: 2}, app)
-	wantVerdict(t, r, runner.Held, "but 1 of 1 update never succeeded")
+	wantVerdict(t, r, runner.Held, "1 of 1 update never succeeded, most often app.f (replied: false")
 	if never := r.NeverSucceeded(); len(never) != 1 || !strings.HasPrefix(never[0].Errors[0].Text, "replied: false") {
 		t.Errorf("never succeeded: %+v, want only f with its reply", never)
 	}

@@ -89,7 +89,10 @@ func TestUpdatesThatNeverSucceed(t *testing.T) {
 	app := watModule(t, "app", increment, alwaysTrue, `(func (export "canister_update f") unreachable)
 		(func (export "canister_query g") unreachable)`)
 	r := searched(t, testConfig{Steps: 600, Jobs: 2}, app)
-	wantVerdict(t, r, runner.Held, "held in 600 steps, but 1 of 2 updates never succeeded")
+	wantVerdict(t, r, runner.Held, "held in 600 steps, but 1 of 2 updates never succeeded, most often app.f (trapped")
+	if want := "1 of 2 updates never succeeded, most often app.f (trapped: "; !strings.HasPrefix(r.Headline(), want) {
+		t.Errorf("the headline %q does not begin with %q", r.Headline(), want)
+	}
 	if f := r.NeverSucceeded()[0]; f.Name != "app.f" || len(f.Errors) != 1 || f.Errors[0].Calls != f.Calls {
 		t.Errorf("the first method that never succeeded: %+v", f)
 	}

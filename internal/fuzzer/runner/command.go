@@ -156,7 +156,9 @@ func (a *App) countsOf(m *Method, total *Stats) NamedCounts {
 	n := NamedCounts{Name: m.Name, Query: m.Query}
 	for _, kind := range m.kinds {
 		n.add(&total.Centers[kind.Center])
-		if !kind.form.Other && kind.form.Name != "" {
+		if kind.form.Other {
+			n.invalidPassed += total.Centers[kind.Center].Passed()
+		} else if kind.form.Name != "" {
 			n.Commands = append(n.Commands, a.countsOf(kind, total))
 			n.Commands[len(n.Commands)-1].Name = kind.form.Name
 		}
@@ -166,6 +168,7 @@ func (a *App) countsOf(m *Method, total *Stats) NamedCounts {
 		n.Counts = total.Centers[m.Center]
 	} else {
 		n.add(&total.Centers[m.Center])
+		n.invalidPassed += total.Centers[m.Center].Passed()
 	}
 	n.Why, n.Errors = display.OneLine(display.Shortened(n.Why)), n.errors.mostCommon(m, a.Interface)
 	return n

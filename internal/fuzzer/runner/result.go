@@ -137,6 +137,9 @@ type NamedCounts struct {
 	Errors []ErrorCount `json:"errors,omitempty"`
 	// Commands has the counts for each kind of command, if the method decodes several from its arguments.
 	Commands []NamedCounts `json:"commands,omitempty"`
+
+	// invalidPassed is the part of Passed that had invalid bytes or an unknown kind of command.
+	invalidPassed uint64
 }
 
 // Sentence returns a one-line description of the failure that includes the length of the failing sequence.

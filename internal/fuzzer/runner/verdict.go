@@ -100,9 +100,27 @@ func (r *Result) failingUpdates() string {
 		clause(", and ", r.failingCommands())
 }
 
+// failingAdvice returns the end of a sentence about updates that never succeeded: their commonest error, and what to
+// try.
+func (r *Result) failingAdvice() string {
+	var commonest ErrorCount
+	var method string
+	for _, m := range r.NeverSucceeded() {
+		if !m.Query && len(m.Errors) > 0 && m.Errors[0].Calls > commonest.Calls {
+			commonest, method = m.Errors[0], m.Name
+		}
+	}
+
+	if method == "" {
+		return ". Search for longer, or name the calls with --call"
+	}
+	return fmt.Sprintf(", most often %s (%s). Give valid arguments with --call, or prepare a state with --workload",
+		method, commonest.Text)
+}
+
 // reservations returns the end of the summary of a search that held, which says what weakens that verdict.
-func (r *Result) reservations() string {
-	text := r.failingUpdates()
+// It ends with text, which may be empty.
+func (r *Result) reservations(text string) string {
 	if len(r.unknown) > 0 {
 		text = strings.Join(r.unknown, ", ") + " got random bytes for commands" + clause(", and ", text)
 	}
@@ -204,18 +222,35 @@ func (t *Target) decide(r *Result) (Verdict, string) {
 	if reason := t.undecided(r); reason != "" {
 		return Undecided, reason
 	}
+	if failing := r.failingUpdates(); failing != "" {
+		return Held, r.held(failing + r.failingAdvice())
+	}
+	return Held, r.held("")
+}
+
+// held returns the summary of a result that held. failing is its last reservation, or "".
+func (r *Result) held(failing string) string {
 	properties := uint64(0)
 	for _, c := range r.Canisters {
 		properties += uint64(len(c.Properties))
 	}
-	work := display.Count(r.Steps, "step") + r.reservations()
+	work := display.Count(r.Steps, "step") + r.reservations(failing)
 	if r.Replays != nil {
 		work = display.Count(uint64(len(r.Replays)), "replayed sequence")
 	}
 	if properties == 0 {
-		return Held, fmt.Sprintf("no upgrade failed in %s. The application was not judged: it has no property", work)
+		return fmt.Sprintf("no upgrade failed in %s. The application was not judged: it has no property", work)
 	}
-	return Held, fmt.Sprintf("%s held in %s", display.Count(properties, "property"), work)
+	return fmt.Sprintf("%s held in %s", display.Count(properties, "property"), work)
+}
+
+// Headline is like Summary, whose beginning scripts match, but for a reader. It names updates that never succeeded
+// before the good news, since the code behind them was not tested.
+func (r *Result) Headline() string {
+	if failing := r.failingUpdates(); failing != "" && r.Verdict == Held {
+		return failing + r.failingAdvice() + ". Otherwise " + r.held("")
+	}
+	return r.Summary
 }
 
 // undecided returns the reason why the result r, which has no confirmed violation, cannot count as a pass. It returns
@@ -224,14 +259,16 @@ func (t *Target) undecided(r *Result) string {
 	if len(r.Violations) > 0 {
 		return r.Violations[0].Sentence() + ", but a new machine without probes did not repeat it"
 	}
-	var updates, succeeded, upgrades, properties uint64
+	var updates, succeeded, invalid, upgrades, properties uint64
 	var unanswered []string
 	slow := false
 	for _, c := range r.Canisters {
 		upgrades, properties = upgrades+c.Upgrades.Succeeded, properties+uint64(len(c.Properties))
 		for _, m := range c.Methods {
 			if !m.Query {
-				updates, succeeded = updates+1, succeeded+m.Passed()
+				updates++
+				succeeded += m.Passed()
+				invalid += m.invalidPassed
 			}
 		}
 		for _, p := range c.Properties {
@@ -246,6 +283,8 @@ func (t *Target) undecided(r *Result) string {
 		return "interrupted after " + display.Count(r.Steps, "step") + " without a violation"
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
 		return "no update succeeded in " + display.Count(r.Steps, "step")
+	case r.Replays == nil && succeeded > 0 && succeeded == invalid: // a program may ignore what it does not know
+		return "no kind of command succeeded in " + display.Count(r.Steps, "step") + r.failingAdvice()
 	case slices.ContainsFunc(r.Replays, func(p Replay) bool { return p.Steps > 0 && p.Skipped == p.Steps }):
 		return "no step of a sequence applied"
 	case len(unanswered) > 0 && slow:

@@ -304,7 +304,11 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 	}
 	if r.Verdict != runner.Violation {
 		b.WriteString(propertyHint(r))
-		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), cli.Verdict(out, r.Terms, r.Summary))
+		summary := r.Summary
+		if cli.NewScreen(out).Terminal {
+			summary = r.Headline()
+		}
+		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), cli.Verdict(out, r.Terms, summary))
 	}
 	for _, v := range r.Violations {
 		b.WriteString(violationText(out, r, v))
