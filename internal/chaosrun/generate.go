@@ -60,7 +60,7 @@ func (c *Config) builtin() bool {
 // generate returns the plan of a seed. It lets base generate the faults, and then varies the workload and the
 // replicas' internals. builtin says whether the plan's own workload runs.
 func generate(seed uint64, shape plan.Shape, base func(uint64, plan.Shape) *plan.Plan, builtin bool) *plan.Plan {
-	shape.Trackers, shape.Opts = trackersOf(seed), optsOf(seed)
+	shape.Trackers, shape.Opts = trackersOf(seed), optsOf(seed, builtin && !shape.Command)
 	if shape.Command { // a user's tests have timeouts
 		return base(seed, shape)
 	}
@@ -114,13 +114,20 @@ func trackersOf(seed uint64) (names []string) {
 	return names
 }
 
-// optsOf returns the optimisation levels that a seed's replicas choose from.
-func optsOf(seed uint64) []string {
+// optsOf returns the optimisation levels that a seed's replicas choose from. A user's module is compiled again after
+// every edit, so it gets only the level of Cranelift that OptTiered uses too.
+func optsOf(seed uint64, builtin bool) []string {
 	if seed%mixOptsEvery != 0 {
 		return []string{""} // the default
 	}
-	return []string{string(canister.OptNone), string(canister.OptSpeed), string(canister.OptSpeedAndSize),
-		string(canister.OptBaseline), string(canister.OptTiered)}
+
+	// Both lists have the same length, so that the rest of a seed's plan does not depend on the choice.
+	none, speedAndSize := canister.OptNone, canister.OptSpeedAndSize
+	if !builtin {
+		none, speedAndSize = canister.OptSpeed, canister.OptSpeed
+	}
+	return []string{string(none), string(canister.OptSpeed), string(speedAndSize), string(canister.OptBaseline),
+		string(canister.OptTiered)}
 }
 
 // varyReplicas lowers the replicas' thresholds, in three plans of four.

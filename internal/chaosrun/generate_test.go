@@ -87,3 +87,22 @@ func TestUsersWorkloadKeepsItsRate(t *testing.T) {
 		t.Errorf("rates: built-in %g, user's %g, usual %g", builtin.Workload.Rate, users.Workload.Rate, usual)
 	}
 }
+
+// Each level of Cranelift compiles a user's module again after every edit.
+func TestUsersModulesHaveOneLevelBesideWinch(t *testing.T) {
+	for builtin, want := range map[bool][]string{
+		false: {"baseline", "speed", "tiered"},
+		true:  {"baseline", "none", "speed", "speed-and-size", "tiered"},
+	} {
+		var levels []string
+		for seed := uint64(10); seed <= 200; seed += 10 {
+			for _, o := range generate(seed, plan.Shape{Layer: plan.Sim}, plan.Generate, builtin).Replicas {
+				levels = append(levels, o.Opt)
+			}
+		}
+		slices.Sort(levels)
+		if got := slices.Compact(levels); !slices.Equal(got, want) {
+			t.Errorf("built-in %t: the levels are %q, want %q", builtin, got, want)
+		}
+	}
+}
