@@ -89,8 +89,6 @@ type Job struct {
 	Rerun, Shrink string
 	// Twice runs the job a second time, to check that it repeats.
 	Twice bool
-	// Certain makes a failed simulation search for the moment from which the failure was inevitable.
-	Certain bool
 	// Progressed, if not nil, receives the progress of real processes.
 	Progressed func(real.Progress)
 	// Step, if not nil, receives a line that says how far a simulation is. It needs Dir.
@@ -122,6 +120,8 @@ type Outcome struct {
 	// One of Sim and Real has the details, unless the run was abandoned or could not be completed.
 	Sim  *sim.Result
 	Real *real.Result
+
+	failed *failedSimulation
 }
 
 // Exact reports whether a run of real processes can be repeated exactly: it was traced, and nothing suggests that a

@@ -106,15 +106,36 @@ func (s *Simulator) Run(ctx context.Context, j Job) Outcome {
 		j.Dir, j.Twice = "", false
 		return Outcome{Job: j, Verdict: out.Result.Verdict, Took: out.Took, Err: err, Interrupted: true, Abandoned: true}
 	}
-	var err error
-	if j.Certain && c.Turn.At == 0 && c.Turn.Round == 0 && j.Dir != "" && out.Result.Verdict.Judgement == check.Violated {
-		step("the run failed: searching for the moment from which that was inevitable")
-		out.Result.Verdict.Certain, err = s.Pool.Certain(ctx, out)
-	}
 	step("writing the report")
 	o := s.conclude(j, &out)
-	o.Err = errors.Join(o.Err, err)
+	if c.Turn.At == 0 && c.Turn.Round == 0 && j.Dir != "" && o.Verdict.Judgement == check.Violated {
+		o.failed = &failedSimulation{pool: s.Pool, outcome: out}
+	}
 	return o
+}
+
+// failedSimulation is a run that Outcome.FindCertain can repeat.
+type failedSimulation struct {
+	pool    *sim.Pool
+	outcome sim.Outcome
+}
+
+// FindCertain searches for the moment from which a failed simulation could only fail, which takes about twenty more
+// runs. It adds the result to the verdict and the report. It does nothing for any other outcome.
+func (o *Outcome) FindCertain(ctx context.Context) {
+	if o.failed == nil {
+		return
+	}
+	if o.Step != nil {
+		o.Step("the run failed: searching for the moment from which that was inevitable")
+	}
+
+	certain, err := o.failed.pool.Certain(ctx, o.failed.outcome)
+	o.Verdict.Certain = certain
+	if err == nil && certain != nil {
+		err = report.Complete(o.Dir, o.Plan.String(), o.Verdict)
+	}
+	o.Err = errors.Join(o.Err, err)
 }
 
 // conclude converts a simulation's outcome, and completes its report if it has one.

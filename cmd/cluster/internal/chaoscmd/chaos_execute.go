@@ -109,7 +109,7 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 // runIn runs a plan once, with its report in dir.
 func (o *chaosCommand) runIn(ctx context.Context, out *chaosOutput, p *plan.Plan, dir string) chaosRun {
 	j := o.job(p, dir, o.repeatWithCopy(dir))
-	if j.Certain = o.certain; o.command.args == nil || out.json { // a status line would garble a command's output
+	if o.command.args == nil || out.json { // a status line would garble a command's output
 		j.Progressed = out.progress
 		out.step("preparing the run")
 	} else {
@@ -119,6 +119,11 @@ func (o *chaosCommand) runIn(ctx context.Context, out *chaosOutput, p *plan.Plan
 
 	r := chaosRun{Outcome: o.runner.Run(ctx, j), until: o.turn.until, untilRound: o.turn.round}
 	o.diagnose(ctx, &r)
+
+	// The brief output shows calls that fail without a cluster in place of the cluster's events.
+	if explained := out.brief && r.story.NeedsNoFaults(); o.certain && !explained {
+		r.FindCertain(ctx)
+	}
 	return r
 }
 
