@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
 	"github.com/lockstep-raft/lockstep/internal/story"
 )
@@ -238,16 +239,22 @@ func (e *execution) require(n need) {
 // without a failure.
 func (e *execution) conclude(listCalls bool) outcome {
 	judged := e.journal.finish()
+	missing := e.journal.reachedMissing()
 	failedOutsideClient := e.t.Failed() && !e.failedBefore
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	o := e.result
 	steps := e.steps
+	if missing == "" && o.Failure != nil { // a property is no call
+		missing = callresult.Missing(o.Failure.Text)
+	}
 
 	// A wrong reply takes precedence over the failure of a client that may have believed it. A mere doubt does not.
 	judgeDecides := judged != nil && (o.Failure == nil || !judged.Undecided)
 	switch {
+	case missing != "":
+		o.Failure = &failure{Check: checkTest, Undecided: true, Text: missing}
 	case failedOutsideClient:
 		o.Failure = &failure{Check: checkTest, Undecided: true,
 			Text: "the test's T has failed during the run, or the " +

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
 	"github.com/lockstep-raft/lockstep/node"
 )
@@ -78,6 +79,8 @@ type journal struct {
 	announced    map[announcement][]string
 	pending      map[fsm.Ref]*entry // the calls that wait for other programs
 	steps        int
+	// missing is the first result of callresult.Missing for an entry, or "".
+	missing string
 }
 
 type sessionState struct {
@@ -259,6 +262,7 @@ func (j *journal) add(e *entry) {
 		return
 	}
 	e.steps = j.steps
+	j.missing = cmp.Or(j.missing, callresult.Missing(e.result.Text))
 
 	at := len(j.window)
 	if e.compare(j.last) >= 0 {
@@ -314,4 +318,12 @@ func (j *journal) finish() *failure {
 	j.closed = true
 	j.pass(func() bool { return len(j.window) > 0 })
 	return j.judge.failure
+}
+
+// reachedMissing returns the reason why the run is undecided, if a call has reached a function that the build has
+// replaced. Otherwise it returns "".
+func (j *journal) reachedMissing() string {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.missing
 }

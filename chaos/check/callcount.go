@@ -27,7 +27,8 @@ type CallCount struct {
 	// Errors is the number of those calls that replied with an error: a Go method's error, or a Candid variant's case
 	// Err or Error.
 	Errors uint64 `json:"errors,omitempty"`
-	// Reason is the most common reason given, or "". If Errors is not 0, it is the most common error.
+	// Reason is the most common reason given, or "". If Errors is not 0, it is the most common error. A trap in the
+	// place of a function that is missing on wasip1 takes precedence.
 	Reason string `json:"reason,omitempty"`
 }
 
@@ -48,6 +49,7 @@ type callCount struct {
 	// unkept counts the retries whose session had not kept their long reply.
 	unkept              uint64
 	reasons, errorTexts tally
+	missing             string // the first reason for which callresult.Missing holds
 }
 
 // tally counts up to maxReasons different texts.
@@ -89,6 +91,9 @@ func (counts CallCounts) AddReply(c CallCount, reply []byte) {
 		n.errorTexts.add(calltext.Error(reply))
 	} else if c.Reason != "" {
 		n.reasons.add(c.Reason)
+		if n.missing == "" && callresult.Missing(c.Reason) != "" {
+			n.missing = c.Reason
+		}
 		if c.Ended == "replied" { // no other reply has a reason
 			n.unkept++
 		}
@@ -100,7 +105,7 @@ func (counts CallCounts) List() []CallCount {
 	var out []CallCount
 	for key, n := range counts {
 		count := CallCount{Method: key.method, Query: key.query, Ended: key.ended, Calls: n.calls, Errors: n.errors,
-			Reason: cmp.Or(n.errorTexts.commonest(), n.reasons.commonest())}
+			Reason: cmp.Or(n.missing, n.errorTexts.commonest(), n.reasons.commonest())}
 		if n.errors > 0 && n.errors+n.unkept == n.calls { // a reply that was never seen is no evidence of a success
 			count.Errors = n.calls
 		}
@@ -157,8 +162,14 @@ func deciding(calls []CallCount) (what string, sent []CallCount) {
 
 // NothingDone returns an explanation if updates were sent and none was carried out, and "" otherwise. The explanation
 // names the most common outcome. In a run without updates, the same test is applied to the queries. Replies with errors
-// are left to OnlyErrors.
+// are left to OnlyErrors. It also explains a call that has reached a function that is missing on wasip1.
 func NothingDone(calls []CallCount) string {
+	for _, c := range calls {
+		if missing := callresult.Missing(c.Reason); missing != "" {
+			return textfile.Escape(missing, "")
+		}
+	}
+
 	what, sent := deciding(calls)
 	if len(sent) == 0 || slices.ContainsFunc(sent, CallCount.carriedOut) {
 		return ""

@@ -52,7 +52,7 @@ func (s *Suite) doubts(v *Verdict) (open []string) {
 			open = append(open, f.Checker+": "+f.Reason)
 		}
 	}
-	if why := cmp.Or(NothingDone(v.Calls), s.onlyErrors(v.Calls)); why != "" {
+	if why := cmp.Or(s.missing, NothingDone(v.Calls), s.onlyErrors(v.Calls)); why != "" {
 		open = append(open, why)
 	}
 	if s.early != "" && len(open) == 1 {
@@ -63,7 +63,7 @@ func (s *Suite) doubts(v *Verdict) (open []string) {
 
 // untested counts the doubts that are due to a run that tested too little.
 func (s *Suite) untested(v *Verdict) (n int) {
-	if s.onlyErrors(v.Calls) != "" { // another seed generates other arguments
+	if s.missing == "" && s.onlyErrors(v.Calls) != "" { // another seed generates other arguments
 		n++
 	}
 	for i, r := range s.checkers {

@@ -2,8 +2,10 @@ package check
 
 import (
 	"context"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 )
 
 // Config configures a Suite.
@@ -57,6 +59,8 @@ type Suite struct {
 	// did not happen. early is the reason why the run ended before its plan did, or "".
 	ended bool
 	early string
+	// missing is the first result of callresult.Missing for an event, or "".
+	missing string
 }
 
 // running is an active checker and the violation that it found, if any.
@@ -103,6 +107,9 @@ func New(c Config) *Suite {
 func (s *Suite) Observe(e *history.Event) *Violation {
 	s.totals.Events++
 	s.totals.Duration = max(s.totals.Duration, e.At)
+	if s.missing == "" {
+		s.missing = callresult.Missing(e.Text)
+	}
 	if e.Command {
 		s.commandCounts.learn(e)
 	}
@@ -125,7 +132,7 @@ func (s *Suite) Observe(e *history.Event) *Violation {
 		if r.found != nil {
 			continue
 		}
-		if v := r.observe(e); v != nil {
+		if v := r.observe(e); v != nil && !s.followsMissing(r.name) {
 			v.Checker, v.Before = r.name, s.before.events()
 			s.reported.complete(v)
 			r.found = v
@@ -139,6 +146,12 @@ func (s *Suite) Observe(e *history.Event) *Violation {
 		s.first = found
 	}
 	return found
+}
+
+// followsMissing reports whether the checker judges the user's program, and that has reached a function that the build
+// has replaced. What it does from then on is no evidence.
+func (s *Suite) followsMissing(checker string) bool {
+	return s.missing != "" && slices.Contains([]string{Properties, Replies, Test, Command}, checker)
 }
 
 // learn updates the state that the checkers share. It runs after they have seen the event.
@@ -204,6 +217,9 @@ func (s *Suite) Finish(ctx context.Context) Verdict {
 		}
 		if old := s.outside(r.name); old != nil && f.Violation == nil {
 			f = *old
+		}
+		if f.Violation != nil && r.found == nil && s.followsMissing(r.name) {
+			f.State, f.Violation = Unseen, nil
 		}
 		if f.Violation != nil {
 			f.Violation.Checker = r.name

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -177,8 +178,12 @@ func (v *Violation) String() string {
 	return fmt.Sprintf("%s at %s: %s", v.Checker, history.Clock(v.At), v.Sentence)
 }
 
-// Failed returns the verdict for a run whose harness failed.
+// Failed returns the verdict for a run whose harness failed. If the installation of a Go program has reached a function
+// that is missing on wasip1, the run is undecided instead.
 func Failed(err error) Verdict {
+	if missing := callresult.Missing(fmt.Sprint(err)); missing != "" {
+		return Unfinished(missing)
+	}
 	return Verdict{Judgement: HarnessError, Sentence: fmt.Sprintf("HARNESS ERROR: %v. Nothing is known about the cluster.", err)}
 }
 

@@ -66,6 +66,8 @@ type Stats struct {
 	Messages    value.Cache
 	parts       []candid.Part
 	kind        []byte
+	// missing is the first result of callresult.Missing, or "".
+	missing string
 }
 
 func NewStats(t *Target) *Stats {
@@ -80,6 +82,7 @@ func (s *Stats) Add(other *Stats) {
 	for f, n := range other.faults {
 		s.faults[f] += n
 	}
+	s.missing = cmp.Or(s.missing, other.missing)
 }
 
 // particulars matches the parts of an error's text that vary with the arguments: principals, quoted strings and
@@ -132,6 +135,7 @@ func (s *Stats) answered(center int, r *fsm.Result) {
 	switch class := callresult.Of(r.Status.String(), r.Reply, s.parts); {
 	case class == callresult.Failed:
 		why = r.Status.String() + ": " + r.Text
+		s.missing = cmp.Or(s.missing, callresult.Missing(r.Text))
 	case class == callresult.ErrorReply:
 	case s.refusals.match(center, r.Reply, s.parts):
 		why = "replied with a refusal"

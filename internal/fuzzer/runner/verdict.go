@@ -32,6 +32,9 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 	}
 	t.addNotes(r, guided)
 	r.Verdict, r.Summary = t.decide(r)
+	if total.missing != "" && r.Verdict != Violation {
+		r.Verdict, r.Summary = Undecided, total.missing
+	}
 }
 
 func (a *App) result(total *Stats, coverage Coverage) CanisterResult {

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
@@ -39,7 +40,7 @@ func (s *shardFlag) parse(given bool) error {
 // record keeps the shard's summary in dir while run runs, and returns run's result. run sets the summary's State.
 func (s *shardFlag) record(dir string, id campaign.Identity, run func() error) (err error) {
 	if s.text == "" || dir == "" {
-		return run()
+		return undecidedIfMissing(run())
 	}
 	if id.Build, err = identifyBuild(); err != nil {
 		return err
@@ -47,16 +48,27 @@ func (s *shardFlag) record(dir string, id campaign.Identity, run func() error) (
 	if s.summary, err = campaign.Begin(dir, s.Shard, id); err != nil {
 		return fmt.Errorf("--out: %w", err)
 	}
-	err = run()
+	err = undecidedIfMissing(run())
 	exit := exitOf(err)
 	switch {
-	case exit.Err != nil && exit.Code != cli.ExitUndecided:
+	case exit.Err != nil && (exit.Code != cli.ExitUndecided || callresult.Missing(exit.Err.Error()) != ""):
 		s.summary.State, s.summary.Error = campaign.Failed, exit.Err.Error()
 	case s.summary.State == campaign.Running:
 		s.summary.State = campaign.Interrupted
 	}
 	if failed := s.summary.Save(); failed != nil {
 		return exitAlso(exit, fmt.Errorf("--out: %w", failed))
+	}
+	return err
+}
+
+// undecidedIfMissing returns err, unless that stems from a function that the build has replaced, such as one that the
+// program's initialization calls. The test is then undecided.
+func undecidedIfMissing(err error) error {
+	if exit := exitOf(err); exit.Code == cli.ExitFault && exit.Err != nil {
+		if missing := callresult.Missing(exit.Err.Error()); missing != "" {
+			return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("undecided: " + missing)}
+		}
 	}
 	return err
 }

@@ -1,0 +1,17 @@
+package runner
+
+import (
+	"cmp"
+
+	"github.com/lockstep-raft/lockstep/internal/callresult"
+)
+
+// report is like judge.report, but a trap in the place of a missing function is no failure of the program. It makes the
+// result undecided instead.
+func (r *Runner) report(f *Counterexample) {
+	if missing := callresult.Missing(f.reason); missing != "" {
+		r.Stats.missing = cmp.Or(r.Stats.missing, missing)
+		return
+	}
+	r.judge.report(f)
+}
