@@ -157,6 +157,7 @@ func (s *Summary) unfinished() string {
 	case s.State == OutOfTime && s.Seeds != nil && s.Seeds.Open && s.Total() > 0:
 	case s.State == OutOfTime:
 		return fmt.Sprintf("used up its budget after %d of %d seeds", s.Total(), planned)
+	case s.Total() == planned+1 && s.Runs[check.Violated] > 0 && s.Seeds != nil: // the search after the seeds failed
 	case s.Total() != planned:
 		return fmt.Sprintf("has %d runs, and should have %d", s.Total(), planned)
 	}

@@ -91,6 +91,7 @@ in "cluster call". Without ARG, arguments are generated, or are empty if their t
 --corpus makes the clients play the call sequences that "cluster fuzz --corpus" has saved. A
 simulation skips their waits by moving the clock. With --seeds or --budget, and no calls of yours, a
 short search first makes such a corpus for a Go package. If it finds a violation, no seed runs.
+After the seeds, the search goes on for about half the time that they took.
 
 Some generated plans upgrade your program during the faults, if it is a Go package or has upgrade
 hooks. With --upgrade-from, all do.

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -36,6 +37,9 @@ type batch struct {
 	whole     uint64
 	pending   []uint64
 	unstarted uint64
+
+	// search has the configuration of the search that goes on after the seeds, or is nil.
+	search *fuzzOutput
 
 	sum   check.Batch
 	total chaosTotals
@@ -86,7 +90,8 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 	jobs := func(yield func(chaosrun.Job) bool) {
 		for seed := range b.shard.Seeds(b.seeds) {
 			// The budget stops no run, and allows the first one: a run that is cut short proves nothing.
-			if o.interrupted() || o.budget > 0 && seed != b.shard.First(b.seeds) && time.Since(b.began) >= o.budget {
+			outOfTime := o.budget > 0 && seed != b.shard.First(b.seeds) && time.Since(b.began) >= o.seedBudget(b)
+			if o.interrupted() || outOfTime {
 				return
 			}
 			dir := ""
@@ -112,7 +117,19 @@ func (o *chaosCommand) runBatch(ctx context.Context, b *batch) error {
 			b.out.pace(&pace, &b.sum, &b.total)
 		}
 	})
-	return o.exit(o.concludeBatch(b, paths, time.Since(began)), err)
+	end := batchEnd{figures: b.total.sentence(o.layer.Name, time.Since(began))}
+
+	searched, searchErr := o.searchFurther(ctx, b)
+	switch {
+	case searchErr != nil:
+		end.interruption, err = "the search failed", errors.Join(err, searchErr)
+	case searched == nil:
+	case searched.Verdict == runner.Violation:
+		return errors.Join(o.reportSearch(ctx, b.search, b, searched), err)
+	case searched.Interrupted:
+		end.interruption = "interrupted during the search after the seeds"
+	}
+	return o.exit(o.concludeBatch(b, paths, end), err)
 }
 
 // long reports whether the batch has so many seeds that it does not list the runs that agreed.
@@ -162,10 +179,12 @@ func (e *batchEnd) sentence(b *batch, wanted []history.MarkName) string {
 	return text + b.sum.Sentence(wanted)
 }
 
-// concludeBatch prints and records the result of b, and returns its judgement.
-func (o *chaosCommand) concludeBatch(b *batch, paths campaign.Paths, took time.Duration) check.Judgement {
-	end, state := batchEnd{figures: b.total.sentence(o.layer.Name, took)}, campaign.Finished
+// concludeBatch completes end, prints and records the result of b, and returns its judgement.
+func (o *chaosCommand) concludeBatch(b *batch, paths campaign.Paths, end batchEnd) check.Judgement {
+	state := campaign.Finished
 	switch {
+	case end.interruption != "":
+		state = campaign.Interrupted
 	case b.shard.Len(b.seeds) == 0:
 		end.note = fmt.Sprintf("shard %s has none of the seeds %s, so it tested nothing", b.shard.Shard, b.seeds)
 	case b.next() == 0:

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -79,20 +80,21 @@ func (o *chaosCommand) prepareCorpus(ctx context.Context, c *cobra.Command, b *b
 // makeCorpus searches, and opens the corpus that the search writes to dir. It reports a violation, and then returns the
 // command's exit.
 func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batch, dir string) error {
-	ctx, cancel := context.WithCancel(ctx)
+	cfg, err := o.searchConfig(dir)
+	if err != nil {
+		return err
+	}
+	output := newFuzzOutput(c, &fuzzOptions{own: o.own, outcalls: o.outcalls}, cfg)
+	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
-	go func() {
-		select {
-		case <-o.interrupt:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
 
 	b.out.step("searching for calls that succeed")
-	cfg, result, err := o.search(ctx, dir)
+	result, err := o.search(ctx, cfg.Config, cfg.Options)
 	if err == nil && result.Verdict == runner.Violation {
-		return o.reportSearch(ctx, newFuzzOutput(c, &fuzzOptions{own: o.own, outcalls: o.outcalls}, cfg), b, result)
+		return o.reportSearch(ctx, output, b, result)
+	}
+	if err == nil && judgesProperties(result) {
+		b.search = output
 	}
 	if err == nil {
 		err = o.app.OpenCorpus(ctx, dir)
@@ -111,13 +113,26 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	return nil
 }
 
-func (o *chaosCommand) search(ctx context.Context, dir string) (_ *fuzzConfig, _ *runner.Result, err error) {
+// untilInterrupt returns a context that ends when the user interrupts the command.
+func (o *chaosCommand) untilInterrupt(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-o.interrupt:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}
+
+// searchConfig returns the configuration of the search that writes a campaign's corpus to dir.
+func (o *chaosCommand) searchConfig(dir string) (_ *fuzzConfig, err error) {
 	cfg := new(fuzzConfig)
 	cfg.Options = fuzzer.Options{Seed: campaignSearchSeed, Steps: campaignSearchSteps, Jobs: 1, Corpus: dir}
 	if cfg.Config, err = o.app.RunnerConfig(); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	defer o.app.SaveCompiled()
 
 	// The search has only the new version, whose upgrade to itself the user has not asked for then.
 	if o.own.NoProperties || len(o.own.UpgradeFrom)+len(o.own.UpgradeArgs) > 0 {
@@ -126,13 +141,20 @@ func (o *chaosCommand) search(ctx context.Context, dir string) (_ *fuzzConfig, _
 	if answers, err := outcall.ParseAnswers(o.outcalls.Answers); err == nil { // it fails without --outcalls
 		cfg.Outcalls = answers.Alternatives
 	}
+	return cfg, nil
+}
 
-	target, err := runner.NewTarget(cfg.Config)
+func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fuzzer.Options) (*runner.Result, error) {
+	defer o.app.SaveCompiled()
+	target, err := runner.NewTarget(cfg)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	result, err := fuzzer.Search(ctx, target, cfg.Options, fuzzer.Listener{})
-	return cfg, result, err
+	r, err := fuzzer.Search(ctx, target, options, fuzzer.Listener{})
+	if err == nil && r.Verdict == runner.Undecided && callresult.Missing(r.Summary) != "" {
+		return nil, errors.New(r.Summary) // the seeds might not reach it, and must not pass for that reason
+	}
+	return r, err
 }
 
 // reportSearch saves and prints the violation of a campaign's search, as cluster fuzz does. It returns the exit.
@@ -148,13 +170,16 @@ func (o *chaosCommand) reportSearch(ctx context.Context, f *fuzzOutput, b *batch
 	report, err := f.save(r)
 	b.out.step("")
 
-	v := r.Violations[0]
-	sentence := fmt.Sprintf("VIOLATION: %s. %s", strings.TrimSuffix(v.Sentence(), "."), noSeedRan)
+	v, notice, next := r.Violations[0], noSeedRan, b.shard.First(b.seeds)
+	if b.whole > 0 {
+		notice, next = afterSeeds, b.next()
+	}
+	sentence := fmt.Sprintf("VIOLATION: %s. %s", strings.TrimSuffix(v.Sentence(), "."), notice)
 	o.junit.Add(junit.Case{Name: "search", Status: junit.Violation, Message: sentence,
 		Details: strings.Join(stepLines(r, v), "\n"), Again: v.Again})
 	if s := b.shard.summary; s != nil {
-		s.State, s.Notice, s.Next = campaign.Finished, noSeedRan, b.shard.First(b.seeds)
-		s.Runs[check.Violated] = 1
+		s.State, s.Notice, s.Next = campaign.Finished, notice, next
+		s.Runs[check.Violated]++
 		e := campaign.Example{Seed: r.Seed, Sentence: sentence, Again: v.Again}
 		if v.File != "" {
 			e.Again, e.Sequence = f.o.replayCommand(""), filepath.Join(searchFolder, filepath.Base(v.File))
@@ -166,7 +191,7 @@ func (o *chaosCommand) reportSearch(ctx context.Context, f *fuzzOutput, b *batch
 		b.out.object("summary", map[string]any{"judgement": check.Violated, "sentence": sentence, "runs": b.sum.Runs,
 			"search": r, "report": report})
 	} else {
-		err = errors.Join(err, cli.Paint(b.out.w, violationText(b.out.w, r, v)+"\n"+noSeedRan+"\n"))
+		err = errors.Join(err, cli.Paint(b.out.w, violationText(b.out.w, r, v)+"\n"+notice+"\n"))
 	}
 	return &cli.ExitError{Code: check.Violated.ExitCode(), Err: err}
 }

@@ -2,7 +2,6 @@ package chaoscmd
 
 import (
 	"path/filepath"
-	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -33,7 +32,7 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report string) {
 			s.Reachable, s.Marks[name] = append(s.Reachable, name), m.Succeeded+m.Served
 		}
 	}
-	if !slices.ContainsFunc(r.Canisters, func(c runner.CanisterResult) bool { return len(c.Properties) > 0 }) {
+	if !judgesProperties(r) {
 		s.Notice = whyNotJudged(&f.o.own, f.o.modules)
 	}
 	search := campaign.Example{Seed: r.Seed, Sentence: r.Summary, Again: searchCommand(f.c, r)}

@@ -1,0 +1,80 @@
+package chaoscmd
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// A seed makes few calls of the user's program, and its faults change only their order and times. So a campaign spends
+// about a third of its time on the search. The first steps make the corpus (chaos_corpus.go). The others follow the
+// seeds, and do not change what any seed runs.
+
+// searchStepsPerSeed is the number of steps that take about half the CPU time of a seed, for a typical Go package.
+const searchStepsPerSeed = 10_000
+
+// afterSeeds ends the output of a campaign whose further search has found a violation.
+const afterSeeds = "The search found this violation after the seeds, without faults of a cluster."
+
+// judgesProperties reports whether the search with the result r had a property to check.
+func judgesProperties(r *runner.Result) bool {
+	return slices.ContainsFunc(r.Canisters, func(c runner.CanisterResult) bool { return len(c.Properties) > 0 })
+}
+
+// furtherSteps returns the steps that a shard searches after so many seeds, besides those of the first search.
+func furtherSteps(seeds uint64) uint64 {
+	all := min(seeds, math.MaxUint64/searchStepsPerSeed) * searchStepsPerSeed
+	return all - min(all, campaignSearchSteps)
+}
+
+// seedBudget returns the part of --budget in which seeds start. A range with an end gets all of it, since the campaign
+// cannot pass unless all these seeds run.
+func (o *chaosCommand) seedBudget(b *batch) time.Duration {
+	if b.search != nil && b.seeds.Open {
+		return o.budget - o.budget/3
+	}
+	return o.budget
+}
+
+// searchFurther searches after the seeds of b. It returns nil if it does not search.
+func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Result, error) {
+	steps, left := furtherSteps(b.whole), o.budget-time.Since(b.began)
+	outOfTime := o.budget > 0 && left <= 0
+	ended := outOfTime || b.sum.Runs[check.Violated] > 0 || o.interrupted() || ctx.Err() != nil
+	if b.search == nil || steps == 0 || ended {
+		return nil, nil
+	}
+
+	// The search adds to its corpus, and the commands that repeat a seed name the original.
+	corpus, err := os.MkdirTemp("", "lockstep-corpus-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(corpus)
+	cfg := b.search.cfg
+	if err := os.CopyFS(corpus, os.DirFS(cfg.Corpus)); err != nil {
+		return nil, fmt.Errorf("copy the corpus: %w", err)
+	}
+
+	// No other shard, and no campaign on other seeds, has the same first seed.
+	options := fuzzer.Options{Seed: campaignSearchSeed + b.shard.First(b.seeds), Steps: steps,
+		Duration: max(left, 0), Jobs: o.runner.Parallel(), Corpus: corpus}
+	ctx, cancel := o.untilInterrupt(ctx)
+	defer cancel()
+
+	b.out.step("searching for " + display.Count(steps, "more step"))
+	r, err := o.search(ctx, cfg.Config, options)
+	if err == nil && r.Verdict != runner.Violation && !r.Interrupted {
+		b.out.say(fmt.Sprintf("the search went on for %s with seed %d, and found no violation",
+			display.Count(r.Steps, "step"), r.Seed))
+	}
+	return r, err
+}
