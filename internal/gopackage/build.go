@@ -161,7 +161,7 @@ func (s *source) link(ctx context.Context, files overlay) ([]byte, error) {
 	}
 
 	list, out := filepath.Join(scratch, "overlay.json"), filepath.Join(scratch, "module.wasm")
-	if err := files.write(list, s.settings.replaced); err != nil {
+	if err := s.settings.writeOverlay(list, files); err != nil {
 		return nil, err
 	}
 	args := slices.Concat(linkFlags(s.settings), []string{"-overlay", list, "-o", out, "./" + mainDir})

@@ -5,6 +5,8 @@
 //	                              └──▶ refusals and warnings                      │ with package guest
 //	                                                         module ◀──go build -overlay
 //
+// A dependency that lacks something on wasip1 is built from a patched copy (patch.go).
+//
 // WriteTest turns a failure into a plain Go test for the package, and runs that in a sandbox (nativetest.go).
 //
 // # Invariants

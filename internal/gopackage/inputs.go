@@ -57,7 +57,8 @@ func (in inputs) addAbove(dir, top, name string) {
 }
 
 func (in inputs) addPackages(ctx context.Context, dir string) error {
-	out, err := goCommand(ctx, dir, "list", "-deps",
+	// The build reports errors. It patches a dependency that has no files for the target.
+	out, err := goCommand(ctx, dir, "list", "-deps", "-e",
 		"-json=Dir,Standard,GoFiles,IgnoredGoFiles,CgoFiles,SFiles,HFiles,EmbedFiles,EmbedPatterns,Module", ".")
 	if err != nil {
 		return err

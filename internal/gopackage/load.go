@@ -27,18 +27,30 @@ import (
 type listed struct {
 	ImportPath, Name, Dir string
 	Export, BuildID       string
-	GoFiles               []string
+	GoFiles, CgoFiles     []string
+	SFiles                []string
+	EmbedFiles, Imports   []string
 	Standard              bool
-	Module                *struct {
-		Path, GoVersion string
-		Main            bool
-		Replace         *struct{ Version string }
-	}
+	Module                *listedModule
+	// Error is set only with the flag -e.
+	Error *struct{ Err string }
 }
 
-// isUsers reports whether the package is in a main module, or in a directory that replaces a module.
+type listedModule struct {
+	Path, Version, GoVersion string
+	Dir, GoMod               string
+	Main                     bool
+	Replace                  *struct{ Path, Version string }
+}
+
+// listFlags make go list compile packages, and describe them as listed.
+var listFlags = []string{"-export", "-json=ImportPath,Name,Dir,Export,BuildID,GoFiles,CgoFiles,SFiles," +
+	"EmbedFiles,Imports,Standard,Module,Error"}
+
+// isUsers reports whether the package is in a main module, or in a directory of the user's that replaces a module.
 func (l *listed) isUsers() bool {
-	return l.Module != nil && (l.Module.Main || l.Module.Replace != nil && l.Module.Replace.Version == "")
+	isLocal := l.Module != nil && l.Module.Replace != nil && l.Module.Replace.Version == ""
+	return isLocal && !l.isCopy() || l.Module != nil && l.Module.Main
 }
 
 // checked is one of the user's packages, parsed and type-checked.
@@ -72,11 +84,14 @@ var target = []string{"GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0"}
 var diskStore = regexp.MustCompile(`(?m)^(# |package |\s+imports )\S*` +
 	`(bolt|badger|ristretto|pebble|leveldb|sqlite|lmdb|mdb-go)`)
 
+const diskAdvice = "\nA replica has no files, so it cannot run a database on disk. " + fsmAdvice
+
+// buildFlags override GOFLAGS, which may be meant for tests on the host.
+var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false"}
+
 // goCommand runs the go command for the target in dir, and returns its output.
 func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, error) {
-	// These flags override GOFLAGS, which may be meant for tests on the host.
-	flags := []string{verb, "-trimpath", "-buildvcs=false", "-race=false", "-cover=false"}
-	cmd := newGoCommand(ctx, dir, slices.Concat(flags, settingsOf(ctx).args, args)...)
+	cmd := newGoCommand(ctx, dir, slices.Concat([]string{verb}, buildFlags, settingsOf(ctx).args, args)...)
 	cmd.Env = append(cmd.Env, target...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -96,7 +111,7 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 		fallthrough
 	case text != "":
 		if diskStore.MatchString(text) {
-			text += "\nA replica has no files, so it cannot run a database on disk. " + fsmAdvice
+			text += diskAdvice
 		}
 		return nil, goFailure{fmt.Errorf("go %s for GOOS=wasip1 GOARCH=wasm failed:\n%s", verb, text)}
 	}
@@ -108,7 +123,7 @@ func load(ctx context.Context, dir string) (*source, error) {
 	if files, _ := filepath.Glob(filepath.Join(globEscaper.Replace(dir), "*.go")); len(files) == 0 {
 		return nil, errors.New("it is a directory without Go files: want a Go package, or a .wasm or .wat file")
 	}
-	all, err := list(ctx, dir)
+	all, err := listPatched(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +133,7 @@ func load(ctx context.Context, dir string) (*source, error) {
 		Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{},
 		Instances: map[*ast.Ident]types.Instance{}}}
 	s.settings = settingsOf(ctx)
-	s.warnings = slices.Clone(s.settings.warnings)
+	s.warnings = slices.Concat(s.settings.warnings, s.settings.patches.warnings)
 	s.warnOfToolchain()
 	if len(s.all) == 0 || !s.all[len(s.all)-1].isUsers() {
 		return nil, errors.New("it is in no Go module of yours: run `go mod init NAME` there")
@@ -126,14 +141,24 @@ func load(ctx context.Context, dir string) (*source, error) {
 	return s, s.check()
 }
 
-// list compiles the package in dir, and returns it after its dependencies.
-func list(ctx context.Context, dir string) (all []*listed, err error) {
-	out, err := goCommand(ctx, dir, "list", "-deps", "-export",
-		"-json=ImportPath,Name,Dir,Export,BuildID,GoFiles,Standard,Module", ".")
-	if err != nil {
-		return nil, err
-	}
+// list compiles the package in dir with the patches so far, and returns it after its dependencies.
+func list(ctx context.Context, dir string, flags ...string) (all []*listed, err error) {
+	err = withScratch(func(scratch string) error {
+		overlayFile := filepath.Join(scratch, "overlay.json")
+		if err := settingsOf(ctx).writeOverlay(overlayFile, nil); err != nil {
+			return err
+		}
+		args := slices.Concat(listFlags, flags, []string{"-overlay", overlayFile, "-deps", "."})
+		out, err := goCommand(ctx, dir, "list", args...)
+		if err == nil {
+			all, err = decodeListed(out)
+		}
+		return err
+	})
+	return all, err
+}
 
+func decodeListed(out []byte) (all []*listed, err error) {
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
 		l := new(listed)
 		if err := d.Decode(l); err != nil {

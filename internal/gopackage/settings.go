@@ -22,6 +22,8 @@ type settings struct {
 	modfile, overlayFile string
 	// replaced maps the absolute path of a file to that of its replacement, or to "" if the overlay deletes it.
 	replaced map[string]string
+	// patches apply only to the commands for the target.
+	patches  patches
 	warnings []string
 }
 
@@ -148,7 +150,12 @@ func (s *settings) readOverlay(path, dir string) error {
 
 // readFile returns the contents of a file as the go command sees it.
 func (s *settings) readFile(path string) ([]byte, error) {
-	if replacement, ok := s.replaced[path]; ok {
+	if text, ok := s.patches.files[path]; ok {
+		return text, nil
+	}
+	if original, ok := s.patches.copied[path]; ok {
+		path = original
+	} else if replacement, ok := s.replaced[path]; ok {
 		path = replacement
 	}
 	return os.ReadFile(path)
