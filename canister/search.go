@@ -8,11 +8,12 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
+	"github.com/lockstep-raft/lockstep/memstore"
 )
 
 // Reset sets the canister to s, which may be any state of the same module and is usually an earlier one. Call
 // memstore.Store.Branch beforehand, so that the Store keeps the pages of old states. The cost is proportional to the
-// number of pages that differ, unless the memory has to shrink.
+// number of pages that differ.
 func (c *Canister) Reset(s State) error {
 	if c.broken != nil {
 		return c.broken
@@ -28,12 +29,20 @@ func (c *Canister) Reset(s State) error {
 	return nil
 }
 
-// reset is like advance, but can also shrink the memory. A tracker cannot follow a shrinking memory, so in that case
-// reset detaches the tracker and attaches a new one.
+// reset is like advance, but can also shrink the memory. If the tracker cannot follow that, reset attaches a new one,
+// which loads the whole memory.
 func (in *instance) reset(s State) error {
 	if in.tracked == nil || in.size() <= s.Memory.Size {
 		return in.advance(s)
 	}
+
+	switch err := in.tracked.Shrink(s.Memory); {
+	case err == nil:
+		return errors.Join(in.shrinkTo(s.Memory.Size), in.globals.write(s.Globals))
+	case !errors.Is(err, memstore.ErrSize):
+		return err
+	}
+
 	if err := errors.Join(in.tracked.Detach(), in.shrinkTo(s.Memory.Size)); err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ type SavedState struct {
 func (e *Explorer) Save() SavedState { return SavedState{e.m.state, e.held} }
 
 // Restore makes s the current state. Its cost is proportional to the number of pages that differ. A canister costs more
-// if its memory has to shrink, or if its Wasm instance has to be recreated for a different module.
+// if its Wasm instance has to be recreated for a different module.
 func (e *Explorer) Restore(s SavedState) error {
 	m, now := e.m, e.m.state.canisters
 	m.state, e.held = s.state, s.held

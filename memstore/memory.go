@@ -279,7 +279,7 @@ func (m *Memory) Rollback(size PageCount) error {
 }
 
 // ErrSize is returned by Advance when the engine's memory and the version differ in size. If the version is larger,
-// grow the memory and call Resize. If it is smaller, rebuild the instance.
+// grow the memory and call Resize. If it is smaller, call Shrink or rebuild the instance.
 var ErrSize = errors.New("the engine's memory has another size than the version")
 
 // Resize records that the engine's memory grew to size between messages; the new pages are zero.
@@ -312,16 +312,22 @@ func (m *Memory) Advance(v Version) error {
 	if v.Size != m.size {
 		return fmt.Errorf("advance memory of %d pages to a version of %d: %w", m.size, v.Size, ErrSize)
 	}
-	var pages []PageIndex
-	for c := range pagetrie.Diff(m.version.Pages, v.Pages) {
-		pages = append(pages, PageIndex(c.Key))
-		m.setHandle(PageIndex(c.Key), c.New, c.HasNew)
-	}
-	m.version = v
-	if err := m.tracker.advance(pages); err != nil {
+	if err := m.tracker.advance(m.setVersion(v)); err != nil {
 		return m.fail("advance", err)
 	}
 	return nil
+}
+
+// setVersion replaces m.version by v. It returns the pages below m.size that differ, which the tracker must load.
+func (m *Memory) setVersion(v Version) (pages []PageIndex) {
+	for c := range pagetrie.Diff(m.version.Pages, v.Pages) {
+		m.setHandle(PageIndex(c.Key), c.New, c.HasNew)
+		if c.Key < uint64(m.size) {
+			pages = append(pages, PageIndex(c.Key))
+		}
+	}
+	m.version = v
+	return pages
 }
 
 // Detach stops tracking and frees what the Memory holds; the version stays in the Store. Call it before the engine
