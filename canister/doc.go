@@ -58,7 +58,8 @@
 //
 // [Canister.Together] batches small executions into one transaction, without changing their outcomes (batch.go).
 //
-// For fuzzing, [Canister.Reset] returns to an earlier state, and an [Observer] receives coverage (search.go).
+// For fuzzing, [Canister.Reset] returns to an earlier state, and an [Observer] receives coverage (search.go). A
+// [Burst] makes many calls in one transaction that is then undone (burst.go).
 //
 // The state machine routes and orders calls, and deals with unanswered calls.
 // This package runs one execution at a time and returns the calls that the

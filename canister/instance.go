@@ -36,6 +36,7 @@ type instance struct {
 	kept      Kept
 	certified []byte // the data set by ic0.certified_data_set
 	probed    []byte // the memory that coverage probes write; nil without probes
+	woke      int64  // during a burst, a copy of Clock that is faster to read
 }
 
 // errTrapAtInstantiation is returned by newInstance when the module's element segments do not fit its tables.
@@ -281,4 +282,7 @@ func (in *instance) ahead(now int64) int64 {
 }
 
 // SetClock sets the canister's clock.
-func (in *instance) SetClock(t int64) error { return in.timer.Set(in.store, wasmtime.ValI64(t)) }
+func (in *instance) SetClock(t int64) error {
+	in.woke = t
+	return in.timer.Set(in.store, wasmtime.ValI64(t))
+}

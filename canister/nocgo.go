@@ -79,4 +79,11 @@ func (*Canister) Keep(Kept)                               {}
 func (*Canister) Reset(State) error                       { return errNoEngine }
 func (*Canister) QueryLive(Env, Message) (Outcome, error) { return Outcome{}, errNoEngine }
 
+// Burst is a transaction of many calls. None can be created without cgo.
+type Burst struct{}
+
+func (*Canister) BeginBurst(string) (*Burst, error)      { return nil, errNoEngine }
+func (*Burst) Call(Env, uint64, []byte) (Outcome, error) { return Outcome{}, errNoEngine }
+func (*Burst) End(Observer) error                        { return errNoEngine }
+
 func (*Canister) Audit(memstore.PageIndex, memstore.PageCount) error { return errNoEngine }
