@@ -33,6 +33,7 @@ type overlay map[string][]byte
 func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 	dir, parent := filepath.Join(s.root.Dir, mainDir), s.root.ImportPath+"/"+mainDir+"/"
 	files := overlay{filepath.Join(dir, "main.go"): s.mainFile(p, d, parent+"guest")}
+	files[filepath.Join(dir, "burst.go")] = s.burstFile(p, parent+"guest")
 	if p.hasInterfaces || len(p.migrations) > 0 {
 		s.addTypeLists(files)
 	}

@@ -8,5 +8,7 @@
 // background.go finds the goroutines and timers that an upgrade would lose, and collector.go keeps Go's collector within
 // a message's fuel. Both need the runtime's internals, which only internals_unsafe.go knows.
 //
+// burst_unsafe.go has the faster calls that only a search makes.
+//
 // One message runs at a time. Other goroutines run only while it waits, and after an update until all are blocked.
 package guest

@@ -52,8 +52,10 @@ func stableWrite(offset uint64, data []byte) {
 }
 
 // argument returns the argument of the message.
-func argument() []byte {
-	arg := make([]byte, msgArgDataSize())
+func argument() []byte { return argumentOfSize(int(msgArgDataSize())) }
+
+func argumentOfSize(size int) []byte {
+	arg := make([]byte, size)
 	if len(arg) > 0 {
 		msgArgDataCopy(unsafe.SliceData(arg), 0, uint32(len(arg)))
 	}

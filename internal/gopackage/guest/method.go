@@ -121,7 +121,11 @@ func (m *Method) serve() {
 		reject(errorText(err))
 		return
 	}
+	m.answer(out)
+}
 
+// answer replies with the method's results.
+func (m *Method) answer(out []reflect.Value) {
 	// An error that the method returns is the Err case of a reply. Only an invalid argument is a reject.
 	const caseOk, caseErr = 0, 1 // cases are sorted by the hash of their names
 	data := append(buffer[:0], m.Header...)
@@ -138,6 +142,7 @@ func (m *Method) serve() {
 		data = append(data, caseOk)
 	}
 	for i, c := range m.results {
+		var err error
 		if data, err = c.Append(data, out[i]); err != nil {
 			trap("the result cannot be sent: " + err.Error())
 		}

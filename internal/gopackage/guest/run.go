@@ -28,16 +28,18 @@ func init() {
 
 // run runs the handler of a message. It turns a panic or an endless wait into a trap, which undoes the message.
 func run(handler func()) {
-	defer func() {
-		if p := recover(); p != nil {
-			trap(strings.ToValidUTF8(fmt.Sprint("panic: ", p), "\uFFFD") + places(false))
-		}
-	}()
-
+	defer trapPanic()
 	holdBackWorker()
 	watchdog.Reset(maxWait)
 	handler()
 	watchdog.Stop()
+}
+
+// trapPanic turns a panic into a trap. It must be deferred.
+func trapPanic() {
+	if p := recover(); p != nil {
+		trap(strings.ToValidUTF8(fmt.Sprint("panic: ", p), "\uFFFD") + places(false))
+	}
 }
 
 // maxReusedStack is the largest stack on which a method begins.

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"reflect"
@@ -12,27 +13,52 @@ import (
 // Decode returns the arguments in a message as values of the given types. An empty message has no arguments. A missing
 // argument is an error unless its type is a pointer. The values may alias the message.
 func Decode(message []byte, types []*Type) ([]reflect.Value, error) {
-	r := reader{data: message, values: 1024 + 8*len(message)}
-	var refs []int
-	if len(message) > 0 {
-		refs = r.header()
-	}
-	if r.err != nil {
-		return nil, fmt.Errorf("invalid argument: %w", r.err)
-	}
 	values := make([]reflect.Value, len(types))
 	for i, c := range types {
 		values[i] = reflect.New(c.typ).Elem()
-		if i < len(refs) {
-			r.value(c, values[i], refs[i])
+	}
+	if err := new(Decoder).Decode(message, types, values); err != nil {
+		return nil, err
+	}
+	return values, nil
+}
+
+// Decoder decodes messages into existing variables. It reads a type table only if it differs from the last message's.
+type Decoder struct {
+	header []byte // the last message up to its values
+	table  []wireType
+	refs   []int
+}
+
+// Decode is like the function Decode, and stores the arguments in values. The Decoder keeps a reference to the
+// message's header, which no value aliases.
+func (d *Decoder) Decode(message []byte, types []*Type, values []reflect.Value) error {
+	r := reader{data: message, values: 1024 + 8*len(message)}
+	switch {
+	case len(message) == 0:
+		*d = Decoder{}
+	case len(d.header) > 0 && bytes.HasPrefix(message, d.header):
+		r.data, r.table = message[len(d.header):], d.table
+	default:
+		refs := r.header()
+		if r.err != nil {
+			return fmt.Errorf("invalid argument: %w", r.err)
+		}
+		*d = Decoder{header: message[:len(message)-len(r.data)], table: r.table, refs: refs}
+	}
+
+	for i, c := range types {
+		values[i].SetZero()
+		if i < len(d.refs) {
+			r.value(c, values[i], d.refs[i])
 		} else if c.typ.Kind() != reflect.Pointer {
 			r.fail("missing: want %v", c.typ)
 		}
 		if r.err != nil {
-			return nil, fmt.Errorf("invalid argument %d: %w", i+1, r.err)
+			return fmt.Errorf("invalid argument %d: %w", i+1, r.err)
 		}
 	}
-	return values, nil
+	return nil
 }
 
 // value reads a value of the message's type ref into v, which is zero.
