@@ -10,7 +10,8 @@ import (
 // Options control a search.
 type Options struct {
 	Seed uint64
-	// Steps and Duration end the search, whichever comes first. 0 means no limit.
+	// Steps and Duration end the search, whichever comes first. 0 means no limit. Steps does not count the steps of
+	// bursts, which come on top.
 	Steps    uint64
 	Duration time.Duration
 	// Jobs is the number of workers, at least 1.
@@ -30,7 +31,14 @@ type Technique string
 const (
 	TechniqueGuidance Technique = "guidance" // coverage instrumentation, the corpus, and solving comparisons
 	TechniqueStates   Technique = "states"   // resuming from saved states, instead of replaying from the initial state
+	TechniqueBursts   Technique = "bursts"   // many calls of a Go program in one transaction; it needs the other two
 )
+
+// guided reports whether the search measures coverage.
+func (o *Options) guided() bool { return !o.Without.Has(TechniqueGuidance) }
+
+// saves reports whether the search saves states.
+func (o *Options) saves() bool { return o.guided() && !o.Without.Has(TechniqueStates) }
 
 // Cranelift's code makes a search of a Go program about 1.4 times as fast as Winch's. Up to these limits, that gains
 // less than the compiler takes.

@@ -62,8 +62,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	}
 
 	s.phase("compiling")
-	probes := !o.Without.Has(TechniqueGuidance)
-	if s.engine, err = t.NewEngineAt(o.level(), probes); err != nil {
+	if s.engine, err = t.NewEngineAt(o.level(), o.guided()); err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
@@ -87,6 +86,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	for _, w := range s.workers {
 		total.Add(w.Stats)
 		result.CutShort += w.Cut
+		result.BurstSteps += w.bursts.Executed
 	}
 	if err := s.saveCorpus(); err != nil {
 		result.Notes = append(result.Notes, "The corpus was not saved: "+err.Error())
@@ -95,7 +95,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	if err := s.finish(ctx, result); err != nil {
 		return nil, err
 	}
-	t.Summarize(result, total, s.coverage.taken, len(o.Without) == 0)
+	t.Summarize(result, total, s.coverage.taken, o.saves())
 	return result, nil
 }
 
@@ -162,7 +162,7 @@ func (s *search) runWorkers(ctx context.Context, seeds [][]sequence.Step) error 
 		select {
 		case err := <-ended:
 			for _, w := range s.workers {
-				w.shownSteps.Store(w.Executed)
+				w.shownSteps.Store(w.countedSteps())
 			}
 			s.timeline = append(s.timeline, s.progress())
 			return err

@@ -36,6 +36,7 @@ type worker struct {
 	strategies []*scheduled
 	// walker is one of the strategies. Its milestones hold saved states, as the corpus does.
 	walker *walker
+	bursts *bursts
 
 	corpus []*entry
 	// onNewEdge holds the functions that are called with each entry that has reached a new edge.
@@ -94,6 +95,7 @@ func (s *search) newWorker(index int) (*worker, error) {
 	w.generator.findCallers()
 	w.walker = newWalker(w)
 	w.strategies = newStrategies(w)
+	w.bursts = newBursts(w)
 	return w, nil
 }
 
@@ -115,7 +117,7 @@ func (w *worker) noteWarning(f *runner.Counterexample) {
 
 // done reports whether the worker's search has ended.
 func (w *worker) done() bool {
-	w.shownSteps.Store(w.Executed)
+	w.shownSteps.Store(w.countedSteps())
 	return w.Executed >= w.search.stepsOf(w.index) || len(w.found) >= maxWarnings ||
 		len(w.found) > 0 && !w.search.options.KeepGoing
 }
@@ -147,6 +149,9 @@ func (w *worker) run(seeds [][]sequence.Step) error {
 		work, executed := w.Work, w.Executed
 		err = w.runSequence(s.work(w.Work), func() error { return s.explore(w) })
 		w.charge(s, w.Work-work)
+		if err == nil {
+			err = w.bursts.follow(w.Work - work)
+		}
 
 		idle++
 		if w.Executed > executed {
@@ -208,7 +213,7 @@ func (w *worker) step(s sequence.Step) error {
 	return err
 }
 
-func (w *worker) saves() bool { return len(w.search.options.Without) == 0 }
+func (w *worker) saves() bool { return w.search.options.saves() }
 
 func (w *worker) steps(steps []sequence.Step) error {
 	for _, s := range steps {

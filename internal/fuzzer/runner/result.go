@@ -36,6 +36,8 @@ type Result struct {
 	Steps       uint64  `json:"steps"`
 	Seconds     float64 `json:"seconds"`
 	Interrupted bool    `json:"interrupted,omitempty"`
+	// BurstSteps counts the steps of bursts. Steps includes them, unless the search had a limit on its steps.
+	BurstSteps uint64 `json:"burst_steps,omitempty"`
 
 	Violations []*Failure `json:"violations"`
 	Warnings   []*Failure `json:"warnings"`

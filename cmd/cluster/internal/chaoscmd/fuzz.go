@@ -114,7 +114,7 @@ run.`,
 	markRefusals(c, &o.junit, &o.shard)
 	f.StringSliceVar(&o.without, "without", nil,
 		"turn off these `parts` of the fuzzer, to measure their benefit: guidance (coverage feedback), states "+
-			"(resuming from saved states)")
+			"(resuming from saved states), bursts (many calls of a Go package in one transaction)")
 	hideSelfTestFlags(c, "without")
 	return c
 }
@@ -204,7 +204,7 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 	if cfg.FailOn, err = sequence.ParseFailOn(o.failOn); err != nil {
 		return cfg, fmt.Errorf("--fail-on: %w", err)
 	}
-	techniques := []fuzzer.Technique{fuzzer.TechniqueGuidance, fuzzer.TechniqueStates}
+	techniques := []fuzzer.Technique{fuzzer.TechniqueGuidance, fuzzer.TechniqueStates, fuzzer.TechniqueBursts}
 	if cfg.Without, err = sequence.ParseSet(o.without, techniques); err != nil {
 		return cfg, fmt.Errorf("--without: %w", err)
 	}
