@@ -5,6 +5,7 @@ import (
 	"math"
 	"testing"
 
+	"example.com/services/measure"
 	"github.com/google/uuid"
 	"pgregory.net/rapid"
 )
@@ -41,7 +42,7 @@ func TestRapid(t *testing.T) {
 		}
 		name := func(t *rapid.T) string { return pick(t, "a", "b", "c", "") }
 		cur := func(t *rapid.T) Currency { return pick(t, USD, USD, EUR, "") }
-		t.Repeat(map[string]func(*rapid.T){
+		measure.Repeat(t, map[string]func(*rapid.T){
 			"plan": func(t *rapid.T) {
 				r, err := s.CreatePlan(CreatePlanRequest{name(t), cur(t), int64(num(t)), opt(t, num(t))})
 				keep(&plans, r.ID, err)

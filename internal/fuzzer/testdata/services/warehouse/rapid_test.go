@@ -5,6 +5,7 @@ import (
 	"math"
 	"testing"
 
+	"example.com/services/measure"
 	"github.com/google/uuid"
 	"pgregory.net/rapid"
 )
@@ -28,7 +29,7 @@ func TestRapid(t *testing.T) {
 			}
 			return ids[kind][rapid.IntRange(0, len(ids[kind])-1).Draw(t, kind)]
 		}
-		t.Repeat(map[string]func(*rapid.T){
+		measure.Repeat(t, map[string]func(*rapid.T){
 			"create": func(t *rapid.T) {
 				v, err := s.CreateProduct(CreateProductRequest{str.Draw(t, "sku"), price.Draw(t, "price"), rapid.Bool().Draw(t, "final")})
 				keep("product", v.ID, err)
