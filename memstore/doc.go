@@ -79,6 +79,7 @@
 //
 // History is linear: at most one of the memories attached to a version commits. Others are queries
 // (MemoryConfig.Query). After Store.Branch the versions may form a tree, and Store.Collect frees pages instead of Pins.
+// Memory.Shrink returns to a smaller version (shrink.go).
 // An old version can also be kept indefinitely without a Pin: see Shared.
 //
 // # Without cgo

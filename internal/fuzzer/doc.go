@@ -20,6 +20,8 @@
 //	  Start        Move       Blocked    Refused Tried  Accepted  Recorded
 //	  Shorten, Resume, Pursue                           FollowUp  Replied
 //
+// After each sequence, a Go program gets bursts: many random updates in one transaction (burst.go, burst_share.go).
+//
 // A strategy is added or removed by one line in newStrategies, and a heuristic by one in newHeuristics.
 // BenchmarkWithout measures each.
 //
@@ -27,6 +29,7 @@
 //
 //   - A worker's steps depend only on the Target, the Options and its number. Workers share nothing while they search.
 //   - Only walks leave out checks of the invariants: after steps that they replay or measure (see checks).
+//   - A burst reports no failure and adds nothing to the corpus. Only its replay with worker.step does.
 //
 // # Goroutines
 //
