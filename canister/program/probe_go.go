@@ -1,8 +1,10 @@
 package program
 
 import (
-	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosymbol"
 )
 
 // goProbed reports for each function of a built Go package whether it gets probes: those of the packages that
@@ -14,31 +16,11 @@ func (p *Program) goProbed() (probed []bool) {
 	if !ok {
 		return nil
 	}
-	prefixes := map[string]bool{}
-	for path := range strings.FieldsSeq(string(paths)) {
-		prefixes[goPrefix(path)] = true
-	}
-	found := false
-	for _, name := range p.FunctionNames() {
-		listed := false
-		for i := 0; i < len(name) && !listed; i++ {
-			listed = name[i] == '.' && prefixes[name[:i]]
-		}
-		probed, found = append(probed, listed), found || listed
-	}
-	if !found {
+	probed = gosymbol.InPackages(p.FunctionNames(), strings.Fields(string(paths)))
+	if !slices.Contains(probed, true) {
 		return nil
 	}
 	return probed
-}
-
-var notInGoNames = regexp.MustCompile(`[^\w.]`)
-
-// goPrefix returns an import path as Go's linker writes it in function names. It escapes the dots of the last element
-// as %2e, and then replaces all punctuation but dots with underscores.
-func goPrefix(path string) string {
-	last := strings.LastIndexByte(path, '/') + 1
-	return notInGoNames.ReplaceAllString(path[:last]+strings.ReplaceAll(path[last:], ".", "%2e"), "_")
 }
 
 // appendNonZeroCount appends code that increments the counter at offset, and wraps from 255 to 1. A function that was
