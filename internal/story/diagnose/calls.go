@@ -11,9 +11,11 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -34,6 +36,9 @@ type calls struct {
 	upgradeArg []byte
 	list       []timedStep
 	argBytes   int
+	// succeeded has the calls that may have issued IDs, and messages decodes them.
+	succeeded *value.Call
+	messages  value.Cache
 	// obstacle says why the list cannot be replayed, or is "".
 	obstacle string
 }
@@ -73,9 +78,29 @@ func (c *calls) add(m *fsm.Message, r *fsm.Result, time int64) {
 		return
 	}
 
+	// Labels are even, which leaves room for the waits.
+	step.Label = 2 * (len(c.list) + 1)
+	if step.Action == sequence.Call {
+		c.bind(&step, r)
+	}
+
 	c.list = append(c.list, timedStep{step, time})
 	if c.argBytes += len(step.Arg); len(c.list) > maxCalls || c.argBytes > maxArgBytes {
 		c.obstacle = "there are too many"
+	}
+}
+
+// bind finds the references of a call, whose result is r. Without Raft, the program issues other random IDs.
+func (c *calls) bind(step *sequence.Step, r *fsm.Result) {
+	if c.messages == nil {
+		c.messages = value.Cache{}
+	}
+
+	step.References = c.messages.Bind(c.succeeded, step.Arg, nil)
+	if len(r.Reply) <= value.MaxMessageBytes && callresult.Of(r.Status.String(), r.Reply, nil) == callresult.Succeeded {
+		reply := bytes.Clone(r.Reply)
+		c.succeeded = c.succeeded.Then(value.Call{Label: step.Label, Arg: step.Arg, Reply: reply,
+			Decoded: c.messages.InJSON(reply)})
 	}
 }
 
