@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/command"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -31,6 +32,7 @@ type Module struct {
 	goPackage        bool            // it was built from a Go package
 	goInterface      string          // the text of Interface, if that is a Go package's own
 	commands         command.Methods // what a Go package's methods decode; only generating calls needs them
+	hints            hints.Hints     // likewise
 	// Ticks is set if the module exports a timer or a heartbeat handler, which can create rounds without any client
 	// message.
 	Ticks bool `json:"-"`
@@ -116,6 +118,7 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 			m.goInterface = string(did)
 			section, _ := p.Metadata(command.Metadata)
 			m.commands = command.Load(section, d)
+			m.hints = hints.Load(func(name string) []byte { return p.Sections[program.PrivateSection+name] }, d)
 		}
 	}
 	m.readGoMethods(p)
@@ -133,6 +136,7 @@ func (m *Module) Describe(d *candid.Description) {
 	m.Interface, m.Arg = d, madeUp(d.Init, rand.New(rand.NewPCG(0, 0)))
 	m.goInterface = ""
 	m.commands = nil
+	m.hints = hints.Hints{}
 	m.findProperties()
 }
 

@@ -24,7 +24,12 @@ func (m *Module) generatedArg(method string, r *rand.Rand) []byte {
 	if arg := generatedCommand(m.commands[method], r); arg != nil {
 		return arg
 	}
-	arg := madeUp(m.Interface.Methods[method].Args, r)
+
+	types := m.Interface.Methods[method].Args
+	if m.needsHints(types, 0) {
+		return m.hintedArg(types, r)
+	}
+	arg := madeUp(types, r)
 	if m.goPackage {
 		return useHotValues(arg, r)
 	}
