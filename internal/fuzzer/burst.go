@@ -127,11 +127,11 @@ func (b *bursts) explore() error {
 func (b *bursts) pickStart() *runner.State {
 	w, g := b.w, b.generator
 	if len(w.corpus) > 0 && g.WithProbability(50) {
-		if e := generate.Pick(g, w.corpus); e.after != nil && e.trace.Size() <= mostBurst {
+		if e := generate.Pick(g, w.corpus); e.after != nil && w.lengthOf(e.trace) <= mostBurst {
 			return e.after
 		}
 	}
-	return &w.First
+	return w.base
 }
 
 // generate applies random steps to the running burst.

@@ -79,8 +79,19 @@ func (v *valuer) readConstants(a *runner.App, m *canister.Module) {
 	if m.Probes != nil {
 		c.Integers = m.Probes.Constants
 	}
+	if a.IsGoPackage() {
+		c.Hints = &a.Last.Hints
+	}
 	v.SetConstants(a.Name, c)
+
+	// The strings in a Go binary have no separators, and most are those of the runtime.
 	v.words[a.Name] = c.Words
+	if len(source.Strings) > 0 {
+		v.words[a.Name] = nil
+	}
+	for _, text := range source.Strings {
+		v.words[a.Name] = append(v.words[a.Name], []byte(text))
+	}
 
 	// Most integers in a Go binary are addresses, so those of its source are preferred.
 	integers := c.SourceIntegers

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -19,13 +18,10 @@ import (
 // maxCorpusSteps limits the length of a sequence that is saved to the corpus folder.
 const maxCorpusSteps = 2000
 
-// seeds returns the sequences that every worker runs first: the configured messages, then the corpus folder's files.
+// seeds returns the sequences that every worker runs first: the corpus folder's files.
 func (s *search) seeds(result *runner.Result) ([][]sequence.Step, error) {
 	t := s.target
 	var seeds [][]sequence.Step
-	if steps := messageSteps(t); len(steps) > 0 {
-		seeds = append(seeds, steps)
-	}
 	if s.options.Corpus == "" {
 		return seeds, nil
 	}
@@ -55,28 +51,6 @@ func (s *search) seeds(result *runner.Result) ([][]sequence.Step, error) {
 	return seeds, nil
 }
 
-var changeActions = map[fsm.Kind]sequence.Action{fsm.KindStop: sequence.Stop, fsm.KindStart: sequence.Start,
-	fsm.KindUpgrade: sequence.Upgrade}
-
-// messageSteps converts Config.Messages to a sequence of steps. Each message completes, with all calls that it causes,
-// before the next is sent.
-func messageSteps(t *runner.Target) (steps []sequence.Step) {
-	for _, m := range t.Config.Messages {
-		s := sequence.Step{Action: changeActions[m.Change], Canister: m.Canister}
-		if m.Change == 0 {
-			s = sequence.Step{Action: sequence.Call, Caller: m.Caller, Canister: m.Canister, Method: m.Method,
-				Arg: m.Arg, Times: 1}
-			if s.Caller == nil {
-				s.Caller = t.Owner()
-			}
-		}
-		if s.Action != 0 {
-			steps = append(steps, s)
-		}
-	}
-	return steps
-}
-
 // saveCorpus writes the sequences that reached new edges to the corpus folder, if there is one. It omits seeds,
 // sequences longer than maxCorpusSteps, and prefixes of other sequences.
 func (s *search) saveCorpus() error {
@@ -86,7 +60,7 @@ func (s *search) saveCorpus() error {
 	}
 	for _, w := range s.workers {
 		entries := slices.DeleteFunc(slices.Clone(w.corpus), func(e *entry) bool {
-			return e.seeded || e.novelty != newEdge || e.trace.Len() > maxCorpusSteps
+			return e.seeded || e.novelty != newEdge || e.trace.Len() > w.base.Trace.Len()+maxCorpusSteps
 		})
 		slices.SortStableFunc(entries, func(a, b *entry) int { return b.trace.Len() - a.trace.Len() })
 		written := map[*sequence.Trace]bool{}
@@ -114,14 +88,25 @@ type entry struct {
 	// after is the saved state after the sequence, and beforeCall the one before its last call. Both are nil if the
 	// states were not saved, or were discarded to free memory.
 	after, beforeCall *runner.State
-	novelty           novelty
-	picks             int
-	seeded            bool // the sequence came from the corpus folder or the other seeds, and is not saved again
+	// novelty is that of all code, and own that of the user's own Go packages.
+	novelty, own novelty
+	// picks counts the results of pickEntry, and resumed the starts of the strategy typedCalls.
+	picks, resumed int
+	// variety is the number of different updates of Go packages that have succeeded in it.
+	variety int
+	seeded  bool // the sequence came from the corpus folder or the other seeds, and is not saved again
 }
 
 // addEntry adds the current sequence to the corpus. In a full corpus it replaces a random entry.
-func (w *worker) addEntry() {
-	e := &entry{trace: w.Trace, novelty: w.coverage.novelty, seeded: w.seeding}
+func (w *worker) addEntry(all, own novelty) {
+	if w.unprepared {
+		return
+	}
+
+	e := &entry{trace: w.Trace, novelty: all, own: own, seeded: w.seeding}
+	if w.generator.typed != nil {
+		e.variety = w.generator.typed.Variety(w.Calls)
+	}
 	if w.saves() {
 		e.after = new(w.Save())
 		e.beforeCall = w.beforeCall
@@ -149,9 +134,12 @@ func (w *worker) addEntry() {
 // have seldom been picked.
 func (w *worker) pickEntry() *entry {
 	score := func(e *entry) int {
-		s := (e.picks + 1) * (20 + min(e.trace.Size(), 200))
+		s := (e.picks + 1) * (20 + min(w.lengthOf(e.trace), 200))
 		if e.after == nil {
 			s *= 1 + e.trace.Size()/50
+		}
+		if e.own != nothingNew { // libraries have most entries
+			s /= 4
 		}
 		if e.novelty == newEdge {
 			return s
@@ -172,8 +160,8 @@ func (w *worker) pickEntry() *entry {
 // It returns no steps if the entry's last solveLength steps have no suitable call.
 func (w *worker) split(e *entry) ([]sequence.Step, error) {
 	var calls []*sequence.Trace
-	for t := e.trace; t != nil && len(calls) < 8 && e.trace.Len()-t.Len() < solveLength; t = t.Before {
-		if t.Times > solveLength {
+	for t := e.trace; len(calls) < 8 && e.trace.Len()-t.Len() < solveLength; t = t.Before {
+		if w.lengthOf(t) <= 0 || t.Times > solveLength {
 			break
 		}
 		if t.Action == sequence.Call {
@@ -184,7 +172,7 @@ func (w *worker) split(e *entry) ([]sequence.Step, error) {
 		return nil, nil
 	}
 	call, saved := calls[0], e.beforeCall
-	if e.trace.Size() <= 2*solveLength && w.generator.WithProbability(40) {
+	if w.lengthOf(e.trace) <= 2*solveLength && w.generator.WithProbability(40) {
 		call = generate.Pick(w.generator, calls)
 	}
 	if saved != nil && saved.Trace != call.Before {

@@ -223,7 +223,7 @@ func (d *drafter) attachCycles(path uint64) {
 		d.Caller = generate.Pick(d, payers)
 		d.decisions[0].encoded = value.EncodePrincipal(d.Caller)
 	}
-	encoded := d.decideInteger(spot{path: path, class: value.Integer, kind: candid.Nat64})
+	encoded := d.decideInteger(&candid.Type{Kind: candid.Nat64}, spot{path: path, class: value.Integer, kind: candid.Nat64})
 	if d.Cycles = binary.LittleEndian.Uint64(encoded); d.Cycles == 0 || d.WithProbability(20) {
 		d.Cycles = d.w.generator.cycles()
 		d.decisions[len(d.decisions)-1].encoded = binary.LittleEndian.AppendUint64(nil, d.Cycles)
@@ -309,19 +309,21 @@ func (d *drafter) appendValue(t *candid.Type, at spot) {
 	t = t.Resolved()
 	d.Room--
 	switch c := value.ClassOf(t); {
-	case at.depth >= generate.MaxDepth || d.Room <= 0 || t.GoExamples() != nil || t.IsGoTime():
+	case at.depth >= generate.MaxDepth || d.Room <= 0:
 		d.Arg = d.AppendValue(d.Arg, t, at.depth)
-	case c == value.Integer || c == value.Principal || c == value.Text || c == value.Blob:
+	case c != value.None:
 		start := len(d.Arg)
 		switch at.class, at.kind = c, t.Kind; c {
 		case value.Integer:
-			d.Arg = append(d.Arg, d.decideInteger(at)...)
+			d.Arg = append(d.Arg, d.decideInteger(t, at)...)
 		case value.Principal:
 			if d.parent != nil && d.WithProbability(75) { // a lookup is mostly about the caller
 				d.Arg = value.AppendContents(d.Arg, c, d.Caller)
 				return
 			}
 			d.Arg = append(d.Arg, d.decidePrincipal(at)...)
+		case value.Time, value.Duration:
+			d.Arg = append(d.Arg, d.decideTime(t, at)...)
 		default:
 			d.Arg = append(d.Arg, d.decideBytes(t, at)...)
 		}
@@ -336,11 +338,15 @@ func (d *drafter) appendComposite(t *candid.Type, at spot) {
 	case t.Kind == candid.Record:
 		d.appendRecord(t, at)
 	case t.Kind == candid.Opt && d.Fits(t.Elem):
-		present := d.option(at.path, 2, 1)
+		priors := []float64{2, 1}
+		if d.IsGoPackage() {
+			priors = []float64{1, 4}
+		}
+		present := d.option(at.path, priors...)
 		if d.Arg = append(d.Arg, byte(present)); present == 1 {
 			d.appendValue(t.Elem, at.child(0))
 		}
-	case t.Kind == candid.Vec && d.Fits(t.Elem):
+	case t.Kind == candid.Vec && d.Fits(t.Elem) && d.HintOf(t).Length == 0:
 		n := d.option(at.path, 1, 3, 3, 2, 1)
 		d.Arg = append(d.Arg, byte(n))
 		for i := range n {

@@ -114,9 +114,29 @@ const (
 var bytesPriors = [...]float64{optionGeneral: 2, optionWorked: 1, optionRecent: 1, optionLabel: 2, optionModel: 2,
 	optionRefusal: 0.1, bytesName: 3, bytesLength: 1.5, bytesWord: 0.5}
 
+// typedPriors are for the Go types whose values only package generate can make: times, enums, arrays, and texts that are
+// parsed.
+var typedPriors = [sharedOptions]float64{optionGeneral: 4, optionWorked: 1, optionRecent: 1, optionLabel: 2,
+	optionModel: 2, optionRefusal: 0.1}
+
+func (d *drafter) decideTime(t *candid.Type, at spot) []byte {
+	return d.decide(at, typedPriors[:], func(s *slot, option int) []byte {
+		switch option {
+		case optionGeneral:
+			return d.AppendValue(nil, t, at.depth)
+		case optionWorked:
+			return s.earlier(d.valuer)
+		}
+		return encodedOf(d.factFrom(option, at.class, at))
+	})
+}
+
 func (d *drafter) decideBytes(t *candid.Type, at spot) []byte {
-	c := value.ClassOf(t)
-	return d.decide(at, d.favoring(optionModel, bytesPriors[:]), func(s *slot, option int) []byte {
+	c, priors := value.ClassOf(t), bytesPriors[:]
+	if hint := d.HintOf(t); t.GoExamples() != nil || hint.Length > 0 || len(hint.Declared.Strings) > 1 {
+		priors = typedPriors[:]
+	}
+	return d.decide(at, d.favoring(optionModel, priors), func(s *slot, option int) []byte {
 		switch option {
 		case optionGeneral:
 			return d.AppendValue(nil, t, at.depth)
@@ -159,15 +179,20 @@ var integerPriors = [integerLookup]float64{optionGeneral: 1, optionWorked: 1, op
 	optionModel: 2, optionRefusal: 2, integerSmall: 2, integerShare: 2, integerAmount: 3, integerConstant: 1,
 	integerRelated: 1.5, integerSibling: 1, integerDuration: 0.6, integerDeadline: 0.6}
 
-func (d *drafter) decideInteger(at spot) []byte {
+func (d *drafter) decideInteger(t *candid.Type, at spot) []byte {
 	k, priors := at.kind, d.w.style.integerPriors
-	if d.target.Query {
+	if len(d.HintOf(t).Declared.Integers) > 1 {
+		priors = typedPriors[:]
+	} else if d.target.Query {
 		priors = priors[:integerLookup]
 	}
 	return d.decide(at, d.favoring(optionModel, priors), func(s *slot, option int) []byte {
 		var n *big.Int
 		switch {
 		case option == optionGeneral:
+			if hinted := d.Hinted(t); hinted != nil {
+				return hinted
+			}
 			n = d.valuer.Integer(k)
 		case option == optionWorked:
 			if encoded := s.earlier(d.valuer); encoded != nil {

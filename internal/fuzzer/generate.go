@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/typed"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
@@ -38,6 +39,8 @@ type profile struct {
 	rejects, timeouts, traps, full int
 	// otherAnswers is the percentage of outcalls that get a random one of their alternative answers, not the first.
 	otherAnswers int
+	// learned is the percentage of the calls of Go packages whose arguments come from generator.typed.
+	learned int
 }
 
 // generator makes the steps of random sequences.
@@ -48,6 +51,8 @@ type generator struct {
 	allCallers [][]byte
 	candidates []*runner.Method
 	scratch    []int
+	// typed generates arguments that a Go package is likely to accept. It may be nil.
+	typed *typed.Generator
 }
 
 // maxFlights is the number of outstanding calls at which users stop making new ones.
@@ -121,6 +126,9 @@ func (g *generator) newProfile(most int) {
 		g.Callers = append(g.Callers, generate.Pick(g, g.allCallers))
 	}
 	g.chooseMethods(most)
+	if g.typed != nil {
+		g.learned = generate.Pick(g, []int{0, 0, 50, 80})
+	}
 }
 
 func (g *generator) chooseMethods(most int) {
@@ -219,11 +227,20 @@ func (g *generator) call() sequence.Step {
 		m = g.candidates[i]
 	}
 	s := sequence.Step{Action: sequence.Call, Caller: generate.Pick(g, g.Callers), Canister: m.Canister, Method: m.Name,
-		Arg: g.Argument(&m.Signature)}
+		Arg: g.argument(m)}
 	if g.pays(m) {
 		s.Caller, s.Cycles = generate.Pick(g, payers), g.cycles()
 	}
 	return s
+}
+
+func (g *generator) argument(m *runner.Method) []byte {
+	if g.learned > 0 && g.WithProbability(g.learned) {
+		if arg := g.typed.Argument(m.Center, g.r.Calls); arg != nil {
+			return arg
+		}
+	}
+	return g.Argument(&m.Signature)
 }
 
 // pays decides whether to attach cycles to a call of m. It mostly does once m has accepted some, and otherwise ever

@@ -1,10 +1,8 @@
 package fuzzer
 
 import (
-	"hash/fnv"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
@@ -51,27 +49,13 @@ func (l *link) source(h *history, hash uint64) (_ *history, applies bool) {
 	return nil, applies
 }
 
-// valueHash identifies a value. Equal integers of different types have the same hash.
-func valueHash(c value.Class, k candid.Kind, encoded []byte) uint64 {
-	if c == value.Integer {
-		n := candid.Integer(k, encoded)
-		if n.IsInt64() {
-			return value.Mix(0, uint64(n.Int64()))
-		}
-		encoded = n.Bytes()
-	}
-	h := fnv.New64a()
-	h.Write(encoded)
-	return h.Sum64()
-}
-
 // placedFacts returns the caller of d and the values of its argument and reply, with their places and hashes.
 func (d *draft) placedFacts(cache value.Cache, reply []value.Fact) (facts []value.Fact) {
 	caller := []value.Fact{{Class: value.Principal, Encoded: value.EncodePrincipal(d.Caller)}}
 	for i, list := range [][]value.Fact{caller, cache.Facts(d.Arg), reply} {
 		for j, f := range list {
 			f.Place = value.Mix(value.Mix(uint64(i), uint64(f.Label)), uint64(f.Class))
-			f.Hash = valueHash(f.Class, f.Kind, f.Encoded)
+			f.Hash = value.Hash(f.Class, f.Kind, f.Encoded)
 			for _, earlier := range list[:j] {
 				if earlier.Label == f.Label && earlier.Class == f.Class {
 					f.Place++
@@ -90,7 +74,7 @@ func (d *draft) learnLinks(moves *history, success bool) {
 		if c.class == value.None {
 			continue
 		}
-		hash := valueHash(c.class, c.at.kind, c.encoded)
+		hash := value.Hash(c.class, c.at.kind, c.encoded)
 		for h, n := moves, 0; success && h != nil && n < linkReach; h, n = h.older, n+1 {
 			for i := range h.facts {
 				if f := &h.facts[i]; f.Hash == hash && f.Class == c.class {
@@ -189,7 +173,7 @@ func (r *replay) relinked(h *history) *draft {
 			continue
 		}
 		var linked *value.Fact
-		hash, most := valueHash(c.class, c.at.kind, c.encoded), 1.2
+		hash, most := value.Hash(c.class, c.at.kind, c.encoded), 1.2
 		for j := range c.slot.links {
 			l := &c.slot.links[j]
 			source, _ := l.source(h.older, hash)

@@ -203,7 +203,7 @@ func (all *milestones) reach(m *milestone) bool {
 
 func (all *milestones) keep(m *milestone) bool {
 	w := all.w
-	if w.Trace.Size() > maxResumeLength {
+	if w.lengthOf(w.Trace) > maxResumeLength {
 		return false
 	}
 	m.state, m.history, m.actors = new(w.Save()), w.history, w.actors

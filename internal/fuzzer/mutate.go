@@ -83,10 +83,10 @@ func (w *worker) finish(n int) error {
 	return w.step(sequence.Step{Action: sequence.Rest})
 }
 
-// start begins a sequence at the initial state with n generated steps, and upgradeOlder.
+// start begins a sequence at w.base with n generated steps, and upgradeOlder.
 func (w *worker) start(n int) error {
 	w.generator.newProfile(0)
-	if err := w.goTo(nil, &w.First); err != nil {
+	if err := w.goTo(nil, w.base); err != nil {
 		return err
 	}
 	if err := w.random(n); err != nil {

@@ -164,7 +164,7 @@ func (p *player) noteEvent(s sequence.Step) {
 
 // rewind goes to the end of the history h, by applying its steps again.
 func (p *player) rewind(h *history) error {
-	if err := p.goTo(nil, &p.First); err != nil {
+	if err := p.goTo(nil, p.base); err != nil {
 		return err
 	}
 	for _, a := range p.Apps {
@@ -174,7 +174,7 @@ func (p *player) rewind(h *history) error {
 		return nil
 	}
 	defer p.setChecks(checkNothing)()
-	return p.steps(h.trace.Steps())
+	return p.steps(h.trace.Since(p.base.Trace.Len()))
 }
 
 // recentMove returns a random element of the history, or nil. It prefers recent ones.

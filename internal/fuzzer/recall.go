@@ -71,6 +71,11 @@ var timestampUnits = []time.Duration{time.Nanosecond, time.Millisecond, time.Sec
 func (v *valuer) untilDeadline() time.Duration {
 	now := time.Duration(v.r.Explorer.Time())
 	until := func(f *value.Fact) time.Duration {
+		if f.Class == value.Time {
+			if wait := value.DecodeTime(f.Encoded).Sub(time.Unix(0, int64(now))); wait < 4*366*value.Day {
+				return max(wait, 0)
+			}
+		}
 		if f.Class != value.Integer || len(f.Encoded) < 4 || len(f.Encoded) > 9 {
 			return 0
 		}

@@ -113,7 +113,7 @@ func (s startInCorpus) apply(w *walker, _ *turn) (bool, error) {
 func (startInCorpus) begin(w *walker) error {
 	e, skip := w.corpus[0], w.generator.LogUniform(1, 16)
 	for i := len(w.corpus) - 1; i >= 0 && skip > 0; i-- {
-		if c := w.corpus[i]; c.novelty == newEdge && c.trace.Size() <= maxResumeLength {
+		if c := w.corpus[i]; c.novelty == newEdge && w.lengthOf(c.trace) <= maxResumeLength {
 			e, skip = c, skip-1
 		}
 	}
@@ -127,7 +127,10 @@ func (startInCorpus) begin(w *walker) error {
 
 	err := w.rewind(nil)
 	labels := map[int]int{}
-	for _, s := range e.trace.Steps() {
+	for t := w.base.Trace; t != nil; t = t.Before {
+		labels[t.Label] = t.Label
+	}
+	for _, s := range e.trace.Since(w.base.Trace.Len()) {
 		// A walk plays a call again in other sequences, so the call can have neither a label nor references.
 		s.References = sequence.Relabeled(s.References, labels)
 		w.Resolve(&s)

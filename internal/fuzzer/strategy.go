@@ -49,6 +49,7 @@ func newStrategies(w *worker) []*scheduled {
 		{strategy: repeatCall{}, share: 7, stalled: 24, work: long},
 		{strategy: longRun{}, share: 7, stalled: 24, work: long},
 		{strategy: w.walker, share: 100, stalled: 100, work: short},
+		{strategy: newTypedCalls(w), share: 50, stalled: 35, work: short},
 	}
 }
 

@@ -30,6 +30,7 @@ type worker struct {
 	*runner.Runner
 	generator *generator
 	coverage  *coverage
+	own       *ownCoverage
 	search    *search
 	index     int
 
@@ -39,6 +40,7 @@ type worker struct {
 	bursts *bursts
 
 	corpus []*entry
+	leads  leads
 	// onNewEdge holds the functions that are called with each entry that has reached a new edge.
 	onNewEdge []func(*entry)
 	// beforeCall is the saved state before the current sequence's last call. pinned is a saved state that the current
@@ -50,7 +52,11 @@ type worker struct {
 	latest *sequence.Trace
 	// seeding is set until the opening sequence and those from the workload and the corpus folder have run.
 	seeding bool
-	// firstPages is the number of memory pages in the initial state.
+	// base is the state in which sequences start: that after the workload, or else the initial one. unprepared is set
+	// while a sequence runs without the workload, and so may not enter the corpus.
+	base       *runner.State
+	unprepared bool
+	// firstPages is the number of memory pages in that state.
 	firstPages uint64
 	// until is the value of Work, the worker's total cost so far, at which the current sequence is cut short.
 	until uint64
@@ -79,10 +85,13 @@ type finding struct {
 func (s *search) newWorker(index int) (*worker, error) {
 	w := &worker{search: s, index: index, coverage: &coverage{seen: map[*canister.Module][]byte{},
 		origins: map[*canister.Module][]origin{}, total: &s.coverage}}
+	w.own = &ownCoverage{all: w.coverage, modules: map[*canister.Module]*ownEdges{}}
 	var err error
-	if w.Runner, err = s.target.NewRunner(fsm.Config{Engine: s.engine, Observer: w.coverage}); err != nil {
+	if w.Runner, err = s.target.NewRunner(fsm.Config{Engine: s.engine, Observer: w.own}); err != nil {
 		return nil, err
 	}
+	w.base = &w.First
+	w.leads.byPath = map[uint64]*pathLeads{}
 	w.firstPages = w.Pages
 
 	w.Bounded = true
@@ -131,13 +140,7 @@ const maxIdle = 1000
 
 // run searches until the worker is done. Errors are failures of the host.
 func (w *worker) run(seeds [][]sequence.Step) error {
-	// The seeds run first, so that their coverage does not count as new when a strategy reaches it again.
-	w.seeding = true
-	err := w.runSequence(1<<62, w.opening)
-	for i := 0; i < len(seeds) && err == nil && !w.done(); i++ {
-		err = w.runSequence(seedWork, func() error { return w.replaySeed(seeds[i]) })
-	}
-	w.seeding = false
+	err := w.runSeeds(seeds)
 
 	// Options.Steps counts only steps that apply, so it would never end a search in which none does.
 	for idle := 0; err == nil && !w.done() && idle < maxIdle; {
@@ -203,12 +206,13 @@ func (w *worker) step(s sequence.Step) error {
 	}
 
 	w.coverage.novelty = nothingNew
+	w.own.reset()
 	err := w.Apply(s)
 	if err == runner.ErrSkipped {
 		return nil
 	}
 	if err == nil && w.coverage.novelty != nothingNew {
-		w.addEntry()
+		w.addEntry(w.coverage.novelty, w.own.novelty)
 	}
 	return err
 }
@@ -225,15 +229,15 @@ func (w *worker) steps(steps []sequence.Step) error {
 }
 
 // goTo puts the machine into the state that follows the steps of t. It restores saved, a copy of that state, or replays
-// t from the initial state if saved is nil.
+// t from w.base if saved is nil.
 func (w *worker) goTo(t *sequence.Trace, saved *runner.State) error {
 	if w.beforeCall = nil; saved != nil {
 		return w.Restore(saved)
 	}
-	if err := w.Restore(&w.First); err != nil {
+	if err := w.Restore(w.base); err != nil {
 		return err
 	}
-	return w.steps(t.Steps())
+	return w.steps(t.Since(w.base.Trace.Len()))
 }
 
 // hold keeps the pages of a saved state until release is called. Holds are released in reverse order.
@@ -243,13 +247,15 @@ func (w *worker) hold(s *runner.State) (release func()) {
 }
 
 func (w *worker) savedStates() []fsm.SavedState {
-	states := append([]*runner.State{w.beforeCall, w.pinned}, w.held...)
+	states := append([]*runner.State{w.base, w.beforeCall, w.pinned}, w.held...)
 	for _, e := range w.corpus {
 		states = append(states, e.after, e.beforeCall)
 	}
 	for m := range w.walker.milestones.each {
 		states = append(states, m.state)
 	}
+	states = w.leads.appendStates(states)
+
 	var saved []fsm.SavedState
 	for _, s := range slices.Compact(states) {
 		if s != nil {
@@ -262,7 +268,8 @@ func (w *worker) savedStates() []fsm.SavedState {
 // shed discards the saved states of the longest sequences until the rest fit into MaxSavedPages.
 func (w *worker) shed() error {
 	w.pinned = nil
-	if err := w.goTo(nil, &w.First); err != nil {
+	w.leads.discard()
+	if err := w.goTo(nil, w.base); err != nil {
 		return err
 	}
 	saved := slices.DeleteFunc(slices.Clone(w.corpus), func(e *entry) bool { return e.after == nil })
@@ -292,18 +299,6 @@ func (w *worker) opening() error {
 		return err
 	}
 	return w.upgradeAll()
-}
-
-// replaySeed applies a sequence from the corpus folder or the workload, omitting disabled faults.
-func (w *worker) replaySeed(steps []sequence.Step) error {
-	if err := w.goTo(nil, &w.First); err != nil {
-		return err
-	}
-	steps = slices.DeleteFunc(slices.Clone(steps), func(s sequence.Step) (off bool) {
-		sequence.FaultsOf(&s, func(f sequence.Fault) { off = off || w.Config.Off.Has(f) })
-		return off
-	})
-	return w.steps(append(steps, sequence.Step{Action: sequence.Rest}))
 }
 
 // methodOf returns the method that a call would reach now, or nil.

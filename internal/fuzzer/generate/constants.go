@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 )
 
 // Constants are the values in a canister's module.
@@ -15,6 +16,8 @@ type Constants struct {
 	// SourceIntegers and SourceStrings are the constants in the source of a built Go package. They are preferred.
 	SourceIntegers []int64
 	SourceStrings  []string
+	// Hints is nil unless the module is a Go package.
+	Hints *hints.Hints
 }
 
 // SetConstants sets the constants from which the arguments for the named canister take values.

@@ -2,6 +2,7 @@ package generate
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
@@ -151,6 +152,10 @@ func (v *Generator) untyped() (out []byte) {
 func (v *Generator) AppendValue(out []byte, t *candid.Type, depth int) []byte {
 	t = t.Resolved()
 	v.Room--
+	if hinted := v.Hinted(t); hinted != nil {
+		return append(out, hinted...)
+	}
+
 	switch c := value.ClassOf(t); c {
 	case value.Integer:
 		return candid.AppendInteger(out, t.Kind, v.Integer(t.Kind))
@@ -191,19 +196,19 @@ func (v *Generator) textOrBlob(t *candid.Type, c value.Class) (b []byte) {
 	if c == value.Text && !utf8.Valid(b) { // a module's constants may be any bytes
 		return bytes.ToValidUTF8(b, []byte("?"))
 	}
-	return b
+	return v.Fitted(t, b)
 }
 
 func (v *Generator) composite(out []byte, t *candid.Type, depth int) []byte {
 	full := depth >= MaxDepth || v.Room <= 0
 	switch t.Kind {
 	case candid.Opt:
-		if full || v.sizes.Of(t.Elem) == value.NoValue || v.WithProbability(v.nullPercent()) {
+		if full || v.sizes.Of(t.Elem) == value.NoValue || v.WithProbability(v.nullPercent(depth)) {
 			return append(out, 0)
 		}
 		return v.AppendValue(append(out, 1), t.Elem, depth+1)
 	case candid.Vec:
-		n := min(v.length(), v.Room, (v.Room+MaxValues)/v.sizes.Of(t.Elem))
+		n := min(cmp.Or(v.HintOf(t).Length, v.length()), v.Room, (v.Room+MaxValues)/v.sizes.Of(t.Elem))
 		if full {
 			n = 0
 		}
@@ -226,9 +231,15 @@ func (v *Generator) composite(out []byte, t *candid.Type, depth int) []byte {
 }
 
 // nullPercent returns the percentage of optional values that are null. It is higher in a sequence without boundary
-// values, since most optional fields of real interfaces only add ways for a call to fail.
-func (v *Generator) nullPercent() int {
-	if v.weights[fromBoundary] == 0 {
+// values, since most optional fields of real interfaces only add ways for a call to fail. In Go, a pointer is often
+// the whole request.
+func (v *Generator) nullPercent(depth int) int {
+	switch {
+	case v.IsGoPackage() && depth == 0:
+		return 8
+	case v.IsGoPackage():
+		return 30
+	case v.weights[fromBoundary] == 0:
 		return 80
 	}
 	return 50
@@ -258,7 +269,7 @@ func (v *Generator) Mutated(m *value.Signature, arg []byte) []byte {
 	}
 	p := parts[i]
 	t := declaredType(parts, i, m.Types)
-	if t != nil && bytes.HasPrefix(arg, m.Header) && hasExamples(t, map[*candid.Type]bool{}) {
+	if t != nil && bytes.HasPrefix(arg, m.Header) && (v.IsGoPackage() || hasExamples(t, map[*candid.Type]bool{})) {
 		p.Type = t
 	}
 	if v.sizes.Of(p.Type) < value.NoValue {

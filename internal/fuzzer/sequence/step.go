@@ -108,13 +108,16 @@ func (t *Trace) Since(n int) []Step {
 func (t *Trace) Steps() []Step { return t.Since(0) }
 
 // Renumbered returns a copy of steps with the labels 1, 2, 3 and so on, and with references to them updated.
-func Renumbered(steps []Step) []Step {
+func Renumbered(steps []Step) []Step { return RenumberedAfter(steps, 0) }
+
+// RenumberedAfter is like Renumbered, but the labels follow last.
+func RenumberedAfter(steps []Step, last int) []Step {
 	steps = slices.Clone(steps)
 	labels := make(map[int]int, len(steps))
 	for i := range steps {
 		s := &steps[i]
-		labels[s.Label] = i + 1
-		s.Label, s.Of = i+1, labels[s.Of]
+		labels[s.Label] = last + i + 1
+		s.Label, s.Of = last+i+1, labels[s.Of]
 		s.References = Relabeled(s.References, labels)
 	}
 	return steps

@@ -1,6 +1,7 @@
 package value
 
 import (
+	"hash/fnv"
 	"math/big"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -90,6 +91,20 @@ func factsOf(message []byte, parts []candid.Part) []Fact {
 		}
 	}
 	return facts
+}
+
+// Hash identifies a value. Equal integers of different types have the same hash.
+func Hash(c Class, k candid.Kind, encoded []byte) uint64 {
+	if c == Integer {
+		n := candid.Integer(k, encoded)
+		if n.IsInt64() {
+			return Mix(0, uint64(n.Int64()))
+		}
+		encoded = n.Bytes()
+	}
+	h := fnv.New64a()
+	h.Write(encoded)
+	return h.Sum64()
 }
 
 // Mix returns a hash of the hash h and the number n.

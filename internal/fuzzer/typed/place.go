@@ -1,0 +1,170 @@
+package typed
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+)
+
+// place is a position in the arguments or the reply of a method. The elements of a list share one.
+type place struct {
+	// number is the index in Generator.places.
+	number int
+	method *method
+	t      *candid.Type // nil for a list of arguments or results
+	class  value.Class
+	hint   *hints.Hint
+	// name has the words of the nearest field or parameter. owner has those that say whose field it is.
+	name, owner []string
+	inner       map[uint32]*place
+
+	// choices are the ways to make a literal here, and links the places that may supply a value, by their numbers.
+	choices []choice
+	links   []rate
+	total   rate
+	// worked holds the encoded values of some successful calls.
+	worked [][]byte
+}
+
+// maxPlaces limits the places of a Generator, since recursive types have no end of them.
+const maxPlaces = 4096
+
+// newPlace returns a place of type t within outer. field is its name, or "".
+func (g *Generator) newPlace(outer *place, t *candid.Type, field string) *place {
+	t = t.Resolved()
+	p := &place{number: len(g.places), method: outer.method, t: t, class: value.ClassOf(t),
+		hint: outer.method.Hints.Of(t), name: outer.name, owner: outer.owner}
+
+	if field != "" && field != "Ok" {
+		p.name = words(field)
+		if own := slices.Concat(outer.name, words(outer.hint.Type)); len(own) > 0 {
+			p.owner = own
+		}
+	}
+	g.places = append(g.places, p)
+	return p
+}
+
+// words splits a name such as "order_ids" or "pkg.OrderID" into lowercase words, in the singular.
+func words(name string) (list []string) {
+	name = name[strings.LastIndexByte(name, '.')+1:]
+	for word := range strings.FieldsFuncSeq(codec.SnakeCase(name), func(r rune) bool { return r == '_' || r == ' ' }) {
+		if len(word) > 2 && !strings.HasSuffix(word, "ss") && !strings.HasSuffix(word, "us") {
+			word = strings.TrimSuffix(word, "s")
+		}
+		list = append(list, word)
+	}
+	return list
+}
+
+// enter returns the place of an element of p, or of its field or case with the ID. It returns nil if p has no such
+// field, or if there are too many places.
+func (g *Generator) enter(p *place, id uint32) *place {
+	if inner := p.inner[id]; inner != nil || len(g.places) >= maxPlaces || p.t == nil {
+		return inner
+	}
+
+	t, name := p.t.Elem, ""
+	if i := slices.IndexFunc(p.t.Fields, func(f candid.Field) bool { return f.ID == id }); i >= 0 {
+		t, name = p.t.Fields[i].Type, p.t.Fields[i].Name
+	}
+	if t == nil {
+		return nil
+	}
+	return p.add(id, g.newPlace(p, t, name))
+}
+
+func (p *place) add(id uint32, inner *place) *place {
+	if p.inner == nil {
+		p.inner = map[uint32]*place{}
+	}
+	p.inner[id] = inner
+	return inner
+}
+
+// fact is a value in a successful call.
+type fact struct {
+	place   *place
+	kind    candid.Kind
+	encoded []byte
+	// hash is equal for equal values, also of two types of integers.
+	hash uint64
+}
+
+// factsOf returns the values in a call.
+func (g *Generator) factsOf(c *value.Call) []fact {
+	if facts, known := c.Memo.([]fact); known {
+		return facts
+	}
+
+	var facts []fact
+	if m := g.methods[c.Center]; m != nil {
+		facts = g.appendFacts(facts, m.args, c.Arg)
+		facts = g.appendFacts(facts, m.results, c.Reply)
+		facts = g.appendDecoded(facts, m, c.Decoded)
+	}
+	c.Memo = facts
+	return facts
+}
+
+// maxFacts limits the facts of one call.
+const maxFacts = 96
+
+// appendFacts appends the values in a message, whose list of arguments or results has the place root.
+func (g *Generator) appendFacts(facts []fact, root *place, message []byte) []fact {
+	parts := g.messages.Decode(message).Parts
+	places, children := make([]*place, len(parts)), make([]int, len(parts)+1)
+	for i, part := range parts {
+		position := children[part.Parent+1]
+		children[part.Parent+1]++
+
+		// A class says all about a time, so its fields get no places.
+		if part.Parent < 0 {
+			places[i] = root.inner[uint32(position)]
+		} else if outer := places[part.Parent]; outer != nil && outer.class == value.None {
+			places[i] = g.enter(outer, innerID(message, parts[part.Parent], position))
+		}
+
+		p := places[i]
+		if p != nil && p.class != value.None && p.class == value.ClassOf(part.Type) && len(facts) < maxFacts {
+			facts = append(facts, newFact(p, part.Type.Kind, message[part.Start:part.End]))
+		}
+	}
+	return facts
+}
+
+// innerID returns the ID for Generator.enter of the value at a position within outer.
+func innerID(message []byte, outer candid.Part, position int) uint32 {
+	switch outer.Type.Kind {
+	case candid.Record:
+		return outer.Type.Fields[position].ID
+	case candid.Variant:
+		return value.CaseOf(message, outer).ID
+	}
+	return 0
+}
+
+// appendDecoded appends the values that a reply of m has in JSON. Their places are known only by their keys.
+func (g *Generator) appendDecoded(facts []fact, m *method, decoded []byte) []fact {
+	for _, f := range g.messages.Facts(decoded) {
+		id := f.Label + uint32(f.Class)
+		if f.Class == value.None || m.decoded.inner[id] == nil && len(g.places) >= maxPlaces {
+			continue
+		}
+
+		p := m.decoded.inner[id]
+		if p == nil {
+			p = m.decoded.add(id, g.newPlace(m.decoded, &candid.Type{Kind: f.Kind}, g.fieldNames[f.Label]))
+		}
+		facts = append(facts, newFact(p, f.Kind, f.Encoded))
+	}
+	return facts
+}
+
+func newFact(p *place, kind candid.Kind, encoded []byte) fact {
+	return fact{place: p, kind: kind, encoded: encoded, hash: value.Hash(p.class, kind, encoded)}
+}
