@@ -129,7 +129,7 @@ func TestUnknownRulesStopTheMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	err, _ = r.Apply(&raft.Log{Index: 1, Data: data}).(error)
-	want := fmt.Sprintf("rule set has version 6, this program reads versions 1 to %d", NewestRules)
+	want := fmt.Sprintf("rule set has version %d, this program reads versions 1 to %d", NewestRules+1, NewestRules)
 	if !snapshot.IsOtherVersion(err) || !strings.Contains(err.Error(), want) {
 		t.Fatalf("error %v, want one of another version", err)
 	}

@@ -75,9 +75,14 @@ const (
 	//	globals in a snapshot's metadata   snapshots_globals.go
 	//	requests after a clock jump        request_clock.go
 	Rules5 Rules = 5
+	// Rules6 admits larger modules:
+	//
+	//	ModuleBytes of a new cluster       defaultLimits, below
+	//	the compile work of a module       canister/program/work.go
+	Rules6 Rules = 6
 
 	// NewestRules is the newest rule set that this program implements.
-	NewestRules = Rules5
+	NewestRules = Rules6
 )
 
 // The first rule set with each change. Code compares with these names, so that a condition says which change it is
@@ -114,6 +119,8 @@ const (
 	snapshotGlobalsRules    = Rules5 // see request.listedGlobals
 	stopTimeoutRules        = Rules5 // stop requests time out
 	versionRules            = Rules5 // a canister's version changes as on the Internet Computer
+
+	largerModulesRules = Rules6 // a new cluster allows modules of MaxModuleBytes
 )
 
 // boundedLimitsRules is the only rule set under which boundLimits lowers the limits of a new cluster.
@@ -130,6 +137,9 @@ func defaultLimits(rules Rules) Limits {
 	}
 	if rules >= installFuelRules {
 		l.Canister.InstallFuel = 40_000_000_000 // moving a Go map of 200 MB through stable memory takes 9 billion
+	}
+	if rules >= largerModulesRules {
+		l.ModuleBytes = MaxModuleBytes // a Go program with a large library has 35 MB
 	}
 	return l
 }

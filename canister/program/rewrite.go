@@ -239,11 +239,11 @@ func (w *rewriter) codeSection() ([]byte, error) {
 	out := make([]byte, 0, 2*len(w.data)) // twice the module's size is usually enough
 	out = appendU32(out, uint32(len(w.bodies)+len(w.helpers)))
 	w.p.weights = make([]uint32, w.funcCount())
-	work := 0
+	work, maxWork := 0, maxModuleWork(w.rules)
 	for i, b := range w.bodies {
 		code, cost, err := w.body(b, len(w.imports)+i)
-		if work += cost; err == nil && work > maxModuleWork {
-			err = &Refusal{Section: sections[codeSection].name, Offset: b.start, Reason: fmt.Sprintf("the functions up to here are more than %d units of work for the compiler together", maxModuleWork)}
+		if work += cost; err == nil && work > maxWork {
+			err = &Refusal{Section: sections[codeSection].name, Offset: b.start, Reason: fmt.Sprintf("the functions up to here are more than %d units of work for the compiler together", maxWork)}
 		}
 		if err != nil {
 			err.Reason += " (function " + strconv.Itoa(len(w.imports)+i) + ")"

@@ -30,10 +30,18 @@ package program
 // A main loop of 110 KB with 222 locals is 3 700 000 units by the first count and 200 000 by the second. It compiles in 0.8 s.
 const (
 	maxFunctionWork = 500_000
-	maxModuleWork   = 24_000_000
 
 	exactWork = 2 // the first rule set that uses the precise estimate
+	moreWork  = 6 // the first that admits the work of the largest Go programs
 )
+
+// maxModuleWork returns the limit on the work of all functions together.
+func maxModuleWork(rules uint64) int {
+	if rules < moreWork {
+		return 24_000_000
+	}
+	return 128_000_000
+}
 
 // work accumulates the estimated compile work of a function.
 type work struct {
