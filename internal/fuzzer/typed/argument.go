@@ -17,6 +17,8 @@ type builder struct {
 	*Generator
 	method    *method
 	decisions []decision
+	// climbs is set if the argument varies the method's summit.
+	climbs bool
 
 	// history has the facts of the latest calls, newest first, and filled their places.
 	history [][]fact
@@ -37,8 +39,9 @@ type builder struct {
 // decision is the value at one place of an argument.
 type decision struct {
 	place *place
-	// choice is nil if the value is a fact.
-	choice  *choice
+	// choice is the index in place.choices, unless the value is a fact of the place from.
+	choice  int
+	from    *place
 	encoded []byte
 	hash    uint64
 }
@@ -65,6 +68,7 @@ func (b *builder) argument(m *method) []byte {
 	b.decisions = b.decisions[:0]
 	b.taken = b.taken[:0]
 	b.promise = 1
+	b.climbs = b.shouldClimb(m)
 	b.lastTime = time.Time{}
 	if len(m.Args) > 0 || len(m.Samples) > 0 {
 		return b.values.Argument(m.Signature)
@@ -125,7 +129,10 @@ func (b *builder) appendValue(out []byte, t *candid.Type, p *place, depth int) [
 // choose decides on a Boolean, a pointer, the length of a list or the case of a variant, and returns it as a number.
 func (b *builder) choose(p *place) int {
 	i := b.weighted(len(p.choices), func(i int) float64 { return b.weightOf(p, i) })
-	b.decisions = append(b.decisions, decision{place: p, choice: &p.choices[i]})
+	if kept := b.kept(p); kept != nil {
+		i = kept.choice
+	}
+	b.decisions = append(b.decisions, decision{place: p, choice: i})
 	return i
 }
 
@@ -151,11 +158,24 @@ func (b *builder) appendScalar(out []byte, p *place) []byte {
 	})
 
 	d, start := decision{place: p}, len(out)
-	if i < len(p.choices) {
-		d.choice = &p.choices[i]
-		out = d.choice.generate(b, out)
-	} else {
-		out = b.appendFact(out, p, b.pickFact(p, offers))
+	kept := b.kept(p)
+	if kept != nil && kept.from == nil {
+		i = kept.choice
+	} else if kept != nil && len(offers) > 0 {
+		i, offers = len(p.choices), offersOnly(offers, kept.from)
+	}
+
+	switch {
+	case i == len(p.choices):
+		f := b.pickFact(p, offers)
+		d.from = f.place
+		out = b.appendFact(out, p, f)
+	case kept != nil && kept.from == nil && b.values.WithProbability(70): // a name may be taken by now, or a time past
+		d.choice = i
+		out = append(out, kept.encoded...)
+	default:
+		d.choice = i
+		out = p.choices[i].generate(b, out)
 	}
 	d.encoded = out[start:]
 	d.hash = value.Hash(p.class, p.t.Kind, d.encoded)
@@ -208,8 +228,8 @@ func (b *builder) learn(success bool) {
 		d := &b.decisions[i]
 		p := d.place
 		p.total.add(success)
-		if d.choice != nil {
-			d.choice.add(success)
+		if d.from == nil {
+			p.choices[d.choice].add(success)
 		}
 		if d.encoded == nil {
 			continue
@@ -217,7 +237,7 @@ func (b *builder) learn(success bool) {
 
 		b.learnLinks(d, success)
 		switch {
-		case !success || d.choice == nil:
+		case !success || d.from != nil:
 		case slices.ContainsFunc(p.worked, func(old []byte) bool { return bytes.Equal(old, d.encoded) }):
 		case len(p.worked) < maxWorked:
 			p.worked = append(p.worked, d.encoded)

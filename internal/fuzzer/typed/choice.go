@@ -31,7 +31,9 @@ func (r *rate) weight(all *rate) float64 {
 	// A choice with a low prior must be able to rise quickly, since the prior is only a guess from names.
 	lift := r.lift(all)
 	if r.successes < 2 {
-		return r.prior * (lift*lift + leastWeight)
+		// The longer nothing succeeds, the less the guesses are worth.
+		doubt := min(all.tries/(1+all.successes)/1000, 0.3)
+		return max(r.prior, doubt) * (lift*lift + leastWeight)
 	}
 
 	// One that works is used nearly as often as the best. Bugs do not lie where calls succeed most often.

@@ -6,7 +6,7 @@
 //	Generator.Next ─▶ a method whose prerequisites have succeeded (method.go)
 //	                ─▶ for each place in its argument (argument.go):
 //	                     a literal of its type (literal.go, text.go), or a fact from a linked place (link.go)
-//	Generator.Learn ─▶ the rates of success of these choices (choice.go)
+//	Generator.Learn ─▶ the rates of success of these choices (choice.go), and the call that came furthest (climb.go)
 //
 // # Invariants
 //

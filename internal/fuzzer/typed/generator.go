@@ -120,15 +120,15 @@ func (g *Generator) Learn(success bool, depth int) {
 	m := g.builder.method
 	m.calls.add(success)
 	g.builder.noteRefusals(success)
+	g.builder.noteDepth(depth, success)
+	g.builder.learn(success)
 	if !success {
 		m.failures++
-		g.builder.learn(m.isProgress(depth))
 		return
 	}
 
 	g.successes++
 	m.needs &= g.done
-	g.builder.learn(true)
 	for _, other := range g.list {
 		if !m.Query && g.values.WithProbability(50) {
 			other.failures /= 2

@@ -59,7 +59,9 @@ func affinity(p, from *place) float64 {
 		return namedAffinity
 	case bothIDs:
 		return 0.4
-	case p.isID() != from.isID():
+	case p.namesObject() && from.namesObject() && from.isResult && shared == 0:
+		return 0.2 // the program may have issued it
+	case p.isID() != from.isID() && shared == 0:
 		return 0.02
 	case shared > 0 && slices.Equal(p.name, from.name):
 		return 1
@@ -91,6 +93,14 @@ func (b *builder) offers(p *place) (all []offer, most float64) {
 	}
 	b.scratch = all
 	return all, most
+}
+
+// offersOnly returns the one offer from a place if there is one, and otherwise all.
+func offersOnly(all []offer, from *place) []offer {
+	if i := slices.IndexFunc(all, func(o offer) bool { return o.from == from }); i >= 0 {
+		return all[i : i+1]
+	}
+	return all
 }
 
 // pickFact returns a value for p from one of the offers.

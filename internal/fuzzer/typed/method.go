@@ -33,10 +33,9 @@ type method struct {
 	// bit stands for the method in a set. Beyond 64 methods, several share one.
 	bit uint64
 	// needs is the set of the updates that have come before every success so far.
-	needs uint64
-	calls rate
-	// deepest is the most code that a call has run before it failed, and depths the sum over all failed calls.
-	deepest, depths int
+	needs  uint64
+	calls  rate
+	summit summit
 
 	// factor is its weight in the current style.
 	factor float64
@@ -46,17 +45,17 @@ type method struct {
 
 func (g *Generator) newMethod(described Method) *method {
 	m := &method{Method: described, bit: 1 << (len(g.list) % 64), needs: math.MaxUint64}
-	root := func(types []*candid.Type, name func(i int) string) *place {
-		p := &place{method: m, hint: new(hints.Hint), owner: words(m.Name)}
+	root := func(types []*candid.Type, name func(i int) string, isResult bool) *place {
+		p := &place{method: m, hint: new(hints.Hint), owner: words(m.Name), isResult: isResult}
 		for i, t := range types {
 			p.add(uint32(i), g.newPlace(p, t, name(i)))
 		}
 		return p
 	}
 
-	m.args = root(m.Types, func(i int) string { return m.Hints.Param(m.Name, i) })
-	m.results = root(m.Results, func(int) string { return "" })
-	m.decoded = root(nil, nil)
+	m.args = root(m.Types, func(i int) string { return m.Hints.Param(m.Name, i) }, false)
+	m.results = root(m.Results, func(int) string { return "" }, true)
+	m.decoded = root(nil, nil, true)
 
 	seen := map[*candid.Type]bool{}
 	for i, t := range m.Types {
@@ -135,13 +134,4 @@ func (g *Generator) weightOf(m *method) float64 {
 	usual := g.successes / float64(len(g.list))
 	rarity := math.Sqrt(2 * usual / (m.calls.successes + usual/4))
 	return weight * rarity * (1 + depth/2) / (1 + float64(g.counts[m.Center])/(1+depth))
-}
-
-// isProgress reports whether a failed call has come further than most, given how much code it ran. Until a method
-// succeeds, that is all that its places can learn from.
-func (m *method) isProgress(depth int) bool {
-	m.deepest = max(m.deepest, depth)
-	m.depths += depth
-	average := float64(m.depths) / m.calls.tries
-	return m.calls.successes == 0 && m.calls.tries > 20 && float64(depth) > (average+float64(m.deepest))/2
 }

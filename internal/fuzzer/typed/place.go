@@ -28,6 +28,10 @@ type place struct {
 	total   rate
 	// worked holds the encoded values of some successful calls.
 	worked [][]byte
+	// kept is the decision of the method's summit, or nil.
+	kept *decision
+	// isResult is set for the places in a reply.
+	isResult bool
 }
 
 // maxPlaces limits the places of a Generator, since recursive types have no end of them.
@@ -37,7 +41,7 @@ const maxPlaces = 4096
 func (g *Generator) newPlace(outer *place, t *candid.Type, field string) *place {
 	t = t.Resolved()
 	p := &place{number: len(g.places), method: outer.method, t: t, class: value.ClassOf(t),
-		hint: outer.method.Hints.Of(t), name: outer.name, owner: outer.owner}
+		hint: outer.method.Hints.Of(t), name: outer.name, owner: outer.owner, isResult: outer.isResult}
 
 	if field != "" && field != "Ok" {
 		p.name = words(field)
