@@ -80,7 +80,13 @@ func TestParseErrors(t *testing.T) {
 		"+\noutsider calls peer.pong cycles -1":  `invalid cycles "-1"`,
 		"+\noutsider calls peer.pong cycles 1":   `f:2: this step needs the first line "lockstep-fuzz 2"`,
 		"+\n1 rest\nrun peer.pong of 1 answer 2": `unexpected "answer"`,
-		"+\n1 rest\nrun peer.pong of 2":          `f:3: want "of LABEL"`,
+
+		"+\n1 rest\nuser1 calls peer.pong with 1 from 1 at 0":   `f:3: this step needs the first line "lockstep-fuzz 3"`,
+		"+\n1 rest\nuser1 calls peer.pong with 1 from 2 at 0":   "no earlier step has the label 2",
+		"+\n1 rest\nuser1 calls peer.pong with id from 1 at 0":  `want "with VALUE from LABEL at PATH"`,
+		"+\n1 rest\nuser1 calls peer.pong with 1 from 1 at 0..": `invalid part "" of a path`,
+
+		"+\n1 rest\nrun peer.pong of 2": `f:3: want "of LABEL"`,
 	} {
 		_, err := target.Parse("f", []byte(strings.Replace(text, "+", "lockstep-fuzz 1", 1)))
 		if err == nil || !strings.Contains(err.Error(), want) {

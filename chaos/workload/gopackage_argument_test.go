@@ -1,0 +1,38 @@
+package workload
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+)
+
+func TestGeneratedCallsUseTheSource(t *testing.T) {
+	section := hints.Section{Places: []hints.Place{
+		{Method: "add", Path: []string{"0", hints.Element, "kind"},
+			Hint: hints.Hint{Declared: hints.Constants{Integers: []int64{1001, 1002}}}},
+		{Method: "add", Path: []string{"0", hints.Element, "key"}, Hint: hints.Hint{Length: 5}},
+	}}
+	sections := goMarker + fmt.Sprintf(`(@custom "icp:private %s" %q) (@custom "icp:private %s" %q)`,
+		hints.Metadata, section.Encode(), hints.ConstantsMetadata, `{"strings":["root"]}`)
+	modules := moduleWith(t, sections, "opt record { kind : int64; parent : text; key : vec bool }", "add")
+
+	const calls = 400
+	next, counts := generatedArgs(t, modules, nil, 1), map[string]int{}
+	for range calls {
+		_, args := next()
+		for _, part := range []string{"record", "kind = 1001", "kind = 1002", `"root"`, `"key0"`} {
+			counts[part] += strings.Count(args, part)
+		}
+		if n := strings.Count(args, "true") + strings.Count(args, "false"); n != 0 && n != 5 {
+			t.Fatalf("the array has %d elements: %s", n, args)
+		}
+	}
+
+	for part, percent := range map[string]int{"record": 85, "kind = 1001": 30, "kind = 1002": 30, `"root"`: 15, `"key0"`: 8} {
+		if counts[part] < calls*percent/100 {
+			t.Errorf("%d of %d calls have %s, want at least %d%%", counts[part], calls, part, percent)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package fuzzer
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+// The bugs of this service lie behind seven and nine calls that pass on random IDs.
+func TestServiceWithIssuedIDs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a Go module")
+	}
+	built, err := gopackage.Build(t.Context(), "testdata/services/warehouse", gopackage.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := workload.ParseModule("app", built.Wasm)
+	if err != nil {
+		t.Fatal(err)
+	}
+	withBug := func(bug int) runner.Canister {
+		if m.Arg, err = candid.Encode(fmt.Sprintf("(%d)", bug), m.Interface.Init); err != nil {
+			t.Fatal(err)
+		}
+		return runner.Canister{Module: m}
+	}
+
+	t.Run("search", func(t *testing.T) {
+		const shortest = 9
+		r := searched(t, testConfig{Steps: 100_000}, withBug(2))
+		wantVerdict(t, r, runner.Violation, "units returned")
+		v := r.Violations[0]
+		if v.Steps > 2*shortest || !strings.HasPrefix(string(v.Text), "lockstep-fuzz 3\n") {
+			t.Errorf("shrunk to %d steps:\n%s", v.Steps, v.Text)
+		}
+		if story := v.Story.Text(); !strings.Contains(story, `…" from step 1`) {
+			t.Errorf("the story does not say where the IDs came from:\n%s", story)
+		}
+	})
+
+	// testdata/version3.txt stands for the references of version 3 of the format.
+	t.Run("stored sequence", func(t *testing.T) {
+		file, err := os.ReadFile("testdata/version3.txt")
+		if err != nil {
+			t.Fatal(err)
+		}
+		target := newTestTarget(t, testConfig{}, withBug(1))
+		s, err := target.Parse("version3.txt", file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := target.Replay(t.Context(), []*sequence.Sequence{s})
+		if err != nil {
+			t.Fatal(err)
+		}
+		wantVerdict(t, r, runner.Violation, "after 7 steps")
+
+		const line = `with "line" from 4 at 0.Ok.lines.0.product_id with 7 from 1 at 0.Ok.price_cents (`
+		if got := target.Lines(s.Steps)[4]; !strings.Contains(got, line) {
+			t.Errorf("written again, step 5 is %s", got)
+		}
+	})
+}
