@@ -1,8 +1,8 @@
 // Package fuzzer searches for a sequence of messages and faults that breaks an application's properties. The packages
 // below it work without the search, and imports point one way:
 //
-//	fuzzer ─▶ shrink ─▶ runner ─▶ sequence
-//	   └────▶ generate ───┴─────▶ value
+//	fuzzer ─▶ shrink ─▶ runner ───▶ sequence
+//	   └────▶ typed ──▶ generate ─────┴─▶ value
 //
 // The main loop:
 //
@@ -12,6 +12,9 @@
 //	          worker.step ─▶ Runner.Apply ─▶ violation? shrink and confirm it (finish.go)
 //	            ▼
 //	          new coverage? add the sequence to the corpus (coverage.go, corpus.go)
+//
+// All sequences start after the workload (seed.go). For a Go package, the strategy typedCalls (typed.go) takes its calls
+// from package typed, and resumes at rare paths through the user's own code (own.go, lead.go).
 //
 // The strategy walk builds sequences of successful calls for business logic. At each stage of its loop it consults
 // the heuristics of that stage (heuristic.go):

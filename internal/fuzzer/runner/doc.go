@@ -11,7 +11,7 @@
 //	          Target.Replay (replay.go), Target.Summarize (verdict.go) ─▶ Result
 //
 // burst.go runs many updates of a Go program in one transaction, and judges nothing.
-// story.go describes the failure of a Go program for package story.
+// reference.go ties the IDs in a call to the replies that issued them. story.go describes the failure of a Go program for package story.
 // setup.go creates every engine and machine, and compiles the modules. environment.go has the answers to outcalls, and
 // the canisters that the application creates. functions.go and lines.go turn coverage into functions and source lines.
 //
