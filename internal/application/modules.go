@@ -48,7 +48,8 @@ func (a *App) readOrBuild(ctx context.Context, path string) (*gopackage.Module, 
 		return &gopackage.Module{Wasm: file}, err
 	}
 	done := a.slow("building the Go package " + path)
-	m, err := gopackage.Build(ctx, path, gopackage.Options{Cache: usercache.Default(), Cover: a.sources != nil})
+	forSearch := a.sources != nil
+	m, err := gopackage.Build(ctx, path, gopackage.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch})
 	done()
 	if err != nil {
 		return nil, err

@@ -25,6 +25,9 @@ type Options struct {
 	Cache *usercache.Cache
 	// Cover instruments the user's packages for line coverage. The module then uses more fuel.
 	Cover bool
+	// Twins lets a search vary map order, random numbers and the clock, and reach the program's own snapshots. Such a
+	// module is not for replicas.
+	Twins bool
 	// Flags select the program, together with GOFLAGS.
 	Flags Flags
 }
@@ -84,6 +87,10 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 		return nil, err
 	}
 
+	if o.Twins {
+		s.addTwins(files, p)
+	}
+
 	// Coverage is optional, so a package that cannot be instrumented is still built.
 	m, err := s.linkCached(ctx, files, o)
 	if err != nil && o.Cover {
@@ -106,6 +113,10 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	}
 	if len(p.commands) > 0 {
 		wasm = appendSection(wasm, command.Section, p.commands.Encode())
+	}
+	wasm = appendPair(wasm, p)
+	if o.Twins {
+		wasm = s.finishTwins(wasm, p)
 	}
 	return &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source}, nil
 }

@@ -15,6 +15,7 @@ type directives struct {
 	queries    map[types.Object]bool // methods
 	ignored    map[types.Object]bool // methods and package variables
 	dropped    []string              // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
+	local      []string              // the fields that may differ between replicas, as TYPE.FIELD
 	version    int                   // of the state; 0 if no directive gives it
 	migrations []migration
 	// directed has the types of commands that the user has named, by method.
@@ -30,10 +31,10 @@ func (s *source) readDirectives() directives {
 		directed: map[types.Object][]infer.Directive{}}
 	for _, p := range s.users {
 		for _, file := range p.files {
-			documented := s.documented(file)
+			documented, fields := s.documented(file), documentedFields(file)
 			for _, group := range file.Comments {
 				for _, c := range group.List {
-					s.readDirective(&d, c, documented[group])
+					s.readDirective(&d, c, documented[group], fields[group])
 				}
 			}
 		}
@@ -64,7 +65,42 @@ func (s *source) documented(file *ast.File) map[*ast.CommentGroup][]types.Object
 	return objects
 }
 
-func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Object) {
+// documentedFields maps the comments above and behind the fields of a file's structs to those fields, as TYPE.FIELD.
+// TYPE is empty for a struct without a name.
+func documentedFields(file *ast.File) map[*ast.CommentGroup][]string {
+	fields, typeNames := map[*ast.CommentGroup][]string{}, map[ast.Expr]string{}
+	for n := range ast.Preorder(file) {
+		switch n := n.(type) {
+		case *ast.TypeSpec:
+			if !n.Assign.IsValid() {
+				typeNames[n.Type] = n.Name.Name
+			}
+		case *ast.StructType:
+			for _, f := range n.Fields.List {
+				for _, name := range fieldNames(f) {
+					fields[f.Doc] = append(fields[f.Doc], typeNames[n]+"."+name)
+					fields[f.Comment] = append(fields[f.Comment], typeNames[n]+"."+name)
+				}
+			}
+		}
+	}
+	return fields
+}
+
+// fieldNames returns the names that f declares. An embedded field has that of its type.
+func fieldNames(f *ast.Field) (names []string) {
+	for _, id := range f.Names {
+		names = append(names, id.Name)
+	}
+	if names != nil {
+		return names
+	}
+	name, _, _ := strings.Cut(types.ExprString(f.Type), "[")
+	return []string{name[strings.LastIndexAny(name, "*.")+1:]}
+}
+
+// readDirective reads the comment c, which documents the given objects or fields of a struct.
+func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Object, structFields []string) {
 	match := directivePattern.FindStringSubmatch(c.Text)
 	if match == nil {
 		return
@@ -89,6 +125,11 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		for _, o := range objects {
 			d.ignored[o] = true
 		}
+	case "local":
+		if len(structFields) == 0 {
+			s.refuse(c.Pos(), "//lockstep:local must stand directly above or behind a field of a struct")
+		}
+		d.local = append(d.local, structFields...)
 	case "version":
 		s.readVersion(d, c.Pos(), withoutRemark(fields))
 	case "migrate":
@@ -103,8 +144,8 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		}
 		d.dropped = append(d.dropped, fields...)
 	default:
-		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want query, command, ignore, drop, migrate or version",
-			match[1])
+		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want query, command, ignore, local, drop, migrate or "+
+			"version", match[1])
 	}
 }
 

@@ -24,6 +24,7 @@ type program struct {
 	commands      command.Methods
 	names         gonames.Names
 	hazards       []state.Loss
+	pair          snapshotPair
 	options       bool // New's last parameter is variadic, and no message can carry it
 }
 
@@ -63,6 +64,7 @@ func (s *source) findProgram() *program {
 		return nil
 	}
 	p.state = results[0]
+	p.pair = findPair(p.state)
 	s.findMethods(p)
 	s.checkMigrations(p)
 	return p
@@ -86,7 +88,7 @@ func (s *source) findMethods(p *program) {
 		fn := selection.Obj().(*types.Func)
 		receiver := withoutPointer(fn.Signature().Recv().Type())
 		fromLibrary := len(selection.Index()) > 1 && (!s.owns(fn.Pkg()) || isMessage(receiver))
-		if fromLibrary || p.ignored[fn.Origin()] || marshaler.MatchString(fn.Name()) {
+		if fromLibrary || p.ignored[fn.Origin()] || marshaler.MatchString(fn.Name()) || p.pair.streams(fn) {
 			continue
 		}
 		if !fn.Exported() {

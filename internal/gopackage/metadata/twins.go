@@ -1,0 +1,49 @@
+package metadata
+
+import (
+	"encoding/json"
+
+	"github.com/lockstep-raft/lockstep/canister/program"
+)
+
+// PairMetadata names the metadata that lists the methods Snapshot and Restore of a module, as far as clients can call
+// them. Generated calls leave them out.
+const PairMetadata = program.GoMetadata + ":snapshot-pair"
+
+// TwinsSection is the custom section of a module for twins. It has Twins, in JSON.
+const TwinsSection = program.PrivateSection + program.GoMetadata + ":twins"
+
+// The updates by which a search reaches the program's own Snapshot and Restore. Both carry the snapshot's bytes.
+const (
+	SnapshotExport = "__lockstep_snapshot"
+	RestoreExport  = "__lockstep_restore"
+)
+
+// Twins describes a module whose sources of nondeterminism can be varied.
+type Twins struct {
+	// Hidden names the sources that cannot be varied with the module's version of Go, such as "map order".
+	Hidden []string `json:",omitempty"`
+	// Local has the fields, as TYPE.FIELD, that //lockstep:local excuses. TYPE is empty for a struct without a name.
+	Local []string `json:",omitempty"`
+	// Own has the import paths of the user's packages, and Libraries those of the others that are not standard.
+	Own, Libraries []string `json:",omitempty"`
+	// Pair is set if the state has Snapshot and Restore, and Streams if Restore takes a reader.
+	Pair, Streams bool `json:",omitempty"`
+	// Mismatch names the method with such a name that has another signature, or is "".
+	Mismatch string `json:",omitempty"`
+}
+
+// Encode returns the contents of TwinsSection.
+func (t *Twins) Encode() string {
+	text, _ := json.Marshal(t) // strings always marshal
+	return string(text)
+}
+
+// ParseTwins is the inverse of Encode. It returns nil for any other text, such as that of a missing section.
+func ParseTwins(section []byte) *Twins {
+	t := &Twins{}
+	if json.Unmarshal(section, t) != nil {
+		return nil
+	}
+	return t
+}

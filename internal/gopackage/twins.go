@@ -1,0 +1,82 @@
+package gopackage
+
+import (
+	"fmt"
+	"go/types"
+	"path/filepath"
+	"strings"
+
+	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+)
+
+// addTwins adds the file that links package twin into the module, and exports the program's own snapshots.
+func (s *source) addTwins(files overlay, p *program) {
+	if !s.settings.isSupported() { // the hooks assume the signatures of the runtime's functions
+		return
+	}
+
+	guest := s.root.ImportPath + "/" + mainDir + "/guest"
+	dir := filepath.Join(s.root.Dir, mainDir)
+	files[filepath.Join(dir, "twins.go")] = fmt.Appendf(nil, twinsTemplate, languageVersion, guest, guest+"/twin")
+	if p.pair.snapshot != nil {
+		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, snapshotsTemplate, languageVersion,
+			s.root.ImportPath, guest, guest+"/twin", metadata.SnapshotExport, metadata.RestoreExport)
+	}
+}
+
+const twinsTemplate = `%spackage main
+
+import (
+	%q
+	%q
+)
+
+func init() { twin.Link(&guest.StateConfig.Variables) }
+`
+
+const snapshotsTemplate = `%spackage main
+
+import (
+	user %q
+	%q
+	%q
+)
+
+//go:wasmexport canister_update_%s
+func ownSnapshot() {
+	guest.ServeHidden(func(state any, _ []byte) ([]byte, error) { return twin.Snapshot(typed(user.New, state).Snapshot) })
+}
+
+//go:wasmexport canister_update_%s
+func ownRestore() {
+	guest.ServeHidden(func(state any, data []byte) ([]byte, error) {
+		return nil, twin.Restore(typed(user.New, state).Restore, data)
+	})
+}
+`
+
+// finishTwins redirects the calls in a module that was linked with addTwins, and adds the section that describes it.
+func (s *source) finishTwins(wasm []byte, p *program) []byte {
+	t := metadata.Twins{Local: p.local, Own: s.ownPaths(), Pair: p.pair.snapshot != nil}
+	t.Streams = t.Pair && p.pair.streams(p.pair.restore)
+	if fn := p.pair.mismatch; fn != nil {
+		t.Mismatch = fn.Name() + strings.TrimPrefix(types.TypeString(fn.Type(), (*types.Package).Name), "func")
+	}
+	for _, l := range s.all {
+		if !l.Standard && !l.isUsers() {
+			t.Libraries = append(t.Libraries, l.ImportPath)
+		}
+	}
+
+	wasm, t.Hidden = redirect(wasm)
+	return appendSection(wasm, metadata.TwinsSection, t.Encode())
+}
+
+// appendPair adds the section that keeps generated calls away from the program's own snapshots, if it has any.
+func appendPair(wasm []byte, p *program) []byte {
+	if names := p.pairExports(); names != nil {
+		return appendSection(wasm, wasmprogram.PrivateSection+metadata.PairMetadata, strings.Join(names, "\n"))
+	}
+	return wasm
+}
