@@ -18,6 +18,11 @@ type State struct {
 	typesBase uint64 // the address from which the names of types are counted
 	types     map[uint64]*goType
 	root      value // the result of New: a pointer
+	// staticTypes, unless it is nil, has the types outside the heap. Reopened states share it.
+	staticTypes map[uint64]*goType
+	// rootAt is the address of the interface that holds root, and variablesAt that of the one with the package
+	// variables. Either may be 0.
+	rootAt, variablesAt uint64
 
 	program   *Program
 	module    uint64 // the address of the runtime's moduledata
@@ -32,6 +37,7 @@ type State struct {
 	// upgradeTo is the new version during CompareUpgrade, and otherwise nil.
 	upgradeTo    *Program
 	declarations map[*goType]*typeDeclarations
+	twins        *twinRules // nil except during CompareTwins
 }
 
 // openSteps bounds the work of Open. It allows for a search through the code's tables of a very large module.
@@ -97,7 +103,8 @@ func (s *State) findRoot(p *Program) {
 		switch {
 		case strings.HasSuffix(pkg, guestPackage) && v.t.name == sampleType:
 			s.checkSample(v)
-			if s.root = s.dynamic(value{anyType, at + anyType.size}); s.root.t == nil {
+			s.rootAt = at + anyType.size
+			if s.root = s.dynamic(value{anyType, s.rootAt}); s.root.t == nil {
 				fail("the program has no state yet")
 			}
 			return

@@ -19,6 +19,7 @@ const (
 type comparison struct {
 	a, b    *State
 	upgrade bool
+	twins   *twinRules // nil except for CompareTwins
 	changes Changes
 	// found counts all changes, and listed those in the list: first the undeclared, then the declared.
 	found  uint64
@@ -95,6 +96,7 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 	pass := func(c *comparison) {
 		for _, s := range []*State{c.a, c.b} {
 			s.begin(o)
+			s.twins = c.twins
 			if c.upgrade {
 				s.upgradeTo, s.declarations = c.b.program, map[*goType]*typeDeclarations{}
 			}
@@ -105,7 +107,7 @@ func (c *comparison) complete(labels []string, o Options) (_ Changes, err error)
 	failed := catchFailure(func() {
 		pass(c)
 		c.compareCaptures()
-		if err == nil && (c.upgrade || c.found == 0) {
+		if err == nil && (c.upgrade || c.found == 0) && !c.a.ignoresLayout() {
 			c.compareSharing(pass)
 		}
 	})
@@ -262,7 +264,7 @@ func (c *comparison) compareContents(before, after view) {
 	}
 
 	// A program can tell nil from empty.
-	if before.text != after.text && c.found == found {
+	if before.text != after.text && c.found == found && !c.a.ignoresLayout() {
 		c.report(nilOr(before), nilOr(after))
 	}
 }

@@ -8,6 +8,7 @@
 // record, a list or a table. Common types of libraries have views of their own (wellknown.go, containers.go,
 // radix.go). Show and Compare know only views. A comparison also checks that the two states share the same objects
 // (sharing.go), and for an upgrade marks the losses that the program has declared (declared.go).
+// CompareTwins tells the elements of containers from their layout (twins.go, layout.go).
 //
 // # Paths
 //
@@ -22,7 +23,7 @@
 //     that cannot be read says so in its place.
 //   - Results are printable text, and depend only on the values: not on addresses, nor on the order of a map.
 //   - What cannot be compared is never equal: Changes.NotCompared names it.
-//   - Variables of packages are not part of the state. Those of closures are not shown (closures.go).
+//   - Variables of packages are not part of the state; only CompareVariables reads them. Those of closures are not shown (closures.go).
 //
 // The package starts no goroutines. A State is not safe for concurrent use.
 //

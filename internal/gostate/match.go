@@ -213,8 +213,8 @@ func (c *comparison) compareLists(before, after view) {
 		c.compareItems(step, a.elem(i), b.elem(j))
 	}
 
-	// An upgrade moves no element, so lists of one length need no alignment.
-	if !c.upgrade || len(a.items) != len(b.items) {
+	// An upgrade moves no element, so lists of one length need no alignment. Those of twins read best without.
+	if !c.upgrade && c.twins == nil || len(a.items) != len(b.items) {
 		c.a.hashElements(a)
 		c.b.hashElements(b)
 	}

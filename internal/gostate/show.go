@@ -34,7 +34,7 @@ const (
 func (s *State) begin(o Options) {
 	o.Values = cmp.Or(o.Values, defaultValues)
 	s.options = o
-	s.upgradeTo, s.matching = nil, false
+	s.upgradeTo, s.twins, s.matching = nil, nil, false
 	s.steps = cmp.Or(o.Steps, defaultSteps)
 }
 

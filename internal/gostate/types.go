@@ -21,6 +21,8 @@ type goType struct {
 	// A struct has fields. pkg is the import path that qualifies their unexported names, if there are any.
 	pkg    string
 	fields []structField
+
+	shape *shape // nil until CompareTwins needs it
 }
 
 type structField struct {
@@ -63,7 +65,11 @@ var anyType = &goType{kind: reflect.Interface, size: 2 * wordSize, name: "any", 
 
 // typeAt returns the descriptor at an address.
 func (s *State) typeAt(at uint64) *goType {
-	if t := s.types[at]; t != nil {
+	cache := s.types
+	if s.staticTypes != nil && at < s.staticEnd {
+		cache = s.staticTypes
+	}
+	if t := cache[at]; t != nil {
 		return t
 	}
 
@@ -94,7 +100,7 @@ func (s *State) typeAt(at uint64) *goType {
 	if t.kind == reflect.Struct {
 		s.readFields(t)
 	}
-	s.types[at] = t
+	cache[at] = t
 	return t
 }
 

@@ -151,6 +151,9 @@ func (s *State) direct(v value) view {
 	if w, ok := s.wellKnown(v); ok {
 		return w
 	}
+	if s.twins != nil {
+		return s.twinView(v)
+	}
 	w := s.plainView(v)
 	w.plain = v.t
 	return w
