@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -32,6 +33,7 @@ type Module struct {
 	goPackage        bool            // it was built from a Go package
 	goInterface      string          // the text of Interface, if that is a Go package's own
 	commands         command.Methods // what a Go package's methods decode; only generating calls needs them
+	snapshotPair     []string        // a Go package's own Snapshot and Restore, which generated calls leave out
 	hints            hints.Hints     // likewise
 	// Ticks is set if the module exports a timer or a heartbeat handler, which can create rounds without any client
 	// message.
@@ -107,6 +109,9 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	m.KeepsState = m.goPackage || p.KeepMemory || p.Has(program.PreUpgradeExport) || p.Has(program.PostUpgradeExport)
 	if names, ok := p.Metadata(program.GoMetadata + ":left-out"); ok {
 		m.LeftOut = strings.Fields(string(names))
+	}
+	if names, ok := p.Metadata(metadata.PairMetadata); ok {
+		m.snapshotPair = strings.Fields(string(names))
 	}
 	if p.Callable() == 0 {
 		m.Warning = fsm.NoMethods
