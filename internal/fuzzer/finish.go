@@ -54,8 +54,8 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		}
 		result.Warnings = append(result.Warnings, warning)
 	}
-	if len(violations) == 0 {
-		return nil
+	if err := s.finishTwins(ctx, result, len(violations) > 0); err != nil || len(violations) == 0 {
+		return err
 	}
 
 	plain, err := s.target.NewEngine(false)
@@ -64,7 +64,12 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 	}
 	defer plain.Close()
 	for _, f := range violations {
-		v, err := shrink.Violation(ctx, r, f, shrink.Confirmation{Engine: plain, Phase: s.phase})
+		var v *runner.Failure
+		if f.Problem.NeedsTwins() {
+			v, err = s.twinViolation(ctx, f, plain)
+		} else {
+			v, err = shrink.Violation(ctx, r, f, shrink.Confirmation{Engine: plain, Phase: s.phase})
+		}
 		if err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
 )
 
 // Listener holds callbacks that report a search's progress. They are called one at a time, must be quick, and may be
@@ -29,6 +30,7 @@ type Listener struct {
 // search holds the state of one call to Search.
 type search struct {
 	target   *runner.Target
+	programs []*twin.Program
 	options  Options
 	listener Listener
 	engine   *canister.Engine
@@ -56,6 +58,9 @@ func newSearch(t *runner.Target, o Options, l Listener) *search {
 func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *runner.Result, err error) {
 	s := newSearch(t, o, l)
 	result := &runner.Result{Seed: o.Seed, Jobs: o.Jobs}
+	if s.programs, err = twin.Programs(t, t.Config.FailOn); err != nil {
+		return nil, err
+	}
 	seeds, err := s.seeds(result)
 	if err != nil {
 		return nil, err
@@ -88,6 +93,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 		result.CutShort += w.Cut
 		result.BurstSteps += w.bursts.Executed
 	}
+	compared := s.twinTotals()
 	if err := s.saveCorpus(); err != nil {
 		result.Notes = append(result.Notes, "The corpus was not saved: "+err.Error())
 	}
@@ -96,6 +102,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 		return nil, err
 	}
 	t.Summarize(result, total, s.coverage.taken, o.saves())
+	compared.Amend(t, result, t.Config.FailOn)
 	return result, nil
 }
 
@@ -108,7 +115,7 @@ func (s *search) phase(name string) {
 func (s *search) close() error {
 	var errs []error
 	for _, w := range s.workers {
-		errs = append(errs, w.Close())
+		errs = append(errs, w.twins.close(), w.Close())
 	}
 	s.engine.Close()
 	return errors.Join(errs...)
@@ -151,7 +158,12 @@ func (s *search) runWorkers(ctx context.Context, seeds [][]sequence.Step) error 
 	group, ctx := errgroup.WithContext(ctx)
 	defer context.AfterFunc(ctx, func() { s.limit.Store(0) })()
 	for _, w := range s.workers {
-		group.Go(func() error { return w.run(seeds) })
+		group.Go(func() error {
+			if err := w.run(seeds); err != nil {
+				return err
+			}
+			return w.twins.finish()
+		})
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- group.Wait() }()

@@ -38,6 +38,7 @@ type worker struct {
 	// walker is one of the strategies. Its milestones hold saved states, as the corpus does.
 	walker *walker
 	bursts *bursts
+	twins  *twins
 
 	corpus []*entry
 	leads  leads
@@ -87,7 +88,7 @@ func (s *search) newWorker(index int) (*worker, error) {
 		origins: map[*canister.Module][]origin{}, total: &s.coverage}}
 	w.own = &ownCoverage{all: w.coverage, modules: map[*canister.Module]*ownEdges{}}
 	var err error
-	if w.Runner, err = s.target.NewRunner(fsm.Config{Engine: s.engine, Observer: w.own}); err != nil {
+	if w.Runner, err = w.newRunner(fsm.Config{Engine: s.engine, Observer: w.own}); err != nil {
 		return nil, err
 	}
 	w.base = &w.First
@@ -105,6 +106,7 @@ func (s *search) newWorker(index int) (*worker, error) {
 	w.walker = newWalker(w)
 	w.strategies = newStrategies(w)
 	w.bursts = newBursts(w)
+	w.twins = s.newTwins(w)
 	return w, nil
 }
 
@@ -152,6 +154,9 @@ func (w *worker) run(seeds [][]sequence.Step) error {
 		work, executed := w.Work, w.Executed
 		err = w.runSequence(s.work(w.Work), func() error { return s.explore(w) })
 		w.charge(s, w.Work-work)
+		if err == nil {
+			err = w.twins.follow()
+		}
 		if err == nil {
 			err = w.bursts.follow(w.Work - work)
 		}

@@ -126,7 +126,7 @@ var importPolicy = []struct {
 		[]string{"github.com/hashicorp/raft"}},
 	{"chaos/internal/loadinfo", []string{"chaos/history", "chaos/workload"}, nil},
 	{"chaos/internal/signer", []string{"internal/ic/envelope"}, nil},
-	{"chaos/workload", []string{"internal/gopackage/gonames", "internal/gopackage/hints", "internal/command", "chaos/internal/signer", "pagetrie", "internal/text/candidjson", "internal/text/textfile", "internal/appproperty", "canister", "fsm", "testdata"}, nil},
+	{"chaos/workload", []string{"internal/gopackage/gonames", "internal/gopackage/metadata", "internal/gopackage/hints", "internal/command", "chaos/internal/signer", "pagetrie", "internal/text/candidjson", "internal/text/textfile", "internal/appproperty", "canister", "fsm", "testdata"}, nil},
 	{"chaos/plan", nil, nil}, // fsmtest has a copy
 	{"chaos/internal/proxy", nil, nil},
 	{"chaos/internal/leaderproxy", nil, nil},
@@ -170,7 +170,7 @@ var importPolicy = []struct {
 		"internal/layout", "node", "internal/story", "internal/text/textfile", "pagetrie"}, []string{"github.com/hashicorp/raft"}},
 	{"clustertest/internal/stacks", nil, nil},
 	{"clustertest/internal/values", []string{"canister", "internal/gopackage/guest/codec", "internal/text/candidjson"}, nil},
-	{"internal/fuzzer", []string{"canister", "fsm", "internal/gosymbol", "internal/gopackage", "internal/host/fsutil"}, []string{"golang.org/x/sync"}},
+	{"internal/fuzzer", []string{"canister", "fsm", "internal/gosymbol", "internal/gopackage", "internal/text/display", "internal/host/fsutil"}, []string{"golang.org/x/sync"}},
 	// None of the fuzzer's other packages may import the search, which is internal/fuzzer itself.
 	{"internal/fuzzer/value", []string{"canister/candid", "internal/gopackage/guest/codec"}, nil},
 	{"internal/fuzzer/generate", []string{"canister/candid", "internal/fuzzer/value", "internal/gopackage/hints"}, nil},
@@ -180,6 +180,9 @@ var importPolicy = []struct {
 	{"internal/fuzzer/runner", []string{"internal/gostate", "internal/command", "canister", "chaos/workload", "fsm", "internal/appproperty", "internal/callresult",
 		"internal/fuzzer/sequence", "internal/fuzzer/value", "internal/gopackage", "internal/ic/rejects",
 		"internal/story", "internal/text/calltext", "internal/text/demangle", "internal/text/display", "internal/text/goterms"}, nil},
+	{"internal/fuzzer/twin", []string{"canister", "fsm", "internal/appproperty", "internal/fuzzer/runner",
+		"internal/fuzzer/sequence", "internal/fuzzer/shrink", "internal/gopackage", "internal/gostate", "internal/story",
+		"internal/text/display", "internal/text/goterms"}, nil},
 	{"internal/fuzzer/shrink", []string{"canister", "fsm", "internal/fuzzer/runner", "internal/fuzzer/sequence",
 		"internal/fuzzer/value", "internal/text/display"}, nil},
 	{"internal/fuzzer/htmlreport", []string{"chaos/report", "internal/fuzzer/runner", "internal/fuzzer/sequence",

@@ -29,6 +29,9 @@ func (r *Runner) applyCompound(s *sequence.Step) error {
 	case sequence.Upgrade:
 		return r.upgrade(s)
 	case sequence.Rest:
+		if r.Compare != nil {
+			return r.compare()
+		}
 		return r.rest()
 	}
 	return r.repeat(s)

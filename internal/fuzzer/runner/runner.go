@@ -79,6 +79,8 @@ type Runner struct {
 	Ended func() bool
 	// SkipsChecks, if not nil, is asked after each step whether to leave out the check of the invariants.
 	SkipsChecks func() bool
+	// Compare, if not nil, takes the place of a rest.
+	Compare Comparison
 
 	// Kept returns the saved states that are still needed. The pages of all others are freed when the number of pages
 	// reaches collectAt.

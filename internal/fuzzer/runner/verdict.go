@@ -296,7 +296,8 @@ func (t *Target) undecided(r *Result) string {
 		return strings.Join(unanswered, ", ") +
 			" seldom or never answered: a canister was not running, or the application never came to rest"
 	case r.Replays == nil && properties == 0 && upgrades == 0 &&
-		!slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has):
+		!slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has) &&
+		!slices.ContainsFunc(t.Config.FailOn, sequence.Problem.NeedsTwins):
 		return "nothing was judged: the application has no property, and no upgrade succeeded"
 	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
 		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):

@@ -14,6 +14,10 @@ const (
 	ProblemMemory    Problem = "memory"
 	ProblemCalls     Problem = "calls"
 	ProblemState     Problem = "state"
+
+	// These two are for a Go package that is to run behind another Raft (package twin).
+	ProblemNondeterminism Problem = "nondeterminism"
+	ProblemSnapshots      Problem = "snapshots"
 )
 
 // ProblemNeverSucceeded in Config.FailOn makes a search undecided if one of the updates never succeeded. That is no
@@ -21,12 +25,16 @@ const (
 const ProblemNeverSucceeded Problem = "never-succeeded"
 
 // Warnings lists the problems that are violations only if Config.FailOn names them.
-var Warnings = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls, ProblemState}
+var Warnings = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls, ProblemState, ProblemNondeterminism,
+	ProblemSnapshots}
 
 // FailOnAll lists the warnings that the word "all" names. Scripts and saved sequences rely on it, so it does not grow.
 var FailOnAll = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls}
 
 // ParseFailOn returns the value of Config.FailOn that words name.
 func ParseFailOn(words []string) (Set[Problem], error) {
-	return ParseSet(words, FailOnAll, ProblemState, ProblemNeverSucceeded)
+	return ParseSet(words, FailOnAll, ProblemState, ProblemNeverSucceeded, ProblemNondeterminism, ProblemSnapshots)
 }
+
+// NeedsTwins reports whether only a comparison of two instances can show the problem.
+func (p Problem) NeedsTwins() bool { return p == ProblemNondeterminism || p == ProblemSnapshots }

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -40,7 +41,7 @@ type Sequence struct {
 
 // versionOf returns the oldest version of the format that can express steps. Version 2 added cycles, the choice of an
 // outcall's answer, and users' calls to canisters that the application has created. Version 3 added references to
-// replies.
+// replies, and the options of twins.
 func (c *Codec) versionOf(steps []Step) int {
 	version := 1
 	for i := range steps {
@@ -57,7 +58,11 @@ func (c *Codec) versionOf(steps []Step) int {
 // Format returns the text of a sequence, with comments at its head.
 func (c *Codec) Format(s *Sequence, comments []string) []byte {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "%s %d\n", formatName, c.versionOf(s.Steps))
+	version := c.versionOf(s.Steps)
+	if slices.ContainsFunc(s.FailOn, Problem.NeedsTwins) {
+		version = 3
+	}
+	fmt.Fprintf(&b, "%s %d\n", formatName, version)
 	for _, line := range comments {
 		fmt.Fprintln(&b, strings.TrimRight("# "+display.OneLine(line), " "))
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
 	"github.com/lockstep-raft/lockstep/internal/outcall"
 )
 
@@ -89,7 +90,9 @@ run.`,
 		"treat these `warnings` as violations: a list of \"traps\" (a method traps), \"fuel\" (a method uses over "+
 			"half its fuel limit), \"memory\" (repeated calls keep growing the memory), \"calls\" (calls between "+
 			"programs never finish), \"all\" (these four), \"state\" (an upgrade to the same module changes the "+
-			"answer of a query). With \"never-succeeded\", a search is undecided unless every update succeeded once")
+			"answer of a query). With \"never-succeeded\", a search is undecided unless every update succeeded once. "+
+			"For a Go package that is to run behind your own Raft: \"nondeterminism\" (a call depends on map order, "+
+			"random numbers or the clock), \"snapshots\" (its own Snapshot and Restore lose something)")
 	f.BoolVar(&o.keepGoing, "keep-going", false,
 		"keep searching after a violation; each parallel search (see --jobs) stops after 32 distinct violations")
 	f.Uint64Var(&o.seed, "seed", 0,
@@ -171,7 +174,7 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 	}
 	cfg.SelfCalls = o.selfCalls
 	cfg.Options = fuzzer.Options{Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
-		KeepGoing: o.keepGoing, Corpus: o.corpus}
+		KeepGoing: o.keepGoing, Corpus: o.corpus, BriefTwins: true}
 	switch {
 	case o.duration < 0:
 		return cfg, fmt.Errorf("invalid --duration %v: want 0 or more", o.duration)
@@ -266,6 +269,9 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 		return err
 	}
 	cli.SetTerms(c, target.Terms())
+	if _, err := twin.Programs(target, cfg.FailOn); err != nil {
+		return err
+	}
 	sequences, err := o.readReplays(target)
 	if err != nil {
 		return err
@@ -282,7 +288,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	defer forget()
 	var result *runner.Result
 	if len(sequences) > 0 {
-		result, err = target.Replay(ctx, sequences)
+		result, err = twin.Replay(ctx, target, sequences)
 	} else {
 		phase := func(name string) {
 			out.phase(name)

@@ -1,0 +1,109 @@
+package runner
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/story"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// This file has what package twin needs of a runner.
+
+// Comparison judges the steps of a trace by running them on other machines. It returns a failure or nil, and its work.
+type Comparison func(*sequence.Trace) (_ *Counterexample, work uint64, _ error)
+
+// compare applies a rest in a runner that has a Comparison.
+func (r *Runner) compare() error {
+	f, work, err := r.Compare(r.Trace)
+	r.Work += work
+	if err != nil || f == nil {
+		return err
+	}
+	r.report(f)
+	return r.verdict()
+}
+
+// NewKey returns the key of a failure in a configured canister.
+func NewKey(p sequence.Problem, canister, detail string) Key { return Key{p, canister, detail} }
+
+// Canister returns the name that NewKey was given.
+func (k Key) Canister() string { return k.group }
+
+// NewCounterexample returns a failure that subject and reason describe, as one sentence.
+func NewCounterexample(k Key, subject, reason string, t *sequence.Trace) *Counterexample {
+	return &Counterexample{Key: k, subject: subject, reason: reason, Trace: t}
+}
+
+// WithoutOldReleases returns a target in which each canister begins with its module under test. It shares the methods
+// of t, and no canister may be restored.
+func (t *Target) WithoutOldReleases() *Target {
+	return t.withApps(func(a *App) { a.First = a.Last })
+}
+
+// NewRunnerWith is like NewRunner, and installs the named canisters with one more variable.
+func (t *Target) NewRunnerWith(cfg fsm.Config, canisters []string, v fsm.Variable) (*Runner, error) {
+	installed := t.withApps(func(a *App) {
+		if slices.Contains(canisters, a.Name) {
+			release, module := *a.First, *a.First.Module
+			module.Variables = append([]fsm.Variable{v}, module.Variables...)
+			release.Module = &module
+			a.First = &release
+		}
+	})
+
+	r, err := installed.NewRunner(cfg)
+	if err == nil {
+		r.Target = t
+	}
+	return r, err
+}
+
+func (t *Target) withApps(change func(*App)) *Target {
+	other := &Target{Codec: t.Codec, Config: t.Config, Users: t.Users, Centers: t.Centers}
+	other.created.firstCenter = t.created.firstCenter
+	for _, a := range t.Apps {
+		app := *a
+		change(&app)
+		other.Apps = append(other.Apps, &app)
+	}
+	return other
+}
+
+// Sent returns the last step of the trace as the canister has received it: a command is in its bytes.
+func (r *Runner) Sent() *sequence.Step { return r.sent(new(r.Trace.Step)) }
+
+// NewAccount returns the account of a story that leaves out the given number of waits.
+func NewAccount(s *story.Story, waits int) Account { return Account{Story: s, waits: waits} }
+
+// Annotate gives v the saved text of its steps, with its story in the comments.
+func (t *Target) Annotate(v *Failure) error {
+	saved, err := t.Parse("the saved sequence", v.Text)
+	if err != nil {
+		return err
+	}
+	comments := []string{t.Terms().Text(v.Sentence()), ""}
+	for _, line := range v.commentLines() {
+		comments = append(comments, display.Shortened(line))
+	}
+	v.Text = t.Format(saved, append(comments, ""))
+	return nil
+}
+
+// snapshotPair returns the names of a Go package's own Snapshot and Restore. They trust their bytes, so no generated
+// call is made of them.
+func snapshotPair(m *workload.Module) []string {
+	if !m.IsGoPackage() {
+		return nil
+	}
+	return strings.Fields(string(gostate.CustomSections(m.Wasm)[program.PrivateSection+metadata.PairMetadata]))
+}
+
+// Decide gives r its verdict again, after violations were added.
+func (t *Target) Decide(r *Result) { r.Verdict, r.Summary = t.decide(r) }

@@ -1,0 +1,227 @@
+package twin
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+)
+
+// Checker runs the twins of one program.
+type Checker struct {
+	*Program
+	Counts Counts
+	// Ended, unless it is nil, is asked before each twin whether to give up.
+	Ended func() bool
+
+	engine   *canister.Engine
+	original *machine
+	// reinstalled has the machines of twins whose initialization differs.
+	reinstalled map[hooks.Settings]*machine
+	// first is the original's initial state. If it is nil, fields cannot be read.
+	first                        *gostate.State
+	hasVariables                 bool
+	compareWork, lastCompareWork uint64
+
+	// wanted reports whether a difference with the key is of interest, and found receives it.
+	wanted func(runner.Key) bool
+	found  []*difference
+	// known has the keys that Nondeterminism and Snapshots have returned.
+	known map[runner.Key]bool
+	// searching is set while a sequence of a search is checked, which saves work where it can, and glancing during Glance.
+	searching, glancing bool
+	// searches counts those sequences. sawLayout is set once one has warned of a layout.
+	searches  uint64
+	sawLayout bool
+	// listing has the methods whose replies follow map order.
+	listing map[string]bool
+}
+
+// difference is a point at which a twin has left the original.
+type difference struct {
+	key runner.Key
+	run *run
+	// at is the index of the call that shows it, or -1 for New. For a snapshot's failure or fields, it is that of Snapshot.
+	at int
+	// reply is the twin's result, if that differs.
+	reply  *fsm.Result
+	fields []gostate.Change
+	// warning is set if the difference is no violation.
+	warning warningKind
+
+	variation variation
+	trial     trial
+	// failure says how Snapshot, Restore or a property has failed.
+	failure string
+}
+
+type warningKind uint8
+
+const (
+	layoutWarning warningKind = iota + 1
+	variableWarning
+	fieldWarning // after a Restore
+)
+
+// Finding is a difference that a Checker has found in a sequence.
+type Finding struct {
+	*runner.Counterexample
+	// Warning is set if it is no violation, even with --fail-on.
+	Warning bool
+}
+
+// NewChecker returns a checker whose machines run on engine. The caller must close it.
+func (p *Program) NewChecker(engine *canister.Engine) (_ *Checker, err error) {
+	c := &Checker{Program: p, engine: engine, reinstalled: map[hooks.Settings]*machine{}, known: map[runner.Key]bool{},
+		listing: map[string]bool{}}
+	if c.original, err = p.install(engine, hooks.Settings{}); err != nil {
+		return nil, err
+	}
+
+	layout, err := gostate.ReadProgram(p.app.Wasm)
+	if err == nil {
+		c.first, err = layout.Open(c.original.initial.memory)
+	}
+	if err == nil {
+		c.hasVariables, err = c.first.FindVariables()
+	}
+	if err != nil {
+		c.first, c.Counts.unreadable = nil, err.Error()
+	}
+	return c, nil
+}
+
+// Runner returns the runner of the original, for a generator of calls.
+func (c *Checker) Runner() *runner.Runner { return c.original.Runner }
+
+// Work returns the cost of all checks so far, as package runner counts it.
+func (c *Checker) Work() uint64 {
+	work := c.original.Work + c.compareWork
+	for _, m := range c.reinstalled {
+		work += m.Work
+	}
+	return work
+}
+
+func (c *Checker) Close() error {
+	errs := []error{c.original.Close()}
+	for _, m := range c.reinstalled {
+		errs = append(errs, m.Close())
+	}
+	return errors.Join(errs...)
+}
+
+func (c *Checker) ended() bool { return c.Ended != nil && c.Ended() }
+
+// A search checks only the beginning of a long sequence, since each twin repeats all of it.
+const maxSteps, maxCalls = 150, 300
+
+// searched returns the part of a search's sequence that is checked.
+func (c *Checker) searched(t *sequence.Trace) []sequence.Step {
+	for t.Len() > 4*maxSteps {
+		t = t.Before
+	}
+	steps := c.ownSteps(t.Steps())
+	steps = steps[:min(len(steps), maxSteps)]
+
+	// Repetitions share what the other calls leave.
+	spare := maxCalls - len(steps)
+	for i := range steps {
+		steps[i].Times = min(steps[i].Times, 1+spare/4)
+		spare -= max(steps[i].Times-1, 0)
+	}
+	return steps
+}
+
+// collect calls check, and returns the differences that it has reported and that are wanted.
+func (c *Checker) collect(wanted func(runner.Key) bool, check func() error) ([]*difference, error) {
+	c.wanted, c.found = wanted, nil
+	err := check()
+	return c.found, err
+}
+
+// findNew is like collect, for the differences that it has not returned before.
+func (c *Checker) findNew(check func() error) (findings []Finding, err error) {
+	defer c.original.mark()()
+	c.searches++
+	c.searching, c.original.Bounded = true, true
+	defer func() { c.searching, c.original.Bounded = false, false }()
+
+	found, err := c.collect(func(k runner.Key) bool { return !c.known[k] }, check)
+	for _, d := range found {
+		c.known[d.key] = true
+		c.sawLayout = c.sawLayout || d.warning == layoutWarning
+		findings = append(findings, Finding{c.counterexample(d, ""), d.warning != 0})
+	}
+	return findings, err
+}
+
+func (c *Checker) report(d *difference) {
+	if c.wanted(d.key) && !slices.ContainsFunc(c.found, func(old *difference) bool { return old.key == d.key }) {
+		c.found = append(c.found, d)
+	}
+}
+
+// violated reports whether the running check has found a violation, after which it need not go on.
+func (c *Checker) violated() bool {
+	return slices.ContainsFunc(c.found, func(d *difference) bool { return d.warning == 0 })
+}
+
+const (
+	// shownChanges limits the fields that explain a difference.
+	shownChanges = 6
+	// maxCompareSteps bounds a comparison, at some hundred thousand entries.
+	maxCompareSteps = 20_000_000
+	// compareStepWork is the cost of one of those steps, and compareWork that of a comparison beyond them.
+	compareStepWork, compareWork = 40, 100_000
+)
+
+// compare returns the differences between the fields in two states.
+func (c *Checker) compare(a, b *outcome, rehashed bool) (found gostate.TwinChanges, err error) {
+	err = c.open(a, b, func(x, y *gostate.State) (err error) {
+		options := gostate.TwinOptions{Local: c.Local, Rehashed: rehashed, IgnoreLayout: c.searching && c.sawLayout}
+		found, err = gostate.CompareTwins(x, y, options, compareOptions)
+		return err
+	})
+	c.compareWork += uint64(found.Steps) * compareStepWork
+	c.lastCompareWork = compareWork + uint64(found.Steps)*compareStepWork
+	c.Counts.addSkipped(found.NotCompared()...)
+	return found, err
+}
+
+var compareOptions = gostate.Options{Values: shownChanges, Steps: maxCompareSteps}
+
+// compareVariables returns the differences between the package variables in two states.
+func (c *Checker) compareVariables(a, b *outcome) (changes []gostate.Change, err error) {
+	if !c.hasVariables {
+		return nil, nil
+	}
+	err = c.open(a, b, func(x, y *gostate.State) (err error) {
+		changes, err = gostate.CompareVariables(x, y, gostate.TwinOptions{Local: c.Local}, compareOptions)
+		return err
+	})
+	return changes, err
+}
+
+// open calls read with two states, unless the module's states cannot be read.
+func (c *Checker) open(a, b *outcome, read func(x, y *gostate.State) error) error {
+	if c.first == nil {
+		return nil
+	}
+	c.compareWork += compareWork
+
+	x, err := c.first.Reopen(a.memory)
+	if err != nil {
+		return err
+	}
+	y, err := c.first.Reopen(b.memory)
+	if err != nil {
+		return err
+	}
+	return read(x, y)
+}

@@ -1,0 +1,225 @@
+package twin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/story"
+	"github.com/lockstep-raft/lockstep/internal/story/record"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// counterexample returns d as a failure of its sequence. place is the line that has read the source, or "".
+func (c *Checker) counterexample(d *difference, place string) *runner.Counterexample {
+	return runner.NewCounterexample(d.key, c.subject(d), c.reason(d, place), d.run.traceUntil(d.at+1))
+}
+
+func (c *Checker) subject(d *difference) string {
+	switch {
+	case d.failure == "Snapshot":
+		return c.Name + ".Snapshot"
+	case d.key.Problem == sequence.ProblemSnapshots:
+		return c.Name + ".Restore"
+	case d.warning != 0:
+		return c.Name
+	case d.at < 0:
+		return c.Name + ".New"
+	}
+	return c.Name + "." + c.goName(d.run.calls[d.at].export)
+}
+
+func dependence(d *difference, place string) string {
+	if place != "" {
+		place = " (" + place + ")"
+	}
+	return "depends on " + sourceNames[d.variation.source] + place
+}
+
+const wouldDiverge = ", so replicas behind another Raft would diverge"
+
+// reason continues the sentence that subject begins.
+func (c *Checker) reason(d *difference, place string) string {
+	into := "a new instance"
+	if d.trial.lag > 0 {
+		into = "an instance that lags"
+	}
+
+	switch {
+	case d.warning == layoutWarning:
+		return "has a container whose layout " + dependence(d, place) + "; no element or reply differed"
+	case d.warning == variableWarning:
+		return "has a package variable that " + dependence(d, place) + "; no field or reply differed"
+	case d.warning == fieldWarning:
+		return fmt.Sprintf("leaves %s different in %s; no reply showed that", topField(d.fields[0].Field), into)
+	case d.key.Problem == sequence.ProblemNondeterminism:
+		return dependence(d, place) + wouldDiverge
+	case d.failure == "Snapshot":
+		return "fails: " + failureText(d.reply)
+	case d.failure == "Restore":
+		return "fails on its own snapshot in " + into + ": " + failureText(d.reply)
+	case d.failure != "":
+		return "breaks a property in " + into + ": " + d.failure
+	}
+	return fmt.Sprintf("of a snapshot into %s changes the reply of %s", into, c.goName(d.run.calls[d.at].export)) +
+		wouldDiverge
+}
+
+func failureText(r *fsm.Result) string { return strings.TrimPrefix(r.Text, "canister trapped: ") }
+
+// describe returns d with its line and its story. The outcomes of its run must still be kept.
+func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
+	place := ""
+	if d.key.Problem == sequence.ProblemNondeterminism {
+		if place, err = c.blame(d); err != nil {
+			return nil, err
+		}
+	}
+	f := c.counterexample(d, place)
+	v = c.target.Describe(f)
+	v.Confirmed = true
+
+	calls := d.run.calls[:d.at+1]
+	s := c.story(calls)
+	if d.key.Problem == sequence.ProblemSnapshots {
+		c.explainSnapshot(s, d)
+	} else {
+		c.explainTwin(s, d)
+	}
+
+	waits := 0
+	for _, step := range f.Trace.Steps() {
+		if step.Action == sequence.Wait {
+			waits++
+		}
+	}
+	v.Account = runner.NewAccount(s, waits)
+	v.Scenario, v.Obstacle = c.scenario(d, f.Error())
+	return v, c.target.Annotate(v)
+}
+
+// story returns the calls with their results on the original. Snapshot is a step without a number.
+func (c *Checker) story(calls []call) *story.Story {
+	state := record.StateOf(c.original.Explorer, []string{c.Name})
+	recorder := record.New(state, record.Options{Start: c.original.start})
+
+	number := 0
+	for i := range calls {
+		switch k := &calls[i]; k.export {
+		case metadata.SnapshotExport:
+			recorder.Add(record.Event{Time: k.time, Text: snapshotText}, nil)
+		default:
+			number++
+			recorder.Add(record.Event{Number: number, Time: k.time, Canister: c.Name, Method: k.export, Arg: k.arg,
+				Times: k.times, Result: k.result}, nil)
+		}
+	}
+
+	s := recorder.Story()
+	s.Start = c.printer.Constructor(c.app.Arg)
+	return s
+}
+
+const snapshotText = "Snapshot()"
+
+// resultText returns a result of a call as a story shows it.
+func (c *Checker) resultText(k call, result *fsm.Result) string {
+	k.result = *result
+	return c.story([]call{k}).Steps[0].Result
+}
+
+// sides words a difference of two values.
+func sides(path, one, other, format string) string {
+	return display.Shortened(fmt.Sprintf("%s: "+format, path, cmp.Or(one, "absent"), cmp.Or(other, "absent")))
+}
+
+func fieldLines(d *difference, format string) (lines []string) {
+	for _, change := range d.fields {
+		lines = append(lines, sides(cmp.Or(change.Path, "state"), change.Before, change.After, format))
+	}
+	return lines
+}
+
+const localAdvice = "If a field may differ between replicas, write //lockstep:local above it."
+
+func (c *Checker) explainTwin(s *story.Story, d *difference) {
+	const format = "%s on one replica, %s on another"
+	if d.at < 0 {
+		s.Steps = []story.Step{{Text: cmp.Or(s.Start, "New()")}}
+		s.Start = ""
+	}
+
+	last := &s.Steps[len(s.Steps)-1]
+	if d.reply != nil {
+		last.Changes = []string{sides("the reply", last.Result, c.resultText(d.run.calls[d.at], d.reply), format)}
+	}
+	last.Changes = append(last.Changes, fieldLines(d, format)...)
+
+	if note := d.variation.note(); note != "" {
+		s.Notes = append(s.Notes, note)
+	}
+	switch {
+	case d.warning == variableWarning:
+		s.Notes = append(s.Notes, "If a package variable may differ between replicas, write //lockstep:ignore above it.")
+	case d.reply == nil:
+		s.Notes = append(s.Notes, localAdvice)
+	case len(d.fields) == 0 && !d.run.calls[d.at].query:
+		s.Notes = append(s.Notes, fmt.Sprintf("If %s only reads, write //lockstep:query above it: a query may list "+
+			"in any order, and read the clock.", c.goName(d.run.calls[d.at].export)))
+	}
+}
+
+func (c *Checker) explainSnapshot(s *story.Story, d *difference) {
+	const format = "%s in the original, %s after Restore"
+	restore := story.Step{Text: "Restore(…) into a new instance", Changes: fieldLines(d, format)}
+	if d.trial.lag > 0 {
+		restore.Text = "Restore(…) into an instance that has applied " + stepsText(d.trial.lag)
+	}
+	if d.trial.shortReads {
+		s.Notes = append(s.Notes, "Each Read in Restore returned fewer bytes than it was asked for, as an io.Reader may.")
+	}
+	if d.trial.saveOrder+d.trial.restoreOrder > 0 {
+		s.Notes = append(s.Notes, "It shows only if Snapshot or Restore ranges over a map in another order than that "+
+			"of insertion.")
+	}
+
+	last := &s.Steps[len(s.Steps)-1]
+	switch {
+	case d.failure == "Snapshot":
+		last.Result = "error: " + display.Shortened(failureText(d.reply))
+		return
+	case d.failure == "Restore":
+		restore.Result = "error: " + display.Shortened(failureText(d.reply))
+	case d.reply != nil:
+		last.Changes = []string{sides("the reply", last.Result, c.resultText(d.run.calls[d.at], d.reply), format)}
+	case d.warning != 0:
+		s.Notes = append(s.Notes, localAdvice)
+	}
+
+	// A long story omits its middle, which may have the snapshot.
+	i := slices.IndexFunc(s.Steps, func(step story.Step) bool { return step.Text == snapshotText })
+	if i < 0 {
+		i = slices.IndexFunc(s.Steps, func(step story.Step) bool { return step.Omitted > 0 })
+		restore.Text += ", of the snapshot after " + stepsText(d.trial.save)
+	}
+	restore.Time = time.Duration(d.run.calls[d.trial.save].time - c.original.start)
+	s.Steps = slices.Insert(s.Steps, i+1, restore)
+
+	if d.failure != "" && d.reply == nil {
+		s.Steps = append(s.Steps, story.Step{Time: s.Steps[len(s.Steps)-1].Time,
+			Text: display.Shortened(d.failure) + ", but only after Restore"})
+	}
+}
+
+func stepsText(n int) string {
+	if n == 1 {
+		return "step 1"
+	}
+	return fmt.Sprintf("steps 1 to %d", n)
+}

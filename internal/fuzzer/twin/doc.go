@@ -1,0 +1,26 @@
+// Package twin finds what would make a Go package diverge behind a Raft of the user's own: calls that depend on map
+// order, random numbers or the clock, and a snapshot that loses something. It judges the sequences of a search, and
+// generates only the calls that follow a snapshot.
+//
+//	sequence ─▶ original (run.go): the calls as a log, with replies, states and the sources that were read
+//	              ├─▶ twins: the same bytes, with one source varied (variation.go, nondeterminism.go)
+//	              └─▶ Snapshot ─▶ Restore into a new and a lagging instance ─▶ the same calls on both (snapshots.go)
+//	                     ▼
+//	            difference ─▶ shrink ─▶ confirm without probes ─▶ blame a line (failure.go, blame.go) ─▶ verdict
+//
+// The sources are varied by the hooks of package gopackage/guest/twin. They are part of the search's own module, so
+// twins need no second build or compilation. A twin that differs in package initialization is installed anew. All
+// others are saved states of the original's machine (machine.go).
+//
+// # Invariants
+//
+//   - A twin receives the bytes that the original has received, as a replica would.
+//   - A saved failure is only its calls. A replay tries every variation and every place for a snapshot, so it does not
+//     depend on the random numbers of one build.
+//   - What was not compared is counted, and the verdict says so (verdict.go).
+//   - A Checker has machines of its own, so it changes the course of no search.
+//
+// # Goroutines
+//
+// The package starts none. A Checker belongs to one goroutine. A Program is immutable.
+package twin

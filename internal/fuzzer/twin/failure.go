@@ -1,0 +1,195 @@
+package twin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+)
+
+// The limits on shrinking, as package runner counts work.
+const (
+	violationWork = 12_000_000_000
+	warningWork   = 500_000_000
+)
+
+// Violation shrinks a violation that a Checker has found, and confirms it on new machines of the engine plain. If ctx
+// ends, it stops shrinking, but still confirms.
+func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain *canister.Engine) (_ *runner.Failure,
+	err error) {
+	small, complete, err := c.shrink(ctx, f, violationWork)
+	if err != nil {
+		return nil, err
+	}
+
+	fresh, err := c.NewChecker(plain)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, fresh.Close()) }()
+
+	// The saved text is what the user will replay.
+	v := c.target.Describe(small)
+	saved, err := c.target.Parse("the saved sequence", v.Text)
+	if err != nil {
+		return nil, err
+	}
+	d, err := fresh.reproduce(saved.Steps, f.Key, &lead{})
+	if d != nil && err == nil {
+		v, err = fresh.describe(d)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	v.ShrunkFrom = f.Trace.Size()
+	v.ShrinkingCut = !complete && v.Steps > 1
+	return v, nil
+}
+
+// Warning shrinks the example of a warning with little effort, and describes it.
+func (c *Checker) Warning(ctx context.Context, f *runner.Counterexample) (*runner.Failure, error) {
+	small, _, err := c.shrink(ctx, f, warningWork)
+	if err != nil {
+		return nil, err
+	}
+
+	defer c.original.mark()()
+	d, err := c.reproduce(small.Trace.Steps(), f.Key, &lead{})
+	if d == nil || err != nil {
+		return c.target.Describe(small), err
+	}
+	return c.describe(d)
+}
+
+// Hint returns the line that a search without --fail-on prints for a violation.
+func (c *Checker) Hint(f *runner.Counterexample) (string, error) {
+	defer c.original.mark()()
+	d, err := c.reproduce(f.Trace.Steps(), f.Key, &lead{})
+	if d == nil || err != nil {
+		return "", err
+	}
+	place, err := c.blame(d)
+	return fmt.Sprintf("%s %s. Lockstep's replicas agree on that, but those of another Raft would not: see --fail-on %s.",
+		c.subject(d), dependence(d, place), sequence.ProblemNondeterminism), err
+}
+
+// shrink returns a simpler failure with the key of f.
+func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uint64) (_ *runner.Counterexample,
+	complete bool, err error) {
+	r, err := c.target.NewRunner(fsm.Config{Engine: c.engine})
+	if err != nil {
+		return nil, false, err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+
+	// The shrinker applies each candidate to r, and the rest at its end runs the twins.
+	var l lead
+	compare := func(t *sequence.Trace) (f2 *runner.Counterexample, work uint64, err error) {
+		defer c.original.mark()()
+		before := c.Work()
+		d, err := c.reproduce(t.Steps(), f.Key, &l)
+		if d != nil {
+			f2 = c.counterexample(d, "")
+		}
+		return f2, c.Work() - before, err
+	}
+	r.Compare, r.SkipsChecks = compare, func() bool { return true }
+
+	ended := *f
+	ended.Trace = nil
+	for _, s := range sequence.Renumbered(append(f.Trace.Steps(), sequence.Step{Action: sequence.Rest})) {
+		ended.Trace = ended.Trace.Then(s)
+	}
+	if _, _, err := compare(ended.Trace); err != nil { // it sets the lead
+		return nil, false, err
+	}
+	best, complete, err := shrink.Minimize(r, &ended, work, func() bool { return ctx.Err() != nil })
+	if err != nil {
+		return nil, false, err
+	}
+
+	small := *best
+	small.Trace = best.Trace.Before
+	return &small, complete, nil
+}
+
+// lead is what an earlier reproduction of a difference has shown, so that the next need not try everything.
+type lead struct {
+	found  bool
+	source hooks.Source
+	trial  trial
+	// saved and lagged have the labels of the calls before Snapshot, and before Restore.
+	saved, lagged []int
+}
+
+// reproduce returns the difference with the key k that steps show, or nil. It tries only what l says, and updates l.
+func (c *Checker) reproduce(steps []sequence.Step, k runner.Key, l *lead) (*difference, error) {
+	steps = c.ownSteps(steps)
+	found, err := c.collect(func(other runner.Key) bool { return other == k }, func() error {
+		switch {
+		case k.Problem == sequence.ProblemNondeterminism:
+			return c.checkSources(steps, l.source)
+		case !l.found:
+			return c.checkAllSnapshots(steps, func() bool { return len(c.found) > 0 })
+		}
+
+		r, err := c.record(steps)
+		if err != nil {
+			return err
+		}
+		t := l.trial
+		t.save = r.countUntil(l.saved)
+		return c.try(r, t, slices.Compact([]int{0, min(r.countUntil(l.lagged), t.save)}))
+	})
+	if len(found) == 0 {
+		return nil, err
+	}
+
+	d := found[0]
+	*l = lead{found: true, source: d.variation.source, trial: d.trial, saved: d.run.labels(d.trial.save),
+		lagged: d.run.labels(d.trial.lag)}
+	return d, err
+}
+
+// labels returns those of the first n calls.
+func (r *run) labels(n int) (labels []int) {
+	for i := range n {
+		labels = append(labels, r.calls[i].trace.Label)
+	}
+	return labels
+}
+
+// countUntil returns the number of calls up to the last that has one of the labels.
+func (r *run) countUntil(labels []int) int {
+	n := len(r.calls)
+	for n > 0 && !slices.Contains(labels, r.calls[n-1].trace.Label) {
+		n--
+	}
+	return n
+}
+
+// replay returns the first violation that a saved sequence shows, or nil.
+func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runner.Failure, error) {
+	defer c.original.mark()()
+	steps = c.ownSteps(steps)
+	found, err := c.collect(func(runner.Key) bool { return true }, func() error {
+		if problem == sequence.ProblemSnapshots {
+			return c.checkAllSnapshots(steps, c.violated)
+		}
+		return c.checkSources(steps, hooks.None)
+	})
+
+	i := slices.IndexFunc(found, func(d *difference) bool { return d.warning == 0 })
+	if i < 0 || err != nil {
+		return nil, err
+	}
+	return c.describe(found[i])
+}

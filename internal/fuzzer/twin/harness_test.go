@@ -1,0 +1,106 @@
+package twin
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+const mixedDir = "testdata/mixed"
+
+// All tests share one build and one engine, which compiles it once.
+var (
+	mixedModule = sync.OnceValues(func() (workload.Module, error) {
+		built, err := gopackage.Build(context.Background(), mixedDir, gopackage.Options{Twins: true, Cover: true})
+		if err != nil {
+			return workload.Module{}, err
+		}
+		return workload.ParseModule("app", built.Wasm)
+	})
+	sharedEngine = sync.OnceValues(func() (*canister.Engine, error) {
+		return canister.NewEngine(canister.EngineConfig{OptLevel: canister.OptBaseline})
+	})
+)
+
+func must(t testing.TB, err error) {
+	if t.Helper(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// mixedTarget returns the package mixed, created with New(bug).
+func mixedTarget(t testing.TB, bug string) *runner.Target {
+	m, err := mixedModule()
+	must(t, err)
+	m.Arg, err = candid.Encode(fmt.Sprintf("(%q)", bug), nil)
+	must(t, err)
+	target, err := runner.NewTarget(runner.Config{Canisters: []runner.Canister{{Module: m, ID: 1}}})
+	must(t, err)
+	return target
+}
+
+func mixedChecker(t testing.TB, bug string) *Checker {
+	programs, err := Programs(mixedTarget(t, bug), nil)
+	must(t, err)
+	engine, err := sharedEngine()
+	must(t, err)
+	c, err := programs[0].NewChecker(engine)
+	must(t, err)
+	t.Cleanup(func() { must(t, c.Close()) })
+	return c
+}
+
+// traceOf parses steps such as `put ("a"); wait 1h; range`.
+func traceOf(t testing.TB, c *Checker, calls string) (trace *sequence.Trace) {
+	text := "lockstep-fuzz 1\n"
+	for call := range strings.SplitSeq(calls, "; ") {
+		if !strings.HasPrefix(call, "wait") && call != "" {
+			call = "user1 calls app." + call
+		}
+		text += strings.ReplaceAll(call, ";;", ";") + "\n"
+	}
+	s, err := c.target.Parse("the test's sequence", []byte(text))
+	must(t, err)
+	for _, step := range sequence.Renumbered(s.Steps) {
+		trace = trace.Then(step)
+	}
+	return trace
+}
+
+// lineOf returns the place of the line in mixed.go that ends in a comment with the name.
+func lineOf(t testing.TB, name string) string {
+	source, err := os.ReadFile(mixedDir + "/mixed.go")
+	must(t, err)
+	before, _, found := strings.Cut(string(source), "// "+name+"\n")
+	if !found {
+		t.Fatalf("no line is marked with %s", name)
+	}
+	return fmt.Sprintf("mixed.go:%d", strings.Count(before, "\n")+1)
+}
+
+// textOf returns all that a user reads of a failure, or "" for none.
+func textOf(v *runner.Failure) string {
+	if v == nil {
+		return ""
+	}
+	return v.Sentence() + "\n" + v.Story.Text()
+}
+
+func wantAll(t testing.TB, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("want %q in:\n%s", part, text)
+		}
+	}
+}

@@ -1,0 +1,267 @@
+package twin
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+)
+
+// Nondeterminism runs a sequence of a search on twins. It returns the differences that it has not returned before.
+func (c *Checker) Nondeterminism(t *sequence.Trace) ([]Finding, error) {
+	return c.findNew(func() error { return c.checkSources(c.searched(t), hooks.None) })
+}
+
+// Glance is like Nondeterminism, but tries only the first variations of each source, and reports no warnings.
+func (c *Checker) Glance(t *sequence.Trace) ([]Finding, error) {
+	c.glancing = true
+	defer func() { c.glancing = false }()
+	findings, err := c.Nondeterminism(t)
+	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Warning }), err
+}
+
+// glancedVariations is the number of variations of a source that Glance tries, and at most one is reinstalled.
+const glancedVariations = 3
+
+// Window is the number of calls at the end of a search's sequence in which twins always differ.
+const Window = 16
+
+// wholeEvery says how often they differ in all calls.
+const wholeEvery = 5
+
+// checkSources runs steps on the original and its twins. only, unless it is None, is the one source to vary.
+func (c *Checker) checkSources(steps []sequence.Step, only hooks.Source) error {
+	r, err := c.record(steps)
+	if err != nil {
+		return err
+	}
+
+	// What is new in a search's sequence is its end. Only every few times do twins differ from its beginning.
+	initial := r.initial.reads
+	if c.searching && len(r.calls) > Window && c.searches%wholeEvery != 1 {
+		r.window, initial = len(r.calls)-Window, reads{}
+	}
+	read := r.reads()
+
+	for source := hooks.MapOrder; source < hooks.Sources; source++ {
+		list := variationsOf(source, &initial, &read)
+		if c.glancing {
+			list = glanced(list)
+		}
+		for _, v := range list {
+			if only != hooks.None && source != only || c.violated() || c.ended() {
+				break
+			}
+			if err := c.checkVariation(r, v, c.report); err != nil {
+				return err
+			}
+		}
+	}
+
+	if !c.ended() {
+		read.add(initial)
+		c.Counts.addSequence(r, &read)
+	}
+	return nil
+}
+
+func glanced(list []variation) []variation {
+	shared := slices.IndexFunc(list, func(v variation) bool { return v.reinstalled })
+	if shared < 0 {
+		shared = len(list)
+	}
+	return slices.Concat(list[:min(shared, glancedVariations)], list[shared:min(shared+1, len(list))])
+}
+
+// twin is a variation under way.
+type twin struct {
+	variation
+	*machine
+	run *run
+	// first is the index of the first call that may differ, and outcomes has those of the calls from it on.
+	first    int
+	outcomes []outcome
+}
+
+// withTwin calls use with a twin of r, in the state before its first call that may differ.
+func (c *Checker) withTwin(r *run, v variation, use func(*twin) error) (err error) {
+	t := &twin{variation: v, machine: c.original, run: r}
+	start := r.initial
+
+	if v.reinstalled {
+		key := v.installation()
+		if t.machine = c.reinstalled[key]; t.machine == nil {
+			if t.machine, err = c.install(c.engine, key); err != nil {
+				return err
+			}
+			c.reinstalled[key] = t.machine
+		}
+		start = &t.initial
+	} else if v.source != hooks.Timer || r.initial.reads[hooks.Timer] == 0 {
+		t.first = r.window + max(0, slices.IndexFunc(r.calls[r.window:], func(c call) bool { return c.reads[v.source] > 0 }))
+		start = r.before(t.first)
+	}
+
+	defer t.mark()()
+	if err := t.Restore(start.state); err != nil {
+		return err
+	}
+	if err = use(t); err == errTooSlow {
+		c.Counts.tooSlow++
+		return nil
+	}
+	return err
+}
+
+// next applies the twin's next call.
+func (t *twin) next() (*outcome, error) {
+	i := t.first + len(t.outcomes)
+	settings, time := t.at(t.run, t.first, i)
+	t.waitUntil(time)
+
+	o, err := t.send(&t.run.calls[i], settings)
+	t.outcomes = append(t.outcomes, o)
+	return &o, err
+}
+
+// reads reports whether an outcome of the twin or the original has read what the twin varies.
+func (v *variation) reads(outcomes ...*outcome) bool {
+	return slices.ContainsFunc(outcomes, func(o *outcome) bool {
+		return o.reads[v.source] > 0 || v.source == hooks.Timer && o.reads[hooks.Clock] > 0
+	})
+}
+
+// checkVariation runs one twin of r up to its first violation, and reports its differences.
+func (c *Checker) checkVariation(r *run, v variation, report func(*difference)) error {
+	return c.withTwin(r, v, func(t *twin) error {
+		j := judge{Checker: c, twin: t, report: report}
+		return j.judge()
+	})
+}
+
+// judge compares one twin with the original.
+type judge struct {
+	*Checker
+	twin   *twin
+	report func(*difference)
+	// equalUntil is the number of the twin's outcomes whose fields are known to be equal.
+	equalUntil int
+}
+
+func (j *judge) judge() error {
+	t, calls := j.twin, j.twin.run.calls
+	if t.reinstalled {
+		if violated, err := j.compareFields(-1, t.run.initial, &t.initial); violated || err != nil {
+			return err
+		}
+	}
+
+	compared := t.Work
+	for i := t.first; i < len(calls); i++ {
+		original := &calls[i]
+		o, err := t.next()
+		if err != nil {
+			return err
+		}
+
+		// A query is in no log, so it may read what it likes.
+		read := t.reads(o, &original.outcome)
+		differs := !sameResult(&o.result, &original.result) && !(original.query && read)
+		if differs && original.query && j.sameUpToOrder(original.export, &o.result, &original.result) {
+			differs = false
+		}
+
+		// A large state is compared less often. That misses only a difference that a later call overwrites.
+		affordable := !j.searching || 2*(t.Work-compared) >= j.lastCompareWork
+		if differs || read && !original.query && affordable || i == len(calls)-1 {
+			compared = t.Work
+			if violated, err := j.catchUp(differs); violated || err != nil {
+				return err
+			}
+		}
+	}
+	return j.compareVariables()
+}
+
+// catchUp compares the fields after the twin's latest call, whose reply may differ. It reports the first call since the
+// last comparison that shows a violation.
+func (j *judge) catchUp(replyDiffers bool) (violated bool, err error) {
+	t := j.twin
+	last := len(t.outcomes) - 1
+	found, err := j.compare(&t.run.calls[t.first+last].outcome, &t.outcomes[last], t.source == hooks.HashSeed)
+	if err != nil {
+		return false, err
+	}
+
+	fieldsDiffer := len(found.List) > 0 && !found.LayoutOnly
+	for n := j.equalUntil; n < last && fieldsDiffer; n++ {
+		violated, err := j.compareFields(t.first+n, &t.run.calls[t.first+n].outcome, &t.outcomes[n])
+		if violated || err != nil {
+			return violated, err
+		}
+	}
+	j.equalUntil = last + 1
+
+	d := j.difference(t.first+last, found.List)
+	switch {
+	case replyDiffers:
+		d.reply = &t.outcomes[last].result
+	case found.LayoutOnly:
+		j.warn(d, layoutWarning)
+		return false, nil
+	case !fieldsDiffer:
+		return false, nil
+	}
+	j.report(d)
+	return true, nil
+}
+
+// compareFields reports a difference between the states after the call with the index at.
+func (j *judge) compareFields(at int, original, other *outcome) (violated bool, err error) {
+	found, err := j.compare(original, other, j.twin.source == hooks.HashSeed)
+	switch {
+	case err != nil || len(found.List) == 0:
+		return false, err
+	case found.LayoutOnly:
+		j.warn(j.difference(at, found.List), layoutWarning)
+		return false, nil
+	}
+	j.report(j.difference(at, found.List))
+	return true, nil
+}
+
+// compareVariables warns of the package variables that the calls have made differ. Those that initialization alone has
+// made differ, such as the time of the start, matter only if a call shows them.
+func (j *judge) compareVariables() error {
+	t := j.twin
+	if len(t.outcomes) == 0 || t.reinstalled || j.glancing {
+		return nil
+	}
+
+	last := len(t.run.calls) - 1
+	changes, err := j.Checker.compareVariables(&t.run.calls[last].outcome, &t.outcomes[len(t.outcomes)-1])
+	if len(changes) > 0 {
+		j.warn(j.difference(last, changes), variableWarning)
+	}
+	return err
+}
+
+func (j *judge) difference(at int, fields []gostate.Change) *difference {
+	t := j.twin
+	method := ""
+	if at >= 0 {
+		method = t.run.calls[at].export
+	}
+	key := runner.NewKey(sequence.ProblemNondeterminism, j.Name, fmt.Sprintf("%d %s", t.source, method))
+	return &difference{key: key, run: t.run, at: at, fields: fields, variation: t.variation}
+}
+
+// warn reports d as a warning. Such a difference stays for all later calls, so its key has no method.
+func (j *judge) warn(d *difference, kind warningKind) {
+	d.warning = kind
+	d.key = runner.NewKey(sequence.ProblemNondeterminism, j.Name, fmt.Sprintf("%d warning %d", j.twin.source, kind))
+	j.report(d)
+}

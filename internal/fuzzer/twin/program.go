@@ -1,0 +1,88 @@
+package twin
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+)
+
+// Program is a Go package whose module was built for twins.
+type Program struct {
+	metadata.Twins
+	Name string
+	// target begins with the modules under test, and app is this one in it.
+	target  *runner.Target
+	app     *runner.App
+	printer goterms.Printer
+}
+
+// Programs returns the programs of t that can have twins. It returns an error if a problem in failOn needs twins, and
+// no program can be checked for it.
+func Programs(t *runner.Target, failOn sequence.Set[sequence.Problem]) (programs []*Program, err error) {
+	if t.Config.Restore == nil {
+		programs = programsOf(t.WithoutOldReleases())
+	}
+
+	for _, problem := range failOn {
+		switch {
+		case !problem.NeedsTwins():
+		case t.Config.Restore != nil:
+			err = errors.New("twins begin with New, so it cannot be combined with --data")
+		case len(programs) == 0:
+			err = errors.New("it needs a Go package: give --module with the directory of its source")
+		case problem == sequence.ProblemSnapshots && !slices.ContainsFunc(programs, (*Program).hasPair):
+			err = errors.New(programs[0].missingPair() + ". It needs both of these methods:\n" + gopackage.PairSignatures)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--fail-on %s: %w", problem, err)
+		}
+	}
+	return programs, nil
+}
+
+func programsOf(t *runner.Target) (programs []*Program) {
+	for _, a := range t.Apps {
+		if !a.IsGoPackage() {
+			continue
+		}
+		if twins := metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]); twins != nil {
+			programs = append(programs,
+				&Program{Twins: *twins, Name: a.Name, target: t, app: a, printer: goterms.NewPrinter(&a.Module)})
+		}
+	}
+	return programs
+}
+
+func (p *Program) hasPair() bool { return p.Pair }
+
+func (p *Program) missingPair() string {
+	if p.Mismatch != "" {
+		return fmt.Sprintf("the state of %s has %s, which is another signature", p.Name, p.Mismatch)
+	}
+	return fmt.Sprintf("the state of %s lacks Snapshot or Restore", p.Name)
+}
+
+// goName returns the name that a method of the module has in the source.
+func (p *Program) goName(export string) string {
+	switch export {
+	case metadata.SnapshotExport:
+		return "Snapshot"
+	case metadata.RestoreExport:
+		return "Restore"
+	}
+	return p.target.Terms()[p.Name].Method(export)
+}
+
+// ownSteps returns the steps that the program would see behind another Raft: its calls, and the time between them.
+func (p *Program) ownSteps(steps []sequence.Step) []sequence.Step {
+	return slices.DeleteFunc(slices.Clone(steps), func(s sequence.Step) bool {
+		return s.Action != sequence.Wait && (s.Action != sequence.Call || s.Canister != p.Name)
+	})
+}

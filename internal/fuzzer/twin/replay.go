@@ -1,0 +1,79 @@
+package twin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+)
+
+// Replay is like Target.Replay. It also runs a sequence on twins if the sequence or the target asks for that.
+func Replay(ctx context.Context, t *runner.Target, sequences []*sequence.Sequence) (_ *runner.Result, err error) {
+	began := time.Now()
+	named := slices.Clone(t.Config.FailOn)
+	for _, s := range sequences {
+		named = append(named, s.FailOn...)
+	}
+	programs, err := Programs(t, named)
+	if err != nil {
+		return nil, err
+	}
+
+	result, err := t.Replay(ctx, sequences)
+	if err != nil || !slices.ContainsFunc(named, sequence.Problem.NeedsTwins) {
+		return result, err
+	}
+
+	engine, err := t.NewEngine(false)
+	if err != nil {
+		return nil, err
+	}
+	defer engine.Close()
+
+	totals := Totals{}
+	for _, p := range programs {
+		if totals[p], err = p.replayAll(ctx, engine, sequences, result); err != nil {
+			return nil, err
+		}
+	}
+	result.Seconds = time.Since(began).Seconds()
+	t.Decide(result)
+	totals.Amend(t, result, named)
+	return result, nil
+}
+
+// replayAll adds the violations that the program's twins show in the sequences to result.
+func (p *Program) replayAll(ctx context.Context, engine *canister.Engine, sequences []*sequence.Sequence,
+	result *runner.Result) (_ *Counts, err error) {
+	c, err := p.NewChecker(engine)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	c.Ended = func() bool { return ctx.Err() != nil }
+
+	for i, s := range sequences {
+		for _, problem := range []sequence.Problem{sequence.ProblemNondeterminism, sequence.ProblemSnapshots} {
+			asked := s.FailOn.Has(problem) || p.target.Config.FailOn.Has(problem)
+			if !asked || problem == sequence.ProblemSnapshots && !p.Pair {
+				continue
+			}
+
+			v, err := c.replay(s.Steps, problem)
+			if err = errors.Join(err, ctx.Err()); err != nil {
+				return nil, fmt.Errorf("replay %s: %w", s.Name, err)
+			}
+			if v != nil {
+				v.File = s.Name
+				result.Violations = append(result.Violations, v)
+				result.Replays[i].Failed = true
+			}
+		}
+	}
+	return &c.Counts, nil
+}

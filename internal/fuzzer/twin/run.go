@@ -1,0 +1,176 @@
+package twin
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+)
+
+// call is an entry of the log, with its outcome on the original.
+type call struct {
+	export string
+	arg    []byte
+	query  bool
+	times  int
+	time   int64
+	// settings are the original's.
+	settings hooks.Settings
+	// trace has the steps up to this call. Snapshot is no step, and has the trace of the call before it.
+	trace *sequence.Trace
+	outcome
+}
+
+// maxFuel returns the limit for a twin. It leaves room for a cycle of the collector, and for tracing.
+func (c *call) maxFuel() uint64 { return 4*c.result.Fuel + 500_000_000 }
+
+// run is a sequence on the original.
+type run struct {
+	initial *outcome
+	calls   []call
+	// window is the index of the first call in which twins may differ.
+	window int
+	// cut is set if a call was too slow, and so the rest was not run.
+	cut bool
+}
+
+// before returns the outcome that the i-th call begins with.
+func (r *run) before(i int) *outcome {
+	if i == 0 {
+		return r.initial
+	}
+	return &r.calls[i-1].outcome
+}
+
+// traceUntil returns the steps of the first n calls.
+func (r *run) traceUntil(n int) *sequence.Trace {
+	if n == 0 {
+		return nil
+	}
+	return r.calls[n-1].trace
+}
+
+// prefix returns a run of the first n calls, to which others can be added.
+func (r *run) prefix(n int) *run { return &run{initial: r.initial, calls: slices.Clip(r.calls[:n])} }
+
+// reads returns the sources that the updates in the window have read.
+func (r *run) reads() (all reads) {
+	for i := r.window; i < len(r.calls); i++ {
+		if c := &r.calls[i]; !c.query {
+			all.add(c.reads)
+		}
+	}
+	return all
+}
+
+// changesState reports whether an update among the calls has run to its end.
+func (r *run) changesState() bool {
+	return slices.ContainsFunc(r.calls, func(c call) bool { return !c.query && c.result.Status == fsm.StatusReplied })
+}
+
+// record runs steps from the initial state.
+func (c *Checker) record(steps []sequence.Step) (*run, error) {
+	r := &run{initial: &c.original.initial}
+	return r, c.extend(r, hooks.Settings{}, slices.Values(steps))
+}
+
+// extend adds steps to r. Each step is asked for in the state after the one before it.
+func (c *Checker) extend(r *run, settings hooks.Settings, steps func(yield func(sequence.Step) bool)) error {
+	m, trace := c.original, r.traceUntil(len(r.calls))
+	if err := m.Restore(r.before(len(r.calls)).state); err != nil {
+		return err
+	}
+
+	for s := range steps {
+		method := c.app.Last.ByName[s.Method]
+		if s.Action == sequence.Call && method == nil { // only the older release has it
+			continue
+		}
+
+		// The caller carries the settings. A Go package cannot see it.
+		caller := s.Caller
+		settings.Serial = uint16(len(r.calls)%maxSerial + 1)
+		if s.Action == sequence.Call {
+			s.Caller, s.Cycles = settings.Encode(), 0
+			m.Watch = runner.Watch{Center: method.Center}
+		}
+
+		err := m.Apply(s)
+		if err == runner.ErrCutShort || err == nil && m.Watch.Result.Status == fsm.StatusOutOfFuel {
+			r.cut, m.pending, m.Watch = true, outcome{}, runner.Watch{}
+			return nil
+		}
+		if err == runner.ErrSkipped {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+
+		applied := m.Trace.Step
+		applied.Caller = caller
+		trace = trace.Then(applied)
+		if s.Action == sequence.Call {
+			sent := m.Sent()
+			r.calls = append(r.calls, call{export: sent.Method, arg: sent.Arg, query: method.Query, times: s.Times,
+				time: m.Explorer.Time(), settings: settings, trace: trace, outcome: m.outcome(m.Watch.Result)})
+		}
+	}
+	return nil
+}
+
+// The serial numbers above maxSerial are for the messages that are no steps.
+const (
+	maxSerial = 65_000 + iota
+	snapshotSerial
+	restoreSerial
+	propertySerial
+)
+
+func sameResult(a, b *fsm.Result) bool {
+	return a.Status == b.Status && bytes.Equal(a.Reply, b.Reply) && a.Text == b.Text
+}
+
+// sameUpToOrder reports whether two results of a method list the same things.
+func (p *Program) sameUpToOrder(export string, a, b *fsm.Result) bool {
+	if a.Status != fsm.StatusReplied || b.Status != fsm.StatusReplied {
+		return sameResult(a, b)
+	}
+	return sortedLists(p.printer.WholeReply(export, a.Reply)) == sortedLists(p.printer.WholeReply(export, b.Reply))
+}
+
+// sortedLists returns a text in JSON with all arrays sorted. It returns any other text as it is.
+func sortedLists(text string) string {
+	var sorted func(v any) string
+	sorted = func(v any) string {
+		var parts []string
+		switch v := v.(type) {
+		case []any:
+			for _, element := range v {
+				parts = append(parts, sorted(element))
+			}
+		case map[string]any:
+			for key, element := range v {
+				parts = append(parts, sorted(key)+":"+sorted(element))
+			}
+		default:
+			leaf, _ := json.Marshal(v) // it was decoded from JSON
+			return string(leaf)
+		}
+		slices.Sort(parts)
+		return "[" + strings.Join(parts, ",") + "]"
+	}
+
+	var v any
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	if !json.Valid([]byte(text)) || decoder.Decode(&v) != nil {
+		return text
+	}
+	return sorted(v)
+}

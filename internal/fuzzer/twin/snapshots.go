@@ -1,0 +1,190 @@
+package twin
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+)
+
+// This file chooses where to save and what to call afterwards. restore.go judges one such choice.
+
+const (
+	// triedLags is the number of earlier states into which a search restores one snapshot.
+	triedLags = 5
+	// Equal fields leave only what cannot be compared, so they get few calls. If fields differ, a call may also hide
+	// that, so they get several short continuations.
+	callsIfEqual, callsIfDifferent = 6, 12
+	continuationsIfDifferent       = 4
+)
+
+// Snapshots saves in states of a search's sequence, restores them, and goes on with both sides. generate returns a call
+// for the current state of Runner. Snapshots returns the differences that it has not returned before.
+func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func() sequence.Step) ([]Finding, error) {
+	return c.findNew(func() error {
+		r, err := c.record(c.searched(t))
+		if err != nil {
+			return err
+		}
+
+		s := snapshotSearch{Checker: c, whole: r, random: random, generate: generate}
+		n := len(r.calls)
+		for _, save := range slices.Compact([]int{n, random.IntN(n + 1)}) {
+			if err := s.saveAfter(save); err != nil || c.violated() || c.ended() {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// snapshotSearch tries the snapshots of one sequence.
+type snapshotSearch struct {
+	*Checker
+	whole    *run
+	random   *rand.Rand
+	generate func() sequence.Step
+}
+
+// saveAfter tries a snapshot after n calls.
+func (s *snapshotSearch) saveAfter(n int) error {
+	defer s.original.mark()()
+	base := s.manners()[s.random.IntN(len(s.manners()))]
+	base.save = n
+	saved, err := s.save(s.whole, base)
+	if saved == nil {
+		return err
+	}
+
+	// The new instance always goes on. A lagging one does if it has kept something.
+	var sides []*restored
+	differ := false
+	for i, lag := range append([]int{0}, s.random.Perm(n)...) {
+		t := base
+		if i > 0 {
+			t.lag = lag + 1
+		}
+		if i > triedLags || len(sides) == 3 {
+			break
+		}
+
+		side, err := s.restore(saved, t)
+		if side == nil {
+			return err
+		}
+		isNews := !slices.ContainsFunc(sides, func(old *restored) bool { return slices.Equal(old.fields, side.fields) })
+		if isNews || i == 1 {
+			sides = append(sides, side)
+		}
+		differ = differ || side.differs
+	}
+
+	continuations, length := 1, callsIfEqual
+	if differ {
+		continuations, length = continuationsIfDifferent, callsIfDifferent
+	}
+	for i := 0; i < continuations && !s.violated() && !s.ended(); i++ {
+		if err := s.goOn(saved, sides, s.continuation(n, length, i == 0)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// continuation returns calls for the state after n calls: those that follow in the sequence if rest is set, and then
+// repetitions of its calls and new ones. A repetition asks for what an earlier call has left.
+func (s *snapshotSearch) continuation(n, length int, rest bool) func(func(sequence.Step) bool) {
+	calls := s.whole.calls
+	return func(yield func(sequence.Step) bool) {
+		if rest {
+			for _, step := range s.whole.traceUntil(min(len(calls), n+length)).Since(s.whole.traceUntil(n).Len()) {
+				if !yield(step) {
+					return
+				}
+			}
+		}
+
+		for range length {
+			step := s.generate()
+			switch {
+			case n > 0 && s.random.IntN(3) == 0:
+				step = calls[s.random.IntN(n)].trace.Step
+				step.Label, step.Times = 0, 0
+			case step.Action != sequence.Wait && (step.Action != sequence.Call || step.Canister != s.Name):
+				continue
+			}
+			if !yield(step) {
+				return
+			}
+		}
+	}
+}
+
+// manners returns the ways to call Snapshot and Restore, as trials without places.
+func (p *Program) manners() []trial {
+	list := []trial{{}, {saveOrder: 1}, {restoreOrder: 1}}
+	if p.Streams {
+		list = append(list, trial{shortReads: true})
+	}
+	return list
+}
+
+// maxExhaustive is the number of calls up to which checkAllSnapshots tries every lagging state. Beyond, it tries those
+// whose fields differ after the Restore.
+const maxExhaustive = 24
+
+// checkAllSnapshots saves at every place of a sequence, from the last to the first, and plays the rest on both sides. It
+// ends with the first difference that is wanted, or with the first violation if all are.
+func (c *Checker) checkAllSnapshots(steps []sequence.Step, done func() bool) error {
+	r, err := c.record(steps)
+	for save := len(r.calls); save >= 0 && err == nil; save-- {
+		for _, t := range c.manners() {
+			if err != nil || done() || c.ended() {
+				return err
+			}
+			t.save = save
+			lags := make([]int, save+1)
+			for i := range lags {
+				lags[i] = i
+			}
+			err = c.try(r, t, lags)
+		}
+	}
+	return err
+}
+
+// try saves as t says, restores into the states after each of lags calls, and plays the rest of r on both sides.
+func (c *Checker) try(r *run, t trial, lags []int) error {
+	defer c.original.mark()()
+	saved, err := c.save(r, t)
+	if saved == nil || t.saveOrder > 0 && !saved.calls[t.save].reads.ordered() {
+		return err
+	}
+
+	var sides []*restored
+	for _, t.lag = range lags {
+		if t.lag > 0 && (r.calls[t.lag-1].query || r.calls[t.lag-1].result.Status != fsm.StatusReplied) && len(lags) > 2 {
+			continue // the state is that of an earlier lag
+		}
+		side, err := c.restore(saved, t)
+		if err != nil {
+			return err
+		}
+		if side != nil && (t.lag == 0 || side.differs || len(lags) <= maxExhaustive) {
+			sides = append(sides, side)
+		}
+	}
+
+	rest := r.traceUntil(len(r.calls)).Since(r.traceUntil(t.save).Len())
+	return c.goOn(saved, sides, slices.Values(rest))
+}
+
+// afterSnapshot are the settings of both sides. Snapshot and Restore draw random numbers, which must not move later ones.
+var afterSnapshot = hooks.Settings{Mode: hooks.Pinned, Source: hooks.MapOrder}
+
+func (c *Checker) snapshotKey(detail string) runner.Key {
+	return runner.NewKey(sequence.ProblemSnapshots, c.Name, detail)
+}

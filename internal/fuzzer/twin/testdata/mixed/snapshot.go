@@ -1,0 +1,70 @@
+package mixed
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+)
+
+type saved struct {
+	Values map[string]int
+	Count  int
+	Log    []string
+}
+
+func (s *State) Snapshot(w io.Writer) error {
+	if s.bug == "refuses" && len(s.values) > 0 {
+		return errors.New("too much")
+	}
+	data, err := json.Marshal(saved{s.values, s.count, s.log})
+	if err == nil {
+		_, err = w.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(data))), data...))
+	}
+	return err
+}
+
+func (s *State) Restore(r io.ReadCloser) error {
+	defer r.Close()
+	var size uint32
+	if err := binary.Read(r, binary.BigEndian, &size); err != nil {
+		return err
+	}
+	data := make([]byte, size)
+	if s.bug == "one read" {
+		r.Read(data)
+	} else {
+		io.ReadFull(r, data)
+	}
+
+	var from saved
+	if err := json.Unmarshal(data, &from); err != nil {
+		return err
+	}
+	if s.bug != "merges" {
+		clear(s.values)
+	}
+	maps.Copy(s.values, from.Values)
+	if s.bug != "counter" {
+		s.count = from.Count
+	}
+	s.log = from.Log
+
+	s.shared.Clear()
+	for key := range s.values {
+		if s.bug != "index" {
+			s.shared.Store(key, 0)
+		}
+	}
+	return nil
+}
+
+func (s *State) InvariantIndexed() bool {
+	for key := range s.values {
+		if _, ok := s.shared.Load(key); !ok {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,157 @@
+package twin
+
+import (
+	"fmt"
+	"time"
+
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+)
+
+// variation is one way in which a twin differs from the original.
+type variation struct {
+	source  hooks.Source
+	variant uint8
+	// skew is what the twin's wall clock is ahead.
+	skew time.Duration
+	// squeezed applies all calls at one time, as a replay of the log does. pause instead passes before each call.
+	squeezed bool
+	pause    time.Duration
+
+	// reinstalled makes package initialization and New differ too.
+	reinstalled bool
+	// only, unless it is 0, limits the variation to one site. traced reports the stacks of all.
+	only   uint32
+	traced bool
+}
+
+const (
+	day  = 24 * time.Hour
+	year = 365 * day
+	// farSkew changes every part of a date and a time.
+	farSkew = 400*day + time.Hour + 2*time.Minute + 3*time.Second + 4_005_006
+)
+
+// variations has those of each source but the order of small maps, the likeliest to show a difference first. The large
+// skews put the clock on either side of nearly all times that a search generates.
+var variations = [hooks.Sources][]variation{
+	hooks.MapOrder: variants(hooks.SmallMap, 10),
+	hooks.Select:   variants(0, 8),
+	hooks.Random:   variants(0, 4),
+	hooks.HashSeed: variants(0, 4),
+	hooks.Clock: {{skew: farSkew}, {squeezed: true}, {pause: time.Hour + time.Second}, {variant: 40},
+		{skew: 3 * time.Millisecond}, {skew: -farSkew}, {pause: 40 * day}, {skew: 100 * year}, {skew: -56 * year},
+		{variant: 2}},
+	hooks.Timer: {{squeezed: true}, {pause: 2 * time.Second}, {pause: 2 * day}},
+	hooks.Zone:  {{variant: 12 + 13}, {variant: 12 - 11}},
+}
+
+func variants(first, n uint8) (list []variation) {
+	for i := range n {
+		list = append(list, variation{variant: first + i})
+	}
+	return list
+}
+
+// maxReinstalled limits the variations of one source that get a machine of their own.
+const maxReinstalled = 5
+
+// variationsOf returns the variations of a source that can make a difference, given what initialization and the calls
+// have read.
+func variationsOf(source hooks.Source, initial, calls *reads) (list []variation) {
+	all := func(read int) (list []variation) {
+		if size := read - 1; source == hooks.MapOrder {
+			// A small map has as many orders as entries. One more variation begins each range elsewhere.
+			list = variants(0, uint8(min(size, hooks.SmallMap)))
+			if size <= hooks.SmallMap {
+				return append(list, variations[source][0])
+			}
+		}
+		return append(list, variations[source]...)
+	}
+
+	// A timer that initialization has set fires during the calls.
+	if calls[source] > 0 || source == hooks.Timer && initial[source] > 0 {
+		list = all(calls[source])
+	}
+	if initial[source] > 0 && source != hooks.Timer {
+		n := 0
+		for _, v := range all(initial[source]) {
+			if !v.squeezed && v.pause == 0 && n < maxReinstalled {
+				v.reinstalled = true
+				list = append(list, v)
+				n++
+			}
+		}
+	}
+
+	for i := range list {
+		list[i].source = source
+	}
+	return list
+}
+
+// installation returns the settings of a reinstalled twin's initialization.
+func (v *variation) installation() hooks.Settings {
+	return hooks.Settings{Source: v.source, Only: v.only, Variant: v.variant, Skew: int64(v.skew)}
+}
+
+// at returns the settings and the time of the twin's i-th call, if it begins to differ with the call first.
+func (v *variation) at(r *run, first, i int) (s hooks.Settings, time int64) {
+	c := &r.calls[i]
+	s, time = v.installation(), c.time
+	s.Mode, s.Serial = c.settings.Mode, c.settings.Serial
+	if v.traced {
+		s.Mode |= hooks.Trace
+	}
+
+	paused := min(int64(i-first+1), int64(100*year/max(v.pause, day))) * int64(v.pause)
+	switch {
+	case v.source == hooks.Timer && v.squeezed: // only the machine's own clock makes timers fire
+		time = 0
+	case v.source == hooks.Timer:
+		time += paused
+	case v.squeezed:
+		s.Drift = r.calls[len(r.calls)-1].time - c.time
+	default:
+		s.Drift = paused
+	}
+	return s, time
+}
+
+// sourceNames complete "depends on". A script looks for the word order, clock or random.
+var sourceNames = [hooks.Sources]string{
+	hooks.MapOrder: "map order",
+	hooks.Select:   "the order in which select tries its cases",
+	hooks.Random:   "random numbers",
+	hooks.HashSeed: "a random seed of hash/maphash",
+	hooks.Clock:    "the clock",
+	hooks.Timer:    "the clock, through a timer",
+	hooks.Zone:     "the time zone of the local clock",
+}
+
+// note returns a sentence about the twin, or "" if the name of the source says it all.
+func (v *variation) note() string {
+	switch {
+	case v.squeezed:
+		return "The other replica applies all calls at once, as when it replays the log."
+	case v.pause > 0:
+		return fmt.Sprintf("The other replica lags by %s more with each call.", roughly(v.pause))
+	case v.skew > 0:
+		return fmt.Sprintf("The other replica's clock is %s ahead.", roughly(v.skew))
+	case v.skew < 0:
+		return fmt.Sprintf("The other replica's clock is %s behind.", roughly(-v.skew))
+	case v.source == hooks.Clock:
+		return "The other replica is slower: its clock advances within a call."
+	}
+	return ""
+}
+
+func roughly(d time.Duration) string {
+	switch {
+	case d >= 2*year:
+		return fmt.Sprintf("%d years", d/year)
+	case d >= 2*day:
+		return fmt.Sprintf("%d days", d/day)
+	}
+	return d.String()
+}

@@ -1,0 +1,230 @@
+package twin
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Counts say what a Checker has compared, and what it could not.
+type Counts struct {
+	// sequences counts those that have changed the state, and reading those of them that have read each source.
+	sequences uint64
+	reading   [hooks.Sources]uint64
+	// restores counts the snapshots of changed states that were restored into new instances, and lagging into others.
+	restores, lagging uint64
+	callsAfterRestore uint64
+
+	// tooSlow counts the runs that have ended at one of Lockstep's limits.
+	tooSlow uint64
+	// unreadable says why no field can be read, or is "". skipped has the parts of the state that were not compared.
+	unreadable string
+	skipped    []string
+	// unstable has the methods whose replies after a Restore were not compared, since they depend on an order.
+	unstable []string
+}
+
+// maxNamed limits the lists in Counts.
+const maxNamed = 5
+
+func addNames(list []string, names ...string) []string {
+	for _, name := range names {
+		if len(list) < maxNamed && !slices.Contains(list, name) {
+			list = append(list, name)
+		}
+	}
+	return list
+}
+
+func (n *Counts) addSkipped(parts ...string) { n.skipped = addNames(n.skipped, parts...) }
+func (n *Counts) addUnstable(method string)  { n.unstable = addNames(n.unstable, method) }
+
+func (n *Counts) addSequence(r *run, read *reads) {
+	if r.cut {
+		n.tooSlow++
+	}
+	if !r.changesState() {
+		return
+	}
+	n.sequences++
+	for source := range read {
+		n.reading[source] += uint64(min(read[source], 1))
+	}
+}
+
+func (n *Counts) addRestore(saved *run, t trial) {
+	switch {
+	case !saved.changesState():
+	case t.lag == 0:
+		n.restores++
+	default:
+		n.lagging++
+	}
+}
+
+// Totals has the counts of each program.
+type Totals map[*Program]*Counts
+
+// Add adds the counts of a checker.
+func (t Totals) Add(c *Checker) {
+	n, other := cmp.Or(t[c.Program], &Counts{}), &c.Counts
+	t[c.Program] = n
+
+	n.sequences += other.sequences
+	for i := range n.reading {
+		n.reading[i] += other.reading[i]
+	}
+	n.restores += other.restores
+	n.lagging += other.lagging
+	n.callsAfterRestore += other.callsAfterRestore
+	n.tooSlow += other.tooSlow
+	n.unreadable = cmp.Or(n.unreadable, other.unreadable)
+	n.addSkipped(other.skipped...)
+	n.unstable = addNames(n.unstable, other.unstable...)
+}
+
+// Amend adds the checks that failOn names to a result that has its verdict. It makes the result undecided if one of them
+// has judged nothing.
+func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.Set[sequence.Problem]) {
+	if !slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins) || r.Verdict == runner.Violation {
+		return
+	}
+
+	var passed, gaps []string
+	undecided := ""
+	programs := slices.SortedFunc(maps.Keys(t), func(a, b *Program) int { return cmp.Compare(a.Name, b.Name) })
+	for _, p := range programs {
+		v := programVerdict{Program: p, Counts: t[p], replay: r.Replays != nil}
+		if len(target.Apps) > 1 {
+			v.of = " of " + p.Name
+		}
+		if failOn.Has(sequence.ProblemNondeterminism) {
+			passed, undecided = append(passed, v.agreed()), cmp.Or(undecided, v.whyNoTwins())
+		}
+		if failOn.Has(sequence.ProblemSnapshots) && p.Pair {
+			passed, undecided = append(passed, v.restored()), cmp.Or(undecided, v.whyNoRestores())
+		} else if failOn.Has(sequence.ProblemSnapshots) {
+			gaps = append(gaps, p.missingPair())
+		}
+		gaps = append(gaps, v.gaps()...)
+	}
+	for _, a := range target.Apps {
+		if !slices.ContainsFunc(programs, func(p *Program) bool { return p.Name == a.Name }) {
+			gaps = append(gaps, a.Name+" had no twins, since it was not given as a Go package's source")
+		}
+	}
+
+	if r.Verdict == runner.Held && undecided != "" {
+		r.Verdict, r.Summary = runner.Undecided, undecided
+	}
+	if r.Verdict != runner.Held {
+		return
+	}
+	summary := strings.Join(passed, ". ")
+	if len(gaps) > 0 {
+		summary += "; but " + strings.Join(gaps, "; ")
+	}
+	if before, found := strings.CutSuffix(r.Summary, ". The application was not judged: it has no property"); found {
+		r.Summary = before
+	}
+	r.Summary += ". " + display.OneLine(summary)
+}
+
+// programVerdict words the counts of one program.
+type programVerdict struct {
+	*Program
+	*Counts
+	// of names the program, if there are several.
+	of     string
+	replay bool
+}
+
+func (v programVerdict) agreed() string {
+	var read []string
+	for _, group := range []struct {
+		name    string
+		sources []hooks.Source
+	}{
+		{"map order", []hooks.Source{hooks.MapOrder}},
+		{"the order of a select", []hooks.Source{hooks.Select}},
+		{"random numbers", []hooks.Source{hooks.Random, hooks.HashSeed}},
+		{"the clock", []hooks.Source{hooks.Clock, hooks.Timer, hooks.Zone}},
+	} {
+		var n uint64
+		for _, source := range group.sources {
+			n = max(n, v.reading[source])
+		}
+		if n > 0 {
+			read = append(read, display.Count(n, "")+" read "+group.name)
+		}
+	}
+
+	sequences := display.Count(v.sequences, "sequence")
+	if read == nil {
+		return fmt.Sprintf("No update%s read map order, random numbers or the clock in %s", v.of, sequences)
+	}
+	return fmt.Sprintf("Twins%s agreed in %s, of which %s", v.of, sequences, strings.Join(read, " and "))
+}
+
+func (v programVerdict) restored() string {
+	return fmt.Sprintf("Snapshots%s were restored into %s and %s, and %s agreed afterwards", v.of,
+		display.Count(v.restores, "new instance"), display.Count(v.lagging, "lagging one"),
+		display.Count(v.callsAfterRestore, "call"))
+}
+
+func (v programVerdict) whyNoTwins() string {
+	const flag = "--fail-on " + string(sequence.ProblemNondeterminism)
+	switch {
+	case len(v.Hidden) > 0:
+		return fmt.Sprintf("%s cannot vary %s with the version of Go that built %s", flag, strings.Join(v.Hidden, ", "), v.Name)
+	case v.unreadable != "":
+		return fmt.Sprintf("%s compared only the replies of %s: %s", flag, v.Name, v.unreadable)
+	case v.sequences == 0 && (!v.replay || v.tooSlow > 0):
+		return fmt.Sprintf("%s judged nothing: no sequence with an update of %s ran on twins", flag, v.Name)
+	}
+	return ""
+}
+
+func (v programVerdict) whyNoRestores() string {
+	const flag = "--fail-on " + string(sequence.ProblemSnapshots)
+	switch {
+	case len(v.Hidden) > 0:
+		return fmt.Sprintf("%s cannot hold %s equal with the version of Go that built %s", flag, strings.Join(v.Hidden, ", "),
+			v.Name)
+	case v.replay && v.tooSlow == 0:
+	case v.restores == 0:
+		return fmt.Sprintf("%s judged nothing: no snapshot of %s was restored after an update", flag, v.Name)
+	case v.callsAfterRestore == 0:
+		return fmt.Sprintf("%s judged nothing: no call of %s ran after a Restore", flag, v.Name)
+	}
+	return ""
+}
+
+// gaps returns clauses about what was not compared.
+func (v programVerdict) gaps() (clauses []string) {
+	if len(v.Local) > 0 {
+		var names []string
+		for _, name := range v.Local {
+			names = append(names, strings.TrimPrefix(name, "."))
+		}
+		clauses = append(clauses, "//lockstep:local excused "+strings.Join(names, ", "))
+	}
+	if len(v.skipped) > 0 {
+		clauses = append(clauses, "a part of the state"+v.of+" was not compared ("+strings.Join(v.skipped, "; ")+")")
+	}
+	if len(v.unstable) > 0 {
+		clauses = append(clauses, fmt.Sprintf("some replies of %s were not judged, since they depend on map order "+
+			"(see --fail-on %s)", strings.Join(v.unstable, ", "), sequence.ProblemNondeterminism))
+	}
+	if v.tooSlow > 0 {
+		clauses = append(clauses, display.Count(v.tooSlow, "run")+v.of+" ended early at a slow call or a large snapshot")
+	}
+	return clauses
+}

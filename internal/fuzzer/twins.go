@@ -1,0 +1,333 @@
+package fuzzer
+
+import (
+	"context"
+	"errors"
+	"math/bits"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// twins hands a worker's sequences to package twin. It has its own account of work, and its own random numbers.
+type twins struct {
+	w      *worker
+	checks []*twinCheck
+	// checkers has one for each of the search's programs, once it is needed.
+	checkers map[*twin.Program]*twin.Checker
+	random   *rand.Rand
+
+	warnings []*runner.Counterexample
+	// hint is the dependence that a search without --fail-on nondeterminism has seen, or nil.
+	hint *runner.Counterexample
+}
+
+// twinCheck is one kind of check of one program.
+type twinCheck struct {
+	program *twin.Program
+	// check runs one sequence.
+	check func(*twin.Checker, *sequence.Trace) ([]twin.Finding, error)
+	// The check may spend percent of the worker's own work.
+	percent, spent uint64
+	// brief is set if a difference is no violation, and ends the check.
+	brief bool
+
+	// queue has the corpus entries that are still to be checked, up to the index queued. Those with new edges come last.
+	queue  [2][]*sequence.Trace
+	queued int
+	// covered has the traces that were checked with the end of another. It is nil for snapshots, which are tried at
+	// the end of an entry.
+	covered map[*sequence.Trace]bool
+}
+
+const (
+	// briefPercent and namedPercent are the shares of a check without its flag and with it.
+	briefPercent, namedPercent = 8, 100
+	// leastTwinWork is the share at which a brief check begins, since it must install the program first.
+	leastTwinWork = 40_000_000
+)
+
+func (s *search) newTwins(w *worker) *twins {
+	t := &twins{w: w, checkers: map[*twin.Program]*twin.Checker{},
+		random: rand.New(rand.NewPCG(s.options.Seed, ^uint64(w.index)))}
+	add := func(c twinCheck) { t.checks = append(t.checks, &c) }
+
+	for _, p := range s.programs {
+		covered := map[*sequence.Trace]bool{}
+		switch {
+		case w.Config.FailOn.Has(sequence.ProblemNondeterminism):
+			add(twinCheck{program: p, check: (*twin.Checker).Nondeterminism, percent: namedPercent, covered: covered})
+		case s.options.BriefTwins && len(p.Hidden) == 0:
+			add(twinCheck{program: p, check: (*twin.Checker).Glance, percent: briefPercent, brief: true, covered: covered})
+		}
+		if w.Config.FailOn.Has(sequence.ProblemSnapshots) && p.Pair && len(p.Hidden) == 0 {
+			add(twinCheck{program: p, check: t.snapshots(), percent: namedPercent})
+		}
+	}
+	return t
+}
+
+// snapshots returns the check of a program's own snapshots, with a generator for the calls that follow them.
+func (t *twins) snapshots() func(*twin.Checker, *sequence.Trace) ([]twin.Finding, error) {
+	var g *generator
+	return func(c *twin.Checker, trace *sequence.Trace) ([]twin.Finding, error) {
+		if g == nil {
+			g = &generator{valuer: newValuer(c.Runner(), t.random)}
+			g.findCallers()
+		}
+
+		// Any method may be the one that shows a loss, so none is left out.
+		g.newProfile(0)
+		for _, m := range g.candidates {
+			g.methods[m.Center] = m.Weight
+		}
+		return c.Snapshots(trace, t.random, func() sequence.Step {
+			if !t.w.Config.Off.Has(sequence.FaultTime) && g.WithProbability(5) {
+				return g.wait()
+			}
+			return g.call()
+		})
+	}
+}
+
+// follow gives each check its share of the worker's work so far. It is called after each sequence.
+func (t *twins) follow() error {
+	for _, c := range t.checks {
+		share := t.w.Work / 100 * c.percent
+		if c.brief && (share < leastTwinWork || t.hint != nil) {
+			continue
+		}
+
+		// The sequence that has just ended is the last choice, and so gets what the corpus leaves.
+		for ended := t.w.Trace; c.spent < share && !t.w.done(); {
+			trace := c.next(t.w.corpus)
+			if trace == nil {
+				trace, ended = ended, nil
+			}
+			if trace == nil || c.brief && t.hint != nil {
+				break
+			}
+			if err := t.check(c, trace); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// finish checks the rest of the corpus for the problems that are named, after the worker has taken its last step.
+func (t *twins) finish() error {
+	for _, c := range t.checks {
+		limit := 2*c.spent + seedWork
+		for first := c.spent == 0; !c.brief && c.spent < limit && !t.ended(); first = false {
+			// Even the shortest search checks something.
+			trace := c.next(t.w.corpus)
+			if trace == nil && !first {
+				break
+			}
+			if trace == nil {
+				trace = t.w.Trace
+			}
+			if err := t.check(c, trace); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// ended reports whether the search was stopped, as opposed to having taken all its steps.
+func (t *twins) ended() bool {
+	w := t.w
+	return w.search.limit.Load() == 0 || len(w.found) >= maxWarnings || len(w.found) > 0 && !w.search.options.KeepGoing
+}
+
+// next returns the latest entry of the corpus that was not checked yet, or nil.
+func (c *twinCheck) next(corpus []*entry) *sequence.Trace {
+	for ; c.queued < len(corpus); c.queued++ {
+		e, urgent := corpus[c.queued], 0
+		if e.novelty == newEdge {
+			urgent = 1
+		}
+		c.queue[urgent] = append(c.queue[urgent], e.trace)
+	}
+
+	for urgent := 1; urgent >= 0; urgent-- {
+		for queue := &c.queue[urgent]; len(*queue) > 0; {
+			trace := (*queue)[len(*queue)-1]
+			*queue = (*queue)[:len(*queue)-1]
+			if c.covered[trace] {
+				continue
+			}
+			for part := trace; c.covered != nil && part != nil && trace.Len()-part.Len() < twin.Window/2; part = part.Before {
+				c.covered[part] = true
+			}
+			return trace
+		}
+	}
+	return nil
+}
+
+// check runs one sequence, and records what it shows.
+func (t *twins) check(c *twinCheck, trace *sequence.Trace) error {
+	// The first check pays for the installation.
+	var before uint64
+	if checker := t.checkers[c.program]; checker != nil {
+		before = checker.Work()
+	}
+	checker, err := t.checker(c.program)
+	if err != nil {
+		return err
+	}
+	findings, err := c.check(checker, trace)
+	c.spent += checker.Work() - before
+
+	for _, f := range findings {
+		switch {
+		case c.brief:
+			t.hint = f.Counterexample
+		case f.Warning:
+			t.warnings = append(t.warnings, f.Counterexample)
+		default:
+			t.w.found = append(t.w.found, finding{f.Counterexample, t.w.Executed})
+			t.w.search.found(t.w, f.Counterexample)
+		}
+	}
+	return err
+}
+
+func (t *twins) checker(p *twin.Program) (_ *twin.Checker, err error) {
+	if t.checkers[p] == nil {
+		c, err := p.NewChecker(t.w.search.engine)
+		if err != nil {
+			return nil, err
+		}
+		c.Ended = func() bool { return t.w.search.limit.Load() == 0 }
+		t.checkers[p] = c
+	}
+	return t.checkers[p], nil
+}
+
+// checkerOf returns the checker of the program in which f has failed.
+func (t *twins) checkerOf(f *runner.Counterexample) (*twin.Checker, error) {
+	programs := t.w.search.programs
+	c, err := t.checker(programs[slices.IndexFunc(programs, func(p *twin.Program) bool { return p.Name == f.Canister() })])
+	if err == nil {
+		c.Ended = nil
+	}
+	return c, err
+}
+
+func (t *twins) close() (err error) {
+	for _, c := range t.checkers {
+		err = errors.Join(err, c.Close())
+	}
+	return err
+}
+
+// newRunner returns the runner of a worker. With --fail-on nondeterminism, a range over a map of a new size counts as
+// a new edge: order matters from the second entry on, which code coverage does not reward.
+func (w *worker) newRunner(cfg fsm.Config) (*runner.Runner, error) {
+	s := w.search
+	if !s.target.Config.FailOn.Has(sequence.ProblemNondeterminism) {
+		return s.target.NewRunner(cfg)
+	}
+
+	type sizedSite struct {
+		canister fsm.CanisterID
+		site     uint32
+		class    int // 2, 3 or 4, 5 to 8, and more
+	}
+	seen := map[sizedSite]bool{}
+	cfg.CanisterLog = func(id fsm.CanisterID, line string) {
+		r, ok := hooks.ParseRead(line)
+		if key := (sizedSite{id, r.Site, bits.Len(uint(r.Size - 1))}); ok && !seen[key] {
+			seen[key] = true
+			w.coverage.novelty, w.own.novelty = newEdge, newEdge
+		}
+	}
+
+	var names []string
+	for _, p := range s.programs {
+		names = append(names, p.Name)
+	}
+	return s.target.NewRunnerWith(cfg, names, twin.Variable(hooks.Settings{Mode: hooks.Sizes}))
+}
+
+// twinTotals returns what the twins of all workers have compared.
+func (s *search) twinTotals() twin.Totals {
+	totals := twin.Totals{}
+	for _, p := range s.programs {
+		totals[p] = &twin.Counts{}
+	}
+	for _, w := range s.workers {
+		for _, c := range w.twins.checkers {
+			totals.Add(c)
+		}
+	}
+	return totals
+}
+
+// twinViolation shrinks a violation that twins have found, and confirms it on the engine plain.
+func (s *search) twinViolation(ctx context.Context, f *runner.Counterexample,
+	plain *canister.Engine) (*runner.Failure, error) {
+	s.phase("shrinking " + display.Count(uint64(f.Trace.Size()), "step"))
+	c, err := s.workers[0].twins.checkerOf(f)
+	if err != nil {
+		return nil, err
+	}
+	return c.Violation(ctx, f, plain)
+}
+
+// maxTwinWarnings limits the warnings of twins, each of which takes some shrinking.
+const maxTwinWarnings = 4
+
+// finishTwins adds the warnings of all workers' twins to result, and the line about a dependence that brief twins have
+// seen.
+func (s *search) finishTwins(ctx context.Context, result *runner.Result, violated bool) error {
+	var warnings []*runner.Counterexample
+	var hint *runner.Counterexample
+	for _, w := range slices.Backward(s.workers) {
+		warnings = append(warnings, w.twins.warnings...)
+		if w.twins.hint != nil {
+			hint = w.twins.hint
+		}
+	}
+
+	// A warning says that no reply has differed, which a violation may have disproved since.
+	if warnings = distinct(warnings); violated {
+		warnings = nil
+	}
+	for _, f := range warnings[:min(len(warnings), maxTwinWarnings)] {
+		s.phase("shrinking the examples of warnings")
+		c, err := s.workers[0].twins.checkerOf(f)
+		if err != nil {
+			return err
+		}
+		warning, err := c.Warning(ctx, f)
+		if err != nil {
+			return err
+		}
+		result.Warnings = append(result.Warnings, warning)
+	}
+	if hint == nil {
+		return nil
+	}
+
+	c, err := s.workers[0].twins.checkerOf(hint)
+	if err != nil {
+		return err
+	}
+	line, err := c.Hint(hint)
+	if line != "" {
+		result.Notes = append(result.Notes, line)
+	}
+	return err
+}
