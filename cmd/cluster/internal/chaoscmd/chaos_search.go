@@ -19,7 +19,7 @@ import (
 // seeds, and do not change what any seed runs.
 
 // searchStepsPerSeed is the number of steps that take about half the CPU time of a seed, for a typical Go package.
-const searchStepsPerSeed = 10_000
+const searchStepsPerSeed = 4_000
 
 // afterSeeds ends the output of a campaign whose further search has found a violation.
 const afterSeeds = "The search found this violation after the seeds, without faults of a cluster."
