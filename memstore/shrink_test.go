@@ -128,3 +128,37 @@ func TestShrinkRefusesToCutAFile(t *testing.T) {
 	}
 	noError(t, b.m.Audit(0, b.engine.pages()))
 }
+
+// Pages that are written often stay unprotected. Protecting them after they are gone would fail, or would let the guest
+// read beyond its memory.
+func TestShrinkForgetsHotPages(t *testing.T) {
+	for _, name := range []Tracker{TrackerAdaptive, TrackerProtect} {
+		t.Run(string(name), func(t *testing.T) {
+			skipUnavailable(t, name)
+			b := &testbed{store: openStore(t), tracker: name, sabotage: eager, maxWasm: 8}
+			b.store.Branch()
+			noError(t, b.start(Version{}, 4*WasmPageSize, nil))
+			defer func() { noError(t, b.stop()) }()
+			tracker := atWork(b.m.tracker)
+
+			writePages(t, b.engine, b.m, 0)
+			small := past{version: b.m.Version(), model: slices.Clone(b.engine.mem[:b.engine.size])}
+			noError(t, errors.Join(b.engine.grow(8*WasmPageSize), b.m.Resize(b.engine.pages())))
+			for i := range 100 {
+				writePages(t, b.engine, b.m, byte(i), 100)
+			}
+
+			_, err := b.jump(small)
+			noError(t, err)
+			for i := range 300 {
+				writePages(t, b.engine, b.m, byte(i), 0)
+			}
+			if atWork(b.m.tracker) != tracker {
+				t.Error("the tracker has failed, and was replaced")
+			}
+			if n := mappingsIn(t, b.engine.mem[b.engine.size+1:]); n > 0 {
+				t.Errorf("%d mappings begin beyond the memory", n)
+			}
+		})
+	}
+}
