@@ -3,7 +3,7 @@ package fuzzer
 // The share of bursts is their work as a percentage of the strategies' work.
 const (
 	// leastShare is the share of bursts that show no advantage, and mostShare that of the most useful ones.
-	leastShare = 10
+	leastShare = 5
 	mostShare  = 400
 	// countedShare replaces mostShare in a search with Options.Steps. Bursts come on top of those steps, so they make
 	// such a search longer.
