@@ -143,17 +143,25 @@ func load(ctx context.Context, dir string) (*source, error) {
 
 // list compiles the package in dir with the patches so far, and returns it after its dependencies.
 func list(ctx context.Context, dir string, flags ...string) (all []*listed, err error) {
-	err = withScratch(func(scratch string) error {
-		overlayFile := filepath.Join(scratch, "overlay.json")
-		if err := settingsOf(ctx).writeOverlay(overlayFile, nil); err != nil {
-			return err
-		}
-		args := slices.Concat(listFlags, flags, []string{"-overlay", overlayFile, "-deps", "."})
-		out, err := goCommand(ctx, dir, "list", args...)
+	run := func(overlayFlags ...string) error {
+		out, err := goCommand(ctx, dir, "list", slices.Concat(listFlags, flags, overlayFlags, []string{"-deps", "."})...)
 		if err == nil {
 			all, err = decodeListed(out)
 		}
 		return err
+	}
+
+	s := settingsOf(ctx)
+	if len(s.patches.files) == 0 { // a cached build then needs no temporary directory
+		err = run()
+		return all, err
+	}
+	err = withScratch(func(scratch string) error {
+		path := filepath.Join(scratch, "overlay.json")
+		if err := s.writeOverlay(path, nil); err != nil {
+			return err
+		}
+		return run("-overlay", path)
 	})
 	return all, err
 }
