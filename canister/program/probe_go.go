@@ -2,9 +2,9 @@ package program
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosymbol"
+	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 
 // goProbed reports for each function of a built Go package whether it gets probes: those of the packages that
@@ -16,7 +16,7 @@ func (p *Program) goProbed() (probed []bool) {
 	if !ok {
 		return nil
 	}
-	probed = gosymbol.InPackages(p.FunctionNames(), strings.Fields(string(paths)))
+	probed = gosymbol.InPackages(p.FunctionNames(), frozen.Fields(string(paths)))
 	if !slices.Contains(probed, true) {
 		return nil
 	}

@@ -1,4 +1,3 @@
-// Package gosymbol reads the names that Go's linker gives the functions of a WebAssembly module.
 package gosymbol
 
 import (

@@ -32,7 +32,6 @@ var harmlessTables = []string{
 	"canister/candid/value.go strings.ToLower",        // of a principal that the state machine has written
 	"canister/modulefile.go bytes.TrimSpace",          // reads a user's file
 	"canister/modulefile.go strings.TrimSpace",
-	"canister/program/probe_go.go strings.FieldsSeq", // selects the fuzzer's probes
 }
 
 // A root must not depend on the Go that built the replica; see package frozen.

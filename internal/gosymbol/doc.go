@@ -1,0 +1,5 @@
+// Package gosymbol reads the names that Go's linker gives the functions of a WebAssembly module. The fuzzer uses them
+// to tell the user's code from libraries, and those from the runtime.
+//
+// Source: PathToPrefix in cmd/internal/objabi, and writeNameSec in cmd/link/internal/wasm.
+package gosymbol
