@@ -91,7 +91,6 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	for _, w := range s.workers {
 		total.Add(w.Stats)
 		result.CutShort += w.Cut
-		result.BurstSteps += w.bursts.Executed
 	}
 	compared := s.twinTotals()
 	if err := s.saveCorpus(); err != nil {
@@ -103,6 +102,9 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	}
 	t.Summarize(result, total, s.coverage.taken, o.saves())
 	compared.Amend(t, result, t.Config.FailOn)
+	for _, w := range s.workers {
+		w.bursts.AddCounts(result)
+	}
 	return result, nil
 }
 

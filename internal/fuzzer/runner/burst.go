@@ -33,6 +33,8 @@ type Burster struct {
 	// steps are those of that burst.
 	steps []burstStep
 
+	// held counts the checks of each property, by cost center.
+	held     []uint64
 	refusals refusals
 	// words holds the step that calls each update in its module, by cost center (see metadata.BurstUpdate).
 	words []uint64
@@ -56,7 +58,7 @@ type burstStep struct {
 func (r *Runner) NewBurster() *Burster {
 	centers := r.Target.Centers
 	b := &Burster{r: r, refusals: newRefusals(r.Apps), words: make([]uint64, centers),
-		Calls: make([]uint64, centers), Succeeded: make([]uint64, centers)}
+		Calls: make([]uint64, centers), Succeeded: make([]uint64, centers), held: make([]uint64, centers)}
 	for _, a := range r.Apps {
 		for _, m := range a.Last.Methods {
 			b.words[m.Center] = metadata.BurstUpdate(m.Export)
@@ -193,9 +195,22 @@ func (b *Burster) Steps() []sequence.Step {
 // countChecks records that each property has held n more times.
 func (b *Burster) countChecks(properties []*Method, n uint64) {
 	for _, p := range properties {
-		count := &b.r.Stats.Centers[p.Center]
-		count.Calls += n
-		count.Succeeded += n
+		b.held[p.Center] += n
+	}
+}
+
+// AddCounts adds the steps of the bursts and their checks of properties to a result. It must follow Target.Summarize:
+// checks in small states must not outweigh those that got no answer in large ones.
+func (b *Burster) AddCounts(r *Result) {
+	r.BurstSteps += b.Executed
+	for _, c := range r.Canisters {
+		a := b.r.App(c.Name)
+		for i := 0; a != nil && i < len(c.Properties); i++ {
+			p := &c.Properties[i]
+			n := b.held[a.Last.ByName[p.Name].Center]
+			p.Calls += n
+			p.Succeeded += n
+		}
 	}
 }
 
