@@ -1,6 +1,8 @@
 package runner
 
 import (
+	"cmp"
+
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
@@ -156,6 +158,7 @@ func (b *Burster) call(s sequence.Step, call fsm.BurstCall) (fsm.Result, error) 
 
 	if result.Status == fsm.StatusTrapped || result.Status == fsm.StatusOutOfFuel {
 		b.Stop = s.Canister + "." + s.Method + ": " + r.Stats.Masked(result.Text)
+		r.Stats.missing = cmp.Or(r.Stats.missing, callresult.Missing(result.Text)) // a replay may not reach it
 	}
 	return result, err
 }
