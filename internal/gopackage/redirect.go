@@ -28,10 +28,11 @@ type redirection struct {
 
 // The sources, as messages name them.
 const (
-	sourceOrder  = "map order"
-	sourceSelect = "the order of select"
-	sourceRandom = "random numbers"
-	sourceClock  = "the clock"
+	sourceOrder      = "map order"
+	sourceSelect     = "the order of select"
+	sourceGoroutines = "the order of goroutines"
+	sourceRandom     = "random numbers"
+	sourceClock      = "the clock"
 )
 
 // syncMap begins the names of the methods of the trie in a sync.Map.
@@ -50,6 +51,10 @@ func redirections() []redirection {
 			hook: "hookSyncRange", original: "originalSyncRange", neededBy: named(syncMap + `iter`)},
 		{source: sourceSelect, function: named(`runtime\.selectgo`),
 			hook: "hookSelect", original: "originalSelect", neededBy: named(`runtime\.sellock`)},
+		{source: sourceGoroutines, function: named(`runtime\.systemstack`), hook: "hookGo", original: "originalGo",
+			from: named(`runtime\.newproc`)},
+		{source: sourceGoroutines, function: named(`runtime\.runqget`),
+			hook: "hookNextGoroutine", original: "originalNextGoroutine", from: named(`runtime\.find[rR]unnable`)},
 
 		{source: sourceRandom, function: named(`runtime\.rand`), hook: "hookRandom", original: "originalRand",
 			from: named(`math_rand(_v2)?\..*`), neededBy: named(`math_rand(_v2)?\.__runtimeSource_\..*`)},

@@ -23,7 +23,7 @@ var variables any
 func Link(list any) {
 	variables = list
 	hooks = []any{hookRange, hookMapRand, hookSyncRange, hookSelect, hookRandom, hookRand, hookCrypto, hookNow, hookNano,
-		hookWhen, hookZone}
+		hookWhen, hookZone, hookGo, hookNextGoroutine}
 }
 
 const notRedirected = "package twin: the module's calls were not redirected"
@@ -63,6 +63,17 @@ func originalWhen(d time.Duration) int64 { panic(notRedirected) }
 func originalZone(l *time.Location, sec int64) (name string, offset int, start, end int64, isDST bool) {
 	panic(notRedirected)
 }
+
+//go:noinline
+func originalGo(start func()) { panic(notRedirected) }
+
+//go:noinline
+func originalNextGoroutine(processor uintptr) (goroutine uintptr, inheritTime bool) {
+	panic(notRedirected)
+}
+
+//go:linkname runqput runtime.runqput
+func runqput(processor, goroutine uintptr, next bool)
 
 //go:linkname cheaprand runtime.cheaprand
 func cheaprand() uint32
@@ -168,6 +179,42 @@ func hookSelect(cases, order, pcs unsafe.Pointer, sends, receives int, block boo
 		}
 	}
 	return originalSelect(cases, order, pcs, sends, receives, block)
+}
+
+// hookGo reports a go statement. It is the call of systemstack in runtime.newproc, which has noted the statement's address
+// by then. The runtime's first goroutines start before stacks can be read, and before any other hook.
+func hookGo(start func()) {
+	if installation.on {
+		observe(Goroutines, 0)
+	}
+	originalGo(start)
+}
+
+// hookNextGoroutine takes a goroutine from the run queue. A varied one is not always the first. It runs in the scheduler,
+// and so must neither allocate nor read stacks.
+func hookNextGoroutine(processor uintptr) (goroutine uintptr, inheritTime bool) {
+	goroutine, inheritTime = originalNextGoroutine(processor)
+	if goroutine == 0 || !installation.on {
+		return goroutine, inheritTime
+	}
+	s := current()
+	if s.Source != Goroutines {
+		return goroutine, inheritTime
+	}
+
+	passed := uint64(1)
+	if message.draws[Goroutines]++; s.Variant > 0 {
+		passed = mix(message.draws[Goroutines], uint64(s.Variant)) % 8
+	}
+	for range passed {
+		next, _ := originalNextGoroutine(processor)
+		if next == 0 {
+			break
+		}
+		runqput(processor, goroutine, false)
+		goroutine = next
+	}
+	return goroutine, inheritTime
 }
 
 // vary returns the random number that a read of source gets in place of x.
@@ -282,8 +329,7 @@ func hookZone(l *time.Location, sec int64) (name string, offset int, start, end 
 		return name, offset, start, end, isDST
 	}
 	if s, varied := observe(Zone, 0); varied {
-		const halfHour = 30 * 60 // as in India, so that the minutes differ too
-		name, offset = "LOC", (int(s.Variant)-12)*2*halfHour+halfHour
+		name, offset = "LOC", int(ZoneOffset(s.Variant).Seconds())
 	}
 	return name, offset, start, end, isDST
 }

@@ -1,17 +1,21 @@
 package twin
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"time"
+)
 
 // Source is something that differs between the replicas of an ordinary Go program.
 type Source uint8
 
 // The sources.
 const (
-	None     Source = iota
-	MapOrder        // of a map or a sync.Map
-	Select          // the choice among ready cases
-	Random          // math/rand and crypto/rand
-	HashSeed        // hash/maphash
+	None       Source = iota
+	MapOrder          // of a map or a sync.Map
+	Select            // the choice among ready cases
+	Goroutines        // the order in which they run. A go statement counts as its read
+	Random            // math/rand and crypto/rand
+	HashSeed          // hash/maphash
 	Clock
 	Timer // a Clock read that schedules something; only the host can vary it
 	Zone  // time.Local
@@ -47,10 +51,16 @@ type Settings struct {
 	Source Source
 	Only   uint32
 	// Variant selects the variation. For MapOrder, one below SmallMap is the entry at which small maps begin. For Clock,
-	// each read advances the clock by Variant squared milliseconds. For Zone, it is the hours east of UTC, plus 12.
+	// each read advances the clock by Variant squared milliseconds. For Zone, see ZoneOffset.
 	Variant uint8
 	// Skew is added to the wall clock, and Drift to the monotonic clock too. Both are in nanoseconds.
 	Skew, Drift int64
+}
+
+// ZoneOffset returns the offset of the local time zone for a variant from 0 to 25. It has half an hour, as in India, so
+// that the minutes differ too.
+func ZoneOffset(variant uint8) time.Duration {
+	return time.Duration(variant)*time.Hour - 11*time.Hour - 30*time.Minute
 }
 
 // settingsMagic begins encoded Settings, which have settingsBytes. A caller has at most 29.
