@@ -24,6 +24,8 @@ type twins struct {
 	checkers map[*twin.Program]*twin.Checker
 	random   *rand.Rand
 
+	// finders has the checker of each failure that was found.
+	finders  map[*runner.Counterexample]*twin.Checker
 	warnings []*runner.Counterexample
 	// hint is the dependence that a search without --fail-on nondeterminism has seen, or nil.
 	hint *runner.Counterexample
@@ -55,7 +57,7 @@ const (
 )
 
 func (s *search) newTwins(w *worker) *twins {
-	t := &twins{w: w, checkers: map[*twin.Program]*twin.Checker{},
+	t := &twins{w: w, checkers: map[*twin.Program]*twin.Checker{}, finders: map[*runner.Counterexample]*twin.Checker{},
 		random: rand.New(rand.NewPCG(s.options.Seed, ^uint64(w.index)))}
 	add := func(c twinCheck) { t.checks = append(t.checks, &c) }
 
@@ -190,6 +192,7 @@ func (t *twins) check(c *twinCheck, trace *sequence.Trace) error {
 	c.spent += checker.Work() - before
 
 	for _, f := range findings {
+		t.finders[f.Counterexample] = checker
 		switch {
 		case c.brief:
 			t.hint = f.Counterexample
@@ -211,18 +214,9 @@ func (t *twins) checker(p *twin.Program) (_ *twin.Checker, err error) {
 		}
 		c.Ended = func() bool { return t.w.search.limit.Load() == 0 }
 		t.checkers[p] = c
+		return c, c.Prepare(t.w.base.Trace)
 	}
 	return t.checkers[p], nil
-}
-
-// checkerOf returns the checker of the program in which f has failed.
-func (t *twins) checkerOf(f *runner.Counterexample) (*twin.Checker, error) {
-	programs := t.w.search.programs
-	c, err := t.checker(programs[slices.IndexFunc(programs, func(p *twin.Program) bool { return p.Name == f.Canister() })])
-	if err == nil {
-		c.Ended = nil
-	}
-	return c, err
 }
 
 func (t *twins) close() (err error) {
@@ -279,11 +273,15 @@ func (s *search) twinTotals() twin.Totals {
 func (s *search) twinViolation(ctx context.Context, f *runner.Counterexample,
 	plain *canister.Engine) (*runner.Failure, error) {
 	s.phase("shrinking " + display.Count(uint64(f.Trace.Size()), "step"))
-	c, err := s.workers[0].twins.checkerOf(f)
-	if err != nil {
-		return nil, err
-	}
-	return c.Violation(ctx, f, plain)
+	return s.finderOf(f).Violation(ctx, f, plain)
+}
+
+// finderOf returns the checker that has found f, after the search has ended.
+func (s *search) finderOf(f *runner.Counterexample) *twin.Checker {
+	i := slices.IndexFunc(s.workers, func(w *worker) bool { return w.twins.finders[f] != nil })
+	c := s.workers[i].twins.finders[f]
+	c.Ended = nil
+	return c
 }
 
 // maxTwinWarnings limits the warnings of twins, each of which takes some shrinking.
@@ -307,11 +305,7 @@ func (s *search) finishTwins(ctx context.Context, result *runner.Result, violate
 	}
 	for _, f := range warnings[:min(len(warnings), maxTwinWarnings)] {
 		s.phase("shrinking the examples of warnings")
-		c, err := s.workers[0].twins.checkerOf(f)
-		if err != nil {
-			return err
-		}
-		warning, err := c.Warning(ctx, f)
+		warning, err := s.finderOf(f).Warning(ctx, f)
 		if err != nil {
 			return err
 		}
@@ -321,11 +315,7 @@ func (s *search) finishTwins(ctx context.Context, result *runner.Result, violate
 		return nil
 	}
 
-	c, err := s.workers[0].twins.checkerOf(hint)
-	if err != nil {
-		return err
-	}
-	line, err := c.Hint(hint)
+	line, err := s.finderOf(hint).Hint(hint)
 	if line != "" {
 		result.Notes = append(result.Notes, line)
 	}

@@ -24,6 +24,7 @@ type literals struct {
 	// imported maps an import path to its name in the file, and taken has all names that the file declares.
 	imported map[string]string
 	taken    map[string]bool
+	standard []string // imports that the program itself may lack
 	// testName is the name of the *testing.T.
 	testName string
 	err      error // the first
@@ -61,6 +62,7 @@ func (l *literals) use(path, name string) string {
 
 // std returns a reference such as time.Second to a member of the standard library.
 func (l *literals) std(path, member string) string {
+	l.standard = append(l.standard, path)
 	return l.use(path, path[strings.LastIndex(path, "/")+1:]) + "." + member
 }
 
@@ -81,7 +83,7 @@ func (l *literals) importBlock() string {
 		if name := l.imported[path]; name != path[strings.LastIndex(path, "/")+1:] {
 			spec = name + " " + spec
 		}
-		if l.isStandard(path) || strings.HasPrefix(path, "testing") {
+		if l.isStandard(path) || slices.Contains(l.standard, path) {
 			standard = append(standard, spec)
 		} else {
 			others = append(others, spec)

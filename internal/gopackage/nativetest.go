@@ -28,6 +28,8 @@ type Scenario struct {
 	PropertyPanics bool
 	// End is the time at which the property fails, if that is after the last call.
 	End time.Time
+	// Comparison is nil unless the failure is a difference between two instances.
+	Comparison *Comparison
 }
 
 // ScenarioCall is a call of a Scenario.
@@ -89,13 +91,22 @@ func (s *source) writeTest(p *program, scenario *Scenario, style testStyle) ([]b
 
 	w.testName, w.state = w.declare("t"), w.declare("s")
 	w.at, w.verify = w.declare("at"), w.declare("check")
-	w.writeStart()
-	w.writeCheck()
-	w.writeCalls()
+
+	var body string
+	if scenario.Comparison != nil {
+		w.inBubble = w.inBubble || scenario.Comparison.Times != nil
+		w.writeComparison()
+		body = w.body.String()
+	} else {
+		w.writeStart()
+		w.writeCheck()
+		w.writeCalls()
+		body = w.bubbled(w.body.String())
+	}
 	if w.literals.err != nil {
 		return nil, w.literals.err
 	}
-	return format.Source(w.file())
+	return format.Source(w.file(body))
 }
 
 // mayWait reports whether the program may read the clock or start a goroutine.
@@ -139,13 +150,17 @@ func (w *testWriter) writeStart() {
 			w.std("time", "Until"), w.time(w.scenario.Start))
 		w.printf("%s(0)\n", w.at)
 	}
+	w.writeNew(w.state)
+}
 
+// writeNew declares a new instance.
+func (w *testWriter) writeNew(name string) {
 	call := "New(" + w.arguments(w.program.constructor, w.scenario.Arg, w.program.options) + ")"
 	if _, fails := resultsOf(w.program.constructor); !fails {
-		w.printf("%s := %s", w.state, call)
+		w.printf("%s := %s", name, call)
 		return
 	}
-	w.printf("%s, err := %s\nif err != nil {\n%s.Fatal(err)\n}", w.state, call, w.testName)
+	w.printf("%s, err := %s\nif err != nil {\n%s.Fatal(err)\n}", name, call, w.testName)
 }
 
 // failureMark begins the message with which a test fails for a property.
@@ -186,8 +201,7 @@ func (w *testWriter) writeCalls() {
 
 	for _, c := range w.scenario.Calls {
 		step = c.Step
-		title := strings.TrimSuffix(fmt.Sprintf("Step %d: %s", step, c.Comment), ": ")
-		w.body.WriteString("\n" + wrapComment(title))
+		w.writeTitle(c)
 		wait(c.Time)
 		w.writeCall(c)
 		switch {
@@ -198,17 +212,27 @@ func (w *testWriter) writeCalls() {
 		}
 	}
 
-	for _, k := range w.kept {
-		if !k.used {
-			w.printf("_ = %s", k.name)
-		}
-	}
+	w.useKept()
 
 	checked := checksEach && len(w.scenario.Calls) > 0 && !(w.inBubble && w.scenario.End.After(now))
 	if property != "" && !checked {
 		w.printf("")
 		wait(w.scenario.End)
 		w.printf("%s(%d)", w.verify, step)
+	}
+}
+
+func (w *testWriter) writeTitle(c ScenarioCall) {
+	title := strings.TrimSuffix(fmt.Sprintf("Step %d: %s", c.Step, c.Comment), ": ")
+	w.body.WriteString("\n" + wrapComment(title))
+}
+
+// useKept lets the test compile although no call has used a kept variable.
+func (w *testWriter) useKept() {
+	for _, k := range w.kept {
+		if !k.used {
+			w.printf("_ = %s", k.name)
+		}
 	}
 }
 
@@ -245,23 +269,32 @@ func (w *testWriter) repeat(c ScenarioCall, statements string) {
 // blockedGoroutines is part of the panic of testing/synctest if goroutines outlive the test.
 const blockedGoroutines = "blocked goroutines remain"
 
-// file returns the whole file, once the body has been written.
-func (w *testWriter) file() []byte {
-	var header string
-	body, param := w.body.String(), w.testName+" *"+w.std("testing", "T")
+func (w *testWriter) param() string { return w.testName + " *" + w.std("testing", "T") }
+
+// bubbled returns statements that run body in virtual time, if the test needs that.
+func (w *testWriter) bubbled(body string) string {
 	if w.inBubble {
-		header = "//go:build go1.25\n\n"
-		if w.oldTimers {
-			header += "//go:debug asynctimerchan=0\n\n"
-		}
-		body = fmt.Sprintf("%s(%s, func(%s) {\n%s})\n", w.std("testing/synctest", "Test"), w.testName, param, body)
+		body = fmt.Sprintf("%s(%s, func(%s) {\n%s})\n", w.std("testing/synctest", "Test"), w.testName, w.param(), body)
 	}
 	if w.inBubble && w.leavesGoroutines {
 		body = fmt.Sprintf("// Goroutines of the program that never end are no failure.\ndefer func() {\n"+
 			"if p := recover(); p != nil && !%s(%s(p), %q) {\npanic(p)\n}\n}()\n\n%s",
 			w.std("strings", "Contains"), w.std("fmt", "Sprint"), blockedGoroutines, body)
 	}
+	return body
+}
 
+// file returns the whole file for the body of the test.
+func (w *testWriter) file(body string) []byte {
+	var header string
+	if w.inBubble {
+		header = "//go:build go1.25\n\n"
+		if w.oldTimers {
+			header += "//go:debug asynctimerchan=0\n\n"
+		}
+	}
+
+	param := w.param()
 	comment := wrapComment(w.name + " makes the calls of this failure: " + w.scenario.Description)
 	return fmt.Appendf(nil, "%spackage %s\n\n%s\n%sfunc %s(%s) {\n%s}\n", header, w.root.Name, w.importBlock(), comment,
 		w.name, param, body)

@@ -137,6 +137,14 @@ func (r *testRunner) name(p *program) *NativeTest {
 		}
 	}
 
+	if c := r.scenario.Comparison; c != nil && c.Restore {
+		prefix, subject = "", "Restore"
+	} else if c != nil && name == "" {
+		prefix, subject = "Deterministic", "New"
+	} else if c != nil {
+		prefix = "Deterministic"
+	}
+
 	var existing []byte
 	for _, path := range r.ownTests {
 		text, _ := os.ReadFile(path) // the go command reports an unreadable file
@@ -257,7 +265,10 @@ func (r *testRunner) count(ctx context.Context, test *NativeTest, first testRun)
 // failsAlike reports whether a test's output shows the scenario's failure, and not a timeout or a deadlock.
 func (r *testRunner) failsAlike(output []byte) bool {
 	has := func(text string) bool { return bytes.Contains(output, []byte(text)) }
-	if r.scenario.Property != "" && !r.scenario.PropertyPanics {
+	if r.scenario.Comparison != nil && has(differenceMark) {
+		return true
+	}
+	if r.scenario.Comparison == nil && r.scenario.Property != "" && !r.scenario.PropertyPanics {
 		return has(failureMark)
 	}
 	return (has("panic: ") || has("fatal error: ")) && !has("panic: test timed out") && !has("panic: deadlock")

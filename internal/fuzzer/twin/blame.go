@@ -12,29 +12,29 @@ import (
 // maxSuspects limits the sites that blame varies one by one.
 const maxSuspects = 24
 
-// blame returns the line at which the source of d was read, or "". If several lines have read it, it returns one that
-// makes the difference alone.
-func (c *Checker) blame(d *difference) (string, error) {
+// blame returns the read of the source of d, which has no stack if none is known. If several lines have read the source,
+// it returns one that makes the difference alone.
+func (c *Checker) blame(d *difference) (hooks.Read, error) {
 	r := d.run.prefix(d.at + 1)
 	suspects, err := c.sites(r, d.variation)
 	if len(suspects) == 0 {
-		return "", err
+		return hooks.Read{}, err
 	}
 
 	guilty := suspects[0]
 	oneLine := !slices.ContainsFunc(suspects, func(s hooks.Read) bool { return c.place(s) != c.place(guilty) })
-	for i := 0; i < min(len(suspects), maxSuspects) && !oneLine && d.variation.source != hooks.Timer; i++ {
+	for i := 0; i < min(len(suspects), maxSuspects) && !oneLine && !actsLater(d.variation.source); i++ {
 		v, differs := d.variation, false
 		v.only = suspects[i].Site
 		if err := c.checkVariation(r, v, func(e *difference) { differs = differs || e.warning == d.warning }); err != nil {
-			return "", err
+			return hooks.Read{}, err
 		}
 		if differs {
 			guilty = suspects[i]
 			break
 		}
 	}
-	return c.place(guilty), nil
+	return guilty, nil
 }
 
 // passes reports whether the stack of r has a frame with the prefix.
@@ -46,7 +46,7 @@ func passes(r hooks.Read, prefix string) bool {
 func (c *Checker) sites(r *run, v variation) (sites []hooks.Read, err error) {
 	v.traced = true
 	err = c.withTwin(r, v, func(t *twin) error {
-		if v.reinstalled || v.source == hooks.Timer {
+		if v.reinstalled || actsLater(v.source) {
 			sites = slices.Clone(t.initial.sites)
 		}
 		for i := t.first; i < len(r.calls); i++ {

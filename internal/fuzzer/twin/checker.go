@@ -31,8 +31,11 @@ type Checker struct {
 	// wanted reports whether a difference with the key is of interest, and found receives it.
 	wanted func(runner.Key) bool
 	found  []*difference
-	// known has the keys that Nondeterminism and Snapshots have returned.
-	known map[runner.Key]bool
+	// known has the keys that Nondeterminism and Snapshots have returned, each with the trial that has shown it.
+	known map[runner.Key]*trial
+	// base has the steps with which the search's sequences begin, and prepared is their run.
+	base     *sequence.Trace
+	prepared *run
 	// searching is set while a sequence of a search is checked, which saves work where it can, and glancing during Glance.
 	searching, glancing bool
 	// searches counts those sequences. sawLayout is set once one has warned of a layout.
@@ -56,8 +59,10 @@ type difference struct {
 
 	variation variation
 	trial     trial
-	// failure says how Snapshot, Restore or a property has failed.
-	failure string
+	// failure is "Snapshot" or "Restore" if that has failed, or says how the property has.
+	failure, property string
+	// listing is set if the order in the reply differs between any two replicas.
+	listing bool
 }
 
 type warningKind uint8
@@ -77,7 +82,7 @@ type Finding struct {
 
 // NewChecker returns a checker whose machines run on engine. The caller must close it.
 func (p *Program) NewChecker(engine *canister.Engine) (_ *Checker, err error) {
-	c := &Checker{Program: p, engine: engine, reinstalled: map[hooks.Settings]*machine{}, known: map[runner.Key]bool{},
+	c := &Checker{Program: p, engine: engine, reinstalled: map[hooks.Settings]*machine{}, known: map[runner.Key]*trial{},
 		listing: map[string]bool{}}
 	if c.original, err = p.install(engine, hooks.Settings{}); err != nil {
 		return nil, err
@@ -118,15 +123,30 @@ func (c *Checker) Close() error {
 
 func (c *Checker) ended() bool { return c.Ended != nil && c.Ended() }
 
-// A search checks only the beginning of a long sequence, since each twin repeats all of it.
+// Prepare runs the steps with which most sequences will begin, such as a workload, once and in full.
+func (c *Checker) Prepare(base *sequence.Trace) (err error) {
+	c.base = base
+	c.prepared, err = c.record(c.ownSteps(base.Steps()))
+	return err
+}
+
+// A search checks only the beginning of a long sequence, since each twin may repeat all of it.
 const maxSteps, maxCalls = 150, 300
 
-// searched returns the part of a search's sequence that is checked.
-func (c *Checker) searched(t *sequence.Trace) []sequence.Step {
-	for t.Len() > 4*maxSteps {
+// recordSearched runs the part of a search's sequence that is checked.
+func (c *Checker) recordSearched(t *sequence.Trace) (*run, error) {
+	r, from, start := &run{initial: &c.original.initial}, 0, t
+	for start.Len() > c.base.Len() {
+		start = start.Before
+	}
+	if c.base != nil && start == c.base {
+		r, from = c.prepared.prefix(len(c.prepared.calls)), c.base.Len()
+	}
+
+	for t.Len() > from+4*maxSteps {
 		t = t.Before
 	}
-	steps := c.ownSteps(t.Steps())
+	steps := c.ownSteps(t.Since(from))
 	steps = steps[:min(len(steps), maxSteps)]
 
 	// Repetitions share what the other calls leave.
@@ -135,7 +155,7 @@ func (c *Checker) searched(t *sequence.Trace) []sequence.Step {
 		steps[i].Times = min(steps[i].Times, 1+spare/4)
 		spare -= max(steps[i].Times-1, 0)
 	}
-	return steps
+	return r, c.extend(r, hooks.Settings{}, slices.Values(steps))
 }
 
 // collect calls check, and returns the differences that it has reported and that are wanted.
@@ -152,9 +172,9 @@ func (c *Checker) findNew(check func() error) (findings []Finding, err error) {
 	c.searching, c.original.Bounded = true, true
 	defer func() { c.searching, c.original.Bounded = false, false }()
 
-	found, err := c.collect(func(k runner.Key) bool { return !c.known[k] }, check)
+	found, err := c.collect(func(k runner.Key) bool { return c.known[k] == nil }, check)
 	for _, d := range found {
-		c.known[d.key] = true
+		c.known[d.key] = new(d.trial)
 		c.sawLayout = c.sawLayout || d.warning == layoutWarning
 		findings = append(findings, Finding{c.counterexample(d, ""), d.warning != 0})
 	}

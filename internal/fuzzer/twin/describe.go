@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/story/record"
@@ -75,13 +76,13 @@ func failureText(r *fsm.Result) string { return strings.TrimPrefix(r.Text, "cani
 
 // describe returns d with its line and its story. The outcomes of its run must still be kept.
 func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
-	place := ""
+	var guilty hooks.Read
 	if d.key.Problem == sequence.ProblemNondeterminism {
-		if place, err = c.blame(d); err != nil {
+		if guilty, err = c.blame(d); err != nil {
 			return nil, err
 		}
 	}
-	f := c.counterexample(d, place)
+	f := c.counterexample(d, c.place(guilty))
 	v = c.target.Describe(f)
 	v.Confirmed = true
 
@@ -100,7 +101,10 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 		}
 	}
 	v.Account = runner.NewAccount(s, waits)
-	v.Scenario, v.Obstacle = c.scenario(d, f.Error())
+	if v.Scenario, v.Obstacle, err = c.scenario(d, guilty); err != nil {
+		return nil, err
+	}
+	v.Scenario.Description = f.Error()
 	return v, c.target.Annotate(v)
 }
 

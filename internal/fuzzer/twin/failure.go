@@ -20,7 +20,7 @@ const (
 	warningWork   = 500_000_000
 )
 
-// Violation shrinks a violation that a Checker has found, and confirms it on new machines of the engine plain. If ctx
+// Violation shrinks a violation that c has found, and confirms it on new machines of the engine plain. If ctx
 // ends, it stops shrinking, but still confirms.
 func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain *canister.Engine) (_ *runner.Failure,
 	err error) {
@@ -54,7 +54,7 @@ func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain
 	return v, nil
 }
 
-// Warning shrinks the example of a warning with little effort, and describes it.
+// Warning shrinks the example of a warning that c has found with little effort, and describes it.
 func (c *Checker) Warning(ctx context.Context, f *runner.Counterexample) (*runner.Failure, error) {
 	small, _, err := c.shrink(ctx, f, warningWork)
 	if err != nil {
@@ -76,9 +76,9 @@ func (c *Checker) Hint(f *runner.Counterexample) (string, error) {
 	if d == nil || err != nil {
 		return "", err
 	}
-	place, err := c.blame(d)
+	guilty, err := c.blame(d)
 	return fmt.Sprintf("%s %s. Lockstep's replicas agree on that, but those of another Raft would not: see --fail-on %s.",
-		c.subject(d), dependence(d, place), sequence.ProblemNondeterminism), err
+		c.subject(d), dependence(d, c.place(guilty)), sequence.ProblemNondeterminism), err
 }
 
 // shrink returns a simpler failure with the key of f.
@@ -90,8 +90,15 @@ func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uin
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 
+	ended := *f
+	ended.Trace = nil
+	steps := sequence.Renumbered(append(f.Trace.Steps(), sequence.Step{Action: sequence.Rest}))
+	for _, s := range steps {
+		ended.Trace = ended.Trace.Then(s)
+	}
+	l := leadOf(c.known[f.Key], steps)
+
 	// The shrinker applies each candidate to r, and the rest at its end runs the twins.
-	var l lead
 	compare := func(t *sequence.Trace) (f2 *runner.Counterexample, work uint64, err error) {
 		defer c.original.mark()()
 		before := c.Work()
@@ -103,14 +110,6 @@ func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uin
 	}
 	r.Compare, r.SkipsChecks = compare, func() bool { return true }
 
-	ended := *f
-	ended.Trace = nil
-	for _, s := range sequence.Renumbered(append(f.Trace.Steps(), sequence.Step{Action: sequence.Rest})) {
-		ended.Trace = ended.Trace.Then(s)
-	}
-	if _, _, err := compare(ended.Trace); err != nil { // it sets the lead
-		return nil, false, err
-	}
 	best, complete, err := shrink.Minimize(r, &ended, work, func() bool { return ctx.Err() != nil })
 	if err != nil {
 		return nil, false, err
@@ -130,21 +129,32 @@ type lead struct {
 	saved, lagged []int
 }
 
+// leadOf returns the lead for the steps of a Finding, which the trial t has shown.
+func leadOf(t *trial, steps []sequence.Step) lead {
+	var labels []int
+	for _, s := range steps {
+		if s.Action == sequence.Call {
+			labels = append(labels, s.Label)
+		}
+	}
+	return lead{found: true, trial: *t, saved: labels[:t.save], lagged: labels[:t.lag]}
+}
+
 // reproduce returns the difference with the key k that steps show, or nil. It tries only what l says, and updates l.
 func (c *Checker) reproduce(steps []sequence.Step, k runner.Key, l *lead) (*difference, error) {
-	steps = c.ownSteps(steps)
+	r, err := c.record(c.ownSteps(steps))
+	if err != nil {
+		return nil, err
+	}
+
 	found, err := c.collect(func(other runner.Key) bool { return other == k }, func() error {
 		switch {
 		case k.Problem == sequence.ProblemNondeterminism:
-			return c.checkSources(steps, l.source)
+			return c.checkSources(r, l.source)
 		case !l.found:
-			return c.checkAllSnapshots(steps, func() bool { return len(c.found) > 0 })
+			return c.checkAllSnapshots(r, func() bool { return len(c.found) > 0 })
 		}
 
-		r, err := c.record(steps)
-		if err != nil {
-			return err
-		}
 		t := l.trial
 		t.save = r.countUntil(l.saved)
 		return c.try(r, t, slices.Compact([]int{0, min(r.countUntil(l.lagged), t.save)}))
@@ -179,12 +189,16 @@ func (r *run) countUntil(labels []int) int {
 // replay returns the first violation that a saved sequence shows, or nil.
 func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runner.Failure, error) {
 	defer c.original.mark()()
-	steps = c.ownSteps(steps)
+	r, err := c.record(c.ownSteps(steps))
+	if err != nil {
+		return nil, err
+	}
+
 	found, err := c.collect(func(runner.Key) bool { return true }, func() error {
 		if problem == sequence.ProblemSnapshots {
-			return c.checkAllSnapshots(steps, c.violated)
+			return c.checkAllSnapshots(r, c.violated)
 		}
-		return c.checkSources(steps, hooks.None)
+		return c.checkSources(r, hooks.None)
 	})
 
 	i := slices.IndexFunc(found, func(d *difference) bool { return d.warning == 0 })

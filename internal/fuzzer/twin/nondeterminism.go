@@ -12,7 +12,13 @@ import (
 
 // Nondeterminism runs a sequence of a search on twins. It returns the differences that it has not returned before.
 func (c *Checker) Nondeterminism(t *sequence.Trace) ([]Finding, error) {
-	return c.findNew(func() error { return c.checkSources(c.searched(t), hooks.None) })
+	return c.findNew(func() error {
+		r, err := c.recordSearched(t)
+		if err != nil {
+			return err
+		}
+		return c.checkSources(r, hooks.None)
+	})
 }
 
 // Glance is like Nondeterminism, but tries only the first variations of each source, and reports no warnings.
@@ -32,13 +38,8 @@ const Window = 16
 // wholeEvery says how often they differ in all calls.
 const wholeEvery = 5
 
-// checkSources runs steps on the original and its twins. only, unless it is None, is the one source to vary.
-func (c *Checker) checkSources(steps []sequence.Step, only hooks.Source) error {
-	r, err := c.record(steps)
-	if err != nil {
-		return err
-	}
-
+// checkSources runs the twins of r. only, unless it is None, is the one source to vary.
+func (c *Checker) checkSources(r *run, only hooks.Source) error {
 	// What is new in a search's sequence is its end. Only every few times do twins differ from its beginning.
 	initial := r.initial.reads
 	if c.searching && len(r.calls) > Window && c.searches%wholeEvery != 1 {
@@ -100,7 +101,7 @@ func (c *Checker) withTwin(r *run, v variation, use func(*twin) error) (err erro
 			c.reinstalled[key] = t.machine
 		}
 		start = &t.initial
-	} else if v.source != hooks.Timer || r.initial.reads[hooks.Timer] == 0 {
+	} else if !actsLater(v.source) || r.initial.reads[v.source] == 0 {
 		t.first = r.window + max(0, slices.IndexFunc(r.calls[r.window:], func(c call) bool { return c.reads[v.source] > 0 }))
 		start = r.before(t.first)
 	}

@@ -24,6 +24,7 @@ func TestEachSourceIsFoundWithItsLine(t *testing.T) {
 		{name: "reflect", calls: two + "reflect", method: "Reflect", source: "map order"},
 		{name: "sync.Map", calls: two + "sync_range", method: "SyncRange", source: "map order"},
 		{name: "select", calls: "select", method: "Select", source: "the order in which select tries its cases"},
+		{name: "goroutines", calls: "race (false)", method: "Race", source: "the order in which goroutines run"},
 
 		{name: "math/rand/v2", calls: "coin", method: "Coin", source: "random numbers"},
 		{name: "math/rand", calls: "old_coin", method: "OldCoin", source: "random numbers"},
@@ -55,6 +56,7 @@ func TestOnlyElementsAndRepliesAreViolations(t *testing.T) {
 	const keys = `vec {"c";;"a";;"d";;"b";;"e"}`
 	for _, c := range []struct{ name, calls, warning, violation string }{
 		{name: "a sum and a log line", calls: "fill (12); sum; wait 1h; sum"},
+		{name: "goroutines whose results are sorted", calls: "race (true); sum"},
 		{name: "queries read what they like", calls: "fill (3); list; age; sum"},
 		{name: "a local field, and a query that lists it", calls: "fill (3); mark_all; members"},
 		{name: "a time in the local zone that is only stored", calls: "remember (5); sum"},

@@ -202,7 +202,7 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome) (goOn bool, err
 		goOn = last.query
 	default:
 		c.report(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1, trial: side.trial,
-			reply: &o.result, fields: side.fields})
+			reply: &o.result, fields: side.fields, listing: s == stableUpToOrder})
 	}
 	return goOn, c.original.Restore(o.state)
 }
@@ -228,7 +228,7 @@ func (c *Checker) stability(r *run, save int) (s stability, err error) {
 
 	n := len(r.calls)
 	last := &r.calls[n-1]
-	for _, source := range []hooks.Source{hooks.MapOrder, hooks.Select} {
+	for _, source := range []hooks.Source{hooks.MapOrder, hooks.Select, hooks.Goroutines} {
 		for _, v := range variationsOf(source, &reads{}, &read) {
 			err := c.withTwin(r, v, func(t *twin) error {
 				for range n - t.first {
@@ -282,7 +282,7 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 		}
 		if s != unstable {
 			c.report(&difference{key: c.snapshotKey(name), run: r.prefix(i + 1), at: i, trial: side.trial,
-				fields: side.fields, failure: c.goName(name) + " " + reason})
+				fields: side.fields, property: name, failure: c.goName(name) + " " + reason})
 		}
 		if err := cmp.Or(err, m.Restore(o.state)); err != nil {
 			return err

@@ -25,7 +25,7 @@ const (
 // for the current state of Runner. Snapshots returns the differences that it has not returned before.
 func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func() sequence.Step) ([]Finding, error) {
 	return c.findNew(func() error {
-		r, err := c.record(c.searched(t))
+		r, err := c.recordSearched(t)
 		if err != nil {
 			return err
 		}
@@ -137,23 +137,25 @@ func (p *Program) manners() []trial {
 const maxExhaustive = 24
 
 // checkAllSnapshots saves at every place of a sequence, from the last to the first, and plays the rest on both sides. It
-// ends with the first difference that is wanted, or with the first violation if all are.
-func (c *Checker) checkAllSnapshots(steps []sequence.Step, done func() bool) error {
-	r, err := c.record(steps)
-	for save := len(r.calls); save >= 0 && err == nil; save-- {
+// ends early once done reports true.
+func (c *Checker) checkAllSnapshots(r *run, done func() bool) error {
+	for save := len(r.calls); save >= 0; save-- {
+		// A query or a panic leaves the state as it was.
+		lags := []int{0}
+		for i, k := range r.calls[:save] {
+			if !k.query && k.result.Status == fsm.StatusReplied {
+				lags = append(lags, i+1)
+			}
+		}
+
 		for _, t := range c.manners() {
-			if err != nil || done() || c.ended() {
+			t.save = save
+			if err := c.try(r, t, lags); err != nil || done() || c.ended() {
 				return err
 			}
-			t.save = save
-			lags := make([]int, save+1)
-			for i := range lags {
-				lags[i] = i
-			}
-			err = c.try(r, t, lags)
 		}
 	}
-	return err
+	return nil
 }
 
 // try saves as t says, restores into the states after each of lags calls, and plays the rest of r on both sides.
@@ -166,9 +168,6 @@ func (c *Checker) try(r *run, t trial, lags []int) error {
 
 	var sides []*restored
 	for _, t.lag = range lags {
-		if t.lag > 0 && (r.calls[t.lag-1].query || r.calls[t.lag-1].result.Status != fsm.StatusReplied) && len(lags) > 2 {
-			continue // the state is that of an earlier lag
-		}
 		side, err := c.restore(saved, t)
 		if err != nil {
 			return err

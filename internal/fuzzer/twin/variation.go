@@ -34,15 +34,16 @@ const (
 // variations has those of each source but the order of small maps, the likeliest to show a difference first. The large
 // skews put the clock on either side of nearly all times that a search generates.
 var variations = [hooks.Sources][]variation{
-	hooks.MapOrder: variants(hooks.SmallMap, 10),
-	hooks.Select:   variants(0, 8),
-	hooks.Random:   variants(0, 4),
-	hooks.HashSeed: variants(0, 4),
+	hooks.MapOrder:   variants(hooks.SmallMap, 10),
+	hooks.Select:     variants(0, 8),
+	hooks.Goroutines: variants(0, 5),
+	hooks.Random:     variants(0, 4),
+	hooks.HashSeed:   variants(0, 4),
 	hooks.Clock: {{skew: farSkew}, {squeezed: true}, {pause: time.Hour + time.Second}, {variant: 40},
 		{skew: 3 * time.Millisecond}, {skew: -farSkew}, {pause: 40 * day}, {skew: 100 * year}, {skew: -56 * year},
 		{variant: 2}},
 	hooks.Timer: {{squeezed: true}, {pause: 2 * time.Second}, {pause: 2 * day}},
-	hooks.Zone:  {{variant: 12 + 13}, {variant: 12 - 11}},
+	hooks.Zone:  {{variant: 25}, {variant: 0}},
 }
 
 func variants(first, n uint8) (list []variation) {
@@ -51,6 +52,9 @@ func variants(first, n uint8) (list []variation) {
 	}
 	return list
 }
+
+// actsLater reports whether a read of the source starts something that may act in any later call.
+func actsLater(source hooks.Source) bool { return source == hooks.Timer || source == hooks.Goroutines }
 
 // maxReinstalled limits the variations of one source that get a machine of their own.
 const maxReinstalled = 5
@@ -69,11 +73,10 @@ func variationsOf(source hooks.Source, initial, calls *reads) (list []variation)
 		return append(list, variations[source]...)
 	}
 
-	// A timer that initialization has set fires during the calls.
-	if calls[source] > 0 || source == hooks.Timer && initial[source] > 0 {
+	if calls[source] > 0 || actsLater(source) && initial[source] > 0 {
 		list = all(calls[source])
 	}
-	if initial[source] > 0 && source != hooks.Timer {
+	if initial[source] > 0 && !actsLater(source) {
 		n := 0
 		for _, v := range all(initial[source]) {
 			if !v.squeezed && v.pause == 0 && n < maxReinstalled {
@@ -120,13 +123,14 @@ func (v *variation) at(r *run, first, i int) (s hooks.Settings, time int64) {
 
 // sourceNames complete "depends on". A script looks for the word order, clock or random.
 var sourceNames = [hooks.Sources]string{
-	hooks.MapOrder: "map order",
-	hooks.Select:   "the order in which select tries its cases",
-	hooks.Random:   "random numbers",
-	hooks.HashSeed: "a random seed of hash/maphash",
-	hooks.Clock:    "the clock",
-	hooks.Timer:    "the clock, through a timer",
-	hooks.Zone:     "the time zone of the local clock",
+	hooks.MapOrder:   "map order",
+	hooks.Select:     "the order in which select tries its cases",
+	hooks.Goroutines: "the order in which goroutines run",
+	hooks.Random:     "random numbers",
+	hooks.HashSeed:   "a random seed of hash/maphash",
+	hooks.Clock:      "the clock",
+	hooks.Timer:      "the clock, through a timer",
+	hooks.Zone:       "the time zone of the local clock",
 }
 
 // note returns a sentence about the twin, or "" if the name of the source says it all.

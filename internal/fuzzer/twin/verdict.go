@@ -154,6 +154,7 @@ func (v programVerdict) agreed() string {
 	}{
 		{"map order", []hooks.Source{hooks.MapOrder}},
 		{"the order of a select", []hooks.Source{hooks.Select}},
+		{"the order of goroutines", []hooks.Source{hooks.Goroutines}},
 		{"random numbers", []hooks.Source{hooks.Random, hooks.HashSeed}},
 		{"the clock", []hooks.Source{hooks.Clock, hooks.Timer, hooks.Zone}},
 	} {

@@ -102,6 +102,16 @@ func (s *State) Select() int {
 	}
 }
 
+func (s *State) Race(sorted bool) {
+	results := make(chan string)
+	for _, name := range []string{"a", "b"} {
+		go func() { results <- name }() // Race
+	}
+	if s.log = []string{<-results, <-results}; sorted {
+		slices.Sort(s.log)
+	}
+}
+
 func (s *State) Coin() bool    { return rand.IntN(2) == 0 }    // Coin
 func (s *State) OldCoin() bool { return oldrand.Intn(2) == 0 } // OldCoin
 func (s *State) Token()        { s.boxed = crypto.Text() }     // Token
