@@ -46,6 +46,7 @@ type chaosOptions struct {
 	junit     junitFlag
 	shard     shardFlag
 	budget    time.Duration
+	failOn    []string
 
 	// origin describes the run that --plan comes from. It is nil if that is unknown.
 	origin *report.Origin
@@ -166,6 +167,8 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 		"start no more seeds after this time, and print the command that goes on (default seeds: 1-)")
 	f.StringVar(&o.shard.text, "shard", "",
 		"with `I/N`, run only the seeds I, I+N, I+2N, ... of --seeds or --budget; I counts from 1 to N")
+	f.StringSliceVar(&o.failOn, "fail-on", nil,
+		"with --seeds or --budget: add these `checks` of cluster fuzz to the search: nondeterminism, snapshots")
 	f.StringVar(&o.planFile, "plan", "", "file with a plan to run (- for standard input)")
 	f.DurationVar(&o.time, "duration", 0,
 		"how long a generated plan injects faults (default: random in a simulation, 5s with --real, 30s for each "+
@@ -243,6 +246,12 @@ func (o *chaosOptions) check(given []string) (seeds campaign.Range, err error) {
 	}
 	errs = append(errs, o.checkExact(), o.checkAlone(given), o.checkCommand(given), o.checkOutcalls(),
 		o.checkUpgrades(), o.own.ValidateOutside(o.out))
+	if _, err := o.twinProblems(); err != nil {
+		errs = append(errs, err)
+	}
+	if len(o.failOn) > 0 && o.seeds == "" {
+		errs = append(errs, errNoSearch)
+	}
 	if err := o.own.Validate(); err != nil {
 		errs = append(errs, err)
 	}

@@ -55,6 +55,9 @@ func (o *chaosCommand) prepareCorpus(ctx context.Context, c *cobra.Command, b *b
 		return done, err
 	}
 
+	if len(o.failOn) > 0 && !o.searchesFirst() {
+		return done, cli.UsageError(c, errNoSearch)
+	}
 	if o.searchesFirst() {
 		dir, err := os.MkdirTemp("", "lockstep-corpus-")
 		if err != nil {
@@ -80,7 +83,7 @@ func (o *chaosCommand) prepareCorpus(ctx context.Context, c *cobra.Command, b *b
 // makeCorpus searches, and opens the corpus that the search writes to dir. It reports a violation, and then returns the
 // command's exit.
 func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batch, dir string) error {
-	cfg, err := o.searchConfig(dir)
+	cfg, err := o.searchConfig(ctx, dir)
 	if err != nil {
 		return err
 	}
@@ -93,7 +96,10 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	if err == nil && result.Verdict == runner.Violation {
 		return o.reportSearch(ctx, output, b, result)
 	}
-	if err == nil && judgesProperties(result) {
+	if err == nil && len(cfg.FailOn) > 0 {
+		err = sayTwins(b, result)
+	}
+	if err == nil && (judgesProperties(result) || len(cfg.FailOn) > 0) {
 		b.search = output
 	}
 	if err == nil {
@@ -127,7 +133,7 @@ func (o *chaosCommand) untilInterrupt(ctx context.Context) (context.Context, con
 }
 
 // searchConfig returns the configuration of the search that writes a campaign's corpus to dir.
-func (o *chaosCommand) searchConfig(dir string) (_ *fuzzConfig, err error) {
+func (o *chaosCommand) searchConfig(ctx context.Context, dir string) (_ *fuzzConfig, err error) {
 	cfg := new(fuzzConfig)
 	cfg.Options = fuzzer.Options{Seed: campaignSearchSeed, Steps: campaignSearchSteps, Jobs: 1, Corpus: dir}
 	if cfg.Config, err = o.app.RunnerConfig(); err != nil {
@@ -141,7 +147,11 @@ func (o *chaosCommand) searchConfig(dir string) (_ *fuzzConfig, err error) {
 	if answers, err := outcall.ParseAnswers(o.outcalls.Answers); err == nil { // it fails without --outcalls
 		cfg.Outcalls = answers.Alternatives
 	}
-	return cfg, nil
+
+	if cfg.FailOn, err = o.twinProblems(); len(cfg.FailOn) > 0 {
+		err = o.app.UseTwinModules(ctx, &cfg.Config)
+	}
+	return cfg, err
 }
 
 func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fuzzer.Options) (*runner.Result, error) {

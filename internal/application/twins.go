@@ -1,0 +1,37 @@
+package application
+
+import (
+	"context"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/host/usercache"
+)
+
+// UseTwinModules gives the Go packages in cfg, which is from RunnerConfig, modules for twins. App.Modules stay those that
+// replicas run.
+func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
+	for _, text := range a.Spec.Modules {
+		name, path := SplitModule(text)
+		i := slices.IndexFunc(cfg.Canisters, func(k runner.Canister) bool { return k.Name == name })
+		if i < 0 || !gopackage.IsPackage(path) {
+			continue
+		}
+
+		done := a.slow("building the Go package " + path + " for twins")
+		built, err := gopackage.Build(ctx, path, gopackage.Options{Cache: usercache.Default(), Twins: true})
+		done()
+		if err != nil {
+			return err
+		}
+		twins, err := ParseModule(name, built.Wasm)
+		if err != nil {
+			return err
+		}
+
+		// Both modules have the same interface.
+		cfg.Canisters[i].Wasm, cfg.Canisters[i].Hash = twins.Wasm, twins.Hash
+	}
+	return nil
+}
