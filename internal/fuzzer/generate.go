@@ -370,8 +370,16 @@ func (g *generator) stop() sequence.Step {
 	return sequence.Step{}
 }
 
+// leastUpgraded is the number of successful calls from which the state of a Go package is worth an upgrade.
+const leastUpgraded = 8
+
 func (g *generator) upgrade() sequence.Step {
 	a := generate.Pick(g, g.r.Apps)
+
+	// A search can afford few upgrades of a Go package, and its opening has tried the empty state.
+	if a.IsGoPackage() && a.First == a.Last && !g.r.Calls.HasAtLeast(leastUpgraded) && g.WithProbability(90) {
+		return sequence.Step{}
+	}
 	if c := g.r.Named(a.Name); c != nil && g.r.ShouldUpgrade(a, c) && !g.r.UpgradesPaused(a) {
 		return sequence.Step{Action: sequence.Upgrade, Canister: a.Name}
 	}

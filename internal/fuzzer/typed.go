@@ -64,9 +64,14 @@ func (c *typedCalls) explore(w *worker) error {
 		err = w.upgradeOlder(w.step)
 	}
 
-	waits := g.sometimes(sequence.FaultTime, 0, 0, 5, 15)
+	// An upgrade comes late, in a state that the other strategies may never reach, and some calls follow it.
+	waits, upgradeAt := g.sometimes(sequence.FaultTime, 0, 0, 5, 15), g.sometimes(sequence.FaultUpgrades, 0, length-3)
 	for i := 0; i < length && err == nil; i++ {
-		if g.WithProbability(waits) {
+		if i > 0 && i == upgradeAt {
+			if s := g.upgrade(); s.Action != 0 {
+				err = w.step(s)
+			}
+		} else if g.WithProbability(waits) {
 			err = w.step(c.wait(g))
 		}
 		if err == nil {

@@ -13,6 +13,14 @@ type Call struct {
 	Memo any
 }
 
+// HasAtLeast reports whether the list has n or more calls.
+func (c *Call) HasAtLeast(n int) bool {
+	for ; c != nil && n > 0; n-- {
+		c = c.Older
+	}
+	return n <= 0
+}
+
 // Then returns the list with another call. Of a step's repetitions it keeps the last, since a label names one reply.
 func (c *Call) Then(next Call) *Call {
 	if c != nil && c.Label == next.Label {
