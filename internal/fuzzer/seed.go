@@ -53,7 +53,8 @@ func messageSteps(t *runner.Target) (steps []sequence.Step) {
 	return steps
 }
 
-// prepare applies the steps of the workload, and makes the state after them w.base.
+// prepare applies the steps of the workload, and makes the state after them w.base. It then tests that state as opening
+// does.
 func (w *worker) prepare(steps []sequence.Step) error {
 	// The budget must not cut short a slow message that the user has asked for.
 	w.Bounded = false
@@ -77,7 +78,10 @@ func (w *worker) prepare(steps []sequence.Step) error {
 	w.unprepared = false
 	w.addEntry(newEdge, newEdge)
 
-	return w.step(sequence.Step{Action: sequence.Rest})
+	if err := w.step(sequence.Step{Action: sequence.Rest}); err != nil {
+		return err
+	}
+	return w.upgradeAll()
 }
 
 // enabled returns the steps that have no disabled fault.
