@@ -74,7 +74,7 @@ func TestFuzzDecodesCommands(t *testing.T) {
 	if !regexp.MustCompile(story).MatchString(v.Story.Text()) {
 		t.Errorf("the story does not show the commands:\n%s", v.Story.Text())
 	}
-	if !strings.Contains(v.Lines[1], `history.apply (blob "\02{\"Token\":\"`) {
+	if !regexp.MustCompile(`history.apply with "\w{8}" from 1 at json\S* \(blob "\\02\{\\"Token`).MatchString(v.Lines[1]) {
 		t.Errorf("saved: %s", v.Lines[1])
 	}
 
