@@ -33,7 +33,6 @@ type Module struct {
 	goPackage        bool            // it was built from a Go package
 	goInterface      string          // the text of Interface, if that is a Go package's own
 	commands         command.Methods // what a Go package's methods decode; only generating calls needs them
-	snapshotPair     []string        // a Go package's own Snapshot and Restore, which generated calls leave out
 	hints            hints.Hints     // likewise
 	// Ticks is set if the module exports a timer or a heartbeat handler, which can create rounds without any client
 	// message.
@@ -42,6 +41,9 @@ type Module struct {
 	Warning string
 	// LeftOut has the methods of a Go package that the module does not offer, since no message can carry their types.
 	LeftOut []string `json:",omitempty"`
+	// SnapshotPair has the methods by which a Go package saves and restores its state. Generated calls leave them out,
+	// since Restore may trust its bytes.
+	SnapshotPair []string `json:",omitempty"`
 	// GoMethods maps the methods of a Go package, other than its properties, to their names in the source.
 	GoMethods map[string]string `json:",omitempty"`
 	// Interface is the module's Candid description, or nil. Arg is the default installation argument: generated Candid
@@ -111,7 +113,7 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 		m.LeftOut = strings.Fields(string(names))
 	}
 	if names, ok := p.Metadata(metadata.PairMetadata); ok {
-		m.snapshotPair = strings.Fields(string(names))
+		m.SnapshotPair = strings.Fields(string(names))
 	}
 	if p.Callable() == 0 {
 		m.Warning = fsm.NoMethods

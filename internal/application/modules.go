@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
@@ -49,7 +50,8 @@ func (a *App) readOrBuild(ctx context.Context, path string) (*gopackage.Module, 
 	}
 	done := a.slow("building the Go package " + path)
 	forSearch := a.sources != nil
-	m, err := gopackage.Build(ctx, path, gopackage.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch})
+	options := gopackage.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch}
+	m, err := gopackage.Build(ctx, path, options)
 	done()
 	if err != nil {
 		return nil, err
@@ -64,6 +66,12 @@ func (a *App) readOrBuild(ctx context.Context, path string) (*gopackage.Module, 
 // its text is replicated.
 func ParseModule(name string, file []byte) (workload.Module, error) {
 	m, err := workload.ParseModule(name, file)
+	if m.IsGoPackage() { // only twins call these, and no message lists them
+		m.Updates = slices.DeleteFunc(m.Updates, func(export string) bool {
+			return export == metadata.SnapshotExport || export == metadata.RestoreExport
+		})
+	}
+
 	const advice = ". For a Go program, pass the directory of an ordinary package instead: see cluster build --help"
 	if err != nil && strings.Contains(err.Error(), "a WASI command") {
 		err = fmt.Errorf("%w%s", err, advice)

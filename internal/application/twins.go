@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
-// UseTwinModules gives the Go packages in cfg, which is from RunnerConfig, modules for twins. App.Modules stay those that
-// replicas run.
+// UseTwinModules gives the Go packages in cfg, which is from RunnerConfig, modules for twins. App.Modules stay those
+// that replicas run.
 func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 	for _, text := range a.Spec.Modules {
 		name, path := SplitModule(text)

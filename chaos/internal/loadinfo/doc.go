@@ -3,6 +3,7 @@
 package loadinfo
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -38,6 +39,9 @@ func GoMethods(load *workload.Load) (names map[string]string) {
 	}
 	for _, m := range load.Modules {
 		for method, name := range m.GoMethods {
+			if load.Generated && slices.Contains(m.SnapshotPair, method) { // a verdict would list it as never called
+				continue
+			}
 			if names == nil {
 				names = map[string]string{}
 			}

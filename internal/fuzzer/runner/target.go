@@ -132,7 +132,7 @@ func (t *Target) newRelease(name string, m *workload.Module) *Release {
 
 // releaseWithCenters returns the release of m in the named canister. center returns the cost center of a method.
 func (t *Target) releaseWithCenters(name string, m *workload.Module, center func(export string) int) *Release {
-	set, pair := m.Properties, snapshotPair(m)
+	set := m.Properties
 	r := &Release{Module: m, ByName: map[string]*Method{}, ignored: set.Ignored}
 	for _, export := range slices.Concat(m.Updates, m.AllQueries(), set.Invariants, set.AtRest) {
 		if r.ByName[export] != nil {
@@ -150,7 +150,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 			r.invariants = append(r.invariants, f)
 		case slices.Contains(set.AtRest, export):
 			r.atRest = append(r.atRest, f)
-		case len(t.Config.Calls) == 0 && slices.Contains(pair, export):
+		case len(t.Config.Calls) == 0 && slices.Contains(m.SnapshotPair, export):
 		case !t.narrow(f):
 		case len(f.Args) == 0 && !value.HaveValues(f.Types):
 			r.uncallable = append(r.uncallable, export)

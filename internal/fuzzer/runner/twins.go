@@ -2,14 +2,9 @@ package runner
 
 import (
 	"slices"
-	"strings"
 
-	"github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
-	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -94,15 +89,6 @@ func (t *Target) Annotate(v *Failure) error {
 	}
 	v.Text = t.Format(saved, append(comments, ""))
 	return nil
-}
-
-// snapshotPair returns the names of a Go package's own Snapshot and Restore. They trust their bytes, so no generated
-// call is made of them.
-func snapshotPair(m *workload.Module) []string {
-	if !m.IsGoPackage() {
-		return nil
-	}
-	return strings.Fields(string(gostate.CustomSections(m.Wasm)[program.PrivateSection+metadata.PairMetadata]))
 }
 
 // Decide gives r its verdict again, after violations were added.
