@@ -54,8 +54,8 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		}
 		result.Warnings = append(result.Warnings, warning)
 	}
-	if err := s.finishTwins(ctx, result, len(violations) > 0); err != nil || len(violations) == 0 {
-		return err
+	if len(violations) == 0 {
+		return s.finishTwins(ctx, result)
 	}
 
 	plain, err := s.target.NewEngine(false)

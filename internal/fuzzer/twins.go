@@ -41,7 +41,8 @@ type twinCheck struct {
 	// brief is set if a difference is no violation, and ends the check.
 	brief bool
 
-	// queue has the corpus entries that are still to be checked, up to the index queued. Those with new edges come last.
+	// queue has the corpus entries that are still to be checked, up to the index queued. Those with new edges come
+	// last.
 	queue  [2][]*sequence.Trace
 	queued int
 	// covered has the traces that were checked with the end of another. It is nil for snapshots, which are tried at
@@ -51,7 +52,7 @@ type twinCheck struct {
 
 const (
 	// briefPercent and namedPercent are the shares of a check without its flag and with it.
-	briefPercent, namedPercent = 8, 100
+	briefPercent, namedPercent = 8, 200
 	// leastTwinWork is the share at which a brief check begins, since it must install the program first.
 	leastTwinWork = 40_000_000
 )
@@ -67,9 +68,10 @@ func (s *search) newTwins(w *worker) *twins {
 		case w.Config.FailOn.Has(sequence.ProblemNondeterminism):
 			add(twinCheck{program: p, check: (*twin.Checker).Nondeterminism, percent: namedPercent, covered: covered})
 		case s.options.BriefTwins && len(p.Hidden) == 0:
-			add(twinCheck{program: p, check: (*twin.Checker).Glance, percent: briefPercent, brief: true, covered: covered})
+			add(twinCheck{program: p, check: (*twin.Checker).Glance, percent: briefPercent, brief: true,
+				covered: covered})
 		}
-		if w.Config.FailOn.Has(sequence.ProblemSnapshots) && p.Pair && len(p.Hidden) == 0 {
+		if w.Config.FailOn.Has(sequence.ProblemSnapshots) && p.CanRestore() {
 			add(twinCheck{program: p, check: t.snapshots(), percent: namedPercent})
 		}
 	}
@@ -94,9 +96,29 @@ func (t *twins) snapshots() func(*twin.Checker, *sequence.Trace) ([]twin.Finding
 			if !t.w.Config.Off.Has(sequence.FaultTime) && g.WithProbability(5) {
 				return g.wait()
 			}
+			if s, ok := t.typedCall(c.Runner()); ok {
+				return s
+			}
 			return g.call()
 		})
 	}
+}
+
+// typedCall half the time returns a call for the state of r that is likely to succeed, by what the worker has learned.
+func (t *twins) typedCall(r *runner.Runner) (s sequence.Step, ok bool) {
+	g := t.w.generator
+	if g.typed == nil || t.random.IntN(2) == 0 {
+		return s, false
+	}
+
+	center, arg, ok := g.typed.Next(r.Calls, func(center int) bool { return !r.Paused(center) })
+	for m := range r.Callable {
+		if ok && m.Center == center {
+			return sequence.Step{Action: sequence.Call, Caller: r.Owner(), Canister: m.Canister, Method: m.Name,
+				Arg: arg}, true
+		}
+	}
+	return s, false
 }
 
 // follow gives each check its share of the worker's work so far. It is called after each sequence.
@@ -168,7 +190,9 @@ func (c *twinCheck) next(corpus []*entry) *sequence.Trace {
 			if c.covered[trace] {
 				continue
 			}
-			for part := trace; c.covered != nil && part != nil && trace.Len()-part.Len() < twin.Window/2; part = part.Before {
+
+			uncovered := max(0, trace.Len()-twin.Window/2)
+			for part := trace; c.covered != nil && part.Len() > uncovered; part = part.Before {
 				c.covered[part] = true
 			}
 			return trace
@@ -288,8 +312,8 @@ func (s *search) finderOf(f *runner.Counterexample) *twin.Checker {
 const maxTwinWarnings = 4
 
 // finishTwins adds the warnings of all workers' twins to result, and the line about a dependence that brief twins have
-// seen.
-func (s *search) finishTwins(ctx context.Context, result *runner.Result, violated bool) error {
+// seen. It is for a search without a violation, which might disprove a warning that no reply has differed.
+func (s *search) finishTwins(ctx context.Context, result *runner.Result) error {
 	var warnings []*runner.Counterexample
 	var hint *runner.Counterexample
 	for _, w := range slices.Backward(s.workers) {
@@ -299,10 +323,7 @@ func (s *search) finishTwins(ctx context.Context, result *runner.Result, violate
 		}
 	}
 
-	// A warning says that no reply has differed, which a violation may have disproved since.
-	if warnings = distinct(warnings); violated {
-		warnings = nil
-	}
+	warnings = distinct(warnings)
 	for _, f := range warnings[:min(len(warnings), maxTwinWarnings)] {
 		s.phase("shrinking the examples of warnings")
 		warning, err := s.finderOf(f).Warning(ctx, f)

@@ -19,8 +19,8 @@ type Comparison struct {
 	// Zone, unless it is 0, is the offset of the other instance's local time.
 	Zone time.Duration
 
-	// Restore makes the other instance get a snapshot. It is taken after Save calls, and the other instance has received
-	// the first Lag of them.
+	// Restore makes the other instance get a snapshot. It is taken after Save calls, and the other instance has
+	// received the first Lag of them.
 	Restore    bool
 	Save, Lag  int
 	ShortReads bool
@@ -74,8 +74,8 @@ func (w *testWriter) writePlay(other, result string) {
 	wait := w.waiter()
 	if c.Times != nil {
 		w.printf("// The clock is virtual. Each call has its time on one replica, and on the other.")
-		w.printf("%s := func(d, otherD %s) {\nif %s {\nd = otherD\n}\n%s(%s(%s.Add(d)))\n}", w.at, w.std("time", "Duration"),
-			other, w.std("time", "Sleep"), w.std("time", "Until"), w.time(s.Start))
+		w.printf("%s := func(d, otherD %s) {\nif %s {\nd = otherD\n}\n%s(%s(%s.Add(d)))\n}", w.at,
+			w.std("time", "Duration"), other, w.std("time", "Sleep"), w.std("time", "Until"), w.time(s.Start))
 		wait = func(i int, t time.Time) {
 			w.printf("%s(%s, %s)", w.at, w.duration(t.Sub(s.Start)), w.duration(c.Times[i+1].Sub(s.Start)))
 		}
@@ -160,7 +160,8 @@ func (w *testWriter) selectField(path string) string {
 	}
 
 	if reason := w.incomparable(t, map[types.Type]bool{}); reason != "" {
-		w.check(fmt.Errorf("reflect.DeepEqual cannot compare %s, which holds %s", strings.TrimPrefix(expr, w.state+"."), reason))
+		field := strings.TrimPrefix(expr, w.state+".")
+		w.check(fmt.Errorf("reflect.DeepEqual cannot compare %s, which holds %s", field, reason))
 	}
 	return expr
 }
@@ -190,7 +191,8 @@ func (w *testWriter) incomparable(t types.Type, seen map[types.Type]bool) string
 		return w.incomparable(u.Elem(), seen)
 	case *types.Struct:
 		for f := range u.Fields() {
-			if slices.ContainsFunc(w.program.local, func(name string) bool { return strings.HasSuffix(name, "."+f.Name()) }) {
+			namesField := func(local string) bool { return strings.HasSuffix(local, "."+f.Name()) }
+			if slices.ContainsFunc(w.program.local, namesField) {
 				return "the local field " + f.Name()
 			}
 			if reason := w.incomparable(f.Type(), seen); reason != "" {
@@ -299,5 +301,6 @@ func (w *testWriter) writePairCall(instance string, fn *types.Func, arg, use str
 
 // checked returns a statement that fails the test if an assignment sets err.
 func (w *testWriter) checked(assignment, method string) string {
-	return fmt.Sprintf("if %s; err != nil {\n%s.Fatalf(%q, err)\n}", assignment, w.testName, differenceMark+method+": %v")
+	return fmt.Sprintf("if %s; err != nil {\n%s.Fatalf(%q, err)\n}", assignment, w.testName,
+		differenceMark+method+": %v")
 }

@@ -45,7 +45,9 @@ import (
 
 //go:wasmexport canister_update_%s
 func ownSnapshot() {
-	guest.ServeHidden(func(state any, _ []byte) ([]byte, error) { return twin.Snapshot(typed(user.New, state).Snapshot) })
+	guest.ServeHidden(func(state any, _ []byte) ([]byte, error) {
+		return twin.Snapshot(typed(user.New, state).Snapshot)
+	})
 }
 
 //go:wasmexport canister_update_%s

@@ -35,8 +35,8 @@ func TestSnapshotPairs(t *testing.T) {
 
 	source := "package p\nimport (\n\"context\"\n\"io\"\n)\n"
 	for i, c := range cases {
-		source += fmt.Sprintf("type T%d struct{}\nfunc (*T%[1]d) Snapshot%s { panic(0) }\nfunc (*T%[1]d) Restore%[3]s { panic(0) }\n",
-			i, c.snapshot, c.restore)
+		source += fmt.Sprintf("type T%d struct{}\nfunc (*T%[1]d) Snapshot%s { panic(0) }\n"+
+			"func (*T%[1]d) Restore%[3]s { panic(0) }\n", i, c.snapshot, c.restore)
 	}
 	dir := t.TempDir()
 	for name, text := range map[string]string{"go.mod": "module p\ngo 1.24\n", "p.go": source} {
@@ -95,7 +95,8 @@ func TestRedirections(t *testing.T) {
 	}
 
 	wasm := build(Options{Twins: true})
-	if twins := metadata.ParseTwins(wasm[bytes.LastIndex(wasm, []byte(":twins{"))+len(":twins"):]); twins.Hidden != nil {
+	_, section, _ := bytes.Cut(wasm, []byte(metadata.TwinsSection)) // it is the last
+	if twins := metadata.ParseTwins(section); twins.Hidden != nil {
 		t.Errorf("this version of Go hides %v", twins.Hidden)
 	}
 	m, _ := splitCode(wasm)

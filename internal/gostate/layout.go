@@ -18,11 +18,13 @@ var (
 
 	towerName = regexp.MustCompile(`(?i)next|forward|fwd|level|tower|link|succ|skip|head|lane`)
 	// These name numbers in a container or its nodes.
-	levelName = regexp.MustCompile(`(?i)^(cur|curr|current|max|top|highest|num|n)?_?(level|height|lvl)s?$|seed|rand|rng`)
-	shapeName = regexp.MustCompile(`(?i)^(heap)?(pri|prio|priority|weight|colou?r|(is)?(red|black)|bal|balance|bf|b|h|` +
-		`rank|depth|size|sz)$`)
+	levelName = regexp.MustCompile(`(?i)^(cur|curr|current|max|top|highest|num|n)?_?(level|height|lvl)s?$`)
+	shapeName = regexp.MustCompile(`(?i)^(heap)?(pri|prio|priority|weight|colou?r|(is)?(red|black)|` +
+		`bal|balance|bf|b|h|rank|depth|size|sz)$`)
 	indexName = regexp.MustCompile(`(?i)^(heap)?_?(i|idx|index|pos|position)$`)
 	hashName  = regexp.MustCompile(`(?i)^(hash|seed)$`)
+	// generatorName names a container's own generator of levels or priorities.
+	generatorName = regexp.MustCompile(`(?i)^(seed|rand|random|rnd|p?rng)_?(state|seed|source|src)?$`)
 	// scratchName names the pointers that a skip list keeps for its next search.
 	scratchName = regexp.MustCompile(`(?i)update|prev|pred|back|cache|path|finger|level`)
 
@@ -51,7 +53,8 @@ const (
 	bucketRole // layout if the seeds of hashes differ
 )
 
-// shapeOf returns the shape of t. It depends on the fields that are local, which are the same for all states of a module.
+// shapeOf returns the shape of t. It depends on the fields that are local, which are the same for all states of a
+// module.
 func (s *State) shapeOf(t *goType) *shape {
 	if t.shape != nil {
 		return t.shape
@@ -218,10 +221,11 @@ func (s *State) rolesOf(t *goType) map[string]role {
 	for i, f := range t.fields {
 		field := s.typeAt(f.typeAt)
 		number, list := isNumber(field), field.kind == reflect.Slice || field.kind == reflect.Array
+		bookkeeping := number && levelName.MatchString(f.name) || generatorName.MatchString(f.name)
 		scratch := scratchName.MatchString(f.name) && (list || strings.Contains(f.name, "Level"))
 
 		switch {
-		case s.isTagged(t, i), number && (inSkipList || holdsTree) && levelName.MatchString(f.name):
+		case s.isTagged(t, i), (inSkipList || holdsTree) && bookkeeping:
 			roles[f.name] = layoutRole
 		case s.isTower(f.name, field):
 			roles[f.name] = towerRole
@@ -236,7 +240,8 @@ func (s *State) rolesOf(t *goType) map[string]role {
 	return roles
 }
 
-// isTagged reports whether the i-th field has the tag lockstep:"-", which says that the program can do without its contents.
+// isTagged reports whether the i-th field has the tag lockstep:"-", which says that the program can do without its
+// contents.
 func (s *State) isTagged(t *goType, i int) bool {
 	if t.at == 0 {
 		return false
@@ -253,7 +258,8 @@ func (s *State) mayBeBuckets(list *goType) bool {
 // isTower reports whether a field is a list of links to nodes that have a field of the same type.
 func (s *State) isTower(name string, t *goType) bool {
 	isList := t.kind == reflect.Slice || t.kind == reflect.Array
-	return isList && towerName.MatchString(name) && s.anyField(t, 2, func(f structField) bool { return f.typeAt == t.at })
+	sameType := func(f structField) bool { return f.typeAt == t.at }
+	return isList && towerName.MatchString(name) && s.anyField(t, 2, sameType)
 }
 
 // leadsToTower reports whether t has a tower, or a field within the given depth has one.

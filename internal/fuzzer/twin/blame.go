@@ -12,8 +12,8 @@ import (
 // maxSuspects limits the sites that blame varies one by one.
 const maxSuspects = 24
 
-// blame returns the read of the source of d, which has no stack if none is known. If several lines have read the source,
-// it returns one that makes the difference alone.
+// blame returns the read of the source of d, which has no stack if none is known. If several lines have read the
+// source, it returns one that makes the difference alone.
 func (c *Checker) blame(d *difference) (hooks.Read, error) {
 	r := d.run.prefix(d.at + 1)
 	suspects, err := c.sites(r, d.variation)
@@ -26,7 +26,8 @@ func (c *Checker) blame(d *difference) (hooks.Read, error) {
 	for i := 0; i < min(len(suspects), maxSuspects) && !oneLine && !actsLater(d.variation.source); i++ {
 		v, differs := d.variation, false
 		v.only = suspects[i].Site
-		if err := c.checkVariation(r, v, func(e *difference) { differs = differs || e.warning == d.warning }); err != nil {
+		note := func(e *difference) { differs = differs || e.warning == d.warning }
+		if err := c.checkVariation(r, v, note); err != nil {
 			return hooks.Read{}, err
 		}
 		if differs {

@@ -36,20 +36,24 @@ type Checker struct {
 	// base has the steps with which the search's sequences begin, and prepared is their run.
 	base     *sequence.Trace
 	prepared *run
-	// searching is set while a sequence of a search is checked, which saves work where it can, and glancing during Glance.
+	// searching is set while a sequence of a search is checked, which saves work where it can, and glancing during
+	// Glance.
 	searching, glancing bool
 	// searches counts those sequences. sawLayout is set once one has warned of a layout.
 	searches  uint64
 	sawLayout bool
 	// listing has the methods whose replies follow map order.
 	listing map[string]bool
+	// differed counts how often each field has differed after a Restore.
+	differed map[string]int
 }
 
 // difference is a point at which a twin has left the original.
 type difference struct {
 	key runner.Key
 	run *run
-	// at is the index of the call that shows it, or -1 for New. For a snapshot's failure or fields, it is that of Snapshot.
+	// at is the index of the call that shows it, or -1 for New. For a snapshot's failure or fields, it is that of
+	// Snapshot.
 	at int
 	// reply is the twin's result, if that differs.
 	reply  *fsm.Result
@@ -82,8 +86,8 @@ type Finding struct {
 
 // NewChecker returns a checker whose machines run on engine. The caller must close it.
 func (p *Program) NewChecker(engine *canister.Engine) (_ *Checker, err error) {
-	c := &Checker{Program: p, engine: engine, reinstalled: map[hooks.Settings]*machine{}, known: map[runner.Key]*trial{},
-		listing: map[string]bool{}}
+	c := &Checker{Program: p, engine: engine, reinstalled: map[hooks.Settings]*machine{},
+		known: map[runner.Key]*trial{}, listing: map[string]bool{}, differed: map[string]int{}}
 	if c.original, err = p.install(engine, hooks.Settings{}); err != nil {
 		return nil, err
 	}

@@ -170,7 +170,8 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) {
 	}
 	switch {
 	case d.warning == variableWarning:
-		s.Notes = append(s.Notes, "If a package variable may differ between replicas, write //lockstep:ignore above it.")
+		s.Notes = append(s.Notes,
+			"If a package variable may differ between replicas, write //lockstep:ignore above it.")
 	case d.reply == nil:
 		s.Notes = append(s.Notes, localAdvice)
 	case len(d.fields) == 0 && !d.run.calls[d.at].query:
@@ -186,7 +187,8 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) {
 		restore.Text = "Restore(…) into an instance that has applied " + stepsText(d.trial.lag)
 	}
 	if d.trial.shortReads {
-		s.Notes = append(s.Notes, "Each Read in Restore returned fewer bytes than it was asked for, as an io.Reader may.")
+		s.Notes = append(s.Notes,
+			"Each Read in Restore returned fewer bytes than it was asked for, as an io.Reader may.")
 	}
 	if d.trial.saveOrder+d.trial.restoreOrder > 0 {
 		s.Notes = append(s.Notes, "It shows only if Snapshot or Restore ranges over a map in another order than that "+

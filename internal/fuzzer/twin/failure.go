@@ -77,8 +77,8 @@ func (c *Checker) Hint(f *runner.Counterexample) (string, error) {
 		return "", err
 	}
 	guilty, err := c.blame(d)
-	return fmt.Sprintf("%s %s. Lockstep's replicas agree on that, but those of another Raft would not: see --fail-on %s.",
-		c.subject(d), dependence(d, c.place(guilty)), sequence.ProblemNondeterminism), err
+	const format = "%s %s. Lockstep's replicas agree on that, but those of another Raft would not: see --fail-on %s."
+	return fmt.Sprintf(format, c.subject(d), dependence(d, c.place(guilty)), sequence.ProblemNondeterminism), err
 }
 
 // shrink returns a simpler failure with the key of f.

@@ -102,7 +102,8 @@ func (c *Checker) withTwin(r *run, v variation, use func(*twin) error) (err erro
 		}
 		start = &t.initial
 	} else if !actsLater(v.source) || r.initial.reads[v.source] == 0 {
-		t.first = r.window + max(0, slices.IndexFunc(r.calls[r.window:], func(c call) bool { return c.reads[v.source] > 0 }))
+		isRead := func(c call) bool { return c.reads[v.source] > 0 }
+		t.first = r.window + max(0, slices.IndexFunc(r.calls[r.window:], isRead))
 		start = r.before(t.first)
 	}
 

@@ -18,8 +18,8 @@ func TestEachSourceIsFoundWithItsLine(t *testing.T) {
 		{name: "the guilty one of three ranges", calls: two + "range", method: "Range", source: "map order",
 			detail: `log[0]: "`},
 		{name: "a large map", calls: "fill (20); range", method: "Range", source: "map order"},
-		{name: "a map with a gap", calls: `fill (8); delete ("a"); delete ("b"); delete ("c"); delete ("d"); delete ("e"); ` +
-			`delete ("g"); range`, method: "Range", source: "map order"},
+		{name: "a map with a gap", calls: `fill (8); delete ("a"); delete ("b"); delete ("c"); ` +
+			`delete ("d"); delete ("e"); delete ("g"); range`, method: "Range", source: "map order"},
 		{name: "maps.Keys", calls: two + "keys", method: "Keys", source: "map order", detail: "//lockstep:query"},
 		{name: "reflect", calls: two + "reflect", method: "Reflect", source: "map order"},
 		{name: "sync.Map", calls: two + "sync_range", method: "SyncRange", source: "map order"},
@@ -40,7 +40,8 @@ func TestEachSourceIsFoundWithItsLine(t *testing.T) {
 		{name: "package initialization", calls: "roll", method: "Roll", source: "the clock"},
 		{name: "New", bug: "start", method: "New", source: "the clock", detail: "started: "},
 		{name: "the time zone", calls: "hour (0)", method: "Hour", source: "the time zone of the local clock"},
-		{name: "a timer", calls: "expire; wait 2h; is_expired", method: "IsExpired", source: "the clock, through a timer",
+		{name: "a timer", calls: "expire; wait 2h; is_expired", method: "IsExpired",
+			source: "the clock, through a timer",
 			detail: "replays the log"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -94,7 +95,8 @@ func TestOnlyElementsAndRepliesAreViolations(t *testing.T) {
 
 func TestViolationIsShrunkAndSaved(t *testing.T) {
 	c := mixedChecker(t, "")
-	findings, err := c.Nondeterminism(traceOf(t, c, `sum; put ("long key"); wait 1h; put ("other"); put ("x"); list; range; sum`))
+	const calls = `sum; put ("long key"); wait 1h; put ("other"); put ("x"); list; range; sum`
+	findings, err := c.Nondeterminism(traceOf(t, c, calls))
 	must(t, err)
 	if len(findings) != 1 {
 		t.Fatalf("findings: %v", findings)

@@ -38,7 +38,7 @@ func Programs(t *runner.Target, failOn sequence.Set[sequence.Problem]) (programs
 		case len(programs) == 0:
 			err = errors.New("it needs a Go package: give --module with the directory of its source")
 		case problem == sequence.ProblemSnapshots && !slices.ContainsFunc(programs, (*Program).hasPair):
-			err = errors.New(programs[0].missingPair() + ". It needs both of these methods:\n" + gopackage.PairSignatures)
+			err = fmt.Errorf("%s. It needs both methods:\n%s", programs[0].missingPair(), gopackage.PairSignatures)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("--fail-on %s: %w", problem, err)
@@ -59,6 +59,9 @@ func programsOf(t *runner.Target) (programs []*Program) {
 	}
 	return programs
 }
+
+// CanRestore reports whether the program's own snapshots can be checked. That needs the sources held equal.
+func (p *Program) CanRestore() bool { return p.Pair && len(p.Hidden) == 0 }
 
 func (p *Program) hasPair() bool { return p.Pair }
 

@@ -60,7 +60,7 @@ func (p *Program) replayAll(ctx context.Context, engine *canister.Engine, sequen
 	for i, s := range sequences {
 		for _, problem := range []sequence.Problem{sequence.ProblemNondeterminism, sequence.ProblemSnapshots} {
 			asked := s.FailOn.Has(problem) || p.target.Config.FailOn.Has(problem)
-			if !asked || problem == sequence.ProblemSnapshots && !p.Pair {
+			if !asked || problem == sequence.ProblemSnapshots && !p.CanRestore() {
 				continue
 			}
 

@@ -65,7 +65,8 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 
 // isTooLarge reports whether a call has met one of Lockstep's own limits on messages, which another Raft does not have.
 func isTooLarge(r *fsm.Result) bool {
-	return r.Status == fsm.StatusRefused || r.Status == fsm.StatusTrapped && strings.Contains(r.Text, "msg_reply_data_append")
+	longReply := r.Status == fsm.StatusTrapped && strings.Contains(r.Text, "msg_reply_data_append")
+	return longReply || r.Status == fsm.StatusRefused
 }
 
 // restore gives the snapshot at the end of saved to the state after t.lag calls. It returns nil if that has failed.
@@ -216,8 +217,8 @@ const (
 	unstable
 )
 
-// stability runs r on twins in other orders, and returns how its last call fares. Restore fills maps in another order, so
-// an unstable call says nothing about it. Snapshot has the index save, and its bytes may differ.
+// stability runs r on twins in other orders, and returns how its last call fares. Restore fills maps in another order,
+// so an unstable call says nothing about it. Snapshot has the index save, and its bytes may differ.
 func (c *Checker) stability(r *run, save int) (s stability, err error) {
 	var read reads
 	for i := range r.calls {

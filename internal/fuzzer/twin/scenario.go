@@ -52,7 +52,8 @@ func (c *Checker) addCalls(s *gopackage.Scenario, r *run) (kept []int) {
 		if !tookEffect && i < len(r.calls)-1 && !sequence.IsReferred(steps, k.trace.Label) {
 			continue
 		}
-		call := gopackage.ScenarioCall{Step: len(numbers), Time: timeOf(k.time), Method: k.export, Arg: k.arg, Times: k.times}
+		call := gopackage.ScenarioCall{Step: len(numbers), Time: timeOf(k.time), Method: k.export, Arg: k.arg,
+			Times: k.times}
 		if decoded := c.app.Last.Commands[k.export].Text(k.arg); decoded != "" {
 			call.Comment = c.goName(k.export) + decoded
 		}
@@ -96,7 +97,8 @@ func addVariation(s *gopackage.Scenario, d *difference, kept []int) (obstacle st
 		to.Times = []time.Time{s.Start.Add(v.skew)}
 		for _, i := range kept {
 			settings, t := v.at(d.run, 0, i)
-			to.Times = append(to.Times, timeOf(max(t, s.Start.UnixNano())).Add(v.skew).Add(time.Duration(settings.Drift)))
+			t = max(t, s.Start.UnixNano()) + settings.Drift
+			to.Times = append(to.Times, timeOf(t).Add(v.skew))
 		}
 		if to.Times[0].Year() < firstTestYear {
 			return "the other replica's clock is before the year 2000, and that of testing/synctest cannot go back"

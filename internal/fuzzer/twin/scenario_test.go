@@ -21,7 +21,8 @@ func TestNativeTests(t *testing.T) {
 			correct: func(s *gopackage.Scenario) { s.Calls = s.Calls[1:] }},
 		{name: "clock", calls: "wait 1h; stamp", problem: sequence.ProblemNondeterminism},
 		{name: "zone", calls: "hour (0)", problem: sequence.ProblemNondeterminism},
-		{name: "lagging", bug: "merges", calls: `put ("a"); delete ("a"); delete ("a")`, problem: sequence.ProblemSnapshots,
+		{name: "lagging", bug: "merges", calls: `put ("a"); delete ("a"); delete ("a")`,
+			problem: sequence.ProblemSnapshots,
 			correct: func(s *gopackage.Scenario) { s.Arg = mixedTarget(t, "").Apps[0].Arg }},
 		{name: "property", bug: "index", calls: `put ("a")`, problem: sequence.ProblemSnapshots},
 	} {

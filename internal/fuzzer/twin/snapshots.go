@@ -13,12 +13,16 @@ import (
 // This file chooses where to save and what to call afterwards. restore.go judges one such choice.
 
 const (
-	// triedLags is the number of earlier states into which a search restores one snapshot.
+	// A search saves at the end of a sequence, and at one more place for each callsPerSave calls, up to maxSaves.
+	callsPerSave, maxSaves = 4, 16
+	// triedLags is the number of earlier states into which it restores the snapshot at the end. The others get one.
 	triedLags = 5
-	// Equal fields leave only what cannot be compared, so they get few calls. If fields differ, a call may also hide
-	// that, so they get several short continuations.
-	callsIfEqual, callsIfDifferent = 6, 12
-	continuationsIfDifferent       = 4
+
+	// Equal fields leave only what cannot be compared, so they get few calls.
+	callsIfEqual = 6
+	// If fields differ, a call may hide that as well as show it, so they get many short continuations. A field that has
+	// often differed without effect, such as a cache, gets fewer.
+	callsIfDifferent, mostContinuations = 16, 48
 )
 
 // Snapshots saves in states of a search's sequence, restores them, and goes on with both sides. generate returns a call
@@ -32,12 +36,14 @@ func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func(
 
 		s := snapshotSearch{Checker: c, whole: r, random: random, generate: generate}
 		n := len(r.calls)
-		for _, save := range slices.Compact([]int{n, random.IntN(n + 1)}) {
-			if err := s.saveAfter(save); err != nil || c.violated() || c.ended() {
-				return err
+		err = s.saveAfter(n, triedLags)
+		for _, save := range random.Perm(n)[:min(n, 1+n/callsPerSave, maxSaves)] {
+			if err != nil || c.violated() || c.ended() {
+				break
 			}
+			err = s.saveAfter(save, 1)
 		}
-		return nil
+		return err
 	})
 }
 
@@ -49,8 +55,8 @@ type snapshotSearch struct {
 	generate func() sequence.Step
 }
 
-// saveAfter tries a snapshot after n calls.
-func (s *snapshotSearch) saveAfter(n int) error {
+// saveAfter restores a snapshot after n calls into a new instance, and into up to lags others.
+func (s *snapshotSearch) saveAfter(n, lags int) error {
 	defer s.original.mark()()
 	base := s.manners()[s.random.IntN(len(s.manners()))]
 	base.save = n
@@ -59,39 +65,48 @@ func (s *snapshotSearch) saveAfter(n int) error {
 		return err
 	}
 
-	// The new instance always goes on. A lagging one does if it has kept something.
 	var sides []*restored
-	differ := false
-	for i, lag := range append([]int{0}, s.random.Perm(n)...) {
+	continuations := 0
+	for i := 0; i <= min(lags, n); i++ {
 		t := base
 		if i > 0 {
-			t.lag = lag + 1
+			t.lag = 1 + s.random.IntN(n)
 		}
-		if i > triedLags || len(sides) == 3 {
-			break
-		}
-
 		side, err := s.restore(saved, t)
 		if side == nil {
 			return err
 		}
-		isNews := !slices.ContainsFunc(sides, func(old *restored) bool { return slices.Equal(old.fields, side.fields) })
-		if isNews || i == 1 {
+
+		// Of the sides whose fields are alike, one goes on. It may be a lagging one, with what cannot be compared.
+		alike := slices.IndexFunc(sides, func(old *restored) bool { return slices.Equal(old.fields, side.fields) })
+		if alike < 0 {
 			sides = append(sides, side)
+			continuations = max(continuations, s.continuationsFor(side))
+		} else if s.random.IntN(i+1) == 0 {
+			sides[alike] = side
 		}
-		differ = differ || side.differs
 	}
 
-	continuations, length := 1, callsIfEqual
-	if differ {
-		continuations, length = continuationsIfDifferent, callsIfDifferent
+	if continuations == 0 && n < len(s.whole.calls) && s.random.IntN(callsPerSave) > 0 {
+		return nil
 	}
-	for i := 0; i < continuations && !s.violated() && !s.ended(); i++ {
-		if err := s.goOn(saved, sides, s.continuation(n, length, i == 0)); err != nil {
-			return err
-		}
+	err = s.goOn(saved, sides, s.continuation(n, callsIfEqual, true))
+	for i := 0; i < continuations && err == nil && !s.violated() && !s.ended(); i++ {
+		err = s.goOn(saved, sides, s.continuation(n, 1+s.random.IntN(callsIfDifferent), false))
 	}
-	return nil
+	return err
+}
+
+// continuationsFor returns the number of continuations that a side deserves.
+func (c *Checker) continuationsFor(side *restored) (n int) {
+	if !side.differs {
+		return 0
+	}
+	for _, change := range side.fields {
+		c.differed[change.Field]++
+		n = max(n, 1+mostContinuations/c.differed[change.Field])
+	}
+	return n
 }
 
 // continuation returns calls for the state after n calls: those that follow in the sequence if rest is set, and then
@@ -136,8 +151,8 @@ func (p *Program) manners() []trial {
 // whose fields differ after the Restore.
 const maxExhaustive = 24
 
-// checkAllSnapshots saves at every place of a sequence, from the last to the first, and plays the rest on both sides. It
-// ends early once done reports true.
+// checkAllSnapshots saves at every place of a sequence, from the last to the first, and plays the rest on both sides.
+// It ends early once done reports true.
 func (c *Checker) checkAllSnapshots(r *run, done func() bool) error {
 	for save := len(r.calls); save >= 0; save-- {
 		// A query or a panic leaves the state as it was.
@@ -181,7 +196,8 @@ func (c *Checker) try(r *run, t trial, lags []int) error {
 	return c.goOn(saved, sides, slices.Values(rest))
 }
 
-// afterSnapshot are the settings of both sides. Snapshot and Restore draw random numbers, which must not move later ones.
+// afterSnapshot are the settings of both sides. Snapshot and Restore draw random numbers, which must not move later
+// ones.
 var afterSnapshot = hooks.Settings{Mode: hooks.Pinned, Source: hooks.MapOrder}
 
 func (c *Checker) snapshotKey(detail string) runner.Key {

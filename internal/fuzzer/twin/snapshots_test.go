@@ -53,7 +53,8 @@ func TestSearchedSnapshot(t *testing.T) {
 	search := func(c *Checker, calls, generated string) []Finding {
 		step := traceOf(t, c, generated).Step
 		step.Label = 0
-		findings, err := c.Snapshots(traceOf(t, c, calls), rand.New(rand.NewPCG(1, 2)), func() sequence.Step { return step })
+		findings, err := c.Snapshots(traceOf(t, c, calls), rand.New(rand.NewPCG(1, 2)),
+			func() sequence.Step { return step })
 		must(t, err)
 		return findings
 	}
@@ -66,7 +67,8 @@ func TestSearchedSnapshot(t *testing.T) {
 		}
 		w, err := c.Warning(t.Context(), findings[0].Counterexample)
 		must(t, err)
-		wantAll(t, textOf(w), "app.Restore leaves started different in a new instance; no reply showed that after 1 step")
+		wantAll(t, textOf(w),
+			"app.Restore leaves started different in a new instance; no reply showed that after 1 step")
 	})
 
 	t.Run("a generated call shows a loss", func(t *testing.T) {

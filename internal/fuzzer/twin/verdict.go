@@ -90,8 +90,8 @@ func (t Totals) Add(c *Checker) {
 	n.unstable = addNames(n.unstable, other.unstable...)
 }
 
-// Amend adds the checks that failOn names to a result that has its verdict. It makes the result undecided if one of them
-// has judged nothing.
+// Amend adds the checks that failOn names to a result that has its verdict. It makes the result undecided if one of
+// them has judged nothing.
 func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.Set[sequence.Problem]) {
 	if !slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins) || r.Verdict == runner.Violation {
 		return
@@ -122,7 +122,8 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 	}
 
 	if r.Verdict == runner.Held && undecided != "" {
-		r.Verdict, r.Summary = runner.Undecided, undecided
+		r.Verdict = runner.Undecided
+		r.Summary = display.OneLine(strings.Join(append([]string{undecided}, gaps...), "; "))
 	}
 	if r.Verdict != runner.Held {
 		return
@@ -169,7 +170,7 @@ func (v programVerdict) agreed() string {
 
 	sequences := display.Count(v.sequences, "sequence")
 	if read == nil {
-		return fmt.Sprintf("No update%s read map order, random numbers or the clock in %s", v.of, sequences)
+		return fmt.Sprintf("The updates%s read no order, no random numbers and no clock in %s", v.of, sequences)
 	}
 	return fmt.Sprintf("Twins%s agreed in %s, of which %s", v.of, sequences, strings.Join(read, " and "))
 }
@@ -184,7 +185,8 @@ func (v programVerdict) whyNoTwins() string {
 	const flag = "--fail-on " + string(sequence.ProblemNondeterminism)
 	switch {
 	case len(v.Hidden) > 0:
-		return fmt.Sprintf("%s cannot vary %s with the version of Go that built %s", flag, strings.Join(v.Hidden, ", "), v.Name)
+		return fmt.Sprintf("%s cannot vary %s with the version of Go that built %s", flag,
+			strings.Join(v.Hidden, ", "), v.Name)
 	case v.unreadable != "":
 		return fmt.Sprintf("%s compared only the replies of %s: %s", flag, v.Name, v.unreadable)
 	case v.sequences == 0 && (!v.replay || v.tooSlow > 0):
@@ -197,8 +199,8 @@ func (v programVerdict) whyNoRestores() string {
 	const flag = "--fail-on " + string(sequence.ProblemSnapshots)
 	switch {
 	case len(v.Hidden) > 0:
-		return fmt.Sprintf("%s cannot hold %s equal with the version of Go that built %s", flag, strings.Join(v.Hidden, ", "),
-			v.Name)
+		return fmt.Sprintf("%s cannot hold %s equal with the version of Go that built %s", flag,
+			strings.Join(v.Hidden, ", "), v.Name)
 	case v.replay && v.tooSlow == 0:
 	case v.restores == 0:
 		return fmt.Sprintf("%s judged nothing: no snapshot of %s was restored after an update", flag, v.Name)
@@ -225,7 +227,8 @@ func (v programVerdict) gaps() (clauses []string) {
 			"(see --fail-on %s)", strings.Join(v.unstable, ", "), sequence.ProblemNondeterminism))
 	}
 	if v.tooSlow > 0 {
-		clauses = append(clauses, display.Count(v.tooSlow, "run")+v.of+" ended early at a slow call or a large snapshot")
+		runs := display.Count(v.tooSlow, "run") + v.of
+		clauses = append(clauses, runs+" ended early at a slow call or a large snapshot")
 	}
 	return clauses
 }

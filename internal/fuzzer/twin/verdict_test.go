@@ -29,7 +29,8 @@ func TestVerdictSaysWhatWasCompared(t *testing.T) {
 			want: []string{"judged nothing"}},
 		{name: "a hidden source", calls: "sum", failOn: nondeterminism, hidden: []string{"map order"},
 			verdict: runner.Undecided, want: []string{"cannot vary map order"}},
-		{name: "no restore", calls: "sum", failOn: snapshots, verdict: runner.Undecided, want: []string{"judged nothing"}},
+		{name: "no restore", calls: "sum", failOn: snapshots, verdict: runner.Undecided,
+			want: []string{"judged nothing"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			checker := mixedChecker(t, "")

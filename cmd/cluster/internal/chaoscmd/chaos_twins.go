@@ -14,19 +14,21 @@ import (
 func (o *chaosOptions) twinProblems() (sequence.Set[sequence.Problem], error) {
 	problems, err := sequence.ParseFailOn(o.failOn)
 	if err != nil || slices.ContainsFunc(problems, func(p sequence.Problem) bool { return !p.NeedsTwins() }) {
-		return nil, fmt.Errorf("invalid --fail-on: want %s or %s", sequence.ProblemNondeterminism, sequence.ProblemSnapshots)
+		return nil, fmt.Errorf("invalid --fail-on: want %s or %s", sequence.ProblemNondeterminism,
+			sequence.ProblemSnapshots)
 	}
 	return problems, nil
 }
 
-var errNoSearch = errors.New("--fail-on is for the search of a campaign, which needs --seeds or --budget, a Go package, " +
-	"and no calls, corpus, command or --data of yours. cluster fuzz takes it too")
+var errNoSearch = errors.New("--fail-on is for the search of a campaign, which needs --seeds or --budget, " +
+	"a Go package, and no calls, corpus, command or --data of yours. cluster fuzz takes it too")
 
 // sayTwins reports what the twins of a campaign's first search have compared. The seeds do not make up for a check that
 // is undecided, so that ends the campaign.
 func sayTwins(b *batch, r *runner.Result) error {
 	if r.Verdict == runner.Undecided && !r.Interrupted {
-		return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("the search is undecided: " + r.Terms.Text(r.Summary))}
+		return &cli.ExitError{Code: cli.ExitUndecided,
+			Err: errors.New("the search is undecided: " + r.Terms.Text(r.Summary))}
 	}
 	for _, w := range r.Warnings {
 		if w.Problem.NeedsTwins() {

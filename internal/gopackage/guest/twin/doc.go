@@ -19,5 +19,6 @@
 // # Sources
 //
 // In each version of Go: internal/runtime/maps (Map, Iter.Init), internal/sync/hashtriemap.go, runtime/rand.go,
-// select.go and proc.go (newproc, runqget), crypto/internal/sysrand, and in package time time.go, sleep.go and zoneinfo.go.
+// select.go and proc.go (newproc, runqget), crypto/internal/sysrand, and in package time time.go, sleep.go and
+// zoneinfo.go.
 package twin

@@ -22,8 +22,8 @@ var variables any
 // Link must be called by the main package, with a pointer to the list of package variables.
 func Link(list any) {
 	variables = list
-	hooks = []any{hookRange, hookMapRand, hookSyncRange, hookSelect, hookRandom, hookRand, hookCrypto, hookNow, hookNano,
-		hookWhen, hookZone, hookGo, hookNextGoroutine}
+	hooks = []any{hookRange, hookMapRand, hookSyncRange, hookSelect, hookRandom, hookRand, hookCrypto, hookNow,
+		hookNano, hookWhen, hookZone, hookGo, hookNextGoroutine}
 }
 
 const notRedirected = "package twin: the module's calls were not redirected"
@@ -141,8 +141,8 @@ func hookMapRand() uint64 {
 	return x
 }
 
-// hookSyncRange ranges over a sync.Map. Its order follows from a seed that is long drawn, so a varied range collects the
-// entries first. Range allows that: it promises no consistent view.
+// hookSyncRange ranges over a sync.Map. Its order follows from a seed that is long drawn, so a varied range collects
+// the entries first. Range allows that: it promises no consistent view.
 func hookSyncRange(trie, dictionary unsafe.Pointer, yield func(key, value any) bool) {
 	if !active() {
 		originalSyncRange(trie, dictionary, yield)
@@ -181,8 +181,8 @@ func hookSelect(cases, order, pcs unsafe.Pointer, sends, receives int, block boo
 	return originalSelect(cases, order, pcs, sends, receives, block)
 }
 
-// hookGo reports a go statement. It is the call of systemstack in runtime.newproc, which has noted the statement's address
-// by then. The runtime's first goroutines start before stacks can be read, and before any other hook.
+// hookGo reports a go statement. It is the call of systemstack in runtime.newproc, which has noted the statement's
+// address by then. The runtime's first goroutines start before stacks can be read, and before any other hook.
 func hookGo(start func()) {
 	if installation.on {
 		observe(Goroutines, 0)
@@ -190,8 +190,8 @@ func hookGo(start func()) {
 	originalGo(start)
 }
 
-// hookNextGoroutine takes a goroutine from the run queue. A varied one is not always the first. It runs in the scheduler,
-// and so must neither allocate nor read stacks.
+// hookNextGoroutine takes a goroutine from the run queue. A varied one is not always the first. It runs in the
+// scheduler, and so must neither allocate nor read stacks.
 func hookNextGoroutine(processor uintptr) (goroutine uintptr, inheritTime bool) {
 	goroutine, inheritTime = originalNextGoroutine(processor)
 	if goroutine == 0 || !installation.on {
@@ -322,7 +322,8 @@ func hookWhen(d time.Duration) int64 {
 	return originalWhen(d)
 }
 
-// hookZone looks up the offset of a location. In a module, the local one is UTC and has no cache, so each use comes here.
+// hookZone looks up the offset of a location. In a module, the local one is UTC and has no cache, so each use comes
+// here.
 func hookZone(l *time.Location, sec int64) (name string, offset int, start, end int64, isDST bool) {
 	name, offset, start, end, isDST = originalZone(l, sec)
 	if !active() || l != time.Local || l.String() != "Local" {

@@ -22,7 +22,8 @@ const (
 	Sources
 )
 
-// Variable is the name of the module's variable that switches the hooks on. Its value is Settings.Encode in hexadecimal.
+// Variable is the name of the module's variable that switches the hooks on. Its value is Settings.Encode in
+// hexadecimal.
 const Variable = "LOCKSTEP_TWIN"
 
 // Mode is a set of flags.
@@ -50,8 +51,8 @@ type Settings struct {
 	// Source is the one that is varied. Only, unless it is 0, limits that to one Read.Site.
 	Source Source
 	Only   uint32
-	// Variant selects the variation. For MapOrder, one below SmallMap is the entry at which small maps begin. For Clock,
-	// each read advances the clock by Variant squared milliseconds. For Zone, see ZoneOffset.
+	// Variant selects the variation. For MapOrder, one below SmallMap is the entry at which small maps begin. For
+	// Clock, each read advances the clock by Variant squared milliseconds. For Zone, see ZoneOffset.
 	Variant uint8
 	// Skew is added to the wall clock, and Drift to the monotonic clock too. Both are in nanoseconds.
 	Skew, Drift int64

@@ -1,0 +1,56 @@
+package fuzzer
+
+import (
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+// Reflect takes the same edges for a map of any size.
+func TestSecondEntryOfAMapIsRewarded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a Go module")
+	}
+	check := func(err error) {
+		if t.Helper(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	built, err := gopackage.Build(t.Context(), "twin/testdata/mixed", gopackage.Options{Twins: true})
+	check(err)
+	m, err := workload.ParseModule("app", built.Wasm)
+	check(err)
+
+	target := newTestTarget(t, testConfig{Steps: 100,
+		FailOn: sequence.Set[sequence.Problem]{sequence.ProblemNondeterminism}}, runner.Canister{Module: m})
+	s := newSearch(target.Target, target.options, Listener{})
+	s.programs, err = twin.Programs(s.target, s.target.Config.FailOn)
+	check(err)
+	s.engine, err = target.NewEngine(true)
+	check(err)
+	defer func() { check(s.close()) }()
+	check(s.startWorkers())
+
+	w := s.workers[0]
+	w.until = shortWork
+	call := func(method, text string) {
+		arg, err := candid.Encode(text, nil)
+		check(err)
+		check(w.step(sequence.Step{Action: sequence.Call, Caller: w.Owner(), Canister: "app", Method: method, Arg: arg}))
+	}
+	for _, c := range []struct {
+		key  string
+		want novelty
+	}{{`("a")`, newEdge}, {`("a")`, nothingNew}, {`("b")`, newEdge}, {`("b")`, nothingNew}} {
+		call("put", c.key)
+		call("reflect", "()")
+		if w.coverage.novelty != c.want {
+			t.Errorf("after %d steps, the novelty is %d, want %d", w.Executed, w.coverage.novelty, c.want)
+		}
+	}
+}
