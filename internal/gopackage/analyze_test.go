@@ -140,6 +140,7 @@ func TestNotAProgram(t *testing.T) {
 	}{
 		{"empty", "without Go files", nil},
 		{"no module", "go mod init", map[string]string{"a.go": "package a"}},
+		{"only tests", "only test files", map[string]string{"go.mod": mod, "a_test.go": "package a"}},
 		{"syntax", `a.go:2:\d+: syntax error`, map[string]string{"go.mod": mod, "a.go": "package a\nfunc {"}},
 		{"main", "a.go:1: package main", map[string]string{"go.mod": mod, "a.go": "package main\nfunc main() {}"}},
 		{"no New", `a.go:1: package a needs func New`, map[string]string{"go.mod": mod, "a.go": "package a"}},

@@ -138,6 +138,9 @@ func load(ctx context.Context, dir string) (*source, error) {
 	if len(s.all) == 0 || !s.all[len(s.all)-1].isUsers() {
 		return nil, errors.New("it is in no Go module of yours: run `go mod init NAME` there")
 	}
+	if len(s.all[len(s.all)-1].GoFiles) == 0 {
+		return nil, errors.New("it has only test files: want the directory of the package with New")
+	}
 	return s, s.check()
 }
 

@@ -6,8 +6,6 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -38,12 +36,7 @@ func TestSnapshotPairs(t *testing.T) {
 		source += fmt.Sprintf("type T%d struct{}\nfunc (*T%[1]d) Snapshot%s { panic(0) }\n"+
 			"func (*T%[1]d) Restore%[3]s { panic(0) }\n", i, c.snapshot, c.restore)
 	}
-	dir := t.TempDir()
-	for name, text := range map[string]string{"go.mod": "module p\ngo 1.24\n", "p.go": source} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666); err != nil {
-			t.Fatal(err)
-		}
-	}
+	dir := writeFiles(t, map[string]string{"go.mod": "module p\ngo 1.24\n", "p.go": source})
 	s, err := load(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)
