@@ -22,6 +22,8 @@ type TwinChanges struct {
 	Changes
 	// LayoutOnly is set if there are changes, but none in an element or its order (layout.go).
 	LayoutOnly bool
+	// LayoutToo is set if there are changes of layout besides those listed. It is false with IgnoreLayout.
+	LayoutToo bool
 }
 
 // twinRules are the rules of a running CompareTwins.
@@ -55,7 +57,8 @@ func CompareTwins(a, b *State, t TwinOptions, o Options) (TwinChanges, error) {
 		elements.List, elements.More = all.List, all.More
 		return TwinChanges{Changes: elements, LayoutOnly: true}, err
 	}
-	return TwinChanges{Changes: elements}, err
+	count := func(c *Changes) uint64 { return uint64(len(c.List)) + c.More }
+	return TwinChanges{Changes: elements, LayoutToo: count(&all) > count(&elements)}, err
 }
 
 // ignoresLayout reports whether this is the second pass of CompareTwins.

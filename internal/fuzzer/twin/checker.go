@@ -65,6 +65,8 @@ type difference struct {
 	trial     trial
 	// failure is "Snapshot" or "Restore" if that has failed, or says how the property has.
 	failure, property string
+	// layoutToo is set if the layout of a container differs, besides fields.
+	layoutToo bool
 	// listing is set if the order in the reply differs between any two replicas.
 	listing bool
 }

@@ -207,7 +207,7 @@ func (j *judge) catchUp(replyDiffers bool) (violated bool, err error) {
 	}
 	j.equalUntil = last + 1
 
-	d := j.difference(t.first+last, found.List)
+	d := j.difference(t.first+last, found)
 	switch {
 	case replyDiffers:
 		d.reply = &t.outcomes[last].result
@@ -228,10 +228,10 @@ func (j *judge) compareFields(at int, original, other *outcome) (violated bool, 
 	case err != nil || len(found.List) == 0:
 		return false, err
 	case found.LayoutOnly:
-		j.warn(j.difference(at, found.List), layoutWarning)
+		j.warn(j.difference(at, found), layoutWarning)
 		return false, nil
 	}
-	j.report(j.difference(at, found.List))
+	j.report(j.difference(at, found))
 	return true, nil
 }
 
@@ -246,19 +246,20 @@ func (j *judge) compareVariables() error {
 	last := len(t.run.calls) - 1
 	changes, err := j.Checker.compareVariables(&t.run.calls[last].outcome, &t.outcomes[len(t.outcomes)-1])
 	if len(changes) > 0 {
-		j.warn(j.difference(last, changes), variableWarning)
+		j.warn(j.difference(last, gostate.TwinChanges{Changes: gostate.Changes{List: changes}}), variableWarning)
 	}
 	return err
 }
 
-func (j *judge) difference(at int, fields []gostate.Change) *difference {
+func (j *judge) difference(at int, found gostate.TwinChanges) *difference {
 	t := j.twin
 	method := ""
 	if at >= 0 {
 		method = t.run.calls[at].export
 	}
 	key := runner.NewKey(sequence.ProblemNondeterminism, j.Name, fmt.Sprintf("%d %s", t.source, method))
-	return &difference{key: key, run: t.run, at: at, fields: fields, variation: t.variation}
+	return &difference{key: key, run: t.run, at: at, fields: found.List, layoutToo: found.LayoutToo,
+		variation: t.variation}
 }
 
 // warn reports d as a warning. Such a difference stays for all later calls, so its key has no method.

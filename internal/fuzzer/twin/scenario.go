@@ -88,6 +88,8 @@ func addVariation(s *gopackage.Scenario, d *difference, kept []int) (obstacle st
 	}
 
 	switch {
+	case d.reply == nil && d.layoutToo:
+		return "the layout of a container differs too, which reflect.DeepEqual cannot ignore"
 	case v.source == hooks.Zone:
 		to.Zone = hooks.ZoneOffset(v.variant)
 	case v.source == hooks.Clock && v.variant > 0:

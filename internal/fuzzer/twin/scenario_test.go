@@ -55,9 +55,10 @@ func TestNativeTests(t *testing.T) {
 
 func TestWhatNoNativeTestCanShow(t *testing.T) {
 	for calls, want := range map[string]string{
-		"roll":        "package",
-		"budget":      "does not advance within a call",
-		"visit; coin": "the package variable mixed.lastVisit",
+		"roll":                        "package",
+		"budget":                      "does not advance within a call",
+		`skip (vec {"a";;"b"}, true)`: "layout",
+		"visit; coin":                 "the package variable mixed.lastVisit",
 	} {
 		c := mixedChecker(t, "")
 		v, err := c.replay(traceOf(t, c, calls).Steps(), sequence.ProblemNondeterminism)
