@@ -99,7 +99,7 @@ func redirectBy(wasm []byte, table []redirection) (_ []byte, hidden []string) {
 func (m *code) apply(r redirection) bool {
 	function := slices.IndexFunc(m.names, r.function.MatchString)
 	hook, original := m.ofHookPackage(r.hook), m.ofHookPackage(r.original)
-	if hook < 0 || original < 0 {
+	if hook < 0 || original < 0 || !bytes.Contains(m.bodies[hook], m.call(original)) {
 		return false
 	}
 
@@ -131,7 +131,14 @@ func (m *code) ofHookPackage(function string) int {
 // call returns the end of the code by which Go calls the i-th function: i64.store of the return address, i32.const 0
 // for the callee's entry point, and call. No immediate operand that Go's compiler emits has these bytes.
 func (m *code) call(i int) []byte {
-	return binary.AppendUvarint([]byte{0x37, 0x03, 0x00, 0x41, 0x00, 0x10}, uint64(m.imports+i))
+	b := binary.AppendUvarint([]byte{0x37, 0x03, 0x00, 0x41, 0x00, 0x10}, uint64(m.imports+i))
+
+	// The linker writes the index as a signed number, which takes one more byte if it would look negative.
+	if last := &b[len(b)-1]; *last&0x40 != 0 {
+		*last |= 0x80
+		b = append(b, 0)
+	}
+	return b
 }
 
 // code is a module from Go's linker, split at its functions.

@@ -107,3 +107,12 @@ func TestRedirections(t *testing.T) {
 		t.Errorf("without its function, the hidden sources are %v", hidden)
 	}
 }
+
+func TestCallsHaveSignedIndexes(t *testing.T) {
+	m := &code{imports: 2}
+	for index, want := range map[int]string{63: "\x3f", 64: "\xc0\x00", 8191: "\xff\x3f", 8192: "\x80\xc0\x00"} {
+		if got := m.call(index - m.imports); !bytes.HasSuffix(got, []byte("\x10"+want)) {
+			t.Errorf("the call of function %d is % x", index, got)
+		}
+	}
+}
