@@ -177,7 +177,7 @@ func (c *Checker) checkAllSnapshots(r *run, done func() bool) error {
 func (c *Checker) try(r *run, t trial, lags []int) error {
 	defer c.original.mark()()
 	saved, err := c.save(r, t)
-	if saved == nil || t.saveOrder > 0 && !saved.calls[t.save].reads.ordered() {
+	if saved == nil {
 		return err
 	}
 
