@@ -29,7 +29,7 @@ const (
 	maxPaths = 256
 	// maxLeadLength is the length of the longest sequence from which to resume. A longer one has too many objects for
 	// the next calls to meet at one.
-	maxLeadLength = 60
+	maxLeadLength = 40
 )
 
 // note may keep the current state, which follows a successful update.

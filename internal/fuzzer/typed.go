@@ -74,8 +74,14 @@ func (c *typedCalls) explore(w *worker) error {
 		} else if g.WithProbability(waits) {
 			err = w.step(c.wait(g))
 		}
+
+		// A rare success may not come again soon, so the sequence builds on it.
+		var rare bool
 		if err == nil {
-			err = c.call(w)
+			rare, err = c.call(w)
+		}
+		if rare && i < maxLeadLength {
+			length = max(length, i+5)
 		}
 	}
 	if err != nil {
@@ -93,26 +99,29 @@ func (*typedCalls) wait(g *generator) sequence.Step {
 	return sequence.Step{Action: sequence.Wait, Number: int64(wait)}
 }
 
-// call applies one generated call, and tells the generator its result.
-func (c *typedCalls) call(w *worker) error {
+// call applies one generated call, and tells the generator its result. It reports whether an update has succeeded that
+// seldom does.
+func (c *typedCalls) call(w *worker) (rare bool, err error) {
 	g := w.generator
 	center, arg, ok := g.typed.Next(w.Calls, func(center int) bool { return !w.Paused(center) })
 	if !ok {
-		return runner.ErrCutShort
+		return false, runner.ErrCutShort
 	}
 
 	m, counts := c.methods[center], &w.Stats.Centers[center]
 	before := *counts
-	err := w.step(sequence.Step{Action: sequence.Call, Caller: generate.Pick(g, g.Callers), Canister: m.Canister,
+	err = w.step(sequence.Step{Action: sequence.Call, Caller: generate.Pick(g, g.Callers), Canister: m.Canister,
 		Method: m.Name, Arg: arg})
 	if counts.Calls == before.Calls {
-		return err
+		return false, err
 	}
 
 	succeeded := counts.Succeeded > before.Succeeded
 	g.typed.Learn(succeeded, w.own.depth)
-	if succeeded && !m.Query && err == nil {
-		w.leads.note(w)
+	if !succeeded || m.Query || err != nil {
+		return false, err
 	}
-	return err
+
+	w.leads.note(w)
+	return g.typed.IsRare(center), nil
 }

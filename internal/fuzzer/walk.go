@@ -104,7 +104,13 @@ func (w *walker) weight(*worker) uint64 {
 			deep++
 		}
 	}
-	return uint64(min(1+3*deep, len(w.updates)-leastWalked+1, 10))
+
+	// For a Go package, typedCalls reaches deep states sooner. Walks add the limits of amounts.
+	most := 10
+	if w.generator.typed != nil {
+		most = 3
+	}
+	return uint64(min(1+3*deep, len(w.updates)-leastWalked+1, most))
 }
 
 // explore implements strategy.

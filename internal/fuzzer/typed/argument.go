@@ -20,11 +20,11 @@ type builder struct {
 	// climbs is set if the argument varies the method's summit.
 	climbs bool
 
-	// history has the facts of the latest calls, newest first, and filled their places.
-	history [][]fact
-	filled  []*place
+	memory
 	// taken has the hashes of the objects that the argument names so far.
 	taken []uint64
+	// related has those of the values that a call had together with one of them.
+	related []uint64
 	// promise is the least of their results of promiseOf.
 	promise float64
 	// refused has the failures of the current sequence.
@@ -40,26 +40,11 @@ type builder struct {
 type decision struct {
 	place *place
 	// choice is the index in place.choices, unless the value is a fact of the place from.
-	choice  int
-	from    *place
-	encoded []byte
-	hash    uint64
-}
-
-// recall makes the calls the history of the following arguments.
-func (b *builder) recall(calls *value.Call) {
-	b.history, b.filled = b.history[:0], b.filled[:0]
-	var seen [maxPlaces / 64]uint64
-	for ; calls != nil && len(b.history) < linkReach; calls = calls.Older {
-		facts := b.factsOf(calls)
-		b.history = append(b.history, facts)
-		for i := range facts {
-			if n := facts[i].place.number; n < maxPlaces && seen[n/64]&(1<<(n%64)) == 0 {
-				seen[n/64] |= 1 << (n % 64)
-				b.filled = append(b.filled, facts[i].place)
-			}
-		}
-	}
+	choice   int
+	from     *place
+	relation relation
+	encoded  []byte
+	hash     uint64
 }
 
 // argument returns an argument of m.
@@ -138,7 +123,7 @@ func (b *builder) choose(p *place) int {
 
 func (b *builder) weightOf(p *place, i int) float64 {
 	c := &p.choices[i]
-	return c.weight(&p.total) * b.style.factors[c.group]
+	return c.weight(&p.total, literalDoubt) * b.style.factors[c.group]
 }
 
 // factWeight is how much more likely facts are than a literal of the same weight, since they stand for many places.
@@ -149,6 +134,12 @@ func (b *builder) appendScalar(out []byte, p *place) []byte {
 	offers, most := b.offers(p)
 	if !p.namesObject() {
 		most *= b.style.factors[groupFact]
+	}
+
+	// A literal is no issued ID, unless one has worked: the client may choose the IDs.
+	literalWorked := slices.ContainsFunc(p.choices, func(c choice) bool { return c.successes > 0 })
+	if !literalWorked && b.hasNamedID(p) {
+		most = max(most, 1) * 4
 	}
 	i := b.weighted(len(p.choices)+1, func(i int) float64 {
 		if i == len(p.choices) {
@@ -167,7 +158,8 @@ func (b *builder) appendScalar(out []byte, p *place) []byte {
 
 	switch {
 	case i == len(p.choices):
-		f := b.pickFact(p, offers)
+		d.relation = b.pickRelation(p)
+		f := b.pickFact(p, offers, d.relation)
 		d.from = f.place
 		out = b.appendFact(out, p, f)
 	case kept != nil && kept.from == nil && b.values.WithProbability(70): // a name may be taken by now, or a time past
@@ -177,6 +169,10 @@ func (b *builder) appendScalar(out []byte, p *place) []byte {
 		d.choice = i
 		out = p.choices[i].generate(b, out)
 	}
+	if d.from == nil && p.hasIssuer && !literalWorked {
+		b.promise = leastPromise
+	}
+
 	d.encoded = out[start:]
 	d.hash = value.Hash(p.class, p.t.Kind, d.encoded)
 	b.decisions = append(b.decisions, d)
@@ -195,7 +191,7 @@ func (b *builder) appendFact(out []byte, p *place, f *fact) []byte {
 	switch {
 	case p.class == value.Integer:
 		n := candid.Integer(f.kind, f.encoded)
-		if !p.isID() && len(p.hint.Declared.Integers) == 0 && b.values.WithProbability(35) {
+		if !p.looksLikeID && len(p.hint.Declared.Integers) == 0 && b.values.WithProbability(35) {
 			n = b.near(n)
 		}
 		return candid.AppendInteger(out, p.t.Kind, n)
@@ -230,6 +226,8 @@ func (b *builder) learn(success bool) {
 		p.total.add(success)
 		if d.from == nil {
 			p.choices[d.choice].add(success)
+		} else {
+			p.relations[d.relation].add(success)
 		}
 		if d.encoded == nil {
 			continue

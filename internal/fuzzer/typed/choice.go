@@ -26,13 +26,16 @@ func (r *rate) lift(all *rate) float64 {
 	return (r.successes + 1) / (expected + 1)
 }
 
+// The longer no call succeeds, the less the guesses are worth, and the priors of all choices rise to these values. A
+// place has many literals, and at most one is right.
+const literalDoubt, linkDoubt = 0.1, 1
+
 // weight returns the relative probability of a choice. all is as for lift.
-func (r *rate) weight(all *rate) float64 {
+func (r *rate) weight(all *rate, mostDoubt float64) float64 {
 	// A choice with a low prior must be able to rise quickly, since the prior is only a guess from names.
 	lift := r.lift(all)
 	if r.successes < 2 {
-		// The longer nothing succeeds, the less the guesses are worth.
-		doubt := min(all.tries/(1+all.successes)/1000, 0.3)
+		doubt := mostDoubt * min(all.tries/(1+all.successes)/300, 1)
 		return max(r.prior, doubt) * (lift*lift + leastWeight)
 	}
 
@@ -40,6 +43,20 @@ func (r *rate) weight(all *rate) float64 {
 	proven := max(r.prior, min(r.successes/16, 1)*min(lift*lift, 1)/2)
 	return proven * math.Sqrt(min(lift, 2))
 }
+
+// use compares the successes of the updates that took an ID from one place with those that were to be expected.
+type use struct{ successes, expected float64 }
+
+// add counts an update. all counts the calls of its method.
+func (u *use) add(success bool, all *rate) {
+	u.expected += all.successes / (all.tries + 1)
+	if success {
+		u.successes++
+	}
+}
+
+// lift returns a number that is near 0 if the place holds dead objects, such as the argument of Delete.
+func (u *use) lift() float64 { return min((u.successes+1)/(u.expected+1), 1) }
 
 // choice is one way to make the literal at a place.
 type choice struct {

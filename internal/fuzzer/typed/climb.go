@@ -23,7 +23,8 @@ func (b *builder) shouldClimb(m *method) bool {
 
 // kept returns the decision of the summit at p if it is to be repeated, or else nil.
 func (b *builder) kept(p *place) *decision {
-	if !b.climbs || p.kept == nil || b.IntN(2*b.method.summit.decisions) < 3 {
+	// Names say more about an ID than depth does: "not found" often runs more code than the next check.
+	if !b.climbs || p.kept == nil || b.IntN(2*b.method.summit.decisions) < 3 || b.hasNamedID(p) {
 		return nil
 	}
 	return p.kept

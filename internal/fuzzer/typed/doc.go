@@ -2,7 +2,7 @@
 // constants, an amount is small, and an ID is one that an earlier call returned. It learns the rest from which calls
 // succeed.
 //
-//	value.Call: the sequence so far ─▶ facts, each with its place (place.go)
+//	value.Call: the sequence so far ─▶ facts, each with its place (place.go, memory.go)
 //	Generator.Next ─▶ a method whose prerequisites have succeeded (method.go)
 //	                ─▶ for each place in its argument (argument.go):
 //	                     a literal of its type (literal.go, text.go), or a fact from a linked place (link.go)

@@ -63,12 +63,12 @@ func (g *Generator) NewStyle() {
 	g.builder.refused = nil
 
 	// A method that undoes the others' work can keep a sequence from getting anywhere.
-	rare := generate.Pick(g, []int{0, 20, 40})
+	rare := generate.Pick(g, []int{0, 25, 40, 55})
 	for _, m := range g.list {
 		m.failures = 0
 		m.factor = float64(m.Weight) * generate.Pick(g, []float64{1, 1, 1, 3})
 		if m.Query || g.values.WithProbability(rare) {
-			m.factor /= 12
+			m.factor /= 16
 		}
 	}
 }
@@ -113,6 +113,11 @@ func (g *Generator) Argument(center int, calls *value.Call) []byte {
 
 // Variety returns the number of different updates among the calls.
 func (g *Generator) Variety(calls *value.Call) int { return bits.OnesCount64(g.succeeded(calls)) }
+
+// IsRare reports whether the method with the center succeeds much less often than most.
+func (g *Generator) IsRare(center int) bool {
+	return g.methods[center].calls.successes < g.successes/float64(len(g.list))*2/3
+}
 
 // Learn takes the result of the call that Next has just returned. depth is the number of edges in the user's code that
 // it ran.

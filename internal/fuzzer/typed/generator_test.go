@@ -135,6 +135,40 @@ func TestIssuedValuesAreLearned(t *testing.T) {
 	wantRates(t, p.rates(t, 400), map[string]int{"claim": 40, "finish": 30})
 }
 
+// An appointment moves only to a slot that is free, and so not to its own. Most IDs in a sequence are dead.
+func TestTheStateOfObjectsIsLearned(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	p := program{did: `service : {
+		open : () -> (record { slot_id : text });
+		withdraw : (record { slot_id : text }) -> ();
+		book : (record { slot_id : text }) -> (record { booking_id : text; slot_id : text });
+		cancel : (record { booking_id : text }) -> ();
+		move : (record { booking_id : text; slot_id : text }) -> () }`}
+	p.call = func(state map[string]string, method string, args []candid.Raw) (string, int) {
+		fresh := fmt.Sprint(random.Uint64())
+		if method == "open" {
+			state[fresh] = "free"
+			return fmt.Sprintf(`(record { slot_id = %q })`, fresh), 0
+		}
+
+		slot, booking := text(args[0], "slot_id"), text(args[0], "booking_id")
+		needsSlot, needsBooking := method != "cancel", method == "cancel" || method == "move"
+		if needsSlot && state[slot] != "free" || needsBooking && state[booking] != "booked" {
+			return "", 0
+		}
+		delete(state, slot)
+		switch method {
+		case "book":
+			state[fresh] = "booked"
+			return fmt.Sprintf(`(record { booking_id = %q; slot_id = %q })`, fresh, slot), 0
+		case "cancel":
+			delete(state, booking)
+		}
+		return "()", 0
+	}
+	wantRates(t, p.rates(t, 400), map[string]int{"book": 50, "cancel": 50, "move": 30})
+}
+
 // Each check alone is passed by few values, so only the progress of failed calls can lead to a success.
 func TestValidatedFieldsAreLearned(t *testing.T) {
 	const pattern = `^[A-Z]{2}-\d{3}$`

@@ -15,17 +15,14 @@ func (p *place) link(from *place) *rate {
 	r := &p.links[from.number]
 	if r.prior == 0 {
 		r.prior = affinity(p, from)
+		p.hasIssuer = p.hasIssuer || r.prior == namedAffinity && from.isResult
 	}
 	return r
 }
 
-// idWords end the names of the values that programs issue.
-var idWords = []string{"id", "uuid", "token", "handle", "ticket", "ref"}
-
-// isID reports whether the name or the type of p suggests an issued value.
-func (p *place) isID() bool {
-	endsInID := func(list []string) bool { return len(list) > 0 && slices.Contains(idWords, list[len(list)-1]) }
-	return endsInID(p.name) || endsInID(words(p.hint.Type))
+// isGeneric reports whether a name fits the IDs of all kinds of objects.
+func isGeneric(name []string) bool {
+	return len(name) == 0 || len(name) == 1 && (name[0] == "id" || name[0] == "uuid")
 }
 
 // namedAffinity is that of two IDs of the same kind of object.
@@ -40,7 +37,7 @@ func affinity(p, from *place) float64 {
 
 	// The field ID of an Order is an order_id.
 	fullName := func(p *place) []string {
-		if len(p.name) > 1 || len(p.name) == 1 && !p.isID() {
+		if len(p.name) > 1 || len(p.name) == 1 && !p.looksLikeID {
 			return p.name
 		}
 		return slices.Concat(p.owner, p.name)
@@ -53,15 +50,18 @@ func affinity(p, from *place) float64 {
 		}
 	}
 
-	bothIDs := p.isID() && (from.isID() || len(from.name) == 0)
+	bothIDs := p.looksLikeID && (from.looksLikeID || len(from.name) == 0)
+	sameKind := own != "" && own == other && !isGeneric(words(own)) || slices.Equal(p.name, from.name) && !isGeneric(p.name)
 	switch {
-	case bothIDs && shared > 0:
+	case bothIDs && (shared > 0 || sameKind):
 		return namedAffinity
 	case bothIDs:
 		return 0.4
+	case p.namesObject() && from.looksLikeID && from.isResult:
+		return 0.6
 	case p.namesObject() && from.namesObject() && from.isResult && shared == 0:
 		return 0.2 // the program may have issued it
-	case p.isID() != from.isID() && shared == 0:
+	case p.looksLikeID != from.looksLikeID && shared == 0:
 		return 0.02
 	case shared > 0 && slices.Equal(p.name, from.name):
 		return 1
@@ -70,9 +70,6 @@ func affinity(p, from *place) float64 {
 	}
 	return 0.05
 }
-
-// linkReach is the number of calls whose values an argument can have.
-const linkReach = 64
 
 // offer is a place that has values in the current sequence, with its weight for the place that is being decided.
 type offer struct {
@@ -86,7 +83,10 @@ func (b *builder) offers(p *place) (all []offer, most float64) {
 	all = b.scratch[:0]
 	for _, from := range b.filled {
 		if from.class == p.class {
-			weight := p.link(from).weight(&p.total)
+			weight := p.link(from).weight(&p.total, linkDoubt)
+			if p.link(from).successes < 2 {
+				weight *= max(from.use.lift(), leastPromise)
+			}
 			all = append(all, offer{from, weight})
 			most = max(most, weight)
 		}
@@ -104,15 +104,15 @@ func offersOnly(all []offer, from *place) []offer {
 }
 
 // pickFact returns a value for p from one of the offers.
-func (b *builder) pickFact(p *place, offers []offer) *fact {
-	f := b.anyFact(offers)
+func (b *builder) pickFact(p *place, offers []offer, r relation) *fact {
+	f := b.anyFact(offers, r)
 	if !p.namesObject() {
 		return f
 	}
 
 	promise := b.promiseOf(p, f)
 	for tries := 0; tries < 3 && b.Float64() > promise; tries++ {
-		f = b.anyFact(offers)
+		f = b.anyFact(offers, r)
 		promise = b.promiseOf(p, f)
 	}
 	b.promise = min(b.promise, promise)
@@ -120,17 +120,15 @@ func (b *builder) pickFact(p *place, offers []offer) *fact {
 }
 
 // leastPromise is the least result of builder.promiseOf.
-const leastPromise = 0.1
+const leastPromise = 0.07
 
 // promiseOf returns a number up to 1 that is lower if calls mostly fail with objects that have been where f has, such as
 // an order that was passed to Cancel.
 func (b *builder) promiseOf(p *place, f *fact) float64 {
 	least := 1.0
-	for _, facts := range b.history {
-		for i := range facts {
-			if other := &facts[i]; other.hash == f.hash && other.place.class == p.class {
-				least = min(least, p.link(other.place).lift(&p.total))
-			}
+	for _, other := range b.facts {
+		if other.hash == f.hash && other.place.class == p.class {
+			least = min(least, p.outlook(other.place))
 		}
 	}
 	for _, r := range b.refused {
@@ -139,6 +137,15 @@ func (b *builder) promiseOf(p *place, f *fact) float64 {
 		}
 	}
 	return max(least, leastPromise)
+}
+
+// outlook returns the lift of a link. Until that has succeeded, the other methods' experience counts too.
+func (p *place) outlook(from *place) float64 {
+	link := p.link(from)
+	if link.successes < 2 {
+		return min(link.lift(&p.total), from.use.lift())
+	}
+	return link.lift(&p.total)
 }
 
 // refusal is a failed call of a method with an object.
@@ -167,62 +174,106 @@ func (b *builder) noteRefusals(success bool) {
 // isSupplied reports whether the sequence has, judging by names, a value for each ID that m cannot do without.
 func (b *builder) isSupplied(m *method) bool {
 	for _, p := range m.requiredIDs {
-		fits := func(from *place) bool { return from.class == p.class && p.link(from).prior == namedAffinity }
-		if !slices.ContainsFunc(b.filled, fits) {
+		if !b.hasNamedID(p) {
 			return false
 		}
 	}
 	return true
 }
 
-func (b *builder) anyFact(offers []offer) (chosen *fact) {
-	// There are many poor places, and few good ones.
-	from := offers[b.weighted(len(offers), func(i int) float64 { return offers[i].weight * offers[i].weight })].from
+// hasNamedID reports whether the sequence has an ID that, judging by names, is of the kind that p takes.
+func (b *builder) hasNamedID(p *place) bool {
+	fits := func(from *place) bool { return from.class == p.class && p.link(from).prior == namedAffinity }
+	return slices.ContainsFunc(b.filled, fits)
+}
+
+func (b *builder) anyFact(offers []offer, r relation) (chosen *fact) {
+	from := offers[b.weighted(len(offers), func(i int) float64 {
+		best := 0.0
+		for _, f := range b.facts {
+			if f.place == offers[i].from {
+				best = max(best, b.fitness(f, r))
+			}
+		}
+		// There are many poor places, and few good ones.
+		return offers[i].weight * offers[i].weight * best
+	})].from
 
 	sum, recency := 0.0, 1.0
-	for _, facts := range b.history {
-		related, found := b.isRelated(facts), false
-		for i := range facts {
-			f := &facts[i]
-			if f.place != from {
-				continue
-			}
+	for _, f := range b.facts {
+		if f.place != from {
+			continue
+		}
 
-			weight := recency
-			if related {
-				weight *= 30
-			}
-			if slices.Contains(b.taken, f.hash) { // as in a list of IDs, or a transfer from one account to another
-				weight /= 300
-			}
-			if sum += weight; b.Float64()*sum <= weight {
-				chosen = f
-			}
-			found = true
+		weight := recency * b.fitness(f, r)
+		if sum += weight; b.Float64()*sum <= weight {
+			chosen = f
 		}
-		if found {
-			recency *= b.style.recent
-		}
+		recency = max(recency*b.style.recent, 0.001)
 	}
 	return chosen
 }
 
-// isRelated reports whether a call has an ID that the argument has already. A token must belong to its job, and a
-// product to its order.
-func (b *builder) isRelated(facts []fact) bool {
-	return len(b.taken) > 0 && slices.ContainsFunc(facts, func(f fact) bool { return slices.Contains(b.taken, f.hash) })
+// fitness returns a factor for the probability of f, given the values that the argument has so far.
+func (b *builder) fitness(f *fact, r relation) float64 {
+	switch {
+	case slices.Contains(b.taken, f.hash): // as in a list of IDs, or a transfer from one account to another
+		return 0.01
+	case r != anyObject && slices.Contains(b.related, f.hash) != (r == relatedObject):
+		return 0.05
+	}
+	return 1
+}
+
+// relation says how a value is to relate to the objects that the argument names so far. A token must belong to its job,
+// but an appointment is moved to a slot other than its own.
+type relation uint8
+
+const (
+	anyObject     relation = iota
+	relatedObject          // an earlier call had both
+	otherObject            // none did
+	relations
+)
+
+var relationPriors = [relations]float64{anyObject: 0.5, relatedObject: 2, otherObject: 1}
+
+// pickRelation chooses the relation for the value at p, and sets b.related.
+func (b *builder) pickRelation(p *place) relation {
+	if len(b.taken) == 0 {
+		return anyObject
+	}
+
+	b.related = b.related[:0]
+	isTaken := func(f fact) bool { return slices.Contains(b.taken, f.hash) }
+	for _, facts := range b.calls {
+		if !slices.ContainsFunc(facts, isTaken) {
+			continue
+		}
+		for i := range facts {
+			if facts[i].place.class == p.class && !slices.Contains(b.related, facts[i].hash) {
+				b.related = append(b.related, facts[i].hash)
+			}
+		}
+	}
+
+	return relation(b.weighted(int(relations), func(i int) float64 {
+		p.relations[i].prior = relationPriors[i]
+		return p.relations[i].weight(&p.total, linkDoubt)
+	}))
 }
 
 // learnLinks counts a result for every place that had the value of the decision d. The value may have come from another
 // place, or be a literal.
 func (b *builder) learnLinks(d *decision, success bool) {
 	counted := b.counted[:0]
-	for _, facts := range b.history {
-		for i := range facts {
-			f := &facts[i]
-			if f.hash == d.hash && f.place.class == d.place.class && !slices.Contains(counted, f.place) {
-				d.place.link(f.place).add(success)
-				counted = append(counted, f.place)
+	for _, f := range b.facts {
+		if f.hash == d.hash && f.place.class == d.place.class && !slices.Contains(counted, f.place) {
+			d.place.link(f.place).add(success)
+			counted = append(counted, f.place)
+
+			if f.isID && !b.method.Query {
+				f.place.use.add(success, &d.place.total)
 			}
 		}
 	}
@@ -234,5 +285,5 @@ func (p *place) namesObject() bool {
 	if p.class == value.Text || p.class == value.Blob {
 		return len(p.hint.Declared.Strings) == 0
 	}
-	return p.isID()
+	return p.looksLikeID
 }

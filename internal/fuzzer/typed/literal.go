@@ -53,7 +53,7 @@ func (b *builder) choicesOf(p *place, depth int) choices {
 		}
 		return append(out, generate.Pick(b, p.worked)...)
 	})
-	if p.isID() {
+	if p.looksLikeID {
 		list.scale(0.3)
 	}
 	return list

@@ -70,7 +70,7 @@ func (g *Generator) findRequiredIDs(p *place, depth int) {
 	switch {
 	case p == nil || depth == maxDepth:
 	case p.class != value.None:
-		if p.isID() {
+		if p.looksLikeID {
 			p.method.requiredIDs = append(p.method.requiredIDs, p)
 		}
 	case p.t.Kind == candid.Record:
@@ -113,7 +113,7 @@ func (g *Generator) weightOf(m *method) float64 {
 	weight := m.factor / float64(1+m.failures)
 	switch {
 	case m.calls.successes == 0 && !g.builder.isSupplied(m):
-		return weight / (4 + m.calls.tries/10)
+		return weight / (4 + m.calls.tries/100)
 	case m.calls.successes == 0:
 		// Its prerequisites are unknown. They are more likely to be met the more has happened.
 		return weight * float64(1+bits.OnesCount64(g.done)) / 2 / (1 + m.calls.tries/200)
@@ -124,6 +124,15 @@ func (g *Generator) weightOf(m *method) float64 {
 		return weight * (0.03 + 2/(2+m.calls.successes))
 	}
 
+	if m.Query {
+		return weight
+	}
+
+	// A method that ends its object's life must leave the others time to use it.
+	for _, p := range m.requiredIDs {
+		weight *= max(p.use.lift(), 0.4)
+	}
+
 	// Methods that only create things always succeed, and would spread the others' calls over many objects.
 	depth := float64(bits.OnesCount64(m.needs))
 	if m.calls.successes < 8 {
@@ -132,6 +141,7 @@ func (g *Generator) weightOf(m *method) float64 {
 
 	// The state in which a method can succeed may be rare, and must be used while it lasts.
 	usual := g.successes / float64(len(g.list))
-	rarity := math.Sqrt(2 * usual / (m.calls.successes + usual/4))
-	return weight * rarity * (1 + depth/2) / (1 + float64(g.counts[m.Center])/(1+depth))
+	rarity := math.Pow(2*usual/(m.calls.successes+usual/4), 0.75)
+	surplus := float64(g.counts[m.Center]) / (1 + depth)
+	return weight * rarity * (1 + depth/2) / (1 + surplus*(1+surplus)/2)
 }

@@ -1,6 +1,7 @@
 package typed
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -23,19 +24,29 @@ type place struct {
 	inner       map[uint32]*place
 
 	// choices are the ways to make a literal here, and links the places that may supply a value, by their numbers.
-	choices []choice
-	links   []rate
-	total   rate
+	choices   []choice
+	links     []rate
+	relations [relations]rate
+	total     rate
+	// use describes the updates that took an ID from this place.
+	use use
 	// worked holds the encoded values of some successful calls.
 	worked [][]byte
 	// kept is the decision of the method's summit, or nil.
 	kept *decision
 	// isResult is set for the places in a reply.
 	isResult bool
+	// looksLikeID is set if the name or the type suggests an issued value.
+	looksLikeID bool
+	// hasIssuer is set once a reply has had an ID that, judging by names, is of the kind that the place takes.
+	hasIssuer bool
 }
 
 // maxPlaces limits the places of a Generator, since recursive types have no end of them.
 const maxPlaces = 4096
+
+// idWords end the names of the values that programs issue.
+var idWords = []string{"id", "uuid", "token", "handle", "ticket", "ref"}
 
 // newPlace returns a place of type t within outer. field is its name, or "".
 func (g *Generator) newPlace(outer *place, t *candid.Type, field string) *place {
@@ -49,6 +60,9 @@ func (g *Generator) newPlace(outer *place, t *candid.Type, field string) *place 
 			p.owner = own
 		}
 	}
+	endsInID := func(list []string) bool { return len(list) > 0 && slices.Contains(idWords, list[len(list)-1]) }
+	p.looksLikeID = endsInID(p.name) || endsInID(words(p.hint.Type))
+
 	g.places = append(g.places, p)
 	return p
 }
@@ -97,6 +111,8 @@ type fact struct {
 	encoded []byte
 	// hash is equal for equal values, also of two types of integers.
 	hash uint64
+	// isID is set if the value stands for one object wherever it occurs. A short name or a small number may not.
+	isID bool
 }
 
 // factsOf returns the values in a call.
@@ -134,11 +150,20 @@ func (g *Generator) appendFacts(facts []fact, root *place, message []byte) []fac
 		}
 
 		p := places[i]
-		if p != nil && p.class != value.None && p.class == value.ClassOf(part.Type) && len(facts) < maxFacts {
-			facts = append(facts, newFact(p, part.Type.Kind, message[part.Start:part.End]))
+		if p == nil || p.class == value.None || p.class != value.ClassOf(part.Type) || len(facts) == maxFacts {
+			continue
+		}
+		if encoded := message[part.Start:part.End]; !p.isUnset(encoded) {
+			facts = append(facts, newFact(p, part.Type.Kind, encoded))
 		}
 	}
 	return facts
+}
+
+// isUnset reports whether a reply's value at p is the zero value of an ID, which stands for no object.
+func (p *place) isUnset(encoded []byte) bool {
+	isText := p.class == value.Text || p.class == value.Blob
+	return p.isResult && isText && len(bytes.Trim(value.Contents(p.class, encoded), "0-\x00")) == 0
 }
 
 // innerID returns the ID for Generator.enter of the value at a position within outer.
@@ -170,5 +195,11 @@ func (g *Generator) appendDecoded(facts []fact, m *method, decoded []byte) []fac
 }
 
 func newFact(p *place, kind candid.Kind, encoded []byte) fact {
-	return fact{place: p, kind: kind, encoded: encoded, hash: value.Hash(p.class, kind, encoded)}
+	f := fact{place: p, kind: kind, encoded: encoded, hash: value.Hash(p.class, kind, encoded)}
+	if p.namesObject() && p.class != value.Integer {
+		f.isID = p.looksLikeID && len(encoded) > 3 || len(encoded) > 16
+	} else if p.namesObject() {
+		f.isID = candid.Integer(kind, encoded).BitLen() > 16
+	}
+	return f
 }
