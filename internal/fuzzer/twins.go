@@ -131,14 +131,14 @@ func (t *twins) follow() error {
 
 		// The sequence that has just ended is the last choice, and so gets what the corpus leaves.
 		for ended := t.w.Trace; c.spent < share && !t.w.done(); {
-			trace := c.next(t.w.corpus)
+			trace, isNew := c.next(t.w.corpus)
 			if trace == nil {
 				trace, ended = ended, nil
 			}
 			if trace == nil || c.brief && t.hint != nil {
 				break
 			}
-			if err := t.check(c, trace); err != nil {
+			if err := t.check(c, trace, isNew); err != nil {
 				return err
 			}
 		}
@@ -152,14 +152,14 @@ func (t *twins) finish() error {
 		limit := 2*c.spent + seedWork
 		for first := c.spent == 0; !c.brief && c.spent < limit && !t.ended(); first = false {
 			// Even the shortest search checks something.
-			trace := c.next(t.w.corpus)
+			trace, isNew := c.next(t.w.corpus)
 			if trace == nil && !first {
 				break
 			}
 			if trace == nil {
 				trace = t.w.Trace
 			}
-			if err := t.check(c, trace); err != nil {
+			if err := t.check(c, trace, isNew); err != nil {
 				return err
 			}
 		}
@@ -173,8 +173,8 @@ func (t *twins) ended() bool {
 	return w.search.limit.Load() == 0 || len(w.found) >= maxWarnings || len(w.found) > 0 && !w.search.options.KeepGoing
 }
 
-// next returns the latest entry of the corpus that was not checked yet, or nil.
-func (c *twinCheck) next(corpus []*entry) *sequence.Trace {
+// next returns the latest entry of the corpus that was not checked yet, or nil. isNew is set if it has a new edge.
+func (c *twinCheck) next(corpus []*entry) (_ *sequence.Trace, isNew bool) {
 	for ; c.queued < len(corpus); c.queued++ {
 		e, urgent := corpus[c.queued], 0
 		if e.novelty == newEdge {
@@ -195,14 +195,14 @@ func (c *twinCheck) next(corpus []*entry) *sequence.Trace {
 			for part := trace; c.covered != nil && part.Len() > uncovered; part = part.Before {
 				c.covered[part] = true
 			}
-			return trace
+			return trace, urgent == 1
 		}
 	}
-	return nil
+	return nil, false
 }
 
 // check runs one sequence, and records what it shows.
-func (t *twins) check(c *twinCheck, trace *sequence.Trace) error {
+func (t *twins) check(c *twinCheck, trace *sequence.Trace, isNew bool) error {
 	// The first check pays for the installation.
 	var before uint64
 	if checker := t.checkers[c.program]; checker != nil {
@@ -212,6 +212,9 @@ func (t *twins) check(c *twinCheck, trace *sequence.Trace) error {
 	if err != nil {
 		return err
 	}
+
+	// Code that only a large state reaches, such as an eviction, is worth a long sequence.
+	checker.Deep = isNew && !c.brief
 	findings, err := c.check(checker, trace)
 	c.spent += checker.Work() - before
 

@@ -18,6 +18,8 @@ type Checker struct {
 	Counts Counts
 	// Ended, unless it is nil, is asked before each twin whether to give up.
 	Ended func() bool
+	// Deep makes the next checks run much more of a long sequence.
+	Deep bool
 
 	engine   *canister.Engine
 	original *machine
@@ -137,7 +139,10 @@ func (c *Checker) Prepare(base *sequence.Trace) (err error) {
 }
 
 // A search checks only the beginning of a long sequence, since each twin may repeat all of it.
-const maxSteps, maxCalls = 150, 300
+const (
+	usualSteps, usualCalls = 150, 300
+	deepSteps, deepCalls   = 1500, 10_000
+)
 
 // recordSearched runs the part of a search's sequence that is checked.
 func (c *Checker) recordSearched(t *sequence.Trace) (*run, error) {
@@ -149,6 +154,10 @@ func (c *Checker) recordSearched(t *sequence.Trace) (*run, error) {
 		r, from = c.prepared.prefix(len(c.prepared.calls)), c.base.Len()
 	}
 
+	maxSteps, maxCalls := usualSteps, usualCalls
+	if c.Deep {
+		maxSteps, maxCalls = deepSteps, deepCalls
+	}
 	for t.Len() > from+4*maxSteps {
 		t = t.Before
 	}
@@ -158,7 +167,7 @@ func (c *Checker) recordSearched(t *sequence.Trace) (*run, error) {
 	// Repetitions share what the other calls leave.
 	spare := maxCalls - len(steps)
 	for i := range steps {
-		steps[i].Times = min(steps[i].Times, 1+spare/4)
+		steps[i].Times = min(steps[i].Times, 1+spare/2)
 		spare -= max(steps[i].Times-1, 0)
 	}
 	return r, c.extend(r, hooks.Settings{}, slices.Values(steps))

@@ -42,7 +42,8 @@ const wholeEvery = 5
 func (c *Checker) checkSources(r *run, only hooks.Source) error {
 	// What is new in a search's sequence is its end. Only every few times do twins differ from its beginning.
 	initial := r.initial.reads
-	if c.searching && len(r.calls) > Window && c.searches%wholeEvery != 1 {
+	whole := len(r.calls) <= Window || c.searches%wholeEvery == 1 && (!c.Deep || len(r.calls) <= usualSteps)
+	if c.searching && !whole {
 		r.window, initial = len(r.calls)-Window, reads{}
 	}
 	read := r.reads()

@@ -109,3 +109,15 @@ func TestViolationIsShrunkAndSaved(t *testing.T) {
 	}
 	wantAll(t, string(v.Text), "lockstep-fuzz 3\n", "option fail-on nondeterminism\n", "calls app.range")
 }
+
+func TestOnlyADeepCheckReachesTheEndOfALongSequence(t *testing.T) {
+	c := mixedChecker(t, "")
+	trace := traceOf(t, c, strings.Repeat(`put ("a"); `, usualSteps)+"coin")
+	for _, c.Deep = range []bool{false, true} {
+		findings, err := c.Nondeterminism(trace)
+		must(t, err)
+		if (len(findings) > 0) != c.Deep {
+			t.Errorf("with Deep set to %v, the findings are %v", c.Deep, findings)
+		}
+	}
+}
