@@ -149,7 +149,7 @@ func (t *twins) follow() error {
 // finish checks the rest of the corpus for the problems that are named, after the worker has taken its last step.
 func (t *twins) finish() error {
 	for _, c := range t.checks {
-		limit := 2*c.spent + seedWork
+		limit := c.spent + max(c.spent/2, seedWork)
 		for first := c.spent == 0; !c.brief && c.spent < limit && !t.ended(); first = false {
 			// Even the shortest search checks something.
 			trace, isNew := c.next(t.w.corpus)
