@@ -88,6 +88,8 @@ type style struct {
 	// salt selects the favorite constant of each enum, and sameness is the percentage of values that have it.
 	salt     uint64
 	sameness int
+	// curious ignores which places hold dead objects. They may be just what a method needs that has not yet succeeded.
+	curious bool
 }
 
 var styleFactors = [][groups]float64{

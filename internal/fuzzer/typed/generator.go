@@ -58,7 +58,7 @@ func New(values *generate.Generator, methods []Method, now func() time.Time) *Ge
 // NewStyle chooses the mix of methods and values for the next sequence.
 func (g *Generator) NewStyle() {
 	g.style = style{factors: generate.Pick(g, styleFactors), recent: generate.Pick(g, []float64{0.2, 0.5, 0.8, 1}),
-		salt: g.Uint64(), sameness: generate.Pick(g, []int{0, 50, 90})}
+		salt: g.Uint64(), sameness: generate.Pick(g, []int{0, 50, 90}), curious: g.values.WithProbability(40)}
 
 	g.builder.refused = nil
 

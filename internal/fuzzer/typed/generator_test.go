@@ -21,6 +21,7 @@ var epoch = time.Date(2030, 1, 1, 7, 13, 5, 0, time.UTC)
 type program struct {
 	did   string
 	hints hints.Section
+	seed  uint64
 	// call returns the reply as text, or "" to refuse. depth is the number of checks that have passed.
 	call func(state map[string]string, method string, args []candid.Raw) (reply string, depth int)
 }
@@ -87,7 +88,7 @@ func (p program) newGenerator(d *candid.Description) (_ *Generator, names []stri
 	}
 
 	env := generate.Environment{Messages: func() *value.List { return nil }, Now: epoch.UnixNano}
-	values := generate.New(rand.New(rand.NewPCG(1, 2)), env)
+	values := generate.New(rand.New(rand.NewPCG(p.seed, 2)), env)
 	values.NewMix()
 	return New(values, methods, func() time.Time { return epoch }), names
 }
@@ -132,7 +133,9 @@ func TestIssuedValuesAreLearned(t *testing.T) {
 		}
 		return "", min(len(state[job]), 1)
 	}
-	wantRates(t, p.rates(t, 400), map[string]int{"claim": 40, "finish": 30})
+	for p.seed = range 3 {
+		wantRates(t, p.rates(t, 1500), map[string]int{"claim": 40, "finish": 20})
+	}
 }
 
 // An appointment moves only to a slot that is free, and so not to its own. Most IDs in a sequence are dead.
@@ -166,7 +169,11 @@ func TestTheStateOfObjectsIsLearned(t *testing.T) {
 		}
 		return "()", 0
 	}
-	wantRates(t, p.rates(t, 400), map[string]int{"book": 50, "cancel": 50, "move": 30})
+
+	// Few states of twelve calls allow a move. No seed may learn to avoid it altogether.
+	for p.seed = range 5 {
+		wantRates(t, p.rates(t, 400), map[string]int{"book": 40, "cancel": 40, "move": 6})
+	}
 }
 
 // Each check alone is passed by few values, so only the progress of failed calls can lead to a success.

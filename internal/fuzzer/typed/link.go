@@ -84,7 +84,7 @@ func (b *builder) offers(p *place) (all []offer, most float64) {
 	for _, from := range b.filled {
 		if from.class == p.class {
 			weight := p.link(from).weight(&p.total, linkDoubt)
-			if p.link(from).successes < 2 {
+			if p.link(from).successes < 2 && !b.style.curious {
 				weight *= max(from.use.lift(), leastPromise)
 			}
 			all = append(all, offer{from, weight})
@@ -128,7 +128,7 @@ func (b *builder) promiseOf(p *place, f *fact) float64 {
 	least := 1.0
 	for _, other := range b.facts {
 		if other.hash == f.hash && other.place.class == p.class {
-			least = min(least, p.outlook(other.place))
+			least = min(least, b.outlook(p, other.place))
 		}
 	}
 	for _, r := range b.refused {
@@ -140,9 +140,9 @@ func (b *builder) promiseOf(p *place, f *fact) float64 {
 }
 
 // outlook returns the lift of a link. Until that has succeeded, the other methods' experience counts too.
-func (p *place) outlook(from *place) float64 {
+func (b *builder) outlook(p, from *place) float64 {
 	link := p.link(from)
-	if link.successes < 2 {
+	if link.successes < 2 && !b.style.curious {
 		return min(link.lift(&p.total), from.use.lift())
 	}
 	return link.lift(&p.total)
