@@ -40,7 +40,7 @@ func originalSyncRange(trie, dictionary unsafe.Pointer, yield func(key, value an
 }
 
 //go:noinline
-func originalSelect(cases, order, pcs unsafe.Pointer, sends, receives int, block bool) (int, bool) {
+func originalSelect(cases *selectCase, order, pcs unsafe.Pointer, sends, receives int, block bool) (int, bool) {
 	panic(notRedirected)
 }
 
@@ -74,9 +74,6 @@ func originalNextGoroutine(processor uintptr) (goroutine uintptr, inheritTime bo
 
 //go:linkname runqput runtime.runqput
 func runqput(processor, goroutine uintptr, next bool)
-
-//go:linkname cheaprand runtime.cheaprand
-func cheaprand() uint32
 
 // mapHeader is the beginning of a maps.Map. A small map has no directory, and points to its group's control bytes.
 type mapHeader struct {
@@ -169,13 +166,23 @@ func hookSyncRange(trie, dictionary unsafe.Pointer, yield func(key, value any) b
 	}
 }
 
-// hookSelect advances the generator from which a select takes the order of its cases.
-func hookSelect(cases, order, pcs unsafe.Pointer, sends, receives int, block bool) (int, bool) {
-	if active() {
-		if s, varied := observe(Select, 0); varied {
-			for range 1 + s.Variant {
-				cheaprand()
-			}
+// selectCase is a runtime.scase. Those that send come first.
+type selectCase struct{ _, _ unsafe.Pointer }
+
+// hookSelect runs a select. A varied one first tries one of its cases alone, and so takes that one if it is ready.
+func hookSelect(cases *selectCase, order, pcs unsafe.Pointer, sends, receives int, block bool) (int, bool) {
+	if !active() || sends+receives == 0 {
+		return originalSelect(cases, order, pcs, sends, receives, block)
+	}
+
+	if s, varied := observe(Select, 0); varied {
+		first, isSend := int(s.Variant)%(sends+receives), 0
+		if first < sends {
+			isSend = 1
+		}
+		alone := &unsafe.Slice(cases, sends+receives)[first]
+		if chosen, received := originalSelect(alone, order, pcs, isSend, 1-isSend, false); chosen == 0 {
+			return first, received
 		}
 	}
 	return originalSelect(cases, order, pcs, sends, receives, block)

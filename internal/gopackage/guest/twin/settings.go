@@ -52,7 +52,8 @@ type Settings struct {
 	Source Source
 	Only   uint32
 	// Variant selects the variation. For MapOrder, one below SmallMap is the entry at which small maps begin. For
-	// Clock, each read advances the clock by Variant squared milliseconds. For Zone, see ZoneOffset.
+	// Select, it is the case that is tried first. For Clock, each read advances the clock by Variant squared
+	// milliseconds. For Zone, see ZoneOffset.
 	Variant uint8
 	// Skew is added to the wall clock, and Drift to the monotonic clock too. Both are in nanoseconds.
 	Skew, Drift int64
