@@ -105,7 +105,7 @@ func loadVersion(t testing.TB, name, path string) (*version, error) {
 		return nil, fmt.Errorf("%s cannot be installed as %s: %w", path, name, err)
 	}
 	_, isGo := p.Metadata(gopackage.Metadata)
-	return &version{Path: path, Go: isGo, Module: m, Queries: slices.Concat(p.Queries, p.CompositeQueries),
+	return &version{Path: path, Go: isGo, Module: m, Queries: m.AllQueries(),
 		constants: gopackage.ConstantsOf(p).Integers}, nil
 }
 

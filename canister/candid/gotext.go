@@ -23,3 +23,20 @@ func (d *Description) readGoExamples(did string) {
 		}
 	}
 }
+
+// goTagsDefinition matches the line that defines a struct with json tags. The comment maps them to fields, in JSON.
+var goTagsDefinition = regexp.MustCompile(`(?m)^type (\w+) = record [^/\n]*; //lockstep:tags (\{.*\})$`)
+
+// GoField returns the name of the field that has the given name in its json tag, if t stands for a Go struct. It
+// returns "" if there is none, and if the two names differ only in letter case and underscores.
+func (t *Type) GoField(tag string) string { return t.resolved().tags[tag] }
+
+// readGoTags gives the types of d the tags in the comments of did. It ignores a malformed list.
+func (d *Description) readGoTags(did string) {
+	for _, match := range goTagsDefinition.FindAllStringSubmatch(did, -1) {
+		var tags map[string]string
+		if t := d.types[match[1]]; t != nil && json.Unmarshal([]byte(match[2]), &tags) == nil {
+			t.tags = tags
+		}
+	}
+}

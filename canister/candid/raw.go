@@ -238,3 +238,7 @@ func (r Raw) Message() []byte {
 	}
 	return append(Header([]*Type{t}), r.data...)
 }
+
+// Encoded returns the value's type in its message, whose fields have no names, and its bytes. They alias the message.
+// The type of an absent value is nil.
+func (r Raw) Encoded() (*Type, []byte) { return r.typ, r.data }

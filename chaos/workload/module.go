@@ -108,6 +108,10 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	m := Module{Name: name, Wasm: wasm, Hash: p.Hash, Updates: p.Updates, Queries: p.Queries, composites: p.CompositeQueries}
 	m.Ticks = p.Has(program.TimerExport) || p.Has(program.HeartbeatExport)
 	_, m.goPackage = p.Metadata(program.GoMetadata)
+	if m.goPackage { // that query is the server's, and none of the package's
+		isExamples := func(query string) bool { return query == metadata.ExamplesExport }
+		m.Queries = slices.DeleteFunc(slices.Clone(m.Queries), isExamples)
+	}
 	m.KeepsState = m.goPackage || p.KeepMemory || p.Has(program.PreUpgradeExport) || p.Has(program.PostUpgradeExport)
 	if names, ok := p.Metadata(program.GoMetadata + ":left-out"); ok {
 		m.LeftOut = strings.Fields(string(names))

@@ -32,6 +32,8 @@ type App struct {
 	Slow func(step string) (done func())
 	// MayUpgrade makes Open prepare the upgrades of Spec.Modules, for plans.
 	MayUpgrade bool
+	// ReplaysJSON makes OpenFuzz build modules that take calls in JSON, which a search does not need.
+	ReplaysJSON bool
 
 	// Modules are those of Spec.Modules, or those in the state of Spec.Data.
 	Modules []workload.Module

@@ -51,6 +51,7 @@ func (a *App) readOrBuild(ctx context.Context, path string) (*gopackage.Module, 
 	done := a.slow("building the Go package " + path)
 	forSearch := a.sources != nil
 	options := gopackage.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch}
+	options.NoJSON = forSearch && !a.ReplaysJSON
 	m, err := gopackage.Build(ctx, path, options)
 	done()
 	if err != nil {

@@ -20,7 +20,8 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 		}
 
 		done := a.slow("building the Go package " + path + " for twins")
-		built, err := gopackage.Build(ctx, path, gopackage.Options{Cache: usercache.Default(), Twins: true})
+		options := gopackage.Options{Cache: usercache.Default(), Twins: true, NoJSON: true}
+		built, err := gopackage.Build(ctx, path, options)
 		done()
 		if err != nil {
 			return err

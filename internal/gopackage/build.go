@@ -28,6 +28,8 @@ type Options struct {
 	// Twins lets a search vary map order, random numbers and the clock, and reach the program's own snapshots. Such a
 	// module is not for replicas.
 	Twins bool
+	// NoJSON leaves out calls in JSON, which a search does not generate. The module then compiles faster.
+	NoJSON bool
 	// Flags select the program, together with GOFLAGS.
 	Flags Flags
 }
@@ -87,6 +89,9 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 		return nil, err
 	}
 
+	if !o.NoJSON {
+		s.addJSON(files, p)
+	}
 	if o.Twins {
 		s.addTwins(files, p)
 	}

@@ -143,7 +143,7 @@ func (s *source) modulePaths() (paths []string) {
 	return paths
 }
 
-// jsonTemplate is a file of its own, since package json would enlarge every module.
+// jsonTemplate is a file of its own, since package json would enlarge the module of every search.
 const jsonTemplate = `%spackage main
 
 import (

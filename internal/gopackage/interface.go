@@ -55,7 +55,8 @@ func (s *source) describe(p *program) string {
 		s.refusals = append(s.refusals, s.leftOut...)
 		s.refuse(p.constructor.Pos(), "%s has no update left, so clients could change nothing", s.typeName(p.state))
 	}
-	return metadata.InterfaceHeader + strings.Join(d.definitions, "") + service + "}\n" + p.names.Comment()
+	header := metadata.InterfaceHeader + metadata.JSONLine
+	return header + strings.Join(d.definitions, "") + service + "}\n" + p.names.Comment()
 }
 
 // fsmAdvice is for a package that is a state machine of hashicorp/raft.
@@ -176,8 +177,8 @@ func (d *describer) typ(t types.Type) string {
 		return basicTypes[basic.Kind()]
 	case isText(t) && !embedsText(t):
 		return d.define(t, d.text)
-	case isDefined:
-		return d.define(t, func(t types.Type) string { return d.compound(t) + ";" })
+	case isDefined || tagsComment(t) != "":
+		return d.define(t, func(t types.Type) string { return d.compound(t) + ";" + tagsComment(t) })
 	}
 	return d.compound(t)
 }
@@ -189,7 +190,7 @@ func (d *describer) define(t types.Type, body func(types.Type) string) string {
 	if i := slices.IndexFunc(d.named, func(other types.Type) bool { return types.Identical(t, other) }); i >= 0 {
 		return d.names[i]
 	}
-	name := "Text" // an unnamed struct that embeds a type with UnmarshalText
+	name := "Unnamed" // a struct that has tags, or embeds a type with UnmarshalText
 	if named, ok := t.(*types.Named); ok {
 		name = notInIdentifier.ReplaceAllString(named.Obj().Name(), "_")
 	}

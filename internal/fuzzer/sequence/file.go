@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
 // Files returns the paths of the .txt files in a folder, sorted.
@@ -27,4 +30,27 @@ func (c *Codec) ReadFile(path string) (*Sequence, error) {
 		return nil, err
 	}
 	return c.Parse(path, text)
+}
+
+// jsonCall matches a call whose argument begins with a bracket.
+var jsonCall = regexp.MustCompile(`(?m)^[^#\n]*\shex\s*5[bB]`)
+
+// HasJSONCall reports whether a file, or one of a folder's Files, has a call of a Go package in JSON. The answer
+// decides how the package is built, so it cannot wait for a Codec. Errors are left to ReadFile.
+func HasJSONCall(path string) bool {
+	files, err := Files(path)
+	if err != nil {
+		files = []string{path}
+	}
+
+	for _, file := range files {
+		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() || info.Size() > MaxFileBytes {
+			continue
+		}
+		data, _ := os.ReadFile(file)
+		if text, err := textfile.Decode(data); err == nil && jsonCall.Match(text) {
+			return true
+		}
+	}
+	return false
 }

@@ -75,7 +75,9 @@ func (b *Burst) Update(step uint64, size int) {
 	}
 
 	u := update.prepared
-	if err := u.decoder.Decode(argumentOfSize(size), m.params, u.params); err != nil {
+	if arg := argumentOfSize(size); isJSON(arg) {
+		m.serveJSON(arg)
+	} else if err := u.decoder.Decode(arg, m.params, u.params); err != nil {
 		reject(errorText(err))
 	} else {
 		b.Call(anchor.state, update.Method, u.variables)

@@ -1,5 +1,6 @@
 // Package guest is the part of a Go package's module that is the same for all packages. It is compiled for wasip1 by the
-// user's toolchain, so it and its subpackages use only the standard library of Go 1.24.
+// user's toolchain, so it and its subpackages use only the standard library of Go 1.24. Only protocall also uses the
+// program's own protobuf.
 //
 //	export ──▶ Method.Update ──codec──▶ the user's method ──codec──▶ reply
 //	                          a panic, or waiting for ever ──▶ trap with file and line
@@ -7,6 +8,8 @@
 //
 // background.go finds the goroutines and timers that an upgrade would lose, and collector.go keeps Go's collector within
 // a message's fuel. Both need the runtime's internals, which only internals_unsafe.go knows.
+//
+// json.go serves calls in JSON, with package jsoncall in place of codec.
 //
 // burst_unsafe.go has the faster calls that only a search makes.
 //

@@ -79,14 +79,18 @@ func (m *Method) call(arg []byte) ([]reflect.Value, error) {
 	if err != nil {
 		return nil, err
 	}
+	return m.invoke(in), nil
+}
 
+// invoke runs the method with the arguments that a client has sent.
+func (m *Method) invoke(in []reflect.Value) []reflect.Value {
 	if m.context {
 		in = append([]reflect.Value{reflect.ValueOf(context.Background())}, in...)
 	}
 	if m.fn.Type().IsVariadic() && !m.options {
-		return m.fn.CallSlice(in), nil
+		return m.fn.CallSlice(in)
 	}
-	return m.fn.Call(in), nil
+	return m.fn.Call(in)
 }
 
 // failure returns the error among a method's results, if any.
@@ -116,12 +120,26 @@ func untypedText(v any) string {
 
 // serve runs the method with the message's argument, and answers.
 func (m *Method) serve() {
-	out, err := m.call(argument())
+	arg := argument()
+	if isJSON(arg) {
+		m.serveJSON(arg)
+		return
+	}
+
+	out, err := m.call(arg)
 	if err != nil {
 		reject(errorText(err))
 		return
 	}
 	m.answer(out)
+}
+
+// serveUpdate is serve for a message whose changes stay.
+func (m *Method) serveUpdate() {
+	m.serve()
+	if jsonUsed && !jsonPrepared {
+		prepareJSON()
+	}
 }
 
 // answer replies with the method's results.
@@ -186,7 +204,7 @@ func (p Program) Init() {
 // Update handles a call of the update with the index i.
 func Update(i int) {
 	before := measureHeap()
-	runMethod(methods[i].serve)
+	runMethod(methods[i].serveUpdate)
 	if runtime.NumGoroutine() > idleGoroutines {
 		run(runGoroutines)
 	}
@@ -200,6 +218,11 @@ func Query(i int) { runMethod(methods[i].serve) }
 func Property(i int) {
 	runMethod(func() {
 		m := &methods[i]
+		if JSON != nil && isJSON(argument()) {
+			m.serve()
+			return
+		}
+
 		out, err := m.call(nil)
 		if err == nil {
 			err = m.failure(out)

@@ -60,6 +60,9 @@ type Type struct {
 	fields    []field // sorted by id; of a oneof, its cases
 }
 
+// Go returns the type whose values c converts.
+func (c *Type) Go() reflect.Type { return c.typ }
+
 type field struct {
 	id    uint32
 	index int

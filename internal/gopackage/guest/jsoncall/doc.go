@@ -1,0 +1,6 @@
+// Package jsoncall converts the arguments and results of a call in JSON, inside the module. It calls encoding/json
+// with the method's own types, and so has no rules of its own for values.
+//
+// Each argument is what json.Unmarshal makes of it, except that an unknown field is an error. Each result is what
+// json.Marshal makes of it. Package protocall takes over for protobuf messages.
+package jsoncall

@@ -1,0 +1,13 @@
+package metadata
+
+import "strings"
+
+// JSONLine follows InterfaceHeader in the interface of a module that takes calls in JSON.
+const JSONLine = "// Its methods also take JSON.\n"
+
+// TakesJSON reports whether did is the interface of such a module. Those of releases up to 0.5 take only Candid.
+func TakesJSON(did string) bool { return strings.HasPrefix(did, InterfaceHeader+JSONLine) }
+
+// ExamplesExport is a query of such a module that is in no interface. Its argument is a JSON array with the names of
+// each method's parameters, in the order of the methods' exported names. Its result has valid arguments for each.
+const ExamplesExport = "__lockstep_examples"
