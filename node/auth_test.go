@@ -109,6 +109,7 @@ func TestRolesOnAFollower(t *testing.T) {
 		"GET asks.canister.localhost/":     true,
 
 		"GET /v1/json": false, "POST /v1/json/sessions": true,
+		"GET /v2/json": false, "POST /v2/json/sessions": true,
 
 		"GET db.test/?canisterId=ryjl3-tyaaa-aaaaa-aaaba-cai": false, // plain
 		"GET db.test/?canisterId=r7inp-6aaaa-aaaaa-aaabq-cai": true,  // asks

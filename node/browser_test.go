@@ -33,7 +33,7 @@ func TestWebPagesAreRefused(t *testing.T) {
 		{"fetch of another site, no-cors", "POST", "/v1/canisters/x/update/wipe", addr,
 			map[string]string{"Origin": "https://evil.example", "Sec-Fetch-Site": "cross-site",
 				"Sec-Fetch-Mode": "no-cors"}, 403, "cluster call"},
-		{"a call in JSON by another site", "POST", "/v1/json/x/update/Wipe", addr,
+		{"a call in JSON by another site", "POST", "/v2/json/x/update/Wipe", addr,
 			map[string]string{"Origin": "https://evil.example", "Sec-Fetch-Site": "cross-site"}, 403, "cluster call"},
 		{"a page of another port here", "POST", "/v1/sessions", addr,
 			map[string]string{"Origin": "http://127.0.0.1:3000", "Sec-Fetch-Site": "same-site"}, 403, "cluster call"},

@@ -67,19 +67,32 @@ service : () -> {
 		escape(did), metadata.NamesSection, escape(count), escape(failure), len(count)-1, len(count), len(failure))
 }
 
-// jsonCall is a request below /v1/json, and the beginning of its response in the form "CODE OUTCOME RESULT-OR-ERROR".
+// jsonCall is a request in JSON, and the beginning of its response in the form "CODE OUTCOME RESULT-OR-ERROR".
 type jsonCall struct {
+	v2                bool // below /v2/json, and not /v1/json
 	path, body        string
 	session, sequence uint64
 	want              string
 }
 
-// check sends the call to a follower, again after an election, and returns the session in the response.
-func (call jsonCall) check(c *cluster) (session uint64) {
+// jsonResponse is a whole response in that form, and its session.
+type jsonResponse struct {
+	text    string
+	session uint64
+}
+
+// check sends the call to a follower, again after an election.
+func (call jsonCall) check(c *cluster) jsonResponse {
 	c.t.Helper()
+	prefix := "/v1/json/"
+	if call.v2 {
+		prefix = "/v2/json/"
+	}
+
 	var got string
+	var session uint64
 	c.eventually("an answer to "+call.path, func() bool {
-		url := "http://" + c.nodes[c.follower()].HTTPAddr() + "/v1/json/" + call.path
+		url := "http://" + c.nodes[c.follower()].HTTPAddr() + prefix + call.path
 		request, err := http.NewRequestWithContext(c.ctx, http.MethodPost, url, strings.NewReader(call.body))
 		if err != nil {
 			c.t.Fatal(err)
@@ -101,7 +114,7 @@ func (call jsonCall) check(c *cluster) (session uint64) {
 	if !strings.HasPrefix(got, call.want) || regexp.MustCompile(`(?i)candid|-cai|cycles`).MatchString(got) {
 		c.t.Errorf("%s %.60s (sequence %d): got %.300s, want %s", call.path, call.body, call.sequence, got, call.want)
 	}
-	return session
+	return jsonResponse{text: got, session: session}
 }
 
 func TestCallsInJSON(t *testing.T) {
@@ -163,7 +176,7 @@ func TestCallsInJSON(t *testing.T) {
 	})
 
 	t.Run("exactly once", func(*testing.T) {
-		session := jsonCall{path: "sessions", want: "200 ok"}.check(c)
+		session := jsonCall{path: "sessions", want: "200 ok"}.check(c).session
 		send := func(sequence uint64, method, body, want string) {
 			t.Helper()
 			jsonCall{path: "app/update/" + method, body: body, session: session, sequence: sequence, want: want}.check(c)

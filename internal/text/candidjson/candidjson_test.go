@@ -3,17 +3,20 @@ package candidjson
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-func parseTypes(t *testing.T, list string) []*candid.Type {
+func parseTypes(t testing.TB, list string) []*candid.Type {
 	t.Helper()
 	d, err := candid.Parse(`type Time = record { "time.sec" : int64; "time.nsec" : nat32 };
 		type Duration = record { "time.Duration" : int64 };
+		type Tree = record { data : vec int16; next : opt Tree };
 		type List = record { user_id : nat8; next : opt List };
 ` + "type Decimal = text; //lockstep:examples [\"1\"]" + `
 		service : (` + list + `) -> {}`)
@@ -114,5 +117,73 @@ func TestExampleIsValid(t *testing.T) {
 	got := Example(types, []string{"key"})
 	if _, err := Encode(got, types); got != want || err != nil {
 		t.Errorf("got %s (%v), want %s", got, err, want)
+	}
+}
+
+func TestDecodeCoerces(t *testing.T) {
+	for _, c := range []struct{ message, types, want string }{
+		{`(record { a = 1 : nat; extra = vec { opt "x" }; z = vec { true } })`,
+			`record { z : vec opt bool; a : int; missing : opt text }`, `{"a":1,"missing":null,"z":[true]}`},
+		{`(vec { record { 1 : int8; "a" } }, "extra")`, `vec record { int8; reserved }`, `{"1":null}`},
+		{`(record {})`, `record { a : text }`, ""},
+		{`(vec { 1 : int8 })`, `blob`, ""},
+		{`(variant { b })`, `variant { a }`, ""},
+	} {
+		message, err := candid.Encode(c.message, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := Decode(message, parseTypes(t, c.types)); c.want != "" && got != c.want || (c.want == "") == (err == nil) {
+			t.Errorf("%s as %s: got %s (%v), want %s", c.message, c.types, got, err, c.want)
+		}
+	}
+}
+
+// allocated returns the bytes that f allocates.
+func allocated(f func()) int {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	f()
+	runtime.ReadMemStats(&after)
+	return int(after.TotalAlloc - before.TotalAlloc)
+}
+
+func TestMemoryIsLinear(t *testing.T) {
+	const n, factor = 50_000, 16
+	numbers := "[0" + strings.Repeat(",0", n) + "]"
+	for name, c := range map[string]struct{ types, text string }{
+		"bytes":   {`blob`, "[" + numbers + "]"},
+		"lists":   {`vec vec bool`, "[[[]" + strings.Repeat(",[]", n) + "]]"},
+		"records": {`vec List`, `[[{}` + strings.Repeat(`,{}`, n) + "]]"},
+		"keys":    {`vec record { text; nat8 }`, `{"":0` + strings.Repeat(`,"":0`, n) + "}"},
+		"nested":  {`Tree`, strings.Repeat(`{"next":`, 90) + `{"data":` + numbers + strings.Repeat("}", 91)},
+		"invalid": {`Tree`, strings.Repeat(`{"next":`, 90) + `{"` + numbers + `":1` + strings.Repeat("}", 91)},
+	} {
+		types := parseTypes(t, c.types)
+		var message []byte
+		if size := allocated(func() { message, _ = Encode(c.text, types) }); size > factor*len(c.text) {
+			t.Errorf("%s: encoding %d bytes allocates %d", name, len(c.text), size)
+		}
+		if r, err := Read(message, types); err == nil && r.IndexBytes() > 4096 {
+			t.Errorf("%s: the index has %d bytes", name, r.IndexBytes())
+		} else if (err != nil) != (name == "invalid") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+// The time for a reply must not depend on the depth at which its data lies.
+func BenchmarkDecode(b *testing.B) {
+	types := parseTypes(b, `Tree`)
+	for _, depth := range []int{0, 90} {
+		text := strings.Repeat(`{"next":`, depth) + `{"data":[0` + strings.Repeat(",0", 500_000) + "]}" + strings.Repeat("}", depth)
+		message, _ := Encode(text, types)
+		b.Run(fmt.Sprint("depth", depth), func(b *testing.B) {
+			for b.Loop() {
+				if got, err := Decode(message, types); len(got) < len(text) {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }

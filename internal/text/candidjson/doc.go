@@ -10,6 +10,9 @@
 //	principal, Go's time and duration   string
 //	float that is not finite            "NaN", "+Inf" or "-Inf"
 //
-// In input, a field's name may differ in letter case and underscores, and a field that is missing or null is zero. An
-// unknown field is an error.
+// In input, a field's name may differ in letter case and underscores. A name that no field has may be that in a Go
+// field's json tag, and is otherwise an error. A field that is missing or null is zero.
+//
+// Both directions take time in proportion to their input and output, at any depth of nesting. They build no tree of
+// values, only an index of where the compound ones end (document.go, reply.go).
 package candidjson

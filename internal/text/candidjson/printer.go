@@ -3,172 +3,237 @@ package candidjson
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
+	"io"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
-// Decode converts a Candid message with values of the given types to JSON: a single value as itself, and any other
-// number of values as an array.
-func Decode(message []byte, types []*candid.Type) (string, error) {
-	args, err := candid.Args(message)
-	if err != nil {
-		return "", err
-	}
-	if len(args) < len(types) {
-		return "", fmt.Errorf("%d values, want %d", len(args), len(types))
-	}
-	p := printer{most: 1024 + 8*len(message)}
-	if len(types) == 1 {
-		p.value(args[0], types[0])
-	} else {
-		p.sequence("[]", len(types), func(i int) { p.value(args[i], types[i]) })
-	}
-	return p.out.String(), p.err
-}
+// flushBytes is the size at which a printer passes its output on.
+const flushBytes = 16 << 10
 
-// TypesOf returns the types that a message declares for its values, for use with Decode. A message has only the IDs of
-// fields, so their names are taken from names. complete is false if one is missing there.
-func TypesOf(message []byte, names map[uint32]string) (types []*candid.Type, complete bool, err error) {
-	parts, err := candid.Parts(nil, message)
-	if err != nil {
-		return nil, false, err
-	}
-
-	complete = true
-	for _, part := range parts {
-		t := part.Type.Resolved()
-		if part.Parent < 0 {
-			types = append(types, t)
-		}
-		for i := 0; i < len(t.Fields) && !isTuple(t); i++ {
-			f := &t.Fields[i]
-			f.Name = names[f.ID]
-			complete = complete && f.Name != ""
-		}
-	}
-	return types, complete, nil
-}
-
-// printer prints Candid values as JSON. It keeps the first error.
+// printer writes Candid values as JSON. It keeps the first error, and then prints nothing more.
 type printer struct {
-	out  bytes.Buffer
-	most int // bounds the length of a vec
-	err  error
+	*indexed
+	w       io.Writer
+	out     bytes.Buffer
+	layouts map[typePair]*layout
+	fields  []position // a stack, with the beginnings of the fields of the records that are being printed
+	depth   int
+	unnamed bool
+	err     error
 }
 
-func (p *printer) check(err error) bool {
-	p.err = cmp.Or(p.err, err)
-	return p.err == nil
+func (p *printer) fail(err error) { p.err = cmp.Or(p.err, err) }
+
+func (p *printer) flush() {
+	if p.err == nil {
+		_, p.err = p.w.Write(p.out.Bytes())
+	}
+	p.out.Reset()
 }
 
-// sequence prints n items between the two brackets.
-func (p *printer) sequence(brackets string, n int, item func(i int)) {
+func (p *printer) flushIfFull() {
+	if p.out.Len() >= flushBytes {
+		p.flush()
+	}
+}
+
+// separate begins the item with the index i.
+func (p *printer) separate(i int) {
+	if i > 0 {
+		p.out.WriteByte(',')
+	}
+}
+
+// null is the type of a field that a message lacks.
+var null = &candid.Type{Kind: candid.Null}
+
+// value prints the value at a position as the type t, and returns the position after it. sent is its type in the
+// message.
+func (p *printer) value(at position, sent, t *candid.Type) position {
+	p.flushIfFull()
+	if p.depth > 2*maxDepth { // a type such as D = opt D consumes nothing
+		p.fail(errors.New("a type has no values"))
+	}
+	if p.err != nil {
+		return at
+	}
+
+	p.depth++
+	at = p.byKind(at, sent, t.Resolved())
+	p.depth--
+	return at
+}
+
+func (p *printer) byKind(at position, sent, t *candid.Type) position {
+	isCompound := t.Kind == candid.Vec || t.Kind == candid.Variant || t.Kind == candid.Record && !t.IsGoTime()
+	switch {
+	case t.Kind == candid.Opt:
+		return p.opt(at, sent, t)
+	case !isCompound:
+		return p.scalar(at, sent, t)
+	case sent.Kind != t.Kind || isBlob(t) && !isBlob(sent):
+		p.fail(fmt.Errorf("a %s, not a %s", sent.Kind, t.Kind))
+		return at
+	case isBlob(t):
+		data, end := p.bytes(at)
+		p.blob(data)
+		return end
+	case t.Kind == candid.Vec:
+		return p.vec(at, sent, t)
+	case t.Kind == candid.Record:
+		return p.record(at, sent, t)
+	}
+	return p.variant(at, sent, t)
+}
+
+// opt follows Candid's subtyping: a value of another type is present.
+func (p *printer) opt(at position, sent, t *candid.Type) position {
+	some := sent.Kind != candid.Null && sent.Kind != candid.Reserved
+	if sent.Kind == candid.Opt {
+		some, sent = p.data[at.at] == 1, sent.Elem
+		at.at++
+	}
+	if some {
+		return p.value(at, sent, t.Elem)
+	}
+	p.out.WriteString("null")
+	return at
+}
+
+func (p *printer) vec(at position, sent, t *candid.Type) position {
+	brackets, item := "[]", p.value
+	if isMap(t) {
+		brackets, item = "{}", p.entry
+	}
+
+	n, at := p.number(at)
 	p.out.WriteByte(brackets[0])
-	for i := 0; i < n && p.err == nil; i++ {
-		if i > 0 {
-			p.out.WriteByte(',')
-		}
-		item(i)
+	for i := 0; uint64(i) < n && p.err == nil; i++ {
+		p.separate(i)
+		at = item(at, sent.Elem, t.Elem)
 	}
 	p.out.WriteByte(brackets[1])
+	return at
 }
 
-func (p *printer) literal(v any, err error) {
-	e := json.NewEncoder(&p.out)
-	if e.SetEscapeHTML(false); p.check(err) && p.check(e.Encode(v)) {
-		p.out.Truncate(p.out.Len() - 1) // the newline
+// entry prints a pair as a member of an object.
+func (p *printer) entry(at position, sent, t *candid.Type) position {
+	if sent.Kind != candid.Record {
+		p.fail(fmt.Errorf("a %s, not a record", sent.Kind))
+		return at
 	}
-}
 
-func (p *printer) value(r candid.Raw, t *candid.Type) {
-	switch t = t.Resolved(); {
-	case isBlob(t):
-		b, err := r.Blob()
-		p.literal(append([]byte{}, b...), err)
-	case t.Kind == candid.Text:
-		p.literal(r.Text())
-	case t.Kind == candid.Opt:
-		if v, some, err := r.Opt(); p.check(err) && some {
-			p.value(v, t.Elem)
-		} else {
-			p.out.WriteString("null")
-		}
-	case t.Kind == candid.Vec:
-		p.vec(r, t)
-	case t.Kind == candid.Record && !t.IsGoTime():
-		p.record(r, t)
-	case t.Kind == candid.Variant:
-		id, v, err := r.Case()
-		i := slices.IndexFunc(t.Fields, func(f candid.Field) bool { return f.ID == id })
-		if p.check(err) && i < 0 {
-			p.check(errors.New("a variant has an unknown case"))
-		}
-		p.sequence("{}", 1, func(int) { p.member(t.Fields[i].String(), v, t.Fields[i].Type) })
-	default:
-		text := p.scalar(r, t)
-		if json.Valid([]byte(text)) {
-			p.out.WriteString(text)
-		} else {
-			p.literal(text, nil)
-		}
+	pair := p.layoutOf(sent, t.Resolved()).fields
+	base, end := p.pushFields(at, sent)
+	isNumber := pair[0].declared.Kind != candid.Text
+	if isNumber {
+		p.out.WriteByte('"')
 	}
-}
+	p.field(base, pair[0])
+	if isNumber {
+		p.out.WriteByte('"')
+	}
 
-// scalar returns the Candid text of a value, without its type.
-func (p *printer) scalar(r candid.Raw, t *candid.Type) string {
-	names := map[uint32]string{}
-	for _, f := range t.Fields {
-		names[f.ID] = f.Name
-	}
-	text, err := candid.DecodeAs(r.Message(), []*candid.Type{t}, names)
-	if !p.check(err) {
-		return ""
-	}
-	return strings.TrimPrefix(strings.TrimSuffix(text[1:len(text)-1], " : "+t.Kind.String()), "principal ")
-}
-
-func (p *printer) member(name string, r candid.Raw, t *candid.Type) {
-	p.literal(name, nil)
 	p.out.WriteByte(':')
-	p.value(r, t)
+	p.field(base, pair[1])
+	p.fields = p.fields[:base]
+	return end
 }
 
-func (p *printer) item(r candid.Raw, id uint32) candid.Raw {
-	v, err := r.Item(id)
-	p.check(err)
-	return v
-}
-
-func (p *printer) vec(r candid.Raw, t *candid.Type) {
-	items, err := r.Vec(p.most)
-	if p.check(err); !isMap(t) {
-		p.sequence("[]", len(items), func(i int) { p.value(items[i], t.Elem) })
-		return
+func (p *printer) record(at position, sent, t *candid.Type) position {
+	l := p.layoutOf(sent, t)
+	base, end := p.pushFields(at, sent)
+	p.out.WriteByte(l.brackets[0])
+	for i, f := range l.fields {
+		p.separate(i)
+		p.out.WriteString(f.label)
+		p.field(base, f)
 	}
-	pair := t.Elem.Resolved().Fields
-	p.sequence("{}", len(items), func(i int) {
-		key, err := p.item(items[i], 0).Text()
-		if err != nil {
-			key = p.scalar(p.item(items[i], 0), pair[0].Type.Resolved())
+	p.out.WriteByte(l.brackets[1])
+	p.fields = p.fields[:base]
+	return end
+}
+
+// pushFields adds the beginnings of a record's fields to p.fields, from the index base on.
+func (p *printer) pushFields(at position, sent *candid.Type) (base int, end position) {
+	base = len(p.fields)
+	for _, f := range sent.Fields {
+		inner := at
+		if p.isIndexed(at, f.Type) {
+			inner.next++ // the field's own extent
 		}
-		p.member(key, p.item(items[i], 1), pair[1].Type)
-	})
-}
-
-func (p *printer) record(r candid.Raw, t *candid.Type) {
-	if isTuple(t) {
-		p.sequence("[]", len(t.Fields), func(i int) { p.value(p.item(r, uint32(i)), t.Fields[i].Type) })
-		return
+		p.fields = append(p.fields, inner)
+		at = p.skipField(at, f.Type)
 	}
-	fields := byName(t.Fields)
-	p.sequence("{}", len(fields), func(i int) { p.member(fields[i].String(), p.item(r, fields[i].ID), fields[i].Type) })
+	return base, at
 }
 
-func byName(fields []candid.Field) []candid.Field {
-	return slices.SortedFunc(slices.Values(fields), func(a, b candid.Field) int { return cmp.Compare(a.Name, b.Name) })
+func (p *printer) field(base int, f layoutField) {
+	var at position
+	if f.index >= 0 {
+		at = p.fields[base+f.index]
+	}
+	p.value(at, f.sent, f.declared)
+}
+
+func (p *printer) variant(at position, sent, t *candid.Type) position {
+	n, at := p.number(at)
+	i := indexOfField(t, sent.Fields[n].ID)
+	if i < 0 {
+		p.fail(errors.New("a variant has an unknown case"))
+		return at
+	}
+
+	p.out.WriteString("{" + p.label(t.Fields[i]))
+	at = p.value(at, sent.Fields[n].Type, t.Fields[i].Type)
+	p.out.WriteByte('}')
+	return at
+}
+
+// label returns the beginning of an object's member.
+func (p *printer) label(f candid.Field) string {
+	p.unnamed = p.unnamed || f.Name == ""
+	var text bytes.Buffer
+	writeLiteral(&text, f.String())
+	return text.String() + ":"
+}
+
+type typePair struct{ sent, declared *candid.Type }
+
+// layout says how a record is printed.
+type layout struct {
+	brackets string
+	fields   []layoutField
+}
+
+type layoutField struct {
+	typePair
+	label string // empty in a tuple
+	index int    // among the fields in the message, or -1
+}
+
+func (p *printer) layoutOf(sent, t *candid.Type) *layout {
+	if l := p.layouts[typePair{sent, t}]; l != nil {
+		return l
+	}
+
+	l, fields := &layout{brackets: "[]"}, t.Fields
+	if !isTuple(t) {
+		l.brackets, fields = "{}", byName(fields)
+	}
+	for _, f := range fields {
+		field := layoutField{typePair: typePair{null, f.Type.Resolved()}, index: indexOfField(sent, f.ID)}
+		if field.index >= 0 {
+			field.sent = sent.Fields[field.index].Type
+		}
+		if !isTuple(t) {
+			field.label = p.label(f)
+		}
+		l.fields = append(l.fields, field)
+	}
+	p.layouts[typePair{sent, t}] = l
+	return l
 }

@@ -7,9 +7,10 @@
 //
 // # JSON
 //
-// The paths below /v1/json call Go programs in JSON (json_calls.go). The leader converts the arguments with the
-// program's interface before it proposes the message, so the log has the same bytes as for any other client. The opt-in
-// is a path because the other routes ignore unknown headers and parameters, and accept any body.
+// The paths below /v2/json and /v1/json call Go programs in JSON (json_calls.go). Below /v2/json, the message's
+// argument is that JSON, and the module converts it (json_v2.go). Below /v1/json, the leader converts it to Candid with
+// the program's interface (json_v1.go). The opt-in is a path because the other routes ignore unknown headers and
+// parameters, and accept any body.
 //
 // # Limits
 //

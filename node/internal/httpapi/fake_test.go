@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -27,6 +28,11 @@ type fakeNode struct {
 	err        error  // returned by operations that need Raft or the disk
 	refusal    string // returned by Inspect
 	lagging    bool   // applies a change that raised the limits only in WaitLinearizable
+
+	// did, unless it is "", is the canisters' interface. They then answer with reply, and have the default limits.
+	did        string
+	reply      []byte
+	queueBytes int // 0 for 1 MiB
 
 	leaderless atomic.Bool // has lost its leader, and knows no other
 
@@ -91,9 +97,16 @@ func echo(arg []byte) wire.Answer {
 	return wire.Answer{Result: fsm.Result{Status: fsm.StatusReplied, Reply: arg}}
 }
 
+func (f *fakeNode) answer(arg []byte) wire.Answer {
+	if f.did != "" {
+		return echo(f.reply)
+	}
+	return echo(arg)
+}
+
 func (f fakeReplica) Submit(_ context.Context, m fsm.Message) (wire.Answer, error) {
 	f.record("%s %s %d.%d", m.Kind, m.Canister, m.Session, m.Sequence)
-	return echo(m.Arg), f.err
+	return f.answer(m.Arg), f.err
 }
 
 func (f fakeReplica) Enqueue(m fsm.Message) (Ticket, error) {
@@ -114,7 +127,7 @@ func (f fakeReplica) QueryLinearized(_ context.Context, q fsm.Query) (wire.Answe
 
 func (f fakeReplica) Query(q fsm.Query) (wire.Answer, error) {
 	f.record("query %s", q.Canister)
-	return echo(q.Arg), nil
+	return f.answer(q.Arg), nil
 }
 
 func (f fakeReplica) Checkpoint(context.Context) (io.ReadCloser, int64, error) {
@@ -130,12 +143,15 @@ func (t fakeTicket) Wait(context.Context) (wire.Answer, error) { return echo(t),
 type fakeMachine struct{ *fakeNode }
 
 func (fakeMachine) Status() fsm.MachineStatus              { return fsm.MachineStatus{} }
-func (fakeMachine) Interface(string) (string, bool)        { return "service : {}", true }
+func (f fakeMachine) Interface(string) (string, bool)      { return cmp.Or(f.did, "service : {}"), true }
 func (fakeMachine) Refusal(fsm.Code) string                { return "" }
 func (f fakeMachine) Inspect(*fsm.Message) (string, error) { return f.refusal, nil }
 func (fakeMachine) CodeOf(m *fsm.Message) (fsm.Code, bool) { return fsm.Code{}, hasModule(m.Kind) }
 
 func (f fakeMachine) Limits() fsm.Limits {
+	if f.did != "" {
+		return fsm.DefaultLimits()
+	}
 	if f.lagging && !strings.Contains(f.recorded(), "wait") {
 		return fsm.Limits{ArgBytes: 1, ModuleBytes: 1}
 	}
@@ -160,7 +176,7 @@ func serve(t *testing.T, f *fakeNode) *Server {
 	t.Helper()
 	logger := slog.New(slog.DiscardHandler)
 	s, err := Listen(Config{
-		ID: f.id, HTTPAddr: "127.0.0.1:0", QueueBytes: 1 << 20, RequestTimeout: time.Minute,
+		ID: f.id, HTTPAddr: "127.0.0.1:0", QueueBytes: cmp.Or(f.queueBytes, 1<<20), RequestTimeout: time.Minute,
 		ElectionTimeout: time.Minute,
 		Logger:          logger, Logs: telemetry.NewLogBuffer(), Metrics: telemetry.NewMetrics(f.id, logger),
 	}, f)

@@ -2,118 +2,86 @@ package httpapi
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
 // invalidCall is a method that no Go program can have.
 //
-// A call in a session that cannot be converted may be the retry of one that ran before an upgrade removed its method or
-// changed its parameters. Refusing it would tell the client that it did not run. So the leader proposes a call of this
-// method in its place. The session then either returns the stored result, or uses up the sequence number, so that a
-// copy that is still under way cannot run later.
+// An invalid call in a session may be the retry of one that ran before an upgrade removed its method or changed its
+// parameters. Refusing it would tell the client that it did not run. So the leader proposes a call of this method in
+// its place. The session then either returns the stored result, or uses up the sequence number, so that a copy that is
+// still under way cannot run later.
 const invalidCall = "(invalid-json-call)"
 
-// updateJSON handles POST /v1/json/{canister}/update/{method}.
-func (s *Server) updateJSON(w http.ResponseWriter, r *http.Request) {
-	r.Header.Del(wire.HeaderCaller) // a Go program does not see its caller
-	msg, in := s.accept(w, r, fsm.KindUpdate, "update")
-	if in == nil {
-		return
-	}
-	defer in.release()
+// A version of the JSON interface has one function of each type. Both take a call whose argument is the request's body.
+type (
+	submitJSON func(ctx context.Context, rep Replica, msg fsm.Message) (jsonAnswer, error)
+	readJSON   func(ctx context.Context, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error)
+)
 
-	answer, err := s.submitJSON(r.Context(), in.replica, msg)
-	in.answerJSON(answer, err)
+// updateJSON returns the handler of POST /VERSION/json/{canister}/update/{method}.
+func (s *Server) updateJSON(submit submitJSON) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Del(wire.HeaderCaller) // a Go program does not see its caller
+		msg, in := s.accept(w, r, fsm.KindUpdate, "update")
+		if in == nil {
+			return
+		}
+		defer in.release()
+
+		answer, err := submit(r.Context(), in.replica, msg)
+		in.answerJSON(answer, err)
+	}
 }
 
-// submitJSON converts a message whose argument is JSON, submits it, and converts its result.
-func (s *Server) submitJSON(ctx context.Context, rep Replica, msg fsm.Message) (jsonAnswer, error) {
-	// A new leader may not have applied an acknowledged upgrade yet.
-	if err := rep.WaitLinearizable(ctx); err != nil {
-		return jsonAnswer{}, wire.Refused(err)
-	}
-
-	request := fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg}
-	call, invalid, err := s.convert(ctx, rep.Machine(), request)
+// submitCall submits call in place of msg's method and argument. If invalid is not nil, it is why there is no call.
+func submitCall(ctx context.Context, rep Replica, msg fsm.Message, call goCall, invalid error) (wire.Answer, error) {
 	switch {
-	case err != nil:
-		return jsonAnswer{}, err
 	case invalid == nil:
 		msg.Method, msg.Arg = call.method, call.arg
 	case msg.Session == 0:
-		return jsonAnswer{}, invalid
+		return wire.Answer{}, invalid
 	default:
 		msg.Method, msg.Arg = invalidCall, nil
 	}
 
 	if err := admit(ctx, rep, &msg); err != nil {
-		return jsonAnswer{}, err
+		return wire.Answer{}, err
 	}
-	a, err := rep.Submit(ctx, msg)
-	if err != nil {
-		return jsonAnswer{}, err
-	}
-
-	// An upgrade may have come between the conversion and the call.
-	current, _ := s.programs.lookup(rep.Machine(), msg.Canister)
-	result := goResult{Answer: a, canister: msg.Canister, call: call, invalid: invalid, current: current}
-	return result.json(), nil
+	return rep.Submit(ctx, msg)
 }
 
-// queryJSON handles GET or POST /v1/json/{canister}/query/{method}.
-func (s *Server) queryJSON(w http.ResponseWriter, r *http.Request) {
-	r.Header.Del(wire.HeaderCaller)
-	s.acceptQuery(w, r, func(rep Replica, q fsm.Query, consistency string) {
-		answer, err := s.readJSON(r.Context(), rep, q, consistency)
-		s.endJSON(w, queryName, answer, err)
-	})
+// queryJSON returns the handler of GET or POST /VERSION/json/{canister}/query/{method}.
+func (s *Server) queryJSON(read readJSON) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Del(wire.HeaderCaller)
+		s.acceptQuery(w, r, func(rep Replica, q fsm.Query, consistency string) {
+			answer, err := read(r.Context(), rep, q, consistency)
+			s.endJSON(w, queryName, answer, err)
+		})
+	}
 }
 
-// readJSON converts a query whose argument is JSON, runs it, and converts its result.
-func (s *Server) readJSON(ctx context.Context, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error) {
-	call, invalid, err := s.convert(ctx, rep.Machine(), q)
-	switch {
-	case err != nil:
-		return jsonAnswer{}, err
-	case invalid != nil:
-		return jsonAnswer{}, invalid
-	case !isQuery(call.program.Methods[call.method]):
-		return jsonAnswer{}, wire.BadRequest("%s is an update: use /update/ in the path", q.Method)
+// readCall runs call in place of q's method and argument.
+func (s *Server) readCall(
+	ctx context.Context, rep Replica, q fsm.Query, call goCall, consistency string,
+) (wire.Answer, error) {
+	if !isQuery(call.program.Methods[call.method]) {
+		return wire.Answer{}, wire.BadRequest("%s is an update: use /update/ in the path", q.Method)
 	}
 
 	q.Method, q.Arg = call.method, call.arg
 	a, err := s.read(ctx, rep, q, consistency)
 	if err != nil {
-		return jsonAnswer{}, wire.Refused(err)
+		return a, wire.Refused(err)
 	}
-
-	current, _ := s.programs.lookup(rep.Machine(), q.Canister)
-	result := goResult{Answer: a, canister: q.Canister, call: call, current: current}
-	return result.json(), nil
+	return a, nil
 }
 
-// convert converts the call that q describes in JSON. invalid is the reason if the call does not fit the program, and
-// err is set if the server had no time for it. Conversions share the limit on concurrent queries, since they take CPU
-// time and a multiple of the body's memory.
-func (s *Server) convert(ctx context.Context, m Machine, q fsm.Query) (call goCall, invalid, err error) {
-	if err := ctxwait.Acquire(ctx, s.queries); err != nil {
-		return goCall{}, nil, wire.Refused(fmt.Errorf("wait for other calls: %w", err))
-	}
-	defer func() { <-s.queries }()
-
-	p, invalid := s.programs.lookup(m, q.Canister)
-	if invalid == nil {
-		call, invalid = p.newCall(q.Method, q.Arg, m.Limits().ArgBytes)
-	}
-	return call, invalid, nil
-}
-
-// openSessionJSON handles POST /v1/json/sessions.
+// openSessionJSON handles POST /VERSION/json/sessions.
 func (s *Server) openSessionJSON(w http.ResponseWriter, r *http.Request) {
 	r.Header.Del(wire.HeaderCaller)
 	msg, in := s.accept(w, r, fsm.KindOpenSession, "session")
@@ -138,10 +106,11 @@ func (in *accepted) answerJSON(answer jsonAnswer, err error) {
 
 // endJSON is end for a call in JSON.
 func (s *Server) endJSON(w http.ResponseWriter, name string, answer jsonAnswer, err error) {
+	defer s.Free(answer.held)
 	if s.count(name, err); err != nil {
 		s.failCall(w, err)
 		return
 	}
 	markCalled(w, answer.mark)
-	writeJSON(w, answer.code, answer)
+	answer.write(w)
 }

@@ -13,12 +13,13 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
-// programsReport is the body of /v1/json.
+// programsReport is the body of /v1/json and /v2/json.
 type programsReport struct {
 	Programs []programReport `json:"programs"`
 }
@@ -26,6 +27,8 @@ type programsReport struct {
 type programReport struct {
 	Name    string         `json:"name"`
 	Methods []methodReport `json:"methods"`
+	// Error says why the program has no methods below this path.
+	Error string `json:"error,omitempty"`
 }
 
 type methodReport struct {
@@ -36,40 +39,87 @@ type methodReport struct {
 	Curl string `json:"curl"`
 }
 
-// listPrograms handles GET /v1/json. It reads the local state, so that the dashboard needs no leader.
-func (s *Server) listPrograms(w http.ResponseWriter, r *http.Request) {
-	rep, err := s.backend.Serving()
-	if err != nil {
-		s.failCall(w, wire.Refused(err))
-		return
-	}
-	m := rep.Machine()
-	goNames, err := goMethodNames(r.Context(), m)
-	if err != nil {
-		s.failCall(w, wire.Refused(err))
-		return
-	}
+// exampleJSON returns valid arguments for each method of the named program, in the order of p.sorted.
+type exampleJSON func(ctx context.Context, rep Replica, name string, p *goProgram) ([]string, error)
 
-	report := programsReport{Programs: []programReport{}}
-	for _, name := range slices.Sorted(maps.Keys(goNames)) {
-		p, err := s.programs.lookup(m, name)
+// listPrograms returns the handler of GET /VERSION/json. It reads the local state, so that the dashboard needs no
+// leader.
+func (s *Server) listPrograms(examples exampleJSON) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		rep, err := s.backend.Serving()
 		if err != nil {
-			continue // it has just been replaced or deleted
+			s.failCall(w, wire.Refused(err))
+			return
 		}
-		program := programReport{Name: name, Methods: []methodReport{}}
-		for _, method := range slices.Sorted(maps.Keys(p.Methods)) {
-			entry := methodReport{Name: cmp.Or(goNames[name][method], method), Kind: "update",
-				Parameters: p.parameters(method)}
-			if isQuery(p.Methods[method]) {
-				entry.Kind = "query"
+		goNames, err := goMethodNames(r.Context(), rep.Machine())
+		if err != nil {
+			s.failCall(w, wire.Refused(err))
+			return
+		}
+
+		report := programsReport{Programs: []programReport{}}
+		for _, name := range slices.Sorted(maps.Keys(goNames)) {
+			p, err := s.programs.lookup(rep.Machine(), name)
+			if err != nil {
+				continue // it has just been replaced or deleted
 			}
-			path := "/v1/json/" + url.PathEscape(name) + "/" + entry.Kind + "/" + url.PathEscape(entry.Name)
-			entry.Curl = s.curlLine(r, path, candidjson.Example(p.Methods[method].Args, entry.Parameters))
-			program.Methods = append(program.Methods, entry)
+
+			program := programReport{Name: name, Methods: []methodReport{}}
+			bodies, err := examples(r.Context(), rep, name, p)
+			if err != nil {
+				program.Error = err.Error()
+			}
+			for i, method := range p.sorted()[:len(bodies)] {
+				entry := methodReport{Name: cmp.Or(goNames[name][method], method), Kind: "update",
+					Parameters: p.parameters(method)}
+				if isQuery(p.Methods[method]) {
+					entry.Kind = "query"
+				}
+				path := r.URL.Path + "/" + url.PathEscape(name) + "/" + entry.Kind + "/" + url.PathEscape(entry.Name)
+				entry.Curl = s.curlLine(r, path, bodies[i])
+				program.Methods = append(program.Methods, entry)
+			}
+			report.Programs = append(report.Programs, program)
 		}
-		report.Programs = append(report.Programs, program)
+		writeJSON(w, http.StatusOK, report)
 	}
-	writeJSON(w, http.StatusOK, report)
+}
+
+// examplesV1 is the exampleJSON of /v1/json.
+func examplesV1(_ context.Context, _ Replica, _ string, p *goProgram) (bodies []string, _ error) {
+	for _, method := range p.sorted() {
+		bodies = append(bodies, candidjson.Example(p.Methods[method].Args, p.parameters(method)))
+	}
+	return bodies, nil
+}
+
+// examplesV2 is the exampleJSON of /v2/json. It asks the module, since only the program's types know what they accept.
+func (s *Server) examplesV2(ctx context.Context, rep Replica, name string, p *goProgram) ([]string, error) {
+	if !metadata.TakesJSON(p.did) {
+		return nil, olderModule(name)
+	}
+	var names [][]string
+	for _, method := range p.sorted() {
+		names = append(names, p.parameters(method))
+	}
+	request, _ := json.Marshal(names) // strings always marshal
+
+	// The query fails if the program is stopped, or an unmarshaler does not end. Its methods are still worth listing.
+	q := fsm.Query{Canister: name, Method: metadata.ExamplesExport, Arg: request}
+	a, _ := s.read(ctx, rep, q, wire.ConsistencyStale)
+	reply, _ := codec.ParseJSONReply(a.Reply)
+	var examples []json.RawMessage
+	known := json.Unmarshal(reply.Text, &examples) == nil && len(examples) == len(names)
+
+	bodies := make([]string, len(names))
+	for i := range bodies {
+		if known {
+			bodies[i] = string(examples[i])
+		} else {
+			bodies[i] = "[" + strings.Join(slices.Repeat([]string{"null"}, len(names[i])), ",") + "]"
+		}
+	}
+	return bodies, nil
 }
 
 // goMethodNames returns a map for each Go program, from its methods' exported names to those in its source. The map is

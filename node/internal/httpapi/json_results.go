@@ -4,13 +4,11 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"maps"
+	"io"
 	"net/http"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -28,8 +26,11 @@ const (
 type jsonAnswer struct {
 	code int // the HTTP status, which is 200 only for outcomeOK
 	mark wire.CallMark
+	// stream, unless it is nil, writes the result in place of Result. held is what it has charged to Server.Hold.
+	stream func(io.Writer)
+	held   int
 
-	Outcome string          `json:"outcome"`
+	Outcome string          `json:"outcome,omitempty"`
 	Result  json.RawMessage `json:"result,omitempty"`
 	Error   *string         `json:"error,omitempty"` // a Go error's text may be empty
 	Session uint64          `json:"session,omitempty"`
@@ -51,24 +52,49 @@ func (j *jsonAnswer) fail(code int, outcome, text string) {
 	j.Error = &text
 }
 
+// lose reports that the method has returned, and why there is no result.
+func (j *jsonAnswer) lose(why string) {
+	j.fail(http.StatusGone, outcomeRan, fmt.Sprintf("the call ran in round %d, but %s", j.Round, why))
+}
+
+// write sends the response. The result does not pass through an encoder, which would hold a copy of it, and might
+// change its bytes. Write errors are ignored: the client may have disconnected.
+func (j jsonAnswer) write(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(j.code)
+	_, _ = io.WriteString(w, `{"outcome":"`+j.Outcome+`"`)
+	if j.Result != nil || j.stream != nil {
+		_, _ = io.WriteString(w, `,"result":`)
+		_, _ = w.Write(j.Result)
+	}
+	if j.stream != nil {
+		j.stream(w)
+	}
+
+	j.Outcome = ""
+	j.Result = nil
+	rest, _ := json.Marshal(j) // strings and numbers always marshal
+	rest[0] = ','
+	_, _ = w.Write(append(rest, '\n'))
+}
+
 // goResult is the state machine's answer to a call in JSON.
 type goResult struct {
 	wire.Answer
 	canister string
-	call     goCall
-	invalid  error      // why there is no call, and invalidCall was proposed
-	current  *goProgram // the interface after the answer, or nil
+	invalid  error // why there is no call, and invalidCall was proposed
 }
 
-// json converts the result.
-func (r *goResult) json() jsonAnswer {
-	j := newJSONAnswer(r.Answer)
+// json returns the response without a result. hasReply is set if the caller must complete it from r.Reply.
+func (r *goResult) json() (j jsonAnswer, hasReply bool) {
+	j = newJSONAnswer(r.Answer)
 	j.mark = r.Mark(r.canister)
-	ran := j.mark != wire.NotCalled
 
 	switch {
+	case r.Status == fsm.StatusReplied && r.Text != "":
+		j.lose("its result was too long to keep (limit SessionReplyBytes)")
 	case r.Status == fsm.StatusReplied || r.Status == fsm.StatusNoReply:
-		r.convertReply(&j)
+		return j, true
 	case r.Status == fsm.StatusTrapped || r.Status == fsm.StatusOutOfFuel:
 		j.fail(http.StatusInternalServerError, outcomePanic, strings.TrimPrefix(r.Text, "canister trapped: "))
 	case r.Status == fsm.StatusSessionExpired || r.Status == fsm.StatusStale:
@@ -76,72 +102,17 @@ func (r *goResult) json() jsonAnswer {
 	case r.invalid != nil:
 		code, _ := explain(r.invalid)
 		j.fail(code, outcomeRefused, r.invalid.Error())
-	case ran && r.call.isProperty():
-		j.fail(http.StatusUnprocessableEntity, outcomeError, r.Text)
-	case ran: // the program could not decode an argument, for example with UnmarshalText
+	case r.isRejection():
 		j.fail(http.StatusBadRequest, outcomeRefused, r.Text)
 	case strings.Contains(r.Text, invalidCall):
 		j.fail(http.StatusConflict, outcomeRefused, "an invalid call has used this sequence number: use the next one")
 	default:
 		j.fail(http.StatusConflict, outcomeRefused, r.Text)
 	}
-	return j
+	return j, false
 }
 
-// convertReply sets the outcome and the result of a method that has returned.
-func (r *goResult) convertReply(j *jsonAnswer) {
-	lost := fmt.Sprintf("the call ran in round %d, but ", r.Round)
-	if r.Status == fsm.StatusReplied && r.Text != "" {
-		j.fail(http.StatusGone, outcomeRan, lost+"its result was too long to keep (limit SessionReplyBytes)")
-		return
-	}
-	types, complete := r.replyTypes()
-	text, err := candidjson.Decode(r.Reply, types)
-	if err != nil {
-		j.fail(http.StatusGone, outcomeRan, lost+"its result cannot be written as JSON")
-		return
-	}
-
-	// Only a method with an error result replies with a variant, whose cases are Ok and Err.
-	if len(types) == 1 && types[0].Resolved().Kind == candid.Variant {
-		var message string
-		if quoted, failed := strings.CutPrefix(text, `{"Err":`); failed {
-			_ = json.Unmarshal([]byte(strings.TrimSuffix(quoted, "}")), &message) // Decode has written a string
-			j.fail(http.StatusUnprocessableEntity, outcomeError, message)
-			return
-		}
-		if value, succeeded := strings.CutPrefix(text, `{"Ok":`); succeeded {
-			text = strings.TrimSuffix(value, "}")
-		}
-	}
-	if len(types) == 0 {
-		text = "null" // as for a method whose only result is a nil error
-	}
-
-	j.Result = json.RawMessage(text)
-	if !complete {
-		j.fail(http.StatusGone, outcomeRan, lost+"the program has changed since: the result has numbers for the "+
-			"fields that it no longer has")
-	}
-}
-
-// replyTypes returns the types of the reply. complete is false if some of their fields have no names.
-func (r *goResult) replyTypes() (types []*candid.Type, complete bool) {
-	if p := r.call.program; p != nil && p == r.current && !r.Duplicate {
-		return p.Methods[r.call.method].Results, true
-	}
-
-	// The reply may come from another version of the program, or from another method that had this sequence number.
-	// Reading it with the wrong types would silently drop fields.
-	names := map[uint32]string{}
-	for _, name := range []string{"Ok", "Err", "time.sec", "time.nsec", "time.Duration"} {
-		names[candid.Hash(name)] = name
-	}
-	for _, p := range []*goProgram{r.call.program, r.current} {
-		if p != nil {
-			maps.Copy(names, p.Names())
-		}
-	}
-	types, complete, _ = candidjson.TypesOf(r.Reply, names) // Decode reports an invalid reply
-	return types, complete
+// isRejection reports whether the program itself has rejected the call, as it does if an argument does not decode.
+func (r *goResult) isRejection() bool {
+	return r.invalid == nil && r.Status == fsm.StatusRejected && r.Mark(r.canister) != wire.NotCalled
 }

@@ -74,7 +74,9 @@ type Server struct {
 	stop     context.CancelFunc
 	// queries is a semaphore that limits how many queries run at a time.
 	queries chan struct{}
-	// held is the total size of the request bodies in memory.
+	// conversions limits the large conversions of /v1/json in the same way.
+	conversions chan struct{}
+	// held is the total size of the request bodies in memory, and of what their conversions keep.
 	held atomic.Int64
 	// holds are the states that clients have pinned for reading.
 	holds holds
@@ -105,6 +107,8 @@ func Listen(cfg Config, backend Backend) (*Server, error) {
 		lifetime: ctx,
 		stop:     stop,
 		queries:  make(chan struct{}, 4*runtime.GOMAXPROCS(0)),
+
+		conversions: make(chan struct{}, largeConversions),
 		peerClient: &http.Client{
 			Transport: &http.Transport{
 				MaxIdleConnsPerHost: 256,

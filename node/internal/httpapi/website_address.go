@@ -41,10 +41,10 @@ func canonicalPrincipal(text string) (string, error) {
 }
 
 // namedSite returns the principal of the canister that a request to the node's own host names, or "". The paths
-// below /v1 never name one. Nor does a Referer for the other paths of routes, so a link from a canister's page still
-// leads to the dashboard.
+// below /v1 and /v2/json never name one. Nor does a Referer for the other paths of routes, so a link from a canister's
+// page still leads to the dashboard.
 func (g *originGuard) namedSite(r *http.Request, routes *http.ServeMux) (string, error) {
-	if strings.HasPrefix(r.URL.Path, "/v1/") {
+	if strings.HasPrefix(r.URL.Path, "/v1/") || strings.HasPrefix(r.URL.Path+"/", "/v2/json/") {
 		return "", nil
 	}
 	if query := r.URL.Query(); query.Has(canisterParameter) {

@@ -103,16 +103,24 @@ function copyButton(code) {
   return button;
 }
 
+// listPrograms returns the Go programs. A module of an earlier release has methods only below /v1/json.
+async function listPrograms() {
+  const { programs } = await ask("/v2/json");
+  if (!programs.some(p => p.error)) return programs;
+  const older = (await ask("/v1/json")).programs;
+  return programs.map(p => p.error && older.find(o => o.name === p.name) || p);
+}
+
 // showMethods lists the methods of Go programs. It redraws them only after a module has changed, so that a selection stays.
 async function showMethods(canisters) {
   const modules = JSON.stringify(canisters.map(c => [c.name, c.module]));
   if (modules === listedModules) return;
-  const report = await ask("/v1/json").catch(() => null); // a replica that is not serving has no list
-  if (!report) return;
+  const programs = await listPrograms().catch(() => null); // a replica that is not serving has no list
+  if (!programs) return;
   listedModules = modules;
 
   at("methods").replaceChildren();
-  for (const p of report.programs) {
+  for (const p of programs) {
     for (const m of p.methods) {
       const title = document.createElement("dt"), line = document.createElement("dd"), command = element("code", m.curl);
       title.append(element("code", `${p.name}.${m.name}(${m.parameters.join(", ")})`), " ", element("small", m.kind));
@@ -120,7 +128,7 @@ async function showMethods(canisters) {
       at("methods").append(title, line);
     }
   }
-  at("programs").hidden = report.programs.length === 0;
+  at("programs").hidden = programs.length === 0;
 }
 
 // rate compares one process with itself, since each counts messages from its own start. It takes the one that was furthest: another may be catching up.

@@ -1,0 +1,109 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/node/internal/wire"
+)
+
+// Below /v2/json, the module converts arguments and results, with encoding/json and the program's own types. The server
+// passes the text on, so nothing that it does depends on the version of the program that will run the call.
+
+// submitV2 is the submitJSON of /v2/json.
+func (s *Server) submitV2(ctx context.Context, rep Replica, msg fsm.Message) (jsonAnswer, error) {
+	q := fsm.Query{Canister: msg.Canister, Method: msg.Method, Arg: msg.Arg}
+	call, invalid := s.newCallV2(rep.Machine(), q)
+
+	// Only a refusal needs the newest state. A new leader may not have applied an acknowledged upgrade yet.
+	if invalid != nil {
+		if err := rep.WaitLinearizable(ctx); err != nil {
+			return jsonAnswer{}, wire.Refused(err)
+		}
+		call, invalid = s.newCallV2(rep.Machine(), q)
+	}
+
+	a, err := submitCall(ctx, rep, msg, call, invalid)
+	if err != nil {
+		return jsonAnswer{}, err
+	}
+	return answerV2(goResult{Answer: a, canister: msg.Canister, invalid: invalid}), nil
+}
+
+// readV2 is the readJSON of /v2/json.
+func (s *Server) readV2(ctx context.Context, rep Replica, q fsm.Query, consistency string) (jsonAnswer, error) {
+	call, err := s.newCallV2(rep.Machine(), q)
+	if err != nil {
+		return jsonAnswer{}, err
+	}
+	a, err := s.readCall(ctx, rep, q, call, consistency)
+	if err != nil {
+		return jsonAnswer{}, err
+	}
+	return answerV2(goResult{Answer: a, canister: q.Canister}), nil
+}
+
+// newCallV2 checks the call that q describes against the local state. The error is a *wire.StatusError.
+func (s *Server) newCallV2(m Machine, q fsm.Query) (goCall, error) {
+	p, err := s.programs.lookup(m, q.Canister)
+	if err != nil {
+		return goCall{}, err
+	}
+	if !metadata.TakesJSON(p.did) {
+		return goCall{}, olderModule(q.Canister)
+	}
+	call, err := p.newCall(q.Method)
+	if err != nil {
+		return goCall{}, err
+	}
+
+	// The text is checked before it gets brackets, with which 1,2 would be valid.
+	call.arg = trimBody(q.Arg)
+	if !json.Valid(call.arg) {
+		return goCall{}, wire.BadRequest(`%s: invalid JSON: %w; want an array of the arguments, such as [5, "text"]`,
+			q.Method, json.Unmarshal(call.arg, new(json.RawMessage)))
+	}
+	if !codec.IsJSON(call.arg) {
+		call.arg = slices.Concat([]byte("["), call.arg, []byte("]"))
+	}
+	if limit := m.Limits().ArgBytes; uint64(len(call.arg)) > limit {
+		return goCall{}, argumentsTooLarge(limit)
+	}
+	return call, nil
+}
+
+func olderModule(name string) error {
+	return &wire.StatusError{Code: http.StatusConflict, Err: fmt.Errorf("the module of %q was built by an earlier "+
+		"release, and takes no calls below /v2/json: build it again, and upgrade the program to the new module", name)}
+}
+
+// notCandid is the text with which the module of an earlier release rejects JSON.
+const notCandid = "invalid argument: not Candid: it does not begin with DIDL"
+
+func answerV2(r goResult) jsonAnswer {
+	if r.isRejection() && r.Text == notCandid { // such a module came between the check and the call
+		r.invalid = olderModule(r.canister)
+	}
+	j, hasReply := r.json()
+	if !hasReply {
+		return j
+	}
+
+	switch reply, ok := codec.ParseJSONReply(r.Reply); {
+	case !ok && r.Duplicate:
+		j.lose("its first attempt was not made below /v2/json, so its result has another form")
+	case !ok:
+		j.lose("the program was replaced by one that does not answer in JSON")
+	case reply.Failed:
+		j.fail(http.StatusUnprocessableEntity, outcomeError, string(reply.Text))
+	default:
+		j.Result = reply.Text
+	}
+	return j
+}
