@@ -38,7 +38,7 @@ type ScenarioCall struct {
 	Step int
 	// Time is the time of its round.
 	Time time.Time
-	// Method is the module's name of the method, and Arg its argument in Candid.
+	// Method is the module's name of the method, and Arg its argument in Candid or JSON.
 	Method string
 	Arg    []byte
 	// References name the values in Arg that came from the replies of earlier calls.

@@ -10,19 +10,20 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// jsonPrefix begins the path of a call of a Go program in JSON.
-const jsonPrefix = "/v1/json/"
+// The beginnings of the path of a call of a Go program in JSON.
+const jsonV1, jsonV2 = "/v1/json/", "/v2/json/"
 
-// listenJSON is listen for a path below jsonPrefix.
-func (r *Recorder) listenJSON(request *http.Request) listener {
-	parts := strings.Split(strings.TrimPrefix(request.URL.Path, jsonPrefix), "/")
+// listenJSON is listen for a path below such a prefix.
+func (r *Recorder) listenJSON(request *http.Request, prefix string) listener {
+	parts := strings.Split(strings.TrimPrefix(request.URL.Path, prefix), "/")
 	if len(parts) != 3 || parts[1] != "update" && parts[1] != "query" {
 		return nil
 	}
-	e, ok := invocation(request, jsonPrefix)
+	e, ok := invocation(request, prefix)
 	if !ok {
 		return nil
 	}
@@ -31,12 +32,12 @@ func (r *Recorder) listenJSON(request *http.Request) listener {
 	e.Text = parts[0] + "." + gonames.Exported(parts[2])
 	e.Caller = ""
 	c := r.begin(e)
-	return &wholeBody{done: func(_ int, body []byte) { c.end(jsonResult(c.class, body)) }}
+	return &wholeBody{done: func(_ int, body []byte) { c.end(jsonResult(c.class, prefix, body)) }}
 }
 
 // jsonResult returns the Returned event for the response to a call in JSON. Its HTTP status does not say whether the
 // state machine has decided, as it does for bytes: the field status does.
-func jsonResult(class history.Class, body []byte) history.Event {
+func jsonResult(class history.Class, prefix string, body []byte) history.Event {
 	var answer struct {
 		node.Response
 		Outcome string          `json:"outcome"`
@@ -63,6 +64,15 @@ func jsonResult(class history.Class, body []byte) history.Event {
 		response.Text = answer.Error
 	}
 	e := sender.ReturnedEvent(class, response)
-	e.Digest = 0 // the reply's bytes are unknown
+
+	// The checks compare the digest with that of the replicas' reply, whose bytes only /v2/json reveals.
+	e.Digest = 0
+	if prefix == jsonV2 && (answer.Outcome == "ok" || answer.Outcome == "error") {
+		reply := codec.JSONReply{Text: answer.Result}
+		if answer.Outcome == "error" {
+			reply = codec.JSONReply{Text: []byte(answer.Error), Failed: true}
+		}
+		e.Digest = sender.Digest(answer.Status, reply.Append(nil), "")
+	}
 	return e
 }

@@ -11,7 +11,10 @@ import (
 	"testing/iotest"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/sender"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/ic/agent"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
 )
@@ -98,6 +101,8 @@ func TestRequests(t *testing.T) {
 		{"POST /v1/json/kv/update/put", "", 400, `{"error":"bad","outcome":"refused"}`, "1 update kv.put()|1 refused bad"},
 		{"POST /v1/json/kv/update/put", "", 504, `{"error":"lost","outcome":"unknown"}`, "1 update kv.put()|1 unknown lost"},
 		{"POST /v1/json/sessions", "", 200, `{"outcome":"ok","session":2,"status":"replied"}`, ""},
+		{"POST /v2/json/kv/update/PutID", "[1]", 200, `{"outcome":"ok","result":{"A":1},"status":"replied","round":4}`,
+			`1 update kv.put_id([1])|1 ok replied {"A":1}`},
 		{"GET /v1/canisters/kv/interface", "", 200, "{}", ""},
 		{"POST http://kv.localhost/v1/canisters/kv/update/put", "", 200, replied, ""},
 	} {
@@ -109,7 +114,7 @@ func TestRequests(t *testing.T) {
 
 // Otherwise a method that only ever returns errors would pass as tested.
 func TestGoErrorInJSONIsRecordedAsAnError(t *testing.T) {
-	e := jsonResult(history.Update, []byte(`{"outcome":"error","error":"busy","status":"replied","round":4}`))
+	e := jsonResult(history.Update, jsonV1, []byte(`{"outcome":"error","error":"busy","status":"replied","round":4}`))
 	if class := callresult.Of(e.Text, []byte(e.Data.Bytes), nil); class != callresult.ErrorReply || e.Ran != 4 {
 		t.Errorf("%+v has the class %d, want an error reply in round 4", e, class)
 	}
@@ -157,4 +162,17 @@ func TestSignedCallEndsWhenItsStatusIsRead(t *testing.T) {
 		send(poll, http.StatusOK, map[string]any{"certificate": certificate})
 	}
 	h.want("1 update aaaaa-aa.put(a=1)", "2 query aaaaa-aa.get()", "2 ok replied 1", "1 ok replied done")
+}
+
+// The checks compare a digest with that of the replicas' reply.
+func TestV2RevealsTheReply(t *testing.T) {
+	for body, reply := range map[string]codec.JSONReply{
+		`{"outcome":"ok","result":{"a":"\u003c"},"status":"replied"}`: {Text: []byte(`{"a":"\u003c"}`)},
+		`{"outcome":"error","error":"\u003c","status":"replied"}`:     {Text: []byte("<"), Failed: true},
+	} {
+		want := sender.Digest(fsm.StatusReplied, reply.Append(nil), "")
+		if got := jsonResult(history.Update, jsonV2, []byte(body)).Digest; got != want {
+			t.Errorf("%s has the digest %v, want %v", body, got, want)
+		}
+	}
 }

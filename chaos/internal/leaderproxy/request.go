@@ -36,6 +36,9 @@ func (c class) repeatable() bool { return c.readOnly || c.once }
 // icRoute matches the paths of the Internet Computer's HTTP interface. Canisters' web sites serve these paths too.
 var icRoute = regexp.MustCompile(`^/api/v\d+/(status$|canister/|subnet/)`)
 
+// programRoute matches the paths that name a canister.
+var programRoute = regexp.MustCompile(`^/(v1/canisters|v[12]/json)/`)
+
 func classify(r *http.Request) class {
 	path, get := r.URL.Path, r.Method == http.MethodGet || r.Method == http.MethodHead
 	inSession := strings.TrimLeft(r.Header.Get(headerSession), "0") != ""
@@ -48,9 +51,9 @@ func classify(r *http.Request) class {
 		return class{readOnly: true, call: true}
 	case path == "/v1/messages":
 		return class{stream: true}
-	case path == "/v1/sessions", path == "/v1/json/sessions": // a second session does no harm
-		return class{readOnly: true, call: true}
-	case len(parts) > 2 && parts[0] == "v1" && (parts[1] == "canisters" || parts[1] == "json"):
+	case path == "/v1/sessions", path == "/v1/json/sessions", path == "/v2/json/sessions":
+		return class{readOnly: true, call: true} // a second session does no harm
+	case programRoute.MatchString(path):
 		query := get || len(parts) > 3 && parts[3] == "query"
 		stale := query && r.URL.Query().Get("consistency") == "stale"
 		call := len(parts) > 4 && (parts[3] == "update" || parts[3] == "query") ||
@@ -71,7 +74,8 @@ func classify(r *http.Request) class {
 // Only a replica knows whether a Referer makes a request one for a site. Such a request is classified by its method,
 // and its update is not repeated either: every request carries headerQueryOnly at first.
 func IsSite(r *http.Request) bool {
-	if r.URL.Query().Has("canisterId") && !strings.HasPrefix(r.URL.Path, "/v1/") {
+	isAPI := strings.HasPrefix(r.URL.Path, "/v1/") || strings.HasPrefix(r.URL.Path+"/", "/v2/json/")
+	if r.URL.Query().Has("canisterId") && !isAPI {
 		return true
 	}
 	host := r.Host

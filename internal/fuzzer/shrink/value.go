@@ -20,6 +20,10 @@ func (s *shrinker) simplifyValues() {
 		if s.steps[i].Action != sequence.Call || s.fixed(&s.steps[i]) {
 			continue
 		}
+		if s.isJSON(&s.steps[i]) {
+			s.simplifyJSON(i)
+			continue
+		}
 		if _, err := candid.Parts(nil, s.steps[i].Arg); err != nil {
 			s.simplifyRaw(i)
 			continue

@@ -1,5 +1,7 @@
 package value
 
+import "github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+
 // Call is a successful call of a Go package, as the head of the list of all such calls in a sequence. The list is
 // immutable, so saved states share it.
 type Call struct {
@@ -31,6 +33,14 @@ func (c *Call) Then(next Call) *Call {
 	}
 	if len(next.Reply) > MaxMessageBytes {
 		next.Reply = nil
+	}
+
+	// A call in JSON has its values in texts.
+	if codec.IsJSON(next.Arg) {
+		next.Arg = InCandid(next.Arg)
+	}
+	if r, ok := codec.ParseJSONReply(next.Reply); ok {
+		next.Decoded = valuesOf(r.Text)
 	}
 	next.Older = c
 	return &next

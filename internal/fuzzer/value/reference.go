@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
 
 // Reference says that a value in a call's argument came from an earlier reply. A random ID changes whenever an earlier
@@ -50,6 +51,9 @@ func (c Cache) Resolve(calls *Call, arg []byte, references []Reference) []byte {
 	}
 	if len(now) == 0 {
 		return arg
+	}
+	if codec.IsJSON(arg) {
+		return ReplaceInJSON(arg, now)
 	}
 
 	var out []byte
@@ -109,6 +113,7 @@ func (c Cache) Bind(calls *Call, arg []byte, constants []string) (references []R
 		return nil
 	}
 
+	arg = InCandid(arg)
 	parts := c.Decode(arg).Parts
 	for i, p := range parts {
 		// Most integers are small, and converting them would cost more than all the rest.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
 
 func message(t *testing.T, text string) []byte {
@@ -81,6 +82,20 @@ func TestReferencesFollowTheReply(t *testing.T) {
 		if got := cache.Resolve(callsOf(t, c.after), arg, references); !bytes.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
+	}
+}
+
+func TestReferencesInJSONCalls(t *testing.T) {
+	issue := func(arg, result string) *Call {
+		return (*Call)(nil).Then(Call{Label: 1, Arg: []byte(arg), Reply: codec.JSONReply{Text: []byte(result)}.Append(nil)})
+	}
+	cache, arg := Cache{}, []byte(`[{"order": "first\u002did", "n": 18446744070000012345}, "my-name", 1.5]`)
+
+	before := issue(`["my-name"]`, `{"id": "first-id", "key": 18446744070000012345, "owner": "my-name"}`)
+	after := issue(`["my-name"]`, `{"id": "later\"id", "key": 7, "owner": "another"}`)
+	const want = `[{"order": "later\"id", "n": 7}, "my-name", 1.5]`
+	if got := cache.Resolve(after, arg, cache.Bind(before, arg, nil)); string(got) != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

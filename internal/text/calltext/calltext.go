@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
 
 // Limits in bytes, beyond which output is cut.
@@ -20,6 +21,10 @@ const (
 
 // Call formats a call of a method. d is the canister's interface, and may be nil.
 func Call(method string, arg []byte, d *candid.Description) string {
+	if args, ok := jsonArguments(arg); ok && d != nil {
+		return Plain(method) + args
+	}
+
 	var p printer
 	if values, types, ok := decode(arg, signature(method, d).Args); ok {
 		p.list("()", len(values), func(i int) { p.value(values[i], types[i]) })
@@ -36,6 +41,10 @@ func Call(method string, arg []byte, d *candid.Description) string {
 
 // Reply formats a method's reply. d is the canister's interface, and may be nil.
 func Reply(method string, reply []byte, d *candid.Description) string {
+	if r, ok := codec.ParseJSONReply(reply); ok && !r.Failed {
+		return jsonResult(r.Text)
+	}
+
 	var p printer
 	switch values, types, ok := decode(reply, signature(method, d).Results); {
 	case !ok && IsText(reply):

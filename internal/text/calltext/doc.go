@@ -7,5 +7,7 @@
 // left out: an error's text has no quotes, and every other Candid text has. Bytes that are not Candid are shown as text
 // if possible, and otherwise in hexadecimal. Long values are cut, so two different values may look the same.
 //
+// A call in JSON is shown in its JSON.
+//
 // The output is valid UTF-8 without control characters.
 package calltext

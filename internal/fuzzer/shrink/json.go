@@ -1,0 +1,59 @@
+package shrink
+
+import (
+	"math/big"
+	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+)
+
+// isJSON reports whether a step calls a Go package in JSON.
+func (s *shrinker) isJSON(step *sequence.Step) bool {
+	a := s.r.App(step.Canister)
+	return step.Action == sequence.Call && a != nil && a.IsGoPackage() && codec.IsJSON(step.Arg)
+}
+
+// simplifyJSON makes the strings and integers of step i smaller, first in all calls in JSON and then in that one.
+func (s *shrinker) simplifyJSON(i int) {
+	label, values := s.steps[i].Label, value.InCandid(s.steps[i].Arg)
+	parts, _ := candid.Parts(nil, values) // a long argument has none
+	tried := map[value.Scalar]bool{}
+	for n := range parts {
+		now, ok := value.ScalarOf(values, parts, n)
+		if !ok || tried[now] || s.spent() {
+			continue
+		}
+		tried[now] = true
+
+		now = s.simplifyScalar(now, s.isJSON)
+		s.simplifyScalar(now, func(step *sequence.Step) bool { return step.Label == label })
+	}
+}
+
+// simplifyScalar replaces a value in the selected steps by the simplest that still fails, and returns that.
+func (s *shrinker) simplifyScalar(now value.Scalar, selected func(*sequence.Step) bool) value.Scalar {
+	try := func(text string) bool {
+		candidate := value.Scalar{Text: text, IsInteger: now.IsInteger}
+		kept := s.change(func(steps []sequence.Step) {
+			for i := range steps {
+				if selected(&steps[i]) {
+					steps[i].Arg = value.ReplaceInJSON(steps[i].Arg, map[value.Scalar]value.Scalar{now: candidate})
+				}
+			}
+		})
+		if kept {
+			now = candidate
+		}
+		return kept
+	}
+
+	if n, _ := new(big.Int).SetString(now.Text, 10); now.IsInteger {
+		simplifyInteger(n, func(n *big.Int) bool { return try(n.String()) })
+	} else {
+		simplifyBytes([]byte(now.Text), func(b []byte) bool { return utf8.Valid(b) && try(string(b)) })
+	}
+	return now
+}
