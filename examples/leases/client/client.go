@@ -127,7 +127,7 @@ func isTransient(code int) bool {
 func (c *Client) post(ctx context.Context, path string, header http.Header, body []byte) (int, response, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
-	url := c.URLs[c.replica] + "/v1/json/" + path
+	url := c.URLs[c.replica] + "/v2/json/" + path
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
 		return 0, response{Outcome: "refused", Error: err.Error()}, nil

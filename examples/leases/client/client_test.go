@@ -35,7 +35,7 @@ func TestRetries(t *testing.T) {
 			script, sessions := strings.Fields(test.script+" ok"), 0
 			var sent []string
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if r.URL.Path == "/v1/json/sessions" {
+				if r.URL.Path == "/v2/json/sessions" {
 					sessions++
 					fmt.Fprintf(w, `{"outcome":"ok","session":%d}`, sessions)
 					return

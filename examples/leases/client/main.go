@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// Lease is the service's Lease. Results name fields in snake case, so a field UserID would need the tag json:"user_id".
+// Lease has the fields of the service's Lease. A client may also import that type: both sides use encoding/json.
 type Lease struct {
 	Owner string
 	Token uint64
