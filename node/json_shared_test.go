@@ -62,7 +62,8 @@ func (g *sharedTypes) file(n int) string {
 			file += fmt.Sprintf("%sT%d\n", strings.Repeat("*", g.IntN(2)), g.IntN(g.current))
 		}
 		for i := range 1 + g.IntN(4) {
-			tag := strings.Trim(g.pick("_ _ userId b c a-b -"), "_") + strings.Trim(g.pick("_ _ ,omitempty ,omitzero ,string"), "_")
+			tag := strings.Trim(g.pick("_ _ userId b c a-b -"), "_") +
+				strings.Trim(g.pick("_ _ ,omitempty ,omitzero ,string"), "_")
 			file += fmt.Sprintf("%s%d %s `json:%q`\n", g.pick("F UserID"), i, g.typ(2), tag)
 		}
 		file += "}\n"
@@ -103,7 +104,7 @@ func TestSharedTypes(t *testing.T) {
 
 	t.Run("generated types", func(t *testing.T) {
 		url := "http://" + c.nodes[c.leader()].HTTPAddr() + "/v2/json/app"
-		run := exec.CommandContext(c.ctx, "go", "run", "./client", url, fmt.Sprint(sweep.Size(20, 100)), fmt.Sprint(*jsonSeed))
+		run := exec.CommandContext(c.ctx, "go", "run", "./client", url, sweep.Size("20", "100"), fmt.Sprint(*jsonSeed))
 		run.Dir = dir
 		out, err := run.CombinedOutput()
 		if t.Logf("-json-seed=%d: %s", *jsonSeed, out); err != nil {
@@ -116,16 +117,19 @@ func TestSharedTypes(t *testing.T) {
 			{path: "app/query/InvariantEmpty", want: "200 ok null"},
 			{path: "app/update/Pay", body: "\ufeff 12.5", want: `200 ok {"sum":12.5,"at":"20`},
 			{path: "app/update/pay", body: "[-1]", want: "422 error no <refunds>"},
-			{path: "app/update/Measure", want: "500 panic the result cannot be written as JSON, so the method's changes are undone"},
+			{path: "app/update/Measure",
+				want: "500 panic the result cannot be written as JSON, so the method's changes are undone"},
 			{path: "app/query/InvariantEmpty?consistency=linearizable", want: "422 error not empty"},
 			{path: "app/update/Invite", body: `["a@b", "paid", ["c@d"]]`, want: "200 ok null"},
 			{path: "app/update/Invite", body: `["a@b", "paid", ["c"]]`, want: "400 refused invalid argument 3: "},
 			{path: "app/update/Invite", body: `[1]`, want: "400 refused 1 arguments, the method takes 3"},
-			{path: "app/update/Invite", body: `"a@b", "paid", null`, want: "400 refused bad request: Invite: invalid JSON"},
+			{path: "app/update/Invite", body: `"a@b", "paid", null`,
+				want: "400 refused bad request: Invite: invalid JSON"},
 			{path: "app/query/Pay", body: "[1]", want: "400 refused bad request: Pay is an update"},
 			{path: "app/query/__lockstep_examples", want: "404 refused the program has no method"},
 			{path: "counter/update/add", want: `404 refused "counter" is not a Go package`},
-			{path: "old/update/Next", body: "[1]", want: `409 refused the module of "old" was built by an earlier release`},
+			{path: "old/update/Next", body: "[1]",
+				want: `409 refused the module of "old" was built by an earlier release`},
 			{path: "old/query/InvariantFalse", want: "409 refused the module"},
 		} {
 			call.v2 = true

@@ -67,12 +67,12 @@ func TestProtobufMessages(t *testing.T) {
 		}
 
 		// A call in JSON has the messages in protojson.
+		put := []byte(`["j", ["x", "y"], "2030-01-31T12:00:00.5Z"]`)
+		u.apply(fsm.Message{Kind: fsm.KindUpdate, Method: "put", Arg: put}, "^replied")
 		for _, c := range []struct{ method, args, want string }{
 			{"get", `["j"]`, `["x","y"]`},
 			{"last", `[{}]`, `"2030-01-31T12:00:00.5Z"`},
 		} {
-			u.apply(fsm.Message{Kind: fsm.KindUpdate, Method: "put", Arg: []byte(`["j", ["x", "y"], "2030-01-31T12:00:00.5Z"]`)},
-				"^replied")
 			result := u.apply(fsm.Message{Kind: fsm.KindUpdate, Method: c.method, Arg: []byte(c.args)}, "^replied")
 			if got, _ := codec.ParseJSONReply(result.Reply); string(got.Text) != c.want {
 				t.Errorf("%s %s in JSON returns %s, want %s", c.method, c.args, got.Text, c.want)

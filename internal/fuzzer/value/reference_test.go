@@ -87,7 +87,8 @@ func TestReferencesFollowTheReply(t *testing.T) {
 
 func TestReferencesInJSONCalls(t *testing.T) {
 	issue := func(arg, result string) *Call {
-		return (*Call)(nil).Then(Call{Label: 1, Arg: []byte(arg), Reply: codec.JSONReply{Text: []byte(result)}.Append(nil)})
+		reply := codec.JSONReply{Text: []byte(result)}.Append(nil)
+		return (*Call)(nil).Then(Call{Label: 1, Arg: []byte(arg), Reply: reply})
 	}
 	cache, arg := Cache{}, []byte(`[{"order": "first\u002did", "n": 18446744070000012345}, "my-name", 1.5]`)
 

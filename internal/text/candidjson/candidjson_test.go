@@ -133,7 +133,8 @@ func TestDecodeCoerces(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := Decode(message, parseTypes(t, c.types)); c.want != "" && got != c.want || (c.want == "") == (err == nil) {
+		got, err := Decode(message, parseTypes(t, c.types))
+		if c.want != "" && got != c.want || (c.want == "") == (err == nil) {
 			t.Errorf("%s as %s: got %s (%v), want %s", c.message, c.types, got, err, c.want)
 		}
 	}
@@ -176,7 +177,8 @@ func TestMemoryIsLinear(t *testing.T) {
 func BenchmarkDecode(b *testing.B) {
 	types := parseTypes(b, `Tree`)
 	for _, depth := range []int{0, 90} {
-		text := strings.Repeat(`{"next":`, depth) + `{"data":[0` + strings.Repeat(",0", 500_000) + "]}" + strings.Repeat("}", depth)
+		data := `{"data":[0` + strings.Repeat(",0", 500_000) + "]}"
+		text := strings.Repeat(`{"next":`, depth) + data + strings.Repeat("}", depth)
 		message, _ := Encode(text, types)
 		b.Run(fmt.Sprint("depth", depth), func(b *testing.B) {
 			for b.Loop() {

@@ -78,7 +78,8 @@ func TestV1WithinMemoryCap(t *testing.T) {
 	var wg sync.WaitGroup
 	for range queries {
 		wg.Go(func() {
-			if code, length := postJSON(t, s, "/v1/json/app/query/Fits", body); code != http.StatusOK || length < 200*records {
+			code, length := postJSON(t, s, "/v1/json/app/query/Fits", body)
+			if code != http.StatusOK || length < 200*records {
 				t.Errorf("got status %d and %d bytes", code, length)
 			}
 		})

@@ -39,7 +39,8 @@ func TestMessagesUseProtojson(t *testing.T) {
 		{typ: map[int][]*structpb.Value{}, in: `{"2": [{"a": true}], "1": []}`, want: `{"1":[],"2":[{"a":true}]}`},
 		{typ: plain{}, in: `{"Wait": {"seconds": 1}}`, want: `{"Wait":{"seconds":1}}`},
 	} {
-		if got := echo(&jsoncall.Codec{Messages: Messages{}}, reflect.TypeOf(c.typ), c.in); !strings.HasSuffix(got, c.want) {
+		got := echo(&jsoncall.Codec{Messages: Messages{}}, reflect.TypeOf(c.typ), c.in)
+		if !strings.HasSuffix(got, c.want) {
 			t.Errorf("%s as %T: got %s, want %s", c.in, c.typ, got, c.want)
 		}
 	}

@@ -193,7 +193,8 @@ func main() {
 			body := fmt.Appendf(nil, "[%s, %s]", args[0], args[1])
 			outcome, result := direct(method, args)
 			if got := post(url+"/update/"+name, body); got.Outcome != outcome || string(got.Result) != result {
-				log.Fatalf("%s %s\ngot  %s %s%s\nwant %s %s", name, body, got.Outcome, got.Result, got.Error, outcome, result)
+				log.Fatalf("%s %s\ngot  %s %s%s\nwant %s %s",
+					name, body, got.Outcome, got.Result, got.Error, outcome, result)
 			}
 			counts[outcome]++
 		}
