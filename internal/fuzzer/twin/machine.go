@@ -23,9 +23,6 @@ func (r *reads) add(other reads) {
 	}
 }
 
-// ordered reports whether an order was read that differs between replicas.
-func (r *reads) ordered() bool { return r[hooks.MapOrder]+r[hooks.Select]+r[hooks.Goroutines] > 0 }
-
 // outcome is the result of a call on one side, and the state after it.
 type outcome struct {
 	result fsm.Result

@@ -172,6 +172,9 @@ func (v programVerdict) agreed() string {
 	if read == nil {
 		return fmt.Sprintf("The updates%s read no order, no random numbers and no clock in %s", v.of, sequences)
 	}
+	if last := len(read) - 1; last > 1 {
+		read = []string{strings.Join(read[:last], ", "), read[last]}
+	}
 	return fmt.Sprintf("Twins%s agreed in %s, of which %s", v.of, sequences, strings.Join(read, " and "))
 }
 
