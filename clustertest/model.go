@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -97,9 +98,16 @@ func parameters(fn reflect.Type, call Call, arg []byte) ([]reflect.Value, error)
 	for i := range in {
 		in[i] = reflect.New(fn.In(i)).Elem()
 	}
+
+	// A Call and the program's context may precede the message's arguments, in either order.
+	extras := map[reflect.Type]any{
+		reflect.TypeFor[Call]():            call,
+		reflect.TypeFor[context.Context](): context.Background(),
+	}
 	args := in
-	if len(in) > 0 && fn.In(0) == reflect.TypeFor[Call]() {
-		in[0], args = reflect.ValueOf(call), in[1:]
+	for len(args) > 0 && extras[args[0].Type()] != nil {
+		args[0].Set(reflect.ValueOf(extras[args[0].Type()]))
+		args = args[1:]
 	}
 	return in, call.Reply.method.DecodeArgs(arg, args)
 }
