@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/internal/localcluster"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // judge stops the observer and returns the verdict. It keeps the cluster's directory as evidence if the replicas
@@ -80,7 +81,8 @@ func (r *run) conclude(settled bool) check.Verdict {
 // v's judgement and sentence replace those of checks.
 func (v Verdict) overrule(checks check.Verdict) check.Verdict {
 	if j := v.Judgement.Check(); j != check.Agreed && j != checks.Judgement {
-		checks.Judgement, checks.Sentence, checks.Outside = j, v.Sentence, true
+		checks.Judgement, checks.Outside = j, true
+		checks.Sentence = wording.Record(&checks, wording.Of(&v, v.Sentence))
 	}
 	return checks
 }

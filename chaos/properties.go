@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/appproperty/propertymonitor"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -41,8 +42,8 @@ func (r *run) installAll(ctx context.Context, modules []workload.Module) error {
 	for _, c := range installed {
 		principal := principalOf(c.ID)
 		if want, ok := expected[c.Name]; ok && want != principal {
-			return fmt.Errorf("canister %s became %s, not %s as --init and the environment variables assumed: use a new data folder",
-				c.Name, principal, want)
+			return wording.Errorf("canister %s became %s, not %s as --init and the environment variables assumed: "+
+				"use a new data folder", c.Name, principal, want)
 		}
 		m, err := r.moduleOf(ctx, c.Name, modules)
 		if err != nil {
@@ -115,7 +116,7 @@ func (r *run) moduleOf(ctx context.Context, name string, modules []workload.Modu
 	m := workload.Module{Name: name}
 	did, err := r.remote.client.Interface(ctx, name)
 	if err != nil {
-		return m, fmt.Errorf("ask for the interface of canister %s: %w", name, err)
+		return m, wording.Errorf("ask for the interface of canister %s: %w", name, err)
 	}
 	d, err := candid.Parse(did)
 	if err != nil {
@@ -139,7 +140,7 @@ func (r *remote) canisters(ctx context.Context) ([]node.CanisterReport, error) {
 	for i, address := range r.addresses {
 		status, err := r.client.Status(ctx, address)
 		if err != nil {
-			failure = fmt.Errorf("ask %s for its canisters: %w", r.names[i], err)
+			failure = wording.Errorf("ask %s for its canisters: %w", r.names[i], err)
 			continue
 		}
 		answered = true

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty/propertymonitor"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -120,7 +121,7 @@ func (r *remote) installOne(ctx context.Context, m workload.Module) (there bool,
 	case errors.As(err, &call) && call.Outcome == node.OutcomeUnknown && ctx.Err() == nil:
 		return r.has(ctx, m)
 	case err != nil:
-		return false, fmt.Errorf("install canister %s: %w", m.Name, err)
+		return false, wording.Errorf("install canister %s: %w", m.Name, err)
 	case response.Status == fsm.StatusReplied || response.Status == fsm.StatusNoReply:
 		return true, nil
 	}
@@ -146,14 +147,14 @@ func (r *remote) has(ctx context.Context, m workload.Module) (bool, error) {
 			continue
 		}
 		if have := status.Canisters[i].Module; have != m.Hash.String() {
-			return false, fmt.Errorf("canister %s exists already with another module (%.16s…, not %.16s…): "+
+			return false, wording.Errorf("canister %s exists already with another module (%.16s…, not %.16s…): "+
 				"use another name or another --data, or replace the module with cluster up and cluster upgrade",
 				m.Name, have, m.Hash)
 		}
 		found = true
 	}
 	if len(silent) == len(r.addresses) {
-		return false, fmt.Errorf("look for canister %s: %w", m.Name, errors.Join(silent...))
+		return false, wording.Errorf("look for canister %s: %w", m.Name, errors.Join(silent...))
 	}
 	return found, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Judgement is the result of a run without faults. It corresponds to a check.Judgement.
@@ -64,6 +65,8 @@ type Evidence struct {
 
 // Verdict is the result of a run.
 type Verdict struct {
+	wordings
+
 	Judgement Judgement `json:"judgement"`
 	// Sentence states the judgement and its reasons.
 	Sentence     string           `json:"sentence"`
@@ -82,6 +85,9 @@ type Verdict struct {
 	// Audits has the full memory audit of each replica.
 	Audits []MemoryAudit `json:"audits,omitempty"`
 }
+
+// wordings has the parts of a verdict's sentence, from which the commands render it.
+type wordings = wording.Book
 
 // ReplicaVerdict is one line of the verdict's table.
 type ReplicaVerdict struct {
@@ -145,7 +151,26 @@ func Judge(e Evidence) Verdict {
 		v.Warnings = e.Checks.Warnings
 		v.Sentence += e.Checks.WarningText()
 	}
+	wording.Record(&v, wording.Within(v.Sentence, e.quoted(judgement)...))
 	return v
+}
+
+// quoted returns the findings about the user's programs that a sentence with the judgement j may quote, in its order.
+func (e *Evidence) quoted(j check.Judgement) (texts []wording.Text) {
+	if j == check.Undecided {
+		noneDone, allErrors, _ := check.Shortfalls(e.Traffic.Methods)
+		texts = append(texts, noneDone, allErrors)
+	}
+	if e.Checks == nil {
+		return texts
+	}
+
+	for _, f := range e.Checks.Findings {
+		if f.Checker == check.Properties && f.State != check.Held {
+			texts = append(texts, wording.Of(e.Checks, f.Reason))
+		}
+	}
+	return append(texts, wording.Of(e.Checks, e.Checks.WarningText()))
 }
 
 // openChecks returns the checkers' undecided findings. It omits liveness, because a run may send only queries.

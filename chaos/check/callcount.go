@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 	"github.com/lockstep-raft/lockstep/internal/text/calltext"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // CallCount counts the calls of one method that had the same outcome.
@@ -126,6 +127,8 @@ func (c CallCount) Title() string {
 	return method
 }
 
+func (c CallCount) subject() wording.Text { return wording.Titled(c.Title()) }
+
 // maxShortReason bounds a reason in a line of text, in bytes.
 const maxShortReason = 120
 
@@ -163,24 +166,27 @@ func deciding(calls []CallCount) (what string, sent []CallCount) {
 // NothingDone returns an explanation if updates were sent and none was carried out, and "" otherwise. The explanation
 // names the most common outcome. In a run without updates, the same test is applied to the queries. Replies with errors
 // are left to OnlyErrors. It also explains a call that has reached a function that is missing on wasip1.
-func NothingDone(calls []CallCount) string {
+func NothingDone(calls []CallCount) string { return nothingDone(calls).String() }
+
+func nothingDone(calls []CallCount) wording.Text {
 	for _, c := range calls {
 		if missing := callresult.Missing(c.Reason); missing != "" {
-			return textfile.Escape(missing, "")
+			return wording.Verbatim(missing).Escaped()
 		}
 	}
 
 	what, sent := deciding(calls)
 	if len(sent) == 0 || slices.ContainsFunc(sent, CallCount.carriedOut) {
-		return ""
+		return nil
 	}
 	if answered := slices.DeleteFunc(slices.Clone(sent), CallCount.unanswered); len(answered) > 0 {
 		sent = answered // cluster faults do not explain why the canisters do nothing
 	}
 	most := slices.MaxFunc(sent, func(a, b CallCount) int { return cmp.Compare(a.Calls, b.Calls) })
-	text := fmt.Sprintf("no %s succeeded, most often %s ended %s", what, textfile.Escape(most.Method, ""), most.Ended)
+	text := wording.Format("no %s succeeded, most often %s ended %s", what, wording.Method(most.Method).Escaped(),
+		most.Ended)
 	if reason := most.ShortReason(); reason != "" {
-		text += ": " + strings.TrimSuffix(reason, ".")
+		text = wording.Format("%s: %s", text, wording.Outcome(most.Ended, strings.TrimSuffix(reason, ".")))
 	}
 	return text
 }

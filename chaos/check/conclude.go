@@ -1,28 +1,32 @@
 package check
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // conclude derives the judgement and its sentence from the findings. It sets v.Untested.
-func (s *Suite) conclude(v *Verdict) (Judgement, string) {
-	open := s.doubts(v)
-	j, reasons := Grounds{Broken: s.violations(v), Open: open}.Judge()
+func (s *Suite) conclude(v *Verdict) (Judgement, wording.Text) {
+	broken, open := s.violations(v), s.doubts(v)
+	j, reasons := Grounds{Broken: wording.Strings(broken), Open: wording.Strings(open)}.Judge()
 	v.Untested = j == Undecided && len(open) == s.untested(v)
-	if j == Agreed {
-		return j, s.agreed(v)
+
+	switch j {
+	case Agreed:
+		return j, wording.Verbatim(s.agreed(v))
+	case Violated:
+		return j, wording.Format("VIOLATION: %s.", wording.Within(reasons, broken...))
 	}
-	return j, strings.ToUpper(j.String()) + ": " + reasons + "."
+	return j, wording.Format("UNDECIDED: %s.", wording.Within(reasons, open...))
 }
 
 // violations describes the violation that was found first and counts the others. It sets v.Leading to that violation's
 // checker.
-func (s *Suite) violations(v *Verdict) []string {
+func (s *Suite) violations(v *Verdict) []wording.Text {
 	found := uint64(0)
 	for _, f := range v.Findings {
 		if f.State == Broken {
@@ -38,32 +42,46 @@ func (s *Suite) violations(v *Verdict) []string {
 	if found > 1 {
 		text += fmt.Sprintf(" (%s found too)", plural(found-1, "more violation was", "more violations were"))
 	}
-	return []string{text}
+	return []wording.Text{wording.Within(text, leading.text())}
 }
 
 // doubts returns the reasons why the run is undecided.
-func (s *Suite) doubts(v *Verdict) (open []string) {
+func (s *Suite) doubts(v *Verdict) (open []wording.Text) {
 	if s.early != "" {
-		open = append(open, "the run ended early: "+s.early)
+		open = append(open, wording.Format("the run ended early: %s", earlyText(s.early)))
 	}
 	for i := range v.Findings {
 		f := &v.Findings[i]
 		if f.State == Open || f.State == Unseen && s.required(f.Checker) {
-			open = append(open, f.Checker+": "+f.Reason)
+			open = append(open, wording.Format("%s: %s", f.Checker, wording.Of(v, f.Reason)))
 		}
 	}
-	if why := cmp.Or(s.missing, NothingDone(v.Calls), s.onlyErrors(v.Calls)); why != "" {
-		open = append(open, why)
+
+	for _, why := range []wording.Text{wording.Verbatim(s.missing), nothingDone(v.Calls), s.onlyErrors(v.Calls)} {
+		if len(why) > 0 {
+			open = append(open, why)
+			break
+		}
 	}
 	if s.early != "" && len(open) == 1 {
-		open[0] += ", and everything held until then"
+		open[0] = wording.Format("%s, and everything held until then", open[0])
 	}
 	return open
 }
 
+// earlyText splits the text of an Ended event. A simulation that gives up on a slow method begins it with the method's
+// title in quotes, and the rest is its advice.
+func earlyText(early string) wording.Text {
+	title, advice, isSlow := strings.Cut(early, `" keeps using up `)
+	if !isSlow || !strings.HasPrefix(title, `"`) {
+		return wording.Verbatim(early)
+	}
+	return wording.Format(`"%s" keeps using up %s`, wording.Method(title[1:]), wording.Words(advice))
+}
+
 // untested counts the doubts that are due to a run that tested too little.
 func (s *Suite) untested(v *Verdict) (n int) {
-	if s.missing == "" && s.onlyErrors(v.Calls) != "" { // another seed generates other arguments
+	if s.missing == "" && len(s.onlyErrors(v.Calls)) > 0 { // another seed generates other arguments
 		n++
 	}
 	for i, r := range s.checkers {

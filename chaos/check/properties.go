@@ -1,12 +1,11 @@
 package check
 
 import (
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Properties is the name of the checker that judges the user's application.
@@ -42,18 +41,26 @@ func (p properties) finish() Finding {
 		return Finding{State: Unseen, Of: "answers of properties", Reason: "the application was not judged"}
 	}
 	f := Finding{State: Held, Of: "answers of " + plural(uint64(len(p)), "property", "properties")}
-	var open []string
+	for _, e := range p {
+		f.Checked += e.Count
+		if e.Outcome != history.OK {
+			f.State = Open
+		}
+	}
+	f.Reason = p.undecided().String()
+	return f
+}
+
+// undecided lists the properties that did not hold, with their reasons.
+func (p properties) undecided() wording.Text {
+	var open []wording.Text
 	for _, slot := range slices.Sorted(maps.Keys(p)) {
-		e := p[slot]
-		if f.Checked += e.Count; e.Outcome != history.OK {
-			open = append(open, e.Text)
+		if e := p[slot]; e.Outcome != history.OK {
+			open = append(open, wording.Property(e.Text))
 		}
 	}
 	if more := len(open) - maxUndecided; more > 0 {
-		open = append(open[:maxUndecided], fmt.Sprintf("and %d more", more))
+		open = append(open[:maxUndecided], wording.Format("and %d more", more))
 	}
-	if len(open) > 0 {
-		f.State, f.Reason = Open, strings.Join(open, "; ")
-	}
-	return f
+	return wording.Join(open, "; ")
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Config configures a Suite.
@@ -228,19 +229,43 @@ func (s *Suite) Finish(ctx context.Context) Verdict {
 				f.State = Excused
 			}
 		}
+		wording.Record(&v, reasonText(r.checker, &f))
 		v.Findings = append(v.Findings, f)
 	}
 	if s.fired != nil {
 		v.Faults, v.Marks = s.fired.faults(), s.fired.marks
 	}
-	v.Judgement, v.Sentence = s.conclude(&v)
-	if v.Warnings = s.warnings(v.Calls); v.Judgement != Violated {
-		v.Sentence += v.WarningText()
+
+	var sentence wording.Text
+	v.Judgement, sentence = s.conclude(&v)
+	for _, warning := range s.warnings(v.Calls) {
+		v.Warnings = append(v.Warnings, wording.Record(&v, warning))
 	}
+	warnings := v.warningText()
+	wording.Record(&v, warnings)
+	if v.Judgement != Violated {
+		sentence = wording.Concat(sentence, warnings)
+	}
+	v.Sentence = wording.Record(&v, sentence)
+
 	if b := s.cfg.Before; b != nil && (b.Judgement == HarnessError || b.Outside) && v.Judgement != Violated {
 		v.Judgement, v.Sentence, v.Outside, v.Untested = b.Judgement, b.Sentence, b.Outside, false
 	}
 	return v
+}
+
+// reasonText returns f.Reason with its parts. f is the finding of c.
+func reasonText(c checker, f *Finding) wording.Text {
+	if f.Violation != nil {
+		return f.Violation.text()
+	}
+	switch c := c.(type) {
+	case properties:
+		return c.undecided().Edited(f.Reason)
+	case *command:
+		return wording.Within(f.Reason, wording.Words(", and no canister answered any of its "))
+	}
+	return wording.Verbatim(f.Reason)
 }
 
 // rounds returns the newest round that the verdict covers. Later rounds were in flight when the run ended.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
@@ -53,6 +54,8 @@ func (j *Judgement) UnmarshalText(text []byte) error {
 
 // Verdict is the result of a run: its judgement, findings and totals.
 type Verdict struct {
+	wordings
+
 	Judgement Judgement `json:"judgement"`
 	// Sentence states the judgement and its reasons.
 	Sentence string `json:"sentence"`
@@ -83,6 +86,9 @@ type Verdict struct {
 	// Certain is the point after which the violation was unavoidable, or nil if it was not searched for.
 	Certain *Certain `json:"certain,omitempty"`
 }
+
+// wordings has the parts of a verdict's sentence, warnings and reasons, from which the commands render them.
+type wordings = wording.Book
 
 // FaultCount records how often one fault of the plan had an effect.
 type FaultCount struct {
@@ -178,13 +184,26 @@ func (v *Violation) String() string {
 	return fmt.Sprintf("%s at %s: %s", v.Checker, history.Clock(v.At), v.Sentence)
 }
 
+// text returns v.Sentence with its parts.
+func (v *Violation) text() wording.Text {
+	for _, e := range v.Evidence {
+		if e.Kind == history.Judged {
+			return wording.Within(v.Sentence, wording.Property(e.Text))
+		}
+	}
+	return wording.Verbatim(v.Sentence)
+}
+
 // Failed returns the verdict for a run whose harness failed. If the installation of a Go program has reached a function
 // that is missing on wasip1, the run is undecided instead.
 func Failed(err error) Verdict {
 	if missing := callresult.Missing(fmt.Sprint(err)); missing != "" {
 		return Unfinished(missing)
 	}
-	return Verdict{Judgement: HarnessError, Sentence: fmt.Sprintf("HARNESS ERROR: %v. Nothing is known about the cluster.", err)}
+
+	v := Verdict{Judgement: HarnessError}
+	v.Sentence = wording.Record(&v, wording.Format("HARNESS ERROR: %v. Nothing is known about the cluster.", err))
+	return v
 }
 
 // Unfinished returns the verdict for a run that ended before there was anything to check. why says when it ended.

@@ -2,13 +2,13 @@ package check
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/internal/text/limithint"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 const (
@@ -107,23 +107,25 @@ func (s *streak) significant() bool {
 
 // warnings returns the warnings about the canisters' behavior: methods that stopped replying, hit a limit, were slow or
 // never succeeded. They are independent of whether the replicas agree.
-func (s *Suite) warnings(calls []CallCount) (all []string) {
+func (s *Suite) warnings(calls []CallCount) (all []wording.Text) {
 	if h := &s.cfg.Header; s.counts.changedLimits && len(h.Canisters) == 0 && h.Command == "" {
 		return nil // a built-in workload that lowers limits makes its calls fail on purpose
 	}
 	for _, st := range s.counts.streaks {
 		if st.significant() {
 			from, length, _ := st.final()
-			all = append(all, fmt.Sprintf("%s replied %s, then only failed from round %d on: %s, the last one %s",
-				st.last.Title(), plural(st.replies, "time", "times"), from, plural(length, "call", "calls"),
-				history.AnswerText(st.last.Ended, st.last.ShortReason())))
+			all = append(all, wording.Format("%s replied %s, then only failed from round %d on: %s, the last one %s",
+				st.last.subject(), plural(st.replies, "time", "times"), from, plural(length, "call", "calls"),
+				wording.Answer(history.AnswerText(st.last.Ended, st.last.ShortReason()))))
 		}
 	}
-	slices.Sort(all)
-	all = append(all, s.counts.noted...)
+	slices.SortFunc(all, func(a, b wording.Text) int { return cmp.Compare(a.String(), b.String()) })
+	for _, note := range s.counts.noted {
+		all = append(all, wording.Ended(note))
+	}
 	for _, p := range s.cfg.Header.Parameters {
 		if p.Name == "methods left out" { // see package loadinfo
-			all = append(all, "no message can call "+p.Value+", so that code was not tested")
+			all = append(all, wording.Format("no message can call %s, so that code was not tested", p.Value))
 		}
 	}
 	for _, c := range calls {
@@ -138,23 +140,23 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 		if hint.PerCanister {
 			command = "--limits"
 		}
-		all = append(all, fmt.Sprintf("%s of %s ended %s. %s",
-			plural(c.Calls, "call", "calls"), c.Title(), c.Ended, hint.Advice(command)))
+		all = append(all, wording.Format("%s of %s ended %s. %s",
+			plural(c.Calls, "call", "calls"), c.subject(), c.Ended, hint.Advice(command)))
 	}
 	for _, method := range slices.Sorted(maps.Keys(s.pace.slow)) {
 		if s.pace.slow[method] >= minBusyNotes {
-			all = append(all, "replicas were kept busy by "+method)
+			all = append(all, wording.Format("replicas were kept busy by %s", wording.Titled(method)))
 		}
 	}
 	// Built-in workloads have methods that fail on purpose. If nothing succeeded, the judgement says so.
-	if len(s.cfg.Header.Canisters) > 0 && NothingDone(calls) == "" && s.onlyErrors(calls) == "" {
+	if len(s.cfg.Header.Canisters) > 0 && NothingDone(calls) == "" && len(s.onlyErrors(calls)) == 0 {
 		explained := func(c CallCount) bool {
 			return len(s.counts.noted) > 0 && strings.HasSuffix(c.Method, ":upgrade")
 		}
-		all = append(all, NeverSucceeded(slices.DeleteFunc(slices.Clone(calls), explained))...)
+		all = append(all, neverSucceeded(slices.DeleteFunc(slices.Clone(calls), explained))...)
 	}
-	for _, warning := range NeverSucceeded(s.commandCounts.counts.List()) {
-		all = append(all, "the command's "+warning)
+	for _, warning := range neverSucceeded(s.commandCounts.counts.List()) {
+		all = append(all, wording.Format("the command's %s", warning))
 	}
 	return all
 }
@@ -162,6 +164,10 @@ func (s *Suite) warnings(calls []CallCount) (all []string) {
 // NeverSucceeded returns a warning for each method whose answered calls all failed, were refused or replied with
 // an error. calls must be sorted as by CallCounts.List.
 func NeverSucceeded(calls []CallCount) (warnings []string) {
+	return wording.Strings(neverSucceeded(calls))
+}
+
+func neverSucceeded(calls []CallCount) (warnings []wording.Text) {
 	failures := map[string]uint64{} // by title
 	for _, c := range calls {
 		if c.failed() || c.Ended == "refused" || c.Errors > 0 {
@@ -180,21 +186,28 @@ func NeverSucceeded(calls []CallCount) (warnings []string) {
 			if c.Errors > 0 {
 				ended = "returned an error"
 			}
-			warnings = append(warnings, fmt.Sprintf("%s never succeeded: %s, most often %s", c.Title(),
-				plural(n, "call", "calls"), history.AnswerText(ended, c.ShortReason())))
+			warnings = append(warnings, wording.Format("%s never succeeded: %s, most often %s", c.subject(),
+				plural(n, "call", "calls"), wording.Answer(history.AnswerText(ended, c.ShortReason()))))
 		}
 	}
 	return warnings
 }
 
 // WarningText returns the warnings as the end of a verdict's sentence, with a leading space, or "" if there are none.
-func (v *Verdict) WarningText() string {
-	var b strings.Builder
+func (v *Verdict) WarningText() string { return v.warningText().String() }
+
+func (v *Verdict) warningText() (text wording.Text) {
 	for _, w := range v.Warnings[:min(len(v.Warnings), maxWarnings)] {
-		b.WriteString(" WARNING: " + strings.TrimSuffix(w, ".") + ".")
+		text = append(text, wording.Format(" WARNING: %s.", wording.Of(v, w).Edited(strings.TrimSuffix(w, ".")))...)
 	}
 	if more := len(v.Warnings) - maxWarnings; more > 0 {
-		fmt.Fprintf(&b, " --json has %d more.", more)
+		text = append(text, wording.Format(" --json has %d more.", more)...)
 	}
-	return b.String()
+	return text
+}
+
+// Shortfalls returns the results of NothingDone, OnlyErrors and NeverSucceeded with their parts. It is for Lockstep's
+// own packages.
+func Shortfalls(calls []CallCount) (noneDone, allErrors wording.Text, never []wording.Text) {
+	return nothingDone(calls), onlyErrors(calls), neverSucceeded(calls)
 }

@@ -1,7 +1,6 @@
 package drill
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/playback"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -104,16 +104,20 @@ func (c *calls) anyUpdated() bool {
 	return c.updated
 }
 
-// nothingDone returns an explanation if no update has succeeded, and "" otherwise.
-func (c *calls) nothingDone() string {
+// nothingDone returns an explanation if no update has succeeded, and nothing otherwise.
+func (c *calls) nothingDone() wording.Text {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return noSuccess(c.counts.List())
 }
 
 // noSuccess counts errors even for calls that the user has named: a drill needs a state to recover.
-func noSuccess(calls []check.CallCount) string {
-	return cmp.Or(check.OnlyErrors(calls), check.NothingDone(calls))
+func noSuccess(calls []check.CallCount) wording.Text {
+	noneDone, allErrors, _ := check.Shortfalls(calls)
+	if len(allErrors) > 0 {
+		return allErrors
+	}
+	return noneDone
 }
 
 // noteDisaster starts counting the messages after the disaster.
@@ -124,15 +128,15 @@ func (c *calls) noteDisaster() {
 }
 
 // warnings names the parts of the user's program that a passed drill has not seen working.
-func (c *calls) warnings() []string {
-	if why := c.nothingDone(); why != "" {
-		return []string{why}
+func (c *calls) warnings() []wording.Text {
+	if why := c.nothingDone(); len(why) > 0 {
+		return []wording.Text{why}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	all := check.NeverSucceeded(c.counts.List())
-	if why := noSuccess(c.since.List()); why != "" {
-		all = append(all, "after the disaster, "+why)
+	_, _, all := check.Shortfalls(c.counts.List())
+	if why := noSuccess(c.since.List()); len(why) > 0 {
+		all = append(all, wording.Format("after the disaster, %s", why))
 	}
 	return all
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -18,7 +19,7 @@ func TestCallWarnings(t *testing.T) {
 	send := func(method string, status fsm.Status, want ...string) {
 		t.Helper()
 		c.count(&workload.Message{Canister: "app", Method: method}, &node.Response{Status: status}, nil)
-		if got := c.warnings(); !slices.Equal(got, want) {
+		if got := wording.Strings(c.warnings()); !slices.Equal(got, want) {
 			t.Errorf("after %s was %s: %q, want %q", method, status, got, want)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Drill is one rehearsed disaster.
@@ -97,6 +98,8 @@ func (v Verdict) Judgement() check.Judgement {
 
 // Result is the outcome of one drill.
 type Result struct {
+	wordings
+
 	Name    string  `json:"name"`
 	Verdict Verdict `json:"verdict"`
 	// Reason explains a verdict other than Passed. Facts lists the notable events that the drill observed.
@@ -122,6 +125,19 @@ type Result struct {
 	// Folder is the drill's directory, with the replicas' data and logs, if it was kept as evidence. Otherwise it is
 	// empty.
 	Folder string `json:"folder,omitempty"`
+}
+
+// wordings has the parts of a result's reason, facts and notes, from which the commands render them.
+type wordings = wording.Book
+
+// end sets a verdict other than Passed.
+func (r *Result) end(v Verdict, reason wording.Text) {
+	r.Verdict = v
+	r.Reason = wording.Record(r, reason)
+}
+
+func (r *Result) warn(warning wording.Text) {
+	r.Facts = append(r.Facts, wording.Record(r, wording.Format("WARNING: %s", warning)))
 }
 
 // Comparison summarises the root comparisons that a drill's verdict rests on.
@@ -157,21 +173,21 @@ func (c Comparison) String() string {
 // outcomeError is an error that ends a drill with a specific verdict. Any other error gives the verdict Broken.
 type outcomeError struct {
 	verdict Verdict
-	reason  string
+	reason  wording.Text
 }
 
-func (e *outcomeError) Error() string { return e.reason }
+func (e *outcomeError) Error() string { return e.reason.String() }
 
 func violation(format string, args ...any) error {
-	return &outcomeError{Violation, fmt.Sprintf(format, args...)}
+	return &outcomeError{Violation, wording.Format(format, args...)}
 }
 
 func undecided(format string, args ...any) error {
-	return &outcomeError{Undecided, fmt.Sprintf(format, args...)}
+	return &outcomeError{Undecided, wording.Format(format, args...)}
 }
 
 func skipped(format string, args ...any) error {
-	return &outcomeError{Skipped, fmt.Sprintf(format, args...)}
+	return &outcomeError{Skipped, wording.Format(format, args...)}
 }
 
 // Run runs one drill. It removes the drill's directory unless that holds evidence, in which case Result.Folder names
@@ -189,15 +205,15 @@ func Run(ctx context.Context, d Drill, c Config) Result {
 	switch replied, sent := result.Replied(); {
 	case result.Verdict != Passed:
 	case sent > 0 && replied == 0:
-		result.Verdict, result.Reason = Undecided, "the replicas agree, but no message to your canisters got a reply"
+		result.end(Undecided, wording.Words("the replicas agree, but no message to your canisters got a reply"))
 	case sent == 0 && r.cfg.Load != nil:
-		result.Facts = append(result.Facts, "WARNING: "+noReply)
+		result.warn(wording.Words(noReply))
 	default:
 		if counts := r.calls.successes(); counts != "" {
 			result.Facts = append(result.Facts, counts)
 		}
 		for _, warning := range r.calls.warnings() {
-			result.Facts = append(result.Facts, "WARNING: "+warning)
+			result.warn(warning)
 		}
 	}
 	result.Elapsed = time.Since(began)
@@ -225,14 +241,14 @@ func (r *harness) conclude(ctx context.Context, name string, err error) Result {
 	case ctx.Err() != nil:
 		result.Verdict, result.Reason = Undecided, "interrupted"
 	case errors.As(err, &outcome):
-		result.Verdict, result.Reason = outcome.verdict, outcome.reason
+		result.end(outcome.verdict, outcome.reason)
 	default:
-		result.Verdict, result.Reason = Broken, err.Error()
+		result.end(Broken, wording.OfError(err))
 	}
 	if r != nil {
 		r.app.conclude(ctx, result)
 		if err := r.close(); err != nil && result.Verdict == Passed {
-			result.Verdict, result.Reason = Broken, err.Error()
+			result.end(Broken, wording.OfError(err))
 		}
 	}
 	return *result

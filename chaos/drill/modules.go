@@ -1,12 +1,11 @@
 package drill
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -36,7 +35,7 @@ func (r *harness) installModule(m *workload.Module) error {
 	defer cancel()
 	response, err := r.change(ctx, m.Name, m.Installation())
 	if err != nil {
-		return fmt.Errorf("install canister %s: %w", m.Name, err)
+		return wording.Errorf("install canister %s: %w", m.Name, err)
 	}
 	if response.Status != fsm.StatusReplied && response.Status != fsm.StatusNoReply {
 		return m.NotInstalled(response.Status, response.Text)
@@ -71,7 +70,10 @@ func (r *harness) awaitUpdate() error {
 			return err
 		}
 	}
-	why := cmp.Or(r.calls.nothingDone(), "no update was sent")
+	why := r.calls.nothingDone()
+	if len(why) == 0 {
+		why = wording.Words("no update was sent")
+	}
 	r.idle = true
 	return undecided("your program built no state to recover: %s", why)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty/propertymonitor"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -77,11 +78,13 @@ func (a *application) conclude(ctx context.Context, result *Result) {
 	if a.suite == nil {
 		return
 	}
-	f := a.suite.Finish(ctx).Findings[0]
+	verdict := a.suite.Finish(ctx)
+	f := verdict.Findings[0]
+	reason := wording.Format("%s: %s", check.Properties, wording.Of(&verdict, f.Reason))
 	switch result.Properties = &f; {
 	case f.State == check.Broken && result.Verdict != Violation:
-		result.Verdict, result.Reason = Violation, check.Properties+": "+f.Reason
+		result.end(Violation, reason)
 	case f.State == check.Open && result.Verdict == Passed:
-		result.Verdict, result.Reason = Undecided, check.Properties+": "+f.Reason
+		result.end(Undecided, reason)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -62,9 +63,11 @@ func Restore(ctx context.Context, c RestoreConfig) RestoreResult {
 	case len(x.out.Canisters) == 0:
 		x.out.Verdict, x.out.Reason = Undecided, "it restores, but "+noCanisters
 	case replied == 0:
-		x.out.Notes = append(x.out.Notes, noReply)
+		x.out.Notes = append(x.out.Notes, wording.Record(&x.out, wording.Words(noReply)))
 	case x.required:
-		x.out.Notes = append(x.out.Notes, onlyErrors(&x.out.Result)...)
+		for _, note := range onlyErrors(&x.out.Result) {
+			x.out.Notes = append(x.out.Notes, wording.Record(&x.out, note))
+		}
 	}
 	return x.out
 }
@@ -249,25 +252,27 @@ func (x *restoration) compare() error {
 	return x.verifyRoots()
 }
 
-// unanswered describes the first method that was called but never replied, with the reason. It returns "" if every
-// method replied.
-func unanswered(result *Result) string {
+// unanswered describes the first method that was called but never replied, with the reason. It returns nothing if
+// every method replied.
+func unanswered(result *Result) wording.Text {
 	for _, c := range result.Calls {
 		if !slices.ContainsFunc(result.Calls, func(other check.CallCount) bool {
 			return other.Method == c.Method && other.Ended == fsm.StatusReplied.String()
 		}) {
-			return strings.TrimSuffix(fmt.Sprintf("%s did not reply: %s: %s", c.Method, c.Ended, c.Reason), ": ")
+			answer := wording.Answer(strings.TrimSuffix(c.Ended+": "+c.Reason, ": "))
+			return wording.Format("%s did not reply: %s", wording.Method(c.Method), answer)
 		}
 	}
-	return ""
+	return nil
 }
 
 // onlyErrors returns a note for each method whose replies were all errors. The user may expect that, so it is no
 // objection. But it is also how a query for a known key shows that the backup lacks it.
-func onlyErrors(result *Result) (notes []string) {
+func onlyErrors(result *Result) (notes []wording.Text) {
 	for _, c := range result.Calls {
 		if c.Ended == fsm.StatusReplied.String() && c.Errors == c.Calls {
-			notes = append(notes, c.Method+" only returned errors, which does not fail the drill")
+			notes = append(notes,
+				wording.Format("%s only returned errors, which does not fail the drill", wording.Method(c.Method)))
 		}
 	}
 	return notes
@@ -281,8 +286,8 @@ func (x *restoration) objections() (reasons []string) {
 	if x.state.Differs > 0 {
 		reasons = append(reasons, fmt.Sprintf("from round %d on, the restored state is not the cluster's", x.state.Differs))
 	}
-	if method := unanswered(&x.out.Result); x.required && method != "" {
-		reasons = append(reasons, method)
+	if method := unanswered(&x.out.Result); x.required && len(method) > 0 {
+		reasons = append(reasons, method.String())
 	}
 	return append(reasons, x.out.missedBounds()...)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 func TestMethodsThatOnlyReturnErrorsAreNoted(t *testing.T) {
@@ -13,7 +14,7 @@ func TestMethodsThatOnlyReturnErrorsAreNoted(t *testing.T) {
 		{Method: "kv.put", Ended: "replied", Calls: 2, Errors: 1},
 	}}
 	want := []string{"kv.get only returned errors, which does not fail the drill"}
-	if got := onlyErrors(&result); !slices.Equal(got, want) {
+	if got := wording.Strings(onlyErrors(&result)); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 //go:embed restore_page.html
@@ -49,6 +50,8 @@ func (r *RestoreResult) WritePage(w io.Writer) error {
 			100 * float64(p.Elapsed) / float64(total)})
 		at += p.Elapsed
 	}
+
+	render := func(stored string) string { return r.terms.Render(wording.Of(r, stored)) }
 	return page.Execute(&textfile.Writer{Raw: w}, map[string]any{"R": r, "Bars": bars, "Terms": r.terms,
-		"Style": template.CSS(report.Style())})
+		"Render": render, "Style": template.CSS(report.Style())})
 }

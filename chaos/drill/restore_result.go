@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -110,8 +111,8 @@ func (r *RestoreResult) ShownAnswers() []Answer {
 	shown := slices.Clone(r.Answers)
 	for i := range shown {
 		a := &shown[i]
-		a.Method = r.terms.Text(a.Method)
-		a.Text = cmp.Or(r.goReplies[i], r.terms.Text(a.Text))
+		a.Method = r.terms.Render(wording.Method(a.Method))
+		a.Text = cmp.Or(r.goReplies[i], r.terms.Render(wording.Outcome(a.Ended, a.Text)))
 	}
 	return shown
 }
@@ -173,7 +174,7 @@ func (r *RestoreResult) missedBounds() (reasons []string) {
 // object turns the result into a violation if reasons is not empty.
 func (r *RestoreResult) object(reasons []string) {
 	if len(reasons) > 0 {
-		r.Verdict, r.Reason = Violation, "it restores, but "+strings.Join(reasons, "; ")
+		r.end(Violation, wording.Within("it restores, but "+strings.Join(reasons, "; "), unanswered(&r.Result)))
 	}
 }
 

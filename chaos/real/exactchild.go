@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // The paths that the driver process of an exact run and its replicas use. They are the same in every run, so that they
@@ -34,6 +35,8 @@ type driverRequest struct {
 type driverResponse struct {
 	Result Result
 	Error  string
+	// Wordings are the parts of the verdict's texts, which its own JSON lacks.
+	Wordings []wording.Text
 }
 
 // Drive is the main function of the process that a Tracer starts. It reads a request from the reader, runs its plan,
@@ -59,6 +62,7 @@ func Drive(in io.Reader, out io.Writer) error {
 	if answer.Result, err = Run(context.Background(), p, o); err != nil {
 		answer.Error = err.Error()
 	}
+	answer.Wordings = wording.Export(&answer.Result.Verdict)
 	text, err := json.Marshal(answer)
 	if err != nil {
 		return err

@@ -27,6 +27,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/precompile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // workFolder is the working directory of a driver. Its contents depend only on the plan and the load.
@@ -152,6 +153,7 @@ func (w *workFolder) readResult(p *plan.Plan, o Options) (Result, error) {
 	if err != nil {
 		return Result{}, fmt.Errorf("read the answer of the exact run: %w", err)
 	}
+	wording.Import(&answer.Result.Verdict, answer.Wordings)
 	verdict := answer.Result.Verdict
 	if answer.Error != "" {
 		err = errors.New(strings.ReplaceAll(answer.Error, filepath.Join(ownFolder, reportName), o.Dir))

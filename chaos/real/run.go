@@ -28,6 +28,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty/propertymonitor"
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -232,10 +233,10 @@ func install(ctx context.Context, client *node.Client, m workload.Module) error 
 		case err == nil:
 			return nil
 		case node.OutcomeOf(err) != node.OutcomeUnknown || ctx.Err() != nil:
-			return fmt.Errorf("install canister %s: %w", m.Name, err)
+			return wording.Errorf("install canister %s: %w", m.Name, err)
 		}
 		if !ctxwait.Sleep(ctx, progressInterval) {
-			return fmt.Errorf("install canister %s: %w", m.Name, err)
+			return wording.Errorf("install canister %s: %w", m.Name, err)
 		}
 	}
 	return nil

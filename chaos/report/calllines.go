@@ -10,6 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/calltext"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // CallsBefore returns the last calls before a violation of a property, a test or a model, one a line and in the order
@@ -118,7 +120,7 @@ func (c *call) text(types interfaces, withCanister bool) string {
 	if c.invoked.Caller != "" {
 		text += " as " + calltext.Plain(c.invoked.Caller)
 	}
-	return text + " → " + c.result(func(v history.Value) string {
+	return text + " → " + c.result(types.terms, func(v history.Value) string {
 		switch {
 		case v.Size != 0:
 			return fmt.Sprintf("<%d bytes>", v.Size)
@@ -130,12 +132,12 @@ func (c *call) text(types interfaces, withCanister bool) string {
 }
 
 // result formats the call's outcome, with format for a reply.
-func (c *call) result(format func(history.Value) string) string {
+func (c *call) result(terms goterms.Terms, format func(history.Value) string) string {
 	switch {
 	case c.returned.Outcome == history.OK && c.returned.Text == fsm.StatusReplied.String():
 		return format(c.returned.Data)
 	case c.returned.Outcome == history.OK:
-		return "<" + calltext.Plain(c.returned.Text) + ">"
+		return "<" + calltext.Plain(terms.Render(wording.Answer(c.returned.Text))) + ">"
 	case c.executed.Data != history.Value{}:
 		return format(c.executed.Data) + " <not received>"
 	case c.placed:

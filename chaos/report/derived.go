@@ -51,6 +51,7 @@ func writeDerived(dir, plan string, o *outline, v check.Verdict) error {
 		e.SetIndent("", "  ")
 		return e.Encode(v)
 	})
+	verdictErr = errors.Join(verdictErr, syncWordings(dir, &v))
 	names := []string{PageFile, RootsFile}
 	if o.header.Layer == "sim" { // simulated replicas have no log of their own
 		if err := os.MkdirAll(filepath.Join(dir, LogsFolder), 0o755); err != nil {

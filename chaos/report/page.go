@@ -79,8 +79,9 @@ type extracts struct {
 // renderPage is like Render, but uses only the header of p.Log and not its events.
 func renderPage(w io.Writer, p Page, x extracts) error {
 	terms := x.interfaces.terms
-	for i := range x.timeline.Problems {
-		x.timeline.Problems[i].Text = terms.Text(x.timeline.Problems[i].Text)
+	render := renderer{terms, &p.Verdict}
+	for i, problem := range x.timeline.Problems {
+		x.timeline.Problems[i].Text = terms.Render(problem.parts.Edited(problem.Text))
 	}
 
 	data, err := json.Marshal(x.timeline)
@@ -100,9 +101,11 @@ func renderPage(w io.Writer, p Page, x extracts) error {
 	return pageTemplate.Execute(&textfile.Writer{Raw: w}, map[string]any{
 		"Style": template.CSS(pageCSS), "Script": template.JS(pageJS + lookJS + aroundJS), "Data": template.JS(data), "Calls": template.JS(embedded),
 		"V": p.Verdict, "H": p.Log.Header, "Plan": beginning(p.Plan), "Cut": p.Log.Cut, "Died": p.Died,
-		"Title": title(p.Verdict), "Text": afterColon(terms.Text(p.Verdict.Sentence)), "Violations": violations(p.Verdict), "Marks": marks(p.Verdict),
+		"Title": title(p.Verdict), "Text": afterColon(render.Recorded(p.Verdict.Sentence)),
+		"Violations": violations(p.Verdict), "Marks": marks(p.Verdict),
 		"Facts": facts(p, terms), "Fitting": until(p.Verdict) == history.NoReturn, "Lines": lines, "Newest": lines[nil],
-		"Story": x.story, "Properties": check.Properties, "Terms": terms, "Findings": shownFindings(p, terms),
+		"Story": x.story, "Properties": check.Properties, "Terms": terms, "Render": render,
+		"Findings": shownFindings(p, terms),
 	})
 }
 

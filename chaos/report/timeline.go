@@ -1,5 +1,7 @@
 package report
 
+import "github.com/lockstep-raft/lockstep/internal/text/wording"
+
 // drawing is the timeline data for the page's script. Times are in seconds, and replicas are numbered from 0.
 type drawing struct {
 	End     float64    `json:"end"`
@@ -57,4 +59,6 @@ type problem struct {
 	At      float64 `json:"x"`
 	Checker string  `json:"k"`
 	Text    string  `json:"s"`
+	// parts are those of Text before it was shortened.
+	parts wording.Text
 }

@@ -7,7 +7,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/internal/text/chaostext"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // bins is the number of equal time intervals into which the timeline divides a run. The page can zoom in, and
@@ -210,11 +212,14 @@ func (p *painter) finish(v check.Verdict) *drawing {
 	if n := len(p.Faults) - maxFaults; n > 0 {
 		p.Left, p.Faults = n, p.Faults[n:]
 	}
-	for _, v := range violations(v) {
-		p.Problems = append(p.Problems, problem{min(v.At.Seconds(), p.End), v.Checker, words(v.String())})
+	for _, found := range violations(v) {
+		text := chaostext.Violation(&v, found)
+		p.Problems = append(p.Problems,
+			problem{min(found.At.Seconds(), p.End), found.Checker, words(text.String()), text})
 	}
 	if c := v.Certain; c != nil {
-		p.Problems = append(p.Problems, problem{min(c.At.Seconds(), p.End), "certain", "The run could only fail " + c.String()})
+		text := wording.Format("The run could only fail %s", chaostext.Certain(c))
+		p.Problems = append(p.Problems, problem{min(c.At.Seconds(), p.End), "certain", text.String(), text})
 	}
 	return &p.drawing
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // childArg is the first argument of a child process.
@@ -39,6 +40,8 @@ type reply struct {
 	Error       string
 	CacheMisses uint64
 	TestOutput  []byte `json:",omitempty"`
+	// Wordings are the parts of Error and of the verdict's texts, which its own JSON lacks.
+	Wordings []wording.Text `json:",omitempty"`
 }
 
 // IsChild reports whether this process was started to run one simulation. A program that uses Pool must call it at the
@@ -116,8 +119,9 @@ func respond(to *os.File, r Result, err error) {
 func writeReply(to *os.File, out reply, err error) {
 	out.CacheMisses = out.Result.cacheMisses
 	if err != nil {
-		out.Error = err.Error()
+		out.Error = wording.Record(&out.Result.Verdict, wording.OfError(err))
 	}
+	out.Wordings = wording.Export(&out.Result.Verdict)
 	if err := json.NewEncoder(to).Encode(out); err != nil {
 		fmt.Fprintln(os.Stderr, "answer the parent:", err)
 		os.Exit(exitBroken)

@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Job is one plan to run in a child process.
@@ -234,13 +235,14 @@ func (p *Pool) runChild(ctx context.Context, o *Outcome) (err error) {
 	o.Output = withoutFeatureWarnings(output.String())
 	if decodeErr == nil {
 		o.Result, o.cacheMisses = r.Result, r.CacheMisses
+		wording.Import(&o.Result.Verdict, r.Wordings)
 		o.Result.Real = time.Since(began) // the child's clock may be simulated
 		if o.Test != nil {
 			o.Test.Output = r.TestOutput
 			o.Test.Exit = waitErr
 		}
 		if r.Error != "" {
-			return errors.New(r.Error)
+			return wording.Error(wording.Of(&o.Result.Verdict, r.Error))
 		}
 		failedLate := o.Test == nil && waitErr != nil && !o.timedOut // as after a data race
 		if failedLate && r.Result.Verdict.Judgement != check.Violated {
@@ -277,13 +279,15 @@ func (o *Outcome) handleExit(err error) error {
 		if heavy := parseHeavyMethods(o.Output); len(heavy) > 0 {
 			o.Result.Verdict = check.Unfinished(fmt.Sprintf("%s, with slow calls of %s. %s", ended,
 				strings.Join(heavy, ", "), heavyAdvice))
+			wording.Record(&o.Result.Verdict, wording.Within(o.Result.Verdict.Sentence, wording.Words(heavyAdvice)))
 			return nil
 		}
 		if o.limit > 0 {
 			return fmt.Errorf("%s, the limit for a plan of %v: give the plan less time, or raise the limit", ended,
 				o.Plan.Time.Run)
 		}
-		return fmt.Errorf("%s: its output shows where it was stuck. If that is in a canister: %s", ended, heavyAdvice)
+		return wording.Errorf("%s: its output shows where it was stuck. If that is in a canister: %s", ended,
+			wording.Words(heavyAdvice))
 	}
 	return fmt.Errorf("simulation ended without an answer: %w: %s", err, lastLine(o.Output))
 }

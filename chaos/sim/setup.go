@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -74,14 +75,14 @@ func (c *cluster) setLimits(m workload.Module) error {
 func (c *cluster) install(m workload.Module) error {
 	a, err := c.submitWithRetries(m.Installation())
 	if err != nil {
-		return fmt.Errorf("install canister %s: %w", m.Name, err)
+		return wording.Errorf("install canister %s: %w", m.Name, err)
 	}
 	exists := a.Status == fsm.StatusRefused && strings.Contains(a.Text, "there is a canister") // from an earlier attempt
 	if a.Status != fsm.StatusReplied && !exists {
 		return m.NotInstalled(a.Status, a.Text)
 	}
 	if err := c.setLimits(m); err != nil {
-		return fmt.Errorf("canister %s: %w", m.Name, err)
+		return wording.Errorf("canister %s: %w", m.Name, err)
 	}
 	return nil
 }

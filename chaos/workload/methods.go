@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // For returns a copy of the workload that is bound to the given modules: messages get their canister's default caller,
@@ -65,7 +66,7 @@ func (w *Workload) check(m Message, modules []Module) error {
 	m.Method = w.exported(m)
 	i := slices.IndexFunc(modules, func(module Module) bool { return module.Name == m.Canister })
 	if m.Change == 0 && m.Canister != fsm.ManagementCanister && i >= 0 && modules[i].Wasm != nil && !modules[i].exports(m) {
-		return fmt.Errorf("canister %s exports no %s %q: it has %s", m.Canister, kindOf(m), m.Method,
+		return wording.Errorf("canister %s exports no %s %q: it has %s", m.Canister, kindOf(m), m.Method,
 			textfile.Escape(modules[i].methods(), ""))
 	}
 	if _, err := w.encoded(m); err != nil {

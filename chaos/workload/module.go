@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
-	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -182,9 +182,9 @@ func (m *Module) argument(change fsm.Kind) []byte {
 
 // NotInstalled returns an error that explains why the installation failed and what to do about it.
 func (m *Module) NotInstalled(status fsm.Status, text string) error {
-	text = textfile.Escape(text, "")
+	reason := wording.Outcome(status.String(), text).Escaped()
 	if status == fsm.StatusRefused {
-		return fmt.Errorf("install canister %s: refused: %s", m.Name, text)
+		return wording.Errorf("install canister %s: refused: %s", m.Name, reason)
 	}
 	arg := "an empty argument"
 	if len(m.Arg) > 0 {
@@ -201,7 +201,7 @@ func (m *Module) NotInstalled(status fsm.Status, text string) error {
 	case m.goPackage:
 		advice = "give the constructor's arguments with --init, as a JSON array"
 	}
-	return fmt.Errorf("install canister %s with %s: %s: %s; %s", m.Name, arg, status, text, advice)
+	return wording.Errorf("install canister %s with %s: %s: %s; %s", m.Name, arg, status, reason, advice)
 }
 
 // ModuleName derives a canister name from a file name: "dir/My Game.wasm" becomes my-game.
@@ -234,7 +234,7 @@ func CompleteModules(given []Module, names []string) ([]Module, error) {
 		}
 		m, err := ParseModule(name, file)
 		if err != nil {
-			return nil, fmt.Errorf("canister %s: %w", name, err)
+			return nil, wording.Errorf("canister %s: %w", name, err)
 		}
 		if name == "faulty" { // its method spin is an endless loop
 			m.Limits = "Fuel=20000000"
@@ -242,7 +242,7 @@ func CompleteModules(given []Module, names []string) ([]Module, error) {
 		if strings.HasPrefix(path, "guest/soak/") {
 			d, err := candid.Parse(mapInterface)
 			if err != nil {
-				return nil, fmt.Errorf("canister %s: %w", name, err)
+				return nil, wording.Errorf("canister %s: %w", name, err)
 			}
 			m.Describe(d)
 		}
@@ -251,7 +251,7 @@ func CompleteModules(given []Module, names []string) ([]Module, error) {
 	slices.SortFunc(modules, func(a, b Module) int { return strings.Compare(a.Name, b.Name) })
 	for i := 1; i < len(modules); i++ {
 		if modules[i].Name == modules[i-1].Name {
-			return nil, fmt.Errorf("two modules are given for canister %s", modules[i].Name)
+			return nil, wording.Errorf("two modules are given for canister %s", modules[i].Name)
 		}
 	}
 	return modules, nil

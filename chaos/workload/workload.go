@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -63,7 +64,7 @@ func (m *Message) Replicated(modules []Module) (fsm.Message, error) {
 	case fsm.KindInstall, fsm.KindUpgrade, fsm.KindReinstall:
 		i := slices.IndexFunc(modules, func(module Module) bool { return module.Name == m.Canister })
 		if i < 0 {
-			return out, fmt.Errorf("%s of canister %s: its module is not known here", m.Change, m.Canister)
+			return out, wording.Errorf("%s of canister %s: its module is not known here", m.Change, m.Canister)
 		}
 		out.Module, out.Arg = modules[i].Wasm, modules[i].argument(m.Change)
 		if m.Change == fsm.KindInstall {

@@ -30,6 +30,8 @@ func TestGoPackages(t *testing.T) {
 	}
 	params.Cmds["poll"] = scriptPoll
 	params.Cmds["plainwords"] = scriptPlainWords
+	params.Cmds["verbatim"] = scriptVerbatim
+	params.Cmds["terminal"] = scriptTerminal(t)
 	testscript.Run(t, params)
 }
 

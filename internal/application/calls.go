@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // shownCall is the number of characters of a call that an error quotes.
@@ -107,7 +108,7 @@ func findMethod(modules []workload.Module, word string) (*workload.Module, strin
 		for i := range modules {
 			all = append(all, modules[i].Name+" exports "+methodNames(&modules[i]))
 		}
-		return nil, "", fmt.Errorf("no canister exports the method %q; %s", word, strings.Join(all, "; "))
+		return nil, "", wording.Errorf("no canister exports the method %q; %s", word, strings.Join(all, "; "))
 	case len(found) > 1:
 		return nil, "", fmt.Errorf("%s export the method %q: write NAME.%s", moduleNames(found), word, word)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
@@ -175,7 +176,7 @@ func (t *fuzzTarget) apply(flag string, values map[string]string, err error,
 
 func (a *App) setOld(ctx context.Context, k *runner.Canister, path string) error {
 	if k.Restored {
-		return fmt.Errorf("canister %s begins with its module in --data", k.Name)
+		return wording.Errorf("canister %s begins with its module in --data", k.Name)
 	}
 	old, err := a.readModule(ctx, "--upgrade-from", k.Name+"="+path)
 	if err != nil {
@@ -189,7 +190,7 @@ func (a *App) setOld(ctx context.Context, k *runner.Canister, path string) error
 
 func (t *fuzzTarget) setInit(k *runner.Canister, text string) (err error) {
 	if k.Restored {
-		return fmt.Errorf("canister %s is installed already, in --data: use --upgrade-arg", k.Name)
+		return wording.Errorf("canister %s is installed already, in --data: use --upgrade-arg", k.Name)
 	}
 	if k.Old != nil {
 		if k.Old.Arg, err = initArgument(k.Old, text); err != nil {
@@ -244,7 +245,7 @@ func (t *fuzzTarget) addMessages() error {
 	}
 	for _, name := range w.Canisters() {
 		if !slices.Contains(namesOf(t.Modules), name) {
-			return fmt.Errorf("--workload calls canister %s, which is no --module", name)
+			return wording.Errorf("--workload calls canister %s, which is no --module", name)
 		}
 	}
 	for i := range min(w.Len(), workloadSeeds) {

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -74,7 +75,7 @@ func (a *App) Install(ctx context.Context, t Target) ([]Installation, error) {
 		a.Progress("installing " + m.Name)
 		r, err := session.Change(ctx, m.Name, m.Installation())
 		if err != nil {
-			return nil, fmt.Errorf("install canister %s: %w", m.Name, err)
+			return nil, wording.Errorf("install canister %s: %w", m.Name, err)
 		}
 		if r.Status != fsm.StatusReplied && r.Status != fsm.StatusNoReply {
 			return nil, m.NotInstalled(r.Status, r.Text)
@@ -133,7 +134,7 @@ func (t Target) verify(ctx context.Context, all []Installation) error {
 	for _, c := range there {
 		for _, i := range all {
 			if got := principalOf(fsm.CanisterID(c.ID)); i.Name == c.Name && got != i.Principal {
-				return fmt.Errorf("canister %s became %s, not %s as --init and the environment variables assumed",
+				return wording.Errorf("canister %s became %s, not %s as --init and the environment variables assumed",
 					c.Name, got, i.Principal)
 			}
 		}

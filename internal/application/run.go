@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/playback"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -23,6 +24,10 @@ type Run struct {
 	// heartbeat. It is false if the workload uses existing canisters, since those may have timers.
 	NoRounds bool
 }
+
+// GeneratedCalls is the Name of a Run whose calls are generated.
+var GeneratedCalls = wording.Concat(wording.Words("every exported method with generated arguments"),
+	wording.Variant(", from its Candid interface if it has one", ""))
 
 // OpenRun is like Open for chaos.Run. It reads the fields Cluster.Dir, Seed and Clients of c, and sets those that
 // describe the application. It may set c.Started, which a caller's own callback must then call. Unlike a chaos run,
@@ -37,7 +42,7 @@ func (a *App) OpenRun(ctx context.Context, c *chaos.RunConfig) (r Run, err error
 	onlyQueries := !slices.ContainsFunc(a.Modules, func(m workload.Module) bool { return len(m.Updates) > 0 })
 	var w *workload.Workload
 	if len(a.Modules) > 0 && (!a.Spec.HasMessages() || a.Spec.Corpus != "") {
-		r.Name = "every exported method with generated arguments, from its Candid interface if it has one"
+		r.Name = GeneratedCalls.String()
 		err = a.probe(c)
 	} else if w, err = a.runWorkload(c); err == nil {
 		seed, clients := c.Seed, c.Clients
@@ -106,7 +111,7 @@ func goPackagesOf(ctx context.Context, addresses, names []string) (packages []wo
 		}
 		d, err := candid.Parse(did)
 		if err != nil {
-			return nil, fmt.Errorf("the interface of canister %s: %w", name, err)
+			return nil, wording.Errorf("the interface of canister %s: %w", name, err)
 		}
 		packages = append(packages, workload.InstalledGoPackage(name, d))
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -62,7 +63,7 @@ func (s *Spec) Validate() error {
 	}
 	switch {
 	case s.Data != "" && len(s.Modules)+len(s.Inits) > 0:
-		return errors.New("--module and --init do not go with --data: its canisters are installed already")
+		return wording.Errorf("--module and --init do not go with --data: its canisters are installed already")
 	case s.Data != "" || len(s.Modules) > 0:
 	case s.Tracker != "":
 		return errors.New("--tracker is for --module: other runs test the trackers")

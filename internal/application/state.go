@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // copyState copies the state of Spec.Data to the directory scratch, sets a.Stored, and returns the state's modules.
@@ -76,7 +77,7 @@ func (a *App) OpenState(s *workload.State, modules []workload.Module) error {
 	}
 	for _, name := range w.Canisters() {
 		if name != fsm.ManagementCanister && !slices.Contains(namesOf(modules), name) {
-			return fmt.Errorf("workload %s calls canister %s, and %s has %s", load.Name, name, a.Spec.Data,
+			return wording.Errorf("workload %s calls canister %s, and %s has %s", load.Name, name, a.Spec.Data,
 				moduleNames(modules))
 		}
 	}

@@ -90,7 +90,8 @@ func TestUpdatesThatNeverSucceed(t *testing.T) {
 		(func (export "canister_query g") unreachable)`)
 	r := searched(t, testConfig{Steps: 600, Jobs: 2}, app)
 	wantVerdict(t, r, runner.Held, "held in 600 steps, but 1 of 2 updates never succeeded, most often app.f (trapped")
-	if want := "1 of 2 updates never succeeded, most often app.f (trapped: "; !strings.HasPrefix(r.Headline(), want) {
+	const want = "1 of 2 updates never succeeded, most often app.f (trapped: "
+	if !strings.HasPrefix(r.Headline().String(), want) {
 		t.Errorf("the headline %q does not begin with %q", r.Headline(), want)
 	}
 	if f := r.NeverSucceeded()[0]; f.Name != "app.f" || len(f.Errors) != 1 || f.Errors[0].Calls != f.Calls {

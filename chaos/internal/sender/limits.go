@@ -2,10 +2,10 @@ package sender
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -21,10 +21,10 @@ func SetLimits(ctx context.Context, client *node.Client, m workload.Module) erro
 		r, err = session.Change(ctx, m.Name, fsm.Message{Kind: fsm.KindLimits, Arg: []byte(m.Limits)})
 	}
 	if err != nil {
-		return fmt.Errorf("limits of canister %s: %w", m.Name, err)
+		return wording.Errorf("limits of canister %s: %w", m.Name, err)
 	}
 	if r.Status != fsm.StatusReplied {
-		return fmt.Errorf("limits of canister %s: %s", m.Name, r.Text)
+		return wording.Errorf("limits of canister %s: %s", m.Name, wording.Outcome(r.Status.String(), r.Text))
 	}
 	return nil
 }

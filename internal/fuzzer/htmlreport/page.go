@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 var (
@@ -27,6 +28,7 @@ var page = template.Must(template.New("page").Funcs(template.FuncMap{
 	"upper":     func(v runner.Verdict) string { return strings.ToUpper(string(v)) },
 	"percent":   func(part, whole int) int { return 100 * part / max(whole, 1) },
 	"lines":     func(lines []string) string { return strings.Join(display.Abridged(lines, maxLines), "\n") },
+	"answer":    wording.Answer,
 	"diagram":   newDiagram,
 	"chart":     newChart,
 	"functions": functions,

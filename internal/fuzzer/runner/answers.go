@@ -3,7 +3,6 @@ package runner
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"math/big"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // An upgrade to the module that a canister already runs should keep its state. The runner asks the same queries before
@@ -178,30 +178,32 @@ func (r *Runner) compareAnswers(a *App, before []answer) error {
 		r.Stats.Centers[a.upgrades].compared = true
 		if now := &after[0].result; !sameAnswer(&old.result, now) {
 			r.report(&Counterexample{Key: Key{sequence.ProblemState, a.Name, old.method.Name},
-				subject: "the answer of " + old.method.String(), Fuel: now.Fuel,
-				reason: "changes in an upgrade: " + r.changeText(a, &old, now)})
+				subject: wording.Format("the answer of %s", wording.Method(old.method.String())), Fuel: now.Fuel,
+				reason: wording.Format("changes in an upgrade: %s", r.changeText(a, &old, now))})
 		}
 	}
 	return nil
 }
 
 // changeText describes how the answer to a query has changed, and the query.
-func (r *Runner) changeText(a *App, old *answer, now *fsm.Result) string {
+func (r *Runner) changeText(a *App, old *answer, now *fsm.Result) wording.Text {
 	if !a.IsGoPackage() {
 		was, is := difference(r.resultText(a, &old.result), r.resultText(a, now))
-		return fmt.Sprintf("from %s to %s, for %s with %s", was, is, r.UserName(old.query.Caller),
+		return wording.Format("from %s to %s, for %s with %s", was, is, r.UserName(old.query.Caller),
 			r.valueText(a.Name, old.query.Arg))
 	}
 
 	p := goterms.NewPrinter(&a.Module)
-	text := func(result *fsm.Result) string {
-		if result.Status != fsm.StatusReplied {
-			return r.resultText(a, result)
+	text := func(result *fsm.Result) wording.Text {
+		if status := result.Status.String(); result.Status != fsm.StatusReplied {
+			return wording.Format("%s (%s)", status, wording.Outcome(status, result.Text))
 		}
-		return p.WholeReply(old.query.Method, result.Reply)
+		return wording.Verbatim(p.WholeReply(old.query.Method, result.Reply))
 	}
-	was, is := difference(text(&old.result), text(now))
-	return fmt.Sprintf("from %s to %s, for %s", was, is, p.Call(old.query.Method, old.query.Arg))
+	before, after := text(&old.result), text(now)
+	was, is := difference(before.String(), after.String())
+	return wording.Format("from %s to %s, for %s", before.Edited(was), after.Edited(is),
+		p.Call(old.query.Method, old.query.Arg))
 }
 
 // sameAnswer reports whether two results of a query mean the same. It ignores the order within vectors, since an

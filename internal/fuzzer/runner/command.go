@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // A Go method that decodes commands from bytes has a further Method for each kind of command (see package command).
@@ -226,8 +227,8 @@ func (a *App) addUnknownCommands(r *Result) {
 	for _, m := range a.Last.Methods {
 		name := sequence.MethodText(a.Name, m.Name)
 		if advice := a.Last.Commands[m.Name].Advice(name); advice != "" && len(m.Args) == 0 {
-			r.unknown = append(r.unknown, name)
-			r.Notes = append(r.Notes, display.OneLine(advice))
+			r.unknown = append(r.unknown, wording.Method(name))
+			r.addNote(wording.Within(advice, wording.Method(name)))
 		}
 	}
 }

@@ -2,7 +2,6 @@ package runner
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 const (
@@ -148,25 +148,27 @@ func (r *Runner) upgrade(s *sequence.Step) error {
 	r.narrator.upgraded(a, &result)
 	c := r.Named(a.Name)
 	if result.Status == fsm.StatusTrapped || result.Status == fsm.StatusOutOfFuel {
-		f := &Counterexample{Key: Key{sequence.ProblemUpgrade, a.Name, ""}, subject: "the upgrade of " + a.Name,
-			reason: "traps: " + result.Text, Fuel: result.Fuel}
+		f := &Counterexample{Key: Key{sequence.ProblemUpgrade, a.Name, ""}, subject: a.upgradeSubject(),
+			reason: trapReason("traps: ", result.Text), Fuel: result.Fuel}
 		if result.Status == fsm.StatusOutOfFuel {
-			f.reason = "runs out of fuel: " + result.Text
+			f.reason = wording.Verbatim("runs out of fuel: " + result.Text)
 		}
 		if r.refusesUnasked(a, again, &result) {
 			f.Key = Key{sequence.ProblemState, a.Name, refusedUpgrade}
-			f.reason = refusedReason + result.Text
+			f.reason = trapReason(refusedReason, result.Text)
 		}
 		if !again || !refusesMigration(result.Text) {
 			r.report(f)
 		}
 	} else if result.Fuel > c.InstallFuel/2 {
-		r.report(&Counterexample{Key: Key{sequence.ProblemFuel, a.Name, "upgrade"}, subject: "the upgrade of " + a.Name,
-			reason: fmt.Sprintf("uses %d of its %d units of fuel", result.Fuel, c.InstallFuel), Fuel: result.Fuel})
+		r.report(&Counterexample{Key: Key{sequence.ProblemFuel, a.Name, "upgrade"}, subject: a.upgradeSubject(),
+			reason: wording.Format("uses %d of its %d units of fuel", result.Fuel, c.InstallFuel), Fuel: result.Fuel})
 	}
 	r.changed = append(r.changed, c.ID)
 	return r.stepped(s)
 }
+
+func (a *App) upgradeSubject() wording.Text { return wording.Verbatim("the upgrade of " + a.Name) }
 
 // A refused upgrade has this method in its key, and this beginning of its reason.
 const (

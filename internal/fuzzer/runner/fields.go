@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Queries show only a part of a state, so a Go package's fields are compared across an upgrade too. A search
@@ -56,7 +57,7 @@ func (r *Runner) compareFields(a *App, before *statesource.Canister, fuel uint64
 
 	if found.Loss != "" {
 		r.report(&Counterexample{Key: Key{sequence.ProblemState, a.Name, changedField + found.Field},
-			subject: "the upgrade of " + a.Name, reason: changedReason + found.Loss, Fuel: fuel})
+			subject: a.upgradeSubject(), reason: wording.Verbatim(changedReason + found.Loss), Fuel: fuel})
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package runner
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Key identifies a failure: two failures with the same key count as the same bug. Shrinking preserves the key.
@@ -30,7 +30,7 @@ type Counterexample struct {
 	// canister is the member of the group that failed. It may be "" for a configured canister.
 	canister string
 	// subject and reason make a sentence: "app.invariant_ok", "is false".
-	subject, reason string
+	subject, reason wording.Text
 	Trace           *sequence.Trace
 	// Fuel is the fuel used by the execution that failed. It is 0 for a violated property or a memory leak.
 	Fuel uint64
@@ -38,7 +38,9 @@ type Counterexample struct {
 
 func (f *Counterexample) canisterName() string { return cmp.Or(f.canister, f.group) }
 
-func (f *Counterexample) Error() string { return f.subject + " " + f.reason }
+func (f *Counterexample) Error() string { return f.text().String() }
+
+func (f *Counterexample) text() wording.Text { return wording.Format("%s %s", f.subject, f.reason) }
 
 // judge holds the runner's state for checking properties.
 type judge struct {
@@ -210,7 +212,7 @@ func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, er
 		count.Succeeded++
 		return nil, nil
 	}
-	return &Counterexample{Key: k, subject: p.String(), reason: reason}, nil
+	return &Counterexample{Key: k, subject: wording.Method(p.String()), reason: wording.Reason(reason)}, nil
 }
 
 // reportEndless warns about inter-canister calls that never end: calls that are still outstanding after the runner has
@@ -219,8 +221,8 @@ func (r *Runner) reportEndless() error {
 	f := &r.Flights[0]
 	caller := r.idName(f.Key.From)
 	r.report(&Counterexample{Key: Key{sequence.ProblemCalls, r.groupOf(caller), ""}, canister: caller,
-		subject: "the calls of " + caller,
-		reason:  "do not end: the last is " + sequence.MethodText(f.Canister, f.method), Fuel: MaxDrain * StepWork})
+		subject: wording.Verbatim("the calls of " + caller), Fuel: MaxDrain * StepWork,
+		reason: wording.Format("do not end: the last is %s", wording.Method(sequence.MethodText(f.Canister, f.method)))})
 	return r.verdict()
 }
 
@@ -297,17 +299,22 @@ type ending struct {
 func (r *Runner) observeEnd(c *fsm.ExploredCanister, at site, e ending) {
 	if e.trapped {
 		key := Key{sequence.ProblemTrap, r.groupOf(c.Name), at.key + ": " + r.Stats.Masked(e.text)}
-		r.report(&Counterexample{Key: key, canister: c.Name, subject: at.text, reason: "traps: " + e.text,
-			Fuel: e.fuel})
+		r.report(&Counterexample{Key: key, canister: c.Name, subject: wording.Titled(at.text),
+			reason: trapReason("traps: ", e.text), Fuel: e.fuel})
 	}
 	if e.fuel > c.Fuel/2 {
 		f := &Counterexample{Key: Key{sequence.ProblemFuel, r.groupOf(c.Name), at.key}, canister: c.Name,
-			subject: at.text, reason: "runs out of fuel", Fuel: e.fuel}
+			subject: wording.Titled(at.text), reason: wording.Words("runs out of fuel"), Fuel: e.fuel}
 		if e.fuel < c.Fuel {
-			f.reason = fmt.Sprintf("uses %d of its %d units of fuel", e.fuel, c.Fuel)
+			f.reason = wording.Format("uses %d of its %d units of fuel", e.fuel, c.Fuel)
 		}
 		r.report(f)
 	}
+}
+
+// trapReason returns the words, followed by the text of a trap.
+func trapReason(words, trap string) wording.Text {
+	return wording.Concat(wording.Words(words), wording.Outcome(fsm.StatusTrapped.String(), trap))
 }
 
 // Focus makes the failure with the key k the only one that matters. It ends the sequence, no other is reported, and

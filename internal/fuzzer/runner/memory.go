@@ -2,10 +2,10 @@ package runner
 
 import (
 	"bytes"
-	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // A memory leak is reported if repeating one call enlarges a canister in each quarter of the repetitions, and by more
@@ -53,8 +53,8 @@ func (w *memoryWatch) verdict() error {
 	}
 	if grown := w.sizes[4] - w.sizes[0]; grown >= leakBytes && grown >= leakThreshold(c.Module.Program) {
 		w.r.report(&Counterexample{Key: Key{sequence.ProblemMemory, w.r.groupOf(c.Name), w.step.Method},
-			canister: c.Name, subject: "the memory of " + c.Name,
-			reason: fmt.Sprintf("only grows: by %d bytes for each equal call of %s", grown/uint64(w.step.Times),
+			canister: c.Name, subject: wording.Verbatim("the memory of " + c.Name),
+			reason: wording.Format("only grows: by %d bytes for each equal call of %s", grown/uint64(w.step.Times),
 				w.step.Method)})
 	}
 	return w.r.verdict()

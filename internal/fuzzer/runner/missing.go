@@ -9,7 +9,7 @@ import (
 // report is like judge.report, but a trap in the place of a missing function is no failure of the program. It makes the
 // result undecided instead.
 func (r *Runner) report(f *Counterexample) {
-	if missing := callresult.Missing(f.reason); missing != "" {
+	if missing := callresult.Missing(f.reason.String()); missing != "" {
 		r.Stats.missing = cmp.Or(r.Stats.missing, missing)
 		return
 	}

@@ -330,8 +330,8 @@ func (n *narrator) checked(p *Method, v appproperty.Verdict, reason string) {
 
 // end returns all events. If f is the failure of a property, it appends the event of the failed check.
 func (n *narrator) end(f *Counterexample) []Event {
-	if f != nil && n.failed[f.subject].Check {
-		check := n.failed[f.subject]
+	if f != nil && n.failed[f.subject.String()].Check {
+		check := n.failed[f.subject.String()]
 		check.Step = n.position
 		return append(n.events, check)
 	}

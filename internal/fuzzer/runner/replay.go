@@ -143,7 +143,7 @@ func (t *Target) Reproduce(ctx context.Context, engine *canister.Engine, v *Fail
 	}
 	v.Events, v.Account, v.Confirmed = out.events, out.account, out.failure != nil
 
-	comments := []string{t.Terms().Text(v.Sentence()), ""}
+	comments := []string{t.Terms().Render(v.Wording()), ""}
 	for _, line := range v.commentLines() {
 		comments = append(comments, display.Shortened(line))
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/calltext"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Verdict is the outcome of a search or a replay.
@@ -56,8 +57,20 @@ type Result struct {
 	// Terms word the text and the page for a user with Go packages.
 	Terms goterms.Terms `json:"-"`
 
-	leftOut []string // the methods of Go packages that no message can call
-	unknown []string // those whose commands have a type that was not found
+	summary wording.Text   // the parts of Summary
+	notes   wording.Book   // those of Notes
+	leftOut []string       // the methods of Go packages that no message can call
+	unknown []wording.Text // those whose commands have a type that was not found
+}
+
+// Wording returns Summary with its parts. What was appended to Summary is verbatim.
+func (r *Result) Wording() wording.Text { return r.summary.Edited(r.Summary) }
+
+// NoteWording returns one of Notes with its parts.
+func (r *Result) NoteWording(note string) wording.Text { return wording.Of(&r.notes, note) }
+
+func (r *Result) addNote(note wording.Text) {
+	r.Notes = append(r.Notes, wording.Record(&r.notes, note.Escaped()))
 }
 
 // Failure is a violation or a warning.
@@ -91,7 +104,8 @@ type Failure struct {
 	File  string `json:"file,omitempty"`
 	Again string `json:"again,omitempty"`
 
-	goLines []string // see Target.goLines
+	subject, reason wording.Text // the parts of Subject and Reason
+	goLines         []string     // see Target.goLines
 }
 
 // Replay describes one replayed file.
@@ -145,7 +159,10 @@ type NamedCounts struct {
 }
 
 // Sentence returns a one-line description of the failure that includes the length of the failing sequence.
-func (f *Failure) Sentence() string {
+func (f *Failure) Sentence() string { return f.Wording().String() }
+
+// Wording returns Sentence with its parts.
+func (f *Failure) Wording() wording.Text {
 	after := "after " + display.Count(uint64(f.Steps), "step")
 	if f.Steps == 0 {
 		after = "in the first state"
@@ -153,11 +170,19 @@ func (f *Failure) Sentence() string {
 	if f.ShrunkFrom > f.Steps {
 		after += " (shrunk from " + display.Count(uint64(f.ShrunkFrom), "") + ")"
 	}
-	if verb, text, found := strings.Cut(f.Reason, ": "); found {
-		return fmt.Sprintf("%s %s %s: %s", f.Subject, verb, after, text)
+	if verb, text, found := f.reason.Edited(f.Reason).Cut(": "); found {
+		return wording.Format("%s %s %s: %s", f.SubjectWording(), verb, after, text)
 	}
-	return f.Subject + " " + f.Reason + " " + after
+	return wording.Format("%s %s", f.Brief(), after)
 }
+
+// Brief is like Wording, without the length of the sequence.
+func (f *Failure) Brief() wording.Text {
+	return wording.Format("%s %s", f.SubjectWording(), f.reason.Edited(f.Reason))
+}
+
+// SubjectWording returns Subject with its parts.
+func (f *Failure) SubjectWording() wording.Text { return f.subject.Edited(f.Subject) }
 
 // maxScenario limits the number of lines that EventLines returns.
 const maxScenario = 40
@@ -203,12 +228,18 @@ func (t *Target) Describe(f *Counterexample) *Failure {
 	if slices.Contains(sequence.Warnings, f.Problem) {
 		s.FailOn = sequence.Set[sequence.Problem]{f.Problem}
 	}
-	v := &Failure{Problem: f.Problem, Canister: f.canisterName(), Subject: display.OneLine(f.subject),
-		Reason: display.OneLine(display.Shortened(f.reason)),
-		Steps:  f.Trace.Size(), Lines: t.Lines(s.Steps), Name: fileName(f), goLines: t.goLines(s.Steps)}
-	if gopackage.IsRefusal(f.reason) && len(f.reason) <= maxRefusalBytes { // it ends in the line that accepts the loss
-		v.Reason = display.OneLine(f.reason)
+
+	// A refusal ends in the line that accepts the loss.
+	reason := f.reason.String()
+	if !gopackage.IsRefusal(reason) || len(reason) > maxRefusalBytes {
+		reason = display.Shortened(reason)
 	}
+
+	v := &Failure{Problem: f.Problem, Canister: f.canisterName(), Steps: f.Trace.Size(), Lines: t.Lines(s.Steps),
+		Name: fileName(f), subject: f.subject.Escaped(), reason: f.reason.Edited(reason).Escaped(),
+		goLines: t.goLines(s.Steps)}
+	v.Subject = v.subject.String()
+	v.Reason = v.reason.String()
 	v.Text = t.Format(s, append([]string{v.Sentence()}, t.commandComments(s.Steps)...))
 	return v
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // startTime is the time of a new machine. It is fixed, so that saved sequences are reproducible.
@@ -112,7 +113,7 @@ func (t *Target) install(a *App, apply func(fsm.Message) (fsm.Result, error)) er
 	}
 	r, err := apply(fsm.Message{Kind: fsm.KindLimits, Canister: a.Name, Caller: controller, Arg: []byte(a.Limits)})
 	if err == nil && r.Status != fsm.StatusReplied {
-		err = fmt.Errorf("set the limits of canister %s: %s", a.Name, r.Text)
+		err = wording.Errorf("set the limits of canister %s: %s", a.Name, wording.Outcome(r.Status.String(), r.Text))
 	}
 	return err
 }

@@ -202,7 +202,7 @@ func (a *accountant) end(f *Counterexample) error {
 	case !isProperty && f.Problem != sequence.ProblemTrap:
 		a.Obstacle = "only a false property or a panic can fail natively"
 	}
-	a.Scenario.Description = a.Terms().Text(f.Error())
+	a.Scenario.Description = a.Terms().Render(f.text())
 	if !isProperty {
 		return nil
 	}

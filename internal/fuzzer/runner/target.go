@@ -2,7 +2,6 @@ package runner
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Target is an application that is ready to be searched or replayed.
@@ -86,7 +86,7 @@ func NewTarget(cfg Config) (*Target, error) {
 	for i := range cfg.Canisters {
 		a := &App{Canister: &cfg.Canisters[i], tasks: t.newCenter(), upgrades: t.newCenter()}
 		if t.App(a.Name) != nil {
-			return nil, fmt.Errorf("two modules are given for canister %s", a.Name)
+			return nil, wording.Errorf("two modules are given for canister %s", a.Name)
 		}
 		a.Last = t.newRelease(a.Name, &a.Module)
 		if a.First = a.Last; a.Old != nil && a.Old.Hash != a.Hash {

@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // This file has what package twin needs of a runner.
@@ -31,9 +32,9 @@ func NewKey(p sequence.Problem, canister, detail string) Key { return Key{p, can
 // Canister returns the name that NewKey was given.
 func (k Key) Canister() string { return k.group }
 
-// NewCounterexample returns a failure that subject and reason describe, as one sentence.
+// NewCounterexample returns a failure that subject and reason describe, as one sentence. Both are shown as they are.
 func NewCounterexample(k Key, subject, reason string, t *sequence.Trace) *Counterexample {
-	return &Counterexample{Key: k, subject: subject, reason: reason, Trace: t}
+	return &Counterexample{Key: k, subject: wording.Verbatim(subject), reason: wording.Verbatim(reason), Trace: t}
 }
 
 // WithoutOldReleases returns a target in which each canister begins with its module under test. It shares the methods
@@ -83,7 +84,7 @@ func (t *Target) Annotate(v *Failure) error {
 	if err != nil {
 		return err
 	}
-	comments := []string{t.Terms().Text(v.Sentence()), ""}
+	comments := []string{t.Terms().Render(v.Wording()), ""}
 	for _, line := range v.commentLines() {
 		comments = append(comments, display.Shortened(line))
 	}
@@ -92,4 +93,7 @@ func (t *Target) Annotate(v *Failure) error {
 }
 
 // Decide gives r its verdict again, after violations were added.
-func (t *Target) Decide(r *Result) { r.Verdict, r.Summary = t.decide(r) }
+func (t *Target) Decide(r *Result) {
+	r.Verdict, r.summary = t.decide(r)
+	r.Summary = r.summary.String()
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Summarize adds the counts, the notes and the verdict to a result. If guided is set, a canister that ran without
@@ -31,7 +32,7 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 		r.Warnings = []*Failure{}
 	}
 	t.addNotes(r, guided)
-	r.Verdict, r.Summary = t.decide(r)
+	t.Decide(r)
 	if total.missing != "" && r.Verdict != Violation {
 		r.Verdict, r.Summary = Undecided, total.missing
 	}
@@ -105,7 +106,7 @@ func (r *Result) failingUpdates() string {
 
 // failingAdvice returns the end of a sentence about updates that never succeeded: their commonest error, and what to
 // try.
-func (r *Result) failingAdvice() string {
+func (r *Result) failingAdvice() wording.Text {
 	var commonest ErrorCount
 	var method string
 	for _, m := range r.NeverSucceeded() {
@@ -115,33 +116,42 @@ func (r *Result) failingAdvice() string {
 	}
 
 	if method == "" {
-		return ". Search for longer, or name the calls with --call"
+		return wording.Words(". Search for longer, or name the calls with --call")
 	}
-	return fmt.Sprintf(", most often %s (%s). Give valid arguments with --call, or prepare a state with --workload",
-		method, commonest.Text)
+	return wording.Format(", most often %s (%s). Give valid arguments with --call, or prepare a state with --workload",
+		wording.Titled(method), wording.Answer(commonest.Text))
 }
 
 // reservations returns the end of the summary of a search that held, which says what weakens that verdict.
-// It ends with text, which may be empty.
-func (r *Result) reservations(text string) string {
-	if len(r.unknown) > 0 {
-		text = strings.Join(r.unknown, ", ") + " got random bytes for commands" + clause(", and ", text)
+// It ends with last, which may be empty.
+func (r *Result) reservations(last wording.Text) wording.Text {
+	var all []wording.Text
+	if len(r.leftOut) > 0 {
+		all = append(all, wording.Format("no message can call %s", strings.Join(r.leftOut, ", ")))
 	}
-	if slices.ContainsFunc(r.Warnings, (*Failure).isRefusal) {
-		text = "an upgrade was refused" + clause(", and ", text)
-	}
+
 	changedAnswer := func(f *Failure) bool {
 		return f.Problem == sequence.ProblemState && !f.isRefusal() && !f.isChangedField()
 	}
 	if slices.ContainsFunc(r.Warnings, changedAnswer) {
-		text = "an upgrade changed the answer of a query" + clause(", and ", text)
+		all = append(all, wording.Words("an upgrade changed the answer of a query"))
 	} else if slices.ContainsFunc(r.Warnings, (*Failure).isChangedField) {
-		text = "an upgrade changed the state" + clause(", and ", text)
+		all = append(all, wording.Words("an upgrade changed the state"))
 	}
-	if len(r.leftOut) > 0 {
-		text = "no message can call " + strings.Join(r.leftOut, ", ") + clause(", and ", text)
+	if slices.ContainsFunc(r.Warnings, (*Failure).isRefusal) {
+		all = append(all, wording.Words("an upgrade was refused"))
 	}
-	return clause(", but ", text)
+
+	if len(r.unknown) > 0 {
+		all = append(all, wording.Format("%s got random bytes for commands", wording.Join(r.unknown, ", ")))
+	}
+	if len(last) > 0 {
+		all = append(all, last)
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return wording.Format(", but %s", wording.Join(all, ", and "))
 }
 
 // isRefusal reports whether f is the warning of a refused upgrade.
@@ -150,16 +160,15 @@ func (f *Failure) isRefusal() bool {
 }
 
 func (t *Target) addNotes(r *Result, guided bool) {
-	note := func(format string, args ...any) {
-		r.Notes = append(r.Notes, display.OneLine(fmt.Sprintf(format, args...)))
-	}
+	note := func(format string, args ...any) { r.addNote(wording.Format(format, args...)) }
 	for i, c := range r.Canisters {
 		for _, ignored := range c.Ignored {
-			note("%s.%s is not a property: %s.", c.Name, ignored.Method, ignored.Why)
+			note("%s is not a property: %s.", wording.Method(c.Name+"."+ignored.Method), ignored.Why)
 		}
 		a := t.Apps[i]
 		for _, name := range a.Last.uncallable {
-			note("%s was not called: no argument of its types can be generated.", sequence.MethodText(c.Name, name))
+			note("%s was not called: no argument of its types can be generated.",
+				wording.Method(sequence.MethodText(c.Name, name)))
 		}
 		if a.First == a.Last && slices.ContainsFunc(r.Violations, func(f *Failure) bool {
 			return f.Problem == sequence.ProblemUpgrade && f.Canister == c.Name && refusesMigration(f.Reason)
@@ -183,7 +192,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		case u.Calls == 0:
 			note("%s was not upgraded.", c.Name)
 		case u.Succeeded == 0:
-			note("No upgrade of %s succeeded: %s", c.Name, u.Why)
+			note("No upgrade of %s succeeded: %s", c.Name, wording.Answer(u.Why))
 		case u.Succeeded < u.Calls && refusesMigration(u.Why):
 			note("%s cannot be upgraded to itself, which is usual for a release with a migration.", c.Name)
 		}
@@ -196,11 +205,12 @@ func (t *Target) addNotes(r *Result, guided bool) {
 			note("%s ran without guidance: it has no memory, or is too large for probes.", c.Name)
 		}
 		for _, p := range c.Properties {
+			title := wording.Method(c.Name + "." + p.Name)
 			if p.slow {
-				note("%s.%s was too slow to answer in some states, which were not judged (%d of %d checks).", c.Name,
-					p.Name, p.Unknown, p.Unknown+p.Calls)
+				note("%s was too slow to answer in some states, which were not judged (%d of %d checks).", title,
+					p.Unknown, p.Unknown+p.Calls)
 			} else if p.Calls > 0 && p.Unknown > p.Calls/100 {
-				note("%s.%s had no answer in %d of %d checks.", c.Name, p.Name, p.Unknown, p.Unknown+p.Calls)
+				note("%s had no answer in %d of %d checks.", title, p.Unknown, p.Unknown+p.Calls)
 			}
 		}
 	}
@@ -218,52 +228,52 @@ func (m *Method) guessed() bool { return !m.Described && len(m.Args) == 0 }
 
 func (n NamedCounts) called() bool { return n.Calls > 0 }
 
-func (t *Target) decide(r *Result) (Verdict, string) {
+func (t *Target) decide(r *Result) (Verdict, wording.Text) {
 	if i := slices.IndexFunc(r.Violations, func(f *Failure) bool { return f.Confirmed }); i >= 0 {
-		return Violation, r.Violations[i].Sentence()
+		return Violation, r.Violations[i].Wording()
 	}
-	if reason := t.undecided(r); reason != "" {
+	if reason := t.undecided(r); len(reason) > 0 {
 		return Undecided, reason
 	}
 	if failing := r.failingUpdates(); failing != "" {
-		return Held, r.held(failing + r.failingAdvice())
+		return Held, r.held(wording.Format("%s%s", failing, r.failingAdvice()))
 	}
-	return Held, r.held("")
+	return Held, r.held(nil)
 }
 
-// held returns the summary of a result that held. failing is its last reservation, or "".
-func (r *Result) held(failing string) string {
+// held returns the summary of a result that held. failing is its last reservation, and may be empty.
+func (r *Result) held(failing wording.Text) wording.Text {
 	properties := uint64(0)
 	for _, c := range r.Canisters {
 		properties += uint64(len(c.Properties))
 	}
-	work := display.Count(r.Steps, "step") + r.reservations(failing)
+	work := wording.Format("%s%s", display.Count(r.Steps, "step"), r.reservations(failing))
 	if r.Replays != nil {
-		work = display.Count(uint64(len(r.Replays)), "replayed sequence")
+		work = wording.Verbatim(display.Count(uint64(len(r.Replays)), "replayed sequence"))
 	}
 	if properties == 0 {
-		return fmt.Sprintf("no upgrade failed in %s. The application was not judged: it has no property", work)
+		return wording.Format("no upgrade failed in %s. The application was not judged: it has no property", work)
 	}
-	return fmt.Sprintf("%s held in %s", display.Count(properties, "property"), work)
+	return wording.Format("%s held in %s", display.Count(properties, "property"), work)
 }
 
 // Headline is like Summary, whose beginning scripts match, but for a reader. It names updates that never succeeded
 // before the good news, since the code behind them was not tested.
-func (r *Result) Headline() string {
+func (r *Result) Headline() wording.Text {
 	if failing := r.failingUpdates(); failing != "" && r.Verdict == Held {
-		return failing + r.failingAdvice() + ". Otherwise " + r.held("")
+		return wording.Format("%s%s. Otherwise %s", failing, r.failingAdvice(), r.held(nil))
 	}
-	return r.Summary
+	return r.Wording()
 }
 
 // undecided returns the reason why the result r, which has no confirmed violation, cannot count as a pass. It returns
-// "" if it can.
-func (t *Target) undecided(r *Result) string {
+// nothing if it can.
+func (t *Target) undecided(r *Result) wording.Text {
 	if len(r.Violations) > 0 {
-		return r.Violations[0].Sentence() + ", but a new machine without probes did not repeat it"
+		return wording.Format("%s, but a new machine without probes did not repeat it", r.Violations[0].Wording())
 	}
 	var updates, succeeded, invalid, upgrades, properties uint64
-	var unanswered []string
+	var unanswered []wording.Text
 	slow := false
 	for _, c := range r.Canisters {
 		upgrades, properties = upgrades+c.Upgrades.Succeeded, properties+uint64(len(c.Properties))
@@ -276,49 +286,57 @@ func (t *Target) undecided(r *Result) string {
 		}
 		for _, p := range c.Properties {
 			if p.Calls == 0 || p.Unknown > p.Calls {
-				unanswered, slow = append(unanswered, display.OneLine(c.Name+"."+p.Name)), slow || p.slow
+				unanswered = append(unanswered, wording.Method(c.Name+"."+p.Name).Escaped())
+				slow = slow || p.slow
 			}
 		}
 	}
 	ticks := slices.ContainsFunc(t.Apps, func(a *App) bool { return a.Ticks })
+	steps := display.Count(r.Steps, "step")
 	switch {
 	case r.Interrupted:
-		return "interrupted after " + display.Count(r.Steps, "step") + " without a violation"
+		return wording.Format("interrupted after %s without a violation", steps)
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
-		return "no update succeeded in " + display.Count(r.Steps, "step")
+		return wording.Format("no update succeeded in %s", steps)
 	case r.Replays == nil && succeeded > 0 && succeeded == invalid: // a program may ignore what it does not know
-		return "no kind of command succeeded in " + display.Count(r.Steps, "step") + r.failingAdvice()
+		return wording.Format("no kind of command succeeded in %s%s", steps, r.failingAdvice())
 	case slices.ContainsFunc(r.Replays, func(p Replay) bool { return p.Steps > 0 && p.Skipped == p.Steps }):
-		return "no step of a sequence applied"
+		return wording.Words("no step of a sequence applied")
 	case len(unanswered) > 0 && slow:
-		return strings.Join(unanswered, ", ") + " seldom or never answered: too slow"
+		return wording.Format("%s seldom or never answered: too slow", wording.Join(unanswered, ", "))
 	case len(unanswered) > 0:
-		return strings.Join(unanswered, ", ") +
-			" seldom or never answered: a canister was not running, or the application never came to rest"
+		return wording.Format("%s seldom or never answered: a canister was not running, or the application never "+
+			"came to rest", wording.Join(unanswered, ", "))
 	case r.Replays == nil && properties == 0 && upgrades == 0 &&
 		!slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has) &&
 		!slices.ContainsFunc(t.Config.FailOn, sequence.Problem.NeedsTwins):
-		return "nothing was judged: the application has no property, and no upgrade succeeded"
+		return wording.Words("nothing was judged: the application has no property, and no upgrade succeeded")
 	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
 		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):
-		return "--fail-on state judged nothing: no query was asked before and after an upgrade to the same module"
+		return wording.Words("--fail-on state judged nothing: no query was asked before and after an upgrade to the " +
+			"same module")
 	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
-		return r.failingUpdates() + " in " + display.Count(r.Steps, "step")
+		return wording.Format("%s in %s", r.failingUpdates(), steps)
 	}
 	return t.unjudgedState(r)
 }
 
 // unjudgedState returns the reason why properties were left unchecked: a query gave no answer at the end of a replay,
-// or endless calls kept the at_rest_* properties from being checked. It returns "" if neither happened.
-func (t *Target) unjudgedState(r *Result) string {
+// or endless calls kept the at_rest_* properties from being checked. It returns nothing if neither did.
+func (t *Target) unjudgedState(r *Result) wording.Text {
 	for _, p := range r.Replays {
-		if len(p.Unanswered) > 0 {
-			return strings.Join(p.Unanswered, ", ") + " had no answer at the end of " + display.OneLine(p.File)
+		var titles []wording.Text
+		for _, title := range p.Unanswered {
+			titles = append(titles, wording.Method(title))
+		}
+		if len(titles) > 0 {
+			return wording.Format("%s had no answer at the end of %s", wording.Join(titles, ", "),
+				display.OneLine(p.File))
 		}
 	}
 	i := slices.IndexFunc(r.Warnings, func(f *Failure) bool { return f.Problem == sequence.ProblemCalls })
 	if i >= 0 && slices.ContainsFunc(t.Apps, func(a *App) bool { return len(a.Last.atRest) > 0 }) {
-		return r.Warnings[i].Sentence() + ", so the properties at rest could not be judged"
+		return wording.Format("%s, so the properties at rest could not be judged", r.Warnings[i].Wording())
 	}
-	return ""
+	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Limits of a saved sequence.
@@ -186,7 +187,7 @@ func (p *parser) noCanister(name string) error {
 	for _, c := range p.codec.canisters {
 		names = append(names, c.name)
 	}
-	return fmt.Errorf("there is no canister %q: want one of %s", display.Shortened(name), strings.Join(names, ", "))
+	return wording.Errorf("there is no canister %q: want one of %s", display.Shortened(name), strings.Join(names, ", "))
 }
 
 // method reads CANISTER.METHOD. The method may be quoted.

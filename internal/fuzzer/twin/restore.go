@@ -11,6 +11,7 @@ import (
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // trial is one way to save and restore in a sequence.
@@ -282,6 +283,7 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 			s, err = c.stability(r.prefix(i+1), side.save)
 		}
 		if s != unstable {
+			reason = c.target.Terms().Render(wording.Reason(reason))
 			c.report(&difference{key: c.snapshotKey(name), run: r.prefix(i + 1), at: i, trial: side.trial,
 				fields: side.fields, property: name, failure: c.goName(name) + " " + reason})
 		}

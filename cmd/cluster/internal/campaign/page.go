@@ -31,7 +31,9 @@ func (r *Result) WritePage(dir string) error {
 		return err
 	}
 	page, err := template.New("").Funcs(template.FuncMap{
-		"text":       func(s string) string { return cli.Escape(r.terms().Text(s), "\n\t") },
+		"text":       func(s string) string { return cli.Escape(s, "\n\t") },
+		"render":     r.render,
+		"mark":       r.markName,
 		"number":     func(n uint64) string { return display.Count(n, "") },
 		"runs":       r.countRuns,
 		"link":       func(path string) string { return link(dir, path) },

@@ -11,8 +11,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // The files in a shard's folder.
@@ -66,8 +69,33 @@ type Summary struct {
 	Notice string `json:"notice,omitempty"`
 	// Terms word the merged text and page for a user with Go packages.
 	Terms goterms.Terms `json:"go_names,omitempty"`
+	// Wordings are the parts of the causes' names and sentences. A shard without Terms has none.
+	Wordings []wording.Text `json:"go_wordings,omitempty"`
 	Paths
 	Tally
+}
+
+// AddFinding is like AddFailure with the sentence of e, and keeps the parts of both texts.
+func (s *Summary) AddFinding(cause, sentence wording.Text, j check.Judgement, e Example) bool {
+	e.Sentence = sentence.String()
+	isNew := s.AddFailure(cause.String(), j, e)
+	if len(s.Terms) == 0 {
+		return isNew
+	}
+
+	// The tally shortens the texts, and keeps only a few examples.
+	var added, kept wording.Book
+	wording.Import(&added, s.Wordings)
+	wording.Record(&added, cause.Edited(textfile.Shorten(cause.String(), maxName)))
+	wording.Record(&added, sentence.Edited(textfile.Shorten(e.Sentence, maxSentence)))
+	for _, c := range s.Causes {
+		wording.Record(&kept, wording.Of(&added, c.Name))
+		for _, example := range c.Examples {
+			wording.Record(&kept, wording.Of(&added, example.Sentence))
+		}
+	}
+	s.Wordings = wording.Export(&kept)
+	return isNew
 }
 
 // readSummary reads and validates the summary in dir.

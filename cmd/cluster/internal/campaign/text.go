@@ -8,9 +8,11 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
+	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // searches reports whether the shards are those of cluster fuzz.
@@ -22,6 +24,21 @@ func (r *Result) terms() goterms.Terms {
 		return nil
 	}
 	return r.first.Terms
+}
+
+// render spells the name of a cause, or the sentence of an example.
+func (r *Result) render(stored string) string {
+	for _, f := range r.folders {
+		if i := slices.IndexFunc(f.Wordings, func(t wording.Text) bool { return t.String() == stored }); i >= 0 {
+			return r.terms().Render(f.Wordings[i])
+		}
+	}
+	return stored
+}
+
+// markName spells the name of a mark. Those of a search are methods.
+func (r *Result) markName(name history.MarkName) string {
+	return r.terms().Render(wording.Method(string(name)))
 }
 
 // word returns the verdict as the shards' command spells it.
@@ -48,7 +65,7 @@ func (r *Result) countRuns(n uint64) string {
 func (r *Result) Print(w io.Writer) error {
 	row := func(label, text string) {
 		if text != "" {
-			fmt.Fprintln(w, cli.Hang(w, fmt.Sprintf("%-10s ", label), cli.Escape(r.terms().Text(text), "")))
+			fmt.Fprintln(w, cli.Hang(w, fmt.Sprintf("%-10s ", label), cli.Escape(text, "")))
 		}
 	}
 	verbatim := func(label, text string) {
@@ -57,9 +74,9 @@ func (r *Result) Print(w io.Writer) error {
 		}
 	}
 	for _, c := range r.Causes {
-		row(c.Judgement.String(), fmt.Sprintf("%s, in %s", c.Name, r.countRuns(c.Runs)))
+		row(c.Judgement.String(), fmt.Sprintf("%s, in %s", r.render(c.Name), r.countRuns(c.Runs)))
 		for _, e := range c.Examples[:min(len(c.Examples), 1)] {
-			row("", fmt.Sprintf("seed %d: %s", e.Seed, e.Sentence))
+			row("", fmt.Sprintf("seed %d: %s", e.Seed, r.render(e.Sentence)))
 			verbatim("  report", cli.Escape(e.Report, ""))
 			verbatim("  again", e.Again)
 		}
@@ -73,7 +90,11 @@ func (r *Result) Print(w io.Writer) error {
 	}
 	row("struck", strings.Join(struck, ", "))
 	if len(r.Missing) > 0 && r.searches() {
-		row("never", "succeeded: "+list(r.Missing))
+		var methods []history.MarkName
+		for _, name := range r.Missing {
+			methods = append(methods, history.MarkName(r.markName(name)))
+		}
+		row("never", "succeeded: "+list(methods))
 	} else if len(r.Missing) > 0 {
 		row("never", "reached: "+join(r.Missing))
 	}
@@ -84,7 +105,7 @@ func (r *Result) Print(w io.Writer) error {
 		verbatim("next", "--seeds "+r.Next)
 	}
 	verbatim("report", r.Report)
-	return cli.Paint(w, fmt.Sprintf("\n%s: %s\n", r.word(), cli.Escape(cli.Verdict(w, r.terms(), r.headline()), "")))
+	return cli.Paint(w, fmt.Sprintf("\n%s: %s\n", r.word(), cli.Escape(r.headline(), "")))
 }
 
 // headline returns the sentence, after the first doubt if that is what keeps the campaign from passing.

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/storedstate"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -72,23 +73,23 @@ const shownTraps = 5
 
 // trapWarnings returns a line for each method that trapped or ran out of fuel, unless the verdict gives that reason.
 // The brief output has no table of calls, and must not hide a panic.
-func trapWarnings(calls []check.CallCount, verdict string) string {
-	var lines []string
+func trapWarnings(calls []check.CallCount, verdict string) wording.Text {
+	var lines []wording.Text
 	for _, c := range calls {
 		failed := c.Ended == fsm.StatusTrapped.String() || c.Ended == fsm.StatusOutOfFuel.String()
 		reason := c.ShortReason()
 		reported := strings.Contains(verdict, c.Method+" ") && strings.Contains(verdict, reason)
 		if failed && !reported {
-			line := fmt.Sprintf("warning: %s of %s ended %s: %s", display.Count(c.Calls, "call"), c.Title(), c.Ended,
-				reason)
-			lines = append(lines, strings.TrimSuffix(line, ": ")+"\n")
+			answer := wording.Answer(strings.TrimSuffix(c.Ended+": "+reason, ": "))
+			lines = append(lines, wording.Format("warning: %s of %s ended %s\n", display.Count(c.Calls, "call"),
+				wording.Titled(c.Title()), answer))
 		}
 	}
 
 	if more := len(lines) - shownTraps; more > 0 {
-		lines = append(lines[:shownTraps], fmt.Sprintf("warning: --verbose shows %d more such methods\n", more))
+		lines = append(lines[:shownTraps], wording.Format("warning: --verbose shows %d more such methods\n", more))
 	}
-	return strings.Join(lines, "")
+	return wording.Concat(lines...)
 }
 
 // notJudged returns a notice that says why no property of the user's canisters will be checked. It returns "" if some

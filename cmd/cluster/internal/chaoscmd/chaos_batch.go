@@ -152,7 +152,7 @@ func (o *chaosCommand) addRun(b *batch, r chaosRun) (err error) {
 		err, r.Dir = os.RemoveAll(r.Dir), ""
 	}
 	b.recordRun(&r)
-	o.junit.Add(r.junitCase(fmt.Sprintf("seed %d", seed)))
+	o.junit.Add(o.junit.runCase(&r, fmt.Sprintf("seed %d", seed)))
 	warns := len(r.Verdict.Warnings) > 0 && b.total.warned <= maxWarnedSeeds
 	if !b.long() || warns || r.Verdict.Judgement != check.Agreed || r.Differs != "" || r.Traced && r.Inexact != "" ||
 		b.out.json {

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/text/chaostext"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -60,10 +61,10 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 		fmt.Fprintln(t.w, briefRow("run", strings.Fields(line)))
 	}
 	if t.own {
-		cli.Printf(t.w, "%s", t.terms.Text(trapWarnings(v.Calls, v.Sentence)))
+		cli.Printf(t.w, "%s", t.terms.Render(trapWarnings(v.Calls, v.Sentence)))
 	}
 
-	sentence := t.sentence(v.Sentence)
+	sentence := t.sentence(r.sentence())
 	if t.screen.Terminal {
 		sentence = cli.Fill(briefWidth, "", "  ", cli.Phrases(sentence))
 	}
@@ -95,7 +96,7 @@ func (t *chaosOutput) briefSummary(b *batch, wanted []history.MarkName, end *bat
 
 	var lines, sentence []string
 	prefix := word + ": "
-	phrases := cli.Phrases(t.sentence(text))
+	phrases := cli.Phrases(oneLine(text))
 	for i, phrase := range phrases {
 		sentence = append(sentence, phrase)
 		if strings.HasSuffix(phrase, ".") || i == len(phrases)-1 {
@@ -126,7 +127,7 @@ func (t *chaosOutput) briefWhere(v *check.Verdict) {
 		}
 		where := f.Violation.Where
 		for _, line := range where[:min(len(where), briefWhere)] {
-			t.row("  ", line)
+			t.row("  ", t.terms.Render(chaostext.Where(line)))
 		}
 		if len(where) > briefWhere {
 			fmt.Fprintln(t.w, "  (continued in the report)")
@@ -141,7 +142,7 @@ func (t *chaosOutput) certainRow(c *check.Certain) string {
 	if !t.brief {
 		return cli.Hang(t.w, "certain  ", c.String())
 	}
-	return briefRow("certain", strings.Fields("the failure was unavoidable "+t.terms.Text(c.String())))
+	return briefRow("certain", strings.Fields("the failure was unavoidable "+t.terms.Render(chaostext.Certain(c))))
 }
 
 // faultsByKind summarises how many faults of each kind had an effect, most frequent kind first. It returns the summary

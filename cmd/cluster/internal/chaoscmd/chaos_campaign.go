@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // checkSeeds validates --seeds, --shard and --budget, and returns the range of seeds, which is zero without a batch.
@@ -61,16 +62,25 @@ func (r *chaosRun) cause() string {
 // violationCause returns the check that failed first, with the false property or the known defects of raft.
 func (r *chaosRun) violationCause() string {
 	name := cmp.Or(r.Verdict.Leading, "violation")
-	for _, f := range r.Verdict.Findings {
-		if v := f.Violation; f.Checker == name && name == check.Properties && v != nil && len(v.Evidence) > 0 {
-			property, _, _ := strings.Cut(v.Evidence[0].Text, " ")
-			name += ": " + property
-		}
+	if property := r.falseProperty(); len(property) > 0 {
+		name += ": " + property.String()
 	}
 	for _, defect := range r.Causes {
 		name += ", because of " + string(defect)
 	}
 	return name
+}
+
+// falseProperty returns the title of the property whose violation was found first, or nothing.
+func (r *chaosRun) falseProperty() wording.Text {
+	for _, f := range r.Verdict.Findings {
+		leads := f.Checker == check.Properties && f.Checker == r.Verdict.Leading
+		if v := f.Violation; leads && v != nil && len(v.Evidence) > 0 {
+			title, _, _ := strings.Cut(v.Evidence[0].Text, " ")
+			return wording.Method(title)
+		}
+	}
+	return nil
 }
 
 // recordRun updates the shard's summary, if it has one, after a run of b.
@@ -83,15 +93,15 @@ func (b *batch) recordRun(r *chaosRun) {
 	s.Next = b.next()
 	isNew := false
 	if cause := r.cause(); cause != "" {
-		e := campaign.Example{Seed: r.Plan.Seed, Sentence: r.Verdict.Sentence, Again: r.Rerun}
-		judgement := r.Verdict.Judgement
+		e := campaign.Example{Seed: r.Plan.Seed, Again: r.Rerun}
+		sentence, judgement := r.sentence(), r.Verdict.Judgement
 		if cause == campaign.Unrepeatable {
-			e.Sentence, judgement = r.Differs, check.Undecided
+			sentence, judgement = wording.Verbatim(r.Differs), check.Undecided
 		}
 		if r.page() != "" {
 			e.Report = filepath.Join(seedDir(e.Seed), report.PageFile)
 		}
-		isNew = s.AddFailure(cause, judgement, e)
+		isNew = s.AddFinding(wording.Within(cause, r.falseProperty()), sentence, judgement, e)
 	}
 	s.Progress(isNew)
 }

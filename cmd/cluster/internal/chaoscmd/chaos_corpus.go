@@ -3,7 +3,6 @@ package chaoscmd
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,6 +22,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/outcall"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // The search of a campaign has one job, and this seed and number of steps, so that all shards get the same corpus.
@@ -184,22 +184,22 @@ func (o *chaosCommand) reportSearch(ctx context.Context, f *fuzzOutput, b *batch
 	if b.whole > 0 {
 		notice, next = afterSeeds, b.next()
 	}
-	sentence := fmt.Sprintf("VIOLATION: %s. %s", strings.TrimSuffix(v.Sentence(), "."), notice)
-	o.junit.Add(junit.Case{Name: "search", Status: junit.Violation, Message: sentence,
+	sentence := wording.Format("VIOLATION: %s. %s", v.Wording().Edited(strings.TrimSuffix(v.Sentence(), ".")), notice)
+	o.junit.Add(junit.Case{Name: "search", Status: junit.Violation, Message: r.Terms.Render(sentence),
 		Details: strings.Join(stepLines(r, v), "\n"), Again: v.Again})
 	if s := b.shard.summary; s != nil {
 		s.State, s.Notice, s.Next = campaign.Finished, notice, next
 		s.Runs[check.Violated]++
-		e := campaign.Example{Seed: r.Seed, Sentence: sentence, Again: v.Again}
+		e := campaign.Example{Seed: r.Seed, Again: v.Again}
 		if v.File != "" {
 			e.Again, e.Sequence = f.o.replayCommand(""), filepath.Join(searchFolder, filepath.Base(v.File))
 		}
-		s.AddFailure(violationName(v), check.Violated, e)
+		s.AddFinding(violationName(v), sentence, check.Violated, e)
 	}
 
 	if b.out.json {
-		b.out.object("summary", map[string]any{"judgement": check.Violated, "sentence": sentence, "runs": b.sum.Runs,
-			"search": r, "report": report})
+		b.out.object("summary", map[string]any{"judgement": check.Violated, "sentence": sentence.String(),
+			"runs": b.sum.Runs, "search": r, "report": report})
 	} else {
 		err = errors.Join(err, cli.Paint(b.out.w, violationText(b.out.w, r, v)+"\n"+notice+"\n"))
 	}

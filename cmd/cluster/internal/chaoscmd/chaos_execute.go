@@ -69,13 +69,13 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 			}
 		}
 		runs.Add(r.Verdict)
-		result := r.junitCase(o.caseName(p, n))
+		result := o.junit.runCase(&r, o.caseName(p, n))
 		held := r.Verdict.Judgement == check.Agreed || r.Verdict.Untested
 		if n < o.runs && r.Err == nil && held && ctx.Err() == nil && !o.interrupted() {
 			o.junit.Add(result)
 			text := fmt.Sprintf("agreed: %d rounds", r.Verdict.Totals.Rounds)
 			if r.Verdict.Untested {
-				text = "is " + out.quoted(r.Verdict.Sentence)
+				text = "is " + out.quoted(r.sentence())
 			}
 			out.say(fmt.Sprintf("run %d of %d %s", n, o.runs, text))
 			if o.out == "" {
@@ -213,7 +213,7 @@ func (o *chaosOptions) judgeAgain(c *cobra.Command) error {
 		out.terms = cli.Terms(c)
 	}
 	out.verdict(r)
-	result := r.junitCase("report " + o.rejudge)
+	result := o.junit.runCase(&r, "report "+o.rejudge)
 	result.Status, result.Again = junit.Status(v.Judgement), cmp.Or(result.Again, givenCommand(c))
 	o.junit.Add(result)
 	return o.exit(v.Judgement, nil)

@@ -16,7 +16,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/text/chaostext"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // chaosOutput prints the output of `cluster chaos`, as text or as JSON Lines. It is safe for concurrent use.
@@ -61,16 +63,16 @@ func (t *chaosOutput) say(text string) {
 
 // row prints a label and prose, which a terminal wraps. The caller must hold mu.
 func (t *chaosOutput) row(label, prose string) {
-	fmt.Fprintln(t.w, cli.Hang(t.w, label, oneLine(t.terms.Text(prose))))
+	fmt.Fprintln(t.w, cli.Hang(t.w, label, oneLine(prose)))
 }
 
 // verdictRow is like row for a verdict.
-func (t *chaosOutput) verdictRow(label, verdict string) {
+func (t *chaosOutput) verdictRow(label string, verdict wording.Text) {
 	fmt.Fprintln(t.w, cli.Hang(t.w, label, t.sentence(verdict)))
 }
 
-// sentence words a verdict, on one line.
-func (t *chaosOutput) sentence(verdict string) string {
+// sentence renders a verdict, on one line.
+func (t *chaosOutput) sentence(verdict wording.Text) string {
 	return oneLine(cli.Verdict(t.w, t.terms, verdict))
 }
 
@@ -78,9 +80,9 @@ func (t *chaosOutput) sentence(verdict string) string {
 func oneLine(text string) string { return cli.Escape(text, "") }
 
 // quoted prepares a text that may quote a program for say. JSON keeps it as it is.
-func (t *chaosOutput) quoted(text string) string {
+func (t *chaosOutput) quoted(text wording.Text) string {
 	if t.json {
-		return text
+		return text.String()
 	}
 	return t.sentence(text)
 }
@@ -191,7 +193,7 @@ func (t *chaosOutput) explain(r *chaosRun) {
 		if v == nil || f.State != check.Broken {
 			continue
 		}
-		cli.Printf(t.w, "\n%s\n", oneLine(t.terms.Text(v.String())))
+		cli.Printf(t.w, "\n%s\n", oneLine(t.terms.Render(chaostext.Violation(&r.Verdict, v))))
 		if f.Checker == check.Properties && r.story != nil {
 			cli.Printf(t.w, "%s", r.story.Text())
 			if r.story.HasSteps() { // the report has the run's own last calls and events
@@ -209,7 +211,7 @@ func (t *chaosOutput) explain(r *chaosRun) {
 				fmt.Fprintln(t.w, "  the round in the log")
 			}
 			for _, line := range v.Where {
-				t.row("    ", line)
+				t.row("    ", t.terms.Render(chaostext.Where(line)))
 			}
 		}
 		t.events("evidence", v.Evidence)
@@ -240,13 +242,17 @@ func (t *chaosOutput) events(title string, events []history.Event) {
 	for i := range events {
 		e := &events[i]
 		label := "    " + history.Clock(e.At) + "  "
+		words := t.terms.Render(chaostext.Event(e))
 		if e.Data != (history.Event{}).Data { // an argument or a reply is not wrapped
-			fmt.Fprintln(t.w, label+oneLine(t.terms.Text(e.Words())))
+			fmt.Fprintln(t.w, label+oneLine(words))
 		} else {
-			t.row(label, e.Words())
+			t.row(label, words)
 		}
 	}
 }
+
+// sentence returns the sentence of the run's verdict.
+func (r *chaosRun) sentence() wording.Text { return wording.Of(&r.Verdict, r.Verdict.Sentence) }
 
 func (r *chaosRun) fields() map[string]any {
 	m := map[string]any{"judgement": r.Verdict.Judgement, "sentence": r.Verdict.Sentence, "verdict": r.Verdict,
@@ -313,14 +319,14 @@ func (t *chaosOutput) line(seed uint64, r chaosRun) {
 	}
 	if r.Verdict.Judgement == check.Agreed {
 		if warnings := r.Verdict.WarningText(); warnings != "" {
-			t.row("   ", warnings)
+			t.row("   ", t.terms.Render(wording.Of(&r.Verdict, warnings)))
 		}
 		return
 	}
 	for _, d := range r.Causes {
 		t.row("    ", "because of "+d.Words())
 	}
-	t.verdictRow("    ", r.Verdict.Sentence)
+	t.verdictRow("    ", r.sentence())
 	for _, line := range r.story.Lines() {
 		fmt.Fprintln(t.w, "    "+line)
 	}
@@ -359,7 +365,7 @@ func (t *chaosOutput) summary(b *batch, wanted []history.MarkName, end *batchEnd
 	if t.brief && t.screen.Terminal {
 		_ = cli.Paint(t.w, t.briefSummary(b, wanted, end))
 	} else {
-		_ = cli.Paint(t.w, cli.Verdict(t.w, t.terms, end.sentence(b, wanted))+"\n"+end.figures+"\n")
+		_ = cli.Paint(t.w, end.sentence(b, wanted)+"\n"+end.figures+"\n")
 	}
 	if t.brief && !t.screen.Terminal { // scripts match the start of the sentence, so the word cannot go there
 		fmt.Fprintf(t.w, "verdict  %s\n", end.judgement)

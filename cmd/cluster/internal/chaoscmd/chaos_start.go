@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // chaosCommand is a running `cluster chaos`: its flags, and the layer that they have chosen.
@@ -135,7 +136,7 @@ func (o *chaosCommand) openApp(ctx context.Context, out *chaosOutput) error {
 	}
 	if s := o.app.Stored; s != nil {
 		if load, err := o.app.Load(1); err != nil || len(load.Text) == 0 {
-			return errors.Join(err, fmt.Errorf("%s has no running canister with a method to call", s.Source))
+			return errors.Join(err, wording.Errorf("%s has no running canister with a method to call", s.Source))
 		}
 		if most := o.layer.MaxStateBytes; most > 0 && s.Bytes > most {
 			return fmt.Errorf("%s has %s of state, and a simulation takes at most %s: use --real",

@@ -28,15 +28,15 @@ var errNoSearch = errors.New("--fail-on is for the search of a campaign, which n
 func sayTwins(b *batch, r *runner.Result) error {
 	if r.Verdict == runner.Undecided && !r.Interrupted {
 		return &cli.ExitError{Code: cli.ExitUndecided,
-			Err: errors.New("the search is undecided: " + r.Terms.Text(r.Summary))}
+			Err: errors.New("the search is undecided: " + r.Terms.Render(r.Wording()))}
 	}
 	for _, w := range r.Warnings {
 		if w.Problem.NeedsTwins() {
-			b.out.say("warning: " + w.Subject + " " + w.Reason)
+			b.out.say("warning: " + r.Terms.Render(w.Brief()))
 		}
 	}
 	if r.Verdict == runner.Held {
-		b.out.say("the search: " + r.Terms.Text(r.Summary))
+		b.out.say("the search: " + r.Terms.Render(r.Wording()))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // recordSearch puts the result of a search into the shard's summary, if it has one. report is the search's page, or "".
@@ -36,23 +37,25 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report string) {
 	if !judgesProperties(r) && !slices.ContainsFunc(f.cfg.FailOn, sequence.Problem.NeedsTwins) {
 		s.Notice = whyNotJudged(&f.o.own, f.o.modules)
 	}
-	search := campaign.Example{Seed: r.Seed, Sentence: r.Summary, Again: searchCommand(f.c, r)}
+	search := campaign.Example{Seed: r.Seed, Again: searchCommand(f.c, r)}
 	if report != "" {
 		search.Report = filepath.Base(report)
 	}
 	if r.Verdict == runner.Undecided {
-		s.AddFailure("the search was undecided", check.Undecided, search)
+		s.AddFinding(wording.Words("the search was undecided"), r.Wording(), check.Undecided, search)
 	}
 	for _, v := range r.Violations {
 		e := search
-		if e.Sentence = v.Sentence(); v.File != "" {
+		if v.File != "" {
 			e.Again, e.Sequence = f.o.replayCommand(""), filepath.Base(v.File)
 		}
 		if v.Confirmed {
-			s.AddFailure(violationName(v), check.Violated, e)
+			s.AddFinding(violationName(v), v.Wording(), check.Violated, e)
 		}
 	}
 }
 
 // violationName is the same for all sequences that break the same rule.
-func violationName(v *runner.Failure) string { return v.Subject + " (" + string(v.Problem) + ")" }
+func violationName(v *runner.Failure) wording.Text {
+	return wording.Format("%s (%s)", v.SubjectWording(), v.Problem)
+}

@@ -24,6 +24,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // fuzzOutput prints the progress of cluster fuzz to standard error, and its result to standard output.
@@ -130,7 +132,7 @@ func (f *fuzzOutput) progress(p runner.Progress) {
 
 func (f *fuzzOutput) found(v *runner.Failure) {
 	f.screen.Settle()
-	cli.Printf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, cli.Terms(f.c).Text(v.Sentence()))
+	cli.Printf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, cli.Terms(f.c).Render(v.Wording()))
 }
 
 // addNativeTests writes a native test for each violation of a Go package, if the command writes files.
@@ -181,14 +183,15 @@ func (f *fuzzOutput) end(r *runner.Result) error {
 
 // junitCases returns a case for each violation. Without one, the search or the replay is the only case.
 func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
-	whole := junit.Case{Name: "search", Status: junit.Status(fuzzJudgement(r.Verdict)), Message: r.Summary,
-		Took: time.Duration(r.Seconds * float64(time.Second)), Again: searchCommand(f.c, r)}
+	whole := junit.Case{Name: "search", Status: junit.Status(fuzzJudgement(r.Verdict)),
+		Message: r.Terms.Render(r.Wording()), Took: time.Duration(r.Seconds * float64(time.Second)),
+		Again: searchCommand(f.c, r)}
 	if len(f.o.replays) > 0 {
 		whole.Name, whole.Again = "replay", givenCommand(f.c)
 	}
 	for _, v := range r.Violations {
-		c := junit.Case{Name: violationName(v), Status: junit.Violation,
-			Message: v.Sentence(), Details: strings.Join(stepLines(r, v), "\n"), Again: v.Again}
+		c := junit.Case{Name: violationName(v).String(), Status: junit.Violation,
+			Message: r.Terms.Render(v.Wording()), Details: strings.Join(stepLines(r, v), "\n"), Again: v.Again}
 		if !v.Confirmed {
 			c.Status, c.Message = junit.Undecided, c.Message+", but that did not repeat"
 		}
@@ -275,7 +278,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 			line("warning: the report has %s", display.Count(uint64(len(r.Warnings)-i), noun))
 			break
 		}
-		line("warning: %s", r.Terms.Text(w.Subject+" "+w.Reason))
+		line("warning: %s", r.Terms.Render(w.Brief()))
 		if w.Story != nil {
 			for _, step := range w.Story.Tail(shownPanicLines).Lines() {
 				line("  %s", step)
@@ -287,7 +290,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 		}
 	}
 	if len(r.Violations) == 0 && r.Replays == nil {
-		b.WriteString(r.Terms.Text(neverSucceededText(r.NeverSucceeded())))
+		b.WriteString(neverSucceededText(r.NeverSucceeded(), r.Terms))
 	}
 	for _, p := range r.Replays {
 		if !p.Failed {
@@ -300,11 +303,11 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 		}
 	}
 	for _, note := range r.Notes {
-		line("%s", r.Terms.Text(note))
+		line("%s", r.Terms.Render(r.NoteWording(note)))
 	}
 	if r.Verdict != runner.Violation {
 		b.WriteString(propertyHint(r))
-		summary := r.Summary
+		summary := r.Wording()
 		if cli.NewScreen(out).Terminal {
 			summary = r.Headline()
 		}
@@ -331,22 +334,24 @@ func propertyHint(r *runner.Result) string {
 }
 
 // neverSucceededText returns a warning that names the methods, and the most common errors of the first ones.
-func neverSucceededText(methods []runner.NamedCounts) string {
+func neverSucceededText(methods []runner.NamedCounts, terms goterms.Terms) string {
 	if len(methods) == 0 {
 		return ""
 	}
 	var names []string
 	var details strings.Builder
 	for i, m := range methods {
-		if names = append(names, m.Name); i >= shownMethods {
+		name := terms.Render(wording.Titled(m.Name))
+		names = append(names, name)
+		if i >= shownMethods {
 			continue
 		}
 		if m.Calls == 0 {
-			fmt.Fprintf(&details, "    %s: no call was answered\n", m.Name)
+			fmt.Fprintf(&details, "    %s: no call was answered\n", name)
 		}
 		for _, e := range m.Errors {
-			fmt.Fprintf(&details, "    %s, %s of %s: %s\n", m.Name, display.Count(e.Calls, ""),
-				display.Count(m.Calls, "call"), e.Text)
+			fmt.Fprintf(&details, "    %s, %s of %s: %s\n", name, display.Count(e.Calls, ""),
+				display.Count(m.Calls, "call"), terms.Render(wording.Answer(e.Text)))
 		}
 	}
 	return fmt.Sprintf("warning: never succeeded: %s\n%s", strings.Join(display.Abridged(names, 12), ", "), &details)
@@ -366,7 +371,7 @@ func replayText(p *runner.Replay) string {
 func violationText(out io.Writer, r *runner.Result, v *runner.Failure) string {
 	var b strings.Builder
 	if v.Confirmed {
-		fmt.Fprintf(&b, "\nVIOLATION: %s\n", cli.Verdict(out, r.Terms, v.Sentence()))
+		fmt.Fprintf(&b, "\nVIOLATION: %s\n", cli.Verdict(out, r.Terms, v.Wording()))
 	}
 	if note := v.WaitsNote(); note != "" {
 		b.WriteString(note + "\n")

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // junitFlag is --junit. Its File is nil without the flag.
@@ -23,12 +24,19 @@ type junitFlag struct {
 	command *cobra.Command
 }
 
-// Add adds a case, with its message in the user's terms. Its name stays, since CI systems track cases by name.
+// Add adds a case. Its message is in the user's terms, but its name is not, since CI systems track cases by name.
 func (j *junitFlag) Add(c junit.Case) {
 	if j.File != nil {
-		c.Message = cli.Terms(j.command).Text(c.Message)
 		j.File.Add(c)
 	}
+}
+
+// render spells the message of a case. Without the flag it does nothing, which saves looking for the terms.
+func (j *junitFlag) render(message wording.Text) string {
+	if j.File == nil {
+		return ""
+	}
+	return cli.Terms(j.command).Render(message)
 }
 
 func (j *junitFlag) register(c *cobra.Command) {
@@ -53,7 +61,7 @@ func (j *junitFlag) record(c *cobra.Command, own *application.Spec, run func() e
 	err = run()
 	exit, message := exitOf(err), ""
 	if exit.Err != nil {
-		message = cli.Terms(c).Text(exit.Err.Error())
+		message = j.render(wording.OfError(exit.Err))
 	}
 	if failed := j.Close(junit.Status(exit.Code), message); failed != nil {
 		return exitAlso(exit, fmt.Errorf("--junit: %w", failed))
@@ -104,10 +112,10 @@ func givenFlags(c *cobra.Command, except ...string) (text string) {
 	return text
 }
 
-// junitCase describes a run. One that only tested too little is skipped, since other runs can make up for it.
-func (r *chaosRun) junitCase(name string) junit.Case {
-	c := junit.Case{Name: name, Status: junit.Status(r.Verdict.Judgement), Took: r.Took, Message: r.Verdict.Sentence,
-		Again: r.Rerun}
+// runCase describes a run. One that only tested too little is skipped, since other runs can make up for it.
+func (j *junitFlag) runCase(r *chaosRun, name string) junit.Case {
+	c := junit.Case{Name: name, Status: junit.Status(r.Verdict.Judgement), Took: r.Took,
+		Message: j.render(r.sentence()), Again: r.Rerun}
 	switch {
 	case r.Differs != "" && r.Verdict.Judgement == check.Agreed:
 		c.Status, c.Message = junit.Undecided, "two runs of it differ: "+r.Differs

@@ -13,9 +13,11 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -49,7 +51,7 @@ func (b *briefOutput) started(c *chaos.Cluster) {
 	if !c.Fresh() {
 		b.print("folder   " + c.Path() + " (continued)\n")
 	}
-	b.row("workload", b.terms.Text(o.workload))
+	b.row("workload", b.terms.Render(wording.Within(o.workload, application.GeneratedCalls)))
 	b.row("clients", fmt.Sprintf("%d, %s, seed %d", o.clients, o.length(), o.seed))
 	cli.SetStep(b.c, "starting the replicas")
 }
@@ -125,14 +127,14 @@ func (b *briefOutput) verdict(v *chaos.Verdict, told *story.Story) error {
 	var text strings.Builder
 	if t := v.Traffic; t.Refused+t.Unknown > 0 {
 		fmt.Fprintf(&text, "warning: calls refused: %d; with an unknown outcome: %d; the last error: %s\n",
-			t.Refused, t.Unknown, oneLine(b.terms.Text(t.LastError)))
+			t.Refused, t.Unknown, oneLine(t.LastError))
 	}
 	if b.own {
-		text.WriteString(b.terms.Text(trapWarnings(v.Traffic.Methods, v.Sentence)))
+		text.WriteString(b.terms.Render(trapWarnings(v.Traffic.Methods, v.Sentence)))
 	}
 
 	w := b.c.OutOrStdout()
-	fmt.Fprintf(&text, "\n%s\n%s", oneLine(cli.Verdict(w, b.terms, v.Sentence)), told.Text())
+	fmt.Fprintf(&text, "\n%s\n%s", oneLine(cli.Verdict(w, b.terms, wording.Of(v, v.Sentence))), told.Text())
 	if !b.cluster.Temporary() {
 		fmt.Fprintf(&text, "data and logs: %s\n", b.cluster.Path())
 	}

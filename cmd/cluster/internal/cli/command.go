@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Groups of commands in the help.
@@ -110,7 +111,8 @@ func Execute(ctx context.Context, root *cobra.Command, s Streams, args []string)
 		if exit.Code != ExitBad {
 			exit.Err = hostlimit.Explain(exit.Err)
 		}
-		text := textfile.Abridge(Escape("error: "+termsOf(ctx).Text(exit.Err.Error())+"\n", "\n\t"), maxErrorLine)
+		message := termsOf(ctx).Render(wording.OfError(exit.Err))
+		text := textfile.Abridge(Escape("error: "+message+"\n", "\n\t"), maxErrorLine)
 		reply := 0
 		if exit.Reply {
 			reply = strings.Index(text, "\n")

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -19,7 +20,7 @@ type termsSource = atomic.Pointer[func() goterms.Terms]
 
 type termsKey struct{}
 
-// Terms returns the terms of the Go packages that a command works with. Execute words the command's error in them.
+// Terms returns the terms of the Go packages that a command works with. Execute renders the command's error in them.
 func Terms(c *cobra.Command) goterms.Terms { return termsOf(c.Context()) }
 
 // SetTerms sets the result of Terms, for a command that has no application.
@@ -60,10 +61,10 @@ func LiveTerms(ctx context.Context, client *node.Client, names []string) goterms
 	return t
 }
 
-// Verdict words a verdict for w. In a pipe, a property keeps the name that scripts look for.
-func Verdict(w io.Writer, t goterms.Terms, sentence string) string {
+// Verdict renders a verdict for w. In a pipe, a property keeps the name that scripts look for.
+func Verdict(w io.Writer, t goterms.Terms, sentence wording.Text) string {
 	if NewScreen(w).Terminal {
-		return t.Text(sentence)
+		return t.Render(sentence)
 	}
 	return t.ForScripts(sentence)
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -182,7 +183,7 @@ func (o *argOptions) notCandid(text, canister string) error {
 		return fmt.Errorf("--file %s is not Candid, which begins with a parenthesis: leave out --candid to send its "+
 			"bytes", o.file)
 	}
-	return fmt.Errorf("argument %q is not Candid, which canister %s expects: write it in parentheses, "+
+	return wording.Errorf("argument %q is not Candid, which canister %s expects: write it in parentheses, "+
 		"such as (%[1]q), or use --text", text, canister)
 }
 
@@ -192,7 +193,7 @@ func (o *argOptions) noMethod(d *candid.Description, canister, name string) erro
 	if o.goPackage { // its interface is complete
 		return fmt.Errorf("%s has no method %q: it has %s", canister, name, methods)
 	}
-	return fmt.Errorf("the interface of canister %s has no method %q: it has %s; use --text or --hex to call an "+
+	return wording.Errorf("the interface of canister %s has no method %q: it has %s; use --text or --hex to call an "+
 		"undeclared method", canister, name, methods)
 }
 
@@ -273,7 +274,7 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 	if err != nil && ctx.Err() != nil {
 		// No time is left for the call itself.
 		return nil, &cli.ExitError{Code: cli.ExitFault,
-			Err: fmt.Errorf("the call was not sent: the interface of canister %s could not be read first: %w", name,
+			Err: wording.Errorf("the call was not sent: the interface of canister %s could not be read first: %w", name,
 				err)}
 	}
 	if err != nil || did == "" {
@@ -286,8 +287,8 @@ func (o *argOptions) description(ctx context.Context, c *cobra.Command, client *
 	}
 	d, err := candid.Parse(did)
 	if err != nil {
-		return nil, fmt.Errorf("the interface of canister %s: %w; give another one with --did, or use --text or --hex",
-			name, err)
+		return nil, wording.Errorf("the interface of canister %s: %w; give another one with --did, or use "+
+			"--text or --hex", name, err)
 	}
 	if !d.Service {
 		// The .did text declares only types, no service.

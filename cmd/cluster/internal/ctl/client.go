@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -174,14 +174,11 @@ func (o *ClientOptions) WithClient(c *cobra.Command, do func(context.Context, *n
 		err = withAdvice(err, faultLines(activeFaults(c.Context(), addresses))...)
 	}
 
-	if err != nil && needsTerms.MatchString(err.Error()) && !timedOut && len(cli.Terms(c)) == 0 {
+	if err != nil && wording.OfError(err).Varies() && !timedOut && len(cli.Terms(c)) == 0 {
 		cli.SetTerms(c, clusterTerms(ctx, client, addresses))
 	}
 	return err
 }
-
-// needsTerms matches the errors that would confuse a user with a Go package.
-var needsTerms = regexp.MustCompile(`canister "|the canister has no|invalid argument: not Candid`)
 
 // Bounds on the effort of wording an error.
 const (
@@ -235,7 +232,7 @@ type outcome struct {
 // run.
 func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 	if end.err != nil {
-		return callFailed(end.what, fmt.Errorf("%w%s", end.err, o.limitAdvice(end, end.err.Error())))
+		return callFailed(end.what, wording.Errorf("%w%s", end.err, o.limitAdvice(end, end.err.Error())))
 	}
 	r := end.response
 	if o.JSON {
@@ -264,11 +261,11 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 	if o.JSON {
 		return &cli.ExitError{Code: cli.ExitBad}
 	}
-	text := cli.Escape(r.Text, "")
+	text, code := cli.Escape(r.Text, ""), ""
 	names, isGo := cli.Terms(c)[end.canister]
 	switch {
 	case r.Status == fsm.StatusRejected && !isGo: // a Go package has no choice of codes
-		text = fmt.Sprintf("code %d: %s", r.RejectCode, text)
+		code = fmt.Sprintf("code %d: ", r.RejectCode)
 	case r.Status == fsm.StatusRefused && isGo:
 		text = strings.Replace(text, "method "+strconv.Quote(end.method),
 			"method "+strconv.Quote(names.Method(end.method)), 1)
@@ -279,9 +276,9 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 	if r.Status == fsm.StatusTrapped {
 		text = UpgradeRefusalLines(text)
 	}
-	text += o.limitAdvice(end, r.Text) + refusalAdvice(end)
+	reason := wording.Concat(wording.Outcome(r.Status.String(), text), o.limitAdvice(end, r.Text), refusalAdvice(end))
 	return &cli.ExitError{Code: cli.ExitBad, Reply: true,
-		Err: fmt.Errorf("%s: %s in round %d: %s", cli.Escape(end.what, ""), r.Status, r.Round, text)}
+		Err: wording.Errorf("%s: %s in round %d: %s%s", cli.Escape(end.what, ""), r.Status, r.Round, code, reason)}
 }
 
 // callFailed returns the error for a call without a result, which states whether the call may have run.

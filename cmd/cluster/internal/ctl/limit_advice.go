@@ -6,18 +6,20 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/text/limithint"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // limitAdvice returns advice on how to raise a resource limit, to append to the error of a call that exceeded it. text
-// is the call's error text. For any other call it returns "".
-func (o *ClientOptions) limitAdvice(end outcome, text string) string {
+// is the call's error text. For any other call it returns nothing.
+func (o *ClientOptions) limitAdvice(end outcome, text string) wording.Text {
 	installing := end.kind == fsm.KindInstall || end.kind == fsm.KindUpgrade || end.kind == fsm.KindReinstall
 	hint, found := limithint.Find(text, installing)
 	if !found {
-		return ""
+		return nil
 	}
 	if end.kind == fsm.KindLimits && hint.Limit == "ArgBytes" && hint.Value < fsm.MinLimitsBytes {
-		return "\nUp to release 0.2.0, ArgBytes also bounds this command: upgrade all members, then repeat it"
+		return wording.Words("\nUp to release 0.2.0, ArgBytes also bounds this command: upgrade all members, then " +
+			"repeat it")
 	}
 	command := "cluster limits"
 	if len(o.nodes) > 0 {
@@ -34,5 +36,5 @@ func (o *ClientOptions) limitAdvice(end outcome, text string) string {
 	if o.caller != "" {
 		command += " --caller " + o.caller
 	}
-	return "\n" + hint.Advice(command)
+	return wording.Within("\n"+hint.Advice(command), wording.Words(" --canister "))
 }

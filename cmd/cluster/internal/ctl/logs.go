@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/ctxwait"
 	"github.com/lockstep-raft/lockstep/internal/text/demangle"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -197,7 +198,7 @@ func (l *logReader) checkCanister(ctx context.Context, c *cobra.Command) error {
 	if err == nil && !slices.ContainsFunc(s.Canisters,
 		func(c node.CanisterReport) bool { return l.wants(&node.LogLine{Canister: c.ID, Name: c.Name}) }) {
 		cli.SetTerms(c, clusterTerms(ctx, l.client, l.addresses))
-		err = fmt.Errorf("there is no canister %q: cluster list names them", l.only)
+		err = wording.Errorf("there is no canister %q: cluster list names them", l.only)
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // refusalHints name the flag or command that gets past a failed call. The cluster's own texts cannot: they are
@@ -27,15 +28,20 @@ var refusalHints = []struct {
 		"A Go package takes a JSON array of its arguments, without --text, --hex or --base64"},
 }
 
-// refusalAdvice returns a line to append to the error of a failed call, or "".
-func refusalAdvice(end outcome) string {
+// refusalAdvice returns a line to append to the error of a failed call, or nothing.
+func refusalAdvice(end outcome) wording.Text {
 	if end.response.Status == fsm.StatusTrapped { // the text is the program's own
-		return ""
+		return nil
 	}
 	for _, h := range refusalHints {
-		if h.text.MatchString(end.response.Text) {
-			return "\n" + strings.ReplaceAll(h.advice, "NAME", cli.QuoteArg(end.canister))
+		if !h.text.MatchString(end.response.Text) {
+			continue
 		}
+		var words []wording.Text
+		for piece := range strings.SplitSeq("\n"+h.advice, "NAME") {
+			words = append(words, wording.Words(piece))
+		}
+		return wording.Join(words, cli.QuoteArg(end.canister))
 	}
-	return ""
+	return nil
 }

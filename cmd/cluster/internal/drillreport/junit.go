@@ -5,10 +5,14 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Case describes one drill for --junit.
-func (r *Report) Case(d *drill.Result) junit.Case { return newCase(d, r.rows(d), r.again(d.Name)) }
+func (r *Report) Case(d *drill.Result) junit.Case {
+	return newCase(d, r.Terms, r.rows(d), r.again(d.Name))
+}
 
 // NotRunCase describes a drill that an interruption prevented.
 func (r *Report) NotRunCase(name string) junit.Case {
@@ -18,20 +22,20 @@ func (r *Report) NotRunCase(name string) junit.Case {
 
 // Case describes a restore drill for --junit. again is the command that repeats it.
 func (r Restore) Case(again string) junit.Case {
-	c := newCase(&r.Result, append(r.rows(), row{Label: "evidence", Text: r.Folder}), again)
+	c := newCase(&r.Result, r.Terms, append(r.rows(), row{Label: "evidence", Text: r.Folder}), again)
 	c.Name = "restore"
 	return c
 }
 
-func newCase(d *drill.Result, rows []row, again string) junit.Case {
+func newCase(d *drill.Result, terms goterms.Terms, rows []row, again string) junit.Case {
 	var details strings.Builder
 	for _, row := range rows {
 		if row.Text != "" && row.Text != again {
 			details.WriteString(row.Label + ": " + row.Text + "\n")
 		}
 	}
-	c := junit.Case{Name: d.Name, Status: junit.Status(d.Verdict.Judgement()), Took: d.Elapsed, Message: d.Reason,
-		Details: details.String(), Again: again}
+	c := junit.Case{Name: d.Name, Status: junit.Status(d.Verdict.Judgement()), Took: d.Elapsed,
+		Message: terms.Render(wording.Of(d, d.Reason)), Details: details.String(), Again: again}
 	if d.Verdict == drill.Skipped {
 		c.Status = junit.Skipped
 	}

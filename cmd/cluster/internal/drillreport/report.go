@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // Report holds the results of the drills of one command.
@@ -49,7 +50,7 @@ func (r *Report) Verdict() drill.Verdict {
 }
 
 // Sentence explains the verdict.
-func (r *Report) Sentence() string {
+func (r *Report) Sentence() wording.Text {
 	total := uint64(len(r.Results) + len(r.NotRun))
 	text := fmt.Sprintf("%d of %s passed", len(r.named(drill.Passed)), display.Count(total, "drill"))
 	if r.Subject != "" {
@@ -73,25 +74,27 @@ func (r *Report) Sentence() string {
 			text += fmt.Sprintf(" %s %s.", group.label, strings.Join(group.names, ", "))
 		}
 	}
-	return text + r.remarks()
+	return wording.Concat(wording.Verbatim(text), r.remarks())
 }
 
 // remarks returns the reason for the verdict and the limits of a pass, each with a leading space.
-func (r *Report) remarks() (text string) {
-	verdict := r.Verdict()
+func (r *Report) remarks() wording.Text {
+	verdict, text := r.Verdict(), ""
 	if i := slices.IndexFunc(r.Results, func(d drill.Result) bool { return d.Verdict == verdict }); i >= 0 &&
 		verdict != drill.Passed {
-		reason, _, _ := strings.Cut(r.Results[i].Reason, "\n")
-		if text = " Reason"; len(r.Results)-len(r.named(drill.Passed)) > 1 {
-			text += " in " + r.Results[i].Name
+		d, where := &r.Results[i], ""
+		if len(r.Results)-len(r.named(drill.Passed)) > 1 {
+			where = " in " + d.Name
 		}
-		text += ": " + strings.TrimSuffix(reason, ".") + "."
+		line, _, _ := strings.Cut(d.Reason, "\n")
+		return wording.Format(" Reason%s: %s.", where, wording.Of(d, d.Reason).Edited(strings.TrimSuffix(line, ".")))
 	} else if r.Interrupted {
 		text = " The command was interrupted."
 	}
 	if verdict != drill.Passed {
-		return text
+		return wording.Verbatim(text)
 	}
+
 	if slices.ContainsFunc(r.Results, func(d drill.Result) bool { return len(warnings(&d)) > 0 }) {
 		text += " See the warnings."
 	}
@@ -100,7 +103,7 @@ func (r *Report) remarks() (text string) {
 	} else if r.NotJudged != "" {
 		text += " " + r.NotJudged
 	}
-	return text
+	return wording.Verbatim(text)
 }
 
 // named returns the names of the drills with a verdict.
@@ -130,5 +133,5 @@ func (r *Report) MarshalJSON() ([]byte, error) {
 		Verdict  drill.Verdict `json:"verdict"`
 		Sentence string        `json:"sentence"`
 		*fields
-	}{r.Verdict(), r.Sentence(), (*fields)(r)})
+	}{r.Verdict(), r.Sentence().String(), (*fields)(r)})
 }

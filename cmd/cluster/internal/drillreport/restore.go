@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // printedAnswers bounds the answers in the text output.
@@ -26,7 +27,7 @@ type Restore struct {
 
 // Print prints the result. page is the path of the report, or "".
 func (r Restore) Print(w io.Writer, page string) error {
-	sentence := cli.Verdict(w, r.Terms, r.Sentence())
+	sentence := cli.Verdict(w, r.Terms, wording.Of(r.RestoreResult, r.Sentence()))
 	if !cli.NewScreen(w).Terminal { // scripts read the verdict from the first line
 		fmt.Fprintf(w, "%s: %s\n\n", r.Verdict, strings.ReplaceAll(sentence, "\n", " "))
 	}
@@ -50,7 +51,7 @@ func (r Restore) Print(w io.Writer, page string) error {
 
 func (r Restore) rows() (rows []row) {
 	add := func(label, format string, args ...any) {
-		rows = append(rows, row{Label: label, Text: r.Terms.Text(fmt.Sprintf(format, args...))})
+		rows = append(rows, row{Label: label, Text: r.Terms.Render(wording.Format(format, args...))})
 	}
 	if r.Root != "" {
 		add("state", "round %d, root %.12s…, %s, canisters: %d", r.Round, r.Root, cli.BytesText(r.Bytes),
@@ -58,7 +59,7 @@ func (r Restore) rows() (rows []row) {
 		add("age", "%s, of %s", r.AgeText(), r.Time.Format(time.RFC3339))
 	}
 	for _, note := range r.Notes {
-		add("warning", "%s", note)
+		add("warning", "%s", wording.Of(r.RestoreResult, note))
 	}
 	if r.FullRedundancy > 0 {
 		add("first answer", "%s", drill.Span(r.FirstAnswer))

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/drill"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // row is one labelled statement about a drill.
@@ -22,9 +23,10 @@ const warningPrefix = "WARNING: "
 
 // rows returns the account of a drill: the disaster, the recovery, the checks, and how to follow up on a failure.
 func (r *Report) rows(d *drill.Result) (rows []row) {
+	render := func(stored string) string { return r.Terms.Render(wording.Of(d, stored)) }
 	add := func(label, text string) {
 		if text != "" {
-			rows = append(rows, row{Label: label, Text: r.Terms.Text(text)})
+			rows = append(rows, row{Label: label, Text: text})
 		}
 	}
 	add("destroyed", d.Destroyed)
@@ -35,21 +37,21 @@ func (r *Report) rows(d *drill.Result) (rows []row) {
 	}
 	for _, fact := range d.Facts {
 		if !strings.HasPrefix(fact, warningPrefix) {
-			add("observed", fact)
+			add("observed", render(fact))
 		}
 	}
 	if d.Verdict == drill.Passed {
 		add("checked", d.Compared.String())
 	}
-	add("program", replies(d))
+	add("program", r.Terms.Render(replies(d)))
 	add("judged", Properties(d.Properties, r.NotJudged))
 	for _, warning := range warnings(d) {
-		add("program", warning)
+		add("program", render(warning))
 	}
 	if strings.HasPrefix(d.Reason, check.Properties+": ") { // its line breaks are the program's
-		add("reason", textfile.Escape(d.Reason, ""))
+		add("reason", textfile.Escape(render(d.Reason), ""))
 	} else {
-		add("reason", d.Reason)
+		add("reason", render(d.Reason))
 	}
 	if lines := r.Stories[d.Name].Lines(); lines != nil {
 		rows = append(rows, row{Label: "calls", Text: strings.Join(lines, "\n"), Verbatim: true})
@@ -66,15 +68,16 @@ func (r *Report) rows(d *drill.Result) (rows []row) {
 // again returns the command that repeats a drill.
 func (r *Report) again(name string) string { return "cluster drill " + name + r.Flags }
 
-// replies says how many of the messages to the user's canisters got a reply, or returns "" if none was sent.
-func replies(d *drill.Result) string {
+// replies says how many of the messages to the user's canisters got a reply, or returns nothing if none was sent.
+func replies(d *drill.Result) wording.Text {
 	replied, sent := d.Replied()
 	if sent == 0 {
-		return ""
+		return nil
 	}
-	text := fmt.Sprintf("%d of %s to your canisters got a reply", replied, display.Count(sent, "message"))
+	text := wording.Format("%d of %s to your canisters got a reply", replied, display.Count(sent, "message"))
 	if c := d.Calls[0]; replied == 0 {
-		text += strings.TrimSuffix(fmt.Sprintf("; %s ended %s: %s", c.Title(), c.Ended, c.ShortReason()), ": ")
+		answer := wording.Answer(strings.TrimSuffix(c.Ended+": "+c.ShortReason(), ": "))
+		text = wording.Format("%s; %s ended %s", text, wording.Titled(c.Title()), answer)
 	}
 	return text
 }
@@ -108,4 +111,14 @@ func recovery(d *drill.Result) string {
 		return "-"
 	}
 	return drill.Span(d.Repair)
+}
+
+// CallTitle renders the method of some calls, for the page.
+func (r *Report) CallTitle(c check.CallCount) string {
+	return r.Terms.Render(wording.Titled(c.Title()))
+}
+
+// CallReason renders their most common reason.
+func (r *Report) CallReason(c check.CallCount) string {
+	return r.Terms.Render(wording.Outcome(c.Ended, c.ShortReason()))
 }

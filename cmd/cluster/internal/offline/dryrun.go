@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
@@ -92,7 +93,8 @@ func rehearsalText(r *dryrun.Report, terms goterms.Terms) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: rehearsed on a copy of round %d; the cluster is unchanged\n", r.Name, r.Round)
 	if r.Verdict == dryrun.Refused {
-		fmt.Fprintf(&b, "%s\nthe upgrade would fail\n", ctl.UpgradeRefusalLines(cli.Escape(terms.Text(r.Refusal), "")))
+		refusal := cli.Escape(terms.Render(wording.Answer(r.Refusal)), "")
+		fmt.Fprintf(&b, "%s\nthe upgrade would fail\n", ctl.UpgradeRefusalLines(refusal))
 		return b.String()
 	}
 

@@ -3,7 +3,6 @@ package serve
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"path/filepath"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
 )
 
@@ -93,7 +93,7 @@ func (m *upModules) adviseUpgrade(err *application.OtherModuleError) error {
 			args += " " + cli.QuoteArg(path)
 		}
 	}
-	return fmt.Errorf("%w\nStart it without --module. Then upgrade the canister, or discard its state:\n"+
+	return wording.Errorf("%w\nStart it without --module. Then upgrade the canister, or discard its state:\n"+
 		"  cluster upgrade %s\n  cluster install --mode reinstall %s", err, args, args)
 }
 

@@ -1,0 +1,90 @@
+package goterms
+
+import (
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// Render spells a text for a reader: the subject locks.invariant_one_holder is locks.InvariantOneHolder.
+func (t Terms) Render(text wording.Text) string { return t.render(text, false) }
+
+// ForScripts is like Render, but keeps the names of properties, which scripts look for in a verdict.
+func (t Terms) ForScripts(text wording.Text) string { return t.render(text, true) }
+
+// Prose renders a text that has nothing of the user's in it, such as a heading.
+func (t Terms) Prose(words string) string { return t.Render(wording.Words(words)) }
+
+var programWords = strings.NewReplacer("canister", "program", "Canister", "Program")
+
+func (t Terms) render(text wording.Text, keepProperties bool) string {
+	if len(t) == 0 {
+		return text.String()
+	}
+
+	var b strings.Builder
+	for _, p := range text {
+		switch p.Kind {
+		case wording.KindWords:
+			b.WriteString(programWords.Replace(p.Stored))
+		case wording.KindMethod:
+			b.WriteString(t.title(p.Stored, keepProperties))
+		case wording.KindVariant:
+			b.WriteString(p.InGo)
+		default:
+			b.WriteString(p.Stored)
+		}
+	}
+	return b.String()
+}
+
+// title spells PROGRAM.METHOD. A program's name may have dots, but that of a Go method has none.
+func (t Terms) title(title string, keepProperties bool) string {
+	dot := strings.LastIndexByte(title, '.')
+	if dot < 0 {
+		return title
+	}
+
+	name, method := title[:dot], title[dot+1:]
+	if keepProperties && isProperty(method) {
+		return title
+	}
+	return name + "." + t[name].Method(method)
+}
+
+func isProperty(exported string) bool {
+	return strings.HasPrefix(exported, appproperty.InvariantPrefix) ||
+		strings.HasPrefix(exported, appproperty.AtRestPrefix)
+}
+
+// trapStart begins the line that a replica logs for a trap: "trapped in EXPORT: TEXT", and then a line for each frame.
+const trapStart = "trapped in canister_"
+
+// IsTrapLine reports whether a program's log line is a replica's report of a trap.
+func IsTrapLine(line string) bool { return strings.HasPrefix(line, trapStart) }
+
+// TrapLine renders such a line of the named program, if that is a Go package.
+func (t Terms) TrapLine(name, line string) string {
+	export, text, found := strings.Cut(strings.TrimPrefix(line, trapStart), ": ")
+	if !IsTrapLine(line) || !found || !t.IsGo(name) {
+		return line
+	}
+
+	method := export
+	for _, kind := range []string{"update_", "update ", "query_", "query "} {
+		if rest, ok := strings.CutPrefix(export, kind); ok {
+			method = rest
+		}
+	}
+
+	// The outermost frames are the module's export, which the source does not have.
+	for {
+		last := strings.LastIndexByte(text, '\n')
+		if last < 0 || !strings.HasPrefix(text[last:], "\nat canister_") {
+			break
+		}
+		text = text[:last]
+	}
+	return "trapped in " + t[name].Method(method) + ": " + t.Render(wording.Outcome("trapped", text))
+}
