@@ -115,11 +115,11 @@ func TestModelFindsWrongReplies(t *testing.T) {
 		bug, want string
 		steps     int
 	}{
-		{bug: "cache outlives delete", want: `(?s)get\("."\) disagrees.*want: 0, 0`, steps: 3},
+		{bug: "cache outlives delete", want: `(?s)Get\("."\) disagrees.*want: \(0, 0\)`, steps: 3},
 		{bug: "overwrite keeps expiry", want: `disagrees with the model`, steps: 4},
-		{bug: "swap of a missing key", want: `(?s)swap\(.*got: ok\nwant: error: conflict`, steps: 5},
-		{bug: "full queue drops", want: `pop\(\) disagrees`, steps: 10},
-		{bug: "token is reused", want: `(?s)lock\("owner."\) disagrees.*got: 1\nwant: 2`, steps: 2},
+		{bug: "swap of a missing key", want: `(?s)Swap\(.*got: ok\nwant: error: conflict`, steps: 5},
+		{bug: "full queue drops", want: `Pop\(\) disagrees`, steps: 10},
+		{bug: "token is reused", want: `(?s)Lock\("owner."\) disagrees.*got: 1\nwant: 2`, steps: 2},
 	} {
 		t.Run(c.bug, func(t *testing.T) {
 			checkShrunk(t, mustFail(t, Options{Programs: store(t, c.bug), Model: newStoreModel}, useStore, c.want),

@@ -73,7 +73,7 @@ func (c *Client) Try(method string, args ...any) Reply {
 		result, err = c.sendOnce(r.message)
 	}
 	if c.exitIfEnded(); err != nil {
-		c.run.journal.note(c.label(), r.method.format(r.message.Arg)+" → "+err.Error())
+		c.run.journal.note(c.label(), r.method.show(r.message.Arg)+" → "+err.Error())
 		return Reply{method: r.method, err: err}
 	}
 	return c.reply(r, result)

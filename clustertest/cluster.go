@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 const (
@@ -150,7 +151,7 @@ func (c *Cluster) judgeInvariants(replica int) {
 			c.judged.Store(p.Name+"."+name, true)
 			if verdict, reason := appproperty.Judge(a.Result); verdict != appproperty.Holds {
 				c.t.Errorf("clustertest: replica %d, round %d: property %s", replica, a.Round,
-					textfile.Escape(p.Name+"."+name+" "+reason, "\n\t"))
+					textfile.Escape(c.run.programs.terms.Render(wording.Property(p.Name+"."+name+" "+reason)), "\n\t"))
 			}
 		}
 	}
@@ -176,7 +177,8 @@ func (c *Cluster) close() {
 	f := cmp.Or(c.run.journal.finish(), c.run.takeFailure())
 	c.run.cancel()
 	if j := c.run.journal.judge; f != nil {
-		c.t.Errorf("clustertest: %s", textfile.Escape(f.Text+"\n\n"+listCalls(j.lastCalls(), shownCalls), "\n\t"))
+		text := f.show(c.run.programs.terms) + "\n\n" + listCalls(j.lastCalls(), shownCalls)
+		c.t.Errorf("clustertest: %s", textfile.Escape(text, "\n\t"))
 	} else if j.hasModel() && j.judged == 0 && !c.t.Failed() && !c.t.Skipped() {
 		c.t.Error("clustertest: the model has judged no reply")
 	}

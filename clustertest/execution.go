@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
 	"github.com/lockstep-raft/lockstep/internal/story"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 const (
@@ -45,7 +46,9 @@ const (
 type failure struct {
 	// Shrinking keeps a smaller case if it fails with the same Check and Key.
 	Check, Key string
-	Text       string
+	// Text is in the stored spelling. Parts has the parts of its beginning, and may be empty.
+	Text  string
+	Parts wording.Text `json:",omitempty"`
 	// Undecided is set if the run could not be judged, and Outside if its process has failed outside the run.
 	Undecided, Outside bool
 	// at is the call that the judge rejected, or nil.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
@@ -28,10 +29,13 @@ type finding struct {
 	outcome  outcome
 	origin   string // how the case was found
 	path     string // the file that has it, or ""
+	terms    goterms.Terms
 }
 
 // describe saves a new finding, writes its report, and returns the test's error.
 func (ts *tester) describe(f *finding) error {
+	f.terms = ts.programs.terms
+
 	var notes []string
 	failure := f.outcome.Failure
 	if f.path == "" && failure.isRepeated() {
@@ -125,7 +129,7 @@ func (f *finding) text(most int) string {
 	if f.outcome.Failure.Undecided {
 		b.WriteString("undecided: ")
 	}
-	fmt.Fprintf(&b, "%s\n\n", f.outcome.Failure.Text)
+	fmt.Fprintf(&b, "%s\n\n", f.outcome.Failure.show(f.terms))
 	if !f.outcome.story.HasSteps() {
 		b.WriteString(listCalls(f.outcome.Calls, most))
 	}

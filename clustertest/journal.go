@@ -235,7 +235,7 @@ func (j *journal) queried(r *request, a *node.Answer, sender string, stale bool)
 		program: r.method.program,
 		method:  r.method.name, arg: r.message.Arg, caller: r.message.Caller, result: a.Result, hidden: stale}
 	if stale {
-		j.note(sender, "stale "+r.method.format(e.arg)+" → "+shorten(replyOf(r.method, &e.result, nil).String()))
+		j.note(sender, "stale "+r.method.show(e.arg)+" → "+r.method.showResult(&e.result))
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()

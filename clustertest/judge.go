@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // keptCalls is the number of calls before a failure that its report lists.
@@ -81,7 +82,8 @@ func (j *judge) checkAll(entries iter.Seq[*entry]) {
 }
 
 func (j *judge) undecided(err error) {
-	j.failure = &failure{Check: checkModel, Undecided: true, Text: "the model cannot judge the test: " + err.Error()}
+	j.failure = &failure{Check: checkModel, Undecided: true}
+	j.failure.withText(wording.Format("the model cannot judge the test: %v", err))
 }
 
 func (j *judge) show(e *entry, m *method) {
@@ -126,9 +128,10 @@ func (j *judge) checkCall(e *entry, m *method) {
 
 	switch {
 	case panicked && !m.program.MayPanic:
-		j.reject(e, m, checkTest, fmt.Sprintf(" %v\n(Program.MayPanic makes this the call's error)", reply.err))
+		j.reject(e, m, checkTest, wording.Format(" %s\n(Program.MayPanic makes this the call's error)",
+			wording.Answer(reply.err.Error())))
 	case errors.As(reply.err, new(invalidReply)):
-		j.reject(e, m, checkTest, fmt.Sprintf(": %v", reply.err))
+		j.reject(e, m, checkTest, wording.Format(": %v", reply.err))
 	case !j.hasModel():
 	case status == fsm.StatusPending: // it waits for another program
 		j.check(&entry{calling: m.program.Name})
@@ -138,25 +141,24 @@ func (j *judge) checkCall(e *entry, m *method) {
 }
 
 func (j *judge) compareWithModel(e *entry, m *method, reply Reply) {
-	const most = 4096 // characters of each reply in the failure's text
 	want, err := j.ask(e, reply)
 	switch {
 	case err != nil:
-		j.undecided(fmt.Errorf("%s: %w", m.format(e.arg), err))
-	case want != "":
-		text := fmt.Sprintf(" disagrees with the model\n got: %.*s\nwant: %.*s", most, reply, most, want)
-		j.reject(e, m, checkModel, text)
+		j.undecided(wording.Errorf("%s: %w", m.call(e.arg), err))
+	case want != nil:
+		j.reject(e, m, checkModel, wording.Format(" disagrees with the model\n%s", m.disagreement(reply, want)))
 	default:
 		j.judged++
 	}
 }
 
 // reject makes a call the failure. The key is its method without the arguments, which shrinking may change.
-func (j *judge) reject(e *entry, m *method, check, text string) {
-	j.failure = &failure{Check: check, Key: m.title, at: e, Text: m.format(e.arg) + text}
+func (j *judge) reject(e *entry, m *method, check string, text wording.Text) {
+	j.failure = &failure{Check: check, Key: m.title, at: e}
+	j.failure.withText(wording.Concat(m.call(e.arg), text))
 }
 
-func (j *judge) ask(e *entry, reply Reply) (want string, err error) {
+func (j *judge) ask(e *entry, reply Reply) (want *expectation, err error) {
 	if j.model == nil {
 		j.model = newModel(j.newModel)
 	}
@@ -195,7 +197,7 @@ func (e shownEntry) String() string {
 		}
 		return text
 	case e.result.Status == fsm.StatusPending:
-		return e.method.format(e.arg) + " waits for other programs"
+		return e.method.show(e.arg) + " waits for other programs"
 	}
-	return e.method.format(e.arg) + " → " + shorten(replyOf(e.method, &e.result, nil).String())
+	return e.method.show(e.arg) + " → " + e.method.showResult(&e.result)
 }

@@ -57,17 +57,23 @@ func (m *model) find(of *method) (reflect.Value, error) {
 	return reflect.Value{}, fmt.Errorf("%v has no exported method of that name", t)
 }
 
-// judge applies a call to the model. It returns the expected reply as text if the call's reply is wrong, and otherwise
-// "". An error means that the model cannot judge the call.
-func (m *model) judge(call Call, arg []byte) (want string, err error) {
+// expectation is the reply that a model expects.
+type expectation struct {
+	text  string // as Reply.String would return it
+	reply []byte // nil for an error
+}
+
+// judge applies a call to the model. It returns the expected reply if the call's reply is wrong, and otherwise nil. An
+// error means that the model cannot judge the call.
+func (m *model) judge(call Call, arg []byte) (want *expectation, err error) {
 	of := call.Reply.method
 	fn, err := m.find(of)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	in, err := parameters(fn.Type(), call, arg)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	var out []reflect.Value
 	if fn.Type().IsVariadic() {
@@ -78,18 +84,18 @@ func (m *model) judge(call Call, arg []byte) (want string, err error) {
 	if n := len(out); n > 0 && fn.Type().Out(n-1) == reflect.TypeFor[error]() {
 		if expected, _ := out[n-1].Interface().(error); expected != nil {
 			if got := call.Reply.err; got != nil && got.Error() == expected.Error() {
-				return "", nil
+				return nil, nil
 			}
-			return "error: " + expected.Error(), nil
+			return &expectation{text: "error: " + expected.Error()}, nil
 		}
 		out = out[:n-1]
 	}
 	if call.Reply.err == nil {
 		if same, err := of.Matches(call.Reply.data, out); same || err != nil {
-			return "", err
+			return nil, err
 		}
 	}
-	return cmp.Or(of.FormatResults(out), "ok"), nil
+	return &expectation{text: cmp.Or(of.FormatResults(out), "ok"), reply: of.EncodeReply(out)}, nil
 }
 
 // parameters returns the arguments for a model's method of the type fn.

@@ -9,12 +9,14 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 )
 
 // programs are the loaded Options.Programs. They do not change after link. The exported fields are sent to children.
 type programs struct {
 	List  []*program
 	names values.Names
+	terms goterms.Terms
 }
 
 type program struct {
@@ -35,6 +37,7 @@ type version struct {
 
 	program *program
 	methods []*method
+	printer *goterms.Printer // nil unless Go is set
 	// constants are the integers in the source of a Go package. A child does not get them.
 	constants []int64
 }
@@ -45,6 +48,9 @@ type method struct {
 	name    string
 	title   string // the name in messages: with the program's name, if there are several
 	query   bool
+	// printer is that of the version, and terms are those of all programs.
+	printer *goterms.Printer
+	terms   goterms.Terms
 }
 
 // link derives the unexported fields.
@@ -54,9 +60,14 @@ func (ps *programs) link() {
 		names = append(names, p.Name)
 	}
 	ps.names = appproperty.Principals(names)
+	ps.terms = goterms.Of(ps.all()...)
+
 	for _, p := range ps.List {
 		for _, v := range p.Versions {
 			v.program = p
+			if v.Go {
+				v.printer = new(goterms.NewPrinter(&v.Module))
+			}
 			for _, name := range v.Module.Updates {
 				v.methods = append(v.methods, ps.newMethod(v, name, false))
 			}
@@ -73,7 +84,7 @@ func (ps *programs) newMethod(v *version, name string, query bool) *method {
 		declared = d.Methods[name]
 	}
 	m := &method{Signature: values.NewSignature(declared, ps.names), program: v.program, name: name, title: name,
-		query: query}
+		query: query, printer: v.printer, terms: ps.terms}
 	if len(ps.List) > 1 {
 		m.title = v.program.Name + "." + name
 	}
@@ -145,7 +156,8 @@ func (v *version) find(name string) (*method, error) {
 	var names []string
 	folded := values.Fold(name)
 	for _, m := range v.methods {
-		if names = append(names, m.name); values.Fold(m.name) == folded {
+		names = append(names, m.terms[v.program.Name].Method(m.name))
+		if values.Fold(m.name) == folded {
 			found = append(found, m)
 		}
 	}
@@ -164,18 +176,6 @@ func (vs versions) of(p *program) *version {
 		return v
 	}
 	return p.Versions[0]
-}
-
-// format returns a call as text, such as acquire("L", "alice").
-func (m *method) format(arg []byte) string { return m.title + "(" + shorten(m.FormatArgs(arg)) + ")" }
-
-// shorten limits the text of a value in a list of calls.
-func shorten(text string) string {
-	const most = 200
-	if len(text) <= most {
-		return text
-	}
-	return fmt.Sprintf("%s… (%d bytes)", strings.ToValidUTF8(text[:most], ""), len(text))
 }
 
 // withoutInitialCode returns a copy of the exported fields, without the binaries of the initial versions.

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/appproperty/propertymonitor"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // judgeInvariants fails the run if an invariant of an installed version is false in the current state. The caller must
@@ -24,7 +25,8 @@ func (m *localMachine) judgeInvariants() {
 			}
 			if verdict, reason := appproperty.Judge(a.Result); verdict == appproperty.Fails {
 				m.stopped = true
-				m.run.fail(&failure{Check: checkProperties, Text: p.Name + "." + name + " " + reason})
+				f := &failure{Check: checkProperties}
+				m.run.fail(f.withText(wording.Property(p.Name + "." + name + " " + reason)))
 			}
 		}
 	}
@@ -51,7 +53,8 @@ func (e *execution) judgeProperties(modules []workload.Module, c propertymonitor
 	for _, outcome := range []history.Outcome{history.Refused, history.Unknown} {
 		for _, slot := range slices.Sorted(maps.Keys(results)) {
 			if r := results[slot]; r.Outcome == outcome {
-				e.fail(&failure{Check: checkProperties, Text: r.Text, Undecided: outcome == history.Unknown})
+				f := &failure{Check: checkProperties, Undecided: outcome == history.Unknown}
+				e.fail(f.withText(wording.Property(r.Text)))
 			}
 		}
 	}

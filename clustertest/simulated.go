@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/stacks"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun/simtest"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // childInput is sent to the child process of a simulation. The initial versions lack their binaries, which are in the
@@ -131,7 +132,8 @@ func outcomeOf(out *sim.Outcome) (o outcome) {
 		o.Failure = violationOf(v)
 	case !o.passes(), onlyUntested: // the child's outcome stands
 	case !reported || !clusterPasses:
-		o.Failure = &failure{Check: checkTest, Undecided: true, Text: v.Sentence}
+		o.Failure = &failure{Check: checkTest, Undecided: true}
+		o.Failure.withText(wording.Of(v, v.Sentence))
 	}
 
 	o.harmless = out.Result.Struck == 0
@@ -164,13 +166,13 @@ func isOwnCheck(name string) bool {
 }
 
 func violationOf(v *check.Verdict) *failure {
-	f := &failure{Check: v.Leading, Text: v.Sentence}
+	f, text := &failure{Check: v.Leading}, v.Sentence
 	for _, finding := range v.Findings {
 		if finding.Checker == checkProperties && v.Leading == checkProperties {
-			f.Text = finding.Reason
+			text = finding.Reason
 		}
 	}
-	return f
+	return f.withText(wording.Of(v, text))
 }
 
 // ownOutput returns what a child has printed, without the closing lines of package testing.

@@ -179,6 +179,23 @@ func (s *Signature) encodeResults(results []reflect.Value) ([]byte, error) {
 	return e.out, err
 }
 
+// EncodeReply returns a reply without an error that has the given results. It returns nil if they do not fit.
+func (s *Signature) EncodeReply(results []reflect.Value) []byte {
+	data, err := s.encodeResults(results)
+	if err != nil {
+		return nil
+	}
+	if s.method == nil {
+		return data
+	}
+
+	e := encoder{out: candid.Header(s.method.Results)}
+	if s.ok != nil {
+		e.count(findField(s.method.Results[0].Resolved(), "Ok"))
+	}
+	return append(e.out, data...)
+}
+
 // Matches reports whether a reply without an error has the given results. As in a message, a nil slice equals an empty
 // one, and times are equal if they are the same instant. All NaNs are equal. It is an error if the results cannot
 // express all of the reply.

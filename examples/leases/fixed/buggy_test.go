@@ -27,7 +27,7 @@ func TestModelFindsTheBug(t *testing.T) {
 	cmd := exec.Command(self, "-test.run=^TestLeases$")
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "TMPDIR="+t.TempDir())
 	out, err := cmd.CombinedOutput()
-	want := regexp.MustCompile(`(?s)renew\("L", "\w+"\) disagrees with the model.*want: error: lost.* to 2 steps`)
+	want := regexp.MustCompile(`(?s)Renew\("L", "\w+"\) disagrees with the model.*want: error: lost.* to 2 steps`)
 	if t.Logf("%s", out); err == nil || !want.Match(out) {
 		t.Errorf("the test of ../buggy ended with %v, and its output should match %s", err, want)
 	}
