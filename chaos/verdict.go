@@ -65,6 +65,7 @@ type Evidence struct {
 
 // Verdict is the result of a run.
 type Verdict struct {
+	//lint:ignore U1000 package wording calls its promoted method
 	wordings
 
 	Judgement Judgement `json:"judgement"`

@@ -54,6 +54,7 @@ func (j *Judgement) UnmarshalText(text []byte) error {
 
 // Verdict is the result of a run: its judgement, findings and totals.
 type Verdict struct {
+	//lint:ignore U1000 package wording calls its promoted method
 	wordings
 
 	Judgement Judgement `json:"judgement"`

@@ -98,6 +98,7 @@ func (v Verdict) Judgement() check.Judgement {
 
 // Result is the outcome of one drill.
 type Result struct {
+	//lint:ignore U1000 package wording calls its promoted method
 	wordings
 
 	Name    string  `json:"name"`
