@@ -2,6 +2,7 @@ package main
 
 import (
 	"os/exec"
+	"path"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,33 +17,38 @@ var (
 	readmeExample = regexp.MustCompile("(?s)\n```go\n(.*?)```\n.*?\n```console\n\\$ go run ./cmd/([^\n]*)\n(.*?)```\n")
 
 	// beforeShrinking matches the time, the round, the keys and the number of calls of the run itself.
-	beforeShrinking = regexp.MustCompile(`at [\d.]+m?s: after round \d+|"key\d+"|from \d+ calls`)
+	beforeShrinking = regexp.MustCompile(`at [\d.]+m?s: after round \d+|"key\d+"|from \d+ calls|from \d+\)`)
 	shrunkString    = regexp.MustCompile(`"[a-z]"`)
 )
 
-// TestReadmeExample checks that the README's program is a part of the lease example, and fails as the README shows.
-func TestReadmeExample(t *testing.T) {
-	example := readmeExample.FindStringSubmatch(readText(t, "../../README.md"))
-	if example == nil {
-		t.Fatal("the README has no program with a failure")
-	}
-	program, command, failure := example[1], example[2], example[3]
-
-	source := readText(t, "../../examples/leases/buggy/leases.go")
-	for declaration := range strings.SplitSeq(program, "\n\n") {
-		if start, _, _ := strings.Cut(declaration, " …"); !strings.Contains(source, start) {
-			t.Errorf("the lease example lacks:\n%s", start)
-		}
+// TestReadmeExamples checks that each of the README's programs is a part of its example, and fails as the README shows.
+func TestReadmeExamples(t *testing.T) {
+	sources := []string{"fees/fees.go", "leases/buggy/leases.go"}
+	examples := readmeExample.FindAllStringSubmatch(readText(t, "../../README.md"), -1)
+	if len(examples) != len(sources) {
+		t.Fatalf("the README has %d programs with a failure, want %d", len(examples), len(sources))
 	}
 
-	if testing.Short() {
-		t.Skip("compiles a Go module")
-	}
-	shell := exec.Command("sh", "-c", command+` --out "$0" --module-cache "$1"`, t.TempDir(), testcache.Modules())
-	shell.Dir = "../.."
-	out, err := shell.CombinedOutput()
-	if shell.ProcessState.ExitCode() != 1 || !strings.Contains(stableFailure(string(out)), stableFailure(failure)) {
-		t.Errorf("%s ended with %v:\n%s\nThe README shows:\n%s", command, err, out, failure)
+	for i, example := range examples {
+		t.Run(path.Base(sources[i]), func(t *testing.T) {
+			program, command, failure := example[1], example[2], example[3]
+			source := readText(t, "../../examples/"+sources[i])
+			for declaration := range strings.SplitSeq(program, "\n\n") {
+				if start, _, _ := strings.Cut(declaration, " …"); !strings.Contains(source, start) {
+					t.Errorf("the example lacks:\n%s", start)
+				}
+			}
+
+			if testing.Short() {
+				t.Skip("compiles a Go module")
+			}
+			shell := exec.Command("sh", "-c", command+` --out "$0" --module-cache "$1"`, t.TempDir(), testcache.Modules())
+			shell.Dir = "../.."
+			out, err := shell.CombinedOutput()
+			if shell.ProcessState.ExitCode() != 1 || !strings.Contains(stableFailure(string(out)), stableFailure(failure)) {
+				t.Errorf("%s ended with %v:\n%s\nThe README shows:\n%s", command, err, out, failure)
+			}
+		})
 	}
 }
 
@@ -50,6 +56,8 @@ func TestReadmeExample(t *testing.T) {
 // pipe gets it. Shrunk strings are numbered in order of appearance, since two owners may swap their names.
 func stableFailure(text string) string {
 	text = strings.Replace(text, "leases.InvariantOneHolder\n  failed", "leases.invariant_one_holder failed", 1)
+	text = strings.Replace(text, "fees.Distribute", "fees.distribute", 1)
+	text = strings.Replace(text, "would\n  diverge", "would diverge", 1)
 	text = beforeShrinking.ReplaceAllString(text, "")
 
 	var seen []string
