@@ -187,8 +187,8 @@ OTHER_GO = $(if $(filter $(basename $(NEWEST_GO)).%,$(shell $(GO) env GOVERSION)
 
 # The quick tests of these packages depend on Go's syntax, runtime, stack traces or Unicode tables, and so do these long tests.
 VERSION_PACKAGES := ./internal/gopackage/... ./internal/gostate/... ./internal/story/... ./internal/text/frozen ./exact \
-	./cmd/exactly ./clustertest/... ./chaos/workload
-RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime)$$
+	./cmd/exactly ./clustertest/... ./chaos/workload ./internal/fuzzer/twin
+RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 
 # The last step runs a binary of the default Go with the other one in PATH.
 other-go: ## the tests that depend on the version of Go, with a second toolchain
