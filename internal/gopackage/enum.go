@@ -1,0 +1,84 @@
+package gopackage
+
+import (
+	"cmp"
+	"go/types"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+)
+
+// maxEnumNames limits the constants of one type that a module names.
+const maxEnumNames = 1024
+
+// enums returns the names of the constants of each integer type that a variable, field or parameter of the user's has.
+func (s *source) enums() hints.Enums {
+	all, seen := hints.Enums{}, map[types.Type]bool{}
+	var visit func(t types.Type)
+	visit = func(t types.Type) {
+		if t = types.Unalias(t); seen[t] {
+			return
+		}
+		seen[t] = true
+
+		if named, ok := t.(*types.Named); ok && isEnum(named) {
+			if names := s.constantNames(named); len(names) > 0 {
+				all[enumKey(named)] = names
+			}
+		}
+		if m, ok := t.Underlying().(*types.Map); ok {
+			visit(m.Key())
+		}
+		if container, ok := t.Underlying().(interface{ Elem() types.Type }); ok {
+			visit(container.Elem())
+		}
+	}
+
+	for _, o := range s.info.Defs {
+		if v, ok := o.(*types.Var); ok {
+			visit(v.Type())
+		}
+	}
+	return all
+}
+
+func isEnum(t *types.Named) bool {
+	return t.Obj().Pkg() != nil && isBasicWith(t, types.IsInteger) && !isNamed(t, "time", "Duration")
+}
+
+// enumKey returns the key of t in hints.Enums.
+func enumKey(t *types.Named) string { return t.Obj().Pkg().Path() + "." + t.Obj().Name() }
+
+// constantNames returns the names of the constants of type t by their values. Of two equal ones, the first counts.
+func (s *source) constantNames(t *types.Named) map[string]string {
+	constants := s.constantsOf(t)
+	position := func(c *types.Const) int { return s.fset.Position(c.Pos()).Line }
+	slices.SortStableFunc(constants, func(a, b *types.Const) int { return cmp.Compare(position(a), position(b)) })
+
+	names := map[string]string{}
+	for _, c := range constants {
+		if value := c.Val().ExactString(); names[value] == "" && len(names) < maxEnumNames {
+			names[value] = c.Name()
+		}
+	}
+	return names
+}
+
+// constantsOf returns the constants of type t in its own package and in the user's.
+func (s *source) constantsOf(t *types.Named) (all []*types.Const) {
+	packages := []*types.Package{t.Obj().Pkg()}
+	for _, p := range s.users {
+		if p.types != packages[0] {
+			packages = append(packages, p.types)
+		}
+	}
+
+	for _, p := range packages {
+		for _, name := range p.Scope().Names() {
+			if c, ok := p.Scope().Lookup(name).(*types.Const); ok && types.Identical(c.Type(), t) {
+				all = append(all, c)
+			}
+		}
+	}
+	return all
+}
