@@ -5,6 +5,7 @@ import (
 	"go/constant"
 	"go/token"
 	"go/types"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -39,10 +40,37 @@ func (s *source) findCommands(p *program) {
 		} else if found = program.Directed(m.fn, paramsOf(m.fn), directives); found == nil {
 			s.refuse(m.fn.Pos(), "%s has //lockstep:command, but no parameter that is a []byte or a string", m.fn.Name())
 		}
-		if found != nil {
+
+		// A token is encoded to pass through URLs.
+		isToken := found != nil && found.Forms == nil && strings.Contains(found.Unknown, "base64") && takesToken(m)
+		if found != nil && !isToken {
 			p.commands[m.name] = found
 		}
 	}
+}
+
+// tokenName matches the names of values that a program has issued itself, and that are opaque to its clients.
+var tokenName = regexp.MustCompile(`(?i)(token|cursor|continuation)$`)
+
+// takesToken reports whether all that m could decode is a page token or the like. The search takes those from replies.
+// Any string of a query may be one.
+func takesToken(m method) bool {
+	found := false
+	for _, param := range paramsOf(m.fn) {
+		holders := []*types.Var{param}
+		if request, ok := withoutPointer(param.Type()).Underlying().(*types.Struct); ok {
+			holders = slices.Collect(request.Fields())
+		}
+
+		for _, v := range holders {
+			isToken := tokenName.MatchString(v.Name())
+			if isBytes(v.Type()) && !isToken {
+				return false
+			}
+			found = found || isToken || m.kind == query && isBasicWith(v.Type(), types.IsString)
+		}
+	}
+	return found
 }
 
 const commandSyntax = "want //lockstep:command FORMAT TYPE, where FORMAT is json, gob or protobuf. " +
