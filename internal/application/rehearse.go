@@ -117,7 +117,7 @@ func rehearseRepaired(r *runner.Runner, s sequence.Step, earlier playback.Sequen
 // can make.
 func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 	app := r.App(s.Canister)
-	if app == nil || s.Cycles > 0 {
+	if app == nil || s.Cycles > 0 || uint64(len(s.Arg)) > fsm.DefaultLimits().ArgBytes {
 		return playback.Step{}, runner.ErrSkipped
 	}
 	if sequence.IsCanister(s.Caller) {

@@ -86,6 +86,8 @@ const (
 	MaxValues    = 2000
 	MaxDepth     = 5
 	variantDepth = 8
+	// MaxBytes is the longest argument that a cluster accepts by default.
+	MaxBytes = 2 << 20
 )
 
 // Argument returns an argument for a method.
@@ -102,7 +104,7 @@ func (v *Generator) Argument(m *value.Signature) []byte {
 	}
 	out := v.typed(m)
 	// Decoders limit the number of values for each byte, which a long vector of nulls or empty records exceeds.
-	if v.Room < MaxValues/2 && !value.Decodes(out) {
+	if v.Room < MaxValues/2 && !value.Decodes(out) || len(out) > MaxBytes {
 		v.Room = 0
 		return v.typed(m)
 	}
@@ -274,7 +276,8 @@ func (v *Generator) Mutated(m *value.Signature, arg []byte) []byte {
 	}
 	if v.sizes.Of(p.Type) < value.NoValue {
 		// The result may exceed a decoder's limits on nesting or on the number of values.
-		if changed := slices.Concat(arg[:p.Start], v.AppendValue(nil, p.Type, 1), arg[p.End:]); value.Decodes(changed) {
+		changed := slices.Concat(arg[:p.Start], v.AppendValue(nil, p.Type, 1), arg[p.End:])
+		if len(changed) <= MaxBytes && value.Decodes(changed) {
 			return changed
 		}
 	}

@@ -48,3 +48,21 @@ func TestLongVectorsAreValid(t *testing.T) {
 		}
 	}
 }
+
+// A cluster would refuse a longer argument, so a failure that needs one is none.
+func TestArgumentsFitACluster(t *testing.T) {
+	d, err := candid.Parse(`service : (vec record { text; text; text; text }) -> {}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := &value.Signature{Described: true, Types: d.Init, Header: candid.Header(d.Init)}
+	v := newTestGenerator(nil)
+	v.weights = [sources]int{fromBoundary: 1}
+
+	for range 100 {
+		generated := v.Argument(m)
+		if n := max(len(generated), len(v.Mutated(m, generated))); n > MaxBytes {
+			t.Fatalf("an argument has %d bytes", n)
+		}
+	}
+}
