@@ -240,7 +240,12 @@ func (o *upOptions) print(c *cobra.Command, known ctl.LocalCluster) error {
 	}
 	cli.Printf(w, "data %s%s\n", known.Data, note)
 	o.modules.print(w)
+
 	next := "cluster install NAME PATH"
+	if stored := o.modules.stored(c.Context(), known); len(stored) > 0 {
+		cli.Printf(w, "stored programs: %s\n", strings.Join(stored, ", "))
+		next = "cluster call " + stored[0] + " METHOD"
+	}
 	if len(o.modules.installed) > 0 {
 		next = "cluster call " + o.modules.installed[0].Name + " METHOD"
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -95,6 +96,27 @@ func (m *upModules) adviseUpgrade(err *application.OtherModuleError) error {
 	}
 	return wording.Errorf("%w\nStart it without --module. Then upgrade the canister, or discard its state:\n"+
 		"  cluster upgrade %s\n  cluster install --mode reinstall %s", err, args, args)
+}
+
+// stored returns the names of the cluster's programs that no --module names. Errors are ignored: they are only shown.
+func (m *upModules) stored(ctx context.Context, known ctl.LocalCluster) (names []string) {
+	client, err := node.NewClient(node.ClientConfig{Addresses: known.Nodes, Timeout: time.Second})
+	if err != nil {
+		return nil
+	}
+	defer client.Close()
+
+	// Some replicas may still be applying their logs.
+	for _, address := range known.Nodes {
+		status, _ := client.Status(ctx, address)
+		for _, k := range status.Canisters {
+			isGiven := slices.ContainsFunc(m.installed, func(i application.Installation) bool { return i.Name == k.Name })
+			if !isGiven && !slices.Contains(names, k.Name) {
+				names = append(names, k.Name)
+			}
+		}
+	}
+	return names
 }
 
 // print lists the canisters of --module.
