@@ -104,10 +104,32 @@ func (b *backup) run(ctx context.Context) error {
 	if _, err := os.Lstat(b.path); err == nil && b.path != standardStream {
 		return fmt.Errorf("%s exists already: name a new file", b.path)
 	}
-	if err := b.retry(ctx, func(address string) error { return b.attempt(ctx, address) }); err != nil {
-		return err
+	err := b.retry(ctx, func(address string) error { return b.attempt(ctx, address) })
+	if err == nil {
+		return b.print()
 	}
-	return b.print()
+
+	if !b.stale && !b.began && b.lacksQuorum() {
+		return fmt.Errorf("%w\nNo replica has a leader. If the cluster has lost its quorum, back up one replica: "+
+			"cluster backup --stale --with-log %s", err, cli.QuoteArg(b.path))
+	}
+	return err
+}
+
+// lacksQuorum reports whether some replica answers, and none knows a leader.
+func (b *backup) lacksQuorum() bool {
+	addresses, _ := b.Addresses(b.c) // they are valid: there is a client
+	answered := false
+	for _, address := range addresses {
+		ctx, cancel := context.WithTimeout(b.c.Context(), time.Second)
+		status, err := b.client.Status(ctx, address)
+		cancel()
+		if err == nil && status.Leader != "" {
+			return false
+		}
+		answered = answered || err == nil
+	}
+	return answered
 }
 
 // retry calls attempt with a replica's address. It retries transient errors until ctx is done, unless data has already
