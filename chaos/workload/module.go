@@ -129,7 +129,7 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 			m.goInterface = string(did)
 			section, _ := p.Metadata(command.Metadata)
 			m.commands = command.Load(section, d)
-			m.hints = hints.Load(func(name string) []byte { return p.Sections[program.PrivateSection+name] }, d)
+			m.hints = hints.InSections(p.Sections, d)
 		}
 	}
 	m.readGoMethods(p)

@@ -30,6 +30,7 @@ type hinter struct {
 func (s *source) hints(p *program) string {
 	h := &hinter{source: s, compared: map[types.Object]*Constants{}, seen: map[string]bool{}}
 	h.section.Params = map[string][]string{}
+	h.section.Enums = s.enums()
 	for _, user := range s.users {
 		for _, file := range user.files {
 			ast.Inspect(file, h.inspect)
@@ -143,6 +144,9 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 	if isDefined && named.Obj().Pkg() != nil {
 		at.Type = named.Obj().Pkg().Name() + "." + named.Obj().Name()
 		at.Declared = hints.Constants(h.declared(named))
+		if h.section.Enums[enumKey(named)] != nil {
+			at.Enum = enumKey(named)
+		}
 	}
 	if c := h.compared[holder]; isBasic && c != nil {
 		at.Compared = hints.Constants(*c)
@@ -187,19 +191,10 @@ func isSent(s *types.Struct, i int) bool {
 	return codec.Sent(f.Exported() || f.Embedded() && isStruct, reflect.StructTag(s.Tag(i)))
 }
 
-// declared returns the constants of type t in its own package and in the user's.
+// declared returns the values of the constants of type t.
 func (h *hinter) declared(t *types.Named) (all Constants) {
-	packages := []*types.Package{t.Obj().Pkg()}
-	for _, p := range h.users {
-		packages = append(packages, p.types)
-	}
-
-	for _, p := range packages {
-		for _, name := range p.Scope().Names() {
-			if c, ok := p.Scope().Lookup(name).(*types.Const); ok && types.Identical(c.Type(), t) {
-				addHinted(&all, c.Val())
-			}
-		}
+	for _, c := range h.constantsOf(t) {
+		addHinted(&all, c.Val())
 	}
 	return all
 }

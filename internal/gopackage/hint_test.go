@@ -53,11 +53,11 @@ func (*T) Put(item *Item, maxCount int) (int, Size, error) {
 	item := put.Args[0].Elem
 	entry := field(item, "sizes").Elem
 	for want, of := range map[string]*candid.Type{
-		"{shop.Key 4 {[] []} {[] []}}":                  field(entry, "0"),
-		"{shop.Size 0 {[] [large small]} {[] []}}":      field(entry, "1").Elem,
-		"{ 0 {[] []} {[] [fast slow]}}":                 field(item, "mode"),
-		"{time.Weekday 0 {[5 1 6 0 4 2 3] []} {[] []}}": field(item, "day"),
-		"{ 0 {[] []} {[7] []}}":                         put.Args[1],
+		"{shop.Key  4 {[] []} {[] []}}":                              field(entry, "0"),
+		"{shop.Size  0 {[] [large small]} {[] []}}":                  field(entry, "1").Elem,
+		"{  0 {[] []} {[] [fast slow]}}":                             field(item, "mode"),
+		"{time.Weekday time.Weekday 0 {[5 1 6 0 4 2 3] []} {[] []}}": field(item, "day"),
+		"{  0 {[] []} {[7] []}}":                                     put.Args[1],
 	} {
 		if got := fmt.Sprint(*h.Of(of)); got != want {
 			t.Errorf("got %s, want %s", got, want)

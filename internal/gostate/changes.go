@@ -105,6 +105,11 @@ func (c *comparison) report(before, after *view) {
 	}
 	*listed++
 
+	// A constant may have another value in the other version.
+	if before != nil && after != nil && before.familiar == after.familiar {
+		before.familiar, after.familiar = "", ""
+	}
+
 	change := Change{Path: c.pathText(), Field: c.fieldText(), Declared: c.scope.declared}
 	if before != nil {
 		change.Before = c.a.inlineView(*before, changeLimits)

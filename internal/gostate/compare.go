@@ -169,6 +169,12 @@ func (c *comparison) compare(before, after view) {
 	}
 	c.pair(before.pointee, after.pointee)
 
+	// A decimal or an address is one value to its owner. If it reads the same, its fields may still differ.
+	if before.form == recordForm && before.familiar != "" && after.familiar != "" && before.familiar != after.familiar {
+		c.report(&before, &after)
+		return
+	}
+
 	switch before.form {
 	case leafForm, hiddenForm:
 		if before.text != after.text {

@@ -6,7 +6,8 @@
 //
 // A value is a type descriptor (types.go) and an address. Its view (view.go) says how it reads: as a leaf, a text, a
 // record, a list or a table. Common types of libraries have views of their own (wellknown.go, containers.go,
-// radix.go). Show and Compare know only views. A comparison also checks that the two states share the same objects
+// radix.go). For people, some also have a familiar text (familiar.go). Show and Compare know only views.
+// A comparison also checks that the two states share the same objects
 // (sharing.go), and for an upgrade marks the losses that the program has declared (declared.go).
 // CompareTwins tells the elements of containers from their layout (twins.go, layout.go).
 //

@@ -118,17 +118,19 @@ func (s *State) findItem(w view, label string) *item {
 		}
 	case tableForm:
 		// A shell removes the quotes of a string, so a key may come without them.
-		var unquoted *item
+		var otherwise *item
 		quoted := strconv.Quote(label)
 		for key, elem := range w.each {
-			switch s.inline(key, keyLimits) {
-			case label:
+			switch plain, familiar := s.keyTexts(key); {
+			case label == plain:
 				return &item{label, s.view(elem)}
-			case quoted:
-				unquoted = &item{quoted, s.view(elem)}
+			case label == familiar:
+				otherwise = &item{label, s.view(elem)}
+			case quoted == plain:
+				otherwise = &item{quoted, s.view(elem)}
 			}
 		}
-		return unquoted
+		return otherwise
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
@@ -34,6 +35,7 @@ type Program struct {
 
 	// own has the import paths of the user's packages, and dropped the names in their //lockstep:drop directives.
 	own, dropped []string
+	enums        hints.Enums
 }
 
 // ReadProgram reads a module, which may be gzipped. It returns ErrNotGo or an ErrUnknownLayout if the module's states
@@ -48,6 +50,7 @@ func ReadProgram(module []byte) (*Program, error) {
 	p := &Program{version: goVersion(sections["producers"]), packages: strings.Fields(string(packages))}
 	p.hash = maphash.Bytes(moduleSeed, module)
 	p.own, p.dropped = metadata.ParseDeclarations(sections[metadata.DeclarationsSection])
+	p.enums = hints.ParseEnums(sections[program.PrivateSection+hints.Metadata])
 
 	release, supported := goversion.Lookup(p.version)
 	switch {

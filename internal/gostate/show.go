@@ -16,6 +16,9 @@ type Options struct {
 	Steps int64
 	// Day makes the times of that day in UTC read without their date.
 	Day time.Time
+	// Familiar makes enums, decimals, UUIDs and network addresses read as their owner writes them. It is for people: the
+	// values in JSON are those without it.
+	Familiar bool
 }
 
 const (
@@ -95,6 +98,8 @@ func (s *State) expandAll(root *Node) {
 
 		path, isShown := shownAt[w.identity]
 		switch {
+		case w.familiar != "" && n.from == 0:
+			n.Kind, n.Value = "value", s.inlineView(w, changeLimits)
 		case w.form == stringForm:
 			s.expandString(n, w)
 		case n.Kind == "value":

@@ -109,6 +109,11 @@ func (in *inliner) write(w view) {
 
 func (in *inliner) writeValue(w view) {
 	in.limits.values--
+	if w.familiar != "" {
+		in.out.WriteString(withType(w, w.familiar))
+		return
+	}
+
 	switch w.form {
 	case hiddenForm:
 		in.out.WriteString(cmp.Or(w.text, "{}"))

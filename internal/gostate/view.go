@@ -33,6 +33,8 @@ type view struct {
 
 	// text is a leaf's.
 	text string
+	// familiar, unless it is "", is shown in the place of the value (see Options.Familiar).
+	familiar string
 	// state is shown after a value, as in "[] (closed)". detail is shown only if nothing else differs.
 	state, detail string
 	// unshown has fields that are compared, but not shown.
@@ -128,6 +130,9 @@ func (s *State) follow(v value) view {
 
 		default:
 			w = s.direct(v)
+			if s.options.Familiar && !s.matching { // two values may have one familiar text
+				w.familiar = s.familiarText(v)
+			}
 		}
 
 		if w.typeName == "" { // an error has a name of its own

@@ -161,8 +161,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 	r.addCommands(center)
 
 	if m.IsGoPackage() {
-		sections := gostate.CustomSections(m.Wasm)
-		r.Hints = hints.Load(func(name string) []byte { return sections[program.PrivateSection+name] }, m.Interface)
+		r.Hints = hints.InSections(gostate.CustomSections(m.Wasm), m.Interface)
 		for _, f := range r.ByName {
 			f.goPackage = true
 		}

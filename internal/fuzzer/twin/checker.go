@@ -229,7 +229,7 @@ func (c *Checker) compare(a, b *outcome, rehashed bool) (found gostate.TwinChang
 	return found, err
 }
 
-var compareOptions = gostate.Options{Values: shownChanges, Steps: maxCompareSteps}
+var compareOptions = gostate.Options{Values: shownChanges, Steps: maxCompareSteps, Familiar: true}
 
 // compareVariables returns the differences between the package variables in two states.
 func (c *Checker) compareVariables(a, b *outcome) (changes []gostate.Change, err error) {

@@ -5,7 +5,7 @@
 //
 // # Invariants
 //
-//   - Hints only guide the generation of arguments. No replica reads them, and no verdict depends on them.
+//   - Hints only guide the generation of arguments, and name the constants in what is printed. No replica reads them, and no verdict depends on them.
 //   - Load ignores what does not fit the interface, which the user may have replaced.
 //
 // The package starts no goroutines. Hints are immutable once loaded.

@@ -22,6 +22,20 @@ type Section struct {
 	Params map[string][]string `json:"params,omitempty"`
 	// Patterns are the constant regular expressions in the source.
 	Patterns []string `json:"patterns,omitempty"`
+	Enums    Enums    `json:"enums,omitempty"`
+}
+
+// Enums has the names of the constants of integer types: by the import path and name of the type, and then by the value
+// in decimal.
+type Enums map[string]map[string]string
+
+// ParseEnums returns the Enums in the section Metadata. An invalid one has none.
+func ParseEnums(section []byte) Enums {
+	var s struct{ Enums Enums }
+	if json.Unmarshal(section, &s) != nil {
+		return nil
+	}
+	return s.Enums
 }
 
 // Place is a position in the arguments or results of a method, with its hint.
@@ -40,6 +54,8 @@ const Element = "*"
 type Hint struct {
 	// Type is the name of the Go type, such as "uuid.UUID", or "" if that is predeclared or has no name.
 	Type string `json:"type,omitempty"`
+	// Enum is the key of the type in Section.Enums, or "".
+	Enum string `json:"enum,omitempty"`
 	// Length is that of an array.
 	Length int `json:"length,omitempty"`
 	// Declared are the constants of the type. Compared are those with which the code compares the field or parameter.
@@ -93,6 +109,11 @@ func Load(metadata func(name string) []byte, d *candid.Description) Hints {
 	return h
 }
 
+// InSections is like Load for a module's custom sections by name.
+func InSections(sections map[string][]byte, d *candid.Description) Hints {
+	return Load(func(name string) []byte { return sections[program.PrivateSection+name] }, d)
+}
+
 // typeIn returns the type at the place, or nil if d has no such place.
 func (p *Place) typeIn(d *candid.Description) *candid.Type {
 	m := d.Methods[p.Method]
@@ -133,6 +154,11 @@ func (h *Hints) Of(t *candid.Type) *Hint {
 		return &noHint
 	}
 	return h.byType[t.Resolved()]
+}
+
+// ConstantName returns the name of the constant of type t that has a value, which is in decimal, or "".
+func (h *Hints) ConstantName(t *candid.Type, value string) string {
+	return h.section.Enums[h.Of(t).Enum][value]
 }
 
 // Param returns the name of a method's parameter, or "".

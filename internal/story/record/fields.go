@@ -76,6 +76,10 @@ func (r *fieldReader) addFields(step *story.Step, before, after *State) {
 	}
 }
 
+func (r *fieldReader) options(values int) gostate.Options {
+	return gostate.Options{Values: values, Steps: maxReads, Day: r.programs.day, Familiar: true}
+}
+
 func (r *fieldReader) open(c *statesource.Canister) (*gostate.State, error) {
 	p := r.programs.of(c)
 	if p.err != nil {
@@ -94,7 +98,7 @@ func (r *fieldReader) read(old, now *statesource.Canister) (changes, state []str
 	if err != nil {
 		return nil, nil, err
 	}
-	found, err := gostate.Compare(a, b, "", gostate.Options{Values: maxChanges, Steps: maxReads, Day: r.programs.day})
+	found, err := gostate.Compare(a, b, "", r.options(maxChanges))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -104,6 +108,9 @@ func (r *fieldReader) read(old, now *statesource.Canister) (changes, state []str
 	}
 	if found.More > 0 {
 		changes = append(changes, "… "+display.Count(found.More, "more change"))
+	}
+	for _, part := range found.Opaque {
+		r.note("Changes cannot be shown in %s.", part)
 	}
 	if found.Incomplete != "" {
 		r.incomplete++
@@ -118,7 +125,7 @@ func (r *fieldReader) show(s *gostate.State) []string {
 	if r.stateBytes > maxStateBytes {
 		return []string{tooMany}
 	}
-	root, err := s.Show("", gostate.Options{Values: maxValues, Steps: maxReads, Day: r.programs.day})
+	root, err := s.Show("", r.options(maxValues))
 	if err != nil {
 		return []string{"left out: the state is too large, or cannot be read"}
 	}

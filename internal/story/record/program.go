@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/gostate/statesource"
@@ -30,10 +31,11 @@ type program struct {
 	err    error
 
 	// service is the Candid interface with Go's names, or nil. methods maps the module's names to those.
-	service  *candid.Description
-	methods  map[string]string
-	packages []string // outside the standard library
-	commands command.Methods
+	service   *candid.Description
+	methods   map[string]string
+	packages  []string // outside the standard library
+	commands  command.Methods
+	constants calltext.Names
 }
 
 // programs reads each module once.
@@ -67,6 +69,7 @@ func readProgram(c *statesource.Canister) *program {
 	p.packages = strings.Fields(string(sections[wasmprogram.PublicSection+gopackage.Metadata]))
 	if service, err := candid.Parse(string(sections[wasmprogram.PublicSection+"candid:service"])); err == nil {
 		p.commands = command.Load(sections[command.Section], service)
+		p.constants = new(hints.InSections(sections, service)).ConstantName
 		names.Rename(service)
 		p.service = service
 	}
@@ -82,7 +85,7 @@ func (ps *programs) describe(e *entry) story.Step {
 
 	if e.Method != "" {
 		method := cmp.Or(p.methods[e.Method], e.Method)
-		step.Text = calltext.Call(method, e.Arg, p.service)
+		step.Text = p.constants.Call(method, e.Arg, p.service)
 		if decoded := p.commands[e.Method].Text(e.Arg); decoded != "" {
 			step.Text = calltext.Plain(method) + decoded
 		}
@@ -120,7 +123,7 @@ func (ps *programs) resultText(p *program, method string, e *entry) string {
 	case callresult.Of(r.Status.String(), r.Reply, nil) == callresult.ErrorReply:
 		return "error: " + calltext.Reply(method, r.Reply, p.service)
 	}
-	return ps.withoutDay(calltext.Reply(method, r.Reply, p.service))
+	return ps.withoutDay(p.constants.Reply(method, r.Reply, p.service))
 }
 
 // stringOrTime matches a quoted string, or a time with its day and its clock as groups.

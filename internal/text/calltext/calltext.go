@@ -21,11 +21,19 @@ const (
 
 // Call formats a call of a method. d is the canister's interface, and may be nil.
 func Call(method string, arg []byte, d *candid.Description) string {
+	return Names(nil).Call(method, arg, d)
+}
+
+// Names returns the name of the constant of type t that has a value, which is in decimal, or "". It may be nil.
+type Names func(t *candid.Type, value string) string
+
+// Call is like the function Call, but shows integers by their names.
+func (names Names) Call(method string, arg []byte, d *candid.Description) string {
 	if args, ok := jsonArguments(arg); ok && d != nil {
 		return Plain(method) + args
 	}
 
-	var p printer
+	p := printer{names: names}
 	if values, types, ok := decode(arg, signature(method, d).Args); ok {
 		p.list("()", len(values), func(i int) { p.value(values[i], types[i]) })
 	} else if len(arg) > 0 {
@@ -41,11 +49,16 @@ func Call(method string, arg []byte, d *candid.Description) string {
 
 // Reply formats a method's reply. d is the canister's interface, and may be nil.
 func Reply(method string, reply []byte, d *candid.Description) string {
+	return Names(nil).Reply(method, reply, d)
+}
+
+// Reply is like the function Reply, but shows integers by their names.
+func (names Names) Reply(method string, reply []byte, d *candid.Description) string {
 	if r, ok := codec.ParseJSONReply(reply); ok && !r.Failed {
 		return jsonResult(r.Text)
 	}
 
-	var p printer
+	p := printer{names: names}
 	switch values, types, ok := decode(reply, signature(method, d).Results); {
 	case !ok && IsText(reply):
 		return Plain(string(reply))

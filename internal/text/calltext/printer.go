@@ -19,6 +19,7 @@ type printer struct {
 	strings.Builder
 	// failed is set if a value does not have its type. The output is then useless.
 	failed bool
+	names  Names
 }
 
 // must returns the value of a Raw's accessor, and notes its error in p.
@@ -152,6 +153,9 @@ func (p *printer) scalar(r candid.Raw, t *candid.Type) {
 	text = strings.TrimSuffix(text[1:len(text)-1], " : "+t.Kind.String())
 	if t.Kind == candid.Principal || t.Kind == candid.Record {
 		text = strings.Trim(strings.TrimPrefix(text, "principal "), `"`)
+	}
+	if t.Kind.IsInteger() && p.names != nil {
+		text = cmp.Or(p.names(t, text), text)
 	}
 	p.WriteString(Plain(text))
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/text/calltext"
@@ -34,9 +35,10 @@ func (t Terms) IsGo(name string) bool {
 
 // Printer formats the calls of one Go program.
 type Printer struct {
-	names    gonames.Names
-	service  *candid.Description // with the names in the source, or nil
-	commands command.Methods
+	names     gonames.Names
+	service   *candid.Description // with the names in the source, or nil
+	commands  command.Methods
+	constants calltext.Names
 }
 
 // NewPrinter returns the Printer of a module that was built from a Go package.
@@ -47,6 +49,7 @@ func NewPrinter(m *workload.Module) Printer {
 	// Renaming changes a description, and m.Interface is shared.
 	if service, err := candid.Parse(string(sections[program.PublicSection+"candid:service"])); err == nil {
 		p.commands = command.Of(m.Wasm, m.Interface)
+		p.constants = new(hints.InSections(sections, service)).ConstantName
 		p.names.Rename(service)
 		p.service = service
 	}
@@ -58,12 +61,12 @@ func (p Printer) Call(method string, arg []byte) string {
 	if decoded := p.commands[method].Text(arg); decoded != "" {
 		return calltext.Plain(p.names.Method(method)) + decoded
 	}
-	return calltext.Call(p.names.Method(method), arg, p.service)
+	return p.constants.Call(p.names.Method(method), arg, p.service)
 }
 
 // Reply formats a reply of an exported method.
 func (p Printer) Reply(method string, reply []byte) string {
-	return calltext.Reply(p.names.Method(method), reply, p.service)
+	return p.constants.Reply(p.names.Method(method), reply, p.service)
 }
 
 // WholeReply formats a reply as the JSON of `cluster call`. Unlike Reply it cuts nothing, so replies can be compared.

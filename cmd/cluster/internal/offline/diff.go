@@ -140,6 +140,23 @@ type diffSide struct {
 	Round uint64 `json:"round"`
 	Index uint64 `json:"index,omitempty"`
 	Root  string `json:"root"`
+	// LaterRounds counts the rounds that a folder's log has after the checkpoint that was compared. logUnread is set if
+	// it may have more.
+	LaterRounds uint64 `json:"later_rounds,omitempty"`
+	logUnread   bool
+}
+
+// logNote says what a folder holds beyond the checkpoint that was compared, or returns "". name is A or B.
+func (s *diffSide) logNote(name rune) string {
+	switch {
+	case s.LaterRounds > 0:
+		return fmt.Sprintf("%c is the checkpoint of round %d, but its log has more, up to round %d; --round selects one",
+			name, s.Round, s.Round+s.LaterRounds)
+	case s.logUnread:
+		return fmt.Sprintf("%c is the checkpoint of round %d; its log is in use or unreadable, and may have more", name,
+			s.Round)
+	}
+	return ""
 }
 
 // diffResult is the JSON output of `cluster diff`.
@@ -181,7 +198,7 @@ func (o *diffOptions) diffStored(c *cobra.Command, sources [2]string, scratch st
 		Hashes: d.Hashes, Pages: d.PagesRead}
 	if !o.inBytes {
 		sides := [2][]statesource.Canister{opened[0].canisters, opened[1].canisters}
-		if result.Programs, err = compareFields(d, sides, o.path); err != nil {
+		if result.Programs, err = o.fieldDifferences(d, sides); err != nil {
 			return err
 		}
 	}
@@ -202,7 +219,11 @@ func (o *diffOptions) openSide(c *cobra.Command, source string, side int, scratc
 		if err != nil {
 			return nil, err
 		}
-		return openCheckpoint(path)
+		state, err := openCheckpoint(path)
+		if err == nil {
+			state.side.LaterRounds, state.side.logUnread = storedstate.LaterRounds(source, state.side.Index)
+		}
+		return state, err
 	}
 
 	// Exit code 1 means "different" here, so a corrupt backup must not have it.
@@ -230,6 +251,11 @@ func (o *diffOptions) print(w io.Writer, r *diffResult) error {
 		}
 		if r.FirstRound != 0 {
 			cli.Printf(w, "their roots are known to differ from round %d on\n", r.FirstRound)
+		}
+		for i, s := range []diffSide{r.A, r.B} {
+			if note := s.logNote('A' + rune(i)); note != "" {
+				cli.Println(w, note)
+			}
 		}
 		printDifference(w, r.Difference, r.Programs, o.path)
 	}

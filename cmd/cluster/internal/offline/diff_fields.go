@@ -22,15 +22,16 @@ type fieldDifference struct {
 // shownChanges is the number of changes that diff lists for a program.
 const shownChanges = 200
 
-// compareFields compares, at a path, the Go programs whose memories differ in d.
-func compareFields(d *replay.StateDifference, sides [2][]statesource.Canister, path string) ([]fieldDifference, error) {
+// fieldDifferences compares, at --path, the Go programs whose memories differ in d.
+func (o *diffOptions) fieldDifferences(d *replay.StateDifference,
+	sides [2][]statesource.Canister) ([]fieldDifference, error) {
 	var found []fieldDifference
 	for _, c := range d.Canisters {
 		if c.Only != "" || c.Pages == 0 {
 			continue
 		}
 
-		changes, err := compareProgram(c.Name, sides, path)
+		changes, err := o.compareProgram(c.Name, sides)
 		switch {
 		case errors.Is(err, gostate.ErrNotGo):
 		case lacksFields(err):
@@ -44,7 +45,7 @@ func compareFields(d *replay.StateDifference, sides [2][]statesource.Canister, p
 	return found, nil
 }
 
-func compareProgram(name string, sides [2][]statesource.Canister, path string) (gostate.Changes, error) {
+func (o *diffOptions) compareProgram(name string, sides [2][]statesource.Canister) (gostate.Changes, error) {
 	var states [2]*gostate.State
 	for i, canisters := range sides {
 		at := slices.IndexFunc(canisters, func(c statesource.Canister) bool { return c.Name == name })
@@ -56,7 +57,7 @@ func compareProgram(name string, sides [2][]statesource.Canister, path string) (
 			return gostate.Changes{}, err
 		}
 	}
-	return gostate.Compare(states[0], states[1], path, gostate.Options{Values: shownChanges})
+	return gostate.Compare(states[0], states[1], o.path, gostate.Options{Values: shownChanges, Familiar: !o.asJSON})
 }
 
 // print prints the changes, or why there are none to show. It reports whether they replace the differing bytes.

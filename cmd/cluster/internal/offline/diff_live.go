@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -77,7 +78,7 @@ func (d *liveDiff) compareFields(ctx context.Context, found *replay.StateDiffere
 			return nil, err
 		}
 	}
-	return compareFields(found, sides, d.path)
+	return d.fieldDifferences(found, sides)
 }
 
 func (d *liveDiff) side(i int) diffSide {
@@ -101,7 +102,7 @@ func (d *liveDiff) drop(ctx context.Context) {
 // for each replica's newest round.
 func (d *liveDiff) hold(ctx context.Context) error {
 	if len(d.rounds) > 0 {
-		return errors.Join(d.take(ctx, 0, d.round(0)), d.take(ctx, 1, d.round(1)))
+		return d.holdRounds(ctx)
 	}
 
 	var refused [2]error
@@ -128,6 +129,16 @@ func (d *liveDiff) hold(ctx context.Context) error {
 			"compare them at different rounds with --across-rounds, stop them and compare their folders, "+
 			"or repeat the log of one with cluster replay",
 			errors.Join(refused[0], refused[1]))}
+}
+
+// holdRounds pins the states of --round. A replica waits for a future round until the request's time is up.
+func (d *liveDiff) holdRounds(ctx context.Context) error {
+	for i := range d.addresses {
+		if err := d.take(ctx, i, d.round(i)); err != nil {
+			return cmp.Or(futureRound(ctx, d.client, d.addresses[i:i+1], d.round(i)), err)
+		}
+	}
+	return nil
 }
 
 // take pins a round's state on replica i.

@@ -56,7 +56,7 @@ func inspectState(c *cobra.Command, source string, o *stateOptions) error {
 
 		out := shownStates{Source: state.side.Path, Round: state.side.Round, Root: state.side.Root}
 		for i := range state.canisters {
-			shown, err := showProgram(c, &state.canisters[i], o.path)
+			shown, err := showProgram(c, &state.canisters[i], o)
 			if err != nil {
 				return corruptionExit(err)
 			}
@@ -70,12 +70,12 @@ func inspectState(c *cobra.Command, source string, o *stateOptions) error {
 }
 
 // showProgram reads a canister's state at a path. Only a failure of the source is an error.
-func showProgram(c *cobra.Command, canister *statesource.Canister, path string) (shownProgram, error) {
+func showProgram(c *cobra.Command, canister *statesource.Canister, o *stateOptions) (shownProgram, error) {
 	cli.SetStep(c, "reading the state of "+canister.Name)
 	shown := shownProgram{Name: canister.Name}
 	state, err := canister.Open()
 	if err == nil {
-		shown.State, err = state.Show(path, gostate.Options{})
+		shown.State, err = state.Show(o.path, gostate.Options{Familiar: !o.asJSON})
 	}
 
 	if lacksFields(err) {
