@@ -108,7 +108,8 @@ func (call jsonCall) check(c *cluster) jsonResponse {
 		if err != nil || json.Unmarshal(body, &answer) != nil {
 			c.t.Fatalf("%s: %s, %v", call.path, body, err)
 		}
-		got, session = fmt.Sprintf("%d %s %s%s", code, answer.Outcome, answer.Result, answer.Error), answer.Session
+		got = fmt.Sprintf("%d %s %s%s", code, answer.Outcome, []byte(answer.Result), answer.Error)
+		session = answer.Session
 		return code != http.StatusServiceUnavailable && code != http.StatusGatewayTimeout
 	})
 	if !strings.HasPrefix(got, call.want) || regexp.MustCompile(`(?i)candid|-cai|cycles`).MatchString(got) {
