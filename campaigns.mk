@@ -31,7 +31,7 @@ check-sweeps: sweeps ## sweeps
 
 # Runs the tests of which make check runs a slice (internal/dev/sweep) in full, and the bulky tests under the race detector.
 sweeps: ## the tests of which check runs only a slice, in full
-	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./internal/gostate/...
+	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./internal/gostate/... ./node
 	LOCKSTEP_SWEEPS=1 $(RUN_JOBS) race-node race-rest race-state $(CONTAINED_JOBS)
 
 # Installs the commands from a git URL, and builds programs that import the module by its new and its old path.
