@@ -18,6 +18,7 @@ func TestEachSourceIsFoundWithItsLine(t *testing.T) {
 		{name: "the guilty one of three ranges", calls: two + "range", method: "Range", source: "map order",
 			detail: `log[0]: "`},
 		{name: "a large map", calls: "fill (20); range", method: "Range", source: "map order"},
+		{name: "the neighbours in a large map", calls: "fill (9); ring", method: "Ring", source: "map order"},
 		{name: "a map with a gap", calls: `fill (8); delete ("a"); delete ("b"); delete ("c"); ` +
 			`delete ("d"); delete ("e"); delete ("g"); range`, method: "Range", source: "map order"},
 		{name: "maps.Keys", calls: two + "keys", method: "Keys", source: "map order", detail: "//lockstep:query"},
@@ -57,6 +58,7 @@ func TestOnlyElementsAndRepliesAreViolations(t *testing.T) {
 	const keys = `vec {"c";;"a";;"d";;"b";;"e"}`
 	for _, c := range []struct{ name, calls, warning, violation string }{
 		{name: "a sum and a log line", calls: "fill (12); sum; wait 1h; sum"},
+		{name: "a range that changes its map", calls: "churn (16); churn (2000)"},
 		{name: "goroutines whose results are sorted", calls: "race (true); sum"},
 		{name: "queries read what they like", calls: "fill (3); list; age; sum"},
 		{name: "a local field, and a query that lists it", calls: "fill (3); mark_all; members"},

@@ -18,7 +18,7 @@
 //
 // # Sources
 //
-// In each version of Go: internal/runtime/maps (Map, Iter.Init), internal/sync/hashtriemap.go, runtime/rand.go,
+// In each version of Go: internal/runtime/maps (Map, table, Iter), internal/sync/hashtriemap.go, runtime/rand.go,
 // select.go and proc.go (newproc, runqget), crypto/internal/sysrand, and in package time time.go, sleep.go and
 // zoneinfo.go.
 package twin

@@ -75,18 +75,18 @@ func originalNextGoroutine(processor uintptr) (goroutine uintptr, inheritTime bo
 //go:linkname runqput runtime.runqput
 func runqput(processor, goroutine uintptr, next bool)
 
-// mapHeader is the beginning of a maps.Map. A small map has no directory, and points to its group's control bytes.
+// mapHeader is the beginning of a maps.Map. A small map has no directory, and points to its only group.
 type mapHeader struct {
 	used            uint64
-	_               uintptr
-	controls        *[SmallMap]byte
+	seed            uintptr
+	directory       unsafe.Pointer
 	directoryLength int
 }
 
 // slotOf returns the slot of the n-th entry of a small map. The highest bit marks a slot without an entry.
 func (m *mapHeader) slotOf(n uint64) uint64 {
-	for slot, control := range m.controls {
-		if control&0x80 != 0 {
+	for slot, control := range (*groupControls)(m.directory) {
+		if control&emptySlot != 0 {
 			continue
 		}
 		if n == 0 {
@@ -116,7 +116,8 @@ func hookRange(iterator, mapType unsafe.Pointer, m *mapHeader) {
 		size = int(m.used)
 	}
 
-	if s, varied := observe(MapOrder, size); varied {
+	s, varied := observe(MapOrder, size)
+	if varied {
 		iteration.forced = true
 		iteration.offset = mix(mix(uint64(s.Variant), uint64(s.Serial)), message.draws[MapOrder])
 		if small && s.Variant < SmallMap {
@@ -127,6 +128,10 @@ func hookRange(iterator, mapType unsafe.Pointer, m *mapHeader) {
 	}
 	originalRange(iterator, mapType, m)
 	iteration.forced = false
+
+	if varied && !small && shuffles(s.Variant) {
+		shuffleRange((*mapIterator)(iterator), (*mapDescriptor)(mapType), m, s.Variant)
+	}
 }
 
 // hookMapRand returns the place at which a range begins.
@@ -156,7 +161,9 @@ func hookSyncRange(trie, dictionary unsafe.Pointer, yield func(key, value any) b
 		entries = append(entries, [2]any{key, value})
 		return true
 	})
-	if s.Variant >= SmallMap {
+	if s.Variant >= SmallMap && shuffles(s.Variant) {
+		shuffle(entries, uint64(s.Variant))
+	} else if s.Variant >= SmallMap {
 		slices.Reverse(entries)
 	}
 	for i := range entries {

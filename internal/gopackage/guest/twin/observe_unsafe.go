@@ -36,6 +36,8 @@ var message struct {
 	largest [Sources]int
 	// draws counts the reads of each source.
 	draws [Sources]uint64
+	// shuffled counts the entries of the ranges that were shuffled.
+	shuffled uint64
 	// reported is a cache of the sites that were reported, each with its size.
 	reported [256]uint32
 }
@@ -81,6 +83,7 @@ func current() Settings {
 
 	if s.Serial != message.serial {
 		message.serial = s.Serial
+		message.shuffled = 0
 		clear(message.largest[:])
 		clear(message.draws[:])
 		clear(message.reported[:])

@@ -51,9 +51,9 @@ type Settings struct {
 	// Source is the one that is varied. Only, unless it is 0, limits that to one Read.Site.
 	Source Source
 	Only   uint32
-	// Variant selects the variation. For MapOrder, one below SmallMap is the entry at which small maps begin. For
-	// Select, it is the case that is tried first. For Clock, each read advances the clock by Variant squared
-	// milliseconds. For Zone, see ZoneOffset.
+	// Variant selects the variation. For MapOrder, one below SmallMap is the entry at which small maps begin, and
+	// every fourth from 1 on shuffles large maps. For Select, it is the case that is tried first. For Clock, each read
+	// advances the clock by Variant squared milliseconds. For Zone, see ZoneOffset.
 	Variant uint8
 	// Skew is added to the wall clock, and Drift to the monotonic clock too. Both are in nanoseconds.
 	Skew, Drift int64

@@ -77,6 +77,26 @@ func (s *State) Range() {
 	}
 }
 
+// Ring gives each key its successor, which is the same wherever a range begins.
+func (s *State) Ring() {
+	keys := slices.Collect(maps.Keys(s.values)) // Ring
+	next := map[string]string{}
+	for i, key := range keys {
+		next[key] = keys[(i+1)%len(keys)]
+	}
+	s.boxed = next
+}
+
+func (s *State) Pop() string {
+	s.count++
+	return slices.Collect(maps.Keys(s.values))[0]
+}
+
+func (s *State) First() string {
+	s.MarkAll()
+	return s.members[0]
+}
+
 func (s *State) Keys() []string { return slices.Collect(maps.Keys(s.values)) } // Keys
 
 func (s *State) Reflect() string {
@@ -163,6 +183,33 @@ func (s *State) Sum() (sum int) {
 	}
 	log.Printf("took %v, at %v", time.Since(start), start)
 	return sum
+}
+
+// Churn deletes, assigns and adds during a range over n entries, with the same result in any order.
+func (s *State) Churn(n int) (visited, sum int) {
+	m := map[int]int{}
+	for i := range n {
+		m[i] = 0
+	}
+	for key, value := range m {
+		if key < n {
+			delete(m, key^1)
+			for i := range 4 {
+				m[n+4*key+i] = 0
+			}
+			if value != m[key] {
+				panic("a stale value")
+			}
+			if _, ok := m[key^4]; ok {
+				m[key^4]++
+			}
+			delete(m, key^2)
+			delete(m, key^3)
+			visited++
+			sum += key / 4
+		}
+	}
+	return visited, sum
 }
 
 func (s *State) Remember(unix int64) { s.started = time.Unix(unix, 0) }
