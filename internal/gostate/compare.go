@@ -257,7 +257,9 @@ func (c *comparison) compareContents(before, after view) {
 	found := c.found
 	switch before.form {
 	case recordForm:
-		c.compareRecords(before, after)
+		if !c.compareBTrees(before, after) {
+			c.compareRecords(before, after)
+		}
 	case listForm:
 		if !c.equalFlatLists(before, after) {
 			c.compareLists(before, after)
@@ -327,6 +329,9 @@ func (c *comparison) compareRecords(before, after view) {
 	}
 
 	compareField := func(name string, old, now value) {
+		if before.derived[name]&after.derived[name] != 0 {
+			return
+		}
 		outer := c.scope
 		if d := cmp.Or(c.b.declarationOf(after, name), c.a.declarationOf(before, name)); d != "" {
 			c.scope.declared, c.scope.unpaired = d, true

@@ -10,8 +10,8 @@ import (
 
 // Twins may hold equal elements in containers of different shapes: a skip list draws its levels at random, and a tree's
 // rotations follow the order of insertion. This file recognizes such containers by their structure and the usual names
-// of their fields, whether they are a library's or the user's. It is used only after a plain comparison has found a
-// difference, so a wrong guess turns a violation into a warning, and never hides one.
+// of their fields. A wrong guess turns a violation into a warning, so in the user's own types a name only makes a field
+// a candidate, which the structure must confirm (derived.go).
 
 var (
 	generatorPackages = []string{"math/rand", "math/rand/v2", "golang.org/x/exp/rand", "hash/maphash"}
@@ -38,6 +38,12 @@ type shape struct {
 	heap, inHeap bool
 	// node is set for the node of a binary tree.
 	node *treeNode
+	// elementOf is set for the type that stands for such a node without its links.
+	elementOf *treeNode
+	// bTree is set for what may be the node of a B-tree.
+	bTree *bTreeNode
+	// own is set for a struct of the user's.
+	own bool
 	// roles has that of each field, once it is needed.
 	roles map[string]role
 }
@@ -49,8 +55,10 @@ const (
 	elementRole role = iota
 	layoutRole
 	towerRole
-	indexRole  // layout in the element of a heap
-	bucketRole // layout if the seeds of hashes differ
+	indexRole   // layout in the element of a heap
+	bucketRole  // layout if the seeds of hashes differ
+	levelRole   // layout if it follows from a skip list's links
+	balanceRole // layout if it follows from a binary tree's links
 )
 
 // shapeOf returns the shape of t. It depends on the fields that are local, which are the same for all states of a
@@ -61,8 +69,13 @@ func (s *State) shapeOf(t *goType) *shape {
 	}
 
 	t.shape = &shape{heap: s.isHeap(t)}
+	if t.kind == reflect.Struct && t.at != 0 {
+		t.shape.own = s.isOwn(t) || slices.Contains(s.program.own, strings.ReplaceAll(t.pkg, "%2e", "."))
+		t.shape.bTree = s.bTreeFields(t, t.shape.own)
+	}
 	if node, ok := s.treeLinks(t); ok {
 		t.shape.node = &node
+		node.element.shape = &shape{own: t.shape.own, elementOf: &node}
 	}
 	if t.shape.heap {
 		elem := s.elem(t)
@@ -76,7 +89,12 @@ func (s *State) shapeOf(t *goType) *shape {
 
 // containerView returns the view of a heap, a binary tree or a generator of random numbers, if layout is ignored.
 func (s *State) containerView(v value) (w view, ok bool) {
-	switch shape := s.shapeOf(v.t); {
+	shape := s.shapeOf(v.t)
+	if shape.heap {
+		s.noteHeap(v)
+	}
+
+	switch {
 	case !s.twins.elementsOnly:
 	case shape.heap:
 		return s.sortedView(v), true
@@ -111,7 +129,12 @@ func (s *State) sortedView(slice value) view {
 			}
 			elements = append(elements, entry{s.matchText(elem, tieLimits), elem})
 		}
-		slices.SortStableFunc(elements, func(a, b entry) int { return cmp.Compare(a.key, b.key) })
+		slices.SortStableFunc(elements, func(a, b entry) int {
+			if a.key != b.key {
+				return cmp.Compare(a.key, b.key)
+			}
+			return cmp.Compare(s.heapIndex(a.elem), s.heapIndex(b.elem)) // it may be data, and the texts omit it
+		})
 		for _, e := range elements {
 			if !yield(value{}, e.elem) {
 				return
@@ -144,7 +167,7 @@ func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
 			n.right, right = f.offset, true
 		case isLink(field) && slices.Contains([]string{"p", "parent", "up"}, strings.ToLower(f.name)):
 			n.parent, n.hasParent = f.offset, true
-		case !isNumber(field) || !shapeName.MatchString(f.name) && !levelName.MatchString(f.name):
+		case t.shape.own || !mayBalance(f.name, field):
 			rest = append(rest, f)
 		}
 	}
@@ -155,6 +178,11 @@ func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
 	rest = slices.DeleteFunc(rest, func(f structField) bool { return s.isLocal(t, f.name) })
 	n.element = &goType{kind: reflect.Struct, size: t.size, name: t.name, pointers: true, fields: rest}
 	return n, true
+}
+
+// mayBalance reports whether a field is named like those that keep a binary tree balanced.
+func mayBalance(name string, t *goType) bool {
+	return isNumber(t) && (shapeName.MatchString(name) || levelName.MatchString(name))
 }
 
 func isNumber(t *goType) bool { return scalarSizes[t.kind] != 0 }
@@ -190,27 +218,75 @@ func (s *State) treeView(node value, n *treeNode) view {
 	}}
 }
 
-// withoutLayout returns those fields of the struct v that hold elements. A skip list's tower becomes its lowest link.
-func (s *State) withoutLayout(v value, fields []namedValue) []namedValue {
+// removeLayout leaves those fields in the view of the struct v that may hold elements. A skip list's tower becomes its
+// lowest link.
+func (s *State) removeLayout(v value, w *view) {
 	shape := s.shapeOf(v.t)
 	if shape.roles == nil {
 		shape.roles = s.rolesOf(v.t)
 	}
 
-	kept := fields[:0]
-	for _, f := range fields {
-		switch role := shape.roles[f.name]; {
-		case role == layoutRole, role == indexRole && shape.inHeap, role == bucketRole && s.twins.Rehashed:
+	if shape.bTree != nil {
+		w.bTree = v
+	}
+
+	kept := w.fields[:0]
+	for _, f := range w.fields {
+		role := shape.roles[f.name]
+		isIndex := role == indexRole && shape.inHeap
+		isCandidate := isIndex || role == levelRole || role == balanceRole
+
+		switch {
+		case role == layoutRole, isIndex && !shape.own, role == bucketRole && s.twins.Rehashed:
+		case isCandidate && s.matching: // equal elements must have equal texts
+		case isCandidate:
+			if w.derived == nil {
+				w.derived = map[string]formulas{}
+			}
+			w.derived[f.name] = s.derivation(v, f, role)
+			kept = append(kept, f)
 		case role == towerRole:
 			kept = append(kept, namedValue{f.name, s.lowestLink(f.value)})
 		default:
 			kept = append(kept, f)
 		}
 	}
-	return kept
+	w.fields = kept
+}
+
+// ownRolesOf is rolesOf for a struct of the user's.
+func (s *State) ownRolesOf(t *goType) map[string]role {
+	inSkipList := s.leadsToTower(t, 1)
+	hasSeed := s.anyField(t, 0, func(f structField) bool { return s.typeAt(f.typeAt).pkg == "hash/maphash" })
+
+	roles := map[string]role{}
+	for i, f := range t.fields {
+		field := s.typeAt(f.typeAt)
+		number, list := isNumber(field), field.kind == reflect.Slice || field.kind == reflect.Array
+
+		switch {
+		case s.isTagged(t, i):
+			roles[f.name] = layoutRole
+		case s.isTower(f.name, field):
+			roles[f.name] = towerRole
+		case t.shape.elementOf != nil && mayBalance(f.name, field):
+			roles[f.name] = balanceRole
+		case number && inSkipList && levelName.MatchString(f.name):
+			roles[f.name] = levelRole
+		case number && indexName.MatchString(f.name):
+			roles[f.name] = indexRole
+		case list && hasSeed && s.mayBeBuckets(field):
+			roles[f.name] = bucketRole
+		}
+	}
+	return roles
 }
 
 func (s *State) rolesOf(t *goType) map[string]role {
+	if t.shape.own {
+		return s.ownRolesOf(t)
+	}
+
 	inSkipList := s.leadsToTower(t, 2)
 	holdsTree := slices.ContainsFunc(t.fields, func(f structField) bool {
 		field := s.typeAt(f.typeAt)
@@ -253,91 +329,4 @@ func (s *State) isTagged(t *goType, i int) bool {
 func (s *State) mayBeBuckets(list *goType) bool {
 	elem := s.elem(list)
 	return !isNumber(elem) && elem.kind != reflect.String
-}
-
-// isTower reports whether a field is a list of links to nodes that have a field of the same type.
-func (s *State) isTower(name string, t *goType) bool {
-	isList := t.kind == reflect.Slice || t.kind == reflect.Array
-	sameType := func(f structField) bool { return f.typeAt == t.at }
-	return isList && towerName.MatchString(name) && s.anyField(t, 2, sameType)
-}
-
-// leadsToTower reports whether t has a tower, or a field within the given depth has one.
-func (s *State) leadsToTower(t *goType, depth int) bool {
-	return s.anyField(t, depth, func(f structField) bool { return s.isTower(f.name, s.typeAt(f.typeAt)) })
-}
-
-// anyField reports whether a field of the struct behind t matches, or one of a struct up to depth fields further.
-func (s *State) anyField(t *goType, depth int, matches func(structField) bool) bool {
-	for range 2 {
-		if t.kind == reflect.Slice || t.kind == reflect.Array || t.kind == reflect.Pointer {
-			t = s.elem(t)
-		}
-	}
-	s.spend(uint64(len(t.fields)))
-	return slices.ContainsFunc(t.fields, func(f structField) bool {
-		field := s.typeAt(f.typeAt)
-		direct := field.kind == reflect.Struct || field.kind == reflect.Pointer
-		return matches(f) || depth > 0 && direct && s.anyField(field, depth-1, matches)
-	})
-}
-
-// lowestLink returns the first link of a tower. It returns the tower itself if another link leads to a node that the
-// first does not, as in a trie or a graph.
-func (s *State) lowestLink(tower value) value {
-	links := s.linksOf(tower)
-	if len(links) == 0 {
-		return tower
-	}
-
-	ahead := map[uint64]bool{}
-	for _, link := range links[1:] {
-		ahead[s.towerBehind(link, tower.t, 4)] = true
-	}
-	delete(ahead, 0)
-
-	seen := map[uint64]bool{0: true}
-	for next := links; len(ahead) > 0 && len(next) > 0; {
-		at := s.towerBehind(next[0], tower.t, 4)
-		if seen[at] {
-			break
-		}
-		seen[at] = true
-		delete(ahead, at)
-		next = s.linksOf(value{tower.t, at})
-	}
-	if len(ahead) > 0 {
-		return tower
-	}
-	return links[0]
-}
-
-func (s *State) linksOf(tower value) (links []value) {
-	if w := s.plainView(tower); w.each != nil {
-		for _, link := range w.each {
-			links = append(links, link)
-		}
-	}
-	return links
-}
-
-// towerBehind returns the address of the tower in the node that a link points to, or 0.
-func (s *State) towerBehind(link value, tower *goType, depth int) uint64 {
-	if link.t.kind == reflect.Pointer {
-		link = s.pointee(link)
-	}
-	if link.at == 0 || depth == 0 {
-		return 0
-	}
-
-	if i := slices.IndexFunc(link.t.fields, func(f structField) bool { return f.typeAt == tower.at }); i >= 0 {
-		return link.at + link.t.fields[i].offset
-	}
-	for _, f := range link.t.fields {
-		field := value{s.typeAt(f.typeAt), link.at + f.offset}
-		if s.anyField(field.t, 1, func(f structField) bool { return f.typeAt == tower.at }) {
-			return s.towerBehind(field, tower, depth-1)
-		}
-	}
-	return 0
 }

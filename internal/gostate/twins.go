@@ -31,11 +31,15 @@ type twinRules struct {
 	TwinOptions
 	// elementsOnly is set in the second pass, which ignores layout.
 	elementsOnly bool
+	// heaps has those that were seen in either pass, and heapPlaces the indices of their elements.
+	heaps      map[heapElement]bool
+	heapPlaces map[heapElement]int64
 }
 
 // CompareTwins is like Compare for the whole states of twins. If any element differs, it lists no changes of layout.
 func CompareTwins(a, b *State, t TwinOptions, o Options) (TwinChanges, error) {
-	rules := &twinRules{TwinOptions: t, elementsOnly: t.IgnoreLayout}
+	rules := &twinRules{TwinOptions: t, elementsOnly: t.IgnoreLayout, heaps: map[heapElement]bool{},
+		heapPlaces: map[heapElement]int64{}}
 	pass := func() (Changes, error) {
 		c := newComparison(a, b, false)
 		c.twins = rules
@@ -77,7 +81,7 @@ func (s *State) twinView(v value) view {
 	}
 	w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool { return s.isLocal(v.t, f.name) })
 	if s.twins.elementsOnly {
-		w.fields = s.withoutLayout(v, w.fields)
+		s.removeLayout(v, &w)
 	}
 	return w
 }

@@ -50,6 +50,9 @@ type view struct {
 	isBytes      bool
 	// fields are a record's.
 	fields []namedValue
+	// derived has the fields that may be layout, if that is ignored. bTree is then the record, if it may be a B-tree.
+	derived map[string]formulas
+	bTree   value
 	// each yields the items of a list or table. In a list, the keys have no type.
 	each func(yield func(key, elem value) bool)
 	// flat is the element type of a list that lies wholly in the bytes of data and length, or nil.

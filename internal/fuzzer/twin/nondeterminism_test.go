@@ -70,6 +70,14 @@ func TestOnlyElementsAndRepliesAreViolations(t *testing.T) {
 		{name: "a hash table", calls: "table (" + keys + ")", warning: "layout depends on a random seed"},
 		{name: "an element of a skip list", calls: "skip (" + keys + ", true)", violation: ".value: "},
 		{name: "an element of a treap", calls: "treap (" + keys + ", true)", violation: "tree[0].value: "},
+		{name: "a tree with sizes and heights", calls: "fill (5); sized", warning: "layout depends on map order"},
+		{name: "a B-tree", calls: `fill (6); pages ("")`, warning: "layout depends on map order"},
+		{name: "an item of a B-tree", calls: `fill (6); pages ("item")`, violation: "other.items[0]: "},
+		{name: "data in the node of a B-tree", calls: `fill (6); pages ("node")`, violation: ".mark: "},
+		{name: "a priority that is data", calls: "schedule", violation: "priority: "},
+		{name: "a level that is data", calls: "spawn", violation: "other.level: "},
+		{name: "a seed that is data", calls: "sow", violation: "other.seed: "},
+		{name: "an index that is data", calls: "misplace", violation: "queue[0].index: "},
 		{name: "the edges of a graph", calls: "fill (3); graph", violation: "graph.next[1].name: "},
 	} {
 		t.Run(c.name, func(t *testing.T) {

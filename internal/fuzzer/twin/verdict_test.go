@@ -22,7 +22,7 @@ func TestVerdictSaysWhatWasCompared(t *testing.T) {
 		want        []string
 	}{
 		{name: "agreed", calls: "fill (2); sum", failOn: nondeterminism, verdict: runner.Held, want: []string{
-			"Twins agreed in 1 sequence, of which 1 read map order and 1 read the clock", "excused State.members"}},
+			"Twins agreed in 1 sequence, of which 1 read map order and 1 read the clock", "State.members"}},
 		{name: "opaque", calls: "hide", failOn: nondeterminism, verdict: runner.Held,
 			want: []string{"was not compared (hidden: the target of its unsafe.Pointer)"}},
 		{name: "only queries", calls: "list", failOn: nondeterminism, verdict: runner.Undecided,

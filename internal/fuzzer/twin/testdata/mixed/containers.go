@@ -14,6 +14,7 @@ type containers struct {
 	queue queue
 	table table
 	graph *vertex
+	other any
 }
 
 func elementOf(key string, stamp bool) string {
@@ -25,6 +26,7 @@ func elementOf(key string, stamp bool) string {
 
 type skipNode struct {
 	key, value string
+	level      int
 	next       []*skipNode
 }
 
@@ -38,7 +40,8 @@ func (s *State) Skip(keys []string, stamp bool) {
 	l.head = &skipNode{next: make([]*skipNode, 8)}
 	for _, key := range keys {
 		n := &skipNode{key: key, value: elementOf(key, stamp), next: make([]*skipNode, 1+rand.IntN(8))}
-		l.level = max(l.level, len(n.next))
+		n.level = len(n.next)
+		l.level = max(l.level, n.level)
 		for i := range n.next {
 			before := l.head
 			for before.next[i] != nil && before.next[i].key < key {
@@ -51,7 +54,7 @@ func (s *State) Skip(keys []string, stamp bool) {
 
 type treap struct {
 	key, value  string
-	priority    int
+	priority    int //lockstep:local
 	left, right *treap
 }
 
