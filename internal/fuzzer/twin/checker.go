@@ -60,6 +60,8 @@ type difference struct {
 	// reply is the twin's result, if that differs.
 	reply  *fsm.Result
 	fields []gostate.Change
+	// restored is the other side of a snapshot directly after Restore, if a reply differs.
+	restored *outcome
 	// warning is set if the difference is no violation.
 	warning warningKind
 
@@ -226,6 +228,15 @@ func (c *Checker) compare(a, b *outcome, rehashed bool) (found gostate.TwinChang
 	c.compareWork += uint64(found.Steps) * compareStepWork
 	c.lastCompareWork = compareWork + uint64(found.Steps)*compareStepWork
 	c.Counts.addSkipped(found.NotCompared()...)
+	return found, err
+}
+
+// compareAll is like compare, but excuses no local field.
+func (c *Checker) compareAll(a, b *outcome) (found gostate.TwinChanges, err error) {
+	err = c.open(a, b, func(x, y *gostate.State) (err error) {
+		found, err = gostate.CompareTwins(x, y, gostate.TwinOptions{}, compareOptions)
+		return err
+	})
 	return found, err
 }
 

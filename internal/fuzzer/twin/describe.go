@@ -89,9 +89,12 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 	calls := d.run.calls[:d.at+1]
 	s := c.story(calls)
 	if d.key.Problem == sequence.ProblemSnapshots {
-		c.explainSnapshot(s, d)
+		err = c.explainSnapshot(s, d)
 	} else {
-		c.explainTwin(s, d)
+		err = c.explainTwin(s, d)
+	}
+	if err != nil {
+		return nil, err
 	}
 
 	waits := 0
@@ -152,7 +155,7 @@ func fieldLines(d *difference, format string) (lines []string) {
 
 const localAdvice = "If a field may differ between replicas, write //lockstep:local above it."
 
-func (c *Checker) explainTwin(s *story.Story, d *difference) {
+func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 	const format = "%s on one replica, %s on another"
 	if d.at < 0 {
 		s.Steps = []story.Step{{Text: cmp.Or(s.Start, "New()")}}
@@ -175,12 +178,16 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) {
 	case d.reply == nil:
 		s.Notes = append(s.Notes, localAdvice)
 	case len(d.fields) == 0 && !d.run.calls[d.at].query:
+		if reads, err := c.onlyReads(d.run.prefix(d.at + 1)); !reads || err != nil {
+			return err
+		}
 		s.Notes = append(s.Notes, fmt.Sprintf("If %s only reads, write //lockstep:query above it: a query may list "+
 			"in any order, and read the clock.", c.goName(d.run.calls[d.at].export)))
 	}
+	return nil
 }
 
-func (c *Checker) explainSnapshot(s *story.Story, d *difference) {
+func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	const format = "%s in the original, %s after Restore"
 	restore := story.Step{Text: "Restore(…) into a new instance", Changes: fieldLines(d, format)}
 	if d.trial.lag > 0 {
@@ -199,11 +206,19 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) {
 	switch {
 	case d.failure == "Snapshot":
 		last.Result = "error: " + display.Shortened(failureText(d.reply))
-		return
+		return nil
 	case d.failure == "Restore":
 		restore.Result = "error: " + display.Shortened(failureText(d.reply))
 	case d.reply != nil:
 		last.Changes = []string{sides("the reply", last.Result, c.resultText(d.run.calls[d.at], d.reply), format)}
+		local, err := c.lostLocalFields(d)
+		if err != nil {
+			return err
+		}
+		if len(local) > 0 {
+			restore.Changes = append(restore.Changes, fieldLines(&difference{fields: local}, format+" (local)")...)
+			s.Notes = append(s.Notes, c.localReplyAdvice(&d.run.calls[d.at]))
+		}
 	case d.warning != 0:
 		s.Notes = append(s.Notes, localAdvice)
 	}
@@ -221,6 +236,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) {
 		s.Steps = append(s.Steps, story.Step{Time: s.Steps[len(s.Steps)-1].Time,
 			Text: display.Shortened(d.failure) + ", but only after Restore"})
 	}
+	return nil
 }
 
 func stepsText(n int) string {

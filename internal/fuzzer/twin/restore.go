@@ -204,7 +204,7 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome) (goOn bool, err
 		goOn = last.query
 	default:
 		c.report(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1, trial: side.trial,
-			reply: &o.result, fields: side.fields, listing: s == stableUpToOrder})
+			reply: &o.result, fields: side.fields, restored: &side.outcome, listing: s == stableUpToOrder})
 	}
 	return goOn, c.original.Restore(o.state)
 }
