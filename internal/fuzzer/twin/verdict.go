@@ -113,6 +113,7 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 		} else if failOn.Has(sequence.ProblemSnapshots) {
 			gaps = append(gaps, p.missingPair())
 		}
+		gaps = append(gaps, p.warned(r.Warnings)...)
 		gaps = append(gaps, v.gaps()...)
 	}
 	for _, a := range target.Apps {
@@ -136,6 +137,17 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 		r.Summary = before
 	}
 	r.Summary += ". " + display.OneLine(summary)
+}
+
+// warned returns a clause for each warning of the program's twins.
+func (p *Program) warned(warnings []*runner.Failure) (clauses []string) {
+	for _, w := range warnings {
+		if w.Problem.NeedsTwins() && w.Canister == p.Name {
+			reason, _, _ := strings.Cut(w.Reason, "; no ")
+			clauses = addNames(clauses, fmt.Sprintf("%s %s (see the warning)", w.Subject, reason))
+		}
+	}
+	return clauses
 }
 
 // programVerdict words the counts of one program.

@@ -59,3 +59,17 @@ func TestTwinsBeginWithNew(t *testing.T) {
 		t.Error("the flag was accepted with a restored state")
 	}
 }
+
+func TestVerdictNamesTheWarningsOfTwins(t *testing.T) {
+	c := mixedChecker(t, "")
+	findings, err := c.Nondeterminism(traceOf(t, c, "visit"))
+	must(t, err)
+	warning, err := c.Warning(t.Context(), findings[0].Counterexample)
+	must(t, err)
+
+	totals, result := Totals{}, &runner.Result{Verdict: runner.Held, Warnings: []*runner.Failure{warning}}
+	totals.Add(c)
+	totals.Amend(c.target, result, nondeterminism)
+	wantAll(t, result.Summary, "; but app has a package variable that depends on the clock (mixed.go:",
+		"see the warning")
+}
