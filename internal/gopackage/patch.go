@@ -113,10 +113,11 @@ func (p *patcher) patch(ctx context.Context, l *listed) error {
 	}
 	p.patched[l.ImportPath] = true
 
-	host, err := p.listForHost(ctx, l.ImportPath)
+	hostBuild, err := p.listForHost(ctx, l.ImportPath)
 	if err != nil {
 		return err
 	}
+	host := hostBuild[len(hostBuild)-1]
 	imported := p.importerFor(l)
 	broken := stub.Package{Path: l.ImportPath, Name: host.Name, HasAssembly: len(l.SFiles) > 0, Importer: imported,
 		IsStandard: func(path string) bool { return p.find(path) != nil && p.find(path).Standard }}
@@ -134,6 +135,10 @@ func (p *patcher) patch(ctx context.Context, l *listed) error {
 	if imported.failure != nil || err != nil {
 		return errors.Join(imported.failure, err)
 	}
+	if err := p.checkHostImports(l, hostBuild, broken.HostFiles); err != nil {
+		return err
+	}
+
 	dir, err := p.writableDir(ctx, host)
 	if err != nil {
 		return err
@@ -157,20 +162,16 @@ func patchWarning(path string, missing []string) string {
 		"undecided", path, replaced)
 }
 
-// listForHost compiles a package for the host, without patches.
-func (p *patcher) listForHost(ctx context.Context, path string) (*listed, error) {
-	cmd := newGoCommand(ctx, p.dir, slices.Concat([]string{"list"}, buildFlags, p.args, listFlags, []string{path})...)
+// listForHost compiles a package for the host, without patches. It lists the package after its dependencies.
+func (p *patcher) listForHost(ctx context.Context, path string) ([]*listed, error) {
+	args := slices.Concat([]string{"list", "-deps"}, buildFlags, p.args, listFlags, []string{path})
+	cmd := newGoCommand(ctx, p.dir, args...)
 	cmd.Env = append(cmd.Env, "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
 	out, err := cmd.Output()
 	if err != nil {
 		return nil, errors.New("it does not compile for this machine either")
 	}
-
-	all, err := decodeListed(out)
-	if err != nil {
-		return nil, err
-	}
-	return all[len(all)-1], nil
+	return decodeListed(out)
 }
 
 func (p *patcher) readFiles(dir string, names []string) (files map[string][]byte, err error) {

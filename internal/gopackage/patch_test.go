@@ -160,6 +160,33 @@ func TestOtherErrorsAreNotPatched(t *testing.T) {
 	}
 }
 
+func TestPatchLosesNoInitialization(t *testing.T) {
+	for _, c := range []struct{ name, common, host, want string }{
+		{name: "init", host: "func init() { size = 4096 }", want: "disk_unix.go:3 has an init function"},
+		{name: "import", host: `import _ "example.com/disk/all"`, want: "leaves out disk_unix.go, which imports " +
+			"example.com/disk/all, which imports example.com/disk/driver, where driver.go:2 has an init function"},
+		{name: "standard import", host: `import _ "image/png"`, want: "imports image/png, which registers itself"},
+		{name: "import that remains", common: `import _ "example.com/disk/driver"`,
+			host: `import _ "example.com/disk/all"`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			_, err := loadWith(t, writeFiles(t, map[string]string{
+				"go.mod": usesDiskMod + "replace example.com/disk => ./disk\n",
+				"a.go":   "package a\nimport _ \"example.com/disk\"\n",
+
+				"disk/go.mod":           "module example.com/disk\ngo 1.24\n",
+				"disk/disk.go":          "package disk\n" + c.common + "\nvar size int\nfunc Save() { syncDir() }\n",
+				"disk/disk_unix.go":     "//go:build unix\npackage disk\n" + c.host + "\nfunc syncDir() {}\n",
+				"disk/all/all.go":       "package all\nimport _ \"example.com/disk/driver\"\n",
+				"disk/driver/driver.go": "package driver\nfunc init() { println() }\n",
+			}))
+			if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got the error %v, want %q", err, c.want)
+			}
+		})
+	}
+}
+
 func TestPatchedBuildIsReproducibleAndTraps(t *testing.T) {
 	if testing.Short() {
 		t.Skip("links a module")

@@ -12,6 +12,7 @@
 //     is no panic, so the program cannot recover from it.
 //   - A variable that cannot be initialized is removed, so the statements that use it trap. If its initializer calls
 //     code outside the standard library, the initialization traps instead, since that call may have had an effect.
+//   - The host's other files are not initialized. If that could have an effect, the package is refused (effect.go).
 //   - An error that does not stem from something missing is returned.
 //   - The files for wasip1 keep their line numbers. The same input gives the same output.
 //

@@ -127,7 +127,7 @@ func (c *completion) removeValue(group *ast.GenDecl, spec *ast.ValueSpec, name s
 	}
 }
 
-// mayHaveEffect reports whether evaluating e calls a function that exists, outside the standard library.
+// mayHaveEffect reports whether evaluating e calls a function outside the standard library.
 func (c *completion) mayHaveEffect(e ast.Expr) (found bool) {
 	ast.Inspect(e, func(n ast.Node) bool {
 		if call, ok := n.(*ast.CallExpr); ok {
@@ -142,13 +142,24 @@ func (c *completion) mayHaveEffect(e ast.Expr) (found bool) {
 			case *types.Var:
 				found = true
 			case nil: // a name that is missing, or an expression
-				found = found || name == nil && !c.info.Types[call.Fun].IsType()
+				found = found || !c.info.Types[call.Fun].IsType() && !c.isStandardName(call.Fun)
 			}
 		}
 		_, isLiteral := n.(*ast.FuncLit)
 		return !isLiteral
 	})
 	return found
+}
+
+// isStandardName reports whether e is a name that is qualified by a package of the standard library.
+func (c *completion) isStandardName(e ast.Expr) bool {
+	selector, ok := e.(*ast.SelectorExpr)
+	if !ok {
+		return false
+	}
+	qualifier, _ := selector.X.(*ast.Ident)
+	imported, ok := c.info.Uses[qualifier].(*types.PkgName)
+	return ok && c.IsStandard(imported.Imported().Path())
 }
 
 // undefinedName returns the name that e reports as undefined, with its package if it has one, or nil.

@@ -65,7 +65,8 @@ func trap(name string) string {
 // maxPasses bounds the repairs, each of which may cause errors in the code that uses what it has removed.
 const maxPasses = 100
 
-// Complete returns the patch for p. It fails if p has an error that is not caused by something missing.
+// Complete returns the patch for p. It fails if p has an error that is not caused by something missing, or if
+// the initialization of its HostFiles may have an effect.
 func Complete(p Package) (*Patch, error) {
 	c := &completion{Package: p, sources: map[string][]byte{trapFile: fmt.Appendf(nil, trapTemplate, p.Name)}}
 	maps.Copy(c.sources, p.Files)
@@ -81,6 +82,9 @@ func Complete(p Package) (*Patch, error) {
 	}
 	if len(missing) == 0 && len(p.Files) > 0 {
 		return nil, errors.New("nothing is missing in it")
+	}
+	if err := CheckOmitted(p.HostFiles, p.Files); err != nil {
+		return nil, fmt.Errorf("%w, which would not run on wasip1", err)
 	}
 	if err := c.addHostFiles(); err != nil {
 		return nil, err

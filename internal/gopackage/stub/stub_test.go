@@ -43,10 +43,47 @@ func TestComplete(t *testing.T) {
 			missing: "Sync handle", kept: []string{"reached p.F.Sync, which", "s lockstepMissingType"},
 		},
 		{
-			name:    "variable of the host, which its init sets",
+			name:    "variable of the host",
 			target:  "func Size() int { return size }",
-			host:    "var size int\nfunc init() { size = 4096 }",
+			host:    "import \"os\"\nvar size = int(os.Getpagesize())\nfunc init() {}",
 			missing: "size", kept: []string{"reached size in p.Size, which"}, removed: []string{"init", "var size"},
+		},
+		{
+			name:   "init function of the host",
+			target: "var size int\nfunc F() { lock() }",
+			host:   "func lock() {}\nfunc init() { size = 4096 }",
+			err:    "host_linux.go:5 has an init function, which would not run",
+		},
+		{
+			name:   "initializer of the host that calls a function",
+			target: "var size int\nfunc F() { lock() }\nfunc min() int { size++; return 0 }",
+			host:   "func lock() {}\nvar _ = []int{int(min())}",
+			err:    "host_linux.go:5 has a variable initializer that calls min",
+		},
+		{
+			name:   "initializer of the host that calls the standard library",
+			target: "var size int\nfunc F() { lock() }",
+			host:   "import \"fmt\"\nfunc lock() {}\nvar n, err = fmt.Sscan(\"1\", &size)",
+			err:    "calls fmt.Sscan",
+		},
+		{
+			name:   "initializer of the host that calls a literal",
+			target: "var size int\nfunc F() { lock() }",
+			host:   "func lock() {}\nvar _ = func() int { size++; return 0 }()",
+			err:    "a variable initializer that calls",
+		},
+		{
+			name:   "initializers of the host without an effect",
+			target: "type T struct{}\nfunc F() { lock() }",
+			host: "import e \"errors\"\nfunc lock() {}\nvar _ any = (*T)(nil)\n" +
+				"var a, b, c = e.New(\"a\"), make([]byte, len([]byte(\"b\"))), func() { lock() }",
+			missing: "lock",
+		},
+		{
+			name:    "initializer that calls a variable of the host",
+			target:  "var size int\nvar _ = setUp()",
+			host:    "var setUp = func() int { size++; return 0 }",
+			missing: "setUp", kept: []string{`var _ = lockstepMissing("reached setUp in p,`},
 		},
 		{
 			name: "only the branch traps",
