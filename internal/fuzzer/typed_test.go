@@ -68,4 +68,31 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 			t.Errorf("written again, step 5 is %s", got)
 		}
 	})
+
+	t.Run("reference that does not resolve", func(t *testing.T) {
+		file, err := os.ReadFile("testdata/version3.txt")
+		if err != nil {
+			t.Fatal(err)
+		}
+		renamed := strings.ReplaceAll(string(file), "0.Ok.lines.0.product_id", "0.Ok.lines.0.renamed")
+
+		target := newTestTarget(t, testConfig{}, withBug(0))
+		for text, want := range map[string]string{
+			string(file): "held in 1 replayed sequence",
+			renamed: "held in 1 replayed sequence, but a reference in step 5 of saved.txt did not resolve, " +
+				"so the call used the saved value",
+		} {
+			s, err := target.Parse("saved.txt", []byte(text))
+			if err != nil {
+				t.Fatal(err)
+			}
+			r, err := target.Replay(t.Context(), []*sequence.Sequence{s})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if r.Verdict != runner.Held || !strings.HasSuffix(r.Summary, want) {
+				t.Errorf("got %v: %s, want %s", r.Verdict, r.Summary, want)
+			}
+		}
+	})
 }

@@ -21,9 +21,24 @@ func (r *Runner) Resolve(s *sequence.Step) {
 	}
 
 	if len(s.References) > 0 {
+		if r.onUnresolved != nil && !r.Stats.Messages.Resolves(r.Calls, s.Arg, s.References) {
+			r.onUnresolved()
+		}
 		s.Arg = r.Stats.Messages.Resolve(r.Calls, s.Arg, s.References)
 	}
 	s.References = r.Stats.Messages.Bind(r.Calls, s.Arg, release.Hints.Source.Strings)
+}
+
+// unresolvedClause returns the reservation about the first replay with a reference that did not resolve, or "". Such a
+// replay may have missed the failure that it was saved for.
+func (r *Result) unresolvedClause() string {
+	for _, p := range r.Replays {
+		if len(p.Unresolved) > 0 {
+			return fmt.Sprintf(", but a reference in step %d of %s did not resolve, so the call used the saved value",
+				p.Unresolved[0], display.OneLine(p.File))
+		}
+	}
+	return ""
 }
 
 // noteSuccess offers the values of a successful call of a Go package to later calls. Those of a failed call would mostly

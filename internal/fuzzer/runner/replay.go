@@ -23,6 +23,7 @@ type replayed struct {
 	executed uint64
 	// unfinished reports that calls between canisters were still outstanding at the end of the replay.
 	unfinished bool
+	unresolved []int // see Replay.Unresolved
 }
 
 // newNarratedRunner returns a runner that describes its steps, with the canisters' output.
@@ -61,11 +62,13 @@ func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequenc
 	for i := 0; i < len(steps) && err == nil; i++ {
 		// A saved sequence that ends in an upgrade is about that upgrade.
 		r.upgradeAsked = only == nil && i == len(s.Steps)-1 && !s.FailOn.Has(sequence.ProblemState)
+		r.onUnresolved = func() { out.unresolved = append(out.unresolved, i+1) }
 		if err = r.Apply(steps[i]); err == ErrSkipped {
 			n.skipped(lines[i])
 			out.skipped, err = out.skipped+1, nil
 		}
 	}
+	r.onUnresolved = nil
 	if f, failed := errors.AsType[*Counterexample](err); failed {
 		out.failure, err = f, nil
 	} else if err == ErrCutShort {
@@ -118,7 +121,7 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 		result.Steps += out.executed
 		result.Replays = append(result.Replays, Replay{File: s.Name, Steps: len(s.Steps), Skipped: out.skipped,
 			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events,
-			Unanswered: t.unanswered(&out), GoLines: t.goLines(s.Steps)})
+			Unanswered: t.unanswered(&out), Unresolved: out.unresolved, GoLines: t.goLines(s.Steps)})
 		if out.failure != nil {
 			f := t.Describe(out.failure)
 			f.File, f.Events, f.Account, f.Confirmed = s.Name, out.events, out.account, true

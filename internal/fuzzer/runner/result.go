@@ -119,7 +119,9 @@ type Replay struct {
 	Unfinished bool `json:"unfinished,omitempty"`
 	// Unanswered are the properties that had no answer in the final state.
 	Unanswered []string `json:"unanswered,omitempty"`
-	Events     []Event  `json:"events"`
+	// Unresolved are the steps, counted from 1, that kept a saved value because a reference did not resolve.
+	Unresolved []int   `json:"unresolved,omitempty"`
+	Events     []Event `json:"events"`
 	// GoLines are the steps in the terms of Go packages, or nil if there is none.
 	GoLines []string `json:"-"`
 }

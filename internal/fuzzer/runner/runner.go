@@ -67,6 +67,8 @@ type Runner struct {
 	selfCalls bool
 	// upgradeAsked is set while a replay applies the upgrade that its sequence is about.
 	upgradeAsked bool
+	// onUnresolved, if not nil, is called for a step that keeps a saved value because its reference does not resolve.
+	onUnresolved func()
 	// current is the label of the step that is being applied. issued lists the calls that it has made.
 	current int
 	issued  []Flight

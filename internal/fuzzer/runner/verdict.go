@@ -249,7 +249,7 @@ func (r *Result) held(failing wording.Text) wording.Text {
 	}
 	work := wording.Format("%s%s", display.Count(r.Steps, "step"), r.reservations(failing))
 	if r.Replays != nil {
-		work = wording.Verbatim(display.Count(uint64(len(r.Replays)), "replayed sequence"))
+		work = wording.Verbatim(display.Count(uint64(len(r.Replays)), "replayed sequence") + r.unresolvedClause())
 	}
 	if properties == 0 {
 		return wording.Format("no upgrade failed in %s. The application was not judged: it has no property", work)

@@ -68,6 +68,22 @@ func (c Cache) Resolve(calls *Call, arg []byte, references []Reference) []byte {
 	return append(out, arg[copied:]...)
 }
 
+// Resolves reports whether Resolve finds a value that fits for each of the references.
+func (c Cache) Resolves(calls *Call, arg []byte, references []Reference) bool {
+	for _, r := range references {
+		s, found := c.lookUp(calls, r)
+		if !found || s.IsInteger != r.Value.IsInteger {
+			return false
+		}
+
+		mustChange := s != r.Value && c.index(InCandid(arg), r.Value) >= 0
+		if mustChange && bytes.Equal(c.Resolve(calls, arg, []Reference{r}), arg) {
+			return false
+		}
+	}
+	return true
+}
+
 func (c Cache) lookUp(calls *Call, r Reference) (_ Scalar, found bool) {
 	for calls != nil && calls.Label != r.Of {
 		calls = calls.Older

@@ -82,6 +82,10 @@ func TestReferencesFollowTheReply(t *testing.T) {
 		if got := cache.Resolve(callsOf(t, c.after), arg, references); !bytes.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
+		resolves := c.want != "" || len(references) == 0
+		if got := cache.Resolves(callsOf(t, c.after), arg, references); got != resolves {
+			t.Errorf("%s: Resolves returns %t", name, got)
+		}
 	}
 }
 

@@ -362,6 +362,10 @@ func replayText(p *runner.Replay) string {
 	if p.Skipped > 0 {
 		text += fmt.Sprintf(", of which %d did not apply", p.Skipped)
 	}
+	if len(p.Unresolved) > 0 {
+		text += fmt.Sprintf("; references did not resolve in %s, first in step %d",
+			display.Count(uint64(len(p.Unresolved)), "step"), p.Unresolved[0])
+	}
 	if p.Unfinished {
 		text += "; the application's calls did not end"
 	}
