@@ -1,6 +1,7 @@
 package gopackage
 
 import (
+	"fmt"
 	"go/ast"
 	"go/constant"
 	"go/token"
@@ -61,18 +62,66 @@ func (h *hinter) inspect(n ast.Node) bool {
 		}
 	case *ast.CallExpr:
 		h.addPattern(n)
+		if format := textTests[h.calledName(n)]; format != "" && len(n.Args) == 2 {
+			h.compareText(n.Args[0], n.Args[1], format)
+		}
 	}
 	return true
 }
 
-// compare notes a comparison, if it is one of a field or parameter with a constant.
-func (h *hinter) compare(variable, other ast.Expr) {
+// textTests has the functions that test a text for a constant, each with the format of a text that passes. The
+// operands of a format are the constant and a letter.
+var textTests = map[string]string{
+	"strings.HasPrefix": "%[1]s%[2]c", "strings.CutPrefix": "%[1]s%[2]c",
+	"strings.HasSuffix": "%[2]c%[1]s", "strings.CutSuffix": "%[2]c%[1]s",
+	"strings.Contains": "%[2]c%[1]s%[2]c", "strings.Cut": "%[2]c%[1]s%[2]c",
+	"strings.EqualFold": "%[1]s",
+}
+
+// compareText notes two texts that pass a test for a constant.
+func (h *hinter) compareText(variable, other ast.Expr, format string) {
 	v := h.info.Types[other].Value
-	if v == nil || variable == nil {
+	if v == nil || v.Kind() != constant.String {
 		return
 	}
+	for _, letter := range "ab" {
+		h.noteCompared(variable, constant.MakeString(fmt.Sprintf(format, constant.StringVal(v), letter)))
+	}
+}
 
-	variable = ast.Unparen(variable)
+// compare notes a comparison, if it is one of a field or parameter with a constant.
+func (h *hinter) compare(variable, other ast.Expr) {
+	call, isCall := h.unwrapped(variable).(*ast.CallExpr)
+	if isCall && slices.Contains([]string{"path.Ext", "path/filepath.Ext"}, h.calledName(call)) {
+		h.compareText(call.Args[0], other, textTests["strings.HasSuffix"])
+	} else if v := h.info.Types[other].Value; v != nil {
+		h.noteCompared(variable, v)
+	}
+}
+
+// unwrapped returns e without parentheses, and without the calls that leave a well-formed text as it is.
+func (h *hinter) unwrapped(e ast.Expr) ast.Expr {
+	e = ast.Unparen(e)
+	call, ok := e.(*ast.CallExpr)
+	if ok && slices.Contains([]string{"strings.ToLower", "strings.ToUpper", "strings.TrimSpace"}, h.calledName(call)) {
+		return h.unwrapped(call.Args[0])
+	}
+	return e
+}
+
+// calledName returns the full name of the function that a call selects, or "".
+func (h *hinter) calledName(call *ast.CallExpr) string {
+	if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
+		if fn, ok := h.info.Uses[selector.Sel].(*types.Func); ok {
+			return fn.FullName()
+		}
+	}
+	return ""
+}
+
+// noteCompared adds v to the constants of a field or parameter. It ignores any other expression.
+func (h *hinter) noteCompared(variable ast.Expr, v constant.Value) {
+	variable = h.unwrapped(variable)
 	if pointer, ok := variable.(*ast.StarExpr); ok {
 		variable = pointer.X
 	}
@@ -101,12 +150,10 @@ func addHinted(c *Constants, v constant.Value) {
 }
 
 func (h *hinter) addPattern(call *ast.CallExpr) {
-	selector, ok := call.Fun.(*ast.SelectorExpr)
-	if !ok || len(call.Args) == 0 || len(h.section.Patterns) == maxHinted {
+	if len(call.Args) == 0 || len(h.section.Patterns) == maxHinted {
 		return
 	}
-	fn, ok := h.info.Uses[selector.Sel].(*types.Func)
-	compiles := ok && slices.Contains([]string{"regexp.MustCompile", "regexp.Compile", "regexp.MatchString"}, fn.FullName())
+	compiles := slices.Contains([]string{"regexp.MustCompile", "regexp.Compile", "regexp.MatchString"}, h.calledName(call))
 	if v := h.info.Types[call.Args[0]].Value; compiles && v != nil {
 		h.section.Patterns = addConstant(h.section.Patterns, constant.StringVal(v))
 	}

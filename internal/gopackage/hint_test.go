@@ -11,12 +11,12 @@ import (
 func TestHintsHaveWhatTheInterfaceLoses(t *testing.T) {
 	s, err := load(t.Context(), writeFiles(t, map[string]string{"go.mod": "module shop\ngo 1.24\n", "a.go": `package shop
 
-import ("regexp"; "time")
+import ("path"; "regexp"; "strings"; "time")
 
 type Size string
 const (Small Size = "small"; Large Size = "large")
 type Key [4]byte
-type Item struct { Sizes map[Key]*Size; Mode string; Day time.Weekday; Next *Item }
+type Item struct { Sizes map[Key]*Size; Mode string; Day time.Weekday; Next *Item; File, Key string }
 
 var code = regexp.MustCompile("^[a-z]+$")
 
@@ -24,6 +24,8 @@ type T struct{}
 func New() *T { return &T{} }
 func (*T) Put(item *Item, maxCount int) (int, Size, error) {
 	switch item.Mode { case "fast", "slow": }
+	if !strings.HasSuffix(strings.ToLower(item.File), ".pdf") && path.Ext(item.File) != ".c" { return 0, "", nil }
+	switch { case strings.HasPrefix(item.Key, "k%"), strings.TrimSpace(item.Key) == "root": }
 	if 7 < maxCount || code.MatchString(item.Mode) { return 0, "", nil }
 	return 1, Small, nil
 }
@@ -57,6 +59,8 @@ func (*T) Put(item *Item, maxCount int) (int, Size, error) {
 		"{shop.Size  0 {[] [large small]} {[] []}}":                  field(entry, "1").Elem,
 		"{  0 {[] []} {[] [fast slow]}}":                             field(item, "mode"),
 		"{time.Weekday time.Weekday 0 {[5 1 6 0 4 2 3] []} {[] []}}": field(item, "day"),
+		"{  0 {[] []} {[] [a.pdf b.pdf a.c b.c]}}":                   field(item, "file"),
+		"{  0 {[] []} {[] [k%a k%b root]}}":                          field(item, "key"),
 		"{  0 {[] []} {[7] []}}":                                     put.Args[1],
 	} {
 		if got := fmt.Sprint(*h.Of(of)); got != want {
