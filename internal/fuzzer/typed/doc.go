@@ -5,7 +5,7 @@
 //	value.Call: the sequence so far ─▶ facts, each with its place (place.go, memory.go)
 //	Generator.Next ─▶ a method whose prerequisites have succeeded (method.go)
 //	                ─▶ for each place in its argument (argument.go):
-//	                     a literal of its type (literal.go, text.go), or a fact from a linked place (link.go)
+//	                     a literal of its type (literal.go, text.go), or a fact from a linked place (link.go, namesake.go)
 //	Generator.Learn ─▶ the rates of success of these choices (choice.go), and the call that came furthest (climb.go)
 //
 // # Invariants

@@ -24,6 +24,7 @@ type Generator struct {
 	methods    map[int]*method
 	places     []*place
 	fieldNames map[uint32]string
+	namesakes  map[string]*namesakes
 
 	style   style
 	builder builder
@@ -38,7 +39,7 @@ type Generator struct {
 // New returns a Generator that takes its random numbers from values. now returns the simulated time.
 func New(values *generate.Generator, methods []Method, now func() time.Time) *Generator {
 	g := &Generator{Rand: values.Rand, values: values, messages: value.Cache{}, now: now, methods: map[int]*method{},
-		fieldNames: map[uint32]string{}, counts: map[int]int{}}
+		fieldNames: map[uint32]string{}, namesakes: map[string]*namesakes{}, counts: map[int]int{}}
 	g.builder.Generator = g
 
 	for i, described := range methods {

@@ -232,3 +232,39 @@ func TestChoicesThatAlwaysFailStayInUse(t *testing.T) {
 		t.Error("no call had an empty name")
 	}
 }
+
+// Nothing in the names links the credential to its source, and publish has no successes to learn from.
+func TestAMethodThatNeverSucceedsLearnsFromOthers(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	p := program{did: `service : {
+		sign_up : () -> (record { x : text; y : text; z : text });
+		write : (record { credential : text }) -> ();
+		publish : (record { credential : text }) -> () }`}
+
+	var calls, admitted int
+	p.call = func(state map[string]string, method string, args []candid.Raw) (string, int) {
+		if method == "sign_up" {
+			fresh := fmt.Sprint("secret-", random.Uint64())
+			state[fresh] = "valid"
+			return fmt.Sprintf(`(record { x = %q; y = "y%[1]s"; z = "z%[1]s" })`, fresh), 0
+		}
+
+		valid := state[text(args[0], "credential")] != ""
+		if method == "write" && valid {
+			return "()", 0
+		}
+		if method == "publish" && len(state) > 0 {
+			calls++
+			if valid {
+				admitted++
+			}
+		}
+		return "", 0
+	}
+	for p.seed = range 3 {
+		calls, admitted = 0, 0
+		if p.rates(t, 1000); admitted < calls/2 {
+			t.Errorf("seed %d: %d of %d calls of publish have a valid credential", p.seed, admitted, calls)
+		}
+	}
+}

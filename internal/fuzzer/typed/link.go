@@ -15,6 +15,9 @@ func (p *place) link(from *place) *rate {
 	r := &p.links[from.number]
 	if r.prior == 0 {
 		r.prior = affinity(p, from)
+		if p.namesakes != nil && slices.Contains(p.namesakes.sources, from) {
+			r.prior = namedAffinity
+		}
 		p.hasIssuer = p.hasIssuer || r.prior == namedAffinity && from.isResult
 	}
 	return r
@@ -266,7 +269,7 @@ func (b *builder) pickRelation(p *place) relation {
 // learnLinks counts a result for every place that had the value of the decision d. The value may have come from another
 // place, or be a literal.
 func (b *builder) learnLinks(d *decision, success bool) {
-	counted := b.counted[:0]
+	counted, isID := b.counted[:0], false
 	for _, f := range b.facts {
 		if f.hash == d.hash && f.place.class == d.place.class && !slices.Contains(counted, f.place) {
 			d.place.link(f.place).add(success)
@@ -274,10 +277,18 @@ func (b *builder) learnLinks(d *decision, success bool) {
 
 			if f.isID && !b.method.Query {
 				f.place.use.add(success, &d.place.total)
+				isID = true
 			}
 		}
 	}
 	b.counted = counted
+
+	if success && !b.method.Query {
+		if !isID {
+			counted = nil
+		}
+		d.place.namesakes.noteSuccess(d, counted)
+	}
 }
 
 // namesObject reports whether a value at p tells one object from others, unlike an amount or an enum.

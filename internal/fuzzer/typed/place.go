@@ -28,6 +28,8 @@ type place struct {
 	links     []rate
 	relations [relations]rate
 	total     rate
+	// namesakes is nil for a place in a reply, and for one whose name says nothing.
+	namesakes *namesakes
 	// use describes the updates that took an ID from this place.
 	use use
 	// worked holds the encoded values of some successful calls.
@@ -62,6 +64,7 @@ func (g *Generator) newPlace(outer *place, t *candid.Type, field string) *place 
 	}
 	endsInID := func(list []string) bool { return len(list) > 0 && slices.Contains(idWords, list[len(list)-1]) }
 	p.looksLikeID = endsInID(p.name) || endsInID(words(p.hint.Type))
+	g.joinNamesakes(p)
 
 	g.places = append(g.places, p)
 	return p
