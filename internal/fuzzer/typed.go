@@ -31,7 +31,8 @@ func newTypedCalls(w *worker) *typedCalls {
 				c.updates++
 			}
 			described = append(described, typed.Method{Signature: &m.Signature, Name: m.Name, Hints: &a.Last.Hints,
-				Results: a.Interface.Methods[m.Export].Results, Query: m.Query, Center: m.Center, Weight: m.Weight})
+				Results: a.Interface.Methods[m.Export].Results, Query: m.Query, IsCommand: m.IsCommand(),
+				Center: m.Center, Weight: m.Weight})
 		}
 	}
 

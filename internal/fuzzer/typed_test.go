@@ -96,3 +96,23 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 		}
 	})
 }
+
+func TestNilMapOfARequest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a Go module")
+	}
+	built, err := gopackage.Build(t.Context(), "testdata/labels", gopackage.Options{})
+	succeeds(t, err)
+	m, err := workload.ParseModule("app", built.Wasm)
+	succeeds(t, err)
+
+	traps := sequence.Set[sequence.Problem]{sequence.ProblemTrap}
+	r := searched(t, testConfig{Steps: 3000, FailOn: traps}, runner.Canister{Module: m})
+	wantVerdict(t, r, runner.Violation, "nil map")
+
+	// Only the nil that matters is left.
+	story := r.Violations[0].Story.Text()
+	if !strings.Contains(story, "Labels: nil") || !strings.Contains(story, "Notes: []") {
+		t.Errorf("got the story\n%s", story)
+	}
+}

@@ -55,6 +55,9 @@ func (r *Release) takesCommands(m *Method) bool {
 	return c != nil && len(c.Forms) > 0 && len(m.Args) == 0
 }
 
+// IsCommand reports whether m is a kind of command.
+func (m *Method) IsCommand() bool { return m.form != nil }
+
 // message returns the bytes that the canister receives for an argument of m. ok is false if arg does not fit a kind of
 // command.
 func (m *Method) message(arg []byte) (_ []byte, ok bool) {

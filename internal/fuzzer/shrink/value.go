@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/omitted"
 )
 
 // simplifyValues makes arguments smaller. A value is first changed wherever it occurs, since steps often depend on
@@ -28,6 +29,7 @@ func (s *shrinker) simplifyValues() {
 			s.simplifyRaw(i)
 			continue
 		}
+		s.restoreOmitted(i)
 		for n := 0; !s.spent(); n++ {
 			at := location{s, s.steps[min(i, len(s.steps)-1)].Label, n}
 			if _, _, found := at.find(); !found {
@@ -36,6 +38,19 @@ func (s *shrinker) simplifyValues() {
 			at.simplify(true)
 			at.simplify(false)
 		}
+	}
+}
+
+// restoreOmitted tries to give the argument of step i the fields that it omits. Only then does it have a text form,
+// and a nil that stays is part of the cause.
+func (s *shrinker) restoreOmitted(i int) {
+	call := &s.steps[i]
+	a := s.r.App(call.Canister)
+	if a == nil || !a.IsGoPackage() || a.Last.ByName[call.Method] == nil {
+		return
+	}
+	if whole := omitted.Restore(call.Arg, a.Last.ByName[call.Method].Types); whole != nil {
+		s.change(func(steps []sequence.Step) { steps[i].Arg = whole })
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/omitted"
 )
 
 // Generator generates calls, and learns from their results.
@@ -95,9 +96,21 @@ func (g *Generator) Next(calls *value.Call, callable func(center int) bool) (cen
 		}
 		arg = g.builder.argument(g.list[i])
 		if tries == maxDropped || g.Float64() <= g.builder.promise {
-			return g.list[i].Center, arg, true
+			return g.list[i].Center, g.withNils(g.list[i], arg), true
 		}
 	}
+}
+
+// withNils returns an argument of m, sometimes with nil in the place of its empty lists and maps. Programs get nil from
+// every client that leaves such a field out.
+func (g *Generator) withNils(m *method, arg []byte) []byte {
+	if len(m.Args) > 0 || m.IsCommand {
+		return arg
+	}
+	if shorter := omitted.Omit(arg); shorter != nil && g.values.WithProbability(40) {
+		return shorter
+	}
+	return arg
 }
 
 // maxDropped limits the calls that Next generates in vain.

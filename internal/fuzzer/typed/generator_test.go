@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/omitted"
 )
 
 var epoch = time.Date(2030, 1, 1, 7, 13, 5, 0, time.UTC)
@@ -47,6 +48,9 @@ func (p program) rates(t *testing.T, sequences int) map[string]int {
 		for label := range 12 {
 			center, arg, _ := g.Next(history, func(int) bool { return true })
 			name := names[center]
+			if whole := omitted.Restore(arg, d.Methods[name].Args); whole != nil {
+				arg = whole
+			}
 			if _, err := candid.DecodeAs(arg, d.Methods[name].Args, nil); err != nil {
 				t.Fatalf("%s %x: %v", name, arg, err)
 			}

@@ -17,6 +17,8 @@ type Method struct {
 	Results []*candid.Type
 	Hints   *hints.Hints
 	Query   bool
+	// IsCommand is set if the argument is encoded again, which needs all of its fields.
+	IsCommand bool
 	// Center identifies the method, as in value.Call.
 	Center int
 	// Weight is its relative frequency.

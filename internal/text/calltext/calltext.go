@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/omitted"
 )
 
 // Limits in bytes, beyond which output is cut.
@@ -134,7 +135,8 @@ func decode(message []byte, declared []*candid.Type) (values []candid.Raw, types
 		return nil, nil, false
 	}
 	if len(values) == len(declared) {
-		if _, err := candid.DecodeAs(message, declared, nil); err == nil {
+		_, err := candid.DecodeAs(message, declared, nil)
+		if err == nil || omitted.Restore(message, declared) != nil {
 			return values, declared, true
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/omitted"
 )
 
 // maxItems bounds the length of a vec that is decoded.
@@ -80,6 +81,8 @@ func (p *printer) value(r candid.Raw, t *candid.Type) {
 	switch t = t.Resolved(); {
 	case t.Kind == candid.Text:
 		p.WriteString(strconv.Quote(cut(must(p, r.Text), maxText)))
+	case t.Kind == candid.Vec && omitted.Is(r):
+		p.WriteString("nil")
 	case t.Kind == candid.Vec && t.Elem.Resolved().Kind == candid.Nat8:
 		p.bytes(must(p, r.Blob))
 	case t.Kind == candid.Vec:
