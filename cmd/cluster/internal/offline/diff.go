@@ -150,8 +150,8 @@ type diffSide struct {
 func (s *diffSide) logNote(name rune) string {
 	switch {
 	case s.LaterRounds > 0:
-		return fmt.Sprintf("%c is the checkpoint of round %d, but its log has more, up to round %d; --round selects one",
-			name, s.Round, s.Round+s.LaterRounds)
+		return fmt.Sprintf("%c is the checkpoint of round %d, but its log has more, up to round %d; "+
+			"--round selects one", name, s.Round, s.Round+s.LaterRounds)
 	case s.logUnread:
 		return fmt.Sprintf("%c is the checkpoint of round %d; its log is in use or unreadable, and may have more", name,
 			s.Round)

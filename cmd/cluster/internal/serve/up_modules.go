@@ -110,8 +110,8 @@ func (m *upModules) stored(ctx context.Context, known ctl.LocalCluster) (names [
 	for _, address := range known.Nodes {
 		status, _ := client.Status(ctx, address)
 		for _, k := range status.Canisters {
-			isGiven := slices.ContainsFunc(m.installed, func(i application.Installation) bool { return i.Name == k.Name })
-			if !isGiven && !slices.Contains(names, k.Name) {
+			hasName := func(i application.Installation) bool { return i.Name == k.Name }
+			if !slices.ContainsFunc(m.installed, hasName) && !slices.Contains(names, k.Name) {
 				names = append(names, k.Name)
 			}
 		}
