@@ -31,6 +31,8 @@ type Config struct {
 	Now time.Time
 	// Cache is the folder of compiled modules, or "".
 	Cache string
+	// Familiar is as in gostate.Options.
+	Familiar bool
 }
 
 // rehearsal is a running Run.
@@ -146,7 +148,8 @@ func (r *rehearsal) compareFields(before, after *statesource.Canister) error {
 		}
 	}
 
-	changes, err := gostate.CompareUpgrade(states[0], states[1], gostate.Options{Values: listedChanges})
+	options := gostate.Options{Values: listedChanges, Familiar: r.Familiar}
+	changes, err := gostate.CompareUpgrade(states[0], states[1], options)
 	r.report.Changes, r.report.More = changes.List, changes.More+changes.MoreDeclared
 	r.report.NotCompared = changes.NotCompared()
 	return err

@@ -39,7 +39,8 @@ func RehearseUpgrade(c *cobra.Command, o *ctl.ClientOptions, m *workload.Module,
 		defer checkpoint.Close()
 
 		cli.SetStep(c, "upgrading the copy")
-		report, err = dryrun.Run(dryrun.Config{Checkpoint: checkpoint, Module: m, Upgrade: upgrade, Now: time.Now()})
+		report, err = dryrun.Run(dryrun.Config{Checkpoint: checkpoint, Module: m, Upgrade: upgrade, Now: time.Now(),
+			Familiar: !o.JSON})
 		return err
 	})
 	if err != nil {
