@@ -80,7 +80,8 @@ func (s *Server) newCallV2(m Machine, q fsm.Query) (goCall, error) {
 
 func olderModule(name string) error {
 	return &wire.StatusError{Code: http.StatusConflict, Err: fmt.Errorf("the module of %q was built by an earlier "+
-		"release, and takes no calls below /v2/json: build it again, and upgrade the program to the new module", name)}
+		"release, and takes no calls below /v2/json: build it again, and upgrade the program to the new module. "+
+		"If the program cannot be upgraded, reinstall it", name)}
 }
 
 // notCandid is the text with which the module of an earlier release rejects JSON.
