@@ -305,7 +305,7 @@ func TestPanicOfAProgram(t *testing.T) {
 		c.Call("Pop")
 	}
 	o := Options{Programs: store(t, ""), Layer: NoRaft, Seeds: 1}
-	t.Run("fails", func(t *testing.T) { mustFail(t, o, test, `(?s)^crash\(\) trapped: .*crashed.*MayPanic`) })
+	t.Run("fails", func(t *testing.T) { mustFail(t, o, test, `(?s)^Crash\(\) trapped: .*crashed.*MayPanic`) })
 	t.Run("MayPanic", func(t *testing.T) {
 		o.Programs[0].MayPanic = true
 		Run(t, o, test)
