@@ -18,6 +18,7 @@ var (
 
 	// beforeShrinking matches the time, the round, the keys and the number of calls of the run itself.
 	beforeShrinking = regexp.MustCompile(`at [\d.]+m?s: after round \d+|"key\d+"|from \d+ calls|from \d+\)`)
+	lostCent        = regexp.MustCompile(`\["[a-z]"\]: (0 on one replica, 1|1 on one replica, 0) on another`)
 	shrunkString    = regexp.MustCompile(`"[a-z]"`)
 )
 
@@ -56,9 +57,9 @@ func TestReadmeExamples(t *testing.T) {
 // pipe gets it. Shrunk strings are numbered in order of appearance, since two owners may swap their names.
 func stableFailure(text string) string {
 	text = strings.Replace(text, "leases.InvariantOneHolder\n  failed", "leases.invariant_one_holder failed", 1)
-	text = strings.Replace(text, "fees.Distribute", "fees.distribute", 1)
 	text = strings.Replace(text, "would\n  diverge", "would diverge", 1)
 	text = beforeShrinking.ReplaceAllString(text, "")
+	text = lostCent.ReplaceAllString(text, " differs by a cent") // either replica may pay either worker
 
 	var seen []string
 	return shrunkString.ReplaceAllStringFunc(text, func(s string) string {
