@@ -31,7 +31,7 @@ SHORT_JOBS := short-main short-fsmtest
 LONG_JOBS := long-cluster long-chaos long-rest long-fsmtest
 RACE_JOBS := race-node race-rest race-state race-concurrent race-bounds
 CONTAINED_JOBS := contained-docker contained-minimal
-CHECK_JOBS := long-cluster long-chaos other-go vet race-node long-rest race-rest race-state
+CHECK_JOBS := long-cluster long-rest long-chaos other-go race-node vet race-rest race-state
 CHECK_JOBS += $(filter-out $(CHECK_JOBS),$(CONTAINED_JOBS) $(LONG_JOBS) $(RACE_JOBS))
 
 # The tests' heaps are small and short-lived: collecting less often and keeping freed pages saves CPU time.
