@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/command/infer"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
 
 // directives are the comments of the form //lockstep:WORD in the user's packages.
@@ -15,7 +16,7 @@ type directives struct {
 	queries    map[types.Object]bool // methods
 	ignored    map[types.Object]bool // methods and package variables
 	dropped    []string              // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
-	local      []string              // the fields that may differ between replicas, as TYPE.FIELD
+	local      []metadata.Field      // the fields that may differ between replicas
 	version    int                   // of the state; 0 if no directive gives it
 	migrations []migration
 	// directed has the types of commands that the user has named, by method.
@@ -31,7 +32,7 @@ func (s *source) readDirectives() directives {
 		directed: map[types.Object][]infer.Directive{}}
 	for _, p := range s.users {
 		for _, file := range p.files {
-			documented, fields := s.documented(file), documentedFields(file)
+			documented, fields := s.documented(file), documentedFields(p.ImportPath, file)
 			for _, group := range file.Comments {
 				for _, c := range group.List {
 					s.readDirective(&d, c, documented[group], fields[group])
@@ -66,7 +67,7 @@ func (s *source) documented(file *ast.File) map[*ast.CommentGroup][]types.Object
 }
 
 // readDirective reads the comment c, which documents the given objects or fields of a struct.
-func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Object, structFields []string) {
+func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Object, structFields []metadata.Field) {
 	match := directivePattern.FindStringSubmatch(c.Text)
 	if match == nil {
 		return

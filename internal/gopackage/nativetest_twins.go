@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
 
 // Comparison makes the test of a Scenario compare two instances. The scenario then has no Property, or with Restore one
@@ -191,7 +193,7 @@ func (w *testWriter) incomparable(t types.Type, seen map[types.Type]bool) string
 		return w.incomparable(u.Elem(), seen)
 	case *types.Struct:
 		for f := range u.Fields() {
-			namesField := func(local string) bool { return strings.HasSuffix(local, "."+f.Name()) }
+			namesField := func(l metadata.Field) bool { return l.Name == f.Name() && l.Package == f.Pkg().Path() }
 			if slices.ContainsFunc(w.program.local, namesField) {
 				return "the local field " + f.Name()
 			}

@@ -64,9 +64,13 @@ func TestLocalFields(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	fields := documentedFields(file)
-	for i, want := range [][]string{{"T.a", "T.b"}, {".d"}, {"T.Embedded"}} {
-		if got := fields[file.Comments[i]]; !slices.Equal(got, want) {
+	fields := documentedFields("x/p", file)
+	for i, want := range [][]string{{"x/p.T.a", "x/p.T.b"}, {"x/p..d"}, {"x/p.T.Embedded"}} {
+		var got []string
+		for _, f := range fields[file.Comments[i]] {
+			got = append(got, f.Package+"."+f.Type+"."+f.Name)
+		}
+		if !slices.Equal(got, want) {
 			t.Errorf("%s: got %v, want %v", file.Comments[i].Text(), got, want)
 		}
 	}

@@ -37,7 +37,7 @@ func (s *State) constantName(v value) string {
 		return ""
 	}
 
-	names := s.program.enums[strings.ReplaceAll(s.packageOf(v.t), "%2e", ".")+"."+name]
+	names := s.program.enums[importPath(s.packageOf(v.t))+"."+name]
 	return printable(names[s.scalar(v)])
 }
 

@@ -70,7 +70,7 @@ func (s *State) shapeOf(t *goType) *shape {
 
 	t.shape = &shape{heap: s.isHeap(t)}
 	if t.kind == reflect.Struct && t.at != 0 {
-		t.shape.own = s.isOwn(t) || slices.Contains(s.program.own, strings.ReplaceAll(t.pkg, "%2e", "."))
+		t.shape.own = s.isOwn(t) || slices.Contains(s.program.own, importPath(t.pkg))
 		t.shape.bTree = s.bTreeFields(t, t.shape.own)
 	}
 	if node, ok := s.treeLinks(t); ok {

@@ -5,12 +5,16 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
 
 // TwinOptions say what may differ between two instances of one module that have received the same calls.
 type TwinOptions struct {
-	// Local has the fields, as TYPE.FIELD, that are not compared. TYPE is empty for a struct without a name.
-	Local []string
+	// Local has the fields that are not compared, unless WithLocal is set. It must be the same for all comparisons of a
+	// state, and of those that are reopened from it.
+	Local     []metadata.Field
+	WithLocal bool
 	// Rehashed is set if the seeds of hash/maphash differ, and so the buckets of the program's own hash tables.
 	Rehashed bool
 	// IgnoreLayout saves the search for changes of layout, for a caller that has seen one.
@@ -79,7 +83,9 @@ func (s *State) twinView(v value) view {
 	if w.form != recordForm {
 		return w
 	}
-	w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool { return s.isLocal(v.t, f.name) })
+	if !s.twins.WithLocal {
+		w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool { return s.isLocal(v.t, f.name) })
+	}
 	if s.twins.elementsOnly {
 		s.removeLayout(v, &w)
 	}
@@ -88,15 +94,24 @@ func (s *State) twinView(v value) view {
 
 // isLocal reports whether a //lockstep:local excuses a field of t.
 func (s *State) isLocal(t *goType, field string) bool {
-	if len(s.twins.Local) == 0 {
+	return t.at != 0 && slices.ContainsFunc(s.twins.Local, func(l metadata.Field) bool {
+		return l.Name == field && s.isStructOf(t, l)
+	})
+}
+
+// isStructOf reports whether t is the struct that declares f.
+func (s *State) isStructOf(t *goType, f metadata.Field) bool {
+	if !slices.EqualFunc(t.fields, f.Struct, func(field structField, name string) bool { return field.name == name }) {
 		return false
 	}
+
+	// A struct without a name has a package only through its unexported fields.
 	if strings.HasPrefix(t.name, "struct {") {
-		return slices.Contains(s.twins.Local, "."+field)
+		return f.Type == "" && (t.pkg == "" || importPath(t.pkg) == f.Package)
 	}
 	name, _, _ := strings.Cut(t.name, "[")
 	_, name, _ = strings.Cut(name, ".")
-	return slices.Contains(s.twins.Local, name+"."+field) && s.isOwn(t)
+	return name == f.Type && importPath(s.packageOf(t)) == f.Package
 }
 
 // Reopen is like Open for the memory of another instance of the same module. It saves the search for the state, which

@@ -168,6 +168,9 @@ func (s *State) packageOf(t *goType) string {
 	return s.name(s.typesBase + uint64(offset))
 }
 
+// importPath undoes the linker's escaping of the dots in the last element of a package's path.
+func importPath(pkg string) string { return strings.ReplaceAll(pkg, "%2e", ".") }
+
 // value is a variable in the memory.
 type value struct {
 	t  *goType

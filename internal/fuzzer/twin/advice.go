@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 )
 
@@ -42,7 +43,7 @@ func (c *Checker) lostLocalFields(d *difference) ([]gostate.Change, error) {
 	found, err := c.compareAll(&d.run.calls[d.trial.save].outcome, d.restored)
 
 	isLocal := func(field string) bool {
-		return slices.ContainsFunc(c.Local, func(l string) bool { return strings.HasSuffix(l, "."+topField(field)) })
+		return slices.ContainsFunc(c.Local, func(l metadata.Field) bool { return l.Name == topField(field) })
 	}
 	return slices.DeleteFunc(found.List, func(change gostate.Change) bool {
 		return slices.Contains(d.fields, change) || !slices.ContainsFunc(strings.Split(change.Field, "."), isLocal)

@@ -234,7 +234,7 @@ func (c *Checker) compare(a, b *outcome, rehashed bool) (found gostate.TwinChang
 // compareAll is like compare, but excuses no local field.
 func (c *Checker) compareAll(a, b *outcome) (found gostate.TwinChanges, err error) {
 	err = c.open(a, b, func(x, y *gostate.State) (err error) {
-		found, err = gostate.CompareTwins(x, y, gostate.TwinOptions{}, compareOptions)
+		found, err = gostate.CompareTwins(x, y, gostate.TwinOptions{Local: c.Local, WithLocal: true}, compareOptions)
 		return err
 	})
 	return found, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -229,8 +230,12 @@ func (v programVerdict) whyNoRestores() string {
 func (v programVerdict) gaps() (clauses []string) {
 	if len(v.Local) > 0 {
 		var names []string
-		for _, name := range v.Local {
-			names = append(names, strings.TrimPrefix(name, "."))
+		for _, f := range v.Local {
+			name := strings.TrimPrefix(f.Type+"."+f.Name, ".")
+			if f.Package != v.Own[len(v.Own)-1] {
+				name = path.Base(f.Package) + "." + name
+			}
+			names = append(names, name)
 		}
 		clauses = append(clauses, "//lockstep:local excused "+strings.Join(names, ", "))
 	}

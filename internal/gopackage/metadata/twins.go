@@ -23,14 +23,23 @@ const (
 type Twins struct {
 	// Hidden names the sources that cannot be varied with the module's version of Go, such as "map order".
 	Hidden []string `json:",omitempty"`
-	// Local has the fields, as TYPE.FIELD, that //lockstep:local excuses. TYPE is empty for a struct without a name.
-	Local []string `json:",omitempty"`
-	// Own has the import paths of the user's packages, and Libraries those of the others that are not standard.
+	// Local has the fields that //lockstep:local excuses.
+	Local []Field `json:",omitempty"`
+	// Own has the import paths of the user's packages, the program's last. Libraries has those of the others that are
+	// not standard.
 	Own, Libraries []string `json:",omitempty"`
 	// Pair is set if the state has Snapshot and Restore, and Streams if Restore takes a reader.
 	Pair, Streams bool `json:",omitempty"`
 	// Mismatch names the method with such a name that has another signature, or is "".
 	Mismatch string `json:",omitempty"`
+}
+
+// Field identifies a field of a struct in the user's source.
+type Field struct {
+	// Package is an import path. Type is empty for a struct without a name.
+	Package, Type, Name string
+	// Struct has the names of all fields. They distinguish structs without names, and those that functions declare.
+	Struct []string
 }
 
 // Encode returns the contents of TwinsSection.
