@@ -120,8 +120,8 @@ func (o *chaosCommand) runIn(ctx context.Context, out *chaosOutput, p *plan.Plan
 	r := chaosRun{Outcome: o.runner.Run(ctx, j), until: o.turn.until, untilRound: o.turn.round}
 	o.diagnose(ctx, &r)
 
-	// The brief output shows calls that fail without a cluster in place of the cluster's events.
-	if explained := out.brief && r.story.NeedsNoFaults(); o.certain && !explained {
+	// Scripts read the result in the report, so it is needed even if the brief output omits it.
+	if o.certain {
 		r.FindCertain(ctx)
 	}
 	return r
