@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -12,7 +14,7 @@ import (
 var commonTypes = []any{(*bool)(nil), (*string)(nil), (*int)(nil), (*int8)(nil), (*int16)(nil), (*int32)(nil),
 	(*int64)(nil), (*uint)(nil), (*uint8)(nil), (*uint16)(nil), (*uint32)(nil), (*uint64)(nil), (*float32)(nil),
 	(*float64)(nil), (*complex64)(nil), (*complex128)(nil), (*any)(nil), (*struct{})(nil), (*time.Time)(nil),
-	(*time.Duration)(nil)}
+	(*time.Duration)(nil), (*sync.Mutex)(nil), (*sync.RWMutex)(nil), (*sync.WaitGroup)(nil)}
 
 // nameTypes notes the types that a saved name can stand for: the common ones, Config.Types, those of the fields, and
 // those that New has put into interfaces.
@@ -66,6 +68,14 @@ func (p *plan) typeNamed(name string) reflect.Type {
 	if elem, ok := strings.CutPrefix(name, "[]"); ok {
 		return around(elem, reflect.SliceOf)
 	}
+	if elem, ok := strings.CutPrefix(name, "chan "); ok {
+		return around(elem, channelOf)
+	}
+	if rest, ok := strings.CutPrefix(name, "["); ok {
+		length, elem, _ := strings.Cut(rest, "]")
+		return around(elem, func(elem reflect.Type) reflect.Type { return arrayOf(length, elem) })
+	}
+
 	rest, isMap := strings.CutPrefix(name, "map[")
 	for i := 0; isMap && i < len(rest); i++ {
 		if rest[i] == ']' && strings.Count(rest[:i], "[") == strings.Count(rest[:i], "]") {
@@ -76,6 +86,26 @@ func (p *plan) typeNamed(name string) reflect.Type {
 		}
 	}
 	return p.linkedType(name)
+}
+
+// maxBuiltSize is Go's limit on a channel's values, in bytes. It also bounds the array that a saved name can ask for.
+const maxBuiltSize = 1<<16 - 1
+
+// channelOf returns the type chan elem, or nil if there is none.
+func channelOf(elem reflect.Type) reflect.Type {
+	if elem.Size() > maxBuiltSize {
+		return nil
+	}
+	return reflect.ChanOf(reflect.BothDir, elem)
+}
+
+// arrayOf returns the type [length]elem, or nil if that is invalid or too large.
+func arrayOf(length string, elem reflect.Type) reflect.Type {
+	n, err := strconv.ParseUint(length, 10, 16)
+	if err != nil || n*uint64(elem.Size()) > maxBuiltSize {
+		return nil
+	}
+	return reflect.ArrayOf(int(n), elem)
 }
 
 // savedType is like typeNamed, for the name of a saved value's type. A migration may have another type for it.

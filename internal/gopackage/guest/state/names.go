@@ -1,8 +1,10 @@
 package state
 
 import (
+	"cmp"
 	"reflect"
 	"strings"
+	"unicode"
 )
 
 // mapNames returns the text of a type with each name, which may have a path, replaced by the result of f.
@@ -28,10 +30,15 @@ func splitName(name string) (path, short string) {
 	return name[:max(dot, 0)], name[dot+1:]
 }
 
+// dataPackages has the names, by path, of the standard packages whose exported types are locks, values or containers.
+var dataPackages = map[string]string{"sync": "sync", "sync/atomic": "atomic", "container/list": "list",
+	"math/big": "big", "net/netip": "netip", "bytes": "bytes", "regexp": "regexp"}
+
 // linkedType returns the named type for which nameOf returns name, if the module has it and it is a library's, or an
 // instance of a generic type. The program cannot list those types: it may not even be able to name them.
 //
-// Types of the standard library are not found. They may be compared with its variables, which are not watched.
+// Of the standard library, only the exported types of dataPackages are found. Others may be compared with its
+// variables, which are not watched.
 func (c *Config) linkedType(name string) reflect.Type {
 	if c.TypesByString == nil {
 		return nil
@@ -45,13 +52,15 @@ func (c *Config) linkedType(name string) reflect.Type {
 	})
 
 	generic, _, isGeneric := strings.Cut(name, "[")
-	path, _ := splitName(generic)
-	if c.PackageNames[path] == "" {
+	path, short := splitName(generic)
+	packageName := cmp.Or(c.PackageNames[path], dataPackages[path])
+	isExported := strings.IndexFunc(short, unicode.IsUpper) == 0
+	if packageName == "" || dataPackages[path] != "" && !isExported {
 		return nil
 	}
 
 	var found reflect.Type
-	for _, pointer := range c.TypesByString("*" + c.PackageNames[path] + name[len(path):]) {
+	for _, pointer := range c.TypesByString("*" + packageName + name[len(path):]) {
 		if t := pointer.Elem(); fullName(t) == name && (isGeneric || c.isLibraryType(t)) {
 			if found != nil && found != t {
 				return nil // functions declare types of that name
