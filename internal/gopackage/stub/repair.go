@@ -1,6 +1,7 @@
 package stub
 
 import (
+	"cmp"
 	"go/ast"
 	"go/token"
 	"go/types"
@@ -34,6 +35,11 @@ func (c *completion) repair(e types.Error) bool {
 		}
 	}
 
+	// No value has an undefined type, so nothing can call its methods.
+	if fn, ok := path[1].(*ast.FuncDecl); ok && slices.Contains(path, ast.Node(fn.Recv)) && missingName(e) != "" {
+		return c.removeDeclaration(path)
+	}
+
 	// What remains is a type or a signature.
 	if use := undefinedName(e, path); use != nil && !isArrayLength(use, path) {
 		c.replace(use.Pos(), use.End(), missingType)
@@ -50,6 +56,10 @@ func (c *completion) enclosing(pos token.Pos) (path []ast.Node) {
 	}
 	ast.Inspect(c.files[file.Name()], func(n ast.Node) bool {
 		contains := n != nil && n.Pos() <= pos && pos < n.End()
+		if signature, ok := n.(*ast.FuncType); ok && contains {
+			// A declaration's signature spans the receiver and the name, which are its siblings.
+			contains = pos == signature.Pos() || pos >= cmp.Or(signature.TypeParams, signature.Params).Pos()
+		}
 		if contains {
 			path = append(path, n)
 		}
@@ -183,6 +193,9 @@ func isArrayLength(use ast.Node, path []ast.Node) bool {
 // removeDeclaration removes the function or type at path, and reports whether it is one.
 func (c *completion) removeDeclaration(path []ast.Node) bool {
 	if fn, ok := path[1].(*ast.FuncDecl); ok {
+		if fn.Doc != nil { // its directives would apply to the next function
+			c.replace(fn.Doc.Pos(), fn.Doc.End(), "")
+		}
 		c.replace(fn.Pos(), fn.End(), "")
 		return true
 	}

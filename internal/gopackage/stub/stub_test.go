@@ -122,6 +122,13 @@ func TestComplete(t *testing.T) {
 			host: "import \"C\"\nfunc Open(C.int) {}\nconst Size = 8",
 			kept: []string{"reached p.Open, which", "Size = 8"},
 		},
+		{
+			name: "methods of undefined types",
+			target: absent + "type F struct{}\n//go:noinline\nfunc (old) Lock() { os.Getenv(\"A\") }\n" +
+				"func (o *older) Lock() {}\nfunc (o *oldest[T]) Lock(T) {}",
+			host:    "func (F) Lock() {}",
+			missing: "old older oldest", kept: []string{"reached p.F.Lock, which"}, removed: []string{"old", "noinline"},
+		},
 		{name: "another error", target: `var n int = ""`, err: "nothing is missing"},
 		{
 			name:   "another error besides",
