@@ -184,7 +184,12 @@ func (s *source) link(ctx context.Context, files overlay) ([]byte, error) {
 	if _, err := goCommand(ctx, s.root.Dir, "build", args...); err != nil {
 		return nil, err
 	}
-	return os.ReadFile(out)
+
+	wasm, err := os.ReadFile(out)
+	if err != nil {
+		return nil, err
+	}
+	return withProgramName(wasm), nil
 }
 
 // write writes the file for the flag -overlay at path, and the contents beside it. base has the user's own

@@ -54,7 +54,7 @@ func (s *source) linkWith(ctx context.Context, files overlay, o Options) (m Modu
 }
 
 // cacheVersion must change whenever linkWith's result changes for the same inputs.
-const cacheVersion = 1
+const cacheVersion = 2
 
 // linkKey returns a hash of the inputs of linkWith. A package's build ID covers its files, its module's version, the
 // compiler and its flags. The main package also depends on the GODEBUG defaults of go.mod or go.work.

@@ -20,7 +20,7 @@ import (
 var fromGo = flag.String("from-go", "", "the toolchain of the old module in TestUpgradeFromOlderGo, such as go1.26.8")
 
 // TestRuntimeInternals is a short form of the tests of upgrades and limits. Each step fails without a part of
-// internals_unsafe.go or explain_unsafe.go.
+// internals_unsafe.go, explain_unsafe.go or args.go.
 func TestRuntimeInternals(t *testing.T) {
 	u := startProgram(t, "testdata/ledger", canister.OptBaseline)
 	u.install(fsm.KindInstall)
@@ -28,6 +28,7 @@ func TestRuntimeInternals(t *testing.T) {
 	u.upgrade()
 	u.expect("add", "first2")
 	u.expect("age", "4s")
+	u.expect("args", "[program]")
 
 	for range 2 {
 		u.call("recurse", 50_000)

@@ -27,6 +27,10 @@ func (l *Ledger) Age() string { return time.Since(l.opened).String() }
 
 func (l *Ledger) Schedule() { time.AfterFunc(time.Hour, func() { l.entries["fired"]++ }) }
 
+var args = fmt.Sprint(os.Args)
+
+func (l *Ledger) Args() string { return args }
+
 func (l *Ledger) Exit() { os.Exit(1) }
 
 func (l *Ledger) Recurse(n int) int { return depth(n) }
