@@ -34,9 +34,6 @@ func limited(lines []string, n int, noun string) (kept []string) {
 	return kept
 }
 
-// trapFrame matches a frame that package guest adds to a trap's text. Modules of release 0.4.0 name no function.
-var trapFrame = regexp.MustCompile(`, (at [^ ,]+\.go:\d+(?: in [^ ,]*[^ ,:])?)`)
-
 var (
 	// engineTrap matches the line that the engine logs after a trap. It repeats the result, and adds Wasm frames.
 	engineTrap = regexp.MustCompile(`^[a-z -]+ in canister_(update|query|init|pre_upgrade|post_upgrade)`)
@@ -46,44 +43,47 @@ var (
 	goroutineHeader = regexp.MustCompile(`^goroutine \d+ .*\[.*\]:$`)
 )
 
-// splitTrap separates the text of a trap from its frames, without those of the standard library and of package guest.
-func (p *program) splitTrap(trap string) (text string, frames []string) {
-	// The engine's words about the trap come first.
-	if i := strings.Index(trap, "panic: "); i >= 0 {
-		trap = trap[i:]
-	}
-
-	lines := strings.Split(trap, "\n")
-	if start := slices.IndexFunc(lines, goroutineHeader.MatchString); start >= 0 {
-		return strings.TrimSpace(strings.Join(lines[:start], "\n")), p.userFrames(lines[start:])
-	}
-	for _, match := range trapFrame.FindAllStringSubmatch(trap, -1) {
-		frames = append(frames, match[1])
-	}
-	return trapFrame.ReplaceAllString(trap, ""), frames
-}
-
 // splitLog returns the program's own lines. If the runtime has printed stacks before a trap, it also returns their
 // frames, of which the trap's text may have only a part.
 func (p *program) splitLog(texts []string) (log, frames []string) {
-	trapped := false
+	crashed := false
 	for _, text := range texts {
 		if engineTrap.MatchString(text) {
-			trapped = true
+			// The runtime prints no stacks for a trap of package guest or for os.Exit.
+			_, trap, _ := strings.Cut(text, ": ")
+			crashed = !explicitTrap.MatchString(trap) && !strings.Contains(trap, exitEnd)
 			continue
 		}
 		log = append(log, strings.Split(text, "\n")...)
 	}
 	log = slices.DeleteFunc(log, func(line string) bool { return line == "" })
 
-	start := slices.IndexFunc(log, goroutineHeader.MatchString)
-	if start < 0 || !trapped {
+	start, stacks := findCrash(log)
+	if !crashed || stacks == len(log) {
 		return log, nil
 	}
-	if first := slices.IndexFunc(log[:start], crash.MatchString); first >= 0 {
-		start = first
+	return log[:start], p.userFrames(log[stacks:])
+}
+
+// findCrash returns the indexes of the lines at which the runtime's last message and its stacks begin. Each is
+// len(lines) if there is no such line.
+func findCrash(lines []string) (start, stacks int) {
+	// The runtime indents the further lines of a panic's text, so none of those matches.
+	for i, line := range slices.Backward(lines) {
+		if !crash.MatchString(line) {
+			continue
+		}
+		if n := slices.IndexFunc(lines[i:], goroutineHeader.MatchString); n >= 0 {
+			return i, i + n
+		}
+		return i, len(lines)
 	}
-	return log[:start], p.userFrames(log[start:])
+
+	// The message was cut, or it continues a line of the program's.
+	if i := slices.IndexFunc(lines, goroutineHeader.MatchString); i >= 0 {
+		return i, i
+	}
+	return len(lines), len(lines)
 }
 
 // userFrames returns the frames of the user's packages and libraries in a stack trace of the runtime. A frame there has
