@@ -124,5 +124,10 @@ func Brief(text string) string {
 // IsUpgradeRefusal reports whether the text of a trap says that a Go package has refused an upgrade, because it cannot
 // show that the state would be kept. A marshaler's failure or a panic is no refusal.
 func IsUpgradeRefusal(trap string) bool {
-	return strings.Contains(trap, "the state cannot be kept: ") || strings.Contains(trap, "the state cannot be saved: ")
+	return strings.HasPrefix(upgradeTrap.FindString(trap), "the state cannot be ")
 }
+
+// upgradeTrap matches the words that introduce the cause of a failed upgrade. Only the first match counts, since the
+// program's own text follows it.
+var upgradeTrap = regexp.MustCompile(`(the state cannot be (kept|saved)|trapped: (panic|New|a marshaler has failed)|` +
+	`; standard error): `)
