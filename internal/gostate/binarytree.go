@@ -1,6 +1,8 @@
 package gostate
 
 import (
+	"cmp"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,6 +13,8 @@ type treeNode struct {
 	left, right, parent uint64
 	hasParent           bool
 	element             *goType
+	// excused has the numbers that element omits: local ones, and a library's bookkeeping.
+	excused []structField
 }
 
 // treeLinks returns the description of t, if it is the node of a binary tree.
@@ -30,7 +34,11 @@ func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
 			n.right, right = f.offset, true
 		case isLink(field) && slices.Contains([]string{"p", "parent", "up"}, strings.ToLower(f.name)):
 			n.parent, n.hasParent = f.offset, true
-		case t.shape.own || !mayBalance(f.name, field):
+		case s.isLocal(t, f.name), !t.shape.own && mayBalance(f.name, field):
+			if isNumber(field) {
+				n.excused = append(n.excused, f)
+			}
+		default:
 			rest = append(rest, f)
 		}
 	}
@@ -38,7 +46,6 @@ func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
 		return n, false
 	}
 
-	rest = slices.DeleteFunc(rest, func(f structField) bool { return s.isLocal(t, f.name) })
 	n.element = &goType{kind: reflect.Struct, size: t.size, name: t.name, pointers: true, fields: rest}
 	return n, true
 }
@@ -50,21 +57,13 @@ func mayBalance(name string, t *goType) bool {
 
 func isNumber(t *goType) bool { return scalarSizes[t.kind] != 0 }
 
-// treeView returns the view of the whole tree that a node belongs to: its elements in order.
+// treeView returns the view of the whole tree that a node belongs to: its elements in order. If nothing tells the nodes
+// apart, as in a trie, then the paths to them are the tree's data, and are compared too.
 func (s *State) treeView(node value, n *treeNode) view {
-	return view{form: listForm, each: func(yield func(_, elem value) bool) {
+	root := s.rootOf(node.at, n)
+	w := view{form: listForm, each: func(yield func(_, elem value) bool) {
 		// Leaves may point to a sentinel, which points to itself.
 		seen := map[uint64]bool{0: true}
-		root := node.at
-		for n.hasParent && !seen[s.word(root+n.parent)] {
-			parent := s.word(root + n.parent)
-			if s.word(parent+n.left) != root && s.word(parent+n.right) != root {
-				break
-			}
-			seen[root], root = true, parent
-		}
-
-		seen = map[uint64]bool{0: true}
 		var pending []uint64
 		for at := root; ; at = s.word(at + n.right) {
 			for ; !seen[at]; at = s.word(at + n.left) {
@@ -79,4 +78,70 @@ func (s *State) treeView(node value, n *treeNode) view {
 			}
 		}
 	}}
+
+	// The text of an element may lead back to its tree.
+	if !s.matching && s.nodesAreAlike(w, n) {
+		w.detail = s.linksText(root, n)
+	}
+	return w
+}
+
+// rootOf returns the root of the tree that has a node, as far as links to parents show it.
+func (s *State) rootOf(node uint64, n *treeNode) uint64 {
+	seen := map[uint64]bool{0: true}
+	for n.hasParent && !seen[s.word(node+n.parent)] {
+		parent := s.word(node + n.parent)
+		if s.word(parent+n.left) != node && s.word(parent+n.right) != node {
+			break
+		}
+		seen[node] = true
+		node = parent
+	}
+	return node
+}
+
+// nodesAreAlike reports whether a tree has several nodes, and all read the same. Excused numbers count: the priorities
+// of a treap explain its shape even if all of its keys are equal.
+func (s *State) nodesAreAlike(tree view, n *treeNode) bool {
+	first, nodes := "", 0
+	for _, node := range tree.each {
+		text := s.matchText(node, tieLimits)
+		for _, f := range n.excused {
+			text += " " + s.scalar(value{s.typeAt(f.typeAt), node.at + f.offset})
+		}
+
+		if nodes == 0 {
+			first = text
+		}
+		if text != first {
+			return false
+		}
+		nodes++
+	}
+	return nodes > 1
+}
+
+// maxLinksText is the length from which linksText ends in a hash.
+const maxLinksText = 48
+
+// linksText describes the shape of a tree by the links of each node, level by level: "links LR L - -".
+func (s *State) linksText(root uint64, n *treeNode) string {
+	text := []byte("links")
+	seen := map[uint64]bool{0: true, root: true}
+	for queue := []uint64{root}; len(queue) > 0; queue = queue[1:] {
+		links := ""
+		for side, offset := range []uint64{n.left, n.right} {
+			if child := s.word(queue[0] + offset); !seen[child] {
+				seen[child] = true
+				queue = append(queue, child)
+				links += "LR"[side : side+1]
+			}
+		}
+		text = append(text, " "+cmp.Or(links, "-")...)
+	}
+
+	if len(text) > maxLinksText {
+		return fmt.Sprintf("%s…, hash %x", text[:maxLinksText], hashOf(string(text)))
+	}
+	return string(text)
 }
