@@ -10,7 +10,80 @@ import (
 // isHeap reports whether t is a slice that implements heap.Interface.
 func (s *State) isHeap(t *goType) bool {
 	isNamedSlice := t.kind == reflect.Slice && !strings.HasPrefix(t.name, "[]")
-	return isNamedSlice && s.declaresPair(t, "Push", "Pop") && s.declaresPair(t, "Less", "Swap")
+	return isNamedSlice && s.hasHeapMethods(t)
+}
+
+func (s *State) hasHeapMethods(t *goType) bool {
+	return s.declaresPair(t, "Push", "Pop") && s.declaresPair(t, "Less", "Swap")
+}
+
+// heapField is the field in which a struct keeps the elements of a heap.
+type heapField struct {
+	name string
+	// slice stands for the type of the elements' slice, and has the shape of a heap.
+	slice *goType
+	// indirect is set if the field points to a list, which has the slice at offset.
+	indirect bool
+	offset   uint64
+}
+
+// heapFieldOf returns the field with the elements, if the struct t implements heap.Interface, or is a library's type
+// that is called a heap and holds a function to order them. Otherwise it returns nil.
+func (s *State) heapFieldOf(t *goType) *heapField {
+	name, _, _ := strings.Cut(t.name, "[")
+	isCalledHeap := !t.shape.own && strings.HasSuffix(strings.ToLower(name), "heap")
+	_, hasOrder := s.onlyField(t, reflect.Func)
+	if !s.hasHeapMethods(t) && !(isCalledHeap && hasOrder) {
+		return nil
+	}
+
+	f, found := s.onlyField(t, reflect.Slice)
+	h := &heapField{name: f.name}
+	if list, ok := s.onlyField(t, reflect.Pointer); !found && ok && isCalledHeap { // as in github.com/emirpasic/gods
+		f, found = s.onlyField(s.elem(s.typeAt(list.typeAt)), reflect.Slice)
+		h = &heapField{name: list.name, indirect: true, offset: f.offset}
+	}
+	if !found {
+		return nil
+	}
+
+	h.slice = new(*s.typeAt(f.typeAt))
+	h.slice.shape = &shape{heap: true}
+	s.markHeapElements(h.slice)
+	return h
+}
+
+// onlyField returns the field of a kind, if t has exactly one.
+func (s *State) onlyField(t *goType, kind reflect.Kind) (only structField, ok bool) {
+	n := 0
+	for _, f := range t.fields {
+		if s.typeAt(f.typeAt).kind == kind {
+			only = f
+			n++
+		}
+	}
+	return only, n == 1
+}
+
+func (s *State) markHeapElements(heap *goType) {
+	elem := s.elem(heap)
+	if elem.kind == reflect.Pointer {
+		elem = s.elem(elem)
+	}
+	s.shapeOf(elem).inHeap = true
+}
+
+// exposeHeap makes the field h among the fields of a struct read as a heap.
+func (s *State) exposeHeap(fields []namedValue, h *heapField) {
+	for i, f := range fields {
+		switch {
+		case f.name != h.name:
+		case !h.indirect:
+			fields[i].t = h.slice
+		case s.word(f.at) != 0:
+			fields[i].value = value{h.slice, s.word(f.at) + h.offset}
+		}
+	}
 }
 
 // sortedView returns the view of a slice with its elements in the order of their texts.

@@ -35,6 +35,8 @@ var (
 type shape struct {
 	// heap is set for a slice that implements heap.Interface, and inHeap for the type of its elements.
 	heap, inHeap bool
+	// heapField is set for a struct that is a heap.
+	heapField *heapField
 	// node is set for the node of a binary tree.
 	node *treeNode
 	// elementOf is set for the type that stands for such a node without its links.
@@ -71,17 +73,14 @@ func (s *State) shapeOf(t *goType) *shape {
 	if t.kind == reflect.Struct && t.at != 0 {
 		t.shape.own = s.isOwn(t) || slices.Contains(s.program.own, importPath(t.pkg))
 		t.shape.bTree = s.bTreeFields(t, t.shape.own)
+		t.shape.heapField = s.heapFieldOf(t)
 	}
 	if node, ok := s.treeLinks(t); ok {
 		t.shape.node = &node
 		node.element.shape = &shape{own: t.shape.own, elementOf: &node}
 	}
 	if t.shape.heap {
-		elem := s.elem(t)
-		if elem.kind == reflect.Pointer {
-			elem = s.elem(elem)
-		}
-		s.shapeOf(elem).inHeap = true
+		s.markHeapElements(t)
 	}
 	return t.shape
 }

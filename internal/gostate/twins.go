@@ -83,6 +83,9 @@ func (s *State) twinView(v value) view {
 	if w.form != recordForm {
 		return w
 	}
+	if h := s.shapeOf(v.t).heapField; h != nil {
+		s.exposeHeap(w.fields, h)
+	}
 	if !s.twins.WithLocal {
 		w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool { return s.isLocal(v.t, f.name) })
 	}
