@@ -45,6 +45,8 @@ type shape struct {
 	bTree *bTreeNode
 	// own is set for a struct of the user's.
 	own bool
+	// telemetry is the library for logs, metrics or traces that a struct belongs to, or "".
+	telemetry string
 	// roles has that of each field, once it is needed.
 	roles map[string]role
 }
@@ -74,6 +76,9 @@ func (s *State) shapeOf(t *goType) *shape {
 		t.shape.own = s.isOwn(t) || slices.Contains(s.program.own, importPath(t.pkg))
 		t.shape.bTree = s.bTreeFields(t, t.shape.own)
 		t.shape.heapField = s.heapFieldOf(t)
+		if !t.shape.own {
+			t.shape.telemetry = telemetryLibraryOf(importPath(s.packageOf(t)), t.name)
+		}
 	}
 	if node, ok := s.treeLinks(t); ok {
 		t.shape.node = &node

@@ -28,6 +28,8 @@ type TwinChanges struct {
 	LayoutOnly bool
 	// LayoutToo is set if there are changes of layout besides those listed. It is false with IgnoreLayout.
 	LayoutToo bool
+	// Telemetry has the libraries whose insides were left out (telemetry.go).
+	Telemetry []string
 }
 
 // twinRules are the rules of a running CompareTwins.
@@ -38,12 +40,14 @@ type twinRules struct {
 	// heaps has those that were seen in either pass, and heapPlaces the indices of their elements.
 	heaps      map[heapElement]bool
 	heapPlaces map[heapElement]int64
+	telemetry  []string
 }
 
 // CompareTwins is like Compare for the whole states of twins. If any element differs, it lists no changes of layout.
-func CompareTwins(a, b *State, t TwinOptions, o Options) (TwinChanges, error) {
+func CompareTwins(a, b *State, t TwinOptions, o Options) (found TwinChanges, _ error) {
 	rules := &twinRules{TwinOptions: t, elementsOnly: t.IgnoreLayout, heaps: map[heapElement]bool{},
 		heapPlaces: map[heapElement]int64{}}
+	defer func() { found.Telemetry = rules.telemetry }()
 	pass := func() (Changes, error) {
 		c := newComparison(a, b, false)
 		c.twins = rules

@@ -156,6 +156,9 @@ func (s *State) follow(v value) view {
 // direct returns the view of a value that is neither a pointer nor an interface.
 func (s *State) direct(v value) view {
 	s.check(v.at, 1, v.t.size)
+	if s.skipsTelemetry(v.t) {
+		return view{form: hiddenForm}
+	}
 	if w, ok := s.wellKnown(v); ok {
 		return w
 	}

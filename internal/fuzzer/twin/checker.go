@@ -228,6 +228,7 @@ func (c *Checker) compare(a, b *outcome, rehashed bool) (found gostate.TwinChang
 	c.compareWork += uint64(found.Steps) * compareStepWork
 	c.lastCompareWork = compareWork + uint64(found.Steps)*compareStepWork
 	c.Counts.addSkipped(found.NotCompared()...)
+	c.Counts.telemetry = addNames(c.Counts.telemetry, found.Telemetry...)
 	return found, err
 }
 

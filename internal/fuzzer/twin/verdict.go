@@ -30,6 +30,8 @@ type Counts struct {
 	skipped    []string
 	// unstable has the methods whose replies after a Restore were not compared, since they depend on an order.
 	unstable []string
+	// telemetry has the libraries whose insides were not compared.
+	telemetry []string
 }
 
 // maxNamed limits the lists in Counts.
@@ -89,6 +91,7 @@ func (t Totals) Add(c *Checker) {
 	n.unreadable = cmp.Or(n.unreadable, other.unreadable)
 	n.addSkipped(other.skipped...)
 	n.unstable = addNames(n.unstable, other.unstable...)
+	n.telemetry = addNames(n.telemetry, other.telemetry...)
 }
 
 // Amend adds the checks that failOn names to a result that has its verdict. It makes the result undecided if one of
@@ -238,6 +241,9 @@ func (v programVerdict) gaps() (clauses []string) {
 			names = append(names, name)
 		}
 		clauses = append(clauses, "//lockstep:local excused "+strings.Join(names, ", "))
+	}
+	if len(v.telemetry) > 0 {
+		clauses = append(clauses, "the insides of "+strings.Join(v.telemetry, ", ")+" counted as local")
 	}
 	if len(v.skipped) > 0 {
 		clauses = append(clauses, "a part of the state"+v.of+" was not compared ("+strings.Join(v.skipped, "; ")+")")
