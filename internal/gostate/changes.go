@@ -73,10 +73,12 @@ func (c *comparison) pathText() string {
 	return text
 }
 
-// fieldText returns the current path without its keys and indices. A field that leads to itself appears once.
-func (c *comparison) fieldText() string {
-	text, last := c.path[0].name, ""
-	for _, p := range c.path[1:min(len(c.path), 2*shownSteps)] {
+func (c *comparison) fieldText() string { return fieldOfPath(c.path) }
+
+// fieldOfPath returns a path without its keys and indices. A field that leads to itself appears once.
+func fieldOfPath(path []pathStep) string {
+	text, last := path[0].name, ""
+	for _, p := range path[1:min(len(path), 2*shownSteps)] {
 		if p.name == "" {
 			text += "[…]"
 		} else if p.name != last {
@@ -92,6 +94,10 @@ func (c *comparison) report(before, after *view) {
 	if c.scope.guessed {
 		c.skip("is in one of several entries that read alike")
 		return
+	}
+
+	if c.twins != nil {
+		c.noteTwinChange(before != nil && after != nil)
 	}
 
 	c.found++

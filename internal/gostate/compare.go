@@ -47,7 +47,8 @@ type scope struct {
 	hook     uint32 // as in pairing
 	// unpaired is set if sharing says nothing. guessed is set if the values may not correspond.
 	unpaired, guessed bool
-	accepted          bool // as in pairing
+	accepted          bool       // as in pairing
+	container         *container // for twins, or nil
 }
 
 // visit is a pair of objects in a scope. A loss that is declared at one path is not declared at the others.
@@ -161,6 +162,10 @@ func (c *comparison) compareItems(step pathStep, before, after value) {
 }
 
 func (c *comparison) compare(before, after view) {
+	if c.a.ignoresLayout() && c.twins.sameValue(&before, &after) {
+		return
+	}
+
 	before, after = emptyIfNil(before, after), emptyIfNil(after, before)
 	otherType := (before.boxed || after.boxed) && before.typeName != after.typeName
 	if before.form != after.form || otherType || before.state != after.state {
@@ -209,7 +214,10 @@ func (c *comparison) compare(before, after view) {
 	}
 
 	depth, outer := len(c.path), c.scope
-	reason := catchUnreadable(func() { c.compareHooked(before, after) })
+	reason := catchUnreadable(func() {
+		c.enterType(before.plain)
+		c.compareHooked(before, after)
+	})
 	c.path, c.scope = c.path[:depth], outer
 	if reason != "" {
 		c.skip("cannot be read: " + string(reason))
@@ -336,6 +344,7 @@ func (c *comparison) compareRecords(before, after view) {
 		if d := cmp.Or(c.b.declarationOf(after, name), c.a.declarationOf(before, name)); d != "" {
 			c.scope.declared, c.scope.unpaired = d, true
 		}
+		c.enterField(before.plain, name)
 		c.compareItems(pathStep{name: name}, old, now)
 		c.scope = outer
 	}

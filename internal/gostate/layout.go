@@ -113,17 +113,13 @@ func (s *State) containerView(v value) (w view, ok bool) {
 // lowest link.
 func (s *State) removeLayout(v value, w *view) {
 	shape := s.shapeOf(v.t)
-	if shape.roles == nil {
-		shape.roles = s.rolesOf(v.t)
-	}
-
 	if shape.bTree != nil {
 		w.bTree = v
 	}
 
 	kept := w.fields[:0]
 	for _, f := range w.fields {
-		role := shape.roles[f.name]
+		role := s.roleOf(v.t, f.name)
 		isIndex := role == indexRole && shape.inHeap
 		isCandidate := isIndex || role == levelRole || role == balanceRole
 
@@ -143,6 +139,15 @@ func (s *State) removeLayout(v value, w *view) {
 		}
 	}
 	w.fields = kept
+}
+
+// roleOf returns the role of a field of the struct t.
+func (s *State) roleOf(t *goType, field string) role {
+	shape := s.shapeOf(t)
+	if shape.roles == nil {
+		shape.roles = s.rolesOf(t)
+	}
+	return shape.roles[field]
 }
 
 // ownRolesOf is rolesOf for a struct of the user's.

@@ -66,8 +66,8 @@ func (s *State) skipsTelemetry(t *goType) bool {
 		return false
 	}
 	library := s.shapeOf(t).telemetry
-	if library != "" && !slices.Contains(s.twins.telemetry, library) {
-		s.twins.telemetry = append(s.twins.telemetry, library)
+	if library != "" && !slices.Contains(s.twins.found.Telemetry, library) {
+		s.twins.found.Telemetry = append(s.twins.found.Telemetry, library)
 	}
 	return library != ""
 }

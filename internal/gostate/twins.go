@@ -17,8 +17,8 @@ type TwinOptions struct {
 	WithLocal bool
 	// Rehashed is set if the seeds of hash/maphash differ, and so the buckets of the program's own hash tables.
 	Rehashed bool
-	// IgnoreLayout saves the search for changes of layout, for a caller that has seen one.
-	IgnoreLayout bool
+	// Restored is set if one state was decoded from a snapshot of the other. Two forms of one value are then layout.
+	Restored bool
 }
 
 // TwinChanges are the differences between twins.
@@ -26,11 +26,29 @@ type TwinChanges struct {
 	Changes
 	// LayoutOnly is set if there are changes, but none in an element or its order (layout.go).
 	LayoutOnly bool
-	// LayoutToo is set if there are changes of layout besides those listed. It is false with IgnoreLayout.
+	// LayoutToo is set if there are changes of layout besides those listed.
 	LayoutToo bool
+	// Fields has the fields whose elements differ, also those beyond the end of the list.
+	Fields []ChangedField
+	// Guesses has the containers that differ, and whose differences were all taken for layout.
+	Guesses []Guess
 	// Telemetry has the libraries whose insides were left out (telemetry.go).
 	Telemetry []string
 }
+
+// Differ reports whether more than layout differs.
+func (c *TwinChanges) Differ() bool { return len(c.Fields) > 0 }
+
+// ChangedField is a field in which twins differ.
+type ChangedField struct {
+	// Name is as Change.Field.
+	Name string
+	// Replaced is set if an element of a list differs from that at its place in the twin, as after a change of order.
+	Replaced bool
+}
+
+// maxChangedFields bounds TwinChanges.Fields and Guesses. Only a recursive type has that many paths.
+const maxChangedFields = 100
 
 // twinRules are the rules of a running CompareTwins.
 type twinRules struct {
@@ -40,37 +58,86 @@ type twinRules struct {
 	// heaps has those that were seen in either pass, and heapPlaces the indices of their elements.
 	heaps      map[heapElement]bool
 	heapPlaces map[heapElement]int64
-	telemetry  []string
+	// found receives the fields, guesses and libraries.
+	found TwinChanges
 }
 
 // CompareTwins is like Compare for the whole states of twins. If any element differs, it lists no changes of layout.
-func CompareTwins(a, b *State, t TwinOptions, o Options) (found TwinChanges, _ error) {
-	rules := &twinRules{TwinOptions: t, elementsOnly: t.IgnoreLayout, heaps: map[heapElement]bool{},
-		heapPlaces: map[heapElement]int64{}}
-	defer func() { found.Telemetry = rules.telemetry }()
-	pass := func() (Changes, error) {
+func CompareTwins(a, b *State, t TwinOptions, o Options) (TwinChanges, error) {
+	return newTwinRules(t).compare(a, b, o)
+}
+
+func newTwinRules(t TwinOptions) *twinRules {
+	return &twinRules{TwinOptions: t, heaps: map[heapElement]bool{}, heapPlaces: map[heapElement]int64{}}
+}
+
+func (r *twinRules) compare(a, b *State, o Options) (TwinChanges, error) {
+	found := &r.found
+	pass := func() (err error) {
 		c := newComparison(a, b, false)
-		c.twins = rules
-		return c.complete(nil, o)
+		c.twins = r
+		found.Changes, err = c.complete(nil, o)
+		return err
+	}
+	if err := pass(); err != nil || len(found.List) == 0 {
+		return *found, err
 	}
 
-	all, err := pass()
-	if err != nil || len(all.List) == 0 {
-		return TwinChanges{Changes: all}, err
-	}
+	// The first pass has also found the heaps, whose elements the second may reach by other paths.
+	all := found.Changes
+	r.elementsOnly = true
+	err := pass()
+	found.Steps += all.Steps
+	found.Guesses = slices.DeleteFunc(found.Guesses, func(g Guess) bool {
+		return slices.ContainsFunc(found.Fields, g.covers)
+	})
 
-	// Only a pass through all of a state finds the types of the elements of its heaps, so IgnoreLayout needs both too.
-	rules.elementsOnly = true
-	elements, err := pass()
-	if elements.Steps += all.Steps; len(elements.List) == 0 {
-		if t.IgnoreLayout {
-			return TwinChanges{Changes: elements}, err
-		}
-		elements.List, elements.More = all.List, all.More
-		return TwinChanges{Changes: elements, LayoutOnly: true}, err
-	}
 	count := func(c *Changes) uint64 { return uint64(len(c.List)) + c.More }
-	return TwinChanges{Changes: elements, LayoutToo: count(&all) > count(&elements)}, err
+	if found.Differ() {
+		found.LayoutToo = count(&all) > count(&found.Changes)
+	} else {
+		found.LayoutOnly = true
+		found.List, found.More = all.List, all.More
+	}
+	return *found, err
+}
+
+// noteTwinChange records a change at the current path: its container in the first pass, and its field in the second.
+// onBothSides is set unless the value was added or removed.
+func (c *comparison) noteTwinChange(onBothSides bool) {
+	found := &c.twins.found
+	if !c.twins.elementsOnly {
+		c.noteGuess()
+		return
+	}
+
+	name := c.fieldText()
+	isElement := func(p pathStep) bool { return p.name == "" && p.state == nil }
+	replaced := onBothSides && slices.ContainsFunc(c.path[1:], isElement)
+	if i := slices.IndexFunc(found.Fields, func(f ChangedField) bool { return f.Name == name }); i >= 0 {
+		found.Fields[i].Replaced = found.Fields[i].Replaced || replaced
+	} else if len(found.Fields) < maxChangedFields {
+		found.Fields = append(found.Fields, ChangedField{Name: name, Replaced: replaced})
+	}
+}
+
+// sameValue reports whether two views are forms of one value, between which an encoding need not distinguish.
+func (r *twinRules) sameValue(a, b *view) bool {
+	noBytes := func(w *view) bool { return w.isBytes && w.length == 0 || w.form == leafForm && w.text == "nil" }
+	switch {
+	case a.typeName != b.typeName:
+		return false
+	case noBytes(a) && noBytes(b):
+		return true
+	case !r.Restored:
+		return false
+	case a.form == recordForm: // such as the decimals 1.5 and 1.50
+		return a.familiar != "" && a.familiar == b.familiar
+	}
+
+	// In a module the local zone is UTC, so a decoded time has either.
+	isUTC := func(w *view) bool { return w.detail == `"UTC"` || w.detail == `"Local"` }
+	return isUTC(a) && isUTC(b) && a.text == b.text
 }
 
 // ignoresLayout reports whether this is the second pass of CompareTwins.

@@ -23,7 +23,7 @@ func (c *Checker) onlyReads(r *run) (bool, error) {
 			return false, nil
 		}
 
-		fields, err := c.compareAll(r.before(i), &k.outcome)
+		fields, err := c.diffAll(r.before(i), &k.outcome)
 		if len(fields.List) > 0 || fields.Incomplete != "" || err != nil {
 			return false, err
 		}
@@ -40,7 +40,7 @@ func (c *Checker) lostLocalFields(d *difference) ([]gostate.Change, error) {
 	if len(c.Local) == 0 {
 		return nil, nil
 	}
-	found, err := c.compareAll(&d.run.calls[d.trial.save].outcome, d.restored)
+	found, err := c.diffAll(&d.run.calls[d.trial.save].outcome, d.restored)
 
 	isLocal := func(field string) bool {
 		return slices.ContainsFunc(c.Local, func(l metadata.Field) bool { return l.Name == topField(field) })

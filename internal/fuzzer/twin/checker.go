@@ -41,9 +41,8 @@ type Checker struct {
 	// searching is set while a sequence of a search is checked, which saves work where it can, and glancing during
 	// Glance.
 	searching, glancing bool
-	// searches counts those sequences. sawLayout is set once one has warned of a layout.
-	searches  uint64
-	sawLayout bool
+	// searches counts those sequences.
+	searches uint64
 	// listing has the methods whose replies follow map order.
 	listing map[string]bool
 	// differed counts how often each field has differed after a Restore.
@@ -192,7 +191,6 @@ func (c *Checker) findNew(check func() error) (findings []Finding, err error) {
 	found, err := c.collect(func(k runner.Key) bool { return c.known[k] == nil }, check)
 	for _, d := range found {
 		c.known[d.key] = new(d.trial)
-		c.sawLayout = c.sawLayout || d.warning == layoutWarning
 		findings = append(findings, Finding{c.counterexample(d, ""), d.warning != 0})
 	}
 	return findings, err
@@ -218,27 +216,29 @@ const (
 	compareStepWork, compareWork = 40, 100_000
 )
 
-// compare returns the differences between the fields in two states.
-func (c *Checker) compare(a, b *outcome, rehashed bool) (found gostate.TwinChanges, err error) {
-	err = c.open(a, b, func(x, y *gostate.State) (err error) {
-		options := gostate.TwinOptions{Local: c.Local, Rehashed: rehashed, IgnoreLayout: c.searching && c.sawLayout}
-		found, err = gostate.CompareTwins(x, y, options, compareOptions)
-		return err
-	})
-	c.compareWork += uint64(found.Steps) * compareStepWork
+// compare returns the differences between the fields in two states that should be equal, and notes for the verdict what
+// it has skipped or guessed.
+func (c *Checker) compare(a, b *outcome, rules gostate.TwinOptions) (gostate.TwinChanges, error) {
+	found, err := c.diff(a, b, rules)
 	c.lastCompareWork = compareWork + uint64(found.Steps)*compareStepWork
-	c.Counts.addSkipped(found.NotCompared()...)
-	c.Counts.telemetry = addNames(c.Counts.telemetry, found.Telemetry...)
+	c.Counts.addComparison(&found)
 	return found, err
 }
 
-// compareAll is like compare, but excuses no local field.
-func (c *Checker) compareAll(a, b *outcome) (found gostate.TwinChanges, err error) {
-	err = c.open(a, b, func(x, y *gostate.State) (err error) {
-		found, err = gostate.CompareTwins(x, y, gostate.TwinOptions{Local: c.Local, WithLocal: true}, compareOptions)
+// diff returns the differences between the fields in any two states.
+func (c *Checker) diff(a, b *outcome, rules gostate.TwinOptions) (found gostate.TwinChanges, err error) {
+	rules.Local = c.Local
+	err = c.open(a.memory, b.memory, func(x, y *gostate.State) (err error) {
+		found, err = gostate.CompareTwins(x, y, rules, compareOptions)
 		return err
 	})
+	c.compareWork += uint64(found.Steps) * compareStepWork
 	return found, err
+}
+
+// diffAll is like diff, but excuses no local field.
+func (c *Checker) diffAll(a, b *outcome) (gostate.TwinChanges, error) {
+	return c.diff(a, b, gostate.TwinOptions{WithLocal: true})
 }
 
 var compareOptions = gostate.Options{Values: shownChanges, Steps: maxCompareSteps, Familiar: true}
@@ -248,7 +248,7 @@ func (c *Checker) compareVariables(a, b *outcome) (changes []gostate.Change, err
 	if !c.hasVariables {
 		return nil, nil
 	}
-	err = c.open(a, b, func(x, y *gostate.State) (err error) {
+	err = c.open(a.memory, b.memory, func(x, y *gostate.State) (err error) {
 		changes, err = gostate.CompareVariables(x, y, gostate.TwinOptions{Local: c.Local}, compareOptions)
 		return err
 	})
@@ -256,17 +256,17 @@ func (c *Checker) compareVariables(a, b *outcome) (changes []gostate.Change, err
 }
 
 // open calls read with two states, unless the module's states cannot be read.
-func (c *Checker) open(a, b *outcome, read func(x, y *gostate.State) error) error {
+func (c *Checker) open(a, b gostate.Memory, read func(x, y *gostate.State) error) error {
 	if c.first == nil {
 		return nil
 	}
 	c.compareWork += compareWork
 
-	x, err := c.first.Reopen(a.memory)
+	x, err := c.first.Reopen(a)
 	if err != nil {
 		return err
 	}
-	y, err := c.first.Reopen(b.memory)
+	y, err := c.first.Reopen(b)
 	if err != nil {
 		return err
 	}

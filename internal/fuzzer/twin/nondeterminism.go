@@ -137,6 +137,11 @@ func (v *variation) reads(outcomes ...*outcome) bool {
 	})
 }
 
+// rules returns those for a comparison of the twin with the original.
+func (v *variation) rules() gostate.TwinOptions {
+	return gostate.TwinOptions{Rehashed: v.source == hooks.HashSeed}
+}
+
 // checkVariation runs one twin of r up to its first violation, and reports its differences.
 func (c *Checker) checkVariation(r *run, v variation, report func(*difference)) error {
 	return c.withTwin(r, v, func(t *twin) error {
@@ -194,12 +199,12 @@ func (j *judge) judge() error {
 func (j *judge) catchUp(replyDiffers bool) (violated bool, err error) {
 	t := j.twin
 	last := len(t.outcomes) - 1
-	found, err := j.compare(&t.run.calls[t.first+last].outcome, &t.outcomes[last], t.source == hooks.HashSeed)
+	found, err := j.compare(&t.run.calls[t.first+last].outcome, &t.outcomes[last], t.rules())
 	if err != nil {
 		return false, err
 	}
 
-	fieldsDiffer := len(found.List) > 0 && !found.LayoutOnly
+	fieldsDiffer := found.Differ()
 	for n := j.equalUntil; n < last && fieldsDiffer; n++ {
 		violated, err := j.compareFields(t.first+n, &t.run.calls[t.first+n].outcome, &t.outcomes[n])
 		if violated || err != nil {
@@ -224,7 +229,7 @@ func (j *judge) catchUp(replyDiffers bool) (violated bool, err error) {
 
 // compareFields reports a difference between the states after the call with the index at.
 func (j *judge) compareFields(at int, original, other *outcome) (violated bool, err error) {
-	found, err := j.compare(original, other, j.twin.source == hooks.HashSeed)
+	found, err := j.compare(original, other, j.twin.rules())
 	switch {
 	case err != nil || len(found.List) == 0:
 		return false, err

@@ -32,6 +32,11 @@ type restored struct {
 	differs bool
 }
 
+// rules returns those for a comparison with the side that has saved.
+func (r *restored) rules() gostate.TwinOptions {
+	return gostate.TwinOptions{Restored: true, Rehashed: r.reads[hooks.HashSeed] > 0}
+}
+
 // snapshotFuel is what Snapshot and Restore are expected to need. call.maxFuel allows several times that.
 const snapshotFuel = 500_000_000
 
@@ -112,7 +117,7 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 
 // compareRestored finds the fields and package variables in which side differs from the one that has saved.
 func (c *Checker) compareRestored(side *restored, saver *outcome) error {
-	found, err := c.compare(saver, &side.outcome, side.reads[hooks.HashSeed] > 0)
+	found, err := c.compare(saver, &side.outcome, side.rules())
 	if err != nil {
 		return err
 	}
@@ -121,7 +126,7 @@ func (c *Checker) compareRestored(side *restored, saver *outcome) error {
 		found.List = nil
 	}
 	side.fields = append(found.List, variables...)
-	side.differs = len(variables) > 0 || len(found.List) > 0 && !found.LayoutOnly
+	side.differs = len(variables) > 0 || found.Differ()
 	return err
 }
 
@@ -240,9 +245,9 @@ func (c *Checker) stability(r *run, save int) (s stability, err error) {
 				}
 
 				o := &t.outcomes[len(t.outcomes)-1]
-				found, err := c.compare(&last.outcome, o, false)
+				found, err := c.diff(&last.outcome, o, v.rules())
 				switch {
-				case len(found.List) > 0 && !found.LayoutOnly:
+				case found.Differ():
 					s = unstable
 				case n-1 == save || sameResult(&o.result, &last.result):
 				case c.sameUpToOrder(last.export, &o.result, &last.result):

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -32,14 +33,26 @@ type Counts struct {
 	unstable []string
 	// telemetry has the libraries whose insides were not compared.
 	telemetry []string
+	// guesses has the differences that were taken for layout.
+	guesses []string
 }
 
-// maxNamed limits the lists in Counts.
-const maxNamed = 5
+// maxCounted limits the lists in Counts, and maxNamed the part of one that a verdict shows.
+const maxCounted, maxNamed = 1000, 5
+
+// shortened returns the first names of a list, and then the number of the others.
+func shortened(names []string) []string {
+	if len(names) <= maxNamed {
+		return names
+	}
+	return append(names[:maxNamed:maxNamed], fmt.Sprintf("and %d more", len(names)-maxNamed))
+}
+
+func listed(names []string) string { return strings.Join(shortened(names), ", ") }
 
 func addNames(list []string, names ...string) []string {
 	for _, name := range names {
-		if len(list) < maxNamed && !slices.Contains(list, name) {
+		if len(list) < maxCounted && !slices.Contains(list, name) {
 			list = append(list, name)
 		}
 	}
@@ -48,6 +61,14 @@ func addNames(list []string, names ...string) []string {
 
 func (n *Counts) addSkipped(parts ...string) { n.skipped = addNames(n.skipped, parts...) }
 func (n *Counts) addUnstable(method string)  { n.unstable = addNames(n.unstable, method) }
+
+func (n *Counts) addComparison(found *gostate.TwinChanges) {
+	n.addSkipped(found.NotCompared()...)
+	n.telemetry = addNames(n.telemetry, found.Telemetry...)
+	for _, g := range found.Guesses {
+		n.guesses = addNames(n.guesses, g.String())
+	}
+}
 
 func (n *Counts) addSequence(r *run, read *reads) {
 	if r.cut {
@@ -91,6 +112,7 @@ func (t Totals) Add(c *Checker) {
 	n.unreadable = cmp.Or(n.unreadable, other.unreadable)
 	n.addSkipped(other.skipped...)
 	n.unstable = addNames(n.unstable, other.unstable...)
+	n.guesses = addNames(n.guesses, other.guesses...)
 	n.telemetry = addNames(n.telemetry, other.telemetry...)
 }
 
@@ -242,15 +264,19 @@ func (v programVerdict) gaps() (clauses []string) {
 		}
 		clauses = append(clauses, "//lockstep:local excused "+strings.Join(names, ", "))
 	}
+	if len(v.guesses) > 0 {
+		clauses = append(clauses, "differences"+v.of+" were guessed to be layout, not data: "+listed(v.guesses))
+	}
 	if len(v.telemetry) > 0 {
-		clauses = append(clauses, "the insides of "+strings.Join(v.telemetry, ", ")+" counted as local")
+		clauses = append(clauses, "the insides of "+listed(v.telemetry)+" counted as local")
 	}
 	if len(v.skipped) > 0 {
-		clauses = append(clauses, "a part of the state"+v.of+" was not compared ("+strings.Join(v.skipped, "; ")+")")
+		parts := strings.Join(shortened(v.skipped), "; ")
+		clauses = append(clauses, "a part of the state"+v.of+" was not compared ("+parts+")")
 	}
 	if len(v.unstable) > 0 {
 		clauses = append(clauses, fmt.Sprintf("some replies of %s were not judged, since they depend on map order "+
-			"(see --fail-on %s)", strings.Join(v.unstable, ", "), sequence.ProblemNondeterminism))
+			"(see --fail-on %s)", listed(v.unstable), sequence.ProblemNondeterminism))
 	}
 	if v.tooSlow > 0 {
 		runs := display.Count(v.tooSlow, "run") + v.of

@@ -1,0 +1,92 @@
+package gostate
+
+import (
+	"slices"
+	"strings"
+)
+
+// Guess is a difference between twins that a rule of layout.go has taken for layout. The rule may be wrong, so a verdict
+// must name it.
+type Guess struct {
+	// Field is the container's, as Change.Field.
+	Field string
+	// Layout is a phrase such as "the shape of a binary tree".
+	Layout string
+}
+
+func (g Guess) String() string { return g.Layout + " in " + nameOf(g.Field) }
+
+// covers reports whether f is a part of the container.
+func (g Guess) covers(f ChangedField) bool {
+	rest, found := strings.CutPrefix(f.Name, g.Field)
+	return found && (rest == "" || rest[0] == '.' || rest[0] == '[')
+}
+
+// container is the outermost value on the current path to which a rule of layout applies.
+type container struct {
+	layout string
+	// depth is the length of its path, and differs is set once a change in it was found.
+	depth   int
+	differs bool
+}
+
+// seeksContainer reports whether the first pass of CompareTwins is in a value of type t, and in no container yet.
+func (c *comparison) seeksContainer(t *goType) bool {
+	return c.twins != nil && !c.twins.elementsOnly && c.scope.container == nil && t != nil
+}
+
+// enterType makes the current value the scope's container, if its type t has a layout.
+func (c *comparison) enterType(t *goType) {
+	if !c.seeksContainer(t) {
+		return
+	}
+
+	var layout string
+	switch shape := c.a.shapeOf(t); {
+	case shape.heap:
+		layout = "the order of a heap"
+	case shape.node != nil:
+		layout = "the shape of a binary tree"
+	case shape.bTree != nil:
+		layout = "the nodes of a B-tree"
+	case slices.Contains(generatorPackages, t.pkg):
+		layout = "the state of a random number generator"
+	default:
+		return
+	}
+	c.scope.container = &container{layout: layout, depth: len(c.path)}
+}
+
+// enterField is like enterType for a field of the struct t, before its name is added to the path.
+func (c *comparison) enterField(t *goType, name string) {
+	if !c.seeksContainer(t) {
+		return
+	}
+
+	var layout string
+	switch role := c.a.roleOf(t, name); {
+	case role == towerRole, role == levelRole:
+		layout = "the levels of a skip list"
+	case role == bucketRole && c.twins.Rehashed:
+		layout = "the buckets of a hash table"
+	case role == layoutRole && !t.shape.own: // the user's has a tag, which is no guess
+		layout = "the bookkeeping of a container"
+	default:
+		return
+	}
+	c.scope.container = &container{layout: layout, depth: len(c.path) + 1}
+}
+
+// noteGuess records that the scope's container differs.
+func (c *comparison) noteGuess() {
+	in, found := c.scope.container, &c.twins.found
+	if in == nil || in.differs {
+		return
+	}
+	in.differs = true
+
+	g := Guess{Field: fieldOfPath(c.path[:in.depth]), Layout: in.layout}
+	if len(found.Guesses) < maxChangedFields && !slices.Contains(found.Guesses, g) {
+		found.Guesses = append(found.Guesses, g)
+	}
+}
