@@ -125,6 +125,11 @@ func (t *twin) next() (*outcome, error) {
 	settings, time := t.at(t.run, t.first, i)
 	t.waitUntil(time)
 
+	// Only timers may notice the machine's other time. A read of the clock would otherwise be blamed on one.
+	if t.source == hooks.Timer {
+		settings.Drift = t.run.calls[i].time - t.Explorer.Time()
+	}
+
 	o, err := t.send(&t.run.calls[i], settings)
 	t.outcomes = append(t.outcomes, o)
 	return &o, err

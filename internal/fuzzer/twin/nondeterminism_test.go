@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 )
 
 // This test also shows that the builder finds each function that it redirects, in the version of Go that runs it.
@@ -129,5 +130,24 @@ func TestOnlyADeepCheckReachesTheEndOfALongSequence(t *testing.T) {
 		if (len(findings) > 0) != c.Deep {
 			t.Errorf("with Deep set to %v, the findings are %v", c.Deep, findings)
 		}
+	}
+}
+
+// A search that goes on after a violation tries the later sources too.
+func TestTimerIsNotBlamedForTheClock(t *testing.T) {
+	c := mixedChecker(t, "")
+	trace := traceOf(t, c, "wait 1h; guarded")
+	for _, want := range []int{1, 0} {
+		findings, err := c.Nondeterminism(trace)
+		must(t, err)
+		if len(findings) != want {
+			t.Fatalf("want %d findings, got %v", want, findings)
+		}
+	}
+
+	r, err := c.record(traceOf(t, c, "token").Steps())
+	must(t, err)
+	if r.reads()[hooks.Timer] > 0 {
+		t.Error("the timer of crypto/rand counts as the program's")
 	}
 }

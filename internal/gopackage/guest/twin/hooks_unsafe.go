@@ -275,9 +275,14 @@ func hookRand() uint64 {
 	return vary(x, source, s, varied)
 }
 
+// inCrypto is set while crypto/rand reads. Its first read starts and stops a timer, which is not the program's.
+var inCrypto bool
+
 // hookCrypto fills b for package crypto/rand.
 func hookCrypto(b []byte) {
+	inCrypto = true
 	originalCrypto(b)
+	inCrypto = false
 	if !active() {
 		return
 	}
@@ -308,7 +313,7 @@ func hookNow() (sec int64, nsec int32, mono int64) {
 		return sec, nsec, mono
 	}
 	s, varied := observe(Clock, 0)
-	if !varied {
+	if !varied && s.Source != Timer {
 		return sec, nsec, mono
 	}
 
@@ -322,7 +327,7 @@ func hookNano() int64 {
 	if !active() {
 		return mono
 	}
-	if s, varied := observe(Clock, 0); varied {
+	if s, varied := observe(Clock, 0); varied || s.Source == Timer {
 		mono += drift(s)
 	}
 	return mono
@@ -330,7 +335,7 @@ func hookNano() int64 {
 
 // hookWhen reports that a timer is set.
 func hookWhen(d time.Duration) int64 {
-	if active() {
+	if active() && !inCrypto {
 		observe(Timer, 0)
 	}
 	return originalWhen(d)

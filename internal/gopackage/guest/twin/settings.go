@@ -55,7 +55,8 @@ type Settings struct {
 	// every fourth from 1 on shuffles large maps. For Select, it is the case that is tried first. For Clock, each read
 	// advances the clock by Variant squared milliseconds. For Zone, see ZoneOffset.
 	Variant uint8
-	// Skew is added to the wall clock, and Drift to the monotonic clock too. Both are in nanoseconds.
+	// Skew is added to the wall clock, and Drift to the monotonic clock too. Both are in nanoseconds, and apply
+	// if Source is Clock or Timer.
 	Skew, Drift int64
 }
 

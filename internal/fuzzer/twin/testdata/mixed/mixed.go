@@ -144,6 +144,12 @@ func (s *State) Stamp() {
 	log.Print("stamped")
 }
 
+// Guarded has a harmless timer.
+func (s *State) Guarded() {
+	defer time.AfterFunc(time.Hour, func() {}).Stop()
+	s.started = time.Now()
+}
+
 func (s *State) Expired(unix int64) bool { return time.Now().Unix() > unix } // Expired
 
 func (s *State) Budget() (done int) {
