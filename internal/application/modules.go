@@ -68,9 +68,7 @@ func (a *App) readOrBuild(ctx context.Context, path string) (*gopackage.Module, 
 func ParseModule(name string, file []byte) (workload.Module, error) {
 	m, err := workload.ParseModule(name, file)
 	if m.IsGoPackage() { // only twins call these, and no message lists them
-		m.Updates = slices.DeleteFunc(m.Updates, func(export string) bool {
-			return export == metadata.SnapshotExport || export == metadata.RestoreExport
-		})
+		m.Updates = slices.DeleteFunc(m.Updates, metadata.IsForTwins)
 	}
 
 	const advice = ". For a Go program, pass the directory of an ordinary package instead: see cluster build --help"

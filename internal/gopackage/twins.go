@@ -18,7 +18,8 @@ func (s *source) addTwins(files overlay, p *program) {
 
 	guest := s.root.ImportPath + "/" + mainDir + "/guest"
 	dir := filepath.Join(s.root.Dir, mainDir)
-	files[filepath.Join(dir, "twins.go")] = fmt.Appendf(nil, twinsTemplate, languageVersion, guest, guest+"/twin")
+	link := fmt.Appendf(nil, twinsTemplate, languageVersion, guest, guest+"/twin")
+	files[filepath.Join(dir, "twins.go")] = s.appendKeepReply(link, p)
 	if p.pair.snapshot != nil {
 		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, snapshotsTemplate, languageVersion,
 			s.root.ImportPath, guest, guest+"/twin", metadata.SnapshotExport, metadata.RestoreExport)
@@ -60,7 +61,7 @@ func ownRestore() {
 
 // finishTwins redirects the calls in a module that was linked with addTwins, and adds the section that describes it.
 func (s *source) finishTwins(wasm []byte, p *program) []byte {
-	t := metadata.Twins{Local: p.local, Own: s.ownPaths(), Pair: p.pair.snapshot != nil}
+	t := metadata.Twins{Local: p.local, Own: s.ownPaths(), Partial: s.partialMethods(p), Pair: p.pair.snapshot != nil}
 	t.Streams = t.Pair && p.pair.streams(p.pair.restore)
 	if fn := p.pair.mismatch; fn != nil {
 		t.Mismatch = fn.Name() + strings.TrimPrefix(types.TypeString(fn.Type(), (*types.Package).Name), "func")

@@ -20,9 +20,9 @@ type State struct {
 	root      value // the result of New: a pointer
 	// staticTypes, unless it is nil, has the types outside the heap. Reopened states share it.
 	staticTypes map[uint64]*goType
-	// rootAt is the address of the interface that holds root, and variablesAt that of the one with the package
-	// variables. Either may be 0.
-	rootAt, variablesAt uint64
+	// rootAt is the address of the interface that holds root, variablesAt that of the one with the package variables,
+	// and replyAt that of the one with the last reply. Each may be 0.
+	rootAt, variablesAt, replyAt uint64
 
 	program   *Program
 	module    uint64 // the address of the runtime's moduledata

@@ -9,7 +9,8 @@
 // radix.go). For people, some also have a familiar text (familiar.go). Show and Compare know only views.
 // A comparison also checks that the two states share the same objects
 // (sharing.go), and for an upgrade marks the losses that the program has declared (declared.go).
-// CompareTwins tells the elements of containers from their layout (twins.go, layout.go).
+// CompareTwins tells the elements of containers from their layout (twins.go, layout.go), and lists each such guess
+// (guess.go). CompareReplies applies the same rules to the results of a call (reply.go).
 //
 // # Paths
 //

@@ -99,7 +99,7 @@ func (s *State) containerView(v value) (w view, ok bool) {
 
 	switch {
 	case !s.twins.elementsOnly:
-	case shape.heap:
+	case shape.heap, s.twins.Unordered && v.t.kind == reflect.Slice:
 		return s.sortedView(v), true
 	case shape.node != nil:
 		return s.treeView(v, shape.node), true

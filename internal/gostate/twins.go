@@ -19,6 +19,8 @@ type TwinOptions struct {
 	Rehashed bool
 	// Restored is set if one state was decoded from a snapshot of the other. Two forms of one value are then layout.
 	Restored bool
+	// Unordered makes the order within every slice layout.
+	Unordered bool
 }
 
 // TwinChanges are the differences between twins.
@@ -58,6 +60,8 @@ type twinRules struct {
 	// heaps has those that were seen in either pass, and heapPlaces the indices of their elements.
 	heaps      map[heapElement]bool
 	heapPlaces map[heapElement]int64
+	// replaced has the views of the values in replies that are not compared by their fields (reply.go).
+	replaced map[reference]view
 	// found receives the fields, guesses and libraries.
 	found TwinChanges
 }
@@ -199,7 +203,7 @@ func (s *State) Reopen(m Memory) (*State, error) {
 	maps.DeleteFunc(s.types, func(at uint64, _ *goType) bool { return at >= s.staticEnd })
 	other := &State{reader: reader{memory: m, cache: map[uint64]*cachedPage{}}, release: s.release,
 		typesBase: s.typesBase, types: map[uint64]*goType{}, staticTypes: s.types, program: s.program, module: s.module,
-		staticEnd: s.staticEnd, functions: s.functions, rootAt: s.rootAt, variablesAt: s.variablesAt}
+		staticEnd: s.staticEnd, functions: s.functions, rootAt: s.rootAt, variablesAt: s.variablesAt, replyAt: s.replyAt}
 	other.begin(Options{})
 	err := catchFailure(func() {
 		if other.root = other.dynamic(value{anyType, s.rootAt}); other.root.t == nil {
@@ -260,17 +264,23 @@ func (s *State) variables() (list []namedValue) {
 func (s *State) FindVariables() (found bool, err error) {
 	s.begin(Options{Steps: openSteps})
 	err = catchFailure(func() {
-		typesEnd := s.word(s.module + s.release.TypesEnd*wordSize)
-		for at := s.word(s.module + moduleVariables*wordSize); at < s.staticEnd && s.variablesAt == 0; at += wordSize {
-			if t := s.word(at); t >= s.typesBase && t < typesEnd {
-				_ = catchUnreadable(func() {
-					if s.typeAt(t).name == variablesType {
-						s.variablesAt = at
-					}
-				})
-			}
-		}
+		s.variablesAt = s.findInterface(variablesType)
 		found = len(s.variables()) > 0
 	})
 	return found, err
+}
+
+// findInterface returns the address of the package variable that is an interface with a value of the named type, or 0.
+func (s *State) findInterface(typeName string) (found uint64) {
+	typesEnd := s.word(s.module + s.release.TypesEnd*wordSize)
+	for at := s.word(s.module + moduleVariables*wordSize); at < s.staticEnd && found == 0; at += wordSize {
+		if t := s.word(at); t >= s.typesBase && t < typesEnd {
+			_ = catchUnreadable(func() {
+				if s.typeAt(t).name == typeName {
+					found = at
+				}
+			})
+		}
+	}
+	return found
 }

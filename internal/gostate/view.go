@@ -98,6 +98,10 @@ func (s *State) follow(v value) view {
 
 	for range maxIndirections {
 		s.spend(1)
+		if w, ok := s.replacedView(v); ok {
+			return w
+		}
+
 		var w view
 		switch inner, isAtomic := s.unwrapAtomic(v); {
 		case isAtomic && inner.at != 0:

@@ -56,9 +56,10 @@ type difference struct {
 	// at is the index of the call that shows it, or -1 for New. For a snapshot's failure or fields, it is that of
 	// Snapshot.
 	at int
-	// reply is the twin's result, if that differs.
-	reply  *fsm.Result
-	fields []gostate.Change
+	// reply is the twin's result, if that differs, and omitted is as in replyDiff.
+	reply   *fsm.Result
+	omitted []gostate.Change
+	fields  []gostate.Change
 	// restored is the other side of a snapshot directly after Restore, if a reply differs.
 	restored *outcome
 	// warning is set if the difference is no violation.
@@ -103,6 +104,9 @@ func (p *Program) NewChecker(engine *canister.Engine) (_ *Checker, err error) {
 	}
 	if err == nil {
 		c.hasVariables, err = c.first.FindVariables()
+	}
+	if err == nil && len(p.Partial) > 0 {
+		err = c.first.FindReply()
 	}
 	if err != nil {
 		c.first, c.Counts.unreadable = nil, err.Error()

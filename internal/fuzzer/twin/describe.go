@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/story/record"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -146,11 +147,20 @@ func sides(path, one, other, format string) string {
 	return display.Shortened(fmt.Sprintf("%s: "+format, path, cmp.Or(one, "absent"), cmp.Or(other, "absent")))
 }
 
-func fieldLines(d *difference, format string) (lines []string) {
-	for _, change := range d.fields {
+func fieldLines(changes []gostate.Change, format string) (lines []string) {
+	for _, change := range changes {
 		lines = append(lines, sides(cmp.Or(change.Path, "state"), change.Before, change.After, format))
 	}
 	return lines
+}
+
+// replyLines words the difference between two replies, of which the original's reads as shown.
+func (c *Checker) replyLines(d *difference, shown, format string) []string {
+	other := c.resultText(d.run.calls[d.at], d.reply)
+	if other == shown && len(d.omitted) > 0 {
+		return fieldLines(d.omitted, format)
+	}
+	return []string{sides("the reply", shown, other, format)}
 }
 
 const localAdvice = "If a field may differ between replicas, write //lockstep:local above it."
@@ -164,9 +174,9 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 
 	last := &s.Steps[len(s.Steps)-1]
 	if d.reply != nil {
-		last.Changes = []string{sides("the reply", last.Result, c.resultText(d.run.calls[d.at], d.reply), format)}
+		last.Changes = c.replyLines(d, last.Result, format)
 	}
-	last.Changes = append(last.Changes, fieldLines(d, format)...)
+	last.Changes = append(last.Changes, fieldLines(d.fields, format)...)
 
 	if note := d.variation.note(); note != "" {
 		s.Notes = append(s.Notes, note)
@@ -189,7 +199,7 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 
 func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	const format = "%s in the original, %s after Restore"
-	restore := story.Step{Text: "Restore(…) into a new instance", Changes: fieldLines(d, format)}
+	restore := story.Step{Text: "Restore(…) into a new instance", Changes: fieldLines(d.fields, format)}
 	if d.trial.lag > 0 {
 		restore.Text = "Restore(…) into an instance that has applied " + stepsText(d.trial.lag)
 	}
@@ -210,13 +220,13 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	case d.failure == "Restore":
 		restore.Result = "error: " + display.Shortened(failureText(d.reply))
 	case d.reply != nil:
-		last.Changes = []string{sides("the reply", last.Result, c.resultText(d.run.calls[d.at], d.reply), format)}
+		last.Changes = c.replyLines(d, last.Result, format)
 		local, err := c.lostLocalFields(d)
 		if err != nil {
 			return err
 		}
 		if len(local) > 0 {
-			restore.Changes = append(restore.Changes, fieldLines(&difference{fields: local}, format+" (local)")...)
+			restore.Changes = append(restore.Changes, fieldLines(local, format+" (local)")...)
 			s.Notes = append(s.Notes, c.localReplyAdvice(&d.run.calls[d.at]))
 		}
 	case d.warning != 0:

@@ -31,6 +31,8 @@ type outcome struct {
 	sites  []hooks.Read
 	state  *runner.State
 	memory gostate.Memory
+	// results is a memory with the Go values of the reply, or nil if the message has all of them.
+	results *gostate.Memory
 }
 
 // machine is an installation of a program.
@@ -158,7 +160,10 @@ func (m *machine) send(c *call, s hooks.Settings) (_ outcome, err error) {
 			return outcome{}, err
 		}
 	}
-	return m.outcome(result), nil
+
+	o := m.outcome(result)
+	err = m.findResults(c, s, &o)
+	return o, err
 }
 
 // messageWork is the cost of a message beyond its fuel, with the pages that it usually changes.

@@ -180,18 +180,23 @@ func (j *judge) judge() error {
 			return err
 		}
 
-		// A query is in no log, so it may read what it likes.
+		// A query is in no log, so it may read what it likes, and list in any order.
 		read := t.reads(o, &original.outcome)
-		differs := !sameResult(&o.result, &original.result) && !(original.query && read)
-		if differs && original.query && j.sameUpToOrder(original.export, &o.result, &original.result) {
-			differs = false
+		var reply replyDiff
+		if !original.query || !read {
+			if reply, err = j.compareReplies(original, o, t.rules()); err != nil {
+				return err
+			}
+		}
+		if original.query && reply.likeness == reordered {
+			reply = replyDiff{}
 		}
 
 		// A large state is compared less often. That misses only a difference that a later call overwrites.
 		affordable := !j.searching || 2*(t.Work-compared) >= j.lastCompareWork
-		if differs || read && !original.query && affordable || i == len(calls)-1 {
+		if reply.likeness != equal || read && !original.query && affordable || i == len(calls)-1 {
 			compared = t.Work
-			if violated, err := j.catchUp(differs); violated || err != nil {
+			if violated, err := j.catchUp(reply); violated || err != nil {
 				return err
 			}
 		}
@@ -201,7 +206,7 @@ func (j *judge) judge() error {
 
 // catchUp compares the fields after the twin's latest call, whose reply may differ. It reports the first call since the
 // last comparison that shows a violation.
-func (j *judge) catchUp(replyDiffers bool) (violated bool, err error) {
+func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 	t := j.twin
 	last := len(t.outcomes) - 1
 	found, err := j.compare(&t.run.calls[t.first+last].outcome, &t.outcomes[last], t.rules())
@@ -220,7 +225,8 @@ func (j *judge) catchUp(replyDiffers bool) (violated bool, err error) {
 
 	d := j.difference(t.first+last, found)
 	switch {
-	case replyDiffers:
+	case reply.likeness != equal:
+		d.omitted = reply.omitted
 		d.reply = &t.outcomes[last].result
 	case found.LayoutOnly:
 		j.warn(d, layoutWarning)

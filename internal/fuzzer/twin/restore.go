@@ -174,8 +174,12 @@ func (c *Checker) follow(r *run, side *restored) error {
 		}
 		c.Counts.callsAfterRestore++
 
-		if !sameResult(&o.result, &original.result) {
-			if goOn, err := c.judgeReply(r.prefix(i+1), side, &o); !goOn || err != nil {
+		reply, err := c.compareReplies(original, &o, side.rules())
+		if err != nil {
+			return err
+		}
+		if reply.likeness != equal {
+			if goOn, err := c.judgeReply(r.prefix(i+1), side, &o, reply); !goOn || err != nil {
 				return err
 			}
 		}
@@ -190,10 +194,9 @@ func (c *Checker) follow(r *run, side *restored) error {
 
 // judgeReply reports that the last call of r has another outcome on a restored side, unless it would on any replica.
 // It returns whether later calls can still be compared, and then leaves the machine in the state of o.
-func (c *Checker) judgeReply(r *run, side *restored, o *outcome) (goOn bool, err error) {
+func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff) (goOn bool, err error) {
 	last := &r.calls[len(r.calls)-1]
-	reordered := c.sameUpToOrder(last.export, &o.result, &last.result)
-	if reordered && (c.listing[last.export] || last.query && len(c.Local) > 0) {
+	if reply.likeness == reordered && (c.listing[last.export] || last.query && len(c.Local) > 0) {
 		return true, nil
 	}
 
@@ -201,31 +204,23 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome) (goOn bool, err
 	switch {
 	case err != nil:
 		return false, err
-	case s == stableUpToOrder && reordered:
+	case s == reordered && reply.likeness == reordered:
 		c.listing[last.export] = true
 		goOn = true
-	case s == unstable:
+	case s == different:
 		c.Counts.addUnstable(c.goName(last.export))
 		goOn = last.query
 	default:
 		c.report(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1, trial: side.trial,
-			reply: &o.result, fields: side.fields, restored: &side.outcome, listing: s == stableUpToOrder})
+			reply: &o.result, omitted: reply.omitted, fields: side.fields, restored: &side.outcome,
+			listing: s == reordered})
 	}
 	return goOn, c.original.Restore(o.state)
 }
 
-// stability says how a reply depends on orders that differ between any two replicas.
-type stability uint8
-
-const (
-	stable stability = iota
-	stableUpToOrder
-	unstable
-)
-
 // stability runs r on twins in other orders, and returns how its last call fares. Restore fills maps in another order,
 // so an unstable call says nothing about it. Snapshot has the index save, and its bytes may differ.
-func (c *Checker) stability(r *run, save int) (s stability, err error) {
+func (c *Checker) stability(r *run, save int) (s likeness, err error) {
 	var read reads
 	for i := range r.calls {
 		if i != save {
@@ -246,18 +241,17 @@ func (c *Checker) stability(r *run, save int) (s stability, err error) {
 
 				o := &t.outcomes[len(t.outcomes)-1]
 				found, err := c.diff(&last.outcome, o, v.rules())
-				switch {
-				case found.Differ():
-					s = unstable
-				case n-1 == save || sameResult(&o.result, &last.result):
-				case c.sameUpToOrder(last.export, &o.result, &last.result):
-					s = stableUpToOrder
-				default:
-					s = unstable
+				if found.Differ() {
+					s = different
 				}
+				if s == different || n-1 == save || err != nil {
+					return err
+				}
+				reply, err := c.diffReplies(last, o, v.rules(), &Counts{})
+				s = max(s, reply.likeness)
 				return err
 			})
-			if err != nil || s == unstable {
+			if err != nil || s == different {
 				return s, err
 			}
 		}
@@ -283,11 +277,11 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 			return err
 		}
 		verdict, _, err = m.ask(name)
-		s := unstable
+		s := different
 		if verdict == appproperty.Holds && err == nil {
 			s, err = c.stability(r.prefix(i+1), side.save)
 		}
-		if s != unstable {
+		if s != different {
 			reason = c.target.Terms().Render(wording.Reason(reason))
 			c.report(&difference{key: c.snapshotKey(name), run: r.prefix(i + 1), at: i, trial: side.trial,
 				fields: side.fields, property: name, failure: c.goName(name) + " " + reason})

@@ -1,10 +1,7 @@
 package twin
 
 import (
-	"bytes"
-	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -94,6 +91,10 @@ func (c *Checker) extend(r *run, settings hooks.Settings, steps func(yield func(
 
 		// The caller carries the settings. A Go package cannot see it.
 		caller := s.Caller
+		settings := settings
+		if s.Action == sequence.Call && slices.Contains(c.Partial, method.Export) {
+			settings.Mode |= hooks.WholeReply
+		}
 		settings.Serial = uint16(len(r.calls)%maxSerial + 1)
 		if s.Action == sequence.Call {
 			s.Caller, s.Cycles = settings.Encode(), 0
@@ -115,11 +116,20 @@ func (c *Checker) extend(r *run, settings hooks.Settings, steps func(yield func(
 		applied := m.Trace.Step
 		applied.Caller = caller
 		trace = trace.Then(applied)
-		if s.Action == sequence.Call {
-			sent := m.Sent()
-			r.calls = append(r.calls, call{export: sent.Method, arg: sent.Arg, query: method.Query, times: s.Times,
-				time: m.Explorer.Time(), settings: settings, trace: trace, outcome: m.outcome(m.Watch.Result)})
+		if s.Action != sequence.Call {
+			continue
 		}
+
+		sent := m.Sent()
+		k := call{export: sent.Method, arg: sent.Arg, query: method.Query, times: s.Times, time: m.Explorer.Time(),
+			settings: settings, trace: trace, outcome: m.outcome(m.Watch.Result)}
+		if err := m.findResults(&k, settings, &k.outcome); err == errTooSlow {
+			r.cut = true
+			return nil
+		} else if err != nil {
+			return err
+		}
+		r.calls = append(r.calls, k)
 	}
 	return nil
 }
@@ -131,46 +141,3 @@ const (
 	restoreSerial
 	propertySerial
 )
-
-func sameResult(a, b *fsm.Result) bool {
-	return a.Status == b.Status && bytes.Equal(a.Reply, b.Reply) && a.Text == b.Text
-}
-
-// sameUpToOrder reports whether two results of a method list the same things.
-func (p *Program) sameUpToOrder(export string, a, b *fsm.Result) bool {
-	if a.Status != fsm.StatusReplied || b.Status != fsm.StatusReplied {
-		return sameResult(a, b)
-	}
-	return sortedLists(p.printer.WholeReply(export, a.Reply)) == sortedLists(p.printer.WholeReply(export, b.Reply))
-}
-
-// sortedLists returns a text in JSON with all arrays sorted. It returns any other text as it is.
-func sortedLists(text string) string {
-	var sorted func(v any) string
-	sorted = func(v any) string {
-		var parts []string
-		switch v := v.(type) {
-		case []any:
-			for _, element := range v {
-				parts = append(parts, sorted(element))
-			}
-		case map[string]any:
-			for key, element := range v {
-				parts = append(parts, sorted(key)+":"+sorted(element))
-			}
-		default:
-			leaf, _ := json.Marshal(v) // it was decoded from JSON
-			return string(leaf)
-		}
-		slices.Sort(parts)
-		return "[" + strings.Join(parts, ",") + "]"
-	}
-
-	var v any
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.UseNumber()
-	if !json.Valid([]byte(text)) || decoder.Decode(&v) != nil {
-		return text
-	}
-	return sorted(v)
-}

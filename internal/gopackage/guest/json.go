@@ -34,6 +34,7 @@ func (m *Method) serveJSON(arg []byte) {
 	}
 
 	out := m.invoke(in)
+	m.keepReply(out)
 	if err := m.failure(out); err != nil {
 		reply(codec.JSONReply{Text: []byte(errorText(err)), Failed: true}.Append(buffer[:0]))
 		return

@@ -131,6 +131,7 @@ func (m *Method) serve() {
 		reject(errorText(err))
 		return
 	}
+	m.keepReply(out)
 	m.answer(out)
 }
 

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"encoding/json"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
@@ -19,6 +20,15 @@ const (
 	RestoreExport  = "__lockstep_restore"
 )
 
+// QueryPrefix and the name of a query in Twins.Partial name an update that runs the query. The results then stay in
+// memory.
+const QueryPrefix = "__lockstep_query_"
+
+// IsForTwins reports whether an update is one that only twins call.
+func IsForTwins(export string) bool {
+	return export == SnapshotExport || export == RestoreExport || strings.HasPrefix(export, QueryPrefix)
+}
+
 // Twins describes a module whose sources of nondeterminism can be varied.
 type Twins struct {
 	// Hidden names the sources that cannot be varied with the module's version of Go, such as "map order".
@@ -28,6 +38,8 @@ type Twins struct {
 	// Own has the import paths of the user's packages, the program's last. Libraries has those of the others that are
 	// not standard.
 	Own, Libraries []string `json:",omitempty"`
+	// Partial has the methods whose replies may omit a part of their results, such as an unexported field.
+	Partial []string `json:",omitempty"`
 	// Pair is set if the state has Snapshot and Restore, and Streams if Restore takes a reader.
 	Pair, Streams bool `json:",omitempty"`
 	// Mismatch names the method with such a name that has another signature, or is "".

@@ -11,10 +11,11 @@
 // # Invariants
 //
 //   - A hook always calls the original, so varying one source leaves the random numbers of the others as they were.
-//   - Hooks run before this package is initialized, and inside the runtime's maps. So the package has no maps, and no
-//     variables that need initialization.
+//   - Hooks run before this package is initialized, and inside the runtime's maps. So they use no maps, and the
+//     package has no variables that need initialization.
 //
 // settings.go and read.go are the protocol, which the host imports too. snapshot.go calls the program's own snapshots.
+// reply_unsafe.go keeps the results of a call, since a message omits unexported fields and the texts of nested errors.
 //
 // # Sources
 //

@@ -22,6 +22,7 @@ var variables any
 // Link must be called by the main package, with a pointer to the list of package variables.
 func Link(list any) {
 	variables = list
+	keptAnchor = &kept
 	hooks = []any{hookRange, hookMapRand, hookSyncRange, hookSelect, hookRandom, hookRand, hookCrypto, hookNow,
 		hookNano, hookWhen, hookZone, hookGo, hookNextGoroutine}
 }

@@ -38,6 +38,8 @@ const (
 	Pinned
 	// ShortReads gives Restore a reader that returns a few bytes at a time.
 	ShortReads
+	// WholeReply keeps the method's results in memory.
+	WholeReply
 )
 
 // SmallMap is the number of entries up to which a map keeps them in one group, in the order of their insertion.

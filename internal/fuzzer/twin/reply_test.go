@@ -1,0 +1,43 @@
+package twin
+
+import (
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+)
+
+// wantReplay checks that calls show a violation whose text has the part want, or none if that is "".
+func wantReplay(t *testing.T, c *Checker, problem sequence.Problem, calls, want string) {
+	t.Helper()
+	v, err := c.replay(traceOf(t, c, calls).Steps(), problem)
+	must(t, err)
+	if want == "" && v != nil {
+		t.Errorf("%s: want no violation, got:\n%s", calls, textOf(v))
+	}
+	wantAll(t, textOf(v), want)
+}
+
+func TestTwinsCompareWholeReplies(t *testing.T) {
+	c := mixedChecker(t, "")
+	for calls, want := range map[string]string{
+		`respond ("exported error")`: `reply.Err: error("`,
+		`respond ("no JSON")`:        "reply[[0]]: ",
+		`respond ("number")`:         "reply.n: ",
+		`fill (2); respond ("text")`: "depends on map order (replies.go:",
+		"issue":                      "reply[1].Secret: ",
+
+		`respond ("trace")`:     "",
+		`respond ("nil error")`: "",
+		`respond ("local")`:     "",
+	} {
+		wantReplay(t, c, sequence.ProblemNondeterminism, calls, want)
+	}
+}
+
+func TestWholeReplyOfAQueryAfterRestore(t *testing.T) {
+	wantReplay(t, mixedChecker(t, "counter"), sequence.ProblemSnapshots, "fill (1); overview",
+		"reply.n: 1 in the original, 0 after Restore")
+
+	// Its list follows map order, and it points to a state that has lost a field.
+	wantReplay(t, mixedChecker(t, ""), sequence.ProblemSnapshots, `put ("b"); put ("a"); remember (5); overview`, "")
+}

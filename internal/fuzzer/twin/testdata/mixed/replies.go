@@ -1,0 +1,67 @@
+package mixed
+
+import (
+	"errors"
+	"math/rand/v2"
+	"strconv"
+)
+
+// A message carries none of the fields of a response.
+type response struct {
+	err   error
+	byKey map[string]error
+	n     int
+	keys  []string
+	took  int //lockstep:local
+	state *State
+	next  *response
+}
+
+// tracedError has a field that its text omits.
+type tracedError struct{ trace int }
+
+func (tracedError) Error() string { return "traced" }
+
+// fieldErrors has equal fields on all replicas, but not an equal text.
+type fieldErrors map[string]int
+
+func (e fieldErrors) Error() (text string) {
+	for key := range e {
+		text += key
+	}
+	return text
+}
+
+func (s *State) Respond(part string) any {
+	r := &response{state: s}
+	r.next = r
+
+	switch n := rand.Int(); part {
+	case "exported error":
+		return struct{ Err error }{errors.New(strconv.Itoa(n))}
+	case "no JSON":
+		return map[[1]int]int{{0}: n}
+	case "text":
+		r.err = fieldErrors(s.values)
+	case "trace":
+		r.err = &tracedError{n}
+		r.byKey = map[string]error{"a": tracedError{n}}
+	case "nil error":
+		r.err = (*tracedError)(nil)
+	case "number":
+		r.n = n
+	case "local":
+		r.took = n
+	}
+	return r
+}
+
+type Receipt struct {
+	Valid  bool
+	Secret int `json:"-"`
+}
+
+func (s *State) Issue() (int, Receipt, error) { return 1, Receipt{Secret: rand.Int()}, nil }
+
+//lockstep:query
+func (s *State) Overview() any { return response{n: s.count, keys: s.List(), state: s} }
