@@ -1,0 +1,184 @@
+package twin
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/appproperty"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// This file judges the calls that follow a Restore.
+
+// goOn applies steps to the side that has saved, and then the same calls to each restored side.
+func (c *Checker) goOn(saved *run, sides []*restored, steps func(func(sequence.Step) bool)) error {
+	defer c.original.mark()()
+	r := saved.prefix(len(saved.calls))
+	if err := c.extend(r, afterSnapshot, steps); err != nil {
+		return err
+	}
+
+	for _, side := range sides {
+		if c.violated() {
+			break
+		}
+		if err := c.follow(r, side); err == errTooSlow {
+			c.Counts.tooSlow++
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// follow applies the calls after the snapshot in r to a restored side, up to the first difference.
+func (c *Checker) follow(r *run, side *restored) error {
+	m := c.original
+	defer m.mark()()
+	if err := m.Restore(side.state); err != nil {
+		return err
+	}
+
+	for i := side.save + 1; i < len(r.calls); i++ {
+		original := &r.calls[i]
+		m.waitUntil(original.time)
+		o, err := m.send(original, original.settings)
+		if err != nil {
+			return err
+		}
+		c.Counts.callsAfterRestore++
+
+		reply, err := c.compareReplies(original, &o, side.rules())
+		if err != nil {
+			return err
+		}
+		if reply.likeness != equal {
+			if goOn, err := c.judgeReply(r.prefix(i+1), side, &o, reply); !goOn || err != nil {
+				return err
+			}
+		}
+		if !original.query {
+			if err := c.checkProperties(r, i, side, &o); err != nil || c.violated() {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// judgeReply reports that the last call of r has another outcome on a restored side, unless it would on any replica.
+// It returns whether later calls can still be compared, and then leaves the machine in the state of o.
+func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff) (goOn bool, err error) {
+	last := &r.calls[len(r.calls)-1]
+	if reply.likeness == reordered && (c.listing[last.export] || last.query && len(c.Local) > 0) {
+		return true, nil
+	}
+
+	s, err := c.stability(r, side.save)
+	switch {
+	case err != nil:
+		return false, err
+	case s == reordered && reply.likeness == reordered:
+		c.listing[last.export] = true
+		goOn = true
+	case s == different:
+		c.Counts.addUnstable(c.goName(last.export))
+		goOn = last.query
+	default:
+		c.report(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1, trial: side.trial,
+			reply: &o.result, omitted: reply.omitted, fields: side.fields, restored: &side.outcome,
+			listing: s == reordered})
+	}
+	return goOn, c.original.Restore(o.state)
+}
+
+// stability runs r on twins in other orders, and returns how its last call fares. Restore fills maps in another order,
+// so an unstable call says nothing about it. Snapshot has the index save, and its bytes may differ.
+func (c *Checker) stability(r *run, save int) (s likeness, err error) {
+	var read reads
+	for i := range r.calls {
+		if i != save {
+			read.add(r.calls[i].reads)
+		}
+	}
+
+	n := len(r.calls)
+	last := &r.calls[n-1]
+	for _, source := range []hooks.Source{hooks.MapOrder, hooks.Select, hooks.Goroutines} {
+		for _, v := range variationsOf(source, &reads{}, &read) {
+			err := c.withTwin(r, v, func(t *twin) error {
+				for range n - t.first {
+					if _, err := t.next(); err != nil {
+						return err
+					}
+				}
+
+				o := &t.outcomes[len(t.outcomes)-1]
+				found, err := c.diff(&last.outcome, o, v.rules())
+				if found.Differ() {
+					s = different
+				}
+				if s == different || n-1 == save || err != nil {
+					return err
+				}
+				reply, err := c.diffReplies(last, o, v.rules(), &Counts{})
+				s = max(s, reply.likeness)
+				return err
+			})
+			if err != nil || s == different {
+				return s, err
+			}
+		}
+	}
+	return s, nil
+}
+
+// checkProperties reports a property that is false in the current state o of a restored side, and holds after the i-th
+// call of r. It leaves the machine in the state of o.
+func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) error {
+	m := c.original
+	for _, name := range slices.Concat(c.app.Properties.Invariants, c.app.Properties.AtRest) {
+		verdict, reason, err := m.ask(name)
+		if verdict != appproperty.Fails || err != nil {
+			if err != nil {
+				return err
+			}
+			continue
+		}
+
+		// The search itself reports a property that is false on both sides.
+		if err := m.Restore(r.calls[i].state); err != nil {
+			return err
+		}
+		verdict, _, err = m.ask(name)
+		s := different
+		if verdict == appproperty.Holds && err == nil {
+			s, err = c.stability(r.prefix(i+1), side.save)
+		}
+		if s != different {
+			reason = c.target.Terms().Render(wording.Reason(reason))
+			c.report(&difference{key: c.snapshotKey(name), run: r.prefix(i + 1), at: i, trial: side.trial,
+				fields: side.fields, property: name, failure: c.goName(name) + " " + reason})
+		}
+		if err := cmp.Or(err, m.Restore(o.state)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ask evaluates a property in the current state.
+func (m *machine) ask(property string) (_ appproperty.Verdict, reason string, _ error) {
+	q := call{export: property, arg: []byte(appproperty.Arg), query: true}
+	settings := afterSnapshot
+	settings.Serial = propertySerial
+
+	o, err := m.send(&q, settings)
+	if err == errTooSlow {
+		return appproperty.Unknown, "", nil
+	}
+	verdict, reason := appproperty.Judge(o.result)
+	return verdict, reason, err
+}
