@@ -23,9 +23,10 @@ type Comparison struct {
 
 	// Restore makes the other instance get a snapshot. It is taken after Save calls, and the other instance has
 	// received the first Lag of them.
-	Restore    bool
-	Save, Lag  int
-	ShortReads bool
+	Restore             bool
+	Save, Lag           int
+	ShortReads          bool
+	SavedAt, RestoredAt time.Time
 }
 
 // differenceMark begins the message with which a comparison fails.
@@ -218,7 +219,7 @@ func (w *testWriter) writeRestore(other string) {
 	wait := w.waiter()
 	for i, call := range s.Calls {
 		if i == c.Save {
-			w.writeTransfer(other)
+			w.writeTransfer(other, wait)
 		}
 		w.writeTitle(call)
 		wait(i, call.Time)
@@ -236,7 +237,7 @@ func (w *testWriter) writeRestore(other string) {
 		w.writeQuietCall(call)
 	}
 	if c.Save == len(s.Calls) {
-		w.writeTransfer(other)
+		w.writeTransfer(other, wait)
 	}
 	w.useKept()
 
@@ -251,9 +252,11 @@ func (w *testWriter) writeRestore(other string) {
 }
 
 // writeTransfer writes the calls of Snapshot on the state, and of Restore on the instance other.
-func (w *testWriter) writeTransfer(other string) {
+func (w *testWriter) writeTransfer(other string, wait func(int, time.Time)) {
+	c := w.scenario.Comparison
 	pair, saved := w.program.pair, w.declare("saved")
 	w.printf("\n// The other instance gets a snapshot.\nvar %s %s", saved, w.std("bytes", "Buffer"))
+	wait(c.Save, c.SavedAt)
 
 	switch params := paramsOf(pair.snapshot); {
 	case len(params) == 0:
@@ -269,8 +272,9 @@ func (w *testWriter) writeTransfer(other string) {
 		w.writePairCall(w.state, pair.snapshot, "&"+saved, "")
 	}
 
+	wait(c.Save, c.RestoredAt)
 	arg, t := "&"+saved, paramsOf(pair.restore)[0].Type()
-	if w.scenario.Comparison.ShortReads {
+	if c.ShortReads {
 		arg = w.std("testing/iotest", "OneByteReader") + "(" + arg + ")"
 	}
 	if isStream(t, "ReadCloser") {

@@ -45,6 +45,8 @@ type Checker struct {
 	searches uint64
 	// listing has the methods whose replies follow map order.
 	listing map[string]bool
+	// restoreReadsClock is set once a Restore has read the clock, or set a timer.
+	restoreReadsClock bool
 	// differed counts how often each field has differed after a Restore.
 	differed map[string]int
 }

@@ -203,6 +203,10 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	if d.trial.lag > 0 {
 		restore.Text = "Restore(…) into an instance that has applied " + stepsText(d.trial.lag)
 	}
+	if d.trial.delay > 0 {
+		s.Notes = append(s.Notes, fmt.Sprintf("Restore reads the clock. It ran %s after Snapshot, as after a restart.",
+			roughly(d.trial.delay)))
+	}
 	if d.trial.shortReads {
 		s.Notes = append(s.Notes,
 			"Each Read in Restore returned fewer bytes than it was asked for, as an io.Reader may.")
@@ -239,7 +243,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 		i = slices.IndexFunc(s.Steps, func(step story.Step) bool { return step.Omitted > 0 })
 		restore.Text += ", of the snapshot after " + stepsText(d.trial.save)
 	}
-	restore.Time = time.Duration(d.run.calls[d.trial.save].time - c.original.start)
+	restore.Time = time.Duration(d.trial.restoreTime(&d.run.calls[d.trial.save]) - c.original.start)
 	s.Steps = slices.Insert(s.Steps, i+1, restore)
 
 	if d.failure != "" && d.reply == nil {

@@ -2,8 +2,10 @@ package twin
 
 import (
 	"strings"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
@@ -16,6 +18,13 @@ type trial struct {
 	// saveOrder and restoreOrder are the entries at which small maps begin.
 	saveOrder, restoreOrder uint8
 	shortReads              bool
+	// delay is the time from Snapshot to Restore. It passes on both sides.
+	delay time.Duration
+}
+
+// restoreTime returns the time of the Restore after a call of Snapshot.
+func (t *trial) restoreTime(snapshot *call) int64 {
+	return snapshot.time + min(int64(t.delay), runner.LastTime-snapshot.time)
 }
 
 // restored is the other side, directly after Restore.
@@ -55,6 +64,10 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 	}
 
 	snapshot.outcome = o
+	if t.delay > 0 {
+		m.waitUntil(t.restoreTime(&snapshot))
+		snapshot.state = m.outcome(o.result).state
+	}
 	saved.calls = append(saved.calls, snapshot)
 	if o.result.Status != fsm.StatusReplied {
 		c.report(&difference{key: c.snapshotKey("Snapshot"), run: saved, at: t.save, trial: t, failure: "Snapshot",
@@ -76,7 +89,7 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 	if err := m.Restore(saved.before(t.lag).state); err != nil {
 		return nil, err
 	}
-	m.waitUntil(snapshot.time)
+	m.waitUntil(t.restoreTime(snapshot))
 
 	restore := call{export: metadata.RestoreExport, arg: snapshot.result.Reply}
 	restore.result.Fuel = snapshotFuel
@@ -98,6 +111,7 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 		return nil, nil
 	}
 
+	c.restoreReadsClock = c.restoreReadsClock || o.reads[hooks.Clock]+o.reads[hooks.Timer] > 0
 	side := &restored{trial: t, outcome: o}
 	if err := c.compareRestored(side, &snapshot.outcome); err != nil {
 		return nil, err

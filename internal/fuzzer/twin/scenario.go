@@ -70,6 +70,8 @@ func addRestore(to *gopackage.Comparison, d *difference, kept []int) (obstacle s
 	to.Restore, to.ShortReads = true, d.trial.shortReads
 	to.Save, _ = slices.BinarySearch(kept, d.trial.save)
 	to.Lag, _ = slices.BinarySearch(kept, d.trial.lag)
+	to.SavedAt = timeOf(d.run.calls[d.trial.save].time)
+	to.RestoredAt = timeOf(d.trial.restoreTime(&d.run.calls[d.trial.save]))
 
 	switch last := &d.run.calls[d.at]; {
 	case d.failure != "":

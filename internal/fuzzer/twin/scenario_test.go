@@ -24,6 +24,7 @@ func TestNativeTests(t *testing.T) {
 		{name: "lagging", bug: "merges", calls: `put ("a"); delete ("a"); delete ("a")`,
 			problem: sequence.ProblemSnapshots,
 			correct: func(s *gopackage.Scenario) { s.Arg = mixedTarget(t, "").Apps[0].Arg }},
+		{name: "later", bug: "relative", calls: "remember (5); age", problem: sequence.ProblemSnapshots},
 		{name: "property", bug: "index", calls: `put ("a")`, problem: sequence.ProblemSnapshots},
 	} {
 		t.Run(c.name, func(t *testing.T) {

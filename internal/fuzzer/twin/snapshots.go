@@ -3,6 +3,7 @@ package twin
 import (
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -139,10 +140,15 @@ func (s *snapshotSearch) continuation(n, length int, rest bool) func(func(sequen
 }
 
 // manners returns the ways to call Snapshot and Restore, as trials without places.
-func (p *Program) manners() []trial {
+func (c *Checker) manners() []trial {
 	list := []trial{{}, {saveOrder: 1}, {restoreOrder: 1}}
-	if p.Streams {
+	if c.Streams {
 		list = append(list, trial{shortReads: true})
+	}
+
+	// For any other Restore, a delay is the same as a wait after it.
+	if c.restoreReadsClock {
+		list = append(list, trial{delay: time.Hour + time.Second}, trial{delay: farSkew})
 	}
 	return list
 }
@@ -163,7 +169,8 @@ func (c *Checker) checkAllSnapshots(r *run, done func() bool) error {
 			}
 		}
 
-		for _, t := range c.manners() {
+		for i := 0; i < len(c.manners()); i++ { // the first Restore may add to them
+			t := c.manners()[i]
 			t.save = save
 			if err := c.try(r, t, lags); err != nil || done() || c.ended() {
 				return err

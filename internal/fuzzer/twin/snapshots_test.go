@@ -1,9 +1,11 @@
 package twin
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
@@ -20,6 +22,8 @@ func TestSnapshotsThatLoseSomething(t *testing.T) {
 		{bug: "merges", calls: `fill (3); delete ("a"); list`, want: []string{"changes the reply of List"}},
 		{bug: "index", calls: `put ("a")`, want: []string{"breaks a property", "InvariantIndexed is false"}},
 		{bug: "refuses", calls: `put ("a")`, want: []string{"app.Snapshot fails after 1 step: too much"}},
+		{bug: "relative", calls: "remember (5); age", want: []string{"changes the reply of Age",
+			"It ran 1h0m1s after Snapshot"}},
 		{bug: "one read", calls: `put ("a")`, want: []string{"app.Restore fails on its own snapshot", "fewer bytes"}},
 	} {
 		t.Run(c.bug, func(t *testing.T) {
@@ -84,4 +88,13 @@ func TestSearchedSnapshot(t *testing.T) {
 			t.Errorf("confirmed: %v, for %s", v.Confirmed, textOf(v))
 		}
 	})
+}
+
+func TestBothSidesGoOnAtTheTimeOfRestore(t *testing.T) {
+	c := mixedChecker(t, "logs")
+	soon := timeOf(c.original.start).Add(time.Minute).Unix()
+	wantReplay(t, c, sequence.ProblemSnapshots, fmt.Sprintf("fill (1); expired (%d)", soon), "")
+	if !c.restoreReadsClock {
+		t.Error("no Restore was delayed")
+	}
 }

@@ -5,20 +5,27 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"log"
 	"maps"
+	"time"
 )
 
 type saved struct {
 	Values map[string]int
 	Count  int
 	Log    []string
+	Age    time.Duration
 }
 
 func (s *State) Snapshot(w io.Writer) error {
 	if s.bug == "refuses" && len(s.values) > 0 {
 		return errors.New("too much")
 	}
-	data, err := json.Marshal(saved{s.values, s.count, s.log})
+	to := saved{Values: s.values, Count: s.count, Log: s.log}
+	if s.bug == "relative" && !s.started.IsZero() {
+		to.Age = s.Age()
+	}
+	data, err := json.Marshal(to)
 	if err == nil {
 		_, err = w.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(data))), data...))
 	}
@@ -50,6 +57,12 @@ func (s *State) Restore(r io.ReadCloser) error {
 		s.count = from.Count
 	}
 	s.log = from.Log
+	if from.Age != 0 {
+		s.started = time.Now().Add(-from.Age)
+	}
+	if s.bug == "logs" {
+		log.Print("restored")
+	}
 
 	s.shared.Clear()
 	for key := range s.values {
