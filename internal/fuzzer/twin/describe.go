@@ -234,7 +234,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 			s.Notes = append(s.Notes, c.localReplyAdvice(&d.run.calls[d.at]))
 		}
 	case d.warning != 0:
-		s.Notes = append(s.Notes, localAdvice)
+		s.Notes = append(s.Notes, saveAdvice+".")
 	}
 
 	// A long story omits its middle, which may have the snapshot.

@@ -18,6 +18,7 @@
 //   - A saved failure is only its calls. A replay tries every variation and every place for a snapshot, so it does not
 //     depend on the random numbers of one build.
 //   - What was not compared is counted, and the verdict says so (verdict.go).
+//   - Snapshots pass only with evidence that they keep something, and that a loss could show (retention.go).
 //   - A Checker has machines of its own, so it changes the course of no search.
 //
 // # Goroutines

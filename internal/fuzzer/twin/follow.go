@@ -24,7 +24,11 @@ func (c *Checker) goOn(saved *run, sides []*restored, steps func(func(sequence.S
 		if c.violated() {
 			break
 		}
-		if err := c.follow(r, side); err == errTooSlow {
+		agreed, err := c.follow(r, side)
+		if err == nil {
+			err = c.runControl(side, agreed)
+		}
+		if err == errTooSlow {
 			c.Counts.tooSlow++
 		} else if err != nil {
 			return err
@@ -33,12 +37,13 @@ func (c *Checker) goOn(saved *run, sides []*restored, steps func(func(sequence.S
 	return nil
 }
 
-// follow applies the calls after the snapshot in r to a restored side, up to the first difference.
-func (c *Checker) follow(r *run, side *restored) error {
+// follow applies the calls after the snapshot in r to a restored side, up to the first difference. It returns the
+// calls whose replies have agreed.
+func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
 	m := c.original
 	defer m.mark()()
 	if err := m.Restore(side.state); err != nil {
-		return err
+		return agreed, err
 	}
 
 	for i := side.save + 1; i < len(r.calls); i++ {
@@ -46,26 +51,30 @@ func (c *Checker) follow(r *run, side *restored) error {
 		m.waitUntil(original.time)
 		o, err := m.send(original, original.settings)
 		if err != nil {
-			return err
+			return agreed, err
 		}
 		c.Counts.callsAfterRestore++
 
 		reply, err := c.compareReplies(original, &o, side.rules())
 		if err != nil {
-			return err
+			return agreed, err
 		}
 		if reply.likeness != equal {
 			if goOn, err := c.judgeReply(r.prefix(i+1), side, &o, reply); !goOn || err != nil {
-				return err
+				return agreed, err
 			}
 		}
+		if reply.likeness != different {
+			agreed = append(agreed, *original)
+		}
+
 		if !original.query {
 			if err := c.checkProperties(r, i, side, &o); err != nil || c.violated() {
-				return err
+				return agreed, err
 			}
 		}
 	}
-	return nil
+	return agreed, nil
 }
 
 // judgeReply reports that the last call of r has another outcome on a restored side, unless it would on any replica.

@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -31,10 +32,12 @@ func (t *trial) restoreTime(snapshot *call) int64 {
 type restored struct {
 	trial
 	outcome
-	// fields are its differences from the side that has saved. differs is set if they are more than layout.
-	fields  []gostate.Change
-	differs bool
+	// fields are its first differences from the side that has saved. lost names all that are more than layout.
+	fields []gostate.Change
+	lost   []string
 }
+
+func (r *restored) differs() bool { return len(r.lost) > 0 }
 
 // rules returns those for a comparison with the side that has saved.
 func (r *restored) rules() gostate.TwinOptions {
@@ -116,7 +119,10 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 	if err := c.compareRestored(side, &snapshot.outcome); err != nil {
 		return nil, err
 	}
-	if side.differs {
+	if err := c.noteRetention(saved.before(t.save), side); err != nil {
+		return nil, err
+	}
+	if side.differs() {
 		c.report(&difference{key: c.snapshotKey("field " + topField(side.fields[0].Field)), run: saved, at: t.save,
 			trial: t, fields: side.fields, warning: fieldWarning})
 	}
@@ -135,12 +141,12 @@ func (c *Checker) compareRestored(side *restored, saver *outcome) error {
 		found.List = nil
 	}
 	side.fields = append(found.List, variables...)
-	side.differs = len(variables) > 0 || found.Differ()
+	side.lost = fieldNames(&found, variables)
 	return err
 }
 
 // topField returns the first step of a path, or the whole name of a package variable.
 func topField(path string) string {
 	path, _, _ = strings.Cut(path, "[")
-	return path
+	return cmp.Or(path, "the state")
 }

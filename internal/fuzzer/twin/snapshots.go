@@ -100,7 +100,7 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 
 // continuationsFor returns the number of continuations that a side deserves.
 func (c *Checker) continuationsFor(side *restored) (n int) {
-	if !side.differs {
+	if !side.differs() {
 		return 0
 	}
 	for _, change := range side.fields {
@@ -194,7 +194,7 @@ func (c *Checker) try(r *run, t trial, lags []int) error {
 		if err != nil {
 			return err
 		}
-		if side != nil && (t.lag == 0 || side.differs || len(lags) <= maxExhaustive) {
+		if side != nil && (t.lag == 0 || side.differs() || len(lags) <= maxExhaustive) {
 			sides = append(sides, side)
 		}
 	}

@@ -2,7 +2,6 @@ package twin
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -53,19 +52,9 @@ func TestNondeterminismIsNotTheSnapshotsFault(t *testing.T) {
 }
 
 func TestSearchedSnapshot(t *testing.T) {
-	// search runs a sequence, after which the generator knows only one call.
-	search := func(c *Checker, calls, generated string) []Finding {
-		step := traceOf(t, c, generated).Step
-		step.Label = 0
-		findings, err := c.Snapshots(traceOf(t, c, calls), rand.New(rand.NewPCG(1, 2)),
-			func() sequence.Step { return step })
-		must(t, err)
-		return findings
-	}
-
 	t.Run("fields alone are a warning", func(t *testing.T) {
 		c := mixedChecker(t, "")
-		findings := search(c, "sum; remember (5); sum", "sum")
+		findings := searchSnapshots(t, c, "sum; remember (5); sum", "sum")
 		if len(findings) != 1 || !findings[0].Warning {
 			t.Fatalf("findings: %v", findings)
 		}
@@ -77,7 +66,7 @@ func TestSearchedSnapshot(t *testing.T) {
 
 	t.Run("a generated call shows a loss", func(t *testing.T) {
 		c := mixedChecker(t, "counter")
-		findings := search(c, "sum; fill (5); wait 1s; sum", `put ("z")`)
+		findings := searchSnapshots(t, c, "sum; fill (5); wait 1s; sum", `put ("z")`)
 		i := slices.IndexFunc(findings, func(f Finding) bool { return !f.Warning })
 		if i < 0 {
 			t.Fatalf("findings: %v", findings)

@@ -23,6 +23,7 @@ type Counts struct {
 	// restores counts the snapshots of changed states that were restored into new instances, and lagging into others.
 	restores, lagging uint64
 	callsAfterRestore uint64
+	retention         retention
 
 	// tooSlow counts the runs that have ended at one of Lockstep's limits.
 	tooSlow uint64
@@ -108,6 +109,7 @@ func (t Totals) Add(c *Checker) {
 	n.restores += other.restores
 	n.lagging += other.lagging
 	n.callsAfterRestore += other.callsAfterRestore
+	n.retention.add(&other.retention)
 	n.tooSlow += other.tooSlow
 	n.unreadable = cmp.Or(n.unreadable, other.unreadable)
 	n.addSkipped(other.skipped...)
@@ -136,6 +138,9 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 		}
 		if failOn.Has(sequence.ProblemSnapshots) && p.Pair {
 			passed, undecided = append(passed, v.restored()), cmp.Or(undecided, v.whyNoRestores())
+			if undecided == "" {
+				gaps = append(gaps, v.retentionGaps()...)
+			}
 		} else if failOn.Has(sequence.ProblemSnapshots) {
 			gaps = append(gaps, p.missingPair())
 		}
@@ -165,10 +170,10 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 	r.Summary += ". " + display.OneLine(summary)
 }
 
-// warned returns a clause for each warning of the program's twins.
+// warned returns a clause for each warning of the program's nondeterminism.
 func (p *Program) warned(warnings []*runner.Failure) (clauses []string) {
 	for _, w := range warnings {
-		if w.Problem.NeedsTwins() && w.Canister == p.Name {
+		if w.Problem == sequence.ProblemNondeterminism && w.Canister == p.Name {
 			reason, _, _ := strings.Cut(w.Reason, "; no ")
 			clauses = addNames(clauses, fmt.Sprintf("%s %s (see the warning)", w.Subject, reason))
 		}
@@ -247,6 +252,8 @@ func (v programVerdict) whyNoRestores() string {
 		return fmt.Sprintf("%s judged nothing: no snapshot of %s was restored after an update", flag, v.Name)
 	case v.callsAfterRestore == 0:
 		return fmt.Sprintf("%s judged nothing: no call of %s ran after a Restore", flag, v.Name)
+	case !v.replay: // one sequence may well change nothing but a cache
+		return v.whyNotRetained()
 	}
 	return ""
 }

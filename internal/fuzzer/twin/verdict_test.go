@@ -25,6 +25,8 @@ func TestVerdictSaysWhatWasCompared(t *testing.T) {
 			"Twins agreed in 1 sequence, of which 1 read map order and 1 read the clock", "State.members"}},
 		{name: "opaque", calls: "hide", failOn: nondeterminism, verdict: runner.Held,
 			want: []string{"was not compared (hidden: the target of its unsafe.Pointer)"}},
+		{name: "guesses", calls: "fill (5); heap; sized", failOn: nondeterminism, verdict: runner.Held, want: []string{
+			"guessed to be layout", "the order of a heap in containers.queue", "a binary tree in containers.other"}},
 		{name: "only queries", calls: "list", failOn: nondeterminism, verdict: runner.Undecided,
 			want: []string{"judged nothing"}},
 		{name: "a hidden source", calls: "sum", failOn: nondeterminism, hidden: []string{"map order"},
@@ -38,9 +40,7 @@ func TestVerdictSaysWhatWasCompared(t *testing.T) {
 			_, err := checker.Nondeterminism(traceOf(t, checker, c.calls))
 			must(t, err)
 
-			totals, result := Totals{}, &runner.Result{Verdict: runner.Held}
-			totals.Add(checker)
-			totals.Amend(checker.target, result, c.failOn)
+			result := verdictOf(checker, c.failOn)
 			if result.Verdict != c.verdict {
 				t.Errorf("the verdict is %s, want %s", result.Verdict, c.verdict)
 			}

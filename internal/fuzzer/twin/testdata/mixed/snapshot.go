@@ -49,6 +49,9 @@ func (s *State) Restore(r io.ReadCloser) error {
 	if err := json.Unmarshal(data, &from); err != nil {
 		return err
 	}
+	if s.bug == "keeps nothing" {
+		return nil
+	}
 	if s.bug != "merges" {
 		clear(s.values)
 	}
