@@ -66,6 +66,14 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 		return nil, err
 	}
 
+	// A program may have nothing to save yet. Raft then tries again later.
+	if o.result.Status == fsm.StatusRejected {
+		if isNew, err := c.isLikeNew(saved); isNew || err != nil {
+			c.Counts.refusedWhenNew = true
+			return nil, err
+		}
+	}
+
 	snapshot.outcome = o
 	if t.delay > 0 {
 		m.waitUntil(t.restoreTime(&snapshot))
@@ -78,6 +86,15 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 		return nil, nil
 	}
 	return saved, nil
+}
+
+// isLikeNew reports whether the calls of r have left the state as New made it, as refused updates do.
+func (c *Checker) isLikeNew(r *run) (bool, error) {
+	if !r.changesState() || c.first == nil {
+		return !r.changesState(), nil
+	}
+	changed, err := c.changedSinceNew(r.before(len(r.calls)), gostate.TwinOptions{})
+	return len(changed) == 0, err
 }
 
 // isTooLarge reports whether a call has met one of Lockstep's own limits on messages, which another Raft does not have.

@@ -87,3 +87,10 @@ func TestBothSidesGoOnAtTheTimeOfRestore(t *testing.T) {
 		t.Error("no Restore was delayed")
 	}
 }
+
+func TestSnapshotMayFailBeforeTheFirstChange(t *testing.T) {
+	c := mixedChecker(t, "not yet")
+	wantReplay(t, c, sequence.ProblemSnapshots, `delete ("a"); put ("a"); list`, "")
+	wantAll(t, verdictOf(c, snapshots).Summary, "Snapshot fails before the first change")
+	wantReplay(t, c, sequence.ProblemSnapshots, "remember (5)", "Snapshot fails after 1 step: nothing to save")
+}

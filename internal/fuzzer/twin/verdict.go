@@ -24,6 +24,8 @@ type Counts struct {
 	restores, lagging uint64
 	callsAfterRestore uint64
 	retention         retention
+	// refusedWhenNew is set if Snapshot has returned an error for a state that no update had changed.
+	refusedWhenNew bool
 
 	// tooSlow counts the runs that have ended at one of Lockstep's limits.
 	tooSlow uint64
@@ -110,6 +112,7 @@ func (t Totals) Add(c *Checker) {
 	n.lagging += other.lagging
 	n.callsAfterRestore += other.callsAfterRestore
 	n.retention.add(&other.retention)
+	n.refusedWhenNew = n.refusedWhenNew || other.refusedWhenNew
 	n.tooSlow += other.tooSlow
 	n.unreadable = cmp.Or(n.unreadable, other.unreadable)
 	n.addSkipped(other.skipped...)
@@ -284,6 +287,9 @@ func (v programVerdict) gaps() (clauses []string) {
 	if len(v.unstable) > 0 {
 		clauses = append(clauses, fmt.Sprintf("some replies of %s were not judged, since they depend on map order "+
 			"(see --fail-on %s)", listed(v.unstable), sequence.ProblemNondeterminism))
+	}
+	if v.refusedWhenNew {
+		clauses = append(clauses, v.Name+".Snapshot fails before the first change, which is allowed")
 	}
 	if v.tooSlow > 0 {
 		runs := display.Count(v.tooSlow, "run") + v.of

@@ -21,6 +21,9 @@ func (s *State) Snapshot(w io.Writer) error {
 	if s.bug == "refuses" && len(s.values) > 0 {
 		return errors.New("too much")
 	}
+	if s.bug == "not yet" && s.count == 0 {
+		return errors.New("nothing to save")
+	}
 	to := saved{Values: s.values, Count: s.count, Log: s.log}
 	if s.bug == "relative" && !s.started.IsZero() {
 		to.Age = s.Age()
