@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -81,8 +82,14 @@ func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
 // It returns whether later calls can still be compared, and then leaves the machine in the state of o.
 func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff) (goOn bool, err error) {
 	last := &r.calls[len(r.calls)-1]
-	if reply.likeness == reordered && (c.listing[last.export] || last.query && len(c.Local) > 0) {
+	if reply.likeness == reordered && c.listing[last.export] {
 		return true, nil
+	}
+	if reply.likeness == reordered && last.query {
+		if isLocal, err := c.orderIsLocal(&last.outcome, o, side.rules()); isLocal || err != nil {
+			c.Counts.unordered = addNames(c.Counts.unordered, c.goName(last.export))
+			return true, err
+		}
 	}
 
 	s, err := c.stability(r, side.save)
@@ -101,6 +108,26 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff
 			listing: s == reordered})
 	}
 	return goOn, c.original.Restore(o.state)
+}
+
+// orderIsLocal reports whether local fields explain that a query lists in another order in two states. They do if
+// nothing else differs, or if only they have lists with other elements in the same places.
+func (c *Checker) orderIsLocal(a, b *outcome, rules gostate.TwinOptions) (bool, error) {
+	if len(c.Local) == 0 {
+		return false, nil
+	}
+	replicated, err := c.diff(a, b, rules)
+	if err != nil {
+		return false, err
+	}
+	rules.WithLocal = true
+	all, err := c.diff(a, b, rules)
+
+	if !replicated.Differ() {
+		return all.Differ() || len(all.Guesses) > len(replicated.Guesses), err // or a local heap's layout
+	}
+	isReplaced := func(f gostate.ChangedField) bool { return f.Replaced }
+	return slices.ContainsFunc(all.Fields, isReplaced) && !slices.ContainsFunc(replicated.Fields, isReplaced), err
 }
 
 // stability runs r on twins in other orders, and returns how its last call fares. Restore fills maps in another order,

@@ -94,3 +94,17 @@ func TestSnapshotMayFailBeforeTheFirstChange(t *testing.T) {
 	wantAll(t, verdictOf(c, snapshots).Summary, "Snapshot fails before the first change")
 	wantReplay(t, c, sequence.ProblemSnapshots, "remember (5)", "Snapshot fails after 1 step: nothing to save")
 }
+
+func TestOnlyALocalListMayChangeItsOrder(t *testing.T) {
+	const join, enqueue = `join ("b"); join ("a"); `, `enqueue ("b"); enqueue ("a"); `
+	c := mixedChecker(t, "sorts")
+	for calls, want := range map[string]string{
+		join + "members":               "",
+		join + "remember (5); members": "",
+		enqueue + "queued":             "changes the reply of Queued",
+		join + enqueue + "queued":      "changes the reply of Queued",
+	} {
+		wantReplay(t, c, sequence.ProblemSnapshots, calls, want)
+	}
+	wantAll(t, verdictOf(c, snapshots).Summary, "another order in Members was guessed to come from local fields")
+}

@@ -34,6 +34,8 @@ type Counts struct {
 	skipped    []string
 	// unstable has the methods whose replies after a Restore were not compared, since they depend on an order.
 	unstable []string
+	// unordered has the queries whose order after a Restore was put down to local fields.
+	unordered []string
 	// telemetry has the libraries whose insides were not compared.
 	telemetry []string
 	// guesses has the differences that were taken for layout.
@@ -117,6 +119,7 @@ func (t Totals) Add(c *Checker) {
 	n.unreadable = cmp.Or(n.unreadable, other.unreadable)
 	n.addSkipped(other.skipped...)
 	n.unstable = addNames(n.unstable, other.unstable...)
+	n.unordered = addNames(n.unordered, other.unordered...)
 	n.guesses = addNames(n.guesses, other.guesses...)
 	n.telemetry = addNames(n.telemetry, other.telemetry...)
 }
@@ -287,6 +290,9 @@ func (v programVerdict) gaps() (clauses []string) {
 	if len(v.unstable) > 0 {
 		clauses = append(clauses, fmt.Sprintf("some replies of %s were not judged, since they depend on map order "+
 			"(see --fail-on %s)", listed(v.unstable), sequence.ProblemNondeterminism))
+	}
+	if len(v.unordered) > 0 {
+		clauses = append(clauses, "another order in "+listed(v.unordered)+" was guessed to come from local fields")
 	}
 	if v.refusedWhenNew {
 		clauses = append(clauses, v.Name+".Snapshot fails before the first change, which is allowed")

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log"
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -66,6 +67,10 @@ func (s *State) Restore(r io.ReadCloser) error {
 	if from.Age != 0 {
 		s.started = time.Now().Add(-from.Age)
 	}
+	if s.bug == "sorts" {
+		slices.Sort(s.log)
+		s.members = slices.Sorted(maps.Keys(s.values))
+	}
 	if s.bug == "logs" {
 		log.Print("restored")
 	}
@@ -87,3 +92,14 @@ func (s *State) InvariantIndexed() bool {
 	}
 	return true
 }
+
+// Join adds to a local list, and Enqueue to a replicated one.
+func (s *State) Join(key string) {
+	s.Put(key)
+	s.members = append(s.members, key)
+}
+
+func (s *State) Enqueue(key string) { s.log = append(s.log, key) }
+
+//lockstep:query
+func (s *State) Queued() []string { return s.log }
