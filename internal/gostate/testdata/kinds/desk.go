@@ -18,6 +18,7 @@ import (
 
 // desk has values whose changes are easy to miss.
 type desk struct {
+	Pair    any
 	Step    func()
 	Done    chan struct{}
 	Jobs    chan int
