@@ -1,6 +1,8 @@
 package fuzzer
 
 import (
+	"context"
+	"sync"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -10,6 +12,16 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
+
+// mixedModule builds the program of package twin's tests, as they do.
+var mixedModule = sync.OnceValues(func() (workload.Module, error) {
+	options := gopackage.Options{Twins: true, Cover: true}
+	built, err := gopackage.Build(context.Background(), "twin/testdata/mixed", options)
+	if err != nil {
+		return workload.Module{}, err
+	}
+	return workload.ParseModule("app", built.Wasm)
+})
 
 // Reflect takes the same edges for a map of any size.
 func TestSecondEntryOfAMapIsRewarded(t *testing.T) {
@@ -21,9 +33,7 @@ func TestSecondEntryOfAMapIsRewarded(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	built, err := gopackage.Build(t.Context(), "twin/testdata/mixed", gopackage.Options{Twins: true})
-	check(err)
-	m, err := workload.ParseModule("app", built.Wasm)
+	m, err := mixedModule()
 	check(err)
 
 	target := newTestTarget(t, testConfig{Steps: 100,
