@@ -53,8 +53,8 @@ const (
 		(func (export "canister_update f") (drop (call $call (i32.const 1))))`
 )
 
-// endlessSteps leaves room for the executions after which calls count as endless.
-const endlessSteps = 2 * runner.MaxDrain
+// endlessSteps leaves room for a rest, which drains the calls twice before it takes them for endless.
+const endlessSteps = 3 * runner.MaxDrain
 
 var checkTable = map[sequence.Problem]checkRows{
 	sequence.ProblemInvariant: {steps: 300,
