@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -194,6 +195,11 @@ func (w *worker) runSequence(work uint64, run func() error) error {
 // step applies s, and adds the sequence so far to the corpus if s reached new coverage. It skips steps that are not
 // applicable.
 func (w *worker) step(s sequence.Step) error {
+	// Such a wait would end the sequence, and a long one may have built a state that is still to be tested.
+	if s.Action == sequence.Wait && !w.CanWait(time.Duration(s.Number)) {
+		return nil
+	}
+
 	// The strategies that change an entry's last call resume from here.
 	if s.Action == sequence.Call && w.saves() {
 		w.beforeCall = new(w.Save())

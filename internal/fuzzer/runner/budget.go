@@ -33,7 +33,8 @@ const (
 	CreditShare = 2
 )
 
-// ErrCutShort ends a sequence whose next execution is too slow for the budget, or whose search has ended.
+// ErrCutShort ends a sequence whose next execution is too slow for the budget, whose clock would pass
+// LastTime, or whose search has ended.
 var ErrCutShort = errors.New("the sequence was cut short")
 
 // budget keeps slow canister code from dominating a search. It counts work, a deterministic estimate of CPU time, and

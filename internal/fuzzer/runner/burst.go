@@ -2,6 +2,7 @@ package runner
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -128,9 +129,12 @@ func (b *Burster) Call(m *Method, s sequence.Step) error {
 	return nil
 }
 
-// Wait applies s, a wait.
+// Wait applies s, a wait. It skips one that would pass LastTime.
 func (b *Burster) Wait(s sequence.Step) error {
-	b.r.Explorer.Wait(min(s.Number, LastTime-b.r.Explorer.Time()))
+	if !b.r.CanWait(time.Duration(s.Number)) {
+		return nil
+	}
+	b.r.Explorer.Wait(s.Number)
 	_, err := b.step(s, fsm.BurstCall{Word: metadata.BurstInvariants, MaxFuel: max(b.checkFuel, leastFuel)})
 	return err
 }

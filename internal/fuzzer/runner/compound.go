@@ -22,6 +22,8 @@ const (
 	maxTimerRounds   = 1000
 	eagerTimerRounds = 32
 	maxTimerGap      = 30 * 24 * time.Hour
+	// maxRestTime is about the time that these rounds give a frequent timer.
+	maxRestTime = maxTimerRounds * maxTimerGap
 )
 
 func (r *Runner) applyCompound(s *sequence.Step) error {
@@ -251,6 +253,8 @@ func (r *Runner) rest() error {
 			return err
 		}
 	}
+
+	began := r.Explorer.Time()
 	gap := time.Second
 	for round := 0; ; round++ {
 		if err := r.runTasks(); err != nil {
@@ -263,11 +267,21 @@ func (r *Runner) rest() error {
 		if err != nil || len(failed) == 0 {
 			return err
 		}
+
 		wait, more := r.UntilNextTask()
 		if round >= eagerTimerRounds {
 			wait, gap = max(wait, gap), min(2*gap, maxTimerGap)
 		}
-		if !more || round == maxTimerRounds {
+		clockEnds := more && !r.CanWait(wait) || !more && slices.ContainsFunc(r.Canisters, hasDistantTimer)
+
+		// A yearly timer reaches the end of the clock before its last round, but has had as long as a frequent one.
+		waited := time.Duration(r.Explorer.Time() - began)
+		hadItsTime := round == maxTimerRounds || round >= eagerTimerRounds && waited >= maxRestTime
+		if clockEnds && !hadItsTime {
+			return r.abandonRest(failed)
+		}
+
+		if !more || clockEnds || round == maxTimerRounds {
 			for _, f := range failed {
 				r.report(f)
 			}

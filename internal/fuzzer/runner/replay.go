@@ -23,6 +23,7 @@ type replayed struct {
 	executed uint64
 	// unfinished reports that calls between canisters were still outstanding at the end of the replay.
 	unfinished bool
+	outOfTime  bool  // see Replay.OutOfTime
 	unresolved []int // see Replay.Unresolved
 }
 
@@ -72,7 +73,9 @@ func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequenc
 	if f, failed := errors.AsType[*Counterexample](err); failed {
 		out.failure, err = f, nil
 	} else if err == ErrCutShort {
+		// A replay has no budget, so only an interrupt and the end of the clock cut it short.
 		err = ctx.Err()
+		out.outOfTime = err == nil
 	}
 	out.events, out.stats, out.executed, out.unfinished = n.end(out.failure), r.Stats, r.Executed, len(r.Flights) > 0
 	if t.Config.Private != "" {
@@ -121,7 +124,8 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 		result.Steps += out.executed
 		result.Replays = append(result.Replays, Replay{File: s.Name, Steps: len(s.Steps), Skipped: out.skipped,
 			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events,
-			Unanswered: t.unanswered(&out), Unresolved: out.unresolved, GoLines: t.goLines(s.Steps)})
+			Unanswered: t.unanswered(&out), Unresolved: out.unresolved, OutOfTime: out.outOfTime,
+			GoLines: t.goLines(s.Steps)})
 		if out.failure != nil {
 			f := t.Describe(out.failure)
 			f.File, f.Events, f.Account, f.Confirmed = s.Name, out.events, out.account, true

@@ -117,6 +117,8 @@ type Replay struct {
 	Failed  bool `json:"failed"`
 	// Unfinished reports that calls between canisters were still outstanding at the end of the replay.
 	Unfinished bool `json:"unfinished,omitempty"`
+	// OutOfTime reports that the replay ended early, because its clock would have passed LastTime.
+	OutOfTime bool `json:"out_of_time,omitempty"`
 	// Unanswered are the properties that had no answer in the final state.
 	Unanswered []string `json:"unanswered,omitempty"`
 	// Unresolved are the steps, counted from 1, that kept a saved value because a reference did not resolve.

@@ -225,9 +225,7 @@ func (r *Runner) applySimple(s *sequence.Step) (err error) {
 	case sequence.Call:
 		err = r.call(s)
 	case sequence.Wait:
-		r.Explorer.Wait(min(s.Number, LastTime-r.Explorer.Time()))
-		r.changedAll = true
-		r.narrator.waited(s)
+		err = r.wait(s)
 	case sequence.Timer, sequence.Heartbeat:
 		err = r.task(s)
 	case sequence.Stop, sequence.Start:
@@ -240,10 +238,6 @@ func (r *Runner) applySimple(s *sequence.Step) (err error) {
 	}
 	return r.stepped(s)
 }
-
-// LastTime is the latest simulated time that a search reaches, in nanoseconds since 1970: the year 2200. That leaves
-// the application room to add durations to the time without overflowing an int64.
-const LastTime = 7_258_118_400_000_000_000
 
 // stepped does the bookkeeping after a simple step: it counts the step, charges for new pages, frees unused ones if
 // that is due, and checks the invariants.

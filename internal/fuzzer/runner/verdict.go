@@ -206,6 +206,9 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		}
 		for _, p := range c.Properties {
 			title := wording.Method(c.Name + "." + p.Name)
+			if p.outOfTime {
+				note("%s was not judged in some sequences: a timer %s.", title, outOfTime)
+			}
 			if p.slow {
 				note("%s was too slow to answer in some states, which were not judged (%d of %d checks).", title,
 					p.Unknown, p.Unknown+p.Calls)
@@ -272,6 +275,10 @@ func (t *Target) undecided(r *Result) wording.Text {
 	if len(r.Violations) > 0 {
 		return wording.Format("%s, but a new machine without probes did not repeat it", r.Violations[0].Wording())
 	}
+	if i := slices.IndexFunc(r.Replays, func(p Replay) bool { return p.OutOfTime }); i >= 0 {
+		return wording.Format("%s %s", display.OneLine(r.Replays[i].File), outOfTime)
+	}
+
 	var updates, succeeded, invalid, upgrades, properties uint64
 	var unanswered []wording.Text
 	slow := false
