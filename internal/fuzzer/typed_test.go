@@ -80,7 +80,8 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 		for text, want := range map[string]string{
 			string(file): "held in 1 replayed sequence",
 			renamed: "held in 1 replayed sequence, but a reference in step 5 of saved.txt did not resolve, " +
-				"so the call used the saved value",
+				"so the call used the saved value, and the program refused 3 steps, first app.ship (rejected: " +
+				"invalid argument 1: uuid.UUID: invalid UUID length: 4) in step 5 of saved.txt",
 		} {
 			s, err := target.Parse("saved.txt", []byte(text))
 			if err != nil {

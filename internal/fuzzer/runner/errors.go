@@ -71,20 +71,26 @@ func (l errorTallies) mostCommon(m *Method, d *candid.Description) (common []Err
 	l = slices.Clone(l)
 	slices.SortStableFunc(l, func(a, b errorTally) int { return cmp.Compare(b.calls, a.calls) })
 	for _, e := range l[:min(len(l), shownErrors)] {
-		text := e.first.Status.String() + ": " + e.first.Text
-		if e.first.Status == fsm.StatusReplied {
-			text = "replied: "
-			if callresult.Of(e.first.Status.String(), e.first.Reply, nil) == callresult.ErrorReply {
-				text = "Err: "
-			}
-			text += calltext.Reply(m.Export, e.first.Reply, d)
-		}
-		if text = display.OneLine(display.Shortened(text)); e.varies {
+		text := errorResultText(m, d, &e.first)
+		if e.varies {
 			text += " and similar"
 		}
 		common = append(common, ErrorCount{Text: text, Calls: e.calls})
 	}
 	return common
+}
+
+// errorResultText describes the result of a failed call of m in one short line. d declares m, or is nil.
+func errorResultText(m *Method, d *candid.Description, r *fsm.Result) string {
+	text := r.Status.String() + ": " + r.Text
+	if r.Status == fsm.StatusReplied {
+		text = "replied: "
+		if callresult.Of(r.Status.String(), r.Reply, nil) == callresult.ErrorReply {
+			text = "Err: "
+		}
+		text += calltext.Reply(m.Export, r.Reply, d)
+	}
+	return display.OneLine(display.Shortened(text))
 }
 
 // errorKind returns the kind of the failed call's result r. If that is a reply, s.parts must hold its parts. The kind

@@ -34,7 +34,7 @@ func (r *Runner) Resolve(s *sequence.Step) {
 func (r *Result) unresolvedClause() string {
 	for _, p := range r.Replays {
 		if len(p.Unresolved) > 0 {
-			return fmt.Sprintf(", but a reference in step %d of %s did not resolve, so the call used the saved value",
+			return fmt.Sprintf("a reference in step %d of %s did not resolve, so the call used the saved value",
 				p.Unresolved[0], display.OneLine(p.File))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // replayed is the outcome of one sequence on a new machine.
@@ -22,9 +23,11 @@ type replayed struct {
 	stats    *Stats
 	executed uint64
 	// unfinished reports that calls between canisters were still outstanding at the end of the replay.
-	unfinished bool
-	outOfTime  bool  // see Replay.OutOfTime
-	unresolved []int // see Replay.Unresolved
+	unfinished   bool
+	outOfTime    bool  // see Replay.OutOfTime
+	unresolved   []int // see Replay.Unresolved
+	refused      []int // see Replay.Refused
+	firstRefusal wording.Text
 }
 
 // newNarratedRunner returns a runner that describes its steps, with the canisters' output.
@@ -64,6 +67,9 @@ func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequenc
 		// A saved sequence that ends in an upgrade is about that upgrade.
 		r.upgradeAsked = only == nil && i == len(s.Steps)-1 && !s.FailOn.Has(sequence.ProblemState)
 		r.onUnresolved = func() { out.unresolved = append(out.unresolved, i+1) }
+		r.Stats.onRefusal = func(center int, result *fsm.Result) {
+			out.noteRefusal(t, min(i+1, len(s.Steps)), center, result) // the final rest is no step of the file
+		}
 		if err = r.Apply(steps[i]); err == ErrSkipped {
 			n.skipped(lines[i])
 			out.skipped, err = out.skipped+1, nil
@@ -125,7 +131,7 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 		result.Replays = append(result.Replays, Replay{File: s.Name, Steps: len(s.Steps), Skipped: out.skipped,
 			Failed: out.failure != nil, Unfinished: out.unfinished && out.failure == nil, Events: out.events,
 			Unanswered: t.unanswered(&out), Unresolved: out.unresolved, OutOfTime: out.outOfTime,
-			GoLines: t.goLines(s.Steps)})
+			Refused: out.refused, firstRefusal: out.firstRefusal, GoLines: t.goLines(s.Steps)})
 		if out.failure != nil {
 			f := t.Describe(out.failure)
 			f.File, f.Events, f.Account, f.Confirmed = s.Name, out.events, out.account, true

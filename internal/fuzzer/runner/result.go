@@ -121,11 +121,15 @@ type Replay struct {
 	OutOfTime bool `json:"out_of_time,omitempty"`
 	// Unanswered are the properties that had no answer in the final state.
 	Unanswered []string `json:"unanswered,omitempty"`
+	// Refused are the steps, counted from 1, in which a user's call or an upgrade ended without success.
+	Refused []int `json:"refused,omitempty"`
 	// Unresolved are the steps, counted from 1, that kept a saved value because a reference did not resolve.
 	Unresolved []int   `json:"unresolved,omitempty"`
 	Events     []Event `json:"events"`
 	// GoLines are the steps in the terms of Go packages, or nil if there is none.
 	GoLines []string `json:"-"`
+
+	firstRefusal wording.Text // the method and the result of Refused[0]
 }
 
 // CanisterResult describes how well one canister was tested.

@@ -70,6 +70,8 @@ type Stats struct {
 	kind        []byte
 	// missing is the first result of callresult.Missing, or "".
 	missing string
+	// onRefusal, if not nil, receives each result that is no success.
+	onRefusal func(center int, r *fsm.Result)
 }
 
 func NewStats(t *Target) *Stats {
@@ -152,6 +154,9 @@ func (s *Stats) answered(center int, r *fsm.Result) {
 		c.Why = why
 	}
 	c.errors.add(s.errorKind(r), r, 1, false)
+	if s.onRefusal != nil {
+		s.onRefusal(center, r)
+	}
 }
 
 func (s *Stats) upgraded(a *App, r *fsm.Result) { s.answered(a.upgrades, r) }

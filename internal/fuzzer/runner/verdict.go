@@ -148,6 +148,11 @@ func (r *Result) reservations(last wording.Text) wording.Text {
 	if len(last) > 0 {
 		all = append(all, last)
 	}
+	return butClause(all)
+}
+
+// butClause joins reservations to the end of a sentence.
+func butClause(all []wording.Text) wording.Text {
 	if len(all) == 0 {
 		return nil
 	}
@@ -252,7 +257,8 @@ func (r *Result) held(failing wording.Text) wording.Text {
 	}
 	work := wording.Format("%s%s", display.Count(r.Steps, "step"), r.reservations(failing))
 	if r.Replays != nil {
-		work = wording.Verbatim(display.Count(uint64(len(r.Replays)), "replayed sequence") + r.unresolvedClause())
+		work = wording.Format("%s%s", display.Count(uint64(len(r.Replays)), "replayed sequence"),
+			r.replayReservations())
 	}
 	if properties == 0 {
 		return wording.Format("no upgrade failed in %s. The application was not judged: it has no property", work)

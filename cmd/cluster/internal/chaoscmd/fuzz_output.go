@@ -366,6 +366,10 @@ func replayText(p *runner.Replay) string {
 		text += fmt.Sprintf("; references did not resolve in %s, first in step %d",
 			display.Count(uint64(len(p.Unresolved)), "step"), p.Unresolved[0])
 	}
+	if len(p.Refused) > 0 {
+		text += fmt.Sprintf("; the program refused %s, first step %d", display.Count(uint64(len(p.Refused)), "step"),
+			p.Refused[0])
+	}
 	if p.Unfinished {
 		text += "; the application's calls did not end"
 	}
