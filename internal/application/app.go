@@ -122,6 +122,7 @@ func (a *App) configure() error {
 		return err
 	}
 	a.warnOfUnknownCommands()
+	a.warnOfSnapshotPairs()
 	return a.readMessages()
 }
 

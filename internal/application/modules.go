@@ -165,6 +165,19 @@ func (a *App) warnOfUnknownCommands() {
 	}
 }
 
+// warnOfSnapshotPairs names the methods that clients can call, but that generated calls leave out.
+func (a *App) warnOfSnapshotPairs() {
+	for _, m := range a.Modules {
+		var names []string
+		for _, export := range m.SnapshotPair {
+			names = append(names, m.Name+"."+cmp.Or(m.GoMethods[export], export))
+		}
+		if len(names) > 0 && !a.Spec.HasMessages() {
+			a.Warn("the clients do not call " + strings.Join(names, " or ") + ": see cluster fuzz --fail-on snapshots")
+		}
+	}
+}
+
 // giveArguments gives those of modules that are the user's their install arguments, and the environment variables that
 // hold the canisters' principals. principals maps every canister's name to its principal.
 func (a *App) giveArguments(modules []workload.Module, principals map[string]string) error {

@@ -23,6 +23,7 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 		}
 		if r.Replays == nil {
 			a.addUnknownCommands(r)
+			t.addUncalledPair(r, a)
 		}
 	}
 	if r.Violations == nil {
@@ -36,6 +37,21 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 	if total.missing != "" && r.Verdict != Violation {
 		r.Verdict, r.Summary = Undecided, total.missing
 	}
+}
+
+// addUncalledPair notes that the search has left out the Snapshot and Restore of a, although clients can call them.
+func (t *Target) addUncalledPair(r *Result, a *App) {
+	if len(a.SnapshotPair) == 0 || len(t.Config.Calls) > 0 || t.Config.FailOn.Has(sequence.ProblemSnapshots) {
+		return
+	}
+
+	var names []wording.Text
+	for _, export := range a.SnapshotPair {
+		names = append(names, wording.Method(sequence.MethodText(a.Name, export)))
+	}
+	r.uncalled = append(r.uncalled, names...)
+	r.addNote(wording.Format("To test %s, use --fail-on snapshots, or name the calls with --call and --query.",
+		wording.Join(names, " and ")))
 }
 
 func (a *App) result(total *Stats, coverage Coverage) CanisterResult {
@@ -142,6 +158,9 @@ func (r *Result) reservations(last wording.Text) wording.Text {
 		all = append(all, wording.Words("an upgrade was refused"))
 	}
 
+	if len(r.uncalled) > 0 {
+		all = append(all, wording.Format("no call of %s was generated", wording.Join(r.uncalled, " or ")))
+	}
 	if len(r.unknown) > 0 {
 		all = append(all, wording.Format("%s got random bytes for commands", wording.Join(r.unknown, ", ")))
 	}
