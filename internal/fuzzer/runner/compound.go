@@ -49,7 +49,7 @@ func (r *Runner) part(s sequence.Step, apply func(*sequence.Step) error) error {
 	}
 	r.narrator.part()
 	err := apply(&s)
-	if _, failed := err.(*Counterexample); r.Expand && (err == nil || failed) {
+	if r.Expand && tookEffect(err) {
 		r.Trace = r.Trace.Then(s)
 	}
 	if err == ErrSkipped {
@@ -264,8 +264,11 @@ func (r *Runner) rest() error {
 			return r.reportEndless()
 		}
 		failed, err := r.checkAtRest()
-		if err != nil || len(failed) == 0 {
+		if err != nil {
 			return err
+		}
+		if len(failed) == 0 {
+			return r.verdict()
 		}
 
 		wait, more := r.UntilNextTask()

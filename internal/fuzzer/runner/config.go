@@ -60,5 +60,8 @@ type Canister struct {
 
 // IsViolation reports whether p counts as a violation rather than a warning.
 func (c *Config) IsViolation(p sequence.Problem) bool {
+	if p == sequence.ProblemSlowProperty {
+		return false
+	}
 	return !slices.Contains(sequence.Warnings, p) || c.FailOn.Has(p)
 }

@@ -5,7 +5,7 @@
 //	            │         │ runs it (simple.go, compound.go) within a budget (budget.go)
 //	            │         │ counts its result (stats.go, errors.go, refusal.go)
 //	            │         │ describes it, in a replay (narrate.go)
-//	            │         ▼ checks properties and warnings (judge.go, answers.go, fields.go, memory.go)
+//	            │         ▼ checks properties and warnings (judge.go, answers.go, fields.go, memory.go, slow.go)
 //	            │       nil, ErrSkipped, ErrCutShort, or a Counterexample
 //	            ▼
 //	          Target.Replay (replay.go), Target.Summarize (verdict.go) ─▶ Result

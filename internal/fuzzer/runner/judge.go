@@ -58,6 +58,8 @@ type judge struct {
 	// passed to warn when the step is over and its trace is known.
 	found  *Counterexample
 	warned []*Counterexample
+	// inSlowState is set if the current step ends the sequence because a property is too slow (see slow.go).
+	inSlowState bool
 }
 
 // report records a failure in the current step.
@@ -73,27 +75,41 @@ func (j *judge) report(f *Counterexample) {
 	}
 }
 
-// verdict returns the failure that ends the sequence, or nil.
+// verdict returns the failure that ends the sequence, errSlowState, or nil.
 func (j *judge) verdict() error {
-	if j.found == nil {
-		return nil
+	switch {
+	case j.found != nil:
+		return j.found
+	case j.inSlowState:
+		return errSlowState
 	}
-	return j.found
+	return nil
+}
+
+// tookEffect reports whether a step that has returned err belongs in the trace.
+func tookEffect(err error) bool {
+	_, failed := err.(*Counterexample)
+	return err == nil || failed || err == errSlowState
 }
 
 // conclude finishes a step that returned err. It attaches the sequence so far to the step's failures, passes the
-// warnings to r.Warn, and returns err.
+// warnings to r.Warn, and returns the error for the runner's user.
 func (r *Runner) conclude(err error) error {
-	f, failed := err.(*Counterexample)
-	if failed {
+	if f, failed := err.(*Counterexample); failed {
 		f.Trace = r.Trace
 	}
 	for _, w := range r.warned {
-		if w.Trace = r.Trace; err == nil || failed {
+		w.Trace = r.Trace
+		if tookEffect(err) {
 			r.Warn(w)
 		}
 	}
+
 	r.found, r.warned = nil, r.warned[:0]
+	r.inSlowState = false
+	if err == errSlowState {
+		return ErrCutShort
+	}
 	return err
 }
 
@@ -171,23 +187,27 @@ var propertyArg = []byte(appproperty.Arg)
 // query may have been skipped, or have had no usable answer, which is counted in Counts.Unknown.
 func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, error) {
 	k, count := Key{problem, p.Canister, p.Name}, &r.Stats.Centers[p.Center]
+	query := fsm.Query{Canister: p.Canister, Method: p.Name, Arg: propertyArg, Caller: r.Owner()}
+	if r.only != nil && *r.only == slowKey(p) {
+		return nil, r.checkSpeed(p, query)
+	}
 	if r.only != nil && *r.only != k && problem != sequence.ProblemAtRest {
 		return nil, nil
 	}
 
-	// A property that is too slow to answer would otherwise take all of the search's time.
-	if count.unanswered && r.Paused(p.Center) {
+	// A property that is too slow in many states would otherwise take all of the search's time.
+	if count.unanswered && count.oftenSlow() && r.Paused(p.Center) {
 		count.Unknown++
 		return nil, nil
 	}
 
-	result, err := r.ask(p, fsm.Query{Canister: p.Canister, Method: p.Name, Arg: propertyArg, Caller: r.Owner()})
+	result, err := r.ask(p, query)
 	if err != nil && !errors.Is(err, ErrCutShort) {
 		return nil, err
 	}
 	verdict, reason := appproperty.Judge(result)
 	if err != nil || result.Status == fsm.StatusOutOfFuel {
-		count.slow = true
+		r.noteSlowState(p)
 	}
 
 	if verdict == appproperty.Fails && r.mayCallStopped(p) {

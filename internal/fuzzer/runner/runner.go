@@ -185,7 +185,7 @@ func (r *Runner) ReleaseOf(c *fsm.ExploredCanister) *Release {
 }
 
 // Apply applies a step, and returns a violation as a *Counterexample. It appends the step to the trace unless there is
-// another error, such as ErrSkipped or ErrCutShort. A step without a label gets a new one.
+// another error, such as ErrSkipped or ErrCutShort (but see errSlowState). A step without a label gets a new one.
 func (r *Runner) Apply(s sequence.Step) error {
 	if s.Label == 0 {
 		s.Label = r.Labels + 1
@@ -207,9 +207,8 @@ func (r *Runner) Apply(s sequence.Step) error {
 
 	// The parts of an expanded repetition are in the trace already. An upgrade or a rest does more than its parts, so
 	// it is added after them.
-	_, failed := err.(*Counterexample)
 	expanded := r.Expand && s.Times > 0
-	if (err == nil || failed) && !expanded {
+	if tookEffect(err) && !expanded {
 		r.Trace = r.Trace.Then(s)
 	}
 	return r.conclude(err)

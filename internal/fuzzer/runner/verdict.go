@@ -158,6 +158,11 @@ func (r *Result) reservations(last wording.Text) wording.Text {
 		all = append(all, wording.Words("an upgrade was refused"))
 	}
 
+	for _, f := range r.Warnings {
+		if f.Problem == sequence.ProblemSlowProperty {
+			all = append(all, wording.Format("%s was too slow in some states", f.SubjectWording()))
+		}
+	}
 	if len(r.uncalled) > 0 {
 		all = append(all, wording.Format("no call of %s was generated", wording.Join(r.uncalled, " or ")))
 	}

@@ -24,6 +24,10 @@ const (
 // violation, since no sequence shows it.
 const ProblemNeverSucceeded Problem = "never-succeeded"
 
+// ProblemSlowProperty is the warning of a state in which a property was too slow for a search. It is never a
+// violation, since it depends on the search's budget.
+const ProblemSlowProperty Problem = "slow-property"
+
 // Warnings lists the problems that are violations only if Config.FailOn names them.
 var Warnings = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls, ProblemState, ProblemNondeterminism,
 	ProblemSnapshots}

@@ -22,6 +22,10 @@ func Warning(ctx context.Context, r *runner.Runner, f *runner.Counterexample) (_
 
 	// Allow extra work for about four replays of the sequence, in case it is long.
 	work := warningWork + min(4*runner.StepWork*uint64(f.Trace.Size()), violationWork/8)
+	if f.Problem == sequence.ProblemSlowProperty {
+		// Each candidate that is still slow uses up the property's allowance.
+		work += violationWork / 16
+	}
 	if f.Problem == sequence.ProblemCalls {
 		// Endless calls need the larger budget: each replay makes MaxDrain deliveries.
 		work = violationWork
