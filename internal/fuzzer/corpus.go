@@ -82,6 +82,20 @@ func (s *search) saveCorpus() error {
 	return nil
 }
 
+// samples returns the workload, and sequences that together reach all code that the search has reached. Short ones come
+// first.
+func (s *search) samples() runner.Samples {
+	samples := runner.Samples{Given: [][]sequence.Step{s.workers[0].base.Trace.Steps()}}
+	for _, w := range s.workers {
+		samples.Generated = append(samples.Generated, w.latest, w.Trace) // without guidance there are no entries
+		for _, e := range w.corpus {
+			samples.Generated = append(samples.Generated, e.trace)
+		}
+	}
+	slices.SortStableFunc(samples.Generated, func(a, b *sequence.Trace) int { return a.Size() - b.Size() })
+	return samples
+}
+
 // entry is a sequence in the corpus. Its last step reached new coverage.
 type entry struct {
 	trace *sequence.Trace

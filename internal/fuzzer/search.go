@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
@@ -91,6 +92,9 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	for _, w := range s.workers {
 		total.Add(w.Stats)
 		result.CutShort += w.Cut
+	}
+	if err := t.FindDecoded(fsm.Config{Engine: s.engine}, total, s.samples()); err != nil {
+		return nil, err
 	}
 	compared := s.twinTotals()
 	if err := s.saveCorpus(); err != nil {

@@ -174,6 +174,13 @@ func (a *App) countsOf(m *Method, total *Stats) NamedCounts {
 		n.add(&total.Centers[m.Center])
 		n.invalidPassed += total.Centers[m.Center].Passed()
 	}
+	switch {
+	case n.decoded:
+		n.invalidPassed = 0
+	case a.Last.takesUnknownCommands(m):
+		n.invalidPassed = n.Passed()
+	}
+
 	n.Why, n.Errors = display.OneLine(display.Shortened(n.Why)), n.errors.mostCommon(m, a.Interface)
 	return n
 }
@@ -195,9 +202,10 @@ func (r *Result) failingCommands() string {
 	return fmt.Sprintf("%d of %d kinds of command never succeeded", never, all)
 }
 
-// failingCommands returns the kinds of commands that never succeeded, although others of the method did.
+// failingCommands returns the kinds of commands that never succeeded, although others of the method did. It returns
+// none if only the user's own commands succeeded, since their kinds are not known.
 func (n *NamedCounts) failingCommands() []NamedCounts {
-	if n.Succeeded == 0 {
+	if n.Succeeded == 0 || n.decoded {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(n.Commands), func(kind NamedCounts) bool { return kind.Succeeded > 0 })
@@ -226,9 +234,12 @@ func (r *Runner) encodedValues(reply []byte) []byte {
 }
 
 // addUnknownCommands notes the methods whose commands the search could not generate.
-func (a *App) addUnknownCommands(r *Result) {
+func (a *App) addUnknownCommands(r *Result, total *Stats) {
 	for _, m := range a.Last.Methods {
 		name := sequence.MethodText(a.Name, m.Name)
+		if m.kinds != nil && total.Centers[m.Center].decoded {
+			r.onlyGiven = append(r.onlyGiven, wording.Method(name))
+		}
 		if advice := a.Last.Commands[m.Name].Advice(name); advice != "" && len(m.Args) == 0 {
 			r.unknown = append(r.unknown, wording.Method(name))
 			r.addNote(wording.Within(advice, wording.Method(name)))

@@ -57,11 +57,12 @@ type Result struct {
 	// Terms word the text and the page for a user with Go packages.
 	Terms goterms.Terms `json:"-"`
 
-	summary  wording.Text   // the parts of Summary
-	notes    wording.Book   // those of Notes
-	leftOut  []string       // the methods of Go packages that no message can call
-	uncalled []wording.Text // their Snapshot and Restore, unless these were tested
-	unknown  []wording.Text // those whose commands have a type that was not found
+	summary   wording.Text   // the parts of Summary
+	notes     wording.Book   // those of Notes
+	leftOut   []string       // the methods of Go packages that no message can call
+	uncalled  []wording.Text // their Snapshot and Restore, unless these were tested
+	unknown   []wording.Text // those whose commands have a type that was not found
+	onlyGiven []wording.Text // those that accepted the user's commands, but no generated one
 }
 
 // Wording returns Summary with its parts. What was appended to Summary is verbatim.

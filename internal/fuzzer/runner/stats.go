@@ -32,6 +32,7 @@ type Counts struct {
 	unanswered bool // the last check of a property got no answer
 	slow       bool // a check of the property ran out of fuel or was cut short
 	outOfTime  bool // the clock ended before the timers could make the property true
+	decoded    bool // bytes that Lockstep has not encoded were a command (see decoded.go)
 	compared   bool // the answer of a query, or all fields, were compared across an upgrade
 
 	// notCompared and inHook are from the first witness.Finding of an upgrade that has them.
@@ -46,6 +47,7 @@ func (c *Counts) add(other *Counts) {
 	c.Served, c.Unknown, c.declined = c.Served+other.Served, c.Unknown+other.Unknown, c.declined+other.declined
 	c.slow, c.compared = c.slow || other.slow, c.compared || other.compared
 	c.outOfTime = c.outOfTime || other.outOfTime
+	c.decoded = c.decoded || other.decoded
 	c.notCompared = cmp.Or(c.notCompared, other.notCompared)
 	c.inHook = cmp.Or(c.inHook, other.inHook)
 	if c.Why == "" {

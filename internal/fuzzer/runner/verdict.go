@@ -22,7 +22,7 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 			r.leftOut = append(r.leftOut, a.Name+"."+name)
 		}
 		if r.Replays == nil {
-			a.addUnknownCommands(r)
+			a.addUnknownCommands(r, total)
 			t.addUncalledPair(r, a)
 		}
 	}
@@ -168,6 +168,9 @@ func (r *Result) reservations(last wording.Text) wording.Text {
 	}
 	if len(r.unknown) > 0 {
 		all = append(all, wording.Format("%s got random bytes for commands", wording.Join(r.unknown, ", ")))
+	}
+	if len(r.onlyGiven) > 0 {
+		all = append(all, wording.Format("only your own commands succeeded in %s", wording.Join(r.onlyGiven, ", ")))
 	}
 	if len(last) > 0 {
 		all = append(all, last)
@@ -330,12 +333,16 @@ func (t *Target) undecided(r *Result) wording.Text {
 	}
 	ticks := slices.ContainsFunc(t.Apps, func(a *App) bool { return a.Ticks })
 	steps := display.Count(r.Steps, "step")
+	onlyInvalid := r.Replays == nil && succeeded > 0 && succeeded == invalid // a program may skip what it does not know
 	switch {
 	case r.Interrupted:
 		return wording.Format("interrupted after %s without a violation", steps)
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
 		return wording.Format("no update succeeded in %s", steps)
-	case r.Replays == nil && succeeded > 0 && succeeded == invalid: // a program may ignore what it does not know
+	case onlyInvalid && len(r.unknown) > 0 && r.failingCommands() == "":
+		return wording.Format("no command was decoded in %s: %s got random bytes, and their contents had no effect. "+
+			"Give commands with --call or --workload", steps, wording.Join(r.unknown, ", "))
+	case onlyInvalid:
 		return wording.Format("no kind of command succeeded in %s%s", steps, r.failingAdvice())
 	case slices.ContainsFunc(r.Replays, func(p Replay) bool { return p.Steps > 0 && p.Skipped == p.Steps }):
 		return wording.Words("no step of a sequence applied")

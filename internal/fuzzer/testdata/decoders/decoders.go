@@ -1,0 +1,57 @@
+// Package decoders has updates whose commands the search cannot generate.
+package decoders
+
+import (
+	"encoding/asn1"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"hash/crc32"
+)
+
+type Store struct {
+	index   uint64
+	applied int
+	last    string
+}
+
+func New() *Store { return &Store{} }
+
+func (s *Store) InvariantCounted() bool { return s.applied >= 0 }
+
+// Skip ignores all that it cannot decode, after some bookkeeping.
+func (s *Store) Skip(index uint64, data []byte) {
+	s.index = index
+	s.applied += len(data)
+
+	var c struct{ Node, Zone string }
+	if _, err := asn1.Unmarshal(data, &c); err == nil {
+		s.last = c.Node
+	}
+}
+
+// Keep stores opaque bytes, whether or not they decode.
+func (s *Store) Keep(data []byte) {
+	if _, err := asn1.Unmarshal(data, &s.last); err != nil {
+		s.last = string(data)
+	}
+}
+
+// Parse has a format that random bytes can meet.
+func (s *Store) Parse(data []byte) {
+	if len(data) > 0 && data[0]%4 == 1 {
+		s.applied++
+	}
+}
+
+// Framed takes a checksum and JSON.
+func (s *Store) Framed(data []byte) error {
+	if len(data) < 4 || binary.BigEndian.Uint32(data) != crc32.ChecksumIEEE(data[4:]) {
+		return errors.New("bad checksum")
+	}
+
+	var c struct{ Key string }
+	err := json.Unmarshal(data[4:], &c)
+	s.last = c.Key
+	return err
+}
