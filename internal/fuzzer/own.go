@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosymbol"
@@ -58,6 +59,14 @@ func newOwnEdges(m *canister.Module) *ownEdges {
 }
 
 func (c *ownCoverage) reset() { c.novelty, c.executions, c.path, c.depth = nothingNew, 0, 0, 0 }
+
+// lastPath is the runner's Stats.LastPath. Of a repeated call, only the first path is known.
+func (c *ownCoverage) lastPath() runner.Path {
+	if c.executions != 1 {
+		return runner.Path{}
+	}
+	return runner.Path{ID: c.path, Depth: c.depth}
+}
 
 // Observe implements canister.Observer.
 func (c *ownCoverage) Observe(m *canister.Module, t program.Trace) {

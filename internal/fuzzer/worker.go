@@ -101,6 +101,7 @@ func (s *search) newWorker(index int) (*worker, error) {
 	w.Warn = w.noteWarning
 	w.Kept = w.savedStates
 	w.Ended = w.sequenceEnded
+	w.Stats.LastPath = w.own.lastPath
 
 	w.generator = &generator{valuer: newValuer(w.Runner, rand.New(rand.NewPCG(s.options.Seed, uint64(index))))}
 	w.generator.findCallers()

@@ -181,6 +181,7 @@ func (a *App) countsOf(m *Method, total *Stats) NamedCounts {
 		n.invalidPassed = n.Passed()
 	}
 
+	n.progress = a.progressOf(m, &n.Counts)
 	n.Why, n.Errors = display.OneLine(display.Shortened(n.Why)), n.errors.mostCommon(m, a.Interface)
 	return n
 }

@@ -166,6 +166,7 @@ type NamedCounts struct {
 
 	// invalidPassed is the part of Passed that had invalid bytes or an unknown kind of command.
 	invalidPassed uint64
+	progress      progress
 }
 
 // Sentence returns a one-line description of the failure that includes the length of the failing sequence.

@@ -29,6 +29,7 @@ type Counts struct {
 	// declined counts the calls whose reply only looked like a refusal (see refusals).
 	declined   uint64
 	errors     errorTallies
+	attempts   attempts
 	unanswered bool // the last check of a property got no answer
 	slow       bool // a check of the property ran out of fuel or was cut short
 	outOfTime  bool // the clock ended before the timers could make the property true
@@ -53,6 +54,7 @@ func (c *Counts) add(other *Counts) {
 	if c.Why == "" {
 		c.Why = other.Why
 	}
+	c.attempts.merge(&other.attempts)
 	for _, e := range other.errors {
 		c.errors.add([]byte(e.kind), &e.first, e.calls, e.varies)
 	}
@@ -72,6 +74,8 @@ type Stats struct {
 	kind        []byte
 	// missing is the first result of callresult.Missing, or "".
 	missing string
+	// LastPath, if not nil, returns the path of the call that has just ended, or the zero Path if that is not known.
+	LastPath func() Path
 	// onRefusal, if not nil, receives each result that is no success.
 	onRefusal func(center int, r *fsm.Result)
 }
@@ -155,7 +159,12 @@ func (s *Stats) answered(center int, r *fsm.Result) {
 	if c.Why == "" {
 		c.Why = why
 	}
-	c.errors.add(s.errorKind(r), r, 1, false)
+
+	kind := s.errorKind(r)
+	c.errors.add(kind, r, 1, false)
+	if s.LastPath != nil && c.Succeeded == 0 {
+		c.attempts.add(s.LastPath(), kind, r)
+	}
 	if s.onRefusal != nil {
 		s.onRefusal(center, r)
 	}

@@ -77,8 +77,8 @@ func (a *App) result(total *Stats, coverage Coverage) CanisterResult {
 	return c
 }
 
-// NeverSucceeded returns the methods of which no call by a user or a canister has succeeded, updates first. Their names
-// are CANISTER.METHOD.
+// NeverSucceeded returns the methods of which no call by a user or a canister has succeeded, updates first, beginning
+// with the one that the others wait for. Their names are CANISTER.METHOD.
 func (r *Result) NeverSucceeded() []NamedCounts {
 	var updates, queries []NamedCounts
 	for _, c := range r.Canisters {
@@ -96,7 +96,12 @@ func (r *Result) NeverSucceeded() []NamedCounts {
 			}
 		}
 	}
-	return append(updates, queries...)
+
+	all := append(updates, queries...)
+	if i := obstacle(all); i > 0 {
+		return slices.Concat(all[i:i+1], all[:i], all[i+1:])
+	}
+	return all
 }
 
 // failingUpdates returns a clause such as "2 of 9 updates never succeeded". It returns "" if all did, and for a replay,
@@ -120,9 +125,26 @@ func (r *Result) failingUpdates() string {
 		clause(", and ", r.failingCommands())
 }
 
-// failingAdvice returns the end of a sentence about updates that never succeeded: their commonest error, and what to
-// try.
+const argumentsAdvice = "Give valid arguments with --call, or prepare a state with --workload"
+
+// obstacleAdvice is like failingAdvice, but returns nothing unless one update stands out as the cause.
+func (r *Result) obstacleAdvice() wording.Text {
+	failing := r.NeverSucceeded()
+	i := obstacle(failing)
+	if i < 0 {
+		return nil
+	}
+	return wording.Format(". The likely obstacle is %s (%s). "+argumentsAdvice,
+		wording.Titled(failing[i].Name), wording.Answer(failing[i].progress.text))
+}
+
+// failingAdvice returns the end of a sentence about updates that never succeeded: the likely cause or else their
+// commonest error, and what to try.
 func (r *Result) failingAdvice() wording.Text {
+	if advice := r.obstacleAdvice(); advice != nil {
+		return advice
+	}
+
 	var commonest ErrorCount
 	var method string
 	for _, m := range r.NeverSucceeded() {
@@ -134,7 +156,7 @@ func (r *Result) failingAdvice() wording.Text {
 	if method == "" {
 		return wording.Words(". Search for longer, or name the calls with --call")
 	}
-	return wording.Format(", most often %s (%s). Give valid arguments with --call, or prepare a state with --workload",
+	return wording.Format(", most often %s (%s). "+argumentsAdvice,
 		wording.Titled(method), wording.Answer(commonest.Text))
 }
 
@@ -338,7 +360,7 @@ func (t *Target) undecided(r *Result) wording.Text {
 	case r.Interrupted:
 		return wording.Format("interrupted after %s without a violation", steps)
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
-		return wording.Format("no update succeeded in %s", steps)
+		return wording.Format("no update succeeded in %s%s", steps, r.obstacleAdvice())
 	case onlyInvalid && len(r.unknown) > 0 && r.failingCommands() == "":
 		return wording.Format("no command was decoded in %s: %s got random bytes, and their contents had no effect. "+
 			"Give commands with --call or --workload", steps, wording.Join(r.unknown, ", "))
@@ -360,7 +382,7 @@ func (t *Target) undecided(r *Result) wording.Text {
 		return wording.Words("--fail-on state judged nothing: no query was asked before and after an upgrade to the " +
 			"same module")
 	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
-		return wording.Format("%s in %s", r.failingUpdates(), steps)
+		return wording.Format("%s in %s%s", r.failingUpdates(), steps, r.obstacleAdvice())
 	}
 	return t.unjudgedState(r)
 }

@@ -1,0 +1,106 @@
+package runner
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+)
+
+// When several updates never succeed, most of them usually wait for one, which would create what they look up. The
+// commonest error is then that of a lookup, and does not help. The refusals tell the two groups apart:
+//
+//   - An update that waits stops at the same check whatever its arguments are. It may validate them first, but its
+//     furthest call then ends in the same error as that of another waiting update.
+//   - The obstacle is refused for its arguments, so the search takes many paths through it.
+//
+// This is a guess, and only advice depends on it.
+
+// maxRefusalPaths limits the paths that are counted for a method.
+const maxRefusalPaths = 64
+
+// Path describes the way of a call through the user's own code.
+type Path struct {
+	// ID identifies the set of its edges, and Depth counts them.
+	ID    uint64
+	Depth int
+}
+
+// attempts records how far the refused calls of a method have got.
+type attempts struct {
+	paths []uint64
+	// furthest is the result of the call with the greatest depth, and kind its Stats.errorKind.
+	furthest fsm.Result
+	kind     string
+	depth    int
+}
+
+func (a *attempts) add(p Path, kind []byte, r *fsm.Result) {
+	if p.Depth == 0 {
+		return
+	}
+	if len(a.paths) < maxRefusalPaths && !slices.Contains(a.paths, p.ID) {
+		a.paths = append(a.paths, p.ID)
+	}
+	if p.Depth > a.depth {
+		a.furthest = fsm.Result{Status: r.Status, Text: r.Text, Reply: bytes.Clone(r.Reply)}
+		a.kind = string(kind)
+		a.depth = p.Depth
+	}
+}
+
+func (a *attempts) merge(other *attempts) {
+	for _, id := range other.paths {
+		a.add(Path{ID: id, Depth: other.depth}, []byte(other.kind), &other.furthest)
+	}
+}
+
+// progress summarizes the refusals of a method.
+type progress struct {
+	// ways counts the ways in which it was refused. kind and text describe the error at which it is stuck.
+	ways       int
+	kind, text string
+}
+
+// progressOf returns the progress of m, given its counts. Only Go packages have paths. In other modules, the kinds of
+// errors stand for them.
+func (a *App) progressOf(m *Method, c *Counts) progress {
+	if at := &c.attempts; len(at.paths) > 0 {
+		return progress{ways: len(at.paths), kind: at.kind, text: errorResultText(m, a.Interface, &at.furthest)}
+	}
+	if len(c.errors) == 0 {
+		return progress{}
+	}
+	e := slices.MaxFunc(c.errors, func(x, y errorTally) int { return cmp.Compare(x.calls, y.calls) })
+	return progress{ways: len(c.errors), kind: e.kind, text: errorResultText(m, a.Interface, &e.first)}
+}
+
+// obstacle returns the index of the update that the others probably wait for, among methods that never succeeded. It
+// returns -1 if their refusals do not tell them apart.
+func obstacle(failing []NamedCounts) int {
+	best, highest, lowest := -1, 0, maxRefusalPaths
+	for i, m := range failing {
+		if m.Query || m.progress.ways == 0 {
+			continue
+		}
+
+		score := m.progress.ways
+		stuckAlike := func(other NamedCounts) bool {
+			return other.Name != m.Name && other.progress.ways == 1 && other.progress.kind == m.progress.kind
+		}
+		if slices.ContainsFunc(failing, stuckAlike) {
+			score = 0
+		}
+
+		lowest = min(lowest, score)
+		if score > highest {
+			best, highest = i, score
+		}
+	}
+
+	if highest == lowest {
+		return -1
+	}
+	return best
+}
