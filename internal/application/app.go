@@ -32,7 +32,7 @@ type App struct {
 	Slow func(step string) (done func())
 	// MayUpgrade makes Open prepare the upgrades of Spec.Modules, for plans.
 	MayUpgrade bool
-	// ReplaysJSON makes OpenFuzz build modules that take calls in JSON, which a search does not need.
+	// ReplaysJSON makes OpenFuzz build modules that take calls in JSON, which only saved sequences have.
 	ReplaysJSON bool
 
 	// Modules are those of Spec.Modules, or those in the state of Spec.Data.

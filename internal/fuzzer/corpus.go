@@ -18,37 +18,66 @@ import (
 // maxCorpusSteps limits the length of a sequence that is saved to the corpus folder.
 const maxCorpusSteps = 2000
 
-// seeds returns the sequences that every worker runs first: the corpus folder's files.
-func (s *search) seeds(result *runner.Result) ([][]sequence.Step, error) {
-	t := s.target
-	var seeds [][]sequence.Step
+// corpusFile is a file of the corpus folder.
+type corpusFile struct {
+	path string
+	// saved is nil if the file does not fit the application.
+	saved *sequence.Sequence
+	// generated is set if a search has saved it for its coverage, and it was not edited or renamed.
+	generated bool
+
+	// unrunnable says why it cannot be judged, or is "". unreached is set if a check had no time left for it.
+	unrunnable string
+	unreached  bool
+}
+
+// generatedName returns the name under which a search saves a sequence in the corpus folder.
+func generatedName(text []byte) string {
+	sum := sha256.Sum256(text)
+	return fmt.Sprintf("%x.txt", sum[:8])
+}
+
+// readCorpus reads the corpus folder, if there is one, into s.files.
+func (s *search) readCorpus() error {
 	if s.options.Corpus == "" {
-		return seeds, nil
+		return nil
 	}
 	if err := os.MkdirAll(s.options.Corpus, 0o777); err != nil {
-		return nil, fmt.Errorf("corpus: %w", err)
+		return err
 	}
-	files, err := sequence.Files(s.options.Corpus)
+	paths, err := sequence.Files(s.options.Corpus)
 	if err != nil {
-		return nil, fmt.Errorf("corpus: %w", err)
+		return err
 	}
-	var unfit []error
-	for _, file := range files {
-		saved, err := t.ReadFile(file)
+
+	for _, path := range paths {
+		saved, err := s.target.ReadFile(path)
 		if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
-			return nil, fmt.Errorf("corpus: %w", err)
+			return err
 		}
+		if err != nil { // the interface may have changed since
+			s.files = append(s.files, &corpusFile{path: path, unrunnable: err.Error()})
+			continue
+		}
+
+		text, err := os.ReadFile(path)
 		if err != nil {
-			unfit = append(unfit, err) // the interface may have changed since
-		} else {
-			seeds = append(seeds, saved.Steps)
+			return err
+		}
+		generated := filepath.Base(path) == generatedName(text)
+		s.files = append(s.files, &corpusFile{path: path, saved: saved, generated: generated})
+	}
+	return nil
+}
+
+// seeds returns the sequences that every worker runs first: the corpus folder's files.
+func (s *search) seeds() (seeds [][]sequence.Step) {
+	for _, f := range s.files {
+		if f.saved != nil {
+			seeds = append(seeds, f.saved.Steps)
 		}
 	}
-	if len(unfit) > 0 {
-		result.Notes = append(result.Notes, fmt.Sprintf("%d of %d files of the corpus were not used, such as %v",
-			len(unfit), len(files), unfit[0]))
-	}
-	return seeds, nil
+	return seeds
 }
 
 // saveCorpus writes the sequences that reached new edges to the corpus folder, if there is one. It omits seeds,
@@ -72,8 +101,7 @@ func (s *search) saveCorpus() error {
 				written[part] = true
 			}
 			text := t.Format(&sequence.Sequence{Steps: sequence.Renumbered(e.trace.Steps())}, nil)
-			sum := sha256.Sum256(text)
-			path := filepath.Join(s.options.Corpus, fmt.Sprintf("%x.txt", sum[:8]))
+			path := filepath.Join(s.options.Corpus, generatedName(text))
 			if err := fsutil.WriteFile(path, text, 0o666); err != nil {
 				return err
 			}
@@ -82,10 +110,16 @@ func (s *search) saveCorpus() error {
 	return nil
 }
 
-// samples returns the workload, and sequences that together reach all code that the search has reached. Short ones come
-// first.
+// samples returns the user's own sequences, and generated ones that together reach all code that the search has
+// reached. Of those, short ones come first.
 func (s *search) samples() runner.Samples {
 	samples := runner.Samples{Given: [][]sequence.Step{s.workers[0].base.Trace.Steps()}}
+	for _, f := range s.files {
+		if f.saved != nil && !f.generated {
+			samples.Given = append(samples.Given, f.saved.Steps)
+		}
+	}
+
 	for _, w := range s.workers {
 		samples.Generated = append(samples.Generated, w.latest, w.Trace) // without guidance there are no entries
 		for _, e := range w.corpus {

@@ -13,6 +13,8 @@
 //	            ▼
 //	          new coverage? add the sequence to the corpus (coverage.go, corpus.go)
 //
+// Before that loop, the files of the corpus folder are judged as in a replay (corpus_judge.go).
+//
 // All sequences start after the workload (seed.go). For a Go package, the strategy typedCalls (typed.go) takes its calls
 // from package typed, and resumes at rare paths through the user's own code (own.go, lead.go).
 //

@@ -70,6 +70,9 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		} else {
 			v, err = shrink.Violation(ctx, r, f, shrink.Confirmation{Engine: plain, Phase: s.phase})
 		}
+		if err == nil && !v.Confirmed {
+			v, err = s.confirmFile(ctx, f, v)
+		}
 		if err != nil {
 			return err
 		}

@@ -20,6 +20,8 @@ type Options struct {
 	KeepGoing bool
 	// Corpus is the folder that keeps sequences between searches; "" for none.
 	Corpus string
+	// CorpusJudged is set if a search of the same target has just written Corpus. Its files are then only seeds.
+	CorpusJudged bool
 	// BriefTwins spends about a tenth of the time on twins of Go packages, and notes a dependence that they show.
 	BriefTwins bool
 	// Without lists the techniques that are switched off, to measure their benefit.

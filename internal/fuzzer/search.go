@@ -3,6 +3,7 @@ package fuzzer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -37,6 +38,7 @@ type search struct {
 	engine   *canister.Engine
 	coverage totalCoverage
 	workers  []*worker
+	files    []*corpusFile
 	began    time.Time
 	// limit is the number of steps at which every worker ends.
 	limit atomic.Uint64
@@ -62,9 +64,8 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	if s.programs, err = twin.Programs(t, t.Config.FailOn); err != nil {
 		return nil, err
 	}
-	seeds, err := s.seeds(result)
-	if err != nil {
-		return nil, err
+	if err := s.readCorpus(); err != nil {
+		return nil, fmt.Errorf("corpus: %w", err)
 	}
 
 	s.phase("compiling")
@@ -76,8 +77,13 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 		return nil, err
 	}
 
+	if err := s.judgeCorpus(ctx); err != nil {
+		return nil, err
+	}
+	s.countFiles(result)
+
 	s.phase("searching")
-	if err := s.runWorkers(ctx, seeds); err != nil {
+	if err := s.runWorkers(ctx, s.seeds()); err != nil {
 		return nil, err
 	}
 

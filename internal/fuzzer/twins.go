@@ -22,6 +22,8 @@ type twins struct {
 	checks []*twinCheck
 	// checkers has one for each of the search's programs, once it is needed.
 	checkers map[*twin.Program]*twin.Checker
+	// prepared has those that have run the workload. The corpus folder is judged before that.
+	prepared map[*twin.Checker]bool
 	random   *rand.Rand
 
 	// finders has the checker of each failure that was found.
@@ -59,7 +61,7 @@ const (
 
 func (s *search) newTwins(w *worker) *twins {
 	t := &twins{w: w, checkers: map[*twin.Program]*twin.Checker{}, finders: map[*runner.Counterexample]*twin.Checker{},
-		random: rand.New(rand.NewPCG(s.options.Seed, ^uint64(w.index)))}
+		prepared: map[*twin.Checker]bool{}, random: rand.New(rand.NewPCG(s.options.Seed, ^uint64(w.index)))}
 	add := func(c twinCheck) { t.checks = append(t.checks, &c) }
 
 	for _, p := range s.programs {
@@ -169,8 +171,7 @@ func (t *twins) finish() error {
 
 // ended reports whether the search was stopped, as opposed to having taken all its steps.
 func (t *twins) ended() bool {
-	w := t.w
-	return w.search.limit.Load() == 0 || len(w.found) >= maxWarnings || len(w.found) > 0 && !w.search.options.KeepGoing
+	return t.w.search.limit.Load() == 0 || t.w.foundEnough()
 }
 
 // next returns the latest entry of the corpus that was not checked yet, or nil. isNew is set if it has a new edge.
@@ -212,6 +213,12 @@ func (t *twins) check(c *twinCheck, trace *sequence.Trace, isNew bool) error {
 	if err != nil {
 		return err
 	}
+	if !t.prepared[checker] {
+		t.prepared[checker] = true
+		if err := checker.Prepare(t.w.base.Trace); err != nil {
+			return err
+		}
+	}
 
 	// Code that only a large state reaches, such as an eviction, is worth a long sequence.
 	checker.Deep = isNew && !c.brief
@@ -241,7 +248,6 @@ func (t *twins) checker(p *twin.Program) (_ *twin.Checker, err error) {
 		}
 		c.Ended = func() bool { return t.w.search.limit.Load() == 0 }
 		t.checkers[p] = c
-		return c, c.Prepare(t.w.base.Trace)
 	}
 	return t.checkers[p], nil
 }

@@ -73,6 +73,8 @@ type worker struct {
 	// warning.
 	found    []finding
 	warnings []*runner.Counterexample
+	// failedFiles has the file of each violation that judgeCorpus has found.
+	failedFiles map[*runner.Counterexample]*corpusFile
 
 	// The numbers of steps and of corpus entries, published for the goroutine that reports progress.
 	shownSteps, shownEntries atomic.Uint64
@@ -93,6 +95,7 @@ func (s *search) newWorker(index int) (*worker, error) {
 		return nil, err
 	}
 	w.base = &w.First
+	w.failedFiles = map[*runner.Counterexample]*corpusFile{}
 	w.leads.byPath = map[uint64]*pathLeads{}
 	w.firstPages = w.Pages
 
@@ -113,8 +116,11 @@ func (s *search) newWorker(index int) (*worker, error) {
 }
 
 func (w *worker) isNew(f *runner.Counterexample) bool {
-	return w.Config.IsViolation(f.Problem) &&
-		!slices.ContainsFunc(w.found, func(old finding) bool { return old.Key == f.Key })
+	return w.Config.IsViolation(f.Problem) && !w.hasFound(f.Key)
+}
+
+func (w *worker) hasFound(k runner.Key) bool {
+	return slices.ContainsFunc(w.found, func(old finding) bool { return old.Key == k })
 }
 
 func (w *worker) noteWarning(f *runner.Counterexample) {
@@ -131,8 +137,12 @@ func (w *worker) noteWarning(f *runner.Counterexample) {
 // done reports whether the worker's search has ended.
 func (w *worker) done() bool {
 	w.shownSteps.Store(w.countedSteps())
-	return w.Executed >= w.search.stepsOf(w.index) || len(w.found) >= maxWarnings ||
-		len(w.found) > 0 && !w.search.options.KeepGoing
+	return w.Executed >= w.search.stepsOf(w.index) || w.foundEnough()
+}
+
+// foundEnough reports whether the worker's violations end its search.
+func (w *worker) foundEnough() bool {
+	return len(w.found) >= maxWarnings || len(w.found) > 0 && !w.search.options.KeepGoing
 }
 
 func (w *worker) sequenceEnded() bool {

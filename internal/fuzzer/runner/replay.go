@@ -143,6 +143,30 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 	return result, nil
 }
 
+// Judge replays one sequence on a new machine of engine, and returns its violation. Without one, gap names the sequence
+// and the reason why it was not judged to its end, or is "".
+func (t *Target) Judge(ctx context.Context, engine *canister.Engine, s *sequence.Sequence) (_ *Counterexample,
+	gap string, _ error) {
+	out, err := t.replay(ctx, engine, s, nil)
+	if err != nil || out.failure != nil {
+		return out.failure, "", err
+	}
+
+	switch unanswered := t.unanswered(&out); {
+	case out.outOfTime:
+		gap = "it " + outOfTime
+	case out.stats.missing != "":
+		gap = out.stats.missing
+	case out.skipped > 0 && out.skipped == len(s.Steps):
+		gap = "no step applied"
+	case len(unanswered) > 0:
+		gap = unanswered[0] + " had no answer at its end"
+	default:
+		return nil, "", nil
+	}
+	return nil, s.Name + ": " + gap, nil
+}
+
 // Reproduce replays the saved text of v on a new machine. It sets v.Confirmed if the failure with the key k occurs,
 // and describes each step in v.
 func (t *Target) Reproduce(ctx context.Context, engine *canister.Engine, v *Failure, k Key) error {

@@ -54,6 +54,9 @@ type Result struct {
 	Corpus   int        `json:"corpus"`
 	Timeline []Progress `json:"timeline,omitempty"`
 
+	// CorpusFiles is zero unless the search began with files in its corpus folder.
+	CorpusFiles CorpusFiles `json:"corpus_files,omitzero"`
+
 	// Terms word the text and the page for a user with Go packages.
 	Terms goterms.Terms `json:"-"`
 
@@ -63,6 +66,15 @@ type Result struct {
 	uncalled  []wording.Text // their Snapshot and Restore, unless these were tested
 	unknown   []wording.Text // those whose commands have a type that was not found
 	onlyGiven []wording.Text // those that accepted the user's commands, but no generated one
+}
+
+// CorpusFiles counts the files of a corpus folder, and those that were not judged as a replay judges them.
+type CorpusFiles struct {
+	Total int `json:"total"`
+	// NotRunnable counts those that do not fit the application, or whose replay is undecided.
+	NotRunnable int `json:"not_runnable"`
+	// NotReached counts those that a check did not finish within its limit.
+	NotReached int `json:"not_reached"`
 }
 
 // Wording returns Summary with its parts. What was appended to Summary is verbatim.

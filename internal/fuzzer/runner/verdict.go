@@ -185,6 +185,14 @@ func (r *Result) reservations(last wording.Text) wording.Text {
 			all = append(all, wording.Format("%s was too slow in some states", f.SubjectWording()))
 		}
 	}
+	if c := r.CorpusFiles; c.NotRunnable > 0 {
+		all = append(all, wording.Format("%d of %d files of the corpus could not be run", c.NotRunnable, c.Total))
+	}
+	if c := r.CorpusFiles; c.NotReached > 0 {
+		all = append(all,
+			wording.Format("the checks did not finish %d of %d files of the corpus", c.NotReached, c.Total))
+	}
+
 	if len(r.uncalled) > 0 {
 		all = append(all, wording.Format("no call of %s was generated", wording.Join(r.uncalled, " or ")))
 	}

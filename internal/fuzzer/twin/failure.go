@@ -185,25 +185,3 @@ func (r *run) countUntil(labels []int) int {
 	}
 	return n
 }
-
-// replay returns the first violation that a saved sequence shows, or nil.
-func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runner.Failure, error) {
-	defer c.original.mark()()
-	r, err := c.record(c.ownSteps(steps))
-	if err != nil {
-		return nil, err
-	}
-
-	found, err := c.collect(func(runner.Key) bool { return true }, func() error {
-		if problem == sequence.ProblemSnapshots {
-			return c.checkAllSnapshots(r, c.violated)
-		}
-		return c.checkSources(r, hooks.None)
-	})
-
-	i := slices.IndexFunc(found, func(d *difference) bool { return d.warning == 0 })
-	if i < 0 || err != nil {
-		return nil, err
-	}
-	return c.describe(found[i])
-}

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 )
 
 // Replay is like Target.Replay. It also runs a sequence on twins if the sequence or the target asks for that.
@@ -76,4 +77,49 @@ func (p *Program) replayAll(ctx context.Context, engine *canister.Engine, sequen
 		}
 	}
 	return &c.Counts, nil
+}
+
+// replay returns the first violation that a saved sequence shows, or nil.
+func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runner.Failure, error) {
+	defer c.original.mark()()
+	d, err := c.firstViolation(steps, problem)
+	if d == nil {
+		return nil, err
+	}
+	return c.describe(d)
+}
+
+// Judge checks a saved sequence as Replay does. It returns its first violation, which Violation can shrink, or nil.
+func (c *Checker) Judge(steps []sequence.Step, problem sequence.Problem) (*runner.Counterexample, error) {
+	defer c.original.mark()()
+	d, err := c.firstViolation(steps, problem)
+	if d == nil {
+		return nil, err
+	}
+
+	if c.known[d.key] == nil {
+		c.known[d.key] = new(d.trial)
+	}
+	return c.counterexample(d, ""), nil
+}
+
+// firstViolation tries every variation or every snapshot of a sequence, up to the first that shows a violation.
+func (c *Checker) firstViolation(steps []sequence.Step, problem sequence.Problem) (*difference, error) {
+	r, err := c.record(c.ownSteps(steps))
+	if err != nil {
+		return nil, err
+	}
+
+	found, err := c.collect(func(runner.Key) bool { return true }, func() error {
+		if problem == sequence.ProblemSnapshots {
+			return c.checkAllSnapshots(r, c.violated)
+		}
+		return c.checkSources(r, hooks.None)
+	})
+
+	i := slices.IndexFunc(found, func(d *difference) bool { return d.warning == 0 })
+	if i < 0 || err != nil {
+		return nil, err
+	}
+	return found[i], nil
 }

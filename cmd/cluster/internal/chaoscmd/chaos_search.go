@@ -66,7 +66,7 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 
 	// No other shard, and no campaign on other seeds, has the same first seed.
 	options := fuzzer.Options{Seed: campaignSearchSeed + b.shard.First(b.seeds), Steps: steps,
-		Duration: max(left, 0), Jobs: o.runner.Parallel(), Corpus: corpus}
+		Duration: max(left, 0), Jobs: o.runner.Parallel(), Corpus: corpus, CorpusJudged: true}
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
 

@@ -252,7 +252,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	app := cli.NewApp(c, o.own)
 	defer app.Close()
 	app.Warn = func(note string) { o.notes = append(o.notes, note) }
-	app.ReplaysJSON = slices.ContainsFunc(o.replays, sequence.HasJSONCall)
+	app.ReplaysJSON = slices.ContainsFunc(o.replays, sequence.HasJSONCall) || sequence.HasJSONCall(o.corpus)
 	o.shard.watch(app)
 	if err := app.OpenFuzz(c.Context(), &cfg.Config, cfg.Seed, scratch); err != nil {
 		return err

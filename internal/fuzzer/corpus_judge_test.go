@@ -1,0 +1,58 @@
+package fuzzer
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+)
+
+// corpusOf returns a folder with a file for each text of steps.
+func corpusOf(t *testing.T, texts ...string) string {
+	dir := t.TempDir()
+	for i, text := range texts {
+		succeeds(t, os.WriteFile(filepath.Join(dir, strconv.Itoa(i)+".txt"), []byte("lockstep-fuzz 3\n"+text), 0o600))
+	}
+	return dir
+}
+
+func TestACorpusIsJudgedAsInAReplay(t *testing.T) {
+	const filler = "user1 calls app.pong times 30"
+	app := watModule(t, "app", pong, increment, xIsZero, caller("1", "", "", "(call $inc)"),
+		`(func (export "canister_update boom") unreachable)`)
+	onlyPong := []workload.Call{{Message: workload.Message{Canister: "app", Method: "pong"}, Weight: 1}}
+
+	for _, tc := range []struct {
+		name, file string
+		want       runner.Verdict
+		text       string
+	}{
+		{"beyond the steps", filler + "\nuser1 calls app.inc", runner.Violation, "is false after 1 step"},
+		{"option fail-on", "option fail-on traps\nuser1 calls app.boom", runner.Violation, "app.boom traps"},
+		{"option self-calls", "option self-calls\n1 user1 calls app.ping\nreject app.pong of 1",
+			runner.Violation, "false"},
+		{"unknown method", "user1 calls app.gone", runner.Held, "1 of 2 files of the corpus could not be run"},
+		{"no step applies", "timer app", runner.Held, "1 of 2 files of the corpus could not be run"},
+		{"no twins", "option fail-on snapshots\n" + filler, runner.Held, "1 of 2 files of the corpus could not be run"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			cfg := testConfig{Steps: 20, Jobs: 2, Calls: onlyPong, Corpus: corpusOf(t, filler, tc.file)}
+			wantVerdict(t, searched(t, cfg, app), tc.want, tc.text)
+		})
+	}
+
+	t.Run("no time left", func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		target := newTestTarget(t, testConfig{Calls: onlyPong, Corpus: corpusOf(t, filler)}, app)
+		r, err := target.Search(ctx, Listener{})
+		succeeds(t, err)
+		if want := (runner.CorpusFiles{Total: 1, NotReached: 1}); r.CorpusFiles != want {
+			t.Errorf("got %+v, want %+v", r.CorpusFiles, want)
+		}
+	})
+}
