@@ -46,6 +46,16 @@ func (s *source) isGenerated(pos token.Pos) bool {
 	return false
 }
 
+// packageAt returns the package of the user's that has pos in one of its files, or nil.
+func (s *source) packageAt(pos token.Pos) *checked {
+	for _, p := range s.users {
+		if slices.ContainsFunc(p.files, func(f *ast.File) bool { return f.FileStart <= pos && pos <= f.FileEnd }) {
+			return p
+		}
+	}
+	return nil
+}
+
 // isEditable reports whether the user has written the declaration of o.
 func (s *source) isEditable(o types.Object) bool { return s.owns(o.Pkg()) && !s.isGenerated(o.Pos()) }
 

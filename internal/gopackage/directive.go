@@ -17,7 +17,7 @@ type directives struct {
 	ignored    map[types.Object]bool // methods and package variables
 	dropped    []string              // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
 	local      []metadata.Field      // the fields that may differ between replicas
-	version    int                   // of the state; 0 if no directive gives it
+	versions   []versionDirective
 	migrations []migration
 	// directed has the types of commands that the user has named, by method.
 	directed map[types.Object][]infer.Directive

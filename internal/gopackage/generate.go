@@ -100,6 +100,8 @@ func (s *source) guestSettings(p *program) string {
 	set("StateConfig.PackageNames", s.packageNames())
 	set("StateConfig.Durations", s.durationTypes())
 	set("StateConfig.Version", p.stateVersion())
+	set("StateConfig.VersionSource", p.version.source)
+	set("StateConfig.VersionSharedWith", p.version.sharedWith)
 	set("StateConfig.Build", p.watched.build)
 	set("StateConfig.Initializer", p.watched.initializer)
 	set("StateConfig.Functions", p.watched.functions)

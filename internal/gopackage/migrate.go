@@ -39,26 +39,11 @@ func withoutRemark(fields []string) []string {
 	return fields
 }
 
-func (s *source) readVersion(d *directives, pos token.Pos, fields []string) {
-	switch version, ok := parseVersion(fields); {
-	case !ok || len(fields) > 1:
-		s.refuse(pos, "want //lockstep:version NUMBER, from 1 on")
-	case d.version != 0:
-		s.refuse(pos, "the program has a second //lockstep:version")
-	default:
-		d.version = version
-	}
-}
-
 func (s *source) readMigration(d *directives, pos token.Pos, method *types.Func, fields []string) {
 	d.ignored[method] = true // no client may call it
 	from, ok := parseVersion(fields)
 	if !ok {
 		s.refuse(pos, "want //lockstep:migrate VERSION, with the old version's number; the first version is 1")
-		return
-	}
-	if slices.ContainsFunc(d.migrations, func(m migration) bool { return m.from == from }) {
-		s.refuse(pos, "the program has a second migration from version %d", from)
 		return
 	}
 
@@ -81,13 +66,70 @@ func (s *source) checkedOf(p *types.Package) *checked {
 	return s.users[slices.IndexFunc(s.users, func(c *checked) bool { return c.types == p })]
 }
 
+// omitOtherMigrations removes the migrations of other services, which the program only imports.
+func (s *source) omitOtherMigrations(p *program) {
+	var own, held []migration
+	for _, m := range p.migrations {
+		receiver := withoutPointer(m.method.Signature().Recv().Type()).(*types.Named).Obj()
+		switch {
+		case m.method.Pkg() == s.root.types || receiver == p.stateType():
+			own = append(own, m)
+		case mayHold(p.state, receiver, map[types.Type]bool{}):
+			held = append(held, m)
+		}
+	}
+	p.migrations = own
+
+	// A part of the state would keep its old meaning. The user has to show that this is considered.
+	isVersioned := len(own) > 0 || len(s.ownVersions(p)) > 0
+	for _, m := range held {
+		text := fmt.Sprintf("the migration %s does not run for a %s inside the state", m.method.Name(),
+			s.typeName(m.method.Signature().Recv().Type()))
+		if isVersioned {
+			s.warn(m.pos, "%s: only those of %s do", text, s.typeName(p.state))
+		} else {
+			s.refuse(m.pos, "%s: a migration must be a method of %s. If the program needs none, write its "+
+				"//lockstep:version in package %s", text, s.typeName(p.state), s.root.Name)
+		}
+	}
+}
+
+// mayHold reports whether the saved form of a t may have a value of the type part. An empty interface does not count.
+func mayHold(t types.Type, part *types.TypeName, seen map[types.Type]bool) bool {
+	if named, ok := types.Unalias(t).(*types.Named); ok && named.Obj() == part {
+		return true
+	}
+	if seen[t] {
+		return false
+	}
+	seen[t] = true
+
+	if isNamed(t, "sync/atomic", "Pointer") {
+		return mayHold(types.Unalias(t).(*types.Named).TypeArgs().At(0), part, seen)
+	}
+	switch u := t.Underlying().(type) {
+	case *types.Struct:
+		fields, _ := savedFields(t)
+		return slices.ContainsFunc(fields, func(f *types.Var) bool { return mayHold(f.Type(), part, seen) })
+	case *types.Interface:
+		return !u.Empty() && types.Implements(types.NewPointer(part.Type()), u)
+	case *types.Map:
+		return mayHold(u.Key(), part, seen) || mayHold(u.Elem(), part, seen)
+	case interface{ Elem() types.Type }:
+		return mayHold(u.Elem(), part, seen)
+	}
+	return false
+}
+
 // checkMigrations refuses the migrations that could not be called, or would never be.
 func (s *source) checkMigrations(p *program) {
-	for _, m := range p.migrations {
+	for i, m := range p.migrations {
 		signature := m.method.Signature()
 		results, fails := resultsOf(m.method)
 		takesPointer := signature.Params().Len() == 1 && isPointerToNamed(signature.Params().At(0).Type())
 		switch name := m.method.Name(); {
+		case slices.ContainsFunc(p.migrations[:i], func(earlier migration) bool { return earlier.from == m.from }):
+			s.refuse(m.pos, "the program has a second migration from version %d", m.from)
 		case signature.RecvTypeParams().Len() > 0 || signature.TypeParams().Len() > 0:
 			s.refuse(m.pos, "the migration %s cannot be generic: let New return a type that embeds the generic one", name)
 		case !types.Identical(signature.Recv().Type(), p.state):
@@ -97,22 +139,13 @@ func (s *source) checkMigrations(p *program) {
 				s.typeName(p.state), name)
 		case types.Identical(signature.Params().At(0).Type(), p.state):
 			s.refuse(m.pos, "the migration %s needs a struct of its own for the old fields", name)
+		case m.from == p.stateVersion() && p.version.source != "":
+			s.refuse(m.pos, "the migration %s would never run, since the program takes version %d from %s: write "+
+				"//lockstep:version %d in package %s", name, m.from, p.version.source, m.from+1, s.root.Name)
 		case m.from == p.stateVersion():
 			s.refuse(m.pos, "the migration %s would never run, since the program has version %d itself", name, m.from)
 		}
 	}
-}
-
-// stateVersion returns the version of the program's state.
-func (d *directives) stateVersion() int {
-	if d.version > 0 {
-		return d.version
-	}
-	version := 1
-	for _, m := range d.migrations {
-		version = max(version, m.from+1)
-	}
-	return version
 }
 
 // addMigrations adds a file that lists the migrations, which may be unexported, to the package of the state's type.
@@ -121,7 +154,7 @@ func (s *source) addMigrations(files overlay, p *program) {
 		return
 	}
 
-	state := withoutPointer(p.state).(*types.Named).Obj()
+	state := p.stateType()
 	var calls strings.Builder
 	for _, m := range p.migrations {
 		fmt.Fprintf(&calls, "\tlockstepAddMigration(%d, (*%s).%s, map[string]interface{}{", m.from, state.Name(),

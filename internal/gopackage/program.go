@@ -17,6 +17,7 @@ type program struct {
 	directives
 	constructor   *types.Func // New
 	state         types.Type  // its first result
+	version       programVersion
 	methods       []method
 	hasInterfaces bool // in its state
 	watched       watchList
@@ -66,9 +67,14 @@ func (s *source) findProgram() *program {
 	p.state = results[0]
 	p.pair = findPair(p.state)
 	s.findMethods(p)
+	s.omitOtherMigrations(p)
+	s.chooseVersion(p)
 	s.checkMigrations(p)
 	return p
 }
+
+// stateType returns the type that the result of New points to.
+func (p *program) stateType() *types.TypeName { return withoutPointer(p.state).(*types.Named).Obj() }
 
 func isPointerToNamed(t types.Type) bool {
 	p, ok := types.Unalias(t).(*types.Pointer)

@@ -55,6 +55,7 @@ func (p Program) install(arg []byte) *state.Baseline {
 	// The same source gives another module with coverage, or with another release of this package. Its code and data
 	// then lie at other addresses.
 	config := StateConfig
+	config.Source = config.Build
 	config.Build += fmt.Sprint(reflect.ValueOf(p.Bind).Pointer(), reflect.ValueOf(&installed).Pointer())
 
 	var root any

@@ -1,6 +1,9 @@
 package state
 
-import "strings"
+import (
+	"math"
+	"strings"
+)
 
 // annex has the facts about a saved state that a reader may do without. Modules that read only version 2 must still
 // load such a state, or an upgrade could not be undone. So it travels as the last name of ties.byFields, where it
@@ -17,6 +20,13 @@ type annex struct {
 	structs []string
 	// durations has the user's named integer types that are defined as a time.Duration, and integers the others.
 	durations, integers []string
+
+	// scoped is false for a state of release 0.6.0 or earlier, whose directives applied to all packages alike. Such a
+	// state lacks the following fields.
+	scoped bool
+	// versionSource is as in Config, and migrations has the From of each of its Migrations.
+	versionSource string
+	migrations    []int
 }
 
 // savedCounter is the value of a package variable for which isCounter holds.
@@ -36,6 +46,9 @@ func (a *annex) String() string {
 	})
 	for _, names := range [][]string{a.structs, a.durations, a.integers} {
 		b = appendList(b, names, appendText)
+	}
+	if a.scoped {
+		b = appendList(appendText(b, a.versionSource), a.migrations, appendNumber)
 	}
 	return string(b)
 }
@@ -59,6 +72,11 @@ func (t *ties) cutAnnex() {
 	if r.at < len(r.data) {
 		t.annex.durations = readList(r, r.string)
 		t.annex.integers = readList(r, r.string)
+	}
+	if r.at < len(r.data) {
+		t.annex.scoped = true
+		t.annex.versionSource = r.string()
+		t.annex.migrations = readList(r, func() int { return r.below(math.MaxInt) })
 	}
 	check(len(t.annex.digests) == len(t.presets))
 }

@@ -24,11 +24,17 @@ type Config struct {
 
 	// Version numbers the state's fields and their meaning. 0 stands for 1.
 	Version int
+	// VersionSource is the path of the imported package whose directive gives Version, or "" if the program does.
+	VersionSource string
+	// VersionSharedWith is the path of another service in the build whose directive has the same number, or "".
+	VersionSharedWith string
 	// Migrations read the states of other versions.
 	Migrations []Migration
 
 	// Build is a hash of all source code, and Initializer a hash of the part that initialization and New can reach.
 	Build, Initializer string
+	// Source is the beginning of Build that is the same whichever release builds the source.
+	Source string
 	// Functions has the user's functions, by the path of their file as package runtime reports it.
 	Functions map[string][]Function
 	// Instances has the places that use a generic function as a value, likewise. The compiler may put a closure there.

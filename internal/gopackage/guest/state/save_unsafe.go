@@ -151,6 +151,12 @@ func (w *writer) writeTies() {
 		}
 	}
 
+	w.ties.annex.scoped = true
+	w.ties.annex.versionSource = w.plan.VersionSource
+	for _, m := range w.plan.Migrations {
+		w.ties.annex.migrations = append(w.ties.annex.migrations, m.From)
+	}
+
 	w.out = w.ties.append(w.out, len(w.plan.shapes))
 	if w.ties.hasMarkers() {
 		w.out[len(magic)] = version
