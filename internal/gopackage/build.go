@@ -112,7 +112,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, s.constants().section())
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+hints.Metadata, s.hints(p))
 	wasm = appendSection(wasm, metadata.NamesSection, p.names.JSON())
-	wasm = appendSection(wasm, metadata.DeclarationsSection, metadata.Declarations(s.ownPaths(), p.dropped))
+	wasm = appendSection(wasm, metadata.DeclarationsSection, metadata.Declarations(s.ownPaths(), p.dropped, p.droppedIn))
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
 	}

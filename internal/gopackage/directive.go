@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/command/infer"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
 
@@ -17,6 +16,7 @@ type directives struct {
 	ignored    map[types.Object]bool // methods and package variables
 	dropped    []string              // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
 	local      []metadata.Field      // the fields that may differ between replicas
+	droppedIn  map[string][]string   // likewise, but only in the package with this path
 	versions   []versionDirective
 	migrations []migration
 	// directed has the types of commands that the user has named, by method.
@@ -29,7 +29,7 @@ var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
 
 func (s *source) readDirectives() directives {
 	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
-		directed: map[types.Object][]infer.Directive{}}
+		droppedIn: map[string][]string{}, directed: map[types.Object][]infer.Directive{}}
 	for _, p := range s.users {
 		for _, file := range p.files {
 			documented, fields := s.documented(file), documentedFields(p.ImportPath, file)
@@ -106,18 +106,12 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		}
 		s.readMigration(d, c.Pos(), objects[0].(*types.Func), withoutRemark(fields))
 	case "drop":
-		if len(fields) == 0 || !strings.Contains(fields[0], ".") {
-			s.refuse(c.Pos(), "want //lockstep:drop TYPE.FIELD")
-		}
-		d.dropped = append(d.dropped, fields...)
+		s.readDrop(d, c.Pos(), fields)
 	default:
 		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want query, command, ignore, local, drop, migrate or "+
 			"version", match[1])
 	}
 }
-
-// drops reports whether the program accepts the loss with this name.
-func (d *directives) drops(name string) bool { return state.Drops(d.dropped, name) }
 
 func isMethod(o types.Object) bool {
 	_, ok := o.(*types.Func)

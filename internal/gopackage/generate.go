@@ -97,6 +97,7 @@ func (s *source) guestSettings(p *program) string {
 	set("Hazards", p.hazards)
 	set("StateConfig.Packages", s.ownPaths())
 	set("StateConfig.Dropped", p.dropped)
+	set("StateConfig.DroppedIn", p.droppedIn)
 	set("StateConfig.PackageNames", s.packageNames())
 	set("StateConfig.Durations", s.durationTypes())
 	set("StateConfig.Version", p.stateVersion())

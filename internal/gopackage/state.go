@@ -74,7 +74,7 @@ func (c *stateChecker) checkStruct(t usedType) {
 	for _, f := range fields {
 		// A dropped field is discarded whenever it cannot be saved, also long after the upgrade that needed it.
 		label := name + "." + f.Name()
-		dropped := slices.Contains(c.dropped, label)
+		dropped := slices.Contains(c.dropped, label) || slices.Contains(c.droppedIn[f.Pkg().Path()], label)
 		fromNew := (t.fromNew || isError(f.Origin().Type())) && !c.later.assigned[f.Origin()]
 		why := c.obstacle(usedType{Type: f.Type(), fromNew: fromNew && !dropped, constructed: dropped}, new([]usedType))
 		if why == "" || c.warned[f.Origin()] {

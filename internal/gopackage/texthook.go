@@ -18,7 +18,7 @@ func (c *stateChecker) checkTextHook(t types.Type) {
 	first := slices.IndexFunc(marshalerPairs, func(pair *types.Interface) bool { return types.Implements(pointer, pair) })
 	fields, skips := savedFields(t)
 	isHook := skips || slices.ContainsFunc(fields, func(f *types.Var) bool { return holdsCode(f.Type()) })
-	if marshalerPairs[first] != textCodec || !isHook || c.drops(hook) {
+	if marshalerPairs[first] != textCodec || !isHook || c.dropsIn(named.Obj().Pkg(), hook) {
 		return
 	}
 

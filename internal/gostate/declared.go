@@ -1,6 +1,7 @@
 package gostate
 
 import (
+	"cmp"
 	"encoding/binary"
 	"reflect"
 	"slices"
@@ -67,7 +68,7 @@ func (s *State) declarationsOf(t *goType) *typeDeclarations {
 	for i, f := range t.fields {
 		if tag, _ := s.fieldDetails(t, i); reflect.StructTag(tag).Get("lockstep") == "-" {
 			d.fields[f.name] = Tagged
-		} else if s.upgradeTo.drops(t, f.name) {
+		} else if s.drops(t, f.name) {
 			d.fields[f.name] = Dropped
 		}
 	}
@@ -76,7 +77,7 @@ func (s *State) declarationsOf(t *goType) *typeDeclarations {
 	own := s.isOwn(t)
 	for _, pair := range marshalerPairs {
 		if s.declaresPair(t, pair[0], pair[1]) {
-			d.accepted = s.upgradeTo.drops(t, pair[0])
+			d.accepted = s.drops(t, pair[0])
 			d.hook = pair[0] != "MarshalText" || !own || d.accepted
 			d.ownHook = own
 			break
@@ -95,13 +96,29 @@ func (s *State) declarationOf(record view, field string) Declaration {
 }
 
 // drops reports whether a //lockstep:drop names a field or method of t.
-func (p *Program) drops(t *goType, field string) bool {
+func (s *State) drops(t *goType, field string) bool {
+	path := strings.ReplaceAll(cmp.Or(s.packageOf(t), t.pkg), "%2e", ".")
 	name, _, _ := strings.Cut(t.name, "[")
 	_, name, _ = strings.Cut(name, ".")
 	unnamed := strings.HasPrefix(t.name, "struct {") // it is called after the field that holds it
-	return slices.ContainsFunc(p.dropped, func(dropped string) bool {
+	return slices.ContainsFunc(s.upgradeTo.droppedFor(s.program, path), func(dropped string) bool {
 		return dropped == name+"."+field || dropped == name+".*" || unnamed && strings.HasSuffix(dropped, "."+field)
 	})
+}
+
+// droppedFor returns the names of p's //lockstep:drop directives that apply to a package of the version from. path is
+// "" if the package is not known.
+func (p *Program) droppedFor(from *Program, path string) []string {
+	// Versions may lie in different directories, so a package that is gone may be any that is new.
+	isGone := slices.Contains(from.packages, path) && !slices.Contains(p.packages, path)
+
+	names := slices.Clone(p.dropped)
+	for scope, scoped := range p.droppedIn {
+		if scope == path || path == "" || isGone && !slices.Contains(from.packages, scope) {
+			names = append(names, scoped...)
+		}
+	}
+	return names
 }
 
 // fieldDetails returns the tag of the i-th field of a struct, and whether it is embedded.

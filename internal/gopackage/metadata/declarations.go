@@ -1,17 +1,20 @@
 package metadata
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 )
 
 // DeclarationsSection is the custom section that tells a reader outside the module which losses an upgrade may have.
-// Each line is "package PATH" for one of the user's packages, or "drop NAME". Readers ignore other lines.
+// Each line is "package PATH" for one of the user's packages, "drop NAME", or "drop-in PATH NAME" for a name that
+// applies to one package only. Readers ignore other lines.
 const DeclarationsSection = program.PrivateSection + program.GoMetadata + ":declarations"
 
 // Declarations returns the contents of DeclarationsSection.
-func Declarations(packages, dropped []string) string {
+func Declarations(packages, dropped []string, droppedIn map[string][]string) string {
 	var b strings.Builder
 	for _, path := range packages {
 		b.WriteString("package " + path + "\n")
@@ -19,10 +22,15 @@ func Declarations(packages, dropped []string) string {
 	for _, name := range dropped {
 		b.WriteString("drop " + name + "\n")
 	}
+	for _, path := range slices.Sorted(maps.Keys(droppedIn)) {
+		for _, name := range droppedIn[path] {
+			b.WriteString("drop-in " + path + " " + name + "\n")
+		}
+	}
 	return b.String()
 }
 
-// ParseDeclarations is the inverse of Declarations.
+// ParseDeclarations returns the packages of a section, and the names that it drops in all of them.
 func ParseDeclarations(section []byte) (packages, dropped []string) {
 	for line := range strings.Lines(string(section)) {
 		switch word, name, _ := strings.Cut(strings.TrimSpace(line), " "); word {
@@ -33,4 +41,15 @@ func ParseDeclarations(section []byte) (packages, dropped []string) {
 		}
 	}
 	return packages, dropped
+}
+
+// ParseDroppedIn returns the names that a section drops in one package only, by its path.
+func ParseDroppedIn(section []byte) map[string][]string {
+	droppedIn := map[string][]string{}
+	for line := range strings.Lines(string(section)) {
+		if words := strings.Fields(line); len(words) == 3 && words[0] == "drop-in" {
+			droppedIn[words[1]] = append(droppedIn[words[1]], words[2])
+		}
+	}
+	return droppedIn
 }

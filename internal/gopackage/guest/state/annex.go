@@ -27,6 +27,8 @@ type annex struct {
 	// versionSource is as in Config, and migrations has the From of each of its Migrations.
 	versionSource string
 	migrations    []int
+	// lossyHooks has the hooks that the state's losses name.
+	lossyHooks []member
 }
 
 // savedCounter is the value of a package variable for which isCounter holds.
@@ -49,6 +51,7 @@ func (a *annex) String() string {
 	}
 	if a.scoped {
 		b = appendList(appendText(b, a.versionSource), a.migrations, appendNumber)
+		b = appendList(b, a.lossyHooks, func(b []byte, m member) []byte { return appendText(appendText(b, m.pkg), m.label) })
 	}
 	return string(b)
 }
@@ -77,6 +80,7 @@ func (t *ties) cutAnnex() {
 		t.annex.scoped = true
 		t.annex.versionSource = r.string()
 		t.annex.migrations = readList(r, func() int { return r.below(math.MaxInt) })
+		t.annex.lossyHooks = readList(r, func() member { return member{pkg: r.string(), label: r.string()} })
 	}
 	check(len(t.annex.digests) == len(t.presets))
 }

@@ -12,6 +12,8 @@ type Config struct {
 	// Dropped has the fields, as TYPE.FIELD, whose saved data Load discards if they were removed or retyped, or could
 	// not be saved. It also has the names of the losses that Load accepts. PATH.* stands for all names of a package.
 	Dropped []string
+	// DroppedIn is like Dropped, for the names that apply to one package only, by its path.
+	DroppedIn map[string][]string
 	// Types has a nil pointer to each of the user's types that an interface may hold.
 	Types []any
 	// Variables has the package variables of the user and of libraries. An upgrade initializes them anew.

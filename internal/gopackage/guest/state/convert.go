@@ -40,6 +40,7 @@ type shapePair struct{ from, to *shape }
 // converter derives conversions.
 type converter struct {
 	config *Config
+	dropScopes
 	// discarded has the fields that hold something that could not be saved, and that the program drops.
 	discarded   []string
 	conversions map[shapePair]*conversion
@@ -135,10 +136,11 @@ func (v *converter) convert(from, to *shape) *conversion {
 
 func (v *converter) matchFields(c *conversion) {
 	private := c.from.private || c.to.private
+	savedPkg := v.savedPackage(c)
 	var kept []*field
 	for i := range c.from.fields {
 		f := fieldConversion{from: &c.from.fields[i]}
-		f.dropped = v.config.drops(f.from.label) || v.config.drops(c.to.name+"."+f.from.name)
+		f.dropped = v.drops(member{savedPkg, f.from.label}) || v.drops(member{c.to.pkg, c.to.name + "." + f.from.name})
 		switch to := c.to.field(f.from.name); {
 		case c.from == v.root && (v.old.field(f.from.name) != nil) != (c.to == v.old):
 			f.elsewhere = true
@@ -147,6 +149,7 @@ func (v *converter) matchFields(c *conversion) {
 			kept = append(kept, to) // it has the value from New, as a skipped field has
 		case to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}):
 			f.to, f.convert = to, v.convert(f.from.shape, to.shape)
+			v.loadedFrom[to] = savedPkg
 		case private:
 			c.changed = true
 		case to != nil && !f.dropped:

@@ -254,10 +254,11 @@ func (l *loader) loadPreset(number int, t reflect.Type, p unsafe.Pointer) {
 		case !saved.isUntouched() && (kind == reflect.UnsafePointer || kind == reflect.Uintptr):
 			l.migrated[l.top] = false // the data behind it was not saved
 		}
-		l.refuseLost(saved.label, "%s holds %s, %s", withArticle(saved.typ), saved.obstacle)
+		l.refuseLost(l.beingRead(saved.label), "%s holds %s, %s", withArticle(saved.typ), saved.obstacle)
 	case saved.own: // the field has New's value already
 	case !l.presets[number-1].valueAs(t).IsValid():
-		l.refuseSaved(saved.label, "%s holds %s, which has another type in the new version", withArticle(saved.typ))
+		l.refuseSaved(l.beingRead(saved.label), "%s holds %s, which has another type in the new version",
+			withArticle(saved.typ))
 	default:
 		reflect.NewAt(t, p).Elem().Set(l.presets[number-1].valueAs(t))
 	}

@@ -40,7 +40,7 @@ func (p *plan) nameTypes(initial []reflect.Type) {
 func (p *plan) nameOf(t reflect.Type) string {
 	switch {
 	case t.PkgPath() != "":
-		return strings.ReplaceAll(t.PkgPath()+"."+t.Name(), p.Packages[len(p.Packages)-1]+".", ".")
+		return strings.ReplaceAll(t.PkgPath()+"."+t.Name(), p.ownPackage()+".", ".")
 	case t.Kind() == reflect.Pointer:
 		return "*" + p.nameOf(t.Elem())
 	case t.Kind() == reflect.Slice:

@@ -33,6 +33,13 @@ func (w *writer) noteHooked(s *shape, v reflect.Value, data []byte) {
 	w.hooked = append(w.hooked, h)
 }
 
+// hookLoss returns a loss by the hook of h, and notes the hook's package, which the loss's name lacks.
+func (w *writer) hookLoss(h hookedValue, effect string) loss {
+	name := h.shape.hookName()
+	w.ties.annex.lossyHooks = append(w.ties.annex.lossyHooks, member{h.shape.pkg, name})
+	return loss{kind: other, name: name, detail: h.field.label + " is saved by " + name + ", " + effect}
+}
+
 // hookLosses returns the losses of all hooks. It runs unmarshalers, so the state must have been written.
 func (w *writer) hookLosses(start *Baseline, blocks []span) (losses []loss) {
 	if len(w.hooked) == 0 {
@@ -50,8 +57,7 @@ func (w *writer) hookLosses(start *Baseline, blocks []span) (losses []loss) {
 		}
 		if label := w.plan.omittedField(h); label != "" {
 			lossy[h.shape] = true
-			losses = append(losses, loss{kind: other, name: h.shape.hookName(),
-				detail: h.field.label + " is saved by " + h.shape.hookName() + ", which loses the data of " + label})
+			losses = append(losses, w.hookLoss(h, "which loses the data of "+label))
 		}
 	}
 	return losses
@@ -73,9 +79,8 @@ func (w *writer) splitObjects(start *Baseline, blocks []span) (losses []loss) {
 				return // an unmarshaler can refer to a variable again
 			}
 			reported[h.shape] = true
-			losses = append(losses, loss{kind: other, name: h.shape.hookName(),
-				detail: h.field.label + " is saved by " + h.shape.hookName() + ", and shares an object with " +
-					beside.label + ": an upgrade would make two objects of it"})
+			losses = append(losses,
+				w.hookLoss(h, "and shares an object with "+beside.label+": an upgrade would make two objects of it"))
 		}
 
 		// The probe keeps the spans of the earlier hooks.

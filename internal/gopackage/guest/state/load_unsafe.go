@@ -90,6 +90,7 @@ func (l *loader) run(create func() *Baseline) (err error) {
 	for i := range l.saved {
 		l.setUnit(&l.saved[i])
 	}
+	l.findDropScopes()
 	l.chooseMigration()
 
 	// The conversions depend on the fields that are discarded.

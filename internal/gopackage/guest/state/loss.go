@@ -49,9 +49,6 @@ func (r *reader) losses() (losses []loss) {
 	return losses
 }
 
-// drops reports whether the program accepts the loss of a field, variable or goroutine.
-func (c *Config) drops(name string) bool { return Drops(c.Dropped, name) }
-
 // Drops reports whether a list such as Config.Dropped has a name.
 func Drops(list []string, name string) bool {
 	return slices.ContainsFunc(list, func(dropped string) bool {

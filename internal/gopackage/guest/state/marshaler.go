@@ -140,22 +140,22 @@ func isReference(t reflect.Type) bool {
 	return k == reflect.Pointer || k == reflect.Map || k == reflect.Func || k == reflect.Chan || k == reflect.Interface
 }
 
-// nilReference returns the label of the first nil reference on a path from v. It returns "" if there is none, or if
+// nilReference returns the field with the first nil reference on a path from v. It returns nil if there is none, or if
 // the path does not exist or has a skipped field.
-func nilReference(v reflect.Value, path []string) string {
+func nilReference(v reflect.Value, path []string) *member {
 	for _, name := range path {
 		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
-			return ""
+			return nil
 		}
 		f, ok := v.Type().FieldByName(name)
 		if !ok || len(f.Index) > 1 || Skipped(f.Tag) {
-			return ""
+			return nil
 		}
 
 		owner := v.Type()
 		if v = v.Field(f.Index[0]); isReference(f.Type) && v.IsNil() {
-			return structName(owner) + "." + name
+			return &member{owner.PkgPath(), structName(owner) + "." + name}
 		}
 	}
-	return ""
+	return nil
 }

@@ -43,7 +43,7 @@ func (c *Config) linkedType(name string) reflect.Type {
 	if c.TypesByString == nil {
 		return nil
 	}
-	own := c.Packages[len(c.Packages)-1]
+	own := c.ownPackage()
 	name = mapNames(name, func(name string) string {
 		if strings.HasPrefix(name, ".") {
 			return own + name

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 )
@@ -16,6 +17,8 @@ type plan struct {
 	purpose  purpose
 	// oldTypes is Migration.OldTypes while a migration's struct is loaded.
 	oldTypes map[string]any
+	// enclosing is the package of the struct whose fields are being added, or "".
+	enclosing string
 
 	portable map[reflect.Type]bool   // caches isPortable
 	named    map[string]reflect.Type // by nameOf
@@ -59,7 +62,7 @@ func (p *plan) shapeOf(t reflect.Type, label string) *shape {
 	c, elem := classOf(t)
 	s := &shape{class: c, name: t.String(), size: t.Size(), typ: t, index: len(p.shapes), library: p.isLibraryType(t),
 		open: p.isOpenInterface(t), duration: c == asInt && slices.Contains(p.Durations, t.String()),
-		unitKnown: c == asInt && slices.Contains(p.Packages, t.PkgPath())}
+		unitKnown: c == asInt && slices.Contains(p.Packages, t.PkgPath()), pkg: cmp.Or(t.PkgPath(), p.enclosing)}
 	p.shapes = append(p.shapes, s)
 	p.byType[t] = s
 
@@ -109,6 +112,10 @@ func (p *plan) addParts(s *shape, elem reflect.Type, label string) {
 }
 
 func (p *plan) addFields(s *shape) {
+	outer := p.enclosing
+	p.enclosing = s.pkg
+	defer func() { p.enclosing = outer }()
+
 	for _, f := range fieldsOf(s.typ) {
 		if Skipped(f.Tag) {
 			p.skips = true

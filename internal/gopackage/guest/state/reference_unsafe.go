@@ -140,8 +140,9 @@ func (l *loader) pointer(c *conversion, current unsafe.Pointer) unsafe.Pointer {
 	// Only a pointer can be such a cast. A slice with room for one element may be part of a longer array.
 	if b.note != nil && b.note.partial != "" && b.origin != borrowed {
 		l.migrated[l.top] = false
-		l.refuseLost(b.note.partial, "%s holds a %v, which a library has cast from a larger object, and which cannot be "+
-			"saved", c.to.typ)
+		l.refuseLost(l.beingRead(b.note.partial),
+			"%s holds a %v, which a library has cast from a larger object, and which cannot be "+
+				"saved", c.to.typ)
 	}
 
 	// A copy of a variable's map or slice is as good as the original once the variable has another value. A pointer

@@ -48,7 +48,8 @@ func (l *loader) refuse(label, format string, args ...any) {
 }
 
 // refuseLost adds a reason about a field whose data was not saved, and can only be discarded.
-func (l *loader) refuseLost(label, format string, args ...any) {
+func (l *loader) refuseLost(m member, format string, args ...any) {
+	label := l.dropName(m)
 	if label == rootField.label {
 		l.refuse(label, format+", and only MarshalBinary and UnmarshalBinary in the old version could have kept it", args...)
 		return
@@ -57,9 +58,9 @@ func (l *loader) refuseLost(label, format string, args ...any) {
 }
 
 // refuseSaved is like refuseLost, for data that a migration can read.
-func (l *loader) refuseSaved(label, format string, args ...any) {
+func (l *loader) refuseSaved(m member, format string, args ...any) {
 	l.needsMigration()
-	l.refuseLost(label, format, args...)
+	l.refuseLost(m, format, args...)
 }
 
 // needsMigration notes that a migration could read the value that is being loaded.
@@ -72,9 +73,12 @@ func (l *loader) needsMigration() {
 // refuseLosses adds a reason for each loss that the program does not accept.
 func (l *loader) refuseLosses(losses ...loss) {
 	for _, lost := range losses {
-		if key := (reasonKey{label: lost.name}); !l.seen[key] && !l.config.drops(lost.name) {
-			l.seen[key] = true
-			l.reasons = append(l.reasons, reason{text: lost.String(), drop: lost.name, variable: lost.kind != other})
+		for _, m := range l.membersOf(lost) {
+			name := l.dropName(m)
+			if key := (reasonKey{label: name}); !l.seen[key] && !l.drops(m) {
+				l.seen[key] = true
+				l.reasons = append(l.reasons, reason{text: lost.String(), drop: name, variable: lost.kind != other})
+			}
 		}
 	}
 }
@@ -111,10 +115,12 @@ func (l *loader) refuseRetyped(root *conversion) {
 func (l *loader) refuseField(c *conversion, f *fieldConversion) {
 	l.outdated[c.from] = true
 	if f.retyped == nil {
-		l.refuseSaved(f.from.label, "%s holds data, but the new version does not save such a field")
+		l.refuseSaved(member{l.savedPackage(c), f.from.label},
+			"%s holds data, but the new version does not save such a field")
 		return
 	}
-	l.refuseSaved(f.retyped.label, "%s had the type %v, and now has the type %v", f.from.shape, f.retyped.shape)
+	l.refuseSaved(member{c.to.pkg, f.retyped.label}, "%s had the type %v, and now has the type %v",
+		f.from.shape, f.retyped.shape)
 }
 
 // attempt calls load, and reports whether it has returned. It turns a failure into a reason, unless the input is

@@ -454,5 +454,5 @@ func (w *writer) noteReferences(s *shape, v reflect.Value) {
 		w.ties.references[s.index] = w.plan.setReferences(v, nil)
 		return
 	}
-	w.ties.references[s.index] = slices.DeleteFunc(paths, func(path []string) bool { return nilReference(v, path) != "" })
+	w.ties.references[s.index] = slices.DeleteFunc(paths, func(path []string) bool { return nilReference(v, path) != nil })
 }

@@ -63,6 +63,7 @@ type shape struct {
 
 	// The rest is not saved, and is set only in the shapes of the running program.
 	typ       reflect.Type
+	pkg       string       // the path of the package that declares the type, or the struct around an unnamed one
 	sliceType reflect.Type // []typ; nil until it is needed
 	index     int
 	height    int  // of the nesting of structs and arrays: a type is higher than all that it contains

@@ -30,7 +30,7 @@ func (l *loader) loadStandIn(number int, t reflect.Type, p unsafe.Pointer) {
 		l.standIns.values[key] = v
 	}
 
-	saved := key.preset
+	saved, holder := key.preset, l.beingRead(key.preset.label)
 	switch {
 	case v.IsValid():
 		if t.Kind() == reflect.Interface && v.IsNil() {
@@ -38,12 +38,12 @@ func (l *loader) loadStandIn(number int, t reflect.Type, p unsafe.Pointer) {
 		}
 		reflect.NewAt(t, p).Elem().Set(v)
 		return
-	case l.config.drops(saved.label):
+	case l.drops(holder):
 	case saved.isUntouched():
-		l.refuseLost(saved.label, "%s holds %s that is as New made it, so the old version has not saved its data",
+		l.refuseLost(holder, "%s holds %s that is as New made it, so the old version has not saved its data",
 			withArticle(saved.typ))
 	default:
-		l.refuseLost(saved.label, "%s holds %s, whose data the old version has not saved", withArticle(saved.typ))
+		l.refuseLost(holder, "%s holds %s, whose data the old version has not saved", withArticle(saved.typ))
 	}
 	reflect.NewAt(t, p).Elem().SetZero()
 }

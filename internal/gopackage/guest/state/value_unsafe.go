@@ -147,8 +147,8 @@ func (l *loader) fields(c *conversion, p unsafe.Pointer) {
 			l.refuseField(c, f)
 		case l.origin == theRoot && !f.dropped && slices.Contains(l.nonzero, f.from.label):
 			l.outdated[c.from] = true
-			l.refuseSaved(f.from.label, "%s has changed from New's value to zero, but the new version does not save such "+
-				"a field")
+			l.refuseSaved(member{l.savedPackage(c), f.from.label},
+				"%s has changed from New's value to zero, but the new version does not save such a field")
 		}
 	}
 	l.field = outer
@@ -201,7 +201,7 @@ func (l *loader) unmarshal(c *conversion, p unsafe.Pointer) {
 	v := reflect.NewAt(c.to.typ, p)
 	needed := l.ties.references[c.from.index]
 	if l.origin != allocated {
-		needed = slices.DeleteFunc(slices.Clone(needed), func(path []string) bool { return nilReference(v, path) != "" })
+		needed = slices.DeleteFunc(slices.Clone(needed), func(path []string) bool { return nilReference(v, path) != nil })
 	}
 
 	// An unmarshaler may add to what it finds, which would bring back data that New creates and the program deleted.
@@ -223,9 +223,10 @@ func (l *loader) unmarshal(c *conversion, p unsafe.Pointer) {
 		fail("%s: %v: %w", l.field.label, c.from, MarshalerError{err})
 	}
 	for _, path := range needed {
-		if label := nilReference(v, path); label != "" && !l.config.drops(label) {
+		if m := nilReference(v, path); m != nil && !l.drops(*m) {
 			fail("%s: %v: %w", l.field.label, c.from, MarshalerError{fmt.Errorf("the unmarshaler has left %s nil. It "+
-				"gets a zero value, so let it create the field or, if nil is right, write //lockstep:drop %[1]s", label)})
+				"gets a zero value, so let it create the field or, if nil is right, write //lockstep:drop %[1]s",
+				l.dropName(*m))})
 		}
 	}
 }

@@ -1,0 +1,69 @@
+package gopackage
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+)
+
+// readDrop reads the names after a //lockstep:drop.
+func (s *source) readDrop(d *directives, pos token.Pos, names []string) {
+	if len(names) == 0 || !strings.Contains(names[0], ".") {
+		s.refuse(pos, "want //lockstep:drop TYPE.FIELD")
+	}
+
+	for _, name := range names {
+		if path := s.dropScope(s.packageAt(pos), name); path != "" {
+			d.droppedIn[path] = append(d.droppedIn[path], name)
+		} else {
+			d.dropped = append(d.dropped, name)
+		}
+
+		// PATH.TYPE.FIELD names a field of any package. A method's goroutines have a name of the same form.
+		for _, l := range s.all {
+			field, ok := strings.CutPrefix(name, l.ImportPath+".")
+			if ok && strings.Contains(field, ".") && !strings.HasSuffix(field, ".*") {
+				d.droppedIn[l.ImportPath] = append(d.droppedIn[l.ImportPath], field)
+			}
+		}
+	}
+}
+
+// dropScope returns the path of the only package that a name in a directive of p applies to, or "" if p does not
+// declare it.
+func (s *source) dropScope(p *checked, name string) string {
+	first, rest, _ := strings.Cut(name, ".")
+
+	// Each program calls its own variables and functions PACKAGE.NAME, and two packages may have the same name.
+	if p != s.root && first == s.root.Name {
+		object, _, _ := strings.Cut(rest, ".")
+		if p.Name == first && (object == "*" || p.types.Scope().Lookup(object) != nil) {
+			return p.ImportPath
+		}
+	}
+
+	for _, file := range p.files {
+		for n := range ast.Preorder(file) {
+			spec, ok := n.(*ast.TypeSpec)
+			if !ok || spec.Name.Name != first {
+				continue
+			}
+			// An alias stands for its target, and an interface has nothing to drop.
+			if t, ok := types.Unalias(s.info.TypeOf(spec.Name)).(*types.Named); ok && !types.IsInterface(t) {
+				return t.Obj().Pkg().Path()
+			}
+		}
+	}
+	return ""
+}
+
+// drops reports whether the program accepts the loss of the variable or function with this name.
+func (p *program) drops(name string) bool { return p.dropsIn(p.constructor.Pkg(), name) }
+
+// dropsIn reports whether the program accepts the loss of a field or hook of one of pkg's types.
+func (p *program) dropsIn(pkg *types.Package, name string) bool {
+	return state.Drops(p.dropped, name) || state.Drops(p.droppedIn[pkg.Path()], name)
+}

@@ -1,0 +1,45 @@
+package state
+
+import "testing"
+
+// forgetful has a hook that omits a field.
+type forgetful struct{ value any }
+
+func (*forgetful) MarshalText() ([]byte, error) { return nil, nil }
+func (*forgetful) UnmarshalText([]byte) error   { return nil }
+
+func TestDropAppliesToItsPackage(t *testing.T) {
+	// The types belong to a package that the program m/app imports.
+	imported := own.ownPackage()
+	config := Config{Packages: []string{imported, "m/app"}, Build: "old",
+		PackageNames: map[string]string{imported: "state", "m/app": "app"}}
+	var function onlyA[func() string]
+
+	for _, c := range []struct {
+		name, label string
+		old, next   any
+	}{
+		{name: "removed", label: "fields.b", old: both(1, 2), next: only(0)},
+		{name: "retyped", label: "onlyA.a", old: only(1), next: only("")},
+		{name: "in an unnamed struct", label: "onlyA.a.B", old: only(struct{ A, B int }{1, 2}),
+			next: only(struct{ A int }{})},
+		{name: "function", label: "onlyA.a", old: &function, next: new(onlyA[func() string])},
+		{name: "hook", label: "forgetful.MarshalText", old: only(forgetful{1}), next: only(forgetful{})},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			function.a = nil
+			data := saveAfter(t, config, c.old, func() { function.a = t.Name })
+
+			next := config
+			for _, data := range [][]byte{data, unscoped(data)} {
+				next.DroppedIn = map[string][]string{imported: {c.label}}
+				expectError(t, loadInto(next, data, c.next), "")
+				next.DroppedIn = map[string][]string{"m/app": {c.label}}
+				expectError(t, loadInto(next, data, c.next), "//lockstep:drop "+imported+"."+c.label)
+			}
+
+			next.Source = config.Build
+			expectError(t, loadInto(next, unscoped(data), c.next), "")
+		})
+	}
+}
