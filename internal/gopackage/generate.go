@@ -108,6 +108,7 @@ func (s *source) guestSettings(p *program) string {
 	set("StateConfig.Functions", p.watched.functions)
 	set("StateConfig.Instances", p.watched.instances)
 	set("StateConfig.Methods", p.watched.methods)
+	set("StateConfig.ArgReaders", p.argReaders)
 	set("StateConfig.Random", p.watched.random)
 	return b.String()
 }

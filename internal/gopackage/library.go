@@ -58,12 +58,14 @@ func (s *source) findLibraryVariables(p *program) error {
 			return err
 		}
 		libraries = append(libraries, parsed)
+		p.noteArgReader(l.ImportPath, parsed.files)
 		for _, file := range parsed.files {
 			parsed.uses.add(file)
 			everywhere.add(file)
 		}
 	}
 	for _, user := range s.users {
+		p.noteArgReader(user.ImportPath, user.files)
 		for _, file := range user.files {
 			everywhere.add(file)
 		}

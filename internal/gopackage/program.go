@@ -24,6 +24,7 @@ type program struct {
 	leftOut       []string // the Go names of the methods that no message can call
 	commands      command.Methods
 	names         gonames.Names
+	argReaders    []string // as in state.Config
 	hazards       []state.Loss
 	pair          snapshotPair
 	options       bool // New's last parameter is variadic, and no message can carry it

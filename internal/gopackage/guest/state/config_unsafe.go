@@ -46,6 +46,8 @@ type Config struct {
 	// Random has the fields, as TYPE.FIELD, and the variables to which initialization may give data that depends on the
 	// time or on randomness. The value is true if a closure may have captured that data.
 	Random map[string]bool
+	// ArgReaders has the paths of the packages outside the standard library that read os.Args.
+	ArgReaders []string
 
 	// Heap shows the data of closures. If it is nil, a closure with data is assumed to have changed.
 	Heap Heap

@@ -62,6 +62,13 @@ func (l *loader) isRandom(name string, old, now looseSum) bool {
 	return isRandom && (old.typed != now.typed || inClosure && old.untyped != now.untyped)
 }
 
+// seesOtherArgs reports whether one of the packages reads os.Args, which is empty in modules up to release 0.6.0. Other
+// data is then no sign of randomness, as after an edit.
+func (l *loader) seesOtherArgs(packages []string) bool {
+	reads := func(path string) bool { return slices.Contains(l.config.ArgReaders, path) }
+	return !l.ties.annex.scoped && slices.ContainsFunc(packages, reads)
+}
+
 // unstableVariables returns the package variables that initialization sets from the time or from randomness.
 func (l *loader) unstableVariables() (losses []loss) {
 	byName := map[string]int{}
@@ -77,7 +84,14 @@ func (l *loader) unstableVariables() (losses []loss) {
 		}
 
 		now := l.start.initial[i]
-		isSameCode := l.config.Variables[i].Definition == old.definition
+		v := &l.config.Variables[i]
+		packages := l.config.Packages
+		if v.Library {
+			path, _ := splitName(v.Name)
+			packages = []string{path}
+		}
+
+		isSameCode := v.Definition == old.definition && !l.seesOtherArgs(packages)
 		if isSameCode && l.differs(old.sum, now) || l.isRandom(old.name, old.sum, now) {
 			losses = append(losses, loss{kind: unstable, name: old.name})
 		}
@@ -209,7 +223,7 @@ func (l *loader) presetObstacle(index int) string {
 	}
 
 	sum := l.start.graph.looseSumOf(n)
-	isSameCode := l.ties.initializer == l.config.Initializer
+	isSameCode := l.ties.initializer == l.config.Initializer && !l.seesOtherArgs(l.config.Packages)
 	switch {
 	case isSameCode && l.differs(saved.sum, sum) || l.isRandom(saved.label, saved.sum, sum):
 		return "which cannot be saved, and which New builds from the time or from randomness"
