@@ -93,6 +93,10 @@ var checkTable = map[sequence.Problem]checkRows{
 		broken:  wat("1 of 2 updates never succeeded", increment, refusesAll, alwaysTrue),
 		empty:   wat("no update succeeded", count, alwaysTrue),
 		correct: wat("1 property held", increment, alwaysTrue)},
+	sequence.ProblemSlowProperty: {steps: 100,
+		broken:  wat("too slow", increment, `(func (export "canister_query invariant_p") `+endless+`)`),
+		empty:   wat("no update succeeded", refusesAll, alwaysTrue),
+		correct: wat("1 property held", increment, alwaysTrue)},
 	sequence.ProblemNondeterminism: {steps: 50,
 		broken:  checkRow{methods: []string{"token"}, want: "depends on random numbers"},
 		empty:   checkRow{methods: []string{"reflect"}, want: "no update succeeded"},
@@ -116,7 +120,7 @@ func TestEachCheckTellsThreeProgramsApart(t *testing.T) {
 				return r
 			}
 
-			if problem == sequence.ProblemNeverSucceeded { // no sequence can show it
+			if problem == sequence.ProblemNeverSucceeded || problem == sequence.ProblemSlowProperty { // no violations
 				search(rows.broken, runner.Undecided)
 			} else if r := search(rows.broken, runner.Violation); r.Violations[0].Problem != problem {
 				t.Errorf("the check %s has found the violation", r.Violations[0].Problem)
