@@ -62,6 +62,7 @@ type Result struct {
 
 	summary   wording.Text   // the parts of Summary
 	notes     wording.Book   // those of Notes
+	onTwins   string         // the end of Summary that AddTwinSummary has added
 	leftOut   []string       // the methods of Go packages that no message can call
 	uncalled  []wording.Text // their Snapshot and Restore, unless these were tested
 	unknown   []wording.Text // those whose commands have a type that was not found

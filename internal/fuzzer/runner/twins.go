@@ -97,3 +97,10 @@ func (t *Target) Decide(r *Result) {
 	r.Verdict, r.summary = t.decide(r)
 	r.Summary = r.summary.String()
 }
+
+// AddTwinSummary ends the summary and the headline of a result that held with what twins have compared.
+func (r *Result) AddTwinSummary(text string) {
+	r.onTwins = display.OneLine(text)
+	r.summary = r.heldSummary()
+	r.Summary = r.summary.String()
+}

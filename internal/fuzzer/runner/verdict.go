@@ -300,10 +300,14 @@ func (t *Target) decide(r *Result) (Verdict, wording.Text) {
 	if reason := t.undecided(r); len(reason) > 0 {
 		return Undecided, reason
 	}
+	return Held, r.heldSummary()
+}
+
+func (r *Result) heldSummary() wording.Text {
 	if failing := r.failingUpdates(); failing != "" {
-		return Held, r.held(wording.Format("%s%s", failing, r.failingAdvice()))
+		return r.held(wording.Format("%s%s", failing, r.failingAdvice()))
 	}
-	return Held, r.held(nil)
+	return r.held(nil)
 }
 
 // held returns the summary of a result that held. failing is its last reservation, and may be empty.
@@ -317,8 +321,14 @@ func (r *Result) held(failing wording.Text) wording.Text {
 		work = wording.Format("%s%s", display.Count(uint64(len(r.Replays)), "replayed sequence"),
 			r.replayReservations())
 	}
+	if r.onTwins != "" {
+		work = wording.Format("%s. %s", work, wording.Verbatim(r.onTwins))
+	} else if properties == 0 {
+		work = wording.Format("%s. The application was not judged: it has no property", work)
+	}
+
 	if properties == 0 {
-		return wording.Format("no upgrade failed in %s. The application was not judged: it has no property", work)
+		return wording.Format("no upgrade failed in %s", work)
 	}
 	return wording.Format("%s held in %s", display.Count(properties, "property"), work)
 }

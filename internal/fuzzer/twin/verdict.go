@@ -170,10 +170,7 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 	if len(gaps) > 0 {
 		summary += "; but " + strings.Join(gaps, "; ")
 	}
-	if before, found := strings.CutSuffix(r.Summary, ". The application was not judged: it has no property"); found {
-		r.Summary = before
-	}
-	r.Summary += ". " + display.OneLine(summary)
+	r.AddTwinSummary(summary)
 }
 
 // warned returns a clause for each warning of the program's nondeterminism.

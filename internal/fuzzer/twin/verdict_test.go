@@ -73,3 +73,14 @@ func TestVerdictNamesTheWarningsOfTwins(t *testing.T) {
 	wantAll(t, result.Summary, "; but app has a package variable that depends on the clock (mixed.go:",
 		"see the warning")
 }
+
+// A terminal gets the headline, which puts updates that never succeeded first.
+func TestHeadlineKeepsTheReservationsOfTwins(t *testing.T) {
+	c := mixedChecker(t, "")
+	_, err := c.Nondeterminism(traceOf(t, c, "fill (5); heap"))
+	must(t, err)
+
+	result := verdictOf(c, nondeterminism)
+	result.Canisters = []runner.CanisterResult{{Name: "app", Methods: []runner.NamedCounts{{Name: "pop"}}}}
+	wantAll(t, result.Headline().String(), "1 of 1 update never succeeded", "guessed to be layout")
+}
