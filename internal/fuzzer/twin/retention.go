@@ -15,18 +15,17 @@ import (
 type retention struct {
 	// lost has the fields and package variables that differed after a Restore.
 	lost []string
-	// changed is set if updates have changed a field that is compared, and changedLocal if only a local one.
-	changed, changedLocal bool
+	// changed is set if updates have changed a field that is compared.
+	changed bool
 	// kept is set if a Restore into a new instance has brought back such a change.
 	kept bool
-	// observable is set if a reply after a Restore has depended on the calls before the snapshot.
+	// observable is set if a reply after a Restore has depended on the calls before the snapshot, or could have.
 	observable bool
 }
 
 func (r *retention) add(other *retention) {
 	r.lost = addNames(r.lost, other.lost...)
 	r.changed = r.changed || other.changed
-	r.changedLocal = r.changedLocal || other.changedLocal
 	r.kept = r.kept || other.kept
 	r.observable = r.observable || other.observable
 }
@@ -63,19 +62,15 @@ func (c *Checker) noteRetention(saver *outcome, side *restored) error {
 	}
 
 	changed, err := c.changedSinceNew(saver, gostate.TwinOptions{})
-	if err != nil {
-		return err
-	}
-	if len(changed) == 0 {
-		local, err := c.diffAll(&c.original.initial, saver)
-		r.changedLocal = r.changedLocal || len(local.List) > 0
+	if len(changed) == 0 || err != nil {
 		return err
 	}
 	r.changed = true
 
+	// Snapshot may move data to another field, or reset one. So equal sides count only if they are not both like new.
 	gained, err := c.changedSinceNew(&side.outcome, side.rules())
-	r.kept = !side.differs() || slices.ContainsFunc(changed, func(name string) bool {
-		return slices.Contains(gained, name) && !slices.Contains(side.lost, name)
+	r.kept = slices.ContainsFunc(gained, func(name string) bool {
+		return !side.differs() || slices.Contains(changed, name) && !slices.Contains(side.lost, name)
 	})
 	return err
 }
@@ -84,6 +79,7 @@ func (c *Checker) noteRetention(saver *outcome, side *restored) error {
 // there, then replies can show a loss, and side has the state in some form.
 func (c *Checker) runControl(side *restored, agreed []call) error {
 	r := &c.Counts.retention
+	r.observable = r.observable || slices.ContainsFunc(agreed, c.isLookup)
 	seeksKept, seeksObservable := !r.kept && side.lag == 0, !r.observable && !c.hasProperty()
 	if !seeksKept && !seeksObservable || side.save == 0 {
 		return nil
@@ -116,6 +112,10 @@ func (c *Checker) runControl(side *restored, agreed []call) error {
 	return nil
 }
 
+// isLookup reports whether k is a query with arguments. It counts without evidence, since a short search may not hit a
+// stored key.
+func (p *Program) isLookup(k call) bool { return k.query && len(p.app.Last.ByName[k.export].Types) > 0 }
+
 func (p *Program) hasProperty() bool {
 	return len(p.app.Properties.Invariants)+len(p.app.Properties.AtRest) > 0
 }
@@ -127,14 +127,14 @@ const saveAdvice = "Save each such field in Snapshot, and set it in Restore. Onl
 // whyNotRetained returns the reason why the restores of a search do not count as a pass, or "" if they do.
 func (v programVerdict) whyNotRetained() string {
 	switch r := &v.retention; {
-	case r.changed && !r.kept:
+	case r.changed && !r.kept && len(r.lost) > 0:
 		return fmt.Sprintf("%s.Restore brought back nothing that updates changed: it lost %s. %s", v.Name,
 			listed(r.lost), saveAdvice)
 	case len(r.lost) > 0 && !r.observable && !v.hasProperty():
 		return fmt.Sprintf("%s.Restore lost %s, and no property, query or reply could show that. %s", v.Name,
 			listed(r.lost), saveAdvice)
-	case !r.kept && !r.changedLocal:
-		return fmt.Sprintf("--fail-on snapshots judged nothing: no update changed a field of %s", v.Name)
+	case !r.kept:
+		return fmt.Sprintf("--fail-on snapshots judged nothing: no update changed a replicated field of %s", v.Name)
 	}
 	return ""
 }
@@ -145,9 +145,6 @@ func (v programVerdict) retentionGaps() (clauses []string) {
 	if len(r.lost) > 0 {
 		clauses = append(clauses, fmt.Sprintf("%s.Restore left %s different (%s), which no reply showed", v.Name,
 			display.Count(uint64(len(r.lost)), "field"), listed(r.lost)))
-	}
-	if r.changedLocal && !r.changed && !r.kept {
-		clauses = append(clauses, "the updates"+v.of+" changed only local fields or layout")
 	}
 	return clauses
 }

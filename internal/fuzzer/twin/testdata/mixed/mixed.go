@@ -33,6 +33,7 @@ type State struct {
 	hidden  unsafe.Pointer
 	started time.Time
 	expired bool
+	dirty   bool
 
 	members []string //lockstep:local
 	containers

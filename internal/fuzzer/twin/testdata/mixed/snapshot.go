@@ -25,6 +25,7 @@ func (s *State) Snapshot(w io.Writer) error {
 	if s.bug == "not yet" && s.count == 0 {
 		return errors.New("nothing to save")
 	}
+	s.dirty = false
 	to := saved{Values: s.values, Count: s.count, Log: s.log}
 	if s.bug == "relative" && !s.started.IsZero() {
 		to.Age = s.Age()
@@ -53,6 +54,7 @@ func (s *State) Restore(r io.ReadCloser) error {
 	if err := json.Unmarshal(data, &from); err != nil {
 		return err
 	}
+	s.dirty = false
 	if s.bug == "keeps nothing" {
 		return nil
 	}
@@ -103,3 +105,9 @@ func (s *State) Enqueue(key string) { s.log = append(s.log, key) }
 
 //lockstep:query
 func (s *State) Queued() []string { return s.log }
+
+func (s *State) Soil()  { s.dirty = true }
+func (s *State) Touch() { s.members = append(s.members, "") }
+
+//lockstep:query
+func (s *State) Get(key string) int { return s.values[key] }
