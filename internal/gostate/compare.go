@@ -59,10 +59,11 @@ type visit struct {
 
 // pathStep is a step whose text is made only for a change.
 type pathStep struct {
-	name  string // of a field
-	state *State // that has key
-	key   value  // of an entry
-	index int    // of an element
+	name  string  // of a field
+	in    *goType // the struct that has it, or nil
+	state *State  // that has key
+	key   value   // of an entry
+	index int     // of an element
 }
 
 // Compare returns the changes from a to b at or below a path; "" is the whole state. The states may be of different
@@ -345,7 +346,7 @@ func (c *comparison) compareRecords(before, after view) {
 			c.scope.declared, c.scope.unpaired = d, true
 		}
 		c.enterField(before.plain, name)
-		c.compareItems(pathStep{name: name}, old, now)
+		c.compareItems(pathStep{name: name, in: before.plain}, old, now)
 		c.scope = outer
 	}
 

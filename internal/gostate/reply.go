@@ -1,6 +1,10 @@
 package gostate
 
-import "reflect"
+import (
+	"go/token"
+	"reflect"
+	"slices"
+)
 
 // replyType is the type of the value by which a module for twins shows the results of its last call.
 const replyType = "*twin.keptReply"
@@ -71,4 +75,35 @@ func (s *State) replacedView(v value) (w view, ok bool) {
 		w, ok = s.twins.replaced[s.referenceOf(v)]
 	}
 	return w, ok
+}
+
+// Member is a field of a struct type, in all instances of one module.
+type Member struct {
+	typeAt uint64
+	name   string
+}
+
+// isPrivate reports whether a struct of the user's sends some of its fields to clients, but not this one.
+func (s *State) isPrivate(t *goType, field string) bool {
+	if t == nil || t.at == 0 || !s.shapeOf(t).own {
+		return false
+	}
+
+	var sent []string
+	for i, f := range t.fields {
+		if tag, _ := s.fieldDetails(t, i); token.IsExported(f.name) && reflect.StructTag(tag).Get("json") != "-" {
+			sent = append(sent, f.name)
+		}
+	}
+	return len(sent) > 0 && !slices.Contains(sent, field)
+}
+
+// notePrivate records the private fields near the end of the current path.
+func (c *comparison) notePrivate() {
+	found := &c.twins.found
+	for _, step := range c.path[max(0, len(c.path)-shownSteps):] {
+		if c.a.isPrivate(step.in, step.name) && !slices.Contains(found.Private, Member{step.in.at, step.name}) {
+			found.Private = append(found.Private, Member{step.in.at, step.name})
+		}
+	}
 }

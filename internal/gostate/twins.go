@@ -21,6 +21,8 @@ type TwinOptions struct {
 	Restored bool
 	// Unordered makes the order within every slice layout.
 	Unordered bool
+	// Ignored has further fields that are not compared.
+	Ignored []Member
 }
 
 // TwinChanges are the differences between twins.
@@ -32,6 +34,8 @@ type TwinChanges struct {
 	LayoutToo bool
 	// Fields has the fields whose elements differ, also those beyond the end of the list.
 	Fields []ChangedField
+	// Private has the private fields (reply.go) on the paths to those elements.
+	Private []Member
 	// Guesses has the containers that differ, and whose differences were all taken for layout.
 	Guesses []Guess
 	// Telemetry has the libraries whose insides were left out (telemetry.go).
@@ -115,6 +119,7 @@ func (c *comparison) noteTwinChange(onBothSides bool) {
 		return
 	}
 
+	c.notePrivate()
 	name := c.fieldText()
 	isElement := func(p pathStep) bool { return p.name == "" && p.state == nil }
 	replaced := onBothSides && slices.ContainsFunc(c.path[1:], isElement)
@@ -161,9 +166,9 @@ func (s *State) twinView(v value) view {
 	if h := s.shapeOf(v.t).heapField; h != nil {
 		s.exposeHeap(w.fields, h)
 	}
-	if !s.twins.WithLocal {
-		w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool { return s.isLocal(v.t, f.name) })
-	}
+	w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool {
+		return !s.twins.WithLocal && s.isLocal(v.t, f.name) || slices.Contains(s.twins.Ignored, Member{v.t.at, f.name})
+	})
 	if s.twins.elementsOnly {
 		s.removeLayout(v, &w)
 	}

@@ -229,6 +229,9 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 		if err != nil {
 			return err
 		}
+		if len(d.omitted) > 0 && len(local) == 0 {
+			s.Notes = append(s.Notes, saveAdvice+".")
+		}
 		if len(local) > 0 {
 			restore.Changes = append(restore.Changes, fieldLines(local, format+" (local)")...)
 			s.Notes = append(s.Notes, c.localReplyAdvice(&d.run.calls[d.at]))

@@ -56,7 +56,7 @@ func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
 		}
 		c.Counts.callsAfterRestore++
 
-		reply, err := c.compareReplies(original, &o, side.rules())
+		reply, err := c.compareReplies(original, &o, side.replyRules())
 		if err != nil {
 			return agreed, err
 		}

@@ -41,3 +41,9 @@ func TestWholeReplyOfAQueryAfterRestore(t *testing.T) {
 	// Its list follows map order, and it points to a state that has lost a field.
 	wantReplay(t, mixedChecker(t, ""), sequence.ProblemSnapshots, `put ("b"); put ("a"); remember (5); overview`, "")
 }
+
+func TestCacheInAReturnedObjectStaysAWarning(t *testing.T) {
+	c := mixedChecker(t, "")
+	wantReplay(t, c, sequence.ProblemSnapshots, "fill (1); warm; stored", "")
+	wantAll(t, verdictOf(c, snapshots).Summary, "left 1 field different (item.cached)")
+}

@@ -35,6 +35,8 @@ type restored struct {
 	// fields are its first differences from the side that has saved. lost names all that are more than layout.
 	fields []gostate.Change
 	lost   []string
+	// private has those that are private parts of objects which clients may receive.
+	private []gostate.Member
 }
 
 func (r *restored) differs() bool { return len(r.lost) > 0 }
@@ -42,6 +44,13 @@ func (r *restored) differs() bool { return len(r.lost) > 0 }
 // rules returns those for a comparison with the side that has saved.
 func (r *restored) rules() gostate.TwinOptions {
 	return gostate.TwinOptions{Restored: true, Rehashed: r.reads[hooks.HashSeed] > 0}
+}
+
+// replyRules returns those for its replies. A cache in a stored object stays a warning if a method returns the object.
+func (r *restored) replyRules() gostate.TwinOptions {
+	rules := r.rules()
+	rules.Ignored = r.private
+	return rules
 }
 
 // snapshotFuel is what Snapshot and Restore are expected to need. call.maxFuel allows several times that.
@@ -158,6 +167,7 @@ func (c *Checker) compareRestored(side *restored, saver *outcome) error {
 		found.List = nil
 	}
 	side.fields = append(found.List, variables...)
+	side.private = found.Private
 	side.lost = fieldNames(&found, variables)
 	return err
 }

@@ -99,7 +99,7 @@ func (c *Checker) runControl(side *restored, agreed []call) error {
 			return err
 		}
 
-		reply, err := c.diffReplies(original, &o, side.rules(), &Counts{})
+		reply, err := c.diffReplies(original, &o, side.replyRules(), &Counts{})
 		if err != nil {
 			return err
 		}

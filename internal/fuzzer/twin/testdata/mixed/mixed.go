@@ -33,6 +33,7 @@ type State struct {
 	hidden  unsafe.Pointer
 	started time.Time
 	expired bool
+	item    Item
 	dirty   bool
 
 	members []string //lockstep:local

@@ -65,3 +65,14 @@ func (s *State) Issue() (int, Receipt, error) { return 1, Receipt{Secret: rand.I
 
 //lockstep:query
 func (s *State) Overview() any { return response{n: s.count, keys: s.List(), state: s} }
+
+// Item has a cache that no snapshot saves.
+type Item struct {
+	Name   string
+	cached int
+}
+
+func (s *State) Warm() { s.item.cached++ }
+
+//lockstep:query
+func (s *State) Stored() *Item { return &s.item }
