@@ -43,9 +43,9 @@ type typeDeclarations struct {
 var marshalerPairs = [][2]string{{"MarshalBinary", "UnmarshalBinary"}, {"GobEncode", "GobDecode"},
 	{"MarshalText", "UnmarshalText"}}
 
-// isOwn reports whether one of the user's packages declares t. The linker escapes the dots in a path's last element.
+// isOwn reports whether one of the user's packages declares t.
 func (s *State) isOwn(t *goType) bool {
-	path := strings.ReplaceAll(s.packageOf(t), "%2e", ".")
+	path := importPath(s.packageOf(t))
 	if s.program.HasDeclarations() || s.upgradeTo == nil {
 		return slices.Contains(s.program.own, path)
 	}
@@ -97,7 +97,7 @@ func (s *State) declarationOf(record view, field string) Declaration {
 
 // drops reports whether a //lockstep:drop names a field or method of t.
 func (s *State) drops(t *goType, field string) bool {
-	path := strings.ReplaceAll(cmp.Or(s.packageOf(t), t.pkg), "%2e", ".")
+	path := importPath(cmp.Or(s.packageOf(t), t.pkg))
 	name, _, _ := strings.Cut(t.name, "[")
 	_, name, _ = strings.Cut(name, ".")
 	unnamed := strings.HasPrefix(t.name, "struct {") // it is called after the field that holds it
