@@ -96,9 +96,8 @@ func (s *State) sortedView(slice value) view {
 	each := w.each
 	return view{form: listForm, each: func(yield func(_, elem value) bool) {
 		var elements []entry
-		matching := s.matching
 		for _, elem := range each {
-			if matching { // an element may lead back to the heap
+			if s.matching && s.shapeOf(slice.t).heap { // an element may lead back to the heap
 				break
 			}
 			elements = append(elements, entry{s.matchText(elem, tieLimits), elem})

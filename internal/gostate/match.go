@@ -32,8 +32,9 @@ var tieLimits = inlineLimits{values: 4096, items: 4096, bytes: 64}
 
 // matchText returns a value as one line, without the fields that an upgrade may lose.
 func (s *State) matchText(v value, limits inlineLimits) string {
+	outer := s.matching
 	s.matching = true
-	defer func() { s.matching = false }()
+	defer func() { s.matching = outer }()
 	return s.inline(v, limits)
 }
 

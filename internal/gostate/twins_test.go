@@ -77,6 +77,7 @@ func TestCompareTwins(t *testing.T) {
 		{pair: "list heap", library: true, want: "layout [the order of a heap in x.list]"},
 		{pair: "list heap", want: "data x.list.elements[…]"},
 		{pair: "heap item", library: true, want: "data x.list[…]"},
+		{pair: "slices", options: gostate.TwinOptions{Unordered: true}, want: "layout"},
 		{pair: "slice", want: "data x[…]"},
 		{pair: "slice", options: gostate.TwinOptions{Unordered: true}, want: "layout"},
 

@@ -164,6 +164,7 @@ func pairs() map[string][2]any {
 		"struct heap": {&slotQueue{[]slot{{7, 0}, {8, 1}}}, &slotQueue{[]slot{{8, 0}, {7, 1}}}},
 		"list heap":   {&listHeap{list: &arrayList{[]int{1, 2}}}, &listHeap{list: &arrayList{[]int{2, 1}}}},
 		"heap item":   {&listHeap{list: &arrayList{[]int{1, 2}}}, &listHeap{list: &arrayList{[]int{3, 1}}}},
+		"slices":      {[][]int{{1, 4}, {2, 3}}, [][]int{{2, 3}, {4, 1}}},
 		"slice":       {[]int{1, 2}, []int{2, 1}},
 
 		"buckets":   {&hashTable{buckets: [2][]string{0: {"a"}}}, &hashTable{buckets: [2][]string{1: {"a"}}}},
