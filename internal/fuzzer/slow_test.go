@@ -36,3 +36,12 @@ func TestAPropertyThatIsSlowAfterEveryUpdate(t *testing.T) {
 	wantVerdict(t, search(jump, slowAfterJump), runner.Undecided, "too slow")
 	wantVerdict(t, search(jump, slowAfterJump, few), runner.Violation, "invariant_few is false")
 }
+
+func TestASlowPropertyDoesNotBlindTheOthers(t *testing.T) {
+	const jump = `(func (export "canister_update jump")
+		(if (i32.eq (global.get $x) (i32.const 3)) (then (global.set $y (i32.const 1)))) (call $ok))`
+	const few = `(func (export "canister_query invariant_few")
+		(call $answer (i32.lt_u (i32.mul (global.get $x) (global.get $y)) (i32.const 6))))`
+	app := limited(watModule(t, "app", increment, jump, slowAfterJump, few), "Fuel=100000")
+	wantVerdict(t, searched(t, testConfig{Steps: 5000}, app), runner.Violation, "invariant_few is false")
+}

@@ -60,6 +60,7 @@ type judge struct {
 	warned []*Counterexample
 	// inSlowState is set if the current step ends the sequence because a property is too slow (see slow.go).
 	inSlowState bool
+	bypasses    []bypass
 }
 
 // report records a failure in the current step.
@@ -192,6 +193,10 @@ func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, er
 		return nil, r.checkSpeed(p, query)
 	}
 	if r.only != nil && *r.only != k && problem != sequence.ProblemAtRest {
+		return nil, nil
+	}
+
+	if r.bypassed(p) {
 		return nil, nil
 	}
 

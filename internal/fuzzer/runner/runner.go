@@ -142,6 +142,7 @@ func (r *Runner) Save() State { return State{r.Position, r.Explorer.Save()} }
 
 func (r *Runner) Restore(s *State) error {
 	r.Position = s.Position
+	r.bypasses = nil
 	r.Work += RestoreWork
 	err := r.Explorer.Restore(s.Machine)
 	r.refresh()

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -25,7 +26,7 @@ const (
 // search near its first state, and hide how little the property judges. So sequences go on, and the budget pauses the
 // property.
 func (c *Counts) oftenSlow() bool {
-	return c.Calls == 0 || c.Unknown > rareSlowStates+c.Calls/answersPerSlowState
+	return c.Calls == 0 || c.Unknown-c.bypassed > rareSlowStates+c.Calls/answersPerSlowState
 }
 
 func slowKey(p *Method) Key { return Key{sequence.ProblemSlowProperty, p.Canister, p.Name} }
@@ -41,10 +42,40 @@ func (r *Runner) noteSlowState(p *Method) {
 	count.slow = true
 
 	// A replay, a workload and a shrinker need all their steps.
-	if searching := r.Bounded && r.Warn != nil; searching {
-		r.report(slowState(p))
-		r.inSlowState = r.inSlowState || !count.oftenSlow()
+	if searching := r.Bounded && r.Warn != nil; !searching {
+		return
 	}
+	r.report(slowState(p))
+
+	switch {
+	case count.oftenSlow():
+	case count.bypassed*answersPerBypass <= count.Calls:
+		r.bypasses = append(r.bypasses, bypass{center: p.Center, left: bypassChecks})
+	default:
+		r.inSlowState = true
+	}
+}
+
+// The other checks must see large states too. So some sequences end only bypassChecks later, and go on without the slow
+// property. That costs it about one check for each answersPerBypass answers.
+const bypassChecks, answersPerBypass = 16, 40
+
+// bypass counts the checks of a slow property that the current sequence may still leave out.
+type bypass struct{ center, left int }
+
+// bypassed reports whether this check of p is left out, and counts it. The last such check ends the sequence.
+func (r *Runner) bypassed(p *Method) bool {
+	i := slices.IndexFunc(r.bypasses, func(b bypass) bool { return b.center == p.Center })
+	if i < 0 {
+		return false
+	}
+
+	count := &r.Stats.Centers[p.Center]
+	count.Unknown++
+	count.bypassed++
+	r.bypasses[i].left--
+	r.inSlowState = r.inSlowState || r.bypasses[i].left <= 0
+	return true
 }
 
 // checkSpeed takes the place of a check of p while the example of a slow state is shrunk. It never tries the real fuel

@@ -30,11 +30,12 @@ type Counts struct {
 	declined   uint64
 	errors     errorTallies
 	attempts   attempts
-	unanswered bool // the last check of a property got no answer
-	slow       bool // a check of the property ran out of fuel or was cut short
-	outOfTime  bool // the clock ended before the timers could make the property true
-	decoded    bool // bytes that Lockstep has not encoded were a command (see decoded.go)
-	compared   bool // the answer of a query, or all fields, were compared across an upgrade
+	bypassed   uint64 // the part of Unknown that one runner has left out after slow states
+	unanswered bool   // the last check of a property got no answer
+	slow       bool   // a check of the property ran out of fuel or was cut short
+	outOfTime  bool   // the clock ended before the timers could make the property true
+	decoded    bool   // bytes that Lockstep has not encoded were a command (see decoded.go)
+	compared   bool   // the answer of a query, or all fields, were compared across an upgrade
 
 	// notCompared and inHook are from the first witness.Finding of an upgrade that has them.
 	notCompared, inHook string
