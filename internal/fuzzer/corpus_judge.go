@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -27,6 +28,9 @@ const (
 	// all snapshots grows at least with the square of the length, and such a file may have thousands of steps.
 	generatedFileWork = 10_000_000_000
 	longFile          = 64
+	// A search with Options.Steps may have no time limit. These limit a worker's check for all generated files.
+	leastCorpusWork   = 30_000_000_000
+	corpusWorkPerStep = 2_000_000
 )
 
 // corpusCheck judges one file. It returns its first violation, or nil.
@@ -48,29 +52,38 @@ func (s *search) judgeCorpus(ctx context.Context) error {
 		defer func() { s.options.Duration = max(d-time.Since(s.began), d/searchShare, 1) }()
 	}
 
-	// The time may end, so cheap checks, the user's own files and short files come first.
-	slices.SortStableFunc(files, func(a, b *corpusFile) int {
-		return cmp.Or(a.rank()-b.rank(), a.size()-b.size())
-	})
+	// The time may end, so the user's own files come first, and among each kind cheap checks and short files.
+	slices.SortStableFunc(files, func(a, b *corpusFile) int { return a.size() - b.size() })
 	checks := []corpusCheck{(*worker).replayFile, onTwins(sequence.ProblemNondeterminism),
 		onTwins(sequence.ProblemSnapshots)}
-	for _, check := range checks {
-		group, ctx := errgroup.WithContext(ctx)
-		for _, w := range s.workers {
-			group.Go(func() error { return w.judgeFiles(ctx, files, check) })
-		}
-		if err := group.Wait(); err != nil || slices.ContainsFunc(s.workers, (*worker).foundEnough) {
-			return err
+
+	for _, generated := range []bool{false, true} {
+		part := slices.DeleteFunc(slices.Clone(files), func(f *corpusFile) bool { return f.generated != generated })
+		for _, check := range checks {
+			group, ctx := errgroup.WithContext(ctx)
+			for _, w := range s.workers {
+				w.twins.corpusWork = 0
+				group.Go(func() error { return w.judgeFiles(ctx, part, check) })
+			}
+			if err := group.Wait(); err != nil || slices.ContainsFunc(s.workers, (*worker).foundEnough) {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
-func (f *corpusFile) rank() int {
-	if f.generated {
-		return 1
+// workLimit returns the most work that a check of twins may spend on a file, after it has spent some on others.
+func (f *corpusFile) workLimit(steps, spent uint64) uint64 {
+	limit := uint64(math.MaxUint64)
+	if f.generated && f.size() > longFile {
+		limit = generatedFileWork
 	}
-	return 0
+	if f.generated && steps > 0 {
+		total := max(leastCorpusWork, min(steps, math.MaxUint32)*corpusWorkPerStep)
+		limit = min(limit, total-min(total, spent))
+	}
+	return limit
 }
 
 // size returns the number of steps, with each repetition of a call.
@@ -149,6 +162,12 @@ func (t *twins) replayFile(ctx context.Context, p *twin.Program, f *corpusFile,
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	limit := f.workLimit(t.w.search.options.Steps, t.corpusWork)
+	if limit == 0 {
+		f.unreached = true
+		return nil, nil
+	}
+
 	c, err := t.checker(p)
 	if err != nil {
 		return nil, err
@@ -156,15 +175,18 @@ func (t *twins) replayFile(ctx context.Context, p *twin.Program, f *corpusFile,
 
 	searchEnded := c.Ended
 	defer func() { c.Ended = searchEnded }()
-	limited := f.generated && f.size() > longFile
-	until := c.Work() + generatedFileWork
+	before := c.Work()
 	c.Ended = func() bool {
-		ended := ctx.Err() != nil || searchEnded() || limited && c.Work() > until
+		ended := ctx.Err() != nil || searchEnded() || c.Work()-before > limit
 		f.unreached = f.unreached || ended
 		return ended
 	}
 
-	failure, err := c.Judge(t.w.sequenceOf(f).Steps, problem)
+	failure, gap, err := c.Judge(t.w.sequenceOf(f).Steps, problem)
+	t.corpusWork += c.Work() - before
+	if gap != "" {
+		f.unrunnable = cmp.Or(f.unrunnable, f.path+": "+gap)
+	}
 	if failure != nil {
 		t.finders[failure] = c
 	}

@@ -2,6 +2,7 @@ package fuzzer
 
 import (
 	"context"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
 
 // corpusOf returns a folder with a file for each text of steps.
@@ -55,4 +57,24 @@ func TestACorpusIsJudgedAsInAReplay(t *testing.T) {
 			t.Errorf("got %+v, want %+v", r.CorpusFiles, want)
 		}
 	})
+}
+
+func TestOnlyGeneratedFilesHaveAWorkLimit(t *testing.T) {
+	for _, c := range []struct {
+		generated          bool
+		calls              int
+		steps, spent, want uint64
+	}{
+		{calls: 1000, steps: 1, spent: 2 * leastCorpusWork, want: math.MaxUint64},
+		{generated: true, calls: longFile, want: math.MaxUint64},
+		{generated: true, calls: longFile + 1, want: generatedFileWork},
+		{generated: true, calls: 1, steps: 1, spent: leastCorpusWork - 5, want: 5},
+		{generated: true, calls: 1, steps: 1, spent: leastCorpusWork + 5, want: 0},
+		{generated: true, calls: 1, steps: 1e6, want: 1e6 * corpusWorkPerStep},
+	} {
+		f := corpusFile{generated: c.generated, saved: &sequence.Sequence{Steps: []sequence.Step{{Times: c.calls}}}}
+		if got := f.workLimit(c.steps, c.spent); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
 }

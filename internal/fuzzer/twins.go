@@ -25,6 +25,8 @@ type twins struct {
 	// prepared has those that have run the workload. The corpus folder is judged before that.
 	prepared map[*twin.Checker]bool
 	random   *rand.Rand
+	// corpusWork is what the running check has spent on the files of the corpus folder.
+	corpusWork uint64
 
 	// finders has the checker of each failure that was found.
 	finders  map[*runner.Counterexample]*twin.Checker

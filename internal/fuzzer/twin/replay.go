@@ -89,18 +89,27 @@ func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runn
 	return c.describe(d)
 }
 
-// Judge checks a saved sequence as Replay does. It returns its first violation, which Violation can shrink, or nil.
-func (c *Checker) Judge(steps []sequence.Step, problem sequence.Problem) (*runner.Counterexample, error) {
+// Judge checks a saved sequence as Replay does. It returns its first violation, which Violation can shrink. Without one,
+// gap says why a part of the sequence was not judged, or is "".
+func (c *Checker) Judge(steps []sequence.Step, problem sequence.Problem) (_ *runner.Counterexample, gap string,
+	_ error) {
 	defer c.original.mark()()
+	tooSlow := c.Counts.tooSlow
 	d, err := c.firstViolation(steps, problem)
-	if d == nil {
-		return nil, err
+	switch {
+	case d != nil:
+	case len(c.Hidden) > 0:
+		return nil, "twins cannot vary " + listed(c.Hidden), err
+	case c.Counts.tooSlow > tooSlow:
+		return nil, "a run ended early at a slow call or a large snapshot", err
+	default:
+		return nil, c.Counts.unreadable, err
 	}
 
 	if c.known[d.key] == nil {
 		c.known[d.key] = new(d.trial)
 	}
-	return c.counterexample(d, ""), nil
+	return c.counterexample(d, ""), "", nil
 }
 
 // firstViolation tries every variation or every snapshot of a sequence, up to the first that shows a violation.
@@ -108,6 +117,10 @@ func (c *Checker) firstViolation(steps []sequence.Step, problem sequence.Problem
 	r, err := c.record(c.ownSteps(steps))
 	if err != nil {
 		return nil, err
+	}
+
+	if r.cut && problem == sequence.ProblemSnapshots { // checkSources counts it itself
+		c.Counts.tooSlow++
 	}
 
 	found, err := c.collect(func(runner.Key) bool { return true }, func() error {

@@ -29,3 +29,16 @@ func TestStoredSequencesStillFail(t *testing.T) {
 	wantAll(t, textOf(result.Violations[0]), "app.Range depends on map order")
 	wantAll(t, textOf(result.Violations[1]), "app.Restore of a snapshot into a new instance changes the reply of Put")
 }
+
+func TestJudgeNamesARunThatWasCut(t *testing.T) {
+	c := mixedChecker(t, "")
+	for _, problem := range []sequence.Problem{sequence.ProblemNondeterminism, sequence.ProblemSnapshots} {
+		for calls, cut := range map[string]bool{"fill (1)": false, "fill (1); wait 2500000h; coin": true} {
+			f, gap, err := c.Judge(traceOf(t, c, calls).Steps(), problem)
+			must(t, err)
+			if f != nil || (gap != "") != cut {
+				t.Errorf("%s in %s: the failure is %v, and the gap %q", problem, calls, f, gap)
+			}
+		}
+	}
+}
