@@ -108,7 +108,8 @@ func (l *loader) refuseSkippedMigration() {
 	}
 
 	for _, m := range l.config.Migrations {
-		if !slices.Contains(annex.migrations, m.From) {
+		undoes := m.From > l.savedVersion // it is for the way back from a later version
+		if !undoes && !slices.Contains(annex.migrations, m.From) {
 			l.refuse(rootField.label,
 				"%s has version %d from the //lockstep:version in %s, so the migration from version %d "+
 					"would not run. To run it, mark it //lockstep:migrate %[2]d, and write //lockstep:version %[5]d in the "+

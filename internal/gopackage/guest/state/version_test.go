@@ -26,6 +26,8 @@ func TestImportedVersionSkipsNoMigration(t *testing.T) {
 	ofService.VersionSharedWith = "m/users"
 	first := ofService
 	first.Migrations = nil
+	undoing := first
+	undoing.Migrations = []Migration{{From: 3, Method: independent.Migrations[0].Method}}
 
 	for _, c := range []struct {
 		name                 string
@@ -35,6 +37,7 @@ func TestImportedVersionSkipsNoMigration(t *testing.T) {
 	}{
 		{name: "new migration", old: first, next: ofService, want: refusal},
 		{name: "new migration, and the import is gone", old: first, next: independent, want: refusal},
+		{name: "migration from a later version", old: first, next: undoing},
 		{name: "known migration", old: ofService, next: ofService},
 		{name: "released, new migration", old: first, next: ofService, released: true, want: refusal},
 		{name: "released, no migration", old: first, next: first, released: true},
