@@ -41,3 +41,12 @@ func TestTheEndOfTheClockIsNoViolation(t *testing.T) {
 		})
 	}
 }
+
+// Only a timer in the year 2223 would settle this program.
+func TestSearchNamesAPropertyThatRanOutOfTime(t *testing.T) {
+	app := watModule(t, "app", allSettled, `
+		(func (export "canister_global_timer") (global.set $y (i32.const 0)))
+		(func (export "canister_update fill")
+			(drop (call $timer (i64.const 8000000000000000000))) (global.set $y (i32.const 1)) (call $ok))`)
+	wantVerdict(t, searched(t, testConfig{Steps: 1000}, app), runner.Held, "not judged at the end of the simulated clock")
+}

@@ -185,6 +185,15 @@ func (r *Result) reservations(last wording.Text) wording.Text {
 			all = append(all, wording.Format("%s was too slow in some states", f.SubjectWording()))
 		}
 	}
+	for _, c := range r.Canisters {
+		for _, p := range c.Properties {
+			if p.outOfTime {
+				title := wording.Method(c.Name + "." + p.Name).Escaped()
+				all = append(all, wording.Format("%s was not judged at the end of the simulated clock", title))
+			}
+		}
+	}
+
 	if c := r.CorpusFiles; c.NotRunnable > 0 {
 		all = append(all, wording.Format("%d of %d files of the corpus could not be run", c.NotRunnable, c.Total))
 	}
