@@ -99,8 +99,10 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 		total.Add(w.Stats)
 		result.CutShort += w.Cut
 	}
-	if err := t.FindDecoded(fsm.Config{Engine: s.engine}, total, s.samples()); err != nil {
-		return nil, err
+	if !result.Interrupted {
+		if err := t.FindDecoded(fsm.Config{Engine: s.engine}, total, s.samples()); err != nil {
+			return nil, err
+		}
 	}
 	compared := s.twinTotals()
 	if err := s.saveCorpus(); err != nil {
