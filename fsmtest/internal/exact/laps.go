@@ -37,7 +37,7 @@ const (
 	countsFor = 250 * time.Millisecond
 
 	// Counting is given up if it takes longer than slowest * work, or if the turns of a test take turnsLimit of CPU
-	// time. The work is that of a fast processor, so the factor must leave room for a slow or shared one.
+	// time. Both are meant to catch heavy laps, so they grow on a slow host (hostspeed.go).
 	slowest    = 4
 	turnsLimit = 2 * time.Second
 )
@@ -181,7 +181,7 @@ func (sc *scheduler) endTurn(t *thread, near bool) {
 		}
 	}
 	l.done, l.turns, l.advances = 0, l.turns+1, l.advances || near
-	if l.advances && l.turns >= mostTurns || l.spent >= turnsLimit {
+	if l.advances && l.turns >= mostTurns || exceeds(l.spent, turnsLimit) {
 		sc.warnings.add(warnComputed)
 		s.timed = true
 	}
@@ -199,5 +199,5 @@ func (sc *scheduler) discountLaps(computed time.Duration) (own time.Duration, aw
 		return computed, false
 	}
 	done := l.done + uint64(l.batch-sc.clock.laps())
-	return computed - picoseconds(done*counterCosts), computed < slowest*picoseconds(done*l.cost)
+	return computed - picoseconds(done*counterCosts), !exceeds(computed, slowest*picoseconds(done*l.cost))
 }

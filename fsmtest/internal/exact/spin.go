@@ -178,7 +178,7 @@ func (sc *scheduler) circles(t *thread, computed time.Duration) (loop uint64, fo
 	at := loopStart(code, states)
 	changes, ok := sc.checkLap(t, len(states))
 	if changes {
-		if computed < countTimeout && states[at] != s.loop && !s.timed {
+		if !exceeds(computed, countTimeout) && states[at] != s.loop && !s.timed {
 			return 0, false, ok
 		}
 		sc.warnings.add(warnComputed)
