@@ -156,7 +156,7 @@ long-fsmtest: ## all tests of fsmtest
 	@cd fsmtest && $(JOBTEST) ./...
 
 # These tests move many megabytes, which is much slower under the race detector. Only make sweeps runs them with it.
-BULKY := LargeRoundsKeepTheLogSmall|SyncSendsWhatIsMissing|SyncSurvivesManyCuts|SyncForgedDeltas
+BULKY := LargeRoundsKeepTheLogSmall|SyncSendsWhatIsMissing|SyncSurvivesManyCuts|SyncForgedDeltas|SharedTypes
 SKIP_BULKY := $(if $(LOCKSTEP_SWEEPS),,'-skip=^Test($(BULKY))$$')
 
 race-node: ## node, under the race detector

@@ -136,6 +136,20 @@ func startCounting(t *testing.T, n, calls int, change func(*Config)) (*cluster, 
 	return c, client
 }
 
+// run runs a subtest, to which the cluster's helpers report their failures meanwhile.
+func (c *cluster) run(name string, test func(*testing.T)) {
+	parent := c.t
+	defer func() { c.t = parent }()
+	parent.Run(name, func(t *testing.T) {
+		c.t = t
+		test(t)
+	})
+}
+
+// forLargeEntries keeps the leader while a slow host copies, hashes and stores megabytes. After an election the client
+// would send them again, which adds to the load that caused it.
+func forLargeEntries(cfg *Config) { cfg.ElectionTimeout = 3 * time.Second }
+
 func (c *cluster) start(i int) {
 	c.t.Helper()
 	c.shareCompiled(i)

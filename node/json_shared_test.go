@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/precompile"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -71,7 +74,7 @@ func (g *sharedTypes) file(n int) string {
 	return file
 }
 
-// buildShared builds testdata/shared with generated types. It returns the module and the folder.
+// buildShared builds testdata/shared with generated types. It returns the module, and the folder of client.bin.
 func buildShared(t *testing.T) (wasm []byte, dir string) {
 	dir = t.TempDir()
 	types := sharedTypes{Rand: rand.New(rand.NewPCG(*jsonSeed, 0))}
@@ -89,30 +92,46 @@ func buildShared(t *testing.T) (wasm []byte, dir string) {
 	if strings.Contains(fmt.Sprint(built.Warnings), "left out") {
 		t.Fatal(built.Warnings)
 	}
+
+	if out, err := exec.Command("go", "build", "-C", dir, "-o", "client.bin", "./client").CombinedOutput(); err != nil {
+		t.Fatalf("build the client: %v\n%s", err, out)
+	}
 	return built.Wasm, dir
 }
 
 // Below /v2/json, a client and a Go program share their types. One module serves all cases, since it is slow to build.
 func TestSharedTypes(t *testing.T) {
-	c, client := startCounting(t, 3, 0, func(cfg *Config) {
-		cfg.OptLevel = canister.OptBaseline
-		cfg.ModuleCache = testcache.Modules()
-	})
+	if testing.Short() {
+		t.Skip("builds a Go package, and starts a TCP cluster")
+	}
+
+	// All compilers run before the cluster starts, so that none of its timeouts covers them.
 	wasm, dir := buildShared(t)
+	cache := cmp.Or(testcache.Modules(), compiled)
+	prepared, err := precompile.Module(cache, canister.OptBaseline, wasm)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer runtime.KeepAlive(prepared)
+
+	c, client := startCounting(t, 3, 0, func(cfg *Config) {
+		forLargeEntries(cfg)
+		cfg.OptLevel = canister.OptBaseline
+		cfg.ModuleCache = cache
+	})
 	c.installModule(client, "app", wasm)
 	c.installModule(client, "old", goModule(t, "nat8", "count"))
 
-	t.Run("generated types", func(t *testing.T) {
+	c.run("generated types", func(t *testing.T) {
 		url := "http://" + c.nodes[c.leader()].HTTPAddr() + "/v2/json/app"
-		run := exec.CommandContext(c.ctx, "go", "run", "./client", url, sweep.Size("20", "100"), fmt.Sprint(*jsonSeed))
-		run.Dir = dir
+		run := exec.CommandContext(c.ctx, dir+"/client.bin", url, sweep.Size("20", "100"), fmt.Sprint(*jsonSeed))
 		out, err := run.CombinedOutput()
 		if t.Logf("-json-seed=%d: %s", *jsonSeed, out); err != nil {
 			t.Fatal(err)
 		}
 	})
 
-	t.Run("outcomes", func(*testing.T) {
+	c.run("outcomes", func(*testing.T) {
 		for _, call := range []jsonCall{
 			{path: "app/query/InvariantEmpty", want: "200 ok null"},
 			{path: "app/update/Pay", body: "\ufeff 12.5", want: `200 ok {"sum":12.5,"at":"20`},
@@ -137,7 +156,7 @@ func TestSharedTypes(t *testing.T) {
 		}
 	})
 
-	t.Run("exactly once", func(t *testing.T) {
+	c.run("exactly once", func(t *testing.T) {
 		session := jsonCall{v2: true, path: "sessions", want: "200 ok"}.check(c).session
 		call := jsonCall{v2: true, path: "app/update/Pay", body: "[1]", session: session}
 		change := func(kind fsm.Kind, module []byte) {

@@ -123,7 +123,7 @@ func TestCallsInJSON(t *testing.T) {
 	c.installModule(client, "app", goModule(t, "nat8", "count"))
 	c.mustChange(client, "", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("ArgBytes=20000 SessionReplyBytes=100")})
 
-	t.Run("outcomes", func(*testing.T) {
+	c.run("outcomes", func(*testing.T) {
 		for _, call := range []jsonCall{
 			{path: "app/query/EchoID", body: "[18446744073709551615]", want: "200 ok 18446744073709551615"},
 			{path: "app/query/echo_id?consistency=linearizable&arg=7", want: "200 ok 7"},
@@ -147,7 +147,7 @@ func TestCallsInJSON(t *testing.T) {
 		}
 	})
 
-	t.Run("the listed commands work in a shell", func(t *testing.T) {
+	c.run("the listed commands work in a shell", func(t *testing.T) {
 		c.agree()
 		request, _ := http.NewRequestWithContext(c.ctx, http.MethodGet, "http://"+c.addresses(0)[0]+"/v1/json", nil)
 		_, list, err := wire.Exchange(c.http, request)
@@ -176,7 +176,7 @@ func TestCallsInJSON(t *testing.T) {
 		}
 	})
 
-	t.Run("exactly once", func(*testing.T) {
+	c.run("exactly once", func(t *testing.T) {
 		session := jsonCall{path: "sessions", want: "200 ok"}.check(c).session
 		send := func(sequence uint64, method, body, want string) {
 			t.Helper()

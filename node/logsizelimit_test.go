@@ -51,7 +51,7 @@ func TestLogBudget(t *testing.T) {
 
 // A few large rounds lead to checkpoints and compaction, and both stores reuse the space.
 func TestLargeRoundsKeepTheLogSmall(t *testing.T) {
-	c, client := startCounting(t, 2, 0, func(cfg *Config) { cfg.ElectionTimeout = 0 })
+	c, client := startCounting(t, 2, 0, forLargeEntries)
 	session, arg := c.session(client), make([]byte, 1<<20)
 	for batch := range uint64(4) {
 		for range minLogSizeLimit / len(arg) {

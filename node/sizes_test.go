@@ -12,7 +12,7 @@ import (
 func TestLargestMessages(t *testing.T) {
 	const largestCall, largestReply = 10<<20 - uint32(len("measure")), 3 << 20
 	size := func(n uint32) []byte { return binary.LittleEndian.AppendUint32(nil, n) }
-	c := startCluster(t, 3, func(cfg *Config) { steady(cfg); cfg.CheckpointEvery = 2 })
+	c := startCluster(t, 3, func(cfg *Config) { forLargeEntries(cfg); cfg.CheckpointEvery = 2 })
 	module, err := os.ReadFile("../fsm/testdata/sizes.wat")
 	if err != nil {
 		t.Fatal(err)
