@@ -61,7 +61,7 @@ func TestHeartbeat_WakesAnIdleLeaderFromRules5On(t *testing.T) {
 func TestHeartbeat_OtherClustersStaySilent(t *testing.T) {
 	for name, silence := range map[string]func(*replica){
 		"stopped":           func(r *replica) { r.one(change(KindStop, "heart")) },
-		"upgraded":          func(r *replica) { r.one(install2(t, KindUpgrade, "heart", "")) },
+		"upgraded":          func(r *replica) { r.one(install2(r.t, KindUpgrade, "heart", "")) },
 		"HeartbeatRounds=0": func(r *replica) { r.state.Limits.HeartbeatRounds = 0; r.apply(&Round{}) },
 	} {
 		t.Run(name, func(t *testing.T) {

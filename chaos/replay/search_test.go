@@ -70,6 +70,7 @@ func TestSearchWritesWhatChanged(t *testing.T) {
 		return f
 	}
 	t.Run("the machine is wrong", func(t *testing.T) {
+		r.t = t
 		source := &source{cfg: &Config{Options: options()}}
 		defer source.close()
 		c := c
@@ -80,6 +81,7 @@ func TestSearchWritesWhatChanged(t *testing.T) {
 		wrong(t, c)
 	})
 	t.Run("the log is wrong", func(t *testing.T) {
+		r.t = t
 		const index = round + 1
 		var entry raft.Log
 		if err := r.log.GetLog(index, &entry); err != nil {

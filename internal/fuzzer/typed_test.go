@@ -26,7 +26,7 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	withBug := func(bug int) runner.Canister {
+	withBug := func(t *testing.T, bug int) runner.Canister {
 		if m.Arg, err = candid.Encode(fmt.Sprintf("(%d)", bug), m.Interface.Init); err != nil {
 			t.Fatal(err)
 		}
@@ -35,7 +35,7 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 
 	t.Run("search", func(t *testing.T) {
 		const shortest = 9
-		r := searched(t, testConfig{Steps: 100_000}, withBug(2))
+		r := searched(t, testConfig{Steps: 100_000}, withBug(t, 2))
 		wantVerdict(t, r, runner.Violation, "units returned")
 		v := r.Violations[0]
 		if v.Steps > 2*shortest || !strings.HasPrefix(string(v.Text), "lockstep-fuzz 3\n") {
@@ -52,7 +52,7 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		target := newTestTarget(t, testConfig{}, withBug(1))
+		target := newTestTarget(t, testConfig{}, withBug(t, 1))
 		s, err := target.Parse("version3.txt", file)
 		if err != nil {
 			t.Fatal(err)
@@ -76,7 +76,7 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 		}
 		renamed := strings.ReplaceAll(string(file), "0.Ok.lines.0.product_id", "0.Ok.lines.0.renamed")
 
-		target := newTestTarget(t, testConfig{}, withBug(0))
+		target := newTestTarget(t, testConfig{}, withBug(t, 0))
 		for text, want := range map[string]string{
 			string(file): "held in 1 replayed sequence",
 			renamed: "held in 1 replayed sequence, but a reference in step 5 of saved.txt did not resolve, " +

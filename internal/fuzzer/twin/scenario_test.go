@@ -15,15 +15,15 @@ func TestNativeTests(t *testing.T) {
 	for _, c := range []struct {
 		name, bug, calls string
 		problem          sequence.Problem
-		correct          func(*gopackage.Scenario)
+		correct          func(*testing.T, *gopackage.Scenario)
 	}{
 		{name: "order", calls: `put ("a"); put ("b"); keys`, problem: sequence.ProblemNondeterminism,
-			correct: func(s *gopackage.Scenario) { s.Calls = s.Calls[1:] }},
+			correct: func(_ *testing.T, s *gopackage.Scenario) { s.Calls = s.Calls[1:] }},
 		{name: "clock", calls: "wait 1h; stamp", problem: sequence.ProblemNondeterminism},
 		{name: "zone", calls: "hour (0)", problem: sequence.ProblemNondeterminism},
 		{name: "lagging", bug: "merges", calls: `put ("a"); delete ("a"); delete ("a")`,
 			problem: sequence.ProblemSnapshots,
-			correct: func(s *gopackage.Scenario) { s.Arg = mixedTarget(t, "").Apps[0].Arg }},
+			correct: func(t *testing.T, s *gopackage.Scenario) { s.Arg = mixedTarget(t, "").Apps[0].Arg }},
 		{name: "later", bug: "relative", calls: "remember (5); age", problem: sequence.ProblemSnapshots},
 		{name: "property", bug: "index", calls: `put ("a")`, problem: sequence.ProblemSnapshots},
 	} {
@@ -44,7 +44,7 @@ func TestNativeTests(t *testing.T) {
 				return
 			}
 
-			c.correct(&v.Scenario)
+			c.correct(t, &v.Scenario)
 			test, err = gopackage.WriteTest(t.Context(), mixedDir, gopackage.Flags{}, v.Scenario)
 			must(t, err)
 			if test.Failed > 0 {
