@@ -83,12 +83,16 @@ race: ## the tests under the race detector
 
 ##@ Steps and jobs of test and check
 
-# Jobs that began with an empty build cache would each compile the same packages.
+# Jobs that began with an empty build cache would each compile the same packages. GUESTS import the libraries that most
+# of the tests' Go programs need.
+GUESTS := ./internal/gopackage/guest/state ./internal/command/testdata/styles
 compile: ## fill Go's build cache
 	@$(GO) list -export ./... >/dev/null
+	@GOOS=wasip1 GOARCH=wasm CGO_ENABLED=0 $(GO) list -export $(GUESTS) >/dev/null
 
 link: ## link the test binaries that are out of date
 	@$(LOCKED) $(GOTEST_KEPT) -c $(call packages,$(ALL)) >/dev/null
+	@cd fsmtest && $(LOCKED) $(GOTEST_KEPT) -c ./... >/dev/null
 
 # Jobs share binaries, which two of them must not link at once. All wait, or the long ones would lose their first places.
 ifdef IN_JOBS
