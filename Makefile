@@ -133,11 +133,13 @@ check-here: dist/host ## check, on untracked files too
 	@echo "all checks passed"
 
 # The analyzer cgocall opens the source at the path in cgo's output. With -trimpath that output is shared between checkouts,
-# and may name one that is gone. So cgocall runs apart, on the few packages that use cgo.
+# and may name one that is gone. So the packages that use cgo get a flag that differs between checkouts. It leaves their
+# objects as they are, and all other packages stay cached.
+OWN_CGO = $(foreach p,$(shell $(GO) list -find -f '{{if .CgoFiles}}{{.ImportPath}}{{end}}' $(ALL)),\
+	-gcflags=$(p)=-D=checkout$(firstword $(shell pwd | cksum)))
 vet: ## gofmt, go vet and staticcheck
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { echo "not gofmt-ed:"; gofmt -l $$(git ls-files '*.go'); exit 1; }
-	$(GO) vet -cgocall=false $(ALL)
-	$(GO) vet -trimpath=false -cgocall $$($(GO) list -find -f '{{if .CgoFiles}}{{.ImportPath}}{{end}}' $(ALL))
+	$(GO) vet $(OWN_CGO) $(ALL)
 	$(GO) tool staticcheck ./...
 	cd fsmtest && $(GO) vet ./... && $$(cd .. && $(GO) tool -n staticcheck) ./...
 
