@@ -3,15 +3,27 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/serve"
+	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
+// levelVariable names the variable with which a test sets --opt-level for the replicas that its commands start.
+const levelVariable = "REPLICA_OPT_LEVEL"
+
+// goReplicaLevel is the level for replicas of Go programs. By default they would spend over ten seconds of CPU time on
+// optimizing a module that gets a few calls. TestTutorial keeps that default.
+var goReplicaLevel = sweep.Size("baseline", "")
+
 // mainOrPlanted is the command in scripts. With PLANT=blind-tracker, the trackers of its replicas report no pages.
 func mainOrPlanted() {
+	if level := os.Getenv(levelVariable); level != "" && len(os.Args) > 1 && os.Args[1] == "node" {
+		os.Args = slices.Insert(os.Args, 2, "--opt-level", level)
+	}
 	if os.Getenv("PLANT") != "blind-tracker" || os.Args[1] != "node" {
 		main()
 	}

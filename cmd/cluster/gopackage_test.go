@@ -26,6 +26,7 @@ func TestGoPackages(t *testing.T) {
 			return err
 		}
 		env.Setenv("EXAMPLES", examples)
+		env.Setenv(levelVariable, goReplicaLevel)
 		return setup(env)
 	}
 	params.Cmds["poll"] = scriptPoll

@@ -42,6 +42,10 @@ func TestStarters(t *testing.T) {
 				t.Fatalf("%s: %v\n%s", advice, err, said)
 			}
 			testscript.Run(t, testscript.Params{Files: []string{"testdata/starter.txtar"}, Setup: func(env *testscript.Env) error {
+				inheritSettings(env)
+				if l.Name == "go" {
+					env.Setenv(levelVariable, goReplicaLevel)
+				}
 				env.Setenv("MODULE", filepath.Join(dir, projecttemplate.Module))
 				env.Setenv("FIVE", strings.Trim(l.Five, "'"))
 				env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "run", "lockstep", ctl.LocalName)) })

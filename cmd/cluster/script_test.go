@@ -20,12 +20,16 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
 func TestMain(m *testing.M) {
-	// Tests neither fill nor read the developer's cache. A script may name one for its commands, which run here too.
-	if filepath.Base(os.Args[0]) != "cluster" || os.Getenv(usercache.Variable) == "" {
+	// Tests neither fill nor read the developer's cache. Their commands, which run here too, use the one that they name.
+	switch {
+	case filepath.Base(os.Args[0]) != "cluster" && !sim.IsChild():
+		os.Setenv(usercache.Variable, testcache.User())
+	case os.Getenv(usercache.Variable) == "":
 		os.Setenv(usercache.Variable, usercache.Off)
 	}
 	if sim.IsChild() {
@@ -56,9 +60,7 @@ func scriptParams(t *testing.T, folder string) testscript.Params {
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("KV", kv)
 			env.Setenv("CANISTERS", filepath.Dir(filepath.Dir(kv)))
-			for _, name := range []string{"GOGC", "GODEBUG"} { // the Makefile sets them to save CPU time
-				env.Setenv(name, os.Getenv(name))
-			}
+			inheritSettings(env)
 			env.Setenv("RELAY", filepath.Join(kv, "..", "..", "..", "relay", "relay.wat"))
 			env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "run", "lockstep", ctl.LocalName)) })
 			return nil
@@ -71,6 +73,13 @@ func scriptParams(t *testing.T, folder string) testscript.Params {
 			"holdports": scriptHoldPorts,
 		},
 		RequireExplicitExec: true,
+	}
+}
+
+// inheritSettings passes on the variables that the Makefile and TestMain set to save CPU time.
+func inheritSettings(env *testscript.Env) {
+	for _, name := range []string{"GOGC", "GODEBUG", usercache.Variable} {
+		env.Setenv(name, os.Getenv(name))
 	}
 }
 

@@ -42,6 +42,9 @@ func TestStoredDataOpens(t *testing.T) {
 				Condition: func(condition string) (bool, error) { return expects(archive, condition) },
 				Setup: func(env *testscript.Env) error {
 					env.Vars = append(env.Vars, goEnv...)
+					if filepath.Ext(archive) == ".zst" { // it has a Go program
+						env.Setenv(levelVariable, goReplicaLevel)
+					}
 					return unpackStored(env, archive)
 				}})
 		})
@@ -95,6 +98,7 @@ func scriptAddress(ts *testscript.TestScript, neg bool, args []string) {
 
 // unpackStored puts the files of an archive into the script's folder, and what is expected of them into its variables.
 func unpackStored(env *testscript.Env, archive string) error {
+	inheritSettings(env)
 	env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "lockstep", ctl.LocalName)) })
 	expected, err := os.ReadFile(filepath.Join(filepath.Dir(archive), "expect"))
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
-	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 )
 
 var (
@@ -45,9 +44,6 @@ func TestTutorial(t *testing.T) {
 	home := t.TempDir()
 	defer endLeftOver(filepath.Join(home, "lockstep", ctl.LocalName))
 	env := append(os.Environ(), "XDG_RUNTIME_DIR="+home, "TMPDIR="+t.TempDir())
-	if cache := testcache.Modules(); cache != "" {
-		env = append(env, "LOCKSTEP_CACHE="+filepath.Join(cache, "tutorial"))
-	}
 
 	dir, file, outputs := t.TempDir(), "", 0
 	for _, block := range tutorialBlock.FindAllStringSubmatch(text, -1) {

@@ -3,11 +3,14 @@ package testcache
 import (
 	"crypto/sha256"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
 // unused is how long a cache directory is kept after its last use.
@@ -16,6 +19,14 @@ const unused = 48 * time.Hour
 // Modules returns the folder for compiled modules, below lockstep-tests in the user's cache folder. It returns "" if
 // that folder cannot be created.
 func Modules() string { return modules() }
+
+// User returns a value for LOCKSTEP_CACHE with which the commands of all tests share their builds and compiled code.
+func User() string {
+	if Modules() == "" {
+		return usercache.Off
+	}
+	return filepath.Join(Modules(), "user")
+}
 
 var modules = sync.OnceValue(func() string {
 	cache, err := os.UserCacheDir()
@@ -32,7 +43,7 @@ var modules = sync.OnceValue(func() string {
 })
 
 // open creates the cache directory for the checkout at root, and removes unused ones. The directory's name is a hash
-// of go.mod and of package canister, so that the code of an older engine expires with its directory.
+// of go.mod and of the packages canister and gopackage, so that the output of an older engine or builder expires.
 func open(parent, root string) (string, error) {
 	entries, err := os.ReadDir(filepath.Join(root, "canister"))
 	if err != nil {
@@ -44,6 +55,13 @@ func open(parent, root string) (string, error) {
 			names = append(names, filepath.Join("canister", e.Name()))
 		}
 	}
+	builder, _ := fs.Glob(os.DirFS(root), "internal/gopackage/*.go") // the pattern is valid
+	for _, name := range builder {
+		if !strings.HasSuffix(name, "_test.go") {
+			names = append(names, name)
+		}
+	}
+
 	sum := sha256.New()
 	for _, name := range names {
 		text, err := os.ReadFile(filepath.Join(root, name))
