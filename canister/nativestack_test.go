@@ -105,6 +105,9 @@ func TestGeneratedFrames(t *testing.T) {
 
 // TestFrameSizesAreExact compares the size that is read from the code with the depth at which the engine's stack ends.
 func TestFrameSizesAreExact(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles large functions")
+	}
 	t.Run("cranelift", func(t *testing.T) { checkFrameSizes(t, cranelift) })
 	t.Run("winch", func(t *testing.T) {
 		needWinch(t)

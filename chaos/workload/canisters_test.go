@@ -61,7 +61,11 @@ func compile(t *testing.T, wasm []byte) compiled {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.engine, err = canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules()}); err != nil {
+	config := canister.EngineConfig{CacheDir: testcache.Modules()}
+	if len(wasm) > 1<<20 { // optimizing a Go program takes longer than its test
+		config.OptLevel = canister.OptBaseline
+	}
+	if c.engine, err = canister.NewEngine(config); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.engine.Close)

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
@@ -28,7 +29,7 @@ var (
 		return workload.ParseModule("app", built.Wasm)
 	})
 	sharedEngine = sync.OnceValues(func() (*canister.Engine, error) {
-		return canister.NewEngine(canister.EngineConfig{OptLevel: canister.OptBaseline})
+		return canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), OptLevel: canister.OptBaseline})
 	})
 )
 
@@ -44,7 +45,8 @@ func mixedTarget(t testing.TB, bug string) *runner.Target {
 	must(t, err)
 	m.Arg, err = candid.Encode(fmt.Sprintf("(%q)", bug), nil)
 	must(t, err)
-	target, err := runner.NewTarget(runner.Config{Canisters: []runner.Canister{{Module: m, ID: 1}}})
+	target, err := runner.NewTarget(runner.Config{Canisters: []runner.Canister{{Module: m, ID: 1}},
+		Cache: testcache.Modules()})
 	must(t, err)
 	return target
 }
