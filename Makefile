@@ -178,10 +178,12 @@ race-bounds: ## the bounds on memory that the race detector would break
 # These tests, and those that -short skips, repeat one operation of the checkpoint store many times. Only make sweeps runs them
 # under the race detector.
 REPETITIVE := RandomDamage|OpeningFindsDamage|BadDeltas|DiskStaysWithinBound|EveryLength|BadStreams|TransferOnAFullDisk
-REPETITIVE := $(REPETITIVE)|StoredMemory|CheckpointCostsWhatChanged
+REPETITIVE := $(REPETITIVE)|StoredMemory|CheckpointCostsWhatChanged|Incremental|TransferResumes|RestoreReads
+# The same holds for these tests of the state machine.
+REPETITIVE_FSM := SessionTableAgainstMap$(if $(LOCKSTEP_SWEEPS),,|MemoryModel|Request_LongResultsAreDropped)
 race-state: ## snapshot and fsm, under the race detector
 	@$(JOBTEST) -race $(if $(LOCKSTEP_SWEEPS),,-short '-skip=^Test($(REPETITIVE))$$') ./snapshot
-	@$(JOBTEST) -race -short '-skip=^TestSessionTableAgainstMap$$' ./fsm
+	@$(JOBTEST) -race -short '-skip=^Test($(REPETITIVE_FSM))$$' ./fsm
 
 SEQUENTIAL := Laws|Persistence|ModelSteps|SetOperations|Diff|Rehashing|RootCost|Scattered|Stored|StoredCost|StoredDamage
 race-concurrent: ## raftguard and pagetrie, under the race detector

@@ -31,8 +31,9 @@ check-sweeps: sweeps ## sweeps
 
 # Runs the tests of which make check runs a slice (internal/dev/sweep) in full, and the bulky tests under the race detector.
 sweeps: ## the tests of which check runs only a slice, in full
-	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./internal/gostate/... ./node
-	LOCKSTEP_SWEEPS=1 $(RUN_JOBS) race-node race-rest race-state $(CONTAINED_JOBS)
+	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./internal/gostate/... ./node \
+		./canister ./chaos/workload ./memstore ./testdata/conformance/spec
+	LOCKSTEP_SWEEPS=1 $(RUN_JOBS) race-node race-rest race-state long-cluster other-go $(CONTAINED_JOBS)
 
 # Installs the commands from a git URL, and builds programs that import the module by its new and its old path.
 installs: ## install from a git URL, and import by the new and the old path

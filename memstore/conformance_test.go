@@ -37,7 +37,7 @@ func programs(t testing.TB, normal int) int {
 		n = normal
 	}
 	if testing.Short() {
-		n = min(n, sweep.Size(10, 20))
+		n = min(n, sweep.Size(4, 20))
 	}
 	return n
 }
@@ -54,7 +54,7 @@ func firstSeed(t testing.TB) (uint64, bool) {
 // TestConformance checks every tracker against a flat model and against the compare tracker.
 func TestConformance(t *testing.T) {
 	first, single := firstSeed(t)
-	n := programs(t, 40)
+	n := programs(t, sweep.Size(16, 40))
 	if single {
 		n = 1
 	}

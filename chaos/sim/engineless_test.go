@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
 // engineless names the test hooks for runs without a Wasm engine. Their state machines and clients use only sessions,
@@ -47,7 +48,7 @@ func TestSeedsWithoutAnEngine(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")
 	}
-	for seed := uint64(1); seed <= 5; seed++ {
+	for seed := uint64(1); seed <= sweep.Size[uint64](2, 5); seed++ {
 		agree(t, testPool(t).Run(t.Context(), Job{Plant: engineless, Load: enginelessLoad(), Plan: plan.Generate(seed, shape())}))
 	}
 }

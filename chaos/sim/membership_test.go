@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
+	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
 // A replica to be wiped stops first, which may take seconds. No other replica may be taken down meanwhile, or while it
@@ -77,7 +78,7 @@ func TestMembersUnderFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("simulates many or long runs")
 	}
-	from, to := seeds(t, 1, 3)
+	from, to := seeds(t, 1, sweep.Size[uint64](1, 3))
 	changed := uint64(0)
 	testPool(t).RunAll(t.Context(), func(yield func(Job) bool) {
 		s := shape()

@@ -35,7 +35,7 @@ func TestSameSeedSameRun(t *testing.T) {
 		t.Skip("simulates many or long runs")
 	}
 	exactly(t)
-	from, to := seeds(t, 3001, sweep.Size[uint64](3004, 3020))
+	from, to := seeds(t, 3001, sweep.Size[uint64](3002, 3020))
 	pairs, differ := 0, 0
 	var cpu time.Duration
 	testPool(t).RunAll(t.Context(), func(yield func(Job) bool) {

@@ -19,9 +19,9 @@ import (
 // others.
 func TestSeeds(t *testing.T) {
 	exact := facility.Available(t, sim.Exact(), facility.Ptrace)
-	from, to := sim.SeedRange(t, 1, sweep.Size[uint64](6, 20))
+	from, to := sim.SeedRange(t, 1, sweep.Size[uint64](4, 20))
 	if testing.Short() {
-		to = min(to, from+1)
+		to = min(to, from)
 	}
 
 	// It only generates the plans. A cache of its own keeps it away from the user's.

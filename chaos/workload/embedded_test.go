@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -16,6 +17,7 @@ func TestEmbeddedWorkloadsRun(t *testing.T) {
 		t.Skip("runs many messages through real canisters")
 	}
 	const most = 3000 // messages of each workload
+	stride := sweep.Size[uint64](5, 1)
 	canisters := map[string]compiled{}
 	for _, name := range []string{"kv", "memory", "faulty"} {
 		canisters[name] = compile(t, embeddedModule(t, name))
@@ -33,7 +35,7 @@ func TestEmbeddedWorkloadsRun(t *testing.T) {
 			for _, c := range w.Canisters() {
 				running[c] = rehearse(t, canisters[c], memstore.TrackerPrefetch)
 			}
-			for i := range min(w.Len(), most) {
+			for i := uint64(0); i < min(w.Len(), most); i += stride {
 				m := w.Message(1, i)
 				if outcome := running[m.Canister].send(m); outcome.Status != canister.Replied && m.Canister != "faulty" {
 					t.Fatalf("message %d, %s %s %.80q: %v", i, m.Canister, m.Method, m.Arg, outcome)

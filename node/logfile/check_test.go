@@ -14,6 +14,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/node/logfile"
 )
 
@@ -150,7 +151,8 @@ func TestWhatPassesCanBeUsed(t *testing.T) {
 	path, sound := written(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	refused, pageSize := 0, os.Getpagesize()
-	for range 400 {
+	files := sweep.Size(96, 400)
+	for range files {
 		b := bytes.Clone(sound)
 		at := r.IntN(len(b)/pageSize) * pageSize
 		switch r.IntN(4) {
@@ -185,8 +187,8 @@ func TestWhatPassesCanBeUsed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if refused < 50 {
-		t.Errorf("%d of 400 damaged files were refused", refused)
+	if refused < files/8 {
+		t.Errorf("%d of %d damaged files were refused", refused, files)
 	}
 }
 

@@ -19,6 +19,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 )
 
 const (
@@ -67,6 +69,10 @@ type tally struct {
 func TestPreparedModulesPassTheSuite(t *testing.T) {
 	dir := suiteDir(t)
 	for _, l := range levels {
+		isDefault := l.name == "speed" || l.name == "baseline" // the two tiers of a replica
+		if !sweep.Size(isDefault, true) {
+			continue
+		}
 		t.Run(l.name, func(t *testing.T) {
 			checkRecord(t, playSuites(t, dir, newEngines(t, l, false)))
 		})
