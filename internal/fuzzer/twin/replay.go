@@ -101,7 +101,7 @@ func (c *Checker) Judge(steps []sequence.Step, problem sequence.Problem) (_ *run
 	case len(c.Hidden) > 0:
 		return nil, "twins cannot vary " + listed(c.Hidden), err
 	case c.Counts.tooSlow > tooSlow:
-		return nil, "a run ended early at a slow call or a large snapshot", err
+		return nil, "a run ended early at a slow call, a large snapshot or the end of the clock", err
 	default:
 		return nil, c.Counts.unreadable, err
 	}

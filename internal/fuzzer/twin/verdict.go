@@ -296,7 +296,7 @@ func (v programVerdict) gaps() (clauses []string) {
 	}
 	if v.tooSlow > 0 {
 		runs := display.Count(v.tooSlow, "run") + v.of
-		clauses = append(clauses, runs+" ended early at a slow call or a large snapshot")
+		clauses = append(clauses, runs+" ended early at a slow call, a large snapshot or the end of the clock")
 	}
 	return clauses
 }
