@@ -33,7 +33,7 @@ var opaqueKinds = []string{"replacer", "closure"}
 // TestUpgradeKeepsTheStateOrFails crosses kinds of state with kinds of edit. Its slice makes all edits at once.
 func TestUpgradeKeepsTheStateOrFails(t *testing.T) {
 	all := []string{"text", "method", "field", "New"}
-	versions := sweep.Size([][]string{all}, [][]string{nil, {"text"}, {"method"}, {"field"}, {"New"}, all})
+	versions := sweep.Size([][]string{nil, all}, [][]string{nil, {"text"}, {"method"}, {"field"}, {"New"}, all})
 	old, engine := unedited(t), newEngine(t)
 
 	for _, edited := range versions {
