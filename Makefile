@@ -198,16 +198,12 @@ VERSION_PACKAGES := ./internal/gopackage/... ./internal/gostate/... ./internal/s
 	./cmd/exactly ./clustertest/... ./chaos/workload ./internal/fuzzer/twin
 RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 
-# This job compiles for much longer than it tests, and inlining is half of the compiler's time. The standard library keeps it,
-# and so do the tests of exact runs, whose subject is machine code.
-OTHER_TEST = $(JOBTEST) $(if $(LOCKSTEP_SWEEPS),,'-gcflags=all=-l -dwarf=false' -gcflags=std= -gcflags=./exact= -gcflags=./cmd/exactly=)
-
 # The last step runs a binary of the default Go with the other one in PATH.
 other-go: ## the tests that depend on the version of Go, with a second toolchain
 	@export GOTOOLCHAIN=$(OTHER_GO) && \
-	$(OTHER_TEST) -short $(call packages,$(VERSION_PACKAGES)) && \
-	$(OTHER_TEST) '-run=^Test(Upgrade|RuntimeLimits|OutcomesKeepTheirTexts|OlderRulesKeepTheirOutcomes)$$' ./internal/gopackage ./fsm && \
-	$(OTHER_TEST) '-run=^Test(StoredDataOpens|GoPackages)$$/^(6d44cc2d|5eaa3a7|failure|state)$$' ./cmd/cluster
+	$(JOBTEST) -short $(call packages,$(VERSION_PACKAGES)) && \
+	$(JOBTEST) '-run=^Test(Upgrade|RuntimeLimits|OutcomesKeepTheirTexts|OlderRulesKeepTheirOutcomes)$$' ./internal/gopackage ./fsm && \
+	$(JOBTEST) '-run=^Test(StoredDataOpens|GoPackages)$$/^(6d44cc2d|5eaa3a7|failure|state)$$' ./cmd/cluster
 	@$(JOBTEST) '-exec=env GOTOOLCHAIN=$(OTHER_GO)' '-run=^TestRuntimeInternals$$' ./internal/gopackage
 
 include campaigns.mk
