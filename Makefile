@@ -198,12 +198,15 @@ VERSION_PACKAGES := ./internal/gopackage/... ./internal/gostate/... ./internal/s
 	./cmd/exactly ./clustertest/... ./chaos/workload ./internal/fuzzer/twin
 RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 
+# Of the command's scripts, CI repeats the first and the last release, and one that reads a Go program's state.
+OTHER_SCRIPTS := 5eaa3a7|fd97099b|state$(if $(LOCKSTEP_SWEEPS),|6d44cc2d|failure)
+
 # The last step runs a binary of the default Go with the other one in PATH.
 other-go: ## the tests that depend on the version of Go, with a second toolchain
 	@export GOTOOLCHAIN=$(OTHER_GO) && \
 	$(JOBTEST) -short $(call packages,$(VERSION_PACKAGES)) && \
 	$(JOBTEST) '-run=^Test(Upgrade|RuntimeLimits|OutcomesKeepTheirTexts|OlderRulesKeepTheirOutcomes)$$' ./internal/gopackage ./fsm && \
-	$(JOBTEST) '-run=^Test(StoredDataOpens|GoPackages)$$/^(6d44cc2d|5eaa3a7|failure|state)$$' ./cmd/cluster
+	$(JOBTEST) '-run=^Test(StoredDataOpens|GoPackages)$$/^($(OTHER_SCRIPTS))$$' ./cmd/cluster
 	@$(JOBTEST) '-exec=env GOTOOLCHAIN=$(OTHER_GO)' '-run=^TestRuntimeInternals$$' ./internal/gopackage
 
 include campaigns.mk

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
+	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 )
 
@@ -40,10 +41,11 @@ func testPool(t *testing.T) *sim.Pool {
 
 // slice are the planted bugs of a default test run: one for each checker, those in the memory system, and both special
 // kinds.
-const slice = "wall-clock missed-write merge-oldest-last rollback-skipped restore-leaves-absent-pages restore-half-done " +
+var slice = "wall-clock missed-write merge-oldest-last rollback-skipped restore-leaves-absent-pages restore-half-done " +
 	"checkpoint-without-globals checkpoint-without-sessions checkpoint-wrong-size checkpoint-table-cut overlay-oldest-last " +
 	"no-duplicate-check applied-twice restart-trusts-index canary checkpoint-old-root no-folder-sync " +
-	"money-lost refund-lost ack-before-durable vote-not-kept entries-altered stale-read blind-roots raft-install-livelock raft-bad-checkpoint-panic"
+	"money-lost ack-before-durable vote-not-kept entries-altered stale-read blind-roots raft-install-livelock raft-bad-checkpoint-panic" +
+	sweep.Size("", " refund-lost") // it takes longer to find than all others together
 
 // Every planted bug is caught by its intended checker. LOCKSTEP_PLANTS=all runs all bugs, and a list of names runs
 // those.
@@ -73,7 +75,7 @@ func TestPlants(t *testing.T) {
 		if !p.Bare {
 			continue
 		}
-		for seed := range uint64(2) { // node survives what bare raft does not
+		for seed := range sweep.Size[uint64](1, 2) { // node survives what bare raft does not
 			o, err := Guarded(t.Context(), pool, p, seed+1)
 			if err != nil || o.Result.Verdict.Judgement != check.Agreed {
 				t.Errorf("%s on node, seed %d: %.500s %v %v", p.Name, seed+1, o.Result.Verdict.Sentence, err, o.Err)
