@@ -59,7 +59,7 @@ const endlessSteps = 3 * runner.MaxDrain
 var checkTable = map[sequence.Problem]checkRows{
 	sequence.ProblemInvariant: {steps: 300,
 		broken:  wat("invariant_zero is false", increment, xIsZero),
-		empty:   wat("no update succeeded", refusesAll, xIsZero),
+		empty:   wat("never answered", increment, `(func (export "canister_query invariant_p") `+endless+`)`),
 		correct: wat("1 property held", pong, xIsZero)},
 	sequence.ProblemAtRest: {steps: endlessSteps,
 		broken:  wat("at_rest_zero is false", increment, xIsZeroAtRest),
@@ -121,7 +121,11 @@ func TestEachCheckTellsThreeProgramsApart(t *testing.T) {
 			}
 
 			if problem == sequence.ProblemNeverSucceeded || problem == sequence.ProblemSlowProperty { // no violations
-				search(rows.broken, runner.Undecided)
+				r := search(rows.broken, runner.Undecided)
+				warns := slices.ContainsFunc(r.Warnings, func(w *runner.Failure) bool { return w.Problem == problem })
+				if problem == sequence.ProblemSlowProperty && !warns {
+					t.Error("the slow property got no warning")
+				}
 			} else if r := search(rows.broken, runner.Violation); r.Violations[0].Problem != problem {
 				t.Errorf("the check %s has found the violation", r.Violations[0].Problem)
 			}
@@ -154,7 +158,8 @@ func (row checkRow) search(t *testing.T, problem sequence.Problem, steps uint64)
 	}
 	cfg.Off = sequence.Faults
 	for _, method := range row.methods {
-		cfg.Calls = append(cfg.Calls, workload.Call{Weight: 1, Message: workload.Message{Canister: "app", Method: method}})
+		call := workload.Message{Canister: "app", Method: method}
+		cfg.Calls = append(cfg.Calls, workload.Call{Weight: 1, Message: call})
 	}
 	return searched(t, cfg, runner.Canister{Module: m})
 }
