@@ -1,0 +1,163 @@
+package gopackage
+
+import (
+	"context"
+	"errors"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"go/version"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goversion"
+)
+
+// Package is a program's analyzed source, for the packages below native, which compile it for the host.
+type Package struct {
+	Fset *token.FileSet
+	Info *types.Info
+	// Own has the user's packages in the build, dependencies first. Root is the last of them, and declares New.
+	Own  []OwnPackage
+	Root OwnPackage
+	// ModulePath and ModuleDir describe the module of Root.
+	ModulePath, ModuleDir string
+
+	// New returns the State, a pointer. Options is set if it is called without its variadic parameter.
+	New     *types.Func
+	State   types.Type
+	Options bool
+	// Methods has the updates, queries and properties, by their names in the module.
+	Methods map[string]*types.Func
+	// Oneofs are the cases of the protobuf oneofs in messages.
+	Oneofs []*types.Named
+
+	source *source
+}
+
+// OwnPackage is one of the user's packages, as it is compiled for a replica.
+type OwnPackage struct {
+	Dir   string
+	Types *types.Package
+	Files []*ast.File
+	// InModule is set if it belongs to the module of Package.Root.
+	InModule bool
+}
+
+// Open analyzes the package in dir, and calls use with it. The package is valid only until use returns, and its
+// methods need the context that use gets.
+func Open(ctx context.Context, dir string, flags Flags, use func(context.Context, *Package) error) error {
+	_, err := withGoCache(ctx, func(ctx context.Context) error {
+		return withSettings(ctx, dir, flags, func(ctx context.Context) error {
+			s, err := load(ctx, dir)
+			if err != nil {
+				return err
+			}
+
+			p := s.findProgram()
+			if p != nil {
+				s.describe(p) // it finds the options of New, and the cases of oneofs
+			}
+			if len(s.refusals) > 0 {
+				return errors.New("the package has changed: " + s.refusals[0])
+			}
+			return use(ctx, s.exported(p))
+		})
+	})
+	return err
+}
+
+func (s *source) exported(p *program) *Package {
+	pkg := &Package{Fset: s.fset, Info: s.info, ModulePath: s.root.Module.Path, ModuleDir: s.root.Module.Dir,
+		New: p.constructor, State: p.state, Options: p.options, Methods: map[string]*types.Func{}, Oneofs: s.oneofs,
+		source: s}
+	for _, m := range p.methods {
+		pkg.Methods[m.name] = m.fn
+	}
+	for _, c := range s.users {
+		pkg.Root = OwnPackage{Dir: c.Dir, Types: c.types, Files: c.files, InModule: c.Module.Path == pkg.ModulePath}
+		pkg.Own = append(pkg.Own, pkg.Root)
+	}
+	return pkg
+}
+
+// ReadFile returns the contents of a source file, after the user's own overlay.
+func (p *Package) ReadFile(path string) ([]byte, error) { return p.source.settings.readFile(path) }
+
+// HasSynctest reports whether the toolchain has the virtual time of testing/synctest.
+func (p *Package) HasSynctest() bool {
+	return version.Compare(goversion.Minor(p.source.settings.goVersion), "go1.25") >= 0
+}
+
+// HasOldTimers reports whether the version of Go in go.mod selects timers that testing/synctest refuses.
+func (p *Package) HasOldTimers() bool {
+	return version.Compare("go"+p.source.root.Module.GoVersion, "go1.23") < 0
+}
+
+// TestFiles returns the paths of the test files in dir, whatever their build constraints are.
+func TestFiles(dir string) []string {
+	paths, _ := filepath.Glob(filepath.Join(globEscaper.Replace(dir), "*_test.go")) // the pattern is valid
+	return paths
+}
+
+// GuestSource returns the source of the folder guest.
+func GuestSource() fs.FS { return guestFiles }
+
+// TestBuild describes a test binary for the host.
+type TestBuild struct {
+	// Dir is the directory of the package.
+	Dir string
+	// Files maps absolute paths to the contents that the compiler sees there. Nil contents hide a file.
+	Files map[string][]byte
+	// Binary is the absolute path to write. Other files with that prefix are written too.
+	Binary string
+}
+
+// CompileError is the output of a go command that could not build a test. It lists all errors in the package.
+type CompileError string
+
+// Error returns the first of them.
+func (e CompileError) Error() string {
+	for line := range strings.Lines(string(e)) {
+		if !strings.HasPrefix(line, "# ") && !strings.HasPrefix(line, "go: downloading ") {
+			return strings.TrimSpace(line)
+		}
+	}
+	return "the go command failed"
+}
+
+// CompileTest builds a test binary. It writes none if build constraints exclude all test files.
+func (p *Package) CompileTest(ctx context.Context, b TestBuild) error {
+	settings := p.source.settings
+	files, replaced := overlay{}, map[string]string{}
+	maps.Copy(replaced, settings.replaced)
+	for path, contents := range b.Files {
+		if contents == nil {
+			replaced[path] = ""
+		} else {
+			files[path] = contents
+		}
+	}
+	list := b.Binary + ".overlay"
+	if err := files.write(list, replaced); err != nil {
+		return err
+	}
+
+	ldflags := "-ldflags=" + strings.Join(append([]string{"-s", "-w"}, settings.variables...), " ")
+	args := slices.Concat([]string{"test", "-c", "-vet=off", "-race=false", "-cover=false", "-gcflags=-e"},
+		settings.args, []string{ldflags, "-overlay", list, "-o", b.Binary, "."})
+	cmd := newGoCommand(ctx, b.Dir, args...)
+	cmd.Env = append(cmd.Env, "GOOS=", "GOARCH=")
+	output, err := cmd.CombinedOutput()
+
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
+		return CompileError(output)
+	}
+	return nil
+}
