@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/command/infer"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // findCommands describes the commands that the program's methods decode from their arguments.
@@ -36,8 +37,8 @@ func (s *source) findCommands(p *program) {
 
 		var found *command.Method
 		if directives == nil {
-			found = program.Method(m.fn, paramsOf(m.fn))
-		} else if found = program.Directed(m.fn, paramsOf(m.fn), directives); found == nil {
+			found = program.Method(m.fn, gotypes.Params(m.fn))
+		} else if found = program.Directed(m.fn, gotypes.Params(m.fn), directives); found == nil {
 			s.refuse(m.fn.Pos(), "%s has //lockstep:command, but no parameter that is a []byte or a string", m.fn.Name())
 		}
 
@@ -56,18 +57,18 @@ var tokenName = regexp.MustCompile(`(?i)(token|cursor|continuation)$`)
 // Any string of a query may be one.
 func takesToken(m method) bool {
 	found := false
-	for _, param := range paramsOf(m.fn) {
+	for _, param := range gotypes.Params(m.fn) {
 		holders := []*types.Var{param}
-		if request, ok := withoutPointer(param.Type()).Underlying().(*types.Struct); ok {
+		if request, ok := gotypes.WithoutPointer(param.Type()).Underlying().(*types.Struct); ok {
 			holders = slices.Collect(request.Fields())
 		}
 
 		for _, v := range holders {
 			isToken := tokenName.MatchString(v.Name())
-			if isBytes(v.Type()) && !isToken {
+			if gotypes.IsBytes(v.Type()) && !isToken {
 				return false
 			}
-			found = found || isToken || m.kind == query && isBasicWith(v.Type(), types.IsString)
+			found = found || isToken || m.kind == query && gotypes.IsBasicWith(v.Type(), types.IsString)
 		}
 	}
 	return found
@@ -92,12 +93,12 @@ func (s *source) readCommand(pkg *types.Package, pos token.Pos, words []string) 
 		s.refuse(pos, "//lockstep:command: %s is no type in this file", words[1])
 		return d, false
 	}
-	d.Type = withoutPointer(named.Type)
+	d.Type = gotypes.WithoutPointer(named.Type)
 	if generic, ok := d.Type.(*types.Named); ok && generic.TypeParams().Len() > generic.TypeArgs().Len() {
 		s.refuse(pos, "//lockstep:command: %s needs its type arguments", words[1])
 		return d, false
 	}
-	if d.Format == command.Protobuf && !infer.HasProtobufTags(d.Type) && !isMessage(d.Type) {
+	if d.Format == command.Protobuf && !infer.HasProtobufTags(d.Type) && !gotypes.IsMessage(d.Type) {
 		s.refuse(pos, "//lockstep:command: %s is no protobuf message", words[1])
 		return d, false
 	}

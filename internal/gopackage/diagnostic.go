@@ -68,11 +68,3 @@ func (s *source) typeName(t types.Type) string {
 		return p.Name()
 	})
 }
-
-// isNamed reports whether t is the type with this name in the package with this path.
-func isNamed(t types.Type, path, name string) bool {
-	n, ok := types.Unalias(t).(*types.Named)
-	return ok && n.Obj().Name() == name && n.Obj().Pkg() != nil && n.Obj().Pkg().Path() == path
-}
-
-func isError(t types.Type) bool { return types.Identical(t, types.Universe.Lookup("error").Type()) }

@@ -8,6 +8,7 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
@@ -289,7 +290,7 @@ func (d *digester) hashOf(fn *types.Func) string {
 // runtimeName returns the name that package runtime has for a method of a named type.
 func runtimeName(method *types.Func) string {
 	receiver := types.Unalias(method.Signature().Recv().Type())
-	name := withoutPointer(receiver).(*types.Named).Obj().Name()
+	name := gotypes.WithoutPointer(receiver).(*types.Named).Obj().Name()
 	if _, isPointer := receiver.(*types.Pointer); isPointer {
 		name = "(*" + name + ")"
 	}

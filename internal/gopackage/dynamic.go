@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // declaredTypes returns the types and aliases at the top level of a package that a variable can have.
@@ -32,7 +34,7 @@ func (s *source) checkAssertions() {
 	var listed []*types.TypeName
 	for _, p := range s.users {
 		for _, n := range declaredTypes(p) {
-			if named, ok := withoutPointer(n.Type()).(*types.Named); ok {
+			if named, ok := gotypes.WithoutPointer(n.Type()).(*types.Named); ok {
 				listed = append(listed, named.Obj())
 			}
 		}
@@ -43,7 +45,7 @@ func (s *source) checkAssertions() {
 			return true
 		}
 		_, isVariable := ast.Unparen(a.X).(*ast.Ident)
-		t, ok := withoutPointer(s.info.TypeOf(a.Type)).(*types.Named)
+		t, ok := gotypes.WithoutPointer(s.info.TypeOf(a.Type)).(*types.Named)
 		_, isPointer := types.Unalias(s.info.TypeOf(a.Type)).(*types.Pointer)
 		if ok && isPointer && t.TypeArgs().Len() > 0 && t.Obj().Parent() == t.Obj().Pkg().Scope() {
 			return true // an upgrade finds it among the module's types
@@ -61,13 +63,6 @@ func (s *source) checkAssertions() {
 			}
 		}
 	}
-}
-
-func withoutPointer(t types.Type) types.Type {
-	if p, ok := types.Unalias(t).(*types.Pointer); ok {
-		t = p.Elem()
-	}
-	return types.Unalias(t)
 }
 
 // packageNames returns state.Config.PackageNames.
@@ -91,7 +86,7 @@ func (s *source) durationTypes() (names []string) {
 			for i := 0; decl != nil && decl.Tok == token.TYPE && i < len(decl.Specs); i++ {
 				spec := decl.Specs[i].(*ast.TypeSpec)
 				n, base := s.info.Defs[spec.Name], types.Unalias(s.info.TypeOf(spec.Type))
-				if !durations[n.Type()] && (durations[base] || isNamed(base, "time", "Duration")) {
+				if !durations[n.Type()] && (durations[base] || gotypes.IsNamed(base, "time", "Duration")) {
 					durations[n.Type()] = true
 					names = append(names, n.Pkg().Name()+"."+n.Name())
 					grown = true

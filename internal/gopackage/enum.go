@@ -5,6 +5,7 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 )
 
@@ -43,7 +44,7 @@ func (s *source) enums() hints.Enums {
 }
 
 func isEnum(t *types.Named) bool {
-	return t.Obj().Pkg() != nil && isBasicWith(t, types.IsInteger) && !isNamed(t, "time", "Duration")
+	return t.Obj().Pkg() != nil && gotypes.IsBasicWith(t, types.IsInteger) && !gotypes.IsNamed(t, "time", "Duration")
 }
 
 // enumKey returns the key of t in hints.Enums.

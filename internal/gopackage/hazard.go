@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 )
@@ -99,7 +100,7 @@ func (s *source) functionName(decl *ast.FuncDecl) string {
 	fn := s.info.Defs[decl.Name].(*types.Func)
 	name := s.variableName(fn)
 	if receiver := fn.Signature().Recv(); receiver != nil {
-		if named, ok := withoutPointer(receiver.Type()).(*types.Named); ok {
+		if named, ok := gotypes.WithoutPointer(receiver.Type()).(*types.Named); ok {
 			name = s.variableName(named.Obj()) + "." + fn.Name()
 		}
 	}

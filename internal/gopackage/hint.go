@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 )
@@ -160,12 +161,12 @@ func (h *hinter) addPattern(call *ast.CallExpr) {
 }
 
 func (h *hinter) addMethod(m method) {
-	for i, v := range paramsOf(m.fn) {
+	for i, v := range gotypes.Params(m.fn) {
 		h.section.Params[m.name] = append(h.section.Params[m.name], codec.SnakeCase(v.Name()))
 		h.add(hints.Place{Method: m.name, Path: []string{strconv.Itoa(i)}}, v.Type(), v)
 	}
 
-	results, fails := resultsOf(m.fn)
+	results, fails := gotypes.Results(m.fn)
 	for i, t := range results {
 		path := []string{strconv.Itoa(i)}
 		if fails && len(results) == 1 {
@@ -182,7 +183,8 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 	t = types.Unalias(t)
 	named, isDefined := t.(*types.Named)
 	_, isBasic := t.Underlying().(*types.Basic)
-	if isNamed(t, "time", "Time") || isNamed(t, "time", "Duration") || isDefined && !isBasic && h.seen[t.String()] {
+	isTime := gotypes.IsNamed(t, "time", "Time") || gotypes.IsNamed(t, "time", "Duration")
+	if isTime || isDefined && !isBasic && h.seen[t.String()] {
 		return
 	}
 	h.seen[t.String()] = true
@@ -198,7 +200,7 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 	if c := h.compared[holder]; isBasic && c != nil {
 		at.Compared = hints.Constants(*c)
 	}
-	whole := isBasic || isText(t) && !embedsText(t)
+	whole := isBasic || gotypes.IsText(t) && !gotypes.EmbedsText(t)
 	if array, ok := t.Underlying().(*types.Array); ok && !whole {
 		at.Length = int(array.Len())
 	}
@@ -224,18 +226,11 @@ func (h *hinter) addInner(at hints.Place, t types.Type, holder types.Object) {
 		h.add(inner(hints.Element), u.Elem(), holder)
 	case *types.Struct:
 		for i := range u.NumFields() {
-			if f := u.Field(i); isSent(u, i) {
+			if f := u.Field(i); gotypes.IsSent(u, i) {
 				h.add(inner(codec.SnakeCase(f.Name())), f.Type(), f)
 			}
 		}
 	}
-}
-
-// isSent reports whether messages carry field i of a struct.
-func isSent(s *types.Struct, i int) bool {
-	f := s.Field(i)
-	_, isStruct := f.Type().Underlying().(*types.Struct)
-	return codec.Sent(f.Exported() || f.Embedded() && isStruct, reflect.StructTag(s.Tag(i)))
 }
 
 // declared returns the values of the constants of type t.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
@@ -65,8 +66,9 @@ const fsmAdvice = `To test a raft.FSM as it is, use the package fsmtest. ` +
 
 // appliesLog reports whether fn is the Apply of a raft.FSM.
 func appliesLog(fn *types.Func) bool {
-	params := paramsOf(fn)
-	takesLog := len(params) == 1 && isNamed(withoutPointer(params[0].Type()), "github.com/hashicorp/raft", "Log")
+	params := gotypes.Params(fn)
+	takesLog := len(params) == 1 &&
+		gotypes.IsNamed(gotypes.WithoutPointer(params[0].Type()), "github.com/hashicorp/raft", "Log")
 	return fn.Name() == "Apply" && takesLog
 }
 
@@ -98,7 +100,7 @@ func (d *describer) try(describe func() string) (text, obstacle string) {
 
 // constructor returns the parameters of New, without its options.
 func (d *describer) constructor(p *program) string {
-	params := paramsOf(p.constructor)
+	params := gotypes.Params(p.constructor)
 	text, obstacle := d.try(func() string { return d.params(params) })
 	if obstacle != "" && p.constructor.Signature().Variadic() {
 		p.options = true
@@ -114,7 +116,7 @@ func (d *describer) constructor(p *program) string {
 func (d *describer) signature(m method) string {
 	signature := "() -> (bool)"
 	if m.kind != property {
-		signature = d.params(paramsOf(m.fn)) + " -> " + d.results(m.fn)
+		signature = d.params(gotypes.Params(m.fn)) + " -> " + d.results(m.fn)
 	}
 	if m.kind != update {
 		signature += " query"
@@ -140,7 +142,7 @@ func (d *describer) results(fn *types.Func) string {
 		return "(variant { Ok : text; Err : text })"
 	}
 
-	results, fails := resultsOf(fn)
+	results, fails := gotypes.Results(fn)
 	var list []string
 	for _, t := range results {
 		list = append(list, d.typ(t))
@@ -169,13 +171,13 @@ func (d *describer) typ(t types.Type) string {
 	basic, isBasic := t.Underlying().(*types.Basic)
 	_, isDefined := t.(*types.Named)
 	switch {
-	case isNamed(t, "time", "Time"):
+	case gotypes.IsNamed(t, "time", "Time"):
 		return `record { "time.sec" : int64; "time.nsec" : nat32 }`
-	case isNamed(t, "time", "Duration"):
+	case gotypes.IsNamed(t, "time", "Duration"):
 		return `record { "time.Duration" : int64 }`
-	case isBasic && basicTypes[basic.Kind()] != "" && (basic.Kind() != types.String || !isText(t)):
+	case isBasic && basicTypes[basic.Kind()] != "" && (basic.Kind() != types.String || !gotypes.IsText(t)):
 		return basicTypes[basic.Kind()]
-	case isText(t) && !embedsText(t):
+	case gotypes.IsText(t) && !gotypes.EmbedsText(t):
 		return d.define(t, d.text)
 	case isDefined || tagsComment(t) != "":
 		return d.define(t, func(t types.Type) string { return d.compound(t) + ";" + tagsComment(t) })
@@ -257,9 +259,9 @@ func (d *describer) record(t types.Type, s *types.Struct) string {
 	}
 
 	switch {
-	case isMessage(t) && hasOpaqueFields(s):
+	case gotypes.IsMessage(t) && hasOpaqueFields(s):
 		return d.unsendable(t, "which was generated with protobuf's opaque API")
-	case isMessage(t) || !hidden || len(fields) > 0:
+	case gotypes.IsMessage(t) || !hidden || len(fields) > 0:
 		return "record { " + strings.Join(fields, "; ") + " }"
 	case d.isEditable(s.Field(0)):
 		return d.unsendable(t, "which has no exported field, and no MarshalText and UnmarshalText")
@@ -273,28 +275,4 @@ func (d *describer) unsendable(t types.Type, why string) string {
 		d.obstacle = strings.TrimSuffix("a message cannot carry "+d.typeName(t)+", "+why, ", ")
 	}
 	return "null"
-}
-
-// isText reports whether *t implements encoding.TextMarshaler and encoding.TextUnmarshaler.
-func isText(t types.Type) bool { return types.Implements(types.NewPointer(t), textCodec) }
-
-// embedsText reports whether t is a struct of several fields that embeds a type with MarshalText and UnmarshalText.
-func embedsText(t types.Type) bool {
-	s, ok := t.Underlying().(*types.Struct)
-	return ok && s.NumFields() > 1 && slices.ContainsFunc(slices.Collect(s.Fields()), func(f *types.Var) bool {
-		return f.Embedded() && (isText(f.Type()) || types.Implements(f.Type(), textCodec))
-	})
-}
-
-var textCodec = codecInterface("MarshalText", "UnmarshalText")
-
-// codecInterface returns the interface { marshal() ([]byte, error); unmarshal([]byte) error }.
-func codecInterface(marshal, unmarshal string) *types.Interface {
-	data := types.NewParam(0, nil, "", types.NewSlice(types.Typ[types.Byte]))
-	err := types.NewParam(0, nil, "", types.Universe.Lookup("error").Type())
-	method := func(name string, params, results *types.Tuple) *types.Func {
-		return types.NewFunc(0, nil, name, types.NewSignatureType(nil, nil, nil, params, results, false))
-	}
-	return types.NewInterfaceType([]*types.Func{method(marshal, nil, types.NewTuple(data, err)),
-		method(unmarshal, types.NewTuple(data), types.NewTuple(err))}, nil).Complete()
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
@@ -83,11 +84,11 @@ type jsonTypes struct {
 func (s *source) jsonTypesOf(p *program) *jsonTypes {
 	j := &jsonTypes{source: s, seen: map[*types.Named]bool{}}
 	for _, m := range p.methods {
-		results, _ := resultsOf(m.fn)
+		results, _ := gotypes.Results(m.fn)
 		for _, t := range results {
 			j.visit(t)
 		}
-		for _, v := range paramsOf(m.fn) {
+		for _, v := range gotypes.Params(m.fn) {
 			j.visit(v.Type())
 		}
 
@@ -107,7 +108,7 @@ func (s *source) jsonTypesOf(p *program) *jsonTypes {
 
 func (j *jsonTypes) visit(t types.Type) {
 	if named, ok := types.Unalias(t).(*types.Named); ok {
-		if j.seen[named] || isNamed(named, "time", "Time") {
+		if j.seen[named] || gotypes.IsNamed(named, "time", "Time") {
 			return
 		}
 		j.seen[named] = true
@@ -122,7 +123,7 @@ func (j *jsonTypes) visit(t types.Type) {
 	case interface{ Elem() types.Type }:
 		j.visit(u.Elem())
 	case *types.Struct:
-		if isMessage(t) {
+		if gotypes.IsMessage(t) {
 			j.hasMessages = true
 			return
 		}

@@ -4,6 +4,8 @@ import (
 	"go/ast"
 	"go/types"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // laterValues describes the values that calls and migrations make. Unlike those of New, an upgrade cannot make them
@@ -77,7 +79,7 @@ func (v *laterValues) assign(name *ast.Ident, value ast.Expr) {
 
 // addLiteral notes the fields of a struct literal that are interfaces. The others are judged by their types.
 func (v *laterValues) addLiteral(literal *ast.CompositeLit) {
-	s, isStruct := withoutPointer(v.info.TypeOf(literal)).Underlying().(*types.Struct)
+	s, isStruct := gotypes.WithoutPointer(v.info.TypeOf(literal)).Underlying().(*types.Struct)
 	for i := 0; isStruct && i < len(literal.Elts); i++ {
 		value, field := literal.Elts[i], (*types.Var)(nil)
 		if pair, isKeyed := value.(*ast.KeyValueExpr); isKeyed {
@@ -109,7 +111,7 @@ func (v *laterValues) addResults(fn *types.Func) {
 	for result := range fn.Signature().Results().Variables() {
 		if signature, ok := result.Type().Underlying().(*types.Signature); ok {
 			v.functions = append(v.functions, signature)
-		} else if named, ok := withoutPointer(result.Type()).(*types.Named); ok {
+		} else if named, ok := gotypes.WithoutPointer(result.Type()).(*types.Named); ok {
 			v.constructed[named.Obj()] = true
 		}
 	}
@@ -127,7 +129,7 @@ func (v *laterValues) makes(t *types.Signature) bool {
 func hasTypeParameter(signature *types.Signature) bool {
 	var isGeneric func(t types.Type) bool
 	isGeneric = func(t types.Type) bool {
-		switch t := withoutPointer(t).(type) {
+		switch t := gotypes.WithoutPointer(t).(type) {
 		case *types.TypeParam:
 			return true
 		case *types.Named:

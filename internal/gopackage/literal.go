@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
 
@@ -106,7 +107,7 @@ func (l *literals) arguments(fn *types.Func, message []byte, withoutOptions bool
 	}
 
 	var list []string
-	params := paramsOf(fn)
+	params := gotypes.Params(fn)
 	if len(params) < fn.Signature().Params().Len() {
 		list = append(list, l.std("context", "Background()"))
 	}
@@ -137,13 +138,13 @@ func (l *literals) value(t types.Type, r candid.Raw) string {
 	switch t := types.Unalias(t); {
 	case l.err != nil:
 		return ""
-	case isNamed(t, "time", "Time"):
+	case gotypes.IsNamed(t, "time", "Time"):
 		return l.time(time.Unix(l.int64Field(r, "time.sec"), l.int64Field(r, "time.nsec")))
-	case isNamed(t, "time", "Duration"):
+	case gotypes.IsNamed(t, "time", "Duration"):
 		return l.duration(time.Duration(l.int64Field(r, "time.Duration")))
 	case isBasic:
 		return l.basic(t, basic, r)
-	case isText(t) && !embedsText(t):
+	case gotypes.IsText(t) && !gotypes.EmbedsText(t):
 		return "*" + l.unmarshaled(t, r)
 	}
 
@@ -388,7 +389,7 @@ func (l *literals) record(t types.Type, s *types.Struct, r candid.Raw) string {
 	var list []string
 	for i := range s.NumFields() {
 		f := s.Field(i)
-		if !isSent(s, i) {
+		if !gotypes.IsSent(s, i) {
 			continue
 		}
 		raw, sent := l.field(r, codec.SnakeCase(f.Name()))

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // migration is a method under //lockstep:migrate.
@@ -70,7 +72,7 @@ func (s *source) checkedOf(p *types.Package) *checked {
 func (s *source) omitOtherMigrations(p *program) {
 	var own, held []migration
 	for _, m := range p.migrations {
-		receiver := withoutPointer(m.method.Signature().Recv().Type()).(*types.Named).Obj()
+		receiver := gotypes.WithoutPointer(m.method.Signature().Recv().Type()).(*types.Named).Obj()
 		switch {
 		case m.method.Pkg() == s.root.types || receiver == p.stateType():
 			own = append(own, m)
@@ -104,7 +106,7 @@ func mayHold(t types.Type, part *types.TypeName, seen map[types.Type]bool) bool 
 	}
 	seen[t] = true
 
-	if isNamed(t, "sync/atomic", "Pointer") {
+	if gotypes.IsNamed(t, "sync/atomic", "Pointer") {
 		return mayHold(types.Unalias(t).(*types.Named).TypeArgs().At(0), part, seen)
 	}
 	switch u := t.Underlying().(type) {
@@ -125,7 +127,7 @@ func mayHold(t types.Type, part *types.TypeName, seen map[types.Type]bool) bool 
 func (s *source) checkMigrations(p *program) {
 	for i, m := range p.migrations {
 		signature := m.method.Signature()
-		results, fails := resultsOf(m.method)
+		results, fails := gotypes.Results(m.method)
 		takesPointer := signature.Params().Len() == 1 && isPointerToNamed(signature.Params().At(0).Type())
 		switch name := m.method.Name(); {
 		case slices.ContainsFunc(p.migrations[:i], func(earlier migration) bool { return earlier.from == m.from }):

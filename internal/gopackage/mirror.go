@@ -5,6 +5,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // libraryFile returns the file of the main package that lists the watched variables of libraries.
@@ -65,7 +67,7 @@ func (m *mirrors) of(t types.Type) string {
 	switch {
 	case m.isStandard(path) && named.Obj().Exported() && named.TypeArgs() == nil && m.canImport(path):
 		return m.imports.of(path) + "." + name
-	case isNamed(t, "sync/atomic", "Pointer"):
+	case gotypes.IsNamed(t, "sync/atomic", "Pointer"):
 		return "*" + m.of(named.TypeArgs().At(0))
 	}
 
@@ -95,7 +97,7 @@ func (m *mirrors) structureOf(t types.Type) string {
 	case *types.Chan:
 		return "chan (" + m.of(t.Elem()) + ")"
 	case *types.Map:
-		if isNamed(t.Key(), "reflect", "Type") { // a cache of what reflection reports, which fills again
+		if gotypes.IsNamed(t.Key(), "reflect", "Type") { // a cache of what reflection reports, which fills again
 			return "struct{ _ *byte }"
 		}
 		return "map[" + m.of(t.Key()) + "]" + m.of(t.Elem())

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // Scenario is a failure of a program, as a list of calls.
@@ -156,7 +158,7 @@ func (w *testWriter) writeStart() {
 // writeNew declares a new instance.
 func (w *testWriter) writeNew(name string) {
 	call := "New(" + w.arguments(w.program.constructor, w.scenario.Arg, w.program.options) + ")"
-	if _, fails := resultsOf(w.program.constructor); !fails {
+	if _, fails := gotypes.Results(w.program.constructor); !fails {
 		w.printf("%s := %s", name, call)
 		return
 	}
@@ -179,7 +181,7 @@ func (w *testWriter) writeCheck() {
 	fn := w.method(w.scenario.Property)
 	call := w.state + "." + fn.Name() + "(" + w.arguments(fn, nil, false) + ")"
 	message := failureMark + "after step %d: " + fn.Name()
-	if _, fails := resultsOf(fn); fails {
+	if _, fails := gotypes.Results(fn); fails {
 		w.printf("if err := %s; err != nil {\n%s.Fatalf(%q, step, err)\n}", call, w.testName, message+": %v")
 	} else {
 		w.printf("if !%s {\n%s.Fatalf(%q, step)\n}", call, w.testName, message)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
 
@@ -19,7 +20,7 @@ import (
 // jsonArguments is arguments for a call in JSON.
 func (l *literals) jsonArguments(fn *types.Func, message []byte) string {
 	var sent []json.RawMessage
-	params := paramsOf(fn)
+	params := gotypes.Params(fn)
 	if err := json.Unmarshal(message, &sent); err != nil || len(sent) != len(params) {
 		l.check(fmt.Errorf("the arguments of %s are invalid", fn.Name()))
 		return ""
@@ -45,8 +46,8 @@ func (l *literals) jsonArguments(fn *types.Func, message []byte) string {
 
 // jsonScalar returns a literal or a kept variable for a string, integer or bool without an unmarshaler, and else "".
 func (l *literals) jsonScalar(t types.Type, text []byte) string {
-	isPlain := isBasicWith(t, types.IsString|types.IsInteger|types.IsBoolean) && !hasUnmarshaler(t)
-	if !isPlain || string(text) == "null" || isNamed(t, "encoding/json", "Number") {
+	isPlain := gotypes.IsBasicWith(t, types.IsString|types.IsInteger|types.IsBoolean) && !hasUnmarshaler(t)
+	if !isPlain || string(text) == "null" || gotypes.IsNamed(t, "encoding/json", "Number") {
 		return ""
 	}
 
@@ -55,7 +56,7 @@ func (l *literals) jsonScalar(t types.Type, text []byte) string {
 		literal = strconv.Quote(value)
 	}
 	for _, k := range l.referred() {
-		if k.Value == value && k.IsInteger == isBasicWith(t, types.IsInteger) {
+		if k.Value == value && k.IsInteger == gotypes.IsBasicWith(t, types.IsInteger) {
 			return l.converted(k, t)
 		}
 	}
@@ -100,7 +101,7 @@ func (l *literals) jsonDecoded(t types.Type, text string) string {
 	switch pointer, _ := t.Underlying().(*types.Pointer); {
 	case text == "null" && holdsMessage(t):
 		return "nil"
-	case pointer != nil && isMessage(pointer.Elem()):
+	case pointer != nil && gotypes.IsMessage(pointer.Elem()):
 		decode = fmt.Sprintf("v = new(%s)\nif err := %s.Unmarshal([]byte(%s), v)", l.typeText(pointer.Elem()),
 			l.use("google.golang.org/protobuf/encoding/protojson", "protojson"), source)
 	case holdsMessage(t):
@@ -124,7 +125,7 @@ func holdsMessage(t types.Type) bool {
 		}
 		t = container.Elem()
 	}
-	return isMessage(t)
+	return gotypes.IsMessage(t)
 }
 
 // selectInJSON is selectResult for a call in JSON. The path of r ends in the ID of the key under which the value
@@ -134,7 +135,7 @@ func selectInJSON(results []types.Type, names []string, r ScenarioReference) (_ 
 	var visit func(s selection, key string, depth int)
 	visit = func(s selection, key string, depth int) {
 		s.guards = slices.Clip(s.guards) // siblings append to them
-		t := withoutPointer(s.typ)
+		t := gotypes.WithoutPointer(s.typ)
 		if fields, isStruct := t.Underlying().(*types.Struct); isStruct && !isParsed(t) {
 			for i := 0; i < fields.NumFields() && depth < maxSelectionDepth; i++ {
 				f, inner := fields.Field(i), s
@@ -148,7 +149,8 @@ func selectInJSON(results []types.Type, names []string, r ScenarioReference) (_ 
 
 		s.dereference(false)
 		hasKey := candid.Hash(codec.SnakeCase(key)) == r.Path[len(r.Path)-1]
-		if hasKey && isScalar(s.typ) && !isBytes(s.typ) && isBasicWith(s.typ, types.IsInteger) == r.IsInteger {
+		isTextOrInteger := isScalar(s.typ) && !gotypes.IsBytes(s.typ)
+		if hasKey && isTextOrInteger && gotypes.IsBasicWith(s.typ, types.IsInteger) == r.IsInteger {
 			found = append(found, s)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
 
@@ -63,7 +64,7 @@ func (w *testWriter) writeKeeping(c ScenarioCall, fn *types.Func, call string) b
 	if len(references) == 0 {
 		return false
 	}
-	results, fails := resultsOf(fn)
+	results, fails := gotypes.Results(fn)
 	var names []string
 	for i := range results {
 		names = append(names, w.declare(fmt.Sprintf("reply%d%s", c.Step, strings.Repeat("x", i))))
@@ -120,7 +121,7 @@ func variableName(field string, step int) string {
 
 // selectResult returns the expression for the value at a path in the reply of fn. names are those of its results.
 func (w *testWriter) selectResult(fn *types.Func, names []string, path []uint32) (s selection, ok bool) {
-	results, fails := resultsOf(fn)
+	results, fails := gotypes.Results(fn)
 	if fails { // the results are in the case Ok, and in a tuple if there are several
 		if len(path) < 2 {
 			return s, false
@@ -180,38 +181,24 @@ func (s *selection) enter(id uint32) bool {
 	return false
 }
 
-func isBasicWith(t types.Type, info types.BasicInfo) bool {
-	basic, ok := t.Underlying().(*types.Basic)
-	return ok && basic.Info()&info != 0
-}
-
 // isParsed reports whether messages carry t as the text of its MarshalText.
 func isParsed(t types.Type) bool {
-	return isText(t) && !embedsText(t) && !isBasicWith(t, types.IsNumeric|types.IsBoolean) && !isNamed(t, "time", "Time")
-}
-
-func isBytes(t types.Type) bool {
-	switch u := t.Underlying().(type) {
-	case *types.Slice:
-		return types.Identical(u.Elem(), types.Typ[types.Byte])
-	case *types.Array:
-		return types.Identical(u.Elem(), types.Typ[types.Byte])
-	}
-	return false
+	return gotypes.IsText(t) && !gotypes.EmbedsText(t) && !gotypes.IsBasicWith(t, types.IsNumeric|types.IsBoolean) &&
+		!gotypes.IsNamed(t, "time", "Time")
 }
 
 // isScalar reports whether messages carry t as a text, a blob or an integer.
 func isScalar(t types.Type) bool {
-	return isBasicWith(t, types.IsString|types.IsInteger) || isParsed(t) || isBytes(t)
+	return gotypes.IsBasicWith(t, types.IsString|types.IsInteger) || isParsed(t) || gotypes.IsBytes(t)
 }
 
 // fromReply returns an expression of type t with the variables that stand for the value r, or "" if there are none.
 func (l *literals) fromReply(t types.Type, r candid.Raw) string {
-	if len(l.references) == 0 || !isScalar(t) || isNamed(t, "time", "Duration") {
+	if len(l.references) == 0 || !isScalar(t) || gotypes.IsNamed(t, "time", "Duration") {
 		return ""
 	}
 
-	isInteger := isBasicWith(t, types.IsInteger)
+	isInteger := gotypes.IsBasicWith(t, types.IsInteger)
 	text, err := r.Text()
 	if isInteger {
 		text = l.integer(r).ExactString()
@@ -257,7 +244,7 @@ func (l *literals) textOf(k *kept) string {
 		return fmt.Sprintf(`%s("%%d", %s)`, l.std("fmt", "Sprintf"), k.name)
 	case isParsed(k.typ):
 		return fmt.Sprintf("func() string {\nv, _ := %s.MarshalText()\nreturn string(v)\n}()", k.name)
-	case isBytes(k.typ):
+	case gotypes.IsBytes(k.typ):
 		return "string(" + k.name + "[:])"
 	case types.Identical(k.typ, types.Typ[types.String]):
 		return k.name

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
 
@@ -171,7 +172,7 @@ func (w *testWriter) selectField(path string) string {
 
 // incomparable returns a part of t that differs between any two instances, or "".
 func (w *testWriter) incomparable(t types.Type, seen map[types.Type]bool) string {
-	if seen[t] || isNamed(t, "time", "Time") {
+	if seen[t] || gotypes.IsNamed(t, "time", "Time") {
 		return ""
 	}
 	seen[t] = true
@@ -244,7 +245,7 @@ func (w *testWriter) writeRestore(other string) {
 	if s.Property != "" {
 		fn := w.method(s.Property)
 		condition := "!" + other + "." + fn.Name() + "(" + w.arguments(fn, nil, false) + ")"
-		if _, fails := resultsOf(fn); fails {
+		if _, fails := gotypes.Results(fn); fails {
 			condition = condition[1:] + " != nil"
 		}
 		w.printf("\nif %s {\n%s.Fatal(%q)\n}", condition, w.testName, differenceMark+fn.Name()+" fails after Restore")
@@ -258,14 +259,14 @@ func (w *testWriter) writeTransfer(other string, wait func(int, time.Time)) {
 	w.printf("\n// The other instance gets a snapshot.\nvar %s %s", saved, w.std("bytes", "Buffer"))
 	wait(c.Save, c.SavedAt)
 
-	switch params := paramsOf(pair.snapshot); {
+	switch params := gotypes.Params(pair.snapshot); {
 	case len(params) == 0:
 		use := saved + ".Write(v)"
 		if pair.streams(pair.snapshot) {
 			use = w.checked("_, err := "+saved+".ReadFrom(v)", "Snapshot")
 		}
 		w.writePairCall(w.state, pair.snapshot, "", use)
-	case isStream(params[0].Type(), "WriteCloser"):
+	case gotypes.IsStream(params[0].Type(), "WriteCloser"):
 		w.writePairCall(w.state, pair.snapshot, fmt.Sprintf("struct {\n%s\n%s\n}{&%s, %s(nil)}", w.std("io", "Writer"),
 			w.std("io", "Closer"), saved, w.std("io", "NopCloser")), "")
 	default:
@@ -273,13 +274,13 @@ func (w *testWriter) writeTransfer(other string, wait func(int, time.Time)) {
 	}
 
 	wait(c.Save, c.RestoredAt)
-	arg, t := "&"+saved, paramsOf(pair.restore)[0].Type()
+	arg, t := "&"+saved, gotypes.Params(pair.restore)[0].Type()
 	if c.ShortReads {
 		arg = w.std("testing/iotest", "OneByteReader") + "(" + arg + ")"
 	}
-	if isStream(t, "ReadCloser") {
+	if gotypes.IsStream(t, "ReadCloser") {
 		arg = w.std("io", "NopCloser") + "(" + arg + ")"
-	} else if isByteSlice(t) {
+	} else if gotypes.IsByteSlice(t) {
 		arg = saved + ".Bytes()"
 	}
 	w.writePairCall(other, pair.restore, arg, "")
@@ -288,12 +289,12 @@ func (w *testWriter) writeTransfer(other string, wait func(int, time.Time)) {
 // writePairCall writes a call of Snapshot or Restore. use, unless it is "", is the statement that takes its result v.
 func (w *testWriter) writePairCall(instance string, fn *types.Func, arg, use string) {
 	args := []string{arg}
-	if len(paramsOf(fn)) < fn.Signature().Params().Len() {
+	if len(gotypes.Params(fn)) < fn.Signature().Params().Len() {
 		args = []string{w.std("context", "Background()"), arg}
 	}
 	call := instance + "." + fn.Name() + "(" + strings.TrimSuffix(strings.Join(args, ", "), ", ") + ")"
 
-	switch results, fails := resultsOf(fn); {
+	switch results, fails := gotypes.Results(fn); {
 	case use != "" && fails:
 		w.printf("%s else {\n%s\n}", w.checked("v, err := "+call, fn.Name()), use)
 	case use != "":

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
@@ -16,7 +17,7 @@ import (
 // partialMethods returns the names of the methods whose replies may omit a part of their results.
 func (s *source) partialMethods(p *program) (names []string) {
 	for _, m := range p.methods {
-		results, _ := resultsOf(m.fn)
+		results, _ := gotypes.Results(m.fn)
 		if slices.ContainsFunc(results, func(t types.Type) bool { return s.isPartial(t, map[types.Type]bool{}) }) {
 			names = append(names, m.name)
 		}
@@ -26,13 +27,13 @@ func (s *source) partialMethods(p *program) (names []string) {
 
 // isPartial reports whether two different values of t may be sent alike.
 func (s *source) isPartial(t types.Type, seen map[types.Type]bool) bool {
-	if seen[t] || isMessage(t) {
+	if seen[t] || gotypes.IsMessage(t) {
 		return false
 	}
 	seen[t] = true
 
 	// The text of a library's type, such as a time, is its value. The user's own may mask a part.
-	if n, ok := types.Unalias(t).(*types.Named); ok && isText(t) {
+	if n, ok := types.Unalias(t).(*types.Named); ok && gotypes.IsText(t) {
 		return slices.Contains(s.ownPaths(), n.Obj().Pkg().Path())
 	}
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
@@ -59,7 +60,7 @@ func (s *source) findProgram() *program {
 			s.root.Name)
 		return nil
 	}
-	results, _ := resultsOf(p.constructor)
+	results, _ := gotypes.Results(p.constructor)
 	if len(results) != 1 || !isPointerToNamed(results[0]) || p.constructor.Signature().TypeParams() != nil {
 		s.refuse(p.constructor.Pos(), "New must return *T or (*T, error), where T is the type of the state, and have "+
 			"no type parameters")
@@ -75,7 +76,9 @@ func (s *source) findProgram() *program {
 }
 
 // stateType returns the type that the result of New points to.
-func (p *program) stateType() *types.TypeName { return withoutPointer(p.state).(*types.Named).Obj() }
+func (p *program) stateType() *types.TypeName {
+	return gotypes.WithoutPointer(p.state).(*types.Named).Obj()
+}
 
 func isPointerToNamed(t types.Type) bool {
 	p, ok := types.Unalias(t).(*types.Pointer)
@@ -93,8 +96,8 @@ var marshaler = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text|JSON)|Appe
 func (s *source) findMethods(p *program) {
 	for selection := range types.NewMethodSet(p.state).Methods() {
 		fn := selection.Obj().(*types.Func)
-		receiver := withoutPointer(fn.Signature().Recv().Type())
-		fromLibrary := len(selection.Index()) > 1 && (!s.owns(fn.Pkg()) || isMessage(receiver))
+		receiver := gotypes.WithoutPointer(fn.Signature().Recv().Type())
+		fromLibrary := len(selection.Index()) > 1 && (!s.owns(fn.Pkg()) || gotypes.IsMessage(receiver))
 		if fromLibrary || p.ignored[fn.Origin()] || marshaler.MatchString(fn.Name()) || p.pair.streams(fn) {
 			continue
 		}
@@ -124,9 +127,9 @@ func (s *source) findMethods(p *program) {
 }
 
 func (s *source) checkProperty(fn *types.Func) {
-	results, fails := resultsOf(fn)
+	results, fails := gotypes.Results(fn)
 	isBool := !fails && len(results) == 1 && types.Identical(results[0], types.Typ[types.Bool])
-	if len(paramsOf(fn)) > 0 || !isBool && (!fails || len(results) > 0) {
+	if len(gotypes.Params(fn)) > 0 || !isBool && (!fails || len(results) > 0) {
 		s.refuse(fn.Pos(), "the property %s must take no arguments, and return an error or a bool", fn.Name())
 	}
 }
@@ -141,28 +144,8 @@ func (s *source) checkStrayProperties(p *program) {
 	}
 }
 
-// paramsOf returns the parameters that a client sends: all but a leading context.Context.
-func paramsOf(fn *types.Func) []*types.Var {
-	params := slices.Collect(fn.Signature().Params().Variables())
-	if len(params) > 0 && isNamed(params[0].Type(), "context", "Context") {
-		return params[1:]
-	}
-	return params
-}
-
-// resultsOf returns the types of the results before a final error, and whether there is such an error.
-func resultsOf(fn *types.Func) (results []types.Type, fails bool) {
-	for v := range fn.Signature().Results().Variables() {
-		results = append(results, v.Type())
-	}
-	if n := len(results); n > 0 && isError(results[n-1]) {
-		return results[:n-1], true
-	}
-	return results, false
-}
-
 // returnsAny reports whether fn returns an empty interface, as the Apply of a raft.FSM does, and at most an error too.
 func returnsAny(fn *types.Func) bool {
-	results, _ := resultsOf(fn)
+	results, _ := gotypes.Results(fn)
 	return len(results) == 1 && types.Identical(results[0].Underlying(), types.NewInterfaceType(nil, nil))
 }

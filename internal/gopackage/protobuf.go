@@ -16,13 +16,6 @@ func isProtobuf(file *ast.File) bool {
 	})
 }
 
-// isMessage reports whether t is a protobuf message.
-func isMessage(t types.Type) bool {
-	s, ok := t.Underlying().(*types.Struct)
-	return ok && s.NumFields() > 0 &&
-		isNamed(s.Field(0).Type(), "google.golang.org/protobuf/internal/impl", "MessageState")
-}
-
 // hasOpaqueFields reports whether a message hides its data behind accessors, as those of the opaque API do.
 func hasOpaqueFields(s *types.Struct) bool {
 	for i := range s.NumFields() {

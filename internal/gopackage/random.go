@@ -6,6 +6,8 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // An upgrade takes a value that cannot be saved from the new New. If that has other data, the reason may be an edit,
@@ -76,7 +78,7 @@ func (f *randomFlow) addFields(names map[string]bool, label string, t types.Type
 		if f.random[field] {
 			names[label+"."+field.Name()] = names[label+"."+field.Name()] || holdsCode(field.Type())
 		}
-		f.addFields(names, label+"."+field.Name(), withoutPointer(field.Type())) // only an unnamed struct
+		f.addFields(names, label+"."+field.Name(), gotypes.WithoutPointer(field.Type())) // only an unnamed struct
 	}
 }
 
@@ -91,7 +93,7 @@ func holdsCode(t types.Type) bool {
 
 func (f *randomFlow) mark(v *types.Var) {
 	// The state is saved, and its fields are followed one by one.
-	isState := types.Identical(withoutPointer(v.Type()), withoutPointer(f.state))
+	isState := types.Identical(gotypes.WithoutPointer(v.Type()), gotypes.WithoutPointer(f.state))
 	if !isState && !f.random[v.Origin()] {
 		f.random[v.Origin()] = true
 		f.grown = true
@@ -184,7 +186,7 @@ func (f *randomFlow) assign(targets, values []ast.Expr) {
 }
 
 func (f *randomFlow) followLiteral(literal *ast.CompositeLit) {
-	s, isStruct := withoutPointer(f.info.TypeOf(literal)).Underlying().(*types.Struct)
+	s, isStruct := gotypes.WithoutPointer(f.info.TypeOf(literal)).Underlying().(*types.Struct)
 	for i := 0; isStruct && i < len(literal.Elts); i++ {
 		switch pair, isKeyed := literal.Elts[i].(*ast.KeyValueExpr); {
 		case isKeyed && f.isRandom(pair.Value):

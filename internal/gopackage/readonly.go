@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
@@ -90,7 +91,7 @@ func isImmutable(t types.Type) bool {
 	if t == nil {
 		return false
 	}
-	if isInert(t) || isError(t) || isNamed(t, "time", "Time") {
+	if isInert(t) || gotypes.IsError(t) || gotypes.IsNamed(t, "time", "Time") {
 		return true
 	}
 	switch u := t.Underlying().(type) {
@@ -110,7 +111,7 @@ func isMutable(v *types.Var) bool { return !isImmutable(v.Type()) }
 
 // isInert reports whether the usual methods of t, or of the type that it points to, change no data of the program.
 func isInert(t types.Type) bool {
-	n, ok := withoutPointer(t).(*types.Named)
+	n, ok := gotypes.WithoutPointer(t).(*types.Named)
 	if !ok || n.Obj().Pkg() == nil {
 		return false
 	}

@@ -2,8 +2,8 @@ package gopackage
 
 import (
 	"go/types"
-	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
 
@@ -40,31 +40,24 @@ func findPair(state types.Type) snapshotPair {
 }
 
 func isSnapshot(fn *types.Func) bool {
-	params := paramsOf(fn)
-	results, _ := resultsOf(fn)
+	params := gotypes.Params(fn)
+	results, _ := gotypes.Results(fn)
 	if len(params) == 0 {
-		return len(results) == 1 && (isByteSlice(results[0]) || isStream(results[0], "Reader", "ReadCloser"))
+		return len(results) == 1 &&
+			(gotypes.IsByteSlice(results[0]) || gotypes.IsStream(results[0], "Reader", "ReadCloser"))
 	}
-	return len(params) == 1 && isStream(params[0].Type(), "Writer", "WriteCloser") && isAtMostCount(results)
+	return len(params) == 1 && gotypes.IsStream(params[0].Type(), "Writer", "WriteCloser") && isAtMostCount(results)
 }
 
 func isRestore(fn *types.Func) bool {
-	params := paramsOf(fn)
-	results, _ := resultsOf(fn)
+	params := gotypes.Params(fn)
+	results, _ := gotypes.Results(fn)
 	if len(params) != 1 || fn.Signature().Variadic() {
 		return false
 	}
 	t := params[0].Type()
-	return isByteSlice(t) && len(results) == 0 || isStream(t, "Reader", "ReadCloser") && isAtMostCount(results)
-}
-
-func isByteSlice(t types.Type) bool {
-	return types.Identical(t.Underlying(), types.NewSlice(types.Typ[types.Byte]))
-}
-
-// isStream reports whether t is one of the named interfaces of package io.
-func isStream(t types.Type, names ...string) bool {
-	return slices.ContainsFunc(names, func(name string) bool { return isNamed(t, "io", name) })
+	return gotypes.IsByteSlice(t) && len(results) == 0 ||
+		gotypes.IsStream(t, "Reader", "ReadCloser") && isAtMostCount(results)
 }
 
 // isAtMostCount reports whether results is empty, or is a number of bytes.
@@ -78,11 +71,11 @@ func (p snapshotPair) streams(fn *types.Func) bool {
 	if p.snapshot == nil || fn != p.snapshot && fn != p.restore {
 		return false
 	}
-	if params := paramsOf(fn); len(params) > 0 {
-		return !isByteSlice(params[0].Type())
+	if params := gotypes.Params(fn); len(params) > 0 {
+		return !gotypes.IsByteSlice(params[0].Type())
 	}
-	results, _ := resultsOf(fn)
-	return !isByteSlice(results[0])
+	results, _ := gotypes.Results(fn)
+	return !gotypes.IsByteSlice(results[0])
 }
 
 // pairExports returns the names of the pair's methods that clients can call. If they are the only updates, it returns

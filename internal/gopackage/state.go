@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
@@ -75,7 +76,7 @@ func (c *stateChecker) checkStruct(t usedType) {
 		// A dropped field is discarded whenever it cannot be saved, also long after the upgrade that needed it.
 		label := name + "." + f.Name()
 		dropped := slices.Contains(c.dropped, label) || slices.Contains(c.droppedIn[f.Pkg().Path()], label)
-		fromNew := (t.fromNew || isError(f.Origin().Type())) && !c.later.assigned[f.Origin()]
+		fromNew := (t.fromNew || gotypes.IsError(f.Origin().Type())) && !c.later.assigned[f.Origin()]
 		why := c.obstacle(usedType{Type: f.Type(), fromNew: fromNew && !dropped, constructed: dropped}, new([]usedType))
 		if why == "" || c.warned[f.Origin()] {
 			continue
@@ -131,7 +132,7 @@ func (c *stateChecker) obstacle(t usedType, seen *[]usedType) string {
 
 func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 	fields, _ := savedFields(t)
-	switch is := func(path, name string) bool { return isNamed(t.Type, path, name) }; {
+	switch is := func(path, name string) bool { return gotypes.IsNamed(t.Type, path, name) }; {
 	case is("sync/atomic", "Pointer"):
 		return c.obstacle(t.part(t.Type.(*types.Named).TypeArgs().At(0)), seen)
 	case is("sync", "Map") || is("github.com/hashicorp/go-memdb", "MemDB"): // package state sees behind their pointers
@@ -144,7 +145,7 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 			return "a method may have stored its " + c.typeName(t.Type)
 		}
 		return ""
-	case isMessage(t.Type):
+	case gotypes.IsMessage(t.Type):
 		fields = fields[1:]
 	case len(fields) > 0 && c.isEditable(fields[0]):
 		addUsedType(&c.structs, usedType{Type: t.Type, fromNew: t.fromNew})
@@ -154,7 +155,7 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 	// Unless a call constructs a library's value, that can only be New's, or a copy of it.
 	if named, ok := t.Type.(*types.Named); ok && !t.fromNew && !t.constructed {
 		t.constructed = c.later.constructed[named.Obj()]
-		t.fromNew = !t.constructed && !isMessage(t.Type)
+		t.fromNew = !t.constructed && !gotypes.IsMessage(t.Type)
 	}
 	for _, f := range fields {
 		part := t.part(withoutContainers(f.Type()))
@@ -172,7 +173,7 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 }
 
 func (c *stateChecker) isEditableStruct(t types.Type) bool {
-	s, ok := withoutPointer(t).Underlying().(*types.Struct)
+	s, ok := gotypes.WithoutPointer(t).Underlying().(*types.Struct)
 	return ok && s.NumFields() > 0 && c.isEditable(s.Field(0))
 }
 
@@ -207,7 +208,7 @@ func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 	switch {
 	case i.Empty():
 		return ""
-	case isError(t.Type) && !t.fromNew:
+	case gotypes.IsError(t.Type) && !t.fromNew:
 		return "it holds an error, and only those of your own types and in package variables are kept"
 	case isNamed && c.owns(named.Obj().Pkg()):
 	case !t.fromNew && (!isNamed || c.isStandard(named.Obj().Pkg().Path())):
@@ -241,7 +242,8 @@ func addUsedType(set *[]usedType, t usedType) bool {
 }
 
 func isSavedSpecially(t types.Type) bool {
-	return isNamed(t, "sync", "Mutex") || isNamed(t, "sync", "RWMutex") || isNamed(t, "sync", "WaitGroup")
+	return gotypes.IsNamed(t, "sync", "Mutex") || gotypes.IsNamed(t, "sync", "RWMutex") ||
+		gotypes.IsNamed(t, "sync", "WaitGroup")
 }
 
 // savedFields returns the fields of a struct that are saved, and whether a tag leaves any out.
@@ -258,8 +260,8 @@ func savedFields(t types.Type) (fields []*types.Var, skips bool) {
 }
 
 // marshalerPairs has the pairs of methods by which package state can save a value.
-var marshalerPairs = []*types.Interface{codecInterface("MarshalBinary", "UnmarshalBinary"),
-	codecInterface("GobEncode", "GobDecode"), textCodec}
+var marshalerPairs = []*types.Interface{gotypes.CodecInterface("MarshalBinary", "UnmarshalBinary"),
+	gotypes.CodecInterface("GobEncode", "GobDecode"), gotypes.TextCodec}
 
 // hasMarshaler reports whether *t has a pair of methods that no embedded field has.
 func hasMarshaler(t types.Type) bool {

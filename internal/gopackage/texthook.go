@@ -4,6 +4,8 @@ import (
 	"go/ast"
 	"go/types"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // checkTextHook warns if an upgrade saves the user's struct t by MarshalText, and UnmarshalText plainly omits a field.
@@ -18,7 +20,7 @@ func (c *stateChecker) checkTextHook(t types.Type) {
 	first := slices.IndexFunc(marshalerPairs, func(pair *types.Interface) bool { return types.Implements(pointer, pair) })
 	fields, skips := savedFields(t)
 	isHook := skips || slices.ContainsFunc(fields, func(f *types.Var) bool { return holdsCode(f.Type()) })
-	if marshalerPairs[first] != textCodec || !isHook || c.dropsIn(named.Obj().Pkg(), hook) {
+	if marshalerPairs[first] != gotypes.TextCodec || !isHook || c.dropsIn(named.Obj().Pkg(), hook) {
 		return
 	}
 

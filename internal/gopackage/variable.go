@@ -6,6 +6,8 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // variableChecker warns of the uses of package variables that fail an upgrade, since it initializes them anew. It knows
@@ -87,7 +89,8 @@ func (c *variableChecker) isOnce(n ast.Node) bool {
 		return false
 	}
 	selector, ok := call.Fun.(*ast.SelectorExpr)
-	if !ok || c.info.Selections[selector] == nil || !isNamed(c.info.Selections[selector].Recv(), "sync", "Once") {
+	if !ok || c.info.Selections[selector] == nil ||
+		!gotypes.IsNamed(c.info.Selections[selector].Recv(), "sync", "Once") {
 		return false
 	}
 	id, _ := c.variableOf(selector.X)
@@ -158,7 +161,7 @@ func (c *variableChecker) mayWriteThrough(e ast.Expr) bool {
 	t := c.info.TypeOf(e)
 	_, isElement := ast.Unparen(e).(*ast.IndexExpr)
 	_, isStruct := t.Underlying().(*types.Struct)
-	return !(isElement && isStruct) && !isSavedSpecially(t) && !isNamed(t, "sync", "Pool")
+	return !(isElement && isStruct) && !isSavedSpecially(t) && !gotypes.IsNamed(t, "sync", "Pool")
 }
 
 // libraryMutator matches the full names of the methods of libraries that change their receiver, by convention.

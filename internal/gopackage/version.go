@@ -4,6 +4,8 @@ import (
 	"go/token"
 	"go/types"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // versionDirective is a //lockstep:version.
@@ -75,7 +77,7 @@ func mayBeService(p *checked) bool {
 	if !ok {
 		return false
 	}
-	results, _ := resultsOf(constructor)
+	results, _ := gotypes.Results(constructor)
 	return len(results) == 1 && isPointerToNamed(results[0])
 }
 

@@ -1,0 +1,50 @@
+package gotypes
+
+import (
+	"go/types"
+	"slices"
+)
+
+// IsNamed reports whether t is the type with this name in the package with this path.
+func IsNamed(t types.Type, path, name string) bool {
+	n, ok := types.Unalias(t).(*types.Named)
+	return ok && n.Obj().Name() == name && n.Obj().Pkg() != nil && n.Obj().Pkg().Path() == path
+}
+
+// IsError reports whether t is the type error.
+func IsError(t types.Type) bool { return types.Identical(t, types.Universe.Lookup("error").Type()) }
+
+// IsStream reports whether t is one of the named interfaces of package io.
+func IsStream(t types.Type, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return IsNamed(t, "io", name) })
+}
+
+// IsBasicWith reports whether the underlying type of t is basic, and has one of the properties in info.
+func IsBasicWith(t types.Type, info types.BasicInfo) bool {
+	basic, ok := t.Underlying().(*types.Basic)
+	return ok && basic.Info()&info != 0
+}
+
+// IsBytes reports whether t is a slice or an array of bytes.
+func IsBytes(t types.Type) bool {
+	switch u := t.Underlying().(type) {
+	case *types.Slice:
+		return types.Identical(u.Elem(), types.Typ[types.Byte])
+	case *types.Array:
+		return types.Identical(u.Elem(), types.Typ[types.Byte])
+	}
+	return false
+}
+
+// IsByteSlice reports whether t is a slice of bytes.
+func IsByteSlice(t types.Type) bool {
+	return types.Identical(t.Underlying(), types.NewSlice(types.Typ[types.Byte]))
+}
+
+// WithoutPointer returns the type that t points to, or else t. It resolves aliases.
+func WithoutPointer(t types.Type) types.Type {
+	if p, ok := types.Unalias(t).(*types.Pointer); ok {
+		t = p.Elem()
+	}
+	return types.Unalias(t)
+}
