@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 // TestDiagnostics compares the refusals and warnings for a package with its comments of the form "// want PATTERN".
@@ -88,7 +90,7 @@ func TestRandomValues(t *testing.T) {
 }
 
 func TestLibraryGoroutines(t *testing.T) {
-	s, err := load(t.Context(), writeFiles(t, map[string]string{
+	s, err := load(t.Context(), testfiles.Write(t, map[string]string{
 		"go.mod":             "module m\ngo 1.24\nrequire example.com/db v1.0.0\n",
 		"vendor/modules.txt": "# example.com/db v1.0.0\n## explicit; go 1.24\nexample.com/db\n",
 		"vendor/example.com/db/db.go": `package db
@@ -115,21 +117,6 @@ func TestLibraryGoroutines(t *testing.T) {
 		!strings.HasSuffix(w[1], "drop m.New") {
 		t.Errorf("the warnings are %q", w)
 	}
-}
-
-// writeFiles writes files, by their slash paths, into a new directory.
-func writeFiles(t *testing.T, files map[string]string) string {
-	dir := t.TempDir()
-	for name, text := range files {
-		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o666); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return dir
 }
 
 func TestNotAProgram(t *testing.T) {
@@ -161,7 +148,7 @@ func TestNotAProgram(t *testing.T) {
 		{"no method", `a.go:3: \*T has no exported method`,
 			map[string]string{"go.mod": mod, "a.go": "package a\ntype T int\nfunc New() *T { return nil }"}},
 	} {
-		_, err := Build(t.Context(), writeFiles(t, c.files), Options{})
+		_, err := Build(t.Context(), testfiles.Write(t, c.files), Options{})
 		if err == nil || !regexp.MustCompile(c.want).MatchString(err.Error()) {
 			t.Errorf("%s: got %v, want %s", c.name, err, c.want)
 		}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 // usesLibrary is a program that imports another module. Its files have a byte-order mark and CRLF line ends.
@@ -33,11 +35,11 @@ func mustBuild(t *testing.T, dir string) []byte {
 }
 
 func TestBuildIsReproducibleAndWritesNothing(t *testing.T) {
-	dir := writeFiles(t, usesLibrary)
+	dir := testfiles.Write(t, usesLibrary)
 	t.Setenv("GOFLAGS", "") // a module records some flags, such as -asmflags
 	first := mustBuild(t, dir+"/app")
 	t.Setenv("GOFLAGS", "-race -cover -ldflags=-s") // meant for the host
-	if !bytes.Equal(first, mustBuild(t, writeFiles(t, usesLibrary)+"/app")) {
+	if !bytes.Equal(first, mustBuild(t, testfiles.Write(t, usesLibrary)+"/app")) {
 		t.Error("a copy in another directory gives another module")
 	}
 	if bytes.Contains(first, []byte("regexp/syntax")) {
@@ -62,14 +64,14 @@ func TestBuildInWorkspace(t *testing.T) {
 	}
 	files := maps.Clone(usesLibrary)
 	files["app/go.mod"], files["go.work"] = "module app\ngo 1.24\n", "go 1.24\nuse ./app\nuse ./lib\n"
-	mustBuild(t, writeFiles(t, files)+"/app")
+	mustBuild(t, testfiles.Write(t, files)+"/app")
 }
 
 func TestBuildWithVendorDirectory(t *testing.T) {
 	if testing.Short() {
 		t.Skip("links a module")
 	}
-	dir := writeFiles(t, usesLibrary)
+	dir := testfiles.Write(t, usesLibrary)
 	if out, err := exec.Command("go", "-C", dir+"/app", "mod", "vendor").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}

@@ -9,13 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
 func TestCachedBuildIsTheSame(t *testing.T) {
 	files := maps.Clone(usesLibrary)
 	files["app/b.go"] = "package a\nimport \"os\"\nfunc (t *T) Quit() { os.Exit(1) }\n"
-	dir, folder := writeFiles(t, files)+"/app", filepath.Join(t.TempDir(), "cache")
+	dir, folder := testfiles.Write(t, files)+"/app", filepath.Join(t.TempDir(), "cache")
 	o := Options{Cache: usercache.At(folder), Cover: true}
 	cold, err := Build(t.Context(), dir, o)
 	if err != nil || len(cold.Warnings) != 1 || len(cold.Source) != 2 {
@@ -36,7 +37,7 @@ func TestCacheKeyFollowsTheInputs(t *testing.T) {
 	files := maps.Clone(usesLibrary)
 	files["lib/embed.go"] = "package lib\nimport _ \"embed\"\n//go:embed data.txt\nvar Data string\n"
 	files["lib/data.txt"] = "data"
-	dir, generated, o := writeFiles(t, files), overlay{"main.go": nil}, Options{}
+	dir, generated, o := testfiles.Write(t, files), overlay{"main.go": nil}, Options{}
 	add := func(name, text string) {
 		files[name] += text
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(files[name]), 0o755); err != nil {

@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 func TestExamplesOfParsedTypes(t *testing.T) {
 	const methods = ` struct{ n int }
 		func (Library) MarshalText() ([]byte, error) { return nil, nil }
 		func (*Library) UnmarshalText([]byte) error { return nil }`
-	dir := writeFiles(t, map[string]string{
+	dir := testfiles.Write(t, map[string]string{
 		"go.mod": "module m\ngo 1.24\nrequire (\nx.org/uuid v1.0.0\nx.org/decimal v1.0.0\nx.org/odd v1.0.0\n)\n",
 		"vendor/modules.txt": "# x.org/decimal v1.0.0\n## explicit\nx.org/decimal\n# x.org/odd v1.0.0\n## explicit\n" +
 			"x.org/odd\n# x.org/uuid v1.0.0\n## explicit\nx.org/uuid\n",

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 func TestLinkerVariables(t *testing.T) {
@@ -36,7 +38,7 @@ func TestLinkerVariables(t *testing.T) {
 // Each source of the constant Variant gives it another value.
 func TestLoadFollowsFlags(t *testing.T) {
 	const module = "module app\ngo 1.24\nrequire example.com/dep v1.0.0\n"
-	root := writeFiles(t, map[string]string{
+	root := testfiles.Write(t, map[string]string{
 		"go.mod":  module + "replace example.com/dep => ./dep\n",
 		"alt.mod": module + "replace example.com/dep => ./alt\n",
 		"o.json":  `{"Replace": {"app/a.go": "overlay.txt"}}`,

@@ -5,11 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 // The package has no New, so that the build ends before it compiles Go's runtime with a cold cache.
 func TestUnwritableGoCache(t *testing.T) {
-	dir := writeFiles(t, map[string]string{"go.mod": "module m\ngo 1.24\n", "a.go": "package a"})
+	dir := testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.24\n", "a.go": "package a"})
 	for name, home := range map[string]string{"unwritable home": filepath.Join(dir, "a.go"), "no home": ""} {
 		t.Run(name, func(t *testing.T) {
 			temp := t.TempDir()

@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 )
 
 func TestHintsHaveWhatTheInterfaceLoses(t *testing.T) {
-	s, err := load(t.Context(), writeFiles(t, map[string]string{"go.mod": "module shop\ngo 1.24\n", "a.go": `package shop
+	s, err := load(t.Context(), testfiles.Write(t, map[string]string{"go.mod": "module shop\ngo 1.24\n", "a.go": `package shop
 
 import ("path"; "regexp"; "strings"; "time")
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 func TestInputs(t *testing.T) {
@@ -52,7 +54,7 @@ func TestInputs(t *testing.T) {
 		want:  "alt.mod alt.sum o.json new.txt dep/go.mod dep/dep.go",
 	}} {
 		t.Run(c.name, func(t *testing.T) {
-			root := writeFiles(t, c.files)
+			root := testfiles.Write(t, c.files)
 			got, err := Inputs(t.Context(), filepath.Join(root, "app"), Flags{Args: c.flags, Dir: root})
 			if err != nil {
 				t.Fatal(err)

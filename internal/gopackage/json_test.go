@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 )
@@ -36,7 +37,7 @@ func TestJSONReplyIsCandid(t *testing.T) {
 }
 
 func TestCommandsTakeFieldsByTag(t *testing.T) {
-	s, err := load(t.Context(), writeFiles(t, map[string]string{"go.mod": "module a\ngo 1.24\n", "a.go": `package a
+	s, err := load(t.Context(), testfiles.Write(t, map[string]string{"go.mod": "module a\ngo 1.24\n", "a.go": `package a
 type T struct{}
 func New() *T { return &T{} }
 type Order struct {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 // issuingProgram has a false invariant once it has got back six of the values that it has issued.
@@ -53,7 +54,7 @@ func TestNativeTestPassesOnWhatCallsReturn(t *testing.T) {
 	if testing.Short() {
 		t.Skip("links test binaries")
 	}
-	dir := writeFiles(t, issuingProgram)
+	dir := testfiles.Write(t, issuingProgram)
 	scenario := scenarioOf(t, dir, "invariant_few", "take ()", "open ()",
 		`close (record { line = opt "old-line"; keys = vec { blob "old-key1" }; number = 912345678 }, "old-take", "in-a-map")`,
 		`release ("old-take")`, `apply (blob "{\"Token\":\"old-take\"}")`)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
@@ -54,7 +55,7 @@ func goIn(t *testing.T, files map[string]string, test *NativeTest, args ...strin
 	files = maps.Clone(files)
 	files[test.File] = string(test.Source)
 	cmd := exec.Command("go", args...)
-	cmd.Dir = writeFiles(t, files)
+	cmd.Dir = testfiles.Write(t, files)
 	output, err := cmd.CombinedOutput()
 	return string(output), err
 }
@@ -95,7 +96,7 @@ func TestNativeTestFailsOnTheBugOnly(t *testing.T) {
 	if testing.Short() {
 		t.Skip("links test binaries")
 	}
-	dir := writeFiles(t, timedProgram)
+	dir := testfiles.Write(t, timedProgram)
 	test, err := WriteTest(t.Context(), dir, Flags{}, scenarioOf(t, dir, "invariant_on_linux", "begin (3)", "end ()"))
 	if err != nil {
 		t.Fatal(err)
@@ -178,7 +179,7 @@ func TestLiteralsHaveTheDecodedValues(t *testing.T) {
 	if testing.Short() {
 		t.Skip("links test binaries")
 	}
-	dir := writeFiles(t, literalProgram)
+	dir := testfiles.Write(t, literalProgram)
 	scenario := scenarioOf(t, dir, "", literalCall)
 
 	// Candid's text has no infinity, negative zero or NaN.
@@ -210,7 +211,7 @@ func TestNoTestForAHiddenType(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a package")
 	}
-	dir := writeFiles(t, map[string]string{
+	dir := testfiles.Write(t, map[string]string{
 		"go.mod":         "module hidden\ngo 1.24\n",
 		"other/other.go": "package other\ntype inner struct{ A int }\ntype Outer struct{ In inner }\n",
 		"a.go": "package hidden\nimport \"hidden/other\"\ntype T struct{}\nfunc New() *T { return &T{} }\n" +
@@ -229,7 +230,7 @@ func writeJournalTest(t *testing.T) (test *NativeTest, journal string) {
 		t.Skip("links test binaries")
 	}
 	journal = filepath.Join(t.TempDir(), "journal")
-	dir := writeFiles(t, map[string]string{
+	dir := testfiles.Write(t, map[string]string{
 		"go.mod": "module journal\ngo 1.24\n",
 		"a.go": fmt.Sprintf(`package journal
 import "os"

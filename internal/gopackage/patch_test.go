@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 // diskModule needs two patches: package sys has no files for wasip1, and its importer lacks a function.
@@ -60,7 +61,7 @@ func serveDiskModule(t *testing.T) {
 		served[path+"/@v/v1.0.0.info"] = `{"Version": "v1.0.0"}`
 	}
 
-	t.Setenv("GOPROXY", "file://"+writeFiles(t, served))
+	t.Setenv("GOPROXY", "file://"+testfiles.Write(t, served))
 	t.Setenv("GOMODCACHE", t.TempDir())
 	t.Setenv("GONOSUMDB", "example.com")
 	t.Setenv("GOFLAGS", "-modcacherw")
@@ -70,7 +71,7 @@ func serveDiskModule(t *testing.T) {
 func writeDiskUser(t *testing.T, other map[string]string, command string) string {
 	files := map[string]string{"go.mod": usesDiskMod, "a.go": usesDisk}
 	maps.Copy(files, other)
-	dir := writeFiles(t, files)
+	dir := testfiles.Write(t, files)
 	cmd := exec.Command("go", strings.Fields(command)...)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -170,7 +171,7 @@ func TestPatchLosesNoInitialization(t *testing.T) {
 			host: `import _ "example.com/disk/all"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := loadWith(t, writeFiles(t, map[string]string{
+			_, err := loadWith(t, testfiles.Write(t, map[string]string{
 				"go.mod": usesDiskMod + "replace example.com/disk => ./disk\n",
 				"a.go":   "package a\nimport _ \"example.com/disk\"\n",
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 )
@@ -44,7 +45,7 @@ func TestProtobufMessages(t *testing.T) {
 	files["go.mod"] = "module messages\ngo 1.24\nrequire " +
 		regexp.MustCompile(`google.golang.org/protobuf v\S+`).FindString(files["go.mod"])
 
-	u := startProgram(t, writeFiles(t, files), canister.OptBaseline)
+	u := startProgram(t, testfiles.Write(t, files), canister.OptBaseline)
 	if !slices.Equal(u.module.LeftOut, []string{"Subscribe"}) || len(u.warnings) != 1 {
 		t.Errorf("%v are left out, with the warnings %q; want only Subscribe", u.module.LeftOut, u.warnings)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/command"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
 
@@ -51,7 +52,7 @@ func TestGo127Features(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := writeFiles(t, map[string]string{"go.mod": "module store\ngo 1.27\n", "store.go": string(source)})
+	dir := testfiles.Write(t, map[string]string{"go.mod": "module store\ngo 1.27\n", "store.go": string(source)})
 
 	u := startProgram(t, dir, canister.OptBaseline)
 	leftOut := regexp.MustCompile(`^[^\n]*Count is left out.*: it has type parameters[^\n]*$`)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
 
@@ -26,7 +27,7 @@ func fakeGo(t *testing.T, version, exportData string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := writeFiles(t, map[string]string{"export.a": exportData, "go": fmt.Sprintf(`#!/bin/sh
+	dir := testfiles.Write(t, map[string]string{"export.a": exportData, "go": fmt.Sprintf(`#!/bin/sh
 real() { GOTOOLCHAIN='%s' '%s' "$@"; }
 case $GOTOOLCHAIN,$1 in
 %s,*) real "$@" ;;
@@ -78,7 +79,7 @@ func TestToolchainIsOneThatCanBeRead(t *testing.T) {
 				ownGo = tc.own
 				defer func() { ownGo = runtime.Version() }()
 			}
-			dir := writeFiles(t, map[string]string{"go.mod": "module m\ngo " + tc.goLine + "\n",
+			dir := testfiles.Write(t, map[string]string{"go.mod": "module m\ngo " + tc.goLine + "\n",
 				"a.go": "package a\nimport \"errors\"\nvar _ = errors.New\n"})
 
 			var got string
@@ -107,7 +108,7 @@ func TestUnsupportedGo(t *testing.T) {
 	const source = "package counter\ntype T struct{ n int }\nfunc New() *T { return new(T) }\n" +
 		"func (t *T) Add() string { t.n++; return \"abc\"[:t.n] }\n"
 	start := func(source string) *upgraded {
-		dir := writeFiles(t, map[string]string{"go.mod": "module counter\ngo 1.24\n", "counter.go": source})
+		dir := testfiles.Write(t, map[string]string{"go.mod": "module counter\ngo 1.24\n", "counter.go": source})
 		return startProgram(t, dir, canister.OptBaseline)
 	}
 	supported, accepting := start(source), start(source+"//lockstep:drop runtime.unsupported\n")

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
 
@@ -36,7 +37,7 @@ func TestSnapshotPairs(t *testing.T) {
 		source += fmt.Sprintf("type T%d struct{}\nfunc (*T%[1]d) Snapshot%s { panic(0) }\n"+
 			"func (*T%[1]d) Restore%[3]s { panic(0) }\n", i, c.snapshot, c.restore)
 	}
-	dir := writeFiles(t, map[string]string{"go.mod": "module p\ngo 1.24\n", "p.go": source})
+	dir := testfiles.Write(t, map[string]string{"go.mod": "module p\ngo 1.24\n", "p.go": source})
 	s, err := load(t.Context(), dir)
 	if err != nil {
 		t.Fatal(err)

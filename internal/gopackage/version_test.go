@@ -3,12 +3,14 @@ package gopackage
 import (
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 // analyzeServices analyzes a package app that imports the service users and the package schema. code has further
 // declarations for each. app must declare the type of its state, T.
 func analyzeServices(t *testing.T, code services) (p *program, diagnostics string) {
-	s, err := load(t.Context(), writeFiles(t, map[string]string{
+	s, err := load(t.Context(), testfiles.Write(t, map[string]string{
 		"go.mod": "module m\ngo 1.24\n",
 		"app.go": "package app\nimport (\"m/users\"; _ \"m/schema\")\ntype old struct{}\n" +
 			"func New() *T { return nil }\nfunc (*T) Put(users.ID) {}\n" + code.app,

@@ -224,6 +224,7 @@ var importPolicy = []struct {
 	{"internal/releasenumber", nil, nil},
 	{"internal/dev/repotest", nil, nil},
 	{"internal/dev/sweep", nil, nil},
+	{"internal/dev/testfiles", nil, nil},
 	{"internal/dev/testcache", []string{"internal/host/usercache"}, nil},
 	{"internal/dev/apicompat", []string{"internal/host/fsutil"}, []string{"golang.org/x/tools"}},
 	{"internal/needs_a_C_compiler_and_CGO_ENABLED_1", nil, nil}, // empty

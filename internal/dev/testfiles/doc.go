@@ -1,0 +1,2 @@
+// Package testfiles creates directory trees for tests.
+package testfiles
