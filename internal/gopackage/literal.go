@@ -21,7 +21,7 @@ import (
 // literals writes the arguments of messages as Go expressions, for a file of the program's own package. Each expression
 // has the value that package codec would decode.
 type literals struct {
-	*source
+	pkg *Package
 	// imported maps an import path to its name in the file, and taken has all names that the file declares.
 	imported map[string]string
 	taken    map[string]bool
@@ -46,7 +46,7 @@ func (l *literals) check(err error) {
 // declare returns a name like want that hides none of the package's, and none that the file has.
 func (l *literals) declare(want string) string {
 	name := want
-	for n := 2; l.taken[name] || l.root.types.Scope().Lookup(name) != nil; n++ {
+	for n := 2; l.taken[name] || l.pkg.Root.Types.Scope().Lookup(name) != nil; n++ {
 		name = want + strconv.Itoa(n)
 	}
 	l.taken[name] = true
@@ -68,7 +68,7 @@ func (l *literals) std(path, member string) string {
 }
 
 func (l *literals) qualifier(p *types.Package) string {
-	if p == l.root.types {
+	if p == l.pkg.Root.Types {
 		return ""
 	}
 	return l.use(p.Path(), p.Name())
@@ -84,7 +84,7 @@ func (l *literals) importBlock() string {
 		if name := l.imported[path]; name != path[strings.LastIndex(path, "/")+1:] {
 			spec = name + " " + spec
 		}
-		if l.isStandard(path) || slices.Contains(l.standard, path) {
+		if l.pkg.IsStandard(path) || slices.Contains(l.standard, path) {
 			standard = append(standard, spec)
 		} else {
 			others = append(others, spec)
@@ -246,10 +246,10 @@ func (l *literals) constantOr(t types.Type, value constant.Value, literal string
 		if !ok || !types.Identical(c.Type(), t) || c.Val().ExactString() != value.ExactString() {
 			continue
 		}
-		if pkg == l.root.types {
+		if pkg == l.pkg.Root.Types {
 			return name
 		}
-		if c.Exported() && l.canImport(pkg.Path()) {
+		if c.Exported() && l.pkg.CanImport(pkg.Path()) {
 			return l.qualifier(pkg) + "." + name
 		}
 	}
@@ -411,7 +411,7 @@ func (l *literals) oneof(t types.Type, r candid.Raw) string {
 	id, inner, err := variant.Case()
 	l.check(err)
 
-	for _, wrapper := range l.oneofCases(t) {
+	for _, wrapper := range l.pkg.OneofCases(t) {
 		if f := wrapper.Underlying().(*types.Struct).Field(0); candid.Hash(codec.SnakeCase(f.Name())) == id {
 			return "&" + l.typeText(wrapper) + "{" + f.Name() + ": " + l.value(f.Type(), inner) + "}"
 		}

@@ -71,7 +71,6 @@ type testStyle struct {
 type testWriter struct {
 	literals
 	testStyle
-	program  *program
 	scenario *Scenario
 	body     strings.Builder
 	// inBubble is set if the test runs in virtual time.
@@ -81,9 +80,9 @@ type testWriter struct {
 }
 
 // writeTest returns the source of a test that plays a scenario on the program.
-func (s *source) writeTest(p *program, scenario *Scenario, style testStyle) ([]byte, error) {
-	w := &testWriter{testStyle: style, program: p, scenario: scenario, inBubble: s.mayWait(),
-		literals: literals{source: s, imported: map[string]string{}, taken: map[string]bool{"v": true, "err": true}}}
+func writeTest(pkg *Package, scenario *Scenario, style testStyle) ([]byte, error) {
+	w := &testWriter{testStyle: style, scenario: scenario, inBubble: mayWait(pkg),
+		literals: literals{pkg: pkg, imported: map[string]string{}, taken: map[string]bool{"v": true, "err": true}}}
 	switch {
 	case len(scenario.Calls) > maxTestCalls:
 		return nil, fmt.Errorf("it has over %d calls", maxTestCalls)
@@ -112,17 +111,17 @@ func (s *source) writeTest(p *program, scenario *Scenario, style testStyle) ([]b
 }
 
 // mayWait reports whether the program may read the clock or start a goroutine.
-func (s *source) mayWait() bool {
-	if slices.ContainsFunc(s.all, func(l *listed) bool { return !l.Standard && !l.isUsers() }) {
+func mayWait(pkg *Package) bool {
+	if pkg.HasLibraries() {
 		return true
 	}
 
 	found := false
-	for _, p := range s.users {
-		for _, imported := range p.types.Imports() {
+	for _, p := range pkg.Own {
+		for _, imported := range p.Types.Imports() {
 			found = found || slices.Contains([]string{"time", "context", "sync"}, imported.Path())
 		}
-		for _, file := range p.files {
+		for _, file := range p.Files {
 			ast.Inspect(file, func(n ast.Node) bool {
 				_, isGo := n.(*ast.GoStmt)
 				found = found || isGo
@@ -137,12 +136,12 @@ func (w *testWriter) printf(format string, args ...any) { fmt.Fprintf(&w.body, f
 
 // method returns the function for a name in the module.
 func (w *testWriter) method(name string) *types.Func {
-	i := slices.IndexFunc(w.program.methods, func(m method) bool { return m.name == name })
-	if i < 0 {
+	fn := w.pkg.Methods[name]
+	if fn == nil {
 		w.check(fmt.Errorf("the package has no method %q", name))
-		return w.program.constructor
+		return w.pkg.New
 	}
-	return w.program.methods[i].fn
+	return fn
 }
 
 func (w *testWriter) writeStart() {
@@ -157,8 +156,8 @@ func (w *testWriter) writeStart() {
 
 // writeNew declares a new instance.
 func (w *testWriter) writeNew(name string) {
-	call := "New(" + w.arguments(w.program.constructor, w.scenario.Arg, w.program.options) + ")"
-	if _, fails := gotypes.Results(w.program.constructor); !fails {
+	call := "New(" + w.arguments(w.pkg.New, w.scenario.Arg, w.pkg.Options) + ")"
+	if _, fails := gotypes.Results(w.pkg.New); !fails {
 		w.printf("%s := %s", name, call)
 		return
 	}
@@ -298,8 +297,8 @@ func (w *testWriter) file(body string) []byte {
 
 	param := w.param()
 	comment := wrapComment(w.name + " makes the calls of this failure: " + w.scenario.Description)
-	return fmt.Appendf(nil, "%spackage %s\n\n%s\n%sfunc %s(%s) {\n%s}\n", header, w.root.Name, w.importBlock(), comment,
-		w.name, param, body)
+	return fmt.Appendf(nil, "%spackage %s\n\n%s\n%sfunc %s(%s) {\n%s}\n", header, w.pkg.Root.Types.Name(),
+		w.importBlock(), comment, w.name, param, body)
 }
 
 // wrapComment returns text as a comment. The text may be the program's, so nothing in it can end the comment.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	gobuild "go/build"
-	"go/version"
 	"io"
 	"os"
 	"path/filepath"
@@ -54,16 +53,10 @@ func WriteTest(ctx context.Context, dir string, flags Flags, scenario Scenario) 
 		return nil, err
 	}
 
-	_, err = withGoCache(ctx, func(ctx context.Context) error {
-		return withSettings(ctx, dir, flags, func(ctx context.Context) error {
-			s, err := load(ctx, dir)
-			if err != nil {
-				return err
-			}
-			r := &testRunner{source: s, scenario: &scenario, scratch: scratch}
-			test, err = r.writeAndRun(ctx)
-			return err
-		})
+	err = Open(ctx, dir, flags, func(ctx context.Context, pkg *Package) (err error) {
+		r := &testRunner{pkg: pkg, scenario: &scenario, scratch: scratch, ownTests: TestFiles(pkg.Root.Dir)}
+		test, err = r.writeAndRun(ctx)
+		return err
 	})
 	return test, err
 }
@@ -73,7 +66,7 @@ var runSandboxed = sandbox.Run
 
 // testRunner compiles and runs one test.
 type testRunner struct {
-	*source
+	pkg      *Package
 	scenario *Scenario
 	scratch  string
 	// ownTests are the paths of the user's test files.
@@ -81,21 +74,12 @@ type testRunner struct {
 }
 
 func (r *testRunner) writeAndRun(ctx context.Context) (*NativeTest, error) {
-	p := r.findProgram()
-	if p != nil {
-		r.describe(p) // it finds the options of New, and the cases of oneofs
-	}
-	if len(r.refusals) > 0 {
-		return nil, errors.New("the package has changed: " + r.refusals[0])
-	}
-
-	r.ownTests, _ = filepath.Glob(filepath.Join(globEscaper.Replace(r.root.Dir), "*_test.go"))
-	test := r.name(p)
-	style := testStyle{name: test.Func, oldTimers: version.Compare("go"+r.root.Module.GoVersion, "go1.23") < 0}
+	test := r.name()
+	style := testStyle{name: test.Func, oldTimers: r.pkg.HasOldTimers()}
 
 	for {
 		var err error
-		if test.Source, err = r.writeTest(p, r.scenario, style); err != nil {
+		if test.Source, err = writeTest(r.pkg, r.scenario, style); err != nil {
 			return nil, err
 		}
 		if err := r.compile(ctx, test); err != nil {
@@ -109,7 +93,7 @@ func (r *testRunner) writeAndRun(ctx context.Context) (*NativeTest, error) {
 		}
 
 		// Only a run shows whether a goroutine of the program, or of a library, stays behind. Without one, any may.
-		mayLeave := unavailable && r.mayWait() || bytes.Contains(first.failure, []byte(blockedGoroutines))
+		mayLeave := unavailable && mayWait(r.pkg) || bytes.Contains(first.failure, []byte(blockedGoroutines))
 		if mayLeave && !style.leavesGoroutines {
 			style.leavesGoroutines = true
 			continue
@@ -124,14 +108,14 @@ func (r *testRunner) writeAndRun(ctx context.Context) (*NativeTest, error) {
 }
 
 // name returns a test without source, whose names are new to the package.
-func (r *testRunner) name(p *program) *NativeTest {
+func (r *testRunner) name() *NativeTest {
 	name, prefix := r.scenario.Property, ""
 	if name == "" && len(r.scenario.Calls) > 0 {
 		name, prefix = r.scenario.Calls[len(r.scenario.Calls)-1].Method, "PanicIn"
 	}
 	subject := "Failure"
-	if i := slices.IndexFunc(p.methods, func(m method) bool { return m.name == name }); i >= 0 {
-		subject = p.methods[i].fn.Name()
+	if fn := r.pkg.Methods[name]; fn != nil {
+		subject = fn.Name()
 		if rest := strings.TrimPrefix(subject, "Invariant"); prefix == "" && rest != "" && rest[0] < 'a' {
 			subject = strings.TrimPrefix(rest, "_")
 		}
@@ -153,8 +137,10 @@ func (r *testRunner) name(p *program) *NativeTest {
 	for n, suffix := 1, ""; ; n, suffix = n+1, strconv.Itoa(n+1) {
 		stem := prefix + subject + suffix
 		test := &NativeTest{File: codec.SnakeCase(stem) + "_test.go", Func: "Test" + stem}
-		isTaken := bytes.Contains(existing, []byte("func "+test.Func+"(")) || r.root.types.Scope().Lookup(test.Func) != nil
-		if !isTaken && !slices.Contains(r.ownTests, filepath.Join(r.root.Dir, test.File)) && isForAllPlatforms(test.File) {
+		isTaken := bytes.Contains(existing, []byte("func "+test.Func+"(")) ||
+			r.pkg.Root.Types.Scope().Lookup(test.Func) != nil
+		exists := slices.Contains(r.ownTests, filepath.Join(r.pkg.Root.Dir, test.File))
+		if !isTaken && !exists && isForAllPlatforms(test.File) {
 			return test
 		}
 	}
@@ -172,32 +158,20 @@ func (r *testRunner) binary() string { return filepath.Join(r.scratch, "native.t
 
 // compile builds the test for the host. The user's own tests are left out: they may be slow to build, or not compile.
 func (r *testRunner) compile(ctx context.Context, test *NativeTest) error {
-	replaced := map[string]string{}
-	for name, replacement := range r.settings.replaced {
-		replaced[name] = replacement
-	}
+	files := map[string][]byte{filepath.Join(r.pkg.Root.Dir, test.File): test.Source}
 	for _, path := range r.ownTests {
-		replaced[path] = ""
+		files[path] = nil
 	}
-	list := filepath.Join(r.scratch, "overlay.json")
-	if err := (overlay{filepath.Join(r.root.Dir, test.File): test.Source}).write(list, replaced); err != nil {
+
+	err := r.pkg.CompileTest(ctx, TestBuild{Dir: r.pkg.Root.Dir, Files: files, Binary: r.binary()})
+	if _, ok := errors.AsType[CompileError](err); ok {
+		return fmt.Errorf("it would not compile for this machine: %w", err)
+	}
+	if err != nil {
 		return err
 	}
 
-	ldflags := "-ldflags=" + strings.Join(append([]string{"-s", "-w"}, r.settings.variables...), " ")
-	args := slices.Concat([]string{"test", "-c", "-vet=off", "-race=false", "-cover=false"}, r.settings.args,
-		[]string{ldflags, "-overlay", list, "-o", r.binary(), "."})
-	cmd := newGoCommand(ctx, r.root.Dir, args...)
-	cmd.Env = append(cmd.Env, "GOOS=", "GOARCH=")
-	output, err := cmd.CombinedOutput()
-
-	switch _, missing := os.Stat(r.binary()); {
-	case ctx.Err() != nil:
-		return context.Cause(ctx)
-	case err != nil:
-		lines := strings.SplitN(strings.TrimSpace(string(output)), "\n", 3) // the first names the package
-		return fmt.Errorf("it would not compile for this machine: %s", lines[min(1, len(lines)-1)])
-	case missing != nil: // the file's build constraint has excluded it
+	if _, err := os.Stat(r.binary()); err != nil { // the file's build constraint has excluded it
 		return errors.New("it needs the virtual time of testing/synctest, and so Go 1.25 or newer")
 	}
 	return nil

@@ -23,11 +23,11 @@ import (
 // scenarioOf returns a scenario for the package in dir. Each call is "METHOD (ARGUMENTS)", a second after the last.
 func scenarioOf(t *testing.T, dir, property string, calls ...string) Scenario {
 	t.Helper()
-	s, err := load(context.Background(), dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, did, err := s.analyze()
+	var did string
+	err := Open(t.Context(), dir, Flags{}, func(_ context.Context, pkg *Package) error {
+		did = pkg.Candid
+		return nil
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -152,10 +152,10 @@ func (w *testWriter) resultsOfLast(instance string, c ScenarioCall) string {
 
 // selectField returns an expression for as much of a path as Go can select without an index.
 func (w *testWriter) selectField(path string) string {
-	expr, t := w.state, w.program.state
+	expr, t := w.state, w.pkg.State
 	path, _, _ = strings.Cut(path, "[")
 	for name := range strings.SplitSeq(path, ".") {
-		found, _, _ := types.LookupFieldOrMethod(t, true, w.root.types, name)
+		found, _, _ := types.LookupFieldOrMethod(t, true, w.pkg.Root.Types, name)
 		field, isField := found.(*types.Var)
 		if !isField {
 			break
@@ -196,7 +196,7 @@ func (w *testWriter) incomparable(t types.Type, seen map[types.Type]bool) string
 	case *types.Struct:
 		for f := range u.Fields() {
 			namesField := func(l metadata.Field) bool { return l.Name == f.Name() && l.Package == f.Pkg().Path() }
-			if slices.ContainsFunc(w.program.local, namesField) {
+			if slices.ContainsFunc(w.pkg.Local, namesField) {
 				return "the local field " + f.Name()
 			}
 			if reason := w.incomparable(f.Type(), seen); reason != "" {
@@ -210,7 +210,7 @@ func (w *testWriter) incomparable(t types.Type, seen map[types.Type]bool) string
 // writeRestore writes the calls on the state and on the instance other, which gets the state's snapshot on the way.
 func (w *testWriter) writeRestore(other string) {
 	s, c := w.scenario, w.scenario.Comparison
-	if w.program.pair.snapshot == nil {
+	if w.pkg.Snapshot == nil {
 		w.check(errors.New("the package has changed: it lacks Snapshot or Restore"))
 		return
 	}
@@ -255,26 +255,26 @@ func (w *testWriter) writeRestore(other string) {
 // writeTransfer writes the calls of Snapshot on the state, and of Restore on the instance other.
 func (w *testWriter) writeTransfer(other string, wait func(int, time.Time)) {
 	c := w.scenario.Comparison
-	pair, saved := w.program.pair, w.declare("saved")
+	saved := w.declare("saved")
 	w.printf("\n// The other instance gets a snapshot.\nvar %s %s", saved, w.std("bytes", "Buffer"))
 	wait(c.Save, c.SavedAt)
 
-	switch params := gotypes.Params(pair.snapshot); {
+	switch params := gotypes.Params(w.pkg.Snapshot); {
 	case len(params) == 0:
 		use := saved + ".Write(v)"
-		if pair.streams(pair.snapshot) {
+		if results, _ := gotypes.Results(w.pkg.Snapshot); !gotypes.IsByteSlice(results[0]) {
 			use = w.checked("_, err := "+saved+".ReadFrom(v)", "Snapshot")
 		}
-		w.writePairCall(w.state, pair.snapshot, "", use)
+		w.writePairCall(w.state, w.pkg.Snapshot, "", use)
 	case gotypes.IsStream(params[0].Type(), "WriteCloser"):
-		w.writePairCall(w.state, pair.snapshot, fmt.Sprintf("struct {\n%s\n%s\n}{&%s, %s(nil)}", w.std("io", "Writer"),
+		w.writePairCall(w.state, w.pkg.Snapshot, fmt.Sprintf("struct {\n%s\n%s\n}{&%s, %s(nil)}", w.std("io", "Writer"),
 			w.std("io", "Closer"), saved, w.std("io", "NopCloser")), "")
 	default:
-		w.writePairCall(w.state, pair.snapshot, "&"+saved, "")
+		w.writePairCall(w.state, w.pkg.Snapshot, "&"+saved, "")
 	}
 
 	wait(c.Save, c.RestoredAt)
-	arg, t := "&"+saved, gotypes.Params(pair.restore)[0].Type()
+	arg, t := "&"+saved, gotypes.Params(w.pkg.Restore)[0].Type()
 	if c.ShortReads {
 		arg = w.std("testing/iotest", "OneByteReader") + "(" + arg + ")"
 	}
@@ -283,7 +283,7 @@ func (w *testWriter) writeTransfer(other string, wait func(int, time.Time)) {
 	} else if gotypes.IsByteSlice(t) {
 		arg = saved + ".Bytes()"
 	}
-	w.writePairCall(other, pair.restore, arg, "")
+	w.writePairCall(other, w.pkg.Restore, arg, "")
 }
 
 // writePairCall writes a call of Snapshot or Restore. use, unless it is "", is the statement that takes its result v.

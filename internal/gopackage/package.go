@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
 
@@ -34,6 +35,12 @@ type Package struct {
 	Methods map[string]*types.Func
 	// Oneofs are the cases of the protobuf oneofs in messages.
 	Oneofs []*types.Named
+	// Candid is the text of the module's interface.
+	Candid string
+	// Snapshot and Restore are the program's own. Both are nil unless both exist, with fitting signatures.
+	Snapshot, Restore *types.Func
+	// Local has the fields that may differ between replicas.
+	Local []metadata.Field
 
 	source *source
 }
@@ -57,23 +64,24 @@ func Open(ctx context.Context, dir string, flags Flags, use func(context.Context
 				return err
 			}
 
+			var did string
 			p := s.findProgram()
 			if p != nil {
-				s.describe(p) // it finds the options of New, and the cases of oneofs
+				did = s.describe(p) // it also finds the options of New, and the cases of oneofs
 			}
 			if len(s.refusals) > 0 {
 				return errors.New("the package has changed: " + s.refusals[0])
 			}
-			return use(ctx, s.exported(p))
+			return use(ctx, s.exported(p, did))
 		})
 	})
 	return err
 }
 
-func (s *source) exported(p *program) *Package {
+func (s *source) exported(p *program, did string) *Package {
 	pkg := &Package{Fset: s.fset, Info: s.info, ModulePath: s.root.Module.Path, ModuleDir: s.root.Module.Dir,
 		New: p.constructor, State: p.state, Options: p.options, Methods: map[string]*types.Func{}, Oneofs: s.oneofs,
-		source: s}
+		Candid: did, Snapshot: p.pair.snapshot, Restore: p.pair.restore, Local: p.local, source: s}
 	for _, m := range p.methods {
 		pkg.Methods[m.name] = m.fn
 	}
@@ -86,6 +94,21 @@ func (s *source) exported(p *program) *Package {
 
 // ReadFile returns the contents of a source file, after the user's own overlay.
 func (p *Package) ReadFile(path string) ([]byte, error) { return p.source.settings.readFile(path) }
+
+// IsStandard reports whether the build has the package with this path from the standard library.
+func (p *Package) IsStandard(path string) bool { return p.source.isStandard(path) }
+
+// CanImport reports whether Root may import the package with this path.
+func (p *Package) CanImport(path string) bool { return p.source.canImport(path) }
+
+// OneofCases returns the structs for the cases of the protobuf oneof t. It returns nil for any other type, and if Root
+// cannot name them.
+func (p *Package) OneofCases(t types.Type) []*types.Named { return p.source.oneofCases(t) }
+
+// HasLibraries reports whether the build has a package that is neither the user's nor in the standard library.
+func (p *Package) HasLibraries() bool {
+	return slices.ContainsFunc(p.source.all, func(l *listed) bool { return !l.Standard && !l.isUsers() })
+}
 
 // HasSynctest reports whether the toolchain has the virtual time of testing/synctest.
 func (p *Package) HasSynctest() bool {
