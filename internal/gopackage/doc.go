@@ -7,7 +7,7 @@
 //
 // A dependency that lacks something on wasip1 is built from a patched copy (patch.go).
 //
-// WriteTest turns a failure into a plain Go test for the package, and runs that in a sandbox (nativetest.go).
+// Open offers the analyzed source to the packages below native, which compile it for the host (package.go).
 //
 // # Invariants
 //

@@ -169,7 +169,8 @@ var importPolicy = []struct {
 		"internal/text/wording"}, nil},
 	{"internal/command", []string{"canister/candid", "canister/program", "internal/gopackage/guest/codec",
 		"internal/gostate", "internal/text/calltext"}, []string{"google.golang.org/protobuf"}},
-	{"internal/gopackage", []string{"internal/callresult", "internal/text/display", "internal/goversion", "internal/command", "internal/ic/rejects", "canister/candid", "canister/program", "internal/host/usercache", "internal/host/sandbox"}, nil},
+	{"internal/gopackage", []string{"internal/callresult", "internal/text/display", "internal/goversion", "internal/command", "internal/ic/rejects", "canister/candid", "canister/program", "internal/host/usercache"}, nil},
+	{"internal/gopackage/native/gotest", []string{"canister/candid", "internal/gopackage", "internal/host/sandbox"}, nil},
 	{"internal/gopackage/omitted", []string{"canister/candid"}, nil},
 	{"internal/gopackage/guest", nil, nil}, // compiled into the user's module
 	{"internal/gopackage/guest/protocall", nil, []string{"google.golang.org/protobuf"}},

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/story"
 	"github.com/lockstep-raft/lockstep/internal/story/record"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
@@ -19,8 +19,8 @@ import (
 type Account struct {
 	Story *story.Story `json:"story,omitempty"`
 	// Scenario has the same calls, for a native test. If Obstacle is not "", it says why there can be no such test.
-	Scenario gopackage.Scenario `json:"-"`
-	Obstacle string             `json:"-"`
+	Scenario gotest.Scenario `json:"-"`
+	Obstacle string          `json:"-"`
 
 	waits int // the steps that Story leaves out, because they only let time pass
 }
@@ -87,7 +87,7 @@ func (a *accountant) applyAll(steps []sequence.Step) error {
 	err := a.Begin()
 	a.recorder = record.New(a.state(), record.Options{Start: a.Explorer.Time(), Private: a.Config.Private})
 	a.Kept = a.recorder.Kept
-	a.Scenario = gopackage.Scenario{Start: a.now(), Arg: a.app.Arg}
+	a.Scenario = gotest.Scenario{Start: a.now(), Arg: a.app.Arg}
 
 	for i := 0; i < len(steps) && err == nil; i++ {
 		s := &steps[i]
@@ -177,12 +177,12 @@ func (a *accountant) addToScenario(s *sequence.Step, later []sequence.Step) {
 		status := a.narrator.result.Status
 		tookEffect := status == fsm.StatusReplied && !slices.Contains(a.app.AllQueries(), s.Method)
 		if tookEffect || len(later) == 0 && status == fsm.StatusTrapped || sequence.IsReferred(later, s.Label) {
-			call := gopackage.ScenarioCall{Step: a.number, Time: a.now(), Method: s.Method, Arg: s.Arg, Times: s.Times}
+			call := gotest.ScenarioCall{Step: a.number, Time: a.now(), Method: s.Method, Arg: s.Arg, Times: s.Times}
 			if decoded := a.app.Last.Commands[s.Method].Text(s.Arg); decoded != "" {
 				call.Comment = a.app.GoMethods[s.Method] + decoded
 			}
 			for _, r := range s.References {
-				call.References = append(call.References, gopackage.ScenarioReference{Value: r.Value.Text,
+				call.References = append(call.References, gotest.ScenarioReference{Value: r.Value.Text,
 					IsInteger: r.Value.IsInteger, Step: a.numbers[r.Of], Path: r.Path})
 			}
 			a.Scenario.Calls = append(a.Scenario.Calls, call)

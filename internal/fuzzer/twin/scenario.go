@@ -6,9 +6,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/gotest"
 )
 
 // firstTestYear is the one in which the clock of testing/synctest begins.
@@ -16,10 +16,10 @@ const firstTestYear = 2000
 
 // scenario returns the calls of d for a native test, or the reason why a test cannot show d. guilty is the read of the
 // source.
-func (c *Checker) scenario(d *difference, guilty hooks.Read) (s gopackage.Scenario, obstacle string, err error) {
+func (c *Checker) scenario(d *difference, guilty hooks.Read) (s gotest.Scenario, obstacle string, err error) {
 	r := d.run.prefix(d.at + 1)
-	s = gopackage.Scenario{Start: timeOf(c.original.start), Arg: c.app.Arg, Property: d.property,
-		Comparison: &gopackage.Comparison{}}
+	s = gotest.Scenario{Start: timeOf(c.original.start), Arg: c.app.Arg, Property: d.property,
+		Comparison: &gotest.Comparison{}}
 	kept := c.addCalls(&s, r)
 
 	// The instances of a test share the package's variables.
@@ -39,7 +39,7 @@ func timeOf(nanoseconds int64) time.Time { return time.Unix(0, nanoseconds).UTC(
 
 // addCalls adds the calls of r that a test must make, and returns their indices. A replica discards the effects of a
 // query and of a panic, and a test would not.
-func (c *Checker) addCalls(s *gopackage.Scenario, r *run) (kept []int) {
+func (c *Checker) addCalls(s *gotest.Scenario, r *run) (kept []int) {
 	steps := r.traceUntil(len(r.calls)).Steps()
 	numbers := map[int]int{}
 	for i, k := range r.calls {
@@ -52,13 +52,13 @@ func (c *Checker) addCalls(s *gopackage.Scenario, r *run) (kept []int) {
 		if !tookEffect && i < len(r.calls)-1 && !sequence.IsReferred(steps, k.trace.Label) {
 			continue
 		}
-		call := gopackage.ScenarioCall{Step: len(numbers), Time: timeOf(k.time), Method: k.export, Arg: k.arg,
+		call := gotest.ScenarioCall{Step: len(numbers), Time: timeOf(k.time), Method: k.export, Arg: k.arg,
 			Times: k.times}
 		if decoded := c.app.Last.Commands[k.export].Text(k.arg); decoded != "" {
 			call.Comment = c.goName(k.export) + decoded
 		}
 		for _, ref := range k.trace.References {
-			call.References = append(call.References, gopackage.ScenarioReference{Value: ref.Value.Text,
+			call.References = append(call.References, gotest.ScenarioReference{Value: ref.Value.Text,
 				IsInteger: ref.Value.IsInteger, Step: numbers[ref.Of], Path: ref.Path})
 		}
 		s.Calls, kept = append(s.Calls, call), append(kept, i)
@@ -66,7 +66,7 @@ func (c *Checker) addCalls(s *gopackage.Scenario, r *run) (kept []int) {
 	return kept
 }
 
-func addRestore(to *gopackage.Comparison, d *difference, kept []int) (obstacle string) {
+func addRestore(to *gotest.Comparison, d *difference, kept []int) (obstacle string) {
 	to.Restore, to.ShortReads = true, d.trial.shortReads
 	to.Save, _ = slices.BinarySearch(kept, d.trial.save)
 	to.Lag, _ = slices.BinarySearch(kept, d.trial.lag)
@@ -83,7 +83,7 @@ func addRestore(to *gopackage.Comparison, d *difference, kept []int) (obstacle s
 	return ""
 }
 
-func addVariation(s *gopackage.Scenario, d *difference, kept []int) (obstacle string) {
+func addVariation(s *gotest.Scenario, d *difference, kept []int) (obstacle string) {
 	to, v := s.Comparison, &d.variation
 	if d.reply == nil {
 		to.Field = d.fields[0].Field

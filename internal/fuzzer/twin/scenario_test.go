@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/gotest"
 )
 
 // Each test must fail for the bug, and pass for the calls that differ from it only by being correct.
@@ -15,15 +16,15 @@ func TestNativeTests(t *testing.T) {
 	for _, c := range []struct {
 		name, bug, calls string
 		problem          sequence.Problem
-		correct          func(*testing.T, *gopackage.Scenario)
+		correct          func(*testing.T, *gotest.Scenario)
 	}{
 		{name: "order", calls: `put ("a"); put ("b"); keys`, problem: sequence.ProblemNondeterminism,
-			correct: func(_ *testing.T, s *gopackage.Scenario) { s.Calls = s.Calls[1:] }},
+			correct: func(_ *testing.T, s *gotest.Scenario) { s.Calls = s.Calls[1:] }},
 		{name: "clock", calls: "wait 1h; stamp", problem: sequence.ProblemNondeterminism},
 		{name: "zone", calls: "hour (0)", problem: sequence.ProblemNondeterminism},
 		{name: "lagging", bug: "merges", calls: `put ("a"); delete ("a"); delete ("a")`,
 			problem: sequence.ProblemSnapshots,
-			correct: func(t *testing.T, s *gopackage.Scenario) { s.Arg = mixedTarget(t, "").Apps[0].Arg }},
+			correct: func(t *testing.T, s *gotest.Scenario) { s.Arg = mixedTarget(t, "").Apps[0].Arg }},
 		{name: "later", bug: "relative", calls: "remember (5); age", problem: sequence.ProblemSnapshots},
 		{name: "property", bug: "index", calls: `put ("a")`, problem: sequence.ProblemSnapshots},
 	} {
@@ -35,7 +36,7 @@ func TestNativeTests(t *testing.T) {
 				t.Fatalf("no scenario: %+v", v)
 			}
 
-			test, err := gopackage.WriteTest(t.Context(), mixedDir, gopackage.Flags{}, v.Scenario)
+			test, err := gotest.WriteTest(t.Context(), mixedDir, gopackage.Flags{}, v.Scenario)
 			must(t, err)
 			if test.Failed != test.Runs {
 				t.Errorf("it failed in %d of %d runs:\n%s", test.Failed, test.Runs, test.Source)
@@ -45,7 +46,7 @@ func TestNativeTests(t *testing.T) {
 			}
 
 			c.correct(t, &v.Scenario)
-			test, err = gopackage.WriteTest(t.Context(), mixedDir, gopackage.Flags{}, v.Scenario)
+			test, err = gotest.WriteTest(t.Context(), mixedDir, gopackage.Flags{}, v.Scenario)
 			must(t, err)
 			if test.Failed > 0 {
 				t.Errorf("it failed without the bug:\n%s", test.Source)

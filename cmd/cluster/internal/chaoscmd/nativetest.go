@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/story"
 )
@@ -69,8 +70,8 @@ func (n *nativeTests) add(ctx context.Context, canister string, a *runner.Accoun
 	}
 }
 
-func writeNativeTest(ctx context.Context, dir string, s gopackage.Scenario, out string) (*story.Test, error) {
-	test, err := gopackage.WriteTest(ctx, dir, gopackage.Flags{}, s)
+func writeNativeTest(ctx context.Context, dir string, s gotest.Scenario, out string) (*story.Test, error) {
+	test, err := gotest.WriteTest(ctx, dir, gopackage.Flags{}, s)
 	if err == nil && out == "" {
 		out, err = os.MkdirTemp("", "lockstep-failure-")
 	}
@@ -98,7 +99,7 @@ func asOperand(path string) string {
 
 // saveNativeTest writes a test into dir, and returns its path. If another test has its name there, it goes into a
 // numbered folder, since the name was chosen to suit the package. A file with the same test is reused.
-func saveNativeTest(dir string, test *gopackage.NativeTest) (string, error) {
+func saveNativeTest(dir string, test *gotest.NativeTest) (string, error) {
 	for n, folder := 2, dir; ; n, folder = n+1, filepath.Join(dir, strconv.Itoa(n)) {
 		if err := os.MkdirAll(folder, 0o777); err != nil {
 			return "", err

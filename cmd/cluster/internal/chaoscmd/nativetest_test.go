@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/gotest"
 )
 
 func TestADifferentNativeTestIsKept(t *testing.T) {
@@ -15,7 +15,7 @@ func TestADifferentNativeTestIsKept(t *testing.T) {
 		{source: "one", want: "a_test.go"},
 		{source: "three", want: "3/a_test.go"},
 	} {
-		got, err := saveNativeTest(dir, &gopackage.NativeTest{File: "a_test.go", Source: []byte(c.source)})
+		got, err := saveNativeTest(dir, &gotest.NativeTest{File: "a_test.go", Source: []byte(c.source)})
 		if err != nil || got != filepath.Join(dir, c.want) {
 			t.Errorf("%s: got %s, %v; want %s", c.source, got, err, c.want)
 		}

@@ -1,4 +1,4 @@
-package gopackage
+package gotest
 
 import (
 	"encoding/binary"
@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
@@ -21,7 +22,7 @@ import (
 // literals writes the arguments of messages as Go expressions, for a file of the program's own package. Each expression
 // has the value that package codec would decode.
 type literals struct {
-	pkg *Package
+	pkg *gopackage.Package
 	// imported maps an import path to its name in the file, and taken has all names that the file declares.
 	imported map[string]string
 	taken    map[string]bool

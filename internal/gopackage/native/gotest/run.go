@@ -1,4 +1,4 @@
-package gopackage
+package gotest
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -43,7 +44,7 @@ const (
 
 // WriteTest writes a test for a scenario of the package in dir, compiles it for the host and runs it in a sandbox.
 // It changes nothing in dir. The error says why there is no test, as the end of a sentence.
-func WriteTest(ctx context.Context, dir string, flags Flags, scenario Scenario) (test *NativeTest, err error) {
+func WriteTest(ctx context.Context, dir string, flags gopackage.Flags, scenario Scenario) (*NativeTest, error) {
 	scratch, err := os.MkdirTemp("", "lockstep-test-")
 	if err != nil {
 		return nil, err
@@ -53,8 +54,9 @@ func WriteTest(ctx context.Context, dir string, flags Flags, scenario Scenario) 
 		return nil, err
 	}
 
-	err = Open(ctx, dir, flags, func(ctx context.Context, pkg *Package) (err error) {
-		r := &testRunner{pkg: pkg, scenario: &scenario, scratch: scratch, ownTests: TestFiles(pkg.Root.Dir)}
+	var test *NativeTest
+	err = gopackage.Open(ctx, dir, flags, func(ctx context.Context, pkg *gopackage.Package) (err error) {
+		r := &testRunner{pkg: pkg, scenario: &scenario, scratch: scratch, ownTests: gopackage.TestFiles(pkg.Root.Dir)}
 		test, err = r.writeAndRun(ctx)
 		return err
 	})
@@ -66,7 +68,7 @@ var runSandboxed = sandbox.Run
 
 // testRunner compiles and runs one test.
 type testRunner struct {
-	pkg      *Package
+	pkg      *gopackage.Package
 	scenario *Scenario
 	scratch  string
 	// ownTests are the paths of the user's test files.
@@ -163,8 +165,8 @@ func (r *testRunner) compile(ctx context.Context, test *NativeTest) error {
 		files[path] = nil
 	}
 
-	err := r.pkg.CompileTest(ctx, TestBuild{Dir: r.pkg.Root.Dir, Files: files, Binary: r.binary()})
-	if _, ok := errors.AsType[CompileError](err); ok {
+	err := r.pkg.CompileTest(ctx, gopackage.TestBuild{Dir: r.pkg.Root.Dir, Files: files, Binary: r.binary()})
+	if _, ok := errors.AsType[gopackage.CompileError](err); ok {
 		return fmt.Errorf("it would not compile for this machine: %w", err)
 	}
 	if err != nil {

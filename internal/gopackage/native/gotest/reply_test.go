@@ -1,4 +1,4 @@
-package gopackage
+package gotest
 
 import (
 	"maps"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
 // issuingProgram has a false invariant once it has got back six of the values that it has issued.
@@ -70,7 +71,7 @@ func TestNativeTestPassesOnWhatCallsReturn(t *testing.T) {
 	scenario.Calls[4].References = []ScenarioReference{token}
 	scenario.Calls[4].Comment = "a command"
 
-	test, err := WriteTest(t.Context(), dir, Flags{}, scenario)
+	test, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenario)
 	if err != nil {
 		t.Fatal(err)
 	}

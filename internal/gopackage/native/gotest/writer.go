@@ -1,4 +1,4 @@
-package gopackage
+package gotest
 
 import (
 	"errors"
@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
@@ -80,7 +81,7 @@ type testWriter struct {
 }
 
 // writeTest returns the source of a test that plays a scenario on the program.
-func writeTest(pkg *Package, scenario *Scenario, style testStyle) ([]byte, error) {
+func writeTest(pkg *gopackage.Package, scenario *Scenario, style testStyle) ([]byte, error) {
 	w := &testWriter{testStyle: style, scenario: scenario, inBubble: mayWait(pkg),
 		literals: literals{pkg: pkg, imported: map[string]string{}, taken: map[string]bool{"v": true, "err": true}}}
 	switch {
@@ -111,7 +112,7 @@ func writeTest(pkg *Package, scenario *Scenario, style testStyle) ([]byte, error
 }
 
 // mayWait reports whether the program may read the clock or start a goroutine.
-func mayWait(pkg *Package) bool {
+func mayWait(pkg *gopackage.Package) bool {
 	if pkg.HasLibraries() {
 		return true
 	}

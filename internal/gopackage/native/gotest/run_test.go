@@ -1,4 +1,4 @@
-package gopackage
+package gotest
 
 import (
 	"bytes"
@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
@@ -24,7 +25,7 @@ import (
 func scenarioOf(t *testing.T, dir, property string, calls ...string) Scenario {
 	t.Helper()
 	var did string
-	err := Open(t.Context(), dir, Flags{}, func(_ context.Context, pkg *Package) error {
+	err := gopackage.Open(t.Context(), dir, gopackage.Flags{}, func(_ context.Context, pkg *gopackage.Package) error {
 		did = pkg.Candid
 		return nil
 	})
@@ -97,7 +98,8 @@ func TestNativeTestFailsOnTheBugOnly(t *testing.T) {
 		t.Skip("links test binaries")
 	}
 	dir := testfiles.Write(t, timedProgram)
-	test, err := WriteTest(t.Context(), dir, Flags{}, scenarioOf(t, dir, "invariant_on_linux", "begin (3)", "end ()"))
+	scenario := scenarioOf(t, dir, "invariant_on_linux", "begin (3)", "end ()")
+	test, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenario)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,7 +192,7 @@ func TestLiteralsHaveTheDecodedValues(t *testing.T) {
 		*arg = bytes.Replace(*arg, old, special, 1)
 	}
 
-	test, err := WriteTest(t.Context(), dir, Flags{}, scenario)
+	test, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenario)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +219,8 @@ func TestNoTestForAHiddenType(t *testing.T) {
 		"a.go": "package hidden\nimport \"hidden/other\"\ntype T struct{}\nfunc New() *T { return &T{} }\n" +
 			"func (*T) Take(other.Outer) { panic(1) }\n",
 	})
-	_, err := WriteTest(t.Context(), dir, Flags{}, scenarioOf(t, dir, "", `take (record { in = record { a = 1 } })`))
+	scenario := scenarioOf(t, dir, "", `take (record { in = record { a = 1 } })`)
+	_, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenario)
 	if err == nil || !strings.Contains(err.Error(), "inner") || strings.Contains(err.Error(), filepath.Dir(dir)) {
 		t.Errorf("got %v, want an error that names the type", err)
 	}
@@ -241,7 +244,7 @@ func New() *T { return &T{} }
 func (*T) Take() { if err := write(); err != nil { panic(err) } }
 `, journal)})
 
-	test, err := WriteTest(t.Context(), dir, Flags{}, scenarioOf(t, dir, "", "take ()"))
+	test, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenarioOf(t, dir, "", "take ()"))
 	if err != nil {
 		t.Fatal(err)
 	}
