@@ -41,6 +41,8 @@ func Run(ctx context.Context, c Command) (Result, error) {
 	}
 	defer unix.Close(control)
 
+	exceeded := limit(cmd.Process, c.MaxBytes)
+
 	// Some kernels report the end of a filter's process only once that has been reaped.
 	exited := make(chan error, 1)
 	go func() { exited <- cmd.Wait() }()
@@ -55,13 +57,14 @@ func Run(ctx context.Context, c Command) (Result, error) {
 	}
 
 	exit := <-exited
+	outOfMemory := exceeded()
 	if err != nil && ctx.Err() == nil {
 		return Result{}, err
 	}
 	if exit != nil && ctx.Err() == nil && !errors.As(exit, new(*exec.ExitError)) {
 		return Result{}, exit
 	}
-	return Result{Succeeded: exit == nil, Denied: s.denied}, nil
+	return Result{Succeeded: exit == nil, Denied: s.denied, OutOfMemory: outOfMemory}, nil
 }
 
 // startLauncher starts this binary as the launcher, and returns a socket on which that reports.
@@ -76,7 +79,10 @@ func startLauncher(ctx context.Context, c Command, dir string) (cmd *exec.Cmd, c
 	cmd = exec.CommandContext(ctx, "/proc/self/exe")
 	cmd.Args = append([]string{launcherName, c.Path}, c.Args...)
 	cmd.Dir = dir
-	cmd.Env = append(cmd.Environ(), "TMPDIR="+dir, "GOTMPDIR="+dir)
+	if !c.EmptyEnv {
+		cmd.Env = cmd.Environ()
+	}
+	cmd.Env = append(cmd.Env, "TMPDIR="+dir, "GOTMPDIR="+dir)
 	cmd.Stdout, cmd.Stderr = c.Output, c.Output
 	cmd.ExtraFiles = []*os.File{theirs}
 	// In a session of its own, the program cannot open the user's terminal as /dev/tty.

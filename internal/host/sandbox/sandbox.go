@@ -18,6 +18,10 @@ type Command struct {
 	Dir string
 	// Output receives its standard output and error.
 	Output io.Writer
+	// EmptyEnv leaves it only the variables that name Dir.
+	EmptyEnv bool
+	// MaxBytes, unless it is 0, limits its resident memory, and the size of each file that it writes.
+	MaxBytes uint64
 }
 
 // Result is the outcome of a program that has been started.
@@ -27,4 +31,6 @@ type Result struct {
 	// Denied is the first action that was denied, such as "start a process", or "". After a denial, the program may
 	// have behaved differently than it would outside the sandbox.
 	Denied string
+	// OutOfMemory is set if it was killed for exceeding Command.MaxBytes.
+	OutOfMemory bool
 }
