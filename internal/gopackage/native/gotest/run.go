@@ -17,6 +17,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
@@ -200,7 +201,7 @@ func (r *testRunner) run(ctx context.Context, test *NativeTest) (testRun, error)
 	limited, cancel := context.WithTimeout(ctx, 2*testTimeout)
 	defer cancel()
 
-	var output tailBuffer
+	var output native.TailBuffer
 	result, err := runSandboxed(limited, sandbox.Command{Path: r.binary(), Dir: dir, Output: &output,
 		Args: []string{"-test.run=^" + test.Func + "$", "-test.timeout=" + testTimeout.String()}})
 
@@ -214,7 +215,7 @@ func (r *testRunner) run(ctx context.Context, test *NativeTest) (testRun, error)
 	case result.Succeeded:
 		return testRun{denied: result.Denied}, nil
 	}
-	return testRun{failure: output.bytes, denied: result.Denied}, nil
+	return testRun{failure: output.Bytes, denied: result.Denied}, nil
 }
 
 // count runs the test repeatedly after its first run, and notes the results in it.
@@ -248,15 +249,4 @@ func (r *testRunner) failsAlike(output []byte) bool {
 		return has(failureMark)
 	}
 	return (has("panic: ") || has("fatal error: ")) && !has("panic: test timed out") && !has("panic: deadlock")
-}
-
-// tailBuffer keeps at least the last megabyte that is written to it.
-type tailBuffer struct{ bytes []byte }
-
-func (b *tailBuffer) Write(p []byte) (int, error) {
-	const kept = 1 << 20
-	if b.bytes = append(b.bytes, p...); len(b.bytes) > 2*kept {
-		b.bytes = slices.Clone(b.bytes[len(b.bytes)-kept:])
-	}
-	return len(p), nil
 }

@@ -1,0 +1,104 @@
+package native
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+// maxBytes limits the memory of a process, and each file that it writes.
+const maxBytes = 1 << 30
+
+// Process is one run of a binary in the sandbox, with an empty environment and a folder of its own.
+type Process struct {
+	// Binary is an absolute path. The folder is made beside it.
+	Binary string
+	Args   []string
+	// Timeout is the time after which it is killed.
+	Timeout time.Duration
+	// Output receives what it prints, and may be nil.
+	Output io.Writer
+	// Inputs has the files to put into the folder, and Outputs the most bytes to read back from each.
+	Inputs  map[string][]byte
+	Outputs map[string]int64
+}
+
+// Exit is the result of a Process.
+type Exit struct {
+	sandbox.Result
+	TimedOut bool
+	// Files has those of Process.Outputs that it has written.
+	Files map[string][]byte
+}
+
+// Run runs the process. Its failure is no error. If the host has no sandbox, the error wraps sandbox.ErrUnavailable.
+func (p Process) Run(ctx context.Context) (exit Exit, err error) {
+	dir, err := os.MkdirTemp(filepath.Dir(p.Binary), "run-")
+	if err != nil {
+		return exit, err
+	}
+	defer os.RemoveAll(dir)
+	for name, contents := range p.Inputs {
+		if err := os.WriteFile(filepath.Join(dir, name), contents, 0o600); err != nil {
+			return exit, err
+		}
+	}
+
+	limited, cancel := context.WithTimeout(ctx, p.Timeout)
+	defer cancel()
+	exit.Result, err = sandbox.Run(limited, sandbox.Command{Path: p.Binary, Args: p.Args, Dir: dir, Output: p.Output,
+		EmptyEnv: true, MaxBytes: maxBytes})
+	if ctx.Err() != nil {
+		return exit, context.Cause(ctx)
+	}
+	exit.TimedOut = !exit.Succeeded && limited.Err() != nil
+
+	exit.Files = map[string][]byte{}
+	for name, limit := range p.Outputs {
+		exit.Files[name] = readStart(filepath.Join(dir, name), limit)
+	}
+	return exit, err
+}
+
+// readStart returns what can be read of a file, up to a limit. The process may have done anything to it.
+func readStart(path string, limit int64) []byte {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	contents, _ := io.ReadAll(io.LimitReader(f, limit))
+	return contents
+}
+
+// Failure says why the process has not succeeded, as the end of a sentence about it. It returns "" if it has.
+func (e Exit) Failure() string {
+	switch {
+	case e.Succeeded:
+		return ""
+	case e.OutOfMemory:
+		return "used over 1 GiB of memory"
+	case e.Denied != "":
+		return "may not " + e.Denied
+	case e.TimedOut:
+		return "did not end in time"
+	}
+	return "failed"
+}
+
+// TailBuffer keeps at least the last megabyte that is written to it.
+type TailBuffer struct{ Bytes []byte }
+
+func (b *TailBuffer) Write(p []byte) (int, error) {
+	const kept = 1 << 20
+	b.Bytes = append(b.Bytes, p...)
+	if len(b.Bytes) > 2*kept {
+		b.Bytes = slices.Clone(b.Bytes[len(b.Bytes)-kept:])
+	}
+	return len(p), nil
+}

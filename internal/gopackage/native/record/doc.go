@@ -1,0 +1,17 @@
+// Package record runs the unit tests of a Go package, and returns the calls that they make of its program. Those are
+// valid calls, which no generator could guess.
+//
+//	source ─▶ a call of package tap in each method (instrument.go) ─▶ test binary, without what does not compile
+//	                                                                   │  (compile.go)
+//	sequences (sequences.go) ◀── a log of calls ◀── one process for each test, in the sandbox
+//
+// # Invariants
+//
+//   - A test that fails, hangs, crashes or does not compile costs only the calls that it has not made yet.
+//   - A test's own verdict is never a verdict on the program.
+//   - Time, memory and the size of a Recording are bounded, whatever the tests do.
+//
+// # Goroutines
+//
+// Tests runs some processes concurrently, and waits for them.
+package record

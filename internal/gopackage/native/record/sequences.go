@@ -1,0 +1,96 @@
+package record
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
+)
+
+const (
+	// maxLength limits the calls of a sequence.
+	maxLength = 300
+	// maxCalls and maxBytes limit a Recording.
+	maxCalls, maxBytes = 10_000, 8 << 20
+)
+
+// add splits the log of one test into sequences.
+func (r *recorder) add(log []wire.Call) {
+	var sequences [][]wire.Call
+	index := map[int]int{}
+	for _, c := range log {
+		r.Called[c.Method] = r.Called[c.Method] || !c.Failed
+
+		i, known := index[c.Instance]
+		if !known {
+			i = len(sequences)
+			index[c.Instance] = i
+			sequences = append(sequences, nil)
+		}
+		sequences[i] = append(sequences[i], c)
+	}
+	if len(sequences) == 0 {
+		return
+	}
+
+	for _, calls := range sequences {
+		useOneClock(calls)
+	}
+	r.Tests++
+	r.logs = append(r.logs, sequences)
+}
+
+// useOneClock gives a call that has not read the injected clock the time of the last one that has, or of the first.
+func useOneClock(calls []wire.Call) {
+	last := slices.IndexFunc(calls, func(c wire.Call) bool { return c.Injected })
+	for i := 0; last >= 0 && i < len(calls); i++ {
+		if calls[i].Injected {
+			last = i
+		}
+		calls[i].Time = calls[last].Time
+	}
+}
+
+// choose fills in Recording.Sequences. The tests take turns, so that a property test cannot crowd out the others.
+func (r *recorder) choose() {
+	seen := map[[sha256.Size]byte]bool{}
+	var calls, bytes, dropped int
+
+	for len(r.logs) > 0 {
+		for i, log := range r.logs {
+			r.logs[i] = log[1:]
+			sequence := log[0][:min(len(log[0]), maxLength)]
+			key, size := summarize(sequence)
+
+			switch {
+			case seen[key]:
+			case calls+len(sequence) > maxCalls || bytes+size > maxBytes:
+				dropped += len(log[0])
+			default:
+				seen[key] = true
+				calls += len(sequence)
+				bytes += size
+				dropped += len(log[0]) - len(sequence)
+				r.Sequences = append(r.Sequences, sequence)
+			}
+		}
+		r.logs = slices.DeleteFunc(r.logs, func(log [][]wire.Call) bool { return len(log) == 0 })
+	}
+
+	if dropped > 0 {
+		r.problem("%d more calls did not fit into the recording", dropped)
+	}
+}
+
+// summarize returns a hash of the calls and their outcomes, and the size of their messages.
+func summarize(calls []wire.Call) (key [sha256.Size]byte, size int) {
+	h := sha256.New()
+	for _, c := range calls {
+		fmt.Fprintf(h, "%s %x %t %d\n", c.Method, c.Arg, c.Failed, time.Duration(c.Time-calls[0].Time)/time.Second)
+		size += len(c.Arg) + len(c.Reply)
+	}
+	h.Sum(key[:0])
+	return key, size
+}

@@ -1,0 +1,75 @@
+package search
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
+)
+
+// Result is what one process has reported.
+type Result struct {
+	wire.Report
+	// Crash is nil unless the process has ended early. Its sequence is empty if that was outside of any step.
+	Crash *wire.Failure
+}
+
+const (
+	// slack is the time beyond Request.Duration after which a process is killed. It should have ended by itself.
+	slack = 20 * time.Second
+	// maxReportBytes is above what the limits on recordings and samples allow.
+	maxReportBytes = 128 << 20
+)
+
+// Run runs one process.
+func (b Binary) Run(ctx context.Context, r *wire.Request) (result Result, _ error) {
+	request, err := json.Marshal(r)
+	if err != nil {
+		return result, err
+	}
+	exit, err := native.Process{Binary: string(b), Timeout: r.Duration + slack,
+		Inputs: map[string][]byte{wire.RequestFile: request},
+		Outputs: map[string]int64{wire.ReportFile: maxReportBytes, wire.LogFile: wire.MaxLogBytes,
+			wire.CrashFile: 4096}}.Run(ctx)
+	if err != nil {
+		return result, err
+	}
+
+	for d := json.NewDecoder(bytes.NewReader(exit.Files[wire.ReportFile])); !result.Ended; {
+		var next wire.Report
+		if d.Decode(&next) != nil {
+			result.Crash = crashOf(exit)
+			break
+		}
+		result.add(next)
+	}
+	return result, nil
+}
+
+func (r *Result) add(next wire.Report) {
+	r.Tests = append(r.Tests, next.Tests...)
+	r.Diverged += next.Diverged
+	r.Failures = append(r.Failures, next.Failures...)
+	r.Samples = append(r.Samples, next.Samples...)
+	r.Steps += next.Steps
+	r.Ended = next.Ended
+}
+
+// crashOf describes the end of a process that has not written its last report.
+func crashOf(exit native.Exit) *wire.Failure {
+	calls := wire.ParseLog(exit.Files[wire.LogFile])
+	f := &wire.Failure{Sequences: [][]wire.Call{calls}}
+	if len(calls) > 0 {
+		f.Method = calls[len(calls)-1].Method
+	}
+	f.Key = f.Method + " crash"
+
+	cause, _, _ := strings.Cut(string(exit.Files[wire.CrashFile]), "\n")
+	f.Reason = "ended the process: " + cmp.Or(cause, "it "+cmp.Or(exit.Failure(), "exited"))
+	return f
+}

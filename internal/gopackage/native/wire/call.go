@@ -1,0 +1,71 @@
+package wire
+
+import "encoding/binary"
+
+// Call is a call of a method, or a wait.
+type Call struct {
+	// Method is the name in the module, or "" for a wait.
+	Method string
+	// Arg and Reply are Candid messages without their headers. Reply is empty if the call has not returned, or if
+	// the reply is longer than MaxMessageBytes.
+	Arg, Reply []byte
+	// Failed is set if it has returned an error.
+	Failed bool
+	// Time is that of the program's clock at a recorded call, in nanoseconds since 1970. For a wait it is the duration.
+	Time int64
+
+	// Instance numbers the states of one test. Injected is set if Time comes from a clock that a test can replace.
+	Instance int
+	Injected bool
+
+	// Verbatim is set if the call is a test's own, at its place in that test.
+	Verbatim bool
+	// Fixed, unless it is 0, selects one of Method.Fixed in place of Arg, counting from 1.
+	Fixed int
+}
+
+// MaxMessageBytes limits an argument and a reply.
+const MaxMessageBytes = 16 << 10
+
+// Append appends the call to a log. A search logs every step, for which JSON would be too slow.
+func (c *Call) Append(log []byte) []byte {
+	flags := uint64(1) // a zero ends the log
+	for i, set := range [...]bool{c.Failed, c.Injected, c.Verbatim} {
+		if set {
+			flags |= 2 << i
+		}
+	}
+	for _, n := range [...]uint64{flags, uint64(c.Time), uint64(c.Instance), uint64(c.Fixed),
+		uint64(len(c.Method)), uint64(len(c.Arg)), uint64(len(c.Reply))} {
+		log = binary.AppendUvarint(log, n)
+	}
+	return append(append(append(log, c.Method...), c.Arg...), c.Reply...)
+}
+
+// ParseLog returns the complete calls at the beginning of a log, whose writer may have been killed. They alias it.
+func ParseLog(log []byte) (calls []Call) {
+	for len(log) > 0 && log[0] != 0 {
+		var numbers [7]uint64
+		for i := range numbers {
+			var size int
+			if numbers[i], size = binary.Uvarint(log); size <= 0 {
+				return calls
+			}
+			log = log[size:]
+		}
+
+		var texts [3][]byte
+		for i, size := range numbers[4:] {
+			if size > uint64(len(log)) {
+				return calls
+			}
+			texts[i], log = log[:size:size], log[size:]
+		}
+
+		flags := numbers[0]
+		calls = append(calls, Call{Failed: flags&2 != 0, Injected: flags&4 != 0, Verbatim: flags&8 != 0,
+			Time: int64(numbers[1]), Instance: int(numbers[2]), Fixed: int(numbers[3]),
+			Method: string(texts[0]), Arg: texts[1], Reply: texts[2]})
+	}
+	return calls
+}

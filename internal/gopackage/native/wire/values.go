@@ -1,0 +1,69 @@
+package wire
+
+import (
+	"encoding/json"
+	"reflect"
+	"strings"
+	"sync"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+)
+
+var (
+	typesMu sync.Mutex
+	types   codec.Types
+)
+
+// AddOneofCases makes the structs that stand for the cases of protobuf oneofs known, each by a nil pointer.
+func AddOneofCases(pointers ...any) {
+	typesMu.Lock()
+	defer typesMu.Unlock()
+	types = codec.Types{Cases: types.Cases} // the codecs so far lack the cases
+	for _, p := range pointers {
+		types.Cases = append(types.Cases, reflect.TypeOf(p))
+	}
+}
+
+// CodecOf returns the codec of a type that a message can carry.
+func CodecOf(t reflect.Type) *codec.Type {
+	typesMu.Lock()
+	defer typesMu.Unlock()
+	return types.Of(t)
+}
+
+// AppendValues appends values to a message. ok is false if it cannot carry them, or would be too long.
+func AppendValues(message []byte, values []reflect.Value) (_ []byte, ok bool) {
+	for _, v := range values {
+		var err error
+		if message, err = CodecOf(v.Type()).Append(message, v); err != nil || len(message) > MaxMessageBytes {
+			return nil, false
+		}
+	}
+	return message, true
+}
+
+var errorType = reflect.TypeFor[error]()
+
+// Reply returns Call.Reply for the results of a method, as package guest encodes them, or the error among them.
+func Reply(results []reflect.Value) (reply []byte, failure error) {
+	const caseOk = 0
+	if last := len(results) - 1; last >= 0 && results[last].Type() == errorType {
+		if !results[last].IsNil() {
+			return nil, results[last].Interface().(error)
+		}
+		reply = append(make([]byte, 0, 128), caseOk)
+		results = results[:last]
+	}
+
+	if len(results) == 1 && results[0].Kind() == reflect.Interface && results[0].Type().NumMethod() == 0 {
+		if err, ok := results[0].Interface().(error); ok {
+			return nil, err
+		}
+		text, _ := json.Marshal(results[0].Interface()) // without it, the reply only offers no values
+		reply = []byte{caseOk}
+		results = []reflect.Value{reflect.ValueOf(strings.ToValidUTF8(string(text), "\uFFFD"))}
+	}
+
+	reply, _ = AppendValues(reply, results)
+	return reply, nil
+}
