@@ -96,6 +96,17 @@ func SplitModule(text string) (name, path string) {
 	return ModuleName(text), text
 }
 
+// TestedPackages returns the directories of the Go packages whose unit tests a search may run, by their names.
+func (s *Spec) TestedPackages() map[string]string {
+	dirs := map[string]string{}
+	for _, text := range s.Modules {
+		if name, path := SplitModule(text); gopackage.IsPackage(path) && !s.NoUnitTests {
+			dirs[name] = path
+		}
+	}
+	return dirs
+}
+
 // readModule reads [NAME=]PATH, the value of a flag.
 func (a *App) readModule(ctx context.Context, flag, text string) (workload.Module, error) {
 	name, path := SplitModule(text)

@@ -15,6 +15,8 @@ type Spec struct {
 	Modules, Interfaces, Inits, Limits, Calls, Queries []string
 	Caller, Workload, Data, Tracker                    string
 	NoProperties                                       bool
+	// NoUnitTests keeps a search from running the tests of Go packages. It changes no replay and no seed of chaos.
+	NoUnitTests bool
 	// Corpus is the directory whose sequences clients play. It is not for App.OpenFuzz.
 	Corpus string
 	// UpgradeFrom and UpgradeArgs are for App.OpenFuzz, and for App.Open with App.MayUpgrade.

@@ -97,17 +97,25 @@ func (f *corpusFile) size() (n int) {
 // judgeFiles gives the worker's share of the files to one check.
 func (w *worker) judgeFiles(ctx context.Context, files []*corpusFile, check corpusCheck) error {
 	for i := w.index; i < len(files) && !w.foundEnough(); i += len(w.search.workers) {
-		f, err := check(w, ctx, files[i])
-		switch {
-		case err != nil && err == ctx.Err():
-			files[i].unreached = true
-		case err != nil:
+		if err := w.judgeFile(ctx, files[i], check); err != nil {
 			return fmt.Errorf("replay %s: %w", files[i].path, err)
-		case f != nil && !w.hasFound(f.Key):
-			w.failedFiles[f] = files[i]
-			w.found = append(w.found, finding{f, w.Executed})
-			w.search.found(w, f)
 		}
+	}
+	return nil
+}
+
+// judgeFile gives a file to one check, and records its violation.
+func (w *worker) judgeFile(ctx context.Context, file *corpusFile, check corpusCheck) error {
+	f, err := check(w, ctx, file)
+	switch {
+	case err != nil && err == ctx.Err():
+		file.unreached = true
+	case err != nil:
+		return err
+	case f != nil && !w.hasFound(f.Key):
+		w.failedFiles[f] = file
+		w.found = append(w.found, finding{f, w.Executed})
+		w.search.found(w, f)
 	}
 	return nil
 }

@@ -13,11 +13,19 @@ import (
 // example of each distinct warning. Each list has at most maxWarnings entries. Without Options.KeepGoing it returns
 // only the first violation.
 func (s *search) findings() (violations, warnings []*runner.Counterexample) {
-	var all []finding
+	var all, proposed []finding
 	for _, w := range s.workers {
-		all, warnings = append(all, w.found...), append(warnings, w.warnings...)
+		warnings = append(warnings, w.warnings...)
+		if w.isJudge() {
+			proposed = append(proposed, w.found...)
+		} else {
+			all = append(all, w.found...)
+		}
 	}
+
+	// Those that a seed repeats come first.
 	slices.SortStableFunc(all, func(a, b finding) int { return cmp.Compare(a.executed, b.executed) })
+	all = append(all, proposed...)
 	for _, f := range all {
 		if len(violations) == 0 || s.options.KeepGoing {
 			violations = append(violations, f.Counterexample)
@@ -76,6 +84,7 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		if err != nil {
 			return err
 		}
+		v.Native = s.native.hasFound(f)
 		v.FoundAfter = s.seen[f.Key].FoundAfter
 		result.Violations = append(result.Violations, v)
 	}

@@ -11,7 +11,7 @@ import (
 type Options struct {
 	Seed uint64
 	// Steps and Duration end the search, whichever comes first. 0 means no limit. Steps does not count the steps of
-	// bursts, which come on top.
+	// bursts and of the native phase, which come on top.
 	Steps    uint64
 	Duration time.Duration
 	// Jobs is the number of workers, at least 1.
@@ -24,6 +24,8 @@ type Options struct {
 	CorpusJudged bool
 	// BriefTwins spends about a tenth of the time on twins of Go packages, and notes a dependence that they show.
 	BriefTwins bool
+	// Packages has the directories of the Go packages whose unit tests the search may run, by their canisters' names.
+	Packages map[string]string
 	// Without lists the techniques that are switched off, to measure their benefit.
 	Without sequence.Set[Technique]
 }

@@ -21,7 +21,7 @@ import (
 // Listener holds callbacks that report a search's progress. They are called one at a time, must be quick, and may be
 // nil.
 type Listener struct {
-	// Phase names what the search does next, such as "compiling".
+	// Phase names what the search does next, such as "compiling". "" means that it goes on searching.
 	Phase func(string)
 	// Progress is called a few times a second while the workers search.
 	Progress func(runner.Progress)
@@ -39,11 +39,14 @@ type search struct {
 	coverage totalCoverage
 	workers  []*worker
 	files    []*corpusFile
+	native   *nativePhase
 	began    time.Time
+	// pause is locked during a turn of the native phase.
+	pause sync.RWMutex
 	// limit is the number of steps at which every worker ends.
 	limit atomic.Uint64
 
-	mu       sync.Mutex // guards the listener and seen
+	mu       sync.Mutex // guards the listener, seen, and changes of began
 	seen     map[runner.Key]*runner.Failure
 	timeline []runner.Progress
 }
@@ -52,6 +55,7 @@ func newSearch(t *runner.Target, o Options, l Listener) *search {
 	s := &search{target: t, options: o, listener: l, seen: map[runner.Key]*runner.Failure{}}
 	s.coverage.taken = runner.Coverage{}
 	s.limit.Store(math.MaxUint64)
+	s.native = s.newNativePhase()
 	return s
 }
 
@@ -112,6 +116,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	if err := s.finish(ctx, result); err != nil {
 		return nil, err
 	}
+	s.native.addTo(result)
 	t.Summarize(result, total, s.coverage.taken, o.saves())
 	compared.Amend(t, result, t.Config.FailOn)
 	for _, w := range s.workers {
@@ -121,13 +126,15 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 }
 
 func (s *search) phase(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.listener.Phase != nil {
 		s.listener.Phase(name)
 	}
 }
 
 func (s *search) close() error {
-	var errs []error
+	errs := []error{s.native.close()}
 	for _, w := range s.workers {
 		errs = append(errs, w.twins.close(), w.Close())
 	}
@@ -146,13 +153,19 @@ func (s *search) startWorkers() error {
 	return s.workers[0].CompileUpgrades()
 }
 
-// stepsOf returns the step limit of a worker.
-func (s *search) stepsOf(index int) uint64 {
+// stepsOf returns the step limit of a worker. It blocks while the worker must pause.
+func (s *search) stepsOf(w *worker) uint64 {
+	if w.isJudge() {
+		return s.limit.Load()
+	}
+	s.pause.RLock()
+	defer s.pause.RUnlock()
+
 	cfg, limit := &s.options, s.limit.Load()
 	if cfg.Steps == 0 {
 		return limit
 	}
-	return min(limit, (cfg.Steps+uint64(cfg.Jobs-1-index))/uint64(cfg.Jobs))
+	return min(limit, (cfg.Steps+uint64(cfg.Jobs-1-w.index))/uint64(cfg.Jobs))
 }
 
 // progressEvery is the time between calls of Listener.Progress. maxTimeline limits the length of Result.Timeline.
@@ -161,41 +174,67 @@ const (
 	maxTimeline   = 512
 )
 
+// runWorkers runs the workers and the native phase until the search ends.
 func (s *search) runWorkers(ctx context.Context, seeds [][]sequence.Step) error {
 	s.began = time.Now()
-	if d := s.options.Duration; d > 0 {
-		var cancel func()
-		ctx, cancel = context.WithTimeout(ctx, d)
-		defer cancel()
-	}
+	stop := func() { s.limit.Store(0) }
+	defer context.AfterFunc(ctx, stop)()
+	defer s.native.join()
 
-	group, ctx := errgroup.WithContext(ctx)
-	defer context.AfterFunc(ctx, func() { s.limit.Store(0) })()
+	var group errgroup.Group
 	for _, w := range s.workers {
 		group.Go(func() error {
-			if err := w.run(seeds); err != nil {
-				return err
+			err := w.run(seeds)
+			if err == nil {
+				err = w.twins.finish()
 			}
-			return w.twins.finish()
+			if err != nil {
+				stop()
+			}
+			return err
 		})
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- group.Wait() }()
+	ended := make(chan struct{})
+	go func() {
+		_ = group.Wait() // the second call returns the error
+		close(ended)
+	}()
 
-	ticker := time.NewTicker(progressEvery)
-	defer ticker.Stop()
+	err := s.supervise(ctx, ended)
+	stop()
+	err = errors.Join(err, group.Wait())
+
+	for _, w := range s.workers {
+		w.shownSteps.Store(w.countedSteps())
+	}
+	s.timeline = append(s.timeline, s.progress())
+	return err
+}
+
+// supervise reports progress, gives the native phase its turns, and keeps to Options.Duration. That never ends a turn,
+// which could lose a find before its replay.
+func (s *search) supervise(ctx context.Context, ended <-chan struct{}) error {
+	d := s.options.Duration
 	for tick, every := 0, 1; ; tick++ {
-		select {
-		case err := <-ended:
-			for _, w := range s.workers {
-				w.shownSteps.Store(w.countedSteps())
-			}
-			s.timeline = append(s.timeline, s.progress())
-			return err
-		case <-ticker.C:
+		wait := progressEvery
+		if d > 0 && s.limit.Load() > 0 {
+			wait = min(wait, d-time.Since(s.began))
 		}
-		if p := s.progress(); tick%every == 0 {
+		select {
+		case <-ended:
+			return s.native.finish(ctx)
+		case <-time.After(wait):
+		}
+
+		p := s.progress()
+		if tick%every == 0 {
 			s.timeline = append(s.timeline, p)
+		}
+		if err := s.native.follow(ctx, p); err != nil {
+			return err
+		}
+		if d > 0 && time.Since(s.began) >= d {
+			s.limit.Store(0)
 		}
 
 		// A full timeline keeps every second point, and then grows half as fast.
@@ -222,6 +261,13 @@ func (s *search) progress() runner.Progress {
 	return p
 }
 
+// hasViolation reports whether a violation has ended the search.
+func (s *search) hasViolation() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.seen) > 0 && !s.options.KeepGoing
+}
+
 // found records the violation f that worker w has found. Unless Options.KeepGoing is set, it also ends the search. If
 // Options.Steps is set, the other workers first continue up to w's step count, so that the result does not depend on
 // their speed.
@@ -230,7 +276,7 @@ func (s *search) found(w *worker, f *runner.Counterexample) {
 	defer s.mu.Unlock()
 	if cfg := &s.options; !cfg.KeepGoing {
 		limit := uint64(0)
-		if cfg.Steps > 0 {
+		if cfg.Steps > 0 && !w.isJudge() {
 			limit = w.Executed + 1
 		}
 		for old := s.limit.Load(); limit < old && !s.limit.CompareAndSwap(old, limit); {

@@ -137,7 +137,7 @@ func (w *worker) noteWarning(f *runner.Counterexample) {
 // done reports whether the worker's search has ended.
 func (w *worker) done() bool {
 	w.shownSteps.Store(w.countedSteps())
-	return w.Executed >= w.search.stepsOf(w.index) || w.foundEnough()
+	return w.Executed >= w.search.stepsOf(w) || w.foundEnough()
 }
 
 // foundEnough reports whether the worker's violations end its search.

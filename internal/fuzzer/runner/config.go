@@ -60,7 +60,7 @@ type Canister struct {
 
 // IsViolation reports whether p counts as a violation rather than a warning.
 func (c *Config) IsViolation(p sequence.Problem) bool {
-	if p == sequence.ProblemSlowProperty {
+	if p == sequence.ProblemSlowProperty || p == sequence.ProblemNativeOnly {
 		return false
 	}
 	return !slices.Contains(sequence.Warnings, p) || c.FailOn.Has(p)

@@ -29,6 +29,14 @@ func (r *Runner) Resolve(s *sequence.Step) {
 	s.References = r.Stats.Messages.Bind(r.Calls, s.Arg, release.Hints.Source.Strings)
 }
 
+// Adopt returns the references of a call that has got the reply elsewhere, after the calls whose values are in issued.
+// reply is nil if the call has failed.
+func (r *Runner) Adopt(issued value.Issued, s sequence.Step, reply []byte) []value.Reference {
+	r.decodeStep(&s)
+	call := value.Call{Label: s.Label, Arg: s.Arg, Reply: reply, Decoded: r.encodedValues(reply)}
+	return r.Stats.Messages.Adopt(issued, call)
+}
+
 // unresolvedClause returns the reservation about the first replay with a reference that did not resolve, or "". Such a
 // replay may have missed the failure that it was saved for.
 func (r *Result) unresolvedClause() string {

@@ -56,6 +56,10 @@ type Result struct {
 
 	// CorpusFiles is zero unless the search began with files in its corpus folder.
 	CorpusFiles CorpusFiles `json:"corpus_files,omitzero"`
+	// UnitTests has an entry for each Go package whose tests the search has looked at. Recordable names those whose
+	// tests it would use.
+	UnitTests  []UnitTests `json:"unit_tests,omitempty"`
+	Recordable []string    `json:"-"`
 
 	// Terms word the text and the page for a user with Go packages.
 	Terms goterms.Terms `json:"-"`
@@ -104,6 +108,8 @@ type Failure struct {
 	ShrinkingCut bool `json:"shrinking_cut,omitempty"`
 	// FoundAfter is the time from the start of the search, in seconds.
 	FoundAfter float64 `json:"found_after,omitempty"`
+	// Native is set if the calls came from unit tests or the native search, so that the seed may not repeat them.
+	Native bool `json:"native,omitempty"`
 	// Confirmed reports that the violation occurred again on a new state machine without coverage instrumentation.
 	// Events describes that run, step by step.
 	Confirmed bool    `json:"confirmed,omitempty"`

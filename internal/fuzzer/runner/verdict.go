@@ -32,6 +32,9 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 	if r.Warnings == nil {
 		r.Warnings = []*Failure{}
 	}
+	for _, note := range r.UnitTestNotes() {
+		r.addNote(note)
+	}
 	t.addNotes(r, guided)
 	t.Decide(r)
 	if total.missing != "" && r.Verdict != Violation {
@@ -125,8 +128,6 @@ func (r *Result) failingUpdates() string {
 		clause(", and ", r.failingCommands())
 }
 
-const argumentsAdvice = "Give valid arguments with --call, or prepare a state with --workload"
-
 // obstacleAdvice is like failingAdvice, but returns nothing unless one update stands out as the cause.
 func (r *Result) obstacleAdvice() wording.Text {
 	failing := r.NeverSucceeded()
@@ -134,8 +135,8 @@ func (r *Result) obstacleAdvice() wording.Text {
 	if i < 0 {
 		return nil
 	}
-	return wording.Format(". The likely obstacle is %s (%s). "+argumentsAdvice,
-		wording.Titled(failing[i].Name), wording.Answer(failing[i].progress.text))
+	return wording.Format(". The likely obstacle is %s (%s). %s",
+		wording.Titled(failing[i].Name), wording.Answer(failing[i].progress.text), r.argumentsAdvice(failing[i].Name))
 }
 
 // failingAdvice returns the end of a sentence about updates that never succeeded: the likely cause or else their
@@ -156,8 +157,8 @@ func (r *Result) failingAdvice() wording.Text {
 	if method == "" {
 		return wording.Words(". Search for longer, or name the calls with --call")
 	}
-	return wording.Format(", most often %s (%s). "+argumentsAdvice,
-		wording.Titled(method), wording.Answer(commonest.Text))
+	return wording.Format(", most often %s (%s). %s",
+		wording.Titled(method), wording.Answer(commonest.Text), r.argumentsAdvice(method))
 }
 
 // reservations returns the end of the summary of a search that held, which says what weakens that verdict.
@@ -202,6 +203,7 @@ func (r *Result) reservations(last wording.Text) wording.Text {
 			wording.Format("the checks did not finish %d of %d files of the corpus", c.NotReached, c.Total))
 	}
 
+	all = append(all, r.unitTestReservations()...)
 	if len(r.uncalled) > 0 {
 		all = append(all, wording.Format("no call of %s was generated", wording.Join(r.uncalled, " or ")))
 	}
@@ -387,7 +389,7 @@ func (t *Target) undecided(r *Result) wording.Text {
 	case r.Interrupted:
 		return wording.Format("interrupted after %s without a violation", steps)
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
-		return wording.Format("no update succeeded in %s%s", steps, r.obstacleAdvice())
+		return wording.Format("no update succeeded in %s%s", steps, r.gateAdvice())
 	case onlyInvalid && len(r.unknown) > 0 && r.failingCommands() == "":
 		return wording.Format("no command was decoded in %s: %s got random bytes, and their contents had no effect. "+
 			"Give commands with --call or --workload", steps, wording.Join(r.unknown, ", "))
@@ -409,7 +411,7 @@ func (t *Target) undecided(r *Result) wording.Text {
 		return wording.Words("--fail-on state judged nothing: no query was asked before and after an upgrade to the " +
 			"same module")
 	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
-		return wording.Format("%s in %s%s", r.failingUpdates(), steps, r.obstacleAdvice())
+		return wording.Format("%s in %s%s", r.failingUpdates(), steps, r.gateAdvice())
 	}
 	return t.unjudgedState(r)
 }

@@ -28,6 +28,10 @@ const ProblemNeverSucceeded Problem = "never-succeeded"
 // violation, since it depends on the search's budget.
 const ProblemSlowProperty Problem = "slow-property"
 
+// ProblemNativeOnly is the warning of a failure in the native search that its replay in the module has not shown. It is
+// never a violation.
+const ProblemNativeOnly Problem = "native-only"
+
 // Warnings lists the problems that are violations only if Config.FailOn names them.
 var Warnings = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls, ProblemState, ProblemNondeterminism,
 	ProblemSnapshots}

@@ -35,6 +35,8 @@ var applicationUsage = map[string]string{
 	"data": "start from a copy of the state in this backup file, or in this data directory of a replica or cluster",
 	"no-properties": "do not check the application's properties: its methods Invariant… and AtRest… (in other " +
 		"languages, invariant_* and at_rest_*)",
+	"no-unit-tests": "do not run a Go package's unit tests to learn valid calls for the search, and do not search " +
+		"natively",
 	"upgrade-from": "older Go package or .wasm file to install first, to test the upgrade from it to --module; " +
 		"with several programs, NAME=PATH (repeatable)",
 	"upgrade-arg": "argument for upgrades, as ARG, or as NAME=ARG if there are several programs (repeatable; " +
@@ -57,6 +59,8 @@ func addApplicationFlags(c *cobra.Command, s *application.Spec, names ...string)
 			f.StringSliceVar(&s.Limits, name, nil, usage)
 		case name == "no-properties":
 			f.BoolVar(&s.NoProperties, name, false, usage)
+		case name == "no-unit-tests":
+			f.BoolVar(&s.NoUnitTests, name, false, usage)
 		case lists[name] != nil:
 			f.StringArrayVar(lists[name], name, nil, usage)
 		case name == "corpus":

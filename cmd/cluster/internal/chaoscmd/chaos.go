@@ -207,7 +207,7 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 		"print a single run's whole plan, the outcomes of its calls and the evidence for violations")
 	addApplicationFlags(c, &o.own,
 		append(moduleFlags, "workload", "corpus", "upgrade-from", "upgrade-arg", "tracker", "module-cache", "data",
-			"no-properties")...)
+			"no-properties", "no-unit-tests")...)
 	cli.SetUsage(c, "upgrade-from", "older Go package or .wasm file to install first; each run upgrades it to "+
 		"--module during the faults. With several programs, NAME=PATH (repeatable)")
 	cli.SetUsage(c, "upgrade-arg", "argument for upgrades, as ARG, or as NAME=ARG if there are several programs "+

@@ -11,12 +11,13 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // A seed makes few calls of the user's program, and its faults change only their order and times. So a campaign spends
 // about a third of its time on the search. The first steps make the corpus (chaos_corpus.go). The others follow the
-// seeds, and do not change what any seed runs.
+// seeds, and do not change what any seed runs. Only those learn from unit tests, whose calls may differ between shards.
 
 // searchStepsPerSeed is the number of steps that take about half the CPU time of a seed, for a typical Go package.
 const searchStepsPerSeed = 4_000
@@ -66,15 +67,28 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 
 	// No other shard, and no campaign on other seeds, has the same first seed.
 	options := fuzzer.Options{Seed: campaignSearchSeed + b.shard.First(b.seeds), Steps: steps,
-		Duration: max(left, 0), Jobs: o.runner.Parallel(), Corpus: corpus, CorpusJudged: true}
+		Duration: max(left, 0), Jobs: o.runner.Parallel(), Corpus: corpus, CorpusJudged: true,
+		Packages: o.own.TestedPackages()}
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
 
 	b.out.step("searching for " + display.Count(steps, "more step"))
 	r, err := o.search(ctx, cfg.Config, options)
-	if err == nil && r.Verdict != runner.Violation && !r.Interrupted {
+	if err != nil {
+		return nil, err
+	}
+
+	for _, note := range r.UnitTestNotes() {
+		b.out.say(r.Terms.Render(note))
+	}
+	for _, w := range r.Warnings {
+		if w.Problem == sequence.ProblemNativeOnly {
+			b.out.say("warning: " + r.Terms.Render(w.Brief()))
+		}
+	}
+	if r.Verdict != runner.Violation && !r.Interrupted {
 		b.out.say(fmt.Sprintf("the search went on for %s with seed %d, and found no violation",
 			display.Count(r.Steps, "step"), r.Seed))
 	}
-	return r, err
+	return r, nil
 }

@@ -63,6 +63,8 @@ The application states its rules as methods without arguments that return error 
   AtRest…      must hold when no call is outstanding and timers have run
 An upgrade that panics, traps or runs out of fuel is a violation too.
 
+The search learns valid calls from a Go package's unit tests, which it runs in a sandbox.
+
 In other languages, the rules are Boolean queries named invariant_* and at_rest_*. The calls come
 from the simulated users user1, user2, user3, owner (who installs the modules) and anonymous. If a
 module has canister_inspect_message, a canister named outsider calls too, since that hook does not
@@ -96,7 +98,8 @@ run.`,
 	f.BoolVar(&o.keepGoing, "keep-going", false,
 		"keep searching after a violation; each parallel search (see --jobs) stops after 32 distinct violations")
 	f.Uint64Var(&o.seed, "seed", 0,
-		"seed of the search; the same --seed, --steps and --jobs repeat a search exactly (default: random)")
+		"seed of the search; the same --seed, --steps and --jobs repeat a search, apart from what it learns from "+
+			"unit tests (default: random)")
 	f.StringVar(&o.shard.text, "shard", "",
 		"with `I/N`, search as one of N machines, with a seed that no other has; I counts from 1 to N. Give each "+
 			"its own --out, and pass these folders to cluster chaos merge")
@@ -123,7 +126,8 @@ run.`,
 }
 
 func addFuzzApplicationFlags(c *cobra.Command, s *application.Spec) {
-	addApplicationFlags(c, s, append(moduleFlags, "upgrade-from", "upgrade-arg", "data", "workload", "module-cache")...)
+	addApplicationFlags(c, s, append(moduleFlags, "upgrade-from", "upgrade-arg", "data", "workload", "module-cache",
+		"no-unit-tests")...)
 	cli.SetUsage(c, "module", "a program to test: [NAME=]PATH, where PATH is the directory of a Go package, or a "+
 		".wasm or .wat file (repeatable)")
 	cli.SetUsage(c, "did", "for other languages: Candid interface (.did) file to use for a module; with "+
@@ -174,7 +178,7 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 	}
 	cfg.SelfCalls = o.selfCalls
 	cfg.Options = fuzzer.Options{Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
-		KeepGoing: o.keepGoing, Corpus: o.corpus, BriefTwins: true}
+		KeepGoing: o.keepGoing, Corpus: o.corpus, BriefTwins: true, Packages: o.own.TestedPackages()}
 	switch {
 	case o.duration < 0:
 		return cfg, fmt.Errorf("invalid --duration %v: want 0 or more", o.duration)

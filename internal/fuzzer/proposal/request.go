@@ -1,0 +1,62 @@
+package proposal
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/search"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
+)
+
+// maxWait is the longest wait. A test on the real clock may need to go from the module's start to today.
+const maxWait = 20 * 366 * value.Day
+
+// newRequest translates what the target allows for a. The error says why a native search cannot follow that.
+func newRequest(t *runner.Target, a *runner.App) (r wire.Request, err error) {
+	if a.Restored {
+		return r, errors.New("a native search cannot start from the state of --data")
+	}
+
+	r = wire.Request{Init: a.Arg, Invariants: a.Properties.Invariants, AtRest: a.Properties.AtRest,
+		StopAtPanic: t.Config.IsViolation(sequence.ProblemTrap), MaxWait: maxWait}
+	if a.First != a.Last && a.UpgradeArg != nil {
+		r.Init = a.UpgradeArg
+	}
+	if t.Config.Off.Has(sequence.FaultTime) {
+		r.MaxWait = 0
+	}
+	for _, n := range a.Last.Hints.Source.Integers {
+		if d := time.Duration(n); d >= time.Second && d <= 400*value.Day && d%time.Second == 0 {
+			r.Durations = append(r.Durations, d)
+		}
+	}
+
+	for _, m := range a.Last.Methods {
+		if m.Described && !m.IsCommand() && !slices.Contains(a.SnapshotPair, m.Name) {
+			r.Methods = append(r.Methods, wire.Method{Name: m.Name, Query: m.Query, Weight: m.Weight, Fixed: m.Args})
+		}
+	}
+	search.Describe(&r, a.Interface, &a.Last.Hints)
+
+	r.Workload, err = workloadOf(t, a)
+	return r, err
+}
+
+// workloadOf returns the updates of a in the target's workload.
+func workloadOf(t *runner.Target, a *runner.App) (calls []wire.Call, _ error) {
+	for _, message := range t.Config.Messages {
+		switch m := a.Last.ByName[message.Method]; {
+		case message.Canister != a.Name:
+		case message.Change != 0 || m == nil || a.First != a.Last || codec.IsJSON(message.Arg):
+			return nil, errors.New("a native search cannot start from the state after this --workload")
+		case !m.Query:
+			calls = append(calls, wire.Call{Method: m.Name, Arg: message.Arg})
+		}
+	}
+	return calls, nil
+}

@@ -1,0 +1,128 @@
+package proposal
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/record"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/search"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+)
+
+// Source proposes sequences for one Go package.
+type Source struct {
+	App    *runner.App
+	target *runner.Target
+	// request has what all processes have in common.
+	request   wire.Request
+	recording record.Recording
+	binary    search.Binary
+	scratch   string
+	// off says why it proposes nothing, or is nil.
+	off error
+}
+
+// MayHaveTests is a quick check for whether Open may return a Source.
+func MayHaveTests(a *runner.App, dir string) bool {
+	own, _ := metadata.ParseDeclarations(gostate.CustomSections(a.Wasm)[metadata.DeclarationsSection])
+	return len(own) > 1 || len(gopackage.TestFiles(dir)) > 0
+}
+
+// Open records the tests of a, whose package is in dir, and builds its native search. It returns nil if there are no
+// tests. The caller must close any other result.
+func Open(ctx context.Context, t *runner.Target, a *runner.App, dir string) *Source {
+	s, hasTests := &Source{App: a, target: t}, true
+	s.off = gopackage.Open(ctx, dir, gopackage.Flags{}, func(ctx context.Context, p *gopackage.Package) error {
+		hasTests = record.HasTests(p)
+		if !hasTests {
+			return nil
+		}
+		return s.prepare(ctx, p)
+	})
+	if !hasTests {
+		return nil
+	}
+	return s
+}
+
+func (s *Source) prepare(ctx context.Context, p *gopackage.Package) (err error) {
+	if !p.HasSynctest() {
+		return errors.New("that needs the virtual time of testing/synctest, and so Go 1.25 or newer")
+	}
+	if s.request, err = newRequest(s.target, s.App); err != nil {
+		return err
+	}
+
+	// The go command runs in another directory, and TMPDIR may be relative.
+	temporary, err := filepath.Abs(os.TempDir())
+	if err == nil {
+		s.scratch, err = os.MkdirTemp(temporary, "lockstep-native-")
+	}
+	if err != nil {
+		return err
+	}
+
+	recording, err := record.Tests(ctx, p, s.scratch, record.DefaultLimits)
+	if err != nil {
+		return err
+	}
+	s.recording = *recording
+	s.request.Tests = recording.Sequences
+
+	isCalled := func(m wire.Method) bool { return s.isCalled(m.Name) }
+	if slices.ContainsFunc(s.request.Methods, isCalled) {
+		s.binary, err = search.Build(ctx, p, s.scratch)
+	}
+	return err
+}
+
+func (s *Source) isCalled(method string) bool {
+	_, called := s.recording.Called[method]
+	return called
+}
+
+// IsReady reports whether the source has anything to propose.
+func (s *Source) IsReady() bool { return s.off == nil && s.binary != "" }
+
+// Close removes the source's files.
+func (s *Source) Close() error { return os.RemoveAll(s.scratch) }
+
+// Summary describes what the source and its jobs have done.
+func (s *Source) Summary(jobs []*Job) runner.UnitTests {
+	u := runner.UnitTests{Canister: s.App.Name}
+	if s.off != nil {
+		u.Off = s.off.Error()
+		return u
+	}
+
+	u.Tests = s.recording.Tests
+	u.Succeeded = s.recording.Called
+	u.Problems = slices.Clone(s.recording.Problems)
+	for _, calls := range s.recording.Sequences {
+		u.Calls += len(calls)
+	}
+	for _, m := range s.request.Methods {
+		if !m.Query && !s.isCalled(m.Name) {
+			u.Uncalled = append(u.Uncalled, m.Name)
+		}
+	}
+
+	for _, j := range jobs {
+		u.NativeSteps += j.Steps
+		u.Diverged = max(u.Diverged, j.diverged)
+		u.Unchecked += j.unchecked
+		for _, limit := range j.limits {
+			if !slices.Contains(u.Limits, limit) {
+				u.Limits = append(u.Limits, limit)
+			}
+		}
+	}
+	return u
+}

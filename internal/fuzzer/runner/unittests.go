@@ -1,0 +1,156 @@
+package runner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// UnitTests describes what a search has made of the tests of one Go package.
+type UnitTests struct {
+	Canister string `json:"canister"`
+	// Off says why they were not used, or is "".
+	Off string `json:"off,omitempty"`
+	// Tests counts the test functions that have called the program, and Calls the calls that were kept.
+	Tests int `json:"tests"`
+	Calls int `json:"calls"`
+	// Uncalled has the updates that no test calls.
+	Uncalled    []string `json:"uncalled,omitempty"`
+	NativeSteps uint64   `json:"native_steps"`
+
+	// Succeeded is true for the methods that have succeeded in a test.
+	Succeeded map[string]bool `json:"-"`
+	// Problems are clauses about the recording, and Limits about the native search.
+	Problems, Limits []string `json:"-"`
+	// Diverged counts the calls that have succeeded in a test, but not in its replay.
+	Diverged int `json:"-"`
+	// Unchecked counts the recorded sequences that the module's checks have not finished.
+	Unchecked int `json:"-"`
+}
+
+// shownClauses limits the problems in a note.
+const shownClauses = 5
+
+// UnitTestNotes returns those of r.Notes that are about unit tests and the native search.
+func (r *Result) UnitTestNotes() (notes []wording.Text) {
+	note := func(format string, args ...any) { notes = append(notes, wording.Format(format, args...).Escaped()) }
+
+	for _, u := range r.UnitTests {
+		if u.Off != "" {
+			note("%s: its unit tests were not used, and there was no native search: %s.", u.Canister,
+				clauses([]string{u.Off}))
+			continue
+		}
+
+		note("%s: %s", u.Canister, u.learned())
+		if len(u.Problems) > 0 {
+			note("%s: the recording may lack calls: %s.", u.Canister, clauses(u.Problems))
+		}
+		if len(r.Violations) > 0 {
+			continue
+		}
+
+		if u.Diverged > 0 {
+			note("%s: %s succeeded only in the tests. The search has none of their options or fields: it calls New, "+
+				"with --init.", u.Canister, display.Count(uint64(u.Diverged), "call"))
+		}
+		if len(u.Limits) > 0 {
+			note("%s: the native search was limited: %s.", u.Canister, clauses(u.Limits))
+		}
+	}
+
+	if slices.ContainsFunc(r.Violations, func(f *Failure) bool { return f.Native }) {
+		note("The calls came from the unit tests and the native search, which a seed may not repeat. " +
+			"The saved sequence does.")
+	}
+	return notes
+}
+
+func (u *UnitTests) learned() wording.Text {
+	if u.Calls == 0 {
+		return wording.Words("learned no calls from its unit tests.")
+	}
+
+	text := wording.Format("learned %s from %s, and remixed them in %s.", display.Count(uint64(u.Calls), "call"),
+		display.Count(uint64(u.Tests), "unit test"), display.Count(u.NativeSteps, "native step"))
+	var names []wording.Text
+	for _, name := range u.Uncalled {
+		names = append(names, wording.Method(sequence.MethodText(u.Canister, name)))
+	}
+	if len(names) == 0 {
+		return text
+	}
+	return wording.Format("%s No test calls %s.", text, wording.Join(names, ", "))
+}
+
+// clauses joins the first of a list, which has texts of the user's.
+func clauses(list []string) string {
+	var shown []string
+	for _, c := range list[:min(len(list), shownClauses)] {
+		shown = append(shown, display.OneLine(display.Shortened(c)))
+	}
+	if len(list) > shownClauses {
+		shown = append(shown, fmt.Sprint("and ", len(list)-shownClauses, " more"))
+	}
+	return strings.Join(shown, "; ")
+}
+
+// unitTestReservations returns what weakens a verdict that held, among the results of the native search.
+func (r *Result) unitTestReservations() (all []wording.Text) {
+	for _, f := range r.Warnings {
+		if f.Problem == sequence.ProblemNativeOnly {
+			all = append(all, wording.Format("%s failed in the native search only", f.SubjectWording()))
+		}
+	}
+	for _, u := range r.UnitTests {
+		if u.Unchecked > 0 {
+			all = append(all, wording.Format("the checks did not finish %s of the unit tests of %s",
+				display.Count(uint64(u.Unchecked), "sequence"), u.Canister))
+		}
+	}
+	return all
+}
+
+// gateAdvice is the advice of a search that is undecided because updates never succeeded.
+func (r *Result) gateAdvice() wording.Text {
+	if len(r.Recordable) > 0 {
+		return r.failingAdvice()
+	}
+	return r.obstacleAdvice()
+}
+
+// argumentsAdvice says how to make an update succeed. Its title is that in NeverSucceeded.
+func (r *Result) argumentsAdvice(title string) string {
+	for _, name := range r.Recordable {
+		method, isOwn := strings.CutPrefix(title, name+".")
+		wouldNotHelp := func(u UnitTests) bool { return u.Canister == name && (u.Off != "" || u.Succeeded[method]) }
+		if isOwn && !slices.ContainsFunc(r.UnitTests, wouldNotHelp) {
+			return "Write a unit test in which it succeeds: the search learns from the package's tests"
+		}
+	}
+	return "Give valid arguments with --call, or prepare a state with --workload"
+}
+
+// NativeOnly returns the warning of a sequence that has failed natively, but not in the module of a. reason continues a
+// sentence about the method.
+func (a *App) NativeOnly(method, reason string, trace *sequence.Trace) *Counterexample {
+	return &Counterexample{Key: Key{sequence.ProblemNativeOnly, a.Name, method}, Trace: trace,
+		subject: wording.Method(sequence.MethodText(a.Name, method)),
+		reason:  wording.Format("failed natively, but not in the module: %s", strings.TrimPrefix(reason, "failed: "))}
+}
+
+// AddChecks is like Add, but leaves out the calls of t's methods.
+func (s *Stats) AddChecks(other *Stats, t *Target) {
+	checks := *other
+	checks.Centers = slices.Clone(other.Centers)
+	for _, a := range t.Apps {
+		for _, m := range slices.Concat(a.First.Methods, a.Last.Methods) {
+			checks.Centers[m.Center] = Counts{}
+		}
+	}
+	s.Add(&checks)
+}
