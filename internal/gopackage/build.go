@@ -197,7 +197,7 @@ func (s *source) link(ctx context.Context, files overlay) ([]byte, error) {
 func (o overlay) write(path string, base map[string]string) error {
 	replace := map[string]string{}
 	for name, contents := range o {
-		replace[name] = fmt.Sprintf("%s.%d.go", path, len(replace))
+		replace[name] = fmt.Sprintf("%s.%d.%s", path, len(replace), filepath.Base(name))
 		if err := os.WriteFile(replace[name], contents, 0o600); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -180,7 +181,9 @@ func (p *Package) CompileTest(ctx context.Context, b TestBuild) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case err != nil:
-		return CompileError(output)
+		// The compiler names the copy of a file, whose name ends in the original's.
+		copies := regexp.MustCompile(`(?m)^(\s*).*?` + regexp.QuoteMeta(filepath.Base(list)) + `\.\d+\.`)
+		return CompileError(copies.ReplaceAll(output, []byte("$1")))
 	}
 	return nil
 }
