@@ -94,6 +94,15 @@ func init() {
 	case "wait":
 		fmt.Println("waiting")
 		time.Sleep(time.Hour)
+	case "environment":
+		fmt.Println(os.Environ())
+	case "fill memory":
+		filled := bytes.Repeat([]byte{1}, 2*testLimit)
+		time.Sleep(time.Minute)
+		runtime.KeepAlive(filled)
+	case "fill a file":
+		f, _ := os.Create("large")
+		err = f.Truncate(2 * testLimit)
 	case "descriptor":
 		fd, _ := strconv.Atoi(arg)
 		_, err = unix.Write(fd, []byte("more"))
@@ -270,5 +279,26 @@ func TestAMissingProgramIsAnError(t *testing.T) {
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("got %v, want a missing file", err)
+	}
+}
+
+const testLimit = 64 << 20
+
+func TestLimits(t *testing.T) {
+	t.Setenv("PASSWORD", "secret")
+	for action, want := range map[string]Result{
+		"environment": {Succeeded: true},
+		"fill memory": {OutOfMemory: true},
+		"fill a file": {},
+	} {
+		var output bytes.Buffer
+		c := newHost(t).command(t, action, "")
+		c.Output, c.EmptyEnv, c.MaxBytes = &output, true, testLimit
+
+		result, err := Run(t.Context(), c)
+		facility.Require(t, err, facility.Sandbox)
+		if result != want || strings.Contains(output.String(), "PASSWORD") {
+			t.Errorf("%s: %+v with the output %q, want %+v", action, result, &output, want)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -50,6 +51,7 @@ func (s *testSource) read() (usesClusters bool) {
 
 // compile builds the binary, without the declarations that have errors. It returns the first of those errors, or "".
 func (s *testSource) compile(ctx context.Context) (skipped string, _ error) {
+	_ = os.Remove(s.build.Binary) // an earlier one would stay if no test is left
 	for round := 0; ; round++ {
 		err := s.CompileTest(ctx, s.build)
 		output, failed := errors.AsType[gopackage.CompileError](err)

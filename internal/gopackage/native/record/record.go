@@ -33,22 +33,16 @@ type Recording struct {
 	Problems []string
 }
 
-// Limits bound the time of a recording.
-type Limits struct {
-	// Test is the time after which a test is killed, and Total that after which no further test of a package begins.
-	Test, Total time.Duration
-}
-
-// DefaultLimits are ample for unit tests.
-var DefaultLimits = Limits{Test: 5 * time.Second, Total: time.Minute}
-
-// concurrency is the number of tests that run at a time. Slow tests mostly wait, so it does not depend on the CPUs.
-const concurrency = 4
+const (
+	// A test is killed after testTime, and no further test of a package begins after packageTime.
+	testTime, packageTime = 5 * time.Second, time.Minute
+	// concurrency is the number of tests at a time. Slow tests mostly wait, so it does not depend on the CPUs.
+	concurrency = 4
+)
 
 // recorder holds the state of one call to Tests.
 type recorder struct {
 	Recording
-	limits Limits
 	// logs has the sequences of each test.
 	logs [][][]wire.Call
 }
@@ -58,7 +52,7 @@ func HasTests(p *gopackage.Package) bool { return len(newInstrumenter(p).testedP
 
 // Tests records the tests of p, and those of the packages in its module whose types the state embeds. scratch is the
 // absolute path of a folder for its files.
-func Tests(ctx context.Context, p *gopackage.Package, scratch string, limits Limits) (*Recording, error) {
+func Tests(ctx context.Context, p *gopackage.Package, scratch string) (*Recording, error) {
 	in := newInstrumenter(p)
 	files, err := native.Instrument(p, tapFolder, in.edit)
 	if err != nil {
@@ -66,7 +60,7 @@ func Tests(ctx context.Context, p *gopackage.Package, scratch string, limits Lim
 	}
 	files[native.SupportFile(p, tapFolder, "start.go")] = []byte("package tap\n\nfunc init() { Start() }\n")
 
-	r := &recorder{limits: limits, Recording: Recording{Called: map[string]bool{}}}
+	r := &recorder{Recording: Recording{Called: map[string]bool{}}}
 	for i, own := range in.testedPackages() {
 		s := &testSource{Package: p, build: gopackage.TestBuild{Dir: own.Dir, Files: maps.Clone(files),
 			Binary: filepath.Join(scratch, fmt.Sprint("record-", i, ".test"))}}
@@ -131,7 +125,7 @@ func (r *recorder) prepare(ctx context.Context, s *testSource) ([]string, error)
 }
 
 func (r *recorder) process(s *testSource, arg string) native.Process {
-	return native.Process{Binary: s.build.Binary, Args: []string{arg}, Timeout: r.limits.Test,
+	return native.Process{Binary: s.build.Binary, Args: []string{arg}, Timeout: testTime,
 		Inputs:  map[string][]byte{tap.DirFile: []byte(s.build.Dir)},
 		Outputs: map[string]int64{wire.LogFile: wire.MaxLogBytes}}
 }
@@ -163,7 +157,7 @@ const maxReadBytes = 64 << 20
 func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) error {
 	var read atomic.Int64
 	began := time.Now()
-	isSpent := func() bool { return read.Load() > maxReadBytes || time.Since(began) > r.limits.Total }
+	isSpent := func() bool { return read.Load() > maxReadBytes || time.Since(began) > packageTime }
 
 	exits, started := make([]native.Exit, len(names)), 0
 	group, ctx := errgroup.WithContext(ctx)

@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"strings"
+	"regexp"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native"
@@ -32,10 +32,12 @@ func (b Binary) Run(ctx context.Context, r *wire.Request) (result Result, _ erro
 	if err != nil {
 		return result, err
 	}
-	exit, err := native.Process{Binary: string(b), Timeout: r.Duration + slack,
-		Inputs: map[string][]byte{wire.RequestFile: request},
-		Outputs: map[string]int64{wire.ReportFile: maxReportBytes, wire.LogFile: wire.MaxLogBytes,
-			wire.CrashFile: 4096}}.Run(ctx)
+
+	var output native.TailBuffer
+	p := native.Process{Binary: string(b), Timeout: max(r.Duration, 0) + slack, Output: &output,
+		Inputs:  map[string][]byte{wire.RequestFile: request},
+		Outputs: map[string]int64{wire.ReportFile: maxReportBytes, wire.LogFile: wire.MaxLogBytes}}
+	exit, err := p.Run(ctx)
 	if err != nil {
 		return result, err
 	}
@@ -43,7 +45,7 @@ func (b Binary) Run(ctx context.Context, r *wire.Request) (result Result, _ erro
 	for d := json.NewDecoder(bytes.NewReader(exit.Files[wire.ReportFile])); !result.Ended; {
 		var next wire.Report
 		if d.Decode(&next) != nil {
-			result.Crash = crashOf(exit)
+			result.Crash = crashOf(exit, output.Bytes)
 			break
 		}
 		result.add(next)
@@ -60,8 +62,10 @@ func (r *Result) add(next wire.Report) {
 	r.Ended = next.Ended
 }
 
+var crashLine = regexp.MustCompile(`(?m)^(panic|fatal error): .{0,500}`)
+
 // crashOf describes the end of a process that has not written its last report.
-func crashOf(exit native.Exit) *wire.Failure {
+func crashOf(exit native.Exit, output []byte) *wire.Failure {
 	calls := wire.ParseLog(exit.Files[wire.LogFile])
 	f := &wire.Failure{Sequences: [][]wire.Call{calls}}
 	if len(calls) > 0 {
@@ -69,7 +73,10 @@ func crashOf(exit native.Exit) *wire.Failure {
 	}
 	f.Key = f.Method + " crash"
 
-	cause, _, _ := strings.Cut(string(exit.Files[wire.CrashFile]), "\n")
-	f.Reason = "ended the process: " + cmp.Or(cause, "it "+cmp.Or(exit.Failure(), "exited"))
+	cause := "it " + cmp.Or(exit.Failure(), "exited")
+	if lines := crashLine.FindAll(output, -1); len(lines) > 0 && !exit.OutOfMemory {
+		cause = string(lines[len(lines)-1])
+	}
+	f.Reason = "ended the process: " + cause
 	return f
 }

@@ -9,8 +9,6 @@ const (
 	// RequestFile has a Request in JSON, and ReportFile a series of Reports.
 	RequestFile = "lockstep-request"
 	ReportFile  = "lockstep-report"
-	// CrashFile says why a search has ended without its last report.
-	CrashFile = "lockstep-crash"
 )
 
 // MaxLogBytes limits LogFile.

@@ -64,7 +64,7 @@ type machine struct {
 	failure *wire.Failure
 	// running names the method or property that runs. It is "" during a wait.
 	running string
-	// blocks are those that the last call has reached.
+	// blocks are those that the last call has reached, and message is its argument.
 	blocks  []uint16
 	message []byte
 }

@@ -20,9 +20,6 @@ func Main(t *testing.T, p Program) {
 		}
 	}
 
-	crash, err := os.Create(wire.CrashFile)
-	check(err)
-	check(debug.SetCrashOutput(crash, debug.CrashOptions{}))
 	reports, err := os.Create(wire.ReportFile)
 	check(err)
 
@@ -40,7 +37,7 @@ func Main(t *testing.T, p Program) {
 	s := newSearch(t, p, &request, func(r wire.Report) { check(json.NewEncoder(reports).Encode(r)) })
 	s.journal, err = openJournal()
 	check(err)
-	go s.watch(crash)
+	go s.watch()
 	s.explore()
 }
 
@@ -53,7 +50,7 @@ const (
 
 // watch keeps the real time, which the bubbles cannot see. It counts its own ticks for a step, so that a process that
 // was stopped or starved is not taken for stuck.
-func (s *search) watch(crash *os.File) {
+func (s *search) watch() {
 	began := time.Now()
 	for pulse, still := uint64(0), 0; still < stuckTicks; still++ {
 		time.Sleep(tick)
@@ -64,6 +61,6 @@ func (s *search) watch(crash *os.File) {
 		}
 	}
 
-	fmt.Fprintln(crash, "a step took over", tick*stuckTicks)
+	fmt.Fprintln(os.Stderr, "\nfatal error: a step took over", tick*stuckTicks)
 	os.Exit(1)
 }
