@@ -77,8 +77,10 @@ type tool struct {
 func fuzzTool(name, scratch string) tool {
 	return tool{name: "`cluster fuzz`", begins: "searching with", finds: "found after",
 		command: func(bug, seed int) *exec.Cmd {
-			args := []string{"fuzz", "--module", "./" + name, "--init", fmt.Sprintf("[%d]", bug), "--seed",
-				strconv.Itoa(seed), "--jobs", "1", "--duration", "0", "--json", "--out", filepath.Join(scratch, "fuzz")}
+			// The search would otherwise learn from the tests that it is compared with.
+			args := []string{"fuzz", "--no-unit-tests", "--module", "./" + name, "--init", fmt.Sprintf("[%d]", bug),
+				"--seed", strconv.Itoa(seed), "--jobs", "1", "--duration", "0", "--json",
+				"--out", filepath.Join(scratch, "fuzz")}
 			cmd := exec.Command(*cluster, slices.Concat(args, strings.Fields(*extra))...)
 
 			// The first search finds no compiled module, as after an edit.
