@@ -180,8 +180,11 @@ func TestEachCheckHasItsRows(t *testing.T) {
 				continue
 			}
 			for _, value := range spec.Values {
-				declared++
 				problem := sequence.Problem(strings.Trim(types.ExprString(value), `"`))
+				if problem == sequence.ProblemNativeOnly { // it judges nothing; see TestNativePhase
+					continue
+				}
+				declared++
 				if _, ok := checkTable[problem]; !ok {
 					t.Errorf("add the check %s to checkTable", problem)
 				}

@@ -125,10 +125,16 @@ func (j *judge) confirm(job *proposal.Job, f wire.Failure) error {
 		return isTrap && f.Key != f.Method || k == runner.NewKey(k.Problem, name, f.Method)
 	}
 
+	// The native search has run all calls on the release under test.
+	var upgrades []int
+	if job.App.First != job.App.Last {
+		upgrades = []int{0}
+	}
+
 	var shortest *sequence.Trace
 	for _, calls := range f.Sequences {
 		found := len(j.found)
-		if err := j.runSequence(1<<62, func() error { return j.play(job, calls, noUpgrade) }); err != nil {
+		if err := j.runSequence(1<<62, func() error { return j.play(job, calls, upgrades...) }); err != nil {
 			return err
 		}
 
@@ -187,7 +193,7 @@ func (j *judge) check(ctx context.Context, job *proposal.Job, calls []wire.Call,
 		if isTest {
 			j.AllowFullFuel()
 		}
-		err := j.play(job, calls, upgradeAt)
+		err := j.play(job, calls, upgradeAt, len(calls))
 		complete = err != runner.ErrCutShort
 		return err
 	})
@@ -204,19 +210,15 @@ func (j *judge) check(ctx context.Context, job *proposal.Job, calls []wire.Call,
 	return complete && !file.unreached, err
 }
 
-// noUpgrade makes play run all calls on the release under test, as the native search has.
-const noUpgrade = -1
-
-// play applies calls and a rest. It upgrades the program before the call with the index upgradeAt, and at the end.
-func (j *judge) play(job *proposal.Job, calls []wire.Call, upgradeAt int) error {
+// play applies calls and a rest. upgrades has the numbers of calls after which it upgrades the program.
+func (j *judge) play(job *proposal.Job, calls []wire.Call, upgrades ...int) error {
 	j.raised = j.raised[:0]
 	err := j.goTo(nil, j.base)
 	steps := job.StepsOf(j.Runner, calls)
 	j.Labels += len(steps)
 
 	for i := 0; i <= len(steps) && err == nil; i++ {
-		isOlder := j.ReleaseOf(j.Named(job.App.Name)) != job.App.Last
-		if upgradeAt == noUpgrade && i == 0 && isOlder || upgradeAt != noUpgrade && (i == upgradeAt || i == len(steps)) {
+		if slices.Contains(upgrades, i) {
 			err = j.upgrade(job.App)
 		}
 

@@ -69,7 +69,7 @@ func (s *Source) prepare(ctx context.Context, p *gopackage.Package) (err error) 
 		return err
 	}
 
-	recording, err := record.Tests(ctx, p, s.scratch, record.DefaultLimits)
+	recording, err := record.Tests(ctx, p, s.scratch)
 	if err != nil {
 		return err
 	}

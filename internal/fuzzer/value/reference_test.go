@@ -117,3 +117,23 @@ func TestOnlyTheLastRepetitionIsReferredTo(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestAdoptedCallsFollowTheModulesReplies(t *testing.T) {
+	for name, c := range map[string]struct{ first, native, module, arg, want string }{
+		"a long ID in a list": {first: `()`, native: `(vec { "native-id" })`, module: `(vec { "module-id" })`,
+			arg: `("native-id")`, want: `("module-id")`},
+		"a global counter": {first: `()`, native: `(501)`, module: `(1)`, arg: `(501, 2)`, want: `(1, 2)`},
+		"a list in another order": {first: `()`, native: `(vec { 1; 2 })`, module: `(vec { 2; 1 })`,
+			arg: `(1)`, want: `(1)`},
+		"the caller's own value": {first: `(7)`, native: `(7)`, module: `(8)`, arg: `(7)`, want: `(7)`},
+	} {
+		cache, issued, arg := Cache{}, Issued{}, message(t, c.arg)
+		cache.Adopt(issued, Call{Label: 1, Arg: message(t, c.first), Reply: message(t, c.native)})
+		references := cache.Adopt(issued, Call{Label: 2, Arg: arg})
+
+		got := cache.Resolve(callsOf(t, []string{c.first, c.module}), arg, references)
+		if !bytes.Equal(got, message(t, c.want)) {
+			t.Errorf("%s: the references %v give %q, want %s", name, references, got, c.want)
+		}
+	}
+}
