@@ -297,7 +297,8 @@ func TestLimits(t *testing.T) {
 
 		result, err := Run(t.Context(), c)
 		facility.Require(t, err, facility.Sandbox)
-		if result != want || strings.Contains(output.String(), "PASSWORD") {
+		isTooLarge := strings.Contains(output.String(), "file too large")
+		if result != want || isTooLarge != (action == "fill a file") || strings.Contains(output.String(), "PASSWORD") {
 			t.Errorf("%s: %+v with the output %q, want %+v", action, result, &output, want)
 		}
 	}

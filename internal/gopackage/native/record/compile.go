@@ -95,6 +95,25 @@ func (s *testSource) removeErrors(output string, wholeFiles bool) (removed bool)
 	return removed
 }
 
+// stackPosition matches a line of a test file in a stack trace.
+var stackPosition = regexp.MustCompile(`(?m)^\t(.*_test\.go:\d+)`)
+
+// removeSetup removes what may have kept the tests from starting, and reports whether there was anything. output is
+// that of their process.
+func (s *testSource) removeSetup(output []byte) bool {
+	if stack := stackPosition.FindAllSubmatch(output, -1); stack != nil {
+		return s.removeErrors(string(stack[len(stack)-1][1]), false)
+	}
+
+	named := func(name string) func(ast.Node) bool {
+		return func(n ast.Node) bool {
+			d, ok := n.(*ast.FuncDecl)
+			return ok && d.Recv == nil && d.Name.Name == name
+		}
+	}
+	return s.removeAll(named("TestMain")) || s.removeAll(named("init"))
+}
+
 // removeAll removes the functions and specs that match from all files, and reports whether there were any.
 func (s *testSource) removeAll(matches func(ast.Node) bool) (removed bool) {
 	for _, path := range s.paths {

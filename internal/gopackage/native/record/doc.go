@@ -3,7 +3,7 @@
 //
 //	source ─▶ a call of package tap in each method (instrument.go) ─▶ test binary, without what does not compile
 //	                                                                   │  (compile.go)
-//	sequences (sequences.go) ◀── a log of calls ◀── one process for each test, in the sandbox
+//	sequences (sequences.go) ◀── a log of calls ◀── one process for each test, in the sandbox (run.go)
 //
 // # Invariants
 //

@@ -26,6 +26,7 @@ type Store[T any] struct{ Now func() time.Time }
 func (s *Store[T]) Put(key T) error {
 	if s.Now != nil { s.Now() }
 	s.Get(context.TODO(), "inner")
+	if any(key) == "panic" { panic(key) }
 	if any(key) == "bad" { return errors.New("no") }
 	return nil
 }
@@ -57,7 +58,13 @@ func TestClock(t *testing.T) {
 	a.Get(nil, "before"); a.Put("early"); a.Put("late")
 }
 func TestFile(t *testing.T) { key, _ := os.ReadFile("testdata/key"); New().Put(string(key) + os.Getenv("PASSWORD")) }
-func TestCrash(t *testing.T) { New().Put("crash"); panic(1) }
+func TestCrash(t *testing.T) {
+	t.Run("a (+)", func(t *testing.T) { t.Parallel(); New().Put("panic") })
+	t.Run("b/c", func(t *testing.T) { os.Exit(1) })
+	t.Run("d", func(t *testing.T) { New().Put("sibling"); New().Put("\xff") })
+}
+var server = func() int { panic("no network") }()
+func TestServer(t *testing.T) { t.Log(server) }
 func TestHang(t *testing.T) { New().Put("hang"); time.Sleep(time.Hour) }
 func TestEndless(t *testing.T) { for { New().Put("endless") } }
 func TestSocket(t *testing.T) {
@@ -119,14 +126,15 @@ func TestABadTestCostsOnlyItsOwnCalls(t *testing.T) {
 	for _, calls := range r.Sequences {
 		got = append(got, describe(calls))
 	}
-	want := []string{"get(before), put(early), put(late) after 1h0m0s", "put(crash)", "put(endless)", "put(external)",
-		"put(from a file)", "put(hang)", "put(socket)", "put(a), put(bad) fails", "put(embedded)", "put(b), get(b)"}
+	want := []string{"get(before), put(early), put(late) after 1h0m0s", "put(sibling)", "put(endless)", "put(external)",
+		"put(from a file)", "put(hang)", "put(socket)", "put(a), put(bad) fails", "put(embedded)",
+		"put(panic) fails", "put(b), get(b)"}
 	if !slices.Equal(got, want) {
 		t.Errorf("recorded\n%q, want\n%q", got, want)
 	}
 
 	for _, want := range []string{"some tests do not compile (", "TestCrash failed", "TestHang did not end in time",
-		"TestSocket may not open a socket", "without their TestMain"} {
+		"TestSocket may not open a socket", "such as TestMain", "TestEndless makes more calls", "invalid UTF-8"} {
 		if !strings.Contains(strings.Join(r.Problems, "\n"), want) {
 			t.Errorf("the problems %q lack %q", r.Problems, want)
 		}
@@ -139,8 +147,8 @@ func TestLargeTestsLeaveRoomForSmallOnes(t *testing.T) {
 	for i := range 2 * maxCalls {
 		large = append(large, wire.Call{Method: "large", Arg: fmt.Append(nil, i), Instance: i / 10})
 	}
-	r.add(large)
-	r.add([]wire.Call{{Method: "small"}})
+	r.add("large", large)
+	r.add("small", []wire.Call{{Method: "small"}})
 	r.choose()
 
 	if calls := len(slices.Concat(r.Sequences...)); calls > maxCalls || r.Sequences[1][0].Method != "small" {

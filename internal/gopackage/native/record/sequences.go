@@ -9,20 +9,37 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
 )
 
-const (
-	// maxLength limits the calls of a sequence.
-	maxLength = 300
-	// maxCalls and maxBytes limit a Recording.
-	maxCalls, maxBytes = 10_000, 8 << 20
-)
+// maxCalls and maxBytes limit a Recording.
+const maxCalls, maxBytes = 10_000, 8 << 20
 
-// add splits the log of one test into sequences.
-func (r *recorder) add(log []wire.Call) {
+// add splits the logs of one test's processes into sequences.
+func (r *recorder) add(test string, logs ...[]wire.Call) {
 	var sequences [][]wire.Call
+	unfit := false
+	for _, log := range logs {
+		for _, c := range log {
+			r.Called[c.Method] = r.Called[c.Method] || !c.Failed
+			unfit = unfit || c.Unfit
+		}
+		sequences = append(sequences, split(log)...)
+	}
+
+	if unfit {
+		r.problem("%s has an argument that is over 16 KiB or that no message can carry, such as invalid UTF-8", test)
+	}
+	if len(sequences) > 0 {
+		r.Tests++
+		r.logs = append(r.logs, sequences)
+	}
+}
+
+// split returns the calls on each state.
+func split(log []wire.Call) (sequences [][]wire.Call) {
 	index := map[int]int{}
 	for _, c := range log {
-		r.Called[c.Method] = r.Called[c.Method] || !c.Failed
-
+		if c.Unfit {
+			continue
+		}
 		i, known := index[c.Instance]
 		if !known {
 			i = len(sequences)
@@ -31,15 +48,11 @@ func (r *recorder) add(log []wire.Call) {
 		}
 		sequences[i] = append(sequences[i], c)
 	}
-	if len(sequences) == 0 {
-		return
-	}
 
 	for _, calls := range sequences {
 		useOneClock(calls)
 	}
-	r.Tests++
-	r.logs = append(r.logs, sequences)
+	return sequences
 }
 
 // useOneClock gives a call that has not read the injected clock the time of the last one that has, or of the first.
@@ -61,18 +74,17 @@ func (r *recorder) choose() {
 	for len(r.logs) > 0 {
 		for i, log := range r.logs {
 			r.logs[i] = log[1:]
-			sequence := log[0][:min(len(log[0]), maxLength)]
+			sequence := log[0]
 			key, size := summarize(sequence)
 
 			switch {
 			case seen[key]:
 			case calls+len(sequence) > maxCalls || bytes+size > maxBytes:
-				dropped += len(log[0])
+				dropped += len(sequence)
 			default:
 				seen[key] = true
 				calls += len(sequence)
 				bytes += size
-				dropped += len(log[0]) - len(sequence)
 				r.Sequences = append(r.Sequences, sequence)
 			}
 		}

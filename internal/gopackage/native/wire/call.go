@@ -9,14 +9,16 @@ type Call struct {
 	// Arg and Reply are Candid messages without their headers. Reply is empty if the call has not returned, or if
 	// the reply is longer than MaxMessageBytes.
 	Arg, Reply []byte
-	// Failed is set if it has returned an error.
-	Failed bool
+	// Failed is set if it has returned an error, or has Panicked in a test.
+	Failed, Panicked bool
 	// Time is that of the program's clock at a recorded call, in nanoseconds since 1970. For a wait it is the duration.
 	Time int64
 
 	// Instance numbers the states of one test. Injected is set if Time comes from a clock that a test can replace.
 	Instance int
 	Injected bool
+	// Unfit is set if no message can carry the argument of a recorded call.
+	Unfit bool
 
 	// Verbatim is set if the call is a test's own, at its place in that test.
 	Verbatim bool
@@ -30,7 +32,7 @@ const MaxMessageBytes = 16 << 10
 // Append appends the call to a log. A search logs every step, for which JSON would be too slow.
 func (c *Call) Append(log []byte) []byte {
 	flags := uint64(1) // a zero ends the log
-	for i, set := range [...]bool{c.Failed, c.Injected, c.Verbatim} {
+	for i, set := range [...]bool{c.Failed, c.Injected, c.Verbatim, c.Panicked, c.Unfit} {
 		if set {
 			flags |= 2 << i
 		}
@@ -64,6 +66,7 @@ func ParseLog(log []byte) (calls []Call) {
 
 		flags := numbers[0]
 		calls = append(calls, Call{Failed: flags&2 != 0, Injected: flags&4 != 0, Verbatim: flags&8 != 0,
+			Panicked: flags&16 != 0, Unfit: flags&32 != 0,
 			Time: int64(numbers[1]), Instance: int(numbers[2]), Fixed: int(numbers[3]),
 			Method: string(texts[0]), Arg: texts[1], Reply: texts[2]})
 	}

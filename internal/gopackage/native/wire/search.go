@@ -116,6 +116,9 @@ type Failure struct {
 	Sequences [][]Call
 }
 
+// OfProperty reports whether a property has failed, and not a call.
+func (f *Failure) OfProperty() bool { return f.Key == f.Method }
+
 // Sample is a generated sequence.
 type Sample struct {
 	// Feature identifies what its last call has reached, in all processes of a search. It is 0 for a random sample.

@@ -11,7 +11,7 @@ import (
 func TestACutLogKeepsItsWholeCalls(t *testing.T) {
 	calls := []Call{
 		{Method: "put", Arg: []byte{0, 1}, Reply: []byte{0}, Time: -5, Instance: 300, Injected: true, Fixed: 2},
-		{Method: "get", Arg: []byte{}, Reply: []byte{7}, Failed: true, Verbatim: true},
+		{Method: "get", Arg: []byte{}, Reply: []byte{7}, Failed: true, Verbatim: true, Panicked: true, Unfit: true},
 	}
 	first := len(calls[0].Append(nil))
 	log := calls[1].Append(calls[0].Append(nil))

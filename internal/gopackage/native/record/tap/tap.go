@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,13 +16,28 @@ import (
 // DirFile, in the folder of the process, has the directory of the package.
 const DirFile = "lockstep-dir"
 
-// MaxCalls ends a test, which may be a property test without an end.
-const MaxCalls = 2000
+const (
+	// maxStateCalls is the most calls that are logged for one state, and maxSameCalls the most for one of its methods.
+	// A loop that fills a state so leaves room for the calls after it.
+	maxStateCalls, maxSameCalls = 300, 100
+	// maxCalls ends a process, which may run a property test without an end.
+	maxCalls = 2000
+)
+
+// CutFile, in the folder of the process, is not empty if these limits have left out calls.
+const CutFile = "lockstep-cut"
+
+// tally names the calls of one method on a state, or all its calls if method is "".
+type tally struct {
+	instance int
+	method   string
+}
 
 var (
 	mu           sync.Mutex
 	log          *os.File
 	calls, total int
+	tallies      = map[tally]int{}
 	// running has the outermost call of each goroutine. Methods call each other, and a replay repeats those calls.
 	running = map[string]*wire.Call{}
 )
@@ -51,9 +67,12 @@ func Enter(receiver any, method string, args ...any) (leave func(results ...any)
 
 	fits := false
 	safely(func() { c.Arg, fits = wire.AppendValues(nil, valuesAt(args)) })
+	c.Unfit = !fits
 
 	return func(results ...any) {
-		if method != "" {
+		c.Panicked = isUnwinding()
+		c.Failed = c.Panicked
+		if method != "" && !c.Panicked {
 			safely(func() {
 				reply, err := wire.Reply(valuesAt(results))
 				c.Reply = reply
@@ -66,8 +85,20 @@ func Enter(receiver any, method string, args ...any) (leave func(results ...any)
 		delete(running, goroutine)
 		if receiver == nil {
 			instanceOf(valuesAt(results)[0])
-		} else if method != "" && fits {
+		} else if method != "" {
 			write(c)
+		}
+	}
+}
+
+// isUnwinding reports whether a panic, and not a return, runs the deferred function that calls it.
+func isUnwinding() bool {
+	var stack [4]uintptr
+	frames := runtime.CallersFrames(stack[:runtime.Callers(3, stack[:])])
+	for {
+		f, more := frames.Next()
+		if !more || !strings.Contains(f.Function, ".deferwrap") {
+			return f.Function == "runtime.gopanic"
 		}
 	}
 }
@@ -99,13 +130,26 @@ func Clock(now time.Time) time.Time {
 
 // write logs a call at once, since the test may crash or hang later.
 func write(c *wire.Call) {
+	ofState, ofMethod := tally{instance: c.Instance}, tally{c.Instance, c.Method}
+	if tallies[ofState] == maxStateCalls || tallies[ofMethod] == maxSameCalls {
+		noteCut()
+		return
+	}
+	tallies[ofState]++
+	tallies[ofMethod]++
+
 	n, err := log.Write(c.Append(nil))
 	calls++
 	total += n
-	if err != nil || calls == MaxCalls || total >= wire.MaxLogBytes {
+	if err != nil || calls == maxCalls || total >= wire.MaxLogBytes {
+		noteCut()
 		os.Exit(0)
 	}
 }
+
+var noteCut = sync.OnceFunc(func() {
+	_ = os.WriteFile(filepath.Join(filepath.Dir(log.Name()), CutFile), []byte("cut"), 0o600) // it only adds a note
+})
 
 // safely keeps a panic of the user's MarshalText from the test, which has not called that.
 func safely(encode func()) {

@@ -1,0 +1,163 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/record/tap"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
+)
+
+const (
+	// A process is killed after testTime, and no further one of a package begins after packageTime.
+	testTime, packageTime = 5 * time.Second, time.Minute
+	// concurrency is the number of tests at a time. Slow tests mostly wait, so it does not depend on the CPUs.
+	concurrency = 4
+	// maxReadBytes limits the logs of one package, which are in memory until choose has run.
+	maxReadBytes = 64 << 20
+	// maxProcesses limits those of one test, and maxSkipBytes their argument, which the kernel limits too.
+	maxProcesses, maxSkipBytes = 8, 64 << 10
+)
+
+// process is a run of the test binary that has ended.
+type process struct {
+	native.Exit
+	output []byte
+}
+
+func (s *testSource) run(ctx context.Context, args ...string) (p process, err error) {
+	if _, missing := os.Stat(s.build.Binary); missing != nil { // no test file is left
+		p.Succeeded = true
+		return p, nil
+	}
+
+	var output native.TailBuffer
+	p.Exit, err = native.Process{Binary: s.build.Binary, Args: args, Timeout: testTime, Output: &output,
+		Inputs:  map[string][]byte{tap.DirFile: []byte(s.build.Dir)},
+		Outputs: map[string]int64{wire.LogFile: wire.MaxLogBytes, tap.CutFile: 1}}.Run(ctx)
+	p.output = output.Bytes
+	return p, err
+}
+
+var (
+	// testName matches a line of -test.list, but no benchmark. A fuzz test runs its seed corpus.
+	testName = regexp.MustCompile(`(?m)^(Test|Example|Fuzz)[\pL\pN_]*$`)
+	// testEvent and lastLine match lines of -test.v.
+	testEvent = regexp.MustCompile(`=== (RUN|PAUSE|CONT) +(\S+/\S+)\n`)
+	lastLine  = regexp.MustCompile(`(?m)^(PASS|FAIL)$`)
+)
+
+// testNames returns the tests that the process has listed. The package and its external tests may use the same name.
+func (p process) testNames() []string {
+	names := testName.FindAllString(string(p.output), -1)
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// subtests returns the innermost subtests that the process has run, in that order.
+func (p process) subtests() (names []string) {
+	for _, event := range testEvent.FindAllStringSubmatch(string(p.output), -1) {
+		name := event[2]
+		if n := len(names); n > 0 && strings.HasPrefix(name+"/", names[n-1]+"/") {
+			names = names[:n-1] // its parent, or itself before a pause
+		}
+		if event[1] != "PAUSE" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// allowance is what the tests of one package have used.
+type allowance struct {
+	began time.Time
+	read  atomic.Int64
+}
+
+func (a *allowance) isSpent() bool {
+	return a.read.Load() > maxReadBytes || time.Since(a.began) > packageTime
+}
+
+// outcome is that of one test function.
+type outcome struct {
+	// logs has the calls of each of its processes.
+	logs [][]wire.Call
+	// problem ends a sentence about the test, or is "".
+	problem string
+}
+
+// runAll runs each test in a process of its own, so that none can end another or change its package variables.
+func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) error {
+	a := &allowance{began: time.Now()}
+	outcomes, started := make([]outcome, len(names)), 0
+
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(concurrency)
+	for ; started < len(names) && !a.isSpent() && ctx.Err() == nil; started++ {
+		name, o := names[started], &outcomes[started]
+		group.Go(func() (err error) {
+			*o, err = s.runTest(ctx, name, a)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+
+	if started < len(names) {
+		r.problem("%d of %d tests did not run within the limits", len(names)-started, len(names))
+	}
+	for i, o := range outcomes[:started] {
+		if o.problem != "" {
+			r.problem("%s %s", names[i], o.problem)
+		}
+		r.add(names[i], o.logs...)
+	}
+	return nil
+}
+
+// runTest runs one test function. That may be a whole suite, so if a subtest ends the process, it runs the others again.
+func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o outcome, _ error) {
+	skip := ""
+	for {
+		// With one subtest at a time, the last that has begun is the one that was running.
+		p, err := s.run(ctx, "-test.run=^"+name+"$", "-test.skip="+skip, "-test.v", "-test.parallel=1")
+		if err != nil {
+			return o, err
+		}
+		a.read.Add(int64(len(p.Files[wire.LogFile])))
+		o.logs = append(o.logs, wire.ParseLog(p.Files[wire.LogFile]))
+
+		isCut := len(p.Files[tap.CutFile]) > 0
+		o.problem = cmp.Or(o.problem, p.Failure())
+		if isCut {
+			o.problem = cmp.Or(o.problem, "makes more calls than are kept")
+		}
+
+		subtests := p.subtests()
+		if lastLine.Match(p.output) || len(subtests) == 0 {
+			return o, nil
+		}
+
+		// Later subtests may build on earlier ones. But those must go too if they reach a limit together.
+		if reachedAgain := len(o.logs) > 1 && (p.TimedOut || isCut); !reachedAgain {
+			subtests = subtests[len(subtests)-1:]
+		}
+		for _, subtest := range subtests {
+			pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(subtest), "/", "$/^") + "$"
+			skip = strings.TrimPrefix(skip+"|"+pattern, "|")
+		}
+		if len(o.logs) == maxProcesses || len(skip) > maxSkipBytes || a.isSpent() {
+			return o, nil
+		}
+	}
+}
