@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"regexp"
 	"time"
 
@@ -26,7 +27,7 @@ const (
 	maxReportBytes = 128 << 20
 )
 
-// Run runs one process.
+// Run runs one process. With an error, the result has what that has reported before.
 func (b Binary) Run(ctx context.Context, r *wire.Request) (result Result, _ error) {
 	request, err := json.Marshal(r)
 	if err != nil {
@@ -44,9 +45,12 @@ func (b Binary) Run(ctx context.Context, r *wire.Request) (result Result, _ erro
 
 	for d := json.NewDecoder(bytes.NewReader(exit.Files[wire.ReportFile])); !result.Ended; {
 		var next wire.Report
-		if d.Decode(&next) != nil {
+		switch err := d.Decode(&next); {
+		case err != nil && exit.TimedOut: // no one step is to blame
+			return result, errors.New("the program is too slow")
+		case err != nil:
 			result.Crash = crashOf(exit, output.Bytes)
-			break
+			return result, nil
 		}
 		result.add(next)
 	}

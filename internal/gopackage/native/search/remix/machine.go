@@ -23,9 +23,9 @@ type step struct {
 	at         int64
 	arg, reply value
 	ok         bool
-	// verbatim and fixed are as in wire.Call.
-	verbatim bool
-	fixed    int
+	// The rest is as in wire.Call.
+	verbatim, panicked bool
+	fixed              int
 }
 
 func (c *step) isRefused() bool { return c.method != nil && !c.ok }
@@ -55,6 +55,8 @@ type machine struct {
 	// steps counts those of all sequences. pulse changes whenever the user's code returns, for the watchdog.
 	steps uint64
 	pulse atomic.Uint64
+	// waiting is set during a wait, and slowWaits while those have taken most of the real time, as with a ticker.
+	waiting, slowWaits atomic.Bool
 
 	// The rest describes the current sequence.
 	state reflect.Value
@@ -116,7 +118,9 @@ func (m *machine) install() {
 	m.settle()
 
 	for _, c := range m.Workload {
-		_, _ = m.functions[c.Method].call(m.state, c.Arg) // the module rejects an invalid argument too
+		// The module goes on after an invalid argument or a panic too.
+		m.guard(c.Method, func() { _, _ = m.functions[c.Method].call(m.state, c.Arg) })
+		m.failure = nil
 		m.settle()
 	}
 }
@@ -140,7 +144,9 @@ func (m *machine) wait(d time.Duration) *step {
 	m.trace = append(m.trace, c)
 	m.journal.add(&wire.Call{Time: int64(d)})
 	m.running = ""
+	m.waiting.Store(true)
 	time.Sleep(d)
+	m.waiting.Store(false)
 	m.settle()
 	m.check(m.Invariants)
 	return c

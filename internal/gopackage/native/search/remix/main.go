@@ -51,11 +51,18 @@ const (
 // watch keeps the real time, which the bubbles cannot see. It counts its own ticks for a step, so that a process that
 // was stopped or starved is not taken for stuck.
 func (s *search) watch() {
-	began := time.Now()
+	began, ticks, inWaits := time.Now(), 0, 0
 	for pulse, still := uint64(0), 0; still < stuckTicks; still++ {
 		time.Sleep(tick)
 		s.expired.Store(time.Since(began) > s.Duration)
 		s.overdue.Store(time.Since(began) > s.Duration+graceTime)
+
+		ticks++
+		if s.waiting.Load() {
+			inWaits++
+		}
+		s.slowWaits.Store(inWaits > 2+ticks/2)
+
 		if now := s.pulse.Load(); now != pulse {
 			pulse, still = now, 0
 		}

@@ -8,7 +8,10 @@ import (
 
 // replay repeats a step of another sequence in this one. It returns the new step, or nil if there is none.
 func (s *search) replay(old *step) *step {
-	if old.method == nil {
+	switch {
+	case old.panicked || s.overdue.Load(): // a replica would undo that call, and go on
+		return nil
+	case old.method == nil:
 		return s.wait(old.wait)
 	}
 

@@ -112,7 +112,8 @@ func (s *search) imported(calls []wire.Call) (test []*step) {
 		m := s.methods[i]
 		if arg, fits := m.args.decode(c.Arg); fits {
 			reply, _ := m.results.decode(c.Reply)
-			test = append(test, &step{method: m, at: c.Time, arg: arg, reply: reply, ok: !c.Failed, verbatim: true})
+			test = append(test, &step{method: m, at: c.Time, arg: arg, reply: reply, ok: !c.Failed,
+				verbatim: true, panicked: c.Panicked})
 			s.fix(test[len(test)-1])
 		}
 	}
@@ -154,7 +155,7 @@ func (s *search) propose() {
 		return
 	}
 	s.KnownPanics = append(s.KnownPanics, f.Key)
-	s.stopped = s.StopAtPanic || s.isProperty(f.Method)
+	s.stopped = s.StopAtPanic || f.OfProperty()
 
 	// If package variables matter, only the whole sequence may fail in a new process.
 	f.Sequences = [][]wire.Call{exported(s.shorten(trace, f.Key)), exported(trace)}

@@ -203,3 +203,19 @@ func TestVariationsKeepTheirType(t *testing.T) {
 		}
 	}
 }
+
+func TestATestIsProposedWholeDespiteAPanic(t *testing.T) {
+	for _, expected := range []bool{false, true} {
+		r := newRequest(t, "rent", "extend", "oldest")
+		r.Steps = 1
+		r.Workload = []wire.Call{{Method: "oldest"}}
+		first := wire.Call{Method: "oldest", Time: fakeTime.UnixNano(), Failed: expected, Panicked: expected}
+		r.Tests[0] = slices.Insert(r.Tests[0], 0, first)
+
+		reports, _ := explored(t, r)
+		test := reports[slices.IndexFunc(reports, func(r wire.Report) bool { return r.Tests != nil })].Tests[0]
+		if last := test[len(test)-1]; last.Method != "extend" || last.Failed {
+			t.Errorf("the test has become %+v", test)
+		}
+	}
+}

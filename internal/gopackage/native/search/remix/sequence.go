@@ -96,7 +96,7 @@ func (s *search) begin(steps []*step) {
 
 // move adds a wait or a call. It often insists on a call that is refused.
 func (s *search) move() {
-	if s.percent(s.style.waits) {
+	if s.percent(s.style.waits) && !s.slowWaits.Load() {
 		s.wait(s.waitTime())
 		return
 	}

@@ -44,6 +44,8 @@ func (s *search) align(recorded []*step) (test, replayed []*step, diverged int) 
 		s.run(func() {
 			for _, old := range moved {
 				switch c := s.replay(old); {
+				case old.panicked:
+					different--
 				case c == nil || old.method == nil:
 				case c.ok == old.ok:
 					different--
@@ -56,6 +58,9 @@ func (s *search) align(recorded []*step) (test, replayed []*step, diverged int) 
 		if different < fewest {
 			fewest = different
 			test, replayed, diverged = moved, s.trace, refused
+			if s.isOver() { // the module must still get the rest
+				replayed = moved
+			}
 		}
 		s.propose()
 		if fewest == 0 || s.stopped {
