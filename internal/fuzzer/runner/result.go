@@ -254,7 +254,8 @@ const maxRefusalBytes = 2000
 
 // Describe converts a failure to its exported form.
 func (t *Target) Describe(f *Counterexample) *Failure {
-	s := &sequence.Sequence{Steps: sequence.Renumbered(f.Trace.Steps()), SelfCalls: t.Config.SelfCalls}
+	steps := t.afterSkippedUpgrades(sequence.Renumbered(f.Trace.Steps()))
+	s := &sequence.Sequence{Steps: steps, SelfCalls: t.Config.SelfCalls}
 	if slices.Contains(sequence.Warnings, f.Problem) {
 		s.FailOn = sequence.Set[sequence.Problem]{f.Problem}
 	}

@@ -30,6 +30,8 @@ type Target struct {
 	// Centers is the number of cost centers (see budget).
 	Centers int
 	created createdModules
+	// skippedUpgrades names the canisters whose old releases WithoutOldReleases has left out.
+	skippedUpgrades []string
 }
 
 // App is one canister of the application, with the versions of its module.

@@ -40,7 +40,22 @@ func NewCounterexample(k Key, subject, reason string, t *sequence.Trace) *Counte
 // WithoutOldReleases returns a target in which each canister begins with its module under test. It shares the methods
 // of t, and no canister may be restored.
 func (t *Target) WithoutOldReleases() *Target {
-	return t.withApps(func(a *App) { a.First = a.Last })
+	other := t.withApps(func(a *App) { a.First = a.Last })
+	for _, a := range t.Apps {
+		if a.First != a.Last {
+			other.skippedUpgrades = append(other.skippedUpgrades, a.Name)
+		}
+	}
+	return other
+}
+
+// afterSkippedUpgrades returns renumbered steps as they are saved. The user's replay begins with the old releases, which
+// may lack their methods.
+func (t *Target) afterSkippedUpgrades(steps []sequence.Step) (saved []sequence.Step) {
+	for i, name := range t.skippedUpgrades {
+		saved = append(saved, sequence.Step{Label: len(steps) + 1 + i, Action: sequence.Upgrade, Canister: name})
+	}
+	return append(saved, steps...)
 }
 
 // NewRunnerWith is like NewRunner, and installs the named canisters with one more variable.
