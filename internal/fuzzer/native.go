@@ -38,7 +38,7 @@ const (
 func (s *search) newNativePhase() *nativePhase {
 	n := &nativePhase{search: s}
 	for _, a := range s.target.Apps {
-		if dir := s.options.Packages[a.Name]; dir != "" && proposal.MayHaveTests(a, dir) {
+		if proposal.MayHaveTests(a.Canister, s.options.Packages[a.Name]) {
 			n.apps = append(n.apps, a)
 		}
 	}
@@ -91,6 +91,9 @@ func (n *nativePhase) takeTurn(ctx context.Context, length time.Duration) error 
 		}
 	}
 
+	// A slow program may overrun the turn, which must not cost the workers their share.
+	defer n.discount(time.Now().Add(max(length, 0)))
+
 	// A violation ends the processes of the other jobs.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -107,16 +110,19 @@ func (n *nativePhase) takeTurn(ctx context.Context, length time.Duration) error 
 	return group.Wait()
 }
 
+// discount takes the time since a moment off that of the search.
+func (n *nativePhase) discount(since time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.began = n.began.Add(max(time.Since(since), 0))
+}
+
 // open records the tests, and starts the judges. Like compiling, that takes none of the search's time.
 func (n *nativePhase) open(ctx context.Context) error {
 	n.opened = true
 	n.phase("recording the unit tests")
-	defer func(began time.Time) {
-		n.phase("")
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		n.began = n.began.Add(time.Since(began))
-	}(time.Now())
+	defer n.phase("")
+	defer n.discount(time.Now())
 
 	var ready []*proposal.Source
 	for _, a := range n.apps {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/proposal"
@@ -24,8 +25,14 @@ type judge struct {
 	nativeSteps uint64
 	sampleSteps map[*proposal.Job]int
 
-	// raised has the failures that have not ended the current sequence.
-	raised []runner.Key
+	// played counts the tests and remixed sequences so far.
+	played int
+	// deadline cuts the current sequence short. isNew is set if one of its successful calls has reached new code.
+	deadline time.Time
+	isNew    bool
+	// awaited is the find that it replays, or nil. isSeen is set once the module has failed in that way.
+	awaited *wire.Failure
+	isSeen  bool
 	// missed has the warnings of finds that did not replay.
 	missed []*runner.Counterexample
 }
@@ -40,8 +47,10 @@ const (
 	shortSample = 16
 	// leastReplayTime is the time of a turn for sequences in the module, however late the native search has ended.
 	leastReplayTime = time.Second
-	// twinsOvertime is how long twins may go on after a turn, to finish a sequence.
-	twinsOvertime = 5 * time.Second
+	// overtime is how long a sequence may go on after a turn, and confirmTime how long the replay of a find may take.
+	overtime, confirmTime = 5 * time.Second, 30 * time.Second
+	// An upgrade costs as much as a hundred calls. So of the sequences with nothing new, one in upgradeEvery gets any.
+	upgradeEvery = 8
 )
 
 func (s *search) newJudge(index int, sources []*proposal.Source) (*judge, error) {
@@ -65,8 +74,11 @@ func (s *search) newJudge(index int, sources []*proposal.Source) (*judge, error)
 	}
 
 	w.Warn = func(f *runner.Counterexample) {
-		j.raised = append(j.raised, f.Key)
+		j.isSeen = j.isSeen || j.awaited != nil && shows(f, j.awaited)
 		w.noteWarning(f)
+	}
+	w.Ended = func() bool {
+		return w.sequenceEnded() || j.isSeen || !j.deadline.IsZero() && time.Now().After(j.deadline)
 	}
 	return j, nil
 }
@@ -85,7 +97,8 @@ func (j *judge) takeTurn(ctx context.Context, length time.Duration) (err error) 
 	for _, job := range j.jobs {
 		// Natively there are only properties and panics. All other checks need the module.
 		end, native := time.Now().Add(length), length*3/4
-		if job.App.Properties.Len() == 0 || slices.ContainsFunc(j.Config.FailOn, sequence.Problem.NeedsTwins) {
+		hasTwins := slices.ContainsFunc(j.Config.FailOn, sequence.Problem.NeedsTwins)
+		if hasTwins || job.App.Properties.Len() == 0 || job.IsBehind() {
 			native = length / 4
 		}
 
@@ -117,32 +130,25 @@ func (j *judge) searchNatively(ctx context.Context, job *proposal.Job, until tim
 // confirm replays a native find, with the real fuel limits. If the module does not fail, it keeps a warning.
 func (j *judge) confirm(job *proposal.Job, f wire.Failure) error {
 	j.Bounded = false
-	defer func() { j.Bounded = true }()
-
-	name := job.App.Name
-	isAlike := func(k runner.Key) bool {
-		isTrap := k.Problem == sequence.ProblemTrap || k.Problem == sequence.ProblemFuel
-		return isTrap && f.Key != f.Method || k == runner.NewKey(k.Problem, name, f.Method)
-	}
-
-	// The native search has run all calls on the release under test.
-	var upgrades []int
-	if job.App.First != job.App.Last {
-		upgrades = []int{0}
-	}
+	j.awaited = &f
+	j.deadline = time.Now().Add(confirmTime)
+	defer func() {
+		j.Bounded = true
+		j.awaited, j.isSeen = nil, false
+	}()
 
 	var shortest *sequence.Trace
 	for _, calls := range f.Sequences {
 		found := len(j.found)
-		if err := j.runSequence(1<<62, func() error { return j.play(job, calls, upgrades...) }); err != nil {
+		if _, err := j.play(job, calls, toLastRelease(job.App)...); err != nil {
 			return err
 		}
 
 		// Another violation may have ended the sequence. It will not end the next.
 		switch {
-		case j.done() || len(j.found) > found && !isAlike(j.found[found].Key):
+		case j.done() || len(j.found) > found && !shows(j.found[found].Counterexample, &f):
 			return nil
-		case len(j.found) > found || slices.ContainsFunc(j.raised, isAlike):
+		case len(j.found) > found || j.isSeen:
 			job.Settle(f, true)
 			return nil
 		case shortest == nil:
@@ -154,15 +160,31 @@ func (j *judge) confirm(job *proposal.Job, f wire.Failure) error {
 	if shortest != nil && shortest.Action == sequence.Rest {
 		shortest = shortest.Before
 	}
+	if time.Now().After(j.deadline) {
+		f.Reason = "its replay took too long. Natively it " + f.Reason
+	}
 	if f.Method != "" { // waits are known to differ, and the job has a note for them
 		j.missed = append(j.missed, job.App.NativeOnly(f.Method, f.Reason, shortest))
 	}
 	return nil
 }
 
+// shows reports whether a failure in the module is that of a native find.
+func shows(f *runner.Counterexample, find *wire.Failure) bool {
+	switch f.Problem {
+	case sequence.ProblemInvariant, sequence.ProblemAtRest:
+		return f.Key == runner.NewKey(f.Problem, f.Canister(), find.Method)
+	case sequence.ProblemTrap, sequence.ProblemFuel:
+		// The name of a kind of command begins with that of its method.
+		return f.Trace != nil && strings.HasPrefix(f.Trace.Method+" ", find.Method+" ")
+	}
+	return false
+}
+
 // replayProposals runs tests and remixed sequences under all checks, until the given time.
 func (j *judge) replayProposals(ctx context.Context, job *proposal.Job, until time.Time) error {
-	ctx, cancel := context.WithDeadline(ctx, until.Add(twinsOvertime))
+	j.deadline = until.Add(overtime)
+	ctx, cancel := context.WithDeadline(ctx, j.deadline)
 	defer cancel()
 
 	for time.Now().Before(until) && !j.done() {
@@ -185,18 +207,9 @@ func (j *judge) replayProposals(ctx context.Context, job *proposal.Job, until ti
 	return nil
 }
 
-// check runs one sequence with upgrades, and on the twins. It reports whether all checks have reached its end.
-func (j *judge) check(ctx context.Context, job *proposal.Job, calls []wire.Call, isTest bool) (complete bool, _ error) {
-	// Later calls should meet the upgraded state, which should not be empty.
-	upgradeAt := len(calls) - j.generator.IntN(len(calls)/2+1)
-	err := j.runSequence(10*seedWork, func() error {
-		if isTest {
-			j.AllowFullFuel()
-		}
-		err := j.play(job, calls, upgradeAt, len(calls))
-		complete = err != runner.ErrCutShort
-		return err
-	})
+// check runs one sequence as it is, on the twins, and with upgrades. It reports whether all have reached its end.
+func (j *judge) check(ctx context.Context, job *proposal.Job, calls []wire.Call, isTest bool) (bool, error) {
+	complete, err := j.play(job, calls, toLastRelease(job.App)...)
 
 	file := &corpusFile{generated: true, saved: &sequence.Sequence{Steps: j.Encoded(j.Trace.Steps())}}
 	for _, problem := range []sequence.Problem{sequence.ProblemNondeterminism, sequence.ProblemSnapshots} {
@@ -204,62 +217,19 @@ func (j *judge) check(ctx context.Context, job *proposal.Job, calls []wire.Call,
 			err = j.judgeFile(ctx, file, onTwins(problem))
 		}
 	}
-	if err == nil {
+	if err == nil && ctx.Err() == nil {
 		err = j.twins.follow()
 	}
-	return complete && !file.unreached, err
-}
+	complete = complete && !file.unreached && file.unrunnable == ""
 
-// play applies calls and a rest. upgrades has the numbers of calls after which it upgrades the program.
-func (j *judge) play(job *proposal.Job, calls []wire.Call, upgrades ...int) error {
-	j.raised = j.raised[:0]
-	err := j.goTo(nil, j.base)
-	steps := job.StepsOf(j.Runner, calls)
-	j.Labels += len(steps)
-
-	for i := 0; i <= len(steps) && err == nil; i++ {
-		if slices.Contains(upgrades, i) {
-			err = j.upgrade(job.App)
-		}
-
-		switch {
-		case err != nil:
-		case i == len(steps):
-			err = j.apply(sequence.Step{Action: sequence.Rest})
-		case calls[i].Verbatim:
-			err = j.uncounted(func() error { return j.apply(steps[i]) })
-		default:
-			err = j.apply(steps[i])
-		}
+	j.played++
+	hasOld := job.App.First != job.App.Last
+	isDue := j.isNew || j.played%upgradeEvery == 0 || j.Config.FailOn.Has(sequence.ProblemState)
+	if err != nil || !hasOld && (!isDue || j.Config.Off.Has(sequence.FaultUpgrades)) {
+		return complete, err
 	}
-	return err
-}
 
-func (j *judge) upgrade(a *runner.App) error {
-	if c := j.Named(a.Name); c == nil || !j.ShouldUpgrade(a, c) {
-		return nil
-	}
-	j.RetryFullFuel = true
-	j.AllowFullFuel()
-	return j.apply(sequence.Step{Action: sequence.Upgrade, Canister: a.Name})
-}
-
-// apply is like worker.step. But its entry is saved only if no other worker has reached its code, since a judge has not
-// run the files that the corpus folder has already.
-func (j *judge) apply(s sequence.Step) error {
-	entries, edges := len(j.corpus), j.search.coverage.count()
-	err := j.step(s)
-	if len(j.corpus) > entries {
-		e := j.corpus[entries]
-		e.seeded = j.search.coverage.count() == edges
-		e.after, e.beforeCall = nil, nil // no strategy resumes there
-	}
-	return err
-}
-
-// uncounted applies steps whose calls do not count as the search's.
-func (j *judge) uncounted(apply func() error) error {
-	j.Stats, j.verbatim = j.verbatim, j.Stats
-	defer func() { j.Stats, j.verbatim = j.verbatim, j.Stats }()
-	return apply()
+	// Later calls should meet the upgraded state, which should not be empty.
+	upgraded, err := j.play(job, calls, len(calls)-j.generator.IntN(len(calls)/2+1), len(calls))
+	return complete && upgraded, err
 }

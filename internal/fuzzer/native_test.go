@@ -1,6 +1,7 @@
 package fuzzer
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -93,7 +94,20 @@ func (v vouchers) testNativeOnly(t *testing.T) {
 }
 
 func (v vouchers) testTwins(t *testing.T) {
-	r := resultOf(t, v.target(t, "restore", sequence.ProblemSnapshots))
+	// The sequences begin on an old release that lacks their first call.
+	target := v.target(t, "restore", sequence.ProblemSnapshots)
+	k := &target.Config.Canisters[0]
+	old, err := workload.ParseModule("app", bytes.ReplaceAll(v.Wasm, []byte("update_issue"), []byte("update_other")))
+	if err == nil {
+		old.Arg, old.Updates = k.Arg, slices.DeleteFunc(old.Updates, metadata.IsForTwins)
+		k.Old = &old
+		target.Target, err = runner.NewTarget(target.Config)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	r := resultOf(t, target)
 	wantVerdict(t, r, runner.Violation, "Restore")
 }
 
@@ -129,6 +143,7 @@ func (v vouchers) testCorrect(t *testing.T) {
 
 func (v vouchers) testVerbatim(t *testing.T) {
 	target := v.target(t, "")
+	target.Config.Off = sequence.Set[sequence.Fault]{sequence.FaultTime}
 	s := newSearch(target.Target, target.options, Listener{})
 	var err error
 	if s.engine, err = target.NewEngine(true); err != nil {
@@ -141,12 +156,12 @@ func (v vouchers) testVerbatim(t *testing.T) {
 
 	j, key := s.native.judges[0], []byte("\x2bThe quick brown fox jumps over the lazy dog")
 	calls := []wire.Call{{Method: "issue", Arg: key, Verbatim: true}, {Method: "issue", Arg: key}}
-	err = j.runSequence(seedWork, func() error { return j.play(j.jobs[0], calls, 1, 2) })
+	_, err = j.play(j.jobs[0], append(calls, wire.Call{Time: int64(time.Hour)}), 1, 2)
 	s.native.join()
 
 	counted := j.Stats.Centers[target.Apps[0].Last.ByName["issue"].Center].Succeeded
-	upgrades := strings.Count(strings.Join(target.Lines(j.Trace.Steps()), "\n"), "upgrade app")
-	if err != nil || counted != 1 || upgrades != 2 {
-		t.Errorf("%d successes count, after %d upgrades; want 1 and 2: %v", counted, upgrades, err)
+	steps := strings.Join(target.Lines(j.Trace.Steps()), "\n")
+	if err != nil || counted != 1 || strings.Count(steps, "upgrade app") != 2 || strings.Contains(steps, "wait") {
+		t.Errorf("%d successes count, want 1, with two upgrades and no wait: %v\n%s", counted, err, steps)
 	}
 }

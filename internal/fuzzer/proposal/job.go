@@ -47,7 +47,19 @@ func (s *Source) NewJob(index, count int, start int64) *Job {
 		setbacks: map[string]int{}}
 	j.request.Start = start
 	j.request.ProposeTests = true
-	j.unchecked = len(j.share(s.request.Tests))
+
+	// A process replaces these by tests that it has moved to the module's clock, unless it cannot start.
+	for _, recorded := range j.share(s.request.Tests) {
+		var calls []wire.Call
+		for _, c := range recorded {
+			if slices.ContainsFunc(s.request.Methods, func(m wire.Method) bool { return m.Name == c.Method }) {
+				c.Verbatim = true
+				calls = append(calls, c)
+			}
+		}
+		j.tests = append(j.tests, calls)
+	}
+	j.unchecked = len(j.tests)
 	return j
 }
 
@@ -65,15 +77,12 @@ func (j *Job) Ended() bool { return j.ended }
 func (j *Job) Search(ctx context.Context, seed, steps uint64, d time.Duration) []wire.Failure {
 	j.request.Seed, j.request.Steps, j.request.Duration = seed, steps, d
 	result, err := j.binary.Run(ctx, &j.request)
-	if err != nil {
-		if ctx.Err() == nil {
-			j.end("it could not run: %v", err)
-		}
-		return nil
-	}
-
 	j.Steps += result.Steps
 	j.ended = result.Ended && result.Steps == 0 && len(result.Failures) == 0 // no test calls a method that is left
+	if err != nil && ctx.Err() == nil {
+		j.end("it could not go on: %v", err)
+	}
+
 	if len(result.Samples) > 0 {
 		j.samples = result.Samples
 	}
@@ -130,6 +139,10 @@ func (j *Job) Settle(f wire.Failure, replayed bool) {
 		return
 	}
 
+	if !replayed && f.OfProperty() {
+		j.limit("it gave up %s after %d finds that did not replay", j.App.GoMethods[f.Method], maxMisses)
+	}
+
 	without := func(names []string) []string {
 		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == f.Key })
 	}
@@ -156,6 +169,9 @@ func (j *Job) Next(wantsSamples bool) (calls []wire.Call, isTest bool) {
 	calls, j.tests = j.tests[0], j.tests[1:]
 	return calls, true
 }
+
+// IsBehind reports whether tests are left over from an earlier process.
+func (j *Job) IsBehind() bool { return len(j.tests) > 0 && !j.request.ProposeTests }
 
 // Checked notes that all checks have reached the end of a test.
 func (j *Job) Checked() { j.unchecked-- }

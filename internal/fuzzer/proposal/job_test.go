@@ -13,9 +13,10 @@ import (
 )
 
 func newTestSource() *Source {
-	return &Source{App: &runner.App{Canister: new(runner.Canister)}, request: wire.Request{MaxWait: maxWait,
-		Methods: []wire.Method{{Name: "a"}, {Name: "b"}}, Invariants: []string{"one", "two"},
-		Tests: make([][]wire.Call, 3)}}
+	return &Source{App: &runner.App{Canister: new(runner.Canister)}, target: new(runner.Target),
+		request: wire.Request{MaxWait: maxWait,
+			Methods: []wire.Method{{Name: "a"}, {Name: "b"}}, Invariants: []string{"one", "two"},
+			Tests: make([][]wire.Call, 3)}}
 }
 
 func TestAJobAvoidsWhatCrashes(t *testing.T) {
@@ -92,5 +93,13 @@ func TestStatesThatANativeSearchCannotStartFrom(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want a reason with %s", err, want)
 		}
+	}
+}
+
+func TestTestsAreProposedWithoutAProcess(t *testing.T) {
+	s := newTestSource()
+	s.request.Tests[0] = []wire.Call{{Method: "restore"}, {Method: "a"}}
+	if calls, isTest := s.NewJob(0, 1, 0).Next(true); !isTest || len(calls) != 1 || !calls[0].Verbatim {
+		t.Errorf("the first proposal is %+v", calls)
 	}
 }

@@ -29,9 +29,12 @@ type Source struct {
 	off error
 }
 
-// MayHaveTests is a quick check for whether Open may return a Source.
-func MayHaveTests(a *runner.App, dir string) bool {
-	own, _ := metadata.ParseDeclarations(gostate.CustomSections(a.Wasm)[metadata.DeclarationsSection])
+// MayHaveTests is a quick check for whether Open may return a Source. dir is "" if k has no package.
+func MayHaveTests(k *runner.Canister, dir string) bool {
+	if dir == "" {
+		return false
+	}
+	own, _ := metadata.ParseDeclarations(gostate.CustomSections(k.Wasm)[metadata.DeclarationsSection])
 	return len(own) > 1 || len(gopackage.TestFiles(dir)) > 0
 }
 
@@ -48,6 +51,9 @@ func Open(ctx context.Context, t *runner.Target, a *runner.App, dir string) *Sou
 	})
 	if !hasTests {
 		return nil
+	}
+	if ctx.Err() != nil {
+		s.off = errors.New("the search was interrupted")
 	}
 	return s
 }
@@ -116,7 +122,9 @@ func (s *Source) Summary(jobs []*Job) runner.UnitTests {
 
 	for _, j := range jobs {
 		u.NativeSteps += j.Steps
-		u.Diverged = max(u.Diverged, j.diverged)
+		if len(s.target.Config.Calls) == 0 && s.request.MaxWait > 0 { // or else the user has asked for that
+			u.Diverged = max(u.Diverged, j.diverged)
+		}
 		u.Unchecked += j.unchecked
 		for _, limit := range j.limits {
 			if !slices.Contains(u.Limits, limit) {

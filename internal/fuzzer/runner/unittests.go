@@ -33,7 +33,7 @@ type UnitTests struct {
 }
 
 // shownClauses limits the problems in a note.
-const shownClauses = 5
+const shownClauses = 10
 
 // UnitTestNotes returns those of r.Notes that are about unit tests and the native search.
 func (r *Result) UnitTestNotes() (notes []wording.Text) {
@@ -67,6 +67,11 @@ func (r *Result) UnitTestNotes() (notes []wording.Text) {
 		note("The calls came from the unit tests and the native search, which a seed may not repeat. " +
 			"The saved sequence does.")
 	}
+	if slices.ContainsFunc(r.Warnings, func(f *Failure) bool { return f.Problem == sequence.ProblemNativeOnly }) {
+		note("A failure that occurs only natively may come from package variables that earlier sequences have " +
+			"changed, or from a query that writes. If it needs another order of a map, it is real: try --fail-on " +
+			"nondeterminism.")
+	}
 	return notes
 }
 
@@ -99,8 +104,8 @@ func clauses(list []string) string {
 	return strings.Join(shown, "; ")
 }
 
-// unitTestReservations returns what weakens a verdict that held, among the results of the native search.
-func (r *Result) unitTestReservations() (all []wording.Text) {
+// UnitTestReservations returns what weakens a verdict that held, among the results of the native search.
+func (r *Result) UnitTestReservations() (all []wording.Text) {
 	for _, f := range r.Warnings {
 		if f.Problem == sequence.ProblemNativeOnly {
 			all = append(all, wording.Format("%s failed in the native search only", f.SubjectWording()))
