@@ -10,8 +10,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/proposal"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -21,6 +21,9 @@ import (
 
 // searchStepsPerSeed is the number of steps that take about half the CPU time of a seed, for a typical Go package.
 const searchStepsPerSeed = 4_000
+
+// leastTestsBudget is the rest of --budget below which no unit tests are built and recorded, since that comes on top.
+const leastTestsBudget = 15 * time.Second
 
 // afterSeeds ends the output of a campaign whose further search has found a violation.
 const afterSeeds = "The search found this violation after the seeds, without faults of a cluster."
@@ -45,12 +48,30 @@ func (o *chaosCommand) seedBudget(b *batch) time.Duration {
 	return o.budget
 }
 
+// mayHaveTests reports whether a search may learn from the unit tests of one of its packages.
+func (o *chaosCommand) mayHaveTests(cfg *fuzzConfig) bool {
+	dirs := o.own.TestedPackages()
+	return slices.ContainsFunc(cfg.Canisters, func(k runner.Canister) bool {
+		return proposal.MayHaveTests(&k, dirs[k.Name])
+	})
+}
+
 // searchFurther searches after the seeds of b. It returns nil if it does not search.
 func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Result, error) {
-	steps, left := furtherSteps(b.whole), o.budget-time.Since(b.began)
-	outOfTime := o.budget > 0 && left <= 0
-	ended := outOfTime || b.sum.Runs[check.Violated] > 0 || o.interrupted() || ctx.Err() != nil
-	if b.search == nil || steps == 0 || ended {
+	if b.search == nil || b.sum.Runs[check.Violated] > 0 || o.interrupted() || ctx.Err() != nil {
+		return nil, nil
+	}
+
+	// However small a shard is, it must not pass without the unit tests that a larger one would have used.
+	steps, left, packages := furtherSteps(b.whole), o.budget-time.Since(b.began), o.own.TestedPackages()
+	hasTests := o.mayHaveTests(b.search.cfg)
+	if hasTests && o.budget > 0 && left < leastTestsBudget {
+		b.out.say("--budget leaves no time for a search that learns from unit tests")
+		packages = nil
+	} else if hasTests {
+		steps = max(steps, searchStepsPerSeed)
+	}
+	if steps == 0 || o.budget > 0 && left <= 0 {
 		return nil, nil
 	}
 
@@ -67,8 +88,7 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 
 	// No other shard, and no campaign on other seeds, has the same first seed.
 	options := fuzzer.Options{Seed: campaignSearchSeed + b.shard.First(b.seeds), Steps: steps,
-		Duration: max(left, 0), Jobs: o.runner.Parallel(), Corpus: corpus, CorpusJudged: true,
-		Packages: o.own.TestedPackages()}
+		Duration: max(left, 0), Jobs: o.runner.Parallel(), Corpus: corpus, CorpusJudged: true, Packages: packages}
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
 
@@ -81,14 +101,12 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 	for _, note := range r.UnitTestNotes() {
 		b.out.say(r.Terms.Render(note))
 	}
-	for _, w := range r.Warnings {
-		if w.Problem == sequence.ProblemNativeOnly {
-			b.out.say("warning: " + r.Terms.Render(w.Brief()))
-		}
-	}
 	if r.Verdict != runner.Violation && !r.Interrupted {
 		b.out.say(fmt.Sprintf("the search went on for %s with seed %d, and found no violation",
 			display.Count(r.Steps, "step"), r.Seed))
+		for _, reservation := range r.UnitTestReservations() {
+			b.out.say("warning: " + r.Terms.Render(reservation))
+		}
 	}
 	return r, nil
 }
