@@ -140,7 +140,7 @@ func (j *Job) Settle(f wire.Failure, replayed bool) {
 	}
 
 	if !replayed && f.OfProperty() {
-		j.limit("it gave up %s after %d finds that did not replay", j.App.GoMethods[f.Method], maxMisses)
+		j.limit("it gave up %s after %d finds that did not replay", f.Method, maxMisses)
 	}
 
 	without := func(names []string) []string {

@@ -53,7 +53,7 @@ func TestAJobGivesUpAPropertyThatNeverReplays(t *testing.T) {
 		}
 		j.Settle(wire.Failure{Key: "one"}, false)
 	}
-	if !slices.Equal(j.request.Invariants, []string{"two"}) {
+	if !slices.Equal(j.request.Invariants, []string{"two"}) || !strings.Contains(j.limits[0], "gave up one") {
 		t.Errorf("the next request checks %q", j.request.Invariants)
 	}
 }
