@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
 // TestGoPackages runs the scripts in testdata/gopackage, which need the go command and its caches.
@@ -29,6 +32,15 @@ func TestGoPackages(t *testing.T) {
 		env.Setenv(levelVariable, goReplicaLevel)
 		return setup(env)
 	}
+	_, err := sandbox.Run(t.Context(), sandbox.Command{Path: "/bin/true", Dir: t.TempDir()})
+	hasSandbox := facility.Available(t, err, facility.Sandbox)
+	params.Condition = func(name string) (bool, error) {
+		if name == "sandbox" {
+			return hasSandbox, nil
+		}
+		return traceable(name)
+	}
+
 	params.Cmds["poll"] = scriptPoll
 	params.Cmds["plainwords"] = scriptPlainWords
 	params.Cmds["verbatim"] = scriptVerbatim
