@@ -1,9 +1,6 @@
 package fuzzer
 
 import (
-	"fmt"
-	"reflect"
-	"slices"
 	"testing"
 	"time"
 
@@ -11,7 +8,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/cputime"
 )
 
@@ -65,43 +61,4 @@ func timeRounds(b *testing.B, target testTarget, rounds uint64) time.Duration {
 		}
 	}
 	return cputime.Process() - began
-}
-
-// BenchmarkWithout measures each strategy and each heuristic by the steps that a search without it needs to find a bug
-// in business logic. Iteration n uses seed n. A search that misses the bug counts with its limit.
-func BenchmarkWithout(b *testing.B) {
-	app := appModule(b, "app", "box-office/buggy")
-	var err error
-	owner := fmt.Sprintf("(principal %q)", sequence.Users(nil)[sequence.OwnerName])
-	if app.Arg, err = candid.Encode(owner, app.Interface.Init); err != nil {
-		b.Fatal(err)
-	}
-	measure := func(name string, switchOff func(*worker)) {
-		b.Run(name, func(b *testing.B) {
-			var seed, steps, found uint64
-			for b.Loop() {
-				seed++
-				w := newTestWorker(b, newTestTarget(b, testConfig{Seed: seed, Steps: 100_000}, app), true)
-				switchOff(w)
-				if err := w.run(nil); err != nil {
-					b.Fatal(err)
-				}
-				steps += w.Executed
-				found += uint64(len(w.found))
-			}
-			b.ReportMetric(float64(steps)/float64(seed), "steps/search")
-			b.ReportMetric(float64(found)/float64(seed), "found/search")
-		})
-	}
-	nameOf := func(v any) string { return reflect.Indirect(reflect.ValueOf(v)).Type().Name() }
-
-	measure("nothing", func(*worker) {})
-	for i, s := range newStrategies(&worker{walker: new(walker)}) {
-		measure(nameOf(s.strategy), func(w *worker) { w.strategies = slices.Delete(w.strategies, i, i+1) })
-	}
-	for i, h := range newHeuristics() {
-		measure(nameOf(h.heuristic), func(w *worker) {
-			w.walker.heuristics = slices.Delete(w.walker.heuristics, i, i+1)
-		})
-	}
 }
