@@ -31,10 +31,17 @@ func searchedGo(t *testing.T, dir string, steps uint64) (c runner.CanisterResult
 	check(err)
 	defer func() { check(s.close()) }()
 	check(s.startWorkers())
-	check(s.runWorkers(t.Context(), nil))
+	w := s.workers[0]
+	check(w.run(nil))
+
+	// The solver gets a few percent of a search of a Go package. In so short a one, it may never pick a given method.
+	w.strategies = slices.DeleteFunc(w.strategies, func(s *scheduled) bool { return partName(s.strategy) != "solver" })
+	s.options.Steps += steps / 2
+	check(w.run(nil))
+
 	violations, warnings := s.findings()
 	for _, f := range slices.Concat(violations, warnings) {
-		v := target.Describe(minimized(t, s.workers[0].Runner, f))
+		v := target.Describe(minimized(t, w.Runner, f))
 		failures = append(failures, v.Sentence()+": "+strings.Join(v.Lines, "; "))
 	}
 	var result runner.Result

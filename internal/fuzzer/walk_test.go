@@ -21,8 +21,8 @@ func TestWalksBuildOnSuccesses(t *testing.T) {
 	for _, tc := range []struct{ app, init, property string }{
 		// A transfer from an allowance must succeed, with a long memo.
 		{"long-memo", `(` + owner + `, vec { principal "` + users["user1"] + `" })`, "invariant_memos_are_short"},
-		// Several users act on one ticket, in a certain order.
-		{"box-office", `(` + owner + `)`, "invariant_no_more_guests_than_tickets"},
+		// Several calls on shares and dividends must succeed, in a certain order.
+		{"cap-table", `(` + owner + `)`, "invariant_dividends_are_funded"},
 	} {
 		app := appModule(t, "app", tc.app+"/buggy")
 		var err error
