@@ -3,7 +3,6 @@ package fuzzer
 import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // tried is the result of one try of a call.
@@ -198,12 +197,11 @@ func (w *walker) try(d *draft) (tried, error) {
 	return t, err
 }
 
-// extend adds a successful call to the history, and returns the values in its reply.
-func (w *walker) extend(t tried) []value.Fact {
-	reply := w.ReplyFacts(t.reply)
+// extend adds a successful call to the history.
+func (w *walker) extend(t tried) {
 	w.history = &history{
 		call:      t.call,
-		facts:     t.call.placedFacts(w.Stats.Messages, reply),
+		facts:     t.call.placedFacts(w.Stats.Messages, w.ReplyFacts(t.reply)),
 		gaps:      t.gaps,
 		path:      t.path,
 		situation: w.prospects.afterCall(t),
@@ -211,12 +209,11 @@ func (w *walker) extend(t tried) []value.Fact {
 		older:     w.history,
 		length:    w.history.len() + 1,
 	}
-	return reply
 }
 
 // succeeded adds a successful call to the history, learns from it, and counts its milestones.
 func (w *walker) succeeded(t tried) error {
-	tn := &turn{last: t, reply: w.extend(t)}
+	w.extend(t)
 
 	record := &w.methods[t.call.target.Center]
 	if record.depth == 0 || w.history.length < record.depth {
@@ -234,10 +231,7 @@ func (w *walker) succeeded(t tried) error {
 	}
 
 	w.milestones.reach(t.outcome)
-	if _, err := w.consult(stageRecorded, tn); err != nil {
-		return err
-	}
-	_, err := w.consult(stageReplied, tn)
+	_, err := w.consult(stageRecorded, &turn{last: t})
 	return err
 }
 
@@ -261,15 +255,4 @@ func (w *walker) playMove(d *draft, greedy bool) (bool, error) {
 		return false, err
 	}
 	return true, w.succeeded(t)
-}
-
-// observe asks a query, and offers the values in its reply to later calls.
-func (w *walker) observe(query *draft) error {
-	reply, err := w.askQuery(query)
-	if err != nil || len(reply) == 0 {
-		return err
-	}
-	w.Values = w.Values.WithMessage(w.Watch.Result.Reply)
-	_, err = w.consult(stageReplied, &turn{last: tried{call: query}, reply: reply})
-	return err
 }

@@ -20,7 +20,7 @@ const (
 	chainWidth     = 4
 )
 
-// chains searches chains from a peak or a gap, since an amount that is used again may raise the peak.
+// chains searches chains from a gap, since an amount that is used again may close it.
 type chains struct {
 	// enables learns for each cost center which methods succeed only because of a call of its method.
 	enables []*slot
@@ -39,7 +39,7 @@ func (c *chains) apply(w *walker, tn *turn) (bool, error) {
 		c.favored = m.history.call.target
 	}
 	n := 1
-	if m.kind == kindGap && m.peak < 1 {
+	if m.peak < 1 {
 		n = 4
 	}
 

@@ -23,7 +23,7 @@
 //
 //	walker.walk ─▶ advance ─▶ attempt ─▶ vary ─▶ try ─▶ accept ─▶ succeeded        (walk.go, attempt.go)
 //	  Start        Move       Blocked    Refused Tried  Accepted  Recorded
-//	  Shorten, Resume, Pursue                           FollowUp  Replied
+//	  Shorten, Resume, Pursue                           FollowUp
 //
 // After each sequence, a Go program gets bursts: many random updates in one transaction (burst.go, burst_share.go).
 //

@@ -4,7 +4,6 @@ import (
 	"math/big"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 )
 
@@ -70,33 +69,5 @@ func TestDraftsReuseCases(t *testing.T) {
 	}
 	if same < 70 || same > 150 {
 		t.Errorf("%d of 200 calls have the earlier case, want about half", same)
-	}
-}
-
-// Drift must change the amount and keep the ID, and leave exactly one successful call in the sequence.
-func TestDrift(t *testing.T) {
-	app := watModule(t, "app", `(func (export "canister_update inc")
-		(call $copy (i32.const 8) (i32.const 8) (i32.const 4))
-		(if (i32.ne (i32.load (i32.const 8)) (i32.const 777)) (then unreachable)) (call $ok))`)
-	w := newTestWalker(t, described(t, app, "service : { inc : (nat32, nat) -> () }"))
-	call := drafted(t, w, "inc").withInteger(1, big.NewInt(777)).withInteger(2, big.NewInt(1e9))
-	amounts := map[int64]bool{}
-	var h drifter
-	for i := range 40 {
-		w.pinned = new(w.Save())
-		got, err := w.try(call)
-		if err == nil {
-			got, err = h.drift(w, got)
-		}
-		if err != nil || got.failed || w.Trace.Len() != i+1 || !w.Trace.SameCall(&got.call.Step) {
-			t.Fatalf("call %d: failed %v, error %v, %d steps", i, got.failed, err, w.Trace.Len())
-		}
-		if _, err := candid.DecodeAs(got.call.Arg, call.target.Types, nil); err != nil {
-			t.Fatal(err)
-		}
-		amounts[got.call.integer(2).Int64()] = true
-	}
-	if tries := h.changes.of(call.decisions[1].slot).tries; len(amounts) < 15 || tries > 20 {
-		t.Errorf("%d different amounts in 40 calls, and %v tries with another ID", len(amounts), tries)
 	}
 }

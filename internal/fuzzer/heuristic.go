@@ -3,8 +3,6 @@ package fuzzer
 import (
 	"maps"
 	"weak"
-
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // heuristic is one way to steer a walk. Each worker has its own values, which hold all that only the heuristic needs.
@@ -41,8 +39,6 @@ const (
 	stageAccepted
 	// stageRecorded follows the addition of a successful call to the history: last.
 	stageRecorded
-	// stageReplied follows stageRecorded, and each query that a walk asks for its values: last.call and reply.
-	stageReplied
 	// stageFollowUp ends a successful attempt that is not a remedy: last.
 	stageFollowUp
 )
@@ -57,8 +53,6 @@ type turn struct {
 	// request is what the current attempt is for, and last its latest result.
 	request request
 	last    tried
-	// reply holds the values in the reply to last.call.
-	reply []value.Fact
 }
 
 // staged is a heuristic with its stage.
@@ -87,19 +81,16 @@ func newHeuristics() []staged {
 		{stageRefused, &checkPasser{}},
 		{stageBlocked, &remedies{}},
 		{stageAccepted, probes{}},
-		{stageAccepted, &drifter{}},
 		{stageAccepted, extremes{}},
 		{stageRecorded, pathMilestones{}},
 		{stageRecorded, pairMilestones{}},
 		{stageRecorded, gapMilestones{}},
-		{stageReplied, peakMilestones{}},
 		{stageFollowUp, overlaps{}},
-		{stageFollowUp, lookAround{}},
 	}
 }
 
 // sideTable holds a heuristic's own state for each of the objects that heuristics share, such as milestones. It does
-// not keep the objects alive: beyond their limits, milestones and slots are created for one use. The zero value is
+// not keep the objects alive: beyond their limits, milestones are created for one use. The zero value is
 // empty.
 type sideTable[K, V any] struct {
 	values  map[weak.Pointer[K]]*V

@@ -24,8 +24,7 @@ type milestone struct {
 	state   *runner.State
 	history *history
 	actors  [][]byte
-	// failed reports whether the milestone is an error. call is then a call that fails so in state. For a peak in a
-	// query, call is that query.
+	// failed reports whether the milestone is an error. call is then a call that fails so in state.
 	call   *draft
 	failed bool
 	method *methodRecord
@@ -33,7 +32,7 @@ type milestone struct {
 	fuel uint64
 	// escapes counts the variations of calls with this error, and those that got past it.
 	escapes rate
-	// peak is the greatest value so far, for kindPeak and kindGap, and the greatest closeness of an error.
+	// peak is the greatest closeness so far, of a gap or an error.
 	peak float64
 }
 
@@ -52,7 +51,6 @@ type milestoneKind uint8
 const (
 	kindOutcome milestoneKind = iota // a method ended in a certain way (see outcomeHash)
 	kindPair                         // one method succeeded right after another, for the same or another caller
-	kindPeak                         // an integer in a method's reply was greater than ever
 	kindPath                         // a method succeeded on a certain way through its code (see coverage.path)
 	kindGap                          // two amounts that a property compares were closer than ever
 	milestoneKinds
@@ -294,7 +292,7 @@ func (all *milestones) pick() *milestone {
 	if blocked := all.blocked(); blocked != nil && g.WithProbability(4+1000/(50+blocked.picks)) {
 		return blocked
 	}
-	kind := g.Weighted([]int{kindOutcome: 15, kindPair: 35, kindPeak: 5, kindPath: 28, kindGap: 12, milestoneKinds: 5})
+	kind := g.Weighted([]int{kindOutcome: 15, kindPair: 35, kindPath: 28, kindGap: 12, milestoneKinds: 10})
 	if kind == int(kindGap) && len(all.byKind[kind]) == 0 {
 		kind = int(kindPath)
 	}

@@ -1,9 +1,6 @@
 package fuzzer
 
-import (
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-)
+import "github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 
 // waits lets time pass.
 type waits struct{}
@@ -92,24 +89,4 @@ func (overlaps) apply(w *walker, tn *turn) (bool, error) {
 		return true, err
 	}
 	return true, w.settle(w.generator.IntN(deliveries))
-}
-
-// lookAround asks a few queries, whose replies are values for later calls and may have peaks.
-type lookAround struct{}
-
-func (lookAround) apply(w *walker, _ *turn) (bool, error) {
-	if !w.generator.WithProbability(30) {
-		return false, nil
-	}
-	queries := w.drafts.queries
-	for range (len(queries) + 2) / 3 {
-		query, err := w.drafts.newDraft(generate.Pick(w.generator, queries), nil, w.history)
-		if err == nil {
-			err = w.observe(query)
-		}
-		if err != nil {
-			return true, err
-		}
-	}
-	return true, nil
 }

@@ -40,27 +40,6 @@ func (pairMilestones) apply(w *walker, _ *turn) (bool, error) {
 	return false, nil
 }
 
-// peakMilestones keeps the current state for each integer in a reply that is greater than ever.
-type peakMilestones struct{}
-
-func (peakMilestones) apply(w *walker, tn *turn) (bool, error) {
-	d := tn.last.call
-	for i := range tn.reply {
-		f := &tn.reply[i]
-		if f.Class != value.Integer {
-			continue
-		}
-		// The least integers are IDs and counts, and the greatest are timestamps and hashes.
-		if n := f.Integer(); n.Sign() > 0 && n.BitLen() > 8 && n.BitLen() < 58 {
-			peak := w.milestones.find(kindPeak, value.Mix(value.Mix(0, uint64(d.target.Center)), uint64(f.Label)))
-			if w.milestones.raise(peak, float64(n.Int64())) && d.target.Query {
-				peak.call = d
-			}
-		}
-	}
-	return false, nil
-}
-
 // gap is a comparison of two amounts in a property or a check.
 type gap struct {
 	// key identifies the place in the code, and which amount is greater.

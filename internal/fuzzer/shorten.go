@@ -70,8 +70,7 @@ func (s *shortener) shorten(w *walker, m *milestone) error {
 	return err
 }
 
-// reachAgain plays moves until one fails, and then the call of m that is not part of its history: a query, or a call
-// that fails.
+// reachAgain plays moves until one fails, and then the failing call of m, which is not part of its history.
 func (*shortener) reachAgain(w *walker, m *milestone, moves []*history) error {
 	r := newReplay(w)
 	for i, h := range moves {
@@ -86,9 +85,6 @@ func (*shortener) reachAgain(w *walker, m *milestone, moves []*history) error {
 		return nil
 	}
 	call := r.relinked(&history{call: m.call, older: m.history})
-	if call.target.Query {
-		return w.observe(call)
-	}
 	_, err := w.play(call)
 	return err
 }
