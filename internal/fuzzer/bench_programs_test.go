@@ -2,6 +2,7 @@ package fuzzer
 
 import (
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -9,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
 
 // buggyProgram is a program with a known bug.
@@ -18,6 +20,10 @@ type buggyProgram struct {
 	dir string
 	// init is the argument of the installation, in which $NAME stands for a user's principal.
 	init string
+	// tag is a build tag that selects the bug.
+	tag string
+	// tests lets the search record the package's unit tests. Native steps use no fuel, so compare CPU time.
+	tests bool
 }
 
 const (
@@ -71,6 +77,12 @@ var buggyPrograms = map[string][]buggyProgram{
 		{name: "savepoints-1", dir: "testdata/services/savepoints", init: "(1)"},
 		{name: "savepoints-2", dir: "testdata/services/savepoints", init: "(2)"},
 	},
+	"validation": {
+		{name: "ipam-1", dir: "testdata/ipam", tag: "bug1"},
+		{name: "ipam-2", dir: "testdata/ipam", tag: "bug2"},
+		{name: "ipam-1-with-tests", dir: "testdata/ipam", tag: "bug1", tests: true},
+		{name: "ipam-2-with-tests", dir: "testdata/ipam", tag: "bug2", tests: true},
+	},
 	"amounts": {
 		{name: "lending-1", dir: "testdata/lending", init: "(1)"},
 		{name: "lending-2", dir: "testdata/lending", init: "(2)"},
@@ -79,6 +91,11 @@ var buggyPrograms = map[string][]buggyProgram{
 
 // target reads the program, or builds it as cluster fuzz does.
 func (p buggyProgram) target(t testing.TB) *runner.Target {
+	// The builds of the native phase need the tag too.
+	if p.tag != "" {
+		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -tags="+p.tag)
+	}
+
 	var app runner.Canister
 	if p.dir == "" {
 		app = appModule(t, "app", p.name+"/buggy")
@@ -90,6 +107,7 @@ func (p buggyProgram) target(t testing.TB) *runner.Target {
 		if app.Module, err = workload.ParseModule("app", built.Wasm); err != nil {
 			t.Fatal(err)
 		}
+		app.Updates = slices.DeleteFunc(app.Updates, metadata.IsForTwins)
 	}
 
 	if p.init != "" {

@@ -1,6 +1,7 @@
 package fuzzer
 
 import (
+	"errors"
 	"flag"
 	"hash/crc32"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -99,14 +101,18 @@ func newExperiment(t testing.TB, p buggyProgram, maxWork uint64) *experiment {
 
 // run searches until the first violation or e.maxWork. without is a value of the flag of that name.
 func (e *experiment) run(t testing.TB, seed uint64, without string) trial {
-	s := newSearch(e.target, Options{Seed: seed, Jobs: 1}, Listener{})
+	options := Options{Seed: seed, Jobs: 1}
+	if e.program.tests {
+		options.Packages = map[string]string{"app": e.program.dir}
+	}
+	s := newSearch(e.target, options, Listener{})
 	s.engine = e.engine
 	if err := s.startWorkers(); err != nil {
 		t.Fatal(err)
 	}
-	w := s.workers[0]
-	defer w.Close()
+	defer closeKeepingEngine(t, s)
 
+	w := s.workers[0]
 	off := e.selectParts(t, w, without)
 	switchOff(w, off)
 
@@ -119,16 +125,33 @@ func (e *experiment) run(t testing.TB, seed uint64, without string) trial {
 		return w.sequenceEnded()
 	}
 
-	began := cputime.Process()
-	if err := w.run(nil); err != nil {
+	began := cpuWithChildren()
+	if err := s.runWorkers(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
-	result := trial{program: e.program.name, off: off, work: e.maxWork, cpu: cputime.Process() - began}
-	if len(w.found) > 0 {
+	result := trial{program: e.program.name, off: off, work: e.maxWork, cpu: cpuWithChildren() - began}
+	if s.hasViolation() {
 		result.found = true
 		result.work = work()
 	}
 	return result
+}
+
+func closeKeepingEngine(t testing.TB, s *search) {
+	err := s.native.close()
+	for _, w := range s.workers {
+		err = errors.Join(err, w.Close())
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// cpuWithChildren returns the CPU time of this process and of its children that have ended, such as native searches.
+func cpuWithChildren() time.Duration {
+	var children syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_CHILDREN, &children) // the arguments are valid
+	return cputime.Process() + time.Duration(children.Utime.Nano()+children.Stime.Nano())
 }
 
 // selectParts returns the parts of w that a value of -without stands for.
