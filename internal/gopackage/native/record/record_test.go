@@ -25,7 +25,7 @@ import ("context"; "errors"; "time")
 type Store[T any] struct{ Now func() time.Time }
 func (s *Store[T]) Put(key T) error {
 	if s.Now != nil { s.Now() }
-	s.Get(context.TODO(), "inner")
+	s.Get(context.Background(), "inner")
 	if any(key) == "panic" { panic(key) }
 	if any(key) == "bad" { return errors.New("no") }
 	return nil
