@@ -51,7 +51,7 @@ func TestAJobGivesUpAPropertyThatNeverReplays(t *testing.T) {
 		if len(j.request.Invariants) != 2 {
 			t.Fatal("the property was given up early")
 		}
-		j.Settle(wire.Failure{Key: "one"}, false)
+		j.Settle(wire.Failure{Method: "one", Key: "one"}, false)
 	}
 	if !slices.Equal(j.request.Invariants, []string{"two"}) || !strings.Contains(j.limits[0], "gave up one") {
 		t.Errorf("the next request checks %q", j.request.Invariants)
