@@ -17,27 +17,26 @@ import (
 const DirFile = "lockstep-dir"
 
 const (
-	// maxStateCalls is the most calls that are logged for one state, and maxSameCalls the most for one of its methods.
-	// A loop that fills a state so leaves room for the calls after it.
-	maxStateCalls, maxSameCalls = 300, 100
-	// maxCalls ends a process, which may run a property test without an end.
-	maxCalls = 2000
+	// After maxStateCalls on a state, each of its methods has spareCalls. So the calls after a long loop are logged.
+	maxStateCalls, spareCalls = 300, 10
+	// A process ends after maxCalls that are logged, or maxDropped others. It may run a property test without an end.
+	maxCalls, maxDropped = 2000, 100_000
 )
 
 // CutFile, in the folder of the process, is not empty if these limits have left out calls.
 const CutFile = "lockstep-cut"
 
-// tally names the calls of one method on a state, or all its calls if method is "".
+// tally names the spare calls of one method on a state, or its first calls if method is "".
 type tally struct {
 	instance int
 	method   string
 }
 
 var (
-	mu           sync.Mutex
-	log          *os.File
-	calls, total int
-	tallies      = map[tally]int{}
+	mu                    sync.Mutex
+	log                   *os.File
+	calls, dropped, total int
+	tallies               = map[tally]int{}
 	// running has the outermost call of each goroutine. Methods call each other, and a replay repeats those calls.
 	running = map[string]*wire.Call{}
 )
@@ -130,21 +129,32 @@ func Clock(now time.Time) time.Time {
 
 // write logs a call at once, since the test may crash or hang later.
 func write(c *wire.Call) {
-	ofState, ofMethod := tally{instance: c.Instance}, tally{c.Instance, c.Method}
-	if tallies[ofState] == maxStateCalls || tallies[ofMethod] == maxSameCalls {
+	var err error
+	if hasRoom(c) {
+		entry := c.Append(nil)
+		_, err = log.Write(entry)
+		calls++
+		total += len(entry)
+	} else {
+		dropped++
 		noteCut()
-		return
 	}
-	tallies[ofState]++
-	tallies[ofMethod]++
 
-	n, err := log.Write(c.Append(nil))
-	calls++
-	total += n
-	if err != nil || calls == maxCalls || total >= wire.MaxLogBytes {
+	isFull := calls == maxCalls || dropped == maxDropped || total >= wire.MaxLogBytes
+	if err != nil || isFull {
 		noteCut()
 		os.Exit(0)
 	}
+}
+
+// hasRoom counts a call, and reports whether it is within the limits of its state.
+func hasRoom(c *wire.Call) bool {
+	key, limit := tally{instance: c.Instance}, maxStateCalls
+	if tallies[key] == limit {
+		key.method, limit = c.Method, spareCalls
+	}
+	tallies[key]++
+	return tallies[key] <= limit
 }
 
 var noteCut = sync.OnceFunc(func() {

@@ -3,6 +3,8 @@ package tap
 import (
 	"reflect"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
 )
 
 func TestPromotedMethodsBelongToTheirState(t *testing.T) {
@@ -22,5 +24,18 @@ func TestPromotedMethodsBelongToTheirState(t *testing.T) {
 	got := []int{of(&a.index), of(b.queue), of(a.queue), of(a.index)}
 	if want := []int{first, second, first, first}; first == second || !reflect.DeepEqual(got, want) {
 		t.Errorf("the receivers belong to %v, want %v", got, want)
+	}
+}
+
+func TestCallsAfterALongLoopAreKept(t *testing.T) {
+	clear(tallies)
+	kept := 0
+	for range 1000 {
+		if hasRoom(&wire.Call{Method: "put"}) {
+			kept++
+		}
+	}
+	if kept != maxStateCalls+spareCalls || !hasRoom(&wire.Call{Method: "evict"}) {
+		t.Errorf("%d calls of the loop were kept, and perhaps none after it", kept)
 	}
 }
