@@ -214,7 +214,7 @@ func TestATestIsProposedWholeDespiteAPanic(t *testing.T) {
 
 		reports, _ := explored(t, r)
 		test := reports[slices.IndexFunc(reports, func(r wire.Report) bool { return r.Tests != nil })].Tests[0]
-		if last := test[len(test)-1]; last.Method != "extend" || last.Failed {
+		if len(test) != 3 || test[0].Method != "oldest" || test[2].Failed {
 			t.Errorf("the test has become %+v", test)
 		}
 	}

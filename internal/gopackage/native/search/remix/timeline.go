@@ -1,6 +1,7 @@
 package remix
 
 import (
+	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
@@ -38,6 +39,7 @@ func (s *search) alignments(began int64) (list []alignment) {
 // align returns a recorded test on the search's clock, and the steps of its replay. diverged counts the calls that
 // have succeeded only in the test.
 func (s *search) align(recorded []*step) (test, replayed []*step, diverged int) {
+	hasPanic := slices.ContainsFunc(recorded, func(c *step) bool { return c.panicked })
 	fewest := len(recorded) + 1
 	for _, a := range s.alignments(recorded[0].at) {
 		moved, different, refused := s.moved(recorded, a), len(recorded), 0
@@ -58,7 +60,7 @@ func (s *search) align(recorded []*step) (test, replayed []*step, diverged int) 
 		if different < fewest {
 			fewest = different
 			test, replayed, diverged = moved, s.trace, refused
-			if s.isOver() { // the module must still get the rest
+			if s.isOver() || hasPanic { // the module must get all calls
 				replayed = moved
 			}
 		}
