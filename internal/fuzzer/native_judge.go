@@ -27,6 +27,8 @@ type judge struct {
 
 	// played counts the tests and remixed sequences so far.
 	played int
+	// unupgraded has the tests of each job that get their upgrades if time is left.
+	unupgraded map[*proposal.Job][][]wire.Call
 	// deadline cuts the current sequence short. isNew is set if one of its successful calls has reached new code.
 	deadline time.Time
 	isNew    bool
@@ -49,7 +51,8 @@ const (
 	leastReplayTime = time.Second
 	// overtime is how long a sequence may go on after a turn, and confirmTime how long the replay of a find may take.
 	overtime, confirmTime = 5 * time.Second, 30 * time.Second
-	// An upgrade costs as much as a hundred calls. So of the sequences with nothing new, one in upgradeEvery gets any.
+	// An upgrade costs as much as a hundred calls. So of the sequences with nothing new, one in upgradeEvery gets any
+	// at once.
 	upgradeEvery = 8
 )
 
@@ -61,7 +64,7 @@ func (s *search) newJudge(index int, sources []*proposal.Source) (*judge, error)
 	}
 
 	j := &judge{worker: w, verbatim: runner.NewStats(s.target), nativeSteps: math.MaxUint64,
-		sampleSteps: map[*proposal.Job]int{}}
+		sampleSteps: map[*proposal.Job]int{}, unupgraded: map[*proposal.Job][][]wire.Call{}}
 	sampleSteps := math.MaxInt
 	if steps := min(s.options.Steps, math.MaxUint32); steps > 0 {
 		j.nativeSteps = max(steps*nativePerStep/uint64(jobs*len(sources)), 1)
@@ -175,6 +178,9 @@ func shows(f *runner.Counterexample, find *wire.Failure) bool {
 	case sequence.ProblemInvariant, sequence.ProblemAtRest:
 		return f.Key == runner.NewKey(f.Problem, f.Canister(), find.Method)
 	case sequence.ProblemTrap, sequence.ProblemFuel:
+		if f.Problem == sequence.ProblemFuel && !find.Crashed { // a slow call may precede the one that panics
+			return false
+		}
 		// The name of a kind of command begins with that of its method.
 		return f.Trace != nil && strings.HasPrefix(f.Trace.Method+" ", find.Method+" ")
 	}
@@ -204,6 +210,13 @@ func (j *judge) replayProposals(ctx context.Context, job *proposal.Job, until ti
 			job.Checked()
 		}
 	}
+
+	for len(j.unupgraded[job]) > 0 && time.Now().Before(until) && !j.done() {
+		if _, err := j.playUpgraded(job, j.unupgraded[job][0]); err != nil {
+			return err
+		}
+		j.unupgraded[job] = j.unupgraded[job][1:]
+	}
 	return nil
 }
 
@@ -222,14 +235,19 @@ func (j *judge) check(ctx context.Context, job *proposal.Job, calls []wire.Call,
 	}
 	complete = complete && !file.unreached && file.unrunnable == ""
 
-	j.played++
 	hasOld := job.App.First != job.App.Last
-	isDue := j.isNew || j.played%upgradeEvery == 0 || j.Config.FailOn.Has(sequence.ProblemState)
-	if err != nil || !hasOld && (!isDue || j.Config.Off.Has(sequence.FaultUpgrades)) {
+	if err != nil || !hasOld && j.Config.Off.Has(sequence.FaultUpgrades) {
 		return complete, err
 	}
 
-	// Later calls should meet the upgraded state, which should not be empty.
-	upgraded, err := j.play(job, calls, len(calls)-j.generator.IntN(len(calls)/2+1), len(calls))
-	return complete && upgraded, err
+	j.played++
+	isAskedFor := hasOld || job.App.UpgradeArg != nil || j.Config.FailOn.Has(sequence.ProblemState)
+	if isAskedFor || j.isNew || j.played%upgradeEvery == 0 {
+		upgraded, err := j.playUpgraded(job, calls)
+		return complete && upgraded, err
+	}
+	if isTest {
+		j.unupgraded[job] = append(j.unupgraded[job], calls)
+	}
+	return complete, nil
 }

@@ -22,6 +22,12 @@ func (j *judge) play(job *proposal.Job, calls []wire.Call, upgrades ...int) (com
 	return complete, err
 }
 
+// playUpgraded is play with an upgrade at the end, and one in the second half: later calls should meet an upgraded
+// state that is not empty.
+func (j *judge) playUpgraded(job *proposal.Job, calls []wire.Call) (complete bool, err error) {
+	return j.play(job, calls, len(calls)-j.generator.IntN(len(calls)/2+1), len(calls))
+}
+
 func (j *judge) applyAll(job *proposal.Job, calls []wire.Call, upgrades []int) error {
 	err := j.goTo(nil, j.base)
 	steps := job.StepsOf(j.Runner, calls)

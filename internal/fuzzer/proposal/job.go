@@ -173,5 +173,10 @@ func (j *Job) Next(wantsSamples bool) (calls []wire.Call, isTest bool) {
 // IsBehind reports whether tests are left over from an earlier process.
 func (j *Job) IsBehind() bool { return len(j.tests) > 0 && !j.request.ProposeTests }
 
-// Checked notes that all checks have reached the end of a test.
-func (j *Job) Checked() { j.unchecked-- }
+// Checked notes that all checks have reached the end of a test. One that no process has aligned lacks its waits, and so
+// does not count.
+func (j *Job) Checked() {
+	if !j.request.ProposeTests {
+		j.unchecked--
+	}
+}

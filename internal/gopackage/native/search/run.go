@@ -71,7 +71,7 @@ var crashLine = regexp.MustCompile(`(?m)^(panic|fatal error): .{0,500}`)
 // crashOf describes the end of a process that has not written its last report.
 func crashOf(exit native.Exit, output []byte) *wire.Failure {
 	calls := wire.ParseLog(exit.Files[wire.LogFile])
-	f := &wire.Failure{Sequences: [][]wire.Call{calls}}
+	f := &wire.Failure{Crashed: true, Sequences: [][]wire.Call{calls}}
 	if len(calls) > 0 {
 		f.Method = calls[len(calls)-1].Method
 	}

@@ -112,6 +112,8 @@ type Failure struct {
 	Reason string
 	// Key is the same for failures with one cause. For a property it is Method.
 	Key string
+	// Crashed is set if it has ended the process.
+	Crashed bool
 	// Sequences each lead to it, the shortest first.
 	Sequences [][]Call
 }
