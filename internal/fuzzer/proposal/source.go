@@ -38,6 +38,18 @@ func MayHaveTests(k *runner.Canister, dir string) bool {
 	return len(own) > 1 || len(gopackage.TestFiles(dir)) > 0
 }
 
+// HasTests reports whether Open would return a Source. It may have to analyze the package.
+func HasTests(ctx context.Context, k *runner.Canister, dir string) bool {
+	has := MayHaveTests(k, dir)
+	if has && len(gopackage.TestFiles(dir)) == 0 {
+		_ = gopackage.Open(ctx, dir, gopackage.Flags{}, func(_ context.Context, p *gopackage.Package) error {
+			has = record.HasTests(p)
+			return nil
+		}) // the Source would report an error
+	}
+	return has
+}
+
 // Open records the tests of a, whose package is in dir, and builds its native search. It returns nil if there are no
 // tests. The caller must close any other result.
 func Open(ctx context.Context, t *runner.Target, a *runner.App, dir string) *Source {

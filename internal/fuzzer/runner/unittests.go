@@ -104,13 +104,18 @@ func clauses(list []string) string {
 	return strings.Join(shown, "; ")
 }
 
-// UnitTestReservations returns what weakens a verdict that held, among the results of the native search.
-func (r *Result) UnitTestReservations() (all []wording.Text) {
+// unitTestReservations returns what weakens a verdict that held, among the results of the native search.
+func (r *Result) unitTestReservations() (all []wording.Text) {
 	for _, f := range r.Warnings {
 		if f.Problem == sequence.ProblemNativeOnly {
 			all = append(all, wording.Format("%s failed in the native search only", f.SubjectWording()))
 		}
 	}
+	return append(all, r.UncheckedTests()...)
+}
+
+// UncheckedTests returns a clause for each package whose recorded sequences were not all judged.
+func (r *Result) UncheckedTests() (all []wording.Text) {
 	for _, u := range r.UnitTests {
 		if u.Unchecked > 0 {
 			all = append(all, wording.Format("the checks did not finish %s of the unit tests of %s",

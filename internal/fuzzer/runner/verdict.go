@@ -203,7 +203,7 @@ func (r *Result) reservations(last wording.Text) wording.Text {
 			wording.Format("the checks did not finish %d of %d files of the corpus", c.NotReached, c.Total))
 	}
 
-	all = append(all, r.UnitTestReservations()...)
+	all = append(all, r.unitTestReservations()...)
 	if len(r.uncalled) > 0 {
 		all = append(all, wording.Format("no call of %s was generated", wording.Join(r.uncalled, " or ")))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/proposal"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -48,11 +49,11 @@ func (o *chaosCommand) seedBudget(b *batch) time.Duration {
 	return o.budget
 }
 
-// mayHaveTests reports whether a search may learn from the unit tests of one of its packages.
-func (o *chaosCommand) mayHaveTests(cfg *fuzzConfig) bool {
+// hasTests reports whether a search can learn from the unit tests of one of its packages.
+func (o *chaosCommand) hasTests(ctx context.Context, cfg *fuzzConfig) bool {
 	dirs := o.own.TestedPackages()
 	return slices.ContainsFunc(cfg.Canisters, func(k runner.Canister) bool {
-		return proposal.MayHaveTests(&k, dirs[k.Name])
+		return proposal.HasTests(ctx, &k, dirs[k.Name])
 	})
 }
 
@@ -64,7 +65,7 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 
 	// However small a shard is, it must not pass without the unit tests that a larger one would have used.
 	steps, left, packages := furtherSteps(b.whole), o.budget-time.Since(b.began), o.own.TestedPackages()
-	hasTests := o.mayHaveTests(b.search.cfg)
+	hasTests := o.hasTests(ctx, b.search.cfg)
 	if hasTests && o.budget > 0 && left < leastTestsBudget {
 		b.out.say("--budget leaves no time for a search that learns from unit tests")
 		packages = nil
@@ -98,13 +99,18 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 		return nil, err
 	}
 
+	for _, w := range r.Warnings {
+		if w.Problem == sequence.ProblemNativeOnly {
+			b.out.say("warning: " + r.Terms.Render(w.Brief()))
+		}
+	}
 	for _, note := range r.UnitTestNotes() {
 		b.out.say(r.Terms.Render(note))
 	}
 	if r.Verdict != runner.Violation && !r.Interrupted {
 		b.out.say(fmt.Sprintf("the search went on for %s with seed %d, and found no violation",
 			display.Count(r.Steps, "step"), r.Seed))
-		for _, reservation := range r.UnitTestReservations() {
+		for _, reservation := range r.UncheckedTests() {
 			b.out.say("warning: " + r.Terms.Render(reservation))
 		}
 	}
