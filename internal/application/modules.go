@@ -96,15 +96,23 @@ func SplitModule(text string) (name, path string) {
 	return ModuleName(text), text
 }
 
-// TestedPackages returns the directories of the Go packages whose unit tests a search may run, by their names.
-func (s *Spec) TestedPackages() map[string]string {
+// PackageDirs returns the directories of the Go packages among the values of --module, by their canisters' names.
+func PackageDirs(modules []string) map[string]string {
 	dirs := map[string]string{}
-	for _, text := range s.Modules {
-		if name, path := SplitModule(text); gopackage.IsPackage(path) && !s.NoUnitTests {
+	for _, text := range modules {
+		if name, path := SplitModule(text); gopackage.IsPackage(path) {
 			dirs[name] = path
 		}
 	}
 	return dirs
+}
+
+// TestedPackages returns the PackageDirs whose unit tests a search may run.
+func (s *Spec) TestedPackages() map[string]string {
+	if s.NoUnitTests {
+		return nil
+	}
+	return PackageDirs(s.Modules)
 }
 
 // readModule reads [NAME=]PATH, the value of a flag.

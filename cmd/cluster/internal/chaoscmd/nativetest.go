@@ -35,20 +35,10 @@ type nativeTests struct {
 	written int
 }
 
-// packageOf returns the directory of a canister's package, or "" if it was not given as source.
-func (n *nativeTests) packageOf(canister string) string {
-	for _, text := range n.modules {
-		if name, path := application.SplitModule(text); name == canister && gopackage.IsPackage(path) {
-			return path
-		}
-	}
-	return ""
-}
-
 // add writes the test for a canister's failure below the folder out, or a temporary one if that is "". It adds the
 // test to the failure's story, or the reason why there is none.
 func (n *nativeTests) add(ctx context.Context, canister string, a *runner.Account, out string) {
-	dir := n.packageOf(canister)
+	dir := application.PackageDirs(n.modules)[canister]
 	if dir == "" || a.Story == nil || ctx.Err() != nil {
 		return
 	}
