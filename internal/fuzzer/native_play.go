@@ -67,9 +67,7 @@ func (j *judge) apply(s sequence.Step) error {
 	entries, edges := len(j.corpus), j.search.coverage.count()
 	err := j.step(s)
 	if len(j.corpus) > entries {
-		e := j.corpus[entries]
-		e.seeded = j.search.coverage.count() == edges
-		e.after, e.beforeCall = nil, nil // no strategy resumes there
+		j.corpus[entries].seeded = j.search.coverage.count() == edges
 	}
 	if hasSucceeded := j.Calls != nil && j.Calls.Label == s.Label; hasSucceeded && j.own.novelty == newEdge {
 		j.isNew = true

@@ -239,7 +239,8 @@ func (w *worker) step(s sequence.Step) error {
 	return err
 }
 
-func (w *worker) saves() bool { return w.search.options.saves() }
+// saves reports whether the worker saves states for its strategies. A judge runs no strategy.
+func (w *worker) saves() bool { return w.search.options.saves() && !w.isJudge() }
 
 func (w *worker) steps(steps []sequence.Step) error {
 	for _, s := range steps {
