@@ -62,6 +62,7 @@ func (n *nativePhase) follow(ctx context.Context, p runner.Progress) error {
 		return nil
 	}
 
+	// The workers then get as much time as the turn has taken.
 	err := n.takeTurn(ctx, length)
 	n.nextTurn = 2*time.Since(n.began) - elapsed
 	return err

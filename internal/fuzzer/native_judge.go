@@ -178,7 +178,7 @@ func shows(f *runner.Counterexample, find *wire.Failure) bool {
 	case sequence.ProblemInvariant, sequence.ProblemAtRest:
 		return f.Key == runner.NewKey(f.Problem, f.Canister(), find.Method)
 	case sequence.ProblemTrap, sequence.ProblemFuel:
-		if f.Problem == sequence.ProblemFuel && !find.Crashed { // a slow call may precede the one that panics
+		if f.Problem == sequence.ProblemFuel && !find.Crashed { // a slow call may precede the panic
 			return false
 		}
 		// The name of a kind of command begins with that of its method.

@@ -151,7 +151,7 @@ func (j *Job) Settle(f wire.Failure, replayed bool) {
 	j.request.KnownPanics = append(j.request.KnownPanics, f.Key)
 }
 
-// Next returns a sequence in which nothing has failed natively, or nil. The caller must call Checked for a test.
+// Next returns a recorded test or a remixed sequence, or nil. The caller must call Checked for a test.
 func (j *Job) Next(wantsSamples bool) (calls []wire.Call, isTest bool) {
 	j.testsTurn = !j.testsTurn
 	for wantsSamples && len(j.samples) > 0 && (!j.testsTurn || len(j.tests) == 0) {
@@ -173,8 +173,8 @@ func (j *Job) Next(wantsSamples bool) (calls []wire.Call, isTest bool) {
 // IsBehind reports whether tests are left over from an earlier process.
 func (j *Job) IsBehind() bool { return len(j.tests) > 0 && !j.request.ProposeTests }
 
-// Checked notes that all checks have reached the end of a test. One that no process has aligned lacks its waits, and so
-// does not count.
+// Checked notes that all checks have reached the end of a test. A test lacks its waits until a process has moved it to
+// the module's clock, and does not count before that.
 func (j *Job) Checked() {
 	if !j.request.ProposeTests {
 		j.unchecked--

@@ -129,7 +129,7 @@ func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) er
 func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o outcome, _ error) {
 	skip := ""
 	for {
-		// With one subtest at a time, the last that has begun is the one that was running.
+		// Subtests run one at a time, so the output shows which was running when the process ended.
 		p, err := s.run(ctx, "-test.run=^"+name+"$", "-test.skip="+skip, "-test.v", "-test.parallel=1")
 		if err != nil {
 			return o, err

@@ -55,7 +55,8 @@ func split(log []wire.Call) (sequences [][]wire.Call) {
 	return sequences
 }
 
-// useOneClock gives a call that has not read the injected clock the time of the last one that has, or of the first.
+// useOneClock puts all calls on the injected clock, if any has read it. The other calls get its previous reading, or
+// else its first.
 func useOneClock(calls []wire.Call) {
 	last := slices.IndexFunc(calls, func(c wire.Call) bool { return c.Injected })
 	for i := 0; last >= 0 && i < len(calls); i++ {

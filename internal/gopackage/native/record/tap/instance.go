@@ -26,7 +26,7 @@ func instanceOf(receiver reflect.Value) int {
 	return latest
 }
 
-// register gives a number to a pointer, and to the receivers of its promoted methods.
+// register maps a pointer, and the receivers of its promoted methods, to an instance.
 func register(pointer reflect.Value, instance int) {
 	instances[pointer.Pointer()] = instance
 

@@ -15,7 +15,7 @@ import (
 type alignment struct {
 	// wait precedes the test.
 	wait time.Duration
-	// shift is added to times in whole seconds. All others come from the real clock, and keep their distance from it.
+	// shift is added to times for which isExact holds. Others come from the real clock, and keep their distance from it.
 	shift time.Duration
 }
 
