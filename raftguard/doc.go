@@ -67,6 +67,9 @@
 //		guard: Only responses to requests sent after the read began count.
 //	A crash between the two writes of a vote leaves it with an earlier candidate, who is then granted it even with a stale log.
 //		guard: A vote from before a restart is not repeated.
+//	When a member's address changes, the leader overwrites its record of that member while replication reads it without the lock.
+//		guard: None: only a change to raft removes this data race.
+//		issue: #681
 //
 // # How to adopt it
 //
