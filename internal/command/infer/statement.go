@@ -154,12 +154,34 @@ func fallsThrough(body []ast.Stmt) bool {
 
 func (w *walk) rangeStatement(s *ast.RangeStmt) {
 	item := w.element(w.eval(s.X))
+	if t := w.Info.TypeOf(s.X); w.initializing && s.Tok == token.DEFINE && isTable(t) {
+		if entries := w.tables[tableKey(t)]; entries != nil {
+			w.rangeOverTable(s, slices.Clone(entries))
+			return
+		}
+	}
+
 	if s.Tok == token.DEFINE {
 		w.define(s.Value, item)
 	} else if s.Value != nil {
 		w.store(s.Value, item)
 	}
 	w.statement(s.Body)
+}
+
+// rangeOverTable walks through a loop once for each entry. A constructor often binds registered handlers to the new
+// state in this way, and puts the closures into a second table.
+func (w *walk) rangeOverTable(s *ast.RangeStmt, entries []entry) {
+	outer := w.frame
+	for _, e := range entries {
+		// Each closure captures the variables of its own iteration.
+		w.frame = newFrame(outer)
+		w.define(s.Key, e.key)
+		w.define(s.Value, e.value)
+		w.statement(s.Body)
+		outer.returned = append(outer.returned, w.frame.returned...)
+	}
+	w.frame = outer
 }
 
 func (w *walk) returnStatement(s *ast.ReturnStmt) {
@@ -308,8 +330,13 @@ func isTable(t types.Type) bool {
 func tableKey(t types.Type) string { return t.Underlying().String() }
 
 func (w *walk) addEntry(table types.Type, e entry) {
+	// An unknown handler in the place of a known one mostly wraps it.
 	key := tableKey(table)
-	w.tables[key] = append(slices.DeleteFunc(w.tables[key], func(old entry) bool { return old.key.equals(e.key) }), e)
+	sameKey := func(old entry) bool { return old.key.equals(e.key) }
+	if e.value == nil && slices.ContainsFunc(w.tables[key], sameKey) {
+		return
+	}
+	w.tables[key] = append(slices.DeleteFunc(w.tables[key], sameKey), e)
 
 	// The handlers of a table within the method may have captured an input.
 	if !w.initializing {
