@@ -8,13 +8,14 @@
 //
 // Both directions pass through two plain shapes (plain.go), which are all that the formats know:
 //
-//	Candid ◀─candid.go─▶ free value ◀─plain.go─▶ wire value ◀─json.go, gob.go, protobuf.go, candid.go─▶ bytes
+//	Candid ◀─candid.go─▶ free value ◀─plain.go─▶ wire value ◀─json.go, gob.go, protobuf.go, msgpack.go─▶ bytes
 //
 // # Invariants
 //
 //   - Equal arguments give equal bytes, in every process.
 //   - Decode accepts a message only if Encode gives the same bytes again. So it never changes what a call means, and
-//     the decoders of the formats need to read only what the encoders write.
+//     the decoders of the formats need to read only what the encoders write. Only that of MessagePack reads more,
+//     for Recognize.
 //   - The program receives only bytes. Nothing in its module depends on this package.
 //
 // # Goroutines

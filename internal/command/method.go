@@ -99,6 +99,21 @@ func (f *Form) Encode(typed []byte) []byte {
 
 // Decode returns the form and the typed argument for which Encode returns message, or nil. m may be nil.
 func (m *Method) Decode(message []byte) (_ *Form, typed []byte) {
+	return m.decode(message, ownEncoding)
+}
+
+// Recognize is like Decode, but also accepts MessagePack from the program's own encoder. Encode then returns a similar
+// command, without the fields and flags that the form lacks. So the result serves to show, count or vary a message, but
+// must not replace it in a replay.
+func (m *Method) Recognize(message []byte) (_ *Form, typed []byte) {
+	// The form for unknown kinds may match any envelope, since it leaves the body undecoded.
+	if f, typed := m.Decode(message); f != nil && !f.Other {
+		return f, typed
+	}
+	return m.decode(message, anyEncoding)
+}
+
+func (m *Method) decode(message []byte, how match) (_ *Form, typed []byte) {
 	if m == nil {
 		return nil, nil
 	}
@@ -108,10 +123,17 @@ func (m *Method) Decode(message []byte) (_ *Form, typed []byte) {
 		if wire == nil {
 			continue
 		}
-		if value, ok := f.Params.fromWire(wire); ok {
-			if typed := f.free.encode([]any{value}); bytes.Equal(f.Encode(typed), message) {
-				return f, typed
-			}
+		value, ok := f.Params.fromWire(wire, how)
+		if !ok {
+			continue
+		}
+
+		// The form for unknown kinds has few fields, so it would hide most of another encoder's command.
+		typed := f.free.encode([]any{value})
+		encoded := f.Encode(typed)
+		isSimilar := how == anyEncoding && encoded != nil && !f.Other
+		if isSimilar || bytes.Equal(encoded, message) {
+			return f, typed
 		}
 	}
 	return nil, nil
@@ -120,7 +142,7 @@ func (m *Method) Decode(message []byte) (_ *Form, typed []byte) {
 // Text returns the arguments in a message with their commands decoded, such as (Put{Key: "a"}). It returns "" if the
 // message has none of the method's forms. m may be nil.
 func (m *Method) Text(message []byte) string {
-	f, typed := m.Decode(message)
+	f, typed := m.Recognize(message)
 	if f == nil {
 		return ""
 	}

@@ -18,10 +18,11 @@ type format struct {
 }
 
 var formats = map[Format]format{
-	JSON:     {encodeJSON, decodeJSON},
-	Gob:      {encodeGob, decodeGob},
-	Protobuf: {encodeProtobuf, decodeProtobuf},
-	Verbatim: {encodeVerbatim, decodeVerbatim},
+	JSON:        {encodeJSON, decodeJSON},
+	Gob:         {encodeGob, decodeGob},
+	Protobuf:    {encodeProtobuf, decodeProtobuf},
+	MessagePack: {encodeMsgpack, decodeMsgpack},
+	Verbatim:    {encodeVerbatim, decodeVerbatim},
 }
 
 func encodeVerbatim(_ []Field, values []any) []byte {
@@ -81,7 +82,8 @@ func (s *Shape) toPlain() *Shape {
 		return &Shape{Kind: s.Carrier}
 	}
 
-	plain := &Shape{Kind: s.Kind, Name: s.Name, Bits: s.Bits, Len: s.Len, Fields: fields, declared: s.declared}
+	plain := &Shape{Kind: s.Kind, Name: s.Name, Bits: s.Bits, Len: s.Len, Binary: s.Binary, Any: s.Any,
+		Fields: fields, declared: s.declared}
 	if s.Elem != nil {
 		plain.Elem = s.Elem.toPlain()
 	}
@@ -153,8 +155,16 @@ func fieldsToWire(fields []Field, values []any) []any {
 	return wire
 }
 
+// match says which bytes count as a value of an Encoded shape.
+type match uint8
+
+const (
+	ownEncoding match = iota // only the bytes that toWire returns
+	anyEncoding              // also the MessagePack of other encoders
+)
+
 // fromWire is the inverse of toWire. It reports whether v is a value of s.
-func (s *Shape) fromWire(v any) (_ any, ok bool) {
+func (s *Shape) fromWire(v any, m match) (_ any, ok bool) {
 	switch {
 	case s.Fixed != nil:
 		return nil, v == s.Fixed.as(s.Kind)
@@ -169,31 +179,38 @@ func (s *Shape) fromWire(v any) (_ any, ok bool) {
 
 	switch s.Kind {
 	case Pointer:
-		return s.Elem.fromWire(v)
+		return s.Elem.fromWire(v, m)
 	case List, Map:
 		items := v.([]any)
-		return fieldsFromWire(slices.Repeat([]Field{{Shape: s.Elem}}, len(items)), items)
+		return fieldsFromWire(slices.Repeat([]Field{{Shape: s.Elem}}, len(items)), items, m)
 	case Struct:
-		return fieldsFromWire(s.Fields, v.([]any))
+		return fieldsFromWire(s.Fields, v.([]any), m)
 	case Choice:
 		c := v.(choice)
-		value, ok := s.Fields[c.index].Shape.fromWire(c.value)
+		value, ok := s.Fields[c.index].Shape.fromWire(c.value, m)
 		return s.choose(c.index, value), ok
 	case Either:
 		for i, f := range s.Fields {
-			if value, ok := f.Shape.fromWire(v); ok {
+			if value, ok := f.Shape.fromWire(v, m); ok {
 				return s.choose(i, value), true
 			}
 		}
 		return nil, false
 	case Encoded:
-		return s.decode([]byte(v.(string)))
+		return s.decode([]byte(v.(string)), m)
 	}
 	return v, true
 }
 
-// decode returns the free value in the bytes of an Encoded shape.
-func (s *Shape) decode(data []byte) (_ any, ok bool) {
+// decode returns the free value in the bytes of an Encoded shape. It may change data.
+func (s *Shape) decode(data []byte, m match) (_ any, ok bool) {
+	exact := m == ownEncoding || s.Format != MessagePack
+	if !exact {
+		for i := range min(len(s.Flags), len(data)) {
+			data[i] &^= s.Flags[i]
+		}
+	}
+
 	data, ok = bytes.CutPrefix(data, s.Prefix)
 	if !ok {
 		return nil, false
@@ -202,16 +219,16 @@ func (s *Shape) decode(data []byte) (_ any, ok bool) {
 	// The decoders are lenient, so only encoding again tells whether the data has this shape and no other.
 	format := formats[s.Format]
 	values := format.decode(s.wire, data)
-	if values == nil || !bytes.Equal(format.encode(s.wire, values), data) {
+	if values == nil || exact && !bytes.Equal(format.encode(s.wire, values), data) {
 		return nil, false
 	}
-	return fieldsFromWire(s.Fields, values)
+	return fieldsFromWire(s.Fields, values, m)
 }
 
-func fieldsFromWire(fields []Field, wire []any) (_ []any, ok bool) {
+func fieldsFromWire(fields []Field, wire []any, m match) (_ []any, ok bool) {
 	values := make([]any, len(fields))
 	for i, f := range fields {
-		if values[i], ok = f.Shape.fromWire(wire[i]); !ok {
+		if values[i], ok = f.Shape.fromWire(wire[i], m); !ok {
 			return nil, false
 		}
 	}

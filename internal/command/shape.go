@@ -32,6 +32,8 @@ const (
 	Encoded Kind = "encoded" // []any
 	// RawJSON is a json.RawMessage. It occurs only as a Carrier.
 	RawJSON Kind = "raw-json" // string
+	// RawMessagePack is its counterpart in MessagePack.
+	RawMessagePack Kind = "raw-msgpack" // string
 	// Declared is a part of the method's arguments that holds no command. The module's interface has its type.
 	Declared Kind = "declared" // string, in Candid's encoding
 
@@ -42,9 +44,10 @@ const (
 type Format string
 
 const (
-	JSON     Format = "json"
-	Gob      Format = "gob"
-	Protobuf Format = "protobuf"
+	JSON        Format = "json"
+	Gob         Format = "gob"
+	Protobuf    Format = "protobuf"
+	MessagePack Format = "msgpack"
 	// Verbatim is the rest of a command that is not decoded, such as a key after a kind byte. It has at most one field.
 	Verbatim Format = "verbatim"
 )
@@ -68,13 +71,17 @@ type Shape struct {
 	Examples []string `json:"examples,omitempty"`
 	// Required is set for a pointer that is never nil in this form.
 	Required bool `json:"required,omitempty"`
+	// In MessagePack, a Binary time is written by its MarshalBinary, and an Any string stands for an empty interface.
+	Binary bool `json:"binary,omitempty"`
+	Any    bool `json:"any,omitempty"`
 
-	// An Encoded shape stands in a Carrier: Bytes, String or RawJSON. Prefix comes before its values, and PrefixName
-	// is the constant that the program compares it with.
+	// An Encoded shape stands in a Carrier: Bytes, String or a raw kind. Prefix comes before its values, and
+	// PrefixName is the constant that the program compares it with, once it has cleared the bits in Flags.
 	Format     Format `json:"format,omitempty"`
 	Carrier    Kind   `json:"carrier,omitempty"`
 	Prefix     []byte `json:"prefix,omitempty"`
 	PrefixName string `json:"prefix_name,omitempty"`
+	Flags      []byte `json:"flags,omitempty"`
 
 	declared *candid.Type // of a Declared shape
 	wire     []Field      // the plain form of an Encoded shape's Fields
@@ -88,7 +95,8 @@ type Field struct {
 	Wire  string `json:"wire,omitempty"`
 	Shape *Shape `json:"shape"`
 
-	// Number and Encoding come from a protobuf tag, such as 3 and "zigzag32".
+	// Number and Encoding come from a protobuf tag, such as 3 and "zigzag32". In MessagePack, Number is the position
+	// in a struct that is written as an array, from 1.
 	Number   int    `json:"number,omitempty"`
 	Encoding string `json:"encoding,omitempty"`
 	// Quoted is the option "string" of a JSON tag.
@@ -131,7 +139,7 @@ func (s *Shape) zero() any {
 		return uint64(0)
 	case Float:
 		return 0.0
-	case String, Bytes, RawJSON:
+	case String, Bytes, RawJSON, RawMessagePack:
 		return ""
 	case Time:
 		return time.Time{}
@@ -156,7 +164,7 @@ func (s *Shape) isAbsent(v any) bool {
 	switch s.Kind {
 	case List, Map:
 		return s.Len == 0 && len(v.([]any)) == 0
-	case RawJSON:
+	case RawJSON, RawMessagePack:
 		return v == ""
 	}
 	return v == nil

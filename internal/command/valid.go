@@ -25,7 +25,7 @@ func (s *Shape) isValid(f Format) bool {
 	case Float:
 		return floatKinds[s.Bits] != 0
 	case Time, Duration:
-		return f == JSON || f == Gob
+		return f == JSON || f == Gob || f == MessagePack
 	case Declared:
 		return f == ""
 	case Pointer:
@@ -69,7 +69,8 @@ func (s *Shape) hasValidParts(f Format) bool {
 }
 
 func (s *Shape) isValidEncoding(outer Format) bool {
-	if s.Carrier != Bytes && s.Carrier != String && (s.Carrier != RawJSON || outer != JSON) {
+	isRaw := s.Carrier == RawJSON && outer == JSON || s.Carrier == RawMessagePack && outer == MessagePack
+	if s.Carrier != Bytes && s.Carrier != String && !isRaw || len(s.Flags) > len(s.Prefix) {
 		return false
 	}
 
@@ -79,7 +80,7 @@ func (s *Shape) isValidEncoding(outer Format) bool {
 	case Verbatim:
 		return len(s.Fields) == 0 || len(s.Fields) == 1 && s.Fields[0].Shape.Kind == String
 	}
-	return s.Format == JSON || s.Format == Gob
+	return s.Format == JSON || s.Format == Gob || s.Format == MessagePack
 }
 
 // isInvalidTag reports whether a protobuf field's number or encoding does not fit its shape.

@@ -74,15 +74,18 @@ func takesToken(m method) bool {
 	return found
 }
 
-const commandSyntax = "want //lockstep:command FORMAT TYPE, where FORMAT is json, gob or protobuf. " +
+var commandFormats = []command.Format{command.JSON, command.Gob, command.Protobuf, command.MessagePack}
+
+const commandSyntax = "want //lockstep:command FORMAT TYPE, where FORMAT is json, gob, protobuf or msgpack. " +
 	"If a byte before the encoding says its kind, add that constant"
 
 // readCommand parses the words of a directive //lockstep:command, which stands at pos in pkg.
 func (s *source) readCommand(pkg *types.Package, pos token.Pos, words []string) (d infer.Directive, ok bool) {
+	d.Package = pkg
 	if len(words) > 0 {
 		d.Format = command.Format(strings.ToLower(words[0]))
 	}
-	isFormat := d.Format == command.JSON || d.Format == command.Gob || d.Format == command.Protobuf
+	isFormat := slices.Contains(commandFormats, d.Format)
 	if len(words) < 2 || len(words) > 3 || !isFormat {
 		s.refuse(pos, commandSyntax)
 		return d, false

@@ -196,7 +196,8 @@ func TestChangedSectionsDoNotPanic(t *testing.T) {
 	p := analyzeStyles(t)
 	words := []string{`"bool"`, `"int"`, `"uint"`, `"float"`, `"string"`, `"bytes"`, `"time"`, `"pointer"`, `"list"`,
 		`"map"`, `"struct"`, `"choice"`, `"either"`, `"encoded"`, `"raw-json"`, `"declared"`, `"json"`, `"gob"`,
-		`"protobuf"`, `"verbatim"`, `"varint"`, `"elem"`, `"fields"`, `"shape"`, `"bits"`, `"len"`, `"number"`}
+		`"protobuf"`, `"verbatim"`, `"varint"`, `"elem"`, `"fields"`, `"shape"`, `"bits"`, `"len"`, `"number"`,
+		`"msgpack"`, `"raw-msgpack"`, `"prefix"`, `"flags"`}
 	r := rand.New(rand.NewPCG(3, 0))
 	for _, m := range p.program.methods {
 		section := command.Methods{m.name: p.commands[m.name]}.Encode()

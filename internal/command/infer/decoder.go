@@ -27,6 +27,8 @@ func formatOf(path string) command.Format {
 		return command.Protobuf
 	case jsonPackage.MatchString(path):
 		return command.JSON
+	case codecPackage.MatchString(path) || vmihailencoPackage.MatchString(path):
+		return command.MessagePack
 	}
 	return ""
 }
@@ -74,6 +76,8 @@ func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result val
 		return w.callWithConverted(format, args)
 	case slices.Contains(readers, name):
 		return source, true
+	case libraryOf(fn.Pkg()) != noLibrary:
+		return w.callMsgpack(fn, args, e)
 	case format != "" && fn.Name() == "NewDecoder":
 		return &stream{input: source.input, format: format}, true
 	case format != "" && strings.HasPrefix(fn.Name(), "Unmarshal") && len(args) >= 2:
@@ -82,7 +86,7 @@ func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result val
 	case fn.Pkg().Path() == "encoding/binary":
 		return w.callBinary(fn, source.input)
 	case decodingName.MatchString(fn.Name()) && !textPackage.MatchString(fn.Pkg().Path()) && !w.unreached:
-		w.foreign = cmp.Or(w.foreign, fn.Pkg().Name()+"."+fn.Name())
+		w.addForeign(fn.Pkg().Name() + "." + fn.Name())
 	case convertingName.MatchString(fn.Name()):
 		w.escape(args)
 		return converted{fn.Pkg().Name() + "." + fn.Name()}, true
@@ -97,11 +101,18 @@ func (w *walk) callWithConverted(format command.Format, args tuple) (result valu
 		return nil, false
 	}
 
-	if format != "" && !w.unreached {
-		w.foreign = cmp.Or(w.foreign, c.by)
+	if format != "" {
+		w.addForeign(c.by)
 	}
 	w.escape(args)
 	return c, true
+}
+
+// addForeign notes that a function decodes bytes of the input in a way that no form can describe.
+func (w *walk) addForeign(name string) {
+	if !w.unreached {
+		w.foreign = cmp.Or(w.foreign, name)
+	}
 }
 
 // argumentType returns the type of argument i of a call, or nil if one call supplies all arguments.
@@ -159,9 +170,11 @@ func HasProtobufTags(t types.Type) bool {
 // callStream handles a method of a reader or a decoder.
 func (w *walk) callStream(s *stream, method string, args tuple, e *ast.CallExpr) value {
 	switch {
-	case method == "Decode" && s.format != "" && len(args) == 1:
+	case (method == "Decode" || method == "MustDecode") && s.format != "" && len(args) == 1:
 		w.decode(s, args[0], w.argumentType(e, 0))
 		s.index++
+	case s.format == command.MessagePack:
+		return w.callMsgpackDecoder(s, method, e)
 	case method == "ReadByte":
 		kind := w.number(s.input, header{width: 1})
 		s.offset++
@@ -209,7 +222,14 @@ func (w *walk) decode(s *stream, target value, static types.Type) {
 		return
 	}
 
-	at := s.at.decodedAs(pointee(variable.typ), decoding{format: s.format, offset: s.offset, index: s.index})
+	t := pointee(variable.typ)
+	if own := s.dialect.ownDecoder(t); own != nil && wellKnown(t) == "" && !isRawMsgpack(t) {
+		w.addForeign(typeName(t) + "." + own.Name())
+		w.escape(s)
+		return
+	}
+
+	at := s.at.decodedAs(t, decoding{format: s.format, dialect: s.dialect, offset: s.offset, index: s.index})
 	w.addDecoded(at)
 	if variable.escaped {
 		w.use(at)
@@ -228,7 +248,7 @@ func isDecodable(t types.Type, format command.Format) bool {
 
 	// JSON decodes into an interface with methods only if that holds a pointer, which the walk did not see.
 	methods, isInterface := t.Underlying().(*types.Interface)
-	return !isInterface || format == command.Gob || methods.NumMethods() == 0
+	return !isInterface || format == command.Gob || format == command.JSON && methods.NumMethods() == 0
 }
 
 // register handles gob.Register and gob.RegisterName.

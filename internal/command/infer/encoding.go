@@ -43,10 +43,14 @@ func (b builder) encoded(p *place, carrier command.Kind) *command.Shape {
 // other values.
 func (b builder) stream(decoded []*place) (s *command.Shape, rest []*place) {
 	first := decoded[0]
-	b.format = first.decoding.format
+	b.format, b.dialect = first.decoding.format, first.decoding.dialect
 	s = &command.Shape{Kind: command.Encoded, Format: b.format}
 	s.Prefix, s.PrefixName = b.prefix(first.parent, first.decoding.offset)
+	if b.format == command.MessagePack {
+		s.Flags = b.flags(first.parent, s.Prefix)
+	}
 
+	hasKeys := b.format == command.JSON || b.format == command.MessagePack
 	for _, d := range decoded {
 		how, shape := d.decoding, b.value(d)
 		switch n := len(s.Fields); {
@@ -55,8 +59,8 @@ func (b builder) stream(decoded []*place) (s *command.Shape, rest []*place) {
 			rest = append(rest, d)
 		case n == 0 || how.index >= n && b.format != command.Protobuf:
 			s.Fields = append(s.Fields, command.Field{Shape: shape})
-		case b.format == command.JSON && shape.Kind == command.Struct && s.Fields[n-1].Shape.Kind == command.Struct:
-			mergeObjects(s.Fields[n-1].Shape, shape)
+		case hasKeys && shape.Kind == command.Struct && s.Fields[n-1].Shape.Kind == command.Struct:
+			b.mergeObjects(s.Fields[n-1].Shape, shape)
 		default:
 			rest = append(rest, d)
 		}
@@ -67,12 +71,14 @@ func (b builder) stream(decoded []*place) (s *command.Shape, rest []*place) {
 	return s, rest
 }
 
-// mergeObjects adds the members of a second struct that is decoded from the same JSON object. Many programs first
+// mergeObjects adds the members of a second struct that is decoded from the same object or map. Many programs first
 // decode only the kind.
-func mergeObjects(first, second *command.Shape) {
+func (b builder) mergeObjects(first, second *command.Shape) {
 	first.Name = second.Name
 	for _, f := range second.Fields {
-		sameKey := func(other command.Field) bool { return strings.EqualFold(other.Wire, f.Wire) }
+		sameKey := func(other command.Field) bool {
+			return other.Wire == f.Wire || b.format == command.JSON && strings.EqualFold(other.Wire, f.Wire)
+		}
 		switch i := slices.IndexFunc(first.Fields, sameKey); {
 		case i < 0:
 			first.Fields = append(first.Fields, f)
@@ -130,6 +136,23 @@ func (b builder) prefix(p *place, length int) (prefix []byte, name string) {
 	return prefix, strings.Join(names, " + ")
 }
 
+// flags returns the bits of the prefix at p that do not select the kind of command, or nil if there are none.
+func (b builder) flags(p *place, prefix []byte) (flags []byte) {
+	for at := range b.bindings {
+		// A byte that is masked in several ways may seem to have nothing but flags.
+		hasFlags := at.parent == p && at.flags != 0 && at.flags != 0xff
+		if !hasFlags || at.header.offset >= len(prefix) {
+			continue
+		}
+
+		if flags == nil {
+			flags = make([]byte, len(prefix))
+		}
+		flags[at.header.offset] = at.flags &^ prefix[at.header.offset]
+	}
+	return flags
+}
+
 // wellKnown returns the kind of a type that every format except protobuf has its own encoding for, or "".
 func wellKnown(t types.Type) command.Kind {
 	switch qualifiedName(t) {
@@ -147,6 +170,8 @@ func (b builder) special(t types.Type, p *place) (_ *command.Shape, isSpecial bo
 	switch kind := wellKnown(t); {
 	case b.format == command.Protobuf:
 		return nil, false
+	case b.format == command.MessagePack:
+		return b.msgpackSpecial(t, p)
 	case kind != "":
 		return &command.Shape{Kind: kind}, true
 	case b.format == command.Gob: // the bytes of its own decoder are unknown, and a field may be absent
@@ -179,7 +204,7 @@ func hasExportedField(t types.Type) bool {
 	return ok && slices.ContainsFunc(slices.Collect(s.Fields()), (*types.Var).Exported)
 }
 
-// parsed returns the shape of a type that parses itself from a string in JSON.
+// parsed returns the shape of a type that parses itself from a string.
 func (b builder) parsed(t types.Type, p *place, parser *types.Func) *command.Shape {
 	// An UnmarshalJSON compares with texts in quotes, or removes those.
 	s := &command.Shape{Kind: command.String}

@@ -253,12 +253,27 @@ func (w *walk) binary(e *ast.BinaryExpr) value {
 	_, isMask := y.(constant)
 	isBit := isMask && e.Op == token.AND && isSingleBit(y.(constant))
 	if isInput && in.at.header != nil && isMask && !isBit && (e.Op == token.AND || e.Op == token.AND_NOT) {
+		noteFlags(x, y.(constant), e.Op == token.AND)
 		return x
 	}
 
 	w.escape(x)
 	w.escape(y)
 	return nil
+}
+
+// noteFlags notes the bits that a mask clears in v, if that is a byte of a header. keeps is set for &, and not for &^.
+func noteFlags(v value, mask constant, keeps bool) {
+	in, ok := v.(input)
+	if !ok || in.at.header == nil || in.at.header.width != 1 {
+		return
+	}
+
+	bits, _ := goconstant.Int64Val(mask.value)
+	if keeps {
+		bits = ^bits
+	}
+	in.at.flags |= byte(bits)
 }
 
 func isSingleBit(c constant) bool {

@@ -21,6 +21,11 @@ func (b builder) structShape(t types.Type, p *place) *command.Shape {
 	b.whole = b.whole || b.facts.incomplete || hasDecoder || !slices.ContainsFunc(slices.Collect(u.Fields()), isRead)
 
 	s := &command.Shape{Kind: command.Struct, Name: typeName(t)}
+	if b.format == command.MessagePack {
+		s.Fields = b.msgpackFields(u, p)
+		return s
+	}
+
 	var promoted []command.Field
 	for i := range u.NumFields() {
 		f, tag := u.Field(i), reflect.StructTag(u.Tag(i))

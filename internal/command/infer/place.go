@@ -19,14 +19,17 @@ type place struct {
 	// A value that is decoded from the parent's bytes has a decoding, and a number at their start has a header.
 	decoding *decoding
 	header   *header
+	// flags has the bits of a header's byte that the program clears.
+	flags byte
 	// shaped is set if a form may fix or decode something at or below this place.
 	shaped bool
 }
 
 type decoding struct {
-	format command.Format
-	offset int // of the stream in the bytes
-	index  int // of the value in the stream
+	format  command.Format
+	dialect dialect
+	offset  int // of the stream in the bytes
+	index   int // of the value in the stream
 }
 
 type header struct {

@@ -36,6 +36,8 @@ type Program struct {
 	registered []registration
 	// compared has the constants that a field is compared with anywhere, such as after it was stored.
 	compared map[*types.Var]*comparison
+	// handle has the options that the program sets on a codec.MsgpackHandle.
+	handle dialect
 }
 
 // entry is an element of a table.
@@ -58,6 +60,7 @@ func New(s Source) *Program {
 	var initializers []*types.Func
 	for _, file := range s.Files {
 		p.findComparisons(file)
+		p.findHandleOptions(file)
 		for _, decl := range file.Decls {
 			switch decl := decl.(type) {
 			case *ast.GenDecl:
@@ -159,6 +162,8 @@ func (p *Program) Method(fn *types.Func, params []*types.Var) *command.Method {
 type Directive struct {
 	Format command.Format
 	Type   types.Type
+	// Package has the directive in its source.
+	Package *types.Package
 	// Kind, unless it is nil, is the byte before the encoding, and KindName its spelling.
 	Kind     *byte
 	KindName string
@@ -167,7 +172,7 @@ type Directive struct {
 // Carries reports whether the format of a directive has a value of its type, other than an empty one.
 func (p *Program) Carries(d Directive) bool {
 	b := builder{analysis: &analysis{Program: p}, kindCase: &kindCase{facts: newFacts()}, format: d.Format, whole: true,
-		room: new(maxShapes)}
+		dialect: p.directedDialect(d), room: new(maxShapes)}
 	shape := b.value(&place{typ: d.Type})
 	fields, isStruct := d.Type.Underlying().(*types.Struct)
 	isEmptied := isStruct && fields.NumFields() > 0 && shape != nil && shape.Kind == command.Struct && shape.Fields == nil
@@ -191,7 +196,7 @@ func (p *Program) Directed(fn *types.Func, params []*types.Var, directives []Dir
 	var cases []*kindCase
 	for _, d := range directives {
 		c := &kindCase{facts: newFacts(), bindings: bindings{}, names: []string{typeName(d.Type)}}
-		how := decoding{format: d.Format}
+		how := decoding{format: d.Format, dialect: p.directedDialect(d)}
 		if d.Kind != nil {
 			how.offset = 1
 			c.bindings[data.prefix(header{width: 1})] = binding{constant: integerConstant(int64(*d.Kind), d.KindName)}

@@ -18,7 +18,8 @@ const maxShapes, maxNesting = 2000, 2
 type builder struct {
 	*analysis
 	*kindCase
-	format command.Format
+	format  command.Format
+	dialect dialect
 	// whole is set within a value of which every field may be read.
 	whole bool
 	// outer has the named types around the current one.
@@ -87,13 +88,8 @@ func (b builder) valueAs(t types.Type, p *place, field *types.Var) *command.Shap
 	b.whole = b.whole || b.facts.whole[p]
 	*b.room--
 
-	if _, isNamed := t.(*types.Named); isNamed {
-		same := func(outer types.Type) bool { return types.Identical(outer, t) }
-		nesting := len(b.outer) - len(slices.DeleteFunc(slices.Clone(b.outer), same))
-		if nesting >= maxNesting || nesting > 0 && *b.room < maxShapes/2 || *b.room < 0 {
-			return nil
-		}
-		b.outer = append(slices.Clip(b.outer), t)
+	if !b.descend(t) {
+		return nil
 	}
 	if s, isSpecial := b.special(t, p); isSpecial {
 		return s
@@ -113,6 +109,21 @@ func (b builder) valueAs(t types.Type, p *place, field *types.Var) *command.Shap
 		return b.list(t, p.elem(elem))
 	}
 	return b.scalar(t, p, field)
+}
+
+// descend adds t to the types around the current one. It reports false where a recursive or large type is cut off.
+func (b *builder) descend(t types.Type) bool {
+	if _, isNamed := t.(*types.Named); !isNamed {
+		return true
+	}
+
+	same := func(outer types.Type) bool { return types.Identical(outer, t) }
+	nesting := len(b.outer) - len(slices.DeleteFunc(slices.Clone(b.outer), same))
+	if nesting >= maxNesting || nesting > 0 && *b.room < maxShapes/2 || *b.room < 0 {
+		return false
+	}
+	b.outer = append(slices.Clip(b.outer), t)
+	return true
 }
 
 func (b builder) pointer(elem *command.Shape, p *place) *command.Shape {

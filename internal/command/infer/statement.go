@@ -239,7 +239,7 @@ func (w *walk) declaration(decl *ast.GenDecl) {
 
 func (w *walk) assignment(s *ast.AssignStmt) {
 	values := w.evalAll(s.Rhs, len(s.Lhs))
-	_, isMask := values[0].(constant)
+	mask, isMask := values[0].(constant)
 	isMask = isMask && (s.Tok == token.AND_ASSIGN || s.Tok == token.AND_NOT_ASSIGN)
 
 	for i, target := range s.Lhs {
@@ -248,7 +248,9 @@ func (w *walk) assignment(s *ast.AssignStmt) {
 			w.define(target, values[i])
 		case s.Tok == token.ASSIGN:
 			w.store(target, values[i])
-		case !isMask: // clearing flags leaves a kind as it is
+		case isMask: // clearing flags leaves a kind as it is
+			noteFlags(w.eval(target), mask, s.Tok == token.AND_ASSIGN)
+		default:
 			w.escape(values[i])
 			w.store(target, nil)
 		}

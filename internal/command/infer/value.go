@@ -35,8 +35,9 @@ type record struct {
 // stream is a reader of an input. A decoder also has a format, and counts its values.
 type stream struct {
 	input
-	format command.Format
-	index  int
+	format  command.Format
+	dialect dialect
+	index   int
 }
 
 // converted is the result of a library's function for some bytes of the input, such as their decompression.

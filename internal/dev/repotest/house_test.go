@@ -168,7 +168,7 @@ var importPolicy = []struct {
 		"snapshot", "internal/text/candidjson", "testdata",
 		"internal/text/wording"}, nil},
 	{"internal/command", []string{"canister/candid", "canister/program", "internal/gopackage/guest/codec",
-		"internal/gostate", "internal/text/calltext"}, []string{"google.golang.org/protobuf"}},
+		"internal/gostate", "internal/text/calltext"}, []string{"github.com/hashicorp/go-msgpack/v2", "google.golang.org/protobuf"}},
 	{"internal/gopackage", []string{"internal/callresult", "internal/text/display", "internal/goversion", "internal/command", "internal/ic/rejects", "canister/candid", "canister/program", "internal/host/usercache"}, nil},
 	{"internal/gopackage/native", []string{"canister/candid", "internal/gopackage", "internal/host/sandbox"},
 		[]string{"golang.org/x/sync"}},

@@ -17,6 +17,7 @@ type State struct {
 	handlers map[Kind]handler
 	codec    codec
 	kept     []Flat
+	bound    map[Kind]func([]byte, uint64) (string, error)
 }
 
 func New() *State {
@@ -24,6 +25,7 @@ func New() *State {
 	for kind, h := range registered {
 		s.handlers[kind] = h
 	}
+	s.bindHandlers()
 	return s
 }
 
