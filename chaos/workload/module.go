@@ -31,6 +31,7 @@ type Module struct {
 	Updates, Queries []string
 	composites       []string        // its composite queries
 	goPackage        bool            // it was built from a Go package
+	raftFSM          bool            // that package is a raft.FSM
 	goInterface      string          // the text of Interface, if that is a Go package's own
 	commands         command.Methods // what a Go package's methods decode; only generating calls needs them
 	hints            hints.Hints     // likewise
@@ -108,6 +109,7 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	m := Module{Name: name, Wasm: wasm, Hash: p.Hash, Updates: p.Updates, Queries: p.Queries, composites: p.CompositeQueries}
 	m.Ticks = p.Has(program.TimerExport) || p.Has(program.HeartbeatExport)
 	_, m.goPackage = p.Metadata(program.GoMetadata)
+	_, m.raftFSM = p.Metadata(metadata.FSMMetadata)
 	if m.goPackage { // that query is the server's, and none of the package's
 		isExamples := func(query string) bool { return query == metadata.ExamplesExport }
 		m.Queries = slices.DeleteFunc(slices.Clone(m.Queries), isExamples)
@@ -145,6 +147,9 @@ func (m *Module) IsGoPackage() bool { return m.goPackage }
 // Describe sets the module's interface and generates an installation argument from it.
 func (m *Module) Describe(d *candid.Description) {
 	m.Interface, m.Arg = d, madeUp(d.Init, rand.New(rand.NewPCG(0, 0)))
+	if m.raftFSM { // the parameters of its constructor have defaults
+		m.Arg = slices.Clone(noValues)
+	}
 	m.goInterface = ""
 	m.commands = nil
 	m.hints = hints.Hints{}

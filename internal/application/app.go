@@ -32,6 +32,8 @@ type App struct {
 	Slow func(step string) (done func())
 	// MayUpgrade makes Open prepare the upgrades of Spec.Modules, for plans.
 	MayUpgrade bool
+	// PlanUpgrades includes a raft.FSM in that, for a plan of the user's. Otherwise only the flags upgrade one.
+	PlanUpgrades bool
 	// ReplaysJSON makes OpenFuzz build modules that take calls in JSON, which only saved sequences have.
 	ReplaysJSON bool
 

@@ -191,7 +191,7 @@ func (a *App) warnOfSnapshotPairs() {
 		for _, export := range m.SnapshotPair {
 			names = append(names, m.Name+"."+cmp.Or(m.GoMethods[export], export))
 		}
-		if len(names) > 0 && !a.Spec.HasMessages() {
+		if len(names) > 0 && !a.Spec.HasMessages() && !IsFSM(m) {
 			a.Warn("the clients do not call " + strings.Join(names, " or ") + ": see cluster fuzz --fail-on snapshots")
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
-// UseTwinModules gives the Go packages in cfg, which is from RunnerConfig, modules for twins. App.Modules stay those
-// that replicas run.
+// UseTwinModules gives the Go packages in cfg, which is from RunnerConfig, modules for twins if twins are to judge
+// them. App.Modules stay those that replicas run.
 func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 	for _, text := range a.Spec.Modules {
 		name, path := SplitModule(text)
@@ -18,9 +18,14 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 		if i < 0 || !gopackage.IsPackage(path) {
 			continue
 		}
+		isFSM := IsFSM(cfg.Canisters[i].Module)
+		if !isFSM && len(cfg.FailOn) == 0 {
+			continue
+		}
 
+		// The verdict on a raft.FSM needs line coverage.
 		done := a.slow("building the Go package " + path + " for twins")
-		options := gopackage.Options{Cache: usercache.Default(), Twins: true, NoJSON: true}
+		options := gopackage.Options{Cache: usercache.Default(), Twins: true, NoJSON: true, Cover: isFSM}
 		built, err := gopackage.Build(ctx, path, options)
 		done()
 		if err != nil {
@@ -33,6 +38,7 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 
 		// Both modules have the same interface.
 		cfg.Canisters[i].Wasm, cfg.Canisters[i].Hash = twins.Wasm, twins.Hash
+		cfg.Canisters[i].Source = built.Source
 	}
 	return nil
 }

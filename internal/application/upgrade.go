@@ -3,6 +3,7 @@ package application
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
@@ -22,6 +23,10 @@ func (a *App) openUpgrades(ctx context.Context, principals map[string]string) er
 		return fmt.Errorf("--upgrade-arg: %w", err)
 	}
 
+	// If a plan's upgrades can be meant for another module, it may be a generated one, which must repeat its run.
+	isOther := func(m workload.Module) bool { return m.KeepsState && !IsFSM(m) }
+	upgradesFSM := a.PlanUpgrades && len(olds)+len(args) == 0 && !slices.ContainsFunc(a.Modules, isOther)
+
 	for i := range a.Modules {
 		k := runner.Canister{Module: a.Modules[i]}
 		if path, given := olds[k.Name]; given {
@@ -35,7 +40,7 @@ func (a *App) openUpgrades(ctx context.Context, principals map[string]string) er
 			}
 		}
 
-		if asked := k.Old != nil || k.UpgradeArg != nil; asked || k.KeepsState {
+		if asked := k.Old != nil || k.UpgradeArg != nil; asked || k.KeepsState && (upgradesFSM || !IsFSM(k.Module)) {
 			a.Modules[i].Upgrade = &workload.Upgrade{From: k.Old, Arg: k.UpgradeArg, Asked: asked,
 				Judged: !a.Spec.NoProperties}
 		}

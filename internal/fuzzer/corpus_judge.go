@@ -142,15 +142,16 @@ func (w *worker) replayFile(ctx context.Context, f *corpusFile) (failure *runner
 	return failure, err
 }
 
-// onTwins returns the corpusCheck for a problem that needs twins. The search or the file must name the problem.
+// onTwins returns the corpusCheck for a problem that needs twins. The search or the file must fail on the problem.
 func onTwins(problem sequence.Problem) corpusCheck {
 	return func(w *worker, ctx context.Context, f *corpusFile) (*runner.Counterexample, error) {
-		if !w.Config.FailOn.Has(problem) && !f.saved.FailOn.Has(problem) {
+		asked := func(p *twin.Program) bool { return f.saved.FailOn.Has(problem) || w.FailsOn(p.Name, problem) }
+		if !f.saved.FailOn.Has(problem) && !slices.ContainsFunc(w.search.programs, asked) {
 			return nil, nil
 		}
 
 		programs := slices.DeleteFunc(slices.Clone(w.search.programs), func(p *twin.Program) bool {
-			return problem == sequence.ProblemSnapshots && !p.CanRestore()
+			return !asked(p) || problem == sequence.ProblemSnapshots && !p.CanRestore()
 		})
 		if len(programs) == 0 {
 			f.unrunnable = fmt.Sprintf("%s: no program can be checked for %s", f.path, problem)

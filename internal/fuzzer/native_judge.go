@@ -3,7 +3,6 @@ package fuzzer
 import (
 	"context"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -100,7 +99,7 @@ func (j *judge) takeTurn(ctx context.Context, length time.Duration) (err error) 
 	for _, job := range j.jobs {
 		// Natively there are only properties and panics. All other checks need the module.
 		end, native := time.Now().Add(length), length*3/4
-		hasTwins := slices.ContainsFunc(j.Config.FailOn, sequence.Problem.NeedsTwins)
+		hasTwins := j.Config.UsesTwins()
 		if hasTwins || job.App.Properties.Len() == 0 || job.IsBehind() {
 			native = length / 4
 		}
@@ -236,7 +235,7 @@ func (j *judge) check(ctx context.Context, job *proposal.Job, calls []wire.Call,
 	complete = complete && !file.unreached && file.unrunnable == ""
 
 	hasOld := job.App.First != job.App.Last
-	if err != nil || !hasOld && j.Config.Off.Has(sequence.FaultUpgrades) {
+	if err != nil || !hasOld && j.SkipsUpgrades(job.App) {
 		return complete, err
 	}
 

@@ -69,13 +69,13 @@ func (s *search) newTwins(w *worker) *twins {
 	for _, p := range s.programs {
 		covered := map[*sequence.Trace]bool{}
 		switch {
-		case w.Config.FailOn.Has(sequence.ProblemNondeterminism):
+		case w.FailsOn(p.Name, sequence.ProblemNondeterminism):
 			add(twinCheck{program: p, check: (*twin.Checker).Nondeterminism, percent: namedPercent, covered: covered})
 		case s.options.BriefTwins && len(p.Hidden) == 0:
 			add(twinCheck{program: p, check: (*twin.Checker).Glance, percent: briefPercent, brief: true,
 				covered: covered})
 		}
-		if w.Config.FailOn.Has(sequence.ProblemSnapshots) && p.CanRestore() {
+		if w.FailsOn(p.Name, sequence.ProblemSnapshots) && p.CanRestore() {
 			add(twinCheck{program: p, check: t.snapshots(), percent: namedPercent})
 		}
 	}
@@ -265,7 +265,13 @@ func (t *twins) close() (err error) {
 // a new edge: order matters from the second entry on, which code coverage does not reward.
 func (w *worker) newRunner(cfg fsm.Config) (*runner.Runner, error) {
 	s := w.search
-	if !s.target.Config.FailOn.Has(sequence.ProblemNondeterminism) {
+	var names []string
+	for _, p := range s.programs {
+		if s.target.FailsOn(p.Name, sequence.ProblemNondeterminism) {
+			names = append(names, p.Name)
+		}
+	}
+	if names == nil {
 		return s.target.NewRunner(cfg)
 	}
 
@@ -283,10 +289,6 @@ func (w *worker) newRunner(cfg fsm.Config) (*runner.Runner, error) {
 		}
 	}
 
-	var names []string
-	for _, p := range s.programs {
-		names = append(names, p.Name)
-	}
 	return s.target.NewRunnerWith(cfg, names, twin.Variable(hooks.Settings{Mode: hooks.Sizes}))
 }
 

@@ -99,6 +99,11 @@ func CustomSections(module []byte) map[string][]byte {
 	return sections
 }
 
+// FSMOf describes the raft.FSM from which a module was built. It returns nil for any other module.
+func FSMOf(module []byte) *metadata.FSM {
+	return metadata.ParseFSM(CustomSections(module)[metadata.FSMSection])
+}
+
 // cutSized splits off the bytes that follow a length.
 func cutSized(b []byte) (sized, rest []byte, ok bool) {
 	n, width := binary.Uvarint(b)

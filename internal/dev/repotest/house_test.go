@@ -163,7 +163,7 @@ var importPolicy = []struct {
 		"internal/fuzzer/value"}, nil},
 	{"internal/application", []string{"internal/text/display", "internal/text/goterms", "internal/command", "internal/callresult", "internal/host/fsutil", "internal/playback",
 		"canister", "chaos", "fsm", "internal/appproperty", "internal/fuzzer/runner",
-		"internal/fuzzer/sequence", "internal/gopackage", "internal/precompile",
+		"internal/fuzzer/sequence", "internal/gopackage", "internal/gostate", "internal/precompile",
 		"internal/host/usercache", "internal/layout", "internal/storedstate", "internal/text/textfile", "memstore", "node",
 		"snapshot", "internal/text/candidjson", "testdata",
 		"internal/text/wording"}, nil},

@@ -49,7 +49,7 @@ func (r *Result) replayReservations() wording.Text {
 		refused += uint64(len(p.Refused))
 	}
 
-	var all []wording.Text
+	all := slices.Clone(r.fsmGaps)
 	if clause := r.unresolvedClause(); clause != "" {
 		all = append(all, wording.Verbatim(clause))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/calltext"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
@@ -71,6 +72,7 @@ type Result struct {
 	uncalled  []wording.Text // their Snapshot and Restore, unless these were tested
 	unknown   []wording.Text // those whose commands have a type that was not found
 	onlyGiven []wording.Text // those that accepted the user's commands, but no generated one
+	fsmGaps   []wording.Text // what was not judged of a raft.FSM
 }
 
 // CorpusFiles counts the files of a corpus folder, and those that were not judged as a replay judges them.
@@ -168,6 +170,8 @@ type CanisterResult struct {
 	Functions []FunctionCoverage `json:"-"`
 	// Go reports that the module is a built Go package, whose runtime has no probes.
 	Go bool `json:"-"`
+	// FSM is nil unless it is a raft.FSM.
+	FSM *metadata.FSM `json:"-"`
 	// Statements is the sum over Files. Both are set only by a search of a Go package that was given as source.
 	Statements *StatementCoverage `json:"statements,omitempty"`
 	Files      []FileCoverage     `json:"-"`

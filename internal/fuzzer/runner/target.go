@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -42,6 +43,10 @@ type App struct {
 	First, Last *Release
 	// tasks is the cost center (see budget) of the canister's timer and heartbeat, and upgrades that of its upgrades.
 	tasks, upgrades int
+
+	// FSM is nil unless the module under test is a raft.FSM. twinsByDefault is set if that can have twins.
+	FSM            *metadata.FSM
+	twinsByDefault bool
 }
 
 // Release is one version of a canister's module.
@@ -90,6 +95,8 @@ func NewTarget(cfg Config) (*Target, error) {
 		if t.App(a.Name) != nil {
 			return nil, wording.Errorf("two modules are given for canister %s", a.Name)
 		}
+		a.FSM = gostate.FSMOf(a.Wasm)
+		a.twinsByDefault = cfg.judgesByDefault(a.Canister)
 		a.Last = t.newRelease(a.Name, &a.Module)
 		if a.First = a.Last; a.Old != nil && a.Old.Hash != a.Hash {
 			a.First = t.newRelease(a.Name, a.Old)
@@ -215,8 +222,7 @@ func (r *Release) properties() []*Method { return slices.Concat(r.invariants, r.
 // "upgrades" is off.
 func (t *Target) ShouldUpgrade(a *App, c *fsm.ExploredCanister) bool {
 	p, judged := c.Module.Program, func(a *App) bool { return len(a.Last.invariants)+len(a.Last.atRest) > 0 }
-	if t.Config.Off.Has(sequence.FaultUpgrades) && (a.First == a.Last || a.Release(c.Module) != a.First) ||
-		a.lacksUpgradeArg() {
+	if t.SkipsUpgrades(a) && (a.First == a.Last || a.Release(c.Module) != a.First) || a.lacksUpgradeArg() {
 		return false
 	}
 	return judged(a) || !slices.ContainsFunc(t.Apps, judged) || a.First != a.Last || a.UpgradeArg != nil ||

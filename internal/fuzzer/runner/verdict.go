@@ -21,6 +21,7 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 		for _, name := range a.LeftOut {
 			r.leftOut = append(r.leftOut, a.Name+"."+name)
 		}
+		t.addFSMGaps(r, a)
 		if r.Replays == nil {
 			a.addUnknownCommands(r, total)
 			t.addUncalledPair(r, a)
@@ -44,7 +45,8 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 
 // addUncalledPair notes that the search has left out the Snapshot and Restore of a, although clients can call them.
 func (t *Target) addUncalledPair(r *Result, a *App) {
-	if len(a.SnapshotPair) == 0 || len(t.Config.Calls) > 0 || t.Config.FailOn.Has(sequence.ProblemSnapshots) {
+	hasPair := len(a.SnapshotPair) > 0 && a.FSM == nil
+	if !hasPair || len(t.Config.Calls) > 0 || t.Config.FailOn.Has(sequence.ProblemSnapshots) {
 		return
 	}
 
@@ -58,7 +60,7 @@ func (t *Target) addUncalledPair(r *Result, a *App) {
 }
 
 func (a *App) result(total *Stats, coverage Coverage) CanisterResult {
-	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.Last.ignored,
+	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.Last.ignored, FSM: a.FSM,
 		Upgrades:  total.Centers[a.upgrades],
 		Functions: coverage.functions(a.Hash), Properties: []NamedCounts{}, Methods: []NamedCounts{}}
 	for _, p := range a.Last.properties() {
@@ -164,7 +166,7 @@ func (r *Result) failingAdvice() wording.Text {
 // reservations returns the end of the summary of a search that held, which says what weakens that verdict.
 // It ends with last, which may be empty.
 func (r *Result) reservations(last wording.Text) wording.Text {
-	var all []wording.Text
+	all := slices.Clone(r.fsmGaps)
 	if len(r.leftOut) > 0 {
 		all = append(all, wording.Format("no message can call %s", strings.Join(r.leftOut, ", ")))
 	}
@@ -259,7 +261,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 			continue
 		}
 		switch u := c.Upgrades; {
-		case t.Config.Off.Has(sequence.FaultUpgrades) && a.First == a.Last:
+		case t.SkipsUpgrades(a) && a.First == a.Last:
 		case u.Calls == 0 && a.lacksUpgradeArg():
 			note("%s was not upgraded: give its argument with --upgrade-arg.", c.Name)
 		case u.Calls == 0:
@@ -338,6 +340,10 @@ func (r *Result) held(failing wording.Text) wording.Text {
 		work = wording.Format("%s. The application was not judged: it has no property", work)
 	}
 
+	testsUpgrades := func(c CanisterResult) bool { return c.FSM == nil || c.Upgrades.Calls > 0 }
+	if properties == 0 && !slices.ContainsFunc(r.Canisters, testsUpgrades) {
+		return wording.Format("no check failed in %s", work)
+	}
 	if properties == 0 {
 		return wording.Format("no upgrade failed in %s", work)
 	}
@@ -402,9 +408,10 @@ func (t *Target) undecided(r *Result) wording.Text {
 	case len(unanswered) > 0:
 		return wording.Format("%s seldom or never answered: a canister was not running, or the application never "+
 			"came to rest", wording.Join(unanswered, ", "))
+	case t.unjudgedFSM(r) != nil:
+		return t.unjudgedFSM(r)
 	case r.Replays == nil && properties == 0 && upgrades == 0 &&
-		!slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has) &&
-		!slices.ContainsFunc(t.Config.FailOn, sequence.Problem.NeedsTwins):
+		!slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has) && !t.Config.UsesTwins():
 		return wording.Words("nothing was judged: the application has no property, and no upgrade succeeded")
 	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
 		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):

@@ -124,10 +124,11 @@ func (t Totals) Add(c *Checker) {
 	n.telemetry = addNames(n.telemetry, other.telemetry...)
 }
 
-// Amend adds the checks that failOn names to a result that has its verdict. It makes the result undecided if one of
-// them has judged nothing.
+// Amend adds the checks that failOn names, and those that are on by default, to a result that has its verdict. It makes
+// the result undecided if one of them has judged nothing.
 func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.Set[sequence.Problem]) {
-	if !slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins) || r.Verdict == runner.Violation {
+	named := slices.ContainsFunc(failOn, sequence.Problem.NeedsTwins)
+	if !named && !target.Config.UsesTwins() || r.Verdict == runner.Violation {
 		return
 	}
 
@@ -135,26 +136,31 @@ func (t Totals) Amend(target *runner.Target, r *runner.Result, failOn sequence.S
 	undecided := ""
 	programs := slices.SortedFunc(maps.Keys(t), func(a, b *Program) int { return cmp.Compare(a.Name, b.Name) })
 	for _, p := range programs {
+		fails := func(problem sequence.Problem) bool { return failOn.Has(problem) || target.FailsOn(p.Name, problem) }
+		if !fails(sequence.ProblemNondeterminism) && !fails(sequence.ProblemSnapshots) {
+			continue
+		}
+
 		v := programVerdict{Program: p, Counts: t[p], replay: r.Replays != nil}
 		if len(target.Apps) > 1 {
 			v.of = " of " + p.Name
 		}
-		if failOn.Has(sequence.ProblemNondeterminism) {
+		if fails(sequence.ProblemNondeterminism) {
 			passed, undecided = append(passed, v.agreed()), cmp.Or(undecided, v.whyNoTwins())
 		}
-		if failOn.Has(sequence.ProblemSnapshots) && p.Pair {
+		if fails(sequence.ProblemSnapshots) && p.Pair {
 			passed, undecided = append(passed, v.restored()), cmp.Or(undecided, v.whyNoRestores())
 			if undecided == "" {
 				gaps = append(gaps, v.retentionGaps()...)
 			}
-		} else if failOn.Has(sequence.ProblemSnapshots) {
+		} else if fails(sequence.ProblemSnapshots) {
 			gaps = append(gaps, p.missingPair())
 		}
 		gaps = append(gaps, p.warned(r.Warnings)...)
 		gaps = append(gaps, v.gaps()...)
 	}
 	for _, a := range target.Apps {
-		if !slices.ContainsFunc(programs, func(p *Program) bool { return p.Name == a.Name }) {
+		if named && !slices.ContainsFunc(programs, func(p *Program) bool { return p.Name == a.Name }) {
 			gaps = append(gaps, a.Name+" had no twins, since it was not given as a Go package's source")
 		}
 	}

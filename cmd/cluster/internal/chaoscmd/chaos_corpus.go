@@ -96,10 +96,10 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	if err == nil && result.Verdict == runner.Violation {
 		return o.reportSearch(ctx, output, b, result)
 	}
-	if err == nil && len(cfg.FailOn) > 0 {
+	if err == nil && cfg.UsesTwins() {
 		err = sayTwins(b, result)
 	}
-	if err == nil && (judgesProperties(result) || len(cfg.FailOn) > 0) {
+	if err == nil && (judgesProperties(result) || cfg.UsesTwins()) {
 		b.search = output
 	}
 	if err == nil {
@@ -152,7 +152,7 @@ func (o *chaosCommand) searchConfig(ctx context.Context, dir string) (_ *fuzzCon
 		cfg.Outcalls = answers.Alternatives
 	}
 
-	if cfg.FailOn, err = o.twinProblems(); len(cfg.FailOn) > 0 {
+	if cfg.FailOn, err = o.twinProblems(); err == nil {
 		err = o.app.UseTwinModules(ctx, &cfg.Config)
 	}
 	return cfg, err

@@ -85,6 +85,7 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	out.step("reading the application")
 	o.app = cli.NewApp(c, o.own)
 	o.app.MayUpgrade = o.command.args == nil // a command may install other versions itself
+	o.app.PlanUpgrades = p != nil && p.Workload.Upgrades != ""
 	defer o.app.Close()
 	o.shard.watch(o.app)
 	if err := o.openApp(ctx, out); err != nil {

@@ -2,7 +2,6 @@ package chaoscmd
 
 import (
 	"path/filepath"
-	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -34,7 +33,7 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report string) {
 			s.Reachable, s.Marks[name] = append(s.Reachable, name), m.Succeeded+m.Served
 		}
 	}
-	if !judgesProperties(r) && !slices.ContainsFunc(f.cfg.FailOn, sequence.Problem.NeedsTwins) {
+	if !judgesProperties(r) && !f.cfg.UsesTwins() {
 		s.Notice = whyNotJudged(&f.o.own, f.o.modules)
 	}
 	search := campaign.Example{Seed: r.Seed, Again: searchCommand(f.c, r)}

@@ -1,0 +1,79 @@
+package runner
+
+import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// A raft.FSM ships behind its own Raft, which neither hides nondeterminism nor upgrades a program in place. So it has
+// other defaults than a program for Lockstep: twins judge it, and it is upgraded only on request.
+
+// judgesByDefault reports whether k is a raft.FSM that can have twins.
+func (c *Config) judgesByDefault(k *Canister) bool {
+	return c.Restore == nil && gostate.FSMOf(k.Wasm) != nil &&
+		gostate.CustomSections(k.Wasm)[metadata.TwinsSection] != nil
+}
+
+// UsesTwins reports whether twins judge at least one canister.
+func (c *Config) UsesTwins() bool {
+	return slices.ContainsFunc(c.FailOn, sequence.Problem.NeedsTwins) ||
+		slices.ContainsFunc(c.Canisters, func(k Canister) bool { return c.judgesByDefault(&k) })
+}
+
+// FailsOn reports whether the warning p is a violation in the named canister, by Config.FailOn or by default.
+func (t *Target) FailsOn(canister string, p sequence.Problem) bool {
+	a := t.App(canister)
+	return t.Config.FailOn.Has(p) || p.NeedsTwins() && a != nil && a.twinsByDefault
+}
+
+// SkipsUpgrades reports whether a search makes no upgrade of a, except the one from an older version.
+func (t *Target) SkipsUpgrades(a *App) bool {
+	asked := a.UpgradeArg != nil || t.Config.FailOn.Has(sequence.ProblemState)
+	return t.Config.Off.Has(sequence.FaultUpgrades) || a.FSM != nil && !asked
+}
+
+// addFSMGaps notes the parts of Raft's contract that were not judged, if a is a raft.FSM.
+func (t *Target) addFSMGaps(r *Result, a *App) {
+	if a.FSM == nil {
+		return
+	}
+
+	if gap := t.whyNoTwins(a); gap != nil {
+		r.fsmGaps = append(r.fsmGaps, gap)
+	}
+	for _, clause := range a.FSM.Untested {
+		r.fsmGaps = append(r.fsmGaps, wording.Verbatim(clause).Escaped())
+	}
+}
+
+// whyNoTwins returns a clause for a raft.FSM that twins cannot judge, and nothing for any other canister.
+func (t *Target) whyNoTwins(a *App) wording.Text {
+	if a.FSM == nil || a.twinsByDefault {
+		return nil
+	}
+
+	need := "the directory of its source as --module"
+	if t.Config.Restore != nil {
+		need = "a search without --data"
+	} else if a.Source != nil {
+		need = "a supported version of Go"
+	}
+	return wording.Format("neither determinism nor snapshots of %s were judged (that needs %s)", a.Name, need)
+}
+
+// unjudgedFSM returns the reason why nothing of a raft.FSM was judged, or nothing if each had some check.
+func (t *Target) unjudgedFSM(r *Result) wording.Text {
+	if slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has) {
+		return nil
+	}
+	for i, c := range r.Canisters {
+		if gap := t.whyNoTwins(t.Apps[i]); gap != nil && len(c.Properties) == 0 && c.Upgrades.Succeeded == 0 {
+			return wording.Format("%s, and it has no property", gap)
+		}
+	}
+	return nil
+}
