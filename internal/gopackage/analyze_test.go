@@ -137,7 +137,7 @@ func TestNotAProgram(t *testing.T) {
 			map[string]string{"go.mod": mod,
 				"a.go": "package a\ntype T int\nfunc New() *T { return nil }\nfunc (*T) Watch(func()) {}\n" +
 					"func (*T) Invariant() bool { return true }"}},
-		{"raft.FSM", `a.go:5: Apply makes this package a raft.FSM.*fsmtest`, map[string]string{
+		{"raft.FSM", `a.go:5: Apply makes this package a raft.FSM, which also needs Snapshot`, map[string]string{
 			"go.mod":       mod + "require github.com/hashicorp/raft v1.0.0\nreplace github.com/hashicorp/raft => ./raft",
 			"raft/go.mod":  "module github.com/hashicorp/raft",
 			"raft/raft.go": "package raft\ntype Log struct{ Data []byte }",

@@ -55,7 +55,9 @@ func Build(ctx context.Context, dir string, o Options) (*Module, error) {
 	var m *Module
 	temporary, err := withGoCache(ctx, func(ctx context.Context) error {
 		return withSettings(ctx, dir, o.Flags, func(ctx context.Context) (err error) {
-			m, err = build(ctx, dir, o)
+			if m, err = build(ctx, dir, o); err != nil && ctx.Err() == nil {
+				err = fmt.Errorf("%w%s", err, otherRaftAdvice(settingsOf(ctx).scanForFSM(dir)))
+			}
 			return err
 		})
 	})
@@ -70,10 +72,11 @@ func Build(ctx context.Context, dir string, o Options) (*Module, error) {
 }
 
 func build(ctx context.Context, dir string, o Options) (*Module, error) {
-	s, err := load(ctx, dir)
+	s, err := loadProgram(ctx, dir, o.Flags.PreferFSM)
 	if err != nil {
 		return nil, err
 	}
+	s.renameMain()
 	p, did, err := s.analyze()
 	if err != nil {
 		return nil, err
@@ -119,7 +122,10 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if len(p.commands) > 0 {
 		wasm = appendSection(wasm, command.Section, p.commands.Encode())
 	}
-	wasm = appendPair(wasm, p)
+	wasm = s.appendPair(wasm, p)
+	if s.fsm != nil {
+		wasm = appendSection(wasm, metadata.FSMSection, s.describeFSM(p).Encode())
+	}
 	if o.Twins {
 		wasm = s.finishTwins(wasm, p)
 	}
@@ -148,6 +154,9 @@ func (s *source) analyze() (p *program, did string, err error) {
 	if p != nil {
 		did = s.describe(p)
 		s.lint(p)
+		if s.fsm != nil { // the remaining warnings are about upgrades, which its own Raft does with snapshots
+			defer func(kept []string) { s.warnings = kept }(s.warnings)
+		}
 		s.checkState(p)
 		s.findCommands(p)
 	}
@@ -173,6 +182,10 @@ func (s *source) link(ctx context.Context, files overlay) ([]byte, error) {
 	}
 	defer os.RemoveAll(scratch)
 	if scratch, err = filepath.Abs(scratch); err != nil { // the go command runs in another directory
+		return nil, err
+	}
+
+	if files, err = s.withRenamedMain(files); err != nil {
 		return nil, err
 	}
 

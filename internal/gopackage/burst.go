@@ -23,14 +23,14 @@ func (s *source) burstFile(p *program, guestPath string) []byte {
 				shapes = append(shapes, shape)
 			}
 			fmt.Fprintf(&updates, "\t\t{Step: %#x, Method: %d},\n", metadata.BurstUpdate(m.name), i)
-			fmt.Fprintf(&cases, "\tcase %d:\n\t\tcall%d(v, state.%s)\n", i, slices.Index(shapes, shape), m.fn.Name())
+			fmt.Fprintf(&cases, "\tcase %d:\n\t\tcall%d(v, %s)\n", i, slices.Index(shapes, shape), m.value())
 		case m.kind == property && strings.HasPrefix(m.name, "at_rest_"):
 			atRest = append(atRest, i)
 		case m.kind == property:
 			invariants = append(invariants, i)
 		}
 	}
-	return fmt.Appendf(nil, burstTemplate, languageVersion, s.root.ImportPath, guestPath, &updates, invariants, atRest,
+	return fmt.Appendf(nil, burstTemplate, languageVersion, guestPath, &updates, invariants, atRest,
 		metadata.BurstExport, metadata.BurstInvariants, metadata.BurstAtRest, &cases, &callers)
 }
 
@@ -67,7 +67,6 @@ const burstTemplate = `%spackage main
 import (
 	"unsafe"
 
-	user %q
 	%q
 )
 
@@ -92,7 +91,7 @@ func burstStep(step, size uint64) {
 }
 
 func callTyped(untyped any, method int, v []unsafe.Pointer) {
-	state := typed(user.New, untyped)
+	state := typed(construct, untyped)
 	_ = state // a package may have no update
 	switch method {
 %s	}

@@ -37,7 +37,7 @@ func (s *source) findCommands(p *program) {
 
 		var found *command.Method
 		if directives == nil {
-			found = program.Method(m.fn, gotypes.Params(m.fn))
+			found = s.inferCommands(program, m)
 		} else if found = program.Directed(m.fn, gotypes.Params(m.fn), directives); found == nil {
 			s.refuse(m.fn.Pos(), "%s has //lockstep:command, but no parameter that is a []byte or a string", m.fn.Name())
 		}
@@ -48,6 +48,22 @@ func (s *source) findCommands(p *program) {
 			p.commands[m.name] = found
 		}
 	}
+}
+
+// inferCommands returns the commands that m decodes, or nil.
+func (s *source) inferCommands(program *infer.Program, m method) *command.Method {
+	if m.isGuessed || m.fn == skipToIndex {
+		return nil
+	}
+	found := program.Method(m.fn, gotypes.Params(m.fn))
+
+	// A walk may lose an entry in the list of ApplyBatch. Apply takes the same commands.
+	isBatch := s.fsm != nil && s.fsm.ApplyBatch != nil && m.kind == update
+	if isBatch && (found == nil || found.Forms == nil) {
+		alone := s.adapterMethod("ApplyAlone")
+		return program.Method(alone, gotypes.Params(alone))
+	}
+	return found
 }
 
 // tokenName matches the names of values that a program has issued itself, and that are opaque to its clients.

@@ -228,7 +228,7 @@ func (d *digester) functionValues() map[string][]state.Function {
 
 	byFile := map[string][]state.Function{}
 	for _, p := range d.users {
-		for i, file := range p.files {
+		for i, file := range p.listedFiles() {
 			name := p.ImportPath + "/" + p.GoFiles[i]
 			for _, n := range values {
 				if !encloses(file, n) || isProtobuf(file) {
@@ -250,7 +250,7 @@ func (d *digester) functionValues() map[string][]state.Function {
 func (d *digester) wrappedValues() (instances map[string][]state.Function, methods map[string]string) {
 	instances, methods = map[string][]state.Function{}, map[string]string{}
 	for _, p := range d.users {
-		for i, file := range p.files {
+		for i, file := range p.listedFiles() {
 			called := map[*ast.Ident]bool{}
 			enter := func(n ast.Node) bool {
 				if call, ok := n.(*ast.CallExpr); ok {

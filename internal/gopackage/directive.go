@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/command/infer"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 )
 
 // directives are the comments of the form //lockstep:WORD in the user's packages.
@@ -49,7 +50,7 @@ func (s *source) documented(file *ast.File) map[*ast.CommentGroup][]types.Object
 	for _, decl := range file.Decls {
 		switch decl := decl.(type) {
 		case *ast.FuncDecl:
-			if decl.Recv != nil {
+			if decl.Recv != nil || decl.Name.Name == raftfsm.Function {
 				objects[decl.Doc] = append(objects[decl.Doc], s.info.Defs[decl.Name])
 			}
 		case *ast.GenDecl:
@@ -94,7 +95,7 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		}
 	case "local":
 		if len(structFields) == 0 {
-			s.refuse(c.Pos(), "//lockstep:local must stand directly above or behind a field of a struct")
+			s.readLocalNames(d, c.Pos(), withoutRemark(fields))
 		}
 		d.local = append(d.local, structFields...)
 	case "version":

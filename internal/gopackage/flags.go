@@ -15,6 +15,8 @@ type Flags struct {
 	Dir string
 	// Experiment, if not "", replaces GOEXPERIMENT.
 	Experiment string
+	// PreferFSM selects the raft.FSM of a package that is also an ordinary program, unless that has its own snapshots.
+	PreferFSM bool
 }
 
 // flagValues has the values of each flag, in the order in which the go command reads them.

@@ -38,6 +38,9 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 		s.addTypeLists(files)
 	}
 	s.addMigrations(files, p)
+	if s.fsm != nil {
+		s.addFSMFiles(files, parent+"guest")
+	}
 	s.addVariableLists(files, p.watched)
 	if len(p.watched.libraries)+len(p.watched.imported) > 0 {
 		files[filepath.Join(dir, "libraries.go")] = s.libraryFile(p, parent+"guest")
@@ -76,8 +79,7 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 func (s *source) mainFile(p *program, d *candid.Description, guestPath string) []byte {
 	var methods, exports strings.Builder
 	for i, m := range p.methods {
-		fmt.Fprintf(&methods, "\t\t\t{Func: state.%s, Header: %q},\n", m.fn.Name(),
-			candid.Header(d.Methods[m.name].Results))
+		fmt.Fprintf(&methods, "\t\t\t{Func: %s, Header: %q},\n", m.value(), candid.Header(d.Methods[m.name].Results))
 		export := "canister_query_"
 		if m.kind == update {
 			export = "canister_update_"
@@ -85,7 +87,7 @@ func (s *source) mainFile(p *program, d *candid.Description, guestPath string) [
 		fmt.Fprintf(&exports, "\n//go:wasmexport %s%s\nfunc method%d() { guest.%s(%[3]d) }\n", export, m.name, i, m.kind)
 	}
 	return fmt.Appendf(nil, mainTemplate, languageVersion, s.root.ImportPath, guestPath, guestPath+"/state",
-		s.guestSettings(p), typedSignature(p), p.options, methods.String(), exports.String())
+		s.guestSettings(p), typedSignature(p), p.constructor.Name(), p.options, methods.String(), exports.String())
 }
 
 // guestSettings returns the statements that describe the program to package guest.
@@ -185,11 +187,13 @@ func watch(name, pointer, definition, ignored any) {
 
 func typed%s { return state.(S) }
 
+var construct = user.%s
+
 var program = guest.Program{
-	New: user.New,
+	New: construct,
 	Options: %t,
 	Bind: func(untyped any) []guest.Method {
-		state := typed(user.New, untyped)
+		state := typed(construct, untyped)
 		return []guest.Method{
 %s		}
 	},

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 )
 
 // InputVariables are the environment variables that can change what the go command builds.
@@ -25,6 +27,12 @@ func Inputs(ctx context.Context, dir string, f Flags) (paths []string, err error
 	in := inputs{}
 	_, err = withGoCache(ctx, func(ctx context.Context) error {
 		return withSettings(ctx, dir, f, func(ctx context.Context) error {
+			if s := settingsOf(ctx); s.scanForFSM(dir).HasTag {
+				if err := in.addPackages(ctx, dir); err != nil {
+					return err
+				}
+				s.addTag(raftfsm.Tag) // the package may be built with it or without
+			}
 			if err := in.addPackages(ctx, dir); err != nil {
 				return err
 			}

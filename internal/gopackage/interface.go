@@ -38,6 +38,9 @@ func (s *source) describe(p *program) string {
 		if m.fn.Signature().TypeParams() == nil {
 			signature, obstacle = d.try(func() string { return d.signature(m) })
 		}
+		if obstacle != "" && m.isGuessed {
+			continue
+		}
 		if obstacle != "" {
 			leftOut = append(leftOut, m)
 			s.leaveOut(m, obstacle)
@@ -60,10 +63,6 @@ func (s *source) describe(p *program) string {
 	return header + strings.Join(d.definitions, "") + service + "}\n" + p.names.Comment()
 }
 
-// fsmAdvice is for a package that is a state machine of hashicorp/raft.
-const fsmAdvice = `To test a raft.FSM as it is, use the package fsmtest. ` +
-	`To run it on Lockstep's replicas, see "Moving a raft.FSM" in docs/go-programs.md`
-
 // appliesLog reports whether fn is the Apply of a raft.FSM.
 func appliesLog(fn *types.Func) bool {
 	params := gotypes.Params(fn)
@@ -75,8 +74,8 @@ func appliesLog(fn *types.Func) bool {
 // leaveOut reports a method that no message can call.
 func (s *source) leaveOut(m method, obstacle string) {
 	if appliesLog(m.fn) {
-		s.refuse(m.fn.Pos(), "Apply makes this package a raft.FSM, but a program's commands are its methods. %s",
-			fsmAdvice)
+		s.refuse(m.fn.Pos(), "Apply makes this package a raft.FSM, which also needs Snapshot() (raft.FSMSnapshot, error) "+
+			"and Restore(io.ReadCloser) error")
 		return
 	}
 

@@ -33,24 +33,44 @@ var unavailable = []struct {
 
 // lint warns of code that behaves differently in a replica.
 func (s *source) lint(p *program) {
-	for _, pkg := range s.users {
-		for _, file := range pkg.files {
-			if ast.IsGenerated(file) {
-				continue
-			}
-			ast.Inspect(file, func(n ast.Node) bool {
-				switch n := n.(type) {
-				case *ast.Ident:
-					s.lintUse(n)
-				case *ast.FuncDecl:
-					if fn := s.info.Defs[n.Name]; p.discards(fn) && n.Body != nil {
-						s.lintQuery(n, fn.(*types.Func))
-					}
+	for _, code := range s.lintedCode(p) {
+		if s.isGenerated(code.Pos()) {
+			continue
+		}
+		for n := range ast.Preorder(code) {
+			switch n := n.(type) {
+			case *ast.Ident:
+				s.lintUse(n)
+			case *ast.FuncDecl:
+				if fn := s.info.Defs[n.Name]; p.discards(fn) && n.Body != nil {
+					s.lintQuery(n, fn.(*types.Func))
 				}
-				return true
-			})
+			}
 		}
 	}
+}
+
+// lintedCode returns all the user's files or, for a raft.FSM, the declarations that it reaches.
+func (s *source) lintedCode(p *program) (code []ast.Node) {
+	if s.fsm != nil {
+		return s.reachOfFSM(p)
+	}
+	for _, pkg := range s.users {
+		for _, file := range pkg.files {
+			code = append(code, file)
+		}
+	}
+	return code
+}
+
+// isUnavailable reports whether fn works differently in a replica.
+func isUnavailable(fn *types.Func) bool {
+	for _, u := range unavailable {
+		if u.pattern.MatchString(fn.FullName()) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *source) lintUse(id *ast.Ident) {

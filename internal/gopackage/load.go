@@ -20,6 +20,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
 
@@ -60,6 +61,9 @@ type checked struct {
 	types *types.Package
 }
 
+// listedFiles returns the syntax of GoFiles, and so leaves out the adapter of a raft.FSM.
+func (c *checked) listedFiles() []*ast.File { return c.files[:len(c.GoFiles)] }
+
 // source is the package to build, with its dependencies.
 type source struct {
 	fset *token.FileSet
@@ -68,6 +72,10 @@ type source struct {
 	all   []*listed
 	users []*checked
 	root  *checked
+
+	// fsm is the machine that is the program, or nil. The root then has one more file, whose text is adapter.
+	fsm     *raftfsm.Machine
+	adapter []byte
 
 	importer types.Importer
 	oneofs   []*types.Named // the cases of the protobuf oneofs in the state and in messages
@@ -84,7 +92,8 @@ var target = []string{"GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0"}
 var diskStore = regexp.MustCompile(`(?m)^(# |package |\s+imports )\S*` +
 	`(bolt|badger|ristretto|pebble|leveldb|sqlite|lmdb|mdb-go)`)
 
-const diskAdvice = "\nA replica has no files, so it cannot run a database on disk. " + fsmAdvice
+const diskAdvice = "\nA replica has no files, so it cannot run a database on disk. " +
+	"To test a raft.FSM that has one, use the package fsmtest"
 
 // buildFlags override GOFLAGS, which may be meant for tests on the host.
 var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false"}

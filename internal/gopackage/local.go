@@ -2,7 +2,9 @@ package gopackage
 
 import (
 	"go/ast"
+	"go/token"
 	"go/types"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
@@ -46,4 +48,66 @@ func fieldNames(f *ast.Field) (names []string) {
 	}
 	name, _, _ := strings.Cut(types.ExprString(f.Type), "[")
 	return []string{name[strings.LastIndexAny(name, "*.")+1:]}
+}
+
+// readLocalNames reads a //lockstep:local that names its fields, and so leaves the files of their structs unchanged.
+func (s *source) readLocalNames(d *directives, pos token.Pos, names []string) {
+	if len(names) == 0 {
+		s.refuse(pos, "//lockstep:local must stand directly above or behind a field of a struct, or name it as TYPE.FIELD")
+	}
+
+	for _, name := range names {
+		name = strings.TrimSuffix(name, ",")
+		parts := strings.Split(name, ".")
+		var packages []*types.Package
+		switch len(parts) {
+		case 2:
+			packages = []*types.Package{s.packageAt(pos).types}
+		case 3:
+			packages, parts = s.packagesNamed(parts[0]), parts[1:]
+		}
+
+		var found []metadata.Field
+		for _, pkg := range packages {
+			if t, ok := pkg.Scope().Lookup(parts[0]).(*types.TypeName); ok {
+				found = append(found, fieldNamed(t.Type(), parts[1])...)
+			}
+		}
+		if len(found) != 1 {
+			s.refuse(pos, "//lockstep:local: %s names %d fields: want TYPE.FIELD or PACKAGE.TYPE.FIELD, where the struct "+
+				"TYPE declares FIELD", name, len(found))
+		}
+		d.local = append(d.local, found...)
+	}
+}
+
+// packagesNamed returns the packages of the build that have a name.
+func (s *source) packagesNamed(name string) (packages []*types.Package) {
+	for _, l := range s.all {
+		if l.Name != name {
+			continue
+		}
+		if pkg, err := s.importer.Import(l.ImportPath); err == nil {
+			packages = append(packages, pkg)
+		}
+	}
+	return packages
+}
+
+// fieldNamed returns the field of a defined struct that has a name, if any.
+func fieldNamed(t types.Type, name string) []metadata.Field {
+	named, isDefined := types.Unalias(t).(*types.Named)
+	fields, isStruct := t.Underlying().(*types.Struct)
+	if !isDefined || !isStruct {
+		return nil
+	}
+
+	var all []string
+	for f := range fields.Fields() {
+		all = append(all, f.Name())
+	}
+	if !slices.Contains(all, name) {
+		return nil
+	}
+	return []metadata.Field{{Package: named.Obj().Pkg().Path(), Type: named.Obj().Name(), Name: name, Struct: all}}
 }

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
 
@@ -42,6 +43,8 @@ type Package struct {
 	Snapshot, Restore *types.Func
 	// Local has the fields that may differ between replicas.
 	Local []metadata.Field
+	// FSM is the machine that is the program, or nil. New and the updates then exist only in the module.
+	FSM *raftfsm.Machine
 
 	source *source
 }
@@ -60,7 +63,7 @@ type OwnPackage struct {
 func Open(ctx context.Context, dir string, flags Flags, use func(context.Context, *Package) error) error {
 	_, err := withGoCache(ctx, func(ctx context.Context) error {
 		return withSettings(ctx, dir, flags, func(ctx context.Context) error {
-			s, err := load(ctx, dir)
+			s, err := loadProgram(ctx, dir, flags.PreferFSM)
 			if err != nil {
 				return err
 			}
@@ -82,12 +85,13 @@ func Open(ctx context.Context, dir string, flags Flags, use func(context.Context
 func (s *source) exported(p *program, did string) *Package {
 	pkg := &Package{Fset: s.fset, Info: s.info, ModulePath: s.root.Module.Path, ModuleDir: s.root.Module.Dir,
 		New: p.constructor, State: p.state, Options: p.options, Methods: map[string]*types.Func{}, Oneofs: s.oneofs,
-		Candid: did, Snapshot: p.pair.snapshot, Restore: p.pair.restore, Local: p.local, source: s}
+		Candid: did, Snapshot: p.pair.snapshot, Restore: p.pair.restore, Local: p.local, FSM: s.fsm, source: s}
 	for _, m := range p.methods {
 		pkg.Methods[m.name] = m.fn
 	}
 	for _, c := range s.users {
-		pkg.Root = OwnPackage{Dir: c.Dir, Types: c.types, Files: c.files, InModule: c.Module.Path == pkg.ModulePath}
+		pkg.Root = OwnPackage{Dir: c.Dir, Types: c.types, Files: c.listedFiles(),
+			InModule: c.Module.Path == pkg.ModulePath}
 		pkg.Own = append(pkg.Own, pkg.Root)
 	}
 	return pkg

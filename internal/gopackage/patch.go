@@ -31,6 +31,8 @@ type patches struct {
 	dirs map[string]string
 	// warnings list what was replaced.
 	warnings []string
+	// cgo has the import paths of the patched packages that use cgo on the host.
+	cgo []string
 }
 
 // listPatched is like list, but first patches the dependencies that need it.
@@ -50,7 +52,7 @@ func listPatched(ctx context.Context, dir string) ([]*listed, error) {
 			return nil, failure
 		}
 		broken := p.broken()
-		if len(broken) == 0 || slices.ContainsFunc(broken, (*listed).isBeyondPatching) {
+		if len(broken) == 0 || slices.ContainsFunc(broken, p.isBeyondPatching) {
 			break
 		}
 		for _, l := range broken {
@@ -71,8 +73,8 @@ func listPatched(ctx context.Context, dir string) ([]*listed, error) {
 }
 
 // isBeyondPatching reports whether a package that does not compile is the user's to fix, or could not be found.
-func (l *listed) isBeyondPatching() bool {
-	return l.Dir == "" || !l.Standard && (l.Module == nil || l.Module.Main)
+func (p *patcher) isBeyondPatching(l *listed) bool {
+	return l.Dir == "" || !l.Standard && (l.Module == nil || l.Module.Main && !p.patchesOwn)
 }
 
 // patcher patches the dependencies of the package in dir.
@@ -118,6 +120,10 @@ func (p *patcher) patch(ctx context.Context, l *listed) error {
 		return err
 	}
 	host := hostBuild[len(hostBuild)-1]
+	if len(host.CgoFiles) > 0 {
+		p.patches.cgo = append(p.patches.cgo, l.ImportPath)
+	}
+
 	imported := p.importerFor(l)
 	broken := stub.Package{Path: l.ImportPath, Name: host.Name, HasAssembly: len(l.SFiles) > 0, Importer: imported,
 		IsStandard: func(path string) bool { return p.find(path) != nil && p.find(path).Standard }}
@@ -203,6 +209,10 @@ func (p *patcher) explain(ctx context.Context, l *listed, reason error) error {
 		return context.Cause(ctx)
 	}
 
+	if l.Module != nil && l.Module.Main && !slices.Contains(p.patches.cgo, l.ImportPath) {
+		return fmt.Errorf("go list for GOOS=wasip1 GOARCH=wasm failed:\n%s", strings.TrimSpace(l.Error.Err))
+	}
+
 	// The last importer of a package is the closest to the user's.
 	chain := []string{l.ImportPath}
 	for len(chain) < len(p.all) && chain[0] != p.all[len(p.all)-1].ImportPath {
@@ -219,8 +229,12 @@ func (p *patcher) explain(ctx context.Context, l *listed, reason error) error {
 	if diskStore.MatchString("# " + l.ImportPath) {
 		advice += diskAdvice
 	}
-	return fmt.Errorf("go list for GOOS=wasip1 GOARCH=wasm failed:\n%s\nThe build cannot patch %s: %w\n%s\n%s",
+	err := fmt.Errorf("go list for GOOS=wasip1 GOARCH=wasm failed:\n%s\nThe build cannot patch %s: %w\n%s\n%s",
 		strings.TrimSpace(l.Error.Err), l.ImportPath, reason, strings.Join(chain, "\n\timports "), advice)
+	if slices.Contains(p.patches.cgo, l.ImportPath) {
+		return unpatchedCgo{error: err, path: l.ImportPath}
+	}
+	return err
 }
 
 // writeOverlay writes the file for the flag -overlay of a command for the target: the user's replacements, the patches,

@@ -35,7 +35,14 @@ type method struct {
 	fn   *types.Func
 	name string // in the module
 	kind kind
+	// receiver is the expression in the main package whose method it is, or "" for the state.
+	receiver string
+	// isGuessed is set for the getter of a raft.FSM, which the user has not asked for.
+	isGuessed bool
 }
+
+// value returns the method value, as an expression of the variable state.
+func (m method) value() string { return cmp.Or(m.receiver, "state") + "." + m.fn.Name() }
 
 // kind is how a method is called. Its value is the function of package guest that handles the call.
 type kind string
@@ -48,6 +55,10 @@ const (
 
 // findProgram returns the package's program, or nil after a refusal that makes further checks pointless.
 func (s *source) findProgram() *program {
+	if s.fsm != nil {
+		return s.findFSMProgram()
+	}
+
 	clause := s.root.files[0].Name.Pos()
 	if s.root.Name == "main" {
 		s.refuse(clause, "package main cannot be imported: put the state and its methods in a package with another "+
@@ -56,8 +67,8 @@ func (s *source) findProgram() *program {
 	}
 	p := &program{directives: s.readDirectives()}
 	if p.constructor, _ = s.root.types.Scope().Lookup("New").(*types.Func); p.constructor == nil {
-		s.refuse(clause, "package %s needs func New() *T, which returns the state; T's exported methods are the calls",
-			s.root.Name)
+		s.refuse(clause, "package %s needs func New() *T, which returns the state; T's exported methods are the calls. "+
+			"Or give the directory of a package with a raft.FSM", s.root.Name)
 		return nil
 	}
 	results, _ := gotypes.Results(p.constructor)
@@ -69,10 +80,17 @@ func (s *source) findProgram() *program {
 	p.state = results[0]
 	p.pair = findPair(p.state)
 	s.findMethods(p)
+	s.finishProgram(p)
+	return p
+}
+
+// finishProgram completes a program that has its methods.
+func (s *source) finishProgram(p *program) {
+	slices.SortFunc(p.methods, func(a, b method) int { return cmp.Compare(a.name, b.name) })
+	s.checkStrayProperties(p)
 	s.omitOtherMigrations(p)
 	s.chooseVersion(p)
 	s.checkMigrations(p)
-	return p
 }
 
 // stateType returns the type that the result of New points to.
@@ -91,10 +109,19 @@ func isPointerToNamed(t types.Type) bool {
 // marshaler matches the methods by which encoding packages convert a value. They are not calls.
 var marshaler = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text|JSON)|Append(Binary|Text)|Gob(En|De)code)$`)
 
-// findMethods finds the exported methods of the state. It omits those that are promoted from a library's type: an
-// embedded sync.Mutex must not offer Lock to clients.
 func (s *source) findMethods(p *program) {
-	for selection := range types.NewMethodSet(p.state).Methods() {
+	for _, m := range s.exportedMethods(p, p.state) {
+		s.addMethod(p, m)
+	}
+	if len(p.methods) == 0 {
+		s.refuse(p.constructor.Pos(), "%s has no exported method, so clients could call nothing", s.typeName(p.state))
+	}
+}
+
+// exportedMethods returns those of t. It omits those that are promoted from a library's type: an embedded sync.Mutex
+// must not offer Lock to clients.
+func (s *source) exportedMethods(p *program, t types.Type) (methods []method) {
+	for selection := range types.NewMethodSet(t).Methods() {
 		fn := selection.Obj().(*types.Func)
 		receiver := gotypes.WithoutPointer(fn.Signature().Recv().Type())
 		fromLibrary := len(selection.Index()) > 1 && (!s.owns(fn.Pkg()) || gotypes.IsMessage(receiver))
@@ -107,6 +134,7 @@ func (s *source) findMethods(p *program) {
 			}
 			continue
 		}
+
 		m := method{fn: fn, name: codec.SnakeCase(fn.Name()), kind: update}
 		if name := gonames.Property(fn.Name()); name != "" {
 			m.name, m.kind = name, property
@@ -114,16 +142,19 @@ func (s *source) findMethods(p *program) {
 		} else if p.queries[fn.Origin()] {
 			m.kind = query
 		}
-		if i := slices.IndexFunc(p.methods, func(other method) bool { return other.name == m.name }); i >= 0 {
-			s.refuse(fn.Pos(), "%s and %s would both be called %s: rename one", p.methods[i].fn.Name(), fn.Name(), m.name)
-		}
+		methods = append(methods, m)
+	}
+	return methods
+}
+
+// addMethod adds m to the program, unless its name is taken.
+func (s *source) addMethod(p *program, m method) {
+	switch i := slices.IndexFunc(p.methods, func(other method) bool { return other.name == m.name }); {
+	case i < 0:
 		p.methods = append(p.methods, m)
+	case !m.isGuessed && p.methods[i].fn != m.fn:
+		s.refuse(m.fn.Pos(), "%s and %s would both be called %s: rename one", p.methods[i].fn.Name(), m.fn.Name(), m.name)
 	}
-	if len(p.methods) == 0 {
-		s.refuse(p.constructor.Pos(), "%s has no exported method, so clients could call nothing", s.typeName(p.state))
-	}
-	slices.SortFunc(p.methods, func(a, b method) int { return cmp.Compare(a.name, b.name) })
-	s.checkStrayProperties(p)
 }
 
 func (s *source) checkProperty(fn *types.Func) {

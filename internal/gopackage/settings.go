@@ -23,8 +23,10 @@ type settings struct {
 	// replaced maps the absolute path of a file to that of its replacement, or to "" if the overlay deletes it.
 	replaced map[string]string
 	// patches apply only to the commands for the target.
-	patches  patches
-	warnings []string
+	patches patches
+	// patchesOwn lets them change the main module too. The server around a raft.FSM was not written for the target.
+	patchesOwn bool
+	warnings   []string
 }
 
 type settingsKey struct{}

@@ -22,7 +22,11 @@ func (s *source) addTwins(files overlay, p *program) {
 	files[filepath.Join(dir, "twins.go")] = s.appendKeepReply(link, p)
 	if p.pair.snapshot != nil {
 		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, snapshotsTemplate, languageVersion,
-			s.root.ImportPath, guest, guest+"/twin", metadata.SnapshotExport, metadata.RestoreExport)
+			guest, guest+"/twin", metadata.SnapshotExport, metadata.RestoreExport)
+	}
+	if s.fsm != nil {
+		files[filepath.Join(dir, "snapshots.go")] = fmt.Appendf(nil, fsmSnapshotsTemplate, languageVersion,
+			guest, guest+"/twin", metadata.BeginSnapshotExport, metadata.SnapshotExport, metadata.RestoreExport)
 	}
 }
 
@@ -39,7 +43,6 @@ func init() { twin.Link(&guest.StateConfig.Variables) }
 const snapshotsTemplate = `%spackage main
 
 import (
-	user %q
 	%q
 	%q
 )
@@ -47,14 +50,52 @@ import (
 //go:wasmexport canister_update_%s
 func ownSnapshot() {
 	guest.ServeHidden(func(state any, _ []byte) ([]byte, error) {
-		return twin.Snapshot(typed(user.New, state).Snapshot)
+		return twin.Snapshot(typed(construct, state).Snapshot)
 	})
 }
 
 //go:wasmexport canister_update_%s
 func ownRestore() {
 	guest.ServeHidden(func(state any, data []byte) ([]byte, error) {
-		return nil, twin.Restore(typed(user.New, state).Restore, data)
+		return nil, twin.Restore(typed(construct, state).Restore, data)
+	})
+}
+`
+
+const fsmSnapshotsTemplate = `%spackage main
+
+import (
+	%q
+	%q
+)
+
+func init() { guest.RaftLog.Drift = twin.TimerDrift }
+
+var snapshots = twin.FSMSnapshots{
+	Index: &guest.RaftLog.Last,
+	Take: func(state any) (*twin.FSMSnapshot, error) {
+		s, err := typed(construct, state).Snapshot()
+		if s == nil || err != nil {
+			return nil, err
+		}
+		return &twin.FSMSnapshot{Persist: func(sink *twin.Sink) error { return s.Persist(sink) }, Release: s.Release}, nil
+	},
+}
+
+//go:wasmexport canister_update_%s
+func beginSnapshot() {
+	guest.ServeHidden(func(state any, _ []byte) ([]byte, error) { return nil, snapshots.Begin(state) })
+}
+
+//go:wasmexport canister_update_%s
+func ownSnapshot() {
+	guest.ServeHidden(func(state any, _ []byte) ([]byte, error) { return snapshots.Persist(state) })
+}
+
+//go:wasmexport canister_update_%s
+func ownRestore() {
+	guest.ServeHidden(func(state any, data []byte) ([]byte, error) {
+		return nil, snapshots.Restore(typed(construct, state).Restore, data)
 	})
 }
 `
@@ -63,6 +104,9 @@ func ownRestore() {
 func (s *source) finishTwins(wasm []byte, p *program) []byte {
 	t := metadata.Twins{Local: p.local, Own: s.ownPaths(), Partial: s.partialMethods(p), Pair: p.pair.snapshot != nil}
 	t.Streams = t.Pair && p.pair.streams(p.pair.restore)
+	if s.fsm != nil {
+		t.Pair, t.Streams = true, true
+	}
 	if fn := p.pair.mismatch; fn != nil {
 		t.Mismatch = fn.Name() + strings.TrimPrefix(types.TypeString(fn.Type(), (*types.Package).Name), "func")
 	}
@@ -77,8 +121,13 @@ func (s *source) finishTwins(wasm []byte, p *program) []byte {
 }
 
 // appendPair adds the section that keeps generated calls away from the program's own snapshots, if it has any.
-func appendPair(wasm []byte, p *program) []byte {
-	if names := p.pairExports(); names != nil {
+// For a raft.FSM, it keeps them from skipping indexes.
+func (s *source) appendPair(wasm []byte, p *program) []byte {
+	names := p.pairExports()
+	if s.fsm != nil {
+		names = []string{metadata.SkipExport}
+	}
+	if names != nil {
 		return appendSection(wasm, wasmprogram.PrivateSection+metadata.PairMetadata, strings.Join(names, "\n"))
 	}
 	return wasm

@@ -22,6 +22,9 @@ func reject(text string)
 //go:wasmimport ic0 trap
 func trap(text string)
 
+//go:wasmimport ic0 time
+func roundTime() int64
+
 //go:wasmimport ic0 canister_version
 func canisterVersion() uint64
 

@@ -171,6 +171,9 @@ func (m *Method) answer(out []reflect.Value) {
 
 func errorText(err error) string { return strings.ToValidUTF8(err.Error(), "\uFFFD") }
 
+// ConstructorName stands for Program.New in messages.
+var ConstructorName = "New"
+
 // create calls New with arg, binds the methods to the state, and returns the state.
 func (p Program) create(arg []byte) any {
 	m := Method{Func: p.New, options: p.Options}
@@ -180,10 +183,10 @@ func (p Program) create(arg []byte) any {
 		err = m.failure(out)
 	}
 	if err != nil {
-		trap("New: " + errorText(err))
+		trap(ConstructorName + ": " + errorText(err))
 	}
 	if out[0].IsNil() {
-		trap("New returned nil")
+		trap(ConstructorName + " returned nil")
 	}
 
 	state := out[0].Interface()

@@ -105,7 +105,7 @@ var Modules []string
 func isUsers(file string) bool {
 	for _, module := range Modules {
 		if rest, ok := strings.CutPrefix(file, module); ok && (rest[0] == '/' || rest[0] == '@') {
-			return !strings.Contains(file, "/lockstep_main/")
+			return !strings.Contains(file, "/lockstep_main")
 		}
 	}
 	return false

@@ -26,6 +26,9 @@ const (
 // configuration and the leader's no-op precede it.
 const FirstIndex = 3
 
+// AdapterFile is the generated file in the machine's package. Output never names it.
+const AdapterFile = "lockstep_main_fsm.go"
+
 // FSM describes a state machine for hashicorp/raft.
 type FSM struct {
 	// Type is the name of its type.

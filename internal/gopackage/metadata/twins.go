@@ -20,13 +20,17 @@ const (
 	RestoreExport  = "__lockstep_restore"
 )
 
+// BeginSnapshotExport calls the Snapshot of a raft.FSM. The next SnapshotExport then persists that snapshot.
+const BeginSnapshotExport = "__lockstep_begin_snapshot"
+
 // QueryPrefix and the name of a query in Twins.Partial name an update that runs the query. The results then stay in
 // memory.
 const QueryPrefix = "__lockstep_query_"
 
 // IsForTwins reports whether an update is one that only twins call.
 func IsForTwins(export string) bool {
-	return export == SnapshotExport || export == RestoreExport || strings.HasPrefix(export, QueryPrefix)
+	return export == SnapshotExport || export == RestoreExport || export == BeginSnapshotExport ||
+		strings.HasPrefix(export, QueryPrefix)
 }
 
 // Twins describes a module whose sources of nondeterminism can be varied.

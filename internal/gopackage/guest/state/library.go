@@ -47,8 +47,12 @@ func returnsZero(t reflect.Type, file string) bool {
 		strings.HasPrefix(file, ttlcache+"@") && strings.HasSuffix(file, "/item.go")
 }
 
+// LogIndex names the variable with the index of the last entry that a raft.FSM has received.
+const LogIndex = "raft.lastIndex"
+
 // isCounter reports whether a library's variable is a uint64 that only grows, to number objects. An upgrade lets it go
 // on from its old value.
 func isCounter(v *Variable) bool {
-	return v.Name == "github.com/tidwall/btree.gisoid" && reflect.TypeOf(v.Pointer) == reflect.TypeFor[*uint64]()
+	isKnown := v.Name == "github.com/tidwall/btree.gisoid" || v.Name == LogIndex
+	return isKnown && reflect.TypeOf(v.Pointer) == reflect.TypeFor[*uint64]()
 }

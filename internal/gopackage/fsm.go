@@ -1,0 +1,176 @@
+package gopackage
+
+import (
+	"cmp"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
+)
+
+// This file makes a program of a raft.FSM.
+
+func (s *source) adapterPath() string { return filepath.Join(s.root.Dir, metadata.AdapterFile) }
+
+// addAdapter adds the machine's adapter to the root package, so that the analysis follows a command through it.
+func (s *source) addAdapter() error {
+	s.adapter = []byte(languageVersion + s.fsm.Adapter())
+	file, err := parser.ParseFile(s.fset, s.adapterPath(), s.adapter, parser.SkipObjectResolution)
+	if err == nil {
+		config := &types.Config{Importer: s.importer, Sizes: wasmSizes}
+		err = types.NewChecker(config, s.fset, s.root.types, s.info).Files([]*ast.File{file})
+	}
+	if err != nil {
+		return fmt.Errorf("the raft.FSM %s cannot be created as %s (%w): declare func %s() *%[1]s", s.fsm.Name(),
+			s.fsm.Creation(), err, raftfsm.Function)
+	}
+
+	s.root.files = append(s.root.files, file)
+	return nil
+}
+
+func (s *source) adapterMethod(name string) *types.Func {
+	method, _, _ := types.LookupFieldOrMethod(s.root.types.Scope().Lookup(raftfsm.AdapterType).Type(), false, nil, name)
+	return method.(*types.Func)
+}
+
+// findFSMProgram is findProgram for a machine.
+func (s *source) findFSMProgram() *program {
+	p := &program{directives: s.readDirectives(), state: types.NewPointer(s.fsm.Type),
+		constructor: s.root.types.Scope().Lookup(raftfsm.AdapterNew).(*types.Func)}
+
+	apply := s.adapterMethod("Apply")
+	for _, fn := range []*types.Func{s.fsm.Apply, s.fsm.ApplyBatch, s.fsm.Constructor} {
+		if fn != nil {
+			p.directed[apply] = append(p.directed[apply], p.directed[fn.Origin()]...)
+		}
+	}
+	p.methods = []method{
+		{fn: apply, name: metadata.ApplyExport, kind: update, receiver: "adapter(state)"},
+		{fn: skipToIndex, name: metadata.SkipExport, kind: update, receiver: "guest.RaftLog"},
+	}
+
+	s.addFSMMethods(p, s.fsm.Type, "")
+	if base := s.fsm.Base; base != nil {
+		s.addFSMMethods(p, base, "adapter(state).Base()")
+
+		// The state has the machine's type, although the other one declares its fields.
+		for i, f := range p.local {
+			if f.Package == base.Obj().Pkg().Path() && f.Type == base.Obj().Name() {
+				p.local[i].Type = s.fsm.Name()
+			}
+		}
+	}
+
+	s.finishProgram(p)
+	s.omitUnreachedPatches(p)
+	return p
+}
+
+// skipToIndex stands for that method of guest.RaftLog.
+var skipToIndex = types.NewFunc(token.NoPos, nil, "SkipToIndex", types.NewSignatureType(nil, nil, nil,
+	types.NewTuple(types.NewParam(token.NoPos, nil, "index", types.Typ[types.Uint64])),
+	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.Universe.Lookup("error").Type())), false))
+
+// addFSMMethods adds the properties, queries and getters of t. receiver is as in method.
+func (s *source) addFSMMethods(p *program, t *types.Named, receiver string) {
+	for _, m := range s.exportedMethods(p, types.NewPointer(t)) {
+		m.receiver = receiver
+		if m.kind == update && s.fsm.IsGetter(m.fn, p.isLocal) {
+			m.kind = query
+			m.isGuessed = true
+		}
+		if m.kind != update {
+			s.addMethod(p, m)
+		}
+	}
+}
+
+// isLocal reports whether a field, a package variable or a function may give each replica another value.
+func (p *program) isLocal(o types.Object) bool {
+	switch o := o.(type) {
+	case *types.Func:
+		return isUnavailable(o)
+	case *types.Var:
+		return p.ignored[o] || o.IsField() && slices.ContainsFunc(p.local, func(f metadata.Field) bool {
+			return f.Name == o.Name() && f.Package == o.Pkg().Path()
+		})
+	}
+	return false
+}
+
+// reachOfFSM returns the declarations that the machine may run, in the order of the source.
+func (s *source) reachOfFSM(p *program) []ast.Node {
+	roots := s.fsm.Code()
+	for _, m := range p.methods {
+		if m.kind != update {
+			roots = append(roots, m.fn)
+		}
+	}
+
+	code := s.fsmSource().Reach(roots...)
+	slices.SortFunc(code, func(a, b ast.Node) int { return cmp.Compare(a.Pos(), b.Pos()) })
+	return code
+}
+
+// omitUnreachedPatches removes the warnings about patched packages, unless the machine calls into such a library. A
+// test that reaches a patch is undecided all the same.
+func (s *source) omitUnreachedPatches(p *program) {
+	called := map[string]bool{}
+	for _, o := range s.fsmSource().Uses(s.reachOfFSM(p)...) {
+		if fn, ok := o.(*types.Func); ok && fn.Pkg() != nil && !s.owns(fn.Pkg()) {
+			called[fn.Pkg().Path()] = true
+		}
+	}
+
+	s.warnings = slices.DeleteFunc(s.warnings, func(warning string) bool {
+		path, _, _ := strings.Cut(warning, " ")
+		return slices.Contains(s.settings.patches.warnings, warning) && !called[path]
+	})
+}
+
+// addFSMFiles adds the adapter, and the file of the main package that gives it the log.
+func (s *source) addFSMFiles(files overlay, guestPath string) {
+	files[s.adapterPath()] = s.adapter
+	files[filepath.Join(s.root.Dir, mainDir, "fsm.go")] = fmt.Appendf(nil, fsmTemplate, languageVersion,
+		s.root.ImportPath, guestPath, s.fsm.Creation(), metadata.FirstIndex, raftfsm.AdapterType)
+}
+
+const fsmTemplate = `%spackage main
+
+import (
+	user %q
+	%q
+)
+
+func init() {
+	guest.ConstructorName = %q
+	guest.RaftLog.Begin(%d)
+}
+
+var nextEntry = guest.RaftLog.Next
+
+func adapter(state any) user.%[6]s {
+	return user.%[6]s{State: typed(construct, state), Next: nextEntry}
+}
+`
+
+func (s *source) describeFSM(p *program) *metadata.FSM {
+	f := &metadata.FSM{Type: s.fsm.Name(), Creation: s.fsm.Creation(), Untested: s.fsm.Untested()}
+	if s.fsm.Constructor != nil {
+		f.Constructor = s.fsm.Constructor.Name()
+	}
+	for _, m := range p.methods {
+		if m.isGuessed {
+			f.Getters = append(f.Getters, m.name)
+		}
+	}
+	return f
+}

@@ -1,0 +1,147 @@
+package gopackage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"go/ast"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
+)
+
+// This file decides whether a package is built as an ordinary program or as a raft.FSM.
+
+// loadProgram is like load, and also finds the package's raft.FSM if that is to be the program.
+func loadProgram(ctx context.Context, dir string, preferFSM bool) (s *source, err error) {
+	settings := settingsOf(ctx)
+	syntax := settings.scanForFSM(dir)
+
+	// An ordinary program is built without the tag and the patches of a machine, which could change its meaning.
+	if !syntax.HasFunction {
+		s, err = load(ctx, dir)
+		if err != nil && (syntax.Type == "" || errors.Is(err, errExportData)) {
+			return nil, err
+		}
+		if err == nil && s.isOrdinary(preferFSM) {
+			s.noteUnselectedFSM()
+			return s, nil
+		}
+	}
+
+	isTagged := syntax.HasTag && (s == nil || syntax.Type != "" || len(s.fsmSource().Candidates()) > 0)
+	if s == nil || isTagged {
+		settings.addTag(raftfsm.Tag)
+		settings.patchesOwn = !syntax.HasCgo
+		if s, err = load(ctx, dir); err != nil {
+			return nil, explainFSMFailure(syntax, err)
+		}
+	}
+	return s, s.selectFSM(syntax)
+}
+
+func (s *settings) scanForFSM(dir string) raftfsm.Syntax {
+	dir, _ = filepath.Abs(dir) // as in an overlay. Without a working directory, go list fails too
+	return raftfsm.Scan(dir, s.readFile)
+}
+
+// addTag adds a build tag to the user's own.
+func (s *settings) addTag(tag string) {
+	old, _ := parseFlags(s.args).last("tags")
+	tags := strings.FieldsFunc(old, func(r rune) bool { return r == ',' || r == ' ' })
+	if !slices.Contains(tags, tag) {
+		s.args = append(s.args, "-tags="+strings.Join(append(tags, tag), ","))
+	}
+}
+
+// isOrdinary reports whether the package is a program by its New. With preferFSM, it also needs its own snapshots.
+func (s *source) isOrdinary(preferFSM bool) bool {
+	trial := *s
+	trial.warnings = nil
+	p := trial.findProgram()
+	if p != nil {
+		trial.describe(p)
+	}
+	return len(trial.refusals) == 0 && (!preferFSM || p.pair.snapshot != nil)
+}
+
+func (s *source) noteUnselectedFSM() {
+	for _, m := range s.fsmSource().Candidates() {
+		s.warn(m.Type.Obj().Pos(), "%s is a raft.FSM, but the program is the result of New, with its methods as calls. "+
+			"To test the raft.FSM instead, declare func %s() *%[1]s, or give cluster fuzz --fail-on snapshots: "+
+			"see docs/raft-fsm.md", m.Name(), raftfsm.Function)
+	}
+}
+
+func (s *source) fsmSource() *raftfsm.Source {
+	var files []*ast.File
+	for _, p := range s.users {
+		files = append(files, p.files...)
+	}
+	indexed := raftfsm.NewSource(s.root.types, s.info, files)
+	indexed.NeedsCgo = s.settings.patches.cgo
+	return indexed
+}
+
+// selectFSM sets s.fsm, if the package has a machine.
+func (s *source) selectFSM(syntax raftfsm.Syntax) error {
+	m, refusal := s.fsmSource().Find()
+	switch {
+	case refusal != nil:
+		s.refuse(refusal.Pos, "%s", refusal.Text)
+		return errors.New(s.refusals[0])
+	case m != nil:
+		s.fsm = m
+		return s.addAdapter()
+	case syntax.Type != "" && syntax.HasCgo: // the build has left out the machine's file
+		return errors.New(raftfsm.NeedsCgo(syntax.Type, `import "C"`))
+	}
+	return nil
+}
+
+// unpatchedCgo is the failure of a build that has a package with cgo, whose import path it names.
+type unpatchedCgo struct {
+	error
+	path string
+}
+
+// explainFSMFailure replaces the compiler's errors with one message, if they show that a machine cannot run.
+func explainFSMFailure(syntax raftfsm.Syntax, err error) error {
+	if syntax.Type == "" {
+		return err
+	}
+	if syntax.HasCgo && errors.As(err, new(goFailure)) {
+		return errors.New(raftfsm.NeedsCgo(syntax.Type, `import "C"`))
+	}
+	if cgo, ok := errors.AsType[unpatchedCgo](err); ok {
+		return errors.New(raftfsm.NeedsCgo(syntax.Type, cgo.path) + unusedImportAdvice)
+	}
+	if store := diskStore.FindStringSubmatch(err.Error()); store != nil {
+		return errors.New(raftfsm.OnDisk(syntax.Type, store[2]) + unusedImportAdvice)
+	}
+	return err
+}
+
+const unusedImportAdvice = ". If only the server around the machine uses that library, move that code into a file " +
+	"with //go:build !wasip1"
+
+// otherRaft matches the import paths of Raft libraries whose state machines have other methods.
+var otherRaft = regexp.MustCompile(`^(github\.com/(lni/dragonboat|coreos/etcd/raft|goraft/raft|shaj13/raft|` +
+	`tiglabs/raft)|go\.etcd\.io/(etcd/)?raft)\b`)
+
+// otherRaftAdvice returns a paragraph for a refused package that imports another Raft library, or "".
+func otherRaftAdvice(syntax raftfsm.Syntax) string {
+	i := slices.IndexFunc(syntax.Imports, otherRaft.MatchString)
+	if i < 0 {
+		return ""
+	}
+	return fmt.Sprintf(`
+It uses %s, but only a state machine for hashicorp/raft runs as it is. Wrap yours in a package with:
+    func New() *State
+    func (s *State) Apply(command []byte) any
+To test its snapshots too, add these and give --fail-on nondeterminism,snapshots (see docs/own-raft.md):
+%s`, otherRaft.FindString(syntax.Imports[i]), PairSignatures)
+}

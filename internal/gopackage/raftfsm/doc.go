@@ -1,0 +1,14 @@
+// Package raftfsm finds a state machine for hashicorp/raft in the user's source, and writes the adapter that makes it a
+// program. docs/reference/raft-fsm.md has the rules.
+//
+//	Scan (syntax only) ─▶ go list ─▶ Find ─▶ type (machine.go) ─▶ constructor (constructor.go) ─▶ Adapter
+//	                                           └─▶ state on disk, or cgo? one message (obstacle.go)
+//
+// # Invariants
+//
+//   - A machine is recognized by the shape of its methods, since some programs have their own copy of raft.
+//   - The adapter holds no data. The program's state is the user's value, and the log's index belongs to package guest.
+//   - Reach may miss code that only a library calls. So it selects warnings, getters and refusals, and never a pass.
+//
+// The package runs no commands, and starts no goroutines.
+package raftfsm

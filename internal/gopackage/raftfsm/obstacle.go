@@ -1,0 +1,91 @@
+package raftfsm
+
+import (
+	"fmt"
+	"go/ast"
+	"go/types"
+	"regexp"
+	"slices"
+)
+
+var (
+	// database matches the import paths of common databases on disk.
+	database = regexp.MustCompile(`^database/sql$|^gorm\.io/|/(b?bolt|bolthold|storm|badger|badgerhold|pebble|leveldb|` +
+		`levigo|g[o]?rocksdb|sqlx|(go-)?sqlite3?|lmdb|gomdb|nutsdb|bitcask|rosedb|pogreb)(/v\d+)?$`)
+	// inMemory matches the names by which such a database is opened without files.
+	inMemory = regexp.MustCompile(`^(WithInMemory|InMemory|NewMem|NewMemStorage)$`)
+
+	fileFunction = regexp.MustCompile(`^((os|io/ioutil)\.(Open|Create|Read(File|Dir)|WriteFile|Mkdir|Rename|TempFile)|` +
+		`\(\*os\.File\)\.(Sync|Seek|WriteAt|ReadAt|Truncate)$)`)
+)
+
+func usesFiles(fn *types.Func) bool { return fileFunction.MatchString(fn.FullName()) }
+
+// obstacle returns the refusal of a machine that keeps its state on disk or needs cgo, or nil.
+func (m *Machine) obstacle(constructors ...*types.Func) *Refusal {
+	s := m.source
+	creation := s.Reach(constructors...)
+	applying := s.reachWith(creation, m.Apply, m.ApplyBatch)
+	saving := s.reachWith(creation, m.snapshotCode()...)
+
+	usesDatabase := func(fn *types.Func) bool {
+		return s.declarations[fn.Origin()] == nil && database.MatchString(fn.Pkg().Path())
+	}
+	id, fn := s.firstCall(applying, usesDatabase)
+	for _, o := range s.Uses(creation...) {
+		if inMemory.MatchString(o.Name()) {
+			id = nil
+		}
+	}
+
+	// A file that only Apply writes may be a log that nothing depends on.
+	if saved, _ := s.firstCall(saving, usesFiles); id == nil && saved != nil {
+		id, fn = s.firstCall(applying, func(fn *types.Func) bool {
+			return usesFiles(fn) || fn.FullName() == "(*os.File).Write" || fn.FullName() == "(*os.File).WriteString"
+		})
+	}
+	if id != nil {
+		return &Refusal{Pos: id.Pos(), Text: OnDisk(m.Name(), qualified(fn))}
+	}
+
+	needsCgo := func(fn *types.Func) bool { return slices.Contains(s.NeedsCgo, fn.Pkg().Path()) }
+	if id, fn := s.firstCall(slices.Concat(applying, saving), needsCgo); id != nil {
+		return &Refusal{Pos: id.Pos(), Text: NeedsCgo(m.Name(), qualified(fn))}
+	}
+	return nil
+}
+
+// firstCall returns the first use in code of a function that is wanted, or nil.
+func (s *Source) firstCall(code []ast.Node, wanted func(*types.Func) bool) (*ast.Ident, *types.Func) {
+	for id, o := range s.Uses(code...) {
+		if fn, ok := o.(*types.Func); ok && fn.Pkg() != nil && wanted(fn) {
+			return id, fn
+		}
+	}
+	return nil, nil
+}
+
+// OnDisk returns the message for a machine of the named type that keeps its state on disk, as evidence shows.
+func OnDisk(name, evidence string) string {
+	return fmt.Sprintf("%s is a raft.FSM that keeps its state on disk (%s), and a replica has no files. %s", name,
+		evidence, testOutline("Open:    func(t testing.TB, dir string) raft.FSM { return /* a "+name+" in dir */ }"))
+}
+
+// NeedsCgo is like OnDisk, for a machine that needs cgo.
+func NeedsCgo(name, evidence string) string {
+	return fmt.Sprintf("%s is a raft.FSM that needs cgo (%s), and a replica runs WebAssembly. %s", name, evidence,
+		testOutline("New:     func(t testing.TB) raft.FSM { return /* an empty "+name+" */ }"))
+}
+
+func testOutline(creation string) string {
+	return `Test it with the package fsmtest, in a _test.go file:
+
+    func TestFSM(t *testing.T) {
+        fsmtest.Run(t, fsmtest.Options{
+            ` + creation + `,
+            Command: func(r *rand.Rand) []byte { return /* one log entry, with few keys */ },
+        })
+    }
+
+See fsmtest/README.md`
+}

@@ -1,0 +1,82 @@
+package raftfsm
+
+import (
+	"go/ast"
+	"go/build/constraint"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+const (
+	// Tag is the build tag of the files that only a machine's build sees.
+	Tag = "lockstep"
+	// Function names the user's function that creates the machine.
+	Function = "lockstepFSM"
+)
+
+// Syntax is what the files of a package show before they compile, whatever their build constraints are.
+type Syntax struct {
+	// Type names the receiver of a method like Apply(*raft.Log), or is "".
+	Type string
+	// Imports has the import paths of all files.
+	Imports []string
+	// HasFunction is set if a file declares Function, HasTag if a build constraint mentions Tag, and HasCgo if a file
+	// imports "C".
+	HasFunction, HasTag, HasCgo bool
+}
+
+// Scan reads the Go files in dir. It skips those that it cannot read or parse, which the compiler reports.
+func Scan(dir string, readFile func(path string) ([]byte, error)) (s Syntax) {
+	entries, _ := os.ReadDir(dir)
+	for _, e := range entries {
+		name := e.Name()
+		isHidden := name[0] == '.' || name[0] == '_'
+		if isHidden || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		if text, err := readFile(filepath.Join(dir, name)); err == nil {
+			file, _ := parser.ParseFile(token.NewFileSet(), name, text, parser.ParseComments|parser.SkipObjectResolution)
+			s.add(file)
+		}
+	}
+	return s
+}
+
+func (s *Syntax) add(file *ast.File) {
+	s.HasTag = s.HasTag || mentionsTag(file)
+	for _, spec := range file.Imports {
+		s.Imports = append(s.Imports, strings.Trim(spec.Path.Value, "\"`"))
+	}
+	s.HasCgo = slices.Contains(s.Imports, "C")
+
+	for _, decl := range file.Decls {
+		switch fn, ok := decl.(*ast.FuncDecl); {
+		case !ok:
+		case fn.Recv.NumFields() == 0:
+			s.HasFunction = s.HasFunction || fn.Name.Name == Function
+		case fn.Name.Name == "Apply" && fn.Type.Params.NumFields() == 1:
+			if param := types.ExprString(fn.Type.Params.List[0].Type); strings.HasSuffix(param, ".Log") {
+				s.Type = strings.TrimPrefix(types.ExprString(fn.Recv.List[0].Type), "*")
+			}
+		}
+	}
+}
+
+func mentionsTag(file *ast.File) (found bool) {
+	for _, group := range file.Comments {
+		for _, c := range group.List {
+			if expr, err := constraint.Parse(c.Text); err == nil && c.Pos() < file.Package {
+				expr.Eval(func(tag string) bool { // it is called for all tags
+					found = found || tag == Tag
+					return false
+				})
+			}
+		}
+	}
+	return found
+}
