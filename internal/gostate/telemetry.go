@@ -43,6 +43,10 @@ var telemetryLibraries = []telemetryLibrary{
 	{path: "go.opencensus.io", values: []string{"SpanContext"}},
 	{path: "go.opentelemetry.io/otel", values: []string{"KeyValue", "SpanContext", "Value"}},
 	{path: "golang.org/x/net/trace"},
+
+	// The handles of these codecs cache the types that a replica has met.
+	{path: "github.com/hashicorp/go-msgpack", values: []string{"RawExt"}},
+	{path: "github.com/ugorji/go/codec", values: []string{"RawExt"}},
 }
 
 // telemetryLibraryOf returns the path of the library whose insides a type is, or "". name is as in goType.
@@ -62,10 +66,14 @@ func telemetryLibraryOf(pkg, name string) string {
 
 // skipsTelemetry reports whether a comparison of twins leaves out the values of t, and notes their library.
 func (s *State) skipsTelemetry(t *goType) bool {
-	if s.twins == nil || t.kind != reflect.Struct {
-		return false
+	var library string
+	switch {
+	case s.twins == nil:
+	case t.kind == reflect.Struct:
+		library = s.shapeOf(t).telemetry
+	case t.kind == reflect.Chan && s.twins.NoChannels:
+		library = "channels"
 	}
-	library := s.shapeOf(t).telemetry
 	if library != "" && !slices.Contains(s.twins.found.Telemetry, library) {
 		s.twins.found.Telemetry = append(s.twins.found.Telemetry, library)
 	}

@@ -19,6 +19,8 @@ type TwinOptions struct {
 	Rehashed bool
 	// Restored is set if one state was decoded from a snapshot of the other. Two forms of one value are then layout.
 	Restored bool
+	// NoChannels leaves out the contents of channels. Those of a raft.FSM notify its server, which does not run.
+	NoChannels bool
 	// Unordered makes the order within every slice layout.
 	Unordered bool
 	// Ignored has further fields that are not compared.

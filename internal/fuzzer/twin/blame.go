@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
 
 // maxSuspects limits the sites that blame varies one by one.
@@ -83,7 +84,8 @@ var moduleVersion = regexp.MustCompile(`@[^/]*`)
 func (p *Program) place(r hooks.Read) string {
 	in := func(packages []string) int {
 		return slices.IndexFunc(r.Stack, func(frame string) bool {
-			return slices.Contains(packages, path.Dir(moduleVersion.ReplaceAllString(frame, "")))
+			isAdapter := strings.HasPrefix(path.Base(frame), metadata.AdapterFile)
+			return !isAdapter && slices.Contains(packages, path.Dir(moduleVersion.ReplaceAllString(frame, "")))
 		})
 	}
 	if i := in(p.Own); i >= 0 {

@@ -62,6 +62,9 @@ type difference struct {
 	reply   *fsm.Result
 	omitted []gostate.Change
 	fields  []gostate.Change
+	// lost names the fields of a raft.FSM that differ after Restore. later has their changes if a call has made them.
+	lost  []string
+	later []gostate.Change
 	// restored is the other side of a snapshot directly after Restore, if a reply differs.
 	restored *outcome
 	// warning is set if the difference is no violation.

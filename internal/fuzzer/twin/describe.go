@@ -25,7 +25,7 @@ func (c *Checker) counterexample(d *difference, place string) *runner.Counterexa
 
 func (c *Checker) subject(d *difference) string {
 	switch {
-	case d.failure == "Snapshot":
+	case d.failure == "Snapshot" || d.trial.overlap > 0:
 		return c.Name + ".Snapshot"
 	case d.key.Problem == sequence.ProblemSnapshots:
 		return c.Name + ".Restore"
@@ -62,6 +62,12 @@ func (c *Checker) reason(d *difference, place string) string {
 		return fmt.Sprintf("leaves %s different in %s; no reply showed that", topField(d.fields[0].Field), into)
 	case d.key.Problem == sequence.ProblemNondeterminism:
 		return dependence(d, place) + wouldDiverge
+	case d.trial.overlap > 0:
+		return overlapReason(d)
+	case d.later != nil:
+		return fmt.Sprintf("of a snapshot into %s changes what a later Apply stores in %s", into, listed(d.lost))
+	case d.lost != nil:
+		return fmt.Sprintf("of a snapshot into %s leaves %s different from the original", into, listed(d.lost))
 	case d.failure == "Snapshot":
 		return "fails: " + failureText(d.reply)
 	case d.failure == "Restore":
@@ -89,9 +95,12 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 
 	calls := d.run.calls[:d.at+1]
 	s := c.story(calls)
-	if d.key.Problem == sequence.ProblemSnapshots {
+	switch {
+	case d.trial.overlap > 0:
+		c.explainOverlap(s, d)
+	case d.key.Problem == sequence.ProblemSnapshots:
 		err = c.explainSnapshot(s, d)
-	} else {
+	default:
 		err = c.explainTwin(s, d)
 	}
 	if err != nil {
@@ -163,7 +172,7 @@ func (c *Checker) replyLines(d *difference, shown, format string) []string {
 	return []string{sides("the reply", shown, other, format)}
 }
 
-const localAdvice = "If a field may differ between replicas, write //lockstep:local above it."
+const localAdvice = "If a field may differ between replicas, write //lockstep:local above it"
 
 func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 	const format = "%s on one replica, %s on another"
@@ -186,8 +195,8 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 		s.Notes = append(s.Notes,
 			"If a package variable may differ between replicas, write //lockstep:ignore above it.")
 	case d.reply == nil:
-		s.Notes = append(s.Notes, localAdvice)
-	case len(d.fields) == 0 && !d.run.calls[d.at].query:
+		s.Notes = append(s.Notes, localAdvice+c.localHow())
+	case len(d.fields) == 0 && !d.run.calls[d.at].query && !c.isFSM:
 		if reads, err := c.onlyReads(d.run.prefix(d.at + 1)); !reads || err != nil {
 			return err
 		}
@@ -197,9 +206,10 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 	return nil
 }
 
+const restoredFormat = "%s in the original, %s after Restore"
+
 func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
-	const format = "%s in the original, %s after Restore"
-	restore := story.Step{Text: "Restore(…) into a new instance", Changes: fieldLines(d.fields, format)}
+	restore := story.Step{Text: "Restore(…) into a new instance", Changes: fieldLines(d.fields, restoredFormat)}
 	if d.trial.lag > 0 {
 		restore.Text = "Restore(…) into an instance that has applied " + stepsText(d.trial.lag)
 	}
@@ -224,7 +234,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	case d.failure == "Restore":
 		restore.Result = "error: " + display.Shortened(failureText(d.reply))
 	case d.reply != nil:
-		last.Changes = c.replyLines(d, last.Result, format)
+		last.Changes = c.replyLines(d, last.Result, restoredFormat)
 		local, err := c.lostLocalFields(d)
 		if err != nil {
 			return err
@@ -233,11 +243,18 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 			s.Notes = append(s.Notes, saveAdvice+".")
 		}
 		if len(local) > 0 {
-			restore.Changes = append(restore.Changes, fieldLines(local, format+" (local)")...)
+			restore.Changes = append(restore.Changes, fieldLines(local, restoredFormat+" (local)")...)
 			s.Notes = append(s.Notes, c.localReplyAdvice(&d.run.calls[d.at]))
 		}
-	case d.warning != 0:
-		s.Notes = append(s.Notes, saveAdvice+".")
+	case d.later != nil:
+		if err := c.explainLaterFields(s, d, &restore); err != nil {
+			return err
+		}
+	case d.lost != nil && d.trial.lag > 0:
+		s.Notes = append(s.Notes, "Restore must discard all earlier state: Raft calls it on a replica that lags. "+
+			localAdvice+c.localHow())
+	case d.warning != 0 || d.lost != nil:
+		s.Notes = append(s.Notes, saveAdvice+c.localHow())
 	}
 
 	// A long story omits its middle, which may have the snapshot.

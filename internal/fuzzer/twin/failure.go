@@ -125,8 +125,8 @@ type lead struct {
 	found  bool
 	source hooks.Source
 	trial  trial
-	// saved and lagged have the labels of the calls before Snapshot, and before Restore.
-	saved, lagged []int
+	// These have the labels of the calls before Snapshot, before its bytes are written, and before Restore.
+	begun, saved, lagged []int
 }
 
 // leadOf returns the lead for the steps of a Finding, which the trial t has shown.
@@ -137,7 +137,7 @@ func leadOf(t *trial, steps []sequence.Step) lead {
 			labels = append(labels, s.Label)
 		}
 	}
-	return lead{found: true, trial: *t, saved: labels[:t.save], lagged: labels[:t.lag]}
+	return lead{found: true, trial: *t, begun: labels[:t.begin()], saved: labels[:t.save], lagged: labels[:t.lag]}
 }
 
 // reproduce returns the difference with the key k that steps show, or nil. It tries only what l says, and updates l.
@@ -157,6 +157,9 @@ func (c *Checker) reproduce(steps []sequence.Step, k runner.Key, l *lead) (*diff
 
 		t := l.trial
 		t.save = r.countUntil(l.saved)
+		if t.overlap > 0 {
+			return c.tryOverlap(r, t.save, t.save-r.countUntil(l.begun))
+		}
 		return c.try(r, t, slices.Compact([]int{0, min(r.countUntil(l.lagged), t.save)}))
 	})
 	if len(found) == 0 {
@@ -165,7 +168,7 @@ func (c *Checker) reproduce(steps []sequence.Step, k runner.Key, l *lead) (*diff
 
 	d := found[0]
 	*l = lead{found: true, source: d.variation.source, trial: d.trial, saved: d.run.labels(d.trial.save),
-		lagged: d.run.labels(d.trial.lag)}
+		begun: d.run.labels(d.trial.begin()), lagged: d.run.labels(d.trial.lag)}
 	return d, err
 }
 

@@ -47,6 +47,8 @@ func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
 		return agreed, err
 	}
 
+	var updated outcome
+	lastUpdate := 0
 	for i := side.save + 1; i < len(r.calls); i++ {
 		original := &r.calls[i]
 		m.waitUntil(original.time)
@@ -70,10 +72,15 @@ func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
 		}
 
 		if !original.query {
+			updated, lastUpdate = o, i
 			if err := c.checkProperties(r, i, side, &o); err != nil || c.violated() {
 				return agreed, err
 			}
 		}
+	}
+
+	if c.isFSM && lastUpdate > 0 {
+		return agreed, c.checkLaterFields(r, lastUpdate, side, &updated)
 	}
 	return agreed, nil
 }

@@ -21,6 +21,8 @@ type Program struct {
 	target  *runner.Target
 	app     *runner.App
 	printer goterms.Printer
+	// isFSM is set for a raft.FSM.
+	isFSM bool
 }
 
 // Programs returns the programs of t that can have twins. It returns an error if a problem in failOn needs twins, and
@@ -54,7 +56,8 @@ func programsOf(t *runner.Target) (programs []*Program) {
 		}
 		if twins := metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]); twins != nil {
 			programs = append(programs,
-				&Program{Twins: *twins, Name: a.Name, target: t, app: a, printer: goterms.NewPrinter(&a.Module)})
+				&Program{Twins: *twins, Name: a.Name, target: t, app: a, printer: goterms.NewPrinter(&a.Module),
+					isFSM: gostate.CustomSections(a.Wasm)[metadata.FSMSection] != nil})
 		}
 	}
 	return programs

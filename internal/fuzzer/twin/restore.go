@@ -2,6 +2,7 @@ package twin
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,8 @@ import (
 type trial struct {
 	// save is the number of calls before Snapshot, and lag that of the calls before Restore, on the other side.
 	save, lag int
+	// overlap is the number of those before save that a raft.FSM gets between Snapshot and Persist (persist.go).
+	overlap int
 	// saveOrder and restoreOrder are the entries at which small maps begin.
 	saveOrder, restoreOrder uint8
 	shortReads              bool
@@ -35,6 +38,10 @@ type restored struct {
 	// fields are its first differences from the side that has saved. lost names all that are more than layout.
 	fields []gostate.Change
 	lost   []string
+	// lostFields has the fields among them, each as its topField, without package variables.
+	lostFields []string
+	// isFSM is as in Program.
+	isFSM bool
 	// private has those that are private parts of objects which clients may receive.
 	private []gostate.Member
 }
@@ -43,7 +50,7 @@ func (r *restored) differs() bool { return len(r.lost) > 0 }
 
 // rules returns those for a comparison with the side that has saved.
 func (r *restored) rules() gostate.TwinOptions {
-	return gostate.TwinOptions{Restored: true, Rehashed: r.reads[hooks.HashSeed] > 0}
+	return gostate.TwinOptions{Restored: true, Rehashed: r.reads[hooks.HashSeed] > 0, NoChannels: r.isFSM}
 }
 
 // replyRules returns those for its replies. A cache in a stored object stays a warning if a method returns the object.
@@ -59,8 +66,16 @@ const snapshotFuel = 500_000_000
 // save returns the first t.save calls of r, and then a call of Snapshot. It returns nil if that has failed.
 func (c *Checker) save(r *run, t trial) (*run, error) {
 	m, saved := c.original, r.prefix(t.save)
-	if err := m.Restore(r.before(t.save).state); err != nil {
+	if c.isFSM && !slices.ContainsFunc(r.calls[:t.begin()], isEntry) { // Raft then has nothing to save
+		return nil, nil
+	}
+	if err := m.Restore(r.before(t.begin()).state); err != nil {
 		return nil, err
+	}
+	if t.overlap > 0 {
+		if ok, err := c.beginSnapshot(r, t); !ok {
+			return nil, c.unlessTooSlow(err)
+		}
 	}
 
 	snapshot := call{export: metadata.SnapshotExport, time: m.Explorer.Time(), trace: r.traceUntil(t.save),
@@ -97,6 +112,15 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 	return saved, nil
 }
 
+// unlessTooSlow returns err, but only counts an errTooSlow.
+func (c *Checker) unlessTooSlow(err error) error {
+	if err == errTooSlow {
+		c.Counts.tooSlow++
+		return nil
+	}
+	return err
+}
+
 // isLikeNew reports whether the calls of r have left the state as New made it, as refused updates do.
 func (c *Checker) isLikeNew(r *run) (bool, error) {
 	if !r.changesState() || c.first == nil {
@@ -118,7 +142,7 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 	if err := m.Restore(saved.before(t.lag).state); err != nil {
 		return nil, err
 	}
-	m.waitUntil(t.restoreTime(snapshot))
+	m.waitUntil(t.restoreTime(&saved.calls[t.begin()]))
 
 	restore := call{export: metadata.RestoreExport, arg: snapshot.result.Reply}
 	restore.result.Fuel = snapshotFuel
@@ -141,10 +165,24 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 	}
 
 	c.restoreReadsClock = c.restoreReadsClock || o.reads[hooks.Clock]+o.reads[hooks.Timer] > 0
-	side := &restored{trial: t, outcome: o}
-	if err := c.compareRestored(side, &snapshot.outcome); err != nil {
+	side := &restored{trial: t, outcome: o, isFSM: c.isFSM}
+	if t.overlap > 0 {
+		return nil, c.unlessTooSlow(c.judgeOverlap(saved, side))
+	}
+	return c.judgeRestored(saved, side)
+}
+
+// judgeRestored compares a side with the one that has saved. It returns side if calls are to follow.
+func (c *Checker) judgeRestored(saved *run, side *restored) (*restored, error) {
+	t := side.trial
+	if err := c.compareRestored(side, &saved.calls[t.save].outcome); err != nil {
 		return nil, err
 	}
+	if c.isFSM && len(side.lostFields) > 0 {
+		c.reportLostField(saved, side)
+		return nil, nil
+	}
+
 	if err := c.noteRetention(saved.before(t.save), side); err != nil {
 		return nil, err
 	}
@@ -168,6 +206,7 @@ func (c *Checker) compareRestored(side *restored, saver *outcome) error {
 	}
 	side.fields = append(found.List, variables...)
 	side.private = found.Private
+	side.lostFields = topFields(&found)
 	side.lost = fieldNames(&found, variables)
 	return err
 }

@@ -20,6 +20,9 @@ func (c *Checker) scenario(d *difference, guilty hooks.Read) (s gotest.Scenario,
 	r := d.run.prefix(d.at + 1)
 	s = gotest.Scenario{Start: timeOf(c.original.start), Arg: c.app.Arg, Property: d.property,
 		Comparison: &gotest.Comparison{}}
+	if c.isFSM {
+		return s, "the program is a raft.FSM", nil
+	}
 	kept := c.addCalls(&s, r)
 
 	// The instances of a test share the package's variables.

@@ -44,6 +44,11 @@ func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func(
 			}
 			err = s.saveAfter(save, 1)
 		}
+
+		// What is new in a sequence is its end, so the first overlap is there.
+		for save := n; c.isFSM && save > 1 && err == nil && !c.violated() && !c.ended(); save = random.IntN(save) {
+			err = c.tryOverlap(r, save, 1+random.IntN(min(save-1, maxOverlap)))
+		}
 		return err
 	})
 }
@@ -173,6 +178,14 @@ func (c *Checker) checkAllSnapshots(r *run, done func() bool) error {
 			t := c.manners()[i]
 			t.save = save
 			if err := c.try(r, t, lags); err != nil || done() || c.ended() {
+				return err
+			}
+		}
+	}
+
+	for save := len(r.calls); c.isFSM && save > 1; save-- {
+		for overlap := 1; overlap <= maxOverlap; overlap++ {
+			if err := c.tryOverlap(r, save, overlap); err != nil || done() || c.ended() {
 				return err
 			}
 		}

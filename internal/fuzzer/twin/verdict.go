@@ -24,6 +24,10 @@ type Counts struct {
 	restores, lagging uint64
 	callsAfterRestore uint64
 	retention         retention
+	// overlaps counts the snapshots that were persisted after later calls. blocksApply is set if an open one has made
+	// a call wait.
+	overlaps    uint64
+	blocksApply bool
 	// refusedWhenNew is set if Snapshot has returned an error for a state that no update had changed.
 	refusedWhenNew bool
 
@@ -113,6 +117,8 @@ func (t Totals) Add(c *Checker) {
 	n.restores += other.restores
 	n.lagging += other.lagging
 	n.callsAfterRestore += other.callsAfterRestore
+	n.overlaps += other.overlaps
+	n.blocksApply = n.blocksApply || other.blocksApply
 	n.retention.add(&other.retention)
 	n.refusedWhenNew = n.refusedWhenNew || other.refusedWhenNew
 	n.tooSlow += other.tooSlow
@@ -231,9 +237,13 @@ func (v programVerdict) agreed() string {
 }
 
 func (v programVerdict) restored() string {
-	return fmt.Sprintf("Snapshots%s were restored into %s and %s, and %s agreed afterwards", v.of,
+	text := fmt.Sprintf("Snapshots%s were restored into %s and %s, and %s agreed afterwards", v.of,
 		display.Count(v.restores, "new instance"), display.Count(v.lagging, "lagging one"),
 		display.Count(v.callsAfterRestore, "call"))
+	if v.overlaps > 0 {
+		text += fmt.Sprintf(", as did %s with commands between Snapshot and Persist", display.Count(v.overlaps, "replica"))
+	}
+	return text
 }
 
 func (v programVerdict) whyNoTwins() string {
@@ -256,6 +266,8 @@ func (v programVerdict) whyNoRestores() string {
 	case len(v.Hidden) > 0:
 		return fmt.Sprintf("%s cannot hold %s equal with the version of Go that built %s", flag,
 			strings.Join(v.Hidden, ", "), v.Name)
+	case v.isFSM && v.unreadable != "":
+		return fmt.Sprintf("%s compared only the replies of %s: %s", flag, v.Name, v.unreadable)
 	case v.replay && v.tooSlow == 0:
 	case v.restores == 0:
 		return fmt.Sprintf("%s judged nothing: no snapshot of %s was restored after an update", flag, v.Name)
@@ -296,6 +308,11 @@ func (v programVerdict) gaps() (clauses []string) {
 	}
 	if len(v.unordered) > 0 {
 		clauses = append(clauses, "another order in "+listed(v.unordered)+" was guessed to come from local fields")
+	}
+	if v.blocksApply {
+		clauses = append(clauses, "an open snapshot"+v.of+" blocks Apply, so not all commands ran before Persist")
+	} else if v.isFSM && v.overlaps == 0 && v.restores > 0 && !v.replay {
+		clauses = append(clauses, "no command"+v.of+" ran between Snapshot and Persist")
 	}
 	if v.refusedWhenNew {
 		clauses = append(clauses, v.Name+".Snapshot fails before the first change, which is allowed")

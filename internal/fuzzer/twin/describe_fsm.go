@@ -1,0 +1,79 @@
+package twin
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/story"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// The values of difference.failure for an update that fails only because of an overlap.
+const (
+	failedBeforePersist = "Apply before Persist"
+	failedAfterRestore  = "Apply after Restore"
+)
+
+// overlapReason is reason for a difference with an overlap.
+func overlapReason(d *difference) string {
+	switch d.failure {
+	case failedBeforePersist:
+		return "makes a command fail that Raft applies before Persist: " + failureText(d.reply)
+	case failedAfterRestore:
+		return "was persisted after a later command, which then fails on the replica that restores it: " +
+			failureText(d.reply)
+	case "Snapshot":
+		return "fails if Raft applies commands before Persist: " + failureText(d.reply)
+	case "Restore":
+		return "was persisted after later commands, and then cannot be restored: " + failureText(d.reply)
+	}
+	return fmt.Sprintf("was persisted after later commands, and a replica that restores it and applies them differs in %s",
+		listed(d.lost))
+}
+
+// explainOverlap is explainSnapshot for a difference with an overlap.
+func (c *Checker) explainOverlap(s *story.Story, d *difference) {
+	t := &d.trial
+	last := &s.Steps[len(s.Steps)-1]
+	if d.failure != failedBeforePersist {
+		last.Text = "Persist(…) of that snapshot"
+	}
+
+	if d.failure != failedBeforePersist && d.failure != "Snapshot" {
+		again := fmt.Sprintf("steps %d to %d", t.begin()+1, t.save)
+		if t.overlap == 1 {
+			again = fmt.Sprintf("step %d", t.save)
+		}
+		s.Steps = append(s.Steps, story.Step{Time: last.Time, Changes: fieldLines(d.fields, restoredFormat),
+			Text: "Restore(…) into a new instance, which then applies " + again})
+		last = &s.Steps[len(s.Steps)-1]
+	}
+	if d.reply != nil {
+		last.Result = "error: " + display.Shortened(failureText(d.reply))
+	}
+
+	begin := story.Step{Text: snapshotText, Time: time.Duration(d.run.calls[t.begin()].time - c.original.start)}
+	i := slices.IndexFunc(s.Steps, func(step story.Step) bool { return step.Number > t.begin() })
+	s.Steps = slices.Insert(s.Steps, max(i, 0), begin)
+	s.Notes = append(s.Notes, "Raft applies commands while Persist runs. Let Snapshot copy all that a command may "+
+		"change, also behind pointers, or encode the state in Snapshot.")
+}
+
+// explainLaterFields adds the fields that a call after Restore has made differ, and the likely cause.
+func (c *Checker) explainLaterFields(s *story.Story, d *difference, restore *story.Step) error {
+	s.Steps[len(s.Steps)-1].Changes = fieldLines(d.later, restoredFormat)
+	local, err := c.lostLocalFields(d)
+	restore.Changes = append(restore.Changes, fieldLines(local, restoredFormat+" (local)")...)
+	s.Notes = append(s.Notes, "Apply reads something that Restore has not set, such as a local field or a package "+
+		"variable. Save it in Snapshot, or rebuild it in Restore.")
+	return err
+}
+
+// localHow ends an advice to declare a field as local.
+func (p *Program) localHow() string {
+	if p.isFSM {
+		return ", or //lockstep:local TYPE.FIELD in a file with //go:build lockstep."
+	}
+	return "."
+}

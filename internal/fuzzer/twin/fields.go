@@ -1,0 +1,47 @@
+package twin
+
+import (
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+)
+
+// The Apply of a raft.FSM often returns nothing, and its readers use the fields directly. So for such a program a field
+// that differs after Restore is a violation by itself.
+
+// reportLostField reports the first wanted field in which side differs from the one that has saved.
+func (c *Checker) reportLostField(saved *run, side *restored) {
+	for _, name := range side.lostFields {
+		if key := c.snapshotKey("field " + name); c.wanted(key) {
+			c.report(&difference{key: key, run: saved, at: side.save, trial: side.trial, fields: side.fields,
+				lost: addNames([]string{name}, side.lostFields...)})
+			return
+		}
+	}
+}
+
+// checkLaterFields compares the fields after the i-th call of r with o, the outcome on a restored side. They were equal
+// after Restore, but a call may have read something that is not compared, such as a field that is wrongly local.
+func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) error {
+	key := c.snapshotKey("later fields")
+	if !c.wanted(key) {
+		return nil
+	}
+	found, err := c.compare(&r.calls[i].outcome, o, side.rules())
+	if !found.Differ() || err != nil {
+		return err
+	}
+
+	s, err := c.stability(r.prefix(i+1), side.save)
+	if s != different {
+		c.report(&difference{key: key, run: r.prefix(i + 1), at: i, trial: side.trial, fields: side.fields,
+			later: found.List, lost: topFields(&found), restored: &side.outcome})
+	}
+	return err
+}
+
+// topFields returns the topField of each field that differs, without repetitions.
+func topFields(found *gostate.TwinChanges) (names []string) {
+	for _, f := range found.Fields {
+		names = addNames(names, topField(f.Name))
+	}
+	return names
+}

@@ -1,0 +1,135 @@
+package twin
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsm"
+	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+)
+
+// Raft goes on applying entries between the Snapshot of a raft.FSM and its Persist. The snapshot has the index of the
+// former, so a replica that restores it applies those entries too. The two sides are compared only after that: a
+// snapshot may hold later entries if the machine skips them, or if applying them twice changes nothing.
+
+// maxOverlap limits trial.overlap.
+const maxOverlap = 8
+
+// begin returns the number of calls before Snapshot.
+func (t *trial) begin() int { return t.save - t.overlap }
+
+// tryOverlap judges a snapshot that is persisted after save calls, and was taken overlap calls earlier.
+func (c *Checker) tryOverlap(r *run, save, overlap int) error {
+	t := trial{save: save, overlap: overlap}
+	if overlap <= 0 || overlap > maxOverlap || overlap >= save || !isEntry(r.calls[t.begin()]) {
+		return nil
+	}
+
+	defer c.original.mark()()
+
+	// The overlap is to blame only if the same snapshot works without it.
+	plain := trial{save: t.begin()}
+	saved, err := c.save(r, plain)
+	if saved == nil {
+		return err
+	}
+	side, err := c.restore(saved, plain)
+	if side == nil {
+		return err
+	}
+	rest := r.traceUntil(save).Since(r.traceUntil(plain.save).Len())
+	if err := c.goOn(saved, []*restored{side}, slices.Values(rest)); err != nil || c.violated() {
+		return err
+	}
+
+	if saved, err = c.save(r, t); saved != nil {
+		_, err = c.restore(saved, t)
+	}
+	return err
+}
+
+// isEntry reports whether k has given the machine a log entry.
+func isEntry(k call) bool {
+	return k.export == metadata.ApplyExport && k.result.Status == fsm.StatusReplied
+}
+
+// beginSnapshot calls Snapshot, and applies the calls up to Persist. It reports whether all of that has worked.
+func (c *Checker) beginSnapshot(r *run, t trial) (ok bool, err error) {
+	m := c.original
+	m.waitUntil(r.calls[t.begin()].time)
+	begin := call{export: metadata.BeginSnapshotExport}
+	begin.result.Fuel = snapshotFuel
+	o, err := m.send(&begin, hooks.Settings{Serial: restoreSerial, Source: hooks.MapOrder})
+	if o.result.Status != fsm.StatusReplied || err != nil { // a trial without overlap reports that
+		return false, err
+	}
+
+	o, err = c.applyOverlap(r, t)
+	switch {
+	case err != nil || o.result.Status == fsm.StatusReplied:
+		return err == nil, err
+	case strings.HasPrefix(failureText(&o.result), "blocked:"): // the snapshot holds a lock, and Raft would wait
+		c.Counts.blocksApply = true
+		return false, nil
+	}
+	return false, c.reportIfStable(&difference{key: c.snapshotKey("overlap"), run: r.prefix(t.save), at: t.save - 1,
+		trial: t, failure: failedBeforePersist, reply: &o.result})
+}
+
+// applyOverlap sends the updates between Snapshot and Persist. It returns the outcome of the last, or of the first that
+// fails although it has worked in r.
+func (c *Checker) applyOverlap(r *run, t trial) (o outcome, err error) {
+	m := c.original
+	for _, k := range r.calls[t.begin():t.save] {
+		if k.query || k.result.Status != fsm.StatusReplied {
+			continue
+		}
+
+		settings := afterSnapshot
+		settings.Serial = k.settings.Serial
+		m.waitUntil(k.time)
+		if o, err = m.send(&k, settings); err != nil || o.result.Status != fsm.StatusReplied {
+			break
+		}
+	}
+	return o, err
+}
+
+// judgeOverlap applies the calls between Snapshot and Persist to a restored side, and compares its fields.
+func (c *Checker) judgeOverlap(saved *run, side *restored) error {
+	o, err := c.applyOverlap(saved, side.trial)
+	if err != nil {
+		return err
+	}
+	if o.result.Status != fsm.StatusReplied {
+		return c.reportIfStable(&difference{key: c.snapshotKey("overlap"), run: saved, at: side.save, trial: side.trial,
+			failure: failedAfterRestore, reply: &o.result})
+	}
+
+	c.Counts.overlaps++
+	found, err := c.compare(&saved.calls[side.save].outcome, &o, side.rules())
+	if !found.Differ() || err != nil {
+		return err
+	}
+	return c.reportIfStable(&difference{key: c.snapshotKey("overlap"), run: saved, at: side.save, trial: side.trial,
+		fields: found.List, lost: topFields(&found)})
+}
+
+// reportIfStable reports a difference after an overlap, unless the calls before Persist depend on an order. They then
+// differ between any two replicas, which is not the snapshot's fault.
+func (c *Checker) reportIfStable(d *difference) error {
+	if !c.wanted(d.key) {
+		return nil
+	}
+
+	r := d.run.prefix(d.trial.save)
+	for r.calls[len(r.calls)-1].query { // its reply may differ at will
+		r = r.prefix(len(r.calls) - 1)
+	}
+	s, err := c.stability(r, -1)
+	if s != different {
+		c.report(d)
+	}
+	return err
+}
