@@ -2,7 +2,6 @@ package raftfsm
 
 import (
 	"go/ast"
-	"go/token"
 	"go/types"
 	"regexp"
 	"slices"
@@ -27,16 +26,31 @@ func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) 
 	}
 
 	for _, o := range s.Uses(s.reachWith(s.Reach(m.Constructor), method)...) {
-		_, isFunction := o.(*types.Func)
-		asksRaft := isFunction && o.Pkg() == m.log.Obj().Pkg() && o.Pkg() != s.Root
-		if asksRaft || isLocal(o) {
+		if m.describesReplica(o) || isLocal(o) {
 			return false
 		}
 	}
 	return !s.changesReceiver(method, map[*types.Func]bool{})
 }
 
-// changesReceiver reports whether a method visibly changes data that its receiver refers to, or uses a channel.
+// replicaLibrary matches the import paths of libraries whose results describe one process.
+var replicaLibrary = regexp.MustCompile(`^(expvar|runtime)$|metrics$`)
+
+// describesReplica reports whether o is local without a directive: a channel, or a function of raft or for metrics.
+func (m *Machine) describesReplica(o types.Object) bool {
+	switch o := o.(type) {
+	case *types.Var:
+		_, isChannel := o.Type().Underlying().(*types.Chan)
+		return isChannel && o.IsField()
+	case *types.Func:
+		isImported := o.Pkg() != nil && o.Pkg() != m.source.Root
+		return isImported && (o.Pkg() == m.log.Obj().Pkg() ||
+			replicaLibrary.MatchString(o.Pkg().Path()) && o.Signature().Results().Len() > 0)
+	}
+	return false
+}
+
+// changesReceiver reports whether a method visibly changes data that its receiver refers to.
 func (s *Source) changesReceiver(method *types.Func, seen map[*types.Func]bool) bool {
 	method = method.Origin()
 	decl := s.declarationOf(method)
@@ -77,10 +91,6 @@ func (w *writeFinder) changes(n ast.Node) bool {
 		w.bind(n.Value, n.X)
 	case *ast.IncDecStmt:
 		return w.isSharedPart(n.X)
-	case *ast.SendStmt:
-		return true
-	case *ast.UnaryExpr:
-		return n.Op == token.ARROW && w.isShared(n.X)
 	case *ast.CallExpr:
 		return w.callChanges(n)
 	}
