@@ -61,10 +61,11 @@ func (s *source) findFSMProgram() *program {
 	if base := s.fsm.Base; base != nil {
 		s.addFSMMethods(p, base, "adapter(state).Base()")
 
-		// The state has the machine's type, although the other one declares its fields.
+		// A field that is local in one of the two types is local in the other.
+		other := map[string]string{base.Obj().Name(): s.fsm.Name(), s.fsm.Name(): base.Obj().Name()}
 		for i, f := range p.local {
-			if f.Package == base.Obj().Pkg().Path() && f.Type == base.Obj().Name() {
-				p.local[i].Type = s.fsm.Name()
+			if f.Package == s.root.ImportPath {
+				p.local[i].SameAs = other[f.Type]
 			}
 		}
 	}

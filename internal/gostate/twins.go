@@ -196,7 +196,7 @@ func (s *State) isStructOf(t *goType, f metadata.Field) bool {
 	}
 	name, _, _ := strings.Cut(t.name, "[")
 	_, name, _ = strings.Cut(name, ".")
-	return name == f.Type && importPath(s.packageOf(t)) == f.Package
+	return (name == f.Type || name == f.SameAs) && importPath(s.packageOf(t)) == f.Package
 }
 
 // Reopen is like Open for the memory of another instance of the same module. It saves the search for the state, which

@@ -54,6 +54,8 @@ type Twins struct {
 type Field struct {
 	// Package is an import path. Type is empty for a struct without a name.
 	Package, Type, Name string
+	// SameAs names another type with the same fields, as in `type fsm Store`, or is "".
+	SameAs string `json:",omitempty"`
 	// Struct has the names of all fields. They distinguish structs without names, and those that functions declare.
 	Struct []string
 }
