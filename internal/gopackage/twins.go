@@ -106,6 +106,7 @@ func (s *source) finishTwins(wasm []byte, p *program) []byte {
 	t.Streams = t.Pair && p.pair.streams(p.pair.restore)
 	if s.fsm != nil {
 		t.Pair, t.Streams = true, true
+		t.PersistLocks = s.fsm.PersistLocks()
 	}
 	if fn := p.pair.mismatch; fn != nil {
 		t.Mismatch = fn.Name() + strings.TrimPrefix(types.TypeString(fn.Type(), (*types.Package).Name), "func")

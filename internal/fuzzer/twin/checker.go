@@ -65,6 +65,8 @@ type difference struct {
 	// lost names the fields of a raft.FSM that differ after Restore. later has their changes if a call has made them.
 	lost  []string
 	later []gostate.Change
+	// isLive is set if a snapshot holds the calls of an overlap, and applying them again does no harm.
+	isLive bool
 	// restored is the other side of a snapshot directly after Restore, if a reply differs.
 	restored *outcome
 	// warning is set if the difference is no violation.
@@ -86,6 +88,7 @@ const (
 	layoutWarning warningKind = iota + 1
 	variableWarning
 	fieldWarning // after a Restore
+	liveWarning
 )
 
 // Finding is a difference that a Checker has found in a sequence.

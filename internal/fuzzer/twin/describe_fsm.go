@@ -28,6 +28,14 @@ func overlapReason(d *difference) string {
 	case "Restore":
 		return "was persisted after later commands, and then cannot be restored: " + failureText(d.reply)
 	}
+
+	const live = "is no point-in-time copy: Persist reads %s while Raft applies commands"
+	switch {
+	case d.warning == liveWarning:
+		return fmt.Sprintf(live+"; applying them twice did no harm", listed(d.lost))
+	case d.isLive:
+		return fmt.Sprintf(live+", and takes no lock, which is a data race", listed(d.lost))
+	}
 	return fmt.Sprintf("was persisted after later commands, and a replica that restores it and applies them differs in %s",
 		listed(d.lost))
 }
@@ -40,7 +48,9 @@ func (c *Checker) explainOverlap(s *story.Story, d *difference) {
 		last.Text = "Persist(…) of that snapshot"
 	}
 
-	if d.failure != failedBeforePersist && d.failure != "Snapshot" {
+	if d.isLive {
+		last.Changes = fieldLines(d.fields, "%s at Snapshot, %s in what Persist wrote")
+	} else if d.failure != failedBeforePersist && d.failure != "Snapshot" {
 		again := fmt.Sprintf("steps %d to %d", t.begin()+1, t.save)
 		if t.overlap == 1 {
 			again = fmt.Sprintf("step %d", t.save)
@@ -53,7 +63,7 @@ func (c *Checker) explainOverlap(s *story.Story, d *difference) {
 		last.Result = "error: " + display.Shortened(failureText(d.reply))
 	}
 
-	begin := story.Step{Text: snapshotText, Time: time.Duration(d.run.calls[t.begin()].time - c.original.start)}
+	begin := story.Step{Text: snapshotText, Time: time.Duration(d.run.calls[t.begin()-1].time - c.original.start)}
 	i := slices.IndexFunc(s.Steps, func(step story.Step) bool { return step.Number > t.begin() })
 	s.Steps = slices.Insert(s.Steps, max(i, 0), begin)
 	s.Notes = append(s.Notes, "Raft applies commands while Persist runs. Let Snapshot copy all that a command may "+

@@ -10,8 +10,9 @@ import (
 )
 
 // Raft goes on applying entries between the Snapshot of a raft.FSM and its Persist. The snapshot has the index of the
-// former, so a replica that restores it applies those entries too. The two sides are compared only after that: a
-// snapshot may hold later entries if the machine skips them, or if applying them twice changes nothing.
+// former, so a replica that restores it applies those entries too, and must then equal the original. A snapshot that
+// holds them already passes that if the machine skips them, or if applying them twice changes nothing. That is a
+// warning, unless Persist has read them without a lock.
 
 // maxOverlap limits trial.overlap.
 const maxOverlap = 8
@@ -34,19 +35,23 @@ func (c *Checker) tryOverlap(r *run, save, overlap int) error {
 	if saved == nil {
 		return err
 	}
-	side, err := c.restore(saved, plain)
-	if side == nil {
+	prompt, err := c.restore(saved, plain)
+	if prompt == nil {
 		return err
 	}
 	rest := r.traceUntil(save).Since(r.traceUntil(plain.save).Len())
-	if err := c.goOn(saved, []*restored{side}, slices.Values(rest)); err != nil || c.violated() {
+	if err := c.goOn(saved, []*restored{prompt}, slices.Values(rest)); err != nil || c.violated() {
 		return err
 	}
 
-	if saved, err = c.save(r, t); saved != nil {
-		_, err = c.restore(saved, t)
+	if saved, err = c.save(r, t); saved == nil {
+		return err
 	}
-	return err
+	late, err := c.restore(saved, t)
+	if late == nil {
+		return err
+	}
+	return c.unlessTooSlow(c.judgeOverlap(saved, late, prompt))
 }
 
 // isEntry reports whether k has given the machine a log entry.
@@ -57,7 +62,6 @@ func isEntry(k call) bool {
 // beginSnapshot calls Snapshot, and applies the calls up to Persist. It reports whether all of that has worked.
 func (c *Checker) beginSnapshot(r *run, t trial) (ok bool, err error) {
 	m := c.original
-	m.waitUntil(r.calls[t.begin()].time)
 	begin := call{export: metadata.BeginSnapshotExport}
 	begin.result.Fuel = snapshotFuel
 	o, err := m.send(&begin, hooks.Settings{Serial: restoreSerial, Source: hooks.MapOrder})
@@ -96,24 +100,38 @@ func (c *Checker) applyOverlap(r *run, t trial) (o outcome, err error) {
 	return o, err
 }
 
-// judgeOverlap applies the calls between Snapshot and Persist to a restored side, and compares its fields.
-func (c *Checker) judgeOverlap(saved *run, side *restored) error {
-	o, err := c.applyOverlap(saved, side.trial)
+// judgeOverlap applies the calls between Snapshot and Persist to the side late, and compares its fields. prompt has
+// restored the same snapshot, persisted at once.
+func (c *Checker) judgeOverlap(saved *run, late, prompt *restored) error {
+	d := &difference{key: c.snapshotKey("overlap"), run: saved, at: late.save, trial: late.trial}
+	o, err := c.applyOverlap(saved, late.trial)
 	if err != nil {
 		return err
 	}
 	if o.result.Status != fsm.StatusReplied {
-		return c.reportIfStable(&difference{key: c.snapshotKey("overlap"), run: saved, at: side.save, trial: side.trial,
-			failure: failedAfterRestore, reply: &o.result})
+		d.failure = failedAfterRestore
+		d.reply = &o.result
+		return c.reportIfStable(d)
 	}
 
 	c.Counts.overlaps++
-	found, err := c.compare(&saved.calls[side.save].outcome, &o, side.rules())
+	found, err := c.compare(&saved.calls[late.save].outcome, &o, late.rules())
+	if !found.Differ() && err == nil {
+		found, err = c.diff(&prompt.outcome, &late.outcome, late.rules())
+		d.key = c.snapshotKey("live")
+		d.isLive = true
+	}
 	if !found.Differ() || err != nil {
 		return err
 	}
-	return c.reportIfStable(&difference{key: c.snapshotKey("overlap"), run: saved, at: side.save, trial: side.trial,
-		fields: found.List, lost: topFields(&found)})
+
+	d.fields = found.List
+	d.lost = topFields(&found)
+	if d.isLive && c.PersistLocks {
+		d.warning = liveWarning
+		c.Counts.live = true
+	}
+	return c.reportIfStable(d)
 }
 
 // reportIfStable reports a difference after an overlap, unless the calls before Persist depend on an order. They then

@@ -142,7 +142,11 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 	if err := m.Restore(saved.before(t.lag).state); err != nil {
 		return nil, err
 	}
-	m.waitUntil(t.restoreTime(&saved.calls[t.begin()]))
+	if t.overlap > 0 { // the calls after Snapshot are still to come, each at its time
+		m.waitUntil(saved.calls[t.begin()-1].time)
+	} else {
+		m.waitUntil(t.restoreTime(snapshot))
+	}
 
 	restore := call{export: metadata.RestoreExport, arg: snapshot.result.Reply}
 	restore.result.Fuel = snapshotFuel
@@ -167,7 +171,7 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 	c.restoreReadsClock = c.restoreReadsClock || o.reads[hooks.Clock]+o.reads[hooks.Timer] > 0
 	side := &restored{trial: t, outcome: o, isFSM: c.isFSM}
 	if t.overlap > 0 {
-		return nil, c.unlessTooSlow(c.judgeOverlap(saved, side))
+		return side, nil
 	}
 	return c.judgeRestored(saved, side)
 }

@@ -25,9 +25,9 @@ type Counts struct {
 	callsAfterRestore uint64
 	retention         retention
 	// overlaps counts the snapshots that were persisted after later calls. blocksApply is set if an open one has made
-	// a call wait.
-	overlaps    uint64
-	blocksApply bool
+	// a call wait, and live as difference.isLive.
+	overlaps          uint64
+	blocksApply, live bool
 	// refusedWhenNew is set if Snapshot has returned an error for a state that no update had changed.
 	refusedWhenNew bool
 
@@ -119,6 +119,7 @@ func (t Totals) Add(c *Checker) {
 	n.callsAfterRestore += other.callsAfterRestore
 	n.overlaps += other.overlaps
 	n.blocksApply = n.blocksApply || other.blocksApply
+	n.live = n.live || other.live
 	n.retention.add(&other.retention)
 	n.refusedWhenNew = n.refusedWhenNew || other.refusedWhenNew
 	n.tooSlow += other.tooSlow
@@ -308,6 +309,9 @@ func (v programVerdict) gaps() (clauses []string) {
 	}
 	if len(v.unordered) > 0 {
 		clauses = append(clauses, "another order in "+listed(v.unordered)+" was guessed to come from local fields")
+	}
+	if v.live {
+		clauses = append(clauses, "snapshots"+v.of+" hold commands that Raft applies again after Restore")
 	}
 	if v.blocksApply {
 		clauses = append(clauses, "an open snapshot"+v.of+" blocks Apply, so not all commands ran before Persist")

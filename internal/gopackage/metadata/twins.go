@@ -46,6 +46,8 @@ type Twins struct {
 	Partial []string `json:",omitempty"`
 	// Pair is set if the state has Snapshot and Restore, and Streams if Restore takes a reader.
 	Pair, Streams bool `json:",omitempty"`
+	// PersistLocks is set if the Persist of a raft.FSM may synchronize with its Apply.
+	PersistLocks bool `json:",omitempty"`
 	// Mismatch names the method with such a name that has another signature, or is "".
 	Mismatch string `json:",omitempty"`
 }
