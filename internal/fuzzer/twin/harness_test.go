@@ -21,17 +21,22 @@ const mixedDir = "testdata/mixed"
 
 // All tests share one build and one engine, which compiles it once.
 var (
-	mixedModule = sync.OnceValues(func() (workload.Module, error) {
-		built, err := gopackage.Build(context.Background(), mixedDir, gopackage.Options{Twins: true, Cover: true})
+	mixedModule  = moduleOf(mixedDir)
+	sharedEngine = sync.OnceValues(func() (*canister.Engine, error) {
+		return canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), OptLevel: canister.OptBaseline})
+	})
+)
+
+// moduleOf returns a function that builds the package in dir once.
+func moduleOf(dir string) func() (workload.Module, error) {
+	return sync.OnceValues(func() (workload.Module, error) {
+		built, err := gopackage.Build(context.Background(), dir, gopackage.Options{Twins: true, Cover: true})
 		if err != nil {
 			return workload.Module{}, err
 		}
 		return workload.ParseModule("app", built.Wasm)
 	})
-	sharedEngine = sync.OnceValues(func() (*canister.Engine, error) {
-		return canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), OptLevel: canister.OptBaseline})
-	})
-)
+}
 
 func must(t testing.TB, err error) {
 	if t.Helper(); err != nil {
@@ -41,9 +46,13 @@ func must(t testing.TB, err error) {
 
 // mixedTarget returns the package mixed, created with New(bug).
 func mixedTarget(t testing.TB, bug string) *runner.Target {
-	m, err := mixedModule()
+	return targetOf(t, mixedModule, fmt.Sprintf("(%q)", bug))
+}
+
+func targetOf(t testing.TB, module func() (workload.Module, error), arg string) *runner.Target {
+	m, err := module()
 	must(t, err)
-	m.Arg, err = candid.Encode(fmt.Sprintf("(%q)", bug), nil)
+	m.Arg, err = candid.Encode(arg, nil)
 	must(t, err)
 	target, err := runner.NewTarget(runner.Config{Canisters: []runner.Canister{{Module: m, ID: 1}},
 		Cache: testcache.Modules()})
@@ -51,8 +60,10 @@ func mixedTarget(t testing.TB, bug string) *runner.Target {
 	return target
 }
 
-func mixedChecker(t testing.TB, bug string) *Checker {
-	programs, err := Programs(mixedTarget(t, bug), nil)
+func mixedChecker(t testing.TB, bug string) *Checker { return checkerOf(t, mixedTarget(t, bug)) }
+
+func checkerOf(t testing.TB, target *runner.Target) *Checker {
+	programs, err := Programs(target, nil)
 	must(t, err)
 	engine, err := sharedEngine()
 	must(t, err)

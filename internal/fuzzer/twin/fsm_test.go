@@ -1,0 +1,92 @@
+package twin
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+)
+
+var machineModule = moduleOf("testdata/machine")
+
+// entries returns the calls for commands such as "+a -b".
+func entries(commands string) string {
+	return `apply (blob "` + strings.Join(strings.Fields(commands), `"); apply (blob "`) + `")`
+}
+
+func replayMachine(t *testing.T, c *Checker, calls string, problem sequence.Problem) string {
+	v, err := c.replay(traceOf(t, c, calls).Steps(), problem)
+	must(t, err)
+	return textOf(v)
+}
+
+func machineChecker(t *testing.T, bug string) *Checker {
+	return checkerOf(t, targetOf(t, machineModule, `(opt "`+bug+`")`))
+}
+
+func TestFSMSnapshotViolations(t *testing.T) {
+	for _, c := range []struct {
+		name, bug, commands string
+		want                []string
+	}{
+		{"a lost field needs no reply", "empty", "+a", []string{"into a new instance leaves counts different",
+			`counts["a"]: 1 in the original, absent after Restore`}},
+		{"Restore merges", "merges", "+a -a", []string{"into an instance that lags leaves counts", "must discard"}},
+		{"a command is applied twice", "live", "+a +a", []string{"app.Snapshot was persisted after later commands",
+			"which then applies step 2", "2 in the original, 3 after Restore"}},
+		{"that command panics", "live", "+a !b", []string{"fails on the replica that restores it", "it exists"}},
+		{"Persist takes no lock", "live", "=a =b", []string{"data race", "absent at Snapshot, 4 in what Persist wrote"}},
+		{"a local field is replicated", "", "+a #b", []string{"changes what a later Apply stores in counts",
+			"applied: 1 in the original, 0 after Restore (local)"}},
+		{"no snapshot", "nil", "+a", []string{"neither a snapshot nor an error"}},
+		{"a canceled sink", "cancels", "+a", []string{"canceled the sink"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			text := replayMachine(t, machineChecker(t, c.bug), entries(c.commands), sequence.ProblemSnapshots)
+			wantAll(t, text, c.want...)
+			if strings.Contains(text, "Lockstep") || strings.Contains(text, "lockstep_") {
+				t.Errorf("the adapter shows in:\n%s", text)
+			}
+		})
+	}
+}
+
+func TestFSMSnapshotsThatPass(t *testing.T) {
+	for _, c := range []struct{ name, bug, calls, gap string }{
+		{name: "indexes and times go on", gap: "the insides of channels counted as local",
+			calls: entries("=a @b") + "; wait 1h; skip_to_index (9 : nat64); " + entries("@c =d ?") + `; count ("d")`},
+		{name: "map order is not the snapshot's fault", calls: entries("+c +b +a * +a"), gap: "Server.applied"},
+		{name: "the snapshot holds a lock", bug: "locked", calls: entries("+a +a"), gap: "blocks Apply"},
+		{name: "Persist takes a lock", bug: "live", calls: entries("=a =b"), gap: "that Raft applies again"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			checker := machineChecker(t, c.bug)
+			checker.PersistLocks = c.bug == "live"
+			if text := replayMachine(t, checker, c.calls, sequence.ProblemSnapshots); text != "" {
+				t.Fatal(text)
+			}
+			gaps := programVerdict{Program: checker.Program, Counts: &checker.Counts}.gaps()
+			wantAll(t, strings.Join(gaps, "; "), c.gap)
+		})
+	}
+}
+
+func TestAppendedAtIsEqualOnTwins(t *testing.T) {
+	c := machineChecker(t, "")
+	calls := entries("@a") + "; wait 1h; " + entries("@b")
+	if text := replayMachine(t, c, calls, sequence.ProblemNondeterminism); text != "" {
+		t.Fatal(text)
+	}
+	wantAll(t, programVerdict{Program: c.Program, Counts: &c.Counts}.agreed(), "1 read the clock")
+}
+
+func TestSearchShrinksAnOverlap(t *testing.T) {
+	c := machineChecker(t, "live")
+	findings := searchSnapshots(t, c, entries("+a +b +c +a +b +c"), entries("+a"))
+	if len(findings) != 1 {
+		t.Fatalf("findings: %v", findings)
+	}
+	v, err := c.Violation(t.Context(), findings[0].Counterexample, c.engine)
+	must(t, err)
+	wantAll(t, textOf(v), "after 2 steps", "Persist(…) of that snapshot")
+}

@@ -1,0 +1,5 @@
+//go:build lockstep
+
+package main
+
+//lockstep:local Server.applied

@@ -1,0 +1,109 @@
+// Command machine has a raft.FSM with the bug that its constructor names. A command is an operator and a key.
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin/testdata/machine/raft"
+)
+
+func main() { panic("main has run") }
+
+type Server struct {
+	bug     string
+	mu      sync.Mutex
+	counts  map[string]int64
+	applied int64
+	events  chan string
+}
+
+func newServer(bug string) *Server {
+	return &Server{bug: bug, counts: map[string]int64{}, events: make(chan string, 1000)}
+}
+
+func (s *Server) Count(key string) int64 { return s.counts[key] }
+func (s *Server) Applied() int64         { return s.applied }
+
+type machine Server
+
+func (m *machine) Apply(entry *raft.Log) any {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	key := string(entry.Data[1:])
+	m.applied++
+	m.events <- key
+
+	switch entry.Data[0] {
+	case '+':
+		m.counts[key]++
+	case '=':
+		m.counts[key] = int64(entry.Index)
+	case '-':
+		delete(m.counts, key)
+	case '!':
+		if m.counts[key]++; m.counts[key] > 1 {
+			panic("it exists")
+		}
+	case '#':
+		m.counts[key] = m.applied
+	case '@':
+		time.NewTimer(time.Second).Stop()
+		_ = time.Now()
+		m.counts[key] = entry.AppendedAt.UnixNano()
+	case '*':
+		for first := range m.counts {
+			m.counts[first] += 10
+			break
+		}
+	case '?':
+		return fmt.Sprint(entry.Index, entry.Term, entry.AppendedAt.Unix())
+	}
+	return nil
+}
+
+type snapshot struct {
+	machine *machine
+	counts  map[string]int64
+}
+
+func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
+	switch m.bug {
+	case "nil":
+		return nil, nil
+	case "empty":
+		return snapshot{m, map[string]int64{}}, nil
+	case "locked":
+		m.mu.Lock()
+		fallthrough
+	case "live":
+		return snapshot{m, m.counts}, nil
+	}
+	return snapshot{m, maps.Clone(m.counts)}, nil
+}
+
+func (s snapshot) Persist(sink raft.SnapshotSink) error {
+	if s.machine.bug == "cancels" {
+		return sink.Cancel()
+	}
+	defer sink.Cancel() // after Close, it does nothing
+	defer sink.Close()
+	return json.NewEncoder(sink).Encode(s.counts)
+}
+
+func (s snapshot) Release() {
+	if s.machine.bug == "locked" {
+		s.machine.mu.Unlock()
+	}
+}
+
+func (m *machine) Restore(r io.ReadCloser) error {
+	if m.bug != "merges" {
+		clear(m.counts)
+	}
+	return json.NewDecoder(r).Decode(&m.counts)
+}

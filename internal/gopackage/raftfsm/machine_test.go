@@ -1,0 +1,179 @@
+package raftfsm
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// libraries has the little that the cases need of each package.
+var libraries = map[string]string{
+	"io":               "type Writer interface{}; type ReadCloser interface{ Close() error }; var Discard Writer",
+	"log":              "type Logger struct{}; func New(any, string, int) *Logger",
+	"os":               "func ReadFile(string); func WriteFile(string)",
+	"sync":             "type Mutex struct{}; func (*Mutex) Lock()",
+	"time":             "type Duration int64; const Minute Duration = 60e9",
+	"go.etcd.io/bbolt": "type DB struct{}; func (*DB) Update()",
+	"example.com/zstd": "func Compress()",
+	"example.com/raft": `type Log struct{ Index uint64; Data []byte }; type Sink interface{ ID() string }
+		type Snapshot interface{ Persist(Sink) error; Release() }; type FSM interface{ Apply(*Log) any }
+		type Raft struct{}; func NewRaft(); func (*Raft) State() int`,
+}
+
+// libraryImporter has the libraries that were checked.
+type libraryImporter map[string]*types.Package
+
+func (l libraryImporter) Import(name string) (_ *types.Package, err error) {
+	if l[name] == nil {
+		fset := token.NewFileSet()
+		file, _ := parser.ParseFile(fset, name, "package "+path.Base(name)+";"+libraries[name], 0)
+		l[name], err = (&types.Config{IgnoreFuncBodies: true}).Check(name, fset, []*ast.File{file}, nil)
+	}
+	return l[name], err
+}
+
+// findIn returns the machine of a package with code, which declares the type T and may omit its methods. It also
+// type-checks the adapter.
+func findIn(t *testing.T, code string) (*Machine, *Refusal) {
+	for name, rest := range map[string]string{
+		"Apply":    "(*raft.Log) any { return nil }",
+		"Snapshot": "() (raft.Snapshot, error) { return nil, nil }",
+		"Restore":  "(io.ReadCloser) error { return nil }",
+	} {
+		if !strings.Contains(code, ") "+name+"(") {
+			code += "\nfunc (*T) " + name + rest
+		}
+	}
+	header := "package a\n"
+	for name := range libraries {
+		if regexp.MustCompile(`\b` + path.Base(name) + `\.`).MatchString(code) {
+			header += `import "` + name + "\"\n"
+		}
+	}
+
+	fset, pkg := token.NewFileSet(), types.NewPackage("a", "a")
+	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
+		Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{}}
+	checker := types.NewChecker(&types.Config{Importer: libraryImporter{}}, fset, pkg, info)
+	check := func(text string) []*ast.File {
+		file, err := parser.ParseFile(fset, "a.go", text, 0)
+		if err == nil {
+			err = checker.Files([]*ast.File{file})
+		}
+		if err != nil {
+			t.Fatalf("%v in:\n%s", err, text)
+		}
+		return []*ast.File{file}
+	}
+
+	s := NewSource(pkg, info, check(header+code))
+	s.NeedsCgo = []string{"example.com/zstd"}
+	m, refusal := s.Find()
+	if m != nil && refusal == nil {
+		check(m.Adapter())
+	}
+	return m, refusal
+}
+
+func TestCreation(t *testing.T) {
+	const (
+		plain  = "type T struct{}\n"
+		apply  = "\nfunc (t *T) Apply(*raft.Log) any { "
+		stores = `type store interface{ put() }; type T struct{ s store }
+			type memory struct{}; func (memory) put() {}
+			type disk struct{ db *bbolt.DB }; func (d disk) put() { d.db.Update() }` + apply + "t.s.put(); return nil }\n"
+	)
+	for _, c := range []struct{ name, code, want string }{
+		{"zero value", plain, "new(T)"},
+		{"lazy map", "type T struct{ m map[int]int }" + apply + "t.m = map[int]int{}; return nil }", "new(T)"},
+		{"plain values", plain + "func newT(T string, len int, d time.Duration, _ bool, o ...func()) *T { return nil }",
+			`newT("node1", 4, time.Minute, false)`},
+		{"logger", plain + "func New(*log.Logger) (T, error) { return T{}, nil }", `New(log.New(io.Discard, "", 0))`},
+		{"configuration", plain + "type C struct{ N int }; func New(*C) *T { return nil }", "New(&C{N: 4})"},
+		{"defaults", plain + "type C struct{ n int }; func DefaultC() C { return C{} }; func New(C) *T { return nil }",
+			"New(DefaultC())"},
+		{"interface", plain + "func NewFSM() raft.FSM { return &T{} }", "NewFSM()"},
+		{"conversion", "type S struct{}; type T S; func New() *S { return nil }", "(*T)(New())"},
+		{"own before base", "type S struct{}; type T S; func New() *S { return nil }; func newT() *T { return nil }",
+			"newT()"},
+		{"the callable one", plain + "func New(func()) *T { return nil }; func NewEmpty() *T { return nil }", "NewEmpty()"},
+		{"the user's", plain + "type U struct{ T }; func lockstepFSM() raft.FSM { return new(U) }", "lockstepFSM()"},
+		{"store in memory", stores + "func New() *T { return &T{memory{}} }", "New()"},
+		{"a file that is only written", plain + apply + `os.WriteFile(""); return nil }`, "new(T)"},
+		{"another Snapshot", plain + "func (*T) Snapshot() ([]byte, error) { return nil, nil }", "none"},
+
+		{"nil map", "type T struct{ m map[int]int }" + apply + "t.m[0]++; return nil }", "a value in its field m"},
+		{"real value", stores + "func New(id string, s store) (*T, error) { return nil, nil }",
+			"func lockstepFSM() (*T, error) {\n        return New(\"node1\", /* store */)"},
+		{"mode", plain + "type Mode int; const Fast Mode = 0; func New(Mode) *T { return nil }", "the type Mode"},
+		{"server", plain + "func New() *T { raft.NewRaft(); return nil }", "New calls raft.NewRaft"},
+		{"several", plain + "type U struct{ T }", "one of several (T, U)"},
+		{"wrong function", plain + "func lockstepFSM() {}", "want func lockstepFSM() *T"},
+		{"database", stores + "func New(db *bbolt.DB) *T { return &T{disk{db}} }", "on disk (bbolt.DB.Update)"},
+		{"files", plain + apply + `os.WriteFile(""); return nil }
+			func (*T) Snapshot() (raft.Snapshot, error) { os.ReadFile(""); return nil, nil }`, "on disk (os.WriteFile)"},
+		{"cgo in a table", plain + apply + `table[0](); return nil }; var table []func()
+			func add(f func()) { table = append(table, f) }; func init() { add(zstd.Compress) }`, "cgo (zstd.Compress)"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			switch m, refusal := findIn(t, c.code); {
+			case refusal != nil:
+				if isCreation := strings.HasSuffix(c.want, "()"); isCreation || !strings.Contains(refusal.Text, c.want) {
+					t.Errorf("got %s, want %s", refusal.Text, c.want)
+				}
+			case m == nil && c.want != "none":
+				t.Errorf("found no machine, want %s", c.want)
+			case m != nil && m.Creation() != c.want:
+				t.Errorf("got %s, want %s", m.Creation(), c.want)
+			}
+		})
+	}
+}
+
+func TestApplyBatchReplacesApply(t *testing.T) {
+	m, _ := findIn(t, "type T struct{}; func (*T) ApplyBatch([]*raft.Log) []any { return nil }")
+	if !strings.Contains(m.Adapter(), "m.State.ApplyBatch(") || len(m.Untested()) != 1 {
+		t.Errorf("untested: %q, adapter:\n%s", m.Untested(), m.Adapter())
+	}
+}
+
+func TestGetters(t *testing.T) {
+	m, _ := findIn(t, `type item struct{ n int }
+		type T struct{ mu sync.Mutex; items map[int]*item; local int; r *raft.Raft; events chan int }
+		func (t *T) GetCopy() item { t.mu.Lock(); c := *t.items[0]; c.n++; return c }
+		func (t *T) GetAll() map[int]int { m := map[int]int{}; for k, i := range t.items { m[k] = i.n }; return m }
+		func (t *T) Touch() int { i := t.items[0]; i.n++; return i.n }
+		func (t *T) Take() int { return t.drop() }
+		func (t *T) drop() int { delete(t.items, 0); return 0 }
+		func (t *T) Check() error { return nil }
+		func (t *T) Local() int { return t.local }
+		func (t *T) Role() int { return t.r.State() }
+		func (t *T) Pending() int { return len(t.events) }`)
+	for method := range m.Type.Methods() {
+		got := m.IsGetter(method, func(o types.Object) bool { return o.Name() == "local" })
+		if got != strings.HasPrefix(method.Name(), "Get") {
+			t.Errorf("IsGetter(%s) = %t", method.Name(), got)
+		}
+	}
+}
+
+func TestPersistLocks(t *testing.T) {
+	const machine = `type T struct{ mu sync.Mutex; save func() }; type view struct{ t *T }; func (view) Release() {}
+		func (t *T) Snapshot() (raft.Snapshot, error) { t.mu.Lock(); return view{t}, nil }
+		func (v view) Persist(sink raft.Sink) error { `
+	for rest, want := range map[string]bool{
+		"sink.ID(); return nil }":                                 false,
+		"v.t.mu.Lock(); return nil }":                             true,
+		"v.t.save(); return nil }":                                true,
+		"return nil }; func (t *T) MarshalJSON() { t.mu.Lock() }": true,
+	} {
+		if m, _ := findIn(t, machine+rest); m.PersistLocks() != want {
+			t.Errorf("%s: want %t", rest, want)
+		}
+	}
+}
