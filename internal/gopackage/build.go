@@ -125,6 +125,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm = s.appendPair(wasm, p)
 	if s.fsm != nil {
 		wasm = appendSection(wasm, metadata.FSMSection, s.describeFSM(p).Encode())
+		wasm = s.appendDispatch(wasm, m.Source)
 	}
 	if o.Twins {
 		wasm = s.finishTwins(wasm, p)

@@ -1,0 +1,183 @@
+package raftfsm
+
+import (
+	"cmp"
+	"go/ast"
+	"go/types"
+	"maps"
+	"slices"
+)
+
+// A table of handlers is identified by its type, since it passes through fields, variables and results.
+
+// handlers returns the functions that the program stores in tables of type t.
+func (s *Source) handlers(t types.Type) (branches []Branch) {
+	if t == nil || !holdsHandlers(t) {
+		return nil
+	}
+
+	tables := s.withSourceTables(t)
+	add := func(key, value ast.Expr) {
+		name, body := s.handlerIn(value)
+		if key != nil && s.isConstant(key) {
+			name = kindName(key)
+		}
+		same := func(b Branch) bool { return b.Body[0] == body[0] }
+		if name != "" && len(body) > 0 && !slices.ContainsFunc(branches, same) {
+			branches = append(branches, Branch{Name: name, Body: body})
+		}
+	}
+
+	for n := range s.allNodes {
+		switch n := n.(type) {
+		case *ast.CompositeLit:
+			for i := 0; i < len(n.Elts) && tables.has(s.Info.TypeOf(n)); i++ {
+				if pair, ok := n.Elts[i].(*ast.KeyValueExpr); ok {
+					add(pair.Key, pair.Value)
+				} else {
+					add(nil, n.Elts[i])
+				}
+			}
+		case *ast.AssignStmt:
+			if slot := s.assignedSlot(n, tables); slot != nil && s.isConstant(slot.Index) {
+				add(slot.Index, n.Rhs[0])
+			}
+		case *ast.CallExpr: // register(kind, handler)
+			key := slices.IndexFunc(n.Args, s.isConstant)
+			fills := func(callee *ast.FuncDecl) bool { return s.assignsSlot(callee, tables) }
+			if key >= 0 && slices.ContainsFunc(s.calleesOf(n), fills) {
+				add(n.Args[key], n.Args[len(n.Args)-1])
+			}
+		}
+	}
+	return branches
+}
+
+// holdsHandlers reports whether the elements of t are functions, or structs with one.
+func holdsHandlers(t types.Type) bool {
+	table, ok := t.Underlying().(interface{ Elem() types.Type })
+	if !ok {
+		return false
+	}
+	elem := table.Elem()
+	if pointer, ok := elem.(*types.Pointer); ok {
+		elem = pointer.Elem()
+	}
+
+	if record, ok := elem.Underlying().(*types.Struct); ok {
+		for field := range record.Fields() {
+			if _, isFunction := field.Type().Underlying().(*types.Signature); isFunction {
+				return true
+			}
+		}
+	}
+	_, isFunction := elem.Underlying().(*types.Signature)
+	return isFunction
+}
+
+type tableTypes []types.Type
+
+func (all tableTypes) has(t types.Type) bool {
+	return t != nil && slices.ContainsFunc(all, func(table types.Type) bool {
+		return types.Identical(table.Underlying(), t.Underlying())
+	})
+}
+
+// withSourceTables returns t and the tables from which a loop fills it, as when a constructor binds methods.
+func (s *Source) withSourceTables(t types.Type) tableTypes {
+	tables := tableTypes{t}
+	for n := range s.allNodes {
+		if loop, ok := n.(*ast.RangeStmt); ok && s.assignsSlot(loop.Body, tables[:1]) {
+			tables = append(tables, s.Info.TypeOf(loop.X))
+		}
+	}
+	return tables
+}
+
+// assignedSlot returns the element of one of the tables that n sets, or nil.
+func (s *Source) assignedSlot(n *ast.AssignStmt, tables tableTypes) *ast.IndexExpr {
+	if slot, ok := n.Lhs[0].(*ast.IndexExpr); ok && tables.has(s.Info.TypeOf(slot.X)) {
+		return slot
+	}
+	return nil
+}
+
+func (s *Source) assignsSlot(code ast.Node, tables tableTypes) bool {
+	for n := range ast.Preorder(code) {
+		if assignment, ok := n.(*ast.AssignStmt); ok && s.assignedSlot(assignment, tables) != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// handlerIn returns the last function in e, which is the handler if it has wrappers. A literal has no name.
+func (s *Source) handlerIn(e ast.Expr) (name string, body []ast.Stmt) {
+	ast.Inspect(e, func(n ast.Node) bool {
+		if literal, ok := n.(*ast.FuncLit); ok {
+			name, body = "", literal.Body.List
+			return false
+		}
+		if fn := s.namedFunction(n); fn != nil && s.declarationOf(fn) != nil {
+			name, body = fn.Name(), s.declarationOf(fn).Body.List
+		}
+		return true
+	})
+
+	// A function that makes a handler runs before any entry.
+	if _, isCall := e.(*ast.CallExpr); isCall && len(body) > 0 {
+		if r, ok := body[len(body)-1].(*ast.ReturnStmt); ok && len(r.Results) == 1 {
+			if literal, ok := r.Results[0].(*ast.FuncLit); ok {
+				body = literal.Body.List
+			}
+		}
+	}
+	return name, body
+}
+
+// implementations returns the user's methods behind a method of one of the user's interfaces.
+func (s *Source) implementations(abstract *types.Func) (methods []*ast.FuncDecl) {
+	owner, ok := abstract.Signature().Recv().Type().(*types.Named)
+	if !ok || s.declarations[owner.Obj()] == nil {
+		return nil
+	}
+
+	required := owner.Underlying().(*types.Interface)
+	for o := range s.declarations {
+		fn, ok := o.(*types.Func)
+		if !ok || fn.Name() != abstract.Name() || fn.Signature().Recv() == nil || s.declarationOf(fn) == nil {
+			continue
+		}
+		t := fn.Signature().Recv().Type()
+		if types.Implements(t, required) || types.Implements(types.NewPointer(t), required) {
+			methods = append(methods, s.declarationOf(fn))
+		}
+	}
+	slices.SortFunc(methods, byPosition)
+	return methods
+}
+
+// implementationBranches returns a branch for each type of command, if commands apply themselves. Such a method gets the
+// state as an argument.
+func (s *Source) implementationBranches(abstract *types.Func) (branches []Branch) {
+	if abstract.Signature().Params().Len() == 0 {
+		return nil
+	}
+	for _, method := range s.implementations(abstract) {
+		branches = append(branches, Branch{Name: kindName(method.Recv.List[0].Type), Body: method.Body.List})
+	}
+	return branches
+}
+
+// allNodes yields the syntax of all declarations, in the order of the source.
+func (s *Source) allNodes(yield func(ast.Node) bool) {
+	for _, decl := range slices.SortedFunc(maps.Values(s.declarations), byPosition) {
+		for n := range ast.Preorder(decl) {
+			if !yield(n) {
+				return
+			}
+		}
+	}
+}
+
+func byPosition[N ast.Node](a, b N) int { return cmp.Compare(a.Pos(), b.Pos()) }

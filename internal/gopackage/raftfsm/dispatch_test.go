@@ -1,0 +1,142 @@
+package raftfsm
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const dispatchPrelude = `package p
+type LogType int
+const (LogCommand LogType = iota; LogNoop; LogBarrier)
+type Log struct { Type LogType; Data []byte }
+type Command struct { Op, Key string; Version int; Put, Drop *int; Body any }
+type M struct { mode int; keys map[string]int; bound map[string]func() }
+type reply struct { err error }
+var ErrMissing error
+func decode([]byte, any) error
+func HasPrefix(a, b []byte) bool
+func Printf(...any)
+func save() error
+func notify() error
+func (m *M) put() { m.keys["a"] = 1 }
+func (m *M) drop() { clear(m.keys) }
+func (m *M) Apply(l *Log) any {
+	var c Command
+	decode(l.Data, &c)
+`
+
+// parseApply returns a package whose Apply goes on with body, and a function that returns the line of a node.
+func parseApply(t *testing.T, body, declarations string) (*Source, *types.Func, func(ast.Node) string) {
+	t.Helper()
+	text, fset := dispatchPrelude+body+"\nreturn nil\n}\n"+declarations, token.NewFileSet()
+	file, err := parser.ParseFile(fset, "p.go", text, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
+		Uses: map[*ast.Ident]types.Object{}}
+	pkg, err := new(types.Config).Check("p", fset, []*ast.File{file}, info)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	apply, _, _ := types.LookupFieldOrMethod(pkg.Scope().Lookup("M").Type(), true, pkg, "Apply")
+	line := func(n ast.Node) string { return strings.Split(text, "\n")[fset.Position(n.Pos()).Line-1] }
+	return NewSource(pkg, info, []*ast.File{file}), apply.(*types.Func), line
+}
+
+func TestBranches(t *testing.T) {
+	const (
+		byOp    = `switch c.Op { case "put": m.put(); case "drop": m.drop(); default: panic(1); case "noop": }`
+		byKey   = `switch c.Key { case "a": m.put(); case "b": m.put(); case "c": m.put(); case "d": m.put() }`
+		putDrop = `"put", "drop"`
+	)
+	for _, c := range []struct{ name, body, declarations, want string }{
+		{name: "switch", body: byOp, want: putDrop},
+		{name: "closure", body: "func() {" + byOp + "}()", want: putDrop},
+		{name: "callee", body: "m.run(c)", declarations: "func (m *M) run(c Command) {" + byOp + "}", want: putDrop},
+		{name: "type switch", want: "int, Log or M",
+			body: "switch c.Body.(type) { case int: m.put(); case *Log, M: m.drop(); case nil: return 1 }"},
+		{name: "else if", body: `if c.Op == "put" { m.put() } else if "drop" == c.Op { m.drop() }`, want: putDrop},
+		{name: "optional fields", body: "if c.Put != nil { m.put() }; if c.Drop != nil { m.drop() }", want: "Put, Drop"},
+		{name: "prefixes", want: putDrop, body: `switch { case HasPrefix(l.Data, []byte("put")): m.put()
+			case HasPrefix(l.Data, []byte("drop")): m.drop() }`},
+		{name: "table", body: "table[c.Op](m)", want: putDrop,
+			declarations: `var table = map[string]func(*M){"put": (*M).put, "drop": func(m *M) { m.drop() }}`},
+		{name: "registered and bound", body: "m.bound[c.Op]()", want: putDrop, declarations: `
+			var table map[string]func(*M)
+			func register(op string, f func(*M)) { table[op] = f }
+			func init() { register("put", (*M).put); register("drop", (*M).drop) }
+			func (m *M) bind() { for op, f := range table { m.bound[op] = func() { f(m) } } }`},
+		{name: "interface", body: "c.Body.(runner).run(m)", want: "Put, Drop", declarations: `
+			type (runner interface{ run(*M) }; Put int; Drop int)
+			func (Put) run(m *M) { m.put() }
+			func (*Drop) run(m *M) { m.drop() }`},
+		{name: "within Raft's type", want: putDrop,
+			body: "switch l.Type { case LogCommand: " + byOp + "; case LogNoop: m.put(); case LogBarrier: m.put() }"},
+		{name: "versions", body: "switch c.Version { case 1: m.put(); case 2: " + byKey + "}",
+			want: `1, "a", "b", "c", "d"`},
+		{name: "switch in a handler", want: "1, 2, 3",
+			body: "switch c.Version { case 1: m.put(); case 2: m.put(); case 3: " + byKey + "}"},
+		{name: "switch on the state", body: "switch m.mode { case 1: m.put(); case 2: m.drop() }"},
+		{name: "validation", body: `if c.Key == "" { return ErrMissing }; if c.Key == "/" { return ErrMissing }`},
+		{name: "names", body: "Printf(name(c))",
+			declarations: `func name(c Command) string { switch c.Version { case 1: return "a"; case 2: return "b" }; return "" }`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s, apply, _ := parseApply(t, c.body, c.declarations)
+			var names []string
+			for _, b := range s.Branches(apply) {
+				names = append(names, b.Name)
+			}
+			if got := strings.Join(names, ", "); got != c.want {
+				t.Errorf("the branches are %s, want %s", got, c.want)
+			}
+		})
+	}
+}
+
+func TestRejections(t *testing.T) {
+	const body = `switch c.Op {
+	case "logs":
+		if err := save(); err != nil { Printf(err) } // rejects
+		if err := notify(); err != nil { Printf(err) }
+	case "ignores":
+		if m.keys[c.Key] == 0 { return nil } // rejects
+		m.put()
+		if m.bound == nil { return nil }
+	case "hides":
+		return &reply{err: m.take(c.Key)}
+	case "tolerates":
+		err := m.probe()
+		if err != nil { m.put() }
+	case "reads":
+		if n, ok := m.keys[c.Key]; ok { return n }
+		return reply{ErrMissing} // rejects
+	case "writes first":
+		m.mode++
+		if err := notify(); err != nil { return nil }
+	}`
+	const declarations = `
+	func (m *M) take(key string) error {
+		if key == "" { return ErrMissing } // rejects
+		return save()
+	}
+	func (m *M) probe() error { return ErrMissing }`
+
+	s, apply, line := parseApply(t, body, declarations)
+	var got []string
+	for _, statement := range s.Rejections(apply, s.Branches(apply)) {
+		got = append(got, line(statement))
+	}
+	for text := range strings.SplitSeq(body+declarations, "\n") {
+		if want := strings.HasSuffix(text, "// rejects"); slices.Contains(got, text) != want {
+			t.Errorf("%s: is a rejection: %t, want %t", text, !want, want)
+		}
+	}
+}

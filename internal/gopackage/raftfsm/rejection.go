@@ -1,0 +1,176 @@
+package raftfsm
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"regexp"
+	"slices"
+)
+
+// Many machines log an error and return nil, or put it into an unexported field of their reply. Only the path of an
+// entry then shows that it was rejected. These rules are guesses, so no violation depends on them.
+
+// Rejections returns the statements that run only if apply or one of its branches gives up on an entry, before it has
+// changed the state.
+func (s *Source) Rejections(apply *types.Func, branches []Branch) []ast.Stmt {
+	r := &rejectionFinder{Source: s, seen: map[*ast.FuncDecl]bool{}}
+	if decl := s.declarationOf(apply); decl != nil && len(branches) == 0 {
+		r.scan(decl.Body.List)
+	}
+	for _, b := range branches {
+		r.scan(b.Body)
+	}
+	return r.found
+}
+
+type rejectionFinder struct {
+	*Source
+	seen  map[*ast.FuncDecl]bool
+	found []ast.Stmt
+}
+
+// scan reads a handler up to its first write, and goes on in the function that it calls last.
+func (r *rejectionFinder) scan(code []ast.Stmt) {
+	var last *ast.CallExpr
+	worked := false // a call may have changed the state
+	for _, statement := range code {
+		test, isIf := statement.(*ast.IfStmt)
+		switch {
+		case isIf && r.rejects(test, worked):
+			r.found = append(r.found, test.Body.List[0])
+			worked = worked || test.Init != nil && r.mayWork(test.Init)
+			continue
+		case r.onlyFails([]ast.Stmt{statement}):
+			r.found = append(r.found, statement)
+			return
+		case !isIf && r.writes(statement):
+			return
+		}
+
+		if _, deferred := statement.(*ast.DeferStmt); deferred {
+			continue
+		}
+		// The caller may tolerate the failure of any call but its only one.
+		if call := r.workIn(statement); call != nil || isIf {
+			last = nil
+			if !worked && !isIf {
+				last = call
+			}
+		}
+		worked = worked || r.mayWork(statement) || r.writes(statement)
+	}
+
+	if last == nil {
+		return
+	}
+	for _, callee := range r.calleesOf(last) {
+		if !r.seen[callee] {
+			r.seen[callee] = true
+			r.scan(callee.Body.List)
+		}
+	}
+}
+
+// rejects reports whether the body of test gives up. After some work, only an error shows that.
+func (r *rejectionFinder) rejects(test *ast.IfStmt, worked bool) bool {
+	body := test.Body.List
+	if len(body) == 0 || r.onlyFails(body) {
+		return len(body) > 0
+	}
+	if !r.onlyReports(test.Body) {
+		return false
+	}
+
+	exit, returns := body[len(body)-1].(*ast.ReturnStmt)
+	if c, ok := test.Cond.(*ast.BinaryExpr); ok && r.hasErrorType(c.X) {
+		// An error that is only logged after the work is that of a side effect, such as a notification.
+		isSideEffect := worked && test.Init != nil && !returns
+		return c.Op == token.NEQ && r.Info.Types[c.Y].IsNil() && !isSideEffect
+	}
+	isResult := func(e ast.Expr) bool { return !r.Info.Types[e].IsNil() && kindName(e) != "false" }
+	return returns && !worked && !slices.ContainsFunc(exit.Results, isResult)
+}
+
+// onlyFails reports whether code ends by returning a new or predefined error, perhaps in a struct, and does nothing else.
+func (s *Source) onlyFails(code []ast.Stmt) bool {
+	if len(code) == 0 || !s.onlyReports(&ast.BlockStmt{List: code[:len(code)-1]}) {
+		return false
+	}
+	exit, ok := code[len(code)-1].(*ast.ReturnStmt)
+	return ok && slices.ContainsFunc(exit.Results, s.holdsError)
+}
+
+func (s *Source) holdsError(e ast.Expr) bool {
+	switch e := e.(type) {
+	case *ast.UnaryExpr:
+		return s.holdsError(e.X)
+	case *ast.KeyValueExpr:
+		return s.holdsError(e.Value)
+	case *ast.CompositeLit:
+		return slices.ContainsFunc(e.Elts, s.holdsError)
+	case *ast.SelectorExpr:
+		return s.holdsError(e.Sel)
+	case *ast.Ident:
+		v, ok := s.Info.Uses[e].(*types.Var)
+		return ok && v.Kind() == types.PackageVar && s.hasErrorType(e)
+	case *ast.CallExpr:
+		return s.hasErrorType(e) && (kindName(e.Fun) == "New" || kindName(e.Fun) == "Errorf")
+	}
+	return false
+}
+
+func (s *Source) hasErrorType(e ast.Expr) bool {
+	return s.Info.TypeOf(e) == types.Universe.Lookup("error").Type()
+}
+
+var (
+	// reporting matches the names of functions that log, count or clean up, and reading those that decode or look up.
+	reporting = regexp.MustCompile(`(?i)^(log(f|ger|err.*)?$|[fs]?print|err|warn|info|debug|trace|msg|with|wrap|str|` +
+		`inc$|incrcounter|r?(un)?lock$|abort$|rollback$)`)
+	reading = regexp.MustCompile(`(?i)decode|unmarshal|parse|valid|^(get|find|lookup|check|has|is|new|now|must)`)
+)
+
+// onlyReports reports whether code does no more than log and return.
+func (s *Source) onlyReports(code ast.Node) bool { return !s.writes(code) && !s.mayWork(code) }
+
+func (s *Source) mayWork(code ast.Node) bool { return s.workIn(code) != nil }
+
+// workIn returns the first call in code that may change the state, or nil.
+func (s *Source) workIn(code ast.Node) *ast.CallExpr {
+	for n := range ast.Preorder(code) {
+		call, ok := n.(*ast.CallExpr)
+		if !ok || !s.Info.Types[call.Fun].IsValue() {
+			continue
+		}
+		if name := kindName(call.Fun); !reporting.MatchString(name) && !reading.MatchString(name) {
+			return call
+		}
+	}
+	return nil
+}
+
+// writes reports whether code sets a field or an element. The error field of a reply does not count.
+func (s *Source) writes(code ast.Node) bool {
+	isState := func(e ast.Expr) bool {
+		_, isVariable := e.(*ast.Ident)
+		return !isVariable && !s.hasErrorType(e)
+	}
+
+	for n := range ast.Preorder(code) {
+		switch n := n.(type) {
+		case *ast.AssignStmt:
+			if slices.ContainsFunc(n.Lhs, isState) {
+				return true
+			}
+		case *ast.IncDecStmt:
+			if isState(n.X) {
+				return true
+			}
+		}
+		if s.callsBuiltin(n, "delete", "clear") {
+			return true
+		}
+	}
+	return false
+}
