@@ -98,7 +98,7 @@ func (w *Workload) encoded(m Message) ([]byte, error) {
 	case candid.IsText(text):
 		return candid.Encode(text, method.Args)
 	case w.goPackages[m.Canister] && !candidjson.IsEncoded(m.Arg):
-		return candidjson.Encode(text, method.Args)
+		return candidjson.Encode(candidjson.QuoteEntry(w.interfaces[m.Canister], m.Method, text), method.Args)
 	}
 	return m.Arg, nil
 }

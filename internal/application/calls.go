@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -71,7 +72,7 @@ func parseCall(text string, modules []workload.Module, query bool) (call workloa
 	if described != nil {
 		types = append([]*candid.Type{}, described.Args...)
 	}
-	call.Arg, err = argument(m, rest, types, described != nil)
+	call.Arg, err = argument(m, candidjson.QuoteEntry(m.Interface, word, rest), types, described != nil)
 	return call, err
 }
 

@@ -126,7 +126,7 @@ var importPolicy = []struct {
 	{"chaos/bench", []string{"figure", "pagetrie", "canister", "fsm", "chaos", "testdata"}, []string{"github.com/hashicorp/raft"}},
 	{"chaos/sim/internal/stepcheck", []string{"chaos/ground", "chaos/history", "fsm", "node", "raftguard"},
 		[]string{"github.com/hashicorp/raft"}},
-	{"chaos/internal/loadinfo", []string{"chaos/history", "chaos/workload"}, nil},
+	{"chaos/internal/loadinfo", []string{"internal/gopackage/metadata", "chaos/history", "chaos/workload"}, nil},
 	{"chaos/internal/signer", []string{"internal/ic/envelope"}, nil},
 	{"chaos/workload", []string{"internal/gopackage/gonames", "internal/gopackage/metadata", "internal/gopackage/hints", "internal/command", "chaos/internal/signer", "pagetrie", "internal/text/candidjson", "internal/text/textfile", "internal/appproperty", "canister", "fsm", "testdata",
 		"internal/text/wording"}, nil},
@@ -153,7 +153,7 @@ var importPolicy = []struct {
 		"internal/text/wording"}, nil},
 	{"internal/text/wording", []string{"internal/text/textfile"}, nil},
 	{"internal/text/chaostext", []string{"chaos/check", "chaos/history", "internal/text/wording"}, nil},
-	{"internal/text/candidjson", []string{"canister/candid"}, nil},
+	{"internal/text/candidjson", []string{"internal/gopackage/metadata", "canister/candid"}, nil},
 	{"chaos/check", []string{"internal/callresult", "internal/text/calltext", "internal/ic/rejects", "internal/text/textfile", "internal/text/limithint", "pagetrie", "chaos/plan", "chaos/history", "chaos/internal/rootcompare",
 		"internal/text/wording"}, []string{"github.com/anishathalye/porcupine"}},
 	{"cmd/cluster", []string{"internal/callresult", "internal/dryrun", "internal/host/buildid", "internal/goversion", "internal/text/goterms", "internal/gostate", "internal/story", "internal/host/ctxwait", "internal/layout", "internal/application", "internal/chaosrun", "internal/gopackage", "internal/text/candidjson", "internal/outcall", "internal/guestbench", "internal/fuzzer", "internal/text/display", "internal/text/demangle", "internal/appproperty", "internal/storedstate", "internal/host/fsutil", "internal/host/hostlimit", "internal/text/limithint", "internal/releasenumber", "internal/access", "internal/needs_a_C_compiler_and_CGO_ENABLED_1", "internal/projecttemplate", "internal/text/textfile", "pagetrie", "memstore", "canister", "snapshot", "fsm", "node", "chaos", "testdata",
@@ -219,6 +219,7 @@ var importPolicy = []struct {
 	{"internal/text/demangle", nil, []string{"github.com/ianlancetaylor/demangle"}},
 	{"testdata", nil, nil},
 	{"examples", nil, nil},
+	{"examples/queue", nil, []string{"github.com/hashicorp/raft"}},
 	{"internal/access", []string{"internal/host/fsutil", "internal/text/textfile"}, nil},
 	{"internal/text/textfile", nil, nil},
 	{"internal/appproperty", []string{"canister", "fsm"}, nil},
@@ -380,7 +381,7 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 
 func TestEveryPackageHasADocFile(t *testing.T) {
 	for _, rule := range importPolicy {
-		if rule.folder == "testdata" || rule.folder == "examples" || strings.HasPrefix(rule.folder, "cmd/") {
+		if rule.folder == "testdata" || strings.HasPrefix(rule.folder, "examples") || strings.HasPrefix(rule.folder, "cmd/") {
 			continue
 		}
 		if _, err := os.Stat(filepath.Join(rule.folder, "doc.go")); err != nil {

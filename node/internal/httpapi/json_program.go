@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -84,6 +85,14 @@ func (p *goProgram) newCall(method string) (goCall, error) {
 			gonames.OfInterface(p.did).Join(p.sorted()))
 	}
 	return call, nil
+}
+
+// arguments returns the JSON of the call's arguments, given the request's body.
+func (c goCall) arguments(body []byte) []byte {
+	if c.method != metadata.ApplyExport {
+		return trimBody(body)
+	}
+	return []byte(candidjson.QuoteEntry(c.program.Description, c.method, string(trimBody(body))))
 }
 
 // trimBody returns the JSON in a request's body. An empty body has no arguments.

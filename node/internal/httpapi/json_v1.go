@@ -111,7 +111,7 @@ func (s *Server) newCallV1(ctx context.Context, m Machine, q fsm.Query) (call go
 		return goCall{}, wire.BadRequest("invalid JSON: it is not UTF-8"), nil
 	}
 
-	text, limit := trimBody(q.Arg), int(m.Limits().ArgBytes)
+	text, limit := call.arguments(q.Arg), int(m.Limits().ArgBytes)
 	within := func(maxBytes int) error {
 		return s.convert(ctx, max(len(text), maxBytes), func() {
 			call.arg, invalid = candidjson.EncodeWithin(string(text), p.Methods[call.method].Args, maxBytes)

@@ -64,7 +64,7 @@ func (s *Server) newCallV2(m Machine, q fsm.Query) (goCall, error) {
 	}
 
 	// The text is checked before it gets brackets, with which 1,2 would be valid.
-	call.arg = trimBody(q.Arg)
+	call.arg = call.arguments(q.Arg)
 	if !json.Valid(call.arg) {
 		return goCall{}, wire.BadRequest(`%s: invalid JSON: %w; want an array of the arguments, such as [5, "text"]`,
 			q.Method, json.Unmarshal(call.arg, new(json.RawMessage)))

@@ -135,6 +135,7 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	encode := candid.Encode
 	if isJSON {
 		encode = candidjson.Encode
+		text = candidjson.QuoteEntry(d, args[1], text)
 	}
 	if unspecified && len(types) > 0 { // for the error
 		text, encode = "[]", candidjson.Encode

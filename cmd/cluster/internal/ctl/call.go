@@ -20,6 +20,7 @@ is unknown, 3 the request was not executed or usage error.`
 const callArguments = `
 For a Go package, ARG is a JSON array of the method's arguments, such as '[5, "text"]' or '[]', and
 the reply is printed as JSON. --file takes the same text, for arguments that are too long for ARG.
+The Apply of a raft.FSM takes a JSON object as the entry itself, or any entry as '["BASE64"]'.
 
 Modules in other languages (canisters) use Candid, the Internet Computer's format for typed values;
 a Go package accepts it too. If the module embeds its interface (candid:service metadata) or --did

@@ -206,6 +206,8 @@ func (o *moduleOptions) argument(m workload.Module, kind fsm.Kind) ([]byte, erro
 	}
 	needsJSON := m.IsGoPackage() && kind != fsm.KindUpgrade
 	switch {
+	case text == "" && application.IsFSM(m): // the parameters of its constructor have defaults
+		return m.Arg, nil
 	case text == "" && needsJSON:
 		text = "[]"
 	case text == "":
