@@ -58,6 +58,11 @@ func (names Names) Reply(method string, reply []byte, d *candid.Description) str
 	if r, ok := codec.ParseJSONReply(reply); ok && !r.Failed {
 		return jsonResult(r.Text)
 	}
+	if text := appliedJSON(method, reply, d); string(text) == "null" {
+		return "nil"
+	} else if text != nil {
+		return jsonResult(text)
+	}
 
 	p := printer{names: names}
 	switch values, types, ok := decode(reply, signature(method, d).Results); {

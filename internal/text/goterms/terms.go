@@ -1,6 +1,8 @@
 package goterms
 
 import (
+	"slices"
+
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -39,12 +41,13 @@ type Printer struct {
 	service   *candid.Description // with the names in the source, or nil
 	commands  command.Methods
 	constants calltext.Names
+	fsm       *metadata.FSM // nil unless the program is a raft.FSM
 }
 
 // NewPrinter returns the Printer of a module that was built from a Go package.
 func NewPrinter(m *workload.Module) Printer {
 	sections := gostate.CustomSections(m.Wasm)
-	p := Printer{names: gonames.Parse(sections[metadata.NamesSection])}
+	p := Printer{names: gonames.Parse(sections[metadata.NamesSection]), fsm: gostate.FSMOf(m.Wasm)}
 
 	// Renaming changes a description, and m.Interface is shared.
 	if service, err := candid.Parse(string(sections[program.PublicSection+"candid:service"])); err == nil {
@@ -79,10 +82,21 @@ func (p Printer) WholeReply(method string, reply []byte) string {
 	return p.Reply(method, reply)
 }
 
-// Constructor formats the call of New with an install argument. It returns "" if New takes no arguments.
+// Constructor formats the call of New with an install argument. It returns "" if New takes no arguments. For a
+// raft.FSM, it returns the expression that creates it.
 func (p Printer) Constructor(arg []byte) string {
+	name := "New"
+	if p.fsm != nil {
+		parts, _ := candid.Parts(nil, arg)
+		isGiven := func(part candid.Part) bool { return part.Type.Kind != candid.Opt }
+		if !slices.ContainsFunc(parts, isGiven) {
+			return p.fsm.Creation
+		}
+		name = p.fsm.Constructor
+	}
+
 	if p.service == nil || len(p.service.Init) == 0 {
 		return ""
 	}
-	return calltext.Call("New", arg, &candid.Description{Methods: map[string]*candid.Method{"New": {Args: p.service.Init}}})
+	return calltext.Call(name, arg, &candid.Description{Methods: map[string]*candid.Method{name: {Args: p.service.Init}}})
 }
