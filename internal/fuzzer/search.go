@@ -77,6 +77,9 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
+	if err := t.DropBrokenGetters(s.engine); err != nil {
+		return nil, err
+	}
 	if err := s.startWorkers(); err != nil {
 		return nil, err
 	}

@@ -181,9 +181,14 @@ func (a *App) countsOf(m *Method, total *Stats) NamedCounts {
 		n.invalidPassed = n.Passed()
 	}
 
+	a.describeErrors(m, &n)
+	return n
+}
+
+// describeErrors completes n, which counts calls of m.
+func (a *App) describeErrors(m *Method, n *NamedCounts) {
 	n.progress = a.progressOf(m, &n.Counts)
 	n.Why, n.Errors = display.OneLine(display.Shortened(n.Why)), n.errors.mostCommon(m, a.Interface)
-	return n
 }
 
 // failingCommands returns a clause such as "1 of 5 kinds of command never succeeded", or "" if all did.
@@ -200,13 +205,13 @@ func (r *Result) failingCommands() string {
 	if never == 0 || r.Replays != nil {
 		return ""
 	}
-	return fmt.Sprintf("%d of %d kinds of command never succeeded", never, all)
+	return fmt.Sprintf("%d of %d kinds of command never succeeded", never, all) + r.missedKindsClause()
 }
 
 // failingCommands returns the kinds of commands that never succeeded, although others of the method did. It returns
 // none if only the user's own commands succeeded, since their kinds are not known.
 func (n *NamedCounts) failingCommands() []NamedCounts {
-	if n.Succeeded == 0 || n.decoded {
+	if n.Succeeded == 0 || !n.countsKinds() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(n.Commands), func(kind NamedCounts) bool { return kind.Succeeded > 0 })

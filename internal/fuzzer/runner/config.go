@@ -31,6 +31,8 @@ type Config struct {
 	SelfCalls bool
 	// FailOn lists the warnings that count as violations.
 	FailOn sequence.Set[sequence.Problem]
+	// PreferFSM is set if only ProblemSnapshots has selected a raft.FSM. The file of a failure then names that too.
+	PreferFSM bool
 
 	// Start is the time of the first installation, in nanoseconds since 1970. 0 means a fixed time.
 	Start int64
@@ -56,6 +58,8 @@ type Canister struct {
 	UpgradeArg []byte
 	// Source is the source of Module, if that is a Go package built for line coverage.
 	Source []gopackage.File
+	// ModuleFlags is the value of --module and the other flags that select the Go package, for advice. It may be "".
+	ModuleFlags string
 }
 
 // IsViolation reports whether p counts as a violation rather than a warning.

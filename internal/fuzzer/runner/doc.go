@@ -11,6 +11,7 @@
 //	          Target.Replay (replay.go), Target.Summarize (verdict.go) ─▶ Result
 //
 // decoded.go tests whether a program has decoded the bytes of its successful calls, or skipped them.
+// raftfsm.go, entries.go, kinds.go and getters.go have the defaults, the counts and the verdict of a raft.FSM.
 // burst.go runs many updates of a Go program in one transaction, and judges nothing.
 // reference.go ties the IDs in a call to the replies that issued them. story.go describes the failure of a Go program for package story.
 // setup.go creates every engine and machine, and compiles the modules. environment.go has the answers to outcalls, and

@@ -271,6 +271,13 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 			r.Stats.Centers[m.Center].Served++
 		}
 	}
+
+	// A replay and a shrinker have no Warn, and look for one failure that may be this trap.
+	onlyWarns := r.Warn != nil && !r.Config.IsViolation(sequence.ProblemTrap)
+	if o.Status == canister.Trapped && from.madeUp && onlyWarns {
+		r.Stats.Centers[from.center].excused++
+		return
+	}
 	if o.Status == canister.Trapped || o.Fuel > c.Fuel/2 {
 		at := site{text: place(c.Name, x, from.Canister+"."+from.method),
 			key: place(r.groupOf(c.Name), x, r.groupOf(from.Canister)+"."+from.method)}

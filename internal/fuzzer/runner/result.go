@@ -175,6 +175,8 @@ type CanisterResult struct {
 	// Statements is the sum over Files. Both are set only by a search of a Go package that was given as source.
 	Statements *StatementCoverage `json:"statements,omitempty"`
 	Files      []FileCoverage     `json:"-"`
+
+	moduleFlags string // see Canister.ModuleFlags
 }
 
 // NamedCounts are the counts of a method or a property.
@@ -190,6 +192,8 @@ type NamedCounts struct {
 	// invalidPassed is the part of Passed that had invalid bytes or an unknown kind of command.
 	invalidPassed uint64
 	progress      progress
+	// byBranch is set if Commands are the branches of the Apply of a raft.FSM.
+	byBranch bool
 }
 
 // Sentence returns a one-line description of the failure that includes the length of the failing sequence.
@@ -262,6 +266,9 @@ func (t *Target) Describe(f *Counterexample) *Failure {
 	s := &sequence.Sequence{Steps: steps, SelfCalls: t.Config.SelfCalls}
 	if slices.Contains(sequence.Warnings, f.Problem) {
 		s.FailOn = sequence.Set[sequence.Problem]{f.Problem}
+	}
+	if t.Config.PreferFSM && f.Problem != sequence.ProblemSnapshots {
+		s.FailOn = append(s.FailOn, sequence.ProblemSnapshots)
 	}
 
 	// A refusal ends in the line that accepts the loss.

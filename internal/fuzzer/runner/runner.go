@@ -29,6 +29,8 @@ type Flight struct {
 	paid   bool // that user's call had cycles attached
 	// goPackage is set for a user's call to a Go package, which makes no further calls.
 	goPackage bool
+	// madeUp is set for an entry that a raft.FSM may well panic on (see Runner.isMadeUp).
+	madeUp bool
 	// arg is the call's argument, and user the user whose call led to it, if any. They are used only to describe the
 	// sequence.
 	arg  []byte
@@ -94,6 +96,10 @@ type Runner struct {
 	witness     witness.Witness
 	witnessWork uint64
 
+	// entries follows the entries of a raft.FSM. accepted has the hashes of those that succeeded without having a form.
+	entries  *entryObserver
+	accepted map[uint64]bool
+
 	Watch    Watch
 	Stats    *Stats
 	narrator *narrator // nil unless the steps are to be described
@@ -107,12 +113,16 @@ const LeastCollect = 16 << 10
 
 // NewRunner returns a runner at the initial state. It checks no properties yet.
 func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
+	entries := &entryObserver{next: cfg.Observer, edges: map[*canister.Module]map[int]int{}}
+	if cfg.Observer != nil {
+		cfg.Observer = entries
+	}
 	m, err := t.NewMachine(cfg)
 	if err != nil {
 		return nil, err
 	}
 	r := &Runner{Target: t, engine: cfg.Engine, machine: m, Explorer: fsm.NewExplorer(m),
-		selfCalls: t.Config.SelfCalls, Stats: NewStats(t)}
+		selfCalls: t.Config.SelfCalls, Stats: NewStats(t), entries: entries, accepted: map[uint64]bool{}}
 	if t.Config.Outcalls != nil {
 		r.Explorer.AnswerOutcalls(r.respond)
 	}

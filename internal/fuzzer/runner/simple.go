@@ -35,16 +35,19 @@ func (r *Runner) call(s *sequence.Step) error {
 		r.narrator.notAccepted(s)
 		return err
 	}
-	from := Flight{center: m.Center, paid: s.Cycles > 0, goPackage: m.goPackage}
+	from := Flight{center: m.Center, paid: s.Cycles > 0, goPackage: m.goPackage, madeUp: r.isMadeUp(m, arg)}
 	if r.narrator != nil {
 		from.user = r.UserName(s.Caller)
 	}
+
+	r.entries.begin(m.dispatch)
+	defer r.entries.begin(nil)
 	result, err := r.execute(s, from, func(steering fsm.Steering) (fsm.StepResult, error) {
 		return r.Explorer.Send(msg, steering)
 	})
 	if err == nil {
 		s.Inert = len(result.Executions) == 0 || !result.Executions[0].Outcome.Status.Committed()
-		if r.answered(m.Center, &result.Result) && m.goPackage {
+		if r.answeredUpdate(m, arg, &result.Result) && m.goPackage {
 			r.noteSuccess(s, m, result.Result.Reply)
 		}
 		r.narrator.called(s, &result)

@@ -37,6 +37,11 @@ type Counts struct {
 	decoded    bool   // bytes that Lockstep has not encoded were a command (see decoded.go)
 	compared   bool   // the answer of a query, or all fields, were compared across an upgrade
 
+	// These are for the entries of a raft.FSM (see entries.go).
+	observed bool   // their branches were recorded
+	inferred bool   // an entry of an inferred form has succeeded in this branch
+	excused  uint64 // the panics that gave no warning
+
 	// notCompared and inHook are from the first witness.Finding of an upgrade that has them.
 	notCompared, inHook string
 }
@@ -50,6 +55,9 @@ func (c *Counts) add(other *Counts) {
 	c.slow, c.compared = c.slow || other.slow, c.compared || other.compared
 	c.outOfTime = c.outOfTime || other.outOfTime
 	c.decoded = c.decoded || other.decoded
+	c.observed = c.observed || other.observed
+	c.inferred = c.inferred || other.inferred
+	c.excused += other.excused
 	c.notCompared = cmp.Or(c.notCompared, other.notCompared)
 	c.inHook = cmp.Or(c.inHook, other.inHook)
 	if c.Why == "" {
@@ -68,6 +76,8 @@ type Stats struct {
 	// Passed is the sum of Counts.Passed over all users' calls.
 	Passed   uint64
 	refusals refusals
+	// rejected is set while the result of an entry is counted that a raft.FSM has rejected without an error.
+	rejected bool
 	// maskedTexts caches the results of the method masked.
 	maskedTexts map[string]string
 	Messages    value.Cache
@@ -133,6 +143,18 @@ func (s *Stats) answered(center int, r *fsm.Result) {
 	if r.Status == fsm.StatusPending {
 		return
 	}
+
+	c := &s.Centers[center]
+	passed, succeeded := c.Passed(), c.Succeeded
+	s.tally(center, r)
+	s.Passed += c.Passed() - passed
+	if s.onRefusal != nil && c.Succeeded == succeeded {
+		s.onRefusal(center, r)
+	}
+}
+
+// tally adds a result to the counts of one cost center.
+func (s *Stats) tally(center int, r *fsm.Result) {
 	c := &s.Centers[center]
 	c.Calls++
 	s.parts = s.Messages.Decode(r.Reply).Parts
@@ -148,13 +170,11 @@ func (s *Stats) answered(center int, r *fsm.Result) {
 		why = r.Status.String() + ": " + r.Text
 		s.missing = cmp.Or(s.missing, callresult.Missing(r.Text))
 	case class == callresult.ErrorReply:
-	case s.refusals.match(center, r.Reply, s.parts):
+	case s.rejected || s.refusals.match(center, r.Reply, s.parts):
 		why = "replied with a refusal"
 		c.declined++
-		s.Passed++
 	default:
 		c.Succeeded++
-		s.Passed++
 		return
 	}
 	if c.Why == "" {
@@ -165,9 +185,6 @@ func (s *Stats) answered(center int, r *fsm.Result) {
 	c.errors.add(kind, r, 1, false)
 	if s.LastPath != nil && c.Succeeded == 0 {
 		c.attempts.add(s.LastPath(), kind, r)
-	}
-	if s.onRefusal != nil {
-		s.onRefusal(center, r)
 	}
 }
 

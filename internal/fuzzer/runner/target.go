@@ -47,6 +47,8 @@ type App struct {
 	// FSM is nil unless the module under test is a raft.FSM. twinsByDefault is set if that can have twins.
 	FSM            *metadata.FSM
 	twinsByDefault bool
+	// BrokenGetters has the queries that DropBrokenGetters has dropped.
+	BrokenGetters []string
 }
 
 // Release is one version of a canister's module.
@@ -75,6 +77,8 @@ type Method struct {
 	goPackage bool
 	kinds     []*Method
 	form      *command.Form // of a kind
+	dispatch  *dispatch     // of the Apply of a raft.FSM under test, and of its kinds
+	broken    bool          // see DropBrokenGetters
 	// Weight is the relative frequency with which the method is called. It comes from Config.Calls, as do the
 	// prescribed arguments.
 	Weight int
@@ -102,6 +106,9 @@ func NewTarget(cfg Config) (*Target, error) {
 			a.First = t.newRelease(a.Name, a.Old)
 			// Check properties only in the version under test, not in the older one.
 			a.First.invariants, a.First.atRest = nil, nil
+		}
+		if a.FSM != nil {
+			t.addDispatch(a)
 		}
 		t.Apps = append(t.Apps, a)
 		signatures = append(signatures,
@@ -160,6 +167,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 		case slices.Contains(set.AtRest, export):
 			r.atRest = append(r.atRest, f)
 		case len(t.Config.Calls) == 0 && slices.Contains(m.SnapshotPair, export):
+		case export == metadata.SkipExport && gostate.FSMOf(m.Wasm) != nil: // that is Raft's part
 		case !t.narrow(f):
 		case len(f.Args) == 0 && !value.HaveValues(f.Types):
 			r.uncallable = append(r.uncallable, export)

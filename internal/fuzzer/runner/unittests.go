@@ -142,6 +142,11 @@ func (r *Result) argumentsAdvice(title string) string {
 			return "Write a unit test in which it succeeds: the search learns from the package's tests"
 		}
 	}
+	for _, c := range r.Canisters {
+		if c.FSM != nil && strings.HasPrefix(title, c.Name+".") {
+			return c.recordingAdvice()
+		}
+	}
 	return "Give valid arguments with --call, or prepare a state with --workload"
 }
 

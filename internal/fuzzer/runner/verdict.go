@@ -25,6 +25,7 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 		if r.Replays == nil {
 			a.addUnknownCommands(r, total)
 			t.addUncalledPair(r, a)
+			a.addEntryNotes(r, &r.Canisters[len(r.Canisters)-1])
 		}
 	}
 	if r.Violations == nil {
@@ -61,14 +62,17 @@ func (t *Target) addUncalledPair(r *Result, a *App) {
 
 func (a *App) result(total *Stats, coverage Coverage) CanisterResult {
 	c := CanisterResult{Name: a.Name, Principal: a.principal(), Ignored: a.Last.ignored, FSM: a.FSM,
-		Upgrades:  total.Centers[a.upgrades],
-		Functions: coverage.functions(a.Hash), Properties: []NamedCounts{}, Methods: []NamedCounts{}}
+		moduleFlags: a.ModuleFlags,
+		Upgrades:    total.Centers[a.upgrades],
+		Functions:   coverage.functions(a.Hash), Properties: []NamedCounts{}, Methods: []NamedCounts{}}
 	for _, p := range a.Last.properties() {
 		c.Properties = append(c.Properties, a.countsOf(p, total))
 	}
 	for _, m := range a.Last.Methods {
 		if m.form == nil {
-			c.Methods = append(c.Methods, a.countsOf(m, total))
+			n := a.countsOf(m, total)
+			a.useBranches(m, &n, total)
+			c.Methods = append(c.Methods, n)
 		}
 	}
 	if m := coverage[a.Hash]; m != nil {
@@ -241,6 +245,9 @@ func (t *Target) addNotes(r *Result, guided bool) {
 			note("%s is not a property: %s.", wording.Method(c.Name+"."+ignored.Method), ignored.Why)
 		}
 		a := t.Apps[i]
+		if clause := a.BrokenGettersNote(); clause != "" {
+			note("%s.", clause)
+		}
 		for _, name := range a.Last.uncallable {
 			note("%s was not called: no argument of its types can be generated.",
 				wording.Method(sequence.MethodText(c.Name, name)))
@@ -394,6 +401,8 @@ func (t *Target) undecided(r *Result) wording.Text {
 	switch {
 	case r.Interrupted:
 		return wording.Format("interrupted after %s without a violation", steps)
+	case r.tooFewKinds() != nil:
+		return r.tooFewKinds()
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
 		return wording.Format("no update succeeded in %s%s", steps, r.gateAdvice())
 	case onlyInvalid && len(r.unknown) > 0 && r.failingCommands() == "":

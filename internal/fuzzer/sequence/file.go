@@ -37,7 +37,14 @@ var jsonCall = regexp.MustCompile(`(?m)^[^#\n]*\shex\s*5[bB]`)
 
 // HasJSONCall reports whether a file, or one of a folder's Files, has a call of a Go package in JSON. The answer
 // decides how the package is built, so it cannot wait for a Codec. Errors are left to ReadFile.
-func HasJSONCall(path string) bool {
+func HasJSONCall(path string) bool { return anyFileMatches(path, jsonCall) }
+
+var snapshotsOption = regexp.MustCompile(`(?m)^\s*option\s+fail-on\s+\S*\b` + string(ProblemSnapshots))
+
+// FailsOnSnapshots is like HasJSONCall for the option that names ProblemSnapshots.
+func FailsOnSnapshots(path string) bool { return anyFileMatches(path, snapshotsOption) }
+
+func anyFileMatches(path string, pattern *regexp.Regexp) bool {
 	files, err := Files(path)
 	if err != nil {
 		files = []string{path}
@@ -48,7 +55,7 @@ func HasJSONCall(path string) bool {
 			continue
 		}
 		data, _ := os.ReadFile(file)
-		if text, err := textfile.Decode(data); err == nil && jsonCall.Match(text) {
+		if text, err := textfile.Decode(data); err == nil && pattern.Match(text) {
 			return true
 		}
 	}

@@ -1,0 +1,164 @@
+package runner
+
+import (
+	"bytes"
+	"encoding/json"
+	"hash/maphash"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister"
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+)
+
+// The Apply of a raft.FSM returns any value, and often nil whatever has happened. So the result of an entry is also read
+// from the blocks of source that it has run. kinds.go draws the verdict from these counts.
+
+// dispatch describes the Apply of a raft.FSM.
+type dispatch struct {
+	metadata.Dispatch
+	// centers has a cost center for each branch, which only counts.
+	centers []int
+}
+
+// addDispatch prepares the counts of a, which is a raft.FSM.
+func (t *Target) addDispatch(a *App) {
+	d := &dispatch{Dispatch: metadata.ParseDispatch(gostate.CustomSections(a.Wasm)[metadata.DispatchSection])}
+	for range d.Branches {
+		d.centers = append(d.centers, t.newCenter())
+	}
+	for _, m := range a.Last.ByName {
+		if m.Export == metadata.ApplyExport {
+			m.dispatch = d
+		}
+	}
+}
+
+// entryObserver records the way of the current entry through Apply.
+type entryObserver struct {
+	// next observes the same executions afterwards, and clears their counters.
+	next canister.Observer
+	// edges maps the blocks of each module to their edges.
+	edges map[*canister.Module]map[int]int
+
+	// current is nil except during an entry. entered has the centers of its branches.
+	current  *dispatch
+	observed bool
+	entered  []int
+	rejected bool
+}
+
+func (o *entryObserver) begin(d *dispatch) {
+	*o = entryObserver{next: o.next, edges: o.edges, current: d, entered: o.entered[:0]}
+}
+
+// Observe implements canister.Observer.
+func (o *entryObserver) Observe(m *canister.Module, t program.Trace) {
+	if d := o.current; d != nil {
+		edges := o.edgesOf(m)
+		ran := func(block int) bool {
+			edge, ok := edges[block]
+			return ok && t.Counters[edge] > 0
+		}
+
+		o.begin(d) // an entry runs again if it needs more fuel
+		o.observed = len(edges) > 0
+		o.rejected = slices.ContainsFunc(d.Rejections, ran)
+		for i, b := range d.Branches {
+			if ran(b.Block) {
+				o.entered = append(o.entered, d.centers[i])
+			}
+		}
+	}
+	o.next.Observe(m, t)
+}
+
+func (o *entryObserver) edgesOf(m *canister.Module) map[int]int {
+	if o.edges[m] == nil {
+		o.edges[m] = map[int]int{}
+		for i, name := range m.Program.FunctionNames() {
+			if block, ok := gopackage.BlockOf(name); ok && m.Probes.FirstEdge[i] < m.Probes.FirstEdge[i+1] {
+				o.edges[m][block] = m.Probes.FirstEdge[i]
+			}
+		}
+	}
+	return o.edges[m]
+}
+
+// answeredUpdate is like answered for an update that has received arg. It also counts an entry in its branches.
+func (r *Runner) answeredUpdate(m *Method, arg []byte, result *fsm.Result) bool {
+	if m.dispatch == nil {
+		return r.answered(m.Center, result)
+	}
+
+	s, way := r.Stats, r.entries
+	s.rejected = way.rejected || isFailureReply(result.Reply, s.Messages.Decode(result.Reply).Parts)
+	defer func() { s.rejected = false }()
+
+	counts := &s.Centers[m.Center]
+	before := counts.Succeeded
+	passed := r.answered(m.Center, result)
+	succeeded := counts.Succeeded > before
+
+	counts.observed = counts.observed || way.observed
+	for _, center := range way.entered {
+		s.tally(center, result)
+		if succeeded && m.form != nil && !m.form.Other {
+			s.Centers[center].inferred = true
+		}
+	}
+
+	if succeeded && m.form == nil && len(r.accepted) < maxAccepted {
+		r.accepted[maphash.Bytes(acceptedSeed, arg)] = true
+	}
+	return passed
+}
+
+// isFailureReply reports whether Apply has returned false, the text of an error, or a struct that reports one.
+func isFailureReply(reply []byte, parts []candid.Part) bool {
+	if len(parts) != 2 || parts[1].Type.Kind != candid.Text {
+		return false
+	}
+	text := value.Contents(value.Text, reply[parts[1].Start:parts[1].End])
+	if !bytes.HasPrefix(text, []byte("{")) {
+		return string(text) == "false" || bytes.HasPrefix(text, []byte(`"`)) && isShortText(reply, parts[1], errorText)
+	}
+
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(text, &fields) // without fields, it is no failure
+	for name, v := range fields {
+		switch strings.ToLower(strings.ReplaceAll(name, "_", "")) {
+		case "err", "error", "errmsg", "errormsg", "errormessage", "errcode", "errorcode":
+			if !slices.Contains([]string{"null", `""`, "0", "false", `"ok"`}, strings.ToLower(string(v))) {
+				return true
+			}
+		case "ok", "success":
+			if string(v) == "false" {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// maxAccepted limits Runner.accepted.
+const maxAccepted = 1 << 16
+
+var acceptedSeed = maphash.MakeSeed()
+
+// isMadeUp reports whether arg is an entry for a raft.FSM that is probably no command: it has no inferred form, is not
+// the user's, and has never succeeded. Many machines panic on such an entry by design, since it means a corrupt log.
+func (r *Runner) isMadeUp(m *Method, arg []byte) bool {
+	if m.dispatch == nil || !m.IsInvalid() && !r.App(m.Canister).Last.takesUnknownCommands(m) {
+		return false
+	}
+	same := func(given workload.Message) bool { return bytes.Equal(given.Arg, arg) }
+	return !r.accepted[maphash.Bytes(acceptedSeed, arg)] && !slices.ContainsFunc(r.Config.Messages, same)
+}

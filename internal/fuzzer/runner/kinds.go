@@ -1,0 +1,143 @@
+package runner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// A raft.FSM has one update, so its success says little. The verdict counts its kinds of command instead: the inferred
+// forms, or else the branches of Apply.
+
+// namedKinds limits the kinds that one clause of a verdict names. The report has all.
+const namedKinds = 12
+
+// useBranches replaces the commands in n, the counts of m, by the branches of Apply if the forms do not stand for those.
+func (a *App) useBranches(m *Method, n *NamedCounts, total *Stats) {
+	d := m.dispatch
+	if d == nil || len(d.Branches) == 0 || !n.observed {
+		return
+	}
+
+	// Entries from recordings or from the user may succeed where no form does.
+	onlyOthers := func(center int) bool { return total.Centers[center].Succeeded > 0 && !total.Centers[center].inferred }
+	complete := len(n.Commands) >= len(d.Branches) && a.Last.Commands[m.Name].Unknown == ""
+	if complete && !slices.ContainsFunc(d.centers, onlyOthers) {
+		return
+	}
+
+	n.Commands = nil
+	n.byBranch = true
+	for i, b := range d.Branches {
+		kind := NamedCounts{Name: b.Name, Counts: total.Centers[d.centers[i]]}
+		a.describeErrors(m, &kind)
+		n.Commands = append(n.Commands, kind)
+	}
+}
+
+// applyCounts returns the counts of Apply, or nil unless c is a raft.FSM that the search has called.
+func (c *CanisterResult) applyCounts() *NamedCounts {
+	i := slices.IndexFunc(c.Methods, func(m NamedCounts) bool { return m.Name == metadata.ApplyExport })
+	if c.FSM == nil || i < 0 {
+		return nil
+	}
+	return &c.Methods[i]
+}
+
+func (c *CanisterResult) applyTitle() wording.Text {
+	return wording.Method(sequence.MethodText(c.Name, metadata.ApplyExport))
+}
+
+// missedKinds counts the kinds of command that never succeeded, and names them.
+func (n *NamedCounts) missedKinds() (count int, names string) {
+	var failed, unreached []string
+	for _, kind := range n.Commands {
+		switch {
+		case kind.Succeeded > 0:
+		case kind.Calls == 0:
+			unreached = append(unreached, kind.Name)
+		default:
+			failed = append(failed, kind.Name)
+		}
+	}
+
+	var clauses []string
+	if len(failed) > 0 {
+		clauses = append(clauses, "every entry failed for "+listKinds(failed))
+	}
+	if len(unreached) > 0 {
+		clauses = append(clauses, "no entry reached "+listKinds(unreached))
+	}
+	return len(failed) + len(unreached), display.OneLine(strings.Join(clauses, "; "))
+}
+
+func listKinds(names []string) string {
+	if more := len(names) - namedKinds; more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:namedKinds], ", "), more)
+	}
+	return strings.Join(names, ", ")
+}
+
+// missedKindsClause names the kinds that never succeeded in any raft.FSM, in parentheses after a space, or returns "".
+func (r *Result) missedKindsClause() (text string) {
+	for _, c := range r.Canisters {
+		if apply := c.applyCounts(); apply != nil && len(apply.failingCommands()) > 0 {
+			_, names := apply.missedKinds()
+			text += " (" + names + ")"
+		}
+	}
+	return text
+}
+
+// tooFewKinds returns the reason why a search has not tested a raft.FSM, or nothing.
+func (r *Result) tooFewKinds() wording.Text {
+	for _, c := range r.Canisters {
+		apply := c.applyCounts()
+		if apply == nil || r.Replays != nil {
+			continue
+		}
+
+		all, steps := len(apply.Commands), display.Count(r.Steps, "step")
+		missed, names := apply.missedKinds()
+		switch {
+		case 2*missed > all && apply.countsKinds():
+			return wording.Format("only %d of %d kinds of command succeeded in %s, in %s: %s. %s", all-missed, all,
+				c.applyTitle(), steps, names, c.recordingAdvice())
+		case apply.Succeeded == 0 || apply.Passed() == apply.invalidPassed:
+			return wording.Format("no command succeeded in %s, in %s. %s", c.applyTitle(), steps, c.recordingAdvice())
+		}
+	}
+	return nil
+}
+
+// countsKinds reports whether Commands accounts for the successes. The user's own commands may have none of the forms.
+func (n *NamedCounts) countsKinds() bool { return n.byBranch || !n.decoded }
+
+func (c *CanisterResult) recordingAdvice() string {
+	return "Record valid entries from your tests: cluster fuzz --module " + cmp.Or(c.moduleFlags, "DIR") +
+		" --corpus corpus -- go test ./..."
+}
+
+// addEntryNotes notes what the counts of c, which is a raft.FSM, leave out.
+func (a *App) addEntryNotes(r *Result, c *CanisterResult) {
+	apply := c.applyCounts()
+	if apply == nil || len(r.Violations) > 0 {
+		return
+	}
+
+	m := a.Last.ByName[metadata.ApplyExport]
+	allInferred := m.kinds != nil && a.Last.Commands[m.Name].Unknown == "" && !apply.decoded
+	if !allInferred && !apply.byBranch {
+		r.fsmGaps = append(r.fsmGaps, wording.Format("the kinds of command of %s could not be counted", c.applyTitle()))
+	}
+	if apply.excused > 0 {
+		r.addNote(wording.Format("%s panicked in %s whose bytes were no known command. --fail-on traps shows one.",
+			c.applyTitle(), display.Count(apply.excused, "call")))
+	}
+}
