@@ -2,6 +2,7 @@ package workload
 
 import (
 	"math/rand/v2"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/command"
 )
@@ -11,13 +12,16 @@ const invalidShare = 20
 
 // generatedCommand generates the argument of a method that decodes commands. It returns nil where arbitrary bytes are
 // due, and for any other method.
-func generatedCommand(m *command.Method, r *rand.Rand) []byte {
+func generatedCommand(m *command.Method, onlyValid bool, r *rand.Rand) []byte {
 	if m == nil || len(m.Forms) == 0 {
 		return nil
 	}
 
 	form := m.Forms[r.IntN(len(m.Forms))]
-	if r.IntN(invalidShare) > 0 {
+	for onlyValid && form.Other && slices.ContainsFunc(m.Forms, func(f *command.Form) bool { return !f.Other }) {
+		form = m.Forms[r.IntN(len(m.Forms))]
+	}
+	if onlyValid || r.IntN(invalidShare) > 0 {
 		for tries := 0; form.Other && tries < len(m.Forms); tries++ {
 			form = m.Forms[r.IntN(len(m.Forms))]
 		}

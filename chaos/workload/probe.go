@@ -21,7 +21,8 @@ func madeUp(types []*candid.Type, r *rand.Rand) []byte {
 
 // generatedArg generates an argument for a method of the module's interface.
 func (m *Module) generatedArg(method string, r *rand.Rand) []byte {
-	if arg := generatedCommand(m.commands[method], r); arg != nil {
+	// Many a raft.FSM panics on an invalid entry by design.
+	if arg := generatedCommand(m.commands[method], m.raftFSM, r); arg != nil {
 		return arg
 	}
 

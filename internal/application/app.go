@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -79,15 +80,10 @@ func (a *App) openInstalled(ctx context.Context) error {
 	if err := a.openModules(ctx); err != nil {
 		return err
 	}
-	load, err := a.Load(1)
+	all, err := a.checkLoad()
 	if err != nil {
 		return err
 	}
-	w, all, err := load.Open("")
-	if err != nil {
-		return err
-	}
-	a.noQueries = len(w.Queries(1, 1)) == 0
 	principals := appproperty.Principals(namesOf(all))
 	for _, m := range all {
 		a.Canisters = append(a.Canisters,
@@ -98,7 +94,30 @@ func (a *App) openInstalled(ctx context.Context) error {
 			return err
 		}
 	}
-	return a.giveArguments(a.Modules, principals)
+	if err := a.giveArguments(a.Modules, principals); err != nil || !slices.ContainsFunc(a.Modules, IsFSM) {
+		return err
+	}
+
+	// Getters need the install arguments, and may have been the only queries.
+	if err := a.dropBrokenGetters(); err != nil {
+		return err
+	}
+	_, err = a.checkLoad()
+	return err
+}
+
+// checkLoad opens the workload of one seed, sets a.noQueries, and returns all modules that the workload needs.
+func (a *App) checkLoad() ([]workload.Module, error) {
+	load, err := a.Load(1)
+	if err != nil {
+		return nil, err
+	}
+	w, all, err := load.Open("")
+	if err != nil {
+		return nil, err
+	}
+	a.noQueries = len(w.Queries(1, 1)) == 0
+	return all, nil
 }
 
 // openModules reads Spec.Modules, and what the other flags say about them.

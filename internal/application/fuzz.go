@@ -39,6 +39,8 @@ func (a *App) OpenFuzz(ctx context.Context, cfg *runner.Config, seed uint64, scr
 	if cfg.Owner, err = a.caller(); err != nil {
 		return err
 	}
+	cfg.PreferFSM = a.Spec.PreferFSM
+
 	// A replay gets the same module as a search, although it reports no coverage.
 	a.sources = map[canister.ModuleHash][]gopackage.File{}
 	t, next := fuzzTarget{App: a, cfg: cfg, seed: seed, principals: sequence.Users(cfg.Owner)}, fsm.CanisterID(1)
@@ -151,6 +153,7 @@ func (t *fuzzTarget) describeCanisters(ctx context.Context) error {
 	for i, m := range t.Modules {
 		m.Variables = appproperty.Variables(canisters)
 		t.cfg.Canisters[i].Module, t.cfg.Canisters[i].Source = m, t.sources[m.Hash]
+		t.cfg.Canisters[i].ModuleFlags = t.Spec.moduleFlags(m.Name)
 	}
 	olds, oldsErr := appproperty.ByModule(t.unnamed(t.Spec.UpgradeFrom), names)
 	inits, initsErr := appproperty.Inits(unnamedInits(t.Spec.Inits, t.Modules), names, t.principals)

@@ -52,6 +52,7 @@ func (a *App) readOrBuild(ctx context.Context, path string) (*gopackage.Module, 
 	forSearch := a.sources != nil
 	options := gopackage.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch}
 	options.NoJSON = forSearch && !a.ReplaysJSON
+	options.Flags.PreferFSM = a.Spec.PreferFSM
 	m, err := gopackage.Build(ctx, path, options)
 	done()
 	if err != nil {

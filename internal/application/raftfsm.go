@@ -1,9 +1,92 @@
 package application
 
 import (
+	"context"
+	"slices"
+
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 )
 
 // IsFSM reports whether m was built from a raft.FSM.
 func IsFSM(m workload.Module) bool { return gostate.FSMOf(m.Wasm) != nil }
+
+// dropBrokenGetters keeps generated calls away from the getters of a raft.FSM that panic or block in the initial state.
+func (a *App) dropBrokenGetters() error {
+	hasGetters := func(m workload.Module) bool { return IsFSM(m) && len(gostate.FSMOf(m.Wasm).Getters) > 0 }
+	generates := a.Spec.Workload == "" && len(a.Calls) == 0
+	canStart := a.state == nil || a.Stored != nil
+	if !generates || !canStart || !slices.ContainsFunc(a.Modules, hasGetters) {
+		return nil
+	}
+
+	defer a.slow("trying the getters")()
+	cfg, err := a.RunnerConfig()
+	if err != nil {
+		return err
+	}
+	target, err := runner.NewTarget(cfg)
+	if err != nil {
+		return err
+	}
+	engine, err := target.NewEngine(false)
+	if err != nil {
+		return err
+	}
+	defer engine.Close()
+	if err := target.DropBrokenGetters(engine); err != nil {
+		return err
+	}
+	a.SaveCompiled()
+
+	for i := range a.Modules {
+		m := &a.Modules[i]
+		if app := target.App(m.Name); len(app.BrokenGetters) > 0 {
+			a.Warn(app.BrokenGettersNote())
+			m.SnapshotPair = slices.Concat(m.SnapshotPair, app.BrokenGetters) // the methods that are not generated
+		}
+	}
+	return nil
+}
+
+// SelectFSM is for a command that is to judge snapshots. If no ordinary program among the modules has its own, but the
+// package of one also has a raft.FSM, it sets s.PreferFSM. It leaves errors to the build.
+func (s *Spec) SelectFSM(ctx context.Context) {
+	var ordinary []string
+	hasPair := false
+	for _, dir := range PackageDirs(s.Modules) {
+		_ = gopackage.Open(ctx, dir, gopackage.Flags{}, func(_ context.Context, p *gopackage.Package) error {
+			if p.FSM == nil {
+				ordinary = append(ordinary, dir)
+				hasPair = hasPair || p.Snapshot != nil
+			}
+			return nil
+		})
+	}
+
+	// If the machine cannot be built, the user needs that error.
+	flags := gopackage.Flags{PreferFSM: true}
+	s.PreferFSM = !hasPair && slices.ContainsFunc(ordinary, func(dir string) (found bool) {
+		err := gopackage.Open(ctx, dir, flags, func(_ context.Context, p *gopackage.Package) error {
+			found = p.FSM != nil
+			return nil
+		})
+		return found || err != nil
+	})
+}
+
+// moduleFlags returns runner.Canister.ModuleFlags for the named module.
+func (s *Spec) moduleFlags(name string) string {
+	for _, text := range s.Modules {
+		if own, path := SplitModule(text); own != name || !gopackage.IsPackage(path) {
+			continue
+		}
+		if s.PreferFSM {
+			text += " --fail-on snapshots"
+		}
+		return text
+	}
+	return ""
+}

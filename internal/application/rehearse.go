@@ -128,7 +128,8 @@ func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 	method := app.Last.ByName[s.Method]
 	call := playback.Step{Canister: s.Canister, Method: s.Method, Caller: s.Caller, Arg: s.Arg, Query: method.Query,
 		At: time.Unix(0, r.Explorer.Time())}
-	if form, _ := app.Last.Commands[s.Method].Decode(s.Arg); form != nil {
+	form, _ := app.Last.Commands[s.Method].Decode(s.Arg)
+	if form != nil {
 		call.Kind = form.Name
 	}
 
@@ -138,7 +139,13 @@ func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 		call.Arg = r.Encoded([]sequence.Step{r.Trace.Step})[0].Arg
 	}
 
+	// Many a raft.FSM panics on an invalid entry by design.
 	result := &r.Watch.Result
+	isInvalid := app.FSM != nil && !method.Query && (form == nil || form.Other)
+	if err == nil && isInvalid && result.Status == fsm.StatusTrapped {
+		return playback.Step{}, runner.ErrSkipped
+	}
+
 	call.Succeeded = callresult.Of(result.Status.String(), result.Reply, nil) == callresult.Succeeded
 	if call.Succeeded && len(result.Reply) <= playback.MaxReplyBytes {
 		call.Reply = bytes.Clone(result.Reply)

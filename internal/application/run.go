@@ -120,6 +120,14 @@ func goPackagesOf(ctx context.Context, addresses, names []string) (packages []wo
 
 // probe makes the clients call every exported method with generated arguments.
 func (a *App) probe(c *chaos.RunConfig) error {
+	// In a resumed cluster, --init may refer to canisters that are not known yet. runArguments reports other errors.
+	principals := appproperty.Principals(slices.Sorted(slices.Values(namesOf(a.Modules))))
+	if slices.ContainsFunc(a.Modules, IsFSM) && a.giveArguments(a.Modules, principals) == nil {
+		if err := a.dropBrokenGetters(); err != nil {
+			return err
+		}
+	}
+
 	modules, err := workload.CompleteModules(a.Modules, nil)
 	if err != nil {
 		return err

@@ -17,6 +17,8 @@ type Spec struct {
 	NoProperties                                       bool
 	// NoUnitTests keeps a search from running the tests of Go packages. It changes no replay and no seed of chaos.
 	NoUnitTests bool
+	// PreferFSM is set by SelectFSM. Its flag is --fail-on snapshots.
+	PreferFSM bool
 	// Corpus is the directory whose sequences clients play. It is not for App.OpenFuzz.
 	Corpus string
 	// UpgradeFrom and UpgradeArgs are for App.OpenFuzz, and for App.Open with App.MayUpgrade.
@@ -36,6 +38,9 @@ func (s *Spec) Args() (args []string) {
 	}
 	add("data", s.Data)
 	add("module", s.Modules...)
+	if s.PreferFSM {
+		add("fail-on", "snapshots")
+	}
 	add("did", s.Interfaces...)
 	add("init", s.Inits...)
 	add("upgrade-from", s.UpgradeFrom...)

@@ -67,6 +67,9 @@ func (a *App) OpenState(s *workload.State, modules []workload.Module) error {
 	if err := a.configure(); err != nil {
 		return err
 	}
+	if err := a.dropBrokenGetters(); err != nil {
+		return err
+	}
 	load, err := a.Load(1)
 	if err != nil || load.Text == nil && a.Spec.Workload == "" {
 		return err

@@ -12,6 +12,7 @@ import (
 // UseTwinModules gives the Go packages in cfg, which is from RunnerConfig, modules for twins if twins are to judge
 // them. App.Modules stay those that replicas run.
 func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
+	cfg.PreferFSM = a.Spec.PreferFSM
 	for _, text := range a.Spec.Modules {
 		name, path := SplitModule(text)
 		i := slices.IndexFunc(cfg.Canisters, func(k runner.Canister) bool { return k.Name == name })
@@ -26,6 +27,7 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 		// The verdict on a raft.FSM needs line coverage.
 		done := a.slow("building the Go package " + path + " for twins")
 		options := gopackage.Options{Cache: usercache.Default(), Twins: true, NoJSON: true, Cover: isFSM}
+		options.Flags.PreferFSM = a.Spec.PreferFSM
 		built, err := gopackage.Build(ctx, path, options)
 		done()
 		if err != nil {
@@ -39,6 +41,7 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 		// Both modules have the same interface.
 		cfg.Canisters[i].Wasm, cfg.Canisters[i].Hash = twins.Wasm, twins.Hash
 		cfg.Canisters[i].Source = built.Source
+		cfg.Canisters[i].ModuleFlags = a.Spec.moduleFlags(name)
 	}
 	return nil
 }

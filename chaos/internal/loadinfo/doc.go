@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
 
 // Parameters returns the header's parameters for a load, which may be nil: whether its calls are generated, and which
@@ -39,7 +40,8 @@ func GoMethods(load *workload.Load) (names map[string]string) {
 	}
 	for _, m := range load.Modules {
 		for method, name := range m.GoMethods {
-			if load.Generated && slices.Contains(m.SnapshotPair, method) { // a verdict would list it as never called
+			// A verdict would list these as never called.
+			if slices.Contains(m.SnapshotPair, method) && (load.Generated || method == metadata.SkipExport) {
 				continue
 			}
 			if names == nil {

@@ -18,7 +18,8 @@ var applicationUsage = map[string]string{
 		"modules, NAME=FILE (repeatable)",
 	"init": "install argument of the --module, as ARG, or as NAME=ARG if there are several modules (repeatable; " +
 		"alias: --arg). For a Go package, ARG is a JSON array of the arguments of New. In ARG, ${OTHER} stands for " +
-		"the ID of the module named OTHER. By default, the argument is generated, or is empty if its types are unknown",
+		"the ID of the module named OTHER. By default, the argument is generated, or is empty for a raft.FSM or " +
+		"if its types are unknown",
 	"caller": "caller ID (a principal) that installs and calls your programs (default: 2vxsx-fae, anonymous)",
 	"limits": "resource limits (see cluster limits) to set on your programs after they are installed, such as " +
 		"Fuel=20000000,MemoryBytes=1GiB",

@@ -115,19 +115,19 @@ func whyNotJudged(s *application.Spec, modules []workload.Module) string {
 // introduce prints the user's canisters at the start of a command. If none of their properties will be checked, it
 // saves a notice to print with each verdict.
 func (t *chaosOutput) introduce(app *application.App) {
-	t.notJudged = notJudged(&app.Spec, app.Modules, app.Canisters)
+	t.notJudged = withFSMNotice(notJudged(&app.Spec, app.Modules, app.Canisters), app.Modules)
 	if t.json && len(app.Canisters) > 0 {
 		t.object("canisters", map[string]any{"canisters": app.Canisters})
 		return
 	}
 	if t.brief {
 		t.terms, t.own = goterms.Of(app.Modules...), len(app.Modules) > 0
-		for _, line := range programLines(app.Canisters, t.terms) {
+		for _, line := range append(programLines(app.Canisters, t.terms), fsmLines(app.Modules...)...) {
 			t.say(line)
 		}
 		return
 	}
-	for _, line := range canisterLines(app.Canisters) {
+	for _, line := range append(canisterLines(app.Canisters), fsmLines(app.Modules...)...) {
 		t.say(cli.HangRows(t.w, line))
 	}
 }

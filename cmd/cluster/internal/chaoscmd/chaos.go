@@ -168,7 +168,8 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 	f.StringVar(&o.shard.text, "shard", "",
 		"with `I/N`, run only the seeds I, I+N, I+2N, ... of --seeds or --budget; I counts from 1 to N")
 	f.StringSliceVar(&o.failOn, "fail-on", nil,
-		"with --seeds or --budget: add these `checks` of cluster fuzz to the search: nondeterminism, snapshots")
+		"with --seeds or --budget: add these `checks` of cluster fuzz to the search: nondeterminism, snapshots. "+
+			"The search of a raft.FSM always has both")
 	f.StringVar(&o.planFile, "plan", "", "file with a plan to run (- for standard input)")
 	f.DurationVar(&o.time, "duration", 0,
 		"how long a generated plan injects faults (default: random in a simulation, 5s with --real, 30s for each "+
@@ -249,7 +250,7 @@ func (o *chaosOptions) check(given []string) (seeds campaign.Range, err error) {
 	if _, err := o.twinProblems(); err != nil {
 		errs = append(errs, err)
 	}
-	if len(o.failOn) > 0 && o.seeds == "" {
+	if len(o.failOn) > 0 && o.seeds == "" && !o.mayOnlySelectFSM() {
 		errs = append(errs, errNoSearch)
 	}
 	if err := o.own.Validate(); err != nil {

@@ -55,7 +55,7 @@ func (o *chaosCommand) prepareCorpus(ctx context.Context, c *cobra.Command, b *b
 		return done, err
 	}
 
-	if len(o.failOn) > 0 && !o.searchesFirst() {
+	if len(o.failOn) > 0 && !o.searchesFirst() && !(o.mayOnlySelectFSM() && o.own.PreferFSM) {
 		return done, cli.UsageError(c, errNoSearch)
 	}
 	if o.searchesFirst() {
@@ -87,7 +87,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	if err != nil {
 		return err
 	}
-	output := newFuzzOutput(c, &fuzzOptions{own: o.own, outcalls: o.outcalls}, cfg)
+	output := newFuzzOutput(c, &fuzzOptions{own: o.own, outcalls: o.outcalls, modules: o.app.Modules}, cfg)
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
 
@@ -98,6 +98,7 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	}
 	if err == nil && cfg.UsesTwins() {
 		err = sayTwins(b, result)
+		o.noteSearched(b.out)
 	}
 	if err == nil && (judgesProperties(result) || cfg.UsesTwins()) {
 		b.search = output

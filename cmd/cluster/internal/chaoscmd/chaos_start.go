@@ -83,6 +83,9 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	}
 	defer closeCommand()
 	out.step("reading the application")
+	if err := o.selectFSM(ctx); err != nil {
+		return cli.UsageError(c, err)
+	}
 	o.app = cli.NewApp(c, o.own)
 	o.app.MayUpgrade = o.command.args == nil // a command may install other versions itself
 	o.app.PlanUpgrades = p != nil && p.Workload.Upgrades != ""
@@ -149,7 +152,7 @@ func (o *chaosCommand) openApp(ctx context.Context, out *chaosOutput) error {
 		out.say(stateText(s))
 	}
 	if out.introduce(o.app); o.command.args != nil {
-		out.notJudged = "" // the user's command tests the application
+		out.notJudged = withFSMNotice("", o.app.Modules) // the user's command tests the application
 	}
 	sayCompiling := out.say
 	if out.brief {

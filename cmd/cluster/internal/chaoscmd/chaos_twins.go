@@ -1,11 +1,14 @@
 package chaoscmd
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
@@ -37,6 +40,29 @@ func sayTwins(b *batch, r *runner.Result) error {
 	}
 	if r.Verdict == runner.Held {
 		b.out.say("the search: " + r.Terms.Render(r.Wording()))
+	}
+	return nil
+}
+
+// noteSearched takes each raft.FSM that the search has judged out of the notice of the verdicts. That needs its source.
+func (o *chaosCommand) noteSearched(out *chaosOutput) {
+	searched := slices.Collect(maps.Keys(application.PackageDirs(o.own.Modules)))
+	out.notJudged = withFSMNotice(notJudged(&o.own, o.app.Modules, o.app.Canisters), o.app.Modules, searched...)
+}
+
+// mayOnlySelectFSM reports whether --fail-on can have a meaning without a search: the command that repeats a seed of a
+// campaign must select the same raft.FSM.
+func (o *chaosOptions) mayOnlySelectFSM() bool {
+	return len(o.own.Modules) > 0 && slices.Equal(o.failOn, []string{string(sequence.ProblemSnapshots)})
+}
+
+// selectFSM applies --fail-on snapshots to the choice of programs. It fails if the flag has no effect on a single run.
+func (o *chaosOptions) selectFSM(ctx context.Context) error {
+	if problems, _ := o.twinProblems(); problems.Has(sequence.ProblemSnapshots) { // check has reported any error
+		o.own.SelectFSM(ctx)
+	}
+	if len(o.failOn) > 0 && o.seeds == "" && !o.own.PreferFSM {
+		return errNoSearch
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (d *diagnoses) story(ctx context.Context, c diagnose.Config, source diagnos
 	if found == nil {
 		return nil
 	}
-	if !c.Brief && found.Story.HasSteps() {
+	if !c.Brief && found.Story.HasSteps() && !isFSM(c.Modules, found.Canister) {
 		d.tests.add(ctx, found.Canister, &found.Account, cmp.Or(c.Report, evidence))
 	}
 	d.made++

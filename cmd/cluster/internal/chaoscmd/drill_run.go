@@ -34,8 +34,8 @@ func (o *drillOptions) runDrills(ctx context.Context, c *cobra.Command, chosen [
 		return err
 	}
 	r := &drillreport.Report{Subject: o.subject(), Seed: o.seed, Started: time.Now(), Flags: o.flagsToRepeat(c),
-		NotJudged: notJudged(&o.own, app.Modules, app.Canisters), Stories: map[string]*story.Story{},
-		Terms: cli.Terms(c)}
+		NotJudged: withFSMNotice(notJudged(&o.own, app.Modules, app.Canisters), app.Modules),
+		Stories:   map[string]*story.Story{}, Terms: cli.Terms(c)}
 	diagnoses := newDiagnoses(o.own.Modules, func(step string) { cli.SetStep(c, step) })
 	for i, d := range chosen {
 		if r.Interrupted {
@@ -149,7 +149,7 @@ func (o *drillOptions) openApp(ctx context.Context, c *cobra.Command, app *appli
 		lines = canisterLines(app.Canisters)
 		sayCompiling = say
 	}
-	for _, line := range lines {
+	for _, line := range append(lines, fsmLines(app.Modules...)...) {
 		say(line)
 	}
 

@@ -65,6 +65,10 @@ An upgrade that panics, traps or runs out of fuel is a violation too.
 
 The search learns valid calls from a Go package's unit tests, which it runs in a sandbox.
 
+A package may instead have a raft.FSM (see docs/raft-fsm.md). Its determinism and its snapshots are
+judged without --fail-on, and it is upgraded only on request. The search is undecided unless at
+least half of its kinds of command succeed.
+
 In other languages, the rules are Boolean queries named invariant_* and at_rest_*. The calls come
 from the simulated users user1, user2, user3, owner (who installs the modules) and anonymous. If a
 module has canister_inspect_message, a canister named outsider calls too, since that hook does not
@@ -94,7 +98,8 @@ run.`,
 			"programs never finish), \"all\" (these four), \"state\" (an upgrade to the same module changes the "+
 			"answer of a query). With \"never-succeeded\", a search is undecided unless every update succeeded once. "+
 			"For a Go package that is to run behind your own Raft: \"nondeterminism\" (a call depends on map order, "+
-			"random numbers or the clock), \"snapshots\" (its own Snapshot and Restore lose something)")
+			"random numbers or the clock), \"snapshots\" (its own Snapshot and Restore lose something). "+
+			"Both are always on for a raft.FSM")
 	f.BoolVar(&o.keepGoing, "keep-going", false,
 		"keep searching after a violation; each parallel search (see --jobs) stops after 32 distinct violations")
 	f.Uint64Var(&o.seed, "seed", 0,
@@ -134,7 +139,7 @@ func addFuzzApplicationFlags(c *cobra.Command, s *application.Spec) {
 		"several programs, NAME=FILE (repeatable)")
 	cli.SetUsage(c, "init",
 		"install argument of the --module, as ARG, or as NAME=ARG if there are several programs (repeatable; alias: "+
-			"--arg). By default, the argument is generated, or is empty if its types are unknown")
+			"--arg). By default, the argument is generated, or is empty for a raft.FSM or if its types are unknown")
 	cli.SetUsage(c, "data", "start from the state in this backup file or data directory. If a --module has the name "+
 		"of a program in that state, the search tests upgrading the program to that module")
 	cli.SetUsage(c, "caller", "caller ID (a principal) of the user \"owner\", who installs the modules")
@@ -253,6 +258,9 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 		cfg.Outcalls = answers.Alternatives
 	}
 	cli.SetStep(c, "reading the application")
+	if cfg.FailOn.Has(sequence.ProblemSnapshots) || slices.ContainsFunc(o.replays, sequence.FailsOnSnapshots) {
+		o.own.SelectFSM(c.Context())
+	}
 	app := cli.NewApp(c, o.own)
 	defer app.Close()
 	app.Warn = func(note string) { o.notes = append(o.notes, note) }

@@ -72,6 +72,9 @@ func (f *fuzzOutput) begin() error {
 	for _, k := range f.cfg.Canisters {
 		if terms.IsGo(k.Name) {
 			fmt.Fprintln(w, goProgramLine(k.Name, k.Properties, terms))
+			for _, line := range fsmLines(k.Module) {
+				fmt.Fprintln(w, line)
+			}
 			continue
 		}
 		fmt.Fprintf(w, "%-*s  %s  %s\n", width, k.Name, canister.PrincipalText(canister.Principal(uint64(k.ID))),
@@ -135,14 +138,17 @@ func (f *fuzzOutput) found(v *runner.Failure) {
 	cli.Printf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, cli.Terms(f.c).Render(v.Wording()))
 }
 
-// addNativeTests writes a native test for each violation of a Go package, if the command writes files.
+// addNativeTests writes a native test for each violation of a Go package, if the command writes files. A raft.FSM
+// gets none, since its adapter exists only in the module.
 func (f *fuzzOutput) addNativeTests(ctx context.Context, r *runner.Result) {
 	if !f.saves() {
 		return
 	}
 	tests := nativeTests{modules: f.o.own.Modules, step: func(step string) { cli.SetStep(f.c, step) }}
 	for _, v := range r.Violations {
-		tests.add(ctx, v.Canister, &v.Account, f.o.out)
+		if !isFSM(f.o.modules, v.Canister) {
+			tests.add(ctx, v.Canister, &v.Account, f.o.out)
+		}
 	}
 }
 

@@ -170,8 +170,11 @@ func (o *runOptions) run(c *cobra.Command) error {
 		precompiler.Kept.Save() // the replicas have compiled the small modules
 		own := slices.ContainsFunc(canisters, func(c chaos.Canister) bool { return !builtIn(c.Name) })
 		if own || len(o.own.Modules) > 0 {
-			notice = notJudged(&o.own, config.Modules, canisters)
+			notice = withFSMNotice(notJudged(&o.own, config.Modules, canisters), config.Modules)
 			out.installed(canisters)
+			for _, line := range fsmLines(config.Modules...) {
+				out.say(line)
+			}
 		}
 	}
 	var told *story.Story

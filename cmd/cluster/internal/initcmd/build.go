@@ -31,6 +31,7 @@ machine without Go. The build needs ` + goversion.Range() + `, and changes nothi
   //lockstep:query               above a method, makes it a query
   func (t *T) InvariantX() error a property, which run, fuzz and chaos check
 
+A package with a state machine for hashicorp/raft needs none of these: see docs/raft-fsm.md.
 docs/go-programs.md has the rest. Exit codes: 0 written, 3 nothing was written.`,
 		Example: "  cluster build ./locks\n  cluster build ./locks --out locks-v1.wasm",
 		Args:    cli.Arguments(1, 1),
