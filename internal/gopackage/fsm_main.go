@@ -29,7 +29,12 @@ func (s *source) withRenamedMain(files overlay) (_ overlay, err error) {
 		return files, nil
 	}
 
+	// The go command compares the package clauses of test files too.
 	files = maps.Clone(files)
+	for _, path := range TestFiles(s.root.Dir) {
+		files[path] = []byte("package " + renamedMain + "\n")
+	}
+
 	for _, name := range append(slices.Clone(s.root.GoFiles), filepath.Base(s.adapterPath())) {
 		path := filepath.Join(s.root.Dir, name)
 		text, replaced := files[path]
