@@ -175,6 +175,7 @@ var importPolicy = []struct {
 	// These four are compiled into the user's test binary.
 	{"internal/gopackage/native/wire", []string{"internal/gopackage/guest/codec"}, nil},
 	{"internal/gopackage/native/record/tap", []string{"internal/gopackage/native/wire"}, nil},
+	{"internal/gopackage/native/record/logtap", nil, nil},
 	{"internal/gopackage/native/search/probe", nil, nil},
 	{"internal/gopackage/native/search/remix", []string{"internal/gopackage/guest/codec",
 		"internal/gopackage/native/search/probe", "internal/gopackage/native/wire"}, nil},

@@ -72,14 +72,14 @@ func Instrument(p *gopackage.Package, folder string, edit func(*ast.File) []Inse
 			if len(text) != file.Size() {
 				return nil, fmt.Errorf("%s has changed", file.Name())
 			}
-			files[file.Name()] = insert(file, text, append(insertions, Insertion{syntax.Name.End(), imported}))
+			files[file.Name()] = Insert(file, text, append(insertions, Insertion{syntax.Name.End(), imported}))
 		}
 	}
 	return files, nil
 }
 
-// insert returns the text of a file with the insertions. Those at one position keep their order.
-func insert(file *token.File, text []byte, insertions []Insertion) (out []byte) {
+// Insert returns the text of a file with the insertions. Those at one position keep their order.
+func Insert(file *token.File, text []byte, insertions []Insertion) (out []byte) {
 	slices.SortStableFunc(insertions, func(a, b Insertion) int { return cmp.Compare(a.At, b.At) })
 	done := 0
 	for _, i := range insertions {

@@ -15,7 +15,7 @@ func TestInsertionsKeepTheirOrder(t *testing.T) {
 	file := token.NewFileSet().AddFile("", -1, len(text))
 	start := file.Pos(strings.Index(text, "error"))
 
-	got := insert(file, []byte(text), []Insertion{{start + 5, ")"}, {start, "("}, {start, "err "}})
+	got := Insert(file, []byte(text), []Insertion{{start + 5, ")"}, {start, "("}, {start, "err "}})
 	if want := "\uFEFFf() (err error)\r\n"; string(got) != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

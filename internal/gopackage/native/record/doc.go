@@ -5,6 +5,9 @@
 //	                                                                   │  (compile.go)
 //	sequences (sequences.go) ◀── a log of calls ◀── one process for each test, in the sandbox (run.go)
 //
+// A raft.FSM logs only its entries, through package logtap (machine.go, entries.go). It can do so in a command that
+// the user names, too (command.go).
+//
 // # Invariants
 //
 //   - A test that fails, hangs, crashes or does not compile costs only the calls that it has not made yet.

@@ -27,8 +27,24 @@ type instrumenter struct {
 
 func newInstrumenter(p *gopackage.Package) *instrumenter {
 	in := &instrumenter{Package: p, tapped: map[*types.Func]string{p.New: ""}}
-	in.addMethods(p.State, map[*types.Named]bool{})
+	if p.FSM == nil {
+		in.addMethods(p.State, map[*types.Named]bool{})
+	}
 	return in
+}
+
+// files returns the overlay for the tests.
+func (in *instrumenter) files() (map[string][]byte, error) {
+	if in.FSM != nil {
+		return tapMachine(in.Package, sandboxSetup, in.ReadHostFile)
+	}
+
+	files, err := native.Instrument(in.Package, tapFolder, in.edit)
+	if err != nil {
+		return nil, err
+	}
+	files[native.SupportFile(in.Package, tapFolder, "start.go")] = []byte("package tap\n\nfunc init() { Start() }\n")
+	return files, nil
 }
 
 // addMethods taps the program's methods in t, and in the types that t embeds. A wrapper that overrides a method of a
@@ -63,12 +79,16 @@ func (in *instrumenter) addMethods(t types.Type, seen map[*types.Named]bool) {
 
 // testedPackages returns the packages that have tests, and declare New or a method of the program.
 func (in *instrumenter) testedPackages() (list []gopackage.OwnPackage) {
-	declaring := map[*types.Package]bool{}
+	declaring := map[string]bool{}
 	for fn := range in.tapped {
-		declaring[fn.Pkg()] = true
+		declaring[fn.Pkg().Path()] = true
 	}
+	if in.FSM != nil {
+		declaring[in.FSM.Apply.Pkg().Path()] = true
+	}
+
 	for _, own := range slices.Backward(in.Own) {
-		if own.InModule && declaring[own.Types] && len(gopackage.TestFiles(own.Dir)) > 0 {
+		if own.InModule && declaring[own.Types.Path()] && len(gopackage.TestFiles(own.Dir)) > 0 {
 			list = append(list, own)
 		}
 	}

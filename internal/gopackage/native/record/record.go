@@ -16,6 +16,8 @@ import (
 type Recording struct {
 	// Sequences has the calls on each state that a test has made. No two are the same.
 	Sequences [][]wire.Call
+	// Logs replaces Sequences for a raft.FSM. It has the entries of each machine, and none is a prefix of another.
+	Logs [][]Entry
 	// Tests counts the test functions that have made calls.
 	Tests int
 	// Called has the methods that they have called, and whether a call has succeeded.
@@ -29,6 +31,8 @@ type recorder struct {
 	Recording
 	// logs has the sequences of each test.
 	logs [][][]wire.Call
+	// entries has the logs of a raft.FSM.
+	entries entryLogs
 }
 
 // HasTests reports whether there are test files that may call the program.
@@ -38,17 +42,18 @@ func HasTests(p *gopackage.Package) bool { return len(newInstrumenter(p).testedP
 // absolute path of a folder for its files.
 func Tests(ctx context.Context, p *gopackage.Package, scratch string) (*Recording, error) {
 	in := newInstrumenter(p)
-	files, err := native.Instrument(p, tapFolder, in.edit)
+	files, err := in.files()
 	if err != nil {
 		return nil, err
 	}
-	files[native.SupportFile(p, tapFolder, "start.go")] = []byte("package tap\n\nfunc init() { Start() }\n")
 
 	r := &recorder{Recording: Recording{Called: map[string]bool{}}}
 	for i, own := range in.testedPackages() {
 		s := &testSource{Package: p, build: gopackage.TestBuild{Dir: own.Dir, Files: maps.Clone(files),
 			Binary: filepath.Join(scratch, fmt.Sprint("record-", i, ".test"))}}
-		native.AddOneofs(s.build.Files, p, own)
+		if p.FSM == nil {
+			native.AddOneofs(s.build.Files, p, own)
+		}
 
 		names, err := r.prepare(ctx, s)
 		if output, failed := errors.AsType[gopackage.CompileError](err); failed {
@@ -64,6 +69,9 @@ func Tests(ctx context.Context, p *gopackage.Package, scratch string) (*Recordin
 	}
 
 	r.choose()
+	logs, missing := r.entries.choose()
+	r.Logs = logs
+	r.Problems = append(missing, r.Problems...)
 	return &r.Recording, nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/native/record/logtap"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/record/tap"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
 )
@@ -40,10 +41,15 @@ func (s *testSource) run(ctx context.Context, args ...string) (p process, err er
 		return p, nil
 	}
 
+	logBytes := int64(wire.MaxLogBytes)
+	if s.FSM != nil {
+		logBytes = logtap.MaxLogBytes
+	}
+
 	var output native.TailBuffer
 	p.Exit, err = native.Process{Binary: s.build.Binary, Args: args, Timeout: testTime, Output: &output,
 		Inputs:  map[string][]byte{tap.DirFile: []byte(s.build.Dir)},
-		Outputs: map[string]int64{wire.LogFile: wire.MaxLogBytes, tap.CutFile: 1}}.Run(ctx)
+		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1}}.Run(ctx)
 	p.output = output.Bytes
 	return p, err
 }
@@ -89,8 +95,8 @@ func (a *allowance) isSpent() bool {
 
 // outcome is that of one test function.
 type outcome struct {
-	// logs has the calls of each of its processes.
-	logs [][]wire.Call
+	// logs has the log of each of its processes.
+	logs [][]byte
 	// problem ends a sentence about the test, or is "".
 	problem string
 }
@@ -120,9 +126,31 @@ func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) er
 		if o.problem != "" {
 			r.problem("%s %s", names[i], o.problem)
 		}
-		r.add(names[i], o.logs...)
+		if s.FSM != nil {
+			r.addEntries(o.logs)
+		} else {
+			r.add(names[i], o.calls()...)
+		}
 	}
 	return nil
+}
+
+func (o *outcome) calls() (logs [][]wire.Call) {
+	for _, log := range o.logs {
+		logs = append(logs, wire.ParseLog(log))
+	}
+	return logs
+}
+
+// addEntries adds the logs of one test of a raft.FSM.
+func (r *recorder) addEntries(logs [][]byte) {
+	before := len(r.entries.logs)
+	for _, log := range logs {
+		r.entries.add(log)
+	}
+	if len(r.entries.logs) > before {
+		r.Tests++
+	}
 }
 
 // runTest runs one test function. That may be a whole suite, so if a subtest ends the process, it runs the others again.
@@ -135,7 +163,7 @@ func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o 
 			return o, err
 		}
 		a.read.Add(int64(len(p.Files[wire.LogFile])))
-		o.logs = append(o.logs, wire.ParseLog(p.Files[wire.LogFile]))
+		o.logs = append(o.logs, p.Files[wire.LogFile])
 
 		isCut := len(p.Files[tap.CutFile]) > 0
 		o.problem = cmp.Or(o.problem, p.Failure())
