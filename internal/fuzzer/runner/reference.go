@@ -53,8 +53,9 @@ func (r *Result) unresolvedClause() string {
 // make these fail too.
 func (r *Runner) noteSuccess(s *sequence.Step, m *Method, reply []byte) {
 	call := value.Call{Label: r.current, Center: m.Center, Arg: s.Arg, Reply: reply, Decoded: r.encodedValues(reply)}
+	call.Index = r.indexMessage(m)
 	r.Calls = r.Calls.Then(call)
-	r.Values = r.Values.WithMessage(s.Arg).WithMessage(reply).WithMessage(call.Decoded)
+	r.Values = r.Values.WithMessage(s.Arg).WithMessage(reply).WithMessage(call.Decoded).WithMessage(call.Index)
 }
 
 // referencesText says where the values of a call came from, since a reader cannot tell random IDs apart at a glance.

@@ -44,6 +44,8 @@ type Position struct {
 	Values  *value.List
 	Calls   *value.Call
 	Labels  int // the highest step label assigned so far
+	// indexes is nil, or has one for each of Target.Apps.
+	indexes []LogIndex
 }
 
 // State is a saved state of a runner.

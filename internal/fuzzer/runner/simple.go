@@ -47,6 +47,7 @@ func (r *Runner) call(s *sequence.Step) error {
 	})
 	if err == nil {
 		s.Inert = len(result.Executions) == 0 || !result.Executions[0].Outcome.Status.Committed()
+		r.followIndex(s, m)
 		if r.answeredUpdate(m, arg, &result.Result) && m.goPackage {
 			r.noteSuccess(s, m, result.Result.Reply)
 		}

@@ -30,7 +30,9 @@ type method struct {
 	Method
 	// args, results and decoded hold the outermost places.
 	args, results, decoded *place
-	requiredIDs            []*place
+	// index holds the place of value.Call.Index, once a call has had one.
+	index       *place
+	requiredIDs []*place
 
 	// bit stands for the method in a set. Beyond 64 methods, several share one.
 	bit uint64

@@ -129,6 +129,7 @@ func (g *Generator) factsOf(c *value.Call) []fact {
 		facts = g.appendFacts(facts, m.args, c.Arg)
 		facts = g.appendFacts(facts, m.results, c.Reply)
 		facts = g.appendDecoded(facts, m, c.Decoded)
+		facts = g.appendIndex(facts, m, c.Index)
 	}
 	c.Memo = facts
 	return facts
@@ -195,6 +196,18 @@ func (g *Generator) appendDecoded(facts []fact, m *method, decoded []byte) []fac
 		facts = append(facts, newFact(p, f.Kind, f.Encoded))
 	}
 	return facts
+}
+
+// appendIndex appends the index of a log entry, as if m had returned it as an ID.
+func (g *Generator) appendIndex(facts []fact, m *method, index []byte) []fact {
+	if index == nil {
+		return facts
+	}
+	if m.index == nil {
+		m.index = &place{method: m, hint: new(hints.Hint), owner: words(m.Name), isResult: true}
+		m.index.add(0, g.newPlace(m.index, &candid.Type{Kind: candid.Nat64}, "index")).looksLikeID = true
+	}
+	return g.appendFacts(facts, m.index, index)
 }
 
 func newFact(p *place, kind candid.Kind, encoded []byte) fact {

@@ -10,7 +10,9 @@ type Call struct {
 	// Arg and Reply are nil if they are longer than MaxMessageBytes. Decoded has the values that Reply holds in JSON
 	// (see Cache.InJSON), or is nil.
 	Arg, Reply, Decoded []byte
-	Older               *Call
+	// Index is a message with the index that a raft.FSM got with the call, or nil.
+	Index []byte
+	Older *Call
 	// Memo is what the generator of arguments has derived from the call, or nil.
 	Memo any
 }
