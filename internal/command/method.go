@@ -113,6 +113,15 @@ func (m *Method) Recognize(message []byte) (_ *Form, typed []byte) {
 	return m.decode(message, anyEncoding)
 }
 
+// Nearest is like Recognize, and also accepts JSON and protobuf from another encoder. What it cannot read is zero, so
+// the result serves only to vary a message.
+func (m *Method) Nearest(message []byte) (_ *Form, typed []byte) {
+	if f, typed := m.Recognize(message); f != nil && !f.Other {
+		return f, typed
+	}
+	return m.decode(message, nearest)
+}
+
 func (m *Method) decode(message []byte, how match) (_ *Form, typed []byte) {
 	if m == nil {
 		return nil, nil
@@ -131,7 +140,7 @@ func (m *Method) decode(message []byte, how match) (_ *Form, typed []byte) {
 		// The form for unknown kinds has few fields, so it would hide most of another encoder's command.
 		typed := f.free.encode([]any{value})
 		encoded := f.Encode(typed)
-		isSimilar := how == anyEncoding && encoded != nil && !f.Other
+		isSimilar := how != ownEncoding && encoded != nil && !f.Other
 		if isSimilar || bytes.Equal(encoded, message) {
 			return f, typed
 		}

@@ -161,6 +161,7 @@ type match uint8
 const (
 	ownEncoding match = iota // only the bytes that toWire returns
 	anyEncoding              // also the MessagePack of other encoders
+	nearest                  // also their JSON and protobuf, of which the decoders may miss any part
 )
 
 // fromWire is the inverse of toWire. It reports whether v is a value of s.
@@ -204,7 +205,7 @@ func (s *Shape) fromWire(v any, m match) (_ any, ok bool) {
 
 // decode returns the free value in the bytes of an Encoded shape. It may change data.
 func (s *Shape) decode(data []byte, m match) (_ any, ok bool) {
-	exact := m == ownEncoding || s.Format != MessagePack
+	exact := m == ownEncoding || m == anyEncoding && s.Format != MessagePack
 	if !exact {
 		for i := range min(len(s.Flags), len(data)) {
 			data[i] &^= s.Flags[i]

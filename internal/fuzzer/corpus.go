@@ -25,6 +25,8 @@ type corpusFile struct {
 	saved *sequence.Sequence
 	// generated is set if a search has saved it for its coverage, and it was not edited or renamed.
 	generated bool
+	// recorded is set for the log of a raft.FSM.
+	recorded bool
 
 	// unrunnable says why it cannot be judged, or is "". unreached is set if a check had no time left for it.
 	unrunnable string
@@ -65,15 +67,16 @@ func (s *search) readCorpus() error {
 			return err
 		}
 		generated := filepath.Base(path) == generatedName(text)
-		s.files = append(s.files, &corpusFile{path: path, saved: saved, generated: generated})
+		recorded := isRecorded(s.target, saved, path)
+		s.files = append(s.files, &corpusFile{path: path, saved: saved, generated: generated, recorded: recorded})
 	}
 	return nil
 }
 
-// seeds returns the sequences that every worker runs first: the corpus folder's files.
+// seeds returns the sequences that every worker runs first: the corpus folder's files, apart from the mixer's.
 func (s *search) seeds() (seeds [][]sequence.Step) {
 	for _, f := range s.files {
-		if f.saved != nil {
+		if f.saved != nil && !f.recorded {
 			seeds = append(seeds, f.saved.Steps)
 		}
 	}
@@ -102,7 +105,7 @@ func (s *search) saveCorpus() error {
 			}
 			text := t.Format(&sequence.Sequence{Steps: sequence.Renumbered(e.trace.Steps())}, nil)
 			path := filepath.Join(s.options.Corpus, generatedName(text))
-			if err := fsutil.WriteFile(path, text, 0o666); err != nil {
+			if err := fsutil.WriteFile(path, text, s.corpusMode()); err != nil {
 				return err
 			}
 		}
@@ -114,7 +117,7 @@ func (s *search) saveCorpus() error {
 // reached. Of those, short ones come first.
 func (s *search) samples() runner.Samples {
 	samples := runner.Samples{Given: [][]sequence.Step{s.workers[0].base.Trace.Steps()}}
-	for _, f := range s.files {
+	for _, f := range slices.Concat(s.files, s.testLogs()) {
 		if f.saved != nil && !f.generated {
 			samples.Given = append(samples.Given, f.saved.Steps)
 		}

@@ -28,7 +28,8 @@ const (
 	// all snapshots grows at least with the square of the length, and such a file may have thousands of steps.
 	generatedFileWork = 10_000_000_000
 	longFile          = 64
-	// A search with Options.Steps may have no time limit. These limit a worker's check for all generated files.
+	// A search with Options.Steps may have no time limit. These limit a worker's check for all generated files, and
+	// for all recorded ones.
 	leastCorpusWork   = 30_000_000_000
 	corpusWorkPerStep = 2_000_000
 )
@@ -36,13 +37,19 @@ const (
 // corpusCheck judges one file. It returns its first violation, or nil.
 type corpusCheck func(*worker, context.Context, *corpusFile) (*runner.Counterexample, error)
 
-// judgeCorpus judges the files of the corpus folder, and takes its time off Options.Duration.
+// judgeCorpus judges the files of the corpus folder and the logs of unit tests, and takes its time off Options.Duration.
 func (s *search) judgeCorpus(ctx context.Context) error {
-	files := slices.DeleteFunc(slices.Clone(s.files), func(f *corpusFile) bool { return f.saved == nil })
-	if len(files) == 0 || s.options.CorpusJudged {
+	isSkipped := func(f *corpusFile) bool { return f.saved == nil || s.options.CorpusJudged }
+	files, logs := slices.DeleteFunc(slices.Clone(s.files), isSkipped), s.testLogs()
+	switch {
+	case len(files) > 0:
+		s.phase("replaying " + display.Count(uint64(len(files)), "file") + " of the corpus")
+	case len(logs) > 0:
+		s.phase("replaying " + display.Count(uint64(len(logs)), "log") + " of the unit tests")
+	default:
 		return nil
 	}
-	s.phase("replaying " + display.Count(uint64(len(files)), "file") + " of the corpus")
+	files = append(files, logs...)
 
 	s.began = time.Now()
 	if d := s.options.Duration; d > 0 {
@@ -57,8 +64,8 @@ func (s *search) judgeCorpus(ctx context.Context) error {
 	checks := []corpusCheck{(*worker).replayFile, onTwins(sequence.ProblemNondeterminism),
 		onTwins(sequence.ProblemSnapshots)}
 
-	for _, generated := range []bool{false, true} {
-		part := slices.DeleteFunc(slices.Clone(files), func(f *corpusFile) bool { return f.generated != generated })
+	for rank := range fileRanks {
+		part := slices.DeleteFunc(slices.Clone(files), func(f *corpusFile) bool { return f.rank() != rank })
 		for _, check := range checks {
 			group, ctx := errgroup.WithContext(ctx)
 			for _, w := range s.workers {
@@ -73,13 +80,31 @@ func (s *search) judgeCorpus(ctx context.Context) error {
 	return nil
 }
 
+// The kinds of files, in the order in which they are judged.
+const (
+	ownRank = iota
+	recordedRank
+	generatedRank
+	fileRanks
+)
+
+func (f *corpusFile) rank() int {
+	switch {
+	case f.generated:
+		return generatedRank
+	case f.recorded:
+		return recordedRank
+	}
+	return ownRank
+}
+
 // workLimit returns the most work that a check of twins may spend on a file, after it has spent some on others.
 func (f *corpusFile) workLimit(steps, spent uint64) uint64 {
 	limit := uint64(math.MaxUint64)
 	if f.generated && f.size() > longFile {
 		limit = generatedFileWork
 	}
-	if f.generated && steps > 0 {
+	if f.rank() != ownRank && steps > 0 {
 		total := max(leastCorpusWork, min(steps, math.MaxUint32)*corpusWorkPerStep)
 		limit = min(limit, total-min(total, spent))
 	}
@@ -191,6 +216,8 @@ func (t *twins) replayFile(ctx context.Context, p *twin.Program, f *corpusFile,
 		return ended
 	}
 
+	c.Recorded = f.recorded
+	defer func() { c.Recorded = false }()
 	failure, gap, err := c.Judge(t.w.sequenceOf(f).Steps, problem)
 	t.corpusWork += c.Work() - before
 	if gap != "" {

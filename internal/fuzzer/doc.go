@@ -30,13 +30,15 @@
 // The workers pause for the turns of the native phase, which learns from a Go package's unit tests (native.go). Its
 // judges are further workers, which run only what package proposal gives them (native_judge.go).
 //
+// A raft.FSM has recorded logs instead (recorded.go), which the strategy mixer combines (mix.go).
+//
 // A strategy is added or removed by one line in newStrategies, and a heuristic by one in newHeuristics.
 // BenchmarkWithout measures each.
 //
 // # Invariants
 //
-//   - A worker's steps depend only on the Target, the Options and its number. Workers share nothing while they search.
-//     That does not hold for judges, so no other worker learns from them.
+//   - A worker's steps depend only on the Target, the Options, the recorded logs and its number. Workers share nothing
+//     while they search. That does not hold for judges, so no other worker learns from them.
 //   - Only walks leave out checks of the invariants: after steps that they replay or measure (see checks).
 //   - A burst reports no failure and adds nothing to the corpus. Only its replay with worker.step does.
 //

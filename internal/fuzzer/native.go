@@ -38,7 +38,7 @@ const (
 func (s *search) newNativePhase() *nativePhase {
 	n := &nativePhase{search: s}
 	for _, a := range s.target.Apps {
-		if proposal.MayHaveTests(a.Canister, s.options.Packages[a.Name]) {
+		if a.FSM == nil && proposal.MayHaveTests(a.Canister, s.options.Packages[a.Name]) {
 			n.apps = append(n.apps, a)
 		}
 	}

@@ -41,6 +41,8 @@ type search struct {
 	files    []*corpusFile
 	native   *nativePhase
 	began    time.Time
+	// recordings has one for each raft.FSM whose entries the search chooses.
+	recordings []*recording
 	// pause is locked during a turn of the native phase.
 	pause sync.RWMutex
 	// limit is the number of steps at which every worker ends.
@@ -71,6 +73,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	if err := s.readCorpus(); err != nil {
 		return nil, fmt.Errorf("corpus: %w", err)
 	}
+	s.openRecordings(ctx)
 
 	s.phase("compiling")
 	if s.engine, err = t.NewEngineAt(o.level(), o.guided()); err != nil {
@@ -88,6 +91,9 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 		return nil, err
 	}
 	s.countFiles(result)
+	for _, r := range s.recordings {
+		r.addTo(result)
+	}
 
 	s.phase("searching")
 	if err := s.runWorkers(ctx, s.seeds()); err != nil {

@@ -11,8 +11,8 @@ import (
 // Before a worker searches, it runs the workload, and the seeds from the corpus folder. All its other sequences begin
 // with the workload's steps, so a saved one needs no workload to replay.
 
-// runSeeds runs the opening, the workload and the seeds. They come first so that their coverage does not count as new
-// when a strategy reaches it again.
+// runSeeds runs the opening, the workload, the recorded logs and the seeds. They come first so that their coverage
+// does not count as new when a strategy reaches it again.
 func (w *worker) runSeeds(seeds [][]sequence.Step) error {
 	w.seeding = true
 	defer func() { w.seeding = false }()
@@ -25,6 +25,9 @@ func (w *worker) runSeeds(seeds [][]sequence.Step) error {
 	}
 	w.unprepared = false
 
+	if err == nil && !w.isJudge() {
+		err = w.mixer.seed(w)
+	}
 	for i := 0; i < len(seeds) && err == nil && !w.done(); i++ {
 		err = w.runSequence(seedWork, func() error { return w.replaySeed(seeds[i]) })
 	}

@@ -50,6 +50,7 @@ func newStrategies(w *worker) []*scheduled {
 		{strategy: longRun{}, share: 7, stalled: 24, work: long},
 		{strategy: w.walker, share: 100, stalled: 100, work: short},
 		{strategy: newTypedCalls(w), share: 50, stalled: 35, work: short},
+		{strategy: &w.mixer, share: 150, stalled: 100, work: short},
 	}
 }
 

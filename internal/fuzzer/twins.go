@@ -100,6 +100,9 @@ func (t *twins) snapshots() func(*twin.Checker, *sequence.Trace) ([]twin.Finding
 			if !t.w.Config.Off.Has(sequence.FaultTime) && g.WithProbability(5) {
 				return g.wait()
 			}
+			if m := &t.w.mixer; len(m.groups) > 0 && g.WithProbability(40) {
+				return m.draw(g)
+			}
 			if s, ok := t.typedCall(c.Runner()); ok {
 				return s
 			}

@@ -38,6 +38,7 @@ type worker struct {
 	strategies []*scheduled
 	// walker is one of the strategies. Its milestones hold saved states, as the corpus does.
 	walker *walker
+	mixer  mixer
 	bursts *bursts
 	twins  *twins
 

@@ -4,6 +4,8 @@
 //	          └─▶ Job.Search, for each job ─▶ finds, which have failed natively
 //	                                      └─▶ Job.Next: the tests, and remixed sequences that reach new code
 //
+// A raft.FSM has no native search. RecordEntries returns its logs, which the search mixes itself.
+//
 // # Invariants
 //
 //   - It judges nothing. A find counts only once it has failed in the module.

@@ -42,13 +42,20 @@ func MayHaveTests(k *runner.Canister, dir string) bool {
 func HasTests(ctx context.Context, k *runner.Canister, dir string) bool {
 	has := MayHaveTests(k, dir)
 	if has && len(gopackage.TestFiles(dir)) == 0 {
-		_ = gopackage.Open(ctx, dir, gopackage.Flags{}, func(_ context.Context, p *gopackage.Package) error {
+		_ = gopackage.Open(ctx, dir, flagsOf(k), func(_ context.Context, p *gopackage.Package) error {
 			has = record.HasTests(p)
 			return nil
 		}) // the Source would report an error
 	}
 	return has
 }
+
+// flagsOf returns the flags that select the program of k in its package.
+func flagsOf(k *runner.Canister) gopackage.Flags {
+	return gopackage.Flags{PreferFSM: gostate.FSMOf(k.Wasm) != nil}
+}
+
+var errInterrupted = errors.New("the search was interrupted")
 
 // Open records the tests of a, whose package is in dir, and builds its native search. It returns nil if there are no
 // tests. The caller must close any other result.
@@ -65,7 +72,7 @@ func Open(ctx context.Context, t *runner.Target, a *runner.App, dir string) *Sou
 		return nil
 	}
 	if ctx.Err() != nil {
-		s.off = errors.New("the search was interrupted")
+		s.off = errInterrupted
 	}
 	return s
 }
@@ -78,12 +85,7 @@ func (s *Source) prepare(ctx context.Context, p *gopackage.Package) (err error) 
 		return err
 	}
 
-	// The go command runs in another directory, and TMPDIR may be relative.
-	temporary, err := filepath.Abs(os.TempDir())
-	if err == nil {
-		s.scratch, err = os.MkdirTemp(temporary, "lockstep-native-")
-	}
-	if err != nil {
+	if s.scratch, err = newScratch(); err != nil {
 		return err
 	}
 
@@ -99,6 +101,15 @@ func (s *Source) prepare(ctx context.Context, p *gopackage.Package) (err error) 
 		s.binary, err = search.Build(ctx, p, s.scratch)
 	}
 	return err
+}
+
+func newScratch() (string, error) {
+	// The go command runs in another directory, and TMPDIR may be relative.
+	temporary, err := filepath.Abs(os.TempDir())
+	if err != nil {
+		return "", err
+	}
+	return os.MkdirTemp(temporary, "lockstep-native-")
 }
 
 func (s *Source) isCalled(method string) bool {

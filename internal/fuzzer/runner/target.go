@@ -75,6 +75,7 @@ type Method struct {
 	// Invalid is set for a method whose valid arguments are those of its kinds.
 	Invalid   bool
 	goPackage bool
+	recorded  bool // its Args are recorded entries
 	kinds     []*Method
 	form      *command.Form // of a kind
 	dispatch  *dispatch     // of the Apply of a raft.FSM under test, and of its kinds

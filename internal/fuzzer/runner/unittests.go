@@ -22,6 +22,8 @@ type UnitTests struct {
 	Uncalled    []string `json:"uncalled,omitempty"`
 	NativeSteps uint64   `json:"native_steps"`
 
+	// IsFSM is set for a raft.FSM, whose Calls are entries. It has no native search.
+	IsFSM bool `json:"-"`
 	// Succeeded is true for the methods that have succeeded in a test.
 	Succeeded map[string]bool `json:"-"`
 	// Problems are clauses about the recording, and Limits about the native search.
@@ -40,6 +42,10 @@ func (r *Result) UnitTestNotes() (notes []wording.Text) {
 	note := func(format string, args ...any) { notes = append(notes, wording.Format(format, args...).Escaped()) }
 
 	for _, u := range r.UnitTests {
+		if u.Off != "" && u.IsFSM {
+			note("%s: its unit tests were not used: %s. %s", u.Canister, clauses([]string{u.Off}), recordAdvice)
+			continue
+		}
 		if u.Off != "" {
 			note("%s: its unit tests were not used, and there was no native search: %s.", u.Canister,
 				clauses([]string{u.Off}))
@@ -75,8 +81,16 @@ func (r *Result) UnitTestNotes() (notes []wording.Text) {
 	return notes
 }
 
+const recordAdvice = "To record entries outside the sandbox, add --corpus DIR -- go test ./... to cluster fuzz."
+
 func (u *UnitTests) learned() wording.Text {
-	if u.Calls == 0 {
+	switch {
+	case u.IsFSM && u.Calls == 0:
+		return wording.Words("learned no entries from its unit tests. " + recordAdvice)
+	case u.IsFSM:
+		return wording.Format("learned %s from %s.", display.Count(uint64(u.Calls), "entry"),
+			display.Count(uint64(u.Tests), "unit test"))
+	case u.Calls == 0:
 		return wording.Words("learned no calls from its unit tests.")
 	}
 

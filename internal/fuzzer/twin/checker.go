@@ -20,6 +20,8 @@ type Checker struct {
 	Ended func() bool
 	// Deep makes the next checks run much more of a long sequence.
 	Deep bool
+	// Recorded makes Judge try only some of the snapshots (see recorded.go).
+	Recorded bool
 
 	engine   *canister.Engine
 	original *machine

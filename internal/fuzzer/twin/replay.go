@@ -124,6 +124,9 @@ func (c *Checker) firstViolation(steps []sequence.Step, problem sequence.Problem
 	}
 
 	found, err := c.collect(func(runner.Key) bool { return true }, func() error {
+		if problem == sequence.ProblemSnapshots && c.Recorded {
+			return c.checkSomeSnapshots(r)
+		}
 		if problem == sequence.ProblemSnapshots {
 			return c.checkAllSnapshots(r, c.violated)
 		}

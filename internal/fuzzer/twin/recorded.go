@@ -1,0 +1,37 @@
+package twin
+
+import "slices"
+
+const (
+	// A recorded log is saved after each of its calls, or at recordedSaves evenly spaced places.
+	recordedSaves = 64
+	// recordedCalls is the number of calls that follow a Restore.
+	recordedCalls = 4
+)
+
+// checkSomeSnapshots is like checkAllSnapshots, for a recorded log. There may be hundreds of those, with hundreds of
+// entries, so its work grows only with the length. It ends at a violation.
+func (c *Checker) checkSomeSnapshots(r *run) error {
+	n := len(r.calls)
+	for save := n; save >= 0; save -= 1 + n/(recordedSaves+1) {
+		part := r.prefix(min(save+recordedCalls, n))
+
+		// The state just before a deletion shows a Restore that only adds.
+		lags := slices.Compact([]int{0, max(save-1, 0)})
+		for i := 0; i < len(c.manners()); i++ { // the first Restore may add to them
+			t := c.manners()[i]
+			t.save = save
+			if err := c.try(part, t, lags); err != nil || c.violated() || c.ended() {
+				return err
+			}
+			lags = lags[:1]
+		}
+
+		for overlap := 1; c.isFSM && overlap <= min(save-1, maxOverlap); overlap++ {
+			if err := c.tryOverlap(part, save, overlap); err != nil || c.violated() || c.ended() {
+				return err
+			}
+		}
+	}
+	return nil
+}
