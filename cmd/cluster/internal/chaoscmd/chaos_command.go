@@ -29,7 +29,7 @@ type commandOptions struct {
 	template *real.Command
 }
 
-// commandArguments validates the positional arguments of `cluster chaos`: it accepts none but a command after "--".
+// commandArguments validates the positional arguments of chaos and fuzz: it accepts none but a command after "--".
 func commandArguments(c *cobra.Command, args []string) error {
 	switch dash := c.ArgsLenAtDash(); {
 	case dash < 0:

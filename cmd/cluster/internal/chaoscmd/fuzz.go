@@ -52,7 +52,7 @@ const maxFuzzJobs = 256
 func NewFuzzCommand() *cobra.Command {
 	o := &fuzzOptions{}
 	c := &cobra.Command{
-		Use:     "fuzz --module [NAME=]PATH...",
+		Use:     "fuzz --module [NAME=]PATH... [-- COMMAND]",
 		GroupID: cli.GroupTest,
 		Short:   "Search for calls, delivery orders and faults that break an application",
 		Long: `Searches for a sequence of calls, delivery orders and faults that breaks an application, shrinks it,
@@ -63,7 +63,9 @@ The application states its rules as methods without arguments that return error 
   AtRest…      must hold when no call is outstanding and timers have run
 An upgrade that panics, traps or runs out of fuel is a violation too.
 
-The search learns valid calls from a Go package's unit tests, which it runs in a sandbox.
+The search learns valid calls from a Go package's unit tests, which it runs in a sandbox. For a
+raft.FSM, a COMMAND such as go test ./... runs first, outside the sandbox. The entries that it
+applies are saved in --corpus for this and later searches, and may hold secrets.
 
 A package may instead have a raft.FSM (see docs/raft-fsm.md). Its determinism and its snapshots are
 judged without --fail-on, and it is upgraded only on request. The search is undecided unless at
@@ -80,9 +82,10 @@ check, no update succeeded, or the search was interrupted), 3 usage error or the
 run.`,
 		Example: `  cluster fuzz --module ./locks
   cluster fuzz --module ./locks --replay fuzz/
+  cluster fuzz --module ./fsm --corpus corpus -- go test ./...
   cluster fuzz --module locks=./new --upgrade-from locks=./old
   cluster fuzz --module bank.wasm --module shop.wasm --init 'shop=(principal "${bank}")'`,
-		Args: cli.Arguments(0, 0),
+		Args: commandArguments,
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
 	addFuzzApplicationFlags(c, &o.own)
@@ -181,6 +184,9 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 			return cfg, fmt.Errorf("--%s is for a search, not for --replay", flag)
 		}
 	}
+	if err := o.checkCommand(c.Flags().Args()); err != nil {
+		return cfg, err
+	}
 	cfg.SelfCalls = o.selfCalls
 	cfg.Options = fuzzer.Options{Seed: o.seed, Steps: o.steps, Duration: o.duration, Jobs: o.jobs,
 		KeepGoing: o.keepGoing, Corpus: o.corpus, BriefTwins: true, Packages: o.own.TestedPackages()}
@@ -242,9 +248,10 @@ func (o *fuzzOptions) run(c *cobra.Command) error {
 	})
 }
 
-// searchCommand returns the command that repeats a search.
+// searchCommand returns the command that repeats a search. It does not record again.
 func searchCommand(c *cobra.Command, r *runner.Result) string {
-	return fmt.Sprintf("%s --seed %d --jobs %d", givenCommand(c, "seed", "shard", "jobs"), r.Seed, r.Jobs)
+	flags := givenFlags(c, "seed", "shard", "jobs")
+	return fmt.Sprintf("%s%s --seed %d --jobs %d", c.CommandPath(), flags, r.Seed, r.Jobs)
 }
 
 // runIn loads the application, then searches or replays, and prints the result. scratch is a temporary directory for
@@ -258,7 +265,8 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 		cfg.Outcalls = answers.Alternatives
 	}
 	cli.SetStep(c, "reading the application")
-	if cfg.FailOn.Has(sequence.ProblemSnapshots) || slices.ContainsFunc(o.replays, sequence.FailsOnSnapshots) {
+	inFile := slices.ContainsFunc(o.replays, sequence.FailsOnSnapshots) || sequence.FailsOnSnapshots(o.corpus)
+	if records := c.Flags().NArg() > 0; records || inFile || cfg.FailOn.Has(sequence.ProblemSnapshots) {
 		o.own.SelectFSM(c.Context())
 	}
 	app := cli.NewApp(c, o.own)
@@ -291,6 +299,9 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	}
 	out := newFuzzOutput(c, o, &cfg)
 	if err := out.begin(); err != nil {
+		return err
+	}
+	if err := o.recordCommand(c, target); err != nil {
 		return err
 	}
 	if os.Getenv("GOGC") == "" {
