@@ -16,8 +16,6 @@ type mixer struct {
 	groupOf map[uint64]*entryGroup
 	// plural has the groups with more than one entry.
 	plural []*entryGroup
-	// onlySource is set if a machine gets no generated commands.
-	onlySource bool
 }
 
 // entryGroup holds the entries that took one path through the user's code. That stands in for their kind, which may be
@@ -97,9 +95,7 @@ func (m *mixer) addEntry(w *worker, p logPlace) {
 	}
 
 	release := w.App(s.Canister).Last
-	apply := release.ByName[s.Method]
-	m.onlySource = m.onlySource || len(apply.Args) > 0
-	if kind, typed := release.SimilarCommand(apply, s.Arg); kind != nil {
+	if kind, typed := release.SimilarCommand(release.ByName[s.Method], s.Arg); kind != nil {
 		w.generator.Learn(typed)
 	}
 }
@@ -108,15 +104,26 @@ func hasCall(steps []sequence.Step, s *sequence.Step) bool {
 	return slices.ContainsFunc(steps, func(other sequence.Step) bool { return other.SameCall(s) })
 }
 
-// weight implements strategy.
-func (m *mixer) weight(*worker) uint64 {
-	switch {
-	case len(m.groups) == 0:
+// weight implements strategy. It is high unless most kinds of generated commands succeed. Their format may be unknown,
+// or known only in part, as with extensions of protobuf.
+func (m *mixer) weight(w *worker) uint64 {
+	if len(m.groups) == 0 {
 		return 0
-	case m.onlySource:
-		return 6
 	}
-	return 1
+
+	var kinds, succeeded int
+	for _, r := range w.search.recordings {
+		for _, kind := range r.app.Last.Methods {
+			if kind.IsCommand() && !kind.IsInvalid() {
+				kinds++
+				succeeded += int(min(w.Stats.Centers[kind.Center].Succeeded, 1))
+			}
+		}
+	}
+	if 2*succeeded > kinds {
+		return 2
+	}
+	return 12
 }
 
 // explore implements strategy.

@@ -24,11 +24,12 @@ func (a *App) UseRecorded(args [][]byte) {
 }
 
 // SimilarCommand returns the kind of command in an argument of m, and a typed argument that can be varied. It returns
-// nil if the format is unknown.
+// nil if the format is unknown, or the kind has no known value.
 func (r *Release) SimilarCommand(m *Method, arg []byte) (kind *Method, typed []byte) {
 	form, typed := r.Commands[m.Name].Nearest(arg)
-	if i := slices.IndexFunc(m.kinds, func(kind *Method) bool { return kind.form == form }); i >= 0 {
-		return m.kinds[i], typed
+	i := slices.IndexFunc(m.kinds, func(kind *Method) bool { return kind.form == form })
+	if i < 0 || len(typed) == len(m.kinds[i].Header) {
+		return nil, nil
 	}
-	return nil, nil
+	return m.kinds[i], typed
 }
