@@ -216,8 +216,10 @@ func (t *twins) replayFile(ctx context.Context, p *twin.Program, f *corpusFile,
 		return ended
 	}
 
-	c.Recorded = f.recorded
-	defer func() { c.Recorded = false }()
+	if f.recorded {
+		c.RecordedLogs = t.w.search.countLogs()
+		defer func() { c.RecordedLogs = 0 }()
+	}
 	failure, gap, err := c.Judge(t.w.sequenceOf(f).Steps, problem)
 	t.corpusWork += c.Work() - before
 	if gap != "" {

@@ -118,6 +118,17 @@ func (s *search) testLogs() (logs []*corpusFile) {
 	return logs
 }
 
+// countLogs returns the number of all recorded logs.
+func (s *search) countLogs() int {
+	n := len(s.testLogs())
+	for _, f := range s.files {
+		if f.recorded {
+			n++
+		}
+	}
+	return n
+}
+
 // corpusMode returns the mode of the files that the search adds to the corpus folder.
 func (s *search) corpusMode() fs.FileMode {
 	if slices.ContainsFunc(s.recordings, func(r *recording) bool { return r.logs != nil }) {

@@ -20,8 +20,8 @@ type Checker struct {
 	Ended func() bool
 	// Deep makes the next checks run much more of a long sequence.
 	Deep bool
-	// Recorded makes Judge try only some of the snapshots (see recorded.go).
-	Recorded bool
+	// RecordedLogs, unless it is 0, makes Judge take a sequence for one of that many logs (see recorded.go).
+	RecordedLogs int
 
 	engine   *canister.Engine
 	original *machine

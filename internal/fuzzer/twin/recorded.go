@@ -3,8 +3,9 @@ package twin
 import "slices"
 
 const (
-	// A recorded log is saved after each of its calls, or at recordedSaves evenly spaced places.
-	recordedSaves = 64
+	// The logs of a recording share recordingSaves snapshots, so that the last gets some too. Each has one at its end,
+	// and at most logSaves, evenly spaced.
+	recordingSaves, logSaves = 400, 64
 	// recordedCalls is the number of calls that follow a Restore.
 	recordedCalls = 4
 )
@@ -13,7 +14,8 @@ const (
 // entries, so its work grows only with the length. It ends at a violation.
 func (c *Checker) checkSomeSnapshots(r *run) error {
 	n := len(r.calls)
-	for save := n; save >= 0; save -= 1 + n/(recordedSaves+1) {
+	saves := min(max(recordingSaves/c.RecordedLogs, 1), logSaves)
+	for save := n; save >= 0; save -= 1 + n/saves {
 		part := r.prefix(min(save+recordedCalls, n))
 
 		// The state just before a deletion shows a Restore that only adds.
@@ -27,7 +29,7 @@ func (c *Checker) checkSomeSnapshots(r *run) error {
 			lags = lags[:1]
 		}
 
-		for overlap := 1; c.isFSM && overlap <= min(save-1, maxOverlap); overlap++ {
+		for _, overlap := range slices.Compact([]int{1, min(save-1, maxOverlap)}) {
 			if err := c.tryOverlap(part, save, overlap); err != nil || c.violated() || c.ended() {
 				return err
 			}

@@ -124,7 +124,7 @@ func (c *Checker) firstViolation(steps []sequence.Step, problem sequence.Problem
 	}
 
 	found, err := c.collect(func(runner.Key) bool { return true }, func() error {
-		if problem == sequence.ProblemSnapshots && c.Recorded {
+		if problem == sequence.ProblemSnapshots && c.isFSM && c.RecordedLogs > 0 {
 			return c.checkSomeSnapshots(r)
 		}
 		if problem == sequence.ProblemSnapshots {
