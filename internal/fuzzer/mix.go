@@ -54,6 +54,9 @@ func (m *mixer) seed(w *worker) error {
 }
 
 func (m *mixer) addLog(w *worker, r *recording, steps []sequence.Step) error {
+	w.search.runningLogs.Add(1)
+	defer w.search.runningLogs.Add(-1)
+
 	log := w.enabled(steps)
 	for i := range log {
 		log[i].Label = 0

@@ -111,13 +111,6 @@ func (n *nativePhase) takeTurn(ctx context.Context, length time.Duration) error 
 	return group.Wait()
 }
 
-// discount takes the time since a moment off that of the search.
-func (n *nativePhase) discount(since time.Time) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.began = n.began.Add(max(time.Since(since), 0))
-}
-
 // open records the tests, and starts the judges. Like compiling, that takes none of the search's time.
 func (n *nativePhase) open(ctx context.Context) error {
 	n.opened = true

@@ -43,6 +43,8 @@ type search struct {
 	began    time.Time
 	// recordings has one for each raft.FSM whose entries the search chooses.
 	recordings []*recording
+	// runningLogs counts the workers that are running a recorded log.
+	runningLogs atomic.Int32
 	// pause is locked during a turn of the native phase.
 	pause sync.RWMutex
 	// limit is the number of steps at which every worker ends.
@@ -229,10 +231,16 @@ func (s *search) supervise(ctx context.Context, ended <-chan struct{}) error {
 		if d > 0 && s.limit.Load() > 0 {
 			wait = min(wait, d-time.Since(s.began))
 		}
+		waitBegan := time.Now()
 		select {
 		case <-ended:
 			return s.native.finish(ctx)
 		case <-time.After(wait):
+		}
+
+		// A large recording would leave no time to mix it.
+		if s.runningLogs.Load() > 0 {
+			s.discount(waitBegan)
 		}
 
 		p := s.progress()
@@ -254,6 +262,13 @@ func (s *search) supervise(ctx context.Context, ended <-chan struct{}) error {
 			s.timeline, every = s.timeline[:maxTimeline/2], 2*every
 		}
 	}
+}
+
+// discount takes the time since a moment off that of the search.
+func (s *search) discount(since time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.began = s.began.Add(max(time.Since(since), 0))
 }
 
 // progress returns the current progress, and reports it to the listener.
