@@ -151,7 +151,7 @@ func (r *recording) addTo(result *runner.Result) {
 		note := fmt.Sprintf("%s: learned %s from %s in the corpus", r.app.Name,
 			display.Count(uint64(len(r.entries())), "distinct entry"), display.Count(uint64(len(r.logs)), "recorded log"))
 		if r.skippedTests {
-			note += ", in place of its unit tests"
+			note += ", in place of its unit tests. Record again after you add a test"
 		}
 		result.Notes = append(result.Notes, note+".")
 	}
