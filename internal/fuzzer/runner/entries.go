@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
@@ -156,9 +157,36 @@ var acceptedSeed = maphash.MakeSeed()
 // isMadeUp reports whether arg is an entry for a raft.FSM that is probably no command: it has no inferred form, is not
 // the user's, and has never succeeded. Many machines panic on such an entry by design, since it means a corrupt log.
 func (r *Runner) isMadeUp(m *Method, arg []byte) bool {
-	if m.dispatch == nil || !m.IsInvalid() && !r.App(m.Canister).Last.takesUnknownCommands(m) {
+	if !m.IsInvalid() && !r.App(m.Canister).Last.takesUnknownCommands(m) {
 		return false
 	}
 	same := func(given workload.Message) bool { return bytes.Equal(given.Arg, arg) }
 	return !r.accepted[maphash.Bytes(acceptedSeed, arg)] && !slices.ContainsFunc(r.Config.Messages, same)
+}
+
+// maxPanickingKinds limits Runner.panicking.
+const maxPanickingKinds = 2
+
+// excusesPanic reports whether a panic of the update m for arg gives no warning. If many kinds of command only ever
+// panic, their inferred forms lack something. A few examples show that, and more would crowd out real warnings.
+func (r *Runner) excusesPanic(m *Method, arg []byte) bool {
+	// A replay and a shrinker have no Warn, and look for one failure that may be this panic.
+	onlyWarns := r.Warn != nil && !r.Config.IsViolation(sequence.ProblemTrap)
+	if m == nil || m.dispatch == nil || !onlyWarns {
+		return false
+	}
+	if m.form == nil || m.form.Other {
+		return r.isMadeUp(m, arg)
+	}
+
+	hasPassed := func(kind *Method) bool { return r.Stats.Centers[kind.Center].Passed() > 0 }
+	r.panicking = slices.DeleteFunc(r.panicking, hasPassed)
+	if hasPassed(m) || slices.Contains(r.panicking, m) {
+		return false
+	}
+	if len(r.panicking) == maxPanickingKinds {
+		return true
+	}
+	r.panicking = append(r.panicking, m)
+	return false
 }

@@ -272,9 +272,7 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 		}
 	}
 
-	// A replay and a shrinker have no Warn, and look for one failure that may be this trap.
-	onlyWarns := r.Warn != nil && !r.Config.IsViolation(sequence.ProblemTrap)
-	if o.Status == canister.Trapped && from.madeUp && onlyWarns {
+	if o.Status == canister.Trapped && r.excusesPanic(from.update, from.message) {
 		r.Stats.Centers[from.center].excused++
 		return
 	}

@@ -137,7 +137,7 @@ func (a *App) addEntryNotes(r *Result, c *CanisterResult) {
 		r.fsmGaps = append(r.fsmGaps, wording.Format("the kinds of command of %s could not be counted", c.applyTitle()))
 	}
 	if apply.excused > 0 {
-		r.addNote(wording.Format("%s panicked in %s whose bytes were no known command. --fail-on traps shows one.",
+		r.addNote(wording.Format("%s panicked in %s whose entries were probably invalid. --fail-on traps shows one.",
 			c.applyTitle(), display.Count(apply.excused, "call")))
 	}
 }

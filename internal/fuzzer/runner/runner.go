@@ -29,8 +29,9 @@ type Flight struct {
 	paid   bool // that user's call had cycles attached
 	// goPackage is set for a user's call to a Go package, which makes no further calls.
 	goPackage bool
-	// madeUp is set for an entry that a raft.FSM may well panic on (see Runner.isMadeUp).
-	madeUp bool
+	// update is the method of a user's call, and message its argument. Both are nil for any other call.
+	update  *Method
+	message []byte
 	// arg is the call's argument, and user the user whose call led to it, if any. They are used only to describe the
 	// sequence.
 	arg  []byte
@@ -101,6 +102,8 @@ type Runner struct {
 	// entries follows the entries of a raft.FSM. accepted has the hashes of those that succeeded without having a form.
 	entries  *entryObserver
 	accepted map[uint64]bool
+	// panicking has the kinds of command that have never succeeded, and whose panics give warnings.
+	panicking []*Method
 
 	Watch    Watch
 	Stats    *Stats

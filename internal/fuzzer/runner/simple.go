@@ -35,7 +35,7 @@ func (r *Runner) call(s *sequence.Step) error {
 		r.narrator.notAccepted(s)
 		return err
 	}
-	from := Flight{center: m.Center, paid: s.Cycles > 0, goPackage: m.goPackage, madeUp: r.isMadeUp(m, arg)}
+	from := Flight{center: m.Center, paid: s.Cycles > 0, goPackage: m.goPackage, update: m, message: arg}
 	if r.narrator != nil {
 		from.user = r.UserName(s.Caller)
 	}
