@@ -19,8 +19,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 )
 
-// The Apply of a raft.FSM returns any value, and often nil whatever has happened. So the result of an entry is also read
-// from the blocks of source that it has run. kinds.go draws the verdict from these counts.
+// The Apply of a raft.FSM returns any value, and often nil whatever has happened. So the result of an entry is also
+// read from the blocks of source that it has run. kinds.go draws the verdict from these counts.
 
 // dispatch describes the Apply of a raft.FSM.
 type dispatch struct {

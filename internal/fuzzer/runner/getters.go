@@ -18,8 +18,8 @@ import (
 // getterTrials is the number of arguments that a getter must fail for.
 const getterTrials = 8
 
-// DropBrokenGetters keeps generated calls away from the getters that panic or block in the initial state, and lists them
-// in App.BrokenGetters. No runner of t may be in use.
+// DropBrokenGetters keeps generated calls away from the getters that panic or block in the initial state, and lists
+// them in App.BrokenGetters. No runner of t may be in use.
 func (t *Target) DropBrokenGetters(engine *canister.Engine) (err error) {
 	hasGetters := func(a *App) bool { return a.FSM != nil && len(a.FSM.Getters) > 0 }
 	if !slices.ContainsFunc(t.Apps, hasGetters) {

@@ -18,7 +18,8 @@ import (
 // namedKinds limits the kinds that one clause of a verdict names. The report has all.
 const namedKinds = 12
 
-// useBranches replaces the commands in n, the counts of m, by the branches of Apply if the forms do not stand for those.
+// useBranches replaces the commands in n, the counts of m, by the branches of Apply if the forms do not stand for
+// those.
 func (a *App) useBranches(m *Method, n *NamedCounts, total *Stats) {
 	d := m.dispatch
 	if d == nil || len(d.Branches) == 0 || !n.observed {

@@ -76,8 +76,8 @@ func (d *dispatchFinder) largest(code []ast.Stmt, depth int) (best []Branch) {
 	return best
 }
 
-// withVersions replaces each of two branches by a larger dispatch within it. Such a pair mostly chooses between versions
-// of a format, or between one command and a batch.
+// withVersions replaces each of two branches by a larger dispatch within it. Such a pair mostly chooses between
+// versions of a format, or between one command and a batch.
 func (d *dispatchFinder) withVersions(branches []Branch, depth int) (all []Branch) {
 	if len(branches) > 2 {
 		return branches

@@ -70,8 +70,8 @@ func (d *dispatchFinder) propagate(code ast.Node) {
 	}
 }
 
-// enter returns the user's functions to which call passes a part of the entry, unless they were visited before. It marks
-// their parameters.
+// enter returns the user's functions to which call passes a part of the entry, unless they were visited before. It
+// marks their parameters.
 func (d *dispatchFinder) enter(call *ast.CallExpr) (callees []*ast.FuncDecl) {
 	if !d.dependsOnEntry(call) {
 		return nil

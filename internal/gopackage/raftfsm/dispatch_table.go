@@ -157,8 +157,8 @@ func (s *Source) implementations(abstract *types.Func) (methods []*ast.FuncDecl)
 	return methods
 }
 
-// implementationBranches returns a branch for each type of command, if commands apply themselves. Such a method gets the
-// state as an argument.
+// implementationBranches returns a branch for each type of command, if commands apply themselves. Such a method gets
+// the state as an argument.
 func (s *Source) implementationBranches(abstract *types.Func) (branches []Branch) {
 	if abstract.Signature().Params().Len() == 0 {
 		return nil

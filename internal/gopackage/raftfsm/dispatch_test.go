@@ -86,7 +86,8 @@ func TestBranches(t *testing.T) {
 		{name: "switch on the state", body: "switch m.mode { case 1: m.put(); case 2: m.drop() }"},
 		{name: "validation", body: `if c.Key == "" { return ErrMissing }; if c.Key == "/" { return ErrMissing }`},
 		{name: "names", body: "Printf(name(c))",
-			declarations: `func name(c Command) string { switch c.Version { case 1: return "a"; case 2: return "b" }; return "" }`},
+			declarations: `func name(c Command) string {
+				switch c.Version { case 1: return "a"; case 2: return "b" }; return "" }`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s, apply, _ := parseApply(t, c.body, c.declarations)

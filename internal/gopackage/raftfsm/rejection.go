@@ -92,7 +92,8 @@ func (r *rejectionFinder) rejects(test *ast.IfStmt, worked bool) bool {
 	return returns && !worked && !slices.ContainsFunc(exit.Results, isResult)
 }
 
-// onlyFails reports whether code ends by returning a new or predefined error, perhaps in a struct, and does nothing else.
+// onlyFails reports whether code ends by returning a new or predefined error, perhaps in a struct, and does nothing
+// else.
 func (s *Source) onlyFails(code []ast.Stmt) bool {
 	if len(code) == 0 || !s.onlyReports(&ast.BlockStmt{List: code[:len(code)-1]}) {
 		return false

@@ -9,9 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
 
-// QuoteEntry lets a user write a JSON command for the Apply of a raft.FSM as it is, and not in base64. If method is that
-// Apply in d, and text is an object, alone or as the only argument, it returns the arguments that carry the object's
-// bytes. Otherwise it returns text. d may be nil.
+// QuoteEntry lets a user write a JSON command for the Apply of a raft.FSM as it is, and not in base64. If method is
+// that Apply in d, and text is an object, alone or as the only argument, it returns the arguments that carry the
+// object's bytes. Otherwise it returns text. d may be nil.
 func QuoteEntry(d *candid.Description, method, text string) string {
 	if d == nil || method != metadata.ApplyExport || d.Methods[metadata.SkipExport] == nil {
 		return text

@@ -98,5 +98,6 @@ func (p Printer) Constructor(arg []byte) string {
 	if p.service == nil || len(p.service.Init) == 0 {
 		return ""
 	}
-	return calltext.Call(name, arg, &candid.Description{Methods: map[string]*candid.Method{name: {Args: p.service.Init}}})
+	methods := map[string]*candid.Method{name: {Args: p.service.Init}}
+	return calltext.Call(name, arg, &candid.Description{Methods: methods})
 }
