@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/playback"
 )
 
@@ -137,6 +138,11 @@ func rehearseCall(r *runner.Runner, s sequence.Step) (playback.Step, error) {
 	err := r.Apply(s)
 	if err == nil && len(s.References) > 0 { // the argument has the IDs of this rehearsal now
 		call.Arg = r.Encoded([]sequence.Step{r.Trace.Step})[0].Arg
+	}
+
+	// On a cluster, sequences interleave, so none can choose its indexes. The call would only count as a success.
+	if err == nil && app.FSM != nil && s.Method == metadata.SkipExport {
+		return playback.Step{}, runner.ErrSkipped
 	}
 
 	// Many a raft.FSM panics on an invalid entry by design.
