@@ -29,7 +29,10 @@ const (
 // takesUnknownCommands reports whether m gets random bytes, because the type of its commands was not found.
 func (r *Release) takesUnknownCommands(m *Method) bool {
 	c := r.Commands[m.Name]
-	return c != nil && len(c.Forms) == 0 && len(m.Args) == 0
+	if c == nil { // the entries of a raft.FSM are commands, even if no decoder was seen
+		return m.dispatch != nil && m.form == nil && len(m.Args) == 0
+	}
+	return len(c.Forms) == 0 && len(m.Args) == 0
 }
 
 // Samples are sequences that a search has run, from the initial state.

@@ -160,6 +160,11 @@ func (r *Result) failingAdvice() wording.Text {
 		}
 	}
 
+	for _, c := range r.Canisters {
+		if apply := c.applyCounts(); method == "" && apply != nil && apply.byBranch {
+			return wording.Format(". %s", c.recordingAdvice())
+		}
+	}
 	if method == "" {
 		return wording.Words(". Search for longer, or name the calls with --call")
 	}
