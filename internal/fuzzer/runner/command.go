@@ -177,7 +177,7 @@ func (a *App) countsOf(m *Method, total *Stats) NamedCounts {
 	switch {
 	case n.decoded:
 		n.invalidPassed = 0
-	case a.Last.takesUnknownCommands(m), m.recorded && a.Last.Commands[m.Name] != nil:
+	case a.Last.takesUnknownCommands(m), m.recorded:
 		n.invalidPassed = n.Passed()
 	}
 

@@ -120,9 +120,10 @@ func (r *Result) tooFewKinds() wording.Text {
 // countsKinds reports whether Commands accounts for the successes. The user's own commands may have none of the forms.
 func (n *NamedCounts) countsKinds() bool { return n.byBranch || !n.decoded }
 
+// recordingAdvice does not end in the command, since a period may follow.
 func (c *CanisterResult) recordingAdvice() string {
-	return "Record valid entries from your tests: cluster fuzz --module " + cmp.Or(c.moduleFlags, "DIR") +
-		" --corpus corpus -- go test ./..."
+	return "Run `cluster fuzz --module " + cmp.Or(c.moduleFlags, "DIR") +
+		" --corpus corpus -- go test ./...` to record valid entries"
 }
 
 // addEntryNotes notes what the counts of c, which is a raft.FSM, leave out.
