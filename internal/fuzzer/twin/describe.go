@@ -32,7 +32,7 @@ func (c *Checker) subject(d *difference) string {
 	case d.warning != 0:
 		return c.Name
 	case d.at < 0:
-		return c.Name + ".New"
+		return c.Name + "." + c.constructorName()
 	}
 	return c.Name + "." + c.goName(d.run.calls[d.at].export)
 }

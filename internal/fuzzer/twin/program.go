@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -57,7 +58,7 @@ func programsOf(t *runner.Target) (programs []*Program) {
 		if twins := metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]); twins != nil {
 			programs = append(programs,
 				&Program{Twins: *twins, Name: a.Name, target: t, app: a, printer: goterms.NewPrinter(&a.Module),
-					isFSM: gostate.CustomSections(a.Wasm)[metadata.FSMSection] != nil})
+					isFSM: a.FSM != nil})
 		}
 	}
 	return programs
@@ -73,6 +74,14 @@ func (p *Program) missingPair() string {
 		return fmt.Sprintf("the state of %s has %s, which is another signature", p.Name, p.Mismatch)
 	}
 	return fmt.Sprintf("the state of %s lacks Snapshot or Restore", p.Name)
+}
+
+// constructorName returns the name of the function that creates the state.
+func (p *Program) constructorName() string {
+	if p.isFSM {
+		return cmp.Or(p.app.FSM.Constructor, "init")
+	}
+	return "New"
 }
 
 // goName returns the name that a method of the module has in the source.
