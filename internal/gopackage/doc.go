@@ -7,6 +7,8 @@
 //
 // A dependency that lacks something on wasip1 is built from a patched copy (patch.go).
 //
+// A raft.FSM becomes a program through the adapter of package raftfsm (fsm_load.go, fsm.go).
+//
 // Open offers the analyzed source to the packages below native, which compile it for the host (package.go).
 //
 // # Invariants
