@@ -26,19 +26,22 @@ func (a *App) useBranches(m *Method, n *NamedCounts, total *Stats) {
 		return
 	}
 
-	// Entries from recordings or from the user may succeed where no form does.
-	onlyOthers := func(center int) bool { return total.Centers[center].Succeeded > 0 && !total.Centers[center].inferred }
-	complete := len(n.Commands) >= len(d.Branches) && a.Last.Commands[m.Name].Unknown == ""
-	if complete && !slices.ContainsFunc(d.centers, onlyOthers) {
-		return
-	}
-
-	n.Commands = nil
-	n.byBranch = true
+	var branches NamedCounts
 	for i, b := range d.Branches {
 		kind := NamedCounts{Name: b.Name, Counts: total.Centers[d.centers[i]]}
 		a.describeErrors(m, &kind)
-		n.Commands = append(n.Commands, kind)
+		branches.Commands = append(branches.Commands, kind)
+	}
+
+	// Entries from recordings or from the user may succeed where no form does. And a form seems to succeed if Apply
+	// returns nil before its dispatch, as for an unknown session.
+	onlyOthers := func(branch NamedCounts) bool { return branch.Succeeded > 0 && !branch.inferred }
+	missedForms, _ := n.missedKinds()
+	missedBranches, _ := branches.missedKinds()
+	complete := len(n.Commands) >= len(d.Branches) && a.Last.Commands[m.Name].Unknown == ""
+	if !complete || missedBranches > missedForms || slices.ContainsFunc(branches.Commands, onlyOthers) {
+		n.Commands = branches.Commands
+		n.byBranch = true
 	}
 }
 
