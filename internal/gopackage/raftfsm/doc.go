@@ -8,7 +8,7 @@
 //
 //   - A machine is recognized by the shape of its methods, since some programs have their own copy of raft.
 //   - The adapter holds no data. The program's state is the user's value, and the log's index belongs to package guest.
-//   - Reach may miss code that only a library calls. So it selects warnings, getters and refusals, and never a pass.
+//   - Reach may miss code that only a library calls. So it never excuses a difference between replicas.
 //
 // The package runs no commands, and starts no goroutines.
 package raftfsm

@@ -165,12 +165,13 @@ func TestGetters(t *testing.T) {
 func TestPersistLocks(t *testing.T) {
 	const machine = `type T struct{ mu sync.Mutex; save func() }; type view struct{ t *T }; func (view) Release() {}
 		func (t *T) Snapshot() (raft.Snapshot, error) { t.mu.Lock(); return view{t}, nil }
+		func (t *T) MarshalJSON() { t.mu.Lock() }
 		func (v view) Persist(sink raft.Sink) error { `
 	for rest, want := range map[string]bool{
-		"sink.ID(); return nil }":                                 false,
-		"v.t.mu.Lock(); return nil }":                             true,
-		"v.t.save(); return nil }":                                true,
-		"return nil }; func (t *T) MarshalJSON() { t.mu.Lock() }": true,
+		"sink.ID(); return nil }":     false,
+		"v.t.mu.Lock(); return nil }": true,
+		"v.t.save(); return nil }":    true,
+		"println(v.t); return nil }":  true,
 	} {
 		if m, _ := findIn(t, machine+rest); m.PersistLocks() != want {
 			t.Errorf("%s: want %t", rest, want)

@@ -1,14 +1,15 @@
 package raftfsm
 
 import (
+	"go/ast"
 	"go/types"
 	"regexp"
 	"strings"
 )
 
 var (
-	// encodingMethod matches the methods that an encoder calls by reflection.
-	encodingMethod = regexp.MustCompile(`Marshal|Encode|^String$|^WriteTo$|^Read$`)
+	// encodingMethod matches the methods that a library may call on a value that Persist gives it.
+	encodingMethod = regexp.MustCompile(`^(Marshal[A-Z]?\w*|GobEncode|CodecEncodeSelf|EncodeMsgpack|WriteTo)$`)
 	// lockFreeLibrary matches the import paths of libraries that take no lock of the machine's.
 	lockFreeLibrary = regexp.MustCompile(`/raft$|msgpack|/codec$|protobuf|errors$|log(rus)?$|/zap$`)
 )
@@ -19,12 +20,19 @@ func (m *Machine) PersistLocks() bool {
 	s := m.source
 	creation := s.Reach(m.Constructor, m.Apply, m.Snapshot)
 	roots := []*types.Func{methodOf(resultOf(m.Snapshot), "Persist")}
-	if len(s.reachWith(creation, roots...)) == 0 { // it is a library's
+	code := s.reachWith(creation, roots...)
+	if len(code) == 0 { // it is a library's
 		return true
 	}
-	for o := range s.declarations {
-		if fn, ok := o.(*types.Func); ok && fn.Signature().Recv() != nil && encodingMethod.MatchString(fn.Name()) {
-			roots = append(roots, fn)
+
+	seen := map[types.Type]bool{}
+	for _, decl := range code {
+		for n := range ast.Preorder(decl) {
+			if call, ok := n.(*ast.CallExpr); ok {
+				for _, arg := range call.Args {
+					roots = appendEncoders(roots, s.Info.TypeOf(arg), seen)
+				}
+			}
 		}
 	}
 
@@ -34,6 +42,31 @@ func (m *Machine) PersistLocks() bool {
 		}
 	}
 	return false
+}
+
+// appendEncoders appends the encoding methods of t and of the types within it.
+func appendEncoders(methods []*types.Func, t types.Type, seen map[types.Type]bool) []*types.Func {
+	if t == nil || seen[t] {
+		return methods
+	}
+	seen[t] = true
+
+	if named, ok := types.Unalias(t).(*types.Named); ok {
+		for method := range named.Methods() {
+			if encodingMethod.MatchString(method.Name()) {
+				methods = append(methods, method)
+			}
+		}
+	}
+	switch u := t.Underlying().(type) {
+	case *types.Struct:
+		for f := range u.Fields() {
+			methods = appendEncoders(methods, f.Type(), seen)
+		}
+	case interface{ Elem() types.Type }:
+		methods = appendEncoders(methods, u.Elem(), seen)
+	}
+	return methods
 }
 
 func (s *Source) maySynchronize(o types.Object) bool {
