@@ -74,16 +74,10 @@ func (s *Source) concreteResult(fn *types.Func, callers ...*types.Func) types.Ty
 
 // callee returns the function or method that e calls by its name, or nil.
 func (s *Source) callee(e ast.Expr) *types.Func {
-	call, ok := ast.Unparen(e).(*ast.CallExpr)
-	if !ok {
-		return nil
+	if call, ok := ast.Unparen(e).(*ast.CallExpr); ok {
+		return s.namedFunction(call.Fun)
 	}
-	name, _ := call.Fun.(*ast.Ident)
-	if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
-		name = selector.Sel
-	}
-	fn, _ := s.Info.Uses[name].(*types.Func)
-	return fn
+	return nil
 }
 
 // required returns the parameters of fn but a variadic one.

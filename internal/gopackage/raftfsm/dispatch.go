@@ -28,7 +28,8 @@ func (s *Source) Branches(apply *types.Func) []Branch {
 	if decl == nil {
 		return nil
 	}
-	d := &dispatchFinder{Source: s, fromEntry: map[types.Object]bool{}, seen: map[*ast.FuncDecl]bool{decl: true}}
+	d := &dispatchFinder{Source: s, fromEntry: map[types.Object]bool{}, seen: map[*ast.FuncDecl]bool{decl: true},
+		expanded: map[ast.Stmt]bool{}}
 	d.markVariables(decl.Type.Params)
 	return d.largest(decl.Body.List, 0)
 }
@@ -39,6 +40,8 @@ type dispatchFinder struct {
 	// fromEntry has the local variables whose values may depend on the entry.
 	fromEntry map[types.Object]bool
 	seen      map[*ast.FuncDecl]bool
+	// expanded has the first statements of the branches that withVersions has entered. A batch leads back to them.
+	expanded map[ast.Stmt]bool
 }
 
 // largest returns the largest dispatch in code and its callees that is not within a branch of another.
@@ -79,9 +82,11 @@ func (d *dispatchFinder) largest(code []ast.Stmt, depth int) (best []Branch) {
 // withVersions replaces each of two branches by a larger dispatch within it. Such a pair mostly chooses between
 // versions of a format, or between one command and a batch.
 func (d *dispatchFinder) withVersions(branches []Branch, depth int) (all []Branch) {
-	if len(branches) > 2 {
+	if len(branches) > 2 || d.expanded[branches[0].Body[0]] {
 		return branches
 	}
+	d.expanded[branches[0].Body[0]] = true
+
 	for _, b := range branches {
 		if inner := d.largest(b.Body, depth); len(inner) > 2 {
 			all = append(all, inner...)

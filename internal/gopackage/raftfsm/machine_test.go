@@ -178,3 +178,13 @@ func TestPersistLocks(t *testing.T) {
 		}
 	}
 }
+
+func TestBranchesOfRecursiveCommands(t *testing.T) {
+	m, _ := findIn(t, `type T struct{ n int }; type op interface{ run(*T) }; func decode([]byte) op { return nil }
+		type set struct{}; func (set) run(t *T) { t.n++ }
+		type batch []op; func (b batch) run(t *T) { func(o op) { o.run(t) }(b[0]) }
+		func (t *T) Apply(l *raft.Log) any { decode(l.Data).run(t); return nil }`)
+	if got := m.source.Branches(m.Apply); len(got) != 2 {
+		t.Errorf("got %v, want set and batch", got)
+	}
+}
