@@ -173,5 +173,10 @@ func (s *source) describeFSM(p *program) *metadata.FSM {
 			f.Getters = append(f.Getters, m.name)
 		}
 	}
+
+	isDisplaced := func(m method) bool { return m.kind == property && !p.discards(m.fn.Origin()) }
+	if other, _ := s.ordinaryProgram(); other != nil && slices.ContainsFunc(other.methods, isDisplaced) {
+		f.Untested = append(f.Untested, "the properties of "+other.stateType().Name()+" were not judged")
+	}
 	return f
 }

@@ -26,8 +26,7 @@ func loadProgram(ctx context.Context, dir string, preferFSM bool) (s *source, er
 		if err != nil && (syntax.Type == "" || errors.Is(err, errExportData)) {
 			return nil, err
 		}
-		if err == nil && s.isOrdinary(preferFSM) {
-			s.noteUnselectedFSM()
+		if err == nil && s.staysOrdinary(preferFSM) {
 			return s, nil
 		}
 	}
@@ -57,23 +56,46 @@ func (s *settings) addTag(tag string) {
 	}
 }
 
-// isOrdinary reports whether the package is a program by its New. With preferFSM, it also needs its own snapshots.
-func (s *source) isOrdinary(preferFSM bool) bool {
+// ordinaryProgram returns the program that the package is by its New, or nil, and whether that has no refusal.
+func (s *source) ordinaryProgram() (_ *program, valid bool) {
 	trial := *s
-	trial.warnings = nil
+	trial.fsm = nil
+	trial.warnings, trial.refusals = nil, nil
 	p := trial.findProgram()
 	if p != nil {
 		trial.describe(p)
 	}
-	return len(trial.refusals) == 0 && (!preferFSM || p.pair.snapshot != nil)
+	return p, len(trial.refusals) == 0
 }
 
-func (s *source) noteUnselectedFSM() {
-	for _, m := range s.fsmSource().Candidates() {
-		s.warn(m.Type.Obj().Pos(), "%s is a raft.FSM, but the program is the result of New, with its methods as calls. "+
-			"To test the raft.FSM instead, declare func %s() *%[1]s, or give cluster fuzz --fail-on snapshots: "+
-			"see docs/raft-fsm.md", m.Name(), raftfsm.Function)
+// staysOrdinary reports whether the package is built as a program by its New. With preferFSM, that needs its own
+// snapshots.
+func (s *source) staysOrdinary(preferFSM bool) bool {
+	p, valid := s.ordinaryProgram()
+	if p == nil || preferFSM && p.pair.snapshot == nil {
+		return false
 	}
+	machines := s.fsmSource().Candidates()
+
+	// A type with properties or queries was written as a program. A mistake in it must not select another one.
+	isMachine := func(m *raftfsm.Machine) bool {
+		return m.Type.Obj() == p.stateType() || m.Base != nil && m.Base.Obj() == p.stateType()
+	}
+	if !valid {
+		isMarked := slices.ContainsFunc(p.methods, func(m method) bool { return m.kind != update })
+		return isMarked && !slices.ContainsFunc(machines, isMachine)
+	}
+
+	orFlag := ", or give cluster fuzz --fail-on snapshots"
+	if p.pair.snapshot != nil {
+		orFlag = ""
+	}
+	for _, m := range machines {
+		s.warn(m.Type.Obj().Pos(), "%s is a raft.FSM, but the program is the result of New, with its methods as calls. "+
+			"To test the raft.FSM instead, declare func %s() *%[1]s%[3]s: see docs/raft-fsm.md", m.Name(),
+			raftfsm.Function, orFlag)
+	}
+	return true
 }
 
 func (s *source) fsmSource() *raftfsm.Source {

@@ -57,6 +57,9 @@ func describeProgram(t *testing.T, dir string, flags Flags) (text string) {
 		for _, m := range p.methods {
 			text += m.name + " "
 		}
+		if s.fsm != nil {
+			text += strings.Join(s.describeFSM(p).Untested, "; ")
+		}
 		text += strings.Join(s.warnings, "\n")
 		return nil
 	})
@@ -83,6 +86,7 @@ func (*fsm) Snapshot() (raft.FSMSnapshot, error) { return nil, nil }
 func (*fsm) Restore(io.ReadCloser) error { return nil }`
 		program = "package a\nfunc New() *Server { return nil }\n"
 		pair    = "func (*Server) Snapshot() []byte { return nil }\nfunc (*Server) Restore([]byte) {}"
+		other   = "package a\ntype S int\nfunc New() *S { return nil }\nfunc (*S) InvariantA() bool { return true }\n"
 		tagged  = "//go:build lockstep\n\npackage a\n"
 		asFSM   = "^apply hits n skip_to_index $"
 	)
@@ -97,6 +101,10 @@ func (*fsm) Restore(io.ReadCloser) error { return nil }`
 		{name: "no New", want: asFSM},
 		{name: "a program stays one", files: files{"b.go": program, "c.go": tagged + "func (*Server) More() {}"},
 			want: `^hits n \S*a.go:6: fsm is a raft.FSM, but .* func lockstepFSM\(\) \*fsm`},
+		{name: "also with a mistake", files: files{"b.go": other + "func (*S) InvariantB(int) {}"},
+			want: "InvariantB must take no arguments"},
+		{name: "a displaced program is named", files: files{"b.go": other}, flags: Flags{PreferFSM: true},
+			want: "the properties of S were not judged"},
 		{name: "snapshots select it", files: files{"b.go": program}, flags: Flags{PreferFSM: true}, want: asFSM},
 		{name: "unless the program has a pair", files: files{"b.go": program + pair}, flags: Flags{PreferFSM: true},
 			want: "^hits n restore snapshot "},

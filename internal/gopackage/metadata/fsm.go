@@ -39,7 +39,7 @@ type FSM struct {
 	Constructor string `json:",omitempty"`
 	// Getters has the queries that the build has chosen, as opposed to those under //lockstep:query.
 	Getters []string `json:",omitempty"`
-	// Untested has a clause for each part of Raft's contract that the machine implements, and that no test exercises.
+	// Untested has a clause for each part of the package that a pass may seem to cover, and that no test exercises.
 	Untested []string `json:",omitempty"`
 }
 
