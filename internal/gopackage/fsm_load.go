@@ -31,8 +31,8 @@ func loadProgram(ctx context.Context, dir string, preferFSM bool) (s *source, er
 		}
 	}
 
-	isTagged := syntax.HasTag && (s == nil || syntax.Type != "" || len(s.fsmSource().Candidates()) > 0)
-	if s == nil || isTagged {
+	isTagged := func(p *checked) bool { return settings.scanForFSM(p.Dir).HasTag }
+	if s == nil || slices.ContainsFunc(s.users, isTagged) && (syntax.Type != "" || s.fsmSource().Candidates() != nil) {
 		settings.addTag(raftfsm.Tag)
 		settings.patchesOwn = !syntax.HasCgo
 		if s, err = load(ctx, dir); err != nil {

@@ -113,6 +113,8 @@ func (*fsm) Restore(io.ReadCloser) error { return nil }`
 		{name: "the user's tags stay", flags: Flags{Args: []string{"-tags=own"}}, want: " invariant_x ",
 			files: files{"b.go": "//go:build own && lockstep\n\npackage a\nfunc (*fsm) InvariantX() bool { return true }"}},
 		{name: "local field", files: files{"b.go": tagged + "//lockstep:local a.Server.hits"}, want: "^apply n skip"},
+		{name: "tagged file in another package", want: "^apply n skip",
+			files: files{"raft/b.go": "//go:build lockstep\n\npackage raft\n//lockstep:local a.Server.hits"}},
 		{name: "mistyped field", files: files{"b.go": tagged + "//lockstep:local fsm.hit"}, want: "fsm.hit names 0 fields"},
 		{name: "the server is not linted, and need not compile", want: asFSM, files: files{"b.go": `package a
 import ("os"; "syscall")

@@ -27,7 +27,8 @@ func Inputs(ctx context.Context, dir string, f Flags) (paths []string, err error
 	in := inputs{}
 	_, err = withGoCache(ctx, func(ctx context.Context) error {
 		return withSettings(ctx, dir, f, func(ctx context.Context) error {
-			if s := settingsOf(ctx); s.scanForFSM(dir).HasTag {
+			s := settingsOf(ctx)
+			if syntax := s.scanForFSM(dir); syntax.HasTag || syntax.Type != "" {
 				if err := in.addPackages(ctx, dir); err != nil {
 					return err
 				}
