@@ -130,12 +130,15 @@ type unpatchedCgo struct {
 	path string
 }
 
+// missingCode matches the errors that follow if the build leaves out the files with cgo.
+var missingCode = regexp.MustCompile(`undefined|missing method|exclude all Go files`)
+
 // explainFSMFailure replaces the compiler's errors with one message, if they show that a machine cannot run.
 func explainFSMFailure(syntax raftfsm.Syntax, err error) error {
 	if syntax.Type == "" {
 		return err
 	}
-	if syntax.HasCgo && errors.As(err, new(goFailure)) {
+	if syntax.HasCgo && missingCode.MatchString(err.Error()) {
 		return errors.New(raftfsm.NeedsCgo(syntax.Type, `import "C"`))
 	}
 	if cgo, ok := errors.AsType[unpatchedCgo](err); ok {
@@ -157,7 +160,7 @@ var otherRaft = regexp.MustCompile(`^(github\.com/(lni/dragonboat|coreos/etcd/ra
 // otherRaftAdvice returns a paragraph for a refused package that imports another Raft library, or "".
 func otherRaftAdvice(syntax raftfsm.Syntax) string {
 	i := slices.IndexFunc(syntax.Imports, otherRaft.MatchString)
-	if i < 0 {
+	if isWrapped := syntax.HasNew && syntax.AppliesBytes; i < 0 || isWrapped {
 		return ""
 	}
 	return fmt.Sprintf(`

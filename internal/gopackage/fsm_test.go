@@ -122,8 +122,8 @@ func serve() { os.Open("x"); syscall.Flock(1, syscall.LOCK_EX) }`}},
 		{name: "reached code is linted", want: "b.go:3: os.Getenv", files: files{"b.go": `package a
 import "os"
 func newFSM() *fsm { os.Getenv("x"); return nil }`}},
-		{name: "a mistake is the compiler's to report", files: files{"b.go": "package a\nvar _ = typo"},
-			want: `undefined: typo$`},
+		{name: "a mistake is the compiler's to report", files: files{"b.go": "package a\nvar _ = typo",
+			"c.go": "//go:build ignore\n\npackage a\nimport \"C\""}, want: `undefined: typo$`},
 		{name: "cgo", files: files{"b.go": "package a\nimport \"C\"\nfunc c() {}", "c.go": "package a\nvar _ = c"},
 			want: `(?s)^fsm is a raft.FSM that needs cgo.*fsmtest.Run`},
 	} {

@@ -28,6 +28,8 @@ type Syntax struct {
 	// HasFunction is set if a file declares Function, HasTag if a build constraint mentions Tag, and HasCgo if a file
 	// imports "C".
 	HasFunction, HasTag, HasCgo bool
+	// HasNew is set if a file declares New, and AppliesBytes if a method is like Apply([]byte).
+	HasNew, AppliesBytes bool
 }
 
 // Scan reads the Go files in dir. It skips those that it cannot read or parse, which the compiler reports.
@@ -48,35 +50,43 @@ func Scan(dir string, readFile func(path string) ([]byte, error)) (s Syntax) {
 }
 
 func (s *Syntax) add(file *ast.File) {
-	s.HasTag = s.HasTag || mentionsTag(file)
+	// A file with cgo does not count if the user has excluded it, as with ignore or !wasip1.
+	expr, forTarget := constraintOf(file), true
+	if expr != nil {
+		forTarget = expr.Eval(func(tag string) bool { // it is called for all tags
+			s.HasTag = s.HasTag || tag == Tag
+			return slices.Contains([]string{Tag, "cgo", "wasip1", "wasm", "linux", "unix"}, tag)
+		})
+	}
 	for _, spec := range file.Imports {
 		s.Imports = append(s.Imports, strings.Trim(spec.Path.Value, "\"`"))
+		s.HasCgo = s.HasCgo || forTarget && spec.Path.Value == `"C"`
 	}
-	s.HasCgo = slices.Contains(s.Imports, "C")
 
 	for _, decl := range file.Decls {
 		switch fn, ok := decl.(*ast.FuncDecl); {
 		case !ok:
 		case fn.Recv.NumFields() == 0:
 			s.HasFunction = s.HasFunction || fn.Name.Name == Function
+			s.HasNew = s.HasNew || fn.Name.Name == "New"
 		case fn.Name.Name == "Apply" && fn.Type.Params.NumFields() == 1:
-			if param := types.ExprString(fn.Type.Params.List[0].Type); strings.HasSuffix(param, ".Log") {
+			param := types.ExprString(fn.Type.Params.List[0].Type)
+			s.AppliesBytes = s.AppliesBytes || param == "[]byte"
+			if strings.HasSuffix(param, ".Log") {
 				s.Type = strings.TrimPrefix(types.ExprString(fn.Recv.List[0].Type), "*")
 			}
 		}
 	}
 }
 
-func mentionsTag(file *ast.File) (found bool) {
+// constraintOf returns the build constraint of a file, or nil.
+func constraintOf(file *ast.File) constraint.Expr {
 	for _, group := range file.Comments {
 		for _, c := range group.List {
 			if expr, err := constraint.Parse(c.Text); err == nil && c.Pos() < file.Package {
-				expr.Eval(func(tag string) bool { // it is called for all tags
-					found = found || tag == Tag
-					return false
-				})
+				return expr
 			}
 		}
 	}
-	return found
+	return nil
 }
