@@ -101,10 +101,23 @@ func (p *program) isLocal(o types.Object) bool {
 		return isUnavailable(o)
 	case *types.Var:
 		return p.ignored[o] || o.IsField() && slices.ContainsFunc(p.local, func(f metadata.Field) bool {
-			return f.Name == o.Name() && f.Package == o.Pkg().Path()
+			return isField(o, f)
 		})
 	}
 	return false
+}
+
+// isField reports whether f identifies v. For a struct that is not at the top level, it compares only the names.
+func isField(v *types.Var, f metadata.Field) bool {
+	if f.Name != v.Name() || f.Package != v.Pkg().Path() {
+		return false
+	}
+	owner := v.Pkg().Scope().Lookup(f.Type)
+	if owner == nil {
+		return true
+	}
+	declared, _, _ := types.LookupFieldOrMethod(owner.Type(), true, v.Pkg(), f.Name)
+	return declared == v.Origin()
 }
 
 // reachOfFSM returns the declarations that the machine may run, in the order of the source.

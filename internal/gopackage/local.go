@@ -50,7 +50,7 @@ func fieldNames(f *ast.Field) (names []string) {
 	return []string{name[strings.LastIndexAny(name, "*.")+1:]}
 }
 
-// readLocalNames reads a //lockstep:local that names its fields, and so leaves the files of their structs unchanged.
+// readLocalNames reads a //lockstep:local that names what it marks, and so leaves other files unchanged.
 func (s *source) readLocalNames(d *directives, pos token.Pos, names []string) {
 	if len(names) == 0 {
 		s.refuse(pos, "//lockstep:local must stand directly above or behind a field of a struct, or name it as TYPE.FIELD")
@@ -58,27 +58,38 @@ func (s *source) readLocalNames(d *directives, pos token.Pos, names []string) {
 
 	for _, name := range names {
 		name = strings.TrimSuffix(name, ",")
-		parts := strings.Split(name, ".")
-		var packages []*types.Package
-		switch len(parts) {
-		case 2:
-			packages = []*types.Package{s.packageAt(pos).types}
-		case 3:
-			packages, parts = s.packagesNamed(parts[0]), parts[1:]
-		}
-
-		var found []metadata.Field
-		for _, pkg := range packages {
-			if t, ok := pkg.Scope().Lookup(parts[0]).(*types.TypeName); ok {
-				found = append(found, fieldNamed(t.Type(), parts[1])...)
+		found := d.markLocal(s.packageAt(pos).types, name)
+		if qualifier, rest, _ := strings.Cut(name, "."); !found {
+			for _, pkg := range s.packagesNamed(qualifier) {
+				found = d.markLocal(pkg, rest) || found
 			}
 		}
-		if len(found) != 1 {
-			s.refuse(pos, "//lockstep:local: %s names %d fields: want TYPE.FIELD or PACKAGE.TYPE.FIELD, where the struct "+
-				"TYPE declares FIELD", name, len(found))
+		if !found {
+			s.refuse(pos, "//lockstep:local: there is no %s: want TYPE.FIELD, where the struct TYPE declares FIELD, "+
+				"TYPE.METHOD or VARIABLE. For another package, begin with its name", name)
 		}
-		d.local = append(d.local, found...)
 	}
+}
+
+// markLocal marks a field, a method or a variable of pkg, and reports whether it exists.
+func (d *directives) markLocal(pkg *types.Package, name string) bool {
+	name, member, _ := strings.Cut(name, ".")
+	switch o := pkg.Scope().Lookup(name).(type) {
+	case *types.Var:
+		if member == "" {
+			d.ignored[o] = true
+			return true
+		}
+	case *types.TypeName:
+		if method, _, _ := types.LookupFieldOrMethod(o.Type(), true, pkg, member); isMethod(method) {
+			d.ignored[method.(*types.Func).Origin()] = true
+			return true
+		}
+		fields := fieldNamed(o.Type(), member)
+		d.local = append(d.local, fields...)
+		return fields != nil
+	}
+	return false
 }
 
 // packagesNamed returns the packages of the build that have a name.

@@ -107,6 +107,8 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 		return nil, err
 	}
 
+	s.Notes = append(s.Notes, c.getterAdvice(d)...)
+
 	waits := 0
 	for _, step := range f.Trace.Steps() {
 		if step.Action == sequence.Wait {

@@ -87,3 +87,12 @@ func (p *Program) localHow() string {
 	}
 	return "."
 }
+
+// getterAdvice returns a note if d is the reply of a method that only the build has made a query.
+func (p *Program) getterAdvice(d *difference) []string {
+	if !p.isFSM || d.reply == nil || d.failure != "" || !slices.Contains(p.app.FSM.Getters, d.run.calls[d.at].export) {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s was taken for a getter of replicated state. If it describes one replica, write "+
+		"//lockstep:local TYPE.%[1]s in a file with //go:build lockstep.", p.goName(d.run.calls[d.at].export))}
+}

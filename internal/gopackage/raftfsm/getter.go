@@ -17,11 +17,12 @@ var commandName = regexp.MustCompile(`^(Add|Apply|Clear|Close|Commit|CompareAnd|
 // IsGetter reports whether a method of the machine or its Base only returns replicated state. isLocal reports whether a
 // field, a package variable or a library's function belongs to one replica.
 //
-// A mistake costs little either way: twins compare the fields themselves, and a replica discards a query's changes.
+// In doubt a method is none: twins compare the fields themselves, and a reply that differs is a violation.
 func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) bool {
 	s := m.source
 	results, _ := gotypes.Results(method)
-	if len(results) == 0 || s.declarationOf(method) == nil || commandName.MatchString(method.Name()) {
+	isForDisplay := slices.Contains([]string{"String", "GoString", "Error"}, method.Name()) // it may print addresses
+	if len(results) == 0 || isForDisplay || s.declarationOf(method) == nil || commandName.MatchString(method.Name()) {
 		return false
 	}
 
