@@ -172,7 +172,7 @@ const maxPanickingKinds = 2
 func (r *Runner) excusesPanic(m *Method, arg []byte) bool {
 	// A replay and a shrinker have no Warn, and look for one failure that may be this panic.
 	onlyWarns := r.Warn != nil && !r.Config.IsViolation(sequence.ProblemTrap)
-	if m == nil || m.dispatch == nil || !onlyWarns {
+	if m == nil || m.dispatch == nil || !onlyWarns || r.App(m.Canister).recorded[string(arg)] {
 		return false
 	}
 	if m.form == nil || m.form.Other {

@@ -47,6 +47,8 @@ type App struct {
 	// FSM is nil unless the module under test is a raft.FSM. twinsByDefault is set if that can have twins.
 	FSM            *metadata.FSM
 	twinsByDefault bool
+	// recorded has the arguments of UseRecorded.
+	recorded map[string]bool
 	// BrokenGetters has the queries that DropBrokenGetters has dropped.
 	BrokenGetters []string
 }
