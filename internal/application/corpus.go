@@ -179,10 +179,15 @@ func (a *App) SaveCorpus(report string) error {
 	if dir == "" || report == "" || a.corpus.isIn(dir) {
 		return nil
 	}
+
+	mode := fs.FileMode(0o644)
+	if slices.ContainsFunc(a.Modules, IsFSM) { // recorded entries may hold secrets
+		mode = 0o600
+	}
 	err := os.MkdirAll(dir, 0o755)
 	for i := 0; err == nil && i < len(a.corpus.files); i++ {
 		f := &a.corpus.files[i]
-		err = fsutil.WriteFile(filepath.Join(dir, f.name), f.text, 0o644)
+		err = fsutil.WriteFile(filepath.Join(dir, f.name), f.text, mode)
 	}
 	if err != nil {
 		return fmt.Errorf("keep the corpus: %w", err)

@@ -129,9 +129,10 @@ func (s *search) countLogs() int {
 	return n
 }
 
-// corpusMode returns the mode of the files that the search adds to the corpus folder.
+// corpusMode returns the mode of the files that the search adds to the corpus folder. Those of a raft.FSM may descend
+// from the recording of an earlier search.
 func (s *search) corpusMode() fs.FileMode {
-	if slices.ContainsFunc(s.recordings, func(r *recording) bool { return r.logs != nil }) {
+	if slices.ContainsFunc(s.target.Apps, func(a *runner.App) bool { return a.FSM != nil }) {
 		return privateMode
 	}
 	return 0o666
