@@ -58,7 +58,8 @@ func (o *chaosOptions) mayOnlySelectFSM() bool {
 
 // selectFSM applies --fail-on snapshots to the choice of programs. It fails if the flag has no effect on a single run.
 func (o *chaosOptions) selectFSM(ctx context.Context) error {
-	if problems, _ := o.twinProblems(); problems.Has(sequence.ProblemSnapshots) { // check has reported any error
+	problems, _ := o.twinProblems() // check has reported any error
+	if problems.Has(sequence.ProblemSnapshots) || sequence.FailsOnSnapshots(o.own.Corpus) {
 		o.own.SelectFSM(ctx)
 	}
 	if len(o.failOn) > 0 && o.seeds == "" && !o.own.PreferFSM {
