@@ -78,7 +78,7 @@ func (c Command) run(cmd *exec.Cmd) (failure, err error) {
 
 	failure = cmd.Wait()
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // mostly no process is left
-	if errors.Is(failure, exec.ErrWaitDelay) { // a child has kept the output open
+	if errors.Is(failure, exec.ErrWaitDelay) {          // a child has kept the output open
 		return nil, nil
 	}
 	return failure, nil
