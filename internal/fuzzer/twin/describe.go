@@ -25,7 +25,7 @@ func (c *Checker) counterexample(d *difference, place string) *runner.Counterexa
 
 func (c *Checker) subject(d *difference) string {
 	switch {
-	case d.failure == "Snapshot" || d.trial.overlap > 0:
+	case d.failure == "Snapshot" || d.failure == changedSaver || d.trial.overlap > 0:
 		return c.Name + ".Snapshot"
 	case d.key.Problem == sequence.ProblemSnapshots:
 		return c.Name + ".Restore"
@@ -64,6 +64,8 @@ func (c *Checker) reason(d *difference, place string) string {
 		return dependence(d, place) + wouldDiverge
 	case d.trial.overlap > 0:
 		return overlapReason(d)
+	case d.failure == changedSaver:
+		return "changes " + listed(d.lost) + ", so replicas that take snapshots at different times would diverge"
 	case d.later != nil:
 		return fmt.Sprintf("of a snapshot into %s changes what a later Apply stores in %s", into, listed(d.lost))
 	case d.lost != nil:
@@ -98,6 +100,9 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 	switch {
 	case d.trial.overlap > 0:
 		c.explainOverlap(s, d)
+	case d.failure == changedSaver:
+		s.Steps[len(s.Steps)-1].Changes = fieldLines(d.fields, "%s before, %s after Persist and Release")
+		s.Notes = append(s.Notes, localAdvice+c.localHow())
 	case d.key.Problem == sequence.ProblemSnapshots:
 		err = c.explainSnapshot(s, d)
 	default:

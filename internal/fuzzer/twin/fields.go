@@ -7,6 +7,24 @@ import (
 // The Apply of a raft.FSM often returns nothing, and its readers use the fields directly. So for such a program a field
 // that differs after Restore is a violation by itself.
 
+// checkSaver reports a snapshot that has changed the machine's fields, unless that is known. Replicas take their
+// snapshots at different indexes.
+func (c *Checker) checkSaver(saved *run, t trial) (reported bool, _ error) {
+	key := c.snapshotKey("saver")
+	if !c.wanted(key) {
+		return false, nil
+	}
+	found, err := c.diff(saved.before(t.save), &saved.calls[t.save].outcome, gostate.TwinOptions{NoChannels: true})
+	if found.Differ() {
+		c.report(&difference{key: key, run: saved, at: t.save, trial: t, failure: changedSaver, fields: found.List,
+			lost: topFields(&found)})
+	}
+	return found.Differ(), err
+}
+
+// changedSaver is the difference.failure of checkSaver.
+const changedSaver = "Snapshot changes the machine"
+
 // reportLostField reports the first wanted field in which side differs from the one that has saved.
 func (c *Checker) reportLostField(saved *run, side *restored) {
 	for _, name := range side.lostFields {

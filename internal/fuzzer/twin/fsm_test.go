@@ -38,6 +38,7 @@ func TestFSMSnapshotViolations(t *testing.T) {
 		{"Persist takes no lock", "live", "=a =b", []string{"data race", "absent at Snapshot, 4 in what Persist wrote"}},
 		{"a local field is replicated", "", "+a #b", []string{"changes what a later Apply stores in counts",
 			"applied: 1 in the original, 0 after Restore (local)"}},
+		{"Snapshot writes", "purges", "+a", []string{"app.Snapshot changes counts", "1 before, absent after"}},
 		{"no snapshot", "nil", "+a", []string{"neither a snapshot nor an error"}},
 		{"a canceled sink", "cancels", "+a", []string{"canceled the sink"}},
 	} {

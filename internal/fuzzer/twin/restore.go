@@ -109,6 +109,11 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 			reply: &o.result})
 		return nil, nil
 	}
+	if c.isFSM && t.overlap == 0 {
+		if changed, err := c.checkSaver(saved, t); changed || err != nil {
+			return nil, err
+		}
+	}
 	return saved, nil
 }
 

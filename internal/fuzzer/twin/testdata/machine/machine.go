@@ -77,6 +77,8 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 		return nil, nil
 	case "empty":
 		return snapshot{m, map[string]int64{}}, nil
+	case "purges":
+		delete(m.counts, "a")
 	case "locked":
 		m.mu.Lock()
 		fallthrough
