@@ -91,3 +91,9 @@ func TestSearchShrinksAnOverlap(t *testing.T) {
 	must(t, err)
 	wantAll(t, textOf(v), "after 2 steps", "Persist(…) of that snapshot")
 }
+
+func TestLostVariableIsNoPass(t *testing.T) {
+	c := machineChecker(t, "")
+	searchSnapshots(t, c, entries("+a $"), `count ("a")`)
+	wantAll(t, programVerdict{Program: c.Program, Counts: &c.Counts}.whyNoRestores(), "the package variable Main.total")
+}

@@ -31,6 +31,8 @@ func (s *Server) Applied() int64         { return s.applied }
 
 type machine Server
 
+var total int
+
 func (m *machine) Apply(entry *raft.Log) any {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -60,6 +62,8 @@ func (m *machine) Apply(entry *raft.Log) any {
 			m.counts[first] += 10
 			break
 		}
+	case '$':
+		total++
 	case '?':
 		return fmt.Sprint(entry.Index, entry.Term, entry.AppendedAt.Unix())
 	}
