@@ -69,7 +69,10 @@ import (
 	%q
 )
 
-func init() { guest.RaftLog.Drift = twin.TimerDrift }
+func init() {
+	guest.RaftLog.Drift = twin.TimerDrift
+	guest.Schedule = twin.Schedule
+}
 
 var snapshots = twin.FSMSnapshots{
 	Index: &guest.RaftLog.Last,

@@ -69,6 +69,8 @@ func (s *State) skipsTelemetry(t *goType) bool {
 	var library string
 	switch {
 	case s.twins == nil:
+	case s.twins.NoChannels && t.name == "sync.WaitGroup":
+		library = t.name
 	case t.kind == reflect.Struct:
 		library = s.shapeOf(t).telemetry
 	case t.kind == reflect.Chan && s.twins.NoChannels:

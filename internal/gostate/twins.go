@@ -19,7 +19,7 @@ type TwinOptions struct {
 	Rehashed bool
 	// Restored is set if one state was decoded from a snapshot of the other. Two forms of one value are then layout.
 	Restored bool
-	// NoChannels leaves out the contents of channels. Those of a raft.FSM notify its server, which does not run.
+	// NoChannels leaves out channels and wait groups. By those, a raft.FSM notifies its server, which does not run.
 	NoChannels bool
 	// Unordered makes the order within every slice layout.
 	Unordered bool

@@ -194,6 +194,9 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 	}
 	last.Changes = append(last.Changes, fieldLines(d.fields, format)...)
 
+	if c.isFSM && d.variation.source == hooks.Goroutines && d.variation.variant == hooks.LateGoroutines {
+		s.Notes = append(s.Notes, "A goroutine changes the state after Apply has returned. Raft does not wait for it.")
+	}
 	if note := d.variation.note(); note != "" {
 		s.Notes = append(s.Notes, note)
 	}

@@ -14,7 +14,7 @@ func (c *Checker) checkSaver(saved *run, t trial) (reported bool, _ error) {
 	if !c.wanted(key) {
 		return false, nil
 	}
-	found, err := c.diff(saved.before(t.save), &saved.calls[t.save].outcome, gostate.TwinOptions{NoChannels: true})
+	found, err := c.diff(saved.before(t.save), &saved.calls[t.save].outcome, gostate.TwinOptions{})
 	if found.Differ() {
 		c.report(&difference{key: key, run: saved, at: t.save, trial: t, failure: changedSaver, fields: found.List,
 			lost: topFields(&found)})

@@ -54,7 +54,7 @@ func TestFSMSnapshotViolations(t *testing.T) {
 
 func TestFSMSnapshotsThatPass(t *testing.T) {
 	for _, c := range []struct{ name, bug, calls, gap string }{
-		{name: "indexes and times go on", gap: "the insides of channels counted as local",
+		{name: "indexes and times go on", gap: "the insides of channels",
 			calls: entries("=a @b") + "; wait 1h; skip_to_index (9 : nat64); " + entries("@c =d ?") + `; count ("d")`},
 		{name: "map order is not the snapshot's fault", calls: entries("+c +b +a * +a"), gap: "Server.applied"},
 		{name: "the snapshot holds a lock", bug: "locked", calls: entries("+a +a"), gap: "blocks Apply"},
@@ -96,4 +96,17 @@ func TestLostVariableIsNoPass(t *testing.T) {
 	c := machineChecker(t, "")
 	searchSnapshots(t, c, entries("+a $"), `count ("a")`)
 	wantAll(t, programVerdict{Program: c.Program, Counts: &c.Counts}.whyNoRestores(), "the package variable Main.total")
+}
+
+func TestWritesAfterApply(t *testing.T) {
+	for commands, want := range map[string]string{
+		"+a &a":    "A goroutine changes the state after Apply has returned",
+		"+a ~a +b": "depends on the clock, through a timer (machine.go:",
+		"+a >a +b": "", // a notification changes no state
+	} {
+		text := replayMachine(t, machineChecker(t, ""), entries(commands), sequence.ProblemNondeterminism)
+		if !strings.Contains(text, want) || want == "" && text != "" {
+			t.Errorf("%s: want %q, got:\n%s", commands, want, text)
+		}
+	}
 }

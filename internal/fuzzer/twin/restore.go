@@ -40,8 +40,6 @@ type restored struct {
 	lost   []string
 	// lostFields has the fields among them, each as its topField, without package variables.
 	lostFields []string
-	// isFSM is as in Program.
-	isFSM bool
 	// private has those that are private parts of objects which clients may receive.
 	private []gostate.Member
 }
@@ -50,7 +48,7 @@ func (r *restored) differs() bool { return len(r.lost) > 0 }
 
 // rules returns those for a comparison with the side that has saved.
 func (r *restored) rules() gostate.TwinOptions {
-	return gostate.TwinOptions{Restored: true, Rehashed: r.reads[hooks.HashSeed] > 0, NoChannels: r.isFSM}
+	return gostate.TwinOptions{Restored: true, Rehashed: r.reads[hooks.HashSeed] > 0}
 }
 
 // replyRules returns those for its replies. A cache in a stored object stays a warning if a method returns the object.
@@ -174,7 +172,7 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 	}
 
 	c.restoreReadsClock = c.restoreReadsClock || o.reads[hooks.Clock]+o.reads[hooks.Timer] > 0
-	side := &restored{trial: t, outcome: o, isFSM: c.isFSM}
+	side := &restored{trial: t, outcome: o}
 	if t.overlap > 0 {
 		return side, nil
 	}

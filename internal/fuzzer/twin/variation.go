@@ -36,7 +36,7 @@ const (
 var variations = [hooks.Sources][]variation{
 	hooks.MapOrder:   variants(hooks.SmallMap, 10),
 	hooks.Select:     variants(0, 8),
-	hooks.Goroutines: variants(0, 5),
+	hooks.Goroutines: variants(0, hooks.LateGoroutines+1),
 	hooks.Random:     variants(0, 4),
 	hooks.HashSeed:   variants(0, 4),
 	hooks.Clock: {{skew: farSkew}, {squeezed: true}, {pause: time.Hour + time.Second}, {variant: 40},

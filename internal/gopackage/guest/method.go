@@ -208,8 +208,13 @@ func (p Program) Init() {
 // Update handles a call of the update with the index i.
 func Update(i int) {
 	before := measureHeap()
+	timersFirst, goroutinesLater := schedule()
+	if timersFirst {
+		run(runTimers)
+	}
+
 	runMethod(methods[i].serveUpdate)
-	if runtime.NumGoroutine() > idleGoroutines {
+	if runtime.NumGoroutine() > idleGoroutines && !goroutinesLater {
 		run(runGoroutines)
 	}
 	paceCollector(before)

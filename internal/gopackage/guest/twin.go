@@ -2,7 +2,27 @@
 
 package guest
 
-import "reflect"
+import (
+	"reflect"
+	"runtime"
+)
+
+// Schedule, unless it is nil, says whether due timers fire before the running update, and whether the goroutines that it
+// has started wait for a later message. The main package of a raft.FSM for twins sets it: behind Raft, both happen.
+var Schedule func() (timersFirst, goroutinesLater bool)
+
+func schedule() (timersFirst, goroutinesLater bool) {
+	if Schedule == nil {
+		return false, false
+	}
+	return Schedule()
+}
+
+// runTimers runs the functions of due timers. Only the scheduler starts them.
+func runTimers() {
+	runtime.Gosched()
+	runGoroutines()
+}
 
 // KeepReply, unless it is nil, receives the results of each call. The main package of a module for twins sets it.
 var KeepReply func(state any, results []reflect.Value)

@@ -99,3 +99,12 @@ func TimerDrift() int64 {
 	}
 	return 0
 }
+
+// Schedule implements guest.Schedule.
+func Schedule() (timersFirst, goroutinesLater bool) {
+	if !active() {
+		return false, false
+	}
+	s := current()
+	return s.Source == Timer, s.Source == Goroutines && s.Variant == LateGoroutines
+}

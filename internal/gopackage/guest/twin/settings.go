@@ -45,6 +45,10 @@ const (
 // SmallMap is the number of entries up to which a map keeps them in one group, in the order of their insertion.
 const SmallMap = 8
 
+// LateGoroutines is the variant of Goroutines in which an entry of a raft.FSM does not wait for the goroutines that it
+// has started.
+const LateGoroutines = 4
+
 // Settings say how the hooks behave. The zero value varies nothing, and reports the sources that are read.
 type Settings struct {
 	Mode Mode

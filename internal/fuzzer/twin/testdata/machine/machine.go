@@ -20,6 +20,7 @@ type Server struct {
 	counts  map[string]int64
 	applied int64
 	events  chan string
+	pending sync.WaitGroup
 }
 
 func newServer(bug string) *Server {
@@ -64,10 +65,26 @@ func (m *machine) Apply(entry *raft.Log) any {
 		}
 	case '$':
 		total++
+	case '&':
+		go m.expire(key)
+	case '~':
+		time.AfterFunc(time.Minute, func() { m.expire(key) })
+	case '>':
+		m.pending.Add(1)
+		go func() {
+			defer m.pending.Done()
+			m.events <- key
+		}()
 	case '?':
 		return fmt.Sprint(entry.Index, entry.Term, entry.AppendedAt.Unix())
 	}
 	return nil
+}
+
+func (m *machine) expire(key string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.counts, key)
 }
 
 type snapshot struct {
