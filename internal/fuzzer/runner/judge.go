@@ -276,6 +276,9 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 		r.Stats.Centers[from.center].excused++
 		return
 	}
+	if o.Status == canister.Trapped && from.update != nil {
+		r.Stats.Centers[from.center].panicked++
+	}
 	if o.Status == canister.Trapped || o.Fuel > c.Fuel/2 {
 		at := site{text: place(c.Name, x, from.Canister+"."+from.method),
 			key: place(r.groupOf(c.Name), x, r.groupOf(from.Canister)+"."+from.method)}

@@ -141,6 +141,10 @@ func (a *App) addEntryNotes(r *Result, c *CanisterResult) {
 	if !allInferred && !apply.byBranch {
 		r.fsmGaps = append(r.fsmGaps, wording.Format("the kinds of command of %s could not be counted", c.applyTitle()))
 	}
+	if apply.panicked > 0 {
+		r.fsmGaps = append(r.fsmGaps, wording.Format("%s panicked or blocked in %s, which would stop your replicas",
+			c.applyTitle(), display.Count(apply.panicked, "call")))
+	}
 	if apply.excused > 0 {
 		r.addNote(wording.Format("%s panicked in %s whose entries were probably invalid. --fail-on traps shows one.",
 			c.applyTitle(), display.Count(apply.excused, "call")))

@@ -41,6 +41,7 @@ type Counts struct {
 	observed bool   // their branches were recorded
 	inferred bool   // an entry of an inferred form has succeeded in this branch
 	excused  uint64 // the panics that gave no warning
+	panicked uint64 // the others
 
 	// notCompared and inHook are from the first witness.Finding of an upgrade that has them.
 	notCompared, inHook string
@@ -58,6 +59,7 @@ func (c *Counts) add(other *Counts) {
 	c.observed = c.observed || other.observed
 	c.inferred = c.inferred || other.inferred
 	c.excused += other.excused
+	c.panicked += other.panicked
 	c.notCompared = cmp.Or(c.notCompared, other.notCompared)
 	c.inHook = cmp.Or(c.inHook, other.inHook)
 	if c.Why == "" {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"go/token"
 	"go/types"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -122,6 +123,10 @@ func (s *Source) machineOf(t types.Type) *Machine {
 // Name returns the name of the machine's type.
 func (m *Machine) Name() string { return m.Type.Obj().Name() }
 
+// usesHost matches the functions that read a process's surroundings.
+var usesHost = regexp.MustCompile(`^(os\.(Getenv|LookupEnv|Hostname|Getpid|Stat)|runtime\.NumCPU|net\.(Dial|Lookup)|` +
+	`(net/http|\(\*net/http\.Client\))\.(Get|Post|Do))`)
+
 // Untested returns metadata.FSM.Untested.
 func (m *Machine) Untested() (clauses []string) {
 	if m.ApplyBatch != nil {
@@ -129,6 +134,12 @@ func (m *Machine) Untested() (clauses []string) {
 	}
 	if hasArity(methodOf(m.Type, "StoreConfiguration"), 2, 0) {
 		clauses = append(clauses, "StoreConfiguration was not called")
+	}
+
+	s := m.source
+	isOutside := func(fn *types.Func) bool { return usesFiles(fn) || usesHost.MatchString(fn.FullName()) }
+	if _, fn := s.firstCall(s.reachWith(s.Reach(m.Constructor), m.Apply, m.ApplyBatch), isOutside); fn != nil {
+		clauses = append(clauses, "Apply reaches "+qualified(fn)+", which may differ between your replicas but not here")
 	}
 	return clauses
 }

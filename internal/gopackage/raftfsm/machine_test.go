@@ -136,8 +136,8 @@ func TestCreation(t *testing.T) {
 }
 
 func TestApplyBatchReplacesApply(t *testing.T) {
-	m, _ := findIn(t, "type T struct{}; func (*T) ApplyBatch([]*raft.Log) []any { return nil }")
-	if !strings.Contains(m.Adapter(), "m.State.ApplyBatch(") || len(m.Untested()) != 1 {
+	m, _ := findIn(t, "type T struct{}; func (*T) ApplyBatch([]*raft.Log) []any { os.ReadFile(``); return nil }")
+	if !strings.Contains(m.Adapter(), "m.State.ApplyBatch(") || len(m.Untested()) != 2 {
 		t.Errorf("untested: %q, adapter:\n%s", m.Untested(), m.Adapter())
 	}
 }
