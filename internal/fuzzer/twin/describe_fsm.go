@@ -32,7 +32,7 @@ func overlapReason(d *difference) string {
 	const live = "is no point-in-time copy: Persist reads %s while Raft applies commands"
 	switch {
 	case d.warning == liveWarning:
-		return fmt.Sprintf(live+"; applying them twice did no harm", listed(d.lost))
+		return fmt.Sprintf(live+"; that is safe only if it holds a lock throughout", listed(d.lost))
 	case d.isLive:
 		return fmt.Sprintf(live+", and takes no lock, which is a data race", listed(d.lost))
 	}

@@ -311,7 +311,8 @@ func (v programVerdict) gaps() (clauses []string) {
 		clauses = append(clauses, "another order in "+listed(v.unordered)+" was guessed to come from local fields")
 	}
 	if v.live {
-		clauses = append(clauses, "snapshots"+v.of+" hold commands that Raft applies again after Restore")
+		clauses = append(clauses, "snapshots"+v.of+" hold commands that Raft applies again after Restore, and Persist "+
+			"was not checked for data races")
 	}
 	if v.blocksApply {
 		clauses = append(clauses, "an open snapshot"+v.of+" blocks Apply, so not all commands ran before Persist")

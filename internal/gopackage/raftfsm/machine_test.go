@@ -164,7 +164,9 @@ func TestGetters(t *testing.T) {
 }
 
 func TestPersistLocks(t *testing.T) {
-	const machine = `type T struct{ mu sync.Mutex; save func() }; type view struct{ t *T }; func (view) Release() {}
+	const machine = `type T struct{ mu sync.Mutex; save func(); m map[int]int }
+		func (t *T) all() map[int]int { t.mu.Lock(); return t.m }
+		type view struct{ t *T }; func (view) Release() {}
 		func (t *T) Snapshot() (raft.Snapshot, error) { t.mu.Lock(); return view{t}, nil }
 		func (t *T) MarshalJSON() { t.mu.Lock() }
 		func (v view) Persist(sink raft.Sink) error { `
@@ -172,6 +174,7 @@ func TestPersistLocks(t *testing.T) {
 		"sink.ID(); return nil }":     false,
 		"v.t.mu.Lock(); return nil }": true,
 		"v.t.save(); return nil }":    true,
+		"v.t.all(); return nil }":     false,
 		"println(v.t); return nil }":  true,
 	} {
 		if m, _ := findIn(t, machine+rest); m.PersistLocks() != want {

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/types"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -36,12 +37,28 @@ func (m *Machine) PersistLocks() bool {
 		}
 	}
 
-	for _, o := range s.Uses(s.reachWith(creation, roots...)...) {
+	for _, o := range s.Uses(slices.DeleteFunc(s.reachWith(creation, roots...), s.leaksUnlocked)...) {
 		if s.maySynchronize(o) {
 			return true
 		}
 	}
 	return false
+}
+
+// leaksUnlocked reports whether decl is an accessor that returns a map without copying it. Its lock has ended when the
+// caller reads the map.
+func (s *Source) leaksUnlocked(decl ast.Node) bool {
+	fn, ok := decl.(*ast.FuncDecl)
+	if !ok || fn.Body == nil || len(fn.Body.List) == 0 {
+		return false
+	}
+	exit, ok := fn.Body.List[len(fn.Body.List)-1].(*ast.ReturnStmt)
+	if !ok || len(exit.Results) == 0 {
+		return false
+	}
+	_, isField := exit.Results[0].(*ast.SelectorExpr)
+	_, isMap := s.Info.TypeOf(exit.Results[0]).Underlying().(*types.Map)
+	return isField && isMap
 }
 
 // appendEncoders appends the encoding methods of t and of the types within it.
