@@ -119,6 +119,10 @@ func TestRejections(t *testing.T) {
 	case "reads":
 		if n, ok := m.keys[c.Key]; ok { return n }
 		return reply{ErrMissing} // rejects
+	case "delegates":
+		if c.Key == "" { return refuse() } // rejects
+		if c.Key == "*" { return m.size() }
+		m.put()
 	case "writes first":
 		m.mode++
 		if err := notify(); err != nil { return nil }
@@ -128,6 +132,8 @@ func TestRejections(t *testing.T) {
 		if key == "" { return ErrMissing } // rejects
 		return save()
 	}
+	func refuse() any { return &reply{err: ErrMissing} }
+	func (m *M) size() any { return len(m.keys) }
 	func (m *M) probe() error { return ErrMissing }`
 
 	s, apply, line := parseApply(t, body, declarations)

@@ -78,6 +78,9 @@ func (r *rejectionFinder) rejects(test *ast.IfStmt, worked bool) bool {
 	if len(body) == 0 || r.onlyFails(body) {
 		return len(body) > 0
 	}
+	if !worked && r.endsInRefusal(body) {
+		return true
+	}
 	if !r.onlyReports(test.Body) {
 		return false
 	}
@@ -90,6 +93,31 @@ func (r *rejectionFinder) rejects(test *ast.IfStmt, worked bool) bool {
 	}
 	isResult := func(e ast.Expr) bool { return !r.Info.Types[e].IsNil() && kindName(e) != "false" }
 	return returns && !worked && !slices.ContainsFunc(exit.Results, isResult)
+}
+
+// endsInRefusal reports whether code only returns the result of a function that builds a refusal, as in
+// `return fail("no such key")`: it writes nothing, and returns nil or mentions an error.
+func (s *Source) endsInRefusal(code []ast.Stmt) bool {
+	exit, ok := code[len(code)-1].(*ast.ReturnStmt)
+	if !ok || len(exit.Results) != 1 || !s.onlyReports(&ast.BlockStmt{List: code[:len(code)-1]}) {
+		return false
+	}
+	fn := s.callee(exit.Results[0])
+	if fn == nil || s.declarationOf(fn) == nil || !s.onlyReports(s.declarationOf(fn).Body) {
+		return false
+	}
+
+	body := s.declarationOf(fn).Body.List
+	last, ok := body[len(body)-1].(*ast.ReturnStmt) // a function with a result is not empty
+	if !ok || len(last.Results) == 0 {
+		return false
+	}
+	for n := range ast.Preorder(last) {
+		if e, ok := n.(ast.Expr); ok && s.hasErrorType(e) {
+			return true
+		}
+	}
+	return s.Info.Types[last.Results[0]].IsNil()
 }
 
 // onlyFails reports whether code ends by returning a new or predefined error, perhaps in a struct, and does nothing
