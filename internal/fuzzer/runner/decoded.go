@@ -149,7 +149,7 @@ func (e *experiment) tryCall(s sequence.Step) error {
 	after := e.Save()
 	e.kept = append(e.kept, after.Machine)
 
-	refused := 0
+	unlike := 0
 	for range noiseTrials {
 		if err := e.Restore(&before); err != nil {
 			return err
@@ -160,13 +160,16 @@ func (e *experiment) tryCall(s sequence.Step) error {
 		case err != nil:
 			return err
 		case other == nil:
-			refused++
-		case e.differ(original, other):
+			unlike++
+		case !e.differ(original, other):
+		case e.app.FSM != nil: // one difference may show that the noise was a command, and twins need a real one
+			unlike++
+		default:
 			e.decoded = true
 			return nil
 		}
 	}
-	e.decoded = refused == noiseTrials
+	e.decoded = unlike == noiseTrials
 	return e.Restore(&after)
 }
 
