@@ -110,3 +110,13 @@ func TestWritesAfterApply(t *testing.T) {
 		}
 	}
 }
+
+func TestSearchSavesSmallStates(t *testing.T) {
+	// JSON replaces the invalid byte in a key. The sequence has none, and a call after Restore cannot show that.
+	c := machineChecker(t, "")
+	findings := searchSnapshots(t, c, entries("+a +b"), entries(`+\ff`))
+	if len(findings) != 1 {
+		t.Fatalf("findings: %v", findings)
+	}
+	wantAll(t, findings[0].Error(), "leaves counts different")
+}

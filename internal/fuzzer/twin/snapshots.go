@@ -18,6 +18,8 @@ const (
 	callsPerSave, maxSaves = 4, 16
 	// triedLags is the number of earlier states into which it restores the snapshot at the end. The others get one.
 	triedLags = 5
+	// With each sequence, a raft.FSM also gets smallStates others of up to smallStateCalls calls.
+	smallStates, smallStateCalls = 24, 3
 
 	// Equal fields leave only what cannot be compared, so they get few calls.
 	callsIfEqual = 6
@@ -45,11 +47,13 @@ func (c *Checker) Snapshots(t *sequence.Trace, random *rand.Rand, generate func(
 			err = s.saveAfter(save, 1)
 		}
 
-		// What is new in a sequence is its end, so the first overlap is there.
-		for save := n; c.isFSM && save > 1 && err == nil && !c.violated() && !c.ended(); save = random.IntN(save) {
-			err = c.tryOverlap(r, save, 1+random.IntN(min(save-1, maxOverlap)))
+		if err != nil || !c.isFSM {
+			return err
 		}
-		return err
+		if err := s.tryOverlaps(); err != nil {
+			return err
+		}
+		return s.trySmallStates()
 	})
 }
 
@@ -101,6 +105,32 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 		err = s.goOn(saved, sides, s.continuation(n, 1+s.random.IntN(callsIfDifferent), false))
 	}
 	return err
+}
+
+// tryOverlaps persists some snapshots late. What is new in a sequence is its end, so the first is there.
+func (s *snapshotSearch) tryOverlaps() error {
+	for save := len(s.whole.calls); save > 1 && !s.violated() && !s.ended(); save = s.random.IntN(save) {
+		if err := s.tryOverlap(s.whole, save, 1+s.random.IntN(min(save-1, maxOverlap))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// trySmallStates saves after a few calls on a new instance. A long sequence is hardly ever empty again, and may displace
+// the odd value that an encoding loses. Only fields can show a loss here, since no calls follow.
+func (s *snapshotSearch) trySmallStates() error {
+	for i := 0; i < smallStates && !s.violated() && !s.ended(); i++ {
+		r := s.whole.prefix(0)
+		err := s.extend(r, hooks.Settings{}, s.continuation(len(s.whole.calls), 1+i%smallStateCalls, false))
+		if n := len(r.calls); err == nil && n > 0 {
+			err = s.try(r, trial{save: n}, slices.Compact([]int{0, n - 1}))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // continuationsFor returns the number of continuations that a side deserves.
