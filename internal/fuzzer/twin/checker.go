@@ -35,6 +35,8 @@ type Checker struct {
 	// wanted reports whether a difference with the key is of interest, and found receives it.
 	wanted func(runner.Key) bool
 	found  []*difference
+	// violations counts all that were reported, wanted or not.
+	violations uint64
 	// known has the keys that Nondeterminism and Snapshots have returned, each with the trial that has shown it.
 	known map[runner.Key]*trial
 	// base has the steps with which the search's sequences begin, and prepared is their run.
@@ -211,6 +213,9 @@ func (c *Checker) findNew(check func() error) (findings []Finding, err error) {
 }
 
 func (c *Checker) report(d *difference) {
+	if d.warning == 0 {
+		c.violations++
+	}
 	if c.wanted(d.key) && !slices.ContainsFunc(c.found, func(old *difference) bool { return old.key == d.key }) {
 		c.found = append(c.found, d)
 	}

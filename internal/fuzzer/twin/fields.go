@@ -39,10 +39,6 @@ func (c *Checker) reportLostField(saved *run, side *restored) {
 // checkLaterFields compares the fields after the i-th call of r with o, the outcome on a restored side. They were equal
 // after Restore, but a call may have read something that is not compared, such as a field that is wrongly local.
 func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) error {
-	key := c.snapshotKey("later fields")
-	if !c.wanted(key) {
-		return nil
-	}
 	found, err := c.compare(&r.calls[i].outcome, o, side.rules())
 	if !found.Differ() || err != nil {
 		return err
@@ -50,8 +46,8 @@ func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) er
 
 	s, err := c.stability(r.prefix(i+1), side.save)
 	if s != different {
-		c.report(&difference{key: key, run: r.prefix(i + 1), at: i, trial: side.trial, fields: side.fields,
-			later: found.List, lost: topFields(&found), restored: &side.outcome})
+		c.report(&difference{key: c.snapshotKey("later fields"), run: r.prefix(i + 1), at: i, trial: side.trial,
+			fields: side.fields, later: found.List, lost: topFields(&found), restored: &side.outcome})
 	}
 	return err
 }

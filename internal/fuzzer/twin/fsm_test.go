@@ -120,3 +120,12 @@ func TestSearchSavesSmallStates(t *testing.T) {
 	}
 	wantAll(t, findings[0].Error(), "leaves counts different")
 }
+
+func TestKnownLossIsNotBlamedOnAnOverlap(t *testing.T) {
+	c := machineChecker(t, "")
+	for _, want := range []int{1, 0} {
+		if findings := searchSnapshots(t, c, entries("#a #b #c"), entries("#a")); len(findings) != want {
+			t.Fatalf("want %d findings, got %v", want, findings)
+		}
+	}
+}

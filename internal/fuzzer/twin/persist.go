@@ -39,8 +39,9 @@ func (c *Checker) tryOverlap(r *run, save, overlap int) error {
 	if prompt == nil {
 		return err
 	}
+	known := c.violations
 	rest := r.traceUntil(save).Since(r.traceUntil(plain.save).Len())
-	if err := c.goOn(saved, []*restored{prompt}, slices.Values(rest)); err != nil || c.violated() {
+	if err := c.goOn(saved, []*restored{prompt}, slices.Values(rest)); err != nil || c.violations > known {
 		return err
 	}
 
