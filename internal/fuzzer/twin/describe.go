@@ -204,8 +204,10 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 	case d.warning == variableWarning:
 		s.Notes = append(s.Notes,
 			"If a package variable may differ between replicas, write //lockstep:ignore above it.")
+	case d.reply == nil && c.isFSM:
+		s.Notes = append(s.Notes, "docs/own-raft.md lists the usual fixes. "+localAdvice+c.localHow())
 	case d.reply == nil:
-		s.Notes = append(s.Notes, localAdvice+c.localHow())
+		s.Notes = append(s.Notes, localAdvice+".")
 	case len(d.fields) == 0 && !d.run.calls[d.at].query && !c.isFSM:
 		if reads, err := c.onlyReads(d.run.prefix(d.at + 1)); !reads || err != nil {
 			return err

@@ -64,7 +64,9 @@ func (c *Checker) checkSources(r *run, only hooks.Source) error {
 	}
 
 	if !c.ended() {
-		read.add(initial)
+		if !c.isFSM { // raft and the libraries of a server read every source as they start
+			read.add(initial)
+		}
 		c.Counts.addSequence(r, &read)
 	}
 	return nil
