@@ -83,6 +83,8 @@ func TestBranches(t *testing.T) {
 			want: `1, "a", "b", "c", "d"`},
 		{name: "switch in a handler", want: "1, 2, 3",
 			body: "switch c.Version { case 1: m.put(); case 2: m.put(); case 3: " + byKey + "}"},
+		{name: "generated decoder", body: "c.UnmarshalMsg(m);" + byOp, want: putDrop,
+			declarations: "func (c Command) UnmarshalMsg(m *M) {" + byKey + "}"},
 		{name: "switch on the state", body: "switch m.mode { case 1: m.put(); case 2: m.drop() }"},
 		{name: "validation", body: `if c.Key == "" { return ErrMissing }; if c.Key == "/" { return ErrMissing }`},
 		{name: "names", body: "Printf(name(c))",

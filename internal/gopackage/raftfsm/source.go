@@ -18,16 +18,19 @@ type Source struct {
 
 	declarations map[types.Object]ast.Node
 	inits        []ast.Node
+	generated    map[*ast.FuncDecl]bool
 }
 
 // NewSource indexes the files of all the user's packages.
 func NewSource(root *types.Package, info *types.Info, files []*ast.File) *Source {
-	s := &Source{Root: root, Info: info, declarations: map[types.Object]ast.Node{}}
+	s := &Source{Root: root, Info: info, declarations: map[types.Object]ast.Node{}, generated: map[*ast.FuncDecl]bool{}}
 	for _, file := range files {
+		isGenerated := ast.IsGenerated(file)
 		ast.Inspect(file, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.FuncDecl:
 				s.declarations[info.Defs[n.Name]] = n
+				s.generated[n] = isGenerated
 				if n.Recv == nil && n.Name.Name == "init" {
 					s.inits = append(s.inits, n)
 				}
