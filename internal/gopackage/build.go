@@ -126,6 +126,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if s.fsm != nil {
 		wasm = appendSection(wasm, metadata.FSMSection, s.describeFSM(p).Encode())
 		wasm = s.appendDispatch(wasm, m.Source)
+		m.Source = s.coverableByFSM(p, m.Source)
 	}
 	if o.Twins {
 		wasm = s.finishTwins(wasm, p)

@@ -120,16 +120,19 @@ func isField(v *types.Var, f metadata.Field) bool {
 	return declared == v.Origin()
 }
 
-// reachOfFSM returns the declarations that the machine may run, in the order of the source.
-func (s *source) reachOfFSM(p *program) []ast.Node {
-	roots := s.fsm.Code()
+// readers returns the queries and the properties.
+func (p *program) readers() (methods []*types.Func) {
 	for _, m := range p.methods {
 		if m.kind != update {
-			roots = append(roots, m.fn)
+			methods = append(methods, m.fn)
 		}
 	}
+	return methods
+}
 
-	code := s.fsmSource().Reach(roots...)
+// reachOfFSM returns the declarations that the machine may run, in the order of the source.
+func (s *source) reachOfFSM(p *program) []ast.Node {
+	code := s.fsmSource().Reach(append(s.fsm.Code(), p.readers()...)...)
 	slices.SortFunc(code, func(a, b ast.Node) int { return cmp.Compare(a.Pos(), b.Pos()) })
 	return code
 }

@@ -3,6 +3,7 @@ package gopackage
 import (
 	"cmp"
 	"go/ast"
+	"go/token"
 	"path"
 	"path/filepath"
 	"slices"
@@ -32,22 +33,43 @@ func (s *source) appendDispatch(wasm []byte, covered []File) []byte {
 	return appendSection(wasm, metadata.DispatchSection, d.Encode())
 }
 
+// coverableByFSM returns the part of covered that the constructor and the calls reach. A search cannot run the
+// server around a machine, and does not count the snapshots of twins.
+func (s *source) coverableByFSM(p *program, covered []File) (part []File) {
+	spans := map[string][]Block{}
+	for _, decl := range s.fsmSource().Reach(append(p.readers(), s.fsm.Constructor, s.fsm.Apply, s.fsm.ApplyBatch)...) {
+		name, start := s.coveredPlace(decl.Pos())
+		spans[name] = append(spans[name], Block{Start: start, End: start + int(decl.End()-decl.Pos())})
+	}
+
+	for _, f := range covered {
+		f.Blocks = slices.DeleteFunc(slices.Clone(f.Blocks), func(b Block) bool {
+			return !slices.ContainsFunc(spans[f.Name], func(in Block) bool { return in.Start <= b.Start && b.Start < in.End })
+		})
+		if len(f.Blocks) > 0 {
+			part = append(part, f)
+		}
+	}
+	return part
+}
+
+// coveredPlace returns the File.Name and the offset of a position in the user's source.
+func (s *source) coveredPlace(pos token.Pos) (name string, offset int) {
+	at := s.fset.PositionFor(pos, false)
+	return path.Join(s.packageAt(pos).ImportPath, filepath.Base(at.Filename)), at.Offset
+}
+
 // blockAt returns the ID of the block in which a statement begins.
 func (s *source) blockAt(statement ast.Stmt, covered []File) (id int, ok bool) {
 	for block, isBlock := statement.(*ast.BlockStmt); isBlock && len(block.List) > 0; {
 		statement = block.List[0]
 		block, isBlock = statement.(*ast.BlockStmt)
 	}
-	at := s.fset.PositionFor(statement.Pos(), false)
-	owner := slices.IndexFunc(s.users, func(p *checked) bool { return p.Dir == filepath.Dir(at.Filename) })
-	if owner < 0 {
-		return 0, false
-	}
 
-	name := path.Join(s.users[owner].ImportPath, filepath.Base(at.Filename))
+	name, offset := s.coveredPlace(statement.Pos())
 	for _, f := range covered {
 		for i := 0; f.Name == name && i < len(f.Blocks); i++ {
-			if b := f.Blocks[i]; b.Start <= at.Offset && at.Offset < b.End {
+			if b := f.Blocks[i]; b.Start <= offset && offset < b.End {
 				return b.ID, true
 			}
 		}
