@@ -127,6 +127,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 		wasm = appendSection(wasm, metadata.FSMSection, s.describeFSM(p).Encode())
 		wasm = s.appendDispatch(wasm, m.Source)
 		m.Source = s.coverableByFSM(p, m.Source)
+		s.warnOfLargeFSM(len(wasm))
 	}
 	if o.Twins {
 		wasm = s.finishTwins(wasm, p)

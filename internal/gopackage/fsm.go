@@ -153,6 +153,16 @@ func (s *source) omitUnreachedPatches(p *program) {
 	})
 }
 
+// largeModule is the default limit of a module's size.
+const largeModule = 64 << 20
+
+func (s *source) warnOfLargeFSM(size int) {
+	if size > largeModule {
+		s.warn(s.fsm.Type.Obj().Pos(), "the module of %s has %d MiB, since it links all that its package imports: give "+
+			"the files of the server around it //go:build !wasip1", s.fsm.Name(), size>>20)
+	}
+}
+
 // addFSMFiles adds the adapter, and the file of the main package that gives it the log.
 func (s *source) addFSMFiles(files overlay, guestPath string) {
 	files[s.adapterPath()] = s.adapter
