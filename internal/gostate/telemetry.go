@@ -69,11 +69,11 @@ func (s *State) skipsTelemetry(t *goType) bool {
 	var library string
 	switch {
 	case s.twins == nil:
-	case s.twins.NoChannels && t.name == "sync.WaitGroup":
+	case s.twins.NoSignals && (t.name == "sync.WaitGroup" || t.name == "sync.Once"):
 		library = t.name
 	case t.kind == reflect.Struct:
 		library = s.shapeOf(t).telemetry
-	case t.kind == reflect.Chan && s.twins.NoChannels:
+	case t.kind == reflect.Chan && s.twins.NoSignals:
 		library = "channels"
 	}
 	if library != "" && !slices.Contains(s.twins.found.Telemetry, library) {

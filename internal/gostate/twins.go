@@ -19,8 +19,8 @@ type TwinOptions struct {
 	Rehashed bool
 	// Restored is set if one state was decoded from a snapshot of the other. Two forms of one value are then layout.
 	Restored bool
-	// NoChannels leaves out channels and wait groups. By those, a raft.FSM notifies its server, which does not run.
-	NoChannels bool
+	// NoSignals leaves out channels, sync.WaitGroup and sync.Once. In a raft.FSM, they coordinate one process.
+	NoSignals bool
 	// Unordered makes the order within every slice layout.
 	Unordered bool
 	// Ignored has further fields that are not compared.
@@ -169,12 +169,19 @@ func (s *State) twinView(v value) view {
 		s.exposeHeap(w.fields, h)
 	}
 	w.fields = slices.DeleteFunc(w.fields, func(f namedValue) bool {
-		return !s.twins.WithLocal && s.isLocal(v.t, f.name) || slices.Contains(s.twins.Ignored, Member{v.t.at, f.name})
+		return !s.twins.WithLocal && s.isLocal(v.t, f.name) || isBookkeeping(v.t, f.name) ||
+			slices.Contains(s.twins.Ignored, Member{v.t.at, f.name})
 	})
 	if s.twins.elementsOnly {
 		s.removeLayout(v, &w)
 	}
 	return w
+}
+
+// isBookkeeping reports whether a library changes a field of t when a value is only copied or encoded.
+func isBookkeeping(t *goType, field string) bool {
+	return field == "XXX_sizecache" || // gogo/protobuf, and golang/protobuf before 1.4
+		t.pkg == "github.com/tidwall/btree" && field == "isoid"
 }
 
 // isLocal reports whether a //lockstep:local excuses a field of t.

@@ -247,7 +247,7 @@ func (c *Checker) compare(a, b *outcome, rules gostate.TwinOptions) (gostate.Twi
 // diff returns the differences between the fields in any two states.
 func (c *Checker) diff(a, b *outcome, rules gostate.TwinOptions) (found gostate.TwinChanges, err error) {
 	rules.Local = c.Local
-	rules.NoChannels = c.isFSM
+	rules.NoSignals = c.isFSM
 	err = c.open(a.memory, b.memory, func(x, y *gostate.State) (err error) {
 		found, err = gostate.CompareTwins(x, y, rules, compareOptions)
 		return err
@@ -269,7 +269,7 @@ func (c *Checker) compareVariables(a, b *outcome) (changes []gostate.Change, err
 		return nil, nil
 	}
 	err = c.open(a.memory, b.memory, func(x, y *gostate.State) (err error) {
-		rules := gostate.TwinOptions{Local: c.Local, NoChannels: c.isFSM}
+		rules := gostate.TwinOptions{Local: c.Local, NoSignals: c.isFSM}
 		changes, err = gostate.CompareVariables(x, y, rules, compareOptions)
 		return err
 	})

@@ -21,6 +21,8 @@ type Server struct {
 	applied int64
 	events  chan string
 	pending sync.WaitGroup
+	once    sync.Once
+	message struct{ XXX_sizecache int32 }
 }
 
 func newServer(bug string) *Server {
@@ -93,6 +95,7 @@ type snapshot struct {
 }
 
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
+	m.once.Do(func() { m.message.XXX_sizecache++ }) // neither is state
 	switch m.bug {
 	case "nil":
 		return nil, nil
