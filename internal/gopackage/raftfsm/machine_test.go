@@ -171,11 +171,13 @@ func TestPersistLocks(t *testing.T) {
 		func (t *T) MarshalJSON() { t.mu.Lock() }
 		func (v view) Persist(sink raft.Sink) error { `
 	for rest, want := range map[string]bool{
-		"sink.ID(); return nil }":     false,
-		"v.t.mu.Lock(); return nil }": true,
-		"v.t.save(); return nil }":    true,
-		"v.t.all(); return nil }":     false,
-		"println(v.t); return nil }":  true,
+		"sink.ID(); return nil }":             false,
+		"v.t.mu.Lock(); return nil }":         true,
+		"v.t.save(); return nil }":            true,
+		"v.t.all(); return nil }":             false,
+		"var a any; println(a); return nil }": true,
+		"v.own(); return nil }; func (v view) own() map[int]int { v.t.mu.Lock(); var c T; return c.m }": true,
+		"println(v.t); return nil }": true,
 	} {
 		if m, _ := findIn(t, machine+rest); m.PersistLocks() != want {
 			t.Errorf("%s: want %t", rest, want)

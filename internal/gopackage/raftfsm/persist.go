@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"go/ast"
 	"go/types"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -37,12 +38,24 @@ func (m *Machine) PersistLocks() bool {
 		}
 	}
 
+	// An empty interface may hold any of the machine's types.
+	if slices.ContainsFunc(slices.Collect(maps.Keys(seen)), isEmptyInterface) {
+		for _, o := range s.Uses(creation...) {
+			roots = appendEncoders(roots, o.Type(), seen)
+		}
+	}
+
 	for _, o := range s.Uses(slices.DeleteFunc(s.reachWith(creation, roots...), s.leaksUnlocked)...) {
 		if s.maySynchronize(o) {
 			return true
 		}
 	}
 	return false
+}
+
+func isEmptyInterface(t types.Type) bool {
+	i, ok := t.Underlying().(*types.Interface)
+	return ok && i.Empty()
 }
 
 // leaksUnlocked reports whether decl is an accessor that returns a map without copying it. Its lock has ended when the
@@ -56,9 +69,12 @@ func (s *Source) leaksUnlocked(decl ast.Node) bool {
 	if !ok || len(exit.Results) == 0 {
 		return false
 	}
+
+	receiver := s.Info.Defs[fn.Name].(*types.Func).Signature().Recv()
 	_, isField := exit.Results[0].(*ast.SelectorExpr)
+	isLive := (&writeFinder{Source: s, shared: map[types.Object]bool{receiver: true}}).isShared(exit.Results[0])
 	_, isMap := s.Info.TypeOf(exit.Results[0]).Underlying().(*types.Map)
-	return isField && isMap
+	return isField && isLive && isMap
 }
 
 // appendEncoders appends the encoding methods of t and of the types within it.
