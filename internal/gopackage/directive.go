@@ -13,13 +13,14 @@ import (
 
 // directives are the comments of the form //lockstep:WORD in the user's packages.
 type directives struct {
-	queries    map[types.Object]bool // methods
-	ignored    map[types.Object]bool // methods and package variables
-	dropped    []string              // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
-	local      []metadata.Field      // the fields that may differ between replicas
-	droppedIn  map[string][]string   // likewise, but only in the package with this path
-	versions   []versionDirective
-	migrations []migration
+	queries      map[types.Object]bool // methods
+	ignored      map[types.Object]bool // methods and package variables
+	dropped      []string              // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
+	local        []metadata.Field      // the fields that may differ between replicas
+	droppedIn    map[string][]string   // likewise, but only in the package with this path
+	localGetters []*types.Func         // the methods of a raft.FSM that are not to be taken for getters
+	versions     []versionDirective
+	migrations   []migration
 	// directed has the types of commands that the user has named, by method.
 	directed map[types.Object][]infer.Directive
 }

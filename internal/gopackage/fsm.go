@@ -84,7 +84,7 @@ var skipToIndex = types.NewFunc(token.NoPos, nil, "SkipToIndex", types.NewSignat
 func (s *source) addFSMMethods(p *program, t *types.Named, receiver string) {
 	for _, m := range s.exportedMethods(p, types.NewPointer(t)) {
 		m.receiver = receiver
-		if m.kind == update && s.fsm.IsGetter(m.fn, p.isLocal) {
+		if m.kind == update && !slices.Contains(p.localGetters, m.fn.Origin()) && s.fsm.IsGetter(m.fn, p.isLocal) {
 			m.kind = query
 			m.isGuessed = true
 		}
@@ -198,6 +198,17 @@ func (s *source) describeFSM(p *program) *metadata.FSM {
 		if m.isGuessed {
 			f.Getters = append(f.Getters, m.name)
 		}
+	}
+
+	var excused []string
+	for o := range p.ignored {
+		if !isMethod(o) {
+			excused = append(excused, o.Name())
+		}
+	}
+	slices.Sort(excused)
+	if excused != nil {
+		f.Untested = append(f.Untested, "package variables were not compared ("+strings.Join(excused, ", ")+")")
 	}
 
 	isDisplaced := func(m method) bool { return m.kind == property && !p.discards(m.fn.Origin()) }

@@ -115,8 +115,10 @@ func (*fsm) Restore(io.ReadCloser) error { return nil }`
 		{name: "local field", files: files{"b.go": tagged + "//lockstep:local a.Server.hits"}, want: "^apply n skip"},
 		{name: "tagged file in another package", want: "^apply n skip",
 			files: files{"raft/b.go": "//go:build lockstep\n\npackage raft\n//lockstep:local a.Server.hits"}},
+		{name: "no property is local", want: " invariant_x ",
+			files: files{"b.go": tagged + "//lockstep:local fsm.InvariantX\n\nfunc (*fsm) InvariantX() bool { return true }"}},
 		{name: "mistyped field", files: files{"b.go": tagged + "//lockstep:local fsm.hit"}, want: "there is no fsm.hit"},
-		{name: "local method and variable", want: "^apply n skip", files: files{"b.go": tagged +
+		{name: "local method and variable", want: `^apply n skip.*compared \(calls\)`, files: files{"b.go": tagged +
 			"//lockstep:local Server.Hits, calls\nvar calls int\nfunc (*fsm) Calls() int { return calls }"}},
 		{name: "the server is not linted, and need not compile", want: asFSM, files: files{"b.go": `package a
 import ("os"; "syscall")

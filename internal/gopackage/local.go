@@ -82,7 +82,7 @@ func (d *directives) markLocal(pkg *types.Package, name string) bool {
 		}
 	case *types.TypeName:
 		if method, _, _ := types.LookupFieldOrMethod(o.Type(), true, pkg, member); isMethod(method) {
-			d.ignored[method.(*types.Func).Origin()] = true
+			d.localGetters = append(d.localGetters, method.(*types.Func).Origin())
 			return true
 		}
 		fields := fieldNamed(o.Type(), member)

@@ -265,6 +265,7 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	case d.lost != nil && d.trial.lag > 0:
 		s.Notes = append(s.Notes, "Restore must discard all earlier state: Raft calls it on a replica that lags. "+
 			localAdvice+c.localHow())
+	case d.warning != 0 && c.isFSM: // the verdict has the advice for a package variable
 	case d.warning != 0 || d.lost != nil:
 		s.Notes = append(s.Notes, saveAdvice+c.localHow())
 	}
