@@ -44,7 +44,8 @@ func (s *source) coverableByFSM(p *program, covered []File) (part []File) {
 
 	for _, f := range covered {
 		f.Blocks = slices.DeleteFunc(slices.Clone(f.Blocks), func(b Block) bool {
-			return !slices.ContainsFunc(spans[f.Name], func(in Block) bool { return in.Start <= b.Start && b.Start < in.End })
+			holds := func(span Block) bool { return span.Start <= b.Start && b.Start < span.End }
+			return !slices.ContainsFunc(spans[f.Name], holds)
 		})
 		if len(f.Blocks) > 0 {
 			part = append(part, f)

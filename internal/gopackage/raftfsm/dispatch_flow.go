@@ -83,7 +83,8 @@ func (d *dispatchFinder) enter(call *ast.CallExpr) (callees []*ast.FuncDecl) {
 
 	for _, decl := range d.calleesOf(call) {
 		// A generated decoder switches on the fields of a command, not on its kind.
-		isDecoder := d.generated[decl] && reading.MatchString(decl.Name.Name) || slices.Contains(msgpDecoders, decl.Name.Name)
+		name := decl.Name.Name
+		isDecoder := d.generated[decl] && reading.MatchString(name) || slices.Contains(msgpDecoders, name)
 		if d.seen[decl] || isDecoder {
 			continue
 		}
