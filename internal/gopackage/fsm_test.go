@@ -123,7 +123,7 @@ func (*fsm) Restore(io.ReadCloser) error { return nil }`
 		{name: "the server is not linted, and need not compile", want: asFSM, files: files{"b.go": `package a
 import ("os"; "syscall")
 func serve() { os.Open("x"); syscall.Flock(1, syscall.LOCK_EX) }`}},
-		{name: "reached code is linted", want: "b.go:3: os.Getenv", files: files{"b.go": `package a
+		{name: "reached code is linted", want: "b.go:3: os.Getenv: .*no environment$", files: files{"b.go": `package a
 import "os"
 func newFSM() *fsm { os.Getenv("x"); return nil }`}},
 		{name: "a mistake is the compiler's to report", files: files{"b.go": "package a\nvar _ = typo",

@@ -5,6 +5,7 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // unavailable lists the functions of the standard library that do not work in a replica as they do in `go test`. A
@@ -80,8 +81,12 @@ func (s *source) lintUse(id *ast.Ident) {
 	}
 	name := fn.FullName()
 	for _, u := range unavailable {
-		if u.pattern.MatchString(name) {
+		switch cause, _, _ := strings.Cut(u.why, ":"); {
+		case !u.pattern.MatchString(name):
+		case s.fsm == nil:
 			s.warn(id.Pos(), "%s: %s", name, u.why)
+		case fn.Pkg().Path() != "time": // twins judge timers. The remedies would make replicas behind Raft diverge
+			s.warn(id.Pos(), "%s: in a test, %s", name, cause)
 		}
 	}
 	if name == "time.LoadLocation" && !slices.ContainsFunc(s.all, func(l *listed) bool { return l.ImportPath == "time/tzdata" }) {
