@@ -180,7 +180,7 @@ func (s *State) twinView(v value) view {
 
 // isBookkeeping reports whether a library changes a field of t when a value is only copied or encoded.
 func isBookkeeping(t *goType, field string) bool {
-	return field == "XXX_sizecache" || // gogo/protobuf, and golang/protobuf before 1.4
+	return strings.HasSuffix(field, "X_sizecache") || // gogo/protobuf, and golang/protobuf before 1.4
 		t.pkg == "github.com/tidwall/btree" && field == "isoid"
 }
 
