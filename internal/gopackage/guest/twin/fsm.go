@@ -5,6 +5,7 @@ package twin
 import (
 	"encoding/binary"
 	"errors"
+	"strconv"
 )
 
 // FSMSnapshots takes and restores the snapshots of a raft.FSM, as hashicorp/raft does (snapshot.go and fsm.go there).
@@ -47,7 +48,7 @@ func (f *FSMSnapshots) Persist(state any) ([]byte, error) {
 	f.open = nil
 	defer snapshot.Release()
 
-	sink := &Sink{data: binary.LittleEndian.AppendUint64(nil, f.openIndex)}
+	sink := &Sink{index: f.openIndex, data: binary.LittleEndian.AppendUint64(nil, f.openIndex)}
 	if err := snapshot.Persist(sink); err != nil {
 		return nil, errors.New("in Persist: " + err.Error())
 	}
@@ -65,12 +66,13 @@ func (f *FSMSnapshots) Restore(method any, data []byte) error {
 
 // Sink is a raft.SnapshotSink. As in raft's file store, only the first Close or Cancel counts.
 type Sink struct {
+	index            uint64
 	data             []byte
 	closed, canceled bool
 }
 
-// ID returns the same name for all snapshots.
-func (*Sink) ID() string { return "snapshot" }
+// ID returns TERM-INDEX-MILLISECONDS, as raft's stores do. Some machines parse that. The time is fixed.
+func (s *Sink) ID() string { return "2-" + strconv.FormatUint(s.index, 10) + "-1767225600000" }
 
 func (s *Sink) Write(p []byte) (int, error) {
 	if s.closed {

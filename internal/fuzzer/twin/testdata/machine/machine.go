@@ -116,6 +116,9 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	if s.machine.bug == "cancels" {
 		return sink.Cancel()
 	}
+	if _, err := fmt.Sscanf(sink.ID(), "%d-%d-%d", new(int), new(int), new(int)); err != nil {
+		return err
+	}
 	defer sink.Cancel() // after Close, it does nothing
 	defer sink.Close()
 	return json.NewEncoder(sink).Encode(s.counts)
