@@ -102,6 +102,7 @@ func TestWritesAfterApply(t *testing.T) {
 	for commands, want := range map[string]string{
 		"+a &a":    "A goroutine changes the state after Apply has returned",
 		"+a ~a +b": "depends on the clock, through a timer (machine.go:",
+		"+a %":     "", // a panic has no effect, whatever its text
 		"+a >a +b": "", // a notification changes no state
 	} {
 		text := replayMachine(t, machineChecker(t, ""), entries(commands), sequence.ProblemNondeterminism)

@@ -38,7 +38,9 @@ func (c *Checker) compareReplies(original *call, other *outcome, rules gostate.T
 // the messages may omit a part of them.
 func (c *Checker) diffReplies(original *call, other *outcome, rules gostate.TwinOptions,
 	notes *Counts) (d replyDiff, err error) {
+	bothPanic := original.result.Status == fsm.StatusTrapped && other.result.Status == fsm.StatusTrapped
 	switch {
+	case c.isFSM && bothPanic: // behind Raft both replicas end, and no client gets the text
 	case sameResult(&original.result, &other.result):
 	case c.sameUpToOrder(original.export, &original.result, &other.result):
 		d.likeness = reordered
@@ -50,6 +52,7 @@ func (c *Checker) diffReplies(original *call, other *outcome, rules gostate.Twin
 	}
 
 	rules.Local = c.Local
+	rules.NoSignals = c.isFSM
 	err = c.open(*original.results, *other.results, func(x, y *gostate.State) error {
 		found, err := gostate.CompareReplies(x, y, rules, compareOptions)
 		c.compareWork += uint64(found.Steps) * compareStepWork

@@ -77,6 +77,8 @@ func (m *machine) Apply(entry *raft.Log) any {
 			defer m.pending.Done()
 			m.events <- key
 		}()
+	case '%':
+		panic(time.Now())
 	case '?':
 		return fmt.Sprint(entry.Index, entry.Term, entry.AppendedAt.Unix())
 	}
