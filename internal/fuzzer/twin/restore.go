@@ -96,6 +96,11 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 		}
 	}
 
+	if o.result.Status == fsm.StatusRejected && slices.ContainsFunc(saved.calls, c.isNoise) {
+		c.Counts.refusedAfterNoise = true
+		return nil, nil
+	}
+
 	snapshot.outcome = o
 	if t.delay > 0 {
 		m.waitUntil(t.restoreTime(&snapshot))
@@ -113,6 +118,17 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 		}
 	}
 	return saved, nil
+}
+
+// isNoise reports whether k gives a raft.FSM whose commands are all known an entry that is none of them. The machine
+// may take that for a corrupt log, and refuse snapshots from then on.
+func (c *Checker) isNoise(k call) bool {
+	commands := c.app.Last.Commands[k.export]
+	if !c.isFSM || !isEntry(k) || commands == nil || commands.Unknown != "" {
+		return false
+	}
+	form, _ := commands.Nearest(k.arg)
+	return form == nil || form.Other
 }
 
 // unlessTooSlow returns err, but only counts an errTooSlow.

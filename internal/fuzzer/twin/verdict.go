@@ -30,6 +30,8 @@ type Counts struct {
 	blocksApply, live bool
 	// refusedWhenNew is set if Snapshot has returned an error for a state that no update had changed.
 	refusedWhenNew bool
+	// refusedAfterNoise is set if it has returned one after an entry that was no command.
+	refusedAfterNoise bool
 
 	// tooSlow counts the runs that have ended at one of Lockstep's limits.
 	tooSlow uint64
@@ -122,6 +124,7 @@ func (t Totals) Add(c *Checker) {
 	n.live = n.live || other.live
 	n.retention.add(&other.retention)
 	n.refusedWhenNew = n.refusedWhenNew || other.refusedWhenNew
+	n.refusedAfterNoise = n.refusedAfterNoise || other.refusedAfterNoise
 	n.tooSlow += other.tooSlow
 	n.unreadable = cmp.Or(n.unreadable, other.unreadable)
 	n.addSkipped(other.skipped...)
@@ -321,6 +324,9 @@ func (v programVerdict) gaps() (clauses []string) {
 	}
 	if v.refusedWhenNew {
 		clauses = append(clauses, v.Name+".Snapshot fails before the first change, which is allowed")
+	}
+	if v.refusedAfterNoise {
+		clauses = append(clauses, v.Name+".Snapshot fails after an invalid entry, which is allowed")
 	}
 	if v.tooSlow > 0 {
 		runs := display.Count(v.tooSlow, "run") + v.of
