@@ -53,11 +53,12 @@ func (s *Source) concreteResult(fn *types.Func, callers ...*types.Func) types.Ty
 	var returned []types.Type
 	ast.Inspect(decl.Body, func(n ast.Node) bool {
 		if r, ok := n.(*ast.ReturnStmt); ok && len(r.Results) > 0 && !s.Info.Types[r.Results[0]].IsNil() {
-			t := s.Info.TypeOf(r.Results[0])
+			result := s.withoutInterface(r.Results[0])
+			t := s.Info.TypeOf(result)
 			if tuple, ok := t.(*types.Tuple); ok {
 				t = tuple.At(0).Type()
 			}
-			if callee := s.callee(r.Results[0]); callee != nil && types.IsInterface(t) {
+			if callee := s.callee(result); callee != nil && types.IsInterface(t) {
 				t = s.concreteResult(callee, append(callers, fn)...)
 			}
 			returned = append(returned, t)
@@ -70,6 +71,14 @@ func (s *Source) concreteResult(fn *types.Func, callers ...*types.Func) types.Ty
 		return declared
 	}
 	return returned[0]
+}
+
+// withoutInterface returns the operand of a conversion to an interface, or else e.
+func (s *Source) withoutInterface(e ast.Expr) ast.Expr {
+	if call, ok := e.(*ast.CallExpr); ok && s.Info.Types[call.Fun].IsType() && types.IsInterface(s.Info.TypeOf(e)) {
+		return call.Args[0]
+	}
+	return e
 }
 
 // callee returns the function or method that e calls by its name, or nil.

@@ -97,7 +97,7 @@ func TestCreation(t *testing.T) {
 		{"configuration", plain + "type C struct{ N int }; func New(*C) *T { return nil }", "New(&C{N: 4})"},
 		{"defaults", plain + "type C struct{ n int }; func DefaultC() C { return C{} }; func New(C) *T { return nil }",
 			"New(DefaultC())"},
-		{"interface", plain + "func NewFSM() raft.FSM { return &T{} }", "NewFSM()"},
+		{"interface", plain + "func NewFSM() raft.FSM { return raft.FSM(&T{}) }", "NewFSM()"},
 		{"conversion", "type S struct{}; type T S; func New() *S { return nil }", "(*T)(New())"},
 		{"own before base", "type S struct{}; type T S; func New() *S { return nil }; func newT() *T { return nil }",
 			"newT()"},
