@@ -124,10 +124,11 @@ func (s *source) selectFSM(syntax raftfsm.Syntax) error {
 	return nil
 }
 
-// unpatchedCgo is the failure of a build that has a package with cgo, whose import path it names.
-type unpatchedCgo struct {
+// unpatchable is the failure of a build with a package that compiles for the host, and cannot be patched.
+type unpatchable struct {
 	error
-	path string
+	path    string
+	usesCgo bool
 }
 
 // missingCode matches the errors that follow if the build leaves out the files with cgo.
@@ -141,11 +142,12 @@ func explainFSMFailure(syntax raftfsm.Syntax, err error) error {
 	if syntax.HasCgo && missingCode.MatchString(err.Error()) {
 		return errors.New(raftfsm.NeedsCgo(syntax.Type, `import "C"`))
 	}
-	if cgo, ok := errors.AsType[unpatchedCgo](err); ok {
-		return errors.New(raftfsm.NeedsCgo(syntax.Type, cgo.path) + unusedImportAdvice)
-	}
-	if store := diskStore.FindStringSubmatch(err.Error()); store != nil {
-		return errors.New(raftfsm.OnDisk(syntax.Type, store[2]) + unusedImportAdvice)
+
+	switch library, ok := errors.AsType[unpatchable](err); {
+	case ok && library.usesCgo:
+		return errors.New(raftfsm.NeedsCgo(syntax.Type, library.path) + unusedImportAdvice)
+	case ok && diskStore.MatchString("# "+library.path):
+		return errors.New(raftfsm.OnDisk(syntax.Type, library.path) + unusedImportAdvice)
 	}
 	return err
 }

@@ -128,6 +128,9 @@ import "os"
 func newFSM() *fsm { os.Getenv("x"); return nil }`}},
 		{name: "a mistake is the compiler's to report", files: files{"b.go": "package a\nvar _ = typo",
 			"c.go": "//go:build ignore\n\npackage a\nimport \"C\""}, want: `undefined: typo$`},
+		{name: "a missing module is not a disk", want: "no required module provides package example.com/gone",
+			files: files{"bolt/b.go": "package bolt\nvar _ = mapFile",
+				"b.go": "package a\nimport (_ \"m/bolt\"; _ \"example.com/gone\")"}},
 		{name: "cgo", files: files{"b.go": "package a\nimport \"C\"\nfunc c() {}", "c.go": "package a\nvar _ = c"},
 			want: `(?s)^fsm is a raft.FSM that needs cgo.*fsmtest.Run`},
 	} {

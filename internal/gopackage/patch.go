@@ -168,6 +168,8 @@ func patchWarning(path string, missing []string) string {
 		"undecided", path, replaced)
 }
 
+var errBrokenOnHost = errors.New("it does not compile for this machine either")
+
 // listForHost compiles a package for the host, without patches. It lists the package after its dependencies.
 func (p *patcher) listForHost(ctx context.Context, path string) ([]*listed, error) {
 	args := slices.Concat([]string{"list", "-deps"}, buildFlags, p.args, listFlags, []string{path})
@@ -175,7 +177,7 @@ func (p *patcher) listForHost(ctx context.Context, path string) ([]*listed, erro
 	cmd.Env = append(cmd.Env, "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
 	out, err := cmd.Output()
 	if err != nil {
-		return nil, errors.New("it does not compile for this machine either")
+		return nil, errBrokenOnHost
 	}
 	return decodeListed(out)
 }
@@ -231,10 +233,10 @@ func (p *patcher) explain(ctx context.Context, l *listed, reason error) error {
 	}
 	err := fmt.Errorf("go list for GOOS=wasip1 GOARCH=wasm failed:\n%s\nThe build cannot patch %s: %w\n%s\n%s",
 		strings.TrimSpace(l.Error.Err), l.ImportPath, reason, strings.Join(chain, "\n\timports "), advice)
-	if slices.Contains(p.patches.cgo, l.ImportPath) {
-		return unpatchedCgo{error: err, path: l.ImportPath}
+	if reason == errBrokenOnHost {
+		return err
 	}
-	return err
+	return unpatchable{error: err, path: l.ImportPath, usesCgo: slices.Contains(p.patches.cgo, l.ImportPath)}
 }
 
 // writeOverlay writes the file for the flag -overlay of a command for the target: the user's replacements, the patches,
