@@ -44,6 +44,11 @@ func (c *completion) addHostFiles() error {
 func (c *completion) adopt(decl ast.Decl) bool {
 	if fn, ok := decl.(*ast.FuncDecl); ok {
 		call := ast.NewIdent("panic(" + trap(c.funcName(fn)) + ")")
+		results := fn.Type.Results
+		if isTerminalCheck(fn.Name.Name) && fn.Recv == nil && results.NumFields() == 1 &&
+			types.ExprString(results.List[0].Type) == "bool" {
+			call.Name = "return false"
+		}
 		fn.Body = &ast.BlockStmt{List: []ast.Stmt{&ast.ExprStmt{X: call}}}
 		return !c.hasFunc(fn)
 	}

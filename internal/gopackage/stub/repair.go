@@ -15,6 +15,10 @@ func (c *completion) repair(e types.Error) bool {
 	if len(path) < 2 {
 		return false
 	}
+	if use := undefinedName(e, path); use != nil && isTerminalCheck(missingName(e)) {
+		c.replace(use.Pos(), use.End(), "(func(...interface{}) bool { return false })")
+		return true
+	}
 	name := c.culprit(e, path)
 
 	for i, n := range slices.Backward(path) {
@@ -46,6 +50,12 @@ func (c *completion) repair(e types.Error) bool {
 		return true
 	}
 	return c.isHostFile(e.Pos) && c.removeDeclaration(path)
+}
+
+// isTerminalCheck reports whether a function, which may be qualified, tells a logger to use colors. The answer is known:
+// a replica has no terminal.
+func isTerminalCheck(name string) bool {
+	return strings.EqualFold(name[strings.LastIndex(name, ".")+1:], "IsTerminal")
 }
 
 // enclosing returns the nodes that contain pos, beginning with its file.

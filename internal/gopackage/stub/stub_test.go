@@ -43,6 +43,12 @@ func TestComplete(t *testing.T) {
 			missing: "Sync handle", kept: []string{"reached p.F.Sync, which", "s lockstepMissingType"},
 		},
 		{
+			name:    "there is no terminal",
+			target:  absent + "func F() bool { return isTerminal(1) || os.IsTerminal(2) }",
+			host:    "func isTerminal(int) bool { return true }",
+			missing: "isTerminal os.IsTerminal", kept: []string{"return false"}, removed: []string{"reached"},
+		},
+		{
 			name:    "variable of the host",
 			target:  "func Size() int { return size }",
 			host:    "import \"os\"\nvar size = int(os.Getpagesize())\nfunc init() {}",
