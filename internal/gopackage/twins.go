@@ -110,6 +110,10 @@ func (s *source) finishTwins(wasm []byte, p *program) []byte {
 	if s.fsm != nil {
 		t.Pair, t.Streams = true, true
 		t.PersistLocks = s.fsm.PersistLocks()
+	} else {
+		for _, m := range s.fsmSource().Candidates() {
+			t.OtherFSMs = append(t.OtherFSMs, m.Name())
+		}
 	}
 	if fn := p.pair.mismatch; fn != nil {
 		t.Mismatch = fn.Name() + strings.TrimPrefix(types.TypeString(fn.Type(), (*types.Package).Name), "func")

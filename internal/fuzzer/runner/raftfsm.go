@@ -36,8 +36,14 @@ func (t *Target) SkipsUpgrades(a *App) bool {
 	return t.Config.Off.Has(sequence.FaultUpgrades) || a.FSM != nil && !asked
 }
 
-// addFSMGaps notes the parts of Raft's contract that were not judged, if a is a raft.FSM.
+// addFSMGaps notes the parts of Raft's contract that were not judged, if a is a raft.FSM or its package has one.
 func (t *Target) addFSMGaps(r *Result, a *App) {
+	if twins := metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]); twins != nil {
+		for _, name := range twins.OtherFSMs {
+			r.fsmGaps = append(r.fsmGaps,
+				wording.Format("the raft.FSM %s was not tested (func lockstepFSM selects it)", name))
+		}
+	}
 	if a.FSM == nil {
 		return
 	}

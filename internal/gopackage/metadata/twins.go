@@ -48,6 +48,8 @@ type Twins struct {
 	Pair, Streams bool `json:",omitempty"`
 	// PersistLocks is set if the Persist of a raft.FSM may synchronize with its Apply.
 	PersistLocks bool `json:",omitempty"`
+	// OtherFSMs names the types of the package that are a raft.FSM, if the program is an ordinary one.
+	OtherFSMs []string `json:",omitempty"`
 	// Mismatch names the method with such a name that has another signature, or is "".
 	Mismatch string `json:",omitempty"`
 }
