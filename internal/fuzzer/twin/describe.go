@@ -201,10 +201,12 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 		s.Notes = append(s.Notes, note)
 	}
 	switch {
+	case d.warning == variableWarning && c.isFSM:
+		s.Notes = append(s.Notes, "If a package variable may differ between replicas, write "+localVariable+".")
 	case d.warning == variableWarning:
 		s.Notes = append(s.Notes,
 			"If a package variable may differ between replicas, write //lockstep:ignore above it.")
-	case d.reply == nil && c.isFSM:
+	case c.isFSM && (d.reply == nil || len(d.omitted) > 0):
 		s.Notes = append(s.Notes, "docs/own-raft.md lists the usual fixes. "+localAdvice+c.localHow())
 	case d.reply == nil:
 		s.Notes = append(s.Notes, localAdvice+".")

@@ -129,7 +129,7 @@ func (v programVerdict) whyNotRetained() string {
 	switch r := &v.retention; {
 	case v.isFSM && len(r.lost) > 0: // a lost field is a violation
 		return fmt.Sprintf("%s.Restore does not bring back the package variable %s. Save it in Snapshot or, if replicas "+
-			"may differ in it, write //lockstep:local VARIABLE in a file with //go:build lockstep", v.Name, listed(r.lost))
+			"may differ in it, write %s", v.Name, listed(r.lost), localVariable)
 	case r.changed && !r.kept && len(r.lost) > 0:
 		return fmt.Sprintf("%s.Restore brought back nothing that updates changed: it lost %s. %s", v.Name,
 			listed(r.lost), saveAdvice)
