@@ -120,6 +120,9 @@ func decodeJSON(fields []Field, data []byte) []any {
 		}
 		values = append(values, jsonValue(f.Shape, raw))
 	}
+	if len(bytes.TrimSpace(data[d.InputOffset():])) > 0 {
+		return nil
+	}
 	return values
 }
 
