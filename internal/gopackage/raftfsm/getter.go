@@ -31,7 +31,32 @@ func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) 
 			return false
 		}
 	}
+	for _, t := range results {
+		if holdsField(t, isLocal, map[types.Type]bool{}) {
+			return false
+		}
+	}
 	return !s.changesReceiver(method, map[*types.Func]bool{})
+}
+
+// holdsField reports whether a value of t may contain a wanted field.
+func holdsField(t types.Type, wanted func(types.Object) bool, seen map[types.Type]bool) bool {
+	if seen[t] {
+		return false
+	}
+	seen[t] = true
+
+	switch u := t.Underlying().(type) {
+	case *types.Struct:
+		for f := range u.Fields() {
+			if wanted(f) || holdsField(f.Type(), wanted, seen) {
+				return true
+			}
+		}
+	case interface{ Elem() types.Type }:
+		return holdsField(u.Elem(), wanted, seen)
+	}
+	return false
 }
 
 // replicaLibrary matches the import paths of libraries whose results describe one process.

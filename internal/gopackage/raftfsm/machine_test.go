@@ -151,6 +151,7 @@ func TestGetters(t *testing.T) {
 		func (t *T) Take() int { return t.drop() }
 		func (t *T) drop() int { delete(t.items, 0); return 0 }
 		func (t *T) String() string { return "" }
+		func (t *T) Whole() []*T { return nil }
 		func (t *T) Check() error { return nil }
 		func (t *T) Local() int { return t.local }
 		func (t *T) Role() int { return t.r.State() }
