@@ -55,7 +55,8 @@ func (c *completion) repair(e types.Error) bool {
 // isTerminalCheck reports whether a function, which may be qualified, tells a logger to use colors. The answer is known:
 // a replica has no terminal.
 func isTerminalCheck(name string) bool {
-	return strings.EqualFold(name[strings.LastIndex(name, ".")+1:], "IsTerminal")
+	name = name[strings.LastIndex(name, ".")+1:]
+	return strings.EqualFold(name, "IsTerminal") || name == "IsCygwinTerminal"
 }
 
 // enclosing returns the nodes that contain pos, beginning with its file.

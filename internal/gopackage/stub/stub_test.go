@@ -44,9 +44,9 @@ func TestComplete(t *testing.T) {
 		},
 		{
 			name:    "there is no terminal",
-			target:  absent + "func F() bool { return isTerminal(1) || os.IsTerminal(2) }",
+			target:  absent + "func F() bool { return isTerminal(1) || os.IsCygwinTerminal(2) }",
 			host:    "func isTerminal(int) bool { return true }",
-			missing: "isTerminal os.IsTerminal", kept: []string{"return false"}, removed: []string{"reached"},
+			missing: "isTerminal os.IsCygwinTerminal", kept: []string{"return false"}, removed: []string{"reached"},
 		},
 		{
 			name:    "variable of the host",
