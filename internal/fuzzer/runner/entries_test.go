@@ -23,7 +23,8 @@ func TestFailureReplies(t *testing.T) {
 }
 
 func TestOnlyAFewKindsThatAlwaysPanicGiveWarnings(t *testing.T) {
-	r := &Runner{Target: &Target{Centers: maxPanickingKinds + 1}}
+	app := &App{Canister: &Canister{}, First: &Release{}, Last: &Release{}, recorded: map[string]bool{"recorded": true}}
+	r := &Runner{Target: &Target{Centers: maxPanickingKinds + 1, Apps: []*App{app}}}
 	r.Stats = NewStats(r.Target)
 	r.Warn = func(*Counterexample) {}
 
@@ -33,6 +34,10 @@ func TestOnlyAFewKindsThatAlwaysPanicGiveWarnings(t *testing.T) {
 		if got := r.excusesPanic(kind, nil); got != (i == maxPanickingKinds) {
 			t.Errorf("the panic of kind %d is excused: %t", i, got)
 		}
+	}
+
+	if r.excusesPanic(kind, []byte("recorded")) {
+		t.Error("the panic of a recorded entry is excused")
 	}
 
 	r.Stats.Centers[kind.Center].Succeeded++
