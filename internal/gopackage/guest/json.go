@@ -35,6 +35,10 @@ func (m *Method) serveJSON(arg []byte) {
 
 	out := m.invoke(in)
 	m.keepReply(out)
+	if codec.WantsTypedReply(arg) {
+		m.answerTyped(out)
+		return
+	}
 	if err := m.failure(out); err != nil {
 		reply(codec.JSONReply{Text: []byte(errorText(err)), Failed: true}.Append(buffer[:0]))
 		return
@@ -45,7 +49,7 @@ func (m *Method) serveJSON(arg []byte) {
 	}
 	text, err := JSON.Results(out)
 	if err != nil {
-		trap("the result cannot be written as JSON, so the method's changes are undone: " + errorText(err))
+		trap(codec.MarshalTrap + errorText(err))
 	}
 	reply(codec.JSONReply{Text: text}.Append(buffer[:0]))
 }

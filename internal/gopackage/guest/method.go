@@ -71,6 +71,9 @@ func (m *Method) prepare() {
 			m.results = append(m.results, types.Of(t.Out(i)))
 		}
 	}
+	if len(m.results) > 0 && codec.JSONValues.Marshal != nil {
+		codec.UseJSONValues(m.Header, m.results, m.fails)
+	}
 }
 
 // call runs the method. It returns an error only for an invalid argument.
@@ -145,28 +148,35 @@ func (m *Method) serveUpdate() {
 
 // answer replies with the method's results.
 func (m *Method) answer(out []reflect.Value) {
+	data, err := m.encodeReply(out)
+	if _, refused := err.(codec.MarshalError); refused {
+		trap(codec.MarshalTrap + errorText(err))
+	}
+	if err != nil {
+		trap("the result cannot be sent: " + err.Error())
+	}
+	reply(data)
+}
+
+// encodeReply returns the method's results in Candid.
+func (m *Method) encodeReply(out []reflect.Value) (data []byte, err error) {
 	// An error that the method returns is the Err case of a reply. Only an invalid argument is a reject.
 	const caseOk, caseErr = 0, 1 // cases are sorted by the hash of their names
-	data := append(buffer[:0], m.Header...)
+	data = append(buffer[:0], m.Header...)
 	if err := m.failure(out); err != nil {
-		reply(codec.AppendText(append(data, caseErr), errorText(err)))
-		return
+		return codec.AppendText(append(data, caseErr), errorText(err)), nil
 	}
 
 	if m.untyped {
-		reply(codec.AppendText(append(data, caseOk), untypedText(out[0].Interface())))
-		return
+		return codec.AppendText(append(data, caseOk), untypedText(out[0].Interface())), nil
 	}
 	if m.fails {
 		data = append(data, caseOk)
 	}
-	for i, c := range m.results {
-		var err error
-		if data, err = c.Append(data, out[i]); err != nil {
-			trap("the result cannot be sent: " + err.Error())
-		}
+	for i := 0; i < len(m.results) && err == nil; i++ {
+		data, err = m.results[i].Append(data, out[i])
 	}
-	reply(data)
+	return data, err
 }
 
 func errorText(err error) string { return strings.ToValidUTF8(err.Error(), "\uFFFD") }

@@ -67,6 +67,8 @@ func (r *reader) value(c *Type, v reflect.Value, ref int) {
 		return
 	}
 	switch t := r.resolve(ref); {
+	case t.isJSONValue():
+		r.jsonValue(v)
 	case c.class == asTime && t.op == opRecord:
 		var rec timeRecord
 		r.record(c.elem, reflect.ValueOf(&rec).Elem(), t)
@@ -188,7 +190,8 @@ func (r *reader) oneof(c *Type, v reflect.Value, t wireType) bool {
 
 func (r *reader) record(c *Type, v reflect.Value, t wireType) {
 	for _, sent := range t.fields {
-		if i := slices.IndexFunc(c.fields, func(f field) bool { return f.id == sent.id }); i >= 0 {
+		i := slices.IndexFunc(c.fields, func(f field) bool { return f.id == sent.id })
+		if i >= 0 && !r.isAbsent(sent.ref) {
 			r.value(c.fields[i].typ, v.Field(c.fields[i].index), sent.ref)
 		} else {
 			r.skip(sent.ref)

@@ -12,6 +12,7 @@
 //	time.Time                                   record { "time.sec" : int64; "time.nsec" : nat32 }
 //	time.Duration                               record { "time.Duration" : int64 }
 //	other type with MarshalText, UnmarshalText  text, unless it is a number, string or bool
+//	other type that encoding/json serves        record { "json.text" : text }: see [JSONField]
 //
 // Package gopackage derives the same types from the source, for the module's interface.
 //

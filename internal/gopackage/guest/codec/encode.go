@@ -44,6 +44,8 @@ func (e *encoder) value(c *Type, v reflect.Value) {
 		e.out = append(binary.AppendUvarint(e.out, uint64(v.Len())), v.Bytes()...)
 	case asText:
 		e.marshal(v)
+	case asJSON:
+		e.jsonValue(v)
 	case asOneof:
 		e.oneof(c, v)
 	case asTime:

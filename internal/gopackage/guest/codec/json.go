@@ -1,6 +1,9 @@
 package codec
 
-import "encoding/binary"
+import (
+	"bytes"
+	"encoding/binary"
+)
 
 // A call in JSON is an ordinary message to the method's export. Its argument is the JSON array of the arguments, which
 // a module of an earlier release rejects as not Candid. Its reply is Candid, so that every reader of results recognizes
@@ -8,6 +11,19 @@ import "encoding/binary"
 
 // IsJSON reports whether arg is that of a call in JSON.
 func IsJSON(arg []byte) bool { return len(arg) > 0 && arg[0] == '[' }
+
+// TypedReplySuffix ends the argument of a call in JSON that wants the reply of a call in Candid. A search sends it, since
+// it follows IDs by their types. The results still pass through json.Marshal. The suffix is white space, so readers of
+// JSON ignore it, and /v2/json removes it from a body.
+const TypedReplySuffix = "\t\r \t"
+
+// WantsTypedReply reports whether arg is that of a call in JSON with TypedReplySuffix.
+func WantsTypedReply(arg []byte) bool {
+	return IsJSON(arg) && bytes.HasSuffix(arg, []byte(TypedReplySuffix))
+}
+
+// MarshalTrap begins the text of the trap for a result that json.Marshal refuses.
+const MarshalTrap = "the result cannot be written as JSON, so the method's changes are undone: "
 
 // jsonHeader declares one value of the type variant { Err : text; JSON : blob }.
 const jsonHeader = "DIDL\x02\x6b\x02\xc5\xfe\xd2\x01\x71\xa8\x94\xa4\x89\x03\x01\x6d\x7b\x01\x00"

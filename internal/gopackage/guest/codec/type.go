@@ -50,6 +50,7 @@ const (
 	asTime
 	asDuration
 	asOneof
+	asJSON // set by UseJSONValues
 )
 
 // Type converts the values of one Go type.
@@ -92,7 +93,7 @@ type Types struct {
 	known map[reflect.Type]*Type
 }
 
-// Of returns the Type for t, which must be a type in the package's table.
+// Of returns the Type for t. A type that the package's table lacks may occur only as or within a JSON value.
 func (ts *Types) Of(t reflect.Type) *Type {
 	if known := ts.known[t]; known != nil {
 		return known
@@ -129,7 +130,7 @@ func (ts *Types) Of(t reflect.Type) *Type {
 		}
 	case k == reflect.Map:
 		c.key, c.elem = ts.Of(t.Key()), ts.Of(t.Elem())
-	default:
+	case k == reflect.Pointer || k == reflect.Slice || k == reflect.Array:
 		c.elem = ts.Of(t.Elem())
 	}
 	return c
@@ -155,10 +156,16 @@ func (ts *Types) record(t reflect.Type, names ...string) *Type {
 	return c
 }
 
-func (c *Type) addField(name string, f field) {
+// hash returns the ID of a field.
+func hash(name string) (id uint32) {
 	for _, b := range []byte(name) {
-		f.id = f.id*223 + uint32(b)
+		id = id*223 + uint32(b)
 	}
+	return id
+}
+
+func (c *Type) addField(name string, f field) {
+	f.id = hash(name)
 	c.fields = append(c.fields, f)
 	slices.SortFunc(c.fields, func(a, b field) int { return cmp.Compare(a.id, b.id) })
 }
