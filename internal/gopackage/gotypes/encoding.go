@@ -22,6 +22,19 @@ func IsMessage(t types.Type) bool {
 		IsNamed(s.Field(0).Type(), "google.golang.org/protobuf/internal/impl", "MessageState")
 }
 
+// HoldsMessage reports whether t is a protobuf message, or a pointer, slice or map of messages.
+func HoldsMessage(t types.Type) bool {
+	const maxDepth = 8 // a type may contain itself
+	for range maxDepth {
+		container, ok := t.Underlying().(interface{ Elem() types.Type })
+		if !ok {
+			break
+		}
+		t = container.Elem()
+	}
+	return IsMessage(t)
+}
+
 // IsText reports whether *t implements encoding.TextMarshaler and encoding.TextUnmarshaler.
 func IsText(t types.Type) bool { return types.Implements(types.NewPointer(t), TextCodec) }
 

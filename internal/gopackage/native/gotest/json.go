@@ -99,12 +99,12 @@ func (l *literals) jsonDecoded(t types.Type, text string) string {
 	// Module and test must agree on the package that decodes.
 	var decode string
 	switch pointer, _ := t.Underlying().(*types.Pointer); {
-	case text == "null" && holdsMessage(t):
+	case text == "null" && gotypes.HoldsMessage(t):
 		return "nil"
 	case pointer != nil && gotypes.IsMessage(pointer.Elem()):
 		decode = fmt.Sprintf("v = new(%s)\nif err := %s.Unmarshal([]byte(%s), v)", l.typeText(pointer.Elem()),
 			l.use("google.golang.org/protobuf/encoding/protojson", "protojson"), source)
-	case holdsMessage(t):
+	case gotypes.HoldsMessage(t):
 		l.check(fmt.Errorf("a call in JSON has a %s", l.typeText(t)))
 	default:
 		decode = fmt.Sprintf("if err := %s([]byte(%s), &v)", l.std("encoding/json", "Unmarshal"), source)
@@ -115,18 +115,6 @@ func (l *literals) jsonDecoded(t types.Type, text string) string {
 
 // maxSelectionDepth ends a search through a type that contains itself.
 const maxSelectionDepth = 8
-
-// holdsMessage reports whether t is a protobuf message, or a pointer, slice or map of messages.
-func holdsMessage(t types.Type) bool {
-	for range maxSelectionDepth {
-		container, ok := t.Underlying().(interface{ Elem() types.Type })
-		if !ok {
-			break
-		}
-		t = container.Elem()
-	}
-	return gotypes.IsMessage(t)
-}
 
 // selectInJSON is selectResult for a call in JSON. The path of r ends in the ID of the key under which the value
 // stood, so it selects the only result or field of its kind that has this key.

@@ -73,7 +73,7 @@ func (w *testWriter) writeKeeping(c ScenarioCall, fn *types.Func, call string) b
 	var assignments []string
 	for _, r := range references {
 		s, ok := w.selectResult(fn, names, r.Path)
-		if codec.IsJSON(c.Arg) {
+		if codec.IsJSON(c.Arg) && !codec.WantsTypedReply(c.Arg) {
 			s, ok = selectInJSON(results, names, r)
 		}
 		if !ok {

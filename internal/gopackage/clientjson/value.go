@@ -1,0 +1,61 @@
+package clientjson
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+)
+
+// IsValue reports whether t is a JSON value (see codec.JSONField). It is encoded like a text.
+func IsValue(t *candid.Type) bool {
+	t = t.Resolved()
+	return t.Kind == candid.Record && len(t.Fields) == 1 && t.Fields[0].ID == codec.JSONFieldID &&
+		t.Fields[0].Type.Resolved().Kind == candid.Text
+}
+
+// HasValue reports whether one of the types is or contains a JSON value.
+func HasValue(types []*candid.Type) bool {
+	seen := map[*candid.Type]bool{}
+	var has func(*candid.Type) bool
+	has = func(t *candid.Type) bool {
+		if t = t.Resolved(); seen[t] {
+			return false
+		}
+		seen[t] = true
+		return IsValue(t) || t.Elem != nil && has(t.Elem) ||
+			slices.ContainsFunc(t.Fields, func(f candid.Field) bool { return has(f.Type) })
+	}
+	return slices.ContainsFunc(types, has)
+}
+
+// ValueText returns the JSON that the text of a JSON value stands for. The caller must first test for an absent field,
+// whose text is empty.
+func ValueText(text []byte) []byte {
+	switch {
+	case len(text) == 0:
+		return []byte(null)
+	case json.Valid(text):
+		return text
+	}
+	return []byte(quote(string(text)))
+}
+
+const null = "null"
+
+// quote returns text as a JSON string.
+func quote(text string) string {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	_ = e.Encode(text) // a string always marshals
+	return string(b.Bytes()[:b.Len()-1])
+}
+
+// isNumber reports whether text is a JSON number, without space around it.
+func isNumber(text string) bool {
+	var n json.Number
+	return json.Unmarshal([]byte(text), &n) == nil && string(n) == text
+}
