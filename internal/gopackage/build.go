@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/command"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
@@ -28,7 +29,7 @@ type Options struct {
 	// Twins lets a search vary map order, random numbers and the clock, and reach the program's own snapshots. Such a
 	// module is not for replicas.
 	Twins bool
-	// NoJSON leaves out calls in JSON, which a search does not generate. The module then compiles faster.
+	// NoJSON leaves out calls in JSON if none could differ from a call in Candid. The module then compiles faster.
 	NoJSON bool
 	// Flags select the program, together with GOFLAGS.
 	Flags Flags
@@ -92,7 +93,8 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 		return nil, err
 	}
 
-	if !o.NoJSON {
+	table := s.jsonTable(p)
+	if !o.NoJSON || table != nil || p.hasJSONValues {
 		s.addJSON(files, p)
 	}
 	if o.Twins {
@@ -121,6 +123,9 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	}
 	if len(p.commands) > 0 {
 		wasm = appendSection(wasm, command.Section, p.commands.Encode())
+	}
+	if table != nil {
+		wasm = appendSection(wasm, clientjson.Section, table.Encode())
 	}
 	wasm = s.appendPair(wasm, p)
 	if s.fsm != nil {

@@ -62,17 +62,25 @@ func (s *source) textExamples(t types.Type) []string {
 	return s.parserExamples(method)
 }
 
-// parserExamples returns texts that a method is likely to accept. If the source reveals fewer than two, it adds one of
-// every format.
+// parserExamples returns texts that a method is likely to accept.
 func (s *source) parserExamples(method types.Object) []string {
+	return slices.Concat(s.parserTexts(method))
+}
+
+// parserTexts returns the texts that a method's source suggests. If those are fewer than two, guesses has one of every
+// format.
+func (s *source) parserTexts(method types.Object) (suggested, guesses []string) {
 	f := exampleFinder{source: s, seen: map[types.Object]bool{}}
-	if f.visit(method); len(f.examples) < 2 {
+	f.visit(method)
+
+	n := len(f.examples)
+	if n < 2 {
 		f.add("key0", "key1", "2", "0.5", "en", "USD")
 		for _, format := range formats {
 			f.add(format.examples[0])
 		}
 	}
-	return f.examples
+	return f.examples[:n:n], f.examples[n:]
 }
 
 // exampleFinder collects examples from the code that an UnmarshalText method uses.

@@ -184,7 +184,7 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 	named, isDefined := t.(*types.Named)
 	_, isBasic := t.Underlying().(*types.Basic)
 	isTime := gotypes.IsNamed(t, "time", "Time") || gotypes.IsNamed(t, "time", "Duration")
-	if isTime || isDefined && !isBasic && h.seen[t.String()] {
+	if isTime || h.isJSONValue(t) || isDefined && !isBasic && h.seen[t.String()] {
 		return
 	}
 	h.seen[t.String()] = true

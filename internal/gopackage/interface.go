@@ -4,12 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"go/types"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson/derive"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
@@ -19,25 +18,23 @@ import (
 // describer writes the Candid interface of a program. Its types must match those of package codec.
 type describer struct {
 	*source
-	named       []types.Type
-	names       []string // of named
-	definitions []string
-	goNames     gonames.Names
-	obstacle    string // why no message can carry a type of the current signature, or ""
+	named         []types.Type
+	names         []string // of named
+	definitions   []string
+	goNames       gonames.Names
+	shapes        *derive.Deriver
+	hasJSONValues bool
 }
 
 // describe returns the program's Candid interface. It removes the methods that no message can call from the program.
 func (s *source) describe(p *program) string {
 	p.names = gonames.Names{Methods: map[string]string{}, Fields: map[string]string{}}
-	d := &describer{source: s, goNames: p.names}
+	d := &describer{source: s, goNames: p.names, shapes: s.newDeriver()}
 	service := "service : " + d.constructor(p) + " -> {\n"
 
 	var offered, leftOut []method
 	for _, m := range p.methods {
-		signature, obstacle := "", "it has type parameters"
-		if m.fn.Signature().TypeParams() == nil {
-			signature, obstacle = d.try(func() string { return d.signature(m) })
-		}
+		obstacle := s.obstacleOf(m)
 		if obstacle != "" && m.isGuessed {
 			continue
 		}
@@ -48,10 +45,11 @@ func (s *source) describe(p *program) string {
 		}
 		offered = append(offered, m)
 		p.names.Methods[m.name] = m.fn.Name()
-		service += fmt.Sprintf("  \"%s\" : %s;\n", m.name, signature)
+		service += fmt.Sprintf("  \"%s\" : %s;\n", m.name, d.signature(m))
 	}
 
 	p.methods = offered
+	p.hasJSONValues = d.hasJSONValues
 	for _, m := range leftOut {
 		p.leftOut = append(p.leftOut, m.fn.Name())
 	}
@@ -87,29 +85,20 @@ func (s *source) leaveOut(m method, obstacle string) {
 	s.leftOut = append(s.leftOut, s.warnings[len(s.warnings)-1])
 }
 
-// try returns the result of describe, or why a message cannot carry one of its types. It then defines none of them.
-func (d *describer) try(describe func() string) (text, obstacle string) {
-	before := *d
-	if text = describe(); d.obstacle != "" {
-		obstacle = d.obstacle
-		*d = before
-	}
-	return text, obstacle
-}
-
 // constructor returns the parameters of New, without its options.
 func (d *describer) constructor(p *program) string {
 	params := gotypes.Params(p.constructor)
-	text, obstacle := d.try(func() string { return d.params(params) })
-	if obstacle != "" && p.constructor.Signature().Variadic() {
+	if last := len(params) - 1; p.constructor.Signature().Variadic() && d.obstacle(params[last].Type(), inCandid) != "" {
 		p.options = true
-		text, obstacle = d.try(func() string { return d.params(params[:len(params)-1]) })
+		params = params[:last]
 	}
-	if obstacle != "" {
+
+	if obstacle := d.paramsObstacle(params, asArgument); obstacle != "" {
 		d.refuse(p.constructor.Pos(), "New: %s. Its parameters are the install argument, so let New create such a "+
 			"value itself, or take it as an option: New is called without its final ...Option", obstacle)
+		return "()"
 	}
-	return text
+	return d.params(params)
 }
 
 func (d *describer) signature(m method) string {
@@ -136,8 +125,7 @@ func (d *describer) params(params []*types.Var) string {
 }
 
 func (d *describer) results(fn *types.Func) string {
-	// A raft.FSM relies on indexes that only Raft keeps in order, and on its own snapshots. leaveOut refuses it.
-	if returnsAny(fn) && !appliesLog(fn) {
+	if returnsAny(fn) {
 		return "(variant { Ok : text; Err : text })"
 	}
 
@@ -164,7 +152,7 @@ var basicTypes = map[types.BasicKind]string{
 	types.Uint: "nat64", types.Uint8: "nat8", types.Uint16: "nat16", types.Uint32: "nat32", types.Uint64: "nat64",
 }
 
-// typ returns the Candid type of t.
+// typ returns the Candid type of t, for which there is no obstacle.
 func (d *describer) typ(t types.Type) string {
 	t = types.Unalias(t)
 	basic, isBasic := t.Underlying().(*types.Basic)
@@ -178,6 +166,8 @@ func (d *describer) typ(t types.Type) string {
 		return basicTypes[basic.Kind()]
 	case gotypes.IsText(t) && !gotypes.EmbedsText(t):
 		return d.define(t, d.text)
+	case d.isJSONValue(t):
+		return d.jsonValue(t)
 	case isDefined || tagsComment(t) != "":
 		return d.define(t, func(t types.Type) string { return d.compound(t) + ";" + tagsComment(t) })
 	}
@@ -191,7 +181,7 @@ func (d *describer) define(t types.Type, body func(types.Type) string) string {
 	if i := slices.IndexFunc(d.named, func(other types.Type) bool { return types.Identical(t, other) }); i >= 0 {
 		return d.names[i]
 	}
-	name := "Unnamed" // a struct that has tags, or embeds a type with UnmarshalText
+	name := "Unnamed" // a JSON value, or a struct that has tags or embeds a type with UnmarshalText
 	if named, ok := t.(*types.Named); ok {
 		name = notInIdentifier.ReplaceAllString(named.Obj().Name(), "_")
 	}
@@ -221,12 +211,9 @@ func (d *describer) compound(t types.Type) string {
 	case *types.Map:
 		return "vec record { " + d.typ(u.Key()) + "; " + d.typ(u.Elem()) + " }"
 	case *types.Struct:
-		return d.record(t, u)
+		return d.record(u)
 	}
-	if cases := d.oneofCases(t); cases != nil {
-		return d.oneof(cases)
-	}
-	return d.unsendable(t, "")
+	return d.oneof(d.oneofCases(t))
 }
 
 func (d *describer) oneof(cases []*types.Named) string {
@@ -238,40 +225,12 @@ func (d *describer) oneof(cases []*types.Named) string {
 	return "opt variant { " + strings.Join(list, "; ") + " }"
 }
 
-func (d *describer) record(t types.Type, s *types.Struct) string {
+func (d *describer) record(s *types.Struct) string {
 	var fields []string
-	ids, hidden := map[uint32]string{}, false
-	for i := range s.NumFields() {
-		f := s.Field(i)
-		_, isStruct := f.Type().Underlying().(*types.Struct)
-		visible := f.Exported() || f.Embedded() && isStruct
-		if hidden = hidden || !visible; !codec.Sent(visible, reflect.StructTag(s.Tag(i))) {
-			continue
-		}
+	for _, f := range sentFields(s) {
 		name := codec.SnakeCase(f.Name())
-		if other, taken := ids[candid.Hash(name)]; taken {
-			return d.unsendable(t, "whose fields "+other+" and "+f.Name()+" would get the same name")
-		}
-		ids[candid.Hash(name)] = f.Name()
 		d.goNames.AddField(name, f.Name())
 		fields = append(fields, fmt.Sprintf(`"%s" : %s`, name, d.typ(f.Type())))
 	}
-
-	switch {
-	case gotypes.IsMessage(t) && hasOpaqueFields(s):
-		return d.unsendable(t, "which was generated with protobuf's opaque API")
-	case gotypes.IsMessage(t) || !hidden || len(fields) > 0:
-		return "record { " + strings.Join(fields, "; ") + " }"
-	case d.isEditable(s.Field(0)):
-		return d.unsendable(t, "which has no exported field, and no MarshalText and UnmarshalText")
-	}
-	return d.unsendable(t, "")
-}
-
-// unsendable notes that no message can carry t. why, unless it is empty, is a clause about t.
-func (d *describer) unsendable(t types.Type, why string) string {
-	if d.obstacle == "" {
-		d.obstacle = strings.TrimSuffix("a message cannot carry "+d.typeName(t)+", "+why, ", ")
-	}
-	return "null"
+	return "record { " + strings.Join(fields, "; ") + " }"
 }

@@ -22,6 +22,10 @@ func (s *source) addJSON(files overlay, p *program) {
 	used := s.jsonTypesOf(p)
 	files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, languageVersion, guest,
 		guest+"/jsoncall", used.texts, metadata.ExamplesExport)
+	if p.hasJSONValues {
+		files[filepath.Join(dir, "jsonvalues.go")] = fmt.Appendf(nil, jsonValuesTemplate, languageVersion,
+			guest+"/jsoncall")
+	}
 
 	switch {
 	case !used.hasMessages:
@@ -47,6 +51,13 @@ func init() { guest.JSON = &jsonCodec }
 
 //go:wasmexport canister_query_%s
 func examples() { guest.Examples() }
+`
+
+const jsonValuesTemplate = `%spackage main
+
+import %q
+
+func init() { jsoncall.LinkJSONValues() }
 `
 
 const protoCallsTemplate = `%spackage main

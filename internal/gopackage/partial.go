@@ -37,6 +37,10 @@ func (s *source) isPartial(t types.Type, seen map[types.Type]bool) bool {
 		return slices.Contains(s.ownPaths(), n.Obj().Pkg().Path())
 	}
 
+	if s.isJSONValue(t) {
+		return true
+	}
+
 	switch u := t.Underlying().(type) {
 	case *types.Interface:
 		return true

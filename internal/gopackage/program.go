@@ -21,6 +21,7 @@ type program struct {
 	version       programVersion
 	methods       []method
 	hasInterfaces bool // in its state
+	hasJSONValues bool // in its interface
 	watched       watchList
 	leftOut       []string // the Go names of the methods that no message can call
 	commands      command.Methods
