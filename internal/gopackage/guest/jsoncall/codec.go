@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/plainjson"
 )
 
 // Codec converts the values of one program.
@@ -15,6 +17,9 @@ type Codec struct {
 	Messages Messages
 	// Texts are likely to be accepted by one of the program's unmarshalers. Examples tries them.
 	Texts []string
+
+	usePlain bool
+	plans    plainjson.Plans
 }
 
 // Prepare has encoding/json analyze the types. It runs none of their methods.
@@ -30,20 +35,26 @@ func (c *Codec) Prepare(types []reflect.Type) {
 // Arguments decodes a JSON array that has one value of each type.
 func (c *Codec) Arguments(arg []byte, types []reflect.Type) ([]reflect.Value, error) {
 	values, err := c.arguments(arg, types)
-	if err == nil {
-		return values, nil
+	if err != nil {
+		return nil, explain(err, arg, len(types))
 	}
+	return values, nil
+}
 
-	// A wrong count explains more than the first value that does not fit.
+// explain returns the error to report for arg, whose decoding has failed with err. Invalid syntax or a wrong count
+// explains more than the first value that does not fit.
+func explain(err error, arg []byte, params int) error {
 	var sent []json.RawMessage
 	if invalid := json.Unmarshal(arg, &sent); invalid != nil {
-		return nil, fmt.Errorf("invalid JSON: %w", invalid)
+		return fmt.Errorf("invalid JSON: %w", invalid)
 	}
-	if len(sent) != len(types) {
-		return nil, fmt.Errorf("%d arguments, the method takes %d: want a JSON array of them", len(sent), len(types))
+	if len(sent) != params {
+		return fmt.Errorf("%d arguments, the method takes %d: want a JSON array of them", len(sent), params)
 	}
-	return nil, err
+	return err
 }
+
+func invalidArgument(i int, err error) error { return fmt.Errorf("invalid argument %d: %w", i+1, err) }
 
 var errNoArray = errors.New("want a JSON array of the arguments")
 
@@ -57,7 +68,7 @@ func (c *Codec) arguments(arg []byte, types []reflect.Type) ([]reflect.Value, er
 	for i, t := range types {
 		values[i] = reflect.New(t).Elem()
 		if err := c.decode(d, values[i]); err != nil {
-			return nil, fmt.Errorf("invalid argument %d: %w", i+1, err)
+			return nil, invalidArgument(i, err)
 		}
 	}
 

@@ -3,4 +3,7 @@
 //
 // Each argument is what json.Unmarshal makes of it, except that an unknown field is an error. Each result is what
 // json.Marshal makes of it. Package protocall takes over for protobuf messages.
+//
+// Arguments and Results are that definition. Calls use Reader and Writer, which have the same outcomes: they try
+// package plainjson on each value, and pass only those that it declines to encoding/json.
 package jsoncall

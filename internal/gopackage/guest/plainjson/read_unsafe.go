@@ -1,0 +1,164 @@
+package plainjson
+
+import (
+	"encoding/base64"
+	"math"
+	"reflect"
+	"strconv"
+	"time"
+	"unsafe"
+)
+
+// Read sets v to the value with which text begins, and returns the rest of the text. v must be an addressable zero
+// value of the plan's type. If Read declines, it may have set a part of v.
+func (p *Plan) Read(text []byte, v reflect.Value) (rest []byte, ok bool) {
+	r := reader{text: asString(text)}
+	if !r.value(p, unsafe.Pointer(v.UnsafeAddr()), 0) {
+		return nil, false
+	}
+	return text[r.next:], true
+}
+
+func (r *reader) value(p *Plan, at unsafe.Pointer, depth int) bool {
+	if p.kind == declined || depth > maxDepth {
+		return false
+	}
+	if r.peek() == 'n' {
+		return r.literal("null") // leaves any variable zero
+	}
+
+	switch p.kind {
+	case boolKind:
+		*(*bool)(at) = r.literal("true")
+		return *(*bool)(at) || r.literal("false")
+	case intKind, uintKind:
+		return r.integer(p, at)
+	case floatKind:
+		return r.float(p, at)
+	case stringKind:
+		return r.string((*string)(at))
+	case bytesKind:
+		return r.bytes((*[]byte)(at))
+	case timeKind:
+		return r.time((*time.Time)(at))
+	case pointerKind:
+		elem := reflect.New(p.elem.typ).UnsafePointer()
+		*(*unsafe.Pointer)(at) = elem
+		return r.value(p.elem, elem, depth+1)
+	case sliceKind:
+		return r.take('[') && r.slice(p, at, depth+1)
+	case arrayKind:
+		return r.take('[') && r.array(p, at, depth+1)
+	}
+	return r.take('{') && r.object(p, at, depth+1)
+}
+
+func (r *reader) integer(p *Plan, at unsafe.Pointer) bool {
+	limit := uint64(math.MaxUint64) >> (64 - 8*p.size)
+	if p.kind == intKind {
+		limit /= 2
+		if r.skip('-') {
+			n, ok := r.magnitude()
+			p.store(at, -n)
+			return ok && n <= limit+1
+		}
+	}
+
+	n, ok := r.magnitude()
+	p.store(at, n)
+	return ok && n <= limit
+}
+
+func (r *reader) float(p *Plan, at unsafe.Pointer) bool {
+	f, err := strconv.ParseFloat(r.number(), int(8*p.size))
+	if p.size == 4 {
+		*(*float32)(at) = float32(f)
+	} else {
+		*(*float64)(at) = f
+	}
+	return err == nil
+}
+
+func (r *reader) bytes(to *[]byte) bool {
+	text, ok := r.unescaped()
+	if !ok {
+		return false
+	}
+
+	data := make([]byte, base64.StdEncoding.DecodedLen(len(text)))
+	n, err := base64.StdEncoding.Decode(data, asBytes(text))
+	*to = data[:n]
+	return err == nil
+}
+
+func (r *reader) time(to *time.Time) bool {
+	text, ok := r.unescaped()
+	return ok && to.UnmarshalText(asBytes(text)) == nil
+}
+
+// slice, array and object begin after the opening bracket.
+func (r *reader) slice(p *Plan, at unsafe.Pointer, depth int) bool {
+	if r.take(']') {
+		*(*[]struct{})(at) = []struct{}{} // empty slices of all types are alike
+		return true
+	}
+
+	for s := (*sliceHeader)(at); s.len == 0 || r.take(','); {
+		if s.len == s.cap {
+			p.variable(at).Grow(1)
+		}
+		s.len++
+		if !r.value(p.elem, p.element(s.data, s.len-1), depth) {
+			return false
+		}
+	}
+	return r.take(']')
+}
+
+func (r *reader) array(p *Plan, at unsafe.Pointer, depth int) bool {
+	for i := range p.length {
+		if i > 0 && !r.take(',') {
+			return false
+		}
+		if !r.value(p.elem, p.element(at, i), depth) {
+			return false
+		}
+	}
+	return r.take(']')
+}
+
+func (r *reader) object(p *Plan, at unsafe.Pointer, depth int) bool {
+	if r.take('}') {
+		return true
+	}
+
+	// encoding/json merges the values of a repeated field.
+	var seen [maxFields / 64]uint64
+	for i := -1; i < 0 || r.take(','); {
+		i = r.label(p, i+1)
+		if i < 0 || seen[i/64]&(1<<(i%64)) != 0 {
+			return false
+		}
+		seen[i/64] |= 1 << (i % 64)
+
+		if f := &p.fields[i]; !r.value(f.plan, unsafe.Add(at, f.offset), depth) {
+			return false
+		}
+	}
+	return r.take('}')
+}
+
+// label reads a name and a colon, and returns the index of the field, or -1. Most clients send fields in order, so it
+// tries the likely one first.
+func (r *reader) label(p *Plan, likely int) int {
+	r.peek()
+	if likely < len(p.fields) && r.literal(p.fields[likely].label) {
+		return likely
+	}
+
+	name, ok := r.unescaped()
+	if !ok || !r.take(':') {
+		return -1
+	}
+	return p.fieldIndex(name)
+}
