@@ -2,8 +2,6 @@ package gopackage
 
 import (
 	"fmt"
-	"go/types"
-	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
@@ -11,19 +9,12 @@ import (
 
 // burstFile returns the file of the main package that exports metadata.BurstExport.
 func (s *source) burstFile(p *program, guestPath string) []byte {
-	var updates, cases, callers strings.Builder
+	var updates strings.Builder
 	var invariants, atRest []int
-	var shapes []string
 	for i, m := range p.methods {
 		switch {
 		case m.kind == update:
-			shape := typedCaller(m.fn.Signature())
-			if !slices.Contains(shapes, shape) {
-				fmt.Fprintf(&callers, "\nfunc call%d%s", len(shapes), shape)
-				shapes = append(shapes, shape)
-			}
 			fmt.Fprintf(&updates, "\t\t{Step: %#x, Method: %d},\n", metadata.BurstUpdate(m.name), i)
-			fmt.Fprintf(&cases, "\tcase %d:\n\t\tcall%d(v, %s)\n", i, slices.Index(shapes, shape), m.value())
 		case m.kind == property && strings.HasPrefix(m.name, "at_rest_"):
 			atRest = append(atRest, i)
 		case m.kind == property:
@@ -31,51 +22,18 @@ func (s *source) burstFile(p *program, guestPath string) []byte {
 		}
 	}
 	return fmt.Appendf(nil, burstTemplate, languageVersion, guestPath, &updates, invariants, atRest,
-		metadata.BurstExport, metadata.BurstInvariants, metadata.BurstAtRest, &cases, &callers)
-}
-
-// typedCaller returns a generic function, without its name, that calls a method of the given signature. v points to the
-// parameters and then the results. The compiler infers the types, since the main package cannot name unexported ones.
-func typedCaller(signature *types.Signature) string {
-	n := signature.Params().Len()
-	var names, variables []string
-	for i := range n + signature.Results().Len() {
-		names = append(names, fmt.Sprint("T", i))
-		variables = append(variables, fmt.Sprintf("*(*T%d)(v[%[1]d])", i))
-	}
-
-	params := slices.Clone(names[:n])
-	if signature.Variadic() {
-		params[n-1] = "..." + params[n-1]
-		variables[n-1] = fmt.Sprintf("*(*[]T%d)(v[%[1]d])...", n-1)
-	}
-
-	list := func(items []string) string { return strings.Join(items, ", ") }
-	typeParams, assignment := "", ""
-	if len(names) > 0 {
-		typeParams = "[" + list(names) + " any]"
-	}
-	if len(names) > n {
-		assignment = list(variables[n:]) + " = "
-	}
-	return fmt.Sprintf("%s(v []unsafe.Pointer, f func(%s) (%s)) {\n\t%sf(%s)\n}\n", typeParams, list(params),
-		list(names[n:]), assignment, list(variables[:n]))
+		metadata.BurstExport, metadata.BurstInvariants, metadata.BurstAtRest)
 }
 
 const burstTemplate = `%spackage main
 
-import (
-	"unsafe"
-
-	%q
-)
+import %q
 
 var burst = guest.Burst{
 	Updates: []guest.TypedUpdate{
 %s	},
 	Invariants: %#v,
 	AtRest: %#v,
-	Call: callTyped,
 }
 
 //go:wasmexport %s
@@ -89,11 +47,4 @@ func burstStep(step, size uint64) {
 		burst.Update(step, int(size))
 	}
 }
-
-func callTyped(untyped any, method int, v []unsafe.Pointer) {
-	state := typed(construct, untyped)
-	_ = state // a package may have no update
-	switch method {
-%s	}
-}
-%s`
+`

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
 
 // replica runs the package testdata/calls on one state machine.
@@ -135,6 +136,37 @@ func TestCalls(t *testing.T) {
 	}
 	r.checkEcho()
 	r.checkParsedArguments()
+	r.checkJSON()
+}
+
+// checkJSON checks that calls in JSON, which share their variables and a buffer, leave nothing to each other.
+func (r *replica) checkJSON() {
+	// No update in JSON has run yet. encoding/json would take several times this fuel.
+	first, err := r.machine.Query(fsm.Query{Canister: "calls", Method: "name", Arg: []byte("[]")})
+	r.check(err)
+	if first.Status != fsm.StatusReplied || first.Fuel > 15_000 {
+		r.Errorf("the first query is %s after %d units of fuel", first.Status, first.Fuel)
+	}
+
+	medium, large := strings.Repeat("m", 2000), strings.Repeat("l", 100_000)
+	for _, step := range []struct{ method, arg, want string }{
+		{"sum", `[1, [2, 3]]`, `[6,3]`},
+		{"sum", `[1, [2, "x"]]`, `invalid argument 2: json: cannot unmarshal string`},
+		{"sum", `[null, null]`, `[0,1]`},
+		{"rename", `["` + medium + `"]`, `"mine"`},
+		{"rename", `["` + large + `"]`, `"` + medium + `"`},
+		{"rename", `[null]`, `"` + large + `"`},
+		{"name", `[]`, `""`},
+		{"fail", `[]`, `failed after a change`},
+		{"panic", `[]`, `nil map, ` + r.at("panics") + ` in calls.(*state).Panic`},
+		{"cycle", `[]`, `the result cannot be written as JSON`},
+	} {
+		result := r.apply(fsm.Message{Kind: fsm.KindUpdate, Canister: "calls", Method: step.method, Arg: []byte(step.arg)})
+		reply, _ := codec.ParseJSONReply(result.Reply)
+		if string(reply.Text) != step.want && !strings.Contains(result.Text, step.want) {
+			r.Errorf("%s %.50s: got %.50s%s, want %.50s", step.method, step.arg, reply.Text, result.Text, step.want)
+		}
+	}
 }
 
 // checkParsedArguments checks that the calls of run and chaos are valid for types with UnmarshalText.

@@ -78,8 +78,10 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 // mainFile returns the file with the module's exports. It names none of the user's types, which may be unexported.
 func (s *source) mainFile(p *program, d *candid.Description, guestPath string) []byte {
 	var methods, exports strings.Builder
+	var callers callers
 	for i, m := range p.methods {
-		fmt.Fprintf(&methods, "\t\t\t{Func: %s, Header: %q},\n", m.value(), candid.Header(d.Methods[m.name].Results))
+		fmt.Fprintf(&methods, "\t\t\t{Func: %s, Call: %s, Header: %q},\n", m.value(), callers.of(m),
+			candid.Header(d.Methods[m.name].Results))
 		export := "canister_query_"
 		if m.kind == update {
 			export = "canister_update_"
@@ -87,7 +89,8 @@ func (s *source) mainFile(p *program, d *candid.Description, guestPath string) [
 		fmt.Fprintf(&exports, "\n//go:wasmexport %s%s\nfunc method%d() { guest.%s(%[3]d) }\n", export, m.name, i, m.kind)
 	}
 	return fmt.Appendf(nil, mainTemplate, languageVersion, s.root.ImportPath, guestPath, guestPath+"/state",
-		s.guestSettings(p), typedSignature(p), p.constructor.Name(), p.options, methods.String(), exports.String())
+		s.guestSettings(p), typedSignature(p), p.constructor.Name(), p.options, methods.String(),
+		exports.String()+callers.source.String())
 }
 
 // guestSettings returns the statements that describe the program to package guest.

@@ -4,10 +4,8 @@ package guest
 
 import (
 	"context"
-	"reflect"
 	"runtime"
 	"slices"
-	"unsafe"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
@@ -20,8 +18,6 @@ import (
 type Burst struct {
 	Updates            []TypedUpdate
 	Invariants, AtRest []int
-	// Call calls an update of the state. variables point to its parameters and then its results.
-	Call func(state any, method int, variables []unsafe.Pointer)
 }
 
 // TypedUpdate is an update in a burst.
@@ -35,30 +31,8 @@ type TypedUpdate struct {
 
 // preparedUpdate holds the variables that all calls of an update in a burst reuse.
 type preparedUpdate struct {
-	variables       []unsafe.Pointer
-	params, results []reflect.Value // params lacks a context
-	decoder         codec.Decoder
-}
-
-func prepareUpdate(m *Method) *preparedUpdate {
-	u, t := new(preparedUpdate), m.fn.Type()
-	variable := func(t reflect.Type) reflect.Value {
-		pointer := reflect.New(t)
-		u.variables = append(u.variables, pointer.UnsafePointer())
-		return pointer.Elem()
-	}
-	for i := range t.NumIn() {
-		u.params = append(u.params, variable(t.In(i)))
-	}
-	for i := range t.NumOut() {
-		u.results = append(u.results, variable(t.Out(i)))
-	}
-
-	if m.context {
-		u.params[0].Set(reflect.ValueOf(context.Background()))
-		u.params = u.params[1:]
-	}
-	return u
+	variables
+	decoder codec.Decoder
 }
 
 // Update is like the function Update, for the update that step names and an argument of the given size. It then checks
@@ -71,16 +45,16 @@ func (b *Burst) Update(step uint64, size int) {
 	update := &b.Updates[slices.IndexFunc(b.Updates, func(u TypedUpdate) bool { return u.Step == step })]
 	m := &methods[update.Method]
 	if update.prepared == nil {
-		update.prepared = prepareUpdate(m)
+		update.prepared = &preparedUpdate{variables: m.newVariables()}
 	}
 
 	u := update.prepared
-	if arg := argumentOfSize(size); isJSON(arg) {
+	if arg := callArgument(size); isJSON(arg) {
 		m.serveJSON(arg)
 	} else if err := u.decoder.Decode(arg, m.params, u.params); err != nil {
 		reject(errorText(err))
 	} else {
-		b.Call(anchor.state, update.Method, u.variables)
+		m.Call(u.addresses)
 		m.answer(u.results)
 	}
 

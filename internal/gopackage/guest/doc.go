@@ -9,7 +9,8 @@
 // background.go finds the goroutines and timers that an upgrade would lose, and collector.go keeps Go's collector within
 // a message's fuel. Both need the runtime's internals, which only internals_unsafe.go knows.
 //
-// json.go serves calls in JSON, with package jsoncall in place of codec.
+// json.go serves calls in JSON, with package jsoncall in place of codec. They reuse one buffer and each method's
+// variables, since garbage dirties pages.
 //
 // burst_unsafe.go has the faster calls that only a search makes.
 //

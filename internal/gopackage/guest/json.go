@@ -12,70 +12,116 @@ import (
 // JSON converts the values of calls in JSON. The generated main package sets it to a jsoncall.Codec. It is nil in a
 // module for a search, which then need not link encoding/json.
 var JSON interface {
-	Prepare(types []reflect.Type)
-	Arguments(arg []byte, types []reflect.Type) ([]reflect.Value, error)
-	Results(values []reflect.Value) ([]byte, error)
+	UsePlain()
+	Reader(params []reflect.Value) func(arg []byte) error
+	Writer(results []reflect.Value) func(b []byte) ([]byte, error)
 	Examples(request []byte, methods [][]reflect.Type) ([]byte, error)
 }
 
 func isJSON(arg []byte) bool { return JSON != nil && codec.IsJSON(arg) }
+
+// jsonCall holds what all calls of a method in JSON reuse.
+type jsonCall struct {
+	variables
+	readParams    func(arg []byte) error
+	appendResults func(b []byte) ([]byte, error)
+}
+
+// prepareJSON analyzes the types of all methods. On first use, queries and searches would do so again and again, since
+// their changes are discarded.
+func prepareJSON() {
+	if JSON == nil {
+		return
+	}
+	if internals != nil { // the version of Go is supported
+		JSON.UsePlain()
+	}
+
+	for i := range methods {
+		m := &methods[i]
+		v := m.newVariables()
+		sent := v.results
+		if m.fails {
+			sent = sent[:len(sent)-1]
+		}
+		m.json = jsonCall{variables: v, readParams: JSON.Reader(v.params), appendResults: JSON.Writer(sent)}
+	}
+}
+
+// callArgument is like argumentOfSize, but returns a call in JSON in buffer if it fits. Other arguments need memory of
+// their own, since the decoded values alias it.
+func callArgument(size int) []byte {
+	if JSON == nil || size > len(buffer) {
+		return argumentOfSize(size)
+	}
+
+	// Most arguments are short enough for one call of the host.
+	head := buffer[:min(size, 1024)]
+	msgArgDataCopy(&buffer[0], 0, uint32(len(head)))
+	arg := buffer[:size]
+	if !codec.IsJSON(head) {
+		arg = make([]byte, size)
+		copy(arg, head)
+		clear(head)
+	}
+
+	if tail := arg[len(head):]; len(tail) > 0 {
+		msgArgDataCopy(&tail[0], uint32(len(head)), uint32(len(tail)))
+	}
+	return arg
+}
+
+// clearBuffer zeroes up to n bytes of buffer. A page that ends a round as it began is neither hashed nor stored.
+func clearBuffer(n int) { clear(buffer[:min(n, len(buffer))]) }
 
 // maxRejection bounds the text of an invalid argument, which may quote all of it.
 const maxRejection = 1000
 
 // serveJSON is serve for a call in JSON.
 func (m *Method) serveJSON(arg []byte) {
-	jsonUsed = true
-	in, err := JSON.Arguments(arg, m.paramTypes())
-	if err != nil {
+	if err := m.json.readParams(arg); err != nil {
 		text := err.Error()
 		reject(errorText(errors.New(text[:min(len(text), maxRejection)])))
-		return
+	} else {
+		m.Call(m.json.addresses)
+		m.keepReply(m.json.results)
+		if codec.WantsTypedReply(arg) {
+			m.answerTyped(m.json.results)
+		} else {
+			m.answerJSON()
+		}
 	}
 
-	out := m.invoke(in)
-	m.keepReply(out)
-	if codec.WantsTypedReply(arg) {
-		m.answerTyped(out)
-		return
+	m.json.clear()
+	if len(arg) <= len(buffer) {
+		clearBuffer(len(arg))
 	}
-	if err := m.failure(out); err != nil {
-		reply(codec.JSONReply{Text: []byte(errorText(err)), Failed: true}.Append(buffer[:0]))
-		return
-	}
+}
 
-	if m.fails {
-		out = out[:len(out)-1]
-	}
-	text, err := JSON.Results(out)
-	if err != nil {
+// answerJSON replies with the method's results.
+func (m *Method) answerJSON() {
+	// The header has the length of the text. So the text is written first, behind room for any header, and then moves.
+	const room = 40
+	data := buffer[:room]
+
+	var err error
+	failure := m.failure(m.json.results)
+	if failure != nil {
+		data = append(data, errorText(failure)...)
+	} else if data, err = m.json.appendResults(data); err != nil {
 		trap(codec.MarshalTrap + errorText(err))
 	}
-	reply(codec.JSONReply{Text: text}.Append(buffer[:0]))
+
+	reply(codec.JSONReply{Text: data[room:], Failed: failure != nil}.Append(data[:0]))
+	clearBuffer(len(data))
 }
 
 func (m *Method) paramTypes() []reflect.Type {
-	list := make([]reflect.Type, len(m.params))
-	for i, p := range m.params {
-		list[i] = p.Go()
+	list := make([]reflect.Type, len(m.json.params))
+	for i, p := range m.json.params {
+		list[i] = p.Type()
 	}
 	return list
-}
-
-// jsonUsed is set by a call in JSON, and jsonPrepared once an update has then filled the caches of encoding/json.
-var jsonUsed, jsonPrepared bool
-
-// prepareJSON fills the caches for all methods. Queries would otherwise do so each time, since their changes are
-// discarded. It waits for the first update in JSON, so that other uses of the module pay nothing.
-func prepareJSON() {
-	jsonPrepared = true
-	for _, m := range methods {
-		list := m.paramTypes()
-		for _, r := range m.results {
-			list = append(list, r.Go())
-		}
-		JSON.Prepare(list)
-	}
 }
 
 // Examples handles the query that returns valid arguments in JSON for each method.

@@ -25,9 +25,12 @@ type Program struct {
 type Method struct {
 	// Func is the method value.
 	Func any
+	// Call calls Func without reflection.
+	Call func(Addresses)
 	// Header begins each reply: Candid's magic number and the types of the results.
 	Header string
 
+	json            jsonCall
 	fn              reflect.Value
 	params, results []*codec.Type
 	context, fails  bool // the first parameter is a context; the last result is an error
@@ -38,7 +41,7 @@ type Method struct {
 var (
 	types   codec.Types
 	methods []Method
-	buffer  [4096]byte // holds short replies
+	buffer  [64 << 10]byte // holds a call in JSON, and then any reply, if they fit
 )
 
 // AddOneofCases makes the structs that stand for the cases of protobuf oneofs known, each by a nil pointer. The
@@ -123,7 +126,7 @@ func untypedText(v any) string {
 
 // serve runs the method with the message's argument, and answers.
 func (m *Method) serve() {
-	arg := argument()
+	arg := callArgument(int(msgArgDataSize()))
 	if isJSON(arg) {
 		m.serveJSON(arg)
 		return
@@ -136,14 +139,6 @@ func (m *Method) serve() {
 	}
 	m.keepReply(out)
 	m.answer(out)
-}
-
-// serveUpdate is serve for a message whose changes stay.
-func (m *Method) serveUpdate() {
-	m.serve()
-	if jsonUsed && !jsonPrepared {
-		prepareJSON()
-	}
 }
 
 // answer replies with the method's results.
@@ -174,7 +169,12 @@ func (m *Method) encodeReply(out []reflect.Value) (data []byte, err error) {
 		data = append(data, caseOk)
 	}
 	for i := 0; i < len(m.results) && err == nil; i++ {
-		data, err = m.results[i].Append(data, out[i])
+		// A result has no address for json.Marshal, even if it lies in a reused variable.
+		v := out[i]
+		if v.CanAddr() && codec.JSONValues.Marshal != nil {
+			v = v.Convert(v.Type())
+		}
+		data, err = m.results[i].Append(data, v)
 	}
 	return data, err
 }
@@ -223,7 +223,7 @@ func Update(i int) {
 		run(runTimers)
 	}
 
-	runMethod(methods[i].serveUpdate)
+	runMethod(methods[i].serve)
 	if runtime.NumGoroutine() > idleGoroutines && !goroutinesLater {
 		run(runGoroutines)
 	}

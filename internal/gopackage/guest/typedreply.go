@@ -14,7 +14,7 @@ import (
 func (m *Method) answerTyped(out []reflect.Value) {
 	var text []byte
 	if m.failure(out) == nil {
-		text = m.marshalResults(out)
+		text = m.marshalResults()
 	}
 
 	data, err := m.encodeReply(out)
@@ -25,17 +25,14 @@ func (m *Method) answerTyped(out []reflect.Value) {
 }
 
 // marshalResults returns the results in JSON, or traps with codec.MarshalTrap, also for a marshaler's panic.
-func (m *Method) marshalResults(out []reflect.Value) []byte {
+func (m *Method) marshalResults() []byte {
 	defer func() {
 		if p := recover(); p != nil {
 			trap(codec.MarshalTrap + errorText(fmt.Errorf("panic: %v", p)) + places(false))
 		}
 	}()
 
-	if m.fails {
-		out = out[:len(out)-1]
-	}
-	text, err := JSON.Results(out)
+	text, err := m.json.appendResults(make([]byte, 0, 128)) // buffer is about to hold the reply
 	if err != nil {
 		trap(codec.MarshalTrap + errorText(err))
 	}

@@ -66,6 +66,7 @@ func (p Program) install(arg []byte) *state.Baseline {
 	})
 	installed.ofNew = markBackground()
 	publish(root)
+	prepareJSON()
 	return installed.baseline
 }
 

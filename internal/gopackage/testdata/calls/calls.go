@@ -78,6 +78,11 @@ func (s *state) Sum(ctx context.Context, first int8, rest ...uint64) (sum uint64
 // lockstep:query
 func (s *state) Name() string { return s.name }
 
+func (s *state) Rename(name string) (old string) {
+	old, s.name = s.name, name
+	return old
+}
+
 //lockstep:ignore
 func (s *state) Push(any) {}
 
