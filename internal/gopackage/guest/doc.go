@@ -12,7 +12,7 @@
 // json.go serves calls in JSON, with package jsoncall in place of codec. They reuse one buffer and each method's
 // variables, since garbage dirties pages.
 //
-// burst_unsafe.go has the faster calls that only a search makes.
+// burst.go has the faster calls that only a search makes.
 //
 // One message runs at a time. Other goroutines run only while it waits, and after an update until all are blocked.
 package guest
