@@ -1,33 +1,68 @@
 package gopackage
 
 import (
+	"cmp"
 	"fmt"
 	"go/types"
 	"slices"
 	"strings"
 )
 
-// callers collects the generic functions of the main package that make guest.Method.Call. Methods with the same numbers
-// of parameters and results share one.
+// callers collects the generic functions with which the main package binds and calls methods. The compiler infers their
+// types, since the main package cannot name unexported ones.
 type callers struct {
-	shapes []string
-	source strings.Builder
+	declared []string
+	source   strings.Builder
 }
 
-// of returns the expression for the field Call of m.
-func (c *callers) of(m method) string {
-	shape := typedCaller(m.fn.Signature())
-	if !slices.Contains(c.shapes, shape) {
-		// A method that is inlined into the main package would be missing from the engine's backtraces.
-		fmt.Fprintf(&c.source, "\n//go:noinline\nfunc caller%d%s", len(c.shapes), shape)
-		c.shapes = append(c.shapes, shape)
+// fields returns the fields of a guest.Method that lead to m.
+func (c *callers) fields(p *program, m method) string {
+	shape := shapeOf(m.fn.Signature())
+	caller := c.declare(fmt.Sprintf(callerTemplate, shape.typeParams, shape.signature, shape.call))
+	if !p.mayCopyReceiver(m) {
+		return fmt.Sprintf("Func: %s, Call: %s(%[1]s)", m.value(), caller)
 	}
-	return fmt.Sprintf("caller%d(%s)", slices.Index(c.shapes, shape), m.value())
+
+	// The method value of an interface keeps the pointer, and finds the receiver anew in each call.
+	binder := c.declare(fmt.Sprintf(binderTemplate, shape.typeParams, m.fn.Name(), shape.signature))
+	value := binder + "(" + cmp.Or(m.receiver, "state") + ")"
+	name := p.stateType().Pkg().Name() + "." + p.stateType().Name() + "." + m.fn.Name()
+	return fmt.Sprintf("Func: %s, Call: %s(%[1]s), Name: %[3]q", value, caller, name)
 }
 
-// typedCaller returns such a function for a signature, without its name. The compiler infers the types, since the main
-// package cannot name unexported ones.
-func typedCaller(signature *types.Signature) string {
+const (
+	callerTemplate = "%s(f func%s) func(guest.Addresses) { return func(v guest.Addresses) { %s } }"
+	binderTemplate = "%s(receiver interface{ %s%s }) func%[3]s { return receiver.%[2]s }"
+)
+
+// baseReceiver is the method.receiver for the base type of a raft.FSM.
+const baseReceiver = "adapter(state).Base()"
+
+// mayCopyReceiver reports whether m.value() may copy a part of the state, and so miss its later changes. It does for a
+// value receiver, and for a method that is promoted through a pointer or an interface.
+func (p *program) mayCopyReceiver(m method) bool {
+	isUsers := m.receiver == "" || m.receiver == baseReceiver
+	return isUsers && !types.Identical(m.fn.Signature().Recv().Type(), p.state)
+}
+
+// declare adds a function that lacks its name, unless it has been added before. It returns the name.
+func (c *callers) declare(function string) string {
+	if !slices.Contains(c.declared, function) {
+		// A method that is inlined into the main package would be missing from the engine's backtraces.
+		fmt.Fprintf(&c.source, "\n//go:noinline\nfunc generic%d%s\n", len(c.declared), function)
+		c.declared = append(c.declared, function)
+	}
+	return fmt.Sprint("generic", slices.Index(c.declared, function))
+}
+
+// methodShape has the source for a signature in which each type is a type parameter.
+type methodShape struct {
+	typeParams string // such as [T0, T1 any]
+	signature  string // such as (T0) (T1)
+	call       string // calls f with the variables at the guest.Addresses v
+}
+
+func shapeOf(signature *types.Signature) methodShape {
 	n := signature.Params().Len()
 	var names, variables []string
 	for i := range n + signature.Results().Len() {
@@ -42,17 +77,15 @@ func typedCaller(signature *types.Signature) string {
 	}
 
 	list := func(items []string) string { return strings.Join(items, ", ") }
-	typeParams, assignment := "", ""
+	shape := methodShape{
+		signature: fmt.Sprintf("(%s) (%s)", list(params), list(names[n:])),
+		call:      fmt.Sprintf("f(%s)", list(variables[:n])),
+	}
 	if len(names) > 0 {
-		typeParams = "[" + list(names) + " any]"
+		shape.typeParams = "[" + list(names) + " any]"
 	}
 	if len(names) > n {
-		assignment = list(variables[n:]) + " = "
+		shape.call = list(variables[n:]) + " = " + shape.call
 	}
-	return fmt.Sprintf(callerTemplate, typeParams, list(params), list(names[n:]), assignment, list(variables[:n]))
+	return shape
 }
-
-const callerTemplate = `%s(f func(%s) (%s)) func(guest.Addresses) {
-	return func(v guest.Addresses) { %sf(%s) }
-}
-`

@@ -59,7 +59,7 @@ func (s *source) findFSMProgram() *program {
 
 	s.addFSMMethods(p, s.fsm.Type, "")
 	if base := s.fsm.Base; base != nil {
-		s.addFSMMethods(p, base, "adapter(state).Base()")
+		s.addFSMMethods(p, base, baseReceiver)
 
 		// A field that is local in one of the two types is local in the other.
 		other := map[string]string{base.Obj().Name(): s.fsm.Name(), s.fsm.Name(): base.Obj().Name()}

@@ -80,7 +80,7 @@ func (s *source) mainFile(p *program, d *candid.Description, guestPath string) [
 	var methods, exports strings.Builder
 	var callers callers
 	for i, m := range p.methods {
-		fmt.Fprintf(&methods, "\t\t\t{Func: %s, Call: %s, Header: %q},\n", m.value(), callers.of(m),
+		fmt.Fprintf(&methods, "\t\t\t{%s, Header: %q},\n", callers.fields(p, m),
 			candid.Header(d.Methods[m.name].Results))
 		export := "canister_query_"
 		if m.kind == update {

@@ -3,6 +3,7 @@
 package guest
 
 import (
+	"cmp"
 	"context"
 	"runtime"
 	"slices"
@@ -71,7 +72,7 @@ func Check(properties []int) {
 	holdBackWorker()
 	for _, i := range properties {
 		if m := &methods[i]; !holds(m.Func) {
-			trap(functionName(m.fn.Pointer()) + " fails")
+			trap(cmp.Or(m.Name, functionName(m.fn.Pointer())) + " fails")
 		}
 	}
 }

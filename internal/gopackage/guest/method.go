@@ -25,6 +25,8 @@ type Program struct {
 type Method struct {
 	// Func is the method value.
 	Func any
+	// Name is PACKAGE.TYPE.METHOD, or "" if that is the name of Func's code.
+	Name string
 	// Call calls Func without reflection.
 	Call func(Addresses)
 	// Header begins each reply: Candid's magic number and the types of the results.

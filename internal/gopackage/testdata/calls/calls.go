@@ -15,12 +15,22 @@ type counter struct{ n int }
 
 func (c *counter) Add(n int) int { c.n += n; return c.n }
 
+// Count must see later changes, although its receiver is a copy.
+//
 //lockstep:query
-func (c *counter) Count() int { return c.n }
+func (c counter) Count() int { return c.n }
+
+// tags is embedded by a pointer that a method replaces.
+type tags struct{ list []string }
+
+func (t *tags) Tag(more ...string) int { t.list = append(t.list, more...); return len(t.list) }
+
+func (s *state) Untag() { s.tags = &tags{} }
 
 type state struct {
 	sync.Mutex
 	counter
+	*tags
 	name string
 	jobs chan int `lockstep:"-"`
 }
@@ -29,7 +39,7 @@ func New(ctx context.Context, name string) (*state, error) {
 	if name == "" {
 		return nil, errors.New("no name")
 	}
-	s := &state{name: name, jobs: make(chan int)}
+	s := &state{tags: &tags{}, name: name, jobs: make(chan int)}
 	go func() {
 		for n := range s.jobs {
 			s.n += n
