@@ -145,7 +145,7 @@ func Restore(c Config, m *Module, s State) (*Canister, error) {
 func newCanister(c Config, in *instance, s State) *Canister {
 	can := &Canister{config: c, module: in.module, live: in, shared: new(sharing)}
 	can.state.Store(&s)
-	can.queries = newQueryPool(can)
+	can.queries = newQueryPool(&c.Engine.queryBudget)
 	return can
 }
 

@@ -123,9 +123,10 @@ func (q *compositeQuery) execute(s queryStep) (Outcome, error) {
 
 // await makes an outgoing call through q.ask, and returns the reply or reject callback to run.
 func (q *compositeQuery) await(call Call) (queryStep, error) {
-	q.canister.queries.leave() // other queries may run meanwhile, also on this canister
-	answer, err := q.ask(call)
-	q.canister.queries.enter()
+	var answer Outcome
+	var err error
+	q.canister.queries.suspend(func() { answer, err = q.ask(call) })
+
 	q.spent += min(answer.Fuel, q.limit)
 	if answer.Status == Replied {
 		return callbackStep(call.OnReply, systemapi.Execution{Occasion: systemapi.InCompositeReply, Arg: answer.Reply}), err

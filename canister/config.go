@@ -54,6 +54,10 @@ type EngineConfig struct {
 	// Warmup, if it is positive, makes every module of OptTiered start on Winch's code and keep it for at least this
 	// long, whatever its size and the cache's contents. Chaos runs use it to place the switch among their faults.
 	Warmup time.Duration
+	// QueryBytes bounds the copies of linear memories on which queries run, in total over the engine's canisters. Each
+	// canister's first copy is exempt, and so are those that a slow or composite query makes necessary. A copy is freed
+	// after a minute without use. 0 means no bound, and that copies stay until their canister is closed.
+	QueryBytes uint64
 	// Logger receives the progress of OptTiered's background compilations. It may be nil.
 	Logger *slog.Logger
 }

@@ -96,7 +96,8 @@
 //
 // # Goroutines
 //
-// The package starts none. Compiling uses the engine's own threads.
+// With EngineConfig.QueryBytes, a timer of each canister closes its idle query instances (query_pool.go). Compiling
+// uses the engine's own threads.
 //
 // # Sources
 //

@@ -42,6 +42,8 @@ type Engine struct {
 	// background is held during a background compilation, so that those use one core together.
 	background sync.Mutex
 
+	queryBudget queryBudget
+
 	compiled atomic.Uint64
 	misses   atomic.Uint64
 }
@@ -57,6 +59,7 @@ func NewEngine(c EngineConfig) (*Engine, error) {
 	}
 
 	e := &Engine{config: c, modules: make(map[cacheKey]*compilation), programs: make(map[*Program]*Module)}
+	e.queryBudget.limit = c.QueryBytes
 	var err error
 	if e.optimizing, err = newBackend(c.backend(cranelift)); err != nil {
 		return nil, err

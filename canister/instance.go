@@ -5,6 +5,7 @@ package canister
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/bytecodealliance/wasmtime-go/v48"
 
@@ -37,6 +38,8 @@ type instance struct {
 	certified []byte // the data set by ic0.certified_data_set
 	probed    []byte // the memory that coverage probes write; nil without probes
 	woke      int64  // during a burst, a copy of Clock that is faster to read
+
+	idleSince time.Time // when its last query ended; see queryPool
 }
 
 // errTrapAtInstantiation is returned by newInstance when the module's element segments do not fit its tables.

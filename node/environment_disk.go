@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"os"
+	"runtime/debug"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -54,11 +56,21 @@ func (m *machineWithEngine) Close() error {
 	return err
 }
 
+// queryBytes returns the replica's canister.EngineConfig.QueryBytes, given the value of GOMEMLIMIT. The default does
+// not depend on the host, so that an exact run takes the same course everywhere.
+func queryBytes(memoryLimit int64) uint64 {
+	if memoryLimit == math.MaxInt64 {
+		return 128 << 20
+	}
+	return uint64(max(memoryLimit/8, 1))
+}
+
 func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 	engine, err := canister.NewEngine(configured(&env.cfg.Wrap, canister.EngineConfig{
-		CacheDir: cmp.Or(env.cfg.ModuleCache, env.dir.File(datadir.ModulesDir)),
-		OptLevel: env.cfg.OptLevel,
-		Logger:   env.logger,
+		CacheDir:   cmp.Or(env.cfg.ModuleCache, env.dir.File(datadir.ModulesDir)),
+		OptLevel:   env.cfg.OptLevel,
+		QueryBytes: queryBytes(debug.SetMemoryLimit(-1)),
+		Logger:     env.logger,
 	}))
 	if err != nil {
 		return fmt.Errorf("open engine: %w", err)
