@@ -18,6 +18,12 @@
 // and of the clients. Its rounds may be smaller or larger; the table shows their size. Its leader appends before it
 // replicates, while Lockstep's does both in parallel.
 //
+// # The Go package
+//
+// With Config.PackageMB, Lockstep runs an ordinary Go package, and the same package as a native raft.FSM replaces bare
+// raft. Clients call both through /v2/json, with random keys of a filled map. The figures are those of all slices
+// together. docs/internals/benchmarks.md describes the method.
+//
 // # Goroutines
 //
 // There is one per client during a slice, two for the gRPC connection, and one per etcd process. ServeBare starts one

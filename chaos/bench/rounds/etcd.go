@@ -1,16 +1,15 @@
 package rounds
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/lockstep-raft/lockstep/chaos"
 	"github.com/lockstep-raft/lockstep/chaos/internal/child"
@@ -48,6 +47,9 @@ func (b *bench) startEtcd(ctx context.Context) error {
 		return err
 	}
 	b.closers, b.ways = append(b.closers, conn.close), append(b.ways, &way{etcdHTTP, s, gateway}, &way{etcdGRPC, s, etcdService{conn}})
+	if b.stateMB > 0 {
+		return etcdService{conn}.fill(ctx, s)
+	}
 	return nil
 }
 
@@ -95,23 +97,7 @@ type etcdPair struct {
 }
 
 func (g etcdGateway) post(ctx context.Context, path string, in etcdPair, out any) error {
-	body, _ := json.Marshal(in) // byte slices always encode
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+g.address+"/v3/"+path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	response, err := g.client.Do(request)
-	if err != nil {
-		return err
-	}
-	defer response.Body.Close()
-	if body, err = io.ReadAll(response.Body); err != nil {
-		return err
-	}
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", response.Status, body)
-	}
-	return json.Unmarshal(body, out)
+	return postJSON(ctx, g.client, "http://"+g.address+"/v3/"+path, exchange{in, out})
 }
 
 func (g etcdGateway) put(ctx context.Context, key string, value []byte) error {
@@ -131,10 +117,37 @@ type etcdService struct{ conn *grpcConn }
 const (
 	requestKey, putValue = 1, 2
 	rangeKvs, kvValue    = 2, 5
+	txnSuccess, opPut    = 2, 2
 )
 
+// txnKeys is the number of puts in a transaction of the fill. They fit into one HTTP/2 frame of 16 KiB.
+const txnKeys = 48
+
+// fill gives all of the system's keys their initial values.
+func (s etcdService) fill(ctx context.Context, sys *system) error {
+	txns, ctx := errgroup.WithContext(ctx)
+	txns.SetLimit(16)
+	for first := 0; first < len(sys.written) && ctx.Err() == nil; first += txnKeys {
+		var txn []byte
+		for key := first; key < min(first+txnKeys, len(sys.written)); key++ {
+			txn = appendField(txn, txnSuccess, appendField(nil, opPut, putRequest(sys.entry(key))))
+		}
+		txns.Go(func() error {
+			if _, err := s.conn.call(ctx, "/etcdserverpb.KV/Txn", txn); err != nil {
+				return fmt.Errorf("fill etcd: %w", err)
+			}
+			return nil
+		})
+	}
+	return txns.Wait()
+}
+
+func putRequest(key string, value []byte) []byte {
+	return appendField(appendField(nil, requestKey, []byte(key)), putValue, value)
+}
+
 func (s etcdService) put(ctx context.Context, key string, value []byte) error {
-	_, err := s.conn.call(ctx, "/etcdserverpb.KV/Put", appendField(appendField(nil, requestKey, []byte(key)), putValue, value))
+	_, err := s.conn.call(ctx, "/etcdserverpb.KV/Put", putRequest(key, value))
 	return err
 }
 

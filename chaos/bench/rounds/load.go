@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"time"
@@ -25,11 +26,13 @@ const (
 )
 
 // load describes the requests of one measurement: the operation, the number of concurrent clients and the duration. A
-// length of 0 means that each key is accessed exactly once.
+// length of 0 means that each key is written once, or that each written key is read once.
 type load struct {
 	op      operation
 	clients int
 	length  time.Duration
+	// random makes a client choose among its keys uniformly, instead of in order.
+	random bool
 }
 
 // store is the client interface of a benchmarked system.
@@ -48,6 +51,12 @@ type system struct {
 	written []uint32
 }
 
+// entry returns the name of a key, and the value of its last write.
+func (s *system) entry(key int) (name string, value []byte) {
+	stamp := binary.BigEndian.AppendUint64(nil, uint64(key)<<32|uint64(s.written[key]))
+	return "key" + strconv.Itoa(key), bytes.Repeat(hex.AppendEncode(nil, stamp), valueBytes/16)
+}
+
 // way is one way to call a benchmarked system: the system, and a client for one of its protocols.
 type way struct {
 	name   string
@@ -60,8 +69,7 @@ func (w *way) call(ctx context.Context, op operation, key int) error {
 	if op == writes {
 		w.system.written[key]++
 	}
-	stamp := binary.BigEndian.AppendUint64(nil, uint64(key)<<32|uint64(w.system.written[key]))
-	name, value := "key"+strconv.Itoa(key), bytes.Repeat(hex.AppendEncode(nil, stamp), valueBytes/16)
+	name, value := w.system.entry(key)
 	if op == writes {
 		return w.store.put(ctx, name, value)
 	}
@@ -74,29 +82,38 @@ func (w *way) call(ctx context.Context, op operation, key int) error {
 
 // client runs the client with the given number until the load ends, and returns the latency of each call.
 func (w *way) client(ctx context.Context, l load, number int, start time.Time) (took []time.Duration, err error) {
-	for key := number; ; {
+	// The client's keys are those that equal its number, modulo the number of clients.
+	keys := (len(w.system.written) - number + l.clients - 1) / l.clients
+	for i := 0; l.length > 0 || i < keys; i++ {
+		key := number + i%keys*l.clients
+		if l.random {
+			key = number + rand.IntN(keys)*l.clients
+		}
+		if verifying := l.length == 0 && l.op == reads; verifying && w.system.written[key] == 0 {
+			continue
+		}
+
 		before := time.Now()
 		if err := w.call(ctx, l.op, key); err != nil {
 			return nil, fmt.Errorf("%s, %s: %w", w.name, l.op, err)
 		}
 		took = append(took, time.Since(before))
-		if key += l.clients; key >= len(w.system.written) {
-			key = number
-		}
-		if l.length == 0 && key == number || l.length > 0 && time.Since(start) >= l.length {
-			return took, nil
+		if l.length > 0 && time.Since(start) >= l.length {
+			break
 		}
 	}
+	return took, nil
 }
 
-// run applies a load to the system, and returns the measured rate, latencies and CPU time.
-func (w *way) run(ctx context.Context, l load) (Row, error) {
+// run applies a load to the system, and returns its measurements.
+func (w *way) run(ctx context.Context, l load) (sample, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.length+5*stepTimeout)
 	defer cancel()
 	before, err := w.system.meter(ctx)
 	if err != nil {
-		return Row{}, err
+		return sample{}, err
 	}
+
 	clients, calling := errgroup.WithContext(ctx)
 	took, start := make([][]time.Duration, l.clients), time.Now()
 	for i := range took {
@@ -106,22 +123,18 @@ func (w *way) run(ctx context.Context, l load) (Row, error) {
 		})
 	}
 	if err := clients.Wait(); err != nil {
-		return Row{}, err
+		return sample{}, err
 	}
 	elapsed := time.Since(start)
-	after, err := w.system.meter(ctx)
-	all := slices.Concat(took...)
-	slices.Sort(all)
-	calls := float64(len(all))
-	row := Row{Operation: l.op, Clients: l.clients, Way: w.name, Rate: calls / elapsed.Seconds(),
-		Processor: micros(after.cpuTime-before.cpuTime) / calls, Median: micros(all[len(all)/2]), Tail: micros(all[len(all)*99/100])}
-	if l.op == writes && after.entries > before.entries {
-		row.Batch = calls / float64(after.entries-before.entries)
-	}
-	return row, err
-}
 
-func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
+	after, err := w.system.meter(ctx)
+	return sample{
+		latencies: slices.Concat(took...),
+		elapsed:   elapsed,
+		cpuTime:   after.cpuTime - before.cpuTime,
+		entries:   after.entries - min(before.entries, after.entries),
+	}, err
+}
 
 // reading is a sample of a system's cumulative counters: the CPU time of its processes and the length of its log.
 type reading struct {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/lockstep-raft/lockstep/figure"
@@ -14,6 +16,8 @@ const (
 	lockstepRequests = "Lockstep, requests"
 	lockstepStream   = "Lockstep, stream"
 	lockstepSigned   = "Lockstep, signed"
+	lockstepPackage  = "Lockstep"
+	nativeFSM        = "native raft.FSM"
 	bareRaft         = "bare raft, requests"
 	etcdHTTP         = "etcd, HTTP"
 	etcdGRPC         = "etcd, gRPC"
@@ -41,6 +45,13 @@ type Row struct {
 	Tail      float64 `json:"p99_us"`
 	// Batch is the mean number of messages per round. It is 0 for reads and for etcd.
 	Batch float64 `json:"messages_per_round,omitempty"`
+
+	// The remaining fields are set only with Config.PackageMB. StateMB is the size of the values.
+	StateMB int `json:"state_mb,omitempty"`
+	// Resident is the proportional set size of the largest replica after the last slice, and Anonymous its memory
+	// without mapped files. Both are in MiB.
+	Resident  float64 `json:"resident_mib,omitempty"`
+	Anonymous float64 `json:"anonymous_mib,omitempty"`
 }
 
 func (r *Row) figures() []*float64 {
@@ -64,7 +75,8 @@ func medianRow(rows []Row) Row {
 // counterpart returns the row of the named system and protocol that was measured under the same load as own.
 func (r Result) counterpart(own Row, way string) (Row, bool) {
 	for _, row := range r.Rows {
-		if row.Operation == own.Operation && row.Clients == own.Clients && row.Way == way {
+		sameLoad := row.Operation == own.Operation && row.Clients == own.Clients && row.StateMB == own.StateMB
+		if sameLoad && row.Way == way {
 			return row, true
 		}
 	}
@@ -126,6 +138,11 @@ func (r Result) WriteText(w io.Writer) error {
 	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(t, "%d replicas, values of %d bytes, log store %s, %s\n\n", replicas, valueBytes, r.LogStore, etcd)
+	if len(r.Rows) > 0 && r.Rows[0].StateMB > 0 {
+		r.writePackageTable(t)
+		return t.Flush()
+	}
+
 	fmt.Fprintln(t, "calls\tclients\tway\ta second\tprocessor us\tmedian us\t99th us\tmessages a round")
 	for _, row := range r.Rows {
 		fmt.Fprintf(t, "%s\t%7d\t%s\t%8.0f\t%12.0f\t%9.0f\t%7.0f\t", row.Operation, row.Clients, row.Way, row.Rate, row.Processor, row.Median, row.Tail)
@@ -139,4 +156,20 @@ func (r Result) WriteText(w io.Writer) error {
 		return err
 	}
 	return figure.WriteTable(w, r.Goals)
+}
+
+// writePackageTable writes the rows of the Go package as a Markdown table.
+func (r Result) writePackageTable(t *tabwriter.Writer) {
+	line := func(cells ...string) { fmt.Fprintf(t, "| %s\t|\n", strings.Join(cells, "\t| ")) }
+	number := func(x float64, decimals int) string { return strconv.FormatFloat(x, 'f', decimals, 64) }
+
+	line("MB", "calls", "clients", "system", "a second", "median ms", "p99 ms", "CPU µs", "× native", "MiB", "anonymous")
+	line("--:", "---", "--:", "---", "--:", "--:", "--:", "--:", "--:", "--:", "--:")
+	for _, row := range r.Rows {
+		native, _ := r.counterpart(row, nativeFSM)
+		line(strconv.Itoa(row.StateMB), row.Operation, strconv.Itoa(row.Clients), row.Way,
+			number(row.Rate, 0), number(row.Median/1000, 2), number(row.Tail/1000, 2),
+			number(row.Processor, 0), number(row.Processor/native.Processor, 2),
+			number(row.Resident, 0), number(row.Anonymous, 0))
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 )
 
 // forgetful keeps the first value of each key.
@@ -25,6 +26,17 @@ func TestALostWriteIsNoFigure(t *testing.T) {
 		if _, err := w.run(t.Context(), load{op: op, clients: 1}); (err != nil) != (i == 3) {
 			t.Errorf("sweep %d: %v", i, err)
 		}
+	}
+}
+
+func TestRowCountsEverySlice(t *testing.T) {
+	const ms = time.Millisecond
+	quick := sample{latencies: []time.Duration{ms, ms}, elapsed: 2 * ms, cpuTime: ms}
+	slow := sample{latencies: []time.Duration{96 * ms}, elapsed: 96 * ms, cpuTime: 48 * ms}
+
+	got := new(way).row(load{}, quick, slow, quick)
+	if want := (Row{Rate: 50, Processor: 10_000, Median: 1000, Tail: 96_000}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 

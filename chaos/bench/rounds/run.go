@@ -30,6 +30,10 @@ type Config struct {
 	// Signed compares Lockstep's /v1 API with its Internet Computer interface, whose requests are signed. Bare raft and
 	// etcd are then not measured.
 	Signed bool
+	// PackageMB, unless it is empty, measures a Go package through /v2/json instead of the kv canister. It lists the
+	// megabytes of values to measure with, each from 1 to 1000, and replaces Keys. Bare must then run the package as a
+	// native raft.FSM, as `cluster bench native-replica` does.
+	PackageMB []int
 	// LogStore is the store of Lockstep and of bare raft: wal or bolt.
 	LogStore string
 	// Dir is where the replicas' folders are made; "" is the system's folder for temporary files.
@@ -54,7 +58,16 @@ func (c Config) Validate() error {
 			errs = append(errs, fmt.Errorf("%d clients: use 1 to %d", n, maxClients))
 		}
 	}
-	if least := slices.Max(append([]int{1}, c.Clients...)); c.Keys < least || c.Keys > maxKeys {
+	for _, mb := range c.PackageMB {
+		if mb < 1 || mb > maxPackageMB {
+			errs = append(errs, fmt.Errorf("%d MB: use 1 to %d", mb, maxPackageMB))
+		}
+	}
+	if c.Signed && len(c.PackageMB) > 0 {
+		errs = append(errs, errors.New("signed requests and the Go package are separate measurements: choose one"))
+	}
+	least := slices.Max(append([]int{1}, c.Clients...))
+	if invalid := c.Keys < least || c.Keys > maxKeys; invalid && len(c.PackageMB) == 0 {
 		errs = append(errs, fmt.Errorf("%d keys: use %d to %d, so that each client has its own", c.Keys, least, maxKeys))
 	}
 	if c.Slices < 1 || c.Slice <= 0 {
@@ -70,6 +83,15 @@ type bench struct {
 	ways    []*way
 	closers []func() error
 	result  Result
+	stateMB int // the element of PackageMB that is being measured, or 0
+}
+
+// close calls the closers, last first.
+func (b *bench) close() (err error) {
+	for _, closer := range slices.Backward(b.closers) {
+		err = errors.Join(err, closer())
+	}
+	return err
 }
 
 // Run starts the clusters, measures them, and removes them. With an error, it returns the rows that were finished.
@@ -82,11 +104,13 @@ func Run(ctx context.Context, c Config) (result Result, err error) {
 		return result, err
 	}
 	b := &bench{Config: c, dir: dir.Path, closers: []func() error{dir.Remove}, result: Result{LogStore: c.LogStore}}
-	defer func() {
-		for i := len(b.closers) - 1; i >= 0; i-- {
-			err = errors.Join(err, b.closers[i]())
-		}
-	}()
+	defer func() { err = errors.Join(err, b.close()) }()
+
+	if len(c.PackageMB) > 0 {
+		err := b.measurePackage(ctx)
+		return b.result, err
+	}
+
 	c.Progress("starting the clusters")
 	steps := []func(context.Context) error{b.startLockstep, b.startBare, b.startEtcd, b.measure}
 	if c.Signed {
@@ -105,19 +129,28 @@ func (b *bench) measure(ctx context.Context) error {
 	if err := b.sweep(ctx, writes); err != nil {
 		return err
 	}
-	for _, op := range []operation{writes, reads} {
-		for _, clients := range b.Clients {
-			if err := b.compare(ctx, load{op, clients, b.Slice}); err != nil {
-				return err
-			}
-		}
+	if err := b.compareAll(ctx); err != nil {
+		return err
 	}
 	return b.sweep(ctx, reads)
 }
 
-// sweep writes or reads every key of every system.
+// compareAll measures writes and then reads, with each number of clients.
+func (b *bench) compareAll(ctx context.Context) error {
+	for _, op := range []operation{writes, reads} {
+		for _, clients := range b.Clients {
+			l := load{op: op, clients: clients, length: b.Slice, random: b.stateMB > 0}
+			if err := b.compare(ctx, l); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// sweep writes every key of every system, or reads every written key.
 func (b *bench) sweep(ctx context.Context, op operation) error {
-	b.Progress(fmt.Sprintf("%s of every key", op))
+	b.Progress(fmt.Sprintf("%s of every key in use", op))
 	for i, w := range b.ways {
 		if i+1 < len(b.ways) && b.ways[i+1].system == w.system {
 			continue // the later way is the faster one
@@ -131,27 +164,53 @@ func (b *bench) sweep(ctx context.Context, op operation) error {
 
 // compare measures one load on all systems, alternating between them.
 func (b *bench) compare(ctx context.Context, l load) error {
-	measured := make([][]Row, len(b.ways))
+	warmUp := l
+	warmUp.length = l.length/10 + 1
+
+	measured := make([][]sample, len(b.ways))
 	for slice := range b.Slices {
 		b.Progress(fmt.Sprintf("%s, %d at a time: slice %d of %d", l.op, l.clients, slice+1, b.Slices))
 		for i, w := range b.ways {
 			if l.op == reads && w.name == bareRaft {
 				continue // its reads do not confirm leadership
 			}
-			if _, err := w.run(ctx, load{l.op, l.clients, l.length/10 + 1}); err != nil { // makes the connections
+			if _, err := w.run(ctx, warmUp); err != nil { // makes the connections
 				return err
 			}
-			row, err := w.run(ctx, l)
+			s, err := w.run(ctx, l)
 			if err = cmp.Or(err, ctx.Err()); err != nil {
 				return err
 			}
-			measured[i] = append(measured[i], row)
+			measured[i] = append(measured[i], s)
 		}
 	}
-	for _, rows := range measured {
-		if len(rows) > 0 {
-			b.result.Rows = append(b.result.Rows, medianRow(rows))
+
+	for i, samples := range measured {
+		if len(samples) == 0 {
+			continue
 		}
+		row, err := b.summarize(b.ways[i], l, samples)
+		if err != nil {
+			return err
+		}
+		b.result.Rows = append(b.result.Rows, row)
 	}
 	return nil
+}
+
+// summarize returns the row for the slices of one load.
+func (b *bench) summarize(w *way, l load, samples []sample) (Row, error) {
+	if b.stateMB == 0 {
+		var rows []Row
+		for _, s := range samples {
+			rows = append(rows, w.row(l, s))
+		}
+		return medianRow(rows), nil
+	}
+
+	// A median would hide the few slices in which a large state is collected or checkpointed.
+	row := w.row(l, samples...)
+	row.StateMB = b.stateMB
+	err := w.system.addMemory(&row)
+	return row, err
 }

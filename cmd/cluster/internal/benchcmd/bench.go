@@ -5,8 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/lockstep-raft/lockstep/chaos/bench/rounds"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/packagebench"
 )
 
 func NewBenchCommand() *cobra.Command {
@@ -20,7 +22,8 @@ func NewBenchCommand() *cobra.Command {
 		},
 	}
 	c.AddCommand(newBenchMemoryCommand(), newBenchCheckpointCommand(), chaoscmd.NewBenchChaosCommand(),
-		newBenchRoundsCommand(), newBareReplicaCommand())
+		newBenchRoundsCommand(), newReplicaCommand(bareCommand, rounds.ServeBare),
+		newReplicaCommand(nativeCommand, packagebench.ServeNative))
 	for _, measurement := range c.Commands() {
 		measurement.RunE = interruptibly(measurement.RunE)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -16,16 +17,20 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/bench/rounds"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/serve"
+	"github.com/lockstep-raft/lockstep/node"
 )
 
-// bareCommand is the hidden command that runs a plain hashicorp/raft replica, which `cluster bench rounds` compares
-// with `cluster node`.
-const bareCommand = "bare-replica"
+// These hidden commands run the replicas on plain hashicorp/raft that `cluster bench rounds` compares with
+// `cluster node`.
+const (
+	bareCommand   = "bare-replica"
+	nativeCommand = "native-replica"
+)
 
-func newBareReplicaCommand() *cobra.Command {
+func newReplicaCommand(name string, run func(node.Config) error) *cobra.Command {
 	var o serve.NodeOptions
 	c := &cobra.Command{
-		Use:    bareCommand,
+		Use:    name,
 		Hidden: true,
 		Args:   cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -33,7 +38,7 @@ func newBareReplicaCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return rounds.ServeBare(config)
+			return run(config)
 		},
 	}
 	o.Register(c)
@@ -55,13 +60,18 @@ func newBenchRoundsCommand() *cobra.Command {
 write and read 256-byte values, one request at a time each. The systems are measured in turn, and
 each result is the median of several time slices. It takes about three minutes and 3 GiB of disk.
 
+--package-mb instead measures an ordinary Go package through /v2/json, the same package as a native
+raft.FSM, and etcd, by default with 1 and 64 clients. It also reports memory, and prints a Markdown
+table. It needs the go command, and takes about two minutes for each size.
+
 --signed instead compares Lockstep's own HTTP API (/v1) with signed requests to its Internet
 Computer HTTP API (/api), on one cluster, by default with 16 clients. It takes half a minute.
 
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
-		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store wal --json",
-		Args:    cli.Arguments(0, 0),
-		RunE:    func(c *cobra.Command, _ []string) error { return b.run(c) },
+		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store wal --json\n" +
+			"  cluster bench rounds --package-mb 12,120",
+		Args: cli.Arguments(0, 0),
+		RunE: func(c *cobra.Command, _ []string) error { return b.run(c) },
 	}
 	f := c.Flags()
 	f.BoolVar(&b.json, "json", false, "print JSON")
@@ -72,6 +82,8 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 	f.DurationVar(&b.config.Slice, "slice", time.Second, "length of one measurement")
 	f.StringVar(&b.config.LogStore, "log-store", "bolt",
 		"Raft log store of Lockstep and of plain raft: bolt (raft-boltdb) or wal (Lockstep's own)")
+	f.IntSliceVar(&b.config.PackageMB, "package-mb", nil,
+		"instead measure a Go package that holds these `megabytes` of values, such as 12,120")
 	f.BoolVar(&b.config.Signed, "signed", false,
 		"instead compare Lockstep's own HTTP API with signed requests to its Internet Computer API")
 	f.StringVar(&b.config.Etcd, "etcd", "etcd", "etcd `program` to run; empty skips etcd, and so does --signed")
@@ -84,6 +96,17 @@ func (b *benchRounds) run(c *cobra.Command) error {
 	if b.config.Signed && !c.Flags().Changed("clients") {
 		b.config.Clients = []int{16}
 	}
+	baseline := bareCommand
+	if len(b.config.PackageMB) > 0 {
+		baseline = nativeCommand
+		if c.Flags().Changed("keys") {
+			return cli.UsageError(c, errors.New("--package-mb sets the number of keys: leave out --keys"))
+		}
+		if !c.Flags().Changed("clients") {
+			b.config.Clients = []int{1, 64}
+		}
+	}
+
 	if err := b.config.Validate(); err != nil {
 		return cli.UsageError(c, err)
 	}
@@ -98,7 +121,7 @@ func (b *benchRounds) run(c *cobra.Command) error {
 		return fmt.Errorf("measure rounds: %w", err)
 	}
 	b.config.Node = []string{self, "node", "--opt-level", "speed"} // the steady state, without the default's warm-up
-	b.config.Bare = []string{self, "bench", bareCommand}
+	b.config.Bare = []string{self, "bench", baseline}
 	b.config.Progress = func(what string) { fmt.Fprintln(c.ErrOrStderr(), what) }
 	ctx, forget := signal.NotifyContext(c.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer forget()

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/bench/rounds"
+)
+
+// TestBenchPackage runs the benchmark of --package-mb on Winch's code, which compiles several times faster than the
+// code that the command measures.
+func TestBenchPackage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts clusters of processes")
+	}
+	cluster, err := exec.LookPath("cluster")
+	if err != nil {
+		t.Fatal(err)
+	}
+	systems := []string{"Lockstep", "native raft.FSM"}
+	etcd, err := exec.LookPath("etcd")
+	if err == nil {
+		systems = append(systems, "etcd, HTTP", "etcd, gRPC")
+	}
+
+	result, err := rounds.Run(t.Context(), rounds.Config{
+		Node:      []string{cluster, "node", "--opt-level", "baseline"},
+		Bare:      []string{cluster, "bench", "native-replica"},
+		Etcd:      etcd,
+		PackageMB: []int{1},
+		LogStore:  "bolt",
+		Dir:       t.TempDir(),
+		Clients:   []int{4},
+		Slices:    2,
+		Slice:     20 * time.Millisecond,
+		Progress:  func(what string) { t.Log(what) },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var table strings.Builder
+	if err := result.WriteText(&table); err != nil {
+		t.Fatal(err)
+	}
+	for _, system := range systems {
+		row := regexp.MustCompile(`\| 1 +\| (writes|reads) +\| 4 +\| ` + system + `( +\| [\d.]+){5}( +\| [1-9]\d*){2}`)
+		if len(row.FindAllString(table.String(), -1)) != 2 {
+			t.Errorf("want two rows for %s:\n%s", system, &table)
+		}
+	}
+}
