@@ -16,6 +16,21 @@ func IsValue(t *candid.Type) bool {
 		t.Fields[0].Type.Resolved().Kind == candid.Text
 }
 
+// TextOf returns the text of r, and reports whether r is a JSON value.
+func TextOf(r candid.Raw) (text []byte, ok bool) {
+	t, encoded := r.Encoded()
+	if t == nil || !IsValue(t) {
+		return nil, false
+	}
+	return contents(encoded), true
+}
+
+// IsAbsent reports whether a record's field is a JSON value that an object leaves out.
+func IsAbsent(field candid.Raw) bool {
+	text, ok := TextOf(field)
+	return ok && len(text) == 0
+}
+
 // HasValue reports whether one of the types is or contains a JSON value.
 func HasValue(types []*candid.Type) bool {
 	seen := map[*candid.Type]bool{}

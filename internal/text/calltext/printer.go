@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/callresult"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/omitted"
 )
 
@@ -78,6 +79,11 @@ func (p *printer) result(r candid.Raw, t *candid.Type) {
 }
 
 func (p *printer) value(r candid.Raw, t *candid.Type) {
+	if text, ok := clientjson.TextOf(r); ok {
+		p.WriteString(jsonText(clientjson.ValueText(text)))
+		return
+	}
+
 	switch t = t.Resolved(); {
 	case t.Kind == candid.Text:
 		p.WriteString(strconv.Quote(cut(must(p, r.Text), maxText)))
@@ -134,8 +140,16 @@ func (p *printer) record(r candid.Raw, t *candid.Type) {
 		p.list("()", n, func(i int) { field(t.Fields[i]) })
 		return
 	}
+
 	byName := func(a, b candid.Field) int { return cmp.Compare(a.Name, b.Name) }
 	fields := slices.SortedStableFunc(slices.Values(t.Fields), byName)
+	fields = slices.DeleteFunc(fields, func(f candid.Field) bool {
+		if !clientjson.IsValue(f.Type) {
+			return false
+		}
+		item, _ := r.Item(f.ID) // printing it reports an error
+		return clientjson.IsAbsent(item)
+	})
 	p.list("{}", len(fields), func(i int) {
 		p.WriteString(Plain(fields[i].String()) + ": ")
 		field(fields[i])

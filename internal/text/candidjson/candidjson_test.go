@@ -18,6 +18,7 @@ func parseTypes(t testing.TB, list string) []*candid.Type {
 		type Duration = record { "time.Duration" : int64 };
 		type Tree = record { data : vec int16; next : opt Tree };
 		type List = record { user_id : nat8; next : opt List };
+		type Any = record { "json.text" : Decimal };
 ` + "type Decimal = text; //lockstep:examples [\"1\"]" + `
 		service : (` + list + `) -> {}`)
 	if err != nil {
@@ -29,6 +30,10 @@ func parseTypes(t testing.TB, list string) []*candid.Type {
 func TestConversions(t *testing.T) {
 	for _, c := range []struct{ types, in, want string }{
 		{``, `[]`, `[]`},
+		{`Any, Any, Any, Any`, `[{"b": [1e2], "A": {}}, "5", "", null]`, `[{"b":[1e2],"A":{}},"5","",null]`},
+		{`vec record { a : Any; b : Any; c : vec Any }`, `[[{"b": null, "c": [1]}, null]]`, `[{"b":null,"c":[1]},{"c":[]}]`},
+		{`vec record { Any; Any }`, `{"1": true, "": 2}`, `{"":2,"1":true}`},
+		{`Any`, "\"\xff\"", "\"\uFFFD\""},
 		{`text`, `"<é\n\""`, `"<é\n\""`},
 		{`nat64, int, float32, bool`, `[18446744073709551615, -1, 1.5, true]`, `[18446744073709551615,-1,1.5,true]`},
 		{`blob, vec int8`, `["AP8=", [1]]`, `["AP8=",[1]]`},
@@ -187,5 +192,11 @@ func BenchmarkDecode(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+func TestExampleOfAJSONValue(t *testing.T) {
+	if got, want := Example(parseTypes(t, `record { a : Any }`), nil), `[{"a":1}]`; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

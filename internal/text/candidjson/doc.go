@@ -9,9 +9,11 @@
 //	variant                             object with one member
 //	principal, Go's time and duration   string
 //	float that is not finite            "NaN", "+Inf" or "-Inf"
+//	JSON value (clientjson.IsValue)     its own JSON
 //
 // In input, a field's name may differ in letter case and underscores. A name that no field has may be that in a Go
-// field's json tag, and is otherwise an error. A field that is missing or null is zero.
+// field's json tag, and is otherwise an error. A field that is missing or null is zero. For a JSON value, the two
+// differ: only the program knows what null means.
 //
 // Both directions take time in proportion to their input and output, at any depth of nesting. They build no tree of
 // values, only an index of where the compound ones end (document.go, reply.go).

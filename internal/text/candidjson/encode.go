@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 )
 
 // maxDepth ends the zero value of a type that contains itself. Package candid has the same limit.
@@ -79,6 +80,9 @@ func (e *encoder) value(p position, t *candid.Type, depth int) error {
 		return ErrTooLarge
 	case depth >= maxDepth:
 		return fmt.Errorf("nested deeper than %d levels", maxDepth)
+	case clientjson.IsValue(t):
+		e.jsonValue(p)
+		return nil
 	case first == 'n':
 		return e.zero(t, depth)
 	case t.Kind == candid.Opt:
@@ -148,6 +152,8 @@ func (e *encoder) entries(object position, pair []candid.Field, depth int) error
 		switch {
 		case keyType.Kind == candid.Text:
 			err = e.fromString(m.key, keyType)
+		case clientjson.IsValue(keyType):
+			e.jsonKey(m.key)
 		case !isNumber(m.key):
 			return fmt.Errorf("the key %q is no number", m.key)
 		default:

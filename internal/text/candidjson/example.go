@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 )
 
 // exampleValues bounds the size of an example. Further values are null, which stands for zero.
@@ -39,6 +40,8 @@ func (e *exampleWriter) example(t *candid.Type, name string) {
 	switch {
 	case e.left < 0:
 		e.literal(nil)
+	case clientjson.IsValue(t):
+		e.jsonValue(t)
 	case t.GoExamples() != nil:
 		e.literal(t.GoExamples()[0])
 	case t.Kind == candid.Text:

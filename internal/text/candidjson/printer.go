@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 )
 
 // flushBytes is the size at which a printer passes its output on.
@@ -72,6 +73,8 @@ func (p *printer) byKind(at position, sent, t *candid.Type) position {
 	switch {
 	case t.Kind == candid.Opt:
 		return p.opt(at, sent, t)
+	case clientjson.IsValue(t) && clientjson.IsValue(sent):
+		return p.jsonValue(at)
 	case !isCompound:
 		return p.scalar(at, sent, t)
 	case sent.Kind != t.Kind || isBlob(t) && !isBlob(sent):
@@ -128,12 +131,14 @@ func (p *printer) entry(at position, sent, t *candid.Type) position {
 
 	pair := p.layoutOf(sent, t.Resolved()).fields
 	base, end := p.pushFields(at, sent)
-	isNumber := pair[0].declared.Kind != candid.Text
-	if isNumber {
+	switch key := pair[0]; {
+	case clientjson.IsValue(key.sent) && clientjson.IsValue(key.declared):
+		p.jsonKey(p.fields[base+key.index])
+	case key.declared.Kind == candid.Text:
+		p.field(base, key)
+	default:
 		p.out.WriteByte('"')
-	}
-	p.field(base, pair[0])
-	if isNumber {
+		p.field(base, key)
 		p.out.WriteByte('"')
 	}
 
@@ -147,8 +152,13 @@ func (p *printer) record(at position, sent, t *candid.Type) position {
 	l := p.layoutOf(sent, t)
 	base, end := p.pushFields(at, sent)
 	p.out.WriteByte(l.brackets[0])
-	for i, f := range l.fields {
-		p.separate(i)
+	printed := 0
+	for _, f := range l.fields {
+		if p.isAbsent(base, f) {
+			continue
+		}
+		p.separate(printed)
+		printed++
 		p.out.WriteString(f.label)
 		p.field(base, f)
 	}

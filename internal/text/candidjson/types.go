@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 )
 
 func isBlob(t *candid.Type) bool {
@@ -35,8 +36,8 @@ func isMap(t *candid.Type) bool {
 	if !isTuple(pair) || len(pair.Fields) != 2 {
 		return false
 	}
-	key := pair.Fields[0].Type.Resolved().Kind
-	return key == candid.Text || key.IsInteger()
+	key := pair.Fields[0].Type.Resolved()
+	return key.Kind == candid.Text || key.Kind.IsInteger() || clientjson.IsValue(key)
 }
 
 func byName(fields []candid.Field) []candid.Field {
