@@ -11,12 +11,15 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 )
 
 // decoder reads the values of one Candid message into Go values.
 type decoder struct {
 	names Names
 	most  int // bounds the length of a vec
+	// arguments is set for the arguments of a model, whose JSON values are read as a program reads them.
+	arguments bool
 }
 
 // list stores the arguments or results of a message. noun names them in errors.
@@ -39,6 +42,8 @@ func (d decoder) value(r candid.Raw, t *candid.Type, v reflect.Value) error {
 		v.SetZero()
 	}
 	switch k := v.Kind(); {
+	case clientjson.IsValue(t):
+		return d.jsonValue(r, v)
 	case t.Kind == candid.Opt && k == reflect.Pointer:
 		inner, some, err := r.Opt()
 		if !some || err != nil {
@@ -199,7 +204,7 @@ func (d decoder) entries(items []candid.Raw, pair *candid.Type, m reflect.Value)
 
 func (d decoder) field(record candid.Raw, f candid.Field, v reflect.Value) error {
 	r, err := record.Item(f.ID)
-	if err == nil {
+	if err == nil && !clientjson.IsAbsent(r) {
 		err = d.value(r, f.Type, v)
 	}
 	if err != nil {

@@ -10,6 +10,7 @@
 //	variant                 struct of pointers of which one is set, or a string for a case without a value
 //	principal               string; see [Names]
 //	Go's time and duration  time.Time, time.Duration
+//	JSON value              any type that encoding/json converts in both directions
 //
 // A single result of the type variant { Ok; Err } is a Go function's results and its error. A method without an
 // interface takes and returns one string or []byte.

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 )
 
 // encoder writes Go values as binary Candid. Equal values get equal bytes.
@@ -22,8 +23,10 @@ type encoder struct {
 	whole bool
 	// oneNaN writes all NaNs alike. Their bits depend on the processor and on the operation that made them.
 	oneNaN bool
-	out    []byte
-	depth  int
+	// results is set for the results of a model, whose JSON values are written as a program writes them.
+	results bool
+	out     []byte
+	depth   int
 }
 
 func (e *encoder) value(v reflect.Value, t *candid.Type) error {
@@ -34,6 +37,14 @@ func (e *encoder) value(v reflect.Value, t *candid.Type) error {
 	if t = t.Resolved(); v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
+
+	if clientjson.IsValue(t) {
+		return e.jsonValue(v)
+	}
+	if isLiteral := v.IsValid() && v.Type() == rawJSONType; isLiteral && clientjson.HasValue([]*candid.Type{t}) {
+		return e.literal(v.Bytes(), t)
+	}
+
 	if v.Kind() == reflect.Pointer {
 		if v = v.Elem(); t.Kind != candid.Opt {
 			return e.value(v, t)
@@ -200,6 +211,12 @@ func (e *encoder) record(v reflect.Value, t *candid.Type) error {
 		return err
 	}
 	for i, f := range t.Fields {
+		isJSONArgument := !e.results && clientjson.IsValue(f.Type)
+		if isJSONArgument && (indexes[i] < 0 || isOmitted(v, indexes[i])) {
+			e.count(0)
+			continue
+		}
+
 		var field reflect.Value
 		if indexes[i] >= 0 {
 			field = v.Field(indexes[i])

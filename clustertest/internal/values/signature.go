@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 )
 
@@ -19,6 +20,7 @@ type Signature struct {
 	header []byte         // of the arguments
 	// ok and failure are the cases of a result of the type variant { Ok; Err }, or nil.
 	ok, failure *candid.Field
+	returnsJSON bool // the results contain a JSON value
 }
 
 // NewSignature returns the Signature of a method. m is nil if the method has no interface.
@@ -27,6 +29,7 @@ func NewSignature(m *candid.Method, names Names) *Signature {
 	if m == nil {
 		return s
 	}
+	s.returnsJSON = clientjson.HasValue(m.Results)
 	if s.header = candid.Header(m.Args); len(m.Results) != 1 {
 		return s
 	}
@@ -74,7 +77,9 @@ func (s *Signature) DecodeArgs(arg []byte, dst []reflect.Value) error {
 	if err != nil {
 		return err
 	}
-	return s.decoder(arg).list("argument", raws, s.method.Args, dst)
+	d := s.decoder(arg)
+	d.arguments = true
+	return d.list("argument", raws, s.method.Args, dst)
 }
 
 func (s *Signature) decoder(message []byte) decoder {
@@ -170,7 +175,7 @@ func (s *Signature) encodeResults(results []reflect.Value) ([]byte, error) {
 		return encodeRaw(results)
 	}
 	types, _, err := s.resultTypes(len(results))
-	e := encoder{names: s.names, whole: true, oneNaN: true}
+	e := encoder{names: s.names, whole: true, oneNaN: true, results: true}
 	for i := 0; err == nil && i < len(types); i++ {
 		if err = e.value(results[i], types[i]); err != nil {
 			err = fmt.Errorf("result %d: %w", i+1, err)
@@ -204,6 +209,10 @@ func (s *Signature) Matches(reply []byte, results []reflect.Value) (bool, error)
 	if err != nil || s.method == nil {
 		return bytes.Equal(reply, want), err
 	}
+	if s.returnsJSON {
+		return s.sameReplies(reply, s.EncodeReply(results))
+	}
+
 	decoded := make([]reflect.Value, len(results))
 	for i, r := range results {
 		if r.Kind() == reflect.Interface && !r.IsNil() {
