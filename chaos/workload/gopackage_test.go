@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	leases "github.com/lockstep-raft/lockstep/examples/leases/buggy"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 )
 
 const goMarker = `(@custom "icp:public lockstep:go" "app")`
@@ -152,5 +153,24 @@ func TestSentGoPackageTakesTheSameJSON(t *testing.T) {
 	}
 	if args[1] != args[0] {
 		t.Errorf("got %q, want %q", args[1], args[0])
+	}
+}
+
+func TestGeneratedRawMessagesAreValid(t *testing.T) {
+	section := fmt.Sprintf("(@custom %q %q)", clientjson.Section,
+		`{"shapes":[{"kind":"raw"}],"methods":{"put":{"params":[0]}}}`)
+	next, err := drawer(moduleWith(t, goMarker+section, "blob", "put"), nil, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for range 100 {
+		args, err := candid.Args(next().Arg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if text, _ := args[0].Blob(); !json.Valid(text) {
+			t.Fatalf("generated %q", text)
+		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/command"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -29,12 +30,13 @@ type Module struct {
 	Hash canister.ModuleHash
 	// Updates and Queries are the methods that it exports.
 	Updates, Queries []string
-	composites       []string        // its composite queries
-	goPackage        bool            // it was built from a Go package
-	raftFSM          bool            // that package is a raft.FSM
-	goInterface      string          // the text of Interface, if that is a Go package's own
-	commands         command.Methods // what a Go package's methods decode; only generating calls needs them
-	hints            hints.Hints     // likewise
+	composites       []string                      // its composite queries
+	goPackage        bool                          // it was built from a Go package
+	raftFSM          bool                          // that package is a raft.FSM
+	goInterface      string                        // the text of Interface, if that is a Go package's own
+	commands         command.Methods               // what a Go package's methods decode; only generating calls needs them
+	hints            hints.Hints                   // likewise
+	jsonMethods      map[string]*clientjson.Method // likewise
 	// Ticks is set if the module exports a timer or a heartbeat handler, which can create rounds without any client
 	// message.
 	Ticks bool `json:"-"`
@@ -132,6 +134,7 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 			section, _ := p.Metadata(command.Metadata)
 			m.commands = command.Load(section, d)
 			m.hints = hints.InSections(p.Sections, d)
+			m.jsonMethods = clientjson.Load(p.Sections[clientjson.Section])
 		}
 	}
 	m.readGoMethods(p)
@@ -152,6 +155,7 @@ func (m *Module) Describe(d *candid.Description) {
 	}
 	m.goInterface = ""
 	m.commands = nil
+	m.jsonMethods = nil
 	m.hints = hints.Hints{}
 	m.findProperties()
 }

@@ -21,6 +21,11 @@ func madeUp(types []*candid.Type, r *rand.Rand) []byte {
 
 // generatedArg generates an argument for a method of the module's interface.
 func (m *Module) generatedArg(method string, r *rand.Rand) []byte {
+	return m.jsonMethods[method].Repair(m.candidArg(method, r))
+}
+
+// candidArg is like generatedArg, but a json.RawMessage or json.Number in the result may be invalid.
+func (m *Module) candidArg(method string, r *rand.Rand) []byte {
 	// Many a raft.FSM panics on an invalid entry by design.
 	if arg := generatedCommand(m.commands[method], m.raftFSM, r); arg != nil {
 		return arg

@@ -1,6 +1,7 @@
 package playback
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"math/rand/v2"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/command"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
 )
 
 // Script is a rehearsed corpus.
@@ -31,6 +34,8 @@ type Step struct {
 
 	// In a Player, Arg is the typed argument of form, if that is not nil.
 	form *command.Form
+	// inJSON describes the JSON within the argument, or is nil.
+	inJSON *clientjson.Method
 }
 
 // MaxReplyBytes bounds the replies from which later calls take values.
@@ -39,15 +44,19 @@ const MaxReplyBytes = 4096
 func (s *Step) title() string { return strings.TrimSpace(s.Canister + "." + s.Method + " " + s.Kind) }
 
 // decodeCommands replaces the commands in the steps by their typed arguments, in which a track finds the values.
+// It also sets their inJSON.
 func (s Script) decodeCommands(modules []workload.Module) {
 	methods := map[string]command.Methods{}
+	inJSON := map[string]map[string]*clientjson.Method{}
 	for _, m := range modules {
 		methods[m.Name] = command.Of(m.Wasm, m.Interface)
+		inJSON[m.Name] = clientjson.Load(gostate.CustomSections(m.Wasm)[clientjson.Section])
 	}
 
 	for _, sequence := range s {
 		for i := range sequence {
 			step := &sequence[i]
+			step.inJSON = inJSON[step.Canister][step.Method]
 			if form, typed := methods[step.Canister][step.Method].Decode(step.Arg); form != nil {
 				step.form, step.Arg = form, typed
 			}
@@ -57,10 +66,13 @@ func (s Script) decodeCommands(modules []workload.Module) {
 
 // message returns the bytes to send for arg, which is an adapted copy of s.Arg.
 func (s *Step) message(arg []byte) []byte {
-	if s.form == nil {
+	switch {
+	case s.form != nil:
+		return s.form.Encode(arg)
+	case bytes.Equal(arg, s.Arg):
 		return arg
 	}
-	return s.form.Encode(arg)
+	return s.inJSON.Repair(arg) // a new name may have spoiled a json.RawMessage
 }
 
 // Limits on the sequences that one run gets, beyond those that make each update succeed.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 )
 
 // A scalar is a number, text, blob, principal or time in a message, whatever its encoding. text is decimal for a
@@ -61,7 +62,8 @@ func rewrite(message []byte, visit visitor) []byte {
 			places[i] += ":" + strconv.Itoa(int(message[p.Start]))
 		}
 
-		if value.IsInTime(parts, i) {
+		isInJSONValue := p.Parent >= 0 && clientjson.IsValue(parts[p.Parent].Type)
+		if isInJSONValue || value.IsInTime(parts, i) {
 			continue
 		}
 		if with := rewritePart(places[i], p.Type, message[p.Start:p.End], visit); with != nil {
@@ -73,6 +75,14 @@ func rewrite(message []byte, visit visitor) []byte {
 
 // rewritePart returns the new encoding of a Candid value, or nil to keep it.
 func rewritePart(place string, t *candid.Type, encoded []byte, visit visitor) []byte {
+	if clientjson.IsValue(t) {
+		text := clientjson.ValueText(value.Contents(value.Text, encoded))
+		if with := rewriteJSON(place, text, visit); !bytes.Equal(with, text) {
+			return value.AppendContents(nil, value.Text, with)
+		}
+		return nil // an absent field stays absent
+	}
+
 	switch class := value.ClassOf(t); class {
 	case value.Integer:
 		text := visit(place, scalar{class, candid.Integer(t.Kind, encoded).String()}).text
