@@ -181,7 +181,8 @@ func TestEachCheckHasItsRows(t *testing.T) {
 			}
 			for _, value := range spec.Values {
 				problem := sequence.Problem(strings.Trim(types.ExprString(value), `"`))
-				if problem == sequence.ProblemNativeOnly { // it judges nothing; see TestNativePhase
+				// These judge nothing; see TestNativePhase and TestClientJSON.
+				if problem == sequence.ProblemNativeOnly || problem == sequence.ProblemJSONResult {
 					continue
 				}
 				declared++

@@ -76,7 +76,8 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		if f.Problem.NeedsTwins() {
 			v, err = s.twinViolation(ctx, f, plain)
 		} else {
-			v, err = shrink.Violation(ctx, r, f, shrink.Confirmation{Engine: plain, Phase: s.phase})
+			v, err = shrink.Violation(ctx, r, f,
+				shrink.Confirmation{Engine: plain, Phase: s.phase, JSON: s.jsonSources(ctx, f)})
 		}
 		if err == nil && !v.Confirmed {
 			v, err = s.confirmFile(ctx, f, v)

@@ -34,6 +34,8 @@ type scheduled struct {
 	share, stalled uint64
 	// work returns the work at which one sequence is cut short, given the worker's total so far.
 	work func(total uint64) uint64
+	// inJSON lets some of its calls be sent in JSON. A strategy that repeats a call and expects the same result cannot.
+	inJSON bool
 	// spent is the work of the strategy's sequences so far, divided by its share.
 	spent uint64
 }
@@ -42,14 +44,14 @@ type scheduled struct {
 // seed finds.
 func newStrategies(w *worker) []*scheduled {
 	return []*scheduled{
-		{strategy: fresh{}, share: 34, stalled: 24, work: short},
-		{strategy: extend{}, share: 24, stalled: 14, work: short},
-		{strategy: mutate{}, share: 10, stalled: 6, work: short},
+		{strategy: fresh{}, share: 34, stalled: 24, work: short, inJSON: true},
+		{strategy: extend{}, share: 24, stalled: 14, work: short, inJSON: true},
+		{strategy: mutate{}, share: 10, stalled: 6, work: short, inJSON: true},
 		{strategy: newSolver(w), share: 18, stalled: 8, work: short},
 		{strategy: repeatCall{}, share: 7, stalled: 24, work: long},
 		{strategy: longRun{}, share: 7, stalled: 24, work: long},
 		{strategy: w.walker, share: 100, stalled: 100, work: short},
-		{strategy: newTypedCalls(w), share: 50, stalled: 35, work: short},
+		{strategy: newTypedCalls(w), share: 50, stalled: 35, work: short, inJSON: true},
 		{strategy: &w.mixer, share: 150, stalled: 100, work: short},
 	}
 }

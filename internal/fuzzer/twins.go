@@ -103,10 +103,14 @@ func (t *twins) snapshots() func(*twin.Checker, *sequence.Trace) ([]twin.Finding
 			if m := &t.w.mixer; len(m.groups) > 0 && g.WithProbability(40) {
 				return m.draw(g)
 			}
-			if s, ok := t.typedCall(c.Runner()); ok {
-				return s
+			s, ok := t.typedCall(c.Runner())
+			if !ok {
+				s = g.call()
 			}
-			return g.call()
+			if m := t.w.methodOf(&s); m != nil {
+				s.Arg = m.Repaired(s.Arg)
+			}
+			return s
 		})
 	}
 }

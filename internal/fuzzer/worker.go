@@ -37,10 +37,11 @@ type worker struct {
 
 	strategies []*scheduled
 	// walker is one of the strategies. Its milestones hold saved states, as the corpus does.
-	walker *walker
-	mixer  mixer
-	bursts *bursts
-	twins  *twins
+	walker     *walker
+	mixer      mixer
+	bursts     *bursts
+	twins      *twins
+	translator *translator
 
 	corpus []*entry
 	leads  leads
@@ -113,6 +114,7 @@ func (s *search) newWorker(index int) (*worker, error) {
 	w.strategies = newStrategies(w)
 	w.bursts = newBursts(w)
 	w.twins = s.newTwins(w)
+	w.translator = newTranslator(w)
 	return w, nil
 }
 
@@ -165,13 +167,16 @@ func (w *worker) run(seeds [][]sequence.Step) error {
 		}
 
 		work, executed := w.Work, w.Executed
-		err = w.runSequence(s.work(w.Work), func() error { return s.explore(w) })
+		err = w.runSequence(s.work(w.Work), func() error { return w.translator.explore(s) })
 		w.charge(s, w.Work-work)
 		if err == nil {
 			err = w.twins.follow()
 		}
 		if err == nil {
 			err = w.bursts.follow(w.Work - work)
+		}
+		if err == nil {
+			err = w.translator.follow()
 		}
 
 		idle++
@@ -230,7 +235,7 @@ func (w *worker) step(s sequence.Step) error {
 
 	w.coverage.novelty = nothingNew
 	w.own.reset()
-	err := w.Apply(s)
+	err := w.translator.apply(s)
 	if err == runner.ErrSkipped {
 		return nil
 	}

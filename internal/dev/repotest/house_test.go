@@ -208,7 +208,7 @@ var importPolicy = []struct {
 	{"internal/fuzzer/twin", []string{"canister", "fsm", "internal/appproperty", "internal/fuzzer/runner", "internal/text/wording",
 		"internal/fuzzer/sequence", "internal/fuzzer/shrink", "internal/gopackage", "internal/gostate", "internal/story",
 		"internal/text/display", "internal/text/goterms"}, nil},
-	{"internal/fuzzer/shrink", []string{"internal/gopackage/guest/codec", "canister", "fsm", "internal/fuzzer/runner", "internal/fuzzer/sequence",
+	{"internal/fuzzer/shrink", []string{"internal/gopackage/clientjson", "internal/gopackage/guest/codec", "canister", "fsm", "internal/fuzzer/runner", "internal/fuzzer/sequence",
 		"internal/fuzzer/value", "internal/gopackage/omitted", "internal/text/display"}, nil},
 	{"internal/fuzzer/proposal", []string{"canister/candid", "internal/fuzzer/runner", "internal/fuzzer/sequence",
 		"internal/fuzzer/value", "internal/gopackage", "internal/gostate"}, nil},

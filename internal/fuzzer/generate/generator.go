@@ -7,7 +7,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"time"
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -168,7 +167,7 @@ func (v *Generator) AppendValue(out []byte, t *candid.Type, depth int) []byte {
 	case value.Duration:
 		return value.AppendDuration(out, v.duration())
 	case value.Time:
-		return value.AppendTime(out, v.time(time.Unix(0, v.env.Now())))
+		return value.AppendTime(out, v.Time())
 	}
 	switch t.Kind {
 	case candid.Bool:

@@ -37,6 +37,9 @@ func (v *Generator) duration() time.Duration {
 	return Pick(v, value.RoundDurations)
 }
 
+// Time generates a time near the simulated one.
+func (v *Generator) Time() time.Time { return v.time(time.Unix(0, v.env.Now())) }
+
 // time generates a time.Time, mostly within a day of now.
 func (v *Generator) time(now time.Time) time.Time {
 	switch v.source() {

@@ -105,6 +105,7 @@ func (b *Burster) allowance(methods ...*Method) (fuel uint64) {
 // Call applies s, a call of the update m. It skips an argument that does not fit a kind of command.
 func (b *Burster) Call(m *Method, s sequence.Step) error {
 	r := b.r
+	s.Arg = m.Repaired(s.Arg)
 	arg, fits := m.message(s.Arg)
 	if !fits {
 		return nil

@@ -94,7 +94,7 @@ func (r *Runner) decodeStep(s *sequence.Step) {
 	}
 }
 
-// Encoded returns a copy of steps in which each command is a call of its method, with the bytes that the canister gets.
+// Encoded returns a copy of steps in which each call has its exported method, and the bytes that the canister gets.
 func (t *Target) Encoded(steps []sequence.Step) []sequence.Step {
 	steps = slices.Clone(steps)
 	upgraded := map[string]bool{}
@@ -119,8 +119,9 @@ func (r *Release) encoded(s sequence.Step) sequence.Step {
 	if r == nil || r.ByName[s.Method] == nil {
 		return s
 	}
-	if message, ok := r.ByName[s.Method].message(s.Arg); ok {
+	if message, ok := r.ByName[s.Method].messageOf(&s); ok {
 		s.Method, s.Arg = r.ByName[s.Method].Export, message
+		s.Translation = nil
 	}
 	return s
 }
@@ -231,9 +232,9 @@ func (r *Runner) ReplyFacts(reply []byte) []value.Fact {
 	return facts
 }
 
-// encodedValues returns a message with the values that a reply has in JSON, if the application takes commands.
+// encodedValues returns a message with the values that a reply has in JSON, if the application may have such replies.
 func (r *Runner) encodedValues(reply []byte) []byte {
-	if !slices.ContainsFunc(r.Apps, func(a *App) bool { return len(a.Last.Commands) > 0 }) {
+	if !slices.ContainsFunc(r.Apps, func(a *App) bool { return len(a.Last.Commands) > 0 || a.Last.repliesInJSON }) {
 		return nil
 	}
 	return r.Stats.Messages.InJSON(reply)

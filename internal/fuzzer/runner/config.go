@@ -64,7 +64,7 @@ type Canister struct {
 
 // IsViolation reports whether p counts as a violation rather than a warning.
 func (c *Config) IsViolation(p sequence.Problem) bool {
-	if p == sequence.ProblemSlowProperty || p == sequence.ProblemNativeOnly {
+	if p == sequence.ProblemSlowProperty || p == sequence.ProblemNativeOnly || p == sequence.ProblemJSONResult {
 		return false
 	}
 	return !slices.Contains(sequence.Warnings, p) || c.FailOn.Has(p)

@@ -282,7 +282,8 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 	if o.Status == canister.Trapped || o.Fuel > c.Fuel/2 {
 		at := site{text: place(c.Name, x, from.Canister+"."+from.method),
 			key: place(r.groupOf(c.Name), x, r.groupOf(from.Canister)+"."+from.method)}
-		r.observeEnd(c, at, ending{o.Status == canister.Trapped, o.Fuel, o.Text})
+		r.observeEnd(c, at, ending{trapped: o.Status == canister.Trapped, fuel: o.Fuel, text: o.Text,
+			message: from.message})
 	}
 }
 
@@ -326,11 +327,14 @@ type ending struct {
 	trapped bool
 	fuel    uint64
 	text    string
+	message []byte // the argument of a user's call
 }
 
 // observeEnd warns of a trap, or of an execution that has used more than half of its fuel.
 func (r *Runner) observeEnd(c *fsm.ExploredCanister, at site, e ending) {
-	if e.trapped {
+	if f := r.marshalFailure(c, at, e); f != nil {
+		r.report(f)
+	} else if e.trapped {
 		key := Key{sequence.ProblemTrap, r.groupOf(c.Name), at.key + ": " + r.Stats.Masked(e.text)}
 		r.report(&Counterexample{Key: key, canister: c.Name, subject: wording.Titled(at.text),
 			reason: trapReason("traps: ", e.text), Fuel: e.fuel})

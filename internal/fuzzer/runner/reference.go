@@ -24,7 +24,12 @@ func (r *Runner) Resolve(s *sequence.Step) {
 		if r.onUnresolved != nil && !r.Stats.Messages.Resolves(r.Calls, s.Arg, s.References) {
 			r.onUnresolved()
 		}
+		text := s.Translated()
 		s.Arg = r.Stats.Messages.Resolve(r.Calls, s.Arg, s.References)
+		if text != nil {
+			s.Translation = &sequence.Translation{From: s.Arg,
+				JSON: r.Stats.Messages.Resolve(r.Calls, text, s.References)}
+		}
 	}
 	s.References = r.Stats.Messages.Bind(r.Calls, s.Arg, release.Hints.Source.Strings)
 }

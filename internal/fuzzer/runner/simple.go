@@ -17,7 +17,7 @@ func (r *Runner) call(s *sequence.Step) error {
 		return ErrSkipped
 	}
 	m := release.ByName[s.Method]
-	arg, fits := m.message(s.Arg)
+	arg, fits := m.messageOf(s)
 	if !fits || s.Cycles > 0 && (m.Query || !sequence.IsCanister(s.Caller)) {
 		return ErrSkipped
 	}
@@ -85,7 +85,7 @@ func (r *Runner) query(s *sequence.Step, c *fsm.ExploredCanister, m *Method, arg
 	// A query has no state to clean up, so a trap is a valid way to pass on the reject of a stopped callee.
 	trapped := result.Status == fsm.StatusTrapped && !r.mayCallStopped(m)
 	r.observeEnd(c, site{text: m.String(), key: r.groupOf(c.Name) + "." + m.Export},
-		ending{trapped, result.Fuel, result.Text})
+		ending{trapped: trapped, fuel: result.Fuel, text: result.Text, message: arg})
 	r.narrator.called(s, &fsm.StepResult{Result: result})
 	return nil
 }

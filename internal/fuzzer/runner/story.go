@@ -25,6 +25,13 @@ type Account struct {
 	waits int // the steps that Story leaves out, because they only let time pass
 }
 
+// AddNote adds a sentence to the story, if there are both.
+func (a *Account) AddNote(note string) {
+	if a.Story != nil && note != "" {
+		a.Story.Notes = append(a.Story.Notes, note)
+	}
+}
+
 // accountant applies the steps of a failure, and makes its Account.
 type accountant struct {
 	*Runner

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/command"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
@@ -66,6 +67,8 @@ type Release struct {
 	Commands command.Methods
 	// Hints describe the values that a Go package takes.
 	Hints hints.Hints
+	// repliesInJSON is set if one of its methods returns a JSON value.
+	repliesInJSON bool
 }
 
 // Method is an exported method, or a kind of command that one decodes (see command.go).
@@ -82,6 +85,8 @@ type Method struct {
 	form      *command.Form // of a kind
 	dispatch  *dispatch     // of the Apply of a raft.FSM under test, and of its kinds
 	broken    bool          // see DropBrokenGetters
+	// JSON is nil unless a call in JSON can differ from one in Candid.
+	JSON *clientjson.Method
 	// Weight is the relative frequency with which the method is called. It comes from Config.Calls, as do the
 	// prescribed arguments.
 	Weight int
@@ -181,7 +186,9 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 	r.addCommands(center)
 
 	if m.IsGoPackage() {
-		r.Hints = hints.InSections(gostate.CustomSections(m.Wasm), m.Interface)
+		sections := gostate.CustomSections(m.Wasm)
+		r.Hints = hints.InSections(sections, m.Interface)
+		r.addJSON(sections[clientjson.Section])
 		for _, f := range r.ByName {
 			f.goPackage = true
 		}

@@ -32,6 +32,10 @@ const ProblemSlowProperty Problem = "slow-property"
 // never a violation.
 const ProblemNativeOnly Problem = "native-only"
 
+// ProblemJSONResult is the warning of a result that json.Marshal refuses. It is never a violation, since other routes
+// serve such results.
+const ProblemJSONResult Problem = "json-result"
+
 // Warnings lists the problems that are violations only if Config.FailOn names them.
 var Warnings = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls, ProblemState, ProblemNondeterminism,
 	ProblemSnapshots}

@@ -42,6 +42,8 @@ type Step struct {
 	// the step is a call or a delivery.
 	Canister, Method string
 	Arg              []byte
+	// Translation, unless it is nil or outdated, is sent in place of Arg.
+	Translation *Translation
 	// References name the values in Arg that came from earlier replies. Copies of a step share them.
 	References []value.Reference
 	// Of and nth identify the outstanding call that the step acts on. Of is the label of the step that made the call,
@@ -133,7 +135,7 @@ func (a *Step) Equal(b *Step) bool {
 // SameCall reports whether two steps have the same caller, method, argument and cycles.
 func (a *Step) SameCall(b *Step) bool {
 	return a.Canister == b.Canister && a.Method == b.Method && bytes.Equal(a.Caller, b.Caller) &&
-		bytes.Equal(a.Arg, b.Arg) && a.Cycles == b.Cycles
+		bytes.Equal(a.Arg, b.Arg) && bytes.Equal(a.Translated(), b.Translated()) && a.Cycles == b.Cycles
 }
 
 func (s *Step) IsOutcall() bool {

@@ -51,6 +51,7 @@ type Confirmation struct {
 	Engine *canister.Engine
 	// Phase is called with the name of each phase as it begins, such as "shrinking 12 steps".
 	Phase func(string)
+	JSON  JSONSources
 }
 
 // Violation shrinks a violation, confirms it on a new machine, and describes its steps. If ctx ends, it stops
@@ -58,10 +59,13 @@ type Confirmation struct {
 func Violation(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 	c Confirmation) (v *runner.Failure, err error) {
 	small := guessShorter(f)
-	complete := false
+	complete, note := false, ""
 	if f.Fuel < heavyFuel {
 		c.Phase("shrinking " + display.Count(uint64(f.Trace.Size()), "step"))
 		small, complete, err = Minimize(r, f, violationWork, func() bool { return ctx.Err() != nil })
+		if err == nil {
+			small, note, err = PreferJSON(ctx, r, small, c.JSON)
+		}
 	}
 
 	// A guess may have dropped a step that matters, so the original sequence is the second candidate.
@@ -75,6 +79,7 @@ func Violation(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 		return nil, err
 	}
 
+	v.AddNote(note)
 	v.ShrunkFrom = f.Trace.Size()
 	v.ShrinkingCut = !complete && v.Steps > 1
 	return v, nil

@@ -2,6 +2,7 @@ package shrink
 
 import (
 	"math/big"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -16,8 +17,14 @@ func (s *shrinker) isJSON(step *sequence.Step) bool {
 	return step.Action == sequence.Call && a != nil && a.IsGoPackage() && codec.IsJSON(step.Arg)
 }
 
-// simplifyJSON makes the strings and integers of step i smaller, first in all calls in JSON and then in that one.
+// simplifyJSON removes items from the argument of step i. It then makes its strings and integers smaller, first in all
+// calls and then in that one.
 func (s *shrinker) simplifyJSON(i int) {
+	s.removeJSONItems(i)
+	if i >= len(s.steps) {
+		return
+	}
+
 	label, values := s.steps[i].Label, value.InCandid(s.steps[i].Arg)
 	parts, _ := candid.Parts(nil, values) // a long argument has none
 	tried := map[value.Scalar]bool{}
@@ -28,7 +35,7 @@ func (s *shrinker) simplifyJSON(i int) {
 		}
 		tried[now] = true
 
-		now = s.simplifyScalar(now, s.isJSON)
+		now = s.simplifyScalar(now, s.isNameable)
 		s.simplifyScalar(now, func(step *sequence.Step) bool { return step.Label == label })
 	}
 }
@@ -40,7 +47,7 @@ func (s *shrinker) simplifyScalar(now value.Scalar, selected func(*sequence.Step
 		kept := s.change(func(steps []sequence.Step) {
 			for i := range steps {
 				if selected(&steps[i]) {
-					steps[i].Arg = value.ReplaceInJSON(steps[i].Arg, map[value.Scalar]value.Scalar{now: candidate})
+					steps[i].Arg = s.r.Stats.Messages.Replace(steps[i].Arg, map[value.Scalar]value.Scalar{now: candidate})
 				}
 			}
 		})
@@ -52,8 +59,10 @@ func (s *shrinker) simplifyScalar(now value.Scalar, selected func(*sequence.Step
 
 	if n, _ := new(big.Int).SetString(now.Text, 10); now.IsInteger {
 		simplifyInteger(n, func(n *big.Int) bool { return try(n.String()) })
-	} else {
+	} else if !isLetter(now.Text) && !slices.ContainsFunc([]string{"a", "b", "c"}, try) { // "" would look like a cause
 		simplifyBytes([]byte(now.Text), func(b []byte) bool { return utf8.Valid(b) && try(string(b)) })
 	}
 	return now
 }
+
+func isLetter(text string) bool { return len(text) == 1 && 'a' <= text[0] && text[0] <= 'z' }

@@ -1,6 +1,7 @@
 package shrink
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 
@@ -67,17 +68,8 @@ type shrinker struct {
 // for a search afterwards.
 func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 	stop func() bool) (_ *runner.Counterexample, complete bool, err error) {
-	s := &shrinker{r: r, best: f, steps: f.Trace.Steps(), until: r.Work + work, stop: stop}
-	r.Focus(f.Key)
-	r.Kept = s.savedStates
-	r.Ended = s.spent
-
-	// Free the pages of the search's saved states, to make room for the shrinker's.
-	if err := r.Restore(&r.First); err != nil {
-		return f, false, err
-	}
-	r.Collect()
-	s.mostPages = r.Pages + runner.MaxSavedPages
+	s := newShrinker(r, f, work, stop)
+	s.dropTranslations(func(int) bool { return true })
 
 	// The last step alone is the cheapest candidate. After that, one reduction can enable another, so all are repeated.
 	if n := len(s.steps); n > 2 {
@@ -89,6 +81,7 @@ func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 		s.remove()
 		s.expand()
 		s.simplifySteps()
+		s.settleTranslations()
 		s.simplifyValues()
 		s.removeCounted()
 	}
@@ -99,6 +92,22 @@ func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 	s.merge()
 	s.nameTexts()
 	return s.best, complete, s.err
+}
+
+// newShrinker takes over r. A failure of the host leaves the shrinker spent.
+func newShrinker(r *runner.Runner, f *runner.Counterexample, work uint64, stop func() bool) *shrinker {
+	s := &shrinker{r: r, best: f, steps: f.Trace.Steps(), until: r.Work + work, stop: stop}
+	r.Focus(f.Key)
+	r.Kept = s.savedStates
+	r.Ended = s.spent
+
+	// Free the pages of the search's saved states, to make room for the shrinker's.
+	s.err = r.Restore(&r.First)
+	if s.err == nil {
+		r.Collect()
+	}
+	s.mostPages = r.Pages + runner.MaxSavedPages
+	return s
 }
 
 func (s *shrinker) spent() bool { return s.err != nil || s.r.Work > s.until || s.stop() }
@@ -164,6 +173,15 @@ func (s *shrinker) try(candidate []sequence.Step) bool {
 func (s *shrinker) change(edit func(steps []sequence.Step)) bool {
 	candidate := slices.Clone(s.steps)
 	edit(candidate)
+
+	// Like the search, the shrinker makes no invalid json.RawMessage or json.Number.
+	for i := range candidate {
+		if step := &candidate[i]; !bytes.Equal(step.Arg, s.steps[i].Arg) {
+			if m := s.method(step); m != nil && !bytes.Equal(m.Repaired(step.Arg), step.Arg) {
+				return false
+			}
+		}
+	}
 	return !slices.EqualFunc(candidate, s.steps, func(a, b sequence.Step) bool { return a.Equal(&b) }) &&
 		s.try(candidate)
 }

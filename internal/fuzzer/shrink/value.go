@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/omitted"
@@ -57,8 +58,16 @@ func (s *shrinker) restoreOmitted(i int) {
 // fixed reports whether Config.Calls prescribes the arguments of a call's method, so that shrinking must not change
 // them.
 func (s *shrinker) fixed(call *sequence.Step) bool {
-	a := s.r.App(call.Canister)
-	return a != nil && a.Last.ByName[call.Method] != nil && len(a.Last.ByName[call.Method].Args) > 0
+	m := s.method(call)
+	return m != nil && len(m.Args) > 0
+}
+
+// method returns the method that a step calls in the version under test, or nil.
+func (s *shrinker) method(call *sequence.Step) *runner.Method {
+	if a := s.r.App(call.Canister); a != nil && call.Action == sequence.Call {
+		return a.Last.ByName[call.Method]
+	}
+	return nil
 }
 
 // simplifyRaw shrinks the argument of step i, which is not Candid: it truncates the argument, and then tries to lower

@@ -24,7 +24,7 @@ const (
 // ends, it stops shrinking, but still confirms.
 func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain *canister.Engine) (_ *runner.Failure,
 	err error) {
-	small, complete, err := c.shrink(ctx, f, violationWork)
+	small, err := c.shrink(ctx, f, violationWork)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +36,7 @@ func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain
 	defer func() { err = errors.Join(err, fresh.Close()) }()
 
 	// The saved text is what the user will replay.
-	v := c.target.Describe(small)
+	v := c.target.Describe(&small.Counterexample)
 	saved, err := c.target.Parse("the saved sequence", v.Text)
 	if err != nil {
 		return nil, err
@@ -50,13 +50,14 @@ func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain
 	}
 
 	v.ShrunkFrom = f.Trace.Size()
-	v.ShrinkingCut = !complete && v.Steps > 1
+	v.ShrinkingCut = !small.complete && v.Steps > 1
+	v.AddNote(small.note)
 	return v, nil
 }
 
 // Warning shrinks the example of a warning that c has found with little effort, and describes it.
 func (c *Checker) Warning(ctx context.Context, f *runner.Counterexample) (*runner.Failure, error) {
-	small, _, err := c.shrink(ctx, f, warningWork)
+	small, err := c.shrink(ctx, f, warningWork)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func (c *Checker) Warning(ctx context.Context, f *runner.Counterexample) (*runne
 	defer c.original.mark()()
 	d, err := c.reproduce(small.Trace.Steps(), f.Key, &lead{})
 	if d == nil || err != nil {
-		return c.target.Describe(small), err
+		return c.target.Describe(&small.Counterexample), err
 	}
 	return c.describe(d)
 }
@@ -81,12 +82,19 @@ func (c *Checker) Hint(f *runner.Counterexample) (string, error) {
 	return fmt.Sprintf(format, c.subject(d), dependence(d, c.place(guilty)), sequence.ProblemNondeterminism), err
 }
 
+// shrunk is a failure after shrinking.
+type shrunk struct {
+	runner.Counterexample
+	complete bool
+	// note is that of shrink.PreferJSON.
+	note string
+}
+
 // shrink returns a simpler failure with the key of f.
-func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uint64) (_ *runner.Counterexample,
-	complete bool, err error) {
+func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uint64) (small shrunk, err error) {
 	r, err := c.target.NewRunner(fsm.Config{Engine: c.engine})
 	if err != nil {
-		return nil, false, err
+		return small, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 
@@ -111,13 +119,17 @@ func (c *Checker) shrink(ctx context.Context, f *runner.Counterexample, work uin
 	r.Compare, r.SkipsChecks = compare, func() bool { return true }
 
 	best, complete, err := shrink.Minimize(r, &ended, work, func() bool { return ctx.Err() != nil })
+	if err == nil && work == violationWork {
+		best, small.note, err = shrink.PreferJSON(ctx, r, best, shrink.JSONSources{})
+	}
 	if err != nil {
-		return nil, false, err
+		return small, err
 	}
 
-	small := *best
+	small.Counterexample = *best
 	small.Trace = best.Trace.Before
-	return &small, complete, nil
+	small.complete = complete
+	return small, nil
 }
 
 // lead is what an earlier reproduction of a difference has shown, so that the next need not try everything.

@@ -56,7 +56,7 @@ func (g *Generator) newPlace(outer *place, t *candid.Type, field string) *place 
 	p := &place{number: len(g.places), method: outer.method, t: t, class: value.ClassOf(t),
 		hint: outer.method.Hints.Of(t), name: outer.name, owner: outer.owner, isResult: outer.isResult}
 
-	if field != "" && field != "Ok" {
+	if field != "" && field != "Ok" && field != codec.JSONField {
 		p.name = words(field)
 		if own := slices.Concat(outer.name, words(outer.hint.Type)); len(own) > 0 {
 			p.owner = own

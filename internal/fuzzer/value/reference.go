@@ -52,6 +52,11 @@ func (c Cache) Resolve(calls *Call, arg []byte, references []Reference) []byte {
 	if len(now) == 0 {
 		return arg
 	}
+	return c.Replace(arg, now)
+}
+
+// Replace returns an argument in Candid or JSON with other values. A value stays if its replacement does not fit.
+func (c Cache) Replace(arg []byte, now map[Scalar]Scalar) []byte {
 	if codec.IsJSON(arg) {
 		return ReplaceInJSON(arg, now)
 	}

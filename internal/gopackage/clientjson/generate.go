@@ -139,7 +139,8 @@ func (v smallValues) Text() string                 { return "key" + strconv.Itoa
 func (v smallValues) Integer(candid.Kind) *big.Int { return big.NewInt(v.Int64N(4)) }
 func (v smallValues) Time() time.Time              { return time.Date(2030, 1, 1+v.IntN(4), 12, 0, 0, 0, time.UTC) }
 
-func newSmallWriter(seed uint64) *Writer {
+// NewSmallWriter returns a Writer that generates only a few small scalars.
+func NewSmallWriter(seed uint64) *Writer {
 	random := rand.New(rand.NewPCG(seed, 0))
 	return NewWriter(random, smallValues{random})
 }
@@ -148,7 +149,7 @@ func newSmallWriter(seed uint64) *Writer {
 // and some come more than once.
 func (t *Table) Examples(r Ref) []string {
 	const count, maxBytes = 20, 400
-	w, uses := newSmallWriter(1), map[string]int{}
+	w, uses := NewSmallWriter(1), map[string]int{}
 	texts := repeat(count, func() string {
 		w.begin(t, style{})
 		text := w.generate(r)

@@ -42,7 +42,7 @@ func (m *Method) Repair(message []byte) []byte {
 func replacement(k Kind, invalid []byte) string {
 	hash := fnv.New64a()
 	hash.Write(invalid)
-	w := newSmallWriter(hash.Sum64())
+	w := NewSmallWriter(hash.Sum64())
 	if k == Number {
 		return w.number()
 	}

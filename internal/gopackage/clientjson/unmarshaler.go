@@ -38,17 +38,23 @@ func (w *Writer) Learn(accepted bool) {
 
 // unmarshaled is value for a type with UnmarshalJSON or UnmarshalText. v may be absent.
 func (w *Writer) unmarshaled(s *Shape, v candid.Raw) string {
+	// Candid's decoder calls UnmarshalText too, except for a string type.
+	isString := s.Underlying != nil && w.table.Shapes[*s.Underlying].Kind == String
+	if text, err := v.Text(); err == nil && s.Kind == Text && !isString && w.within == nil {
+		return quote(text)
+	}
+
 	w.doubt("a value of " + s.Name + " that its unmarshaler may refuse or change")
 	outer := w.within
 	w.within = s
 	defer func() { w.within = outer }()
 
 	// An unmarshaler may decode into its own type.
-	if s == outer && w.room <= 0 {
-		return w.altered(null)
-	}
 	if s == outer {
 		w.room--
+		if w.room < 0 {
+			return w.altered(null)
+		}
 	}
 
 	// The argument's own value may be an ID from a reply, so it mostly stays.
@@ -72,16 +78,18 @@ func (w *Writer) pickForm(s *Shape, keepFactor float64) (chosen *form) {
 		w.forms[s] = w.formsOf(s)
 	}
 
-	sum := 0.0
+	sum, most := 0.0, 0.0
 	for _, f := range w.forms[s] {
 		weight := f.weight()
 		if f.keeps {
 			weight *= keepFactor
 		}
+
 		sum += weight
-		if w.random.Float64()*sum <= weight {
+		if w.style.likeliest && weight > most || !w.style.likeliest && w.random.Float64()*sum <= weight {
 			chosen = f
 		}
+		most = max(most, weight)
 	}
 	return chosen
 }

@@ -51,6 +51,8 @@ type style struct {
 	hole int
 	// omitsEmpty leaves out the empty slices and maps. zones gives times an offset.
 	omitsEmpty, zones bool
+	// likeliest gives each unmarshaler the form that it most likely accepts.
+	likeliest bool
 	// freshPercent is the share of the free inputs that are generated anew.
 	freshPercent int
 }
@@ -62,7 +64,9 @@ const (
 )
 
 // Translate returns the same values in JSON, as far as that has them.
-func (w *Writer) Translate(m *Method, message []byte) Argument { return w.write(m, message, style{}) }
+func (w *Writer) Translate(m *Method, message []byte) Argument {
+	return w.write(m, message, style{likeliest: true})
+}
 
 // Vary is like Translate, but mostly changes what only JSON can express.
 func (w *Writer) Vary(m *Method, message []byte) Argument {
@@ -115,6 +119,9 @@ func (w *Writer) value(r Ref, v candid.Raw) string {
 	case w.depth > maxDepth:
 		return w.altered(null)
 	case w.isHole(s):
+		if s.Kind == Struct { // it means the same as null, and is what a client would send
+			return w.altered("{}")
+		}
 		return w.altered(pick(w, []string{absent, null}))
 	case t == nil && w.within == nil:
 		return absent

@@ -1,0 +1,97 @@
+package fuzzer
+
+import (
+	"encoding/hex"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+)
+
+func TestClientJSON(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a Go module")
+	}
+	built, err := gopackage.Build(t.Context(), "testdata/clients", gopackage.Options{NoJSON: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := workload.ParseModule("app", built.Wasm)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	c := clients{m}
+	t.Run("violations", c.testViolations)
+	t.Run("raw JSON and numbers are valid", func(t *testing.T) {
+		wantVerdict(t, resultOf(t, c.target(t, 1500, "valid")), runner.Held, "")
+	})
+	t.Run("a result that JSON lacks is a warning", c.testResults)
+}
+
+// clients is the module of testdata/clients.
+type clients struct{ workload.Module }
+
+func (c clients) target(t *testing.T, steps uint64, methods ...string) testTarget {
+	cfg := testConfig{Steps: steps, Off: sequence.Set[sequence.Fault]{sequence.FaultUpgrades},
+		FailOn: sequence.Set[sequence.Problem]{sequence.ProblemTrap}}
+	for _, name := range methods {
+		cfg.Calls = append(cfg.Calls, workload.Call{Message: workload.Message{Canister: "app", Method: name}, Weight: 1})
+	}
+	return newTestTarget(t, cfg, runner.Canister{Module: c.Module})
+}
+
+func (c clients) testViolations(t *testing.T) {
+	// saved is a pattern for the saved sequence. doubt is in the note that JSON cannot send it.
+	for _, test := range []struct{ methods, saved, doubt string }{
+		{methods: "zone", saved: `Zone\("[^"]*[+-]\d\d:\d\d"\)`},
+		{methods: "absent", saved: `Absent\({"full_name":"."}\)`},
+		{methods: "open fill", saved: `(?s)Open\(null\).* from 1 at 0`},
+		{methods: "patch", saved: `(?s)after 1 step.*null`},
+		{methods: "free", saved: `after 1 step`},
+		{methods: "variant", saved: `{"Kind":"circle","Radius":101}`},
+		{methods: "named", saved: `Named\("high"\)`},
+		{methods: "detour", saved: `(?s)after 3 steps.*Detour\("high"\)`},
+		{methods: "either", saved: `app.either \(vec {`},
+		{methods: "refused", saved: `app.refused \(3\)`, doubt: "Refused gets a value of Level"},
+		{methods: "nan", saved: `after 1 step`, doubt: "Nan gets the number NaN"},
+	} {
+		t.Run(test.methods, func(t *testing.T) {
+			r := resultOf(t, c.target(t, 20_000, strings.Fields(test.methods)...))
+			wantVerdict(t, r, runner.Violation, "invariant_whole is false")
+
+			v := r.Violations[0]
+			if !v.Confirmed || !regexp.MustCompile(test.saved).Match(v.Text) {
+				t.Errorf("confirmed: %t; want a sequence with %s:\n%s", v.Confirmed, test.saved, v.Text)
+			}
+			notes := strings.Join(v.Story.Notes, "\n")
+			if strings.Contains(notes, "/v2/json") != (test.doubt != "") || !strings.Contains(notes, test.doubt) {
+				t.Errorf("the notes are %q, want %q", notes, test.doubt)
+			}
+		})
+	}
+}
+
+func (c clients) testResults(t *testing.T) {
+	target := c.target(t, 1000, "ratio", "marshaler")
+	r := resultOf(t, target)
+	wantVerdict(t, r, runner.Held, "")
+
+	reasons := map[string]string{}
+	for _, w := range r.Warnings {
+		if w.Problem == sequence.ProblemJSONResult {
+			reasons[w.Subject] = w.Reason
+		}
+	}
+	if !strings.Contains(reasons["app.ratio"], "Inf") || !strings.Contains(reasons["app.marshaler"], "not written yet") {
+		t.Errorf("the warnings are %q", reasons)
+	}
+
+	// A sequence with a real client's call keeps its meaning.
+	r = replayedText(t, target, "1 user1 calls app.ratio hex "+hex.EncodeToString([]byte("[771234]")))
+	wantVerdict(t, r, runner.Violation, "cannot be written as JSON")
+}
