@@ -185,6 +185,7 @@ func (a *accountant) addToScenario(s *sequence.Step, later []sequence.Step) {
 		tookEffect := status == fsm.StatusReplied && !slices.Contains(a.app.AllQueries(), s.Method)
 		if tookEffect || len(later) == 0 && status == fsm.StatusTrapped || sequence.IsReferred(later, s.Label) {
 			call := gotest.ScenarioCall{Step: a.number, Time: a.now(), Method: s.Method, Arg: s.Arg, Times: s.Times}
+			call.Reply = a.narrator.result.Reply
 			if decoded := a.app.Last.Commands[s.Method].Text(s.Arg); decoded != "" {
 				call.Comment = a.app.GoMethods[s.Method] + decoded
 			}

@@ -56,7 +56,7 @@ func (c *Checker) addCalls(s *gotest.Scenario, r *run) (kept []int) {
 			continue
 		}
 		call := gotest.ScenarioCall{Step: len(numbers), Time: timeOf(k.time), Method: k.export, Arg: k.arg,
-			Times: k.times}
+			Times: k.times, Reply: k.result.Reply}
 		if decoded := c.app.Last.Commands[k.export].Text(k.arg); decoded != "" {
 			call.Comment = c.goName(k.export) + decoded
 		}

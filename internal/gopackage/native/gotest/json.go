@@ -81,6 +81,34 @@ func (l *literals) referred() (list []*kept) {
 
 // jsonDecoded returns an expression that decodes text as the type t.
 func (l *literals) jsonDecoded(t types.Type, text string) string {
+	// Module and test must agree on the package that decodes.
+	switch pointer, _ := t.Underlying().(*types.Pointer); {
+	case text == "null" && gotypes.HoldsMessage(t):
+		return "nil"
+	case pointer != nil && gotypes.IsMessage(pointer.Elem()):
+		protojson := l.use("google.golang.org/protobuf/encoding/protojson", "protojson")
+		return l.decodedBy(t, fmt.Sprintf("v = new(%s)\nif err := %s.Unmarshal([]byte(%s), v)",
+			l.typeText(pointer.Elem()), protojson, l.jsonSource(text)))
+	case gotypes.HoldsMessage(t):
+		l.check(fmt.Errorf("a call in JSON has a %s", l.typeText(t)))
+	}
+	return l.jsonUnmarshaled(t, text)
+}
+
+// jsonUnmarshaled is like jsonDecoded, but always uses encoding/json.
+func (l *literals) jsonUnmarshaled(t types.Type, text string) string {
+	unmarshal := l.std("encoding/json", "Unmarshal")
+	return l.decodedBy(t, fmt.Sprintf("if err := %s([]byte(%s), &v)", unmarshal, l.jsonSource(text)))
+}
+
+// decodedBy returns an expression of type t. decode sets v, and ends in the header of an if that declares err.
+func (l *literals) decodedBy(t types.Type, decode string) string {
+	return fmt.Sprintf("func() (v %s) {\n%s; err != nil {\n%s.Fatal(err)\n}\nreturn v\n}()", l.typeText(t), decode,
+		l.testName)
+}
+
+// jsonSource returns an expression for text, with the kept variables in place of their values.
+func (l *literals) jsonSource(text string) string {
 	source := strconv.Quote(text)
 	if strconv.CanBackquote(text) {
 		source = "`" + text + "`"
@@ -95,22 +123,7 @@ func (l *literals) jsonDecoded(t types.Type, text string) string {
 	if pairs != nil {
 		source = fmt.Sprintf("%s(%s).Replace(%s)", l.std("strings", "NewReplacer"), strings.Join(pairs, ", "), source)
 	}
-
-	// Module and test must agree on the package that decodes.
-	var decode string
-	switch pointer, _ := t.Underlying().(*types.Pointer); {
-	case text == "null" && gotypes.HoldsMessage(t):
-		return "nil"
-	case pointer != nil && gotypes.IsMessage(pointer.Elem()):
-		decode = fmt.Sprintf("v = new(%s)\nif err := %s.Unmarshal([]byte(%s), v)", l.typeText(pointer.Elem()),
-			l.use("google.golang.org/protobuf/encoding/protojson", "protojson"), source)
-	case gotypes.HoldsMessage(t):
-		l.check(fmt.Errorf("a call in JSON has a %s", l.typeText(t)))
-	default:
-		decode = fmt.Sprintf("if err := %s([]byte(%s), &v)", l.std("encoding/json", "Unmarshal"), source)
-	}
-	return fmt.Sprintf("func() (v %s) {\n%s; err != nil {\n%s.Fatal(err)\n}\nreturn v\n}()", l.typeText(t), decode,
-		l.testName)
+	return source
 }
 
 // maxSelectionDepth ends a search through a type that contains itself.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 )
@@ -131,6 +132,9 @@ func (l *literals) arguments(fn *types.Func, message []byte, withoutOptions bool
 
 // value returns an expression that is assignable to t.
 func (l *literals) value(t types.Type, r candid.Raw) string {
+	if text, ok := clientjson.TextOf(r); ok {
+		return l.jsonUnmarshaled(t, string(clientjson.ValueText(text)))
+	}
 	if expr := l.fromReply(t, r); expr != "" {
 		return expr
 	}
@@ -394,7 +398,7 @@ func (l *literals) record(t types.Type, s *types.Struct, r candid.Raw) string {
 			continue
 		}
 		raw, sent := l.field(r, codec.SnakeCase(f.Name()))
-		if !sent {
+		if !sent || clientjson.IsAbsent(raw) {
 			continue
 		}
 		if text := l.value(f.Type(), raw); !slices.Contains(zeroLiterals, text) {

@@ -42,6 +42,8 @@ type selection struct {
 	guards []string
 	// field is the name of the innermost field, or "".
 	field string
+	// addressable is set if the value has an address in the module too.
+	addressable bool
 }
 
 // referencesTo returns the distinct references of all calls to the reply of a step.
@@ -75,6 +77,9 @@ func (w *testWriter) writeKeeping(c ScenarioCall, fn *types.Func, call string) b
 		s, ok := w.selectResult(fn, names, r.Path)
 		if codec.IsJSON(c.Arg) && !codec.WantsTypedReply(c.Arg) {
 			s, ok = selectInJSON(results, names, r)
+		}
+		if !ok {
+			s, ok = w.selectInJSONValue(fn, names, c.Reply, r)
 		}
 		if !ok {
 			continue
@@ -123,12 +128,15 @@ func variableName(field string, step int) string {
 func (w *testWriter) selectResult(fn *types.Func, names []string, path []uint32) (s selection, ok bool) {
 	results, fails := gotypes.Results(fn)
 	if fails { // the results are in the case Ok, and in a tuple if there are several
-		if len(path) < 2 {
+		if len(path) < 2 || path[0] != 0 {
 			return s, false
 		}
 		if path = path[2:]; len(results) == 1 {
 			path = slices.Concat([]uint32{0}, path)
 		}
+	}
+	if slices.Contains(path, codec.JSONFieldID) {
+		return s, false
 	}
 	if len(path) == 0 || int(path[0]) >= len(results) {
 		return s, false
@@ -153,6 +161,7 @@ func (s *selection) dereference(beforeField bool) {
 		}
 		s.guards = append(s.guards, s.expr+" != nil")
 		s.typ = p.Elem()
+		s.addressable = true
 		if _, isStruct := s.typ.Underlying().(*types.Struct); !isStruct || !beforeField {
 			s.expr = "(*" + s.expr + ")"
 		}
@@ -164,6 +173,7 @@ func (s *selection) enter(id uint32) bool {
 	s.dereference(true)
 	switch u := s.typ.Underlying().(type) {
 	case *types.Slice:
+		s.addressable = true
 		s.guards = append(s.guards, fmt.Sprintf("len(%s) > %d", s.expr, id))
 		s.expr, s.typ = fmt.Sprintf("%s[%d]", s.expr, id), u.Elem()
 		return true

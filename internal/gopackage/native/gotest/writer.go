@@ -44,6 +44,8 @@ type ScenarioCall struct {
 	// Method is the module's name of the method, and Arg its argument in Candid or JSON.
 	Method string
 	Arg    []byte
+	// Reply shows where the values that later calls refer to are within JSON values. It may be nil.
+	Reply []byte
 	// References name the values in Arg that came from the replies of earlier calls.
 	References []ScenarioReference
 	// Comment, unless it is "", says what the argument's bytes mean.
