@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
 )
 
@@ -25,7 +26,7 @@ func (s *Source) StepsOf(r *runner.Runner, calls []wire.Call) (steps []sequence.
 
 			var reply []byte
 			if len(c.Reply) > 0 {
-				reply = append(candid.Header(s.App.Interface.Methods[m.Name].Results), c.Reply...)
+				reply = moduleReply(s.App.Interface.Methods[m.Name].Results, c.Reply)
 			}
 			if references := r.Adopt(issued, step, reply); len(m.Args) == 0 {
 				step.References = references
@@ -34,4 +35,28 @@ func (s *Source) StepsOf(r *runner.Runner, calls []wire.Call) (steps []sequence.
 		steps = append(steps, step)
 	}
 	return steps
+}
+
+// moduleReply returns a native reply as the module writes it, so that a path leads to the same value in both. Natively,
+// a JSON value that is a string lacks its quotes.
+func moduleReply(results []*candid.Type, native []byte) []byte {
+	message := append(candid.Header(results), native...)
+	if !clientjson.HasValue(results) {
+		return message
+	}
+	parts, err := candid.Parts(nil, message)
+	if err != nil {
+		return message
+	}
+
+	var out []byte
+	copied := 0
+	for _, p := range parts {
+		if clientjson.IsValue(p.Type) {
+			text := clientjson.ValueText(value.Contents(value.Text, message[p.Start:p.End]))
+			out = value.AppendContents(append(out, message[copied:p.Start]...), value.Text, text)
+			copied = p.End
+		}
+	}
+	return append(out, message[copied:]...)
 }

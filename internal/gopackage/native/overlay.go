@@ -8,12 +8,15 @@ import (
 	"go/ast"
 	"go/token"
 	"io/fs"
+	"maps"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 )
 
 // supportFiles has the source of the packages that are compiled into the user's test binary.
@@ -49,7 +52,7 @@ type Insertion struct {
 // returns for it. Those may use the package in a folder below this one, as "lockstep_" and its name.
 func Instrument(p *gopackage.Package, folder string, edit func(*ast.File) []Insertion) (map[string][]byte, error) {
 	files := map[string][]byte{}
-	if err := addSupport(files, p); err != nil {
+	if err := cmp.Or(addSupport(files, p), addJSONHeaders(files, p)); err != nil {
 		return nil, err
 	}
 
@@ -103,6 +106,29 @@ func addSupport(files map[string][]byte, p *gopackage.Package) error {
 		})
 	}
 	return cmp.Or(copyTree(supportFiles, ".", "native"), copyTree(gopackage.GuestSource(), "guest/codec", ""))
+}
+
+// addJSONHeaders adds a file to package wire, which tells it where the messages of p have JSON values.
+func addJSONHeaders(files map[string][]byte, p *gopackage.Package) error {
+	d, err := candid.Parse(p.Candid)
+	if err != nil {
+		return err
+	}
+	header := func(types []*candid.Type) []byte {
+		if !clientjson.HasValue(types) {
+			return nil
+		}
+		return candid.Header(types)
+	}
+
+	file := []byte(LanguageVersion + "package wire\n\nfunc init() {\nLinkJSONValues()\n")
+	for _, name := range slices.Sorted(maps.Keys(d.Methods)) {
+		if args, results := header(d.Methods[name].Args), header(d.Methods[name].Results); args != nil || results != nil {
+			file = fmt.Appendf(file, "JSONHeaders[%q] = Headers{Args: %q, Results: %q}\n", name, args, results)
+		}
+	}
+	files[SupportFile(p, "wire", "headers.go")] = append(file, "}\n"...)
+	return nil
 }
 
 // AddOneofs adds a test file to the package own, which makes the cases of p's oneofs known to package wire.

@@ -15,7 +15,12 @@ import (
 
 // Append appends the Candid encoding of v to b, without a header.
 func (c *Type) Append(b []byte, v reflect.Value) ([]byte, error) {
-	e := encoder{out: b}
+	return c.AppendWith(b, v, MarshalValue)
+}
+
+// AppendWith is like Append, but takes the texts of JSON values from toJSON.
+func (c *Type) AppendWith(b []byte, v reflect.Value, toJSON JSONWriter) ([]byte, error) {
+	e := encoder{out: b, toJSON: toJSON}
 	e.value(c, v)
 	return e.out, e.err
 }
@@ -27,9 +32,10 @@ func AppendText(b []byte, s string) []byte {
 
 // encoder keeps the first error, and does nothing from then on.
 type encoder struct {
-	out   []byte
-	depth int
-	err   error
+	out    []byte
+	depth  int
+	err    error
+	toJSON JSONWriter
 }
 
 func (e *encoder) value(c *Type, v reflect.Value) {

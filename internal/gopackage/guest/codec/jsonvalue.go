@@ -67,15 +67,23 @@ func (e *encoder) jsonValue(v reflect.Value) {
 		return
 	}
 
-	// As within json.Marshal, a method with a pointer receiver counts only for a value that has an address.
-	if v.CanAddr() {
-		v = v.Addr()
-	}
-	text, err := JSONValues.Marshal(v.Interface())
+	text, err := e.toJSON(v)
 	if err != nil {
 		e.err = MarshalError{err}
 	}
 	e.out = AppendText(e.out, strings.ToValidUTF8(string(text), "\uFFFD"))
+}
+
+// JSONWriter returns the text of a JSON value.
+type JSONWriter func(reflect.Value) ([]byte, error)
+
+// MarshalValue is the JSONWriter of Append.
+func MarshalValue(v reflect.Value) ([]byte, error) {
+	// As within json.Marshal, a method with a pointer receiver counts only for a value that has an address.
+	if v.CanAddr() {
+		v = v.Addr()
+	}
+	return JSONValues.Marshal(v.Interface())
 }
 
 // UseJSONValues makes Append write a JSON value wherever header has one. header declares the types in list or, if

@@ -25,7 +25,8 @@ func (r *recorder) add(test string, logs ...[]wire.Call) {
 	}
 
 	if unfit {
-		r.problem("%s has an argument that is over 16 KiB or that no message can carry, such as invalid UTF-8", test)
+		r.problem("%s has an argument that is over 16 KiB or that no message can carry, such as invalid UTF-8 or "+
+			"a value with only an unmarshaler", test)
 	}
 	if len(sequences) > 0 {
 		r.Tests++

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
 )
@@ -83,6 +84,8 @@ func (t *placeTable) scalar(typ *candid.Type) (_ wire.Place, ok bool) {
 		return wire.Place{Kind: wire.Float, Size: 8}, true
 	case k == candid.Text:
 		return wire.Place{Kind: wire.Text, Texts: texts}, true
+	case clientjson.IsValue(typ):
+		return wire.Place{Kind: wire.Text, Texts: typ.Fields[0].Type.GoExamples()}, true
 	case k == candid.Vec && typ.Elem.Resolved().Kind == candid.Nat8:
 		return wire.Place{Kind: wire.Bytes}, true
 	case typ.IsGoTime() && len(typ.Fields) == 1:

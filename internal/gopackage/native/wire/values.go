@@ -19,6 +19,7 @@ func AddOneofCases(pointers ...any) {
 	typesMu.Lock()
 	defer typesMu.Unlock()
 	types = codec.Types{Cases: types.Cases} // the codecs so far lack the cases
+	clear(jsonCodecs)
 	for _, p := range pointers {
 		types.Cases = append(types.Cases, reflect.TypeOf(p))
 	}
@@ -31,11 +32,16 @@ func CodecOf(t reflect.Type) *codec.Type {
 	return types.Of(t)
 }
 
-// AppendValues appends values to a message. ok is false if it cannot carry them, or would be too long.
-func AppendValues(message []byte, values []reflect.Value) (_ []byte, ok bool) {
-	for _, v := range values {
+// Arguments returns Call.Arg for the arguments of a method. ok is false if a message cannot carry them, or would be
+// too long.
+func Arguments(method string, args []reflect.Value) (_ []byte, ok bool) {
+	return layout{header: JSONHeaders[method].Args}.appendValues(nil, args, argumentText)
+}
+
+func (l layout) appendValues(message []byte, values []reflect.Value, toJSON codec.JSONWriter) ([]byte, bool) {
+	for i, c := range l.codecs(values) {
 		var err error
-		if message, err = CodecOf(v.Type()).Append(message, v); err != nil || len(message) > MaxMessageBytes {
+		if message, err = c.AppendWith(message, values[i], toJSON); err != nil || len(message) > MaxMessageBytes {
 			return nil, false
 		}
 	}
@@ -45,14 +51,16 @@ func AppendValues(message []byte, values []reflect.Value) (_ []byte, ok bool) {
 var errorType = reflect.TypeFor[error]()
 
 // Reply returns Call.Reply for the results of a method, as package guest encodes them, or the error among them.
-func Reply(results []reflect.Value) (reply []byte, failure error) {
+func Reply(method string, results []reflect.Value) (reply []byte, failure error) {
 	const caseOk = 0
+	l := layout{header: JSONHeaders[method].Results}
 	if last := len(results) - 1; last >= 0 && results[last].Type() == errorType {
 		if !results[last].IsNil() {
 			return nil, results[last].Interface().(error)
 		}
 		reply = append(make([]byte, 0, 128), caseOk)
 		results = results[:last]
+		l.inVariant = true
 	}
 
 	if len(results) == 1 && results[0].Kind() == reflect.Interface && results[0].Type().NumMethod() == 0 {
@@ -64,6 +72,6 @@ func Reply(results []reflect.Value) (reply []byte, failure error) {
 		results = []reflect.Value{reflect.ValueOf(strings.ToValidUTF8(string(text), "\uFFFD"))}
 	}
 
-	reply, _ = AppendValues(reply, results)
+	reply, _ = l.appendValues(reply, results, resultText)
 	return reply, nil
 }

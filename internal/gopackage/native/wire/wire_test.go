@@ -53,7 +53,7 @@ func TestReply(t *testing.T) {
 		"untyped error": {method: func() any { return refusal }, failure: refusal},
 		"too long":      {method: func() string { return strings.Repeat("a", MaxMessageBytes) }},
 	} {
-		if got, failure := Reply(reflect.ValueOf(c.method).Call(nil)); string(got) != c.want || failure != c.failure {
+		if got, failure := Reply("", reflect.ValueOf(c.method).Call(nil)); string(got) != c.want || failure != c.failure {
 			t.Errorf("%s: %q and %v, want %q and %v", name, got, failure, c.want, c.failure)
 		}
 	}

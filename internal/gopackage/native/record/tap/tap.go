@@ -65,7 +65,7 @@ func Enter(receiver any, method string, args ...any) (leave func(results ...any)
 	}
 
 	fits := false
-	safely(func() { c.Arg, fits = wire.AppendValues(nil, valuesAt(args)) })
+	safely(func() { c.Arg, fits = wire.Arguments(method, valuesAt(args)) })
 	c.Unfit = !fits
 
 	return func(results ...any) {
@@ -73,7 +73,7 @@ func Enter(receiver any, method string, args ...any) (leave func(results ...any)
 		c.Failed = c.Panicked
 		if method != "" && !c.Panicked {
 			safely(func() {
-				reply, err := wire.Reply(valuesAt(results))
+				reply, err := wire.Reply(method, valuesAt(results))
 				c.Reply = reply
 				c.Failed = err != nil
 			})

@@ -109,7 +109,7 @@ func (m *machine) install() {
 	m.running = ""
 	results, err := m.constructor.call(reflect.Value{}, m.Init)
 	if err == nil {
-		_, err = wire.Reply(results[1:])
+		_, err = wire.Reply("", results[1:])
 	}
 	if err != nil {
 		panic("New: " + err.Error())
@@ -172,7 +172,7 @@ func (m *machine) call(c *step) bool {
 	m.guard(c.method.Name, func() {
 		results, err := c.method.call(m.state, message)
 		if err == nil {
-			logged.Reply, err = wire.Reply(results)
+			logged.Reply, err = wire.Reply(c.method.Name, results)
 		}
 		c.ok = err == nil
 	})

@@ -25,6 +25,8 @@ type function struct {
 	params   []*codec.Type
 	variadic bool
 	decoder  codec.Decoder
+	// takesRawJSON is set if a parameter may hold a json.RawMessage or a json.Number.
+	takesRawJSON bool
 }
 
 // constructor returns the function New.
@@ -46,6 +48,7 @@ func newFunction(fn reflect.Value, receivers int, options bool) *function {
 		case i < t.NumIn()-1 || !options:
 			f.in = append(f.in, reflect.New(t.In(i)).Elem())
 			f.params = append(f.params, wire.CodecOf(t.In(i)))
+			f.takesRawJSON = f.takesRawJSON || holdsRawJSON(t.In(i), map[reflect.Type]bool{})
 		}
 	}
 	return f
@@ -93,7 +96,7 @@ func newMethod(described wire.Method, f *function, places []*place) *method {
 		// The values serve only as facts, so an invalid argument simply has none.
 		var v value
 		if args, err := f.decode(message); err == nil {
-			encoded, _ := wire.AppendValues(nil, args)
+			encoded, _ := wire.Arguments(m.Name, args)
 			v, _ = m.args.decode(encoded)
 		}
 		m.fixed = append(m.fixed, v)

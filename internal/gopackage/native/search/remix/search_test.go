@@ -88,8 +88,8 @@ func recorded(now time.Time) (calls []wire.Call) {
 			in = append(in, reflect.ValueOf(arg))
 		}
 		c := wire.Call{Method: method, Time: now.UnixNano()}
-		c.Arg, _ = wire.AppendValues(nil, in)
-		c.Reply, _ = wire.Reply(g.MethodByName(garageProgram.Methods[method]).Call(in))
+		c.Arg, _ = wire.Arguments(method, in)
+		c.Reply, _ = wire.Reply(method, g.MethodByName(garageProgram.Methods[method]).Call(in))
 		calls = append(calls, c)
 	}
 	call("rent", "level-2/bay-07", now.Truncate(time.Hour).Add(2*time.Hour))

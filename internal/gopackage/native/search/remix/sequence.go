@@ -130,7 +130,7 @@ func (s *search) attempt(old *step) bool {
 	m, v := old.method, variation{search: s, old: old}
 	c := &step{method: m, arg: v.argument()}
 	s.fix(c)
-	if !s.call(c) {
+	if c.hasInvalidJSON() || !s.call(c) {
 		return c.ok
 	}
 
