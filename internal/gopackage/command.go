@@ -24,7 +24,7 @@ func (s *source) findCommands(p *program) {
 	// The module decodes no command itself, so it need not know their oneofs.
 	defer func(known []*types.Named) { s.oneofs = known }(slices.Clone(s.oneofs))
 	program := infer.New(infer.Source{Files: files, Info: s.info, Constructor: p.constructor,
-		Examples: s.parserExamples, OneofCases: s.oneofCases})
+		Examples: s.parserExamples, OneofCases: s.oneofCases, IsJSONValue: s.isJSONValue})
 
 	p.commands = command.Methods{}
 	for _, m := range p.methods {

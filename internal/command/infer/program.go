@@ -21,6 +21,8 @@ type Source struct {
 	Examples func(parser types.Object) []string
 	// OneofCases returns the structs that stand for the cases of a protobuf oneof, or nil for another type.
 	OneofCases func(types.Type) []*types.Named
+	// IsJSONValue reports whether messages carry a type as its JSON, which hides its parts from a command.
+	IsJSONValue func(types.Type) bool
 }
 
 // Program holds what all walks through one Source share.

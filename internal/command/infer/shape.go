@@ -31,7 +31,7 @@ type builder struct {
 func (b builder) argument(p *place) *command.Shape { return b.argumentAs(p.typ, p) }
 
 func (b builder) argumentAs(t types.Type, p *place) *command.Shape {
-	if !p.shaped {
+	if !p.shaped || b.IsJSONValue(t) {
 		return &command.Shape{Kind: command.Declared}
 	}
 	if isBytes(t) || isBasic(t, types.IsInteger) {

@@ -8,16 +8,14 @@ func New(func()) *T { return nil } // want New: a message cannot carry func\(\).
 
 type private struct{ n int }
 
-type Locked struct{ Mu sync.Mutex }
+type Hooked struct{ Done func() }
 
-type Twice struct{ UserID, UserId int }
-
-func (*T) Any(any)             {}                // want Any is left out.*: a message cannot carry (any|interface).*lockstep:ignore
+func (*T) Lock(sync.Locker)    {}                // want Lock is left out.*: a message cannot carry sync.Locker.*lockstep:ignore
 func (*T) Chan() chan int      { return nil }    // want cannot carry chan int
 func (*T) Complex(complex64)   {}                // want cannot carry complex64
 func (*T) Private([]private)   {}                // want cannot carry private, which has no exported field
-func (*T) Library(*Locked)     {}                // want cannot carry sync.Mutex
-func (*T) Fields(Twice)        {}                // want UserID and UserId would get the same name
+func (*T) Library(*sync.Mutex) {}                // want cannot carry sync.Mutex
+func (*T) Fields(Hooked)       {}                // want cannot carry func
 func (*T) First() (error, int) { return nil, 0 } // want cannot carry error
 
 func (*T) GetID() {}
