@@ -28,11 +28,15 @@ func (g *originGuard) site(r *http.Request) (name string, found bool) {
 	if name, found = strings.CutSuffix(host, access.SiteSuffix); !found || g.keys == nil {
 		name, found = strings.CutSuffix(host, ".localhost")
 	}
+	if !found || g.hosts[host] {
+		return "", false
+	}
+
 	// Only a principal loses the suffix, since a canister's name may end in it.
 	if id, err := canonicalPrincipal(strings.TrimSuffix(name, ".raw")); err == nil {
 		name = id
 	}
-	return name, found && !g.hosts[host]
+	return name, true
 }
 
 func canonicalPrincipal(text string) (string, error) {
