@@ -174,7 +174,7 @@ func (in *instance) trapped(code trapCode, spent, fuel uint64) (Outcome, error) 
 		return Outcome{}, fmt.Errorf("run canister: %w", in.code.overflowError())
 	case trapUnreachable:
 		// Package program's checks trap with unreachable too. Their globals show whether one of them did.
-		switch depth := uint32(in.depth.Get(in.store).I32()); {
+		switch depth := uint32(in.depth.read()[0].Lo); {
 		case in.meter.Get(in.store).I64() == program.FuelExhausted:
 			return outOfFuel(fuel), nil
 		case depth == program.GrowFailed:

@@ -42,7 +42,7 @@ type globalSet struct {
 }
 
 // Kinds of values in the engine's C interface (wasmtime/val.h).
-var globalKinds = map[program.ValType]C.uint8_t{
+var globalKinds = [...]C.uint8_t{
 	program.I32: 0, program.I64: 1, program.F32: 2, program.F64: 3, program.V128: 4,
 }
 

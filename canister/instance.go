@@ -25,9 +25,9 @@ type instance struct {
 	mem     *wasmtime.Memory // nil if the module has no memory, or one of maximum size 0
 	path    callPath
 	globals *globalSet
-	depth   *wasmtime.Global
+	depth   *globalSet
 	meter   *wasmtime.Global // the fuel counter
-	timer   *wasmtime.Global // the canister's clock; nil unless Program.HasClock
+	timer   *globalSet       // the canister's clock; nil unless Program.HasClock
 	tracked *memstore.Memory // tracks the dirty pages of mem; nil if mem is nil
 	stable  *stableMemory
 	host    *systemapi.Host
@@ -90,12 +90,13 @@ func (in *instance) bind() {
 		globals[i] = in.inst.GetExport(in.store, program.GlobalExport(i)).Global()
 	}
 	in.globals = newGlobalSet(in.store, globals, p.Globals)
-	in.depth = in.inst.GetExport(in.store, program.DepthExport).Global()
+	depth := in.inst.GetExport(in.store, program.DepthExport).Global()
+	in.depth = newGlobalSet(in.store, []*wasmtime.Global{depth}, []program.ValType{program.I32})
 	in.meter = in.inst.GetExport(in.store, program.FuelExport).Global()
 	grown := in.inst.GetExport(in.store, program.GrowExport).Global()
 	in.lastGrow = newGlobalSet(in.store, []*wasmtime.Global{grown}, []program.ValType{p.Address()})
 	if p.HasClock {
-		in.timer = globals[len(globals)-1]
+		in.timer = newGlobalSet(in.store, globals[len(globals)-1:], []program.ValType{program.I64})
 	}
 	if p.MemoryMax > 0 {
 		in.mem = in.inst.GetExport(in.store, program.MemoryExport).Memory()
@@ -223,7 +224,7 @@ func (in *instance) rollback(s State) error {
 	}
 
 	// A trap leaves the stack counter at the depth of the trap.
-	return errors.Join(in.globals.write(s.Globals), in.depth.Set(in.store, wasmtime.ValI32(0)))
+	return errors.Join(in.globals.write(s.Globals), in.depth.write([]Global{{Lo: 0}}))
 }
 
 // advance sets the memory and globals of an idle instance to those of s, another state of the same canister. If it
@@ -273,7 +274,7 @@ func (in *instance) Clock() int64 {
 	if in.timer == nil {
 		return 0
 	}
-	return in.timer.Get(in.store).I64()
+	return int64(in.timer.read()[0].Lo)
 }
 
 // ahead returns by how many nanoseconds sleeps have set the canister's clock ahead of now.
@@ -287,5 +288,5 @@ func (in *instance) ahead(now int64) int64 {
 // SetClock sets the canister's clock.
 func (in *instance) SetClock(t int64) error {
 	in.woke = t
-	return in.timer.Set(in.store, wasmtime.ValI64(t))
+	return in.timer.write([]Global{{Lo: uint64(t)}})
 }
