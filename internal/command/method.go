@@ -122,6 +122,24 @@ func (m *Method) Nearest(message []byte) (_ *Form, typed []byte) {
 	return m.decode(message, nearest)
 }
 
+// IsNoCommand reports whether a message certainly has none of the known kinds of command.
+func (m *Method) IsNoCommand(message []byte) bool {
+	if f, _ := m.Nearest(message); f != nil && !f.Other {
+		return false
+	}
+
+	// This package cannot read the gob of another encoder, which numbers its types differently.
+	mayBe := func(f *Form) bool {
+		wire := f.declared.decode(message)
+		if wire == nil || f.Other {
+			return false
+		}
+		_, ok := f.Params.fromWire(wire, anyGob)
+		return ok
+	}
+	return !slices.ContainsFunc(m.Forms, mayBe)
+}
+
 func (m *Method) decode(message []byte, how match) (_ *Form, typed []byte) {
 	if m == nil {
 		return nil, nil

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"cmp"
+	"encoding/gob"
 	"slices"
 	"strconv"
 	"strings"
@@ -162,6 +163,7 @@ const (
 	ownEncoding match = iota // only the bytes that toWire returns
 	anyEncoding              // also the MessagePack of other encoders
 	nearest                  // also their JSON and protobuf, of which the decoders may miss any part
+	anyGob                   // also any well-formed gob, which gives no value
 )
 
 // fromWire is the inverse of toWire. It reports whether v is a value of s.
@@ -215,6 +217,10 @@ func (s *Shape) decode(data []byte, m match) (_ any, ok bool) {
 	data, ok = bytes.CutPrefix(data, s.Prefix)
 	if !ok {
 		return nil, false
+	}
+
+	if m == anyGob && s.Format == Gob {
+		return nil, gob.NewDecoder(bytes.NewReader(data)).Decode(nil) == nil
 	}
 
 	// The decoders are lenient, so only encoding again tells whether the data has this shape and no other.

@@ -127,8 +127,7 @@ func (c *Checker) isNoise(k call) bool {
 	if !c.isFSM || !isEntry(k) || commands == nil || commands.Unknown != "" {
 		return false
 	}
-	form, _ := commands.Nearest(k.arg)
-	return form == nil || form.Other
+	return commands.IsNoCommand(k.arg)
 }
 
 // unlessTooSlow returns err, but only counts an errTooSlow.
