@@ -108,7 +108,13 @@ func TestNilMapOfARequest(t *testing.T) {
 	succeeds(t, err)
 
 	traps := sequence.Set[sequence.Problem]{sequence.ProblemTrap}
-	r := searched(t, testConfig{Steps: 3000, FailOn: traps}, runner.Canister{Module: m})
+	target := newTestTarget(t, testConfig{Steps: 3000, FailOn: traps}, runner.Canister{Module: m})
+
+	// Protobuf messages and older modules get no calls in JSON, so Candid must reach nil by itself.
+	for _, method := range target.Apps[0].Last.Methods {
+		method.JSON = nil
+	}
+	r := resultOf(t, target)
 	wantVerdict(t, r, runner.Violation, "nil map")
 
 	// Only the nil that matters is left.
