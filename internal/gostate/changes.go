@@ -42,6 +42,8 @@ type Changes struct {
 	Opaque []string `json:"opaque,omitempty"`
 	// Steps is the work in both states, in the unit of Options.Steps.
 	Steps int64 `json:"-"`
+
+	tallies map[groupKey]tally // for Options.ByField
 }
 
 // NotCompared returns the reasons why the states may differ in more than the changes.
@@ -73,7 +75,12 @@ func (c *comparison) pathText() string {
 	return text
 }
 
-func (c *comparison) fieldText() string { return fieldOfPath(c.path) }
+func (c *comparison) fieldText() string {
+	if c.a.options.ByField {
+		return fieldOfPath(withoutRecursion(c.path))
+	}
+	return fieldOfPath(c.path)
+}
 
 // fieldOfPath returns a path without its keys and indices. A field that leads to itself appears once.
 func fieldOfPath(path []pathStep) string {
@@ -105,7 +112,11 @@ func (c *comparison) report(before, after *view) {
 	if c.scope.declared != "" {
 		listed, more = &c.listed[1], &c.changes.MoreDeclared
 	}
-	if *listed >= c.a.options.Values {
+	isListed := *listed < c.a.options.Values
+	if c.a.options.ByField {
+		isListed = c.countInGroup(kindOf(before != nil, after != nil), isListed)
+	}
+	if !isListed {
 		*more++
 		return
 	}

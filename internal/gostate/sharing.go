@@ -132,6 +132,9 @@ func (c *comparison) compareSharing(again func(*comparison)) {
 	c.changes.More += uint64(len(lost))
 	c.changes.MoreDeclared += uint64(len(accepted))
 
+	if c.a.options.ByField { // changed values must not use up the room
+		c.listed = [2]int{}
+	}
 	lost = lost[:min(len(lost), max(c.a.options.Values-c.listed[0], 0))]
 	accepted = accepted[:min(len(accepted), max(c.a.options.Values-c.listed[1], 0))]
 	listed := slices.Concat(lost, accepted)

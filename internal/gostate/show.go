@@ -19,6 +19,8 @@ type Options struct {
 	// Familiar makes enums, decimals, UUIDs and network addresses read as their owner writes them. It is for people: the
 	// values in JSON are those without it.
 	Familiar bool
+	// ByField prepares Changes.Groups. No field's changes then keep another's out of the list.
+	ByField bool
 }
 
 const (
