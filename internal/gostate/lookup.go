@@ -1,0 +1,61 @@
+package gostate
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+)
+
+// Summary describes one value of a state.
+type Summary struct {
+	// Text is the value on one line, which may be abridged.
+	Text string
+	// IsZero is set if the value reads as the zero of its type. An empty map is not zero.
+	IsZero bool
+}
+
+// Lookup returns the value at a path, or nil if the state has none there.
+func (s *State) Lookup(path string, o Options) (found *Summary, err error) {
+	parsed, err := parsePath(path)
+	if err != nil {
+		return nil, nil // the path of a Change may be abridged
+	}
+
+	s.begin(o)
+	failed := catchFailure(func() {
+		var w view
+		if w, _, err = s.find(parsed.labels); err == nil {
+			found = &Summary{Text: s.inlineView(w, changeLimits), IsZero: s.isZeroView(w)}
+		}
+	})
+	if errors.As(err, new(*PathError)) {
+		return nil, nil
+	}
+	return found, errors.Join(failed, err)
+}
+
+var zeroTexts = []string{"nil", "0", "false", "0s", "time.Time{}", "(0+0i)"}
+
+func (s *State) isZeroView(w view) bool {
+	if w.boxed || w.pointee != (extent{}) || w.storage != (extent{}) {
+		return false
+	}
+
+	switch w.form {
+	case leafForm:
+		return slices.Contains(zeroTexts, w.text)
+	case stringForm:
+		isZero := true
+		s.chunks(w.data, w.length, func(chunk []byte) { isZero = isZero && len(bytes.Trim(chunk, "\x00")) == 0 })
+		return isZero
+	case recordForm:
+		return !slices.ContainsFunc(w.fields, func(f namedValue) bool { return !s.isZeroView(s.view(f.value)) })
+	case listForm, tableForm:
+		for key, elem := range w.each {
+			if key.t != nil || !s.isZeroView(s.view(elem)) {
+				return false
+			}
+		}
+	}
+	return true
+}
