@@ -16,7 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/snapshot"
 )
 
-// listedChanges bounds the changes of a report. Those that the program has declared have as many again.
+// listedChanges bounds the changes of a report, apart from the first of each field. Those that the program has declared
+// have as many again.
 const listedChanges = 200
 
 // Config describes a rehearsal.
@@ -41,39 +42,62 @@ type rehearsal struct {
 	explorer *fsm.Explorer
 	limits   fsm.Limits
 	report   *Report
+
+	// old is the program before the upgrade, and next the program after it.
+	old, next version
+	// fresh is the state after a new installation of the new version, or nil.
+	fresh *fsm.SavedState
+	// rows is a sample of the old state, for arguments.
+	rows []gostate.Row
+	// livePages is the number of pages after the last collection.
+	livePages uint64
 }
 
 // Run rehearses an upgrade. An error means that it could not.
-func Run(c Config) (_ *Report, err error) {
-	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: c.Cache, OptLevel: canister.OptBaseline})
+func Run(c Config) (report *Report, err error) {
+	err = withMachine(c.Cache, func(machine *fsm.Machine) error {
+		if err := machine.RestoreCheckpoint(c.Checkpoint); err != nil {
+			return fmt.Errorf("restore the copy: %w", err)
+		}
+
+		r := newRehearsal(c, machine)
+		report = r.report
+		report.Round = c.Checkpoint.Round
+		return r.run()
+	})
 	if err != nil {
 		return nil, err
+	}
+	return report, nil
+}
+
+// withMachine calls use with an empty state machine.
+func withMachine(cache string, use func(*fsm.Machine) error) (err error) {
+	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: cache, OptLevel: canister.OptBaseline})
+	if err != nil {
+		return err
 	}
 	defer engine.Close()
+
 	machine, err := fsm.New(fsm.Config{Engine: engine, StatesKept: -1})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { err = errors.Join(err, machine.Close()) }()
-	if err := machine.RestoreCheckpoint(c.Checkpoint); err != nil {
-		return nil, fmt.Errorf("restore the copy: %w", err)
-	}
+	return use(machine)
+}
 
+func newRehearsal(c Config, machine *fsm.Machine) *rehearsal {
 	r := &rehearsal{Config: c, limits: machine.Limits(), explorer: fsm.NewExplorer(machine)}
-	r.report = &Report{Name: c.Module.Name, Round: c.Checkpoint.Round, Changes: []gostate.Change{},
-		Properties: []Property{}}
+	r.report = &Report{Name: c.Module.Name, Changes: []gostate.Change{}, Fields: []gostate.Group{},
+		Properties: []Property{}, Queries: []Method{}}
 	r.explorer.Wait(max(c.Now.UnixNano()-r.explorer.Time(), 0))
-	if err := r.run(); err != nil {
-		return nil, err
-	}
-	r.report.Verdict = r.report.decide()
-	return r.report, nil
+	r.resolveName()
+	return r
 }
 
 func (r *rehearsal) run() error {
-	r.resolveName()
-	before := r.memory()
-	start := r.explorer.Save()
+	defer func() { r.report.Verdict = r.report.decide() }()
 
 	// A round checks this before it plans a message, and an Explorer has no rounds.
 	if size := uint64(len(r.Upgrade.Arg)); size > r.limits.ArgBytes {
@@ -82,22 +106,59 @@ func (r *rehearsal) run() error {
 		return nil
 	}
 
-	upgrade := r.Upgrade
-	upgrade.Kind, upgrade.Canister, upgrade.Module = fsm.KindUpgrade, r.report.Name, r.Module.Wasm
-	step, err := r.explorer.Send(upgrade, fsm.Steering{})
+	r.old = r.currentVersion()
+	result, err := r.upgrade(0)
 	if err != nil {
 		return err
 	}
-	r.report.Fuel, r.report.MaxFuel = step.Result.Fuel, r.canister().InstallFuel
-	if s := step.Result.Status; s != fsm.StatusReplied && s != fsm.StatusNoReply {
-		r.report.Refusal = fmt.Sprintf("%s: %s", s, step.Result.Text)
+	r.report.Fuel, r.report.MaxFuel = result.Fuel, r.canister().InstallFuel
+	if !succeeded(result) {
+		r.report.Refusal = fmt.Sprintf("%s: %s", result.Status, result.Text)
 		return nil
 	}
+	r.next = r.currentVersion()
 
-	if err := r.compareFields(before, r.memory()); err != nil {
+	if err := r.compareFields(); err != nil {
 		return err
 	}
-	return r.compareProperties(start)
+	if err := r.compareProperties(r.old.saved); err != nil {
+		return err
+	}
+	if r.old.state == nil || r.next.state == nil {
+		r.report.NotAsked = "the state cannot be read"
+		return nil
+	}
+	if err := r.compareWithNew(); err != nil {
+		return err
+	}
+	return r.compareBehavior()
+}
+
+// upgrade upgrades the current state. The seed determines the new version's random numbers and the order of its maps.
+func (r *rehearsal) upgrade(seed uint64) (fsm.Result, error) {
+	upgrade := r.Upgrade
+	upgrade.Kind, upgrade.Canister, upgrade.Module = fsm.KindUpgrade, r.report.Name, r.Module.Wasm
+	step, err := r.explorer.Send(upgrade, fsm.Steering{Seed: seed})
+	return step.Result, err
+}
+
+func succeeded(r fsm.Result) bool {
+	return r.Status == fsm.StatusReplied || r.Status == fsm.StatusNoReply
+}
+
+// start starts the canister, which the user may have stopped for the upgrade. A running one stays as it is.
+func (r *rehearsal) start() error {
+	start := fsm.Message{Kind: fsm.KindStart, Canister: r.report.Name, Caller: r.Upgrade.Caller}
+	_, err := r.explorer.Send(start, fsm.Steering{})
+	return err
+}
+
+// enter makes s the current state, with the canister running.
+func (r *rehearsal) enter(s fsm.SavedState) error {
+	if err := r.explorer.Restore(s); err != nil {
+		return err
+	}
+	return r.start()
 }
 
 // resolveName replaces a principal by its canister's name. A name takes precedence, as it does on the replicas.
@@ -131,13 +192,9 @@ func (r *rehearsal) memory() *statesource.Canister {
 	return nil
 }
 
-func (r *rehearsal) compareFields(before, after *statesource.Canister) error {
-	var states [2]*gostate.State
-	for i, c := range []*statesource.Canister{before, after} {
-		err := gostate.ErrNotGo
-		if c != nil {
-			states[i], err = c.Open()
-		}
+func (r *rehearsal) compareFields() error {
+	for i, v := range []*version{&r.old, &r.next} {
+		err := v.open()
 		if errors.Is(err, gostate.ErrNotGo) || errors.Is(err, gostate.ErrUnknownLayout) {
 			version := [...]string{"old", "new"}[i]
 			r.report.NotCompared = []string{fmt.Sprintf("the state of the %s version: %v", version, err)}
@@ -148,9 +205,10 @@ func (r *rehearsal) compareFields(before, after *statesource.Canister) error {
 		}
 	}
 
-	options := gostate.Options{Values: listedChanges, Familiar: r.Familiar}
-	changes, err := gostate.CompareUpgrade(states[0], states[1], options)
+	options := gostate.Options{Values: listedChanges, Familiar: r.Familiar, ByField: true}
+	changes, err := gostate.CompareUpgrade(r.old.state, r.next.state, options)
 	r.report.Changes, r.report.More = changes.List, changes.More+changes.MoreDeclared
+	r.report.Fields = changes.Groups()
 	r.report.NotCompared = changes.NotCompared()
 	return err
 }
@@ -186,16 +244,13 @@ func (r *rehearsal) compareProperties(before fsm.SavedState) error {
 	return nil
 }
 
-// ask queries properties. It starts the canister first, which the user may have stopped for the upgrade.
+// ask queries properties.
 func (r *rehearsal) ask(names []string) (results []fsm.Result, err error) {
-	name, caller := r.report.Name, r.Upgrade.Caller
-	if r.canister().Life != fsm.Running {
-		start := fsm.Message{Kind: fsm.KindStart, Canister: name, Caller: caller}
-		if _, err := r.explorer.Send(start, fsm.Steering{}); err != nil {
-			return nil, err
-		}
+	if err := r.start(); err != nil {
+		return nil, err
 	}
 
+	name, caller := r.report.Name, r.Upgrade.Caller
 	for _, method := range names {
 		q := fsm.Query{Canister: name, Method: method, Arg: []byte(appproperty.Arg), Caller: caller}
 		result, err := r.explorer.Query(q, 0)

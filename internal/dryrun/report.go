@@ -10,13 +10,14 @@ import (
 type Verdict string
 
 const (
-	// Succeeds means that the upgrade has succeeded, and the report has all its effects.
+	// Succeeds means that the upgrade has succeeded, and the report has all changed fields.
 	Succeeds Verdict = "succeeds"
 	// Refused means that the upgrade has failed, and would leave the program as it is.
 	Refused Verdict = "refused"
 	// Breaks means that the upgrade has succeeded, and a property is newly false.
 	Breaks Verdict = "breaks"
-	// Undecided means that the upgrade has succeeded, but not all its effects are known.
+	// Undecided means that the upgrade has succeeded, but not all its effects are known, or an added field may be the
+	// cause of a new panic.
 	Undecided Verdict = "undecided"
 )
 
@@ -35,10 +36,72 @@ type Report struct {
 	// Changes lists the fields that differ after the upgrade, and More counts further ones.
 	Changes []gostate.Change `json:"changes"`
 	More    uint64           `json:"more,omitempty"`
+	// Fields has all changes, grouped by field.
+	Fields []gostate.Group `json:"fields"`
+	// Overridden has the new settings that give way to saved values. Unset has the added fields that stay zero, although
+	// New fills them. NewNotCompared says why there may be more of both.
+	Overridden     []Setting `json:"overridden,omitempty"`
+	Unset          []Setting `json:"unset,omitempty"`
+	NewNotCompared string    `json:"new_not_compared,omitempty"`
+
+	// Queries has the queries of both versions. If there are none, NotAsked says why.
+	Queries  []Method `json:"queries"`
+	NotAsked string   `json:"not_asked,omitempty"`
+	// Repeats is how often the upgrade was repeated with other random numbers, to confirm the changed answers.
+	Repeats int `json:"repeats,omitempty"`
+	// Updates are tried only if a nested struct has a new field.
+	Updates []Method `json:"updates,omitempty"`
+
 	// Properties are those of the new version.
 	Properties []Property `json:"properties"`
 	// NotCompared has the reasons why the upgrade may have further effects.
 	NotCompared []string `json:"not_compared,omitempty"`
+}
+
+// Setting is a value that the new version's New makes, and that the upgraded state lacks.
+type Setting struct {
+	Path string `json:"path"`
+	// New is the value from New, and Kept that after the upgrade. Each is "" if there is no such entry, and "…" if it
+	// has text or bytes, which may be a secret.
+	New  string `json:"new,omitempty"`
+	Kept string `json:"kept,omitempty"`
+}
+
+// Method describes the calls of one method before and after the upgrade.
+type Method struct {
+	// Name is that in the source.
+	Name string `json:"name"`
+	// Calls is the number of arguments that both versions got. Of these, Changed have another answer, Panics have a
+	// new panic, and Random have an answer that depends on chance.
+	Calls   int `json:"calls"`
+	Changed int `json:"changed,omitempty"`
+	Panics  int `json:"panics,omitempty"`
+	Random  int `json:"random,omitempty"`
+	// Examples has the first new panics, and then the first changed answers.
+	Examples []Answer `json:"examples,omitempty"`
+	// Gaps say what was not asked or not compared.
+	Gaps []string `json:"gaps,omitempty"`
+	// Suspect is set if an added field that stays zero may be the cause of a new panic.
+	Suspect bool `json:"suspect,omitempty"`
+}
+
+// Answer is the first difference between two answers to one call.
+type Answer struct {
+	Call string `json:"call"`
+	// Path leads to the part that differs, and is "" for the whole answer.
+	Path   string `json:"path,omitempty"`
+	Before string `json:"a,omitempty"` // "" for an update
+	After  string `json:"b"`
+}
+
+// Suspects returns the names of the methods that are Suspect.
+func (r *Report) Suspects() (names []string) {
+	for _, m := range slices.Concat(r.Updates, r.Queries) {
+		if m.Suspect {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // Property is a property's verdict before and after the upgrade: "holds", "fails" or "unknown".
@@ -61,7 +124,7 @@ func (r *Report) decide() Verdict {
 		return Refused
 	case slices.ContainsFunc(r.Properties, Property.IsNewlyFalse):
 		return Breaks
-	case len(r.NotCompared) > 0:
+	case len(r.NotCompared) > 0, len(r.Suspects()) > 0:
 		return Undecided
 	}
 	return Succeeds

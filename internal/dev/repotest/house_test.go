@@ -81,6 +81,7 @@ var importPolicy = []struct {
 	{"internal/gostate/statesource", []string{"internal/gostate", "canister", "fsm", "memstore", "snapshot"}, nil},
 	{"internal/gostate/witness", []string{"internal/gostate", "canister", "internal/text/display"}, nil},
 	{"internal/dryrun", []string{"canister", "chaos/workload", "fsm", "internal/appproperty", "internal/gostate",
+		"internal/gopackage/clientjson", "internal/gopackage/hints", "internal/text/candidjson", "internal/text/display",
 		"internal/text/goterms", "snapshot"}, nil},
 	{"internal/story", []string{"internal/text/display"}, nil},
 	{"internal/story/roundlog", []string{"pagetrie"}, nil},

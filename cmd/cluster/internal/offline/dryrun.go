@@ -100,34 +100,45 @@ func rehearsalText(r *dryrun.Report, terms goterms.Terms) string {
 	}
 
 	printRehearsedFields(&b, r)
+	printRehearsedSettings(&b, r)
+	printRehearsedCalls(&b, r)
 	broken := printRehearsedProperties(&b, r)
 	for _, reason := range r.NotCompared {
 		fmt.Fprintf(&b, "not compared: %s\n", cli.Escape(reason, ""))
 	}
 
 	fmt.Fprintf(&b, "the upgrade would succeed, with %d%% of its fuel", r.Fuel*100/max(r.MaxFuel, 1))
-	switch r.Verdict {
-	case dryrun.Breaks:
+	switch {
+	case r.Verdict == dryrun.Breaks:
 		fmt.Fprintf(&b, ", but leave %s false", strings.Join(broken, ", "))
-	case dryrun.Undecided:
+	case len(r.NotCompared) > 0:
 		b.WriteString(", but may change more than is listed")
+	case r.Verdict == dryrun.Undecided:
+		fmt.Fprintf(&b, ", but %s may then panic", cli.Escape(strings.Join(r.Suspects(), ", "), ""))
 	}
 	return b.String() + "\n"
 }
 
 func printRehearsedFields(w io.Writer, r *dryrun.Report) {
-	switch count := uint64(len(r.Changes)) + r.More; {
+	count := uint64(len(r.Changes)) + r.More
+	switch {
 	case count > 0:
 		fmt.Fprintf(w, "%s would change\n", display.Count(count, "field"))
 	case len(r.NotCompared) == 0:
 		fmt.Fprintln(w, "no field would change")
 	}
 
-	for _, change := range r.Changes {
-		fmt.Fprintf(w, "  %s%s\n", change, declarationTexts[change.Declared])
+	for _, g := range r.Fields {
+		for _, change := range g.Examples {
+			fmt.Fprintf(w, "  %s%s\n", change, declarationTexts[change.Declared])
+		}
+		if more := g.Count - uint64(len(g.Examples)); more > 0 {
+			fmt.Fprintf(w, "    and %d more %s at %s\n", more, g.Kind, g.Field)
+		}
+		count -= g.Count
 	}
-	if r.More > 0 {
-		fmt.Fprintf(w, "  and %d more\n", r.More)
+	if count > 0 {
+		fmt.Fprintf(w, "  and %d more\n", count)
 	}
 }
 

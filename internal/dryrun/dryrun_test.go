@@ -1,0 +1,219 @@
+//go:build cgo
+
+package dryrun
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+)
+
+func check(t *testing.T, err error) {
+	if t.Helper(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func expect[T any](t *testing.T, what string, got, want T) {
+	if t.Helper(); !reflect.DeepEqual(got, want) {
+		t.Errorf("%s:\n got %+v\nwant %+v", what, got, want)
+	}
+}
+
+var shops = map[int]*workload.Module{}
+
+// shop returns version 1 or 2 of testdata/shop.
+func shop(t *testing.T, version int) *workload.Module {
+	if testing.Short() {
+		t.Skip("compiles Go modules")
+	}
+	if shops[version] != nil {
+		return shops[version]
+	}
+
+	dir := t.TempDir()
+	check(t, os.CopyFS(dir, os.DirFS("testdata/shop")))
+	if version == 2 {
+		file := filepath.Join(dir, "shop.go")
+		source, err := os.ReadFile(file)
+		check(t, err)
+		check(t, os.WriteFile(file, regexp.MustCompile(`.*//v1\n|//v2 `).ReplaceAll(source, nil), 0o666))
+	}
+
+	built, err := gopackage.Build(t.Context(), dir, gopackage.Options{})
+	check(t, err)
+	m, err := workload.ParseModule("shop", built.Wasm)
+	check(t, err)
+	shops[version] = &m
+	return &m
+}
+
+// configOf describes an upgrade to a version, with an argument in JSON or with "".
+func configOf(t *testing.T, version int, argument string) Config {
+	c := Config{Module: shop(t, version), Now: time.Unix(2e9, 0), Cache: testcache.Modules()}
+	if argument != "" {
+		var err error
+		c.Upgrade.Arg, err = candidjson.Encode(argument, c.Module.Interface.Init)
+		check(t, err)
+	}
+	return c
+}
+
+// withShop calls use with a rehearsal that has not run yet, on a filled shop of version 1.
+func withShop(t *testing.T, c Config, use func(*rehearsal)) {
+	first := configOf(t, 1, `[10, "old secret"]`)
+	first.Now = c.Now.Add(-time.Hour)
+	check(t, withMachine(c.Cache, func(machine *fsm.Machine) error {
+		check(t, bootstrap(machine, first))
+		r := newRehearsal(c, machine)
+		fill := fsm.Message{Kind: fsm.KindUpdate, Canister: "shop", Method: "fill", Arg: []byte(noArguments)}
+		step, err := r.explorer.Send(fill, fsm.Steering{})
+		check(t, err)
+		expect(t, "Fill", step.Result.Status, fsm.StatusReplied)
+
+		use(r)
+		return nil
+	}))
+}
+
+func rehearse(t *testing.T, c Config) (report *Report) {
+	withShop(t, c, func(r *rehearsal) {
+		check(t, r.run())
+		report = r.report
+	})
+	if report.Refusal != "" {
+		t.Fatal(report.Refusal)
+	}
+	return report
+}
+
+// expectMethods matches the examples and gaps of each method with a pattern. A method without one must have neither.
+func expectMethods(t *testing.T, methods []Method, patterns map[string]string) {
+	t.Helper()
+	for _, m := range methods {
+		var parts []string
+		for _, a := range m.Examples {
+			parts = append(parts, fmt.Sprintf("%s%s: %s → %s", a.Call, a.Path, a.Before, a.After))
+		}
+		got := strings.Join(slices.Concat(parts, m.Gaps), "; ")
+		if !regexp.MustCompile("^" + patterns[m.Name] + "$").MatchString(got) {
+			t.Errorf("%s:\n got %s\nwant %s", m.Name, got, patterns[m.Name])
+		}
+		if m.Calls > maxCalls || m.Calls == 0 && got == "" {
+			t.Errorf("%s has %d calls", m.Name, m.Calls)
+		}
+		delete(patterns, m.Name)
+	}
+	expect(t, "methods that are missing", patterns, map[string]string{})
+}
+
+const randomOrder = "the order of a list is random, and was not compared"
+
+// The shop's answers depend on the order of maps, on random numbers and on the clock, and so does its New.
+func TestIdenticalUpgradeChangesNothing(t *testing.T) {
+	report := rehearse(t, configOf(t, 1, ""))
+	expect(t, "verdict", report.Verdict, Succeeds)
+	expect(t, "fields", len(report.Fields), 0)
+	expect(t, "settings", slices.Concat(report.Overridden, report.Unset), nil)
+	expect(t, "gap in the settings", report.NewNotCompared, "")
+	expect(t, "updates", report.Updates, nil)
+	expectMethods(t, report.Queries, map[string]string{
+		"Dice":    "1 answer varied by chance",
+		"Token":   "1 answer varied by chance",
+		"Keys":    randomOrder,
+		"Lists":   "(" + randomOrder + ")?",
+		"Login":   "every call has failed",
+		"Endless": "calls were left out for their cost",
+	})
+}
+
+func TestEditedUpgrade(t *testing.T) {
+	report := rehearse(t, configOf(t, 2, `[20, "new secret"]`))
+
+	t.Run("300 changes hide no other", func(t *testing.T) {
+		var groups []string
+		for _, g := range report.Fields {
+			groups = append(groups, fmt.Sprintf("%d %s %s", g.Count, g.Kind, g.Field))
+		}
+		expect(t, "groups", groups, []string{"255 added tree.height", "300 added store.orders[…].Currency",
+			"1 added store.edits", "1 added store.unused", "1 removed lastID", "1 added limit"})
+	})
+
+	t.Run("settings", func(t *testing.T) {
+		expect(t, "overridden", report.Overridden, []Setting{
+			{Path: "timeout", New: "30000", Kept: "30"},
+			{Path: "quota", New: "20", Kept: "10"},
+			{Path: "secret", New: "…", Kept: "…"},
+			{Path: `rates["GBP"]`, New: "2"},
+		})
+		expect(t, "unset", report.Unset, []Setting{{Path: "store.edits", New: "{}", Kept: "nil"}})
+	})
+
+	t.Run("updates", func(t *testing.T) {
+		expect(t, "verdict", report.Verdict, Undecided)
+		expect(t, "not compared", report.NotCompared, nil)
+		expectMethods(t, report.Updates, map[string]string{
+			"Pay":    `Pay\(.*"acme".*\):  → panic: assignment to entry in nil map.*`,
+			"Touch":  `Touch.*nil map.*`,
+			"Broken": "every call has failed",
+		})
+	})
+
+	t.Run("queries", func(t *testing.T) {
+		expectMethods(t, report.Queries, map[string]string{
+			"Get":      "", // its reply has another field
+			"Next":     "", // its constants have other numbers
+			"Age":      "",
+			"StatusOf": `StatusOf\("acme", 7123\): Shipped → Paid`,
+			"Timeout":  `Timeout\(\): "30s" → "30ms"`,
+			"HasPrice": `HasPrice\(11\): true → false.*`,
+			"Lists":    `Lists\(\).prices: \[11,22,33\] → \[33,22,11\] \(another order\)(; ` + randomOrder + ")?",
+			"Owner":    `Owner\(.*\): "ann" → panic: no owners.*`,
+			"Describe": `Describe\("EUR"\)\["rate"\]: 1 → 100`,
+			"Dice":     "1 answer varied by chance",
+			"Token":    "1 answer varied by chance",
+			"Keys":     randomOrder,
+			"Login":    "every call has failed",
+			"Endless":  "calls were left out for their cost",
+			"Page":     "its parameters have changed",
+			"Old":      "only the old version has this query",
+			"Recent":   "only the new version has this query",
+		})
+	})
+}
+
+// The second upgrade has the same argument as the first, and it still has no effect.
+func TestArgumentEffect(t *testing.T) {
+	c := configOf(t, 1, `[20, "old secret"]`)
+	withShop(t, c, func(r *rehearsal) {
+		for _, wantOld := range []Config{configOf(t, 1, `[10, "old secret"]`), c} {
+			old, err := r.memory().Open()
+			check(t, err)
+			oldArgument, err := old.Argument()
+			check(t, err)
+			expect(t, "old argument", oldArgument, wantOld.Upgrade.Arg)
+
+			_, err = r.upgrade(0)
+			check(t, err)
+			upgraded, err := r.memory().Open()
+			check(t, err)
+			check(t, WithArgumentEffect(c, oldArgument, func(e *ArgumentEffect) error {
+				fields, err := e.Overridden(upgraded)
+				expect(t, "overridden", fields, []string{"quota"})
+				return err
+			}))
+		}
+	})
+}
