@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/dryrun"
 	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/internal/text/goterms"
 	"github.com/lockstep-raft/lockstep/node"
@@ -66,9 +67,10 @@ func NewUpgradeCommand(rehearse Rehearser) *cobra.Command {
 		Use:     "upgrade NAME PATH",
 		Short:   "Replace a program's code and keep its state",
 		GroupID: cli.GroupUse,
-		Long: `PATH is the directory of a Go package, or a WebAssembly module. A Go package keeps its whole state,
-or the upgrade fails and names the field that would be lost. If any step fails, the program is
-unchanged. A program with outstanding calls cannot be upgraded: stop it first.
+		Long: `PATH is the directory of a Go package, or a WebAssembly module. A Go package keeps the values of its
+fields, also over new values from New or --arg. The upgrade fails if it finds one that would be
+lost. It cannot know whether the new code gives a value the same meaning. If any step fails, the
+program is unchanged. A program with outstanding calls cannot be upgraded: stop it first.
 
 For a module in another language, the upgrade runs canister_pre_upgrade of the old module and
 canister_post_upgrade of the new. Stable memory, the second memory for data that outlasts upgrades,
@@ -78,9 +80,10 @@ A module without these hooks loses the state in its heap and globals. The upgrad
 and then prints a warning.
 
 --dry-run changes nothing. It upgrades a copy of the cluster's state on this machine, and lists the
-fields that would change, the reasons for a refusal, and the properties that would become false. It
-needs the rights of a backup. It exits with 0 if the upgrade would succeed, 1 for a refusal or a
-newly false property, and 2 if it could not rehearse or could not compare everything.
+fields and the answers of queries that would change, the settings that would have no effect, the
+reasons for a refusal, and the properties that would become false. It needs the rights of a backup.
+It exits with 0 if the upgrade would succeed, 1 for a refusal or a newly false property, and 2 if it
+could not rehearse or compare all fields, or if an added field may cause a new panic.
 ` + callExits,
 		Example: `  cluster upgrade locks ./locks
   cluster upgrade locks ./locks --dry-run
@@ -186,10 +189,13 @@ func (o *moduleOptions) send(c *cobra.Command, args []string, msg fsm.Message) e
 		o.sessionTimeout = defaultTimeout
 	}
 	defer app.Compiling(m)()
-	if msg.Kind == fsm.KindUpgrade {
-		return o.upgrade(c, m.Name, msg)
+	switch {
+	case msg.Kind != fsm.KindUpgrade:
+		return o.change(c, m.Name, msg)
+	case m.IsGoPackage() && dryrun.HasArgument(msg):
+		return o.upgradeWithArgument(c, &m, msg)
 	}
-	return o.change(c, m.Name, msg)
+	return o.upgrade(c, m.Name, msg)
 }
 
 // argument encodes the install or upgrade argument. Text that looks like Candid is encoded as Candid, and other text is

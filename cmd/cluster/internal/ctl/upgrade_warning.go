@@ -111,34 +111,45 @@ func prepareInstalled(wasm []byte, rules fsm.Rules) (*program.Program, error) {
 type inspectedCanister struct {
 	fsm.CanisterContents
 	heapRoot   string
+	heapPages  uint64
 	stableUsed bool   // stable memory has a page that is not zero
 	module     []byte // nil unless requested
 }
 
 // inspectCanister reads a canister, given by name or principal, from the state after a round.
 func (o *ClientOptions) inspectCanister(c *cobra.Command, name string, round uint64,
-	withModule bool) (*inspectedCanister, error) {
+	withModule bool) (found *inspectedCanister, err error) {
+	err = o.withHeldState(c, round, func(ctx context.Context, held *node.HeldState) (err error) {
+		found, err = readCanister(ctx, held, name)
+		if err == nil && withModule {
+			found.module, err = readModule(ctx, held, found.CanisterContents)
+		}
+		return err
+	})
+	return found, err
+}
+
+// withHeldState calls use with the state after a round, for at most inspectTimeout.
+func (o *ClientOptions) withHeldState(c *cobra.Command, round uint64,
+	use func(context.Context, *node.HeldState) error) error {
 	addresses, err := o.Addresses(c)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	client, err := o.clientOf(c, addresses)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer client.Close()
+
 	ctx, cancel := context.WithTimeout(c.Context(), min(o.timeout, inspectTimeout))
 	defer cancel()
 	held, err := client.HoldState(ctx, preferLeader(ctx, client, addresses), round)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { _ = held.Drop(ctx) }() // the replica also releases an idle state by itself
-	found, err := readCanister(ctx, held, name)
-	if err == nil && withModule {
-		found.module, err = readModule(ctx, held, found.CanisterContents)
-	}
-	return found, err
+	return use(ctx, held)
 }
 
 // preferLeader returns the leader's address, since a follower may not have applied all acknowledged messages. If the
@@ -172,7 +183,7 @@ func readCanister(ctx context.Context, held *node.HeldState, name string) (*insp
 		return m.Name == state.Contents.Stable && m.Pages > 0
 	})
 	return &inspectedCanister{CanisterContents: state.Contents, heapRoot: state.Memories[0].Root,
-		stableUsed: stableUsed}, nil
+		heapPages: state.Memories[0].Size, stableUsed: stableUsed}, nil
 }
 
 func readModule(ctx context.Context, held *node.HeldState, c fsm.CanisterContents) ([]byte, error) {

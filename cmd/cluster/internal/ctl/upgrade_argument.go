@@ -1,0 +1,96 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dryrun"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/node"
+)
+
+// upgradeWithArgument upgrades a Go package, and then names the fields that --arg sets in New to no effect. That
+// affects neither the outcome nor the exit code.
+func (o *ClientOptions) upgradeWithArgument(c *cobra.Command, m *workload.Module, msg fsm.Message) error {
+	var oldArgument []byte
+	errOld := o.withGoState(c, m.Name, func(s *gostate.State) (err error) {
+		oldArgument, err = s.Argument()
+		return err
+	})
+	if err := o.upgrade(c, m.Name, msg); err != nil {
+		return err
+	}
+
+	cli.SetStep(c, "checking the effect of --arg")
+	var fields []string
+	config := dryrun.Config{Module: m, Upgrade: msg, Now: time.Now()}
+	err := dryrun.WithArgumentEffect(config, oldArgument, func(effect *dryrun.ArgumentEffect) error {
+		return o.withGoState(c, m.Name, func(s *gostate.State) (err error) {
+			if fields, err = effect.Overridden(s); err == nil && effect.Incomplete != "" {
+				return errors.New(effect.Incomplete)
+			}
+			return err
+		})
+	})
+
+	if len(fields) > 0 {
+		cli.Printf(c.ErrOrStderr(), "warning: %s: --arg has no effect on %s: the saved state overrides New. "+
+			"Set the value in a migration or a method\n", m.Name, strings.Join(fields, ", "))
+	}
+	if err := cmp.Or(errOld, err); err != nil {
+		cli.Printf(c.ErrOrStderr(), "warning: %s: could not check whether the saved state overrides --arg: %s\n",
+			m.Name, cli.Escape(err.Error(), ""))
+	}
+	return nil
+}
+
+// withGoState calls use with the newest state of a Go program.
+func (o *ClientOptions) withGoState(c *cobra.Command, name string, use func(*gostate.State) error) error {
+	return o.withHeldState(c, node.NewestRound, func(ctx context.Context, held *node.HeldState) error {
+		found, err := readCanister(ctx, held, name)
+		if err != nil {
+			return err
+		}
+		module, err := readModule(ctx, held, found.CanisterContents)
+		if err != nil {
+			return err
+		}
+		program, err := gostate.ReadProgram(module)
+		if err != nil {
+			return err
+		}
+
+		state, err := program.Open(heldHeap(ctx, held, found))
+		if err != nil {
+			return err
+		}
+		return use(state)
+	})
+}
+
+// heldHeap returns a canister's memory. Settings take few pages, so it fetches only those around each that is read.
+func heldHeap(ctx context.Context, held *node.HeldState, c *inspectedCanister) gostate.Memory {
+	runs := map[uint64][][]byte{} // by their first page
+	return gostate.Memory{Pages: c.heapPages, ReadPage: func(page uint64, buf []byte) (err error) {
+		first := page - page%pagesPerRead
+		if runs[first] == nil {
+			var numbers []uint64
+			for n := first; n < min(first+pagesPerRead, c.heapPages); n++ {
+				numbers = append(numbers, n)
+			}
+			if runs[first], err = held.Pages(ctx, c.Memory, numbers); err != nil {
+				return err
+			}
+		}
+		clear(buf[copy(buf, runs[first][page-first]):]) // a zero page is empty
+		return nil
+	}}
+}
