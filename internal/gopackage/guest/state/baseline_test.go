@@ -239,3 +239,15 @@ func TestBaselineKeepsNoObjectAlive(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestNilPointerToATypeLargerThanMemory(t *testing.T) {
+	type mapped = *[1<<48 - 1]byte
+	load := upgrade(t, own, both(7, mapped(nil)), func() {})
+
+	next := both(0, mapped(nil))
+	expectError(t, load(next), "")
+	if next.a != 7 {
+		t.Errorf("got %d, want 7", next.a)
+	}
+	expectError(t, load(new(onlyA[int])), "")
+}

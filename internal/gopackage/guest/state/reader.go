@@ -12,6 +12,9 @@ const (
 	version, plainVersion = 3, 2
 	// maxMemory is the size of a module's address space. It bounds all that the length of the input does not.
 	maxMemory = 1 << 32
+	// maxTypeSize is above the compiler's limit. A type that only nil pointers refer to may exceed the memory, as the
+	// array for bbolt's mapped file does.
+	maxTypeSize = 1 << 51
 )
 
 // ErrNoState reports that data does not begin like a saved state.

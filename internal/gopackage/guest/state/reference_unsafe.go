@@ -61,7 +61,7 @@ func (l *loader) readTables(shapes []shape) {
 		b.stored = l.below(b.count + 1)
 		size := len(l.text())
 		b.start, b.end = l.at-size, l.at
-		check(b.stored > 0 && b.unit.size > 0)
+		check(b.stored > 0 && b.unit.size > 0 && b.unit.size < maxMemory)
 	}
 	l.blockQueue = make([]int, 0, len(l.blocks))
 	l.maps = make([]savedMap, l.count())

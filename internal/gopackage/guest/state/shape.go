@@ -175,8 +175,8 @@ func (r *reader) shapes() []shape {
 	for i := range shapes {
 		s := &shapes[i]
 		s.index = i
-		s.class, s.name, s.size = class(r.below(int(classes))), string(r.text()), uintptr(r.below(maxMemory))
-		s.length, s.private, s.key, s.elem = r.below(maxMemory), r.bool(), optional(), optional()
+		s.class, s.name, s.size = class(r.below(int(classes))), string(r.text()), uintptr(r.below(maxTypeSize))
+		s.length, s.private, s.key, s.elem = r.below(maxTypeSize), r.bool(), optional(), optional()
 		s.fields = make([]field, r.count())
 		for j := range s.fields {
 			name := string(r.text())
@@ -207,6 +207,7 @@ func (s *shape) validate(done map[*shape]bool) {
 		check(s.size > 0 && s.size <= 16)
 	case s.class == asArray:
 		s.elem.validate(done)
+		check(s.elem.size == 0 || uintptr(s.length) <= maxTypeSize/s.elem.size) // or the product overflows
 		check(s.size == s.elem.size*uintptr(s.length))
 	case s.class == asStruct:
 		end := uintptr(0)
