@@ -16,14 +16,15 @@ import (
 // An upgrade ends all goroutines and timers, and New starts its own again. That loses nothing only for a goroutine of
 // initialization that has not run since.
 
-// background describes the goroutines and timers of a program whose initialization has just ended.
+// background describes the goroutines, timers and environment of a program whose initialization has just ended.
 type background struct {
-	creators   []uintptr
-	afterFuncs []uintptr
+	creators    []uintptr
+	afterFuncs  []uintptr
+	environment []string
 }
 
 func markBackground() background {
-	var b background
+	b := background{environment: os.Environ()}
 	if internals == nil {
 		return b
 	}
@@ -44,8 +45,9 @@ func (b background) losses(inPlace bool) (losses []state.Loss) {
 			losses = append(losses, l)
 		}
 	}
-	if len(os.Environ()) > installed.environment {
-		add("os.Setenv", "a method has set an environment variable, which an upgrade would remove")
+	if names := changedEnvironment(b.environment); len(names) > 0 {
+		add("os.Setenv", "a method has set an environment variable or removed one, which an upgrade would undo: "+
+			strings.Join(names, ", "))
 	}
 	if internals == nil {
 		return append(losses, unsupportedLoss())

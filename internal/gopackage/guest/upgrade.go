@@ -30,10 +30,9 @@ func Watch(v state.Variable) { StateConfig.Variables = append(StateConfig.Variab
 
 // installed is what an upgrade compares the program with.
 var installed struct {
-	baseline    *state.Baseline
-	background  background
-	ofNew       background // as it was when New returned
-	environment int        // the number of variables
+	baseline   *state.Baseline
+	background background
+	ofNew      background // as it was when New returned
 }
 
 // During an upgrade, stable memory has a header and then the saved state. The header is the canister's version and the
@@ -75,10 +74,10 @@ func endInitialization() {
 	runGoroutines()
 	installed.baseline.Settle()
 	installed.background = markBackground()
-	if installed.baseline.Migrated() { // the next upgrade would not start the migration's goroutines again
+	if installed.baseline.Migrated() { // the next upgrade would not repeat the migration
 		installed.background.creators = installed.ofNew.creators
+		installed.background.environment = installed.ofNew.environment
 	}
-	installed.environment = len(os.Environ())
 }
 
 // trapUpgrade ends an upgrade that has failed with err. Package gopackage recognizes the refusals by their beginning.

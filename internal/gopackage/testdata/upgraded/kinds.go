@@ -148,6 +148,13 @@ func newKind(name string) kind {
 		return new(greeted)
 	case "environment":
 		return environment{}
+	case "changed environment":
+		os.Setenv("LAST", "none")
+		return environment{}
+	case "removed environment", "restored environment":
+		os.Setenv("MODE", "strict")
+		os.Setenv("ZONE", "a")
+		return &unsetter{restores: name == "restored environment"}
 	case "regexp mode":
 		return longest{}
 	case "generator of numbers":
@@ -409,6 +416,17 @@ type environment struct{}
 func (environment) step(n int) any {
 	defer os.Setenv("LAST", fmt.Sprint(n))
 	return os.Getenv("LAST")
+}
+
+type unsetter struct{ restores bool }
+
+func (u *unsetter) step(int) any {
+	mode := os.Getenv("MODE")
+	os.Unsetenv("MODE")
+	if u.restores { // at another position in os.Environ
+		os.Setenv("MODE", mode)
+	}
+	return mode
 }
 
 type longest struct{}
