@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/telemetry"
 )
 
 // Twins may hold equal elements in containers of different shapes: a skip list draws its levels at random, and a tree's
@@ -77,7 +79,7 @@ func (s *State) shapeOf(t *goType) *shape {
 		t.shape.bTree = s.bTreeFields(t, t.shape.own)
 		t.shape.heapField = s.heapFieldOf(t)
 		if !t.shape.own {
-			t.shape.telemetry = telemetryLibraryOf(importPath(s.packageOf(t)), t.name)
+			t.shape.telemetry = telemetry.LibraryOf(importPath(s.packageOf(t)), t.name)
 		}
 	}
 	if node, ok := s.treeLinks(t); ok {
