@@ -113,6 +113,8 @@ func (s *source) guestSettings(p *program) string {
 	set("StateConfig.Functions", p.watched.functions)
 	set("StateConfig.Instances", p.watched.instances)
 	set("StateConfig.Methods", p.watched.methods)
+	set("StateConfig.Unread", p.watched.unread)
+	set("StateConfig.FormerHazards", p.watched.formerHazards)
 	set("StateConfig.ArgReaders", p.argReaders)
 	set("StateConfig.Random", p.watched.random)
 	return b.String()

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
@@ -25,6 +26,7 @@ var harmless = regexp.MustCompile(`^(` +
 	`github\.com/google/uuid\.(last\w+|clockSeq|nodeID|ifname|pool|poolPos)|github\.com/gofrs/uuid|` +
 	`go\.mongodb\.org/mongo-driver/bson/primitive\.(objectIDCounter|processUnique)|` +
 	`github\.com/shopspring/decimal\.factorials|` +
+	`github\.com/dgraph-io/ristretto(/v2)?/z\.allocRef|github\.com/dustin/go-humanize\.riParseRegex|` +
 	`go\.uber\.org/zap|github\.com/(sirupsen/logrus|rs/zerolog|hashicorp/go-hclog)` +
 	`)($|/)`)
 
@@ -73,6 +75,7 @@ func (s *source) findLibraryVariables(p *program) error {
 
 	s.checkLibraryGoroutines(p, libraries)
 
+	read := findReadNames(s.users, libraries)
 	for _, l := range libraries {
 		variables, err := s.variablesOf(l)
 		if err != nil {
@@ -87,6 +90,9 @@ func (s *source) findLibraryVariables(p *program) error {
 			isConstant := !uses.mentioned[v.Name()] || !uses.written[v.Name()] && isImmutable(v.Type())
 			if !isConstant && !harmless.MatchString(s.variableName(v)) && wasmSizes.Sizeof(v.Type()) > 0 {
 				p.watched.libraries = append(p.watched.libraries, v)
+				if !read.has(v) {
+					p.watched.unread = append(p.watched.unread, s.variableName(v))
+				}
 			}
 		}
 	}
@@ -128,12 +134,27 @@ func (s *source) parseLibrary(p *program, l *listed) (*library, error) {
 		}
 		parsed.files = append(parsed.files, file)
 
-		if runtimeHash.Match(text) {
+		switch {
+		case !runtimeHash.Match(text):
+		case s.servesOnlyBadger(l):
+			p.watched.formerHazards = append(p.watched.formerHazards, l.ImportPath+".hash")
+		default:
 			p.addHazard(state.Loss{Name: l.ImportPath + ".hash",
 				Text: l.ImportPath + " uses the runtime's hash function, whose results an upgrade changes"})
 		}
 	}
 	return parsed, nil
+}
+
+// servesOnlyBadger reports whether l is a package of ristretto, and only Badger imports that library. Badger keeps
+// hashes only in an open database, whose goroutines fail an upgrade.
+func (s *source) servesOnlyBadger(l *listed) bool {
+	isRistretto := func(path string) bool { return strings.HasPrefix(path+"/", "github.com/dgraph-io/ristretto/") }
+	isOtherImporter := func(other *listed) bool {
+		isBadger := strings.HasPrefix(other.ImportPath+"/", "github.com/dgraph-io/badger/")
+		return !isBadger && !isRistretto(other.ImportPath) && slices.ContainsFunc(other.Imports, isRistretto)
+	}
+	return isRistretto(l.ImportPath) && !slices.ContainsFunc(s.all, isOtherImporter)
 }
 
 // variablesOf returns the package variables of a library, except those that protoc has generated.

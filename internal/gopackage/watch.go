@@ -23,6 +23,8 @@ type watchList struct {
 	functions, instances map[string][]state.Function
 	methods              map[string]string
 	random               map[string]bool
+
+	unread, formerHazards []string
 }
 
 // watchedVariable is a package variable of the user's. Its fields are as in state.Variable.

@@ -251,3 +251,31 @@ func TestNilPointerToATypeLargerThanMemory(t *testing.T) {
 	}
 	expectError(t, load(new(onlyA[int])), "")
 }
+
+func TestUnreadVariableMayVaryButNotChange(t *testing.T) {
+	key := 1
+	config := Config{Packages: own.Packages, Variables: []Variable{{Name: "p.key", Pointer: &key, Library: true}}}
+	withAnotherKey := func(run func()) error {
+		load := upgrade(t, config, only(1), run)
+		key++
+		return load(only(0))
+	}
+	expectError(t, withAnotherKey(func() {}), "p.key depends on the time or on randomness")
+
+	config.Unread = []string{"p.key"}
+	expectError(t, withAnotherKey(func() {}), "")
+	expectError(t, withAnotherKey(func() { key++ }), "p.key has changed")
+}
+
+func TestFormerHazardNeedsTheSameSource(t *testing.T) {
+	create := func() any { return only(1) }
+	config := Config{Packages: own.Packages, Build: "first", Source: "first", FormerHazards: []string{"z.hash"}}
+	start := starting(config, create)()
+	start.Settle()
+	data, err := Save(start, Moment{Losses: []Loss{{Name: "z.hash", Text: "z hashes"}}})
+	expectError(t, err, "")
+	expectError(t, Load(data, starting(config, create)), "")
+
+	config.Build, config.Source = "second", "second"
+	expectError(t, Load(data, starting(config, create)), "z hashes")
+}

@@ -18,6 +18,10 @@ type Config struct {
 	Types []any
 	// Variables has the package variables of the user and of libraries. An upgrade initializes them anew.
 	Variables []Variable
+	// Unread names the variables of libraries that the program never reads. Their initial values may vary.
+	Unread []string
+	// FormerHazards names the losses that earlier releases record for this source, although nothing is lost.
+	FormerHazards []string
 
 	// PackageNames has the name of each package outside the standard library, by its path.
 	PackageNames map[string]string

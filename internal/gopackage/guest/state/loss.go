@@ -49,6 +49,17 @@ func (r *reader) losses() (losses []loss) {
 	return losses
 }
 
+// isHarmless reports whether the new version's source shows that a loss cannot affect it.
+func (l *loader) isHarmless(lost loss) bool {
+	switch lost.kind {
+	case unstable:
+		return slices.Contains(l.config.Unread, lost.name)
+	case other: // in another source, the hazard may have been real
+		return slices.Contains(l.config.FormerHazards, lost.name) && l.isSameSource()
+	}
+	return false
+}
+
 // Drops reports whether a list such as Config.Dropped has a name.
 func Drops(list []string, name string) bool {
 	return slices.ContainsFunc(list, func(dropped string) bool {

@@ -73,6 +73,9 @@ func (l *loader) needsMigration() {
 // refuseLosses adds a reason for each loss that the program does not accept.
 func (l *loader) refuseLosses(losses ...loss) {
 	for _, lost := range losses {
+		if l.isHarmless(lost) {
+			continue
+		}
 		for _, m := range l.membersOf(lost) {
 			name := l.dropName(m)
 			if key := (reasonKey{label: name}); !l.seen[key] && !l.drops(m) {

@@ -1,0 +1,46 @@
+package gopackage
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"testing"
+)
+
+func TestReadNames(t *testing.T) {
+	parse := func(text string) []*ast.File {
+		file, err := parser.ParseFile(token.NewFileSet(), "", "package p;"+text, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return []*ast.File{file}
+	}
+
+	const common = "var key int; func init() { key = random() }; func get() int { return key };"
+	user := &checked{listed: &listed{ImportPath: "app"}, files: parse("func f(key int) { lib.Used(key) }")}
+	for code, want := range map[string]bool{
+		"func Unused() int { return get() }":              false,
+		"func Used() int { return get() }":                true,
+		"func Used() { table[key] = 1 }":                  true,
+		"func (T) String() string { return text(get()) }": true,
+		"var derived = key + 1":                           true,
+		"func init() { register(get) }":                   true,
+	} {
+		lib := &library{listed: &listed{ImportPath: "lib"}, files: parse(common + code)}
+		if got := findReadNames([]*checked{user}, []*library{lib}).read[spellingOf("lib", "key")]; got != want {
+			t.Errorf("%s: key is read: %t, want %t", code, got, want)
+		}
+	}
+}
+
+func TestRistrettoServesOnlyBadger(t *testing.T) {
+	const cache, badger = "github.com/dgraph-io/ristretto/v2", "github.com/dgraph-io/badger/v4"
+	z := &listed{ImportPath: cache + "/z"}
+	for imported, want := range map[string]bool{badger: true, cache: false, z.ImportPath: false} {
+		s := &source{all: []*listed{z, {ImportPath: cache, Imports: []string{z.ImportPath}},
+			{ImportPath: badger, Imports: []string{cache}}, {ImportPath: "app", Imports: []string{imported}}}}
+		if got := s.servesOnlyBadger(z); got != want {
+			t.Errorf("with an import of %s: got %t, want %t", imported, got, want)
+		}
+	}
+}
