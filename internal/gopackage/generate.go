@@ -113,6 +113,7 @@ func (s *source) guestSettings(p *program) string {
 	set("StateConfig.Functions", p.watched.functions)
 	set("StateConfig.Instances", p.watched.instances)
 	set("StateConfig.Methods", p.watched.methods)
+	set("StateConfig.Metrics", s.findMetrics(p.watched))
 	set("StateConfig.Unread", p.watched.unread)
 	set("StateConfig.FormerHazards", p.watched.formerHazards)
 	set("StateConfig.ArgReaders", p.argReaders)

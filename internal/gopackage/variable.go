@@ -21,6 +21,8 @@ type variableChecker struct {
 	// later has the code that may run after initialization. New counts as initialization: an upgrade repeats it.
 	later     []ast.Node
 	onceCalls []*ast.CallExpr // for which isOnce holds
+	// notedMetrics has the libraries whose metrics a warning has named.
+	notedMetrics []string
 }
 
 func (s *source) checkVariables(p *program, d *digester) {
@@ -124,7 +126,12 @@ func (c *variableChecker) checkCode(n ast.Node) {
 			return
 		}
 		inOnce := slices.ContainsFunc(c.onceCalls, func(call *ast.CallExpr) bool { return encloses(call, id) })
-		if !inOnce && !c.drops(c.variableName(v)) {
+		switch library := c.metricsIn(v.Type(), 0); {
+		case inOnce || c.drops(c.variableName(v)) || slices.Contains(c.notedMetrics, library):
+		case library != "":
+			c.notedMetrics = append(c.notedMetrics, library)
+			c.warn(id.Pos(), "an upgrade starts the metrics of %s again, such as %s", library, v.Name())
+		default:
 			c.warned[v] = true
 			c.warn(id.Pos(), "the package variable %s may change here, and an upgrade then fails: make it a field of "+
 				"the state or, if resetting it loses nothing, write //lockstep:ignore above its declaration", v.Name())

@@ -139,7 +139,7 @@ func (c *comparison) report(before, after *view) {
 
 // isGivenUp reports whether the program has declared that the current value is not kept at all.
 func (c *comparison) isGivenUp() bool {
-	return c.scope.declared == Tagged || c.scope.declared == Dropped
+	return c.scope.declared == Tagged || c.scope.declared == Dropped || c.scope.declared == Metric
 }
 
 func (c *comparison) skip(reason string) {

@@ -166,6 +166,10 @@ func (c *comparison) compare(before, after view) {
 	if c.a.ignoresLayout() && c.twins.sameValue(&before, &after) {
 		return
 	}
+	if c.upgrade && c.scope.declared == "" && c.a.isMetric(&before) && c.b.isMetric(&after) {
+		c.compareMetrics(before, after)
+		return
+	}
 
 	before, after = emptyIfNil(before, after), emptyIfNil(after, before)
 	otherType := (before.boxed || after.boxed) && before.typeName != after.typeName

@@ -21,6 +21,8 @@ const (
 	Dropped Declaration = "dropped"
 	// Hooked is a part of a value that has a marshaler, which may omit fields and rebuild others in another form.
 	Hooked Declaration = "hook"
+	// Metric is a part of a library's metric, which may start again.
+	Metric Declaration = "metric"
 )
 
 // The flags of an abi.Name.
@@ -37,6 +39,7 @@ type typeDeclarations struct {
 	hook, ownHook bool
 	// accepted is set if a //lockstep:drop names the marshaler.
 	accepted bool
+	metric   bool
 }
 
 // marshalerPairs are in the order in which an upgrade prefers them.
@@ -83,6 +86,7 @@ func (s *State) declarationsOf(t *goType) *typeDeclarations {
 			break
 		}
 	}
+	d.metric = !own && s.isMetricType(t)
 	s.declarations[t] = d
 	return d
 }

@@ -3,6 +3,8 @@ package gostate
 import (
 	"reflect"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/telemetry"
 )
 
 // skipsTelemetry reports whether a comparison of twins leaves out the values of t, and notes their library.
@@ -21,4 +23,28 @@ func (s *State) skipsTelemetry(t *goType) bool {
 		s.twins.found.Telemetry = append(s.twins.found.Telemetry, library)
 	}
 	return library != ""
+}
+
+// isMetric reports whether a value is a struct of a library for metrics.
+func (s *State) isMetric(w *view) bool {
+	if w.plain == nil || w.plain.kind != reflect.Struct || w.plain.at == 0 {
+		return false
+	}
+	isMetric := false
+	_ = catchUnreadable(func() { isMetric = s.declarationsOf(w.plain).metric }) // compareHooked reports a failure
+	return isMetric
+}
+
+func (s *State) isMetricType(t *goType) bool {
+	pkg := importPath(s.packageOf(t))
+	return telemetry.MetricsLibraryOf(pkg) != "" && telemetry.LibraryOf(pkg, t.name) != ""
+}
+
+// compareMetrics compares two metrics across an upgrade, which may have started them again.
+func (c *comparison) compareMetrics(before, after view) {
+	outer := c.scope
+	c.scope.declared = Metric
+	c.scope.unpaired = true
+	c.compare(before, after)
+	c.scope = outer
 }

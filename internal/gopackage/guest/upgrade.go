@@ -133,6 +133,10 @@ func (p Program) PostUpgrade() {
 		case err != nil:
 			trapUpgrade("the state cannot be kept: ", err)
 		}
+		for _, library := range installed.baseline.RestartedMetrics() {
+			fmt.Fprintln(os.Stderr, "note: the upgrade has started the metrics of "+library+" again")
+		}
+
 		debug.SetGCPercent(percent)
 		collectIfDue()
 		endInitialization()

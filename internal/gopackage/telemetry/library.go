@@ -12,7 +12,11 @@ type library struct {
 	path string
 	// values names the structs that are plain values. A program may store them as data, so they are compared.
 	values []string
+	// metrics has the directories below path whose packages hold metrics. An upgrade may start those again.
+	metrics []string
 }
+
+var everywhere = []string{""}
 
 var libraries = []library{
 	{path: "log/slog", values: []string{"Attr", "Record", "Value"}},
@@ -28,19 +32,20 @@ var libraries = []library{
 	{path: "go.uber.org/zap", values: []string{"Entry", "Field"}},
 	{path: "k8s.io/klog"},
 
-	{path: "expvar"},
-	{path: "github.com/armon/go-metrics", values: []string{"Label"}},
-	{path: "github.com/DataDog/datadog-go"},
-	{path: "github.com/go-kit/kit/metrics"},
-	{path: "github.com/hashicorp/go-metrics", values: []string{"Label"}},
-	{path: "github.com/prometheus/client_golang/prometheus"},
-	{path: "github.com/rcrowley/go-metrics"},
-	{path: "github.com/uber-go/tally"},
-	{path: "github.com/VictoriaMetrics/metrics"},
+	{path: "expvar", metrics: everywhere},
+	{path: "github.com/armon/go-metrics", values: []string{"Label"}, metrics: everywhere},
+	{path: "github.com/DataDog/datadog-go", metrics: everywhere},
+	{path: "github.com/go-kit/kit/metrics", metrics: everywhere},
+	{path: "github.com/hashicorp/go-metrics", values: []string{"Label"}, metrics: everywhere},
+	{path: "github.com/prometheus/client_golang/prometheus", metrics: everywhere},
+	{path: "github.com/rcrowley/go-metrics", metrics: everywhere},
+	{path: "github.com/uber-go/tally", metrics: everywhere},
+	{path: "github.com/VictoriaMetrics/metrics", metrics: everywhere},
 
 	{path: "github.com/opentracing/opentracing-go"},
-	{path: "go.opencensus.io", values: []string{"SpanContext"}},
-	{path: "go.opentelemetry.io/otel", values: []string{"KeyValue", "SpanContext", "Value"}},
+	{path: "go.opencensus.io", values: []string{"SpanContext"}, metrics: []string{"/metric", "/stats"}},
+	{path: "go.opentelemetry.io/otel", values: []string{"KeyValue", "SpanContext", "Value"},
+		metrics: []string{"/internal/global", "/metric", "/sdk/metric"}},
 	{path: "golang.org/x/net/trace"},
 
 	// The handles of these codecs cache the types that a replica has met.
@@ -59,6 +64,18 @@ func LibraryOf(pkg, name string) string {
 			return ""
 		}
 		return l.path
+	}
+	return ""
+}
+
+// MetricsLibraryOf returns the path of the library whose metrics a package holds, or "".
+func MetricsLibraryOf(pkg string) string {
+	for _, l := range libraries {
+		for _, dir := range l.metrics {
+			if strings.HasPrefix(pkg+"/", l.path+dir+"/") {
+				return l.path
+			}
+		}
 	}
 	return ""
 }

@@ -87,6 +87,7 @@ var declarationTexts = map[gostate.Declaration]string{
 	gostate.Tagged:  ` (tagged lockstep:"-")`,
 	gostate.Dropped: " (//lockstep:drop)",
 	gostate.Hooked:  " (inside a hook)",
+	gostate.Metric:  " (a metric, which starts again)",
 }
 
 // rehearsalText returns a report as lines, of which the last is the verdict.

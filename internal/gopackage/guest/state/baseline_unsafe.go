@@ -20,6 +20,8 @@ type Baseline struct {
 	// initial has the loose sum of each of Config.Variables.
 	initial  []looseSum
 	migrated bool
+	// restarted has the libraries whose metrics start again.
+	restarted []string
 }
 
 // NewBaseline calls create, which must run New with the argument, and wait for its goroutines to block. It returns the

@@ -22,6 +22,8 @@ type Config struct {
 	Unread []string
 	// FormerHazards names the losses that earlier releases record for this source, although nothing is lost.
 	FormerHazards []string
+	// Metrics names the values that start again if they cannot be kept.
+	Metrics Metrics
 
 	// PackageNames has the name of each package outside the standard library, by its path.
 	PackageNames map[string]string

@@ -218,7 +218,7 @@ func (l *loader) presetObstacle(index int) string {
 	}
 
 	value := reflect.NewAt(n.layout.typ, n.at).Elem()
-	if l.isSameClosure(index, value) {
+	if l.isSameClosure(index, value) || l.isUnusedMetric(n, saved.label) {
 		return ""
 	}
 

@@ -48,6 +48,7 @@ type loader struct {
 	unmarshaled bool    // an unmarshaler has run
 
 	reuse
+	metricFields map[*field]bool // the fields whose metrics start again
 
 	savedVersion int        // of the state, as Config.Version
 	migration    *migration // nil if the versions are equal
@@ -99,6 +100,7 @@ func (l *loader) run(create func() *Baseline) (err error) {
 	l.findCounterparts(nodes)
 	l.discarded = append(l.findPresets(nodes), l.applyNotes()...)
 	l.refuseLosses(append(l.carryCounters(losses), l.unstableVariables()...)...)
+	l.findMetricFields()
 
 	if l.migration != nil {
 		l.ownApart.data = l.ties.annex.apart

@@ -80,6 +80,9 @@ func (l *loader) refuseLosses(losses ...loss) {
 			name := l.dropName(m)
 			if key := (reasonKey{label: name}); !l.seen[key] && !l.drops(m) {
 				l.seen[key] = true
+				if l.restartMetrics(l.config.Metrics.libraryOfLoss(lost)) {
+					continue
+				}
 				l.reasons = append(l.reasons, reason{text: lost.String(), drop: name, variable: lost.kind != other})
 			}
 		}

@@ -174,6 +174,9 @@ func clearAdded(f *field, p unsafe.Pointer) {
 }
 
 func (l *loader) fieldValue(f *fieldConversion, p unsafe.Pointer) {
+	if l.metricFields != nil && l.skipMetric(f, p) {
+		return
+	}
 	if f.from.replaceable {
 		if number := l.presetNumber(); number > 0 {
 			l.loadPreset(number, f.to.shape.typ, p)
