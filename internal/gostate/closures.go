@@ -40,6 +40,10 @@ func (c *comparison) compareClosures(before, after uint64) {
 
 // sameClosures reports whether two closures are the same, provided that the pointers which it adds correspond.
 func (c *comparison) sameClosures(before, after uint64, depth int, pointers *[]capture) bool {
+	// Functions of two packages, or two instances of a generic one, can have one name.
+	if c.a.program.hash == c.b.program.hash && c.a.word(before) != c.b.word(after) {
+		return false
+	}
 	if before < c.a.staticEnd && after < c.b.staticEnd {
 		return true
 	}

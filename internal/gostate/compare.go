@@ -163,6 +163,9 @@ func (c *comparison) compareItems(step pathStep, before, after value) {
 }
 
 func (c *comparison) compare(before, after view) {
+	if c.compareRoutes(&before, &after) {
+		return
+	}
 	if c.a.ignoresLayout() && c.twins.sameValue(&before, &after) {
 		return
 	}

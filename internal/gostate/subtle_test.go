@@ -50,6 +50,17 @@ func TestSubtleChanges(t *testing.T) {
 		"type":      `(int) → <reflect.rtype> (bool)`,
 		"context":   `desk.Context.val: 1 → 2`,
 
+		"attr string":  `desk.Attrs[0].Value: "ab" → "ac"`,
+		"attr number":  `desk.Attrs[1].Value: 1 → -1`,
+		"attr kind":    `desk.Attrs[1].Value: 1 (Int64) → 1 (Float64)`,
+		"attr group":   `desk.Attrs[2].Value[0].Value: true → false`,
+		"attr time":    `desk.Attrs[3].Value: 1970-01-01T00:00:01Z → time.Time{}`,
+		"attr any":     `desk.Attrs[4].Value.any[0]: 1 → 2`,
+		"to nil":       `desk.Link: nil → &nil`,
+		"to nil slice": `desk.List: nil → &nil`,
+		"to interface": `desk.Boxed: 1 → &1`,
+		"unwrapped":    `desk.Err: error("") → error("") (another type)`,
+
 		"split":         `desk.Second: <shared with desk.First> → <not shared>`,
 		"merge":         `desk.Twin: <not shared> → <shared with desk.First>`,
 		"split slice":   `desk.Tail: <shared with desk.Rows> → <not shared>`,

@@ -28,6 +28,8 @@ type view struct {
 	// identity is the address and type of an object that other values may share, and that may lead back to them.
 	identity identity
 
+	// route says how the value was reached.
+	route route
 	// pointee is the variable behind the last pointer, and storage the contents of a slice, map or channel.
 	pointee, storage extent
 
@@ -95,6 +97,7 @@ func (s *State) follow(v value) view {
 	name, boxed := v.t.name, false
 	var shared identity
 	var pointee extent
+	var taken route
 
 	for range maxIndirections {
 		s.spend(1)
@@ -106,6 +109,7 @@ func (s *State) follow(v value) view {
 		switch inner, isAtomic := s.unwrapAtomic(v); {
 		case isAtomic && inner.at != 0:
 			if v.t.fields[len(v.t.fields)-1].offset != inner.at-v.at { // an atomic.Pointer
+				taken.pointers++
 				pointee = extentOf(inner.t, inner.at, inner.t.size)
 				if inner.t.pointers {
 					shared = identity{uint32(inner.at), uint32(inner.t.at)}
@@ -119,12 +123,14 @@ func (s *State) follow(v value) view {
 		case v.t.kind == reflect.Interface:
 			if v = s.dynamic(v); v.t != nil {
 				name, boxed = v.t.name, true
+				taken.dynamicType = uint32(v.t.at)
 				continue
 			}
 			w = leaf("nil")
 
 		case v.t.kind == reflect.Pointer:
 			if v = s.pointee(v); v.at != 0 {
+				taken.pointers++
 				pointee = extentOf(v.t, v.at, v.t.size)
 				if v.t.pointers {
 					shared = identity{uint32(v.at), uint32(v.t.at)}
@@ -142,6 +148,7 @@ func (s *State) follow(v value) view {
 			}
 		}
 
+		w.route = taken
 		if w.typeName == "" { // an error has a name of its own
 			w.typeName, w.boxed = name, boxed
 		}

@@ -99,6 +99,8 @@ func (s *State) wellKnown(v value) (view, bool) {
 	case t.is("errors", "errs"):
 		return s.direct(s.mustField(v, "errs", reflect.Slice)), true
 
+	case t.is("log/slog", "num", "any"):
+		return s.slogValue(v), true
 	case t.is("regexp", "expr", "prog"):
 		w := s.direct(s.mustField(v, "expr", reflect.String))
 		w.unshown = []namedValue{{"longest", s.mustField(v, "longest", reflect.Bool)}}
@@ -146,8 +148,8 @@ func (s *State) machinery(v value) (view, bool) {
 	case t.is("html/template", "text", "nameSpace"):
 		w.detail = s.templateSources(v)
 
-	// A slog.Value hides its strings behind other pointers, and a Replacer is rebuilt on its first use.
-	case slices.Contains(opaquePackages, t.pkg), t.is("log/slog", "num", "any"), t.is("strings", "once", "oldnew"):
+	// A Replacer is rebuilt on its first use.
+	case slices.Contains(opaquePackages, t.pkg), t.is("strings", "once", "oldnew"):
 		if !s.isZero(v) {
 			w.opaque = "the contents of its " + t.name
 		}

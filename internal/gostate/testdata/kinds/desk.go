@@ -3,9 +3,11 @@ package kinds
 import (
 	"container/list"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"math/big"
 	"os"
 	"reflect"
@@ -34,6 +36,10 @@ type desk struct {
 	Type    reflect.Type
 	Context context.Context
 	Raw     unsafe.Pointer
+	Attrs   []slog.Attr
+	Link    **int
+	List    *[]int
+	Boxed   any
 
 	First, Second *record
 	Twin          *record
@@ -124,6 +130,9 @@ func (s *State) Tidy() {
 	d.Hooked.Key, d.Hooked.Sum = d.Key, big.NewInt(1)
 	d.Copy.Best, d.Copy.Sum = d.Hooked.Best, d.Hooked.Sum
 	d.Accepted.Outside = d.First
+	d.Attrs = []slog.Attr{slog.String("s", "ab"), slog.Int("n", 1), slog.Group("g", "on", true),
+		slog.Time("t", d.Since), slog.Any("a", []int{1})}
+	d.Boxed = 1
 	s.desk = d
 }
 
@@ -178,6 +187,26 @@ func (s *State) Disturb(change string) {
 		d.Type = reflect.TypeFor[bool]()
 	case "context":
 		d.Context = context.WithValue(context.Background(), point{}, 2)
+	case "attr string":
+		d.Attrs[0] = slog.String("s", "ac")
+	case "attr number":
+		d.Attrs[1] = slog.Int("n", -1)
+	case "attr kind":
+		d.Attrs[1] = slog.Float64("n", 1)
+	case "attr group":
+		d.Attrs[2] = slog.Group("g", "on", false)
+	case "attr time":
+		d.Attrs[3] = slog.Time("t", time.Time{})
+	case "attr any":
+		d.Attrs[4] = slog.Any("a", []int{2})
+	case "to nil":
+		d.Link = new(*int)
+	case "to nil slice":
+		d.List = new([]int)
+	case "to interface":
+		d.Boxed = clone(&d.Boxed)
+	case "unwrapped":
+		d.Err = errors.New(d.Err.Error())
 
 	case "split":
 		d.Second = clone(d.Second)

@@ -1,0 +1,60 @@
+package gostate
+
+import (
+	"log/slog"
+	"reflect"
+	"strconv"
+	"time"
+)
+
+// slogValue returns the view of a slog.Value. The type in its field any says what its field num means.
+func (s *State) slogValue(v value) view {
+	num, boxed := s.mustField(v, "num", reflect.Uint64), s.mustField(v, "any", reflect.Interface)
+	n := s.word(num.at)
+
+	tag, tagName := s.dynamic(boxed), ""
+	if tag.t != nil && s.packageOf(tag.t) == "log/slog" {
+		tagName = tag.t.name
+	}
+
+	switch tagName {
+	case "slog.Kind":
+		return s.slogScalar(slog.Kind(s.word(tag.at)), num)
+	case "slog.stringptr":
+		return s.stringView(s.word(tag.at), n)
+	case "slog.groupptr":
+		w := s.elements(s.elem(tag.t), s.word(tag.at), n)
+		w.identity = identity{uint32(v.at), uint32(v.t.at)}
+		return w
+	case "slog.timeLocation":
+		location := s.pointee(tag)
+		if location.at == 0 {
+			return leaf("time.Time{}")
+		}
+		w := leaf(time.Unix(0, int64(n)).UTC().Format(time.RFC3339Nano))
+		w.detail = s.locationText(location)
+		return w
+	}
+
+	if n != 0 { // a representation of a later version of Go
+		return opaqueLeaf(v.t.name, "the contents of its "+v.t.name)
+	}
+	return view{form: recordForm, fields: []namedValue{{"any", boxed}}}
+}
+
+func (s *State) slogScalar(kind slog.Kind, num value) (w view) {
+	switch n := s.word(num.at); kind {
+	case slog.KindBool:
+		w = leaf(strconv.FormatBool(n != 0))
+	case slog.KindDuration:
+		w = leaf(time.Duration(n).String())
+	case slog.KindFloat64:
+		w = leaf(strconv.FormatFloat(s.float(num.at, wordSize), 'g', -1, 64))
+	case slog.KindInt64:
+		w = leaf(strconv.FormatInt(int64(n), 10))
+	default:
+		w = leaf(strconv.FormatUint(n, 10))
+	}
+	w.detail = kind.String()
+	return w
+}
