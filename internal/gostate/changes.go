@@ -98,6 +98,10 @@ func fieldOfPath(path []pathStep) string {
 
 // report records a change at the current path. One of the views may be nil.
 func (c *comparison) report(before, after *view) {
+	if c.scope.differs != nil {
+		*c.scope.differs = true
+		return
+	}
 	if c.scope.guessed {
 		c.skip("is in one of several entries that read alike")
 		return

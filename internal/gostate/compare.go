@@ -49,6 +49,8 @@ type scope struct {
 	unpaired, guessed bool
 	accepted          bool       // as in pairing
 	container         *container // for twins, or nil
+	// differs, unless it is nil, is set in the place of reporting a change.
+	differs *bool
 }
 
 // visit is a pair of objects in a scope. A loss that is declared at one path is not declared at the others.

@@ -40,11 +40,19 @@ func (s *State) isMetricType(t *goType) bool {
 	return telemetry.MetricsLibraryOf(pkg) != "" && telemetry.LibraryOf(pkg, t.name) != ""
 }
 
-// compareMetrics compares two metrics across an upgrade, which may have started them again.
+// compareMetrics compares two metrics across an upgrade, which may have started them again. Their fields mean
+// nothing to a user, so it reports at most one change.
 func (c *comparison) compareMetrics(before, after view) {
+	differs := false
 	outer := c.scope
 	c.scope.declared = Metric
 	c.scope.unpaired = true
+	c.scope.differs = &differs
 	c.compare(before, after)
+
+	c.scope.differs = nil
+	if differs {
+		c.report(&view{text: "<" + before.plain.name + ">"}, &view{text: "<new>"})
+	}
 	c.scope = outer
 }
