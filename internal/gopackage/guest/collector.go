@@ -35,7 +35,8 @@ const (
 type pacer struct {
 	_                         [13]uint64
 	heapLive                  uint64 // the data that the last cycle marked, and all that was allocated since
-	_                         [5]uint64
+	heapScan                  uint64 // the part of heapLive that may hold pointers
+	_                         [4]uint64
 	heapMarked                uint64
 	_                         [13]uint64
 	fractionalUtilizationGoal float64
@@ -125,10 +126,29 @@ func paceCollector(before heapSizes) {
 		internals.startCycle()
 	}
 
+	markAhead(before, now, goal-min(goal, start))
+
 	// The runtime lets a cycle overshoot its goal by a tenth or more, for which a large heap has no room. And the
 	// next cycle, which may find deleted data, has to wait for this one.
 	if now.full || p.heapLive > fullHeap {
 		helpCollector()
+	}
+}
+
+// markAhead marks in proportion to an update's allocations, so that a cycle ends within runway bytes even if all data
+// is live. The runtime expects only the last cycle's work, and plans to end it at the goal. In a heap that has grown,
+// its pace there is a ratio of two numbers near zero: the cycle stalls, or one message pays for all the rest.
+func markAhead(before, now heapSizes, runway uint64) {
+	const (
+		portion = 64 << 10      // the bytes that one assist scans
+		fuel    = 2_000_000_000 // half of an update's default
+	)
+	step := max(1, portion*runway/max(1, internals.pacer().heapScan))
+	for range now.allocated/step - before.allocated/step {
+		if !internals.marking() || performanceCounter(0) > fuel {
+			return
+		}
+		internals.assist()
 	}
 }
 
