@@ -84,11 +84,11 @@ race: ## the tests under the race detector
 ##@ Steps and jobs of test and check
 
 # Jobs that began with an empty build cache would each compile the same packages. GUESTS import the libraries that most
-# of the tests' Go programs need.
+# of the tests' Go programs need. Their environment is that of internal/gopackage/target.go.
 GUESTS := ./internal/gopackage/guest/state ./internal/command/testdata/styles
 compile: ## fill Go's build cache
 	@$(GO) list -export ./... >/dev/null
-	@GOOS=wasip1 GOARCH=wasm CGO_ENABLED=0 $(GO) list -export $(GUESTS) >/dev/null
+	@GOOS=wasip1 GOARCH=wasm CGO_ENABLED=0 GOEXPERIMENT=nogreenteagc $(GO) list -export $(GUESTS) >/dev/null
 
 link: ## link the test binaries that are out of date
 	@$(LOCKED) $(GOTEST_KEPT) -c $(call packages,$(ALL)) >/dev/null

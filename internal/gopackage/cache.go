@@ -59,9 +59,8 @@ const cacheVersion = 2
 // linkKey returns a hash of the inputs of linkWith. A package's build ID covers its files, its module's version, the
 // compiler and its flags. The main package also depends on the GODEBUG defaults of go.mod or go.work.
 func (s *source) linkKey(ctx context.Context, files overlay, o Options) (string, error) {
-	cmd := newGoCommand(ctx, s.root.Dir, "env", "GOMOD", "GOWORK", "GOVERSION", "GOROOT", "GOFLAGS", "GOEXPERIMENT",
-		"GOFIPS140", "GOWASM")
-	cmd.Env = append(cmd.Env, target...)
+	cmd := newTargetCommand(ctx, s.root.Dir, "env", "GOMOD", "GOWORK", "GOVERSION", "GOROOT", "GOFLAGS",
+		"GOEXPERIMENT", "GOFIPS140", "GOWASM")
 	settings, err := cmd.Output()
 	if err != nil {
 		return "", fmt.Errorf("go env: %w", err)

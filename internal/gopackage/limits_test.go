@@ -43,11 +43,10 @@ func TestRuntimeLimits(t *testing.T) {
 	}
 	l := large{startProgram(t, "testdata/large", canister.OptBaseline)}
 
-	// Older versions of Go have larger frames. Their whole cycles also cost more, and a heap below package guest's
-	// smallHeap may take one.
-	depth, boundedFrom := 100_000, 0
+	// Older versions of Go have larger frames.
+	depth := 100_000
 	if regexp.MustCompile(`(?s)\x02Go.go1\.2[45]\.`).Match(l.module.Wasm) {
-		depth, boundedFrom = 50_000, 16
+		depth = 50_000
 	}
 
 	// The first recursion leaves a large stack.
@@ -57,10 +56,10 @@ func TestRuntimeLimits(t *testing.T) {
 		l.update("recurse", 1_000_000, "^trapped: call stack exhausted")
 	}
 
-	// A whole collection of the last of these heaps takes over 1.5 billion units of fuel.
+	// A whole collection takes 1.3 billion units of fuel at 15 MiB already. A call in which the map grows takes up to 0.9.
 	l.start(fsm.KindReinstall, "records", true)
 	for units := range 80 {
-		if r := l.update("add", 1, "^replied"); r.Fuel > 800_000_000 && units >= boundedFrom {
+		if r := l.update("add", 1, "^replied"); r.Fuel > 1_200_000_000 {
 			t.Fatalf("with %d MiB and a goroutine, a call took %d units of fuel", units, r.Fuel)
 		}
 	}

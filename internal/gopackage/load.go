@@ -85,9 +85,6 @@ type source struct {
 	leftOut            []string // the warnings about methods that no message can call
 }
 
-// target is the environment that selects the platform.
-var target = []string{"GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0"}
-
 // diskStore matches the paths of common databases that do not compile for the target.
 var diskStore = regexp.MustCompile(`(?m)^(# |package |\s+imports )\S*` +
 	`(bolt|badger|ristretto|pebble|leveldb|sqlite|lmdb|mdb-go)`)
@@ -100,8 +97,7 @@ var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover
 
 // goCommand runs the go command for the target in dir, and returns its output.
 func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, error) {
-	cmd := newGoCommand(ctx, dir, slices.Concat([]string{verb}, buildFlags, settingsOf(ctx).args, args)...)
-	cmd.Env = append(cmd.Env, target...)
+	cmd := newTargetCommand(ctx, dir, slices.Concat([]string{verb}, buildFlags, settingsOf(ctx).args, args)...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

@@ -1,6 +1,7 @@
 package gopackage
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,10 @@ type settings struct {
 	args, env []string
 	// goVersion is the GOVERSION of the toolchain that runs, or "" if go env fails.
 	goVersion string
+	// experiment is the user's GOEXPERIMENT.
+	experiment string
+	// directRoot, unless it is "", is the GOROOT whose go command runs for the target, in place of that in PATH.
+	directRoot string
 	// variables are the linker's -X flags.
 	variables []string
 	// modfile and overlayFile are absolute paths, or "".
@@ -35,7 +40,7 @@ func settingsOf(ctx context.Context) *settings {
 	if s, ok := ctx.Value(settingsKey{}).(*settings); ok {
 		return s
 	}
-	return &settings{}
+	return &settings{goVersion: ownGo}
 }
 
 // withSettings calls work with a context in which go commands follow f and GOFLAGS.
@@ -71,6 +76,7 @@ func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error
 		return s, nil // go list fails too, and explains why
 	}
 	s.goVersion = env.GOVERSION
+	s.experiment = cmp.Or(f.Experiment, env.GOEXPERIMENT)
 
 	flags := parseFlags(slices.Concat(splitQuoted(env.GOFLAGS), f.Args))
 	if s.variables, err = flags.linkerVariables(); err != nil {
@@ -181,10 +187,10 @@ func isSameFile(a, b string) bool {
 }
 
 // goEnv is a part of the output of go env.
-type goEnv struct{ GOFLAGS, GOMOD, GOWORK, GOENV, GOVERSION string }
+type goEnv struct{ GOFLAGS, GOMOD, GOWORK, GOENV, GOVERSION, GOEXPERIMENT string }
 
 func readGoEnv(ctx context.Context, dir string) (env goEnv, err error) {
-	err = readGoJSON(ctx, dir, &env, "env", "-json", "GOFLAGS", "GOMOD", "GOWORK", "GOENV", "GOVERSION")
+	err = readGoJSON(ctx, dir, &env, "env", "-json", "GOFLAGS", "GOMOD", "GOWORK", "GOENV", "GOVERSION", "GOEXPERIMENT")
 	if env.GOWORK == "off" {
 		env.GOWORK = ""
 	}

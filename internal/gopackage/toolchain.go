@@ -35,6 +35,7 @@ func (s *settings) withToolchain(ctx context.Context, dir string, work func(cont
 	}
 
 	if isNewer := own != "" && version.Compare(theirs, own) > 0; !isNewer {
+		s.checkLauncher(ctx, dir)
 		err := work(ctx)
 		if !errors.Is(err, errExportData) || s.goVersion == readableToolchain() {
 			return err
@@ -44,6 +45,7 @@ func (s *settings) withToolchain(ctx context.Context, dir string, work func(cont
 	if err := s.switchToolchain(ctx, dir); err != nil {
 		return err
 	}
+	s.checkLauncher(ctx, dir)
 	return work(ctx)
 }
 

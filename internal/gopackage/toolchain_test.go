@@ -130,3 +130,35 @@ func TestUnsupportedGo(t *testing.T) {
 	u.apply(accepting.change(fsm.KindUpgrade), "^replied")
 	u.expect("add", "ab")
 }
+
+func TestChoiceOfCollector(t *testing.T) {
+	// Like Go 1.24, this go command cannot launch a toolchain with an experiment that it does not know.
+	real, err := exec.LookPath("go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	launcher := fmt.Appendf(nil, "#!/bin/sh\ncase $GOEXPERIMENT in nogreen*) exit 2; esac\nexec '%s' \"$@\"\n", real)
+	if err := os.WriteFile(filepath.Join(dir, "go"), launcher, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+
+	for _, tc := range []struct{ variable, flag, want string }{
+		{want: ""},
+		{variable: "fieldtrack", want: "fieldtrack"},
+		{variable: "greenteagc", want: "greenteagc"},
+		{variable: "greenteagc", flag: "fieldtrack", want: "fieldtrack"},
+	} {
+		t.Setenv("GOEXPERIMENT", tc.variable)
+		var tags []byte
+		err := withSettings(t.Context(), ".", Flags{Experiment: tc.flag}, func(ctx context.Context) (err error) {
+			tags, err = goCommand(ctx, ".", "list", "-f={{context.ToolTags}}", "unsafe")
+			return err
+		})
+		got := regexp.MustCompile("fieldtrack|greenteagc").FindAllString(string(tags), -1)
+		if err != nil || strings.Join(got, ",") != tc.want {
+			t.Errorf("%+v: the experiments are %q (%v)", tc, got, err)
+		}
+	}
+}

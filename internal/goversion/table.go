@@ -14,14 +14,17 @@ type Release struct {
 	TypesEnd uint64
 	// MapWords is the number of words that an abi.MapType adds to an abi.Type.
 	MapWords uint64
+	// OldCollector is the GOEXPERIMENT that selects the collector of Go 1.25, or "" if none is needed or exists. The
+	// newer one keeps its mark bits among the objects, so each cycle dirties the heap's own pages.
+	OldCollector string
 }
 
 // Supported lists the supported versions, oldest first and without gaps. toolchains.sh reads its rows too.
 var Supported = []Release{
 	{Toolchain: "go1.24.0", TypesEnd: 38, MapWords: 8},
 	{Toolchain: "go1.25.0", TypesEnd: 38, MapWords: 8},
-	{Toolchain: "go1.26.8", TypesEnd: 38, MapWords: 8},
-	{Toolchain: "go1.27.3", TypesEnd: 39, MapWords: 11},
+	{Toolchain: "go1.26.8", TypesEnd: 38, MapWords: 8, OldCollector: "nogreenteagc"},
+	{Toolchain: "go1.27.3", TypesEnd: 39, MapWords: 11, OldCollector: "nogreenteagc"},
 }
 
 // Minor returns the minor version, such as go1.26, in a text of runtime.Version or of go env GOVERSION. Such a text

@@ -28,7 +28,7 @@ const (
 	// minRunway is the garbage that a cycle may take at least. With none, one allocation would pay for the whole cycle.
 	minRunway = 320 * mebibyte
 	// smallHeap is a size for which a whole cycle fits into any message.
-	smallHeap = 16 * mebibyte
+	smallHeap = 6 * mebibyte
 )
 
 // pacer is the beginning of the runtime's gcControllerState.
