@@ -105,6 +105,7 @@ func (s *source) guestSettings(p *program) string {
 	set("StateConfig.DroppedIn", p.droppedIn)
 	set("StateConfig.PackageNames", s.packageNames())
 	set("StateConfig.Durations", s.durationTypes())
+	set("StateConfig.Meaning", p.watched.meaning.Encode())
 	set("StateConfig.Version", p.stateVersion())
 	set("StateConfig.VersionSource", p.version.source)
 	set("StateConfig.VersionSharedWith", p.version.sharedWith)

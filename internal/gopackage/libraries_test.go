@@ -31,6 +31,7 @@ func TestLibraries(t *testing.T) {
 		{"kept", v.keepsJobs},
 		{"untouched", v.migratesUntouched},
 		{"goroutine", v.noticesGoroutineOfMigration},
+		{"meaning", v.refusesOtherMeaning},
 		{"fuel", v.migratesWithinFuel},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -103,6 +104,18 @@ func (v versions) noticesGoroutineOfMigration() {
 	v.call("wait")
 	v.upgradeTo(v.migrated)
 	v.apply(v.change(fsm.KindUpgrade), "a goroutine that libraries.State.migrate has started is still waiting")
+}
+
+// The edited version renumbers a constant, and reverses the order of the book, which the other tests leave empty.
+func (v versions) refusesOtherMeaning() {
+	v.call("bid", 100)
+	want := `kept: book.sides holds .*sell was 1 and is now 2`
+	for _, field := range []string{"heap", "gods", "avl", "redBlack", "tidwall", "google", "items"} {
+		want += ".*book." + field + " was in order"
+	}
+
+	v.module = v.edited
+	v.apply(v.change(fsm.KindUpgrade), want)
 }
 
 // migratesWithinFuel checks that a million entries would fit into the default limit.

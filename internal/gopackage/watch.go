@@ -20,6 +20,7 @@ type watchList struct {
 	imported  []*types.Var // see importedVariables
 	// The rest is as in state.Config.
 	build, initializer   string
+	meaning              state.Meaning
 	functions, instances map[string][]state.Function
 	methods              map[string]string
 	random               map[string]bool
@@ -41,6 +42,7 @@ func (r *readChecker) findWatched(d *digester) {
 	r.watched.initializer = d.hashInitializer(initialization)
 	r.watched.functions = d.functionValues()
 	r.watched.instances, r.watched.methods = d.wrappedValues()
+	r.watched.meaning = d.meaning(r.program)
 	r.watched.random = d.findRandom(r.program)
 
 	lazy := r.lazyVariables(d)

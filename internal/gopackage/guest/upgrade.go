@@ -136,6 +136,9 @@ func (p Program) PostUpgrade() {
 		for _, library := range installed.baseline.RestartedMetrics() {
 			fmt.Fprintln(os.Stderr, "note: the upgrade has started the metrics of "+library+" again")
 		}
+		for _, warning := range installed.baseline.Warnings() {
+			println(state.WarningPrefix + warning)
+		}
 
 		debug.SetGCPercent(percent)
 		collectIfDue()

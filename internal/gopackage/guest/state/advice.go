@@ -13,7 +13,7 @@ import (
 func (l *loader) migrationAdvice() advice {
 	maps.DeleteFunc(l.migrated, func(_ *field, helps bool) bool { return !helps })
 	if len(l.migrated) == 0 {
-		return advice{}
+		return l.edits.advice()
 	}
 
 	d := newDeclarer(l)

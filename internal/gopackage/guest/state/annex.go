@@ -29,6 +29,8 @@ type annex struct {
 	migrations    []int
 	// lossyHooks has the hooks that the state's losses name.
 	lossyHooks []member
+
+	meaning savedMeaning
 }
 
 // savedCounter is the value of a package variable for which isCounter holds.
@@ -52,6 +54,7 @@ func (a *annex) String() string {
 	if a.scoped {
 		b = appendList(appendText(b, a.versionSource), a.migrations, appendNumber)
 		b = appendList(b, a.lossyHooks, func(b []byte, m member) []byte { return appendText(appendText(b, m.pkg), m.label) })
+		b = a.meaning.append(b)
 	}
 	return string(b)
 }
@@ -81,6 +84,9 @@ func (t *ties) cutAnnex() {
 		t.annex.versionSource = r.string()
 		t.annex.migrations = readList(r, func() int { return r.below(math.MaxInt) })
 		t.annex.lossyHooks = readList(r, func() member { return member{pkg: r.string(), label: r.string()} })
+	}
+	if r.at < len(r.data) {
+		t.annex.meaning = r.savedMeaning()
 	}
 	check(len(t.annex.digests) == len(t.presets))
 }

@@ -22,6 +22,7 @@ type Baseline struct {
 	migrated bool
 	// restarted has the libraries whose metrics start again.
 	restarted []string
+	warnings  []string
 }
 
 // NewBaseline calls create, which must run New with the argument, and wait for its goroutines to block. It returns the

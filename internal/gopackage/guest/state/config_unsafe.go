@@ -29,6 +29,8 @@ type Config struct {
 	PackageNames map[string]string
 	// Durations has the user's types that are defined as a time.Duration, as reflect prints them.
 	Durations []string
+	// Meaning is the result of Meaning.Encode.
+	Meaning string
 
 	// Version numbers the state's fields and their meaning. 0 stands for 1.
 	Version int

@@ -329,6 +329,7 @@ func (l *loader) fillChannel(m *savedMap) {
 		l.field = m.field
 		if m.convert.from.size > 0 {
 			l.value(m.convert, value.UnsafePointer())
+			l.edits.noteQueued(m, value.UnsafePointer())
 		}
 		if !ch.TrySend(value.Elem()) {
 			fail("a goroutine of the new version's New has filled the channel in %s", m.field.label)

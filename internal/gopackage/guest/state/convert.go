@@ -14,6 +14,8 @@ type conversion struct {
 	added     []*field
 	// changed is set for a library's struct whose fields differ. Only the library knows what they should hold.
 	changed bool
+	// isWanted is set if the current walk visits the values, and leadsOn if it visits them or some of their parts.
+	isWanted, leadsOn bool
 }
 
 type fieldConversion struct {

@@ -22,6 +22,12 @@
 // If the saved state has another version than the program, Load fills the migration's struct in a second pass, and
 // then calls the migration (migrate_unsafe.go). In that struct, a stand-in takes the place of each preset.
 //
+// # Edits
+//
+// The annex has the old version's [Meaning], and says which containers were in order. If the new Meaning differs, Load
+// walks the loaded values, and refuses those of renumbered constants and the containers that have lost their order. It
+// looks again after a migration. What the values cannot show becomes a warning (edits_unsafe.go).
+//
 // # Format, version 3
 //
 // Numbers are unsigned varints, and a text is a length and its bytes. A list begins with its length. Version 1 lacks

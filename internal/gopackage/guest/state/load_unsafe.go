@@ -49,6 +49,7 @@ type loader struct {
 
 	reuse
 	metricFields map[*field]bool // the fields whose metrics start again
+	edits        *edits          // nil if the constants and comparisons are unchanged
 
 	savedVersion int        // of the state, as Config.Version
 	migration    *migration // nil if the versions are equal
@@ -93,6 +94,7 @@ func (l *loader) run(create func() *Baseline) (err error) {
 	}
 	l.findDropScopes()
 	l.chooseMigration()
+	l.edits = l.newEdits()
 
 	// The conversions depend on the fields that are discarded.
 	nodes := l.followPaths()
@@ -112,6 +114,7 @@ func (l *loader) run(create func() *Baseline) (err error) {
 	if l.migration != nil {
 		l.loadOld(root)
 	}
+	l.edits.checkLoaded()
 	l.conclude()
 
 	if l.unmarshaled {
@@ -119,6 +122,7 @@ func (l *loader) run(create func() *Baseline) (err error) {
 	}
 	if l.migration != nil {
 		l.migrate()
+		l.edits.checkMigrated()
 	}
 	return nil
 }
@@ -133,6 +137,7 @@ func (l *loader) loadNew(rootReference int) {
 	l.bindRoot(rootReference, c, reflect.ValueOf(l.start.root).UnsafePointer())
 	l.fill()
 	l.refuseRetyped(c)
+	l.edits.notePass(c)
 }
 
 // resetConversions begins a pass.

@@ -157,6 +157,7 @@ func (l *loader) loadOld(rootReference int) {
 	}
 	l.fill()
 	l.refuseRetyped(m.conversion)
+	l.edits.notePass(m.conversion)
 }
 
 // forgetNew lets an object that New had created be allocated like any other.

@@ -94,6 +94,7 @@ func (p *plan) shapeOf(t reflect.Type, label string) *shape {
 // addParts gives s the shapes of its elements, keys and fields.
 func (p *plan) addParts(s *shape, elem reflect.Type, label string) {
 	t := s.typ
+	s.order = p.orderOf(t)
 	if elem != nil {
 		s.elem = p.shapeOf(elem, label)
 	}

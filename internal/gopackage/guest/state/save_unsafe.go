@@ -104,6 +104,7 @@ func (w *writer) write(start *Baseline, now Moment) {
 		losses = append(losses, loss{kind: other, name: l.Name, detail: l.Text})
 	}
 	losses = append(losses, w.hookLosses(start, blocks)...)
+	w.noteMeaning()
 
 	w.out = appendLosses(appendList(w.out, start.nonzero, appendText), losses)
 	w.writeTies()
@@ -350,6 +351,10 @@ func (w *writer) values(s *shape, p unsafe.Pointer, n int) {
 }
 
 func (w *writer) value(s *shape, p unsafe.Pointer) {
+	if s.order != unordered {
+		w.noteContainer(s, p)
+	}
+
 	switch s.class {
 	case asBool, asInt, asUint, asFloat, asComplex:
 		w.out = append(w.out, unsafe.Slice((*byte)(p), s.size)...)

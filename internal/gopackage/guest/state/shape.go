@@ -75,6 +75,10 @@ type shape struct {
 	duration  bool // it is defined as a time.Duration
 	unitKnown bool // it is one of the user's integers, of which the build says whether it is
 
+	// order is set for a container whose order can be tested. Save collects samples of it.
+	order   orderKind
+	samples []orderSample
+
 	// unhooked is the shape that a type with a hook would have without it. Only Load sets it.
 	unhooked *shape
 	// For a channel or a sync.Map, contents is the shape of its values. marker is the number of its marker, or 0.

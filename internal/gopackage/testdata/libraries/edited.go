@@ -12,6 +12,14 @@ const (
 	logLevel = slog.LevelWarn
 )
 
+const direction = -1
+
+const (
+	buy side = iota
+	hold
+	sell
+)
+
 type Job struct {
 	Labels  map[string]string
 	ID      int

@@ -12,6 +12,13 @@ const (
 	logLevel = slog.LevelInfo
 )
 
+const direction = 1
+
+const (
+	buy side = iota
+	sell
+)
+
 type Job struct {
 	ID      int
 	Owner   string

@@ -3,6 +3,7 @@ module example.com/libraries
 go 1.24
 
 require (
+	github.com/emirpasic/gods v1.18.1
 	github.com/google/btree v1.1.3
 	github.com/hashicorp/go-memdb v1.3.5
 	github.com/jellydator/ttlcache/v3 v3.4.0

@@ -57,6 +57,7 @@ type State struct {
 	synced  sync.Map
 	queue   chan *Job
 	recent  list.List
+	book    book
 
 	descending bool
 	waits      bool // the migration starts a goroutine
@@ -71,6 +72,7 @@ func New() (*State, error) {
 		tidwall: newTidwallTable[int, *Job](),
 		ids:     btree.NewOrderedG[int](2),
 		cache:   ttlcache.New(ttlcache.WithTTL[int, *Job](time.Hour), ttlcache.WithVersion[int, *Job](true)),
+		book:    newBook(),
 		queue:   make(chan *Job, 100),
 		log:     slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: logLevel})),
 	}

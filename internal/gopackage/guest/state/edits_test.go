@@ -1,0 +1,250 @@
+//lint:file-ignore U1000 Save and Load use the fields by reflection.
+
+package state
+
+import (
+	"cmp"
+	"container/heap"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+type status int8
+
+// listing returns a configuration in which iota counts the named constants of status.
+func listing(names string, edits ...func(*Constant)) Config {
+	enum := Enum{Type: ".status"}
+	for i, name := range strings.Fields(names) {
+		c := Constant{Name: name, Value: int64(i), Kind: Listed}
+		if name == "numStates" {
+			c.Kind = Sentinel
+		}
+		for _, edit := range edits {
+			edit(&c)
+		}
+		enum.Constants = append(enum.Constants, c)
+	}
+
+	c := own
+	c.Types = []any{(*status)(nil)}
+	c.Meaning = Meaning{Enums: []Enum{enum}}.Encode()
+	return c
+}
+
+func asFlag(c *Constant) {
+	c.Value = 1 << c.Value
+	c.Flag = true
+}
+
+func times(factor int64, kind ConstantKind) func(*Constant) {
+	return func(c *Constant) {
+		c.Value = (c.Value + 1) * factor
+		c.Kind = kind
+	}
+}
+
+func withMigration(c Config, method any) Config {
+	c.Version = 2
+	c.Migrations = []Migration{{From: 1, Method: method}}
+	return c
+}
+
+// saveFilled saves a state whose methods have given it the value at filled.
+func saveFilled(t *testing.T, c Config, filled any) []byte {
+	v := reflect.ValueOf(filled).Elem()
+	root := reflect.New(v.Type())
+	return saveAfter(t, c, root.Interface(), func() { root.Elem().Set(v) })
+}
+
+// expectOutcome loads data into a zero value of like's type. want matches "refused: ERROR" or "passed: WARNINGS".
+func expectOutcome(t *testing.T, c Config, data []byte, like any, want string) {
+	t.Helper()
+	start := starting(c, reflect.New(reflect.TypeOf(like).Elem()).Interface)()
+	err := Load(data, func() *Baseline { return start })
+	got := "passed: " + strings.Join(start.Warnings(), "; ")
+	if err != nil {
+		got = "refused: " + err.Error()
+	}
+	if !regexp.MustCompile(want).MatchString(got) {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+const silent = "^passed: $"
+
+func TestEditedConstants(t *testing.T) {
+	abc, flags := listing("A B C"), listing("A B C", asFlag)
+	tens := listing("A B", times(10, Scaled))
+	for _, c := range []struct {
+		name      string
+		old, next Config
+		stored    status
+		want      string
+	}{
+		{"inserted", abc, listing("A X B C"), 2, `refused: onlyA.a .*\(C was 2 and is now 3\).*type v1 struct{}`},
+		{"inserted after the value", abc, listing("A B X C"), 1, silent},
+		{"appended", abc, listing("A B C D"), 2, silent},
+		{"renamed", abc, listing("A X C"), 1, silent},
+		{"renamed in a longer list", abc, listing("A B X Y"), 2, "passed: .*C is gone and its 2 is now X"},
+		{"removed", abc, listing("A C"), 1, "refused: .*B is gone and its 1 is now C"},
+		{"last removed", abc, listing("A B"), 2, "passed: .*C was 2 and is gone"},
+		{"sentinel", listing("A numStates"), listing("A B numStates"), 0, silent},
+		{"stored sentinel", listing("A numStates"), listing("A B numStates"), 1, "passed: .*numStates"},
+		{"flag", flags, listing("A B X C", asFlag), 5, `refused: .*\(C was 4 and is now 8\)`},
+		{"other flags", flags, listing("A B X C", asFlag), 3, silent},
+		{"both swapped flags", flags, listing("B A C", asFlag), 3, silent},
+		{"negative", listing("A", times(-1, Listed)), listing("X A", times(-1, Listed)), -1, "refused: "},
+		{"setting", listing("A", times(10, Literal)), listing("A", times(20, Literal)), 10, silent},
+		{"default", listing("A", times(1, Derived)), listing("X A", times(1, Derived)), 1, silent},
+		{"written out", listing("A", times(1, Literal)), listing("X A", times(1, Literal)), 1, "passed: .*A was 1"},
+		{"amounts", tens, listing("A B", times(20, Scaled)), 20, "passed: "},
+		{"inserted among tens", tens, listing("A X B", times(10, Scaled)), 20, "refused: "},
+		{"earlier release", own, abc, 1, "passed: .*saves no constants.*state.status"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			expectOutcome(t, c.next, saveFilled(t, c.old, only(c.stored)), only(c.stored), c.want)
+		})
+	}
+}
+
+type hookedStatus struct {
+	status status
+	format func()
+}
+
+func (*hookedStatus) MarshalBinary() ([]byte, error) { return []byte("B"), nil }
+func (*hookedStatus) UnmarshalBinary([]byte) error   { return nil }
+
+func TestRenumberedValuesAreFound(t *testing.T) {
+	queue := make(chan status, 1)
+	queue <- 0
+	synced := new(sync.Map)
+	synced.Store("key", status(0))
+	type ring struct {
+		next   *ring
+		status status
+	}
+	cycle := new(ring)
+	cycle.next = cycle
+
+	for _, c := range []struct {
+		name        string
+		state, into any
+		want        string
+	}{
+		{name: "key", state: only(map[status]int{0: 1}), want: "refused"},
+		{name: "nested", state: only(map[int][][1]*status{1: {{new(status)}}}), want: "refused"},
+		{name: "trailing zero", state: only([]status{2, 0}), want: "refused"},
+		{name: "interface", state: only([]any{1, status(0)}), want: "refused"},
+		{name: "channel", state: only(queue), want: "refused"},
+		{name: "sync.Map", state: only(synced), want: "refused"},
+		{name: "cycle", state: only(cycle), want: "refused: ring.status"},
+		{name: "widened", state: only(status(1)), into: only(0), want: "refused"},
+		{name: "spare capacity", state: only([]status{2, 1, 0}[:1]), want: silent},
+		{name: "added field", state: only(status(2)), into: &struct{ a, b status }{}, want: silent},
+		{name: "hook", state: only(hookedStatus{status: 1}), want: "passed: .*if hookedStatus.MarshalBinary saves"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			expectOutcome(t, listing("B A C"), saveFilled(t, listing("A B C"), c.state), cmp.Or(c.into, c.state), c.want)
+		})
+	}
+}
+
+func TestMigrationOfConstants(t *testing.T) {
+	type state = onlyA[[]status]
+	assign := func(values ...status) any {
+		return func(s *state, _ *struct{}) error { s.a = values; return nil }
+	}
+
+	data := saveFilled(t, listing("A B"), only([]status{0, 1}))
+	for _, c := range []struct {
+		name, constants string
+		method          any
+		want            string
+	}{
+		{"in place", "X A B", assign(1, 2), silent},
+		{"swapped in place", "B A", assign(1, 0), "passed: "},
+		{"for another edit", "X A B", assign(0, 1), "refused: .*let the migration"},
+		{"converted", "X A B", func(s *state, _ *oldA[[]int]) error { s.a = []status{1, 2}; return nil }, silent},
+		{"copied", "X A B", func(s *state, old *oldA[[]status]) error { s.a = old.a; return nil }, "passed: .*check that"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			expectOutcome(t, withMigration(listing(c.constants), c.method), data, new(state), c.want)
+		})
+	}
+}
+
+// rankLess is the comparison of the version that is running.
+var rankLess func(a, b int) bool
+
+type ranking []int
+
+func (r ranking) Len() int           { return len(r) }
+func (r ranking) Less(i, j int) bool { return rankLess(r[i], r[j]) }
+func (r ranking) Swap(i, j int)      { r[i], r[j] = r[j], r[i] }
+
+type rankHeap []int
+
+func (h rankHeap) Len() int           { return len(h) }
+func (h rankHeap) Less(i, j int) bool { return ranking(h).Less(i, j) }
+func (h rankHeap) Swap(i, j int)      { ranking(h).Swap(i, j) }
+func (*rankHeap) Push(any)            {}
+func (*rankHeap) Pop() any            { return nil }
+
+func comparing(typ, hash string) Config {
+	c := own
+	c.Meaning = Meaning{Comparisons: []Comparison{{Type: "." + typ, Name: typ + ".Less", Hash: hash}}}.Encode()
+	return c
+}
+
+func TestEditedOrder(t *testing.T) {
+	greater := func(a, b int) bool { return a > b }
+	for _, c := range []struct {
+		name, typ        string
+		state, migration any
+		less             func(a, b int) bool
+		want             string
+	}{
+		{name: "sorted", state: only(ranking{1, 2, 3}), less: greater, want: "refused: onlyA.a was in order.*sort it"},
+		{name: "in a map", state: only(map[int]ranking{1: {1}, 2: {1, 2}}), less: greater, want: "refused"},
+		{name: "never sorted", state: only(ranking{1, 3, 2}), less: greater, want: "passed: .*not in order"},
+		{name: "one sorted by chance", state: only([]ranking{{1, 2}, {2, 1}}), less: greater, want: "passed: "},
+		{name: "same order", state: only(ranking{1, 1, 2}), less: func(a, b int) bool { return a <= b }, want: silent},
+		{name: "one item", state: only(ranking{1}), less: greater, want: silent},
+		{name: "panic", state: only(ranking{1, 2}), want: "passed: .*panics"},
+		{name: "too long", state: only(make(ranking, testedPairs+2)), less: greater, want: "passed: .*only a part"},
+		{name: "not testable", state: only([]int{1, 2}), less: greater, want: "passed: ranking.Less has changed"},
+		{name: "heap", typ: "rankHeap", state: only(rankHeap{1, 3, 2}), less: greater, want: "refused: .*heap.Init"},
+		{name: "migrated", typ: "rankHeap", state: only(rankHeap{1, 3, 2}), less: greater, want: silent,
+			migration: func(s *onlyA[rankHeap], _ *struct{}) error { heap.Init(&s.a); return nil }},
+		{name: "not migrated", typ: "rankHeap", state: only(rankHeap{1, 3, 2}), less: greater, want: "refused",
+			migration: func(*onlyA[rankHeap], *struct{}) error { return nil }},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			typ := cmp.Or(c.typ, "ranking")
+			rankLess = cmp.Less[int]
+			data := saveFilled(t, comparing(typ, "old"), c.state)
+
+			next := comparing(typ, "new")
+			if c.migration != nil {
+				next = withMigration(next, c.migration)
+			}
+			rankLess = c.less
+			expectOutcome(t, next, data, c.state, c.want)
+		})
+	}
+}
+
+func TestUneditedOrderCostsLittle(t *testing.T) {
+	calls := 0
+	rankLess = func(a, b int) bool { calls++; return a < b }
+	c, state := comparing("ranking", "same"), only(slices.Repeat(ranking{1}, 100_000))
+	expectOutcome(t, c, saveFilled(t, c, state), state, silent)
+	if calls > sampledPairs {
+		t.Errorf("Less was called %d times", calls)
+	}
+}

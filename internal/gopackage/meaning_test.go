@@ -1,0 +1,59 @@
+package gopackage
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+)
+
+func TestMeaning(t *testing.T) {
+	s, err := load(t.Context(), testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.24\n", "a.go": `
+package app
+import "sort"
+func New() *T { return nil }
+type T struct{ counts [8]int }
+type (Status int; Perm uint64; Size int)
+const (Pending Status = iota + 1; _; StatusEnd; numStates; Default = Pending)
+const (Read = Perm(1) << iota; Write; All = Read | Write)
+const (KB Size = 1 << (10 * (iota + 1)); Limit = Size(10))
+const (plain = iota; setting = 5)
+func (t *T) Count(s Status) { t.counts[s]++ }
+func (a Size) Less(b Size) bool { return int(a) < int(b) }
+type Book struct{ bids []int }
+func (b *Book) sort(local []int) { sort.Slice(b.bids, nil); sort.Slice(local, nil) }
+`}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	meaning := newDigester(s).meaning(s.findProgram())
+
+	var got []string
+	for _, enum := range meaning.Enums {
+		text := fmt.Sprint(enum.Type, " escapes=", enum.Escapes)
+		for _, c := range enum.Constants {
+			kinds := [...]string{"derived", "listed", "scaled", "literal", "sentinel"}
+			text += fmt.Sprintf(", %s=%d %s", c.Name, c.Value, kinds[c.Kind])
+			if c.Flag {
+				text += " flag"
+			}
+		}
+		got = append(got, text)
+	}
+	for _, c := range meaning.Comparisons {
+		got = append(got, c.Name)
+	}
+
+	want := []string{
+		". escapes=true, plain=0 listed",
+		".Perm escapes=false, Read=1 listed flag, Write=2 listed flag, All=3 derived",
+		".Size escapes=false, KB=1024 scaled, Limit=10 literal",
+		".Status escapes=true, Pending=1 listed, StatusEnd=3 listed, numStates=4 sentinel, Default=1 derived",
+		"Size.Less",
+		"the comparison of the field bids",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
