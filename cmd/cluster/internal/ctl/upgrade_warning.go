@@ -27,10 +27,13 @@ const (
 // client from the states before and after the upgrade; it affects neither the outcome nor the exit code.
 func (o *ClientOptions) upgrade(c *cobra.Command, name string, m fsm.Message) error {
 	before, inspectErr := o.inspectCanister(c, name, node.NewestRound, true)
+	log := o.markUpgradeLog(c, m.Module)
 	round, err := o.commitChange(c, name, m)
 	if err != nil {
 		return err
 	}
+	log.printWarnings(c, name, round)
+
 	var warning string
 	if inspectErr == nil {
 		warning, inspectErr = upgradeWarning(before, m, func() (*inspectedCanister, error) {
