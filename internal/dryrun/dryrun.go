@@ -55,7 +55,8 @@ type rehearsal struct {
 
 // Run rehearses an upgrade. An error means that it could not.
 func Run(c Config) (report *Report, err error) {
-	err = withMachine(c.Cache, func(machine *fsm.Machine) error {
+	var printed warnings
+	err = withMachine(c.Cache, printed.log, func(machine *fsm.Machine) error {
 		if err := machine.RestoreCheckpoint(c.Checkpoint); err != nil {
 			return fmt.Errorf("restore the copy: %w", err)
 		}
@@ -68,18 +69,19 @@ func Run(c Config) (report *Report, err error) {
 	if err != nil {
 		return nil, err
 	}
+	report.Warnings = printed
 	return report, nil
 }
 
-// withMachine calls use with an empty state machine.
-func withMachine(cache string, use func(*fsm.Machine) error) (err error) {
+// withMachine calls use with an empty state machine. log, unless it is nil, gets the programs' output.
+func withMachine(cache string, log func(fsm.CanisterID, string), use func(*fsm.Machine) error) (err error) {
 	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: cache, OptLevel: canister.OptBaseline})
 	if err != nil {
 		return err
 	}
 	defer engine.Close()
 
-	machine, err := fsm.New(fsm.Config{Engine: engine, StatesKept: -1})
+	machine, err := fsm.New(fsm.Config{Engine: engine, StatesKept: -1, CanisterLog: log})
 	if err != nil {
 		return err
 	}

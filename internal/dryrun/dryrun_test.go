@@ -75,7 +75,7 @@ func configOf(t *testing.T, version int, argument string) Config {
 func withShop(t *testing.T, c Config, use func(*rehearsal)) {
 	first := configOf(t, 1, `[10, "old secret"]`)
 	first.Now = c.Now.Add(-time.Hour)
-	check(t, withMachine(c.Cache, func(machine *fsm.Machine) error {
+	check(t, withMachine(c.Cache, nil, func(machine *fsm.Machine) error {
 		check(t, bootstrap(machine, first))
 		r := newRehearsal(c, machine)
 		fill := fsm.Message{Kind: fsm.KindUpdate, Canister: "shop", Method: "fill", Arg: []byte(noArguments)}

@@ -20,7 +20,7 @@ type ArgumentEffect struct {
 // WithArgumentEffect installs c.Module on an empty state, and calls use with the effect of c.Upgrade.Arg. The effect is
 // valid until use returns. oldArgument is that of the previous version, or nil. c.Checkpoint is not used.
 func WithArgumentEffect(c Config, oldArgument []byte, use func(*ArgumentEffect) error) error {
-	return withMachine(c.Cache, func(machine *fsm.Machine) error {
+	return withMachine(c.Cache, nil, func(machine *fsm.Machine) error {
 		if err := bootstrap(machine, c); err != nil {
 			return err
 		}

@@ -83,7 +83,7 @@ var importPolicy = []struct {
 	{"internal/gostate/witness", []string{"internal/gostate", "canister", "internal/text/display"}, nil},
 	{"internal/dryrun", []string{"canister", "chaos/workload", "fsm", "internal/appproperty", "internal/gostate",
 		"internal/gopackage/clientjson", "internal/gopackage/hints", "internal/text/candidjson", "internal/text/display",
-		"internal/text/goterms", "snapshot"}, nil},
+		"internal/gopackage/guest/state", "internal/text/goterms", "snapshot"}, nil},
 	{"internal/story", []string{"internal/text/display"}, nil},
 	{"internal/story/roundlog", []string{"pagetrie"}, nil},
 	{"internal/story/record", []string{"internal/command", "canister", "fsm", "internal/callresult", "internal/gopackage", "internal/gostate",

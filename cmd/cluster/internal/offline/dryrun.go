@@ -104,6 +104,9 @@ func rehearsalText(r *dryrun.Report, terms goterms.Terms) string {
 	printRehearsedSettings(&b, r)
 	printRehearsedCalls(&b, r)
 	broken := printRehearsedProperties(&b, r)
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(&b, "warning: %s\n", cli.Escape(warning, ""))
+	}
 	for _, reason := range r.NotCompared {
 		fmt.Fprintf(&b, "not compared: %s\n", cli.Escape(reason, ""))
 	}
