@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/gob"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -220,7 +221,8 @@ func (s *Shape) decode(data []byte, m match) (_ any, ok bool) {
 	}
 
 	if m == anyGob && s.Format == Gob {
-		return nil, gob.NewDecoder(bytes.NewReader(data)).Decode(nil) == nil
+		var discard reflect.Value // the decoder reads the value and drops it
+		return nil, gob.NewDecoder(bytes.NewReader(data)).DecodeValue(discard) == nil
 	}
 
 	// The decoders are lenient, so only encoding again tells whether the data has this shape and no other.
