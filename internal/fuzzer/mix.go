@@ -3,8 +3,11 @@ package fuzzer
 import (
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // mixer is the strategy that combines the recorded logs of a raft.FSM. Each test builds only the state that it needs,
@@ -97,8 +100,7 @@ func (m *mixer) addEntry(w *worker, p logPlace) {
 		m.plural = append(m.plural, group)
 	}
 
-	release := w.App(s.Canister).Last
-	if kind, typed := release.SimilarCommand(release.ByName[s.Method], s.Arg); kind != nil {
+	if kind, typed := w.generator.commandOf(s); kind != nil {
 		w.generator.Learn(typed)
 	}
 }
@@ -152,8 +154,9 @@ func (m *mixer) explore(w *worker) error {
 		err = w.upgradeOlder(w.step)
 	}
 
+	indexPercent := generate.Pick(g, []int{0, 0, 50})
 	for pieces := 1 + g.IntN(3); pieces > 0 && err == nil; pieces-- {
-		err = w.steps(m.piece(g))
+		err = w.stepsWithIndexes(m.piece(g), indexPercent)
 	}
 	if err != nil {
 		return err
@@ -238,14 +241,58 @@ func (m *mixer) draw(g *generator) sequence.Step {
 
 // varied returns an entry with another value in its command. It returns s itself if that has no known format.
 func (g *generator) varied(s sequence.Step) sequence.Step {
-	a := g.r.App(s.Canister)
-	if a == nil || a.Last.ByName[s.Method] == nil {
-		return s
-	}
-
-	if kind, typed := a.Last.SimilarCommand(a.Last.ByName[s.Method], s.Arg); kind != nil {
+	if kind, typed := g.commandOf(s); kind != nil {
 		s.Method = kind.Name
 		s.Arg = g.Mutated(&kind.Signature, typed)
 	}
 	return s
+}
+
+// stepsWithIndexes runs steps, and gives the index of a recent entry to about the given percentage of them. Machines use
+// indexes as IDs and versions, and a recorded one is stale as soon as its entry has moved.
+func (w *worker) stepsWithIndexes(steps []sequence.Step, percent int) error {
+	for _, s := range steps {
+		if w.generator.WithProbability(percent) {
+			s = w.generator.withIndex(s, w.Calls)
+		}
+		if err := w.step(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withIndex returns an entry in which one 64-bit integer is the index of one of the latest calls. It returns s itself
+// if that has no such integer, or no known format.
+func (g *generator) withIndex(s sequence.Step, calls *value.Call) sequence.Step {
+	for calls != nil && calls.Older != nil && g.WithProbability(50) {
+		calls = calls.Older
+	}
+	kind, typed := g.commandOf(s)
+	if kind == nil || calls == nil || calls.Index == nil {
+		return s
+	}
+
+	parts, err := candid.Parts(nil, typed)
+	parts = slices.DeleteFunc(parts, func(p candid.Part) bool {
+		return p.Type.Kind != candid.Nat64 && p.Type.Kind != candid.Int64
+	})
+	if err != nil || len(parts) == 0 {
+		return s
+	}
+
+	p, index := generate.Pick(g, parts), calls.Index[len(calls.Index)-8:]
+	s.Method = kind.Name
+	s.Arg = slices.Concat(typed[:p.Start], index, typed[p.End:])
+	return s
+}
+
+// commandOf returns the kind of an entry's command, and its values as an argument of that kind. It returns nil if the
+// entry has no known format.
+func (g *generator) commandOf(s sequence.Step) (kind *runner.Method, typed []byte) {
+	a := g.r.App(s.Canister)
+	if a == nil || a.Last.ByName[s.Method] == nil {
+		return nil, nil
+	}
+	return a.Last.SimilarCommand(a.Last.ByName[s.Method], s.Arg)
 }
