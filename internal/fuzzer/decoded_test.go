@@ -29,6 +29,7 @@ func TestOnlyDecodedBytesAreASuccess(t *testing.T) {
 			want: runner.Undecided, text: "no command was decoded"},
 		{name: "decoded workload", method: "skip", workload: `(1 : nat64, blob "\30\06\13\01a\13\01b")`,
 			want: runner.Held, text: "random bytes"},
+		{name: "skipped in JSON", method: "stamp", want: runner.Undecided, text: "no command was decoded"},
 		{name: "opaque", method: "keep", want: runner.Held, text: "random bytes"},
 		{name: "simple format", method: "parse", want: runner.Held, text: "random bytes"},
 		{name: "checksum", method: "framed", workload: `(blob "\b5\5a\d8\da{\"Op\":\"put\",\"Key\":\"a\"}")`,

@@ -139,6 +139,7 @@ func (e *experiment) tryCall(s sequence.Step) error {
 	e.Resolve(&s)
 	s.References = nil
 	s.Times = 0
+	s.Translation = nil // the noise is sent in Candid, and must be the only difference
 
 	before := e.Save()
 	e.kept = []fsm.SavedState{before.Machine}

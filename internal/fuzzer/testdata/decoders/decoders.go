@@ -7,12 +7,14 @@ import (
 	"encoding/json"
 	"errors"
 	"hash/crc32"
+	"time"
 )
 
 type Store struct {
 	index   uint64
 	applied int
 	last    string
+	zoned   bool
 }
 
 func New() *Store { return &Store{} }
@@ -28,6 +30,14 @@ func (s *Store) Skip(index uint64, data []byte) {
 	if _, err := asn1.Unmarshal(data, &c); err == nil {
 		s.last = c.Node
 	}
+}
+
+// Stamp is like Skip, and has an effect that only a call in JSON can have.
+func (s *Store) Stamp(at time.Time, data []byte) {
+	if _, offset := at.Zone(); offset != 0 {
+		s.zoned = true
+	}
+	s.Skip(0, data)
 }
 
 // Keep stores opaque bytes, whether or not they decode.
