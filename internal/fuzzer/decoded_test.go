@@ -30,6 +30,7 @@ func TestOnlyDecodedBytesAreASuccess(t *testing.T) {
 		{name: "decoded workload", method: "skip", workload: `(1 : nat64, blob "\30\06\13\01a\13\01b")`,
 			want: runner.Held, text: "random bytes"},
 		{name: "skipped in JSON", method: "stamp", want: runner.Undecided, text: "no command was decoded"},
+		{name: "null is no command", method: "sealed", want: runner.Undecided, text: "no kind of command succeeded"},
 		{name: "opaque", method: "keep", want: runner.Held, text: "random bytes"},
 		{name: "simple format", method: "parse", want: runner.Held, text: "random bytes"},
 		{name: "checksum", method: "framed", workload: `(blob "\b5\5a\d8\da{\"Op\":\"put\",\"Key\":\"a\"}")`,

@@ -55,6 +55,20 @@ func (m *Method) messageOf(s *sequence.Step) (_ []byte, ok bool) {
 	return m.message(s.Arg)
 }
 
+// countedAs returns the method whose counts get the answer to s, which is a call of m, and moves r.Watch there. The
+// translation of a command may have null in its place, so it counts like the other bytes of its exported method.
+func (r *Runner) countedAs(s *sequence.Step, m *Method) *Method {
+	if !m.IsCommand() || s.Translated() == nil {
+		return m
+	}
+
+	exported := r.ReleaseOf(r.Named(s.Canister)).ByName[m.Export]
+	if r.Watch.Center == m.Center {
+		r.Watch.Center = exported.Center
+	}
+	return exported
+}
+
 // marshalFailure returns the warning for a trap that json.Marshal has caused, or nil for any other. A call that a real
 // client has made still counts as a trap, since that client has seen one.
 func (r *Runner) marshalFailure(c *fsm.ExploredCanister, at site, e ending) *Counterexample {

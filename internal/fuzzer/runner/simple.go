@@ -48,7 +48,7 @@ func (r *Runner) call(s *sequence.Step) error {
 	if err == nil {
 		s.Inert = len(result.Executions) == 0 || !result.Executions[0].Outcome.Status.Committed()
 		r.followIndex(s, m)
-		if r.answeredUpdate(m, arg, &result.Result) && m.goPackage {
+		if r.answeredUpdate(r.countedAs(s, m), arg, &result.Result) && m.goPackage {
 			r.noteSuccess(s, m, result.Result.Reply)
 		}
 		r.narrator.called(s, &result)
@@ -77,7 +77,7 @@ func (r *Runner) query(s *sequence.Step, c *fsm.ExploredCanister, m *Method, arg
 	if err != nil {
 		return err
 	}
-	if succeeded := r.answered(m.Center, &result); !m.goPackage {
+	if succeeded := r.answered(r.countedAs(s, m).Center, &result); !m.goPackage {
 		r.noteReply(result.Reply)
 	} else if succeeded {
 		r.noteSuccess(s, m, result.Reply)

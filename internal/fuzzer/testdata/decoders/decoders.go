@@ -1,4 +1,4 @@
-// Package decoders has updates whose commands the search cannot generate.
+// Package decoders has updates whose commands the search cannot generate, or that refuse them.
 package decoders
 
 import (
@@ -64,4 +64,17 @@ func (s *Store) Framed(data []byte) error {
 	err := json.Unmarshal(data[4:], &c)
 	s.last = c.Key
 	return err
+}
+
+// Sealed refuses every command, and ignores an empty entry. For its result, some calls are sent in JSON.
+func (s *Store) Sealed(data []byte) any {
+	if len(data) == 0 {
+		return nil
+	}
+
+	var c struct{ Key string }
+	if err := json.Unmarshal(data, &c); err != nil {
+		return err
+	}
+	return errors.New("cannot set " + c.Key)
 }
