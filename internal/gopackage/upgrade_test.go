@@ -95,10 +95,17 @@ func newUpgraded(t *testing.T) *upgraded {
 
 // startProgram builds the package in dir, and returns a state machine that has not installed it yet.
 func startProgram(t *testing.T, dir string, level canister.OptLevel) *upgraded {
-	u := &upgraded{T: t}
 	built, err := Build(t.Context(), dir, Options{})
-	u.check(err)
-	u.warnings = built.Warnings
+	if err != nil {
+		t.Fatal(err)
+	}
+	return startModule(t, built, level)
+}
+
+// startModule is startProgram for a package that is built.
+func startModule(t *testing.T, built *Module, level canister.OptLevel) *upgraded {
+	u := &upgraded{T: t, warnings: built.Warnings}
+	var err error
 	u.module, err = workload.ParseModule("upgraded", built.Wasm)
 	u.check(err)
 	engine, err := canister.NewEngine(canister.EngineConfig{CacheDir: testcache.Modules(), OptLevel: level})

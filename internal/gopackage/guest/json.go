@@ -13,6 +13,7 @@ import (
 // module for a search, which then need not link encoding/json.
 var JSON interface {
 	UsePlain()
+	Prepare(types []reflect.Type)
 	Reader(params []reflect.Value) func(arg []byte) error
 	Writer(results []reflect.Value) func(b []byte) ([]byte, error)
 	Examples(request []byte, methods [][]reflect.Type) ([]byte, error)
@@ -27,7 +28,7 @@ type jsonCall struct {
 	appendResults func(b []byte) ([]byte, error)
 }
 
-// prepareJSON analyzes the types of all methods. On first use, queries and searches would do so again and again, since
+// prepareJSON makes the plans of all methods. On first use, queries and searches would do so again and again, since
 // their changes are discarded.
 func prepareJSON() {
 	if JSON == nil {
@@ -45,6 +46,23 @@ func prepareJSON() {
 			sent = sent[:len(sent)-1]
 		}
 		m.json = jsonCall{variables: v, readParams: JSON.Reader(v.params), appendResults: JSON.Writer(sent)}
+	}
+}
+
+// hasJSONClients is set by a client's call in JSON, and hasFilledCaches by fillJSONCaches.
+var hasJSONClients, hasFilledCaches bool
+
+// fillJSONCaches has encoding/json analyze the types of all methods, which each query would otherwise repeat. Its caches
+// draw random numbers. So this waits for a client's first update in JSON: until then, the program gets the same numbers,
+// and the same order of its maps, as in a module without JSON.
+func fillJSONCaches() {
+	hasFilledCaches = true
+	for _, m := range methods {
+		list := m.paramTypes()
+		for _, r := range m.json.results {
+			list = append(list, r.Type())
+		}
+		JSON.Prepare(list)
 	}
 }
 
@@ -88,6 +106,7 @@ func (m *Method) serveJSON(arg []byte) {
 		if codec.WantsTypedReply(arg) {
 			m.answerTyped(m.json.results)
 		} else {
+			hasJSONClients = true
 			m.answerJSON()
 		}
 	}

@@ -143,6 +143,14 @@ func (m *Method) serve() {
 	m.answer(out)
 }
 
+// serveUpdate is serve for a message whose changes stay.
+func (m *Method) serveUpdate() {
+	m.serve()
+	if hasJSONClients && !hasFilledCaches {
+		fillJSONCaches()
+	}
+}
+
 // answer replies with the method's results.
 func (m *Method) answer(out []reflect.Value) {
 	data, err := m.encodeReply(out)
@@ -225,7 +233,7 @@ func Update(i int) {
 		run(runTimers)
 	}
 
-	runMethod(methods[i].serve)
+	runMethod(methods[i].serveUpdate)
 	if runtime.NumGoroutine() > idleGoroutines && !goroutinesLater {
 		run(runGoroutines)
 	}

@@ -12,7 +12,7 @@ type variable struct {
 	plan  *plainjson.Plan
 }
 
-// plan prepares both plainjson and encoding/json for the addressable values.
+// plan prepares plainjson for the addressable values. Unlike Prepare, it draws no random numbers.
 func (c *Codec) plan(values []reflect.Value) (variables []variable) {
 	for _, v := range values {
 		plan := new(plainjson.Plan)
@@ -20,7 +20,6 @@ func (c *Codec) plan(values []reflect.Value) (variables []variable) {
 			plan = c.plans.Of(v.Type())
 		}
 		variables = append(variables, variable{value: v, plan: plan})
-		c.Prepare([]reflect.Type{v.Type()})
 	}
 	return variables
 }
