@@ -56,9 +56,28 @@ func (s *source) obstacleOf(m method) string {
 func (s *source) isHandle(t types.Type) bool {
 	t = gotypes.WithoutPointer(t)
 	if named, ok := t.(*types.Named); ok && types.IsInterface(t) {
-		return t.Underlying().(*types.Interface).NumMethods() > 0 && !s.owns(named.Obj().Pkg())
+		i := t.Underlying().(*types.Interface)
+		return i.NumMethods() > 0 && (!s.owns(named.Obj().Pkg()) || s.holdsOnlyHandles(i))
 	}
 	return isOpaque(t) && !gotypes.HasMarshaler(t) && gotypes.Unmarshaler(t) == nil
+}
+
+// holdsOnlyHandles reports whether some of the user's types implement i, and JSON has the data of none of them.
+func (s *source) holdsOnlyHandles(i *types.Interface) bool {
+	found := false
+	for _, p := range s.users {
+		for _, declared := range declaredTypes(p) {
+			t := declared.Type()
+			if !types.Implements(types.NewPointer(t), i) {
+				continue
+			}
+			if !s.isHandle(t) && s.obstacle(t, asResult) == "" {
+				return false
+			}
+			found = true
+		}
+	}
+	return found
 }
 
 func (s *source) paramsObstacle(params []*types.Var, how carrier) string {

@@ -29,6 +29,11 @@ type Checked struct{ N int }
 func (*Checked) UnmarshalJSON([]byte) error { return nil }
 
 type Shape interface{ Area() int }
+type Square struct{ Side int }
+func (Square) Area() int { return 0 }
+type Tx interface{ Commit() }
+type tx struct{ t *T }
+func (*tx) Commit() {}
 type Reader = io.Reader
 type Locked struct{ Mu sync.Mutex }
 type Tree struct{ Next *Tree; Value any }
@@ -103,6 +108,7 @@ func TestOfferedSignatures(t *testing.T) {
 		{"() chan any", leftOut},
 		{"() Reader", leftOut},
 		{"() *T", leftOut},
+		{"() (Tx, error)", leftOut},
 	}
 	var methods string
 	for i, c := range cases {
