@@ -169,6 +169,9 @@ func TestMigrationOfConstants(t *testing.T) {
 		{"in place", "X A B", assign(1, 2), silent},
 		{"swapped in place", "B A", assign(1, 0), "passed: "},
 		{"for another edit", "X A B", assign(0, 1), "refused: .*let the migration"},
+		{"for another edit, which removes a value", "X A B", assign(1), "passed: .*check that"},
+		{"in part", "X A B", assign(0, 2), "passed: .*check that"},
+		{"removed constant", "B", assign(0, 0), "passed: .*check that"},
 		{"converted", "X A B", func(s *state, _ *oldA[[]int]) error { s.a = []status{1, 2}; return nil }, silent},
 		{"copied", "X A B", func(s *state, old *oldA[[]status]) error { s.a = old.a; return nil }, "passed: .*check that"},
 	} {
@@ -176,6 +179,19 @@ func TestMigrationOfConstants(t *testing.T) {
 			expectOutcome(t, withMigration(listing(c.constants), c.method), data, new(state), c.want)
 		})
 	}
+}
+
+// These migrations copy the old numbers to a place that the upgrade cannot compare with the saved one.
+func TestMigrationMovesConstants(t *testing.T) {
+	const want = `passed: .*\(B was 1 and is now 2\): check that the migration converts them`
+	old, next := listing("A B"), listing("X A B")
+
+	type renamed struct{ b status }
+	rename := func(s *renamed, old *oldA[status]) error { s.b = old.a; return nil }
+	expectOutcome(t, withMigration(next, rename), saveFilled(t, old, only(status(1))), new(renamed), want)
+
+	copyWhole := func(s, old *[]status) error { *s = *old; return nil }
+	expectOutcome(t, withMigration(next, copyWhole), saveFilled(t, old, &[]status{1}), new([]status), want)
 }
 
 // rankLess is the comparison of the version that is running.

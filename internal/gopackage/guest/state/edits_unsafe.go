@@ -28,7 +28,7 @@ type edits struct {
 // newEdits returns nil if the new version gives all values their old meaning.
 func (l *loader) newEdits() *edits {
 	saved := l.ties.annex.meaning.source
-	if saved == l.config.Meaning || l.isSameSource() || l.migration != nil && l.migration.whole {
+	if saved == l.config.Meaning || l.isSameSource() {
 		return nil
 	}
 	return &edits{loader: l, before: decodeMeaning(saved), now: decodeMeaning(l.config.Meaning), known: saved != "",
@@ -69,7 +69,8 @@ func (e *edits) checkLoaded() {
 
 	roots := e.roots()
 	if m := e.migration; m != nil && m.conversion != nil {
-		roots = append(roots, loadedValue{conversion: m.conversion, at: m.memory, holder: holder{trusted: true}})
+		roots = append(roots, loadedValue{conversion: m.conversion, at: m.memory,
+			holder: holder{label: rootField.label, trusted: true}})
 	}
 	e.warnOfUncheckedConstants()
 	e.stale = e.findStale(roots)
@@ -93,7 +94,7 @@ func (e *edits) checkMigrated() {
 
 	// A field that the migration has filled is compared with the saved field of its name.
 	roots := e.roots()
-	state := roots[0].at
+	state := reflect.ValueOf(e.start.root).UnsafePointer()
 	for _, f := range e.root.fields {
 		to := e.root.to.field(f.from.name)
 		if f.elsewhere && to != nil && compatible(f.from.shape, to.shape, map[shapePair]bool{}) {
@@ -103,18 +104,18 @@ func (e *edits) checkMigrated() {
 	}
 
 	if len(e.stale) > 0 {
-		for _, values := range e.findStale(roots) {
-			if slices.ContainsFunc(e.stale, values.equal) {
-				e.reportStale(values)
-			}
-		}
+		e.checkConverted(roots)
 	}
 	e.checkOrders(roots)
 	e.conclude()
 }
 
-// roots returns the state, and then the values in its channels.
+// roots returns the state, unless a migration fills all of it, and then the values in its channels.
 func (e *edits) roots() []loadedValue {
+	if e.migration != nil && e.migration.whole {
+		return slices.Clone(e.queued)
+	}
+
 	state := loadedValue{conversion: e.root, at: reflect.ValueOf(e.start.root).UnsafePointer(),
 		holder: holder{label: rootField.label}}
 	return append([]loadedValue{state}, e.queued...)

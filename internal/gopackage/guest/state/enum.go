@@ -10,7 +10,7 @@ import (
 
 // This file finds the stored values of renumbered constants.
 
-// staleValues counts the values of one type in one field that a renumbering affects.
+// staleValues counts the values of a renumbered type in one field.
 type staleValues struct {
 	staleKey
 	moved  renumbering
@@ -22,8 +22,36 @@ type staleKey struct {
 	saved *shape
 }
 
-func (s *staleValues) equal(other *staleValues) bool {
-	return s.staleKey == other.staleKey && maps.Equal(s.counts, other.counts)
+// affected returns the counts without the values that keep their meaning.
+func (s *staleValues) affected() map[int64]int {
+	counts := maps.Clone(s.counts)
+	maps.DeleteFunc(counts, func(value int64, _ int) bool {
+		translated, ok := s.moved.translate(value)
+		return ok && translated == value
+	})
+	return counts
+}
+
+// isConvertedIn reports whether migrated, which counts the same field, has the new numbers in place of the old ones.
+func (s *staleValues) isConvertedIn(migrated *staleValues) bool {
+	want := map[int64]int{}
+	for value, count := range s.counts {
+		if translated, ok := s.moved.translate(value); ok {
+			want[translated] += count
+		}
+	}
+
+	for value, count := range want {
+		if migrated.counts[value] < count {
+			return false
+		}
+	}
+	for value := range s.counts {
+		if migrated.counts[value] > want[value] {
+			return false
+		}
+	}
+	return true
 }
 
 // isSymmetric reports whether translating the values would leave their counts as they are, as after a swap.
@@ -51,49 +79,74 @@ func (e *edits) isRenumbered(c *conversion) bool {
 	return e.renumbered[c] != nil
 }
 
-// findStale returns the values below roots that a renumbering affects.
-func (e *edits) findStale(roots []loadedValue) (all []*staleValues) {
+// countRenumbered counts the values below roots whose types have a renumbering.
+func (e *edits) countRenumbered(roots []loadedValue) (all []*staleValues) {
 	byKey := map[staleKey]*staleValues{}
 	e.walk(roots, e.isRenumbered, func(v loadedValue) {
-		moved, value := e.renumbered[v.conversion], v.integer()
-		if translated, ok := moved.translate(value); ok && translated == value {
-			return
-		}
-
 		key := staleKey{v.holder, v.from}
 		found := byKey[key]
 		if found == nil {
-			found = &staleValues{staleKey: key, moved: moved, counts: map[int64]int{}}
+			found = &staleValues{staleKey: key, moved: e.renumbered[v.conversion], counts: map[int64]int{}}
 			byKey[key] = found
 			all = append(all, found)
 		}
-		found.counts[value]++
+		found.counts[v.integer()]++
 	})
 	return all
 }
 
-// reportStale refuses the values, or warns of them if they may be right.
-func (e *edits) reportStale(s *staleValues) {
-	values := slices.Collect(maps.Keys(s.counts))
-	var stored renumbering
-	certain := false
-	for _, m := range s.moved {
-		if slices.ContainsFunc(values, m.isIn) {
-			stored = append(stored, m)
-			certain = certain || m.certain
+// findStale counts the values below roots that a renumbering affects.
+func (e *edits) findStale(roots []loadedValue) (stale []*staleValues) {
+	for _, s := range e.countRenumbered(roots) {
+		if s.counts = s.affected(); len(s.counts) > 0 {
+			stale = append(stale, s)
 		}
 	}
+	return stale
+}
 
-	text := fmt.Sprintf("%s holds values of %v whose constants have changed (%v)", s.label, s.saved, stored)
+// checkConverted compares e.stale with the values below roots, which a migration has filled.
+func (e *edits) checkConverted(roots []loadedValue) {
+	migrated := e.countRenumbered(roots)
+	for _, s := range e.stale {
+		i := slices.IndexFunc(migrated, func(m *staleValues) bool { return m.staleKey == s.staleKey })
+		switch {
+		case i >= 0 && maps.Equal(migrated[i].affected(), s.counts):
+			e.reportStale(s)
+		case i < 0 || !s.isConvertedIn(migrated[i]):
+			e.warnOfUnconverted(s)
+		}
+	}
+}
+
+// stored returns the part of the renumbering that affects the values.
+func (s *staleValues) stored() renumbering {
+	values := slices.Collect(maps.Keys(s.counts))
+	return slices.DeleteFunc(slices.Clone(s.moved), func(m movedConstant) bool {
+		return !slices.ContainsFunc(values, m.isIn)
+	})
+}
+
+func (s *staleValues) String() string {
+	return fmt.Sprintf("%s holds values of %v whose constants have changed (%v)", s.label, s.saved, s.stored())
+}
+
+// reportStale refuses the values, or warns of them if they may be right.
+func (e *edits) reportStale(s *staleValues) {
+	certain := slices.ContainsFunc(s.stored(), func(m movedConstant) bool { return m.certain })
 	switch {
 	case e.migration != nil && (!certain || s.trusted || s.isSymmetric()):
-		e.warn("%s: check that the migration converts them", text)
+		e.warnOfUnconverted(s)
 	case certain:
-		e.refuseEdit(text + ": restore the old numbers, with new constants last and _ for removed ones, or convert " +
-			"the values")
+		e.refuseEdit(s.String() + ": restore the old numbers, with new constants last and _ for removed ones, or " +
+			"convert the values")
 	default:
-		e.warn("%s: they keep their numbers", text)
+		e.warn("%v: they keep their numbers", s)
 	}
+}
+
+func (e *edits) warnOfUnconverted(s *staleValues) {
+	e.warn("%v: check that the migration converts them", s)
 }
 
 // warnOfUncheckedConstants warns of the renumberings that the stored values cannot show.
