@@ -228,8 +228,8 @@ func (n *numbering) add(c *types.Const, kind state.ConstantKind, isFlag bool) {
 		state.Constant{Name: name, Value: value, Kind: kind, Flag: isFlag && value&(value-1) == 0})
 }
 
-// findEscapes marks the types whose values index a field, or are converted to other integers. A conversion in the
-// type's own methods, such as String, does not count.
+// findEscapes marks the types whose values are indexes or positions of bits, or are converted to other integers. In the
+// type's own methods, such as String, only bits count.
 func (n *numbering) findEscapes() {
 	for _, decl := range n.declarations() {
 		var receiver types.Type
@@ -239,7 +239,8 @@ func (n *numbering) findEscapes() {
 
 		for node := range ast.Preorder(decl) {
 			t, ok := types.Unalias(n.escapingType(node)).(*types.Named)
-			if !ok || !isEnum(t) || t == receiver {
+			_, isShift := node.(*ast.BinaryExpr)
+			if !ok || !isEnum(t) || t == receiver && !isShift {
 				continue
 			}
 			if enum := n.enums[n.savedName(t.Obj().Pkg(), t.Obj().Name())]; enum != nil {
@@ -253,11 +254,15 @@ func (n *numbering) findEscapes() {
 func (n *numbering) escapingType(node ast.Node) types.Type {
 	switch e := node.(type) {
 	case *ast.IndexExpr:
-		if n.selectedField(e.X) == nil {
+		if n.selectedField(e.X) == nil && !n.isLocalVariable(e.X) { // a package variable is a table, as of names
 			return nil
 		}
 		if _, isMap := n.info.TypeOf(e.X).Underlying().(*types.Map); !isMap {
 			return n.info.TypeOf(e.Index)
+		}
+	case *ast.BinaryExpr:
+		if e.Op == token.SHL || e.Op == token.SHR {
+			return n.info.TypeOf(e.Y)
 		}
 	case *ast.CallExpr:
 		to := n.info.Types[e.Fun]
@@ -266,4 +271,16 @@ func (n *numbering) escapingType(node ast.Node) types.Type {
 		}
 	}
 	return nil
+}
+
+// isLocalVariable reports whether e is a variable or parameter of a function, or the value that one points to.
+func (n *numbering) isLocalVariable(e ast.Expr) bool {
+	switch e := ast.Unparen(e).(type) {
+	case *ast.StarExpr:
+		return n.isLocalVariable(e.X)
+	case *ast.Ident:
+		v, ok := n.info.Uses[e].(*types.Var)
+		return ok && v.Parent() != v.Pkg().Scope()
+	}
+	return false
 }

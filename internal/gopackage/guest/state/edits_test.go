@@ -146,6 +146,7 @@ func TestRenumberedValuesAreFound(t *testing.T) {
 		{name: "widened", state: only(status(1)), into: only(0), want: "refused"},
 		{name: "spare capacity", state: only([]status{2, 1, 0}[:1]), want: silent},
 		{name: "added field", state: only(status(2)), into: &struct{ a, b status }{}, want: silent},
+		{name: "no value has the type", state: only([]byte(`{"status":1}`)), want: "passed: .*without their type"},
 		{name: "hook", state: only(hookedStatus{status: 1}), want: "passed: .*if hookedStatus.MarshalBinary saves"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -168,9 +168,9 @@ func (e *edits) warnOfUncheckedConstants() {
 		case len(moved) == 0:
 		case hook != "":
 			e.warn("constants have changed (%v): if %s saves them by number, the values need a migration", moved, hook)
-		case before.Escapes:
-			e.warn("constants have changed (%v): if the state has them as plain integers or as indexes, those need a "+
-				"migration", moved)
+		case before.Escapes || !slices.Contains(e.ties.annex.meaning.integers, before.Type):
+			e.warn("constants have changed (%v): if the state has their numbers without their type, as integers, bits, "+
+				"indexes or encoded data, those need a migration", moved)
 		}
 	}
 }

@@ -15,7 +15,7 @@ type Enum struct {
 	// listed under "PATH.".
 	Type      string
 	Constants []Constant
-	// Escapes is set if the program may keep the numbers without their type: as plain integers, or as indexes.
+	// Escapes is set if the program may keep the numbers without their type: as plain integers, bits or indexes.
 	Escapes bool
 }
 
