@@ -31,6 +31,7 @@ func compareEnums(before, now *Enum) (moved renumbering) {
 		}
 	}
 	isResized := before.members() != now.members()
+	isList := before.members() > 1
 
 	for i, c := range before.Constants {
 		m := movedConstant{Constant: c, successor: byValue[c.Value]}
@@ -47,10 +48,12 @@ func compareEnums(before, now *Enum) (moved renumbering) {
 			isDisplaced = existed && !isSynonym
 		}
 
+		isSetting := m.successor == nil && !isList || isSynonym
+		isRenamed := !remains && m.successor != nil && !isDisplaced
 		switch {
 		case c.Kind == Derived || remains && m.now.Value == c.Value:
 			continue
-		case c.Kind == Literal && (m.successor == nil || isSynonym || !remains && !isDisplaced): // a setting
+		case c.Kind == Literal && (isSetting || isRenamed):
 			continue
 		case remains:
 			m.certain = c.Kind == Listed && !isSynonym || c.Kind == Scaled && i != j
