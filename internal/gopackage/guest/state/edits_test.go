@@ -114,6 +114,21 @@ func TestEditedConstants(t *testing.T) {
 	}
 }
 
+// The module shop may have a package shop/workshop.
+func TestConstantsOfPackageThatEndsLikeTheProgram(t *testing.T) {
+	path := own.ownPackage()
+	imported := func(c Config) Config {
+		meaning := decodeMeaning(c.Meaning)
+		meaning.Enums[0].Type = path + ".status"
+		c.Meaning = meaning.Encode()
+		c.Packages = []string{path, "state"}
+		return c
+	}
+
+	state := only(status(0))
+	expectOutcome(t, imported(listing("X A")), saveFilled(t, imported(listing("A")), state), state, "refused")
+}
+
 type hookedStatus struct {
 	status status
 	format func()

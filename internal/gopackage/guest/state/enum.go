@@ -74,7 +74,7 @@ func (e *edits) isRenumbered(c *conversion) bool {
 
 	// The type may have another name now, or the field may have become a plain integer.
 	name := names[c.from.index]
-	now := cmp.Or(e.now.enum(e.plan.nameOf(c.to.typ)), e.now.enum(name))
+	now := cmp.Or(e.now.enum(e.config.declaredName(c.to.typ)), e.now.enum(name))
 	e.renumbered[c] = compareEnums(e.before.enum(name), now)
 	return e.renumbered[c] != nil
 }
@@ -183,7 +183,7 @@ func (e *edits) hooksByType() map[string]string {
 		addParts(parts, s.unhooked)
 		for part := range parts {
 			if part.class == asInt || part.class == asUint {
-				hooks[e.plan.nameOf(part.typ)] = s.hookName()
+				hooks[e.config.declaredName(part.typ)] = s.hookName()
 			}
 		}
 	}
@@ -198,7 +198,7 @@ func (e *edits) warnOfUnknownConstants() {
 		if s.library || s.class != asInt && s.class != asUint {
 			continue
 		}
-		if enum := e.now.enum(e.plan.nameOf(s.typ)); enum != nil && slices.ContainsFunc(enum.Constants, isListed) {
+		if enum := e.now.enum(e.config.declaredName(s.typ)); enum != nil && slices.ContainsFunc(enum.Constants, isListed) {
 			names = append(names, s.name)
 		}
 	}

@@ -1,6 +1,9 @@
 package state
 
-import "math"
+import (
+	"math"
+	"reflect"
+)
 
 // Meaning has the parts of the source that give saved values their meaning. Save stores it, and Load compares it with
 // the new version's.
@@ -94,11 +97,27 @@ func (m *Meaning) enum(typ string) *Enum {
 	return nil
 }
 
+// declaredName returns Enum.Type or Comparison.Type for t, or for the type that it points to.
+func (c *Config) declaredName(t reflect.Type) string {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+
+	switch path := t.PkgPath(); path {
+	case "":
+		return t.String()
+	case c.ownPackage():
+		return "." + structName(t)
+	default:
+		return path + "." + structName(t)
+	}
+}
+
 // savedMeaning is the part of the annex by which Load judges edits.
 type savedMeaning struct {
 	// source is Config.Meaning. It is "" in the state of an earlier release.
 	source string
-	// integers has the result of nameOf for each shape that is an integer, and "" for the others.
+	// integers has the result of declaredName for each shape that is an integer, and "" for the others.
 	integers []string
 	orders   []savedOrder
 }
@@ -112,7 +131,7 @@ func (w *writer) noteMeaning() {
 	m.integers = make([]string, len(w.plan.shapes))
 	for i, s := range w.plan.shapes {
 		if s.class == asInt || s.class == asUint {
-			m.integers[i] = w.plan.nameOf(s.typ)
+			m.integers[i] = w.plan.declaredName(s.typ)
 		}
 	}
 }

@@ -109,7 +109,7 @@ func (e *edits) checkOrders(roots []loadedValue) {
 	for _, f := range fields {
 		e.reportOrder(f, tests[f])
 		for _, t := range tests[f].compared {
-			judged[e.receiverName(t)] = true
+			judged[e.config.declaredName(t)] = true
 		}
 	}
 	for _, c := range changed {
@@ -118,17 +118,6 @@ func (e *edits) checkOrders(roots []loadedValue) {
 			e.warn("%s has changed: if the state keeps values in its order, a migration must sort them again", c.Name)
 		}
 	}
-}
-
-// receiverName returns Comparison.Type for the methods of t.
-func (e *edits) receiverName(t reflect.Type) string {
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if t.PkgPath() == e.config.ownPackage() {
-		return "." + structName(t)
-	}
-	return t.PkgPath() + "." + structName(t)
 }
 
 func (e *edits) reportOrder(f testedField, test *orderTest) {
