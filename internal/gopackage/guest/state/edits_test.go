@@ -283,3 +283,24 @@ func TestUneditedOrderCostsLittle(t *testing.T) {
 		t.Errorf("Less was called %d times", calls)
 	}
 }
+
+// No later version could correct a Save that runs out of fuel.
+func TestCostlyOrderIsTestedInPart(t *testing.T) {
+	const perCall = 10_000_000
+	var fuel uint64
+	defer func(real func() uint64) { usedFuel = real }(usedFuel)
+	usedFuel = func() uint64 { return fuel }
+	rankLess = func(a, b int) bool { fuel += perCall; return a < b }
+
+	state := only(make(ranking, 10_000))
+	data := saveFilled(t, comparing("ranking", "old"), state)
+	if fuel > sampledPairs*fuelPerPair+perCall {
+		t.Errorf("Save has used %d units of fuel", fuel)
+	}
+
+	fuel = 0
+	expectOutcome(t, comparing("ranking", "new"), data, state, "passed: .*only a part")
+	if fuel > testedPairs*fuelPerPair+perCall {
+		t.Errorf("Load has used %d units of fuel", fuel)
+	}
+}

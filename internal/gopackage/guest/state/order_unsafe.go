@@ -16,6 +16,8 @@ const (
 	testedPairs       = 1_000_000
 	// reflectedPair is the number of pairs of a slice that cost about as much as one pair of a library's container.
 	reflectedPair = 16
+	// fuelPerPair makes a costly comparison count as several pairs, so that it cannot use up the fuel of an upgrade.
+	fuelPerPair = 4000
 )
 
 // savedOrder says whether the containers of one shape in one field were in order.
@@ -53,7 +55,7 @@ func (w *writer) testOrders() (orders []savedOrder) {
 			for _, v := range sample.containers {
 				test.run(s.order, v)
 			}
-			if hasCompared := test.budget < sampledPairs; hasCompared {
+			if hasCompared := test.budget < sampledPairs || test.panicked; hasCompared {
 				orders = append(orders, savedOrder{shape: s.index, label: sample.field.label,
 					held: !test.broken && !test.panicked})
 			}
@@ -140,6 +142,6 @@ func (e *edits) reportOrder(f testedField, test *orderTest) {
 	case test.panicked:
 		e.warn("the order of %s could not be tested: the new version's comparison panics", f.label)
 	case test.partial:
-		e.warn("a comparison may have changed, and %s is so large that only a part of its order was tested", f.label)
+		e.warn("a comparison may have changed, and only a part of the order of %s was tested, to save fuel", f.label)
 	}
 }

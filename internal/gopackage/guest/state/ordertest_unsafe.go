@@ -71,9 +71,13 @@ func fieldNamed(v reflect.Value, name string) reflect.Value {
 	return reflect.Value{}
 }
 
+// usedFuel returns the fuel that the message has used so far. Outside a module it returns 0.
+var usedFuel = func() uint64 { return 0 }
+
 // orderTest tests containers by the running program's comparisons.
 type orderTest struct {
-	budget int // the pairs of items that may still be compared
+	budget int    // the pairs of items that may still be compared
+	fuel   uint64 // the last result of usedFuel
 
 	broken, panicked bool
 	partial          bool           // the budget has not sufficed
@@ -96,6 +100,7 @@ func (t *orderTest) run(kind orderKind, v reflect.Value) {
 	}()
 
 	t.previous = reflect.Value{}
+	t.fuel = usedFuel()
 	switch kind {
 	case sortedSlice, binaryHeap:
 		t.noteType(v)
@@ -120,6 +125,13 @@ func (t *orderTest) isOver() bool {
 	return t.broken || t.panicked || t.budget <= 0
 }
 
+// charge takes the last comparison out of the budget, as at least so many pairs.
+func (t *orderTest) charge(pairs int) {
+	fuel := usedFuel()
+	t.budget -= max(pairs, int((fuel-t.fuel)/fuelPerPair))
+	t.fuel = fuel
+}
+
 func (t *orderTest) noteType(v reflect.Value) {
 	if v.Kind() == reflect.Interface {
 		v = v.Elem()
@@ -138,22 +150,22 @@ func (t *orderTest) indexed(kind orderKind, n int, less func(i, j int) bool) {
 
 	step := max(n-2, 0)*cost/t.budget + 1
 	t.partial = t.partial || step > 1
-	for i := n - 1; i > 0 && !t.broken; i -= step {
+	for i := n - 1; i > 0 && !t.isOver(); i -= step {
 		before := i - 1
 		if kind != sortedSlice {
 			before /= 2
 		}
-		t.budget -= cost
 		t.broken = less(i, before) && !less(before, i) // a Less with <= holds both ways for equal items
+		t.charge(cost)
 	}
 }
 
 // next tests the next item of a tree. Equal items break the order too, since a search finds only one of them.
 func (t *orderTest) next(item reflect.Value) {
 	if t.previous.IsValid() && !t.isOver() {
-		t.budget -= reflectedPair
 		t.noteType(item)
 		t.broken = !t.less(t.previous, item)
+		t.charge(reflectedPair)
 	}
 	t.previous = item
 }
