@@ -21,14 +21,15 @@ type Embedding struct {
 
 type Tagged struct {
 	Skipped func() `json:"-"`
-	Dash    bool   `json:"-,"`
-	Count   *int8  `json:"count,string"`
-	Left    `json:"left"`
-	Hash    [2]byte
-	Data    []byte
-	Scores  map[uint8]float64
-	Next    *Tagged
-	Free    any
+	//lint:ignore SA5008 encoding/json documents this spelling for a member named "-"
+	Dash   bool  `json:"-,"`
+	Count  *int8 `json:"count,string"`
+	Left   `json:"left"`
+	Hash   [2]byte
+	Data   []byte
+	Scores map[uint8]float64
+	Next   *Tagged
+	Free   any
 }
 
 type Plain struct {
