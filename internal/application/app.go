@@ -35,7 +35,7 @@ type App struct {
 	MayUpgrade bool
 	// PlanUpgrades includes a raft.FSM in that, for a plan of the user's. Otherwise only the flags upgrade one.
 	PlanUpgrades bool
-	// ReplaysJSON makes OpenFuzz build modules that take calls in JSON, which only saved sequences have.
+	// ReplaysJSON makes OpenFuzz build modules that take calls in JSON even if the search would generate none.
 	ReplaysJSON bool
 
 	// Modules are those of Spec.Modules, or those in the state of Spec.Data.
