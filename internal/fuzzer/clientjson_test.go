@@ -54,6 +54,8 @@ func (c clients) testViolations(t *testing.T) {
 		{methods: "patch", saved: `(?s)after 1 step.*null`},
 		{methods: "free", saved: `after 1 step`},
 		{methods: "variant", saved: `{"Kind":"circle","Radius":101}`},
+		{methods: "month", saved: `Month\("\d{4}-12-\d\d"\)`},
+		{methods: "amount", saved: `Amount\("-\d+\.\d+"\)`},
 		{methods: "named", saved: `Named\("high"\)`},
 		{methods: "detour", saved: `(?s)after 3 steps.*Detour\("high"\)`},
 		{methods: "either", saved: `app.either \(vec {`},

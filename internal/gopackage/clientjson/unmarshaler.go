@@ -41,7 +41,7 @@ func (w *Writer) unmarshaled(s *Shape, v candid.Raw) string {
 	// Candid's decoder calls UnmarshalText too, except for a string type.
 	isString := s.Underlying != nil && w.table.Shapes[*s.Underlying].Kind == String
 	if text, err := v.Text(); err == nil && s.Kind == Text && !isString && w.within == nil {
-		return quote(text)
+		return quote(w.withOtherNumbers(text))
 	}
 
 	w.doubt("a value of " + s.Name + " that its unmarshaler may refuse or change")
@@ -101,11 +101,11 @@ func (w *Writer) formsOf(s *Shape) (forms []*form) {
 	if len(s.Inputs) > 0 && !slices.ContainsFunc(s.Inputs, isString) {
 		textShare = 0.02
 	}
-	forms = slices.Concat(literalForms(s, s.Constants, 8*textShare), literalForms(s, s.Guesses, textShare/2))
+	forms = slices.Concat(w.literalForms(s, s.Constants, 8*textShare), w.literalForms(s, s.Guesses, textShare/2))
 
 	forms = append(forms, &form{keeps: true, prior: textShare, write: func(v candid.Raw) string {
 		if text, err := v.Text(); err == nil {
-			return quote(text)
+			return quote(w.withOtherNumbers(text))
 		}
 		return w.altered(w.text())
 	}})
@@ -127,18 +127,19 @@ func (w *Writer) formsOf(s *Shape) (forms []*form) {
 }
 
 // literalForms returns forms for texts from an unmarshaler's source, which together have the given prior.
-func literalForms(s *Shape, texts []string, prior float64) (forms []*form) {
-	add := func(text string) {
-		forms = append(forms, &form{prior: prior / float64(len(texts)), write: func(candid.Raw) string { return text }})
+func (w *Writer) literalForms(s *Shape, texts []string, prior float64) (forms []*form) {
+	add := func(text string, encode func(string) string) {
+		write := func(candid.Raw) string { return encode(w.withOtherNumbers(text)) }
+		forms = append(forms, &form{prior: prior / float64(len(texts)), write: write})
 	}
 
 	for _, text := range texts {
 		isJSON := s.Kind == Custom && json.Valid([]byte(text))
 		if isJSON {
-			add(text)
+			add(text, func(varied string) string { return string(ValueText([]byte(varied))) })
 		}
 		if !isJSON || isNumber(text) {
-			add(quote(text))
+			add(text, quote)
 		}
 	}
 	return forms

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math"
 	"strings"
 	"time"
@@ -101,6 +102,26 @@ func (p *Shape) UnmarshalJSON(text []byte) error {
 }
 
 func (s *Service) Variant(p Shape) { s.broken = p.radius > 100 }
+
+// Day and Cents have formats, of which the source shows no value that fails.
+type Day struct{ at time.Time }
+
+func (d *Day) UnmarshalJSON(text []byte) (err error) {
+	d.at, err = time.Parse(time.DateOnly, strings.Trim(string(text), `"`))
+	return err
+}
+
+type Cents struct{ whole, part int }
+
+func (c Cents) MarshalText() ([]byte, error) { return fmt.Appendf(nil, "%d.%d", c.whole, c.part), nil }
+
+func (c *Cents) UnmarshalText(text []byte) error {
+	_, err := fmt.Sscanf(string(text), "%d.%d", &c.whole, &c.part)
+	return err
+}
+
+func (s *Service) Month(d Day)    { s.broken = d.at.Month() == time.December }
+func (s *Service) Amount(c Cents) { s.broken = c.whole < 0 }
 
 type Level int
 
