@@ -55,7 +55,7 @@ type rehearsal struct {
 
 // Run rehearses an upgrade. An error means that it could not.
 func Run(c Config) (report *Report, err error) {
-	var printed warnings
+	var printed output
 	err = withMachine(c.Cache, printed.log, func(machine *fsm.Machine) error {
 		if err := machine.RestoreCheckpoint(c.Checkpoint); err != nil {
 			return fmt.Errorf("restore the copy: %w", err)
@@ -69,7 +69,7 @@ func Run(c Config) (report *Report, err error) {
 	if err != nil {
 		return nil, err
 	}
-	report.Warnings = printed
+	printed.addTo(report)
 	return report, nil
 }
 
