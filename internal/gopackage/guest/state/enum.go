@@ -141,7 +141,7 @@ func (e *edits) reportStale(s *staleValues) {
 		e.refuseEdit(s.String() + ": restore the old numbers, with new constants last and _ for removed ones, or " +
 			"convert the values")
 	default:
-		e.warn("%v: they keep their numbers", s)
+		e.warn("%v: they keep their numbers, and so may change their meaning", s)
 	}
 }
 
