@@ -286,13 +286,13 @@ func TestUneditedOrderCostsLittle(t *testing.T) {
 
 // No later version could correct a Save that runs out of fuel.
 func TestCostlyOrderIsTestedInPart(t *testing.T) {
-	const perCall = 10_000_000
+	const perCall = 2*fuelPerPair - 1
 	var fuel uint64
 	defer func(real func() uint64) { usedFuel = real }(usedFuel)
 	usedFuel = func() uint64 { return fuel }
 	rankLess = func(a, b int) bool { fuel += perCall; return a < b }
 
-	state := only(make(ranking, 10_000))
+	state := only(make(ranking, testedPairs))
 	data := saveFilled(t, comparing("ranking", "old"), state)
 	if fuel > sampledPairs*fuelPerPair+perCall {
 		t.Errorf("Save has used %d units of fuel", fuel)
@@ -301,6 +301,24 @@ func TestCostlyOrderIsTestedInPart(t *testing.T) {
 	fuel = 0
 	expectOutcome(t, comparing("ranking", "new"), data, state, "passed: .*only a part")
 	if fuel > testedPairs*fuelPerPair+perCall {
+		t.Errorf("Load has used %d units of fuel", fuel)
+	}
+}
+
+func TestCostlyOrdersShareTheirFuel(t *testing.T) {
+	const perCall = 10_000_000
+	var fuel uint64
+	defer func(real func() uint64) { usedFuel = real }(usedFuel)
+	usedFuel = func() uint64 { return fuel }
+	rankLess = func(a, b int) bool { fuel += perCall; return a < b }
+
+	long := func() ranking { return make(ranking, 1000) }
+	state := only(struct{ A, B, C, D ranking }{long(), long(), long(), long()})
+	data := saveFilled(t, comparing("ranking", "old"), state)
+
+	fuel = 0
+	expectOutcome(t, comparing("ranking", "new"), data, state, "(?s)passed: .*only a part of the order of \\S*D ")
+	if fuel > 2*(orderFuel+perCall) {
 		t.Errorf("Load has used %d units of fuel", fuel)
 	}
 }

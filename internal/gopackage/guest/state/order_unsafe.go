@@ -16,9 +16,13 @@ const (
 	testedPairs       = 1_000_000
 	// reflectedPair is the number of pairs of a slice that cost about as much as one pair of a library's container.
 	reflectedPair = 16
-	// fuelPerPair makes a costly comparison count as several pairs, so that it cannot use up the fuel of an upgrade.
+	// fuelPerPair makes a costly comparison count as several pairs.
 	fuelPerPair = 4000
 )
+
+// orderFuel is the fuel after which Load tests no further container, so that many costly fields cannot use up the fuel
+// of an upgrade.
+const orderFuel = testedPairs * fuelPerPair
 
 // savedOrder says whether the containers of one shape in one field were in order.
 type savedOrder struct {
@@ -98,11 +102,15 @@ func (e *edits) checkOrders(roots []loadedValue) {
 
 	var fields []testedField
 	tests := map[testedField]*orderTest{}
+	start := usedFuel()
 	e.walk(roots, func(c *conversion) bool { return c.to.order != unordered }, func(v loadedValue) {
 		f := testedField{v.holder, v.conversion}
 		if tests[f] == nil {
 			tests[f] = &orderTest{budget: testedPairs}
 			fields = append(fields, f)
+		}
+		if usedFuel()-start > orderFuel {
+			tests[f].budget = 0
 		}
 		tests[f].run(v.to.order, v.value())
 	})

@@ -128,7 +128,7 @@ func (t *orderTest) isOver() bool {
 // charge takes the last comparison out of the budget, as at least so many pairs.
 func (t *orderTest) charge(pairs int) {
 	fuel := usedFuel()
-	t.budget -= max(pairs, int((fuel-t.fuel)/fuelPerPair))
+	t.budget -= max(pairs, int((fuel-t.fuel+fuelPerPair-1)/fuelPerPair))
 	t.fuel = fuel
 }
 
