@@ -229,6 +229,7 @@ var importPolicy = []struct {
 	{"internal/text/demangle", nil, []string{"github.com/ianlancetaylor/demangle"}},
 	{"testdata", nil, nil},
 	{"examples", nil, nil},
+	{"examples/kv", nil, []string{"github.com/hashicorp/raft"}},
 	{"examples/queue", nil, []string{"github.com/hashicorp/raft"}},
 	{"internal/access", []string{"internal/host/fsutil", "internal/text/textfile"}, nil},
 	{"internal/text/textfile", nil, nil},
