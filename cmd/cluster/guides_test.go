@@ -1,0 +1,205 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/rogpeppe/go-internal/txtar"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+)
+
+// guideContext is what a page takes for granted. Its reader also has the bank of cluster init, and the files in
+// testdata/guides.txtar.
+type guideContext struct {
+	from     string   // the heading at which to begin; TestTutorial follows the text above it
+	setup    string   // shell commands that run first
+	commands []string // one for each sample that does not directly follow its command, in order
+}
+
+var guideContexts = map[string]guideContext{
+	"backups.md":        {setup: "cluster up --module ./bank --detach"},
+	"local-clusters.md": {setup: "cluster up --module ./bank --data ./mine --faults --detach"},
+	"properties.md": {
+		setup: `sed -i 's/b.balances\[from\] -= uint64(amount)/b.balances[from] = 0/' bank/bank.go`,
+	},
+	"failures.md": {commands: []string{
+		"cluster chaos --module ./vault --plan calm.plan",
+		"cluster chaos --module ./bank --plan idle.plan",
+		"cluster chaos --module ./bank --plan calm.plan --limits Fuel=1000",
+	}},
+	"clustertest.md": {
+		from: "\n## Read a failure",
+		// The example's test judges the package in its working directory.
+		setup: `go test -C examples/leases/fixed -c -o "$PWD/leases.test"
+			cp -r examples/leases/buggy leases
+			printf 'module example.com/leases\n\ngo 1.24\n' >leases/go.mod`,
+		commands: []string{"cd leases && ../leases.test -test.run '^TestLeases$'"},
+	},
+	"tutorial.md": {from: "\n## Next"},
+}
+
+// TestGuides compares each sample of output in the README and the guides with a real run.
+func TestGuides(t *testing.T) {
+	pages, _ := filepath.Glob("../../docs/*.md") // the pattern is valid
+	if len(pages) < len(guideContexts) {
+		t.Fatalf("only %d guides were found", len(pages))
+	}
+	t.Parallel()
+
+	for _, page := range append(pages, "../../README.md") {
+		t.Run(filepath.Base(page), func(t *testing.T) {
+			context := guideContexts[filepath.Base(page)]
+			steps := samplesOf(t, readText(t, page), context)
+			if len(steps) == 0 {
+				return
+			}
+			if testing.Short() {
+				t.Skip("builds Go packages, and starts clusters of processes")
+			}
+			t.Parallel()
+
+			r := newReader(t)
+			archive, err := txtar.ParseFile("testdata/guides.txtar")
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := txtar.Write(archive, r.dir); err != nil {
+				t.Fatal(err)
+			}
+			r.follow(pageStep{code: "cluster init bank\n" + context.setup})
+
+			for _, step := range steps {
+				r.follow(step)
+			}
+		})
+	}
+}
+
+// samplesOf returns the steps of a page that have a sample, each with its command.
+func samplesOf(t *testing.T, page string, context guideContext) []pageStep {
+	start := strings.Index(page, context.from)
+	if start < 0 {
+		t.Fatalf("the page has no heading %q", context.from)
+	}
+
+	var steps []pageStep
+	commands := context.commands
+	for _, step := range parsePage(page[start:]) {
+		if step.sample == "" {
+			continue
+		}
+		if step.code == "" {
+			if len(commands) == 0 {
+				t.Fatalf("put the command directly above this sample, or into guideContexts:\n%s", step.sample)
+			}
+			step.code = commands[0]
+			commands = commands[1:]
+		}
+		steps = append(steps, step)
+	}
+
+	if len(commands) > 0 {
+		t.Fatalf("the page has no samples for %q", commands)
+	}
+	return steps
+}
+
+// reader runs the commands of a page as its reader does: in a folder of their own, and on a terminal.
+type reader struct {
+	t       *testing.T
+	dir     string
+	env     []string
+	clone   string // the root of Lockstep's module
+	address string // of the first replica that cluster up has started
+}
+
+func newReader(t *testing.T) *reader {
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("no curl is installed")
+	}
+	clone, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	home := t.TempDir()
+	env := append(os.Environ(), "XDG_RUNTIME_DIR="+home, "TMPDIR="+t.TempDir(), "TERM=xterm", "NO_COLOR=1")
+	r := &reader{t: t, dir: t.TempDir(), env: env, clone: clone}
+
+	// The cluster must have ended before the folders are removed, so this is registered after them.
+	t.Cleanup(func() {
+		if r.address != "" {
+			r.run("cluster down") // it fails if the page has stopped the cluster
+		}
+		endLeftOver(filepath.Join(home, "lockstep", ctl.LocalName))
+	})
+	return r
+}
+
+var (
+	loopbackURL  = regexp.MustCompile(`http://127\.0\.0\.1:\d+`)
+	firstReplica = regexp.MustCompile(`(?m)^n1 +(http://\S+)`)
+	// statusLine matches a line of progress, and the control sequences around it.
+	statusLine = regexp.MustCompile(`[^\n]*\x1b\[K(\r?\n)?|\x1b\[[?\d]*[A-Za-z]`)
+	// failedSample matches the sample of a command whose exit code is 1.
+	failedSample = regexp.MustCompile(`(?m)^(VIOLATION|FAIL)|disagrees with the model`)
+)
+
+// follow runs a step's shell commands. They must print its sample, and end with the exit code of the sample's verdict.
+func (r *reader) follow(step pageStep) {
+	r.t.Helper()
+	want := 0
+	switch {
+	case failedSample.MatchString(step.sample):
+		want = 1
+	case strings.HasPrefix(step.sample, "UNDECIDED"):
+		want = 2
+	}
+
+	output, code := r.run(step.code)
+	if code != want || step.sample != "" && !showsSample(output, step.sample) {
+		r.t.Fatalf("%s\nended with %d:\n%s\nThe page shows, for the exit code %d:\n%s",
+			step.code, code, output, want, step.sample)
+	}
+	if found := firstReplica.FindStringSubmatch(output); found != nil {
+		r.address = found[1]
+	}
+}
+
+// run returns the standard error of the commands, followed by their standard output, and the exit code. It keeps the
+// two apart because notices of slow steps come at any time.
+func (r *reader) run(commands string) (output string, code int) {
+	r.t.Helper()
+	commands = loopbackURL.ReplaceAllString(commands, r.address)
+	commands = strings.ReplaceAll(commands, "examples/", `"$CLONE"/examples/`)
+
+	user, terminal := openTerminal(r.t)
+	var stderr bytes.Buffer
+	shell := exec.Command("sh", "-ec", commands)
+	shell.Dir = r.dir
+	shell.Env = append(r.env, "CLONE="+r.clone)
+	shell.Stdout = terminal
+	shell.Stderr = &stderr
+
+	// A first build may take longer than any deadline but the test's own.
+	start := time.Now()
+	if err := errors.Join(user.SetDeadline(time.Time{}), shell.Start(), terminal.Close()); err != nil {
+		r.t.Fatal(err)
+	}
+	stdout, _ := io.ReadAll(user) // ends with EIO when the shell exits
+	_ = shell.Wait()              // the exit code tells
+	r.t.Logf("%s (%v)", strings.TrimSpace(commands), time.Since(start).Round(time.Second))
+
+	output = stderr.String() + "\n" + statusLine.ReplaceAllString(string(stdout), "")
+	output = strings.NewReplacer("\r", "", r.clone+"/examples/", "examples/").Replace(output)
+	return output, shell.ProcessState.ExitCode()
+}
