@@ -64,8 +64,13 @@ type Canister struct {
 
 // IsViolation reports whether p counts as a violation rather than a warning.
 func (c *Config) IsViolation(p sequence.Problem) bool {
-	if p == sequence.ProblemSlowProperty || p == sequence.ProblemNativeOnly || p == sequence.ProblemJSONResult {
+	if p.OnlyWarns() {
 		return false
 	}
 	return !slices.Contains(sequence.Warnings, p) || c.FailOn.Has(p)
+}
+
+// judgesCalls reports whether FailOn makes a violation of a warning that any call can show.
+func (c *Config) judgesCalls() bool {
+	return slices.ContainsFunc(c.FailOn, sequence.Problem.JudgesCalls)
 }

@@ -73,7 +73,7 @@ func (t *Target) whyNoTwins(a *App) wording.Text {
 
 // unjudgedFSM returns the reason why nothing of a raft.FSM was judged, or nothing if each had some check.
 func (t *Target) unjudgedFSM(r *Result) wording.Text {
-	if slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has) {
+	if t.Config.judgesCalls() {
 		return nil
 	}
 	for i, c := range r.Canisters {

@@ -424,8 +424,7 @@ func (t *Target) undecided(r *Result) wording.Text {
 			"came to rest", wording.Join(unanswered, ", "))
 	case t.unjudgedFSM(r) != nil:
 		return t.unjudgedFSM(r)
-	case r.Replays == nil && properties == 0 && upgrades == 0 &&
-		!slices.ContainsFunc(sequence.FailOnAll, t.Config.FailOn.Has) && !t.Config.UsesTwins():
+	case r.Replays == nil && properties == 0 && upgrades == 0 && !t.Config.judgesCalls() && !t.Config.UsesTwins():
 		return wording.Words("nothing was judged: the application has no property, and no upgrade succeeded")
 	case r.Replays == nil && t.Config.FailOn.Has(sequence.ProblemState) &&
 		!slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.Upgrades.compared }):

@@ -1,10 +1,11 @@
 package sequence
 
-// Problem is a kind of failure.
+import "slices"
+
+// Problem is a kind of failure. Each has a row in problemTable. CONTRIBUTING.md lists the steps that add one.
 type Problem string
 
-// The kinds of failures. The first three are always violations. The others are warnings, unless Config.FailOn names
-// them.
+// The kinds of failures. Their names are those of --fail-on, of saved sequences and of the JSON result.
 const (
 	ProblemInvariant Problem = "invariant"
 	ProblemAtRest    Problem = "at-rest"
@@ -36,17 +37,94 @@ const ProblemNativeOnly Problem = "native-only"
 // serve such results.
 const ProblemJSONResult Problem = "json-result"
 
-// Warnings lists the problems that are violations only if Config.FailOn names them.
-var Warnings = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls, ProblemState, ProblemNondeterminism,
-	ProblemSnapshots}
+// problemClass says what finds a problem, and what Config.FailOn does to it.
+type problemClass uint8
 
-// FailOnAll lists the warnings that the word "all" names. Scripts and saved sequences rely on it, so it does not grow.
-var FailOnAll = []Problem{ProblemTrap, ProblemFuel, ProblemMemory, ProblemCalls}
+const (
+	// alwaysViolation and onlyWarning cannot be named in Config.FailOn.
+	alwaysViolation problemClass = iota + 1
+	onlyWarning
+
+	// The next three are violations if Config.FailOn names them. A stepWarning can follow from any call, an
+	// upgradeWarning only from an upgrade, and a twinWarning only from a comparison of two instances.
+	stepWarning
+	upgradeWarning
+	twinWarning
+
+	// searchGap makes a search undecided if Config.FailOn names it. No sequence shows it.
+	searchGap
+)
+
+type problemRow struct {
+	problem Problem
+	class   problemClass
+	// inAll is set if the word "all" names the problem. Scripts and saved sequences rely on that word, so a new row
+	// leaves this unset.
+	inAll bool
+}
+
+// problemTable has one row for each problem. The error of ParseFailOn lists the names in this order.
+var problemTable = []problemRow{
+	{problem: ProblemInvariant, class: alwaysViolation},
+	{problem: ProblemAtRest, class: alwaysViolation},
+	{problem: ProblemUpgrade, class: alwaysViolation},
+	{problem: ProblemTrap, class: stepWarning, inAll: true},
+	{problem: ProblemFuel, class: stepWarning, inAll: true},
+	{problem: ProblemMemory, class: stepWarning, inAll: true},
+	{problem: ProblemCalls, class: stepWarning, inAll: true},
+	{problem: ProblemState, class: upgradeWarning},
+	{problem: ProblemNeverSucceeded, class: searchGap},
+	{problem: ProblemNondeterminism, class: twinWarning},
+	{problem: ProblemSnapshots, class: twinWarning},
+	{problem: ProblemSlowProperty, class: onlyWarning},
+	{problem: ProblemNativeOnly, class: onlyWarning},
+	{problem: ProblemJSONResult, class: onlyWarning},
+}
+
+// Warnings lists the problems that are violations only if Config.FailOn names them.
+var Warnings = problemsWhere(problemRow.isWarning)
+
+// FailOnAll lists the warnings that the word "all" names.
+var FailOnAll = problemsWhere(func(r problemRow) bool { return r.inAll })
+
+func (r problemRow) isWarning() bool {
+	return r.class == stepWarning || r.class == upgradeWarning || r.class == twinWarning
+}
+
+// canFailOn reports whether Config.FailOn may name the problem.
+func (r problemRow) canFailOn() bool { return r.isWarning() || r.class == searchGap }
+
+func problemsWhere(keep func(problemRow) bool) (list []Problem) {
+	for _, r := range problemTable {
+		if keep(r) {
+			list = append(list, r.problem)
+		}
+	}
+	return slices.Clip(list)
+}
 
 // ParseFailOn returns the value of Config.FailOn that words name.
 func ParseFailOn(words []string) (Set[Problem], error) {
-	return ParseSet(words, FailOnAll, ProblemState, ProblemNeverSucceeded, ProblemNondeterminism, ProblemSnapshots)
+	others := problemsWhere(func(r problemRow) bool { return r.canFailOn() && !r.inAll })
+	return ParseSet(words, FailOnAll, others...)
+}
+
+// class returns the class of p, or 0 if p has no row.
+func (p Problem) class() problemClass {
+	for _, r := range problemTable {
+		if r.problem == p {
+			return r.class
+		}
+	}
+	return 0
 }
 
 // NeedsTwins reports whether only a comparison of two instances can show the problem.
-func (p Problem) NeedsTwins() bool { return p == ProblemNondeterminism || p == ProblemSnapshots }
+func (p Problem) NeedsTwins() bool { return p.class() == twinWarning }
+
+// OnlyWarns reports whether the problem is a warning that Config.FailOn cannot make a violation.
+func (p Problem) OnlyWarns() bool { return p.class() == onlyWarning }
+
+// JudgesCalls reports whether any call can show the warning. With such a problem in Config.FailOn, a search has judged
+// something even if the application has no property and was not upgraded.
+func (p Problem) JudgesCalls() bool { return p.class() == stepWarning }
