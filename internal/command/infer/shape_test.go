@@ -146,6 +146,13 @@ func TestShapesInOtherFormats(t *testing.T) {
 			Get: gob(choice(Get:*kv.Get Get{Key string}))
 			Clear: gob(choice(Clear:c Clear{All bool}))`,
 	}, {
+		name: "gob with a registered constant",
+		source: `
+			type Level int8
+			func init() { gob.Register(Level(1)) }
+			func (f *FSM) Apply(data []byte) { gob.NewDecoder(bytes.NewReader(data)).Decode(new(any)) }`,
+		want: `gob(choice(Level:example.com/kv.Level int8))`,
+	}, {
 		name: "protobuf with getters",
 		source: `
 			type Command struct {

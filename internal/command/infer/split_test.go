@@ -129,6 +129,25 @@ func TestKindsOfCommands(t *testing.T) {
 			kindClear: 02+verbatim()
 			(other): 03+verbatim()`,
 	}, {
+		name: "kind in the low bits, and a flag that is no kind",
+		source: `
+			func decode[T any](data []byte) (v T) { json.Unmarshal(data, &v); return v }
+			func (f *FSM) Apply(data []byte) {
+				if data[0]&0x80 == 0x80 {
+					store.Use("urgent")
+				}
+				switch data[0] & 0x0f {
+				case 1:
+					store.Use(decode[bool](data[1:]))
+				case 2:
+					store.Use(decode[string](data[1:]))
+				}
+			}`,
+		want: `
+			1: 01+json(bool)
+			2: 02+json(string)
+			(other): 00+verbatim()`,
+	}, {
 		name: "version byte and a kind of two bytes",
 		source: `
 			func decode[T any](data []byte) (v T) { json.Unmarshal(data, &v); return v }
