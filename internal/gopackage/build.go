@@ -148,7 +148,7 @@ const Metadata = wasmprogram.GoMetadata
 const leftOutMetadata = Metadata + ":left-out"
 
 func (s *source) userPaths() (paths []string) {
-	for _, l := range s.all {
+	for _, l := range s.All {
 		if !l.Standard {
 			paths = append(paths, l.ImportPath)
 		}
@@ -202,7 +202,7 @@ func (s *source) link(ctx context.Context, files overlay) ([]byte, error) {
 		return nil, err
 	}
 	args := slices.Concat(linkFlags(s.settings), []string{"-overlay", list, "-o", out, "./" + mainDir})
-	if _, err := goCommand(ctx, s.root.Dir, "build", args...); err != nil {
+	if _, err := goCommand(ctx, s.Root.Dir, "build", args...); err != nil {
 		return nil, err
 	}
 

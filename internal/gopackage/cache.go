@@ -31,9 +31,10 @@ func (s *source) linkCached(ctx context.Context, files overlay, o Options) (m Mo
 	}
 
 	// A file that was edited since go list ran would put the new program under the key of the old one.
-	if now, err := list(ctx, s.root.Dir); err == nil {
+	if now, err := list(ctx, s.Root.Dir); err == nil {
 		var entry bytes.Buffer
-		same, _ := (&source{all: now, root: s.root, settings: s.settings}).linkKey(ctx, files, o)
+		current := &source{Code: &Code{All: now, Root: s.Root}, settings: s.settings}
+		same, _ := current.linkKey(ctx, files, o)
 		if same == key && gob.NewEncoder(&entry).Encode(m) == nil {
 			o.Cache.Put(key, entry.Bytes())
 		}
@@ -59,7 +60,7 @@ const cacheVersion = 2
 // linkKey returns a hash of the inputs of linkWith. A package's build ID covers its files, its module's version, the
 // compiler and its flags. The main package also depends on the GODEBUG defaults of go.mod or go.work.
 func (s *source) linkKey(ctx context.Context, files overlay, o Options) (string, error) {
-	cmd := newTargetCommand(ctx, s.root.Dir, "env", "GOMOD", "GOWORK", "GOVERSION", "GOROOT", "GOFLAGS",
+	cmd := newTargetCommand(ctx, s.Root.Dir, "env", "GOMOD", "GOWORK", "GOVERSION", "GOROOT", "GOFLAGS",
 		"GOEXPERIMENT", "GOFIPS140", "GOWASM")
 	settings, err := cmd.Output()
 	if err != nil {
@@ -73,7 +74,7 @@ func (s *source) linkKey(ctx context.Context, files overlay, o Options) (string,
 		text, _ := s.settings.readFile(path) // GOWORK may be "" or "off"
 		fmt.Fprintf(h, "%q\n", text)
 	}
-	for _, l := range s.all {
+	for _, l := range s.All {
 		fmt.Fprintln(h, l.ImportPath, l.BuildID)
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {

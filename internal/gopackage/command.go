@@ -17,13 +17,13 @@ import (
 // findCommands describes the commands that the program's methods decode from their arguments.
 func (s *source) findCommands(p *program) {
 	var files []*ast.File
-	for _, pkg := range s.users {
-		files = append(files, pkg.files...)
+	for _, pkg := range s.Users {
+		files = append(files, pkg.Files...)
 	}
 
 	// The module decodes no command itself, so it need not know their oneofs.
 	defer func(known []*types.Named) { s.oneofs = known }(slices.Clone(s.oneofs))
-	program := infer.New(infer.Source{Files: files, Info: s.info, Constructor: p.constructor,
+	program := infer.New(infer.Source{Files: files, Info: s.Info, Constructor: p.constructor,
 		Examples: s.parserExamples, OneofCases: s.oneofCases, IsJSONValue: s.isJSONValue})
 
 	p.commands = command.Methods{}
@@ -31,7 +31,7 @@ func (s *source) findCommands(p *program) {
 		directives := p.directed[m.fn.Origin()]
 		for _, d := range directives {
 			if !program.Carries(d) {
-				s.refuse(m.fn.Pos(), "//lockstep:command: %s cannot carry the type %s", d.Format, s.typeName(d.Type))
+				s.refuse(m.fn.Pos(), "//lockstep:command: %s cannot carry the type %s", d.Format, s.TypeName(d.Type))
 			}
 		}
 
@@ -107,7 +107,7 @@ func (s *source) readCommand(pkg *types.Package, pos token.Pos, words []string) 
 		return d, false
 	}
 
-	named, err := types.Eval(s.fset, pkg, pos, words[1])
+	named, err := types.Eval(s.Fset, pkg, pos, words[1])
 	if err != nil || !named.IsType() {
 		s.refuse(pos, "//lockstep:command: %s is no type in this file", words[1])
 		return d, false
@@ -125,7 +125,7 @@ func (s *source) readCommand(pkg *types.Package, pos token.Pos, words []string) 
 		return d, true
 	}
 
-	kind, err := types.Eval(s.fset, pkg, pos, "byte("+words[2]+")")
+	kind, err := types.Eval(s.Fset, pkg, pos, "byte("+words[2]+")")
 	if err != nil || kind.Value == nil {
 		s.refuse(pos, "//lockstep:command: %s is no constant from 0 to 255", words[2])
 		return d, false

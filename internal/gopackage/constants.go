@@ -38,14 +38,14 @@ func (s *source) constants() (c Constants) {
 		if call, ok := n.(*ast.CallExpr); ok && s.makesMessage(call) {
 			return false
 		}
-		if e, ok := n.(ast.Expr); ok && s.info.Types[e].Value != nil {
-			c.add(s.info.Types[e].Value)
+		if e, ok := n.(ast.Expr); ok && s.Info.Types[e].Value != nil {
+			c.add(s.Info.Types[e].Value)
 			return false
 		}
 		return true
 	}
-	for _, p := range slices.Backward(s.users) {
-		for _, file := range p.files {
+	for _, p := range slices.Backward(s.Users) {
+		for _, file := range p.Files {
 			ast.Inspect(file, visit)
 		}
 	}
@@ -58,7 +58,7 @@ func (s *source) makesMessage(call *ast.CallExpr) bool {
 	if !ok {
 		return false
 	}
-	fn, ok := s.info.Uses[selector.Sel].(*types.Func)
+	fn, ok := s.Info.Uses[selector.Sel].(*types.Func)
 	return ok && (fn.FullName() == "errors.New" || fn.FullName() == "fmt.Errorf")
 }
 

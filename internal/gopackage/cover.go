@@ -55,8 +55,8 @@ func (s *source) cover(ctx context.Context, files overlay) (sources []File, err 
 	if scratch, err = filepath.Abs(scratch); err != nil { // the go command runs in another directory
 		return nil, err
 	}
-	c := coverer{dir: s.root.Dir, input: filepath.Join(scratch, "input.go")}
-	for _, p := range s.users {
+	c := coverer{dir: s.Root.Dir, input: filepath.Join(scratch, "input.go")}
+	for _, p := range s.Users {
 		for _, name := range p.GoFiles {
 			f, original := File{Name: path.Join(p.ImportPath, name)}, filepath.Join(p.Dir, name)
 			if f.Text, err = s.settings.readFile(original); err != nil {

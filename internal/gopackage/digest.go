@@ -36,7 +36,7 @@ func newDigester(s *source) *digester {
 	for _, decl := range s.declarations() {
 		switch decl := decl.(type) {
 		case *ast.FuncDecl:
-			d.declarations[s.info.Defs[decl.Name]] = decl
+			d.declarations[s.Info.Defs[decl.Name]] = decl
 			if decl.Recv != nil {
 				d.methods[decl.Name.Name] = append(d.methods[decl.Name.Name], decl)
 			}
@@ -46,10 +46,10 @@ func newDigester(s *source) *digester {
 	}
 
 	// The syntax does not show the contents of embedded files.
-	embeds := slices.ContainsFunc(s.users, func(p *checked) bool {
-		return slices.ContainsFunc(p.types.Imports(), func(i *types.Package) bool { return i.Path() == "embed" })
+	embeds := slices.ContainsFunc(s.Users, func(p *Checked) bool {
+		return slices.ContainsFunc(p.Types.Imports(), func(i *types.Package) bool { return i.Path() == "embed" })
 	})
-	d.environment = s.hashPackages(func(l *listed) bool { return embeds || !l.isUsers() && !l.Standard })
+	d.environment = s.hashPackages(func(l *Listed) bool { return embeds || !l.IsUsers() && !l.Standard })
 	return d
 }
 
@@ -57,12 +57,12 @@ func (d *digester) addSpecs(decl *ast.GenDecl) {
 	for _, spec := range decl.Specs {
 		switch spec := spec.(type) {
 		case *ast.TypeSpec:
-			d.declarations[d.info.Defs[spec.Name]] = spec
+			d.declarations[d.Info.Defs[spec.Name]] = spec
 		case *ast.ValueSpec:
 			for _, name := range spec.Names {
-				d.declarations[d.info.Defs[name]] = spec
+				d.declarations[d.Info.Defs[name]] = spec
 				if decl.Tok == token.CONST { // its value may depend on its place in the group
-					d.declarations[d.info.Defs[name]] = decl
+					d.declarations[d.Info.Defs[name]] = decl
 				}
 			}
 		}
@@ -71,8 +71,8 @@ func (d *digester) addSpecs(decl *ast.GenDecl) {
 
 // declarations returns the top-level declarations of the user's packages.
 func (s *source) declarations() (decls []ast.Decl) {
-	for _, p := range s.users {
-		for _, file := range p.files {
+	for _, p := range s.Users {
+		for _, file := range p.Files {
 			decls = append(decls, file.Decls...)
 		}
 	}
@@ -80,9 +80,9 @@ func (s *source) declarations() (decls []ast.Decl) {
 }
 
 // hashPackages returns a hash of the compiled packages that satisfy keep, of Go's runtime and of the linker's variables.
-func (s *source) hashPackages(keep func(*listed) bool) string {
+func (s *source) hashPackages(keep func(*Listed) bool) string {
 	ids := slices.Clone(s.settings.variables)
-	for _, l := range s.all {
+	for _, l := range s.All {
 		if keep(l) || l.ImportPath == "runtime" {
 			ids = append(ids, l.BuildID)
 		}
@@ -108,7 +108,7 @@ func (d *digester) partOf(n ast.Node) *part {
 		}
 		tokens = append(tokens, fmt.Sprintf("%T %s", n, textOf(n)))
 		if id, ok := n.(*ast.Ident); ok {
-			p.uses = append(p.uses, d.declarationsOf(d.info.Uses[id])...)
+			p.uses = append(p.uses, d.declarationsOf(d.Info.Uses[id])...)
 		}
 		return true
 	})
@@ -219,7 +219,7 @@ func (d *digester) functionValues() map[string][]state.Function {
 	for _, decl := range d.source.declarations() {
 		d.forFunctionValues(decl, everywhere, func(n ast.Node) {
 			if id, named := n.(*ast.Ident); named {
-				values = append(values, d.declarationsOf(d.info.Uses[id])...)
+				values = append(values, d.declarationsOf(d.Info.Uses[id])...)
 			} else {
 				values = append(values, n)
 			}
@@ -227,14 +227,14 @@ func (d *digester) functionValues() map[string][]state.Function {
 	}
 
 	byFile := map[string][]state.Function{}
-	for _, p := range d.users {
-		for i, file := range p.listedFiles() {
+	for _, p := range d.Users {
+		for i, file := range p.ListedFiles() {
 			name := p.ImportPath + "/" + p.GoFiles[i]
 			for _, n := range values {
 				if !encloses(file, n) || isProtobuf(file) {
 					continue
 				}
-				f := state.Function{FirstLine: d.fset.Position(n.Pos()).Line, LastLine: d.fset.Position(n.End()).Line,
+				f := state.Function{FirstLine: d.Fset.Position(n.Pos()).Line, LastLine: d.Fset.Position(n.End()).Line,
 					Hash: d.hashCode(n)}
 				if !slices.Contains(byFile[name], f) {
 					byFile[name] = append(byFile[name], f)
@@ -249,8 +249,8 @@ func (d *digester) functionValues() map[string][]state.Function {
 // state.Config.Methods do.
 func (d *digester) wrappedValues() (instances map[string][]state.Function, methods map[string]string) {
 	instances, methods = map[string][]state.Function{}, map[string]string{}
-	for _, p := range d.users {
-		for i, file := range p.listedFiles() {
+	for _, p := range d.Users {
+		for i, file := range p.ListedFiles() {
 			called := map[*ast.Ident]bool{}
 			enter := func(n ast.Node) bool {
 				if call, ok := n.(*ast.CallExpr); ok {
@@ -265,10 +265,10 @@ func (d *digester) wrappedValues() (instances map[string][]state.Function, metho
 					return
 				}
 
-				fn := d.info.Uses[id].(*types.Func).Origin()
+				fn := d.Info.Uses[id].(*types.Func).Origin()
 				switch signature := fn.Signature(); {
 				case signature.TypeParams().Len()+signature.RecvTypeParams().Len() > 0:
-					name, line := p.ImportPath+"/"+p.GoFiles[i], d.fset.Position(id.Pos()).Line
+					name, line := p.ImportPath+"/"+p.GoFiles[i], d.Fset.Position(id.Pos()).Line
 					instances[name] = append(instances[name], state.Function{FirstLine: line, LastLine: line, Hash: d.hashOf(fn)})
 				case signature.Recv() != nil && !types.IsInterface(signature.Recv().Type()):
 					methods[runtimeName(fn)] = d.hashOf(fn)
@@ -327,7 +327,7 @@ func (s *source) forFunctionValues(n ast.Node, enter func(ast.Node) bool, found 
 				found(n)
 			}
 		case *ast.Ident:
-			if _, isFunction := s.info.Uses[n].(*types.Func); isFunction && !called[n] {
+			if _, isFunction := s.Info.Uses[n].(*types.Func); isFunction && !called[n] {
 				found(n)
 			}
 		}

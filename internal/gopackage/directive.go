@@ -32,8 +32,8 @@ var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
 func (s *source) readDirectives() directives {
 	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
 		droppedIn: map[string][]string{}, directed: map[types.Object][]infer.Directive{}}
-	for _, p := range s.users {
-		for _, file := range p.files {
+	for _, p := range s.Users {
+		for _, file := range p.Files {
 			documented, fields := s.documented(file), documentedFields(p.ImportPath, file)
 			for _, group := range file.Comments {
 				for _, c := range group.List {
@@ -52,14 +52,14 @@ func (s *source) documented(file *ast.File) map[*ast.CommentGroup][]types.Object
 		switch decl := decl.(type) {
 		case *ast.FuncDecl:
 			if decl.Recv != nil || decl.Name.Name == raftfsm.Function {
-				objects[decl.Doc] = append(objects[decl.Doc], s.info.Defs[decl.Name])
+				objects[decl.Doc] = append(objects[decl.Doc], s.Info.Defs[decl.Name])
 			}
 		case *ast.GenDecl:
 			for _, spec := range decl.Specs {
 				spec, isValue := spec.(*ast.ValueSpec)
 				for i := 0; isValue && i < len(spec.Names); i++ {
 					for _, group := range []*ast.CommentGroup{decl.Doc, spec.Doc, spec.Comment} {
-						objects[group] = append(objects[group], s.info.Defs[spec.Names[i]])
+						objects[group] = append(objects[group], s.Info.Defs[spec.Names[i]])
 					}
 				}
 			}

@@ -16,14 +16,14 @@ func (s *source) readDrop(d *directives, pos token.Pos, names []string) {
 	}
 
 	for _, name := range names {
-		if path := s.dropScope(s.packageAt(pos), name); path != "" {
+		if path := s.dropScope(s.PackageAt(pos), name); path != "" {
 			d.droppedIn[path] = append(d.droppedIn[path], name)
 		} else {
 			d.dropped = append(d.dropped, name)
 		}
 
 		// PATH.TYPE.FIELD names a field of any package. A method's goroutines have a name of the same form.
-		for _, l := range s.all {
+		for _, l := range s.All {
 			field, ok := strings.CutPrefix(name, l.ImportPath+".")
 			if ok && strings.Contains(field, ".") && !strings.HasSuffix(field, ".*") {
 				d.droppedIn[l.ImportPath] = append(d.droppedIn[l.ImportPath], field)
@@ -34,25 +34,25 @@ func (s *source) readDrop(d *directives, pos token.Pos, names []string) {
 
 // dropScope returns the path of the only package that a name in a directive of p applies to, or "" if p does not
 // declare it.
-func (s *source) dropScope(p *checked, name string) string {
+func (s *source) dropScope(p *Checked, name string) string {
 	first, rest, _ := strings.Cut(name, ".")
 
 	// Each program calls its own variables and functions PACKAGE.NAME, and two packages may have the same name.
-	if p != s.root && first == s.root.Name {
+	if p != s.Root && first == s.Root.Name {
 		object, _, _ := strings.Cut(rest, ".")
-		if p.Name == first && (object == "*" || p.types.Scope().Lookup(object) != nil) {
+		if p.Name == first && (object == "*" || p.Types.Scope().Lookup(object) != nil) {
 			return p.ImportPath
 		}
 	}
 
-	for _, file := range p.files {
+	for _, file := range p.Files {
 		for n := range ast.Preorder(file) {
 			spec, ok := n.(*ast.TypeSpec)
 			if !ok || spec.Name.Name != first {
 				continue
 			}
 			// An alias stands for its target, and an interface has nothing to drop.
-			if t, ok := types.Unalias(s.info.TypeOf(spec.Name)).(*types.Named); ok && !types.IsInterface(t) {
+			if t, ok := types.Unalias(s.Info.TypeOf(spec.Name)).(*types.Named); ok && !types.IsInterface(t) {
 				return t.Obj().Pkg().Path()
 			}
 		}

@@ -12,28 +12,12 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
-// declaredTypes returns the types and aliases at the top level of a package that a variable can have.
-func declaredTypes(p *checked) (names []*types.TypeName) {
-	for _, name := range p.types.Scope().Names() {
-		n, ok := p.types.Scope().Lookup(name).(*types.TypeName)
-		if !ok {
-			continue
-		}
-		generic, _ := n.Type().(interface{ TypeParams() *types.TypeParamList })
-		i, _ := n.Type().Underlying().(*types.Interface)
-		if (generic == nil || generic.TypeParams().Len() == 0) && (i == nil || i.IsMethodSet()) {
-			names = append(names, n)
-		}
-	}
-	return names
-}
-
 // checkAssertions warns of the types that the program seems to take out of its state's interfaces, and that no list of
 // addTypeLists has. An assertion on a variable does not count: that is usually a parameter, as in a heap's Push.
 func (s *source) checkAssertions() {
 	var listed []*types.TypeName
-	for _, p := range s.users {
-		for _, n := range declaredTypes(p) {
+	for _, p := range s.Users {
+		for _, n := range p.DeclaredTypes() {
 			if named, ok := gotypes.WithoutPointer(n.Type()).(*types.Named); ok {
 				listed = append(listed, named.Obj())
 			}
@@ -45,19 +29,19 @@ func (s *source) checkAssertions() {
 			return true
 		}
 		_, isVariable := ast.Unparen(a.X).(*ast.Ident)
-		t, ok := gotypes.WithoutPointer(s.info.TypeOf(a.Type)).(*types.Named)
-		_, isPointer := types.Unalias(s.info.TypeOf(a.Type)).(*types.Pointer)
+		t, ok := gotypes.WithoutPointer(s.Info.TypeOf(a.Type)).(*types.Named)
+		_, isPointer := types.Unalias(s.Info.TypeOf(a.Type)).(*types.Pointer)
 		if ok && isPointer && t.TypeArgs().Len() > 0 && t.Obj().Parent() == t.Obj().Pkg().Scope() {
 			return true // an upgrade finds it among the module's types
 		}
-		if ok && !isVariable && s.owns(t.Obj().Pkg()) && !types.IsInterface(t) && !slices.Contains(listed, t.Obj()) {
+		if ok && !isVariable && s.Owns(t.Obj().Pkg()) && !types.IsInterface(t) && !slices.Contains(listed, t.Obj()) {
 			s.warn(a.Pos(), "an upgrade fails while an interface of the state holds the type %s: declare it or, if it "+
 				"is generic, an alias of each instance at package level", t.Obj().Name())
 		}
 		return true
 	}
-	for _, p := range s.users {
-		for _, file := range p.files {
+	for _, p := range s.Users {
+		for _, file := range p.Files {
 			if !ast.IsGenerated(file) {
 				ast.Inspect(file, check)
 			}
@@ -68,7 +52,7 @@ func (s *source) checkAssertions() {
 // packageNames returns state.Config.PackageNames.
 func (s *source) packageNames() map[string]string {
 	names := map[string]string{}
-	for _, l := range s.all {
+	for _, l := range s.All {
 		if !l.Standard {
 			names[l.ImportPath] = l.Name
 		}
@@ -85,7 +69,7 @@ func (s *source) durationTypes() (names []string) {
 			decl, _ := decl.(*ast.GenDecl)
 			for i := 0; decl != nil && decl.Tok == token.TYPE && i < len(decl.Specs); i++ {
 				spec := decl.Specs[i].(*ast.TypeSpec)
-				n, base := s.info.Defs[spec.Name], types.Unalias(s.info.TypeOf(spec.Type))
+				n, base := s.Info.Defs[spec.Name], types.Unalias(s.Info.TypeOf(spec.Type))
 				if !durations[n.Type()] && (durations[base] || gotypes.IsNamed(base, "time", "Duration")) {
 					durations[n.Type()] = true
 					names = append(names, n.Pkg().Name()+"."+n.Name())
@@ -101,9 +85,9 @@ func (s *source) durationTypes() (names []string) {
 // the values in interfaces. The list also keeps the linker from removing the methods of a type that only the saved
 // state uses.
 func (s *source) addTypeLists(files overlay) {
-	for _, p := range s.users {
+	for _, p := range s.Users {
 		var list strings.Builder
-		for _, n := range declaredTypes(p) {
+		for _, n := range p.DeclaredTypes() {
 			fmt.Fprintf(&list, "(*%s)(nil), ", n.Name())
 		}
 		name := filepath.Join(p.Dir, mainDir+"_types.go")

@@ -35,7 +35,7 @@ func (s *source) enums() hints.Enums {
 		}
 	}
 
-	for _, o := range s.info.Defs {
+	for _, o := range s.Info.Defs {
 		if v, ok := o.(*types.Var); ok {
 			visit(v.Type())
 		}
@@ -52,8 +52,8 @@ func enumKey(t *types.Named) string { return t.Obj().Pkg().Path() + "." + t.Obj(
 
 // constantNames returns the names of the constants of type t by their values. Of two equal ones, the first counts.
 func (s *source) constantNames(t *types.Named) map[string]string {
-	constants := s.constantsOf(t)
-	position := func(c *types.Const) int { return s.fset.Position(c.Pos()).Line }
+	constants := s.ConstantsOf(t)
+	position := func(c *types.Const) int { return s.Fset.Position(c.Pos()).Line }
 	slices.SortStableFunc(constants, func(a, b *types.Const) int { return cmp.Compare(position(a), position(b)) })
 
 	names := map[string]string{}
@@ -63,23 +63,4 @@ func (s *source) constantNames(t *types.Named) map[string]string {
 		}
 	}
 	return names
-}
-
-// constantsOf returns the constants of type t in its own package and in the user's.
-func (s *source) constantsOf(t *types.Named) (all []*types.Const) {
-	packages := []*types.Package{t.Obj().Pkg()}
-	for _, p := range s.users {
-		if p.types != packages[0] {
-			packages = append(packages, p.types)
-		}
-	}
-
-	for _, p := range packages {
-		for _, name := range p.Scope().Names() {
-			if c, ok := p.Scope().Lookup(name).(*types.Const); ok && types.Identical(c.Type(), t) {
-				all = append(all, c)
-			}
-		}
-	}
-	return all
 }

@@ -106,7 +106,7 @@ func (f *exampleFinder) visit(o types.Object) {
 	f.seen[o] = true
 	fn, isFunc := o.(*types.Func)
 	switch _, isVar := o.(*types.Var); {
-	case f.owns(o.Pkg()) && (isFunc || isVar && o.Parent() == o.Pkg().Scope()):
+	case f.Owns(o.Pkg()) && (isFunc || isVar && o.Parent() == o.Pkg().Scope()):
 		if decl := f.declarationAt(o); decl != nil {
 			ast.Inspect(decl, f.inspect)
 		}
@@ -128,8 +128,8 @@ var parsingMethod = regexp.MustCompile(`^(Unmarshal|SetString|Parse|Scan)`)
 // declarationAt returns the declaration of one of the user's functions or package variables, or nil.
 func (s *source) declarationAt(o types.Object) ast.Node {
 	contains := func(n ast.Node) bool { return n.Pos() <= o.Pos() && o.Pos() < n.End() }
-	for _, p := range s.users {
-		for _, file := range p.files {
+	for _, p := range s.Users {
+		for _, file := range p.Files {
 			for n := range ast.Preorder(file) {
 				if !contains(file) {
 					break
@@ -150,14 +150,14 @@ func (f *exampleFinder) inspect(n ast.Node) bool {
 	if call, ok := n.(*ast.CallExpr); ok && f.makesMessage(call) {
 		return false
 	}
-	if e, ok := n.(ast.Expr); ok && f.info.Types[e].Value != nil {
-		if v := f.info.Types[e].Value; v.Kind() == constant.String {
+	if e, ok := n.(ast.Expr); ok && f.Info.Types[e].Value != nil {
+		if v := f.Info.Types[e].Value; v.Kind() == constant.String {
 			f.add(examplesFrom(constant.StringVal(v))...)
 		}
 		return false
 	}
 	if id, ok := n.(*ast.Ident); ok {
-		f.visit(f.info.Uses[id])
+		f.visit(f.Info.Uses[id])
 	}
 	return true
 }

@@ -75,7 +75,7 @@ func TestLoadFollowsFlags(t *testing.T) {
 			func(ctx context.Context) error {
 				s, err := load(ctx, dir)
 				if err == nil {
-					variant := s.root.types.Scope().Lookup("Variant").(*types.Const)
+					variant := s.Root.Types.Scope().Lookup("Variant").(*types.Const)
 					got = fmt.Sprint(variant.Val(), s.warnings, linkFlags(s.settings))
 				}
 				return err

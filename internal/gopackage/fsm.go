@@ -17,34 +17,34 @@ import (
 
 // This file makes a program of a raft.FSM.
 
-func (s *source) adapterPath() string { return filepath.Join(s.root.Dir, metadata.AdapterFile) }
+func (s *source) adapterPath() string { return filepath.Join(s.Root.Dir, metadata.AdapterFile) }
 
 // addAdapter adds the machine's adapter to the root package, so that the analysis follows a command through it.
 func (s *source) addAdapter() error {
 	s.adapter = []byte(languageVersion + s.fsm.Adapter())
-	file, err := parser.ParseFile(s.fset, s.adapterPath(), s.adapter, parser.SkipObjectResolution)
+	file, err := parser.ParseFile(s.Fset, s.adapterPath(), s.adapter, parser.SkipObjectResolution)
 	if err == nil {
-		config := &types.Config{Importer: s.importer, Sizes: wasmSizes}
-		err = types.NewChecker(config, s.fset, s.root.types, s.info).Files([]*ast.File{file})
+		config := &types.Config{Importer: s.Importer, Sizes: Sizes}
+		err = types.NewChecker(config, s.Fset, s.Root.Types, s.Info).Files([]*ast.File{file})
 	}
 	if err != nil {
 		return fmt.Errorf("the raft.FSM %s cannot be created as %s (%w): declare func %s() *%[1]s", s.fsm.Name(),
 			s.fsm.Creation(), err, raftfsm.Function)
 	}
 
-	s.root.files = append(s.root.files, file)
+	s.Root.Files = append(s.Root.Files, file)
 	return nil
 }
 
 func (s *source) adapterMethod(name string) *types.Func {
-	method, _, _ := types.LookupFieldOrMethod(s.root.types.Scope().Lookup(raftfsm.AdapterType).Type(), false, nil, name)
+	method, _, _ := types.LookupFieldOrMethod(s.Root.Types.Scope().Lookup(raftfsm.AdapterType).Type(), false, nil, name)
 	return method.(*types.Func)
 }
 
 // findFSMProgram is findProgram for a machine.
 func (s *source) findFSMProgram() *program {
 	p := &program{directives: s.readDirectives(), state: types.NewPointer(s.fsm.Type),
-		constructor: s.root.types.Scope().Lookup(raftfsm.AdapterNew).(*types.Func)}
+		constructor: s.Root.Types.Scope().Lookup(raftfsm.AdapterNew).(*types.Func)}
 
 	apply := s.adapterMethod("Apply")
 	for _, fn := range []*types.Func{s.fsm.Apply, s.fsm.ApplyBatch, s.fsm.Constructor} {
@@ -64,7 +64,7 @@ func (s *source) findFSMProgram() *program {
 		// A field that is local in one of the two types is local in the other.
 		other := map[string]string{base.Obj().Name(): s.fsm.Name(), s.fsm.Name(): base.Obj().Name()}
 		for i, f := range p.local {
-			if f.Package == s.root.ImportPath {
+			if f.Package == s.Root.ImportPath {
 				p.local[i].SameAs = other[f.Type]
 			}
 		}
@@ -142,7 +142,7 @@ func (s *source) reachOfFSM(p *program) []ast.Node {
 func (s *source) omitUnreachedPatches(p *program) {
 	called := map[string]bool{}
 	for _, o := range s.fsmSource().Uses(s.reachOfFSM(p)...) {
-		if fn, ok := o.(*types.Func); ok && fn.Pkg() != nil && !s.owns(fn.Pkg()) {
+		if fn, ok := o.(*types.Func); ok && fn.Pkg() != nil && !s.Owns(fn.Pkg()) {
 			called[fn.Pkg().Path()] = true
 		}
 	}
@@ -166,8 +166,8 @@ func (s *source) warnOfLargeFSM(size int) {
 // addFSMFiles adds the adapter, and the file of the main package that gives it the log.
 func (s *source) addFSMFiles(files overlay, guestPath string) {
 	files[s.adapterPath()] = s.adapter
-	files[filepath.Join(s.root.Dir, mainDir, "fsm.go")] = fmt.Appendf(nil, fsmTemplate, languageVersion,
-		s.root.ImportPath, guestPath, s.fsm.Creation(), metadata.FirstIndex, raftfsm.AdapterType)
+	files[filepath.Join(s.Root.Dir, mainDir, "fsm.go")] = fmt.Appendf(nil, fsmTemplate, languageVersion,
+		s.Root.ImportPath, guestPath, s.fsm.Creation(), metadata.FirstIndex, raftfsm.AdapterType)
 }
 
 const fsmTemplate = `%spackage main

@@ -56,8 +56,8 @@ func (s *source) coverableByFSM(p *program, covered []File) (part []File) {
 
 // coveredPlace returns the File.Name and the offset of a position in the user's source.
 func (s *source) coveredPlace(pos token.Pos) (name string, offset int) {
-	at := s.fset.PositionFor(pos, false)
-	return path.Join(s.packageAt(pos).ImportPath, filepath.Base(at.Filename)), at.Offset
+	at := s.Fset.PositionFor(pos, false)
+	return path.Join(s.PackageAt(pos).ImportPath, filepath.Base(at.Filename)), at.Offset
 }
 
 // blockAt returns the ID of the block in which a statement begins.

@@ -31,8 +31,8 @@ func loadProgram(ctx context.Context, dir string, preferFSM bool) (s *source, er
 		}
 	}
 
-	isTagged := func(p *checked) bool { return settings.scanForFSM(p.Dir).HasTag }
-	if s == nil || slices.ContainsFunc(s.users, isTagged) && (syntax.Type != "" || s.fsmSource().Candidates() != nil) {
+	isTagged := func(p *Checked) bool { return settings.scanForFSM(p.Dir).HasTag }
+	if s == nil || slices.ContainsFunc(s.Users, isTagged) && (syntax.Type != "" || s.fsmSource().Candidates() != nil) {
 		settings.addTag(raftfsm.Tag)
 		settings.patchesOwn = !syntax.HasCgo
 		if s, err = load(ctx, dir); err != nil {
@@ -100,10 +100,10 @@ func (s *source) staysOrdinary(preferFSM bool) bool {
 
 func (s *source) fsmSource() *raftfsm.Source {
 	var files []*ast.File
-	for _, p := range s.users {
-		files = append(files, p.files...)
+	for _, p := range s.Users {
+		files = append(files, p.Files...)
 	}
-	indexed := raftfsm.NewSource(s.root.types, s.info, files)
+	indexed := raftfsm.NewSource(s.Root.Types, s.Info, files)
 	indexed.NeedsCgo = s.settings.patches.cgo
 	return indexed
 }

@@ -17,26 +17,26 @@ const renamedMain = "Main"
 
 // renameMain renames the root package for the analysis, if it needs that.
 func (s *source) renameMain() {
-	if s.fsm != nil && s.root.Name == "main" {
-		s.root.Name = renamedMain
-		s.root.types.SetName(renamedMain)
+	if s.fsm != nil && s.Root.Name == "main" {
+		s.Root.Name = renamedMain
+		s.Root.Types.SetName(renamedMain)
 	}
 }
 
 // withRenamedMain returns an overlay in which all files of a renamed package have its new name.
 func (s *source) withRenamedMain(files overlay) (_ overlay, err error) {
-	if s.fsm == nil || s.root.Name != renamedMain {
+	if s.fsm == nil || s.Root.Name != renamedMain {
 		return files, nil
 	}
 
 	// The go command compares the package clauses of test files too.
 	files = maps.Clone(files)
-	for _, path := range TestFiles(s.root.Dir) {
+	for _, path := range TestFiles(s.Root.Dir) {
 		files[path] = []byte("package " + renamedMain + "\n")
 	}
 
-	for _, name := range append(slices.Clone(s.root.GoFiles), filepath.Base(s.adapterPath())) {
-		path := filepath.Join(s.root.Dir, name)
+	for _, name := range append(slices.Clone(s.Root.GoFiles), filepath.Base(s.adapterPath())) {
+		path := filepath.Join(s.Root.Dir, name)
 		text, replaced := files[path]
 		if !replaced {
 			if text, err = s.settings.readFile(path); err != nil {

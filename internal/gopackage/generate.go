@@ -31,7 +31,7 @@ type overlay map[string][]byte
 
 // generate returns the main package of a program whose interface is d, and the packages that it imports.
 func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
-	dir, parent := filepath.Join(s.root.Dir, mainDir), s.root.ImportPath+"/"+mainDir+"/"
+	dir, parent := filepath.Join(s.Root.Dir, mainDir), s.Root.ImportPath+"/"+mainDir+"/"
 	files := overlay{filepath.Join(dir, "main.go"): s.mainFile(p, d, parent+"guest")}
 	files[filepath.Join(dir, "burst.go")] = s.burstFile(p, parent+"guest")
 	if p.hasInterfaces || len(p.migrations) > 0 {
@@ -58,7 +58,7 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
-		if name == "guest/state/regexp.go" && !s.isStandard("regexp") { // it would enlarge the module
+		if name == "guest/state/regexp.go" && !s.IsStandard("regexp") { // it would enlarge the module
 			return nil
 		}
 
@@ -88,7 +88,7 @@ func (s *source) mainFile(p *program, d *candid.Description, guestPath string) [
 		}
 		fmt.Fprintf(&exports, "\n//go:wasmexport %s%s\nfunc method%d() { guest.%s(%[3]d) }\n", export, m.name, i, m.kind)
 	}
-	return fmt.Appendf(nil, mainTemplate, languageVersion, s.root.ImportPath, guestPath, guestPath+"/state",
+	return fmt.Appendf(nil, mainTemplate, languageVersion, s.Root.ImportPath, guestPath, guestPath+"/state",
 		s.guestSettings(p), typedSignature(p), p.constructor.Name(), p.options, methods.String(),
 		exports.String()+callers.source.String())
 }
@@ -98,7 +98,7 @@ func (s *source) guestSettings(p *program) string {
 	var b strings.Builder
 	set := func(name string, value any) { fmt.Fprintf(&b, "\tguest.%s = %#v\n", name, value) }
 	set("Modules", s.modulePaths())
-	set("PackageName", s.root.Name)
+	set("PackageName", s.Root.Name)
 	set("Hazards", p.hazards)
 	set("StateConfig.Packages", s.ownPaths())
 	set("StateConfig.Dropped", p.dropped)
@@ -123,7 +123,7 @@ func (s *source) guestSettings(p *program) string {
 }
 
 func (s *source) ownPaths() (paths []string) {
-	for _, p := range s.users {
+	for _, p := range s.Users {
 		paths = append(paths, p.ImportPath)
 	}
 	return paths
@@ -148,7 +148,7 @@ func typedSignature(p *program) string {
 }
 
 func (s *source) modulePaths() (paths []string) {
-	for _, l := range s.all {
+	for _, l := range s.All {
 		if l.Module != nil && !slices.Contains(paths, l.Module.Path) {
 			paths = append(paths, l.Module.Path)
 		}

@@ -10,7 +10,7 @@ import (
 // goroutine has run, since it cannot see the goroutine's variables.
 func (s *source) checkLibraryGoroutines(p *program, libraries []*library) {
 	declarationOf := func(call *ast.CallExpr) (*library, *ast.FuncDecl) {
-		fn, ok := s.info.Uses[genericName(call.Fun)].(*types.Func)
+		fn, ok := s.Info.Uses[genericName(call.Fun)].(*types.Func)
 		i := slices.IndexFunc(libraries, func(l *library) bool { return ok && fn.Pkg() != nil && l.ImportPath == fn.Pkg().Path() })
 		if i < 0 {
 			return nil, nil
@@ -26,7 +26,7 @@ func (s *source) checkLibraryGoroutines(p *program, libraries []*library) {
 
 	for _, decl := range s.declarations() {
 		user, ok := decl.(*ast.FuncDecl)
-		if !ok || s.isGenerated(user.Pos()) {
+		if !ok || s.IsGenerated(user.Pos()) {
 			continue
 		}
 		for n := range ast.Preorder(user) {

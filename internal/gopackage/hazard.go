@@ -55,8 +55,8 @@ func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
 		return true
 	})
 	if later {
-		c.writes(fn, func(id *ast.Ident, _ bool) {
-			if v := c.packageVariable(id); v != nil && c.isStandard(v.Pkg().Path()) {
+		c.Writes(fn, func(id *ast.Ident, _ bool) {
+			if v := c.packageVariable(id); v != nil && c.IsStandard(v.Pkg().Path()) {
 				add(id, "changes "+c.variableName(v)+", which an upgrade resets")
 			}
 		})
@@ -65,7 +65,7 @@ func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
 
 // calleeOf returns the full name of the function that is called, or "".
 func (s *source) calleeOf(call *ast.CallExpr) string {
-	if fn, ok := s.info.Uses[calleeName(call)].(*types.Func); ok {
+	if fn, ok := s.Info.Uses[calleeName(call)].(*types.Func); ok {
 		return fn.FullName()
 	}
 	return ""
@@ -73,20 +73,20 @@ func (s *source) calleeOf(call *ast.CallExpr) string {
 
 func (s *source) revealsAddress(call *ast.CallExpr) bool {
 	isBasic := func(e ast.Expr, kind types.BasicKind) bool {
-		basic, ok := s.info.TypeOf(e).Underlying().(*types.Basic)
+		basic, ok := s.Info.TypeOf(e).Underlying().(*types.Basic)
 		return ok && basic.Kind() == kind
 	}
-	if s.info.Types[call.Fun].IsType() {
+	if s.Info.Types[call.Fun].IsType() {
 		return isBasic(call, types.Uintptr) && isBasic(call.Args[0], types.UnsafePointer)
 	}
 
 	printsAddress := func(arg ast.Expr) bool {
 		// Package fmt follows only pointers to compound values, unless a method formats the value.
-		if p, ok := s.info.TypeOf(arg).Underlying().(*types.Pointer); ok {
+		if p, ok := s.Info.TypeOf(arg).Underlying().(*types.Pointer); ok {
 			_, toBasic := p.Elem().Underlying().(*types.Basic)
 			return toBasic && types.NewMethodSet(p).Len() == 0
 		}
-		v := s.info.Types[arg].Value
+		v := s.Info.Types[arg].Value
 		return v != nil && v.Kind() == constant.String &&
 			strings.Contains(strings.ReplaceAll(constant.StringVal(v), "%%", ""), "%p")
 	}
@@ -97,7 +97,7 @@ func (s *source) revealsAddress(call *ast.CallExpr) bool {
 
 // functionName returns the name of a function as //lockstep:drop takes it.
 func (s *source) functionName(decl *ast.FuncDecl) string {
-	fn := s.info.Defs[decl.Name].(*types.Func)
+	fn := s.Info.Defs[decl.Name].(*types.Func)
 	name := s.variableName(fn)
 	if receiver := fn.Signature().Recv(); receiver != nil {
 		if named, ok := gotypes.WithoutPointer(receiver.Type()).(*types.Named); ok {
@@ -105,11 +105,6 @@ func (s *source) functionName(decl *ast.FuncDecl) string {
 		}
 	}
 	return name
-}
-
-// isStandard reports whether the program imports the package with this path from the standard library, directly or not.
-func (s *source) isStandard(path string) bool {
-	return slices.ContainsFunc(s.all, func(l *listed) bool { return l.Standard && l.ImportPath == path })
 }
 
 // IsRefusal reports whether the text of a trap says that a Go package has refused an upgrade.

@@ -33,8 +33,8 @@ func (s *source) hints(p *program) string {
 	h := &hinter{source: s, compared: map[types.Object]*Constants{}, seen: map[string]bool{}}
 	h.section.Params = map[string][]string{}
 	h.section.Enums = s.enums()
-	for _, user := range s.users {
-		for _, file := range user.files {
+	for _, user := range s.Users {
+		for _, file := range user.Files {
 			ast.Inspect(file, h.inspect)
 		}
 	}
@@ -81,7 +81,7 @@ var textTests = map[string]string{
 
 // compareText notes two texts that pass a test for a constant.
 func (h *hinter) compareText(variable, other ast.Expr, format string) {
-	v := h.info.Types[other].Value
+	v := h.Info.Types[other].Value
 	if v == nil || v.Kind() != constant.String {
 		return
 	}
@@ -95,7 +95,7 @@ func (h *hinter) compare(variable, other ast.Expr) {
 	call, isCall := h.unwrapped(variable).(*ast.CallExpr)
 	if isCall && slices.Contains([]string{"path.Ext", "path/filepath.Ext"}, h.calledName(call)) {
 		h.compareText(call.Args[0], other, textTests["strings.HasSuffix"])
-	} else if v := h.info.Types[other].Value; v != nil {
+	} else if v := h.Info.Types[other].Value; v != nil {
 		h.noteCompared(variable, v)
 	}
 }
@@ -113,7 +113,7 @@ func (h *hinter) unwrapped(e ast.Expr) ast.Expr {
 // calledName returns the full name of the function that a call selects, or "".
 func (h *hinter) calledName(call *ast.CallExpr) string {
 	if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
-		if fn, ok := h.info.Uses[selector.Sel].(*types.Func); ok {
+		if fn, ok := h.Info.Uses[selector.Sel].(*types.Func); ok {
 			return fn.FullName()
 		}
 	}
@@ -129,8 +129,8 @@ func (h *hinter) noteCompared(variable ast.Expr, v constant.Value) {
 	if selector, ok := variable.(*ast.SelectorExpr); ok {
 		variable = selector.Sel
 	}
-	if id, ok := variable.(*ast.Ident); ok && h.info.Uses[id] != nil {
-		o := h.info.Uses[id]
+	if id, ok := variable.(*ast.Ident); ok && h.Info.Uses[id] != nil {
+		o := h.Info.Uses[id]
 		if h.compared[o] == nil {
 			h.compared[o] = new(Constants)
 		}
@@ -155,7 +155,7 @@ func (h *hinter) addPattern(call *ast.CallExpr) {
 		return
 	}
 	compiles := slices.Contains([]string{"regexp.MustCompile", "regexp.Compile", "regexp.MatchString"}, h.calledName(call))
-	if v := h.info.Types[call.Args[0]].Value; compiles && v != nil {
+	if v := h.Info.Types[call.Args[0]].Value; compiles && v != nil {
 		h.section.Patterns = addConstant(h.section.Patterns, constant.StringVal(v))
 	}
 }
@@ -235,7 +235,7 @@ func (h *hinter) addInner(at hints.Place, t types.Type, holder types.Object) {
 
 // declared returns the values of the constants of type t.
 func (h *hinter) declared(t *types.Named) (all Constants) {
-	for _, c := range h.constantsOf(t) {
+	for _, c := range h.ConstantsOf(t) {
 		addHinted(&all, c.Val())
 	}
 	return all

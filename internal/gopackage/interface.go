@@ -55,7 +55,7 @@ func (s *source) describe(p *program) string {
 	}
 	if len(leftOut) > 0 && !slices.ContainsFunc(offered, func(m method) bool { return m.kind == update }) {
 		s.refusals = append(s.refusals, s.leftOut...)
-		s.refuse(p.constructor.Pos(), "%s has no update left, so clients could change nothing", s.typeName(p.state))
+		s.refuse(p.constructor.Pos(), "%s has no update left, so clients could change nothing", s.TypeName(p.state))
 	}
 	header := metadata.InterfaceHeader + metadata.JSONLine
 	return header + strings.Join(d.definitions, "") + service + "}\n" + p.names.Comment()
@@ -78,7 +78,7 @@ func (s *source) leaveOut(m method, obstacle string) {
 	}
 
 	format := "%s is left out, and nothing will call it: %s. If that is intended, write //lockstep:ignore above it"
-	if !s.isEditable(m.fn) {
+	if !s.IsEditable(m.fn) {
 		format = "%s is left out, and nothing will call it: %s"
 	}
 	s.warn(m.fn.Pos(), format, m.fn.Name(), obstacle)

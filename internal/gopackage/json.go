@@ -17,8 +17,8 @@ import (
 
 // addJSON adds the files that let the module take calls in JSON.
 func (s *source) addJSON(files overlay, p *program) {
-	guest := s.root.ImportPath + "/" + mainDir + "/guest"
-	dir := filepath.Join(s.root.Dir, mainDir)
+	guest := s.Root.ImportPath + "/" + mainDir + "/guest"
+	dir := filepath.Join(s.Root.Dir, mainDir)
 	used := s.jsonTypesOf(p)
 	files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, languageVersion, guest,
 		guest+"/jsoncall", used.texts, metadata.ExamplesExport)
@@ -76,11 +76,11 @@ func init() { jsonCodec.Messages = jsoncall.NoProtojson{} }
 
 // hasProtojson reports whether the build can import protojson. A vendor directory has it only if the user's code does.
 func (s *source) hasProtojson() bool {
-	i := slices.IndexFunc(s.all, func(l *listed) bool { return l.ImportPath == "google.golang.org/protobuf/proto" })
+	i := slices.IndexFunc(s.All, func(l *Listed) bool { return l.ImportPath == "google.golang.org/protobuf/proto" })
 	if i < 0 {
 		return false
 	}
-	_, err := os.Stat(filepath.Join(s.all[i].Dir, "../encoding/protojson"))
+	_, err := os.Stat(filepath.Join(s.All[i].Dir, "../encoding/protojson"))
 	return err == nil
 }
 

@@ -12,13 +12,13 @@ import (
 
 func (s *source) newDeriver() *derive.Deriver {
 	declaration := func(fn *types.Func) ast.Node {
-		if !s.owns(fn.Pkg()) {
+		if !s.Owns(fn.Pkg()) {
 			return nil
 		}
 		return s.declarationAt(fn)
 	}
-	return &derive.Deriver{Source: derive.Source{Info: s.info, Declaration: declaration, Texts: s.parserTexts,
-		Constants: s.constantsOf, Name: s.typeName}}
+	return &derive.Deriver{Source: derive.Source{Info: s.Info, Declaration: declaration, Texts: s.parserTexts,
+		Constants: s.ConstantsOf, Name: s.TypeName}}
 }
 
 // jsonTable describes the methods for which a call in JSON can differ from one in Candid. It returns nil if there are

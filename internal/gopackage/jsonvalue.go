@@ -57,7 +57,7 @@ func (s *source) isHandle(t types.Type) bool {
 	t = gotypes.WithoutPointer(t)
 	if named, ok := t.(*types.Named); ok && types.IsInterface(t) {
 		i := t.Underlying().(*types.Interface)
-		return i.NumMethods() > 0 && (!s.owns(named.Obj().Pkg()) || s.holdsOnlyHandles(i))
+		return i.NumMethods() > 0 && (!s.Owns(named.Obj().Pkg()) || s.holdsOnlyHandles(i))
 	}
 	return isOpaque(t) && !gotypes.HasMarshaler(t) && gotypes.Unmarshaler(t) == nil
 }
@@ -65,8 +65,8 @@ func (s *source) isHandle(t types.Type) bool {
 // holdsOnlyHandles reports whether some of the user's types implement i, and JSON has the data of none of them.
 func (s *source) holdsOnlyHandles(i *types.Interface) bool {
 	found := false
-	for _, p := range s.users {
-		for _, declared := range declaredTypes(p) {
+	for _, p := range s.Users {
+		for _, declared := range p.DeclaredTypes() {
 			t := declared.Type()
 			if !types.Implements(types.NewPointer(t), i) {
 				continue
@@ -151,7 +151,7 @@ func (o *obstacleFinder) inStruct(t types.Type, s *types.Struct) string {
 	case clash != "" && o.how == inCandid:
 		return o.cannotCarry(t, ", whose fields "+clash+" would get the same name")
 	case !isOpaque(t) || o.how == asResult:
-	case o.isEditable(s.Field(0)):
+	case o.IsEditable(s.Field(0)):
 		return o.cannotCarry(t, ", which has no exported field, and no method that converts it to JSON or text")
 	default:
 		return o.cannotCarry(t, "")
@@ -168,7 +168,7 @@ func (o *obstacleFinder) inStruct(t types.Type, s *types.Struct) string {
 }
 
 func (o *obstacleFinder) cannotCarry(t types.Type, clause string) string {
-	return "a message cannot carry " + o.typeName(t) + clause
+	return "a message cannot carry " + o.TypeName(t) + clause
 }
 
 // isScalar reports whether Candid has t as a number, a bool, a text or a time.

@@ -52,7 +52,7 @@ func (v *laterValues) add(function ast.Node) {
 			v.addLiteral(n)
 		case *ast.CallExpr:
 			passed[genericName(n.Fun)] = true
-			if fn, ok := v.info.Uses[genericName(n.Fun)].(*types.Func); ok && !v.owns(fn.Pkg()) {
+			if fn, ok := v.Info.Uses[genericName(n.Fun)].(*types.Func); ok && !v.Owns(fn.Pkg()) {
 				v.addResults(fn)
 				for _, arg := range n.Args {
 					passed[arg] = true
@@ -64,14 +64,14 @@ func (v *laterValues) add(function ast.Node) {
 	}
 
 	v.forFunctionValues(function, enter, func(n ast.Node) {
-		if signature, ok := v.info.TypeOf(n.(ast.Expr)).(*types.Signature); ok && !passed[n] {
+		if signature, ok := v.Info.TypeOf(n.(ast.Expr)).(*types.Signature); ok && !passed[n] {
 			v.functions = append(v.functions, signature)
 		}
 	})
 }
 
 func (v *laterValues) assign(name *ast.Ident, value ast.Expr) {
-	field, isField := v.info.Uses[name].(*types.Var)
+	field, isField := v.Info.Uses[name].(*types.Var)
 	if isField && !v.isKept(value) {
 		v.assigned[field.Origin()] = true
 	}
@@ -79,12 +79,12 @@ func (v *laterValues) assign(name *ast.Ident, value ast.Expr) {
 
 // addLiteral notes the fields of a struct literal that are interfaces. The others are judged by their types.
 func (v *laterValues) addLiteral(literal *ast.CompositeLit) {
-	s, isStruct := gotypes.WithoutPointer(v.info.TypeOf(literal)).Underlying().(*types.Struct)
+	s, isStruct := gotypes.WithoutPointer(v.Info.TypeOf(literal)).Underlying().(*types.Struct)
 	for i := 0; isStruct && i < len(literal.Elts); i++ {
 		value, field := literal.Elts[i], (*types.Var)(nil)
 		if pair, isKeyed := value.(*ast.KeyValueExpr); isKeyed {
 			value = pair.Value
-			field, _ = v.info.Uses[genericName(pair.Key)].(*types.Var)
+			field, _ = v.Info.Uses[genericName(pair.Key)].(*types.Var)
 		} else {
 			field = s.Field(i)
 		}
@@ -99,8 +99,8 @@ func (v *laterValues) isKept(e ast.Expr) bool {
 	if _, isIndexed := ast.Unparen(e).(*ast.IndexExpr); isIndexed {
 		return false
 	}
-	variable, ok := v.info.Uses[genericName(e)].(*types.Var)
-	return v.info.Types[e].IsNil() || ok && !variable.IsField() && variable.Parent() == variable.Pkg().Scope()
+	variable, ok := v.Info.Uses[genericName(e)].(*types.Var)
+	return v.Info.Types[e].IsNil() || ok && !variable.IsField() && variable.Parent() == variable.Pkg().Scope()
 }
 
 // addResults notes the results of a library's function. A method usually returns a copy or a part of its receiver.

@@ -35,7 +35,7 @@ var runtimeHash = regexp.MustCompile(`(?m)^//go:linkname \S+ runtime\.\w*[hH]ash
 
 // library is a package of another module, parsed.
 type library struct {
-	*listed
+	*Listed
 	files []*ast.File
 	uses  nameUses
 }
@@ -51,8 +51,8 @@ func newNameUses() nameUses {
 func (s *source) findLibraryVariables(p *program) error {
 	var libraries []*library
 	everywhere := newNameUses()
-	for _, l := range s.all {
-		if l.Standard || l.isUsers() || harmless.MatchString(l.ImportPath) {
+	for _, l := range s.All {
+		if l.Standard || l.IsUsers() || harmless.MatchString(l.ImportPath) {
 			continue
 		}
 		parsed, err := s.parseLibrary(p, l)
@@ -66,16 +66,16 @@ func (s *source) findLibraryVariables(p *program) error {
 			everywhere.add(file)
 		}
 	}
-	for _, user := range s.users {
-		p.noteArgReader(user.ImportPath, user.files)
-		for _, file := range user.files {
+	for _, user := range s.Users {
+		p.noteArgReader(user.ImportPath, user.Files)
+		for _, file := range user.Files {
 			everywhere.add(file)
 		}
 	}
 
 	s.checkLibraryGoroutines(p, libraries)
 
-	read := findReadNames(s.users, libraries)
+	read := findReadNames(s.Users, libraries)
 	for _, l := range libraries {
 		variables, err := s.variablesOf(l)
 		if err != nil {
@@ -88,7 +88,7 @@ func (s *source) findLibraryVariables(p *program) error {
 			}
 			// A reference to a variable keeps the linker from removing it, so constant tables are left out.
 			isConstant := !uses.mentioned[v.Name()] || !uses.written[v.Name()] && isImmutable(v.Type())
-			if !isConstant && !harmless.MatchString(s.variableName(v)) && wasmSizes.Sizeof(v.Type()) > 0 {
+			if !isConstant && !harmless.MatchString(s.variableName(v)) && Sizes.Sizeof(v.Type()) > 0 {
 				p.watched.libraries = append(p.watched.libraries, v)
 				if !read.has(v) {
 					p.watched.unread = append(p.watched.unread, s.variableName(v))
@@ -103,16 +103,16 @@ func (s *source) findLibraryVariables(p *program) error {
 // importedVariables returns the variables of other modules and of the standard library that the user's code mentions,
 // and whose pointers the state may hold. An upgrade keeps those equal to the variables, as io.EOF must be.
 func (s *source) importedVariables() (variables []*types.Var) {
-	for id, o := range s.info.Uses {
+	for id, o := range s.Info.Uses {
 		v, ok := o.(*types.Var)
-		if !ok || v.Pkg() == nil || v.Parent() != v.Pkg().Scope() || s.owns(v.Pkg()) || slices.Contains(variables, v) {
+		if !ok || v.Pkg() == nil || v.Parent() != v.Pkg().Scope() || s.Owns(v.Pkg()) || slices.Contains(variables, v) {
 			continue
 		}
 
 		_, isBasic := v.Type().Underlying().(*types.Basic)
 		name := s.variableName(v)
 		isKnown := name == "os.Stdout" || name == "os.Stderr" // to package state
-		if !isBasic && !isKnown && !s.isGenerated(id.Pos()) && s.canImport(v.Pkg().Path()) {
+		if !isBasic && !isKnown && !s.IsGenerated(id.Pos()) && s.CanImport(v.Pkg().Path()) {
 			variables = append(variables, v)
 		}
 	}
@@ -120,15 +120,15 @@ func (s *source) importedVariables() (variables []*types.Var) {
 	return variables
 }
 
-func (s *source) parseLibrary(p *program, l *listed) (*library, error) {
-	parsed := &library{listed: l, uses: newNameUses()}
+func (s *source) parseLibrary(p *program, l *Listed) (*library, error) {
+	parsed := &library{Listed: l, uses: newNameUses()}
 	for _, name := range l.GoFiles {
 		path := filepath.Join(l.Dir, name)
 		text, err := s.settings.readFile(path)
 		if err != nil {
 			return nil, err
 		}
-		file, err := parser.ParseFile(s.fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
+		file, err := parser.ParseFile(s.Fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return nil, err
 		}
@@ -148,13 +148,13 @@ func (s *source) parseLibrary(p *program, l *listed) (*library, error) {
 
 // servesOnlyBadger reports whether l is a package of ristretto, and only Badger imports that library. Badger keeps
 // hashes only in an open database, whose goroutines fail an upgrade.
-func (s *source) servesOnlyBadger(l *listed) bool {
+func (s *source) servesOnlyBadger(l *Listed) bool {
 	isRistretto := func(path string) bool { return strings.HasPrefix(path+"/", "github.com/dgraph-io/ristretto/") }
-	isOtherImporter := func(other *listed) bool {
+	isOtherImporter := func(other *Listed) bool {
 		isBadger := strings.HasPrefix(other.ImportPath+"/", "github.com/dgraph-io/badger/")
 		return !isBadger && !isRistretto(other.ImportPath) && slices.ContainsFunc(other.Imports, isRistretto)
 	}
-	return isRistretto(l.ImportPath) && !slices.ContainsFunc(s.all, isOtherImporter)
+	return isRistretto(l.ImportPath) && !slices.ContainsFunc(s.All, isOtherImporter)
 }
 
 // variablesOf returns the package variables of a library, except those that protoc has generated.
@@ -174,8 +174,8 @@ func (s *source) variablesOf(l *library) (variables []*types.Var, err error) {
 	}
 
 	// Export data has no unexported variables.
-	config := types.Config{Importer: s.importer, Sizes: wasmSizes, IgnoreFuncBodies: true}
-	pkg, err := config.Check(l.ImportPath, s.fset, l.files, nil)
+	config := types.Config{Importer: s.Importer, Sizes: Sizes, IgnoreFuncBodies: true}
+	pkg, err := config.Check(l.ImportPath, s.Fset, l.files, nil)
 	if err != nil {
 		return nil, fmt.Errorf("it compiles, but the types of %s cannot be read; is go newer than this program? %w",
 			l.ImportPath, err)

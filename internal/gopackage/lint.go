@@ -35,7 +35,7 @@ var unavailable = []struct {
 // lint warns of code that behaves differently in a replica.
 func (s *source) lint(p *program) {
 	for _, code := range s.lintedCode(p) {
-		if s.isGenerated(code.Pos()) {
+		if s.IsGenerated(code.Pos()) {
 			continue
 		}
 		for n := range ast.Preorder(code) {
@@ -43,7 +43,7 @@ func (s *source) lint(p *program) {
 			case *ast.Ident:
 				s.lintUse(n)
 			case *ast.FuncDecl:
-				if fn := s.info.Defs[n.Name]; p.discards(fn) && n.Body != nil {
+				if fn := s.Info.Defs[n.Name]; p.discards(fn) && n.Body != nil {
 					s.lintQuery(n, fn.(*types.Func))
 				}
 			}
@@ -56,8 +56,8 @@ func (s *source) lintedCode(p *program) (code []ast.Node) {
 	if s.fsm != nil {
 		return s.reachOfFSM(p)
 	}
-	for _, pkg := range s.users {
-		for _, file := range pkg.files {
+	for _, pkg := range s.Users {
+		for _, file := range pkg.Files {
 			code = append(code, file)
 		}
 	}
@@ -75,8 +75,8 @@ func isUnavailable(fn *types.Func) bool {
 }
 
 func (s *source) lintUse(id *ast.Ident) {
-	fn, ok := s.info.Uses[id].(*types.Func)
-	if !ok || s.owns(fn.Pkg()) {
+	fn, ok := s.Info.Uses[id].(*types.Func)
+	if !ok || s.Owns(fn.Pkg()) {
 		return
 	}
 	name := fn.FullName()
@@ -89,7 +89,7 @@ func (s *source) lintUse(id *ast.Ident) {
 			s.warn(id.Pos(), "%s: in a test, %s", name, cause)
 		}
 	}
-	if name == "time.LoadLocation" && !slices.ContainsFunc(s.all, func(l *listed) bool { return l.ImportPath == "time/tzdata" }) {
+	if name == "time.LoadLocation" && !slices.ContainsFunc(s.All, func(l *Listed) bool { return l.ImportPath == "time/tzdata" }) {
 		s.warn(id.Pos(), `%s: a replica has no time zones: import _ "time/tzdata"`, name)
 	}
 }
@@ -101,55 +101,9 @@ func (p *program) discards(fn types.Object) bool {
 
 // lintQuery warns of assignments to the fields of a query's receiver.
 func (s *source) lintQuery(decl *ast.FuncDecl, fn *types.Func) {
-	s.writes(decl.Body, func(id *ast.Ident, whole bool) {
-		if s.info.Uses[id] == fn.Signature().Recv() && !whole {
+	s.Writes(decl.Body, func(id *ast.Ident, whole bool) {
+		if s.Info.Uses[id] == fn.Signature().Recv() && !whole {
 			s.warn(id.Pos(), "%s changes the state, but a replica discards the changes of queries and properties", fn.Name())
 		}
 	})
-}
-
-// writes calls found for each variable that the code below n assigns to, deletes from or clears. whole is false if only
-// a field or element of the variable is written.
-func (s *source) writes(n ast.Node, found func(id *ast.Ident, whole bool)) {
-	ast.Inspect(n, func(n ast.Node) bool {
-		var targets []ast.Expr
-		switch n := n.(type) {
-		case *ast.AssignStmt:
-			targets = n.Lhs
-		case *ast.IncDecStmt:
-			targets = []ast.Expr{n.X}
-		case *ast.CallExpr:
-			if id, ok := ast.Unparen(n.Fun).(*ast.Ident); ok && s.info.Types[id].IsBuiltin() &&
-				slices.Contains([]string{"delete", "clear", "copy"}, id.Name) {
-				targets = []ast.Expr{&ast.IndexExpr{X: n.Args[0]}}
-			}
-		}
-		for _, target := range targets {
-			if id, whole := s.variableOf(target); id != nil {
-				found(id, whole)
-			}
-		}
-		return true
-	})
-}
-
-// variableOf returns the variable at the root of an expression such as v.f[i], or nil. whole reports that e is that
-// variable itself.
-func (s *source) variableOf(e ast.Expr) (id *ast.Ident, whole bool) {
-	switch e := ast.Unparen(e).(type) {
-	case *ast.Ident:
-		return e, true
-	case *ast.SelectorExpr:
-		if s.info.Selections[e] == nil { // a variable of another package
-			return e.Sel, true
-		}
-		id, _ = s.variableOf(e.X)
-	case *ast.IndexExpr:
-		id, _ = s.variableOf(e.X)
-	case *ast.SliceExpr:
-		id, _ = s.variableOf(e.X)
-	case *ast.StarExpr:
-		id, _ = s.variableOf(e.X)
-	}
-	return id, false
 }

@@ -7,10 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"go/ast"
 	"go/importer"
 	"go/parser"
-	"go/token"
 	"go/types"
 	"io"
 	"os"
@@ -24,61 +22,19 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
 
-// listed is a package as `go list` describes it.
-type listed struct {
-	ImportPath, Name, Dir string
-	Export, BuildID       string
-	GoFiles, CgoFiles     []string
-	SFiles                []string
-	EmbedFiles, Imports   []string
-	Standard              bool
-	Module                *listedModule
-	// Error is set only with the flag -e.
-	Error *struct{ Err string }
-}
-
-type listedModule struct {
-	Path, Version, GoVersion string
-	Dir, GoMod               string
-	Main                     bool
-	Replace                  *struct{ Path, Version string }
-}
-
-// listFlags make go list compile packages, and describe them as listed.
+// listFlags make go list compile packages, and describe each as a Listed.
 var listFlags = []string{"-export", "-json=ImportPath,Name,Dir,Export,BuildID,GoFiles,CgoFiles,SFiles," +
 	"EmbedFiles,Imports,Standard,Module,Error"}
 
-// isUsers reports whether the package is in a main module, or in a directory of the user's that replaces a module.
-func (l *listed) isUsers() bool {
-	isLocal := l.Module != nil && l.Module.Replace != nil && l.Module.Replace.Version == ""
-	return isLocal && !l.isCopy() || l.Module != nil && l.Module.Main
-}
-
-// checked is one of the user's packages, parsed and type-checked.
-type checked struct {
-	*listed
-	files []*ast.File
-	types *types.Package
-}
-
-// listedFiles returns the syntax of GoFiles, and so leaves out the adapter of a raft.FSM.
-func (c *checked) listedFiles() []*ast.File { return c.files[:len(c.GoFiles)] }
-
 // source is the package to build, with its dependencies.
 type source struct {
-	fset *token.FileSet
-	info *types.Info
-	// all has every package of the build, dependencies first. users has the user's own, and root is the last of them.
-	all   []*listed
-	users []*checked
-	root  *checked
+	*Code
 
 	// fsm is the machine that is the program, or nil. The root then has one more file, whose text is adapter.
 	fsm     *raftfsm.Machine
 	adapter []byte
 
-	importer types.Importer
-	oneofs   []*types.Named // the cases of the protobuf oneofs in the state and in messages
+	oneofs []*types.Named // the cases of the protobuf oneofs in the state and in messages
 
 	settings           *settings
 	refusals, warnings []string
@@ -133,24 +89,20 @@ func load(ctx context.Context, dir string) (*source, error) {
 		return nil, err
 	}
 
-	s := &source{all: all, fset: token.NewFileSet(), info: &types.Info{
-		Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
-		Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{},
-		Instances: map[*ast.Ident]types.Instance{}}}
-	s.settings = settingsOf(ctx)
+	s := &source{Code: NewCode(all), settings: settingsOf(ctx)}
 	s.warnings = slices.Concat(s.settings.warnings, s.settings.patches.warnings)
 	s.warnOfToolchain()
-	if len(s.all) == 0 || !s.all[len(s.all)-1].isUsers() {
+	if len(s.All) == 0 || !s.All[len(s.All)-1].IsUsers() {
 		return nil, errors.New("it is in no Go module of yours: run `go mod init NAME` there")
 	}
-	if len(s.all[len(s.all)-1].GoFiles) == 0 {
+	if len(s.All[len(s.All)-1].GoFiles) == 0 {
 		return nil, errors.New("it has only test files: want the directory of the package with New")
 	}
 	return s, s.check()
 }
 
 // list compiles the package in dir with the patches so far, and returns it after its dependencies.
-func list(ctx context.Context, dir string, flags ...string) (all []*listed, err error) {
+func list(ctx context.Context, dir string, flags ...string) (all []*Listed, err error) {
 	run := func(overlayFlags ...string) error {
 		out, err := goCommand(ctx, dir, "list", slices.Concat(listFlags, flags, overlayFlags, []string{"-deps", "."})...)
 		if err == nil {
@@ -174,9 +126,9 @@ func list(ctx context.Context, dir string, flags ...string) (all []*listed, err 
 	return all, err
 }
 
-func decodeListed(out []byte) (all []*listed, err error) {
+func decodeListed(out []byte) (all []*Listed, err error) {
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
-		l := new(listed)
+		l := new(Listed)
 		if err := d.Decode(l); err != nil {
 			return nil, fmt.Errorf("read the output of go list: %w", err)
 		}
@@ -187,49 +139,47 @@ func decodeListed(out []byte) (all []*listed, err error) {
 
 var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
 
-var wasmSizes = types.SizesFor("gc", "wasm")
-
 // check type-checks the user's packages, against the compiler's export data for all others.
 func (s *source) check() error {
 	exports := map[string]string{}
-	for _, l := range s.all {
+	for _, l := range s.All {
 		exports[l.ImportPath] = l.Export
 	}
 	imported := &packages{own: map[string]*types.Package{},
-		compiled: importer.ForCompiler(s.fset, "gc", func(path string) (io.ReadCloser, error) {
+		compiled: importer.ForCompiler(s.Fset, "gc", func(path string) (io.ReadCloser, error) {
 			return os.Open(exports[path])
 		})}
-	s.importer = imported
+	s.Importer = imported
 
-	// Dependencies come first in s.all, so each of the user's packages is checked before those that import it.
-	config := types.Config{Importer: imported, Sizes: wasmSizes}
-	for _, l := range s.all {
-		if !l.isUsers() {
+	// Dependencies come first in s.All, so each of the user's packages is checked before those that import it.
+	config := types.Config{Importer: imported, Sizes: Sizes}
+	for _, l := range s.All {
+		if !l.IsUsers() {
 			continue
 		}
 
-		p := &checked{listed: l}
+		p := &Checked{Listed: l}
 		for _, name := range l.GoFiles {
 			path := filepath.Join(l.Dir, name)
 			text, err := s.settings.readFile(path)
 			if err != nil {
 				return err
 			}
-			file, err := parser.ParseFile(s.fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
+			file, err := parser.ParseFile(s.Fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
 			if err != nil {
 				return err
 			}
-			p.files = append(p.files, file)
+			p.Files = append(p.Files, file)
 		}
 
 		var err error
-		p.types, err = config.Check(l.ImportPath, s.fset, p.files, s.info)
+		p.Types, err = config.Check(l.ImportPath, s.Fset, p.Files, s.Info)
 		if err = cmp.Or(imported.failure, err); err != nil {
 			return fmt.Errorf("it compiles, but its types cannot be read: %w", err)
 		}
-		s.users = append(s.users, p)
-		s.root = p
-		imported.own[l.ImportPath] = p.types
+		s.Users = append(s.Users, p)
+		s.Root = p
+		imported.own[l.ImportPath] = p.Types
 	}
 	return nil
 }
@@ -255,14 +205,4 @@ func (p *packages) Import(path string) (_ *types.Package, err error) {
 		}
 	}()
 	return p.compiled.Import(path)
-}
-
-// owns reports whether pkg is one of the user's packages.
-func (s *source) owns(pkg *types.Package) bool {
-	for _, p := range s.users {
-		if p.types == pkg {
-			return true
-		}
-	}
-	return false
 }

@@ -58,7 +58,7 @@ func (s *source) readLocalNames(d *directives, pos token.Pos, names []string) {
 
 	for _, name := range names {
 		name = strings.TrimSuffix(name, ",")
-		found := d.markLocal(s.packageAt(pos).types, name)
+		found := d.markLocal(s.PackageAt(pos).Types, name)
 		if qualifier, rest, _ := strings.Cut(name, "."); !found {
 			for _, pkg := range s.packagesNamed(qualifier) {
 				found = d.markLocal(pkg, rest) || found
@@ -94,11 +94,11 @@ func (d *directives) markLocal(pkg *types.Package, name string) bool {
 
 // packagesNamed returns the packages of the build that have a name.
 func (s *source) packagesNamed(name string) (packages []*types.Package) {
-	for _, l := range s.all {
+	for _, l := range s.All {
 		if l.Name != name {
 			continue
 		}
-		if pkg, err := s.importer.Import(l.ImportPath); err == nil {
+		if pkg, err := s.Importer.Import(l.ImportPath); err == nil {
 			packages = append(packages, pkg)
 		}
 	}

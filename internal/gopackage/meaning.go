@@ -16,7 +16,7 @@ func (d *digester) meaning(p *program) state.Meaning {
 
 // savedName returns a name in the form of state.Enum.Type.
 func (s *source) savedName(pkg *types.Package, name string) string {
-	if pkg.Path() == s.root.ImportPath {
+	if pkg.Path() == s.Root.ImportPath {
 		return "." + name
 	}
 	return pkg.Path() + "." + name
@@ -33,7 +33,7 @@ var (
 func (d *digester) comparisons() (all []state.Comparison) {
 	for _, name := range comparisonMethods {
 		for _, decl := range d.methods[name] {
-			method := d.info.Defs[decl.(*ast.FuncDecl).Name].(*types.Func)
+			method := d.Info.Defs[decl.(*ast.FuncDecl).Name].(*types.Func)
 			receiver := gotypes.WithoutPointer(types.Unalias(method.Signature().Recv().Type()))
 			if t, ok := types.Unalias(receiver).(*types.Named); ok {
 				all = append(all, state.Comparison{Type: d.savedName(method.Pkg(), t.Obj().Name()),
@@ -48,7 +48,7 @@ func (d *digester) comparisons() (all []state.Comparison) {
 			if !ok {
 				continue
 			}
-			fn, ok := d.info.Uses[genericName(call.Fun)].(*types.Func)
+			fn, ok := d.Info.Uses[genericName(call.Fun)].(*types.Func)
 			if !ok || fn.Signature().Recv() != nil || !slices.Contains(sortingFunctions, fn.FullName()) {
 				continue
 			}
@@ -67,7 +67,7 @@ func (s *source) selectedField(e ast.Expr) *types.Var {
 	case *ast.IndexExpr:
 		return s.selectedField(e.X)
 	case *ast.SelectorExpr:
-		if v, ok := s.info.Uses[e.Sel].(*types.Var); ok && v.IsField() {
+		if v, ok := s.Info.Uses[e.Sel].(*types.Var); ok && v.IsField() {
 			return v
 		}
 	}

@@ -12,8 +12,8 @@ import (
 // findMetrics returns state.Config.Metrics.
 func (s *source) findMetrics(watched watchList) state.Metrics {
 	m := state.Metrics{Packages: map[string]string{}, Variables: map[string]string{}, Types: map[string]string{}}
-	for _, l := range s.all {
-		if library := telemetry.MetricsLibraryOf(l.ImportPath); library != "" && !l.Standard && !l.isUsers() {
+	for _, l := range s.All {
+		if library := telemetry.MetricsLibraryOf(l.ImportPath); library != "" && !l.Standard && !l.IsUsers() {
 			m.Packages[l.ImportPath] = library
 		}
 	}
@@ -28,7 +28,7 @@ func (s *source) findMetrics(watched watchList) state.Metrics {
 		}
 	}
 
-	for _, o := range s.info.Uses {
+	for _, o := range s.Info.Uses {
 		if _, isType := o.(*types.TypeName); !isType {
 			continue
 		}
@@ -72,7 +72,7 @@ func (s *source) metricsIn(t types.Type, depth int) (library string) {
 // libraryOfMetric returns the library of a metric or registry, and "" for any other type.
 func (s *source) libraryOfMetric(t *types.Named) string {
 	pkg := t.Obj().Pkg()
-	if pkg == nil || s.owns(pkg) {
+	if pkg == nil || s.Owns(pkg) {
 		return ""
 	}
 	library := telemetry.MetricsLibraryOf(pkg.Path())
@@ -95,8 +95,8 @@ func (s *source) libraryOfMetric(t *types.Named) string {
 
 // userImplements reports whether an interface may hold a type of the user's, and so data.
 func (s *source) userImplements(i *types.Interface) bool {
-	for _, p := range s.users {
-		for _, declared := range declaredTypes(p) {
+	for _, p := range s.Users {
+		for _, declared := range p.DeclaredTypes() {
 			if types.Implements(types.NewPointer(declared.Type()), i) {
 				return true
 			}

@@ -12,7 +12,7 @@ import (
 // A variable that is taken for a metric may be reset, so it must have no room for data.
 func TestVariablesOfMetrics(t *testing.T) {
 	imported := &packages{own: map[string]*types.Package{}}
-	check := func(path, text string) *checked {
+	check := func(path, text string) *Checked {
 		fset := token.NewFileSet()
 		file, err := parser.ParseFile(fset, "", text, 0)
 		if err != nil {
@@ -23,7 +23,7 @@ func TestVariablesOfMetrics(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return &checked{files: files, types: imported.own[path]}
+		return &Checked{Files: files, Types: imported.own[path]}
 	}
 
 	check("github.com/uber-go/tally/v4", `package tally
@@ -46,8 +46,8 @@ func TestVariablesOfMetrics(t *testing.T) {
 			chain       store
 		)`)
 
-	s := &source{users: []*checked{user}}
-	scope := user.types.Scope()
+	s := &source{Code: &Code{Users: []*Checked{user}}}
+	scope := user.Types.Scope()
 	for _, name := range scope.Names() {
 		library := s.metricsIn(scope.Lookup(name).Type(), 0)
 		if (library != "") != strings.HasPrefix(name, "metric") {

@@ -50,22 +50,18 @@ func (s *source) readMigration(d *directives, pos token.Pos, method *types.Func,
 	}
 
 	m := migration{pos: pos, from: from, method: method, oldTypes: map[string]string{}}
-	declared := s.checkedOf(method.Pkg())
+	declared := s.CheckedOf(method.Pkg())
 	for _, pair := range fields[1:] {
 		old, now, _ := strings.Cut(pair, "=")
 		switch {
 		case !token.IsIdentifier(old) || !token.IsIdentifier(now) || m.oldTypes[old] != "":
 			s.refuse(pos, "invalid %q: want OLD=TYPE, such as Job=jobV1, once for each old type", pair)
-		case !slices.ContainsFunc(declaredTypes(declared), func(n *types.TypeName) bool { return n.Name() == now }):
+		case !slices.ContainsFunc(declared.DeclaredTypes(), func(n *types.TypeName) bool { return n.Name() == now }):
 			s.refuse(pos, "invalid %q: package %s does not declare %s as a type without parameters", pair, declared.Name, now)
 		}
 		m.oldTypes[old] = now
 	}
 	d.migrations = append(d.migrations, m)
-}
-
-func (s *source) checkedOf(p *types.Package) *checked {
-	return s.users[slices.IndexFunc(s.users, func(c *checked) bool { return c.types == p })]
 }
 
 // omitOtherMigrations removes the migrations of other services, which the program only imports.
@@ -74,7 +70,7 @@ func (s *source) omitOtherMigrations(p *program) {
 	for _, m := range p.migrations {
 		receiver := gotypes.WithoutPointer(m.method.Signature().Recv().Type()).(*types.Named).Obj()
 		switch {
-		case m.method.Pkg() == s.root.types || receiver == p.stateType():
+		case m.method.Pkg() == s.Root.Types || receiver == p.stateType():
 			own = append(own, m)
 		case mayHold(p.state, receiver, map[types.Type]bool{}):
 			held = append(held, m)
@@ -86,12 +82,12 @@ func (s *source) omitOtherMigrations(p *program) {
 	isVersioned := len(own) > 0 || len(s.ownVersions(p)) > 0
 	for _, m := range held {
 		text := fmt.Sprintf("the migration %s does not run for a %s inside the state", m.method.Name(),
-			s.typeName(m.method.Signature().Recv().Type()))
+			s.TypeName(m.method.Signature().Recv().Type()))
 		if isVersioned {
-			s.warn(m.pos, "%s: only those of %s do", text, s.typeName(p.state))
+			s.warn(m.pos, "%s: only those of %s do", text, s.TypeName(p.state))
 		} else {
 			s.refuse(m.pos, "%s: a migration must be a method of %s. If the program needs none, write its "+
-				"//lockstep:version in package %s", text, s.typeName(p.state), s.root.Name)
+				"//lockstep:version in package %s", text, s.TypeName(p.state), s.Root.Name)
 		}
 	}
 }
@@ -135,15 +131,15 @@ func (s *source) checkMigrations(p *program) {
 		case signature.RecvTypeParams().Len() > 0 || signature.TypeParams().Len() > 0:
 			s.refuse(m.pos, "the migration %s cannot be generic: let New return a type that embeds the generic one", name)
 		case !types.Identical(signature.Recv().Type(), p.state):
-			s.refuse(m.pos, "the migration %s must be a method of %s", name, s.typeName(p.state))
+			s.refuse(m.pos, "the migration %s must be a method of %s", name, s.TypeName(p.state))
 		case !takesPointer || !fails || len(results) > 0:
 			s.refuse(m.pos, "the migration must be func (%s) %s(old *OLD) error, where the struct OLD has the old fields",
-				s.typeName(p.state), name)
+				s.TypeName(p.state), name)
 		case types.Identical(signature.Params().At(0).Type(), p.state):
 			s.refuse(m.pos, "the migration %s needs a struct of its own for the old fields", name)
 		case m.from == p.stateVersion() && p.version.source != "":
 			s.refuse(m.pos, "the migration %s would never run, since the program takes version %d from %s: write "+
-				"//lockstep:version %d in package %s", name, m.from, p.version.source, m.from+1, s.root.Name)
+				"//lockstep:version %d in package %s", name, m.from, p.version.source, m.from+1, s.Root.Name)
 		case m.from == p.stateVersion():
 			s.refuse(m.pos, "the migration %s would never run, since the program has version %d itself", name, m.from)
 		}
@@ -167,7 +163,7 @@ func (s *source) addMigrations(files overlay, p *program) {
 		calls.WriteString("})\n")
 	}
 
-	pkg := s.checkedOf(state.Pkg())
+	pkg := s.CheckedOf(state.Pkg())
 	files[filepath.Join(pkg.Dir, mainDir+"_migrations.go")] = fmt.Appendf(nil, migrationListTemplate, languageVersion,
 		pkg.Name, &calls)
 }

@@ -65,7 +65,7 @@ func (m *mirrors) of(t types.Type) string {
 	// Package state knows some types of the standard library, and the state may share their values.
 	path, name := named.Obj().Pkg().Path(), named.Obj().Name()
 	switch {
-	case m.isStandard(path) && named.Obj().Exported() && named.TypeArgs() == nil && m.canImport(path):
+	case m.IsStandard(path) && named.Obj().Exported() && named.TypeArgs() == nil && m.CanImport(path):
 		return m.imports.of(path) + "." + name
 	case gotypes.IsNamed(t, "sync/atomic", "Pointer"):
 		return "*" + m.of(named.TypeArgs().At(0))

@@ -31,7 +31,7 @@ func (s *source) numberedTypes(p *program) (all []state.Enum) {
 		libraries: map[string][]*types.Named{}}
 	n.reach(p.state)
 	if p.hasInterfaces {
-		for _, o := range s.info.Uses {
+		for _, o := range s.Info.Uses {
 			switch o.(type) {
 			case *types.TypeName, *types.Const:
 				n.reach(o.Type())
@@ -39,14 +39,14 @@ func (s *source) numberedTypes(p *program) (all []state.Enum) {
 		}
 	}
 
-	for _, l := range s.all {
+	for _, l := range s.All {
 		if !l.Standard && n.libraries[l.ImportPath] != nil {
 			n.addLibrary(l)
 		}
 	}
-	for _, user := range s.users {
-		for _, file := range user.listedFiles() {
-			n.addFile(user.types, file)
+	for _, user := range s.Users {
+		for _, file := range user.ListedFiles() {
+			n.addFile(user.Types, file)
 		}
 	}
 	n.findEscapes()
@@ -63,7 +63,7 @@ func (n *numbering) reach(t types.Type) {
 	}
 	n.reached[t] = true
 
-	if named, ok := t.(*types.Named); ok && isEnum(named) && !n.owns(named.Obj().Pkg()) {
+	if named, ok := t.(*types.Named); ok && isEnum(named) && !n.Owns(named.Obj().Pkg()) {
 		path := named.Obj().Pkg().Path()
 		n.libraries[path] = append(n.libraries[path], named)
 	}
@@ -84,16 +84,16 @@ func (n *numbering) reach(t types.Type) {
 
 // addLibrary adds a library's exported constants. Only its source shows which of them iota counts. The package has
 // compiled, so an error here is unlikely, and costs only the check of its constants.
-func (n *numbering) addLibrary(l *listed) {
-	pkg, err := n.importer.Import(l.ImportPath)
+func (n *numbering) addLibrary(l *Listed) {
+	pkg, err := n.Importer.Import(l.ImportPath)
 	if err != nil {
 		return
 	}
 
 	declaring := map[string]bool{}
 	for _, t := range n.libraries[l.ImportPath] {
-		for _, c := range n.constantsOf(t) {
-			declaring[filepath.Base(n.fset.Position(c.Pos()).Filename)] = true
+		for _, c := range n.ConstantsOf(t) {
+			declaring[filepath.Base(n.Fset.Position(c.Pos()).Filename)] = true
 		}
 	}
 	for _, name := range l.GoFiles {
@@ -210,7 +210,7 @@ func (n *numbering) add(c *types.Const, kind state.ConstantKind, isFlag bool) {
 
 	name, typeName := c.Name(), n.savedName(c.Pkg(), "")
 	t, isNamed := types.Unalias(c.Type()).(*types.Named)
-	switch isUsers := n.owns(c.Pkg()); {
+	switch isUsers := n.Owns(c.Pkg()); {
 	case isNamed && isEnum(t) && (isUsers || n.reached[t]):
 		typeName = n.savedName(t.Obj().Pkg(), t.Obj().Name())
 		if c.Pkg() != t.Obj().Pkg() {
@@ -234,7 +234,7 @@ func (n *numbering) findEscapes() {
 	for _, decl := range n.declarations() {
 		var receiver types.Type
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil {
-			receiver = n.info.TypeOf(fn.Recv.List[0].Type)
+			receiver = n.Info.TypeOf(fn.Recv.List[0].Type)
 		}
 
 		for node := range ast.Preorder(decl) {
@@ -257,17 +257,17 @@ func (n *numbering) escapingType(node ast.Node) types.Type {
 		if n.selectedField(e.X) == nil && !n.isLocalVariable(e.X) { // a package variable is a table, as of names
 			return nil
 		}
-		if _, isMap := n.info.TypeOf(e.X).Underlying().(*types.Map); !isMap {
-			return n.info.TypeOf(e.Index)
+		if _, isMap := n.Info.TypeOf(e.X).Underlying().(*types.Map); !isMap {
+			return n.Info.TypeOf(e.Index)
 		}
 	case *ast.BinaryExpr:
 		if e.Op == token.SHL || e.Op == token.SHR {
-			return n.info.TypeOf(e.Y)
+			return n.Info.TypeOf(e.Y)
 		}
 	case *ast.CallExpr:
-		to := n.info.Types[e.Fun]
-		if to.IsType() && gotypes.IsBasicWith(to.Type, types.IsInteger) && n.info.TypeOf(e.Args[0]) != to.Type {
-			return n.info.TypeOf(e.Args[0])
+		to := n.Info.Types[e.Fun]
+		if to.IsType() && gotypes.IsBasicWith(to.Type, types.IsInteger) && n.Info.TypeOf(e.Args[0]) != to.Type {
+			return n.Info.TypeOf(e.Args[0])
 		}
 	}
 	return nil
@@ -279,7 +279,7 @@ func (n *numbering) isLocalVariable(e ast.Expr) bool {
 	case *ast.StarExpr:
 		return n.isLocalVariable(e.X)
 	case *ast.Ident:
-		v, ok := n.info.Uses[e].(*types.Var)
+		v, ok := n.Info.Uses[e].(*types.Var)
 		return ok && v.Parent() != v.Pkg().Scope()
 	}
 	return false

@@ -83,14 +83,14 @@ func Open(ctx context.Context, dir string, flags Flags, use func(context.Context
 }
 
 func (s *source) exported(p *program, did string) *Package {
-	pkg := &Package{Fset: s.fset, Info: s.info, ModulePath: s.root.Module.Path, ModuleDir: s.root.Module.Dir,
+	pkg := &Package{Fset: s.Fset, Info: s.Info, ModulePath: s.Root.Module.Path, ModuleDir: s.Root.Module.Dir,
 		New: p.constructor, State: p.state, Options: p.options, Methods: map[string]*types.Func{}, Oneofs: s.oneofs,
 		Candid: did, Snapshot: p.pair.snapshot, Restore: p.pair.restore, Local: p.local, FSM: s.fsm, source: s}
 	for _, m := range p.methods {
 		pkg.Methods[m.name] = m.fn
 	}
-	for _, c := range s.users {
-		pkg.Root = OwnPackage{Dir: c.Dir, Types: c.types, Files: c.listedFiles(),
+	for _, c := range s.Users {
+		pkg.Root = OwnPackage{Dir: c.Dir, Types: c.Types, Files: c.ListedFiles(),
 			InModule: c.Module.Path == pkg.ModulePath}
 		pkg.Own = append(pkg.Own, pkg.Root)
 	}
@@ -101,10 +101,10 @@ func (s *source) exported(p *program, did string) *Package {
 func (p *Package) ReadFile(path string) ([]byte, error) { return p.source.settings.readFile(path) }
 
 // IsStandard reports whether the build has the package with this path from the standard library.
-func (p *Package) IsStandard(path string) bool { return p.source.isStandard(path) }
+func (p *Package) IsStandard(path string) bool { return p.source.IsStandard(path) }
 
 // CanImport reports whether Root may import the package with this path.
-func (p *Package) CanImport(path string) bool { return p.source.canImport(path) }
+func (p *Package) CanImport(path string) bool { return p.source.CanImport(path) }
 
 // OneofCases returns the structs for the cases of the protobuf oneof t. It returns nil for any other type, and if Root
 // cannot name them.
@@ -112,7 +112,7 @@ func (p *Package) OneofCases(t types.Type) []*types.Named { return p.source.oneo
 
 // HasLibraries reports whether the build has a package that is neither the user's nor in the standard library.
 func (p *Package) HasLibraries() bool {
-	return slices.ContainsFunc(p.source.all, func(l *listed) bool { return !l.Standard && !l.isUsers() })
+	return slices.ContainsFunc(p.source.All, func(l *Listed) bool { return !l.Standard && !l.IsUsers() })
 }
 
 // HasSynctest reports whether the toolchain has the virtual time of testing/synctest.
@@ -122,7 +122,7 @@ func (p *Package) HasSynctest() bool {
 
 // HasOldTimers reports whether the version of Go in go.mod selects timers that testing/synctest refuses.
 func (p *Package) HasOldTimers() bool {
-	return version.Compare("go"+p.source.root.Module.GoVersion, "go1.23") < 0
+	return version.Compare("go"+p.source.Root.Module.GoVersion, "go1.23") < 0
 }
 
 // TestFiles returns the paths of the test files in dir, whatever their build constraints are.

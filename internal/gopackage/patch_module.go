@@ -15,17 +15,9 @@ import (
 // overlay puts beside go.mod or go.work, together with a changed version of that file. The path in the replace
 // directive is relative, since the linker records it: a temporary directory would change the bytes of every build.
 
-// copiesDir is the directory of those copies.
-const copiesDir = "lockstep_patched"
-
-// isCopy reports whether the package belongs to such a copy.
-func (l *listed) isCopy() bool {
-	return l.Module != nil && l.Module.Replace != nil && strings.Contains(l.Module.Replace.Path, copiesDir+"/")
-}
-
 // writableDir returns the directory in which an overlay can change a package. host is the package without patches.
-func (p *patcher) writableDir(ctx context.Context, host *listed) (string, error) {
-	if isVendored := host.Module.Dir == ""; isVendored || host.isUsers() {
+func (p *patcher) writableDir(ctx context.Context, host *Listed) (string, error) {
+	if isVendored := host.Module.Dir == ""; isVendored || host.IsUsers() {
 		return host.Dir, nil
 	}
 	if p.patches.dirs[host.ImportPath] == "" {
@@ -37,12 +29,12 @@ func (p *patcher) writableDir(ctx context.Context, host *listed) (string, error)
 }
 
 // copyModule replaces m with a copy of those of its packages that the build uses.
-func (p *patcher) copyModule(ctx context.Context, m *listedModule) error {
+func (p *patcher) copyModule(ctx context.Context, m *ListedModule) error {
 	env, err := readGoEnv(ctx, p.dir)
 	if err != nil {
 		return err
 	}
-	relative := "./" + copiesDir + "/" + m.Path + "-copy" // the ending keeps the copies of nested modules apart
+	relative := "./" + CopiesDir + "/" + m.Path + "-copy" // the ending keeps the copies of nested modules apart
 	root := filepath.Join(filepath.Dir(env.root()), relative)
 	p.patches.copied[filepath.Join(root, "go.mod")] = m.GoMod
 

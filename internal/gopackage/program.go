@@ -60,16 +60,16 @@ func (s *source) findProgram() *program {
 		return s.findFSMProgram()
 	}
 
-	clause := s.root.files[0].Name.Pos()
-	if s.root.Name == "main" {
+	clause := s.Root.Files[0].Name.Pos()
+	if s.Root.Name == "main" {
 		s.refuse(clause, "package main cannot be imported: put the state and its methods in a package with another "+
 			"name. If it is a module that imports ic0 itself, build it and pass the .wasm file")
 		return nil
 	}
 	p := &program{directives: s.readDirectives()}
-	if p.constructor, _ = s.root.types.Scope().Lookup("New").(*types.Func); p.constructor == nil {
+	if p.constructor, _ = s.Root.Types.Scope().Lookup("New").(*types.Func); p.constructor == nil {
 		s.refuse(clause, "package %s needs func New() *T, which returns the state; T's exported methods are the calls. "+
-			"Or give the directory of a package with a raft.FSM", s.root.Name)
+			"Or give the directory of a package with a raft.FSM", s.Root.Name)
 		return nil
 	}
 	results, _ := gotypes.Results(p.constructor)
@@ -115,7 +115,7 @@ func (s *source) findMethods(p *program) {
 		s.addMethod(p, m)
 	}
 	if len(p.methods) == 0 {
-		s.refuse(p.constructor.Pos(), "%s has no exported method, so clients could call nothing", s.typeName(p.state))
+		s.refuse(p.constructor.Pos(), "%s has no exported method, so clients could call nothing", s.TypeName(p.state))
 	}
 }
 
@@ -125,7 +125,7 @@ func (s *source) exportedMethods(p *program, t types.Type) (methods []method) {
 	for selection := range types.NewMethodSet(t).Methods() {
 		fn := selection.Obj().(*types.Func)
 		receiver := gotypes.WithoutPointer(fn.Signature().Recv().Type())
-		fromLibrary := len(selection.Index()) > 1 && (!s.owns(fn.Pkg()) || gotypes.IsMessage(receiver))
+		fromLibrary := len(selection.Index()) > 1 && (!s.Owns(fn.Pkg()) || gotypes.IsMessage(receiver))
 		if fromLibrary || p.ignored[fn.Origin()] || marshaler.MatchString(fn.Name()) || p.pair.streams(fn) {
 			continue
 		}
@@ -168,10 +168,10 @@ func (s *source) checkProperty(fn *types.Func) {
 
 // checkStrayProperties warns of exported functions that are named like properties, but would never be checked.
 func (s *source) checkStrayProperties(p *program) {
-	scope := s.root.types.Scope()
+	scope := s.Root.Types.Scope()
 	for _, name := range scope.Names() {
 		if fn, ok := scope.Lookup(name).(*types.Func); ok && gonames.Property(name) != "" {
-			s.warn(fn.Pos(), "%s is not checked: a property is a method of %s", name, s.typeName(p.state))
+			s.warn(fn.Pos(), "%s is not checked: a property is a method of %s", name, s.TypeName(p.state))
 		}
 	}
 }

@@ -43,8 +43,8 @@ func (s *source) oneofCases(t types.Type) (cases []*types.Named) {
 	}
 
 	// A package that is imported only indirectly is incomplete until then.
-	pkg, err := s.importer.Import(named.Obj().Pkg().Path())
-	if err != nil || !s.canImport(pkg.Path()) {
+	pkg, err := s.Importer.Import(named.Obj().Pkg().Path())
+	if err != nil || !s.CanImport(pkg.Path()) {
 		return nil
 	}
 	for _, name := range pkg.Scope().Names() {
@@ -66,13 +66,6 @@ func (s *source) oneofCases(t types.Type) (cases []*types.Named) {
 		}
 	}
 	return cases
-}
-
-// canImport reports whether the main package may import a package.
-func (s *source) canImport(path string) bool {
-	at := strings.LastIndex("/"+path+"/", "/internal/")
-	isVisible := at < 0 || at > 0 && strings.HasPrefix(s.root.ImportPath+"/", path[:at])
-	return isVisible && !strings.HasPrefix(path, "vendor/")
 }
 
 // oneofFile returns the file of the main package that lists s.oneofs.

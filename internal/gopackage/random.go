@@ -111,9 +111,9 @@ func (f *randomFlow) markResults(function ast.Node) {
 func (f *randomFlow) signatureOf(n ast.Node) *types.Signature {
 	switch n := n.(type) {
 	case *ast.FuncDecl:
-		return f.info.Defs[n.Name].(*types.Func).Signature()
+		return f.Info.Defs[n.Name].(*types.Func).Signature()
 	case *ast.FuncLit:
-		return f.info.TypeOf(n).(*types.Signature)
+		return f.Info.TypeOf(n).(*types.Signature)
 	}
 	return nil
 }
@@ -122,7 +122,7 @@ func (f *randomFlow) signatureOf(n ast.Node) *types.Signature {
 func (f *randomFlow) markTarget(e ast.Expr) {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.Ident:
-		if v, ok := f.info.ObjectOf(e).(*types.Var); ok {
+		if v, ok := f.Info.ObjectOf(e).(*types.Var); ok {
 			f.mark(v)
 		}
 	case *ast.SelectorExpr:
@@ -186,7 +186,7 @@ func (f *randomFlow) assign(targets, values []ast.Expr) {
 }
 
 func (f *randomFlow) followLiteral(literal *ast.CompositeLit) {
-	s, isStruct := gotypes.WithoutPointer(f.info.TypeOf(literal)).Underlying().(*types.Struct)
+	s, isStruct := gotypes.WithoutPointer(f.Info.TypeOf(literal)).Underlying().(*types.Struct)
 	for i := 0; isStruct && i < len(literal.Elts); i++ {
 		switch pair, isKeyed := literal.Elts[i].(*ast.KeyValueExpr); {
 		case isKeyed && f.isRandom(pair.Value):
@@ -226,8 +226,8 @@ func (f *randomFlow) followCall(call *ast.CallExpr) {
 			f.markTarget(arg)
 		}
 	}
-	if selector, ok := ast.Unparen(call.Fun).(*ast.SelectorExpr); ok && f.info.Selections[selector] != nil {
-		if pkg := f.info.Selections[selector].Obj().Pkg(); pkg != nil && !logPackage.MatchString(pkg.Path()) {
+	if selector, ok := ast.Unparen(call.Fun).(*ast.SelectorExpr); ok && f.Info.Selections[selector] != nil {
+		if pkg := f.Info.Selections[selector].Obj().Pkg(); pkg != nil && !logPackage.MatchString(pkg.Path()) {
 			f.markTarget(selector.X)
 		}
 	}
@@ -238,26 +238,26 @@ func (f *randomFlow) isBuffer(arg ast.Expr) bool {
 	if unary, ok := ast.Unparen(arg).(*ast.UnaryExpr); ok {
 		return unary.Op == token.AND
 	}
-	t := f.info.TypeOf(arg)
+	t := f.Info.TypeOf(arg)
 	return t != nil && types.Identical(t.Underlying(), types.NewSlice(types.Typ[types.Byte]))
 }
 
 // calleesOf returns the user's functions that a call may run, and whether it may run a random source.
 func (f *randomFlow) calleesOf(call *ast.CallExpr) (callees []ast.Node, isSource bool) {
 	fun := ast.Unparen(call.Fun)
-	_, isNamed := f.info.Uses[genericName(fun)].(*types.Func)
+	_, isNamed := f.Info.Uses[genericName(fun)].(*types.Func)
 	_, isLiteral := fun.(*ast.FuncLit)
 	candidates := []ast.Expr{fun}
-	if tv := f.info.Types[fun]; !isNamed && !isLiteral && tv.IsValue() { // any value of its type
+	if tv := f.Info.Types[fun]; !isNamed && !isLiteral && tv.IsValue() { // any value of its type
 		candidates = slices.DeleteFunc(slices.Clone(f.values), func(value ast.Expr) bool {
-			return !types.Identical(f.info.TypeOf(value), tv.Type.Underlying())
+			return !types.Identical(f.Info.TypeOf(value), tv.Type.Underlying())
 		})
 	}
 
 	for _, candidate := range candidates {
 		callees = append(callees, f.functionsOf(candidate)...)
-		fn, ok := f.info.Uses[genericName(candidate)].(*types.Func)
-		isSource = isSource || ok && !f.owns(fn.Pkg()) && randomSource.MatchString(fn.FullName())
+		fn, ok := f.Info.Uses[genericName(candidate)].(*types.Func)
+		isSource = isSource || ok && !f.Owns(fn.Pkg()) && randomSource.MatchString(fn.FullName())
 	}
 	return callees, isSource
 }
@@ -267,7 +267,7 @@ func (f *randomFlow) functionsOf(e ast.Expr) []ast.Node {
 	if literal, ok := ast.Unparen(e).(*ast.FuncLit); ok {
 		return []ast.Node{literal}
 	}
-	if fn, ok := f.info.Uses[genericName(e)].(*types.Func); ok {
+	if fn, ok := f.Info.Uses[genericName(e)].(*types.Func); ok {
 		return f.declarationsOf(fn)
 	}
 	return nil
@@ -275,7 +275,7 @@ func (f *randomFlow) functionsOf(e ast.Expr) []ast.Node {
 
 // callbacksOf returns the user's functions that a call passes to a library that runs them at once.
 func (f *randomFlow) callbacksOf(call *ast.CallExpr) (callbacks []ast.Node) {
-	if fn, ok := f.info.Uses[genericName(call.Fun)].(*types.Func); ok && runsCallback.MatchString(fn.Name()) {
+	if fn, ok := f.Info.Uses[genericName(call.Fun)].(*types.Func); ok && runsCallback.MatchString(fn.Name()) {
 		for _, arg := range call.Args {
 			callbacks = append(callbacks, f.functionsOf(arg)...)
 		}
@@ -288,16 +288,16 @@ func (f *randomFlow) isRandom(e ast.Expr) (random bool) {
 	ast.Inspect(e, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.Ident:
-			v, isVariable := f.info.Uses[n].(*types.Var)
+			v, isVariable := f.Info.Uses[n].(*types.Var)
 			random = random || isVariable && (f.random[v.Origin()] || v.Pkg().Path() == "crypto/rand")
 		case *ast.KeyValueExpr:
 			key, _ := n.Key.(*ast.Ident)
-			if v, ok := f.info.Uses[key].(*types.Var); ok && v.IsField() {
+			if v, ok := f.Info.Uses[key].(*types.Var); ok && v.IsField() {
 				random = random || f.isRandom(n.Value)
 				return false
 			}
 		case *ast.SelectorExpr:
-			if v, ok := f.info.Uses[n.Sel].(*types.Var); ok && v.IsField() && f.owns(v.Pkg()) {
+			if v, ok := f.Info.Uses[n.Sel].(*types.Var); ok && v.IsField() && f.Owns(v.Pkg()) {
 				random = random || f.random[v.Origin()]
 				return false
 			}
@@ -308,7 +308,7 @@ func (f *randomFlow) isRandom(e ast.Expr) (random bool) {
 			callees, isSource := f.calleesOf(n)
 			returnsRandom := func(callee ast.Node) bool { return f.returns[callee] }
 			random = random || isSource || slices.ContainsFunc(slices.Concat(callees, f.callbacksOf(n)), returnsRandom)
-			_, isNamed := f.info.Uses[genericName(n.Fun)].(*types.Func)
+			_, isNamed := f.Info.Uses[genericName(n.Fun)].(*types.Func)
 			return (len(callees) == 0 || !isNamed) && !random
 		}
 		return !random
@@ -320,7 +320,7 @@ func (f *randomFlow) isRandom(e ast.Expr) (random bool) {
 func (f *randomFlow) capturesRandom(literal *ast.FuncLit) bool {
 	for n := range ast.Preorder(literal) {
 		id, _ := n.(*ast.Ident)
-		v, ok := f.info.Uses[id].(*types.Var)
+		v, ok := f.Info.Uses[id].(*types.Var)
 		if ok && f.random[v] && !v.IsField() && v.Parent() != v.Pkg().Scope() {
 			return true
 		}

@@ -30,7 +30,7 @@ func newReadChecker(c *variableChecker, decls []ast.Decl) *readChecker {
 				current = r.parents[current]
 				return true
 			case *ast.Ident:
-				o := c.info.Uses[n]
+				o := c.Info.Uses[n]
 				if fn, ok := o.(*types.Func); ok {
 					o = fn.Origin()
 				}
@@ -58,7 +58,7 @@ func (r *readChecker) reads(e ast.Expr) bool {
 	case *ast.SliceExpr:
 		return p.X != e || r.reads(p)
 	case *ast.SelectorExpr:
-		if s := r.info.Selections[p]; s != nil && s.Kind() == types.MethodVal && p.X == e {
+		if s := r.Info.Selections[p]; s != nil && s.Kind() == types.MethodVal && p.X == e {
 			return r.methodReads(s.Obj().(*types.Func).Origin())
 		}
 		return r.reads(p)
@@ -72,7 +72,7 @@ func (r *readChecker) reads(e ast.Expr) bool {
 		i := slices.Index(p.Rhs, e)
 		return i >= 0 && (r.isCopied(e) || r.definesReader(p.Lhs[i]))
 	case *ast.RangeStmt:
-		_, receives := r.info.TypeOf(p.X).Underlying().(*types.Chan)
+		_, receives := r.Info.TypeOf(p.X).Underlying().(*types.Chan)
 		return p.X == e && !receives && r.definesReader(p.Key) && r.definesReader(p.Value)
 	case *ast.CallExpr:
 		return p.Fun == e || r.isCopied(e) || r.calleeReads(p, slices.Index(p.Args, e))
@@ -83,7 +83,7 @@ func (r *readChecker) reads(e ast.Expr) bool {
 }
 
 // isCopied reports whether the value of e gives no access to the data that it came from.
-func (r *readChecker) isCopied(e ast.Expr) bool { return isImmutable(r.info.TypeOf(e)) }
+func (r *readChecker) isCopied(e ast.Expr) bool { return isImmutable(r.Info.TypeOf(e)) }
 
 // isImmutable reports whether a value of type t refers to no data that can change. The upgrade itself judges
 // the data of closures.
@@ -125,7 +125,7 @@ var readOnlyTypes = []string{"sync.Once", "time.Location", "regexp.Regexp", "tex
 // definesReader reports whether e is absent, or declares a variable through which nothing is changed.
 func (r *readChecker) definesReader(e ast.Expr) bool {
 	id, ok := e.(*ast.Ident)
-	return e == nil || ok && (id.Name == "_" || r.info.Defs[id] != nil && r.holderReads(r.info.Defs[id]))
+	return e == nil || ok && (id.Name == "_" || r.Info.Defs[id] != nil && r.holderReads(r.Info.Defs[id]))
 }
 
 // holderReads reports whether nothing is changed through a local variable that receives a value.
@@ -151,7 +151,7 @@ var libraryReader = regexp.MustCompile(`^(fmt\.(Sprint|Errorf)|strings\.Join|sli
 
 // calleeReads reports whether a call only reads its argument with the index i.
 func (r *readChecker) calleeReads(call *ast.CallExpr, i int) bool {
-	switch fn := r.info.Uses[calleeName(call)].(type) {
+	switch fn := r.Info.Uses[calleeName(call)].(type) {
 	case *types.Builtin:
 		return fn.Name() == "len" || fn.Name() == "cap"
 	case *types.Func:
@@ -184,7 +184,7 @@ func (r *readChecker) callersRead(n ast.Node) bool {
 		case *ast.FuncLit:
 			return false
 		case *ast.FuncDecl:
-			return n.Recv == nil && r.allUses(r.info.Defs[n.Name], r.resultIsRead)
+			return n.Recv == nil && r.allUses(r.Info.Defs[n.Name], r.resultIsRead)
 		}
 	}
 	return false

@@ -139,15 +139,15 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 		c.hasInterfaces = true
 		return ""
 	case is("unique", "Handle") || is("hash/maphash", "Seed") || is("time", "Timer"):
-		return "it holds the type " + c.typeName(t.Type)
+		return "it holds the type " + c.TypeName(t.Type)
 	case is("sync", "Pool") || is("sync", "Cond") || is("os", "File") || is("time", "Ticker"):
 		if !t.fromNew {
-			return "a method may have stored its " + c.typeName(t.Type)
+			return "a method may have stored its " + c.TypeName(t.Type)
 		}
 		return ""
 	case gotypes.IsMessage(t.Type):
 		fields = fields[1:]
-	case len(fields) > 0 && c.isEditable(fields[0]):
+	case len(fields) > 0 && c.IsEditable(fields[0]):
 		addUsedType(&c.structs, usedType{Type: t.Type, fromNew: t.fromNew})
 		return ""
 	}
@@ -174,7 +174,7 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 
 func (c *stateChecker) isEditableStruct(t types.Type) bool {
 	s, ok := gotypes.WithoutPointer(t).Underlying().(*types.Struct)
-	return ok && s.NumFields() > 0 && c.isEditable(s.Field(0))
+	return ok && s.NumFields() > 0 && c.IsEditable(s.Field(0))
 }
 
 // withoutContainers returns the type of the elements of a library's slices or maps, or t itself. The objects in those
@@ -210,15 +210,15 @@ func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 		return ""
 	case gotypes.IsError(t.Type) && !t.fromNew:
 		return "it holds an error, and only those of your own types and in package variables are kept"
-	case isNamed && c.owns(named.Obj().Pkg()):
-	case !t.fromNew && (!isNamed || c.isStandard(named.Obj().Pkg().Path())):
-		return "its " + c.typeName(t.Type) + " may hold a private type of the standard library"
+	case isNamed && c.Owns(named.Obj().Pkg()):
+	case !t.fromNew && (!isNamed || c.IsStandard(named.Obj().Pkg().Path())):
+		return "its " + c.TypeName(t.Type) + " may hold a private type of the standard library"
 	default:
 		return ""
 	}
 
-	for _, p := range c.users {
-		for _, n := range declaredTypes(p) {
+	for _, p := range c.Users {
+		for _, n := range p.DeclaredTypes() {
 			if !types.Implements(types.NewPointer(n.Type()), i) {
 				continue
 			}

@@ -11,7 +11,7 @@ import (
 // checkTextHook warns if an upgrade saves the user's struct t by MarshalText, and UnmarshalText plainly omits a field.
 func (c *stateChecker) checkTextHook(t types.Type) {
 	named, isNamed := t.(*types.Named)
-	if _, isStruct := t.Underlying().(*types.Struct); !isNamed || !isStruct || !c.isEditable(named.Obj()) {
+	if _, isStruct := t.Underlying().(*types.Struct); !isNamed || !isStruct || !c.IsEditable(named.Obj()) {
 		return
 	}
 
@@ -51,13 +51,13 @@ func (c *stateChecker) restoredFields(unmarshaler *types.Func) (restored map[*ty
 	ast.Inspect(decl, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.SelectorExpr:
-			if field, ok := c.info.Uses[n.Sel].(*types.Var); ok {
+			if field, ok := c.Info.Uses[n.Sel].(*types.Var); ok {
 				restored[field.Origin()] = true
 				_, isName := n.X.(*ast.Ident)
 				return !isName
 			}
 		case *ast.Ident:
-			isKnown = isKnown && c.info.Uses[n] != unmarshaler.Signature().Recv()
+			isKnown = isKnown && c.Info.Uses[n] != unmarshaler.Signature().Recv()
 		}
 		return true
 	})

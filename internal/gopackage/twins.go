@@ -16,8 +16,8 @@ func (s *source) addTwins(files overlay, p *program) {
 		return
 	}
 
-	guest := s.root.ImportPath + "/" + mainDir + "/guest"
-	dir := filepath.Join(s.root.Dir, mainDir)
+	guest := s.Root.ImportPath + "/" + mainDir + "/guest"
+	dir := filepath.Join(s.Root.Dir, mainDir)
 	link := fmt.Appendf(nil, twinsTemplate, languageVersion, guest, guest+"/twin")
 	files[filepath.Join(dir, "twins.go")] = s.appendKeepReply(link, p)
 	if p.pair.snapshot != nil {
@@ -118,8 +118,8 @@ func (s *source) finishTwins(wasm []byte, p *program) []byte {
 	if fn := p.pair.mismatch; fn != nil {
 		t.Mismatch = fn.Name() + strings.TrimPrefix(types.TypeString(fn.Type(), (*types.Package).Name), "func")
 	}
-	for _, l := range s.all {
-		if !l.Standard && !l.isUsers() {
+	for _, l := range s.All {
+		if !l.Standard && !l.IsUsers() {
 			t.Libraries = append(t.Libraries, l.ImportPath)
 		}
 	}

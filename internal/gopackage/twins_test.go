@@ -44,7 +44,7 @@ func TestSnapshotPairs(t *testing.T) {
 	}
 
 	for i, c := range cases {
-		pair := findPair(types.NewPointer(s.root.types.Scope().Lookup(fmt.Sprint("T", i)).Type()))
+		pair := findPair(types.NewPointer(s.Root.Types.Scope().Lookup(fmt.Sprint("T", i)).Type()))
 		if (pair.snapshot != nil) != c.want || (pair.mismatch != nil) == c.want {
 			t.Errorf("Snapshot%s and Restore%s: got %+v", c.snapshot, c.restore, pair)
 		}

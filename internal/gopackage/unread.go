@@ -35,10 +35,10 @@ type packageCode struct {
 }
 
 // findReadNames starts from all of the user's code, and from the initializers and methods of libraries.
-func findReadNames(users []*checked, libraries []*library) *readNames {
+func findReadNames(users []*Checked, libraries []*library) *readNames {
 	r := &readNames{read: map[spelling]bool{}, uncalled: map[spelling][]packageCode{}}
 	for _, user := range users {
-		for _, file := range user.files {
+		for _, file := range user.Files {
 			r.queue = append(r.queue, packageCode{user.ImportPath, file})
 		}
 	}

@@ -17,7 +17,7 @@ func TestReadNames(t *testing.T) {
 	}
 
 	const common = "var key int; func init() { key = random() }; func get() int { return key };"
-	user := &checked{listed: &listed{ImportPath: "app"}, files: parse("func f(key int) { lib.Used(key) }")}
+	user := &Checked{Listed: &Listed{ImportPath: "app"}, Files: parse("func f(key int) { lib.Used(key) }")}
 	for code, want := range map[string]bool{
 		"func Unused() int { return get() }":              false,
 		"func Used() int { return get() }":                true,
@@ -26,8 +26,8 @@ func TestReadNames(t *testing.T) {
 		"var derived = key + 1":                           true,
 		"func init() { register(get) }":                   true,
 	} {
-		lib := &library{listed: &listed{ImportPath: "lib"}, files: parse(common + code)}
-		if got := findReadNames([]*checked{user}, []*library{lib}).read[spellingOf("lib", "key")]; got != want {
+		lib := &library{Listed: &Listed{ImportPath: "lib"}, files: parse(common + code)}
+		if got := findReadNames([]*Checked{user}, []*library{lib}).read[spellingOf("lib", "key")]; got != want {
 			t.Errorf("%s: key is read: %t, want %t", code, got, want)
 		}
 	}
@@ -35,10 +35,10 @@ func TestReadNames(t *testing.T) {
 
 func TestRistrettoServesOnlyBadger(t *testing.T) {
 	const cache, badger = "github.com/dgraph-io/ristretto/v2", "github.com/dgraph-io/badger/v4"
-	z := &listed{ImportPath: cache + "/z"}
+	z := &Listed{ImportPath: cache + "/z"}
 	for imported, want := range map[string]bool{badger: true, cache: false, z.ImportPath: false} {
-		s := &source{all: []*listed{z, {ImportPath: cache, Imports: []string{z.ImportPath}},
-			{ImportPath: badger, Imports: []string{cache}}, {ImportPath: "app", Imports: []string{imported}}}}
+		s := &source{Code: &Code{All: []*Listed{z, {ImportPath: cache, Imports: []string{z.ImportPath}},
+			{ImportPath: badger, Imports: []string{cache}}, {ImportPath: "app", Imports: []string{imported}}}}}
 		if got := s.servesOnlyBadger(z); got != want {
 			t.Errorf("with an import of %s: got %t, want %t", imported, got, want)
 		}

@@ -31,7 +31,7 @@ func (s *source) checkVariables(p *program, d *digester) {
 	decls := s.declarations()
 	for _, decl := range decls {
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil {
-			c.bodies[s.info.Defs[fn.Name].(*types.Func)] = fn
+			c.bodies[s.Info.Defs[fn.Name].(*types.Func)] = fn
 		}
 	}
 	for _, decl := range decls {
@@ -45,7 +45,7 @@ func (s *source) checkVariables(p *program, d *digester) {
 		c.checkCode(c.later[i])
 	}
 	for _, decl := range decls {
-		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil && !s.isGenerated(fn.Pos()) {
+		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil && !s.IsGenerated(fn.Pos()) {
 			c.findHazards(fn, slices.Contains(c.later, ast.Node(fn)))
 		}
 	}
@@ -60,7 +60,7 @@ func (c *variableChecker) runsLater(n ast.Node) {
 
 // usedLater notes that the function that id names, if any, may run after initialization.
 func (c *variableChecker) usedLater(id *ast.Ident) {
-	if fn, ok := c.info.Uses[id].(*types.Func); ok && c.bodies[fn.Origin()] != nil {
+	if fn, ok := c.Info.Uses[id].(*types.Func); ok && c.bodies[fn.Origin()] != nil {
 		c.runsLater(c.bodies[fn.Origin()])
 	}
 }
@@ -91,17 +91,17 @@ func (c *variableChecker) isOnce(n ast.Node) bool {
 		return false
 	}
 	selector, ok := call.Fun.(*ast.SelectorExpr)
-	if !ok || c.info.Selections[selector] == nil ||
-		!gotypes.IsNamed(c.info.Selections[selector].Recv(), "sync", "Once") {
+	if !ok || c.Info.Selections[selector] == nil ||
+		!gotypes.IsNamed(c.Info.Selections[selector].Recv(), "sync", "Once") {
 		return false
 	}
-	id, _ := c.variableOf(selector.X)
+	id, _ := c.VariableOf(selector.X)
 	return c.packageVariable(id) != nil
 }
 
 // packageVariable returns the package variable that id names, or nil. An ignored variable does not count.
 func (c *variableChecker) packageVariable(id *ast.Ident) *types.Var {
-	if v, ok := c.info.Uses[id].(*types.Var); ok && v.Pkg() != nil && v.Parent() == v.Pkg().Scope() && !c.ignored[v] {
+	if v, ok := c.Info.Uses[id].(*types.Var); ok && v.Pkg() != nil && v.Parent() == v.Pkg().Scope() && !c.ignored[v] {
 		return v
 	}
 	return nil
@@ -122,7 +122,7 @@ func (c *variableChecker) checkCode(n ast.Node) {
 
 	c.changes(n, func(id *ast.Ident, _ bool) {
 		v := c.packageVariable(id)
-		if v == nil || !c.owns(v.Pkg()) || c.warned[v] || c.isGenerated(v.Pos()) || c.isGenerated(id.Pos()) {
+		if v == nil || !c.Owns(v.Pkg()) || c.warned[v] || c.IsGenerated(v.Pos()) || c.IsGenerated(id.Pos()) {
 			return
 		}
 		inOnce := slices.ContainsFunc(c.onceCalls, func(call *ast.CallExpr) bool { return encloses(call, id) })
@@ -141,9 +141,9 @@ func (c *variableChecker) checkCode(n ast.Node) {
 
 // changes is like writes, but also finds the variables whose address is taken, or whose method changes them.
 func (c *variableChecker) changes(n ast.Node, found func(id *ast.Ident, whole bool)) {
-	c.writes(n, found)
+	c.Writes(n, found)
 	change := func(e ast.Expr) {
-		if id, _ := c.variableOf(e); id != nil {
+		if id, _ := c.VariableOf(e); id != nil {
 			found(id, false)
 		}
 	}
@@ -154,7 +154,7 @@ func (c *variableChecker) changes(n ast.Node, found func(id *ast.Ident, whole bo
 				change(n.X)
 			}
 		case *ast.SelectorExpr:
-			if s := c.info.Selections[n]; s != nil && s.Kind() == types.MethodVal && c.isMutator(s.Obj().(*types.Func)) {
+			if s := c.Info.Selections[n]; s != nil && s.Kind() == types.MethodVal && c.isMutator(s.Obj().(*types.Func)) {
 				change(n.X)
 			}
 		}
@@ -165,7 +165,7 @@ func (c *variableChecker) changes(n ast.Node, found func(id *ast.Ident, whole bo
 // mayWriteThrough reports whether the address of e is likely taken to store data. That of a struct in a table is
 // usually taken to avoid a copy.
 func (c *variableChecker) mayWriteThrough(e ast.Expr) bool {
-	t := c.info.TypeOf(e)
+	t := c.Info.TypeOf(e)
 	_, isElement := ast.Unparen(e).(*ast.IndexExpr)
 	_, isStruct := t.Underlying().(*types.Struct)
 	return !(isElement && isStruct) && !isSavedSpecially(t) && !gotypes.IsNamed(t, "sync", "Pool")
@@ -184,7 +184,7 @@ func (c *variableChecker) isMutator(method *types.Func) bool {
 	if _, known := c.mutates[method]; !known {
 		c.mutates[method] = false // ends recursion
 		c.changes(c.bodies[method], func(id *ast.Ident, whole bool) {
-			if c.info.Uses[id] == method.Signature().Recv() && !whole {
+			if c.Info.Uses[id] == method.Signature().Recv() && !whole {
 				c.mutates[method] = true
 			}
 		})

@@ -11,7 +11,7 @@ import (
 // versionDirective is a //lockstep:version.
 type versionDirective struct {
 	pos    token.Pos
-	pkg    *checked
+	pkg    *Checked
 	number int
 }
 
@@ -28,13 +28,13 @@ func (s *source) readVersion(d *directives, pos token.Pos, fields []string) {
 		s.refuse(pos, "want //lockstep:version NUMBER, from 1 on")
 		return
 	}
-	d.versions = append(d.versions, versionDirective{pos: pos, pkg: s.packageAt(pos), number: number})
+	d.versions = append(d.versions, versionDirective{pos: pos, pkg: s.PackageAt(pos), number: number})
 }
 
 // ownVersions returns the directives in the program's package, and in that of its state's type.
 func (s *source) ownVersions(p *program) (own []versionDirective) {
 	for _, v := range p.versions {
-		if v.pkg == s.root || v.pkg.types == p.stateType().Pkg() {
+		if v.pkg == s.Root || v.pkg.Types == p.stateType().Pkg() {
 			own = append(own, v)
 		}
 	}
@@ -55,7 +55,7 @@ func (s *source) chooseVersion(p *program) {
 		p.version = programVersion{number: p.versions[0].number, source: p.versions[0].pkg.ImportPath}
 		for _, v := range p.versions[1:] {
 			s.refuse(v.pos, "the program has a second //lockstep:version, besides that of %s: write its own in package %s",
-				p.version.source, s.root.Name)
+				p.version.source, s.Root.Name)
 		}
 	}
 
@@ -66,14 +66,14 @@ func (s *source) chooseVersion(p *program) {
 		p.version.sharedWith = v.pkg.ImportPath
 		if len(own) == 0 && len(p.migrations) > 0 {
 			s.warn(v.pos, "this line also gives package %s version %d, and so decides which of its migrations runs: write "+
-				"a //lockstep:version in that package", s.root.Name, v.number)
+				"a //lockstep:version in that package", s.Root.Name, v.number)
 		}
 	}
 }
 
 // mayBeService reports whether a package has a New like that of a program.
-func mayBeService(p *checked) bool {
-	constructor, ok := p.types.Scope().Lookup("New").(*types.Func)
+func mayBeService(p *Checked) bool {
+	constructor, ok := p.Types.Scope().Lookup("New").(*types.Func)
 	if !ok {
 		return false
 	}

@@ -38,7 +38,7 @@ type watchedVariable struct {
 // findWatched fills the program's watchList, and lets the next upgrade reset the ignored variables.
 func (r *readChecker) findWatched(d *digester) {
 	initialization := d.initialization(r.constructor)
-	r.watched.build = r.hashPackages(func(*listed) bool { return true })
+	r.watched.build = r.hashPackages(func(*Listed) bool { return true })
 	r.watched.initializer = d.hashInitializer(initialization)
 	r.watched.functions = d.functionValues()
 	r.watched.instances, r.watched.methods = d.wrappedValues()
@@ -49,11 +49,11 @@ func (r *readChecker) findWatched(d *digester) {
 	changesInInitialization := func(use *ast.Ident) bool {
 		return slices.ContainsFunc(initialization, func(n ast.Node) bool { return encloses(n, use) }) && !r.isRead(use)
 	}
-	for _, p := range r.users {
-		for _, file := range p.files {
+	for _, p := range r.Users {
+		for _, file := range p.Files {
 			for _, spec := range variableSpecs(file) {
 				for _, id := range spec.Names {
-					v := r.info.Defs[id].(*types.Var)
+					v := r.Info.Defs[id].(*types.Var)
 					if r.ignored[v] {
 						r.dropped = append(r.dropped, r.variableName(v))
 					}
@@ -86,8 +86,8 @@ func variableSpecs(file *ast.File) (specs []*ast.ValueSpec) {
 // variableName returns the name by which the next version knows v. The path of the program's own package differs
 // between versions that lie in different directories.
 func (s *source) variableName(v types.Object) string {
-	if v.Pkg() == s.root.types {
-		return s.root.Name + "." + v.Name()
+	if v.Pkg() == s.Root.Types {
+		return s.Root.Name + "." + v.Name()
 	}
 	return v.Pkg().Path() + "." + v.Name()
 }
@@ -98,8 +98,8 @@ func (r *readChecker) lazyVariables(d *digester) map[types.Object]bool {
 	var code []ast.Node
 	lazy, eager := map[types.Object]bool{}, map[types.Object]bool{}
 	for _, call := range r.onceCalls {
-		id, whole := r.variableOf(call.Fun.(*ast.SelectorExpr).X)
-		once := r.info.Uses[id]
+		id, whole := r.VariableOf(call.Fun.(*ast.SelectorExpr).X)
+		once := r.Info.Uses[id]
 		if !r.isRepeatable(d, call.Args[0]) {
 			eager[once] = true
 			continue
@@ -136,7 +136,7 @@ func (r *readChecker) withCallees(code []ast.Node) []ast.Node {
 	for i := 0; i < len(code); i++ {
 		ast.Inspect(code[i], func(n ast.Node) bool {
 			id, _ := n.(*ast.Ident)
-			if fn, ok := r.info.Uses[id].(*types.Func); ok {
+			if fn, ok := r.Info.Uses[id].(*types.Func); ok {
 				if body := r.bodies[fn.Origin()]; body != nil && !slices.Contains(code, ast.Node(body)) &&
 					!slices.Contains(r.later, ast.Node(body)) {
 					code = append(code, body)
@@ -178,7 +178,7 @@ func (r *readChecker) isRepeatable(d *digester, f ast.Expr) bool {
 	for _, n := range d.closure(f) {
 		ast.Inspect(n, func(inner ast.Node) bool {
 			id, _ := inner.(*ast.Ident)
-			switch o := r.info.Uses[id].(type) {
+			switch o := r.Info.Uses[id].(type) {
 			case *types.Func:
 				repeatable = repeatable && !nondeterministic.MatchString(o.FullName())
 			case *types.Var:
@@ -200,10 +200,10 @@ func encloses(outer, inner ast.Node) bool {
 
 // addVariableLists adds a file to each of the user's packages that lists its watched variables.
 func (s *source) addVariableLists(files overlay, watched watchList) {
-	for _, p := range s.users {
+	for _, p := range s.Users {
 		var list strings.Builder
 		for _, v := range watched.variables {
-			if v.Pkg() == p.types {
+			if v.Pkg() == p.Types {
 				fmt.Fprintf(&list, "\tlockstepWatch(%q, &%s, %q, %t)\n",
 					s.variableName(v.Var), v.Name(), v.definition, v.ignored)
 			}
