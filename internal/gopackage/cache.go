@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 )
 
 // linkCached is like linkWith, but takes the module from o.Cache if none of its inputs has changed.
@@ -33,7 +35,7 @@ func (s *source) linkCached(ctx context.Context, files overlay, o Options) (m Mo
 	// A file that was edited since go list ran would put the new program under the key of the old one.
 	if now, err := list(ctx, s.Root.Dir); err == nil {
 		var entry bytes.Buffer
-		current := &source{Code: &Code{All: now, Root: s.Root}, settings: s.settings}
+		current := &source{Code: &gosource.Code{All: now, Root: s.Root}, settings: s.settings}
 		same, _ := current.linkKey(ctx, files, o)
 		if same == key && gob.NewEncoder(&entry).Encode(m) == nil {
 			o.Cache.Put(key, entry.Bytes())

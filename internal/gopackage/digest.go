@@ -8,6 +8,7 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
@@ -46,10 +47,10 @@ func newDigester(s *source) *digester {
 	}
 
 	// The syntax does not show the contents of embedded files.
-	embeds := slices.ContainsFunc(s.Users, func(p *Checked) bool {
+	embeds := slices.ContainsFunc(s.Users, func(p *gosource.Checked) bool {
 		return slices.ContainsFunc(p.Types.Imports(), func(i *types.Package) bool { return i.Path() == "embed" })
 	})
-	d.environment = s.hashPackages(func(l *Listed) bool { return embeds || !l.IsUsers() && !l.Standard })
+	d.environment = s.hashPackages(func(l *gosource.Listed) bool { return embeds || !l.IsUsers() && !l.Standard })
 	return d
 }
 
@@ -80,7 +81,7 @@ func (s *source) declarations() (decls []ast.Decl) {
 }
 
 // hashPackages returns a hash of the compiled packages that satisfy keep, of Go's runtime and of the linker's variables.
-func (s *source) hashPackages(keep func(*Listed) bool) string {
+func (s *source) hashPackages(keep func(*gosource.Listed) bool) string {
 	ids := slices.Clone(s.settings.variables)
 	for _, l := range s.All {
 		if keep(l) || l.ImportPath == "runtime" {

@@ -6,6 +6,7 @@ import (
 	"go/types"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
@@ -34,7 +35,7 @@ func (s *source) readDrop(d *directives, pos token.Pos, names []string) {
 
 // dropScope returns the path of the only package that a name in a directive of p applies to, or "" if p does not
 // declare it.
-func (s *source) dropScope(p *Checked, name string) string {
+func (s *source) dropScope(p *gosource.Checked, name string) string {
 	first, rest, _ := strings.Cut(name, ".")
 
 	// Each program calls its own variables and functions PACKAGE.NAME, and two packages may have the same name.

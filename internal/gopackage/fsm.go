@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 )
@@ -24,7 +25,7 @@ func (s *source) addAdapter() error {
 	s.adapter = []byte(languageVersion + s.fsm.Adapter())
 	file, err := parser.ParseFile(s.Fset, s.adapterPath(), s.adapter, parser.SkipObjectResolution)
 	if err == nil {
-		config := &types.Config{Importer: s.Importer, Sizes: Sizes}
+		config := &types.Config{Importer: s.Importer, Sizes: gosource.Sizes}
 		err = types.NewChecker(config, s.Fset, s.Root.Types, s.Info).Files([]*ast.File{file})
 	}
 	if err != nil {

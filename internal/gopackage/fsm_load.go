@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 )
 
@@ -31,7 +32,7 @@ func loadProgram(ctx context.Context, dir string, preferFSM bool) (s *source, er
 		}
 	}
 
-	isTagged := func(p *Checked) bool { return settings.scanForFSM(p.Dir).HasTag }
+	isTagged := func(p *gosource.Checked) bool { return settings.scanForFSM(p.Dir).HasTag }
 	if s == nil || slices.ContainsFunc(s.Users, isTagged) && (syntax.Type != "" || s.fsmSource().Candidates() != nil) {
 		settings.addTag(raftfsm.Tag)
 		settings.patchesOwn = !syntax.HasCgo

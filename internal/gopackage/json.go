@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
@@ -76,7 +77,7 @@ func init() { jsonCodec.Messages = jsoncall.NoProtojson{} }
 
 // hasProtojson reports whether the build can import protojson. A vendor directory has it only if the user's code does.
 func (s *source) hasProtojson() bool {
-	i := slices.IndexFunc(s.All, func(l *Listed) bool { return l.ImportPath == "google.golang.org/protobuf/proto" })
+	i := slices.IndexFunc(s.All, func(l *gosource.Listed) bool { return l.ImportPath == "google.golang.org/protobuf/proto" })
 	if i < 0 {
 		return false
 	}

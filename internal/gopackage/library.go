@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
@@ -35,7 +36,7 @@ var runtimeHash = regexp.MustCompile(`(?m)^//go:linkname \S+ runtime\.\w*[hH]ash
 
 // library is a package of another module, parsed.
 type library struct {
-	*Listed
+	*gosource.Listed
 	files []*ast.File
 	uses  nameUses
 }
@@ -88,7 +89,7 @@ func (s *source) findLibraryVariables(p *program) error {
 			}
 			// A reference to a variable keeps the linker from removing it, so constant tables are left out.
 			isConstant := !uses.mentioned[v.Name()] || !uses.written[v.Name()] && isImmutable(v.Type())
-			if !isConstant && !harmless.MatchString(s.variableName(v)) && Sizes.Sizeof(v.Type()) > 0 {
+			if !isConstant && !harmless.MatchString(s.variableName(v)) && gosource.Sizes.Sizeof(v.Type()) > 0 {
 				p.watched.libraries = append(p.watched.libraries, v)
 				if !read.has(v) {
 					p.watched.unread = append(p.watched.unread, s.variableName(v))
@@ -120,7 +121,7 @@ func (s *source) importedVariables() (variables []*types.Var) {
 	return variables
 }
 
-func (s *source) parseLibrary(p *program, l *Listed) (*library, error) {
+func (s *source) parseLibrary(p *program, l *gosource.Listed) (*library, error) {
 	parsed := &library{Listed: l, uses: newNameUses()}
 	for _, name := range l.GoFiles {
 		path := filepath.Join(l.Dir, name)
@@ -148,9 +149,9 @@ func (s *source) parseLibrary(p *program, l *Listed) (*library, error) {
 
 // servesOnlyBadger reports whether l is a package of ristretto, and only Badger imports that library. Badger keeps
 // hashes only in an open database, whose goroutines fail an upgrade.
-func (s *source) servesOnlyBadger(l *Listed) bool {
+func (s *source) servesOnlyBadger(l *gosource.Listed) bool {
 	isRistretto := func(path string) bool { return strings.HasPrefix(path+"/", "github.com/dgraph-io/ristretto/") }
-	isOtherImporter := func(other *Listed) bool {
+	isOtherImporter := func(other *gosource.Listed) bool {
 		isBadger := strings.HasPrefix(other.ImportPath+"/", "github.com/dgraph-io/badger/")
 		return !isBadger && !isRistretto(other.ImportPath) && slices.ContainsFunc(other.Imports, isRistretto)
 	}
@@ -174,7 +175,7 @@ func (s *source) variablesOf(l *library) (variables []*types.Var, err error) {
 	}
 
 	// Export data has no unexported variables.
-	config := types.Config{Importer: s.Importer, Sizes: Sizes, IgnoreFuncBodies: true}
+	config := types.Config{Importer: s.Importer, Sizes: gosource.Sizes, IgnoreFuncBodies: true}
 	pkg, err := config.Check(l.ImportPath, s.Fset, l.files, nil)
 	if err != nil {
 		return nil, fmt.Errorf("it compiles, but the types of %s cannot be read; is go newer than this program? %w",

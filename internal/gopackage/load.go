@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 	"github.com/lockstep-raft/lockstep/internal/goversion"
 )
@@ -28,7 +29,7 @@ var listFlags = []string{"-export", "-json=ImportPath,Name,Dir,Export,BuildID,Go
 
 // source is the package to build, with its dependencies.
 type source struct {
-	*Code
+	*gosource.Code
 
 	// fsm is the machine that is the program, or nil. The root then has one more file, whose text is adapter.
 	fsm     *raftfsm.Machine
@@ -89,7 +90,7 @@ func load(ctx context.Context, dir string) (*source, error) {
 		return nil, err
 	}
 
-	s := &source{Code: NewCode(all), settings: settingsOf(ctx)}
+	s := &source{Code: gosource.NewCode(all), settings: settingsOf(ctx)}
 	s.warnings = slices.Concat(s.settings.warnings, s.settings.patches.warnings)
 	s.warnOfToolchain()
 	if len(s.All) == 0 || !s.All[len(s.All)-1].IsUsers() {
@@ -102,7 +103,7 @@ func load(ctx context.Context, dir string) (*source, error) {
 }
 
 // list compiles the package in dir with the patches so far, and returns it after its dependencies.
-func list(ctx context.Context, dir string, flags ...string) (all []*Listed, err error) {
+func list(ctx context.Context, dir string, flags ...string) (all []*gosource.Listed, err error) {
 	run := func(overlayFlags ...string) error {
 		out, err := goCommand(ctx, dir, "list", slices.Concat(listFlags, flags, overlayFlags, []string{"-deps", "."})...)
 		if err == nil {
@@ -126,9 +127,9 @@ func list(ctx context.Context, dir string, flags ...string) (all []*Listed, err 
 	return all, err
 }
 
-func decodeListed(out []byte) (all []*Listed, err error) {
+func decodeListed(out []byte) (all []*gosource.Listed, err error) {
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
-		l := new(Listed)
+		l := new(gosource.Listed)
 		if err := d.Decode(l); err != nil {
 			return nil, fmt.Errorf("read the output of go list: %w", err)
 		}
@@ -152,13 +153,13 @@ func (s *source) check() error {
 	s.Importer = imported
 
 	// Dependencies come first in s.All, so each of the user's packages is checked before those that import it.
-	config := types.Config{Importer: imported, Sizes: Sizes}
+	config := types.Config{Importer: imported, Sizes: gosource.Sizes}
 	for _, l := range s.All {
 		if !l.IsUsers() {
 			continue
 		}
 
-		p := &Checked{Listed: l}
+		p := &gosource.Checked{Listed: l}
 		for _, name := range l.GoFiles {
 			path := filepath.Join(l.Dir, name)
 			text, err := s.settings.readFile(path)

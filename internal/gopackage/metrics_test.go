@@ -7,12 +7,14 @@ import (
 	"go/types"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 )
 
 // A variable that is taken for a metric may be reset, so it must have no room for data.
 func TestVariablesOfMetrics(t *testing.T) {
 	imported := &packages{own: map[string]*types.Package{}}
-	check := func(path, text string) *Checked {
+	check := func(path, text string) *gosource.Checked {
 		fset := token.NewFileSet()
 		file, err := parser.ParseFile(fset, "", text, 0)
 		if err != nil {
@@ -23,7 +25,7 @@ func TestVariablesOfMetrics(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return &Checked{Files: files, Types: imported.own[path]}
+		return &gosource.Checked{Files: files, Types: imported.own[path]}
 	}
 
 	check("github.com/uber-go/tally/v4", `package tally
@@ -46,7 +48,7 @@ func TestVariablesOfMetrics(t *testing.T) {
 			chain       store
 		)`)
 
-	s := &source{Code: &Code{Users: []*Checked{user}}}
+	s := &source{Code: &gosource.Code{Users: []*gosource.Checked{user}}}
 	scope := user.Types.Scope()
 	for _, name := range scope.Names() {
 		library := s.metricsIn(scope.Lookup(name).Type(), 0)

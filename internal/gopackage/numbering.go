@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
@@ -84,7 +85,7 @@ func (n *numbering) reach(t types.Type) {
 
 // addLibrary adds a library's exported constants. Only its source shows which of them iota counts. The package has
 // compiled, so an error here is unlikely, and costs only the check of its constants.
-func (n *numbering) addLibrary(l *Listed) {
+func (n *numbering) addLibrary(l *gosource.Listed) {
 	pkg, err := n.Importer.Import(l.ImportPath)
 	if err != nil {
 		return

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 	"github.com/lockstep-raft/lockstep/internal/goversion"
@@ -112,7 +113,7 @@ func (p *Package) OneofCases(t types.Type) []*types.Named { return p.source.oneo
 
 // HasLibraries reports whether the build has a package that is neither the user's nor in the standard library.
 func (p *Package) HasLibraries() bool {
-	return slices.ContainsFunc(p.source.All, func(l *Listed) bool { return !l.Standard && !l.IsUsers() })
+	return slices.ContainsFunc(p.source.All, func(l *gosource.Listed) bool { return !l.Standard && !l.IsUsers() })
 }
 
 // HasSynctest reports whether the toolchain has the virtual time of testing/synctest.

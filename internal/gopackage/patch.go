@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/stub"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -36,7 +37,7 @@ type patches struct {
 }
 
 // listPatched is like list, but first patches the dependencies that need it.
-func listPatched(ctx context.Context, dir string) ([]*Listed, error) {
+func listPatched(ctx context.Context, dir string) ([]*gosource.Listed, error) {
 	s := settingsOf(ctx)
 	s.patches = patches{files: overlay{}, copied: map[string]string{}, dirs: map[string]string{}}
 	all, failure := list(ctx, dir)
@@ -73,7 +74,7 @@ func listPatched(ctx context.Context, dir string) ([]*Listed, error) {
 }
 
 // isBeyondPatching reports whether a package that does not compile is the user's to fix, or could not be found.
-func (p *patcher) isBeyondPatching(l *Listed) bool {
+func (p *patcher) isBeyondPatching(l *gosource.Listed) bool {
 	return l.Dir == "" || !l.Standard && (l.Module == nil || l.Module.Main && !p.patchesOwn)
 }
 
@@ -81,19 +82,19 @@ func (p *patcher) isBeyondPatching(l *Listed) bool {
 type patcher struct {
 	*settings
 	dir     string
-	all     []*Listed
+	all     []*gosource.Listed
 	patched map[string]bool // by import path
 }
 
-func (p *patcher) find(path string) *Listed {
-	if i := slices.IndexFunc(p.all, func(l *Listed) bool { return l.ImportPath == path }); i >= 0 {
+func (p *patcher) find(path string) *gosource.Listed {
+	if i := slices.IndexFunc(p.all, func(l *gosource.Listed) bool { return l.ImportPath == path }); i >= 0 {
 		return p.all[i]
 	}
 	return nil
 }
 
 // broken returns the packages that do not compile although their imports do.
-func (p *patcher) broken() (broken []*Listed) {
+func (p *patcher) broken() (broken []*gosource.Listed) {
 	failed := map[string]bool{}
 	for _, l := range p.all { // imports come first
 		follows := slices.ContainsFunc(l.Imports, func(path string) bool { return failed[path] })
@@ -106,7 +107,7 @@ func (p *patcher) broken() (broken []*Listed) {
 }
 
 // patch adds a patched copy of the package l to the overlay.
-func (p *patcher) patch(ctx context.Context, l *Listed) error {
+func (p *patcher) patch(ctx context.Context, l *gosource.Listed) error {
 	switch {
 	case l.Standard:
 		return errors.New("it is part of the standard library")
@@ -171,7 +172,7 @@ func patchWarning(path string, missing []string) string {
 var errBrokenOnHost = errors.New("it does not compile for this machine either")
 
 // listForHost compiles a package for the host, without patches. It lists the package after its dependencies.
-func (p *patcher) listForHost(ctx context.Context, path string) ([]*Listed, error) {
+func (p *patcher) listForHost(ctx context.Context, path string) ([]*gosource.Listed, error) {
 	args := slices.Concat([]string{"list", "-deps"}, buildFlags, p.args, listFlags, []string{path})
 	cmd := newGoCommand(ctx, p.dir, args...)
 	cmd.Env = append(cmd.Env, "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
@@ -194,7 +195,7 @@ func (p *patcher) readFiles(dir string, names []string) (files map[string][]byte
 
 // importerFor returns an importer of the packages that l imports and of the standard ones in the build. So a patch adds
 // no package to the program, and no cycle.
-func (p *patcher) importerFor(l *Listed) *packages {
+func (p *patcher) importerFor(l *gosource.Listed) *packages {
 	return &packages{own: map[string]*types.Package{"unsafe": types.Unsafe},
 		compiled: importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
 			other := p.find(path)
@@ -206,7 +207,7 @@ func (p *patcher) importerFor(l *Listed) *packages {
 }
 
 // explain returns the error of a build in which l could not be patched for the given reason.
-func (p *patcher) explain(ctx context.Context, l *Listed, reason error) error {
+func (p *patcher) explain(ctx context.Context, l *gosource.Listed, reason error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/stub"
 )
 
@@ -19,15 +20,15 @@ var registering = strings.Fields(`crypto/md5 crypto/sha1 crypto/sha256 crypto/sh
 // omittedImports checks the packages that a patched package imports only on the host.
 type omittedImports struct {
 	*patcher
-	host map[string]*Listed // the host's build, by import path
+	host map[string]*gosource.Listed // the host's build, by import path
 	// safe has the packages that are initialized before the patched one on wasip1 too, or have been checked.
 	safe map[string]bool
 }
 
 // checkHostImports returns an error if one of the hostFiles of l imports a package whose initialization may have an
 // effect that the patched copy would lack. host lists l and its dependencies for the host.
-func (p *patcher) checkHostImports(l *Listed, host []*Listed, hostFiles map[string][]byte) error {
-	o := omittedImports{patcher: p, host: map[string]*Listed{}, safe: map[string]bool{l.ImportPath: true}}
+func (p *patcher) checkHostImports(l *gosource.Listed, host []*gosource.Listed, hostFiles map[string][]byte) error {
+	o := omittedImports{patcher: p, host: map[string]*gosource.Listed{}, safe: map[string]bool{l.ImportPath: true}}
 	for _, other := range host {
 		o.host[other.ImportPath] = other
 	}

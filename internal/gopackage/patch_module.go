@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 )
 
 // The go command refuses an overlay for the module cache. So a module from there is replaced by a copy, which the
@@ -16,7 +18,7 @@ import (
 // directive is relative, since the linker records it: a temporary directory would change the bytes of every build.
 
 // writableDir returns the directory in which an overlay can change a package. host is the package without patches.
-func (p *patcher) writableDir(ctx context.Context, host *Listed) (string, error) {
+func (p *patcher) writableDir(ctx context.Context, host *gosource.Listed) (string, error) {
 	if isVendored := host.Module.Dir == ""; isVendored || host.IsUsers() {
 		return host.Dir, nil
 	}
@@ -29,12 +31,12 @@ func (p *patcher) writableDir(ctx context.Context, host *Listed) (string, error)
 }
 
 // copyModule replaces m with a copy of those of its packages that the build uses.
-func (p *patcher) copyModule(ctx context.Context, m *ListedModule) error {
+func (p *patcher) copyModule(ctx context.Context, m *gosource.ListedModule) error {
 	env, err := readGoEnv(ctx, p.dir)
 	if err != nil {
 		return err
 	}
-	relative := "./" + CopiesDir + "/" + m.Path + "-copy" // the ending keeps the copies of nested modules apart
+	relative := "./" + gosource.CopiesDir + "/" + m.Path + "-copy" // the ending keeps the copies of nested modules apart
 	root := filepath.Join(filepath.Dir(env.root()), relative)
 	p.patches.copied[filepath.Join(root, "go.mod")] = m.GoMod
 

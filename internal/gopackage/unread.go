@@ -4,6 +4,8 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 )
 
 // A library may initialize a variable differently in each instance: from the order of a map, the time or randomness.
@@ -35,7 +37,7 @@ type packageCode struct {
 }
 
 // findReadNames starts from all of the user's code, and from the initializers and methods of libraries.
-func findReadNames(users []*Checked, libraries []*library) *readNames {
+func findReadNames(users []*gosource.Checked, libraries []*library) *readNames {
 	r := &readNames{read: map[spelling]bool{}, uncalled: map[spelling][]packageCode{}}
 	for _, user := range users {
 		for _, file := range user.Files {

@@ -5,6 +5,8 @@ import (
 	"go/parser"
 	"go/token"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 )
 
 func TestReadNames(t *testing.T) {
@@ -17,7 +19,7 @@ func TestReadNames(t *testing.T) {
 	}
 
 	const common = "var key int; func init() { key = random() }; func get() int { return key };"
-	user := &Checked{Listed: &Listed{ImportPath: "app"}, Files: parse("func f(key int) { lib.Used(key) }")}
+	user := &gosource.Checked{Listed: &gosource.Listed{ImportPath: "app"}, Files: parse("func f(key int) { lib.Used(key) }")}
 	for code, want := range map[string]bool{
 		"func Unused() int { return get() }":              false,
 		"func Used() int { return get() }":                true,
@@ -26,8 +28,8 @@ func TestReadNames(t *testing.T) {
 		"var derived = key + 1":                           true,
 		"func init() { register(get) }":                   true,
 	} {
-		lib := &library{Listed: &Listed{ImportPath: "lib"}, files: parse(common + code)}
-		if got := findReadNames([]*Checked{user}, []*library{lib}).read[spellingOf("lib", "key")]; got != want {
+		lib := &library{Listed: &gosource.Listed{ImportPath: "lib"}, files: parse(common + code)}
+		if got := findReadNames([]*gosource.Checked{user}, []*library{lib}).read[spellingOf("lib", "key")]; got != want {
 			t.Errorf("%s: key is read: %t, want %t", code, got, want)
 		}
 	}
@@ -35,9 +37,9 @@ func TestReadNames(t *testing.T) {
 
 func TestRistrettoServesOnlyBadger(t *testing.T) {
 	const cache, badger = "github.com/dgraph-io/ristretto/v2", "github.com/dgraph-io/badger/v4"
-	z := &Listed{ImportPath: cache + "/z"}
+	z := &gosource.Listed{ImportPath: cache + "/z"}
 	for imported, want := range map[string]bool{badger: true, cache: false, z.ImportPath: false} {
-		s := &source{Code: &Code{All: []*Listed{z, {ImportPath: cache, Imports: []string{z.ImportPath}},
+		s := &source{Code: &gosource.Code{All: []*gosource.Listed{z, {ImportPath: cache, Imports: []string{z.ImportPath}},
 			{ImportPath: badger, Imports: []string{cache}}, {ImportPath: "app", Imports: []string{imported}}}}}
 		if got := s.servesOnlyBadger(z); got != want {
 			t.Errorf("with an import of %s: got %t, want %t", imported, got, want)

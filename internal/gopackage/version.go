@@ -5,13 +5,14 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
 // versionDirective is a //lockstep:version.
 type versionDirective struct {
 	pos    token.Pos
-	pkg    *Checked
+	pkg    *gosource.Checked
 	number int
 }
 
@@ -72,7 +73,7 @@ func (s *source) chooseVersion(p *program) {
 }
 
 // mayBeService reports whether a package has a New like that of a program.
-func mayBeService(p *Checked) bool {
+func mayBeService(p *gosource.Checked) bool {
 	constructor, ok := p.Types.Scope().Lookup("New").(*types.Func)
 	if !ok {
 		return false

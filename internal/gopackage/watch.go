@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
@@ -38,7 +39,7 @@ type watchedVariable struct {
 // findWatched fills the program's watchList, and lets the next upgrade reset the ignored variables.
 func (r *readChecker) findWatched(d *digester) {
 	initialization := d.initialization(r.constructor)
-	r.watched.build = r.hashPackages(func(*Listed) bool { return true })
+	r.watched.build = r.hashPackages(func(*gosource.Listed) bool { return true })
 	r.watched.initializer = d.hashInitializer(initialization)
 	r.watched.functions = d.functionValues()
 	r.watched.instances, r.watched.methods = d.wrappedValues()

@@ -176,6 +176,7 @@ var importPolicy = []struct {
 	{"internal/command", []string{"canister/candid", "canister/program", "internal/gopackage/guest/codec",
 		"internal/gostate", "internal/text/calltext"}, []string{"github.com/hashicorp/go-msgpack/v2", "google.golang.org/protobuf"}},
 	{"internal/gopackage", []string{"internal/callresult", "internal/text/display", "internal/goversion", "internal/command", "internal/ic/rejects", "canister/candid", "canister/program", "internal/host/usercache"}, nil},
+	{"internal/gopackage/gosource", nil, nil},
 	{"internal/gopackage/native", []string{"canister/candid", "internal/gopackage", "internal/host/sandbox"},
 		[]string{"golang.org/x/sync"}},
 	// These four are compiled into the user's test binary.

@@ -1,4 +1,4 @@
-package gopackage
+package gosource
 
 import (
 	"go/ast"
