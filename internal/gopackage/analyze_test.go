@@ -58,17 +58,17 @@ func TestWatchedVariables(t *testing.T) {
 		t.Fatal(err)
 	}
 	var names []string
-	for _, v := range p.watched.variables {
-		if !v.ignored {
-			names = append(names, v.Name())
+	for _, v := range p.upgrades.Variables {
+		if !v.Ignored {
+			names = append(names, v.Var.Name())
 		}
 	}
 	const watched = "copied passed returned ranged called sliced stored timed stamp changed current first"
 	if got := strings.Join(names, " "); got != watched {
 		t.Errorf("the watched variables are %s, want %s", got, watched)
 	}
-	if want := []string{"lazy.ignored"}; !slices.Equal(p.dropped, want) {
-		t.Errorf("an upgrade may discard %v, want %v", p.dropped, want)
+	if want := []string{"lazy.ignored"}; !slices.Equal(p.upgrades.Config.Dropped, want) {
+		t.Errorf("an upgrade may discard %v, want %v", p.upgrades.Config.Dropped, want)
 	}
 }
 
@@ -84,8 +84,8 @@ func TestRandomValues(t *testing.T) {
 	want := map[string]bool{"T.key": false, "T.aead": true, "T.users": false, "user.token": false, "T.started": false,
 		"T.uptime": true, "T.salt": false, "T.nested": false, "T.nested.id": false, "random.epoch": false,
 		"T.option": false, "T.once": false, "T.clocked": false}
-	if !maps.Equal(p.watched.random, want) {
-		t.Errorf("got %v, want %v", p.watched.random, want)
+	if !maps.Equal(p.upgrades.Config.Random, want) {
+		t.Errorf("got %v, want %v", p.upgrades.Config.Random, want)
 	}
 }
 

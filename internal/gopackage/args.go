@@ -2,8 +2,6 @@ package gopackage
 
 import (
 	"bytes"
-	"go/ast"
-	"go/types"
 	"slices"
 	"strings"
 )
@@ -29,21 +27,4 @@ func withProgramName(wasm []byte) []byte {
 		}
 	}
 	return m.join()
-}
-
-// noteArgReader adds a package to p.argReaders if a file mentions os.Args, or flag.CommandLine, which is named after
-// it. It goes by spelling alone.
-func (p *program) noteArgReader(path string, files []*ast.File) {
-	for _, file := range files {
-		for n := range ast.Preorder(file) {
-			use, ok := n.(*ast.SelectorExpr)
-			if !ok || use.Sel.Name != "Args" && use.Sel.Name != "CommandLine" {
-				continue
-			}
-			if name := types.ExprString(use); name == "os.Args" || name == "flag.CommandLine" {
-				p.argReaders = append(p.argReaders, path)
-				return
-			}
-		}
-	}
 }

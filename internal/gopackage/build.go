@@ -117,7 +117,8 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, s.constants().section())
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+hints.Metadata, s.hints(p))
 	wasm = appendSection(wasm, metadata.NamesSection, p.names.JSON())
-	wasm = appendSection(wasm, metadata.DeclarationsSection, metadata.Declarations(s.ownPaths(), p.dropped, p.droppedIn))
+	wasm = appendSection(wasm, metadata.DeclarationsSection,
+		metadata.Declarations(s.ownPaths(), p.upgrades.Config.Dropped, p.upgrades.Config.DroppedIn))
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
 	}
@@ -158,6 +159,7 @@ func (s *source) userPaths() (paths []string) {
 
 // analyze returns the package's program and its Candid interface, or all refusals.
 func (s *source) analyze() (p *program, did string, err error) {
+	var analysis *Analysis
 	p = s.findProgram()
 	if p != nil {
 		did = s.describe(p)
@@ -165,14 +167,15 @@ func (s *source) analyze() (p *program, did string, err error) {
 		if s.fsm != nil { // the remaining warnings are about upgrades, which its own Raft does with snapshots
 			defer func(kept []string) { s.warnings = kept }(s.warnings)
 		}
-		s.checkState(p)
+		analysis = s.checkState(p)
 		s.findCommands(p)
 	}
 
 	if len(s.refusals) > 0 {
 		return nil, "", errors.New("the package cannot run in a replica:\n" + strings.Join(s.refusals, "\n"))
 	}
-	return p, did, s.findLibraryVariables(p)
+	p.upgrades, err = analysis.Finish()
+	return p, did, err
 }
 
 // linkFlags returns the flags of go build. -ldflags replaces those of GOFLAGS, of which it keeps only -X.

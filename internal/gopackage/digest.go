@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
@@ -17,7 +16,7 @@ import (
 // hashes to learn whether two versions have the same code for a function or for the value of a variable. Comments and
 // layout do not count.
 type digester struct {
-	*source
+	*Source
 	declarations map[types.Object]ast.Node
 	methods      map[string][]ast.Node // by name
 	parts        map[ast.Node]*part
@@ -31,8 +30,8 @@ type part struct {
 	uses []ast.Node
 }
 
-func newDigester(s *source) *digester {
-	d := &digester{source: s, declarations: map[types.Object]ast.Node{}, methods: map[string][]ast.Node{},
+func newDigester(s *Source) *digester {
+	d := &digester{Source: s, declarations: map[types.Object]ast.Node{}, methods: map[string][]ast.Node{},
 		parts: map[ast.Node]*part{}}
 	for _, decl := range s.declarations() {
 		switch decl := decl.(type) {
@@ -70,19 +69,9 @@ func (d *digester) addSpecs(decl *ast.GenDecl) {
 	}
 }
 
-// declarations returns the top-level declarations of the user's packages.
-func (s *source) declarations() (decls []ast.Decl) {
-	for _, p := range s.Users {
-		for _, file := range p.Files {
-			decls = append(decls, file.Decls...)
-		}
-	}
-	return decls
-}
-
 // hashPackages returns a hash of the compiled packages that satisfy keep, of Go's runtime and of the linker's variables.
-func (s *source) hashPackages(keep func(*gosource.Listed) bool) string {
-	ids := slices.Clone(s.settings.variables)
+func (s *Source) hashPackages(keep func(*gosource.Listed) bool) string {
+	ids := slices.Clone(s.LinkerVariables)
 	for _, l := range s.All {
 		if keep(l) || l.ImportPath == "runtime" {
 			ids = append(ids, l.BuildID)
@@ -196,7 +185,7 @@ func (d *digester) initialization(constructor *types.Func) []ast.Node {
 // initializers returns New, the init functions and the initializers of package variables.
 func (d *digester) initializers(constructor *types.Func) []ast.Node {
 	roots := d.declarationsOf(constructor)
-	for _, decl := range d.source.declarations() {
+	for _, decl := range d.Source.declarations() {
 		switch decl := decl.(type) {
 		case *ast.FuncDecl:
 			if decl.Recv == nil && decl.Name.Name == "init" {
@@ -217,7 +206,7 @@ func (d *digester) initializers(constructor *types.Func) []ast.Node {
 func (d *digester) functionValues() map[string][]state.Function {
 	everywhere := func(ast.Node) bool { return true }
 	var values []ast.Node
-	for _, decl := range d.source.declarations() {
+	for _, decl := range d.Source.declarations() {
 		d.forFunctionValues(decl, everywhere, func(n ast.Node) {
 			if id, named := n.(*ast.Ident); named {
 				values = append(values, d.declarationsOf(d.Info.Uses[id])...)
@@ -288,16 +277,6 @@ func (d *digester) hashOf(fn *types.Func) string {
 	return fn.FullName()
 }
 
-// runtimeName returns the name that package runtime has for a method of a named type.
-func runtimeName(method *types.Func) string {
-	receiver := types.Unalias(method.Signature().Recv().Type())
-	name := gotypes.WithoutPointer(receiver).(*types.Named).Obj().Name()
-	if _, isPointer := receiver.(*types.Pointer); isPointer {
-		name = "(*" + name + ")"
-	}
-	return symbolPrefix(method.Pkg().Path()) + "." + name + "." + method.Name()
-}
-
 // genericName returns the name of the function in an expression such as f, p.f or p.f[T], or nil.
 func genericName(e ast.Expr) *ast.Ident {
 	switch e := ast.Unparen(e).(type) {
@@ -315,7 +294,7 @@ func genericName(e ast.Expr) *ast.Ident {
 
 // forFunctionValues calls found for each function literal and each name of a function below n that is not called.
 // It calls enter for every node, and skips the children of those for which enter returns false.
-func (s *source) forFunctionValues(n ast.Node, enter func(ast.Node) bool, found func(ast.Node)) {
+func (s *Source) forFunctionValues(n ast.Node, enter func(ast.Node) bool, found func(ast.Node)) {
 	called := map[ast.Node]bool{}
 	ast.Inspect(n, func(n ast.Node) bool {
 		switch n := n.(type) {

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/types"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/command/infer"
@@ -15,12 +16,9 @@ import (
 type directives struct {
 	queries      map[types.Object]bool // methods
 	ignored      map[types.Object]bool // methods and package variables
-	dropped      []string              // what an upgrade may discard, as TYPE.FIELD or PACKAGE.VARIABLE
 	local        []metadata.Field      // the fields that may differ between replicas
-	droppedIn    map[string][]string   // likewise, but only in the package with this path
 	localGetters []*types.Func         // the methods of a raft.FSM that are not to be taken for getters
-	versions     []versionDirective
-	migrations   []migration
+	forUpgrades  *Directives           // drop, version and migrate
 	// directed has the types of commands that the user has named, by method.
 	directed map[types.Object][]infer.Directive
 }
@@ -31,7 +29,7 @@ var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
 
 func (s *source) readDirectives() directives {
 	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
-		droppedIn: map[string][]string{}, directed: map[types.Object][]infer.Directive{}}
+		forUpgrades: NewDirectives(s.upgradeSource()), directed: map[types.Object][]infer.Directive{}}
 	for _, p := range s.Users {
 		for _, file := range p.Files {
 			documented, fields := s.documented(file), documentedFields(p.ImportPath, file)
@@ -100,15 +98,16 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		}
 		d.local = append(d.local, structFields...)
 	case "version":
-		s.readVersion(d, c.Pos(), withoutRemark(fields))
+		d.forUpgrades.ReadVersion(c.Pos(), withoutRemark(fields))
 	case "migrate":
 		if len(objects) != 1 || !isMethod(objects[0]) {
 			s.refuse(c.Pos(), "//lockstep:migrate must stand directly above a method of the state")
 			return
 		}
-		s.readMigration(d, c.Pos(), objects[0].(*types.Func), withoutRemark(fields))
+		d.ignored[objects[0]] = true // no client may call it
+		d.forUpgrades.ReadMigration(c.Pos(), objects[0].(*types.Func), withoutRemark(fields))
 	case "drop":
-		s.readDrop(d, c.Pos(), fields)
+		d.forUpgrades.ReadDrop(c.Pos(), fields)
 	default:
 		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want query, command, ignore, local, drop, migrate or "+
 			"version", match[1])
@@ -118,4 +117,12 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 func isMethod(o types.Object) bool {
 	_, ok := o.(*types.Func)
 	return ok
+}
+
+// withoutRemark returns the words of a directive up to a further comment on its line.
+func withoutRemark(fields []string) []string {
+	if i := slices.IndexFunc(fields, func(word string) bool { return strings.HasPrefix(word, "//") }); i >= 0 {
+		return fields[:i]
+	}
+	return fields
 }

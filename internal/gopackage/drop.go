@@ -10,8 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
-// readDrop reads the names after a //lockstep:drop.
-func (s *source) readDrop(d *directives, pos token.Pos, names []string) {
+// ReadDrop reads the names after a //lockstep:drop.
+func (d *Directives) ReadDrop(pos token.Pos, names []string) {
+	s := d.source
 	if len(names) == 0 || !strings.Contains(names[0], ".") {
 		s.refuse(pos, "want //lockstep:drop TYPE.FIELD")
 	}
@@ -35,7 +36,7 @@ func (s *source) readDrop(d *directives, pos token.Pos, names []string) {
 
 // dropScope returns the path of the only package that a name in a directive of p applies to, or "" if p does not
 // declare it.
-func (s *source) dropScope(p *gosource.Checked, name string) string {
+func (s *Source) dropScope(p *gosource.Checked, name string) string {
 	first, rest, _ := strings.Cut(name, ".")
 
 	// Each program calls its own variables and functions PACKAGE.NAME, and two packages may have the same name.
@@ -62,9 +63,9 @@ func (s *source) dropScope(p *gosource.Checked, name string) string {
 }
 
 // drops reports whether the program accepts the loss of the variable or function with this name.
-func (p *program) drops(name string) bool { return p.dropsIn(p.constructor.Pkg(), name) }
+func (a *Analysis) drops(name string) bool { return a.dropsIn(a.New.Pkg(), name) }
 
 // dropsIn reports whether the program accepts the loss of a field or hook of one of pkg's types.
-func (p *program) dropsIn(pkg *types.Package, name string) bool {
-	return state.Drops(p.dropped, name) || state.Drops(p.droppedIn[pkg.Path()], name)
+func (a *Analysis) dropsIn(pkg *types.Package, name string) bool {
+	return state.Drops(a.found.Config.Dropped, name) || state.Drops(a.found.Config.DroppedIn[pkg.Path()], name)
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestDropMeansItsOwnPackageFirst(t *testing.T) {
-	p, diagnostics := analyzeServices(t, services{
+	d, diagnostics := resolveServices(t, services{
 		app: "type T struct{}\ntype Row = users.Row\ntype Store interface{}\n" +
 			"//lockstep:drop T.own Row.aliased Store.any m/users.T.qualified app.variable",
 		users:  "type Row struct{}\n//lockstep:drop T.theirs",
@@ -18,10 +18,10 @@ func TestDropMeansItsOwnPackageFirst(t *testing.T) {
 	}
 
 	scoped := map[string][]string{"m": {"T.own"}, "m/users": {"T.theirs", "Row.aliased", "T.qualified"}}
-	if !reflect.DeepEqual(p.droppedIn, scoped) {
-		t.Errorf("got %q, want %q", p.droppedIn, scoped)
+	if !reflect.DeepEqual(d.droppedIn, scoped) {
+		t.Errorf("got %q, want %q", d.droppedIn, scoped)
 	}
-	if want := []string{"T.anywhere", "Store.any", "m/users.T.qualified", "app.variable"}; !slices.Equal(p.dropped, want) {
-		t.Errorf("got %q, want %q", p.dropped, want)
+	if want := []string{"T.anywhere", "Store.any", "m/users.T.qualified", "app.variable"}; !slices.Equal(d.dropped, want) {
+		t.Errorf("got %q, want %q", d.dropped, want)
 	}
 }

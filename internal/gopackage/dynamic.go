@@ -1,20 +1,18 @@
 package gopackage
 
 import (
-	"fmt"
 	"go/ast"
 	"go/token"
 	"go/types"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
-// checkAssertions warns of the types that the program seems to take out of its state's interfaces, and that no list of
-// addTypeLists has. An assertion on a variable does not count: that is usually a parameter, as in a heap's Push.
-func (s *source) checkAssertions() {
+// checkAssertions warns of the types that the program seems to take out of its state's interfaces, and that are not
+// among DeclaredTypes, which the module lists. An assertion on a variable does not count: that is usually a parameter,
+// as in a heap's Push.
+func (s *Source) checkAssertions() {
 	var listed []*types.TypeName
 	for _, p := range s.Users {
 		for _, n := range p.DeclaredTypes() {
@@ -50,7 +48,7 @@ func (s *source) checkAssertions() {
 }
 
 // packageNames returns state.Config.PackageNames.
-func (s *source) packageNames() map[string]string {
+func (s *Source) packageNames() map[string]string {
 	names := map[string]string{}
 	for _, l := range s.All {
 		if !l.Standard {
@@ -61,7 +59,7 @@ func (s *source) packageNames() map[string]string {
 }
 
 // durationTypes returns state.Config.Durations. A type does not show what it was defined as, but its declaration does.
-func (s *source) durationTypes() (names []string) {
+func (s *Source) durationTypes() (names []string) {
 	durations := map[types.Type]bool{}
 	for grown := true; grown; {
 		grown = false
@@ -80,28 +78,3 @@ func (s *source) durationTypes() (names []string) {
 	}
 	return names
 }
-
-// addTypeLists adds a file to each of the user's packages that lists its types, so that an upgrade can find those of
-// the values in interfaces. The list also keeps the linker from removing the methods of a type that only the saved
-// state uses.
-func (s *source) addTypeLists(files overlay) {
-	for _, p := range s.Users {
-		var list strings.Builder
-		for _, n := range p.DeclaredTypes() {
-			fmt.Fprintf(&list, "(*%s)(nil), ", n.Name())
-		}
-		name := filepath.Join(p.Dir, mainDir+"_types.go")
-		files[name] = fmt.Appendf(nil, typeListTemplate, languageVersion, p.Name, &list)
-	}
-}
-
-// typeListTemplate uses linkname because either package may be internal, and hidden from the other.
-const typeListTemplate = `%spackage %s
-
-import _ "unsafe"
-
-//go:linkname lockstepAddTypes main.addTypes
-func lockstepAddTypes(...interface{})
-
-func init() { lockstepAddTypes(%s) }
-`

@@ -22,7 +22,7 @@ func (s *source) enums() hints.Enums {
 		}
 		seen[t] = true
 
-		if named, ok := t.(*types.Named); ok && isEnum(named) {
+		if named, ok := t.(*types.Named); ok && gotypes.IsEnum(named) {
 			if names := s.constantNames(named); len(names) > 0 {
 				all[enumKey(named)] = names
 			}
@@ -41,10 +41,6 @@ func (s *source) enums() hints.Enums {
 		}
 	}
 	return all
-}
-
-func isEnum(t *types.Named) bool {
-	return t.Obj().Pkg() != nil && gotypes.IsBasicWith(t, types.IsInteger) && !gotypes.IsNamed(t, "time", "Duration")
 }
 
 // enumKey returns the key of t in hints.Enums.

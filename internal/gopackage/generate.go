@@ -34,15 +34,15 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 	dir, parent := filepath.Join(s.Root.Dir, mainDir), s.Root.ImportPath+"/"+mainDir+"/"
 	files := overlay{filepath.Join(dir, "main.go"): s.mainFile(p, d, parent+"guest")}
 	files[filepath.Join(dir, "burst.go")] = s.burstFile(p, parent+"guest")
-	if p.hasInterfaces || len(p.migrations) > 0 {
+	if p.upgrades.HasInterfaces || len(p.upgrades.Migrations) > 0 {
 		s.addTypeLists(files)
 	}
 	s.addMigrations(files, p)
 	if s.fsm != nil {
 		s.addFSMFiles(files, parent+"guest")
 	}
-	s.addVariableLists(files, p.watched)
-	if len(p.watched.libraries)+len(p.watched.imported) > 0 {
+	s.addVariableLists(files, p.upgrades.Variables)
+	if len(p.upgrades.Libraries)+len(p.upgrades.Imported) > 0 {
 		files[filepath.Join(dir, "libraries.go")] = s.libraryFile(p, parent+"guest")
 	}
 	if len(s.oneofs) > 0 {
@@ -97,28 +97,30 @@ func (s *source) mainFile(p *program, d *candid.Description, guestPath string) [
 func (s *source) guestSettings(p *program) string {
 	var b strings.Builder
 	set := func(name string, value any) { fmt.Fprintf(&b, "\tguest.%s = %#v\n", name, value) }
+	config := &p.upgrades.Config
+
 	set("Modules", s.modulePaths())
 	set("PackageName", s.Root.Name)
-	set("Hazards", p.hazards)
+	set("Hazards", p.upgrades.Hazards)
 	set("StateConfig.Packages", s.ownPaths())
-	set("StateConfig.Dropped", p.dropped)
-	set("StateConfig.DroppedIn", p.droppedIn)
-	set("StateConfig.PackageNames", s.packageNames())
-	set("StateConfig.Durations", s.durationTypes())
-	set("StateConfig.Meaning", p.watched.meaning.Encode())
-	set("StateConfig.Version", p.stateVersion())
-	set("StateConfig.VersionSource", p.version.source)
-	set("StateConfig.VersionSharedWith", p.version.sharedWith)
-	set("StateConfig.Build", p.watched.build)
-	set("StateConfig.Initializer", p.watched.initializer)
-	set("StateConfig.Functions", p.watched.functions)
-	set("StateConfig.Instances", p.watched.instances)
-	set("StateConfig.Methods", p.watched.methods)
-	set("StateConfig.Metrics", s.findMetrics(p.watched))
-	set("StateConfig.Unread", p.watched.unread)
-	set("StateConfig.FormerHazards", p.watched.formerHazards)
-	set("StateConfig.ArgReaders", p.argReaders)
-	set("StateConfig.Random", p.watched.random)
+	set("StateConfig.Dropped", config.Dropped)
+	set("StateConfig.DroppedIn", config.DroppedIn)
+	set("StateConfig.PackageNames", config.PackageNames)
+	set("StateConfig.Durations", config.Durations)
+	set("StateConfig.Meaning", config.Meaning)
+	set("StateConfig.Version", config.Version)
+	set("StateConfig.VersionSource", config.VersionSource)
+	set("StateConfig.VersionSharedWith", config.VersionSharedWith)
+	set("StateConfig.Build", config.Build)
+	set("StateConfig.Initializer", config.Initializer)
+	set("StateConfig.Functions", config.Functions)
+	set("StateConfig.Instances", config.Instances)
+	set("StateConfig.Methods", config.Methods)
+	set("StateConfig.Metrics", config.Metrics)
+	set("StateConfig.Unread", config.Unread)
+	set("StateConfig.FormerHazards", config.FormerHazards)
+	set("StateConfig.ArgReaders", config.ArgReaders)
+	set("StateConfig.Random", config.Random)
 	return b.String()
 }
 

@@ -8,32 +8,34 @@ import (
 
 // checkLibraryGoroutines warns of the goroutines of libraries that wake up by a timer. An upgrade fails once such a
 // goroutine has run, since it cannot see the goroutine's variables.
-func (s *source) checkLibraryGoroutines(p *program, libraries []*library) {
+func (a *Analysis) checkLibraryGoroutines(libraries []*library) {
 	declarationOf := func(call *ast.CallExpr) (*library, *ast.FuncDecl) {
-		fn, ok := s.Info.Uses[genericName(call.Fun)].(*types.Func)
-		i := slices.IndexFunc(libraries, func(l *library) bool { return ok && fn.Pkg() != nil && l.ImportPath == fn.Pkg().Path() })
+		fn, ok := a.Info.Uses[genericName(call.Fun)].(*types.Func)
+		i := slices.IndexFunc(libraries, func(l *library) bool {
+			return ok && fn.Pkg() != nil && l.ImportPath == fn.Pkg().Path()
+		})
 		if i < 0 {
 			return nil, nil
 		}
 		return libraries[i], libraries[i].function(fn.Name(), fn.Signature().Recv() != nil)
 	}
 	warn := func(at ast.Node, starter string) {
-		if !p.drops(starter) {
-			s.warn(at.Pos(), "%s starts a library's goroutine, and upgrades fail once a timer has woken it. "+
+		if !a.drops(starter) {
+			a.warn(at.Pos(), "%s starts a library's goroutine, and upgrades fail once a timer has woken it. "+
 				"If it holds no data, write //lockstep:drop %[1]s", starter)
 		}
 	}
 
-	for _, decl := range s.declarations() {
+	for _, decl := range a.declarations() {
 		user, ok := decl.(*ast.FuncDecl)
-		if !ok || s.IsGenerated(user.Pos()) {
+		if !ok || a.IsGenerated(user.Pos()) {
 			continue
 		}
 		for n := range ast.Preorder(user) {
 			switch n := n.(type) {
 			case *ast.GoStmt:
 				if _, started := declarationOf(n.Call); started != nil && usesTimer(started) {
-					warn(n, s.functionName(user))
+					warn(n, a.functionName(user))
 				}
 			case *ast.CallExpr:
 				if l, called := declarationOf(n); called != nil && called.Recv == nil && l.startsTimedGoroutine(called) {

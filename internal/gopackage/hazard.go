@@ -8,9 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
-	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 )
 
 // A hazard is a way in which the state may depend on something that an upgrade changes, and that memory does not show.
@@ -27,9 +25,9 @@ var (
 		`flag\.(Set$|Var|Func|Text|Bool|U?[Ii]nt|Float|String|Duration))`)
 )
 
-func (p *program) addHazard(l state.Loss) {
-	if !slices.Contains(p.hazards, l) {
-		p.hazards = append(p.hazards, l)
+func (a *Analysis) addHazard(l state.Loss) {
+	if !slices.Contains(a.found.Hazards, l) {
+		a.found.Hazards = append(a.found.Hazards, l)
 	}
 }
 
@@ -64,14 +62,14 @@ func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
 }
 
 // calleeOf returns the full name of the function that is called, or "".
-func (s *source) calleeOf(call *ast.CallExpr) string {
+func (s *Source) calleeOf(call *ast.CallExpr) string {
 	if fn, ok := s.Info.Uses[calleeName(call)].(*types.Func); ok {
 		return fn.FullName()
 	}
 	return ""
 }
 
-func (s *source) revealsAddress(call *ast.CallExpr) bool {
+func (s *Source) revealsAddress(call *ast.CallExpr) bool {
 	isBasic := func(e ast.Expr, kind types.BasicKind) bool {
 		basic, ok := s.Info.TypeOf(e).Underlying().(*types.Basic)
 		return ok && basic.Kind() == kind
@@ -94,18 +92,3 @@ func (s *source) revealsAddress(call *ast.CallExpr) bool {
 	formatsAddress := formatsText.MatchString(callee) && slices.ContainsFunc(call.Args, printsAddress)
 	return formatsAddress || takesAddress.MatchString(callee)
 }
-
-// functionName returns the name of a function as //lockstep:drop takes it.
-func (s *source) functionName(decl *ast.FuncDecl) string {
-	fn := s.Info.Defs[decl.Name].(*types.Func)
-	name := s.variableName(fn)
-	if receiver := fn.Signature().Recv(); receiver != nil {
-		if named, ok := gotypes.WithoutPointer(receiver.Type()).(*types.Named); ok {
-			name = s.variableName(named.Obj()) + "." + fn.Name()
-		}
-	}
-	return name
-}
-
-// IsRefusal reports whether the text of a trap says that a Go package has refused an upgrade.
-func IsRefusal(trap string) bool { return rejects.IsUpgradeRefusal(trap) }

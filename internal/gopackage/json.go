@@ -77,7 +77,9 @@ func init() { jsonCodec.Messages = jsoncall.NoProtojson{} }
 
 // hasProtojson reports whether the build can import protojson. A vendor directory has it only if the user's code does.
 func (s *source) hasProtojson() bool {
-	i := slices.IndexFunc(s.All, func(l *gosource.Listed) bool { return l.ImportPath == "google.golang.org/protobuf/proto" })
+	i := slices.IndexFunc(s.All, func(l *gosource.Listed) bool {
+		return l.ImportPath == "google.golang.org/protobuf/proto"
+	})
 	if i < 0 {
 		return false
 	}

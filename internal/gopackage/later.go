@@ -11,7 +11,7 @@ import (
 // laterValues describes the values that calls and migrations make. Unlike those of New, an upgrade cannot make them
 // again. A copy of one of New's, such as the clone of a tree, is as good as the original.
 type laterValues struct {
-	*source
+	*Source
 	// assigned has the fields that get a value other than nil or a package variable.
 	assigned map[*types.Var]bool
 	// functions has the types of the function values, except those that are only passed to a library.
@@ -20,16 +20,16 @@ type laterValues struct {
 	constructed map[*types.TypeName]bool
 }
 
-func (d *digester) findLaterValues(p *program) *laterValues {
+func (d *digester) findLaterValues(p Program) *laterValues {
 	var roots []ast.Node
-	for _, m := range p.methods {
-		roots = append(roots, d.declarationsOf(m.fn)...)
+	for _, method := range p.Methods {
+		roots = append(roots, d.declarationsOf(method)...)
 	}
-	for _, m := range p.migrations {
-		roots = append(roots, d.declarationsOf(m.method)...)
+	for _, m := range p.Directives.migrations {
+		roots = append(roots, d.declarationsOf(m.Method)...)
 	}
 
-	v := &laterValues{source: d.source, assigned: map[*types.Var]bool{}, constructed: map[*types.TypeName]bool{}}
+	v := &laterValues{Source: d.Source, assigned: map[*types.Var]bool{}, constructed: map[*types.TypeName]bool{}}
 	for _, decl := range d.closure(roots...) {
 		if _, isFunction := decl.(*ast.FuncDecl); isFunction {
 			v.add(decl)

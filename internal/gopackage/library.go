@@ -48,37 +48,37 @@ func newNameUses() nameUses {
 	return nameUses{mentioned: map[string]bool{}, written: map[string]bool{}}
 }
 
-// findLibraryVariables adds the variables of libraries that may change or be shared to the program's watchList.
-func (s *source) findLibraryVariables(p *program) error {
+// findLibraryVariables adds the variables of libraries that may change or be shared to the findings.
+func (a *Analysis) findLibraryVariables() error {
 	var libraries []*library
 	everywhere := newNameUses()
-	for _, l := range s.All {
+	for _, l := range a.All {
 		if l.Standard || l.IsUsers() || harmless.MatchString(l.ImportPath) {
 			continue
 		}
-		parsed, err := s.parseLibrary(p, l)
+		parsed, err := a.parseLibrary(l)
 		if err != nil {
 			return err
 		}
 		libraries = append(libraries, parsed)
-		p.noteArgReader(l.ImportPath, parsed.files)
+		a.noteArgReader(l.ImportPath, parsed.files)
 		for _, file := range parsed.files {
 			parsed.uses.add(file)
 			everywhere.add(file)
 		}
 	}
-	for _, user := range s.Users {
-		p.noteArgReader(user.ImportPath, user.Files)
+	for _, user := range a.Users {
+		a.noteArgReader(user.ImportPath, user.Files)
 		for _, file := range user.Files {
 			everywhere.add(file)
 		}
 	}
 
-	s.checkLibraryGoroutines(p, libraries)
+	a.checkLibraryGoroutines(libraries)
 
-	read := findReadNames(s.Users, libraries)
+	read := findReadNames(a.Users, libraries)
 	for _, l := range libraries {
-		variables, err := s.variablesOf(l)
+		variables, err := a.variablesOf(l)
 		if err != nil {
 			return err
 		}
@@ -89,21 +89,25 @@ func (s *source) findLibraryVariables(p *program) error {
 			}
 			// A reference to a variable keeps the linker from removing it, so constant tables are left out.
 			isConstant := !uses.mentioned[v.Name()] || !uses.written[v.Name()] && isImmutable(v.Type())
-			if !isConstant && !harmless.MatchString(s.variableName(v)) && gosource.Sizes.Sizeof(v.Type()) > 0 {
-				p.watched.libraries = append(p.watched.libraries, v)
+			if !isConstant && !harmless.MatchString(a.variableName(v)) && gosource.Sizes.Sizeof(v.Type()) > 0 {
+				watched := Variable{Var: v, Name: a.variableName(v), Definition: a.found.Config.Initializer}
+				a.found.Libraries = append(a.found.Libraries, watched)
 				if !read.has(v) {
-					p.watched.unread = append(p.watched.unread, s.variableName(v))
+					a.found.Config.Unread = append(a.found.Config.Unread, watched.Name)
 				}
 			}
 		}
 	}
-	p.watched.imported = s.importedVariables()
+
+	for _, v := range a.importedVariables() {
+		a.found.Imported = append(a.found.Imported, Variable{Var: v, Name: a.variableName(v), Ignored: true})
+	}
 	return nil
 }
 
 // importedVariables returns the variables of other modules and of the standard library that the user's code mentions,
 // and whose pointers the state may hold. An upgrade keeps those equal to the variables, as io.EOF must be.
-func (s *source) importedVariables() (variables []*types.Var) {
+func (s *Source) importedVariables() (variables []*types.Var) {
 	for id, o := range s.Info.Uses {
 		v, ok := o.(*types.Var)
 		if !ok || v.Pkg() == nil || v.Parent() != v.Pkg().Scope() || s.Owns(v.Pkg()) || slices.Contains(variables, v) {
@@ -121,15 +125,15 @@ func (s *source) importedVariables() (variables []*types.Var) {
 	return variables
 }
 
-func (s *source) parseLibrary(p *program, l *gosource.Listed) (*library, error) {
+func (a *Analysis) parseLibrary(l *gosource.Listed) (*library, error) {
 	parsed := &library{Listed: l, uses: newNameUses()}
 	for _, name := range l.GoFiles {
 		path := filepath.Join(l.Dir, name)
-		text, err := s.settings.readFile(path)
+		text, err := a.ReadFile(path)
 		if err != nil {
 			return nil, err
 		}
-		file, err := parser.ParseFile(s.Fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
+		file, err := parser.ParseFile(a.Fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return nil, err
 		}
@@ -137,10 +141,10 @@ func (s *source) parseLibrary(p *program, l *gosource.Listed) (*library, error) 
 
 		switch {
 		case !runtimeHash.Match(text):
-		case s.servesOnlyBadger(l):
-			p.watched.formerHazards = append(p.watched.formerHazards, l.ImportPath+".hash")
+		case a.servesOnlyBadger(l):
+			a.found.Config.FormerHazards = append(a.found.Config.FormerHazards, l.ImportPath+".hash")
 		default:
-			p.addHazard(state.Loss{Name: l.ImportPath + ".hash",
+			a.addHazard(state.Loss{Name: l.ImportPath + ".hash",
 				Text: l.ImportPath + " uses the runtime's hash function, whose results an upgrade changes"})
 		}
 	}
@@ -149,7 +153,7 @@ func (s *source) parseLibrary(p *program, l *gosource.Listed) (*library, error) 
 
 // servesOnlyBadger reports whether l is a package of ristretto, and only Badger imports that library. Badger keeps
 // hashes only in an open database, whose goroutines fail an upgrade.
-func (s *source) servesOnlyBadger(l *gosource.Listed) bool {
+func (s *Source) servesOnlyBadger(l *gosource.Listed) bool {
 	isRistretto := func(path string) bool { return strings.HasPrefix(path+"/", "github.com/dgraph-io/ristretto/") }
 	isOtherImporter := func(other *gosource.Listed) bool {
 		isBadger := strings.HasPrefix(other.ImportPath+"/", "github.com/dgraph-io/badger/")
@@ -159,7 +163,7 @@ func (s *source) servesOnlyBadger(l *gosource.Listed) bool {
 }
 
 // variablesOf returns the package variables of a library, except those that protoc has generated.
-func (s *source) variablesOf(l *library) (variables []*types.Var, err error) {
+func (s *Source) variablesOf(l *library) (variables []*types.Var, err error) {
 	var names []string
 	for _, file := range l.files {
 		for _, spec := range variableSpecs(file) {
@@ -239,6 +243,23 @@ func (u nameUses) write(targets ...ast.Expr) {
 			u.write(e.X)
 		case *ast.ParenExpr:
 			u.write(e.X)
+		}
+	}
+}
+
+// noteArgReader adds a package to Config.ArgReaders if a file mentions os.Args, or flag.CommandLine, which is named
+// after it. It goes by spelling alone.
+func (a *Analysis) noteArgReader(path string, files []*ast.File) {
+	for _, file := range files {
+		for n := range ast.Preorder(file) {
+			use, ok := n.(*ast.SelectorExpr)
+			if !ok || use.Sel.Name != "Args" && use.Sel.Name != "CommandLine" {
+				continue
+			}
+			if name := types.ExprString(use); name == "os.Args" || name == "flag.CommandLine" {
+				a.found.Config.ArgReaders = append(a.found.Config.ArgReaders, path)
+				return
+			}
 		}
 	}
 }

@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 )
 
 // unavailable lists the functions of the standard library that do not work in a replica as they do in `go test`. A
@@ -91,7 +89,7 @@ func (s *source) lintUse(id *ast.Ident) {
 			s.warn(id.Pos(), "%s: in a test, %s", name, cause)
 		}
 	}
-	if name == "time.LoadLocation" && !slices.ContainsFunc(s.All, func(l *gosource.Listed) bool { return l.ImportPath == "time/tzdata" }) {
+	if name == "time.LoadLocation" && !s.IsStandard("time/tzdata") {
 		s.warn(id.Pos(), `%s: a replica has no time zones: import _ "time/tzdata"`, name)
 	}
 }

@@ -10,16 +10,8 @@ import (
 )
 
 // meaning returns the constants and comparisons that an upgrade compares between versions.
-func (d *digester) meaning(p *program) state.Meaning {
-	return state.Meaning{Enums: d.numberedTypes(p), Comparisons: d.comparisons()}
-}
-
-// savedName returns a name in the form of state.Enum.Type.
-func (s *source) savedName(pkg *types.Package, name string) string {
-	if pkg.Path() == s.Root.ImportPath {
-		return "." + name
-	}
-	return pkg.Path() + "." + name
+func (a *Analysis) meaning(d *digester) state.Meaning {
+	return state.Meaning{Enums: a.numberedTypes(), Comparisons: d.comparisons()}
 }
 
 var (
@@ -42,7 +34,7 @@ func (d *digester) comparisons() (all []state.Comparison) {
 		}
 	}
 
-	for _, decl := range d.source.declarations() {
+	for _, decl := range d.Source.declarations() {
 		for n := range ast.Preorder(decl) {
 			call, ok := n.(*ast.CallExpr)
 			if !ok {
@@ -62,7 +54,7 @@ func (d *digester) comparisons() (all []state.Comparison) {
 }
 
 // selectedField returns the field f of an expression such as s.f or s.f[key], or nil.
-func (s *source) selectedField(e ast.Expr) *types.Var {
+func (s *Source) selectedField(e ast.Expr) *types.Var {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.IndexExpr:
 		return s.selectedField(e.X)

@@ -4,12 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-
-	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 func TestMeaning(t *testing.T) {
-	s, err := load(t.Context(), testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.24\n", "a.go": `
+	f := newFixture(t, sample{"sort", "package sort; func Slice(any, func(i, j int) bool) {}"}, sample{"m", `
 package app
 import "sort"
 func New() *T { return nil }
@@ -30,11 +28,8 @@ func name(p Perm) string { return names[p] }
 func (a Size) Less(b Size) bool { return int(a) < int(b) }
 type Book struct{ bids []int }
 func (b *Book) sort(local []int) { sort.Slice(b.bids, nil); sort.Slice(local, nil) }
-`}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	meaning := newDigester(s).meaning(s.findProgram())
+`})
+	meaning := (&Analysis{Source: f.Source, Program: f.program()}).meaning(newDigester(f.Source))
 
 	var got []string
 	for _, enum := range meaning.Enums {

@@ -3,14 +3,13 @@ package gopackage
 import (
 	"cmp"
 	"go/types"
-	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/telemetry"
 )
 
 // findMetrics returns state.Config.Metrics.
-func (s *source) findMetrics(watched watchList) state.Metrics {
+func (s *Source) findMetrics(watched []Variable) state.Metrics {
 	m := state.Metrics{Packages: map[string]string{}, Variables: map[string]string{}, Types: map[string]string{}}
 	for _, l := range s.All {
 		if library := telemetry.MetricsLibraryOf(l.ImportPath); library != "" && !l.Standard && !l.IsUsers() {
@@ -18,13 +17,9 @@ func (s *source) findMetrics(watched watchList) state.Metrics {
 		}
 	}
 
-	variables := slices.Clone(watched.libraries)
-	for _, v := range watched.variables {
-		variables = append(variables, v.Var)
-	}
-	for _, v := range variables {
-		if library := s.metricsIn(v.Type(), 0); library != "" {
-			m.Variables[s.variableName(v)] = library
+	for _, v := range watched {
+		if library := s.metricsIn(v.Var.Type(), 0); library != "" {
+			m.Variables[v.Name] = library
 		}
 	}
 
@@ -43,7 +38,7 @@ func (s *source) findMetrics(watched watchList) state.Metrics {
 
 // metricsIn returns the library of the first metric in t, or "" unless t holds nothing but metrics and locks. The keys
 // of a map and the length of a slice may be data.
-func (s *source) metricsIn(t types.Type, depth int) (library string) {
+func (s *Source) metricsIn(t types.Type, depth int) (library string) {
 	const maxDepth = 8 // a type may contain itself
 	if named, ok := types.Unalias(t).(*types.Named); ok {
 		library = s.libraryOfMetric(named)
@@ -70,7 +65,7 @@ func (s *source) metricsIn(t types.Type, depth int) (library string) {
 }
 
 // libraryOfMetric returns the library of a metric or registry, and "" for any other type.
-func (s *source) libraryOfMetric(t *types.Named) string {
+func (s *Source) libraryOfMetric(t *types.Named) string {
 	pkg := t.Obj().Pkg()
 	if pkg == nil || s.Owns(pkg) {
 		return ""
@@ -94,7 +89,7 @@ func (s *source) libraryOfMetric(t *types.Named) string {
 }
 
 // userImplements reports whether an interface may hold a type of the user's, and so data.
-func (s *source) userImplements(i *types.Interface) bool {
+func (s *Source) userImplements(i *types.Interface) bool {
 	for _, p := range s.Users {
 		for _, declared := range p.DeclaredTypes() {
 			if types.Implements(types.NewPointer(declared.Type()), i) {

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"go/token"
 	"go/types"
-	"maps"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,13 +11,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
 
-// migration is a method under //lockstep:migrate.
-type migration struct {
-	pos    token.Pos // of the directive
-	from   int
-	method *types.Func
-	// oldTypes has the type that stands for each old name of a type in an interface. It is in the method's package.
-	oldTypes map[string]string
+// Migration is a method under //lockstep:migrate.
+type Migration struct {
+	// From is the version whose state Method reads.
+	From   int
+	Method *types.Func
+	// OldTypes has the type that stands for each old name of a type in an interface. It is in the method's package.
+	OldTypes map[string]string
+
+	pos token.Pos // of the directive
 }
 
 // maxVersion keeps a version and its successor within an int.
@@ -33,61 +33,55 @@ func parseVersion(fields []string) (version int, ok bool) {
 	return version, err == nil && version >= 1 && version <= maxVersion
 }
 
-// withoutRemark returns the words of a directive up to a further comment on its line.
-func withoutRemark(fields []string) []string {
-	if i := slices.IndexFunc(fields, func(word string) bool { return strings.HasPrefix(word, "//") }); i >= 0 {
-		return fields[:i]
-	}
-	return fields
-}
-
-func (s *source) readMigration(d *directives, pos token.Pos, method *types.Func, fields []string) {
-	d.ignored[method] = true // no client may call it
+// ReadMigration reads the words after the //lockstep:migrate above a method.
+func (d *Directives) ReadMigration(pos token.Pos, method *types.Func, fields []string) {
+	s := d.source
 	from, ok := parseVersion(fields)
 	if !ok {
 		s.refuse(pos, "want //lockstep:migrate VERSION, with the old version's number; the first version is 1")
 		return
 	}
 
-	m := migration{pos: pos, from: from, method: method, oldTypes: map[string]string{}}
+	m := Migration{pos: pos, From: from, Method: method, OldTypes: map[string]string{}}
 	declared := s.CheckedOf(method.Pkg())
 	for _, pair := range fields[1:] {
 		old, now, _ := strings.Cut(pair, "=")
 		switch {
-		case !token.IsIdentifier(old) || !token.IsIdentifier(now) || m.oldTypes[old] != "":
+		case !token.IsIdentifier(old) || !token.IsIdentifier(now) || m.OldTypes[old] != "":
 			s.refuse(pos, "invalid %q: want OLD=TYPE, such as Job=jobV1, once for each old type", pair)
 		case !slices.ContainsFunc(declared.DeclaredTypes(), func(n *types.TypeName) bool { return n.Name() == now }):
 			s.refuse(pos, "invalid %q: package %s does not declare %s as a type without parameters", pair, declared.Name, now)
 		}
-		m.oldTypes[old] = now
+		m.OldTypes[old] = now
 	}
 	d.migrations = append(d.migrations, m)
 }
 
 // omitOtherMigrations removes the migrations of other services, which the program only imports.
-func (s *source) omitOtherMigrations(p *program) {
-	var own, held []migration
-	for _, m := range p.migrations {
-		receiver := gotypes.WithoutPointer(m.method.Signature().Recv().Type()).(*types.Named).Obj()
+func (d *Directives) omitOtherMigrations() {
+	s := d.source
+	var own, held []Migration
+	for _, m := range d.migrations {
+		receiver := gotypes.WithoutPointer(m.Method.Signature().Recv().Type()).(*types.Named).Obj()
 		switch {
-		case m.method.Pkg() == s.Root.Types || receiver == p.stateType():
+		case m.Method.Pkg() == s.Root.Types || receiver == d.stateName():
 			own = append(own, m)
-		case mayHold(p.state, receiver, map[types.Type]bool{}):
+		case mayHold(d.state, receiver, map[types.Type]bool{}):
 			held = append(held, m)
 		}
 	}
-	p.migrations = own
+	d.migrations = own
 
 	// A part of the state would keep its old meaning. The user has to show that this is considered.
-	isVersioned := len(own) > 0 || len(s.ownVersions(p)) > 0
+	isVersioned := len(own) > 0 || len(d.ownVersions()) > 0
 	for _, m := range held {
-		text := fmt.Sprintf("the migration %s does not run for a %s inside the state", m.method.Name(),
-			s.TypeName(m.method.Signature().Recv().Type()))
+		text := fmt.Sprintf("the migration %s does not run for a %s inside the state", m.Method.Name(),
+			s.TypeName(m.Method.Signature().Recv().Type()))
 		if isVersioned {
-			s.warn(m.pos, "%s: only those of %s do", text, s.TypeName(p.state))
+			s.warn(m.pos, "%s: only those of %s do", text, s.TypeName(d.state))
 		} else {
 			s.refuse(m.pos, "%s: a migration must be a method of %s. If the program needs none, write its "+
-				"//lockstep:version in package %s", text, s.TypeName(p.state), s.Root.Name)
+				"//lockstep:version in package %s", text, s.TypeName(d.state), s.Root.Name)
 		}
 	}
 }
@@ -120,62 +114,29 @@ func mayHold(t types.Type, part *types.TypeName, seen map[types.Type]bool) bool 
 }
 
 // checkMigrations refuses the migrations that could not be called, or would never be.
-func (s *source) checkMigrations(p *program) {
-	for i, m := range p.migrations {
-		signature := m.method.Signature()
-		results, fails := gotypes.Results(m.method)
-		takesPointer := signature.Params().Len() == 1 && isPointerToNamed(signature.Params().At(0).Type())
-		switch name := m.method.Name(); {
-		case slices.ContainsFunc(p.migrations[:i], func(earlier migration) bool { return earlier.from == m.from }):
-			s.refuse(m.pos, "the program has a second migration from version %d", m.from)
+func (d *Directives) checkMigrations() {
+	s := d.source
+	for i, m := range d.migrations {
+		signature := m.Method.Signature()
+		results, fails := gotypes.Results(m.Method)
+		takesPointer := signature.Params().Len() == 1 && gotypes.IsPointerToNamed(signature.Params().At(0).Type())
+		switch name := m.Method.Name(); {
+		case slices.ContainsFunc(d.migrations[:i], func(earlier Migration) bool { return earlier.From == m.From }):
+			s.refuse(m.pos, "the program has a second migration from version %d", m.From)
 		case signature.RecvTypeParams().Len() > 0 || signature.TypeParams().Len() > 0:
 			s.refuse(m.pos, "the migration %s cannot be generic: let New return a type that embeds the generic one", name)
-		case !types.Identical(signature.Recv().Type(), p.state):
-			s.refuse(m.pos, "the migration %s must be a method of %s", name, s.TypeName(p.state))
+		case !types.Identical(signature.Recv().Type(), d.state):
+			s.refuse(m.pos, "the migration %s must be a method of %s", name, s.TypeName(d.state))
 		case !takesPointer || !fails || len(results) > 0:
 			s.refuse(m.pos, "the migration must be func (%s) %s(old *OLD) error, where the struct OLD has the old fields",
-				s.TypeName(p.state), name)
-		case types.Identical(signature.Params().At(0).Type(), p.state):
+				s.TypeName(d.state), name)
+		case types.Identical(signature.Params().At(0).Type(), d.state):
 			s.refuse(m.pos, "the migration %s needs a struct of its own for the old fields", name)
-		case m.from == p.stateVersion() && p.version.source != "":
+		case m.From == d.stateVersion() && d.version.source != "":
 			s.refuse(m.pos, "the migration %s would never run, since the program takes version %d from %s: write "+
-				"//lockstep:version %d in package %s", name, m.from, p.version.source, m.from+1, s.Root.Name)
-		case m.from == p.stateVersion():
-			s.refuse(m.pos, "the migration %s would never run, since the program has version %d itself", name, m.from)
+				"//lockstep:version %d in package %s", name, m.From, d.version.source, m.From+1, s.Root.Name)
+		case m.From == d.stateVersion():
+			s.refuse(m.pos, "the migration %s would never run, since the program has version %d itself", name, m.From)
 		}
 	}
 }
-
-// addMigrations adds a file that lists the migrations, which may be unexported, to the package of the state's type.
-func (s *source) addMigrations(files overlay, p *program) {
-	if len(p.migrations) == 0 {
-		return
-	}
-
-	state := p.stateType()
-	var calls strings.Builder
-	for _, m := range p.migrations {
-		fmt.Fprintf(&calls, "\tlockstepAddMigration(%d, (*%s).%s, map[string]interface{}{", m.from, state.Name(),
-			m.method.Name())
-		for _, old := range slices.Sorted(maps.Keys(m.oldTypes)) {
-			fmt.Fprintf(&calls, "%q: (*%s)(nil), ", old, m.oldTypes[old])
-		}
-		calls.WriteString("})\n")
-	}
-
-	pkg := s.CheckedOf(state.Pkg())
-	files[filepath.Join(pkg.Dir, mainDir+"_migrations.go")] = fmt.Appendf(nil, migrationListTemplate, languageVersion,
-		pkg.Name, &calls)
-}
-
-// migrationListTemplate uses linkname as typeListTemplate does.
-const migrationListTemplate = `%spackage %s
-
-import _ "unsafe"
-
-//go:linkname lockstepAddMigration main.addMigration
-func lockstepAddMigration(int, interface{}, map[string]interface{})
-
-func init() {
-%s}
-`

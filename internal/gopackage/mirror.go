@@ -17,34 +17,18 @@ func (s *source) libraryFile(p *program, guestPath string) []byte {
 
 	// Each symbol is declared with the smallest size, so that the linker keeps the library's definition.
 	var symbols, list strings.Builder
-	for i, v := range p.watched.libraries {
-		fmt.Fprintf(&symbols, "//go:linkname library%d %s.%s\nvar library%[1]d byte\n\n",
-			i, symbolPrefix(v.Pkg().Path()), v.Name())
+	for i, v := range p.upgrades.Libraries {
+		fmt.Fprintf(&symbols, "//go:linkname library%d %s\nvar library%[1]d byte\n\n", i, v.Symbol())
 		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: (*%s)(%s.Pointer(&library%d)), "+
 			"Definition: %q, Library: true})\n",
-			guest, variable, s.variableName(v), m.of(v.Type()), m.imports.of("unsafe"), i, p.watched.initializer)
+			guest, variable, v.Name, m.of(v.Var.Type()), m.imports.of("unsafe"), i, v.Definition)
 	}
-	for _, v := range p.watched.imported {
+	for _, v := range p.upgrades.Imported {
 		fmt.Fprintf(&list, "\t%s.Watch(%s{Name: %q, Pointer: &%s.%s, Ignored: true})\n",
-			guest, variable, s.variableName(v), m.imports.of(v.Pkg().Path()), v.Name())
+			guest, variable, v.Name, m.imports.of(v.Var.Pkg().Path()), v.Var.Name())
 	}
 	return fmt.Appendf(nil, "%spackage main\n\n%s\n%s%s\nfunc init() {\n%s}\n", languageVersion, m.imports, &symbols,
 		&m.declarations, &list)
-}
-
-// symbolPrefix returns an import path as it stands in the names of symbols. The linker creates a variable for a name
-// that it does not know, so this must agree with the compiler's objabi.PathToPrefix.
-func symbolPrefix(path string) string {
-	var b strings.Builder
-	for i, c := range []byte(path) {
-		inLastElement := i > strings.LastIndex(path, "/")
-		if c <= ' ' || c == '.' && inLastElement || c == '%' || c == '"' || c >= 0x7f {
-			fmt.Fprintf(&b, "%%%02x", c)
-		} else {
-			b.WriteByte(c)
-		}
-	}
-	return b.String()
 }
 
 // mirrors declares types with the layouts of libraries' types, which the main package cannot name.

@@ -18,7 +18,7 @@ import (
 
 // numbering collects the constants whose numbers a state may hold.
 type numbering struct {
-	*source
+	*Source
 	enums map[string]*state.Enum
 	// reached has the types that the state may hold, and libraries the integer types of libraries among them, by path.
 	reached   map[types.Type]bool
@@ -27,12 +27,12 @@ type numbering struct {
 
 // numberedTypes returns the user's integer constants, and those of the libraries' types that the state may hold. The
 // standard library keeps its numbers.
-func (s *source) numberedTypes(p *program) (all []state.Enum) {
-	n := &numbering{source: s, enums: map[string]*state.Enum{}, reached: map[types.Type]bool{},
+func (a *Analysis) numberedTypes() (all []state.Enum) {
+	n := &numbering{Source: a.Source, enums: map[string]*state.Enum{}, reached: map[types.Type]bool{},
 		libraries: map[string][]*types.Named{}}
-	n.reach(p.state)
-	if p.hasInterfaces {
-		for _, o := range s.Info.Uses {
+	n.reach(a.State)
+	if a.found.HasInterfaces {
+		for _, o := range a.Info.Uses {
 			switch o.(type) {
 			case *types.TypeName, *types.Const:
 				n.reach(o.Type())
@@ -40,12 +40,12 @@ func (s *source) numberedTypes(p *program) (all []state.Enum) {
 		}
 	}
 
-	for _, l := range s.All {
+	for _, l := range a.All {
 		if !l.Standard && n.libraries[l.ImportPath] != nil {
 			n.addLibrary(l)
 		}
 	}
-	for _, user := range s.Users {
+	for _, user := range a.Users {
 		for _, file := range user.ListedFiles() {
 			n.addFile(user.Types, file)
 		}
@@ -64,7 +64,7 @@ func (n *numbering) reach(t types.Type) {
 	}
 	n.reached[t] = true
 
-	if named, ok := t.(*types.Named); ok && isEnum(named) && !n.Owns(named.Obj().Pkg()) {
+	if named, ok := t.(*types.Named); ok && gotypes.IsEnum(named) && !n.Owns(named.Obj().Pkg()) {
 		path := named.Obj().Pkg().Path()
 		n.libraries[path] = append(n.libraries[path], named)
 	}
@@ -101,7 +101,7 @@ func (n *numbering) addLibrary(l *gosource.Listed) {
 		if !declaring[name] {
 			continue
 		}
-		text, err := n.settings.readFile(filepath.Join(l.Dir, name))
+		text, err := n.ReadFile(filepath.Join(l.Dir, name))
 		if err != nil {
 			continue
 		}
@@ -212,7 +212,7 @@ func (n *numbering) add(c *types.Const, kind state.ConstantKind, isFlag bool) {
 	name, typeName := c.Name(), n.savedName(c.Pkg(), "")
 	t, isNamed := types.Unalias(c.Type()).(*types.Named)
 	switch isUsers := n.Owns(c.Pkg()); {
-	case isNamed && isEnum(t) && (isUsers || n.reached[t]):
+	case isNamed && gotypes.IsEnum(t) && (isUsers || n.reached[t]):
 		typeName = n.savedName(t.Obj().Pkg(), t.Obj().Name())
 		if c.Pkg() != t.Obj().Pkg() {
 			name = c.Pkg().Name() + "." + name
@@ -241,7 +241,7 @@ func (n *numbering) findEscapes() {
 		for node := range ast.Preorder(decl) {
 			t, ok := types.Unalias(n.escapingType(node)).(*types.Named)
 			_, isShift := node.(*ast.BinaryExpr)
-			if !ok || !isEnum(t) || t == receiver && !isShift {
+			if !ok || !gotypes.IsEnum(t) || t == receiver && !isShift {
 				continue
 			}
 			if enum := n.enums[n.savedName(t.Obj().Pkg(), t.Obj().Name())]; enum != nil {

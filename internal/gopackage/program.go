@@ -10,7 +10,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
 // program is what the package offers to a cluster.
@@ -18,16 +17,12 @@ type program struct {
 	directives
 	constructor   *types.Func // New
 	state         types.Type  // its first result
-	version       programVersion
 	methods       []method
-	hasInterfaces bool // in its state
-	hasJSONValues bool // in its interface
-	watched       watchList
-	leftOut       []string // the Go names of the methods that no message can call
+	hasJSONValues bool      // in its interface
+	upgrades      *Findings // set by analyze
+	leftOut       []string  // the Go names of the methods that no message can call
 	commands      command.Methods
 	names         gonames.Names
-	argReaders    []string // as in state.Config
-	hazards       []state.Loss
 	pair          snapshotPair
 	options       bool // New's last parameter is variadic, and no message can carry it
 }
@@ -73,7 +68,7 @@ func (s *source) findProgram() *program {
 		return nil
 	}
 	results, _ := gotypes.Results(p.constructor)
-	if len(results) != 1 || !isPointerToNamed(results[0]) || p.constructor.Signature().TypeParams() != nil {
+	if len(results) != 1 || !gotypes.IsPointerToNamed(results[0]) || p.constructor.Signature().TypeParams() != nil {
 		s.refuse(p.constructor.Pos(), "New must return *T or (*T, error), where T is the type of the state, and have "+
 			"no type parameters")
 		return nil
@@ -89,22 +84,12 @@ func (s *source) findProgram() *program {
 func (s *source) finishProgram(p *program) {
 	slices.SortFunc(p.methods, func(a, b method) int { return cmp.Compare(a.name, b.name) })
 	s.checkStrayProperties(p)
-	s.omitOtherMigrations(p)
-	s.chooseVersion(p)
-	s.checkMigrations(p)
+	p.forUpgrades.Resolve(p.state)
 }
 
 // stateType returns the type that the result of New points to.
 func (p *program) stateType() *types.TypeName {
 	return gotypes.WithoutPointer(p.state).(*types.Named).Obj()
-}
-
-func isPointerToNamed(t types.Type) bool {
-	p, ok := types.Unalias(t).(*types.Pointer)
-	if ok {
-		_, ok = types.Unalias(p.Elem()).(*types.Named)
-	}
-	return ok
 }
 
 // marshaler matches the methods by which encoding packages convert a value. They are not calls.

@@ -2,19 +2,11 @@ package gopackage
 
 import (
 	"fmt"
-	"go/ast"
 	"go/types"
 	"reflect"
 	"slices"
 	"strings"
 )
-
-// isProtobuf reports whether protoc has generated a file. Its variables only describe the messages.
-func isProtobuf(file *ast.File) bool {
-	return ast.IsGenerated(file) && slices.ContainsFunc(file.Comments, func(c *ast.CommentGroup) bool {
-		return c.Pos() < file.Package && strings.Contains(c.Text(), "protoc-gen-")
-	})
-}
 
 // hasOpaqueFields reports whether a message hides its data behind accessors, as those of the opaque API do.
 func hasOpaqueFields(s *types.Struct) bool {

@@ -40,10 +40,10 @@ type randomFlow struct {
 }
 
 // findRandom returns state.Config.Random.
-func (d *digester) findRandom(p *program) map[string]bool {
-	f := &randomFlow{digester: d, state: p.state, code: d.initializers(p.constructor), random: map[types.Object]bool{},
+func (d *digester) findRandom(p Program) map[string]bool {
+	f := &randomFlow{digester: d, state: p.State, code: d.initializers(p.New), random: map[types.Object]bool{},
 		returns: map[ast.Node]bool{}}
-	for _, decl := range d.initialization(p.constructor) {
+	for _, decl := range d.initialization(p.New) {
 		d.forFunctionValues(decl, func(ast.Node) bool { return true }, func(n ast.Node) {
 			f.values = append(f.values, n.(ast.Expr))
 		})

@@ -13,8 +13,7 @@ import (
 
 // stateChecker warns of the fields whose data an upgrade cannot keep. The upgrade itself decides by their values.
 type stateChecker struct {
-	*source
-	*program
+	*Analysis
 	digester *digester
 	later    *laterValues
 	structs  []usedType // the user's, checked or queued
@@ -36,22 +35,16 @@ func (t usedType) part(typ types.Type) usedType {
 	return t
 }
 
-// checkState warns of what would fail an upgrade.
-func (s *source) checkState(p *program) {
-	d := newDigester(s)
-	c := &stateChecker{source: s, program: p, digester: d, later: d.findLaterValues(p),
-		warned: map[*types.Var]bool{}}
-	if why := c.obstacle(usedType{Type: p.state, fromNew: true}, new([]usedType)); why != "" {
-		s.warn(p.constructor.Pos(), "the state will survive no upgrade unless you give its type MarshalBinary and "+
+// checkFields warns of the fields in the state that would fail an upgrade.
+func (a *Analysis) checkFields(d *digester) {
+	c := &stateChecker{Analysis: a, digester: d, later: d.findLaterValues(a.Program), warned: map[*types.Var]bool{}}
+	if why := c.obstacle(usedType{Type: a.State, fromNew: true}, new([]usedType)); why != "" {
+		a.warn(a.New.Pos(), "the state will survive no upgrade unless you give its type MarshalBinary and "+
 			"UnmarshalBinary now: %s", why)
 	}
 	for i := 0; i < len(c.structs); i++ {
 		c.checkStruct(c.structs[i])
 	}
-	if p.hasInterfaces {
-		s.checkAssertions()
-	}
-	s.checkVariables(p, d)
 }
 
 func (c *stateChecker) checkStruct(t usedType) {
@@ -75,7 +68,8 @@ func (c *stateChecker) checkStruct(t usedType) {
 	for _, f := range fields {
 		// A dropped field is discarded whenever it cannot be saved, also long after the upgrade that needed it.
 		label := name + "." + f.Name()
-		dropped := slices.Contains(c.dropped, label) || slices.Contains(c.droppedIn[f.Pkg().Path()], label)
+		config := &c.found.Config
+		dropped := slices.Contains(config.Dropped, label) || slices.Contains(config.DroppedIn[f.Pkg().Path()], label)
 		fromNew := (t.fromNew || gotypes.IsError(f.Origin().Type())) && !c.later.assigned[f.Origin()]
 		why := c.obstacle(usedType{Type: f.Type(), fromNew: fromNew && !dropped, constructed: dropped}, new([]usedType))
 		if why == "" || c.warned[f.Origin()] {
@@ -136,7 +130,7 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 	case is("sync/atomic", "Pointer"):
 		return c.obstacle(t.part(t.Type.(*types.Named).TypeArgs().At(0)), seen)
 	case is("sync", "Map") || is("github.com/hashicorp/go-memdb", "MemDB"): // package state sees behind their pointers
-		c.hasInterfaces = true
+		c.found.HasInterfaces = true
 		return ""
 	case is("unique", "Handle") || is("hash/maphash", "Seed") || is("time", "Timer"):
 		return "it holds the type " + c.TypeName(t.Type)
@@ -195,9 +189,9 @@ func withoutContainers(t types.Type) types.Type {
 // interfaceObstacle allows the interfaces whose values the user chooses. It checks the user's types that implement t,
 // unless all types do.
 func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
-	c.hasInterfaces = true
+	c.found.HasInterfaces = true
 	i := t.Underlying().(*types.Interface)
-	if cases := c.oneofCases(t.Type); cases != nil {
+	if cases := c.OneofCases(t.Type); cases != nil {
 		for _, wrapper := range cases {
 			c.obstacle(usedType{Type: wrapper}, seen) // finds further oneofs
 		}

@@ -19,7 +19,8 @@ func TestReadNames(t *testing.T) {
 	}
 
 	const common = "var key int; func init() { key = random() }; func get() int { return key };"
-	user := &gosource.Checked{Listed: &gosource.Listed{ImportPath: "app"}, Files: parse("func f(key int) { lib.Used(key) }")}
+	user := &gosource.Checked{Listed: &gosource.Listed{ImportPath: "app"},
+		Files: parse("func f(key int) { lib.Used(key) }")}
 	for code, want := range map[string]bool{
 		"func Unused() int { return get() }":              false,
 		"func Used() int { return get() }":                true,
@@ -39,8 +40,9 @@ func TestRistrettoServesOnlyBadger(t *testing.T) {
 	const cache, badger = "github.com/dgraph-io/ristretto/v2", "github.com/dgraph-io/badger/v4"
 	z := &gosource.Listed{ImportPath: cache + "/z"}
 	for imported, want := range map[string]bool{badger: true, cache: false, z.ImportPath: false} {
-		s := &source{Code: &gosource.Code{All: []*gosource.Listed{z, {ImportPath: cache, Imports: []string{z.ImportPath}},
-			{ImportPath: badger, Imports: []string{cache}}, {ImportPath: "app", Imports: []string{imported}}}}}
+		all := []*gosource.Listed{z, {ImportPath: cache, Imports: []string{z.ImportPath}},
+			{ImportPath: badger, Imports: []string{cache}}, {ImportPath: "app", Imports: []string{imported}}}
+		s := &Source{Code: &gosource.Code{All: all}}
 		if got := s.servesOnlyBadger(z); got != want {
 			t.Errorf("with an import of %s: got %t, want %t", imported, got, want)
 		}

@@ -13,8 +13,7 @@ import (
 // variableChecker warns of the uses of package variables that fail an upgrade, since it initializes them anew. It knows
 // only the plain cases. The upgrade itself finds all, but by then their data can only be discarded.
 type variableChecker struct {
-	*source
-	*program
+	*Analysis
 	warned  map[*types.Var]bool
 	bodies  map[*types.Func]*ast.FuncDecl
 	mutates map[*types.Func]bool // methods, by whether they change their receiver
@@ -25,13 +24,13 @@ type variableChecker struct {
 	notedMetrics []string
 }
 
-func (s *source) checkVariables(p *program, d *digester) {
-	c := &variableChecker{source: s, program: p, warned: map[*types.Var]bool{},
+func (a *Analysis) checkVariables(d *digester) {
+	c := &variableChecker{Analysis: a, warned: map[*types.Var]bool{},
 		bodies: map[*types.Func]*ast.FuncDecl{}, mutates: map[*types.Func]bool{}}
-	decls := s.declarations()
+	decls := a.declarations()
 	for _, decl := range decls {
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil {
-			c.bodies[s.Info.Defs[fn.Name].(*types.Func)] = fn
+			c.bodies[a.Info.Defs[fn.Name].(*types.Func)] = fn
 		}
 	}
 	for _, decl := range decls {
@@ -45,7 +44,7 @@ func (s *source) checkVariables(p *program, d *digester) {
 		c.checkCode(c.later[i])
 	}
 	for _, decl := range decls {
-		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil && !s.IsGenerated(fn.Pos()) {
+		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil && !a.IsGenerated(fn.Pos()) {
 			c.findHazards(fn, slices.Contains(c.later, ast.Node(fn)))
 		}
 	}
@@ -101,7 +100,7 @@ func (c *variableChecker) isOnce(n ast.Node) bool {
 
 // packageVariable returns the package variable that id names, or nil. An ignored variable does not count.
 func (c *variableChecker) packageVariable(id *ast.Ident) *types.Var {
-	if v, ok := c.Info.Uses[id].(*types.Var); ok && v.Pkg() != nil && v.Parent() == v.Pkg().Scope() && !c.ignored[v] {
+	if v, ok := c.Info.Uses[id].(*types.Var); ok && v.Pkg() != nil && v.Parent() == v.Pkg().Scope() && !c.Ignored[v] {
 		return v
 	}
 	return nil

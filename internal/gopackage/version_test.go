@@ -3,26 +3,19 @@ package gopackage
 import (
 	"strings"
 	"testing"
-
-	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
-// analyzeServices analyzes a package app that imports the service users and the package schema. code has further
-// declarations for each. app must declare the type of its state, T.
-func analyzeServices(t *testing.T, code services) (p *program, diagnostics string) {
-	s, err := load(t.Context(), testfiles.Write(t, map[string]string{
-		"go.mod": "module m\ngo 1.24\n",
-		"app.go": "package app\nimport (\"m/users\"; _ \"m/schema\")\ntype old struct{}\n" +
-			"func New() *T { return nil }\nfunc (*T) Put(users.ID) {}\n" + code.app,
-		"users/users.go": "package users\ntype ID string\ntype T struct{}\ntype old struct{}\n" +
-			"func New() *T { return nil }\n" + code.users,
-		"schema/schema.go": "package schema\n" + code.schema,
-	}))
-	if err != nil {
-		t.Fatal(err)
-	}
-	p = s.findProgram()
-	return p, strings.Join(append(s.refusals, s.warnings...), "\n")
+// resolveServices resolves the directives of a package app that imports the service users and the package schema. code
+// has further declarations for each. app must declare the type of its state, T.
+func resolveServices(t *testing.T, code services) (d *Directives, diagnostics string) {
+	f := newFixture(t,
+		sample{"m/schema", "package schema\n" + code.schema},
+		sample{"m/users", "package users\ntype ID string\ntype T struct{}\ntype old struct{}\n" +
+			"func New() *T { return nil }\n" + code.users},
+		sample{"m", "package app\nimport (\"m/users\"; _ \"m/schema\")\ntype old struct{}\n" +
+			"func New() *T { return nil }\nfunc (*T) Put(users.ID) {}\n" + code.app})
+	d = f.program().Directives
+	return d, strings.Join(f.diagnostics, "\n")
 }
 
 type services struct{ app, users, schema string }
@@ -60,9 +53,9 @@ func TestVersionsOfOtherPackages(t *testing.T) {
 			want: programVersion{number: 1}, diagnostic: "only those of *T do"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p, diagnostics := analyzeServices(t, c.code)
-			if p.version != c.want || len(p.migrations) != c.migrations {
-				t.Errorf("got %+v and %d migrations", p.version, len(p.migrations))
+			d, diagnostics := resolveServices(t, c.code)
+			if d.version != c.want || len(d.migrations) != c.migrations {
+				t.Errorf("got %+v and %d migrations", d.version, len(d.migrations))
 			}
 			if !strings.Contains(diagnostics, c.diagnostic) || c.diagnostic == "" && diagnostics != "" {
 				t.Errorf("got the diagnostics %q, want %q", diagnostics, c.diagnostic)

@@ -1,50 +1,27 @@
 package gopackage
 
 import (
-	"fmt"
 	"go/ast"
 	"go/token"
 	"go/types"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 )
 
-// watchList tells package state how to notice that an upgrade would damage data outside the state.
-type watchList struct {
-	variables []watchedVariable
-	libraries []*types.Var
-	imported  []*types.Var // see importedVariables
-	// The rest is as in state.Config.
-	build, initializer   string
-	meaning              state.Meaning
-	functions, instances map[string][]state.Function
-	methods              map[string]string
-	random               map[string]bool
-
-	unread, formerHazards []string
-}
-
-// watchedVariable is a package variable of the user's. Its fields are as in state.Variable.
-type watchedVariable struct {
-	*types.Var
-	definition string
-	ignored    bool
-}
-
-// findWatched fills the program's watchList, and lets the next upgrade reset the ignored variables.
+// findWatched finds the user's variables and the hashes that an upgrade compares, and lets the next upgrade reset the
+// ignored variables.
 func (r *readChecker) findWatched(d *digester) {
-	initialization := d.initialization(r.constructor)
-	r.watched.build = r.hashPackages(func(*gosource.Listed) bool { return true })
-	r.watched.initializer = d.hashInitializer(initialization)
-	r.watched.functions = d.functionValues()
-	r.watched.instances, r.watched.methods = d.wrappedValues()
-	r.watched.meaning = d.meaning(r.program)
-	r.watched.random = d.findRandom(r.program)
+	config := &r.found.Config
+	initialization := d.initialization(r.New)
+	config.Build = r.hashPackages(func(*gosource.Listed) bool { return true })
+	config.Initializer = d.hashInitializer(initialization)
+	config.Functions = d.functionValues()
+	config.Instances, config.Methods = d.wrappedValues()
+	config.Meaning = r.meaning(d).Encode()
+	config.Random = d.findRandom(r.Program)
 
 	lazy := r.lazyVariables(d)
 	changesInInitialization := func(use *ast.Ident) bool {
@@ -55,18 +32,19 @@ func (r *readChecker) findWatched(d *digester) {
 			for _, spec := range variableSpecs(file) {
 				for _, id := range spec.Names {
 					v := r.Info.Defs[id].(*types.Var)
-					if r.ignored[v] {
-						r.dropped = append(r.dropped, r.variableName(v))
+					if r.Ignored[v] {
+						config.Dropped = append(config.Dropped, r.variableName(v))
 					}
 					if len(r.uses[v]) == 0 || isProtobuf(file) {
 						continue
 					}
 
-					w := watchedVariable{Var: v, definition: r.watched.initializer, ignored: r.ignored[v] || lazy[v]}
+					w := Variable{Var: v, Name: r.variableName(v), Definition: config.Initializer,
+						Ignored: r.Ignored[v] || lazy[v]}
 					if !slices.ContainsFunc(r.uses[v], changesInInitialization) {
-						w.definition = d.hashInitializer(d.closure(spec))
+						w.Definition = d.hashInitializer(d.closure(spec))
 					}
-					r.watched.variables = append(r.watched.variables, w)
+					r.found.Variables = append(r.found.Variables, w)
 				}
 			}
 		}
@@ -82,15 +60,6 @@ func variableSpecs(file *ast.File) (specs []*ast.ValueSpec) {
 		}
 	}
 	return specs
-}
-
-// variableName returns the name by which the next version knows v. The path of the program's own package differs
-// between versions that lie in different directories.
-func (s *source) variableName(v types.Object) string {
-	if v.Pkg() == s.Root.Types {
-		return s.Root.Name + "." + v.Name()
-	}
-	return v.Pkg().Path() + "." + v.Name()
 }
 
 // lazyVariables returns the package variables that are initialized on their first use, with a value that does not
@@ -169,7 +138,7 @@ var nondeterministic = regexp.MustCompile(`^time\.(Now|Since|Until)$|^hash/mapha
 // isRepeatable reports whether the function f computes the same whenever it runs: it cannot reach the state, and uses
 // neither the time nor randomness.
 func (r *readChecker) isRepeatable(d *digester, f ast.Expr) bool {
-	constructor := d.closure(d.declarationsOf(r.constructor)...)
+	constructor := d.closure(d.declarationsOf(r.New)...)
 	isSetByNew := func(use *ast.Ident) bool {
 		inNew := slices.ContainsFunc(constructor, func(n ast.Node) bool { return encloses(n, use) })
 		return inNew && !r.isRead(use)
@@ -198,32 +167,3 @@ func (r *readChecker) isRepeatable(d *digester, f ast.Expr) bool {
 func encloses(outer, inner ast.Node) bool {
 	return outer.Pos() <= inner.Pos() && inner.Pos() < outer.End()
 }
-
-// addVariableLists adds a file to each of the user's packages that lists its watched variables.
-func (s *source) addVariableLists(files overlay, watched watchList) {
-	for _, p := range s.Users {
-		var list strings.Builder
-		for _, v := range watched.variables {
-			if v.Pkg() == p.Types {
-				fmt.Fprintf(&list, "\tlockstepWatch(%q, &%s, %q, %t)\n",
-					s.variableName(v.Var), v.Name(), v.definition, v.ignored)
-			}
-		}
-		if list.Len() > 0 {
-			name := filepath.Join(p.Dir, mainDir+"_variables.go")
-			files[name] = fmt.Appendf(nil, variableListTemplate, languageVersion, p.Name, &list)
-		}
-	}
-}
-
-// variableListTemplate uses linkname as typeListTemplate does.
-const variableListTemplate = `%spackage %s
-
-import _ "unsafe"
-
-//go:linkname lockstepWatch main.watch
-func lockstepWatch(name, pointer, definition, ignored interface{})
-
-func init() {
-%s}
-`

@@ -48,3 +48,17 @@ func WithoutPointer(t types.Type) types.Type {
 	}
 	return types.Unalias(t)
 }
+
+// IsEnum reports whether t is a defined integer type whose constants name its values. A time.Duration is not.
+func IsEnum(t *types.Named) bool {
+	return t.Obj().Pkg() != nil && IsBasicWith(t, types.IsInteger) && !IsNamed(t, "time", "Duration")
+}
+
+// IsPointerToNamed reports whether t points to a defined type.
+func IsPointerToNamed(t types.Type) bool {
+	p, ok := types.Unalias(t).(*types.Pointer)
+	if ok {
+		_, ok = types.Unalias(p.Elem()).(*types.Named)
+	}
+	return ok
+}
