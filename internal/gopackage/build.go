@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/upgrade"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
@@ -159,7 +160,7 @@ func (s *source) userPaths() (paths []string) {
 
 // analyze returns the package's program and its Candid interface, or all refusals.
 func (s *source) analyze() (p *program, did string, err error) {
-	var analysis *Analysis
+	var analysis *upgrade.Analysis
 	p = s.findProgram()
 	if p != nil {
 		did = s.describe(p)

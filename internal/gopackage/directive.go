@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/command/infer"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/upgrade"
 )
 
 // directives are the comments of the form //lockstep:WORD in the user's packages.
@@ -18,7 +19,7 @@ type directives struct {
 	ignored      map[types.Object]bool // methods and package variables
 	local        []metadata.Field      // the fields that may differ between replicas
 	localGetters []*types.Func         // the methods of a raft.FSM that are not to be taken for getters
-	forUpgrades  *Directives           // drop, version and migrate
+	forUpgrades  *upgrade.Directives   // drop, version and migrate
 	// directed has the types of commands that the user has named, by method.
 	directed map[types.Object][]infer.Directive
 }
@@ -29,7 +30,7 @@ var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
 
 func (s *source) readDirectives() directives {
 	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
-		forUpgrades: NewDirectives(s.upgradeSource()), directed: map[types.Object][]infer.Directive{}}
+		forUpgrades: upgrade.NewDirectives(s.upgradeSource()), directed: map[types.Object][]infer.Directive{}}
 	for _, p := range s.Users {
 		for _, file := range p.Files {
 			documented, fields := s.documented(file), documentedFields(p.ImportPath, file)

@@ -5,6 +5,8 @@
 //	                              └──▶ refusals and warnings                      │ with package guest
 //	                                                         module ◀──go build -overlay
 //
+// Package gosource holds the types and syntax. Package upgrade finds in them what would fail an upgrade (upgrade.go).
+//
 // A dependency that lacks something on wasip1 is built from a patched copy (patch.go).
 //
 // A raft.FSM becomes a program through the adapter of package raftfsm (fsm_load.go, fsm.go).

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/upgrade"
 )
 
 // program is what the package offers to a cluster.
@@ -18,9 +19,9 @@ type program struct {
 	constructor   *types.Func // New
 	state         types.Type  // its first result
 	methods       []method
-	hasJSONValues bool      // in its interface
-	upgrades      *Findings // set by analyze
-	leftOut       []string  // the Go names of the methods that no message can call
+	hasJSONValues bool              // in its interface
+	upgrades      *upgrade.Findings // set by analyze
+	leftOut       []string          // the Go names of the methods that no message can call
 	commands      command.Methods
 	names         gonames.Names
 	pair          snapshotPair

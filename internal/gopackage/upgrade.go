@@ -7,18 +7,19 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gopackage/upgrade"
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 )
 
 // This file connects package upgrade: it supplies its input, and turns its findings into files of the user's packages.
 
-func (s *source) upgradeSource() *Source {
-	return &Source{
+func (s *source) upgradeSource() *upgrade.Source {
+	return &upgrade.Source{
 		Code:            s.Code,
 		LinkerVariables: s.settings.variables,
 		ReadFile:        s.settings.readFile,
 		OneofCases:      s.oneofCases,
-		Report: func(d Diagnostic) {
+		Report: func(d upgrade.Diagnostic) {
 			if d.IsRefusal {
 				s.refuse(d.Pos, "%s", d.Text)
 			} else {
@@ -29,12 +30,12 @@ func (s *source) upgradeSource() *Source {
 }
 
 // checkState warns of the parts of the state and of the user's code that would fail an upgrade.
-func (s *source) checkState(p *program) *Analysis {
-	input := Program{New: p.constructor, State: p.state, Ignored: p.ignored, Directives: p.forUpgrades}
+func (s *source) checkState(p *program) *upgrade.Analysis {
+	input := upgrade.Program{New: p.constructor, State: p.state, Ignored: p.ignored, Directives: p.forUpgrades}
 	for _, m := range p.methods {
 		input.Methods = append(input.Methods, m.fn)
 	}
-	return CheckState(s.upgradeSource(), input)
+	return upgrade.CheckState(s.upgradeSource(), input)
 }
 
 // addTypeLists adds a file to each of the user's packages that lists its types, so that an upgrade can find those of
@@ -97,7 +98,7 @@ func init() {
 `
 
 // addVariableLists adds a file to each of the user's packages that lists its watched variables.
-func (s *source) addVariableLists(files overlay, variables []Variable) {
+func (s *source) addVariableLists(files overlay, variables []upgrade.Variable) {
 	for _, p := range s.Users {
 		var list strings.Builder
 		for _, v := range variables {

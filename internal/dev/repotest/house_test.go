@@ -177,6 +177,8 @@ var importPolicy = []struct {
 		"internal/gostate", "internal/text/calltext"}, []string{"github.com/hashicorp/go-msgpack/v2", "google.golang.org/protobuf"}},
 	{"internal/gopackage", []string{"internal/callresult", "internal/text/display", "internal/goversion", "internal/command", "internal/ic/rejects", "canister/candid", "canister/program", "internal/host/usercache"}, nil},
 	{"internal/gopackage/gosource", nil, nil},
+	{"internal/gopackage/upgrade", []string{"internal/gopackage/gosource", "internal/gopackage/gotypes",
+		"internal/gopackage/guest/state", "internal/gopackage/telemetry"}, nil},
 	{"internal/gopackage/native", []string{"canister/candid", "internal/gopackage", "internal/host/sandbox"},
 		[]string{"golang.org/x/sync"}},
 	// These four are compiled into the user's test binary.

@@ -1,0 +1,94 @@
+package upgrade
+
+import (
+	"go/ast"
+	"go/constant"
+	"go/types"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+)
+
+// A hazard is a way in which the state may depend on something that an upgrade changes, and that memory does not show.
+// The source shows it, so the module refuses every upgrade until the next version accepts the loss.
+
+var (
+	// takesAddress matches the functions that return an address as a number.
+	takesAddress = regexp.MustCompile(`^\(reflect\.Value\)\.(Pointer|UnsafeAddr)$`)
+	// formatsText matches the functions whose text the program may keep.
+	formatsText = regexp.MustCompile(`^fmt\.(Sprint|Append)`)
+	// changesUnwatched matches the functions that store data in variables that an upgrade does not watch.
+	changesUnwatched = regexp.MustCompile(`^((log|log/slog|runtime/debug)\.Set|` +
+		`github\.com/google/uuid\.Set(Node|Clock)|expvar\.(New|Publish|Get)|mime\.AddExtensionType|` +
+		`flag\.(Set$|Var|Func|Text|Bool|U?[Ii]nt|Float|String|Duration))`)
+)
+
+func (a *Analysis) addHazard(l state.Loss) {
+	if !slices.Contains(a.found.Hazards, l) {
+		a.found.Hazards = append(a.found.Hazards, l)
+	}
+}
+
+// findHazards finds the hazards in a function of the user's. later reports whether it may run after initialization.
+func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
+	name := c.functionName(fn)
+	add := func(at ast.Node, text string) {
+		if !c.drops(name) {
+			c.warn(at.Pos(), "an upgrade will fail, since %s %s. If no data depends on that, write //lockstep:drop %[1]s",
+				name, text)
+		}
+		c.addHazard(state.Loss{Name: name, Text: name + " " + text})
+	}
+
+	ast.Inspect(fn, func(n ast.Node) bool {
+		if call, ok := n.(*ast.CallExpr); ok {
+			if c.revealsAddress(call) {
+				add(call, "turns an address into data, and an upgrade moves all objects")
+			} else if callee := c.calleeOf(call); later && changesUnwatched.MatchString(callee) {
+				add(call, "calls "+callee+", whose data an upgrade resets")
+			}
+		}
+		return true
+	})
+	if later {
+		c.Writes(fn, func(id *ast.Ident, _ bool) {
+			if v := c.packageVariable(id); v != nil && c.IsStandard(v.Pkg().Path()) {
+				add(id, "changes "+c.variableName(v)+", which an upgrade resets")
+			}
+		})
+	}
+}
+
+// calleeOf returns the full name of the function that is called, or "".
+func (s *Source) calleeOf(call *ast.CallExpr) string {
+	if fn, ok := s.Info.Uses[calleeName(call)].(*types.Func); ok {
+		return fn.FullName()
+	}
+	return ""
+}
+
+func (s *Source) revealsAddress(call *ast.CallExpr) bool {
+	isBasic := func(e ast.Expr, kind types.BasicKind) bool {
+		basic, ok := s.Info.TypeOf(e).Underlying().(*types.Basic)
+		return ok && basic.Kind() == kind
+	}
+	if s.Info.Types[call.Fun].IsType() {
+		return isBasic(call, types.Uintptr) && isBasic(call.Args[0], types.UnsafePointer)
+	}
+
+	printsAddress := func(arg ast.Expr) bool {
+		// Package fmt follows only pointers to compound values, unless a method formats the value.
+		if p, ok := s.Info.TypeOf(arg).Underlying().(*types.Pointer); ok {
+			_, toBasic := p.Elem().Underlying().(*types.Basic)
+			return toBasic && types.NewMethodSet(p).Len() == 0
+		}
+		v := s.Info.Types[arg].Value
+		return v != nil && v.Kind() == constant.String &&
+			strings.Contains(strings.ReplaceAll(constant.StringVal(v), "%%", ""), "%p")
+	}
+	callee := s.calleeOf(call)
+	formatsAddress := formatsText.MatchString(callee) && slices.ContainsFunc(call.Args, printsAddress)
+	return formatsAddress || takesAddress.MatchString(callee)
+}
