@@ -147,7 +147,8 @@ func (r *rehearsal) send(p *probe, c *call, s side) (result fsm.Result, err erro
 		result, err = r.sendAndUndo(fsm.Message{Kind: fsm.KindUpdate, Canister: name, Method: p.export, Arg: c.args[s],
 			Caller: caller}, maxFuel)
 	} else {
-		result, err = r.explorer.Query(fsm.Query{Canister: name, Method: p.export, Arg: c.args[s], Caller: caller}, maxFuel)
+		query := fsm.Query{Canister: name, Method: p.export, Arg: c.args[s], Caller: caller}
+		result, err = r.explorer.Query(query, maxFuel)
 	}
 	if errors.Is(err, fsm.ErrMaxFuel) {
 		return fsm.Result{Status: fsm.StatusOutOfFuel, Fuel: maxFuel}, nil

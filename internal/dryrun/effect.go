@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 )
 
-// ArgumentEffect is the fields that an upgrade's argument sets in the result of New. It serves a real upgrade, for which
-// no copy of the state is made.
+// ArgumentEffect is the fields that an upgrade's argument sets in the result of New. It serves a real upgrade, for
+// which no copy of the state is made.
 type ArgumentEffect struct {
 	fresh    *gostate.State
 	settings []gostate.Change

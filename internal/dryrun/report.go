@@ -40,8 +40,8 @@ type Report struct {
 	More    uint64           `json:"more,omitempty"`
 	// Fields has all changes, grouped by field.
 	Fields []gostate.Group `json:"fields"`
-	// Overridden has the new settings that give way to saved values. Unset has the added fields that stay zero, although
-	// New fills them. NewNotCompared says why there may be more of both.
+	// Overridden has the new settings that give way to saved values. Unset has the added fields that stay zero,
+	// although New fills them. NewNotCompared says why there may be more of both.
 	Overridden     []Setting `json:"overridden,omitempty"`
 	Unset          []Setting `json:"unset,omitempty"`
 	NewNotCompared string    `json:"new_not_compared,omitempty"`

@@ -146,7 +146,8 @@ func (r *rehearsal) withoutRandom(settings []gostate.Change, i installation,
 		}
 		settings = slices.DeleteFunc(settings, func(s gostate.Change) bool {
 			isAddedField := s.Before == "" && isNestedField(s.Path)
-			return !isAddedField && slices.ContainsFunc(random, func(c gostate.Change) bool { return c.Field == s.Field })
+			isSameField := func(c gostate.Change) bool { return c.Field == s.Field }
+			return !isAddedField && slices.ContainsFunc(random, isSameField)
 		})
 	}
 	return settings, nil

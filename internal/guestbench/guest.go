@@ -31,8 +31,8 @@ type builtIn struct {
 	// turnover is the length of a phase of overwrites, as a fraction of the keys. It spans at least one period of the
 	// collector. Go collects when its heap has doubled, and an overwrite leaves only the old value as garbage.
 	turnover float64
-	// footprint is the benchmark's peak memory, as a multiple of the values' size. Both sides hold the guest's heap, and
-	// so does the replica's page store.
+	// footprint is the benchmark's peak memory, as a multiple of the values' size. Both sides hold the guest's heap,
+	// and so does the replica's page store.
 	footprint uint64
 }
 
@@ -131,7 +131,8 @@ func FromLoad(load *workload.Load) (*Guest, error) {
 			for !isUpdate(m) {
 				m = stream.Next()
 			}
-			return fsm.Message{Kind: fsm.KindUpdate, Canister: m.Canister, Method: m.Method, Arg: m.Arg, Caller: m.Caller}
+			return fsm.Message{Kind: fsm.KindUpdate, Canister: m.Canister, Method: m.Method, Arg: m.Arg,
+				Caller: m.Caller}
 		}
 	}
 	return g, nil

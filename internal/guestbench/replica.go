@@ -116,8 +116,8 @@ func (r *replica) counts() (c Counts) {
 	for _, m := range r.memories {
 		s := m.Stats()
 		c = c.plus(1, Counts{Transactions: int64(s.Messages), Faults: int64(s.Faults + s.Signals),
-			Syscalls: int64(s.Syscalls), Compared: int64(s.Compared), Dirty: int64(s.Changed), Audited: int64(s.Audited),
-			Find: s.Find, Compare: s.Compare, Save: s.Save})
+			Syscalls: int64(s.Syscalls), Compared: int64(s.Compared), Dirty: int64(s.Changed),
+			Audited: int64(s.Audited), Find: s.Find, Compare: s.Compare, Save: s.Save})
 	}
 	return c
 }

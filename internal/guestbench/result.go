@@ -103,7 +103,8 @@ The replica's background work goes on while the resident side runs, which lowers
 ratio includes it. "most fuel" is that of the heaviest message; a garbage collection shows there.
 `)
 	if n := len(results); n > 0 && results[n-1].Unfinished {
-		fmt.Fprintf(t, "%s under %s is unfinished: its roots were not compared.\n", results[n-1].Guest, results[n-1].Tracker)
+		fmt.Fprintf(t, "%s under %s is unfinished: its roots were not compared.\n", results[n-1].Guest,
+			results[n-1].Tracker)
 	} else {
 		fmt.Fprintln(t, "Both sides ended with the same roots.")
 	}
@@ -112,8 +113,8 @@ ratio includes it. "most fuel" is that of the heaviest message; a garbage collec
 			fmt.Fprintf(t, "%s was skipped: %s.\n", result.Guest, result.Skipped)
 		}
 		if slices.ContainsFunc(result.Rows, func(r Row) bool { return r.StableBytes > 0 }) {
-			fmt.Fprintf(t, "%s has stable memory, which both sides keep in a page trie and commit. The ratios leave out "+
-				"that cost, so they are too low.\n", result.Guest)
+			fmt.Fprintf(t, "%s has stable memory, which both sides keep in a page trie and commit. The ratios "+
+				"leave out that cost, so they are too low.\n", result.Guest)
 		}
 		discarded, all := 0, 0
 		for _, r := range result.Rows {

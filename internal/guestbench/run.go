@@ -36,7 +36,8 @@ type Config struct {
 	// Messages is the length of each phase after the fill, at most MaxMessages. 0 means the guest's default, cut
 	// to 100 000 rounds.
 	Messages int
-	// Trackers lists the replica's trackers. Each guest is measured under each in turn. None means memstore.TrackerAuto.
+	// Trackers lists the replica's trackers. Each guest is measured under each in turn. None means
+	// memstore.TrackerAuto.
 	Trackers []memstore.Tracker
 	// AvailableBytes is the host's free memory. A built-in guest that needs more is skipped. 0 means unknown.
 	AvailableBytes uint64
@@ -79,7 +80,8 @@ func Run(ctx context.Context, c Config, guests ...*Guest) (Results, error) {
 	for _, g := range guests {
 		if c.AvailableBytes != 0 && g.needs > c.AvailableBytes {
 			results = append(results, Result{Guest: g.name, Skipped: fmt.Sprintf(
-				"it needs about %d MiB of memory, and %d are free: use a smaller state", g.needs>>20, c.AvailableBytes>>20)})
+				"it needs about %d MiB of memory, and %d are free: use a smaller state",
+				g.needs>>20, c.AvailableBytes>>20)})
 			continue
 		}
 		for _, tracker := range c.Trackers {

@@ -60,7 +60,8 @@ func write(dir string, files map[string][]byte) ([]string, error) {
 		return err != nil
 	})
 	if len(taken) > 0 {
-		return nil, fmt.Errorf("%s has %s already, so nothing was written: name another folder", dir, strings.Join(taken, ", "))
+		return nil, fmt.Errorf("%s has %s already, so nothing was written: name another folder", dir,
+			strings.Join(taken, ", "))
 	}
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return nil, err
@@ -85,7 +86,8 @@ func read(project string) (map[string][]byte, error) {
 	}
 	files := map[string][]byte{}
 	for _, e := range entries {
-		if files[strings.TrimSuffix(e.Name(), ".txt")], err = embedded.ReadFile(path.Join(folder, e.Name())); err != nil {
+		name := strings.TrimSuffix(e.Name(), ".txt")
+		if files[name], err = embedded.ReadFile(path.Join(folder, e.Name())); err != nil {
 			return nil, err
 		}
 	}
