@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
-	"github.com/lockstep-raft/lockstep/internal/projecttemplate"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/initcmd/projecttemplate"
 )
 
 // TestStarters builds what cluster init writes, and uses it on a cluster. Go is always built, C where its compiler is. make starters

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/projecttemplate"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/initcmd/projecttemplate"
 )
 
 // project is the result that `cluster init` prints.

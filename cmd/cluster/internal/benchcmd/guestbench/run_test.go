@@ -221,7 +221,7 @@ func TestRatioIncludesHashing(t *testing.T) {
 
 // The embedded Go module must be a build of the soak test's source.
 func TestGoGuestManifest(t *testing.T) {
-	const dir = "../../testdata/guest/soak/go/"
+	const dir = "../../../../../testdata/guest/soak/go/"
 	manifest, err := os.ReadFile(dir + "MANIFEST")
 	if err != nil {
 		t.Fatal(err)
