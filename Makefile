@@ -6,7 +6,7 @@ GO ?= go
 # Each test binary contains the engine. gold links it in half the time of GNU ld, and omitting debug tables saves a third.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-TOOLCHAINS := $(shell sh internal/goversion/toolchains.sh)
+TOOLCHAINS := $(shell sh internal/gopackage/goversion/toolchains.sh)
 NEWEST_GO := $(lastword $(TOOLCHAINS))
 
 # All jobs share one set of test binaries, and so do all checkouts: a new clone links only the binaries that differ. One

@@ -3,7 +3,7 @@ package program
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gosymbol"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/gosymbol"
 	"github.com/lockstep-raft/lockstep/internal/text/frozen"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/goversion"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/goversion"
 )
 
 // State is the state of a Go program in one memory.

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/goversion"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/goversion"
 )
 
 // NewBuildCommand returns `cluster build`.

@@ -51,7 +51,7 @@ func TestCopiesFollowTheTable(t *testing.T) {
 		{file: "docs/tutorial.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
 		{file: "docs/reference/go-packages.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
 	} {
-		text, err := os.ReadFile("../../" + tc.file)
+		text, err := os.ReadFile("../../../" + tc.file)
 		if err != nil {
 			t.Fatal(err)
 		}
