@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/lockstep-raft/lockstep/internal/releasenumber"
+	"github.com/lockstep-raft/lockstep/internal/host/releasenumber"
 )
 
 // versions lists the Go release and the modules of this program.

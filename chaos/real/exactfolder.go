@@ -24,9 +24,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/application/precompile"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
-	"github.com/lockstep-raft/lockstep/internal/precompile"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 

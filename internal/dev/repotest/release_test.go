@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/releasenumber"
+	"github.com/lockstep-raft/lockstep/internal/host/releasenumber"
 )
 
 func TestReleaseNumber_MatchesChangelog(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/host/releasenumber"
 	"github.com/lockstep-raft/lockstep/internal/ic/certificate"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
-	"github.com/lockstep-raft/lockstep/internal/releasenumber"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 

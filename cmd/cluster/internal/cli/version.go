@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/lockstep-raft/lockstep/internal/releasenumber"
+	"github.com/lockstep-raft/lockstep/internal/host/releasenumber"
 )
 
 // NewVersionCommand returns the command "cluster version".
