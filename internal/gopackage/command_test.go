@@ -241,7 +241,7 @@ func New() *S { return nil }
 //lockstep:command gob S 256
 func (*S) Apply([]byte) {}
 
-//lockstep:command json S
+//lockstep:command json S // a remark
 func (*S) Add(int) {}
 
 //lockstep:command json S

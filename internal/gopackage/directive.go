@@ -28,6 +28,13 @@ type directives struct {
 // change the program without a word.
 var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
 
+// spacedPattern matches a comment that would be a directive without the space after its colon. It may be prose, so it
+// gets only a warning.
+var spacedPattern = regexp.MustCompile(`(?i)^//\s*lockstep:\s+(` + strings.Join(directiveNames, "|") + `)(\s|$)`)
+
+// directiveNames lists the cases of readDirective, for messages.
+var directiveNames = []string{"query", "command", "ignore", "local", "drop", "migrate", "version"}
+
 func (s *source) readDirectives() directives {
 	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
 		forUpgrades: upgrade.NewDirectives(s.upgradeSource()), directed: map[types.Object][]infer.Directive{}}
@@ -69,11 +76,16 @@ func (s *source) documented(file *ast.File) map[*ast.CommentGroup][]types.Object
 
 // readDirective reads the comment c, which documents the given objects or fields of a struct.
 func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Object, structFields []metadata.Field) {
+	if spaced := spacedPattern.FindStringSubmatch(c.Text); spaced != nil {
+		s.warn(c.Pos(), "this comment has no effect: for //lockstep:%s, remove the space after the colon",
+			strings.ToLower(spaced[1]))
+	}
 	match := directivePattern.FindStringSubmatch(c.Text)
 	if match == nil {
 		return
 	}
-	switch word, fields := strings.ToLower(match[1]), strings.Fields(match[2]); word {
+
+	switch word, fields := strings.ToLower(match[1]), withoutRemark(strings.Fields(match[2])); word {
 	case "query":
 		if len(objects) != 1 || !isMethod(objects[0]) {
 			s.refuse(c.Pos(), "//lockstep:query must stand directly above a method")
@@ -95,23 +107,24 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		}
 	case "local":
 		if len(structFields) == 0 {
-			s.readLocalNames(d, c.Pos(), withoutRemark(fields))
+			s.readLocalNames(d, c.Pos(), fields)
 		}
 		d.local = append(d.local, structFields...)
 	case "version":
-		d.forUpgrades.ReadVersion(c.Pos(), withoutRemark(fields))
+		d.forUpgrades.ReadVersion(c.Pos(), fields)
 	case "migrate":
 		if len(objects) != 1 || !isMethod(objects[0]) {
 			s.refuse(c.Pos(), "//lockstep:migrate must stand directly above a method of the state")
 			return
 		}
 		d.ignored[objects[0]] = true // no client may call it
-		d.forUpgrades.ReadMigration(c.Pos(), objects[0].(*types.Func), withoutRemark(fields))
+		d.forUpgrades.ReadMigration(c.Pos(), objects[0].(*types.Func), fields)
 	case "drop":
 		d.forUpgrades.ReadDrop(c.Pos(), fields)
 	default:
-		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want query, command, ignore, local, drop, migrate or "+
-			"version", match[1])
+		last := len(directiveNames) - 1
+		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want %s or %s", match[1],
+			strings.Join(directiveNames[:last], ", "), directiveNames[last])
 	}
 }
 

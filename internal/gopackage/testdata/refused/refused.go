@@ -32,3 +32,8 @@ func (*T) small() {} // want the query small must be exported
 //lockstep:query // want directly above a method
 
 func (*T) Apart() {}
+
+// lockstep: query // want remove the space after the colon
+func (*T) Spaced() {}
+
+// Lockstep: queries of this type are prose, and so is this line.

@@ -20,7 +20,7 @@ import (
 	"unique"
 )
 
-//lockstep:drop T.dropped
+//lockstep:drop T.dropped // but not T.callback
 type T struct {
 	callback func()                   // want field callback will survive no upgrade unless you give T MarshalBinary.*a function
 	jobs     map[string][]chan func() // want field jobs .*a function
