@@ -7,6 +7,10 @@
 //
 // Violation does all of this. Warning spends less work, and does not replay.
 //
+// The passes run nothing. They ask a predicate whether a candidate still fails, and a runner.Target for the methods'
+// types. The predicate of the exported functions applies each candidate to the runner (replayer.go). That of the tests
+// is a Go function.
+//
 // # Invariants
 //
 //   - A candidate is kept only if it fails with the same runner.Key.
@@ -17,7 +21,7 @@
 //
 // # Goroutines
 //
-// The package starts none. It replaces the runner's callbacks, so the runner cannot search afterwards.
+// The package starts none. The replayer replaces the runner's callbacks, so the runner cannot search afterwards.
 //
 // # Sources
 //

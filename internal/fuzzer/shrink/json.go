@@ -13,7 +13,7 @@ import (
 
 // isJSON reports whether a step calls a Go package in JSON.
 func (s *shrinker) isJSON(step *sequence.Step) bool {
-	a := s.r.App(step.Canister)
+	a := s.target.App(step.Canister)
 	return step.Action == sequence.Call && a != nil && a.IsGoPackage() && codec.IsJSON(step.Arg)
 }
 
@@ -47,7 +47,7 @@ func (s *shrinker) simplifyScalar(now value.Scalar, selected func(*sequence.Step
 		kept := s.change(func(steps []sequence.Step) {
 			for i := range steps {
 				if selected(&steps[i]) {
-					steps[i].Arg = s.r.Stats.Messages.Replace(steps[i].Arg, map[value.Scalar]value.Scalar{now: candidate})
+					steps[i].Arg = s.messages.Replace(steps[i].Arg, map[value.Scalar]value.Scalar{now: candidate})
 				}
 			}
 		})

@@ -34,7 +34,7 @@ func (s *shrinker) isNameable(step *sequence.Step) bool {
 	if step.Action != sequence.Call || s.fixed(step) {
 		return false
 	}
-	app := s.r.App(step.Canister)
+	app := s.target.App(step.Canister)
 	return app != nil && app.IsGoPackage()
 }
 

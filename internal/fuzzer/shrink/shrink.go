@@ -2,12 +2,11 @@ package shrink
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 )
 
 // The limits on the effort spent shrinking a violation, and shrinking the example of a warning. They are in units of
@@ -47,20 +46,45 @@ func guessShorter(f *runner.Counterexample) *runner.Counterexample {
 	return &guess
 }
 
-// shrinker makes a failing sequence shorter and simpler. It keeps a candidate only if that fails with the same bug, as
-// identified by the failure's key.
+// predicate decides whether a candidate still has the bug. It is all that the passes know of running a sequence.
+type predicate interface {
+	// fails returns the failure of a candidate, or nil unless that is the same bug. The failure's trace has the steps
+	// that took effect, up to the one that failed. An error is a failure of the host.
+	fails(candidate []sequence.Step) (*runner.Counterexample, error)
+	// failsExpanded is like fails, but the trace has the parts of each compound step, such as a repeated call.
+	failsExpanded(candidate []sequence.Step) (*runner.Counterexample, error)
+	// work returns the effort so far, in the unit of the budget.
+	work() uint64
+	// lastLabel returns the highest label in the run of the latest candidate.
+	lastLabel() int
+}
+
+// budget limits the effort of a shrinker.
+type budget struct {
+	work uint64
+	// stop is asked before each candidate whether to end early.
+	stop func() bool
+}
+
+// shrinker makes a failing sequence shorter and simpler. It keeps a candidate only if that satisfies its predicate.
 type shrinker struct {
-	r *runner.Runner
+	predicate predicate
+	// target describes the application's methods and users. It needs no engine.
+	target   *runner.Target
+	messages value.Cache
+
 	// best is the simplest failure so far, and steps are its steps.
 	best  *runner.Counterexample
 	steps []sequence.Step
-	// marks holds states saved along the best sequence, keyed by the number of steps applied, so that a candidate with
-	// the same prefix can resume from one. trial holds the same for the candidate being tried.
-	marks, trial map[int]*runner.State
-	mostPages    uint64 // no more states are saved once the machine has this many pages
-	until        uint64
-	stop         func() bool
-	err          error // a failure of the host
+
+	budget budget
+	until  uint64 // the predicate's work beyond which no candidate is tried
+	err    error  // a failure of the host
+}
+
+func newShrinker(p predicate, t *runner.Target, f *runner.Counterexample, b budget) *shrinker {
+	return &shrinker{predicate: p, target: t, messages: value.Cache{}, best: f, steps: f.Trace.Steps(),
+		budget: b, until: p.work() + b.work}
 }
 
 // Minimize returns a simpler failure with the key of f, and whether shrinking was completed. work limits its effort, in
@@ -68,7 +92,11 @@ type shrinker struct {
 // for a search afterwards.
 func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 	stop func() bool) (_ *runner.Counterexample, complete bool, err error) {
-	s := newShrinker(r, f, work, stop)
+	return shrinkerOn(r, f, budget{work: work, stop: stop}).minimize()
+}
+
+// minimize applies all passes. Its results are those of Minimize.
+func (s *shrinker) minimize() (_ *runner.Counterexample, complete bool, err error) {
 	s.dropTranslations(func(int) bool { return true })
 
 	// The last step alone is the cheapest candidate. After that, one reduction can enable another, so all are repeated.
@@ -88,85 +116,31 @@ func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 	complete = !s.spent()
 
 	// Merging and naming get work of their own: they matter most for a long sequence, which has used up the rest.
-	s.until += work / 8
+	s.until += s.budget.work / 8
 	s.merge()
 	s.nameTexts()
 	return s.best, complete, s.err
 }
 
-// newShrinker takes over r. A failure of the host leaves the shrinker spent.
-func newShrinker(r *runner.Runner, f *runner.Counterexample, work uint64, stop func() bool) *shrinker {
-	s := &shrinker{r: r, best: f, steps: f.Trace.Steps(), until: r.Work + work, stop: stop}
-	r.Focus(f.Key)
-	r.Kept = s.savedStates
-	r.Ended = s.spent
-
-	// Free the pages of the search's saved states, to make room for the shrinker's.
-	s.err = r.Restore(&r.First)
-	if s.err == nil {
-		r.Collect()
-	}
-	s.mostPages = r.Pages + runner.MaxSavedPages
-	return s
+func (s *shrinker) spent() bool {
+	return s.err != nil || s.predicate.work() > s.until || s.budget.stop()
 }
 
-func (s *shrinker) spent() bool { return s.err != nil || s.r.Work > s.until || s.stop() }
-
-func (s *shrinker) savedStates() (saved []fsm.SavedState) {
-	for _, marks := range []map[int]*runner.State{s.marks, s.trial} {
-		for _, mark := range marks {
-			saved = append(saved, mark.Machine)
-		}
-	}
-	return saved
-}
-
-// try runs a candidate sequence and reports whether it fails with the same bug. If so, its steps up to the failure
-// become the best sequence. Once the shrinker's budget is spent, try returns false without running anything.
+// try reports whether a candidate sequence fails with the same bug. If so, its steps up to the failure become the best
+// sequence. Once the shrinker's budget is spent, try returns false without running anything.
 func (s *shrinker) try(candidate []sequence.Step) bool {
-	if s.spent() {
+	return !s.spent() && s.keep(s.predicate.fails(candidate))
+}
+
+// keep records an answer of the predicate, and reports whether it is a failure.
+func (s *shrinker) keep(f *runner.Counterexample, err error) bool {
+	s.err = err
+	if f == nil {
 		return false
 	}
-
-	// Resume from the last mark in the prefix that the candidate shares with the best sequence. An expansion must run
-	// every step to record its parts.
-	r, from := s.r, 0
-	s.trial = map[int]*runner.State{0: &r.First}
-	for i := 0; i < min(len(candidate), len(s.steps)) && candidate[i].Equal(&s.steps[i]) && !r.Expand; i++ {
-		if mark := s.marks[i+1]; mark != nil {
-			from = i + 1
-			s.trial[from] = mark
-		}
-	}
-	err := r.Restore(s.trial[from])
-
-	// Reserve the candidate's labels, so that the parts of an expanded step get new ones.
-	for _, next := range candidate {
-		r.Labels = max(r.Labels, next.Label)
-	}
-	r.AllowFullFuel()
-
-	every := len(candidate)/32 + 1
-	for _, next := range candidate[from:] {
-		if err != nil {
-			break
-		}
-		if err = r.Apply(next); err == runner.ErrSkipped {
-			err = nil
-		} else if err == nil && r.Trace.Len()%every == 0 && r.Pages < s.mostPages {
-			s.trial[r.Trace.Len()] = new(r.Save())
-		}
-	}
-
-	f, failed := errors.AsType[*runner.Counterexample](err)
-	if failed {
-		s.best = f
-		s.steps = f.Trace.Steps()
-		s.marks = s.trial
-	} else if err != nil && err != runner.ErrCutShort {
-		s.err = err
-	}
-	return failed
+	s.best = f
+	s.steps = f.Trace.Steps()
+	return true
 }
 
 // change applies edit to a copy of the best sequence, and tries the result.
@@ -213,7 +187,7 @@ func (s *shrinker) shortcuts() {
 		}
 		seen = append(seen, model)
 		last, others := s.steps[len(s.steps)-1], slices.DeleteFunc(slices.Clone(s.steps), alike)
-		model.Times, last.Label = len(s.steps)-len(others), s.r.Labels+1
+		model.Times, last.Label = len(s.steps)-len(others), s.predicate.lastLabel()+1
 		if s.try(others) || model.Action == sequence.Call && model.Times > 8 &&
 			(s.try([]sequence.Step{model, last}) || s.try(append(slices.Insert(others, i, model), last))) {
 			i = -1
@@ -243,15 +217,13 @@ func (s *shrinker) expand() {
 	if len(steps) > most || slices.ContainsFunc(steps, func(st sequence.Step) bool { return st.Times > most/4 }) {
 		return
 	}
-	s.r.Expand = true
-	expanded := s.try(steps)
-	s.r.Expand = false
+
+	expanded := !s.spent() && s.keep(s.predicate.failsExpanded(steps))
 	switch {
 	case !expanded:
 	case len(s.steps) > most || len(s.steps) == len(steps) && steps[len(steps)-1].Equal(&s.steps[len(steps)-1]):
-		s.best, s.steps, s.marks = before, steps, nil
+		s.best, s.steps = before, steps
 	default:
-		s.marks = nil
 		// Replay once more, to drop a compound step that now comes after the failure.
 		s.try(s.steps)
 		s.remove()

@@ -68,7 +68,7 @@ func bisect(n int64, try func(int64) bool) {
 // simplifyCallers tries to replace each user, as a caller and in arguments, by one of the first three users. It keeps
 // a replacement if the sequence still fails.
 func (s *shrinker) simplifyCallers() {
-	users := s.r.Users
+	users := s.target.Users
 	for i, from := range users {
 		for _, to := range users[:min(i, 3)] {
 			old := value.EncodePrincipal(from.Principal)
@@ -130,7 +130,7 @@ func (s *shrinker) simplifyEnvironment(i int, edit func(func(*sequence.Step)) bo
 			return edit(func(st *sequence.Step) { st.Cycles = n.Uint64() })
 		})
 	}
-	if old.Action != sequence.Call || s.r.App(old.Canister) != nil {
+	if old.Action != sequence.Call || s.target.App(old.Canister) != nil {
 		return
 	}
 	principal, _ := canister.ParsePrincipal(old.Canister) // a created canister is named after its principal

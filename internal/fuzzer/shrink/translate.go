@@ -35,7 +35,7 @@ func (s *shrinker) settleTranslations() {
 	}
 
 	s.change(func(steps []sequence.Step) {
-		for i, sent := range s.r.Encoded(steps) {
+		for i, sent := range s.target.Encoded(steps) {
 			if steps[i].Translated() != nil {
 				steps[i] = sent
 			}
@@ -89,7 +89,7 @@ func PreferJSON(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 func translate(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 	w *clientjson.Writer) (_ *runner.Counterexample, doubt string, err error) {
 	stop := func() bool { return ctx.Err() != nil }
-	t := &translator{shrinker: newShrinker(r, f, violationWork/4, stop), writer: w}
+	t := &translator{shrinker: shrinkerOn(r, f, budget{work: violationWork / 4, stop: stop}), writer: w}
 
 	t.translateAll()
 	for i := 0; i < len(t.steps); i++ {

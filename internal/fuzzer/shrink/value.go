@@ -46,7 +46,7 @@ func (s *shrinker) simplifyValues() {
 // and a nil that stays is part of the cause.
 func (s *shrinker) restoreOmitted(i int) {
 	call := &s.steps[i]
-	a := s.r.App(call.Canister)
+	a := s.target.App(call.Canister)
 	if a == nil || !a.IsGoPackage() || a.Last.ByName[call.Method] == nil {
 		return
 	}
@@ -64,7 +64,7 @@ func (s *shrinker) fixed(call *sequence.Step) bool {
 
 // method returns the method that a step calls in the version under test, or nil.
 func (s *shrinker) method(call *sequence.Step) *runner.Method {
-	if a := s.r.App(call.Canister); a != nil && call.Action == sequence.Call {
+	if a := s.target.App(call.Canister); a != nil && call.Action == sequence.Call {
 		return a.Last.ByName[call.Method]
 	}
 	return nil
