@@ -148,12 +148,12 @@ func (p *parser) option() (err error) {
 }
 
 func (p *parser) step(s *Step) error {
-	first, after := p.keyword(), p.rest
-	if p.keyword() == "calls" && p.rest != "" {
+	// The first word decides, since the second may be a canister with the name "calls".
+	first := p.keyword()
+	i := slices.Index(actionWords[Run:], first)
+	if i < 0 && p.keyword() == "calls" && p.rest != "" {
 		return p.call(s, first)
 	}
-	p.rest = after
-	i := slices.Index(actionWords[Run:], first)
 	if i < 0 {
 		return fmt.Errorf("unknown step %q: want USER calls, %s", display.Shortened(first),
 			strings.Join(actionWords[Run:], ", "))
