@@ -32,8 +32,9 @@ func (c *Codec) ReadFile(path string) (*Sequence, error) {
 	return c.Parse(path, text)
 }
 
-// jsonCall matches a call whose argument begins with a bracket.
-var jsonCall = regexp.MustCompile(`(?m)^[^#\n]*\shex\s*5[bB]`)
+// jsonCall matches a call whose argument begins with a bracket. Only a # at the start of a line begins a comment: the
+// value of a reference may have one too.
+var jsonCall = regexp.MustCompile(`(?m)^\s*[^#\s].*\shex\s*5[bB]`)
 
 // HasJSONCall reports whether a file, or one of a folder's Files, has a call of a Go package in JSON. The answer
 // decides how the package is built, so it cannot wait for a Codec. Errors are left to ReadFile.
