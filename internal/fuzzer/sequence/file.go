@@ -40,7 +40,7 @@ var jsonCall = regexp.MustCompile(`(?m)^\s*[^#\s].*\shex\s*5[bB]`)
 // decides how the package is built, so it cannot wait for a Codec. Errors are left to ReadFile.
 func HasJSONCall(path string) bool { return anyFileMatches(path, jsonCall) }
 
-var snapshotsOption = regexp.MustCompile(`(?m)^\s*option\s+fail-on\s+\S*\b` + string(ProblemSnapshots))
+var snapshotsOption = regexp.MustCompile(`(?mi)^\s*option\s+fail-on\s+\S*\b` + string(ProblemSnapshots))
 
 // FailsOnSnapshots is like HasJSONCall for the option that names ProblemSnapshots.
 func FailsOnSnapshots(path string) bool { return anyFileMatches(path, snapshotsOption) }
