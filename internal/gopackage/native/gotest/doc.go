@@ -3,7 +3,8 @@
 //	Scenario ──writer.go──▶ source ──run.go──▶ test binary ──sandbox──▶ NativeTest, with the count of failed runs
 //
 // Arguments become Go expressions (literal.go, json.go), and values from earlier replies become variables (reply.go,
-// jsonvalue.go). A difference between replicas becomes a comparison of two instances (twins.go).
+// jsonvalue.go). A difference between replicas becomes a comparison of two instances (twins.go). The test logs the
+// results of its steps as the failure's description prints them (log.go).
 //
 // # Invariants
 //

@@ -66,11 +66,8 @@ func (w *testWriter) writeKeeping(c ScenarioCall, fn *types.Func, call string) b
 	if len(references) == 0 {
 		return false
 	}
-	results, fails := gotypes.Results(fn)
-	var names []string
-	for i := range results {
-		names = append(names, w.declare(fmt.Sprintf("reply%d%s", c.Step, strings.Repeat("x", i))))
-	}
+	results, _ := gotypes.Results(fn)
+	names := w.resultNames(c, fn)
 
 	var assignments []string
 	for _, r := range references {
@@ -93,12 +90,17 @@ func (w *testWriter) writeKeeping(c ScenarioCall, fn *types.Func, call string) b
 		return false
 	}
 
-	if fails {
-		names = append(names, "err")
-	}
-	list := strings.Join(names, ", ")
-	w.repeat(c, fmt.Sprintf("%s := %s\n%s.Log(%s)\n%s", list, call, w.testName, list, strings.Join(assignments, "\n")))
+	w.repeat(c, w.loggedCall(c, call, names)+"\n"+strings.Join(assignments, "\n"))
 	return true
+}
+
+// resultNames declares a variable's name for each result of a call of fn, except for a final error.
+func (w *testWriter) resultNames(c ScenarioCall, fn *types.Func) (names []string) {
+	results, _ := gotypes.Results(fn)
+	for i := range results {
+		names = append(names, w.declare(fmt.Sprintf("reply%d%s", c.Step, strings.Repeat("x", i))))
+	}
+	return names
 }
 
 // assignment returns the statement that sets k. It declares k first, unless that statement can.

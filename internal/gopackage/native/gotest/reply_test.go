@@ -75,14 +75,18 @@ func TestNativeTestPassesOnWhatCallsReturn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if output, err := goIn(t, issuingProgram, test, "test", "."); err == nil || !strings.Contains(output, "after step 5") {
+	output, err := goIn(t, issuingProgram, test, "test", ".")
+	if err == nil || !strings.Contains(output, "after step 5") {
 		t.Errorf("with the bug: %s\n%s", output, test.Source)
 	}
+	wantLogged(t, output, `step 1: Take\(\) → "\w{8}"`, `step 2: Open\(\) → \(\d+, &{Lines:.*}\)`,
+		`step 3: Close\(…\) → ok`, `step 4: Release\(value1\) → ok`)
 
 	// The test must not follow the nil pointer of a call that is refused now.
 	fixed := maps.Clone(issuingProgram)
 	fixed["a.go"] = strings.Replace(fixed["a.go"], "fixed = false", "fixed = true", 1)
-	if output, err := goIn(t, fixed, test, "test", "."); err != nil {
+	if output, err = goIn(t, fixed, test, "test", "-v", "."); err != nil {
 		t.Errorf("after the fix: %s\n%s", output, test.Source)
 	}
+	wantLogged(t, output, `step 2: Open\(\) → error: refused`)
 }

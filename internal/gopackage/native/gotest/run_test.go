@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -61,6 +62,16 @@ func goIn(t *testing.T, files map[string]string, test *NativeTest, args ...strin
 	return string(output), err
 }
 
+// wantLogged checks that the output of a generated test has a logged line for each pattern.
+func wantLogged(t *testing.T, output string, patterns ...string) {
+	t.Helper()
+	for _, pattern := range patterns {
+		if !regexp.MustCompile(`(?m)_test\.go:\d+: ` + pattern + `$`).MatchString(output) {
+			t.Errorf("no line matches %s:\n%s", pattern, output)
+		}
+	}
+}
+
 // requireRun skips if the host has no sandbox for a generated test.
 func requireRun(t *testing.T, test *NativeTest) {
 	t.Helper()
@@ -83,6 +94,7 @@ var time, s = 1, 2
 type T struct{ since clock.Time; late bool }
 
 func New() (*T, error) { go func() { select {} }(); return &T{}, nil }
+func (t *T) Note(text string) error { return nil }
 func (t *T) Begin(c check) { t.since = clock.Now() }
 func (t *T) End() bool { t.late = clock.Since(t.since) == clock.Second; return t.late }
 func (t *T) InvariantOnLinux() error {
@@ -98,7 +110,8 @@ func TestNativeTestFailsOnTheBugOnly(t *testing.T) {
 		t.Skip("links test binaries")
 	}
 	dir := testfiles.Write(t, timedProgram)
-	scenario := scenarioOf(t, dir, "invariant_on_linux", "begin (3)", "end ()")
+	scenario := scenarioOf(t, dir, "invariant_on_linux", `note ("%d")`, `note ("")`, "begin (3)", "end ()")
+	scenario.Calls[1].Times = 2
 	test, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenario)
 	if err != nil {
 		t.Fatal(err)
@@ -116,9 +129,12 @@ func TestNativeTestFailsOnTheBugOnly(t *testing.T) {
 	}
 	fixed := maps.Clone(timedProgram)
 	fixed["a.go"] = strings.Replace(fixed["a.go"], "== clock.Second", "== clock.Hour", 1)
-	if output, err := goIn(t, fixed, test, "test", "-v", "."); err != nil || !strings.Contains(output, "PASS: "+test.Func) {
+	output, err := goIn(t, fixed, test, "test", "-v", ".")
+	if err != nil || !strings.Contains(output, "PASS: "+test.Func) {
 		t.Errorf("after the fix: %s\n%s", output, test.Source)
 	}
+	wantLogged(t, output, `step 1: Note\("%d"\) → ok`, `step 2: Note\(""\), 2 times`, `step 3: Begin\(3\) → ok`,
+		`step 4: End\(\) → false`)
 }
 
 // literalProgram panics if its arguments have the values below.

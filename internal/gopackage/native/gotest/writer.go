@@ -80,6 +80,8 @@ type testWriter struct {
 	inBubble bool
 	// The names of the state and of the closures.
 	state, at, verify string
+	// outcome names the closure that describes an error. It is "" until a call needs it.
+	outcome string
 }
 
 // writeTest returns the source of a test that plays a scenario on the program.
@@ -110,7 +112,7 @@ func writeTest(pkg *gopackage.Package, scenario *Scenario, style testStyle) ([]b
 	if w.literals.err != nil {
 		return nil, w.literals.err
 	}
-	return format.Source(w.file(body))
+	return format.Source(w.file(w.outcomeClosure() + body))
 }
 
 // mayWait reports whether the program may read the clock or start a goroutine.
@@ -241,17 +243,15 @@ func (w *testWriter) useKept() {
 }
 
 func (w *testWriter) writeCall(c ScenarioCall) {
-	fn := w.method(c.Method)
-	w.references = c.References
-	w.isCommand = c.Comment != ""
-	call := w.state + "." + fn.Name() + "(" + w.arguments(fn, c.Arg, false) + ")"
+	fn, call := w.method(c.Method), w.callOn(w.state, c)
 
 	switch {
 	case w.writeKeeping(c, fn, call):
-	case c.Times <= 1 && fn.Signature().Results().Len() > 0:
-		w.printf("%s.Log(%s)", w.testName, call)
-	default:
+	case c.Times > 1: // a line for each repetition would hide the other steps
 		w.repeat(c, call)
+		w.printf("%s", w.logf(fmt.Sprintf("%s, %d times", w.logLabel(c, call), c.Times)))
+	default:
+		w.printf("%s", w.loggedCall(c, call, w.resultNames(c, fn)))
 	}
 }
 
