@@ -4,6 +4,9 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -45,5 +48,45 @@ func TestDashboardTimeline(t *testing.T) {
 				t.Errorf("GET /timeline: %d %s, want %d", got.Code, got.Body, test.status)
 			}
 		})
+	}
+}
+
+// The dashboard's word is "program". IDs and JSON fields keep theirs.
+func TestDashboardSaysProgram(t *testing.T) {
+	s := serve(t, &fakeNode{id: "n1"})
+	r, w := httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder()
+	r.Header.Set("Accept", "text/html")
+	s.routes().ServeHTTP(w, r)
+
+	page, script, _ := strings.Cut(w.Body.String(), "<script>")
+	_, page, _ = strings.Cut(page, "</style>")
+	if !strings.Contains(page, "<h2>Programs</h2>") {
+		t.Errorf("the page has no heading for the programs:\n%s", page)
+	}
+	if text := regexp.MustCompile(`(?i)>[^<]*canister`).FindString(page); text != "" {
+		t.Errorf("the page shows %q", text)
+	}
+	if text := regexp.MustCompile("(?i)[\"`][a-z ]*canisters? ").FindString(script); text != "" {
+		t.Errorf("the script shows %q", text)
+	}
+}
+
+func TestDashboardRewordsOnlyTheReplicasWords(t *testing.T) {
+	if _, err := exec.LookPath("node"); err != nil {
+		t.Skip("needs Node.js")
+	}
+	script, err := os.ReadFile("dashboard/page.js")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const (
+		line = `canisters run slower canister=canister err="my \" canister x" path=/canister round=3`
+		want = `programs run slower program=canister err="my \" canister x" path=/canister round=3`
+	)
+	function := regexp.MustCompile(`(?ms)^function inPageWords.*?^}`).Find(script)
+	got, err := exec.Command("node", "-p", string(function)+"inPageWords(process.argv[1])", line).CombinedOutput()
+	if err != nil || string(got) != want+"\n" {
+		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }

@@ -155,6 +155,11 @@ function showRates(replicas, time) {
   }
 }
 
+// inPageWords gives a line of the replica's own log the page's word for a program. Values stay as they are.
+function inPageWords(text) {
+  return text.replace(/"(?:[^"\\]|\\.)*"|(?<=^| )canister(?=s?[ =])/g, found => found[0] === '"' ? found : "program");
+}
+
 function showEvents(report) {
   nextLine = report.next;
   at("teller").textContent = report.node;
@@ -162,9 +167,9 @@ function showEvents(report) {
   for (const l of report.lines) {
     const item = document.createElement("li"), time = document.createElement("time"), who = document.createElement("b");
     time.textContent = new Date(l.time).toLocaleTimeString("en-GB");
-    who.textContent = l.canister ? l.name || `canister ${l.canister}` : "";
+    who.textContent = l.canister ? l.name || `program ${l.canister}` : "";
     if (l.level !== "INFO") item.className = l.level === "ERROR" ? "bad" : "open";
-    item.append(time, " ", who, l.canister ? " " : "", plain(l.text));
+    item.append(time, " ", who, l.canister ? " " : "", plain(l.canister ? l.text : inPageWords(l.text)));
     list.prepend(item);
   }
   while (list.childElementCount > eventsKept) list.lastElementChild.remove();
