@@ -50,7 +50,7 @@ flags name must reply at least once.
 
 Exit codes: 0 the backup restores; 1 it is corrupt, a root differs, a named method does not reply, a
 property (invariant_*, at_rest_*) is false, or --max-age or --max-time is exceeded; 2 undecided,
-also if there are no canisters; 3 usage error, the file is missing, or the drill could not run.`,
+also if there are no programs; 3 usage error, the file is missing, or the drill could not run.`,
 		Example: `  cluster drill restore --data monday.backup
   cluster drill restore --data monday.backup --query 'kv.get a' \
     --max-age 26h --max-time 10m --out ./restore-report --json`,
@@ -62,7 +62,7 @@ also if there are no canisters; 3 usage error, the file is missing, or the drill
 	addDataFlags(c, &o.own, "--data")
 	cli.SetUsage(c, "data", "backup file to restore, or the data directory of a replica or cluster")
 	cli.SetUsage(c, "call",
-		"update to send once to a restored canister: '[NAME.]METHOD [ARG]', where NAME is the canister; a leading "+
+		"update to send once to a restored program: '[NAME.]METHOD [ARG]', where NAME is the program; a leading "+
 			"weight, as in cluster drill, is ignored (repeatable)")
 	cli.SetUsage(c, "query", "query to send once, in the syntax of --call (repeatable)")
 	cli.SetUsage(c, "workload",
