@@ -99,7 +99,8 @@ run.`,
 		"treat these `warnings` as violations: a list of \"traps\" (a method traps), \"fuel\" (a method uses over "+
 			"half its fuel limit), \"memory\" (repeated calls keep growing the memory), \"calls\" (calls between "+
 			"programs never finish), \"all\" (these four), \"state\" (an upgrade to the same module changes the "+
-			"answer of a query). With \"never-succeeded\", a search is undecided unless every update succeeded once. "+
+			"answer of a query, or a field of a Go package). "+
+			"With \"never-succeeded\", a search is undecided unless every update succeeded once. "+
 			"For a Go package that is to run behind your own Raft: \"nondeterminism\" (a call depends on map order, "+
 			"random numbers or the clock), \"snapshots\" (its own Snapshot and Restore lose something). "+
 			"Both are always on for a raft.FSM")
