@@ -48,7 +48,7 @@ func (a *App) readOrBuild(ctx context.Context, path string) (*gopackage.Module, 
 		file, err := a.Read(path, workload.MaxModuleBytes)
 		return &gopackage.Module{Wasm: file}, err
 	}
-	done := a.slow("building the Go package " + path)
+	done := a.slow(buildStep(path))
 	forSearch := a.sources != nil
 	options := gopackage.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch}
 	options.NoJSON = forSearch && !a.ReplaysJSON

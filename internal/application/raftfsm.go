@@ -52,11 +52,13 @@ func (a *App) dropBrokenGetters() error {
 }
 
 // SelectFSM is for a command that is to judge snapshots. If no ordinary program among the modules has its own, but the
-// package of one also has a raft.FSM, it sets s.PreferFSM. It leaves errors to the build.
-func (s *Spec) SelectFSM(ctx context.Context) {
+// package of one also has a raft.FSM, it sets s.PreferFSM. It leaves errors to the build. slow is as App.Slow: the
+// analysis of a package compiles it.
+func (s *Spec) SelectFSM(ctx context.Context, slow func(step string) (done func())) {
 	var ordinary []string
 	hasPair := false
 	for _, dir := range PackageDirs(s.Modules) {
+		done := slow(buildStep(dir))
 		_ = gopackage.Open(ctx, dir, gopackage.Flags{}, func(_ context.Context, p *gopackage.Package) error {
 			if p.FSM == nil {
 				ordinary = append(ordinary, dir)
@@ -64,6 +66,7 @@ func (s *Spec) SelectFSM(ctx context.Context) {
 			}
 			return nil
 		})
+		done()
 	}
 
 	// If the machine cannot be built, the user needs that error.

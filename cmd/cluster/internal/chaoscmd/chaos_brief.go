@@ -29,6 +29,7 @@ const (
 func (o *chaosOptions) output(c *cobra.Command) *chaosOutput {
 	out := newChaosOutput(c.OutOrStdout(), o.asJSON)
 	out.step = func(step string) { cli.SetStep(c, step) }
+	out.slow = cli.SlowSteps(c)
 	out.brief = !o.verbose && !o.asJSON
 	return out
 }

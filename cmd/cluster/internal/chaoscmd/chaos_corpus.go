@@ -91,8 +91,8 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
 
-	b.out.step("searching for calls that succeed")
-	result, err := o.search(ctx, cfg.Config, cfg.Options)
+	phases := &searchPhases{slow: b.out.slow, searching: "searching for calls that succeed"}
+	result, err := o.search(ctx, cfg.Config, cfg.Options, phases)
 	if err == nil && result.Verdict == runner.Violation {
 		return o.reportSearch(ctx, output, b, result)
 	}
@@ -159,13 +159,15 @@ func (o *chaosCommand) searchConfig(ctx context.Context, dir string) (_ *fuzzCon
 	return cfg, err
 }
 
-func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fuzzer.Options) (*runner.Result, error) {
+func (o *chaosCommand) search(ctx context.Context, cfg runner.Config, options fuzzer.Options,
+	phases *searchPhases) (*runner.Result, error) {
 	defer o.app.SaveCompiled()
+	defer phases.end()
 	target, err := runner.NewTarget(cfg)
 	if err != nil {
 		return nil, err
 	}
-	r, err := fuzzer.Search(ctx, target, options, fuzzer.Listener{})
+	r, err := fuzzer.Search(ctx, target, options, fuzzer.Listener{Phase: phases.begin})
 	if err == nil && r.Verdict == runner.Undecided && callresult.Missing(r.Summary) != "" {
 		return nil, errors.New(r.Summary) // the seeds might not reach it, and must not pass for that reason
 	}

@@ -30,6 +30,8 @@ type chaosOutput struct {
 	screen *cli.Screen
 	// step sets the progress line, which a terminal shows while nothing else is printed.
 	step func(string)
+	// slow is cli.SlowStep for the command.
+	slow func(step string) (done func())
 	// notJudged is the notice that says why no property of the application is checked, or "" if some are.
 	notJudged string
 	// terms are those of the user's Go packages, and own is set if the user has given programs. Only the brief output
@@ -39,7 +41,8 @@ type chaosOutput struct {
 }
 
 func newChaosOutput(w io.Writer, asJSON bool) *chaosOutput {
-	return &chaosOutput{json: asJSON, w: w, screen: cli.NewScreen(w), step: func(string) {}}
+	return &chaosOutput{json: asJSON, w: w, screen: cli.NewScreen(w), step: func(string) {},
+		slow: func(string) func() { return func() {} }}
 }
 
 // object prints fields as one line of JSON, after adding the field "event".

@@ -93,8 +93,8 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 	ctx, cancel := o.untilInterrupt(ctx)
 	defer cancel()
 
-	b.out.step("searching for " + display.Count(steps, "more step"))
-	r, err := o.search(ctx, cfg.Config, options)
+	phases := &searchPhases{slow: b.out.slow, searching: "searching for " + display.Count(steps, "more step")}
+	r, err := o.search(ctx, cfg.Config, options, phases)
 	if err != nil {
 		return nil, err
 	}

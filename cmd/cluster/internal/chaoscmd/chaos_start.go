@@ -83,7 +83,7 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	}
 	defer closeCommand()
 	out.step("reading the application")
-	if err := o.selectFSM(ctx); err != nil {
+	if err := o.selectFSM(ctx, c); err != nil {
 		return cli.UsageError(c, err)
 	}
 	o.app = cli.NewApp(c, o.own)
@@ -101,7 +101,7 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 		return err
 	}
 	out.step("preparing the run")
-	o.diagnoses = newDiagnoses(o.own.Modules, out.step)
+	o.diagnoses = newDiagnoses(o.own.Modules, out.slow)
 	config := runnerConfig(o.app)
 	config.Parallel, config.Say, config.Interrupt = o.jobs, out.say, o.interrupt
 	config.Plant, config.Turn, config.Show = o.plant, o.turn.turn(), o.traces()

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/spf13/cobra"
+
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -57,10 +59,10 @@ func (o *chaosOptions) mayOnlySelectFSM() bool {
 }
 
 // selectFSM applies --fail-on snapshots to the choice of programs. It fails if the flag has no effect on a single run.
-func (o *chaosOptions) selectFSM(ctx context.Context) error {
+func (o *chaosOptions) selectFSM(ctx context.Context, c *cobra.Command) error {
 	problems, _ := o.twinProblems() // check has reported any error
 	if problems.Has(sequence.ProblemSnapshots) || sequence.FailsOnSnapshots(o.own.Corpus) {
-		o.own.SelectFSM(ctx)
+		o.own.SelectFSM(ctx, cli.SlowSteps(c))
 	}
 	if len(o.failOn) > 0 && o.seeds == "" && !o.own.PreferFSM {
 		return errNoSearch

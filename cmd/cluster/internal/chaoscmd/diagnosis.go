@@ -41,8 +41,8 @@ type diagnoses struct {
 	made  int
 }
 
-func newDiagnoses(modules []string, step func(string)) *diagnoses {
-	return &diagnoses{tests: nativeTests{modules: modules, step: step}}
+func newDiagnoses(modules []string, slow func(step string) (done func())) *diagnoses {
+	return &diagnoses{tests: nativeTests{modules: modules, slow: slow}}
 }
 
 // story returns the story of a run, or nil, and adds it to the run's report. Without a report, a native test goes into
@@ -54,9 +54,9 @@ func (d *diagnoses) story(ctx context.Context, c diagnose.Config, source diagnos
 		return nil
 	}
 
-	d.tests.step("a property is false: replaying its calls")
-	defer d.tests.step("")
+	done := d.tests.slow("a property is false: replaying its calls")
 	found := diagnose.Run(ctx, c, source)
+	done()
 	if found == nil {
 		return nil
 	}

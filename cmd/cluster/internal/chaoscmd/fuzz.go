@@ -268,7 +268,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	cli.SetStep(c, "reading the application")
 	inFile := slices.ContainsFunc(o.replays, sequence.FailsOnSnapshots) || sequence.FailsOnSnapshots(o.corpus)
 	if records := c.Flags().NArg() > 0; records || inFile || cfg.FailOn.Has(sequence.ProblemSnapshots) {
-		o.own.SelectFSM(c.Context())
+		o.own.SelectFSM(c.Context(), cli.SlowSteps(c))
 	}
 	app := cli.NewApp(c, o.own)
 	defer app.Close()
@@ -313,6 +313,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	defer forget()
 	var result *runner.Result
 	if len(sequences) > 0 {
+		out.phase("compiling and replaying")
 		result, err = twin.Replay(ctx, target, sequences)
 	} else {
 		phase := func(name string) {
@@ -321,8 +322,8 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 		}
 		listener := fuzzer.Listener{Phase: phase, Progress: out.progress, Found: out.found}
 		result, err = fuzzer.Search(ctx, target, cfg.Options, listener)
-		out.compiled()
 	}
+	out.phases.end()
 	if errors.Is(err, context.Canceled) {
 		return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: there is no verdict")}
 	}

@@ -34,11 +34,10 @@ type fuzzOutput struct {
 	o      *fuzzOptions
 	cfg    *fuzzConfig
 	screen *cli.Screen
+	phases searchPhases
 	// shown is when the last progress line was printed, in seconds of the search. It is used only if standard error is
 	// not a terminal.
 	shown float64
-	// compiled ends the step of compiling.
-	compiled func()
 }
 
 // pipeProgressSeconds is the least time between progress lines if standard error is no terminal. The time then
@@ -46,7 +45,8 @@ type fuzzOutput struct {
 const pipeProgressSeconds = 10
 
 func newFuzzOutput(c *cobra.Command, o *fuzzOptions, cfg *fuzzConfig) *fuzzOutput {
-	return &fuzzOutput{c: c, o: o, cfg: cfg, screen: cli.NewScreen(c.ErrOrStderr()), compiled: func() {}}
+	return &fuzzOutput{c: c, o: o, cfg: cfg, screen: cli.NewScreen(c.ErrOrStderr()),
+		phases: searchPhases{slow: cli.SlowSteps(c)}}
 }
 
 // saves reports whether the command writes files. A replay does so only with --out.
@@ -103,18 +103,11 @@ func checkWritable(dir string) error {
 }
 
 func (f *fuzzOutput) phase(name string) {
-	f.compiled()
-	if f.compiled = func() {}; name == "compiling" {
-		f.compiled = cli.SlowStep(f.c, name)
-		return
-	}
+	f.screen.Settle()
+	f.phases.begin(name)
 	if name == "searching" {
 		fmt.Fprintf(f.c.ErrOrStderr(), "searching with seed %d and %s\n", f.cfg.Seed,
 			display.Count(uint64(f.cfg.Jobs), "job"))
-	}
-	f.screen.Settle()
-	if cli.SetStep(f.c, name); name == "searching" {
-		cli.SetStep(f.c, "")
 	}
 }
 
@@ -144,7 +137,7 @@ func (f *fuzzOutput) addNativeTests(ctx context.Context, r *runner.Result) {
 	if !f.saves() {
 		return
 	}
-	tests := nativeTests{modules: f.o.own.Modules, step: func(step string) { cli.SetStep(f.c, step) }}
+	tests := nativeTests{modules: f.o.own.Modules, slow: cli.SlowSteps(f.c)}
 	for _, v := range r.Violations {
 		if !isFSM(f.o.modules, v.Canister) {
 			tests.add(ctx, v.Canister, &v.Account, f.o.out)

@@ -30,8 +30,8 @@ const (
 type nativeTests struct {
 	// modules are the values of --module.
 	modules []string
-	// step announces the work.
-	step    func(string)
+	// slow announces the work, as cli.SlowStep does.
+	slow    func(step string) (done func())
 	written int
 }
 
@@ -51,9 +51,9 @@ func (n *nativeTests) add(ctx context.Context, canister string, a *runner.Accoun
 		err = fmt.Errorf("a command writes only %d", maxNativeTests)
 	default:
 		n.written++
-		n.step("writing a native test")
+		done := n.slow("building and checking a native test" + application.FirstBuildNote)
 		a.Story.Test, err = writeNativeTest(ctx, dir, a.Scenario, out)
-		n.step("")
+		done()
 	}
 	if err != nil {
 		a.Story.Notes = append(a.Story.Notes, fmt.Sprintf("There is no native test: %v.", err))

@@ -180,8 +180,7 @@ func (o *runOptions) run(c *cobra.Command) error {
 	var told *story.Story
 	config.Stopped = func(cluster *chaos.Cluster, v *chaos.Verdict) {
 		if v.Judgement == chaos.Violated {
-			step := func(step string) { cli.SetStep(c, step) }
-			told = newDiagnoses(o.own.Modules, step).story(ctx, o.failedRun(cluster, v, config.Modules),
+			told = newDiagnoses(o.own.Modules, cli.SlowSteps(c)).story(ctx, o.failedRun(cluster, v, config.Modules),
 				diagnose.Folder(cluster.Path()), "")
 		}
 	}

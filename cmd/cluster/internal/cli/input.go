@@ -69,9 +69,7 @@ func NewApp(c *cobra.Command, s application.Spec) *application.App {
 		}
 	}
 
-	app := &application.App{Spec: s, Read: Files(c), Progress: progress,
-		Slow: func(step string) func() { return SlowStep(c, step) },
-		Warn: warn}
+	app := &application.App{Spec: s, Read: Files(c), Progress: progress, Slow: SlowSteps(c), Warn: warn}
 	setTermsSource(c, func() goterms.Terms { return goterms.Of(app.Modules...) })
 	return app
 }

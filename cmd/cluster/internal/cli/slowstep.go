@@ -11,6 +11,11 @@ import (
 // slowAfter is how long a step takes before SlowStep mentions it.
 const slowAfter = 2 * time.Second
 
+// SlowSteps returns SlowStep for the command c.
+func SlowSteps(c *cobra.Command) func(step string) (done func()) {
+	return func(step string) func() { return SlowStep(c, step) }
+}
+
 // SlowStep covers a step that may take long, until done is called. On a terminal it is the progress line. Elsewhere, a
 // step that turns out slow prints one line on standard error, so that a CI log explains the wait.
 func SlowStep(c *cobra.Command, step string) (done func()) {

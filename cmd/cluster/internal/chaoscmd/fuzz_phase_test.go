@@ -1,0 +1,63 @@
+package chaoscmd
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/story"
+)
+
+// pipedCommand returns a command whose standard error is no terminal.
+func pipedCommand(t *testing.T) (*cobra.Command, *strings.Builder) {
+	c, stderr := new(cobra.Command), new(strings.Builder)
+	c.SetContext(t.Context())
+	c.SetErr(stderr)
+	return c, stderr
+}
+
+func TestAPipeGetsEachSlowPhaseOfASearch(t *testing.T) {
+	const searching = "searching with seed 0 and 0 jobs\n"
+	for took, want := range map[time.Duration]string{
+		time.Millisecond: searching,
+		time.Minute: "compiling the WebAssembly to machine code …\n" + searching +
+			"building and recording the unit tests (slow the first time: compiles the standard library) …\n" +
+			"shrinking the examples of warnings …\n" +
+			"shrinking 9 steps …\n" +
+			"compiling without coverage, and confirming the failure …\n",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c, stderr := pipedCommand(t)
+			out := newFuzzOutput(c, &fuzzOptions{}, &fuzzConfig{})
+			for _, name := range []string{"compiling", "searching", "recording the unit tests", "",
+				"shrinking the examples of warnings", "shrinking the examples of warnings", "shrinking 9 steps",
+				"confirming without probes"} {
+				out.phase(name)
+				time.Sleep(took)
+			}
+			out.phases.end()
+
+			time.Sleep(time.Minute)
+			if stderr.String() != want {
+				t.Errorf("phases of %v printed:\n%swant:\n%s", took, stderr, want)
+			}
+		})
+	}
+}
+
+func TestANativeTestIsASlowStep(t *testing.T) {
+	var steps []string
+	tests := nativeTests{modules: []string{"bank=" + t.TempDir()}, slow: func(step string) func() {
+		return func() { steps = append(steps, step) }
+	}}
+
+	// The folder has no package, so nothing is compiled.
+	tests.add(t.Context(), "bank", &runner.Account{Story: &story.Story{}}, "")
+	if len(steps) != 1 || !strings.Contains(steps[0], "native test (slow the first time") {
+		t.Errorf("the steps that have ended are %q", steps)
+	}
+}
