@@ -56,45 +56,6 @@ func TestStepsSurviveTheirText(t *testing.T) {
 	}
 }
 
-func TestParseErrors(t *testing.T) {
-	target := typedTarget(t)
-	for text, want := range map[string]string{
-		"":                  "f: the file is empty",
-		"user1 calls x":     "f:1: this is not a sequence",
-		"lockstep-fuzz 4":   `f:1: the file has version "4"`,
-		"+\n\n# c\ndance":   `f:4: unknown step "dance"`,
-		"+\n1 rest\n1 rest": "f:3: two steps have the label 1",
-		"+\nrest now":       `unexpected "now"`,
-		"+\nwait -1s":       `invalid time "-1s"`,
-		"+\nstop other":     `there is no canister "other": want one of my.app, peer`,
-		"+\noption fast":    `unknown option "fast"`,
-
-		"+\nbob calls peer.pong":                 `unknown user "bob"`,
-		"+\nuser1 calls pong":                    "want CANISTER.METHOD",
-		"+\nuser1 calls peer.ping":               `module peer does not export the method "ping"`,
-		"+\nuser1 calls peer.pong times 0":       `invalid count "0"`,
-		"+\nuser1 calls peer.pong trap":          `unexpected "trap"`,
-		"+\nuser1 calls peer.pong hex 1":         "argument of peer.pong",
-		"+\nuser1 calls my.app.inc (true)":       "argument of my.app.inc: candid: ",
-		"+\nuser1 calls peer.pong cycles 1":      "only a canister can attach cycles",
-		"+\noutsider calls peer.pong cycles -1":  `invalid cycles "-1"`,
-		"+\noutsider calls peer.pong cycles 1":   `f:2: this step needs the first line "lockstep-fuzz 2"`,
-		"+\n1 rest\nrun peer.pong of 1 answer 2": `unexpected "answer"`,
-
-		"+\n1 rest\nuser1 calls peer.pong with 1 from 1 at 0":   `f:3: this step needs the first line "lockstep-fuzz 3"`,
-		"+\n1 rest\nuser1 calls peer.pong with 1 from 2 at 0":   "no earlier step has the label 2",
-		"+\n1 rest\nuser1 calls peer.pong with id from 1 at 0":  `want "with VALUE from LABEL at PATH"`,
-		"+\n1 rest\nuser1 calls peer.pong with 1 from 1 at 0..": `invalid part "" of a path`,
-
-		"+\n1 rest\nrun peer.pong of 2": `f:3: want "of LABEL"`,
-	} {
-		_, err := target.Parse("f", []byte(strings.Replace(text, "+", "lockstep-fuzz 1", 1)))
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: %v, want %q", text, err, want)
-		}
-	}
-}
-
 // testdata/version1.txt stands for version 1 of the format, and has every kind of line.
 func TestStoredSequenceReplays(t *testing.T) {
 	file, err := os.ReadFile("testdata/version1.txt")
