@@ -25,7 +25,7 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 		}
 
 		// The verdict on a raft.FSM needs line coverage.
-		done := a.slow("building the Go package " + path + " for twins")
+		done := a.slow("building package " + path + " for twins")
 		options := gopackage.Options{Cache: usercache.Default(), Twins: true, NoJSON: true, Cover: isFSM}
 		options.Flags.PreferFSM = a.Spec.PreferFSM
 		built, err := gopackage.Build(ctx, path, options)
