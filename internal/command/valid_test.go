@@ -50,6 +50,8 @@ func TestLoadRefusesInvalidShapes(t *testing.T) {
 		{"an Either has a case", inJSON(eitherOf(boolShape, boolShape)), inJSON(&Shape{Kind: Either})},
 		{"the cases of an Either have one type", inJSON(eitherOf(listOf(fixedTo("a")), listOf(stringShape))),
 			inJSON(eitherOf(listOf(intOf(8)), listOf(intOf(16))))},
+		{"the cases of an Either have one length", inJSON(eitherOf(bytesShape, bytesShape)),
+			inJSON(eitherOf(&Shape{Kind: Bytes, Len: 1}, &Shape{Kind: Bytes, Len: 2}))},
 		{"the cases of an Either have the same fields", inJSON(eitherOf(pointShape, pointShape)),
 			inJSON(eitherOf(structOf("", field("A", boolShape)), structOf("", field("B", boolShape))))},
 
