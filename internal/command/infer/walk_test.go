@@ -81,6 +81,28 @@ func TestOnlyFieldsThatCannotBeReadAreLeftOut(t *testing.T) {
 			}`,
 		want: `json(Command{A bool, B bool, C bool})`,
 	}, {
+		name: "passed to a library within a struct",
+		source: `
+			type Command struct{ A, B, C bool }
+			type request struct{ command Command }
+			func (f *FSM) Apply(data []byte) {
+				var c Command
+				json.Unmarshal(data, &c)
+				store.Use(c.A, request{command: c})
+			}`,
+		want: `json(Command{A bool, B bool, C bool})`,
+	}, {
+		name: "bound to a method that a library gets",
+		source: `
+			type Command struct{ A, B, C bool }
+			func (c Command) run() {}
+			func (f *FSM) Apply(data []byte) {
+				var c Command
+				json.Unmarshal(data, &c)
+				store.Use(c.A, c.run)
+			}`,
+		want: `json(Command{A bool, B bool, C bool})`,
+	}, {
 		name: "captured by a closure that a library gets",
 		source: `
 			type Command struct{ A, B, C bool }
