@@ -14,7 +14,7 @@ import (
 
 const service = `service : {
 	open : () -> (); close : () -> (); noise : () -> ();
-	put : (nat64) -> (); get : (nat8) -> (); move : (int32) -> (); given : (nat64) -> ();
+	put : (nat64) -> (); get : (nat8) -> (); move : (int32) -> (); given : (nat64, principal) -> ();
 	name : (text) -> (); lock : (text, text) -> (); list : (vec nat8, vec nat16) -> ();
 	set : (bool, opt nat8) -> (); grant : (principal) -> () }`
 
@@ -24,7 +24,7 @@ func newTarget(t *testing.T) *runner.Target {
 	t.Helper()
 	d, err := candid.Parse(service)
 	check(t, err)
-	given, err := candid.Encode("(77 : nat64)", nil)
+	given, err := candid.Encode(`(77 : nat64, principal "2vxsx-fae")`, nil)
 	check(t, err)
 
 	app := workload.Module{Name: "app", Interface: d}

@@ -251,16 +251,24 @@ func TestMergingHasItsOwnBudget(t *testing.T) {
 
 func TestStopOrHostErrorEndsShrinkingAtOnce(t *testing.T) {
 	target := newTarget(t)
-	b, given := generatedFailure(t, 1)
-	for _, hostErr := range []error{nil, errors.New("the host is out of memory")} {
-		m := &model{bug: b, err: hostErr, errAt: 5}
-		stop := func() bool { return hostErr == nil && len(m.tried) == 5 }
+	b := inOrder("put", "open", "close")
+	given := parse(t, target, "user2 calls app.put (9)\n"+noise+"user1 calls app.open times 3\n user1 calls app.close")
+	whole := &model{bug: b}
+	_, _, err := newShrinker(whole, target, failureOf(given), unlimited).minimize()
+	check(t, err)
 
-		s := newShrinker(m, target, failureOf(given), budget{work: unlimited.work, stop: stop})
-		f, complete, err := s.minimize()
-		if err != hostErr || complete || len(m.tried) != 5 || !b(f.Trace.Steps()) {
-			t.Errorf("got error %v, want %v; complete: %t, %d candidates, fails: %t", err, hostErr, complete,
-				len(m.tried), b(f.Trace.Steps()))
+	// Each pass must notice the end, so it comes after each candidate in turn.
+	for last := 1; last <= len(whole.tried); last++ {
+		for _, hostErr := range []error{nil, errors.New("the host is out of memory")} {
+			m := &model{bug: b, err: hostErr, errAt: last}
+			stop := func() bool { return hostErr == nil && len(m.tried) >= last }
+
+			s := newShrinker(m, target, failureOf(given), budget{work: unlimited.work, stop: stop})
+			f, complete, err := s.minimize()
+			if err != hostErr || complete || len(m.tried) != last || !b(f.Trace.Steps()) {
+				t.Errorf("got error %v, want %v; complete: %t, %d candidates, want %d; fails: %t", err, hostErr,
+					complete, len(m.tried), last, b(f.Trace.Steps()))
+			}
 		}
 	}
 }

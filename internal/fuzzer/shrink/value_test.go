@@ -72,11 +72,17 @@ func TestValuesAreShrunk(t *testing.T) {
 }
 
 func TestPrescribedArgumentIsNotChanged(t *testing.T) {
+	const prescribed = `app.given (77, principal "2vxsx-fae")`
 	runCases(t, []shrinkCase{{
 		name:  "although an equal value elsewhere is",
 		bug:   inOrder("put", "given"),
-		given: "user1 calls app.put (77)\n user1 calls app.given (77)",
-		want:  "user1 calls app.put (0)\n user1 calls app.given (77)",
+		given: "user1 calls app.put (77)\n user1 calls " + prescribed,
+		want:  "user1 calls app.put (0)\n user1 calls " + prescribed,
+	}, {
+		name:  "although the user that it names is replaced as a caller",
+		bug:   inOrder("given"),
+		given: "anonymous calls " + prescribed,
+		want:  "user1 calls " + prescribed,
 	}})
 }
 
