@@ -242,6 +242,25 @@ func TestRenumberedStepsKeepTheirMeaning(t *testing.T) {
 	}
 }
 
+func TestRenumberedStepsFollowTheGivenLabel(t *testing.T) {
+	got := RenumberedAfter([]Step{{Label: 10}, {Label: 20, Of: 10}}, 4)
+	if want := []Step{{Label: 5}, {Label: 6, Of: 5}}; !equalSteps(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// The shrinker skips a candidate that equals the best sequence, and the round trips above rely on Equal too.
+func TestStepsWithDifferentTextsAreNotEqual(t *testing.T) {
+	steps := []Step{{}, {Label: 1}, {Action: Call}, {Caller: []byte{1}}, {Canister: "app"}, {Method: "put"},
+		{Arg: []byte{1}}, {References: []value.Reference{{Of: 1}}}, {Of: 1}, {Nth: 1}, {Times: 1}, {Number: 1},
+		{Cycles: 1}, {Answer: 1}, {Trap: true}, {Full: 1}}
+	for i, s := range steps {
+		if !s.Equal(&steps[i]) || i > 0 && s.Equal(&steps[0]) {
+			t.Errorf("%+v must equal itself, and not the zero step", s)
+		}
+	}
+}
+
 func TestTracesShareTheirPrefix(t *testing.T) {
 	var empty *Trace
 	prefix := empty.Then(Step{Label: 1})
