@@ -76,6 +76,27 @@ func TestCallsThatHoldAloneGiveTheLastRounds(t *testing.T) {
 	}
 }
 
+func TestCallsThatFailWithAnotherTextGiveTheLastRounds(t *testing.T) {
+	app := moduleOf(t, counter)
+	entries := logWith(t, install("first", app), install("app", app), update("add_id"))
+
+	wantStory(t, Run(t.Context(), failedAt(app, "invariant_empty", 3), Entries(nil, entries)),
+		"Without Raft, its calls do not fail in the same way. "+
+			"The rounds up to 3, each with its changes after its last call:",
+		"3 add_id()", "invariant_empty()")
+}
+
+func TestSummaryNamesANeededUpgrade(t *testing.T) {
+	app := moduleOf(t, counter)
+	upgrade := fsm.Message{Kind: fsm.KindUpgrade, Canister: "app", Module: app.Wasm}
+	entries := logWith(t, install("app", app), upgrade)
+
+	d := Run(t.Context(), failedAt(app, "invariant_small", 2), Entries(nil, entries))
+	if want := "It needs no faults but an upgrade:"; d.Story.Summary != want {
+		t.Errorf("got %q, want the summary %q", d.Story.Lines(), want)
+	}
+}
+
 func TestBriefStoryHasTheLastRoundsOfTheCanister(t *testing.T) {
 	app := moduleOf(t, counter)
 	elsewhere := add
@@ -130,6 +151,7 @@ func TestOnlyALogThatFailsAtTheVerdictsRoundIsUsed(t *testing.T) {
 	c.Brief = true
 	holds := Entries(nil, logWith(t, install("app", app), add, add, noise, noise, add))
 	short := Entries(nil, logWith(t, install("app", app), add, add, add))
+	recovers := Entries(nil, logWith(t, install("app", app), add, add, add, update("reset")))
 	fails := Entries(nil, logWith(t, install("app", app), add, noise, add, add))
 
 	const mismatch = "a replay of the log does not fail after round 5"
@@ -139,6 +161,7 @@ func TestOnlyALogThatFailsAtTheVerdictsRoundIsUsed(t *testing.T) {
 		want   string
 	}{
 		{"it fails later", holds, mismatch},
+		{"it fails only earlier", recovers, mismatch},
 		{"it ends earlier", short, mismatch},
 		{"it is empty", Entries(nil, nil), "no log is left that reaches round 5"},
 	} {

@@ -18,6 +18,7 @@ const goMark = `(@custom "icp:public lockstep:go" "app")`
 
 // counter is a program whose properties are false once it has counted to three. add counts one, and add_age the
 // seconds since the installation. add_id counts the number of the canister, which is 1 in a replay of the calls alone.
+// reset clears the count, and an upgrade sets it to three. invariant_empty traps at one, and is false above that.
 const counter = `(module
 	(import "ic0" "msg_reply" (func $reply))
 	(import "ic0" "msg_reply_data_append" (func $append (param i32 i32)))
@@ -36,6 +37,13 @@ const counter = `(module
 		(call $self (i32.const 16) (i32.const 7) (i32.const 1))
 		(call $add (i32.load8_u (i32.const 16))))
 	(func (export "canister_update noise") (call $reply))
+	(func (export "canister_update reset") (i32.store (i32.const 0) (i32.const 0)) (call $reply))
+	(func (export "canister_post_upgrade") (i32.store (i32.const 0) (i32.const 3)))
+	(func (export "canister_query invariant_empty")
+		(if (i32.eq (i32.load (i32.const 0)) (i32.const 1)) (then unreachable))
+		(i32.store8 (i32.const 8) (i32.eqz (i32.load (i32.const 0))))
+		(call $append (i32.const 8) (i32.const 1))
+		(call $reply))
 	(func (export "canister_query invariant_small") (export "canister_query at_rest_small")
 		(i32.store8 (i32.const 8) (i32.lt_u (i32.load (i32.const 0)) (i32.const 3)))
 		(call $append (i32.const 8) (i32.const 1))
