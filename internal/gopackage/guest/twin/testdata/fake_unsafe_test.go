@@ -30,6 +30,8 @@ func start() {
 	fake = environment{}
 	reflect.ValueOf(&installation).Elem().SetZero()
 	reflect.ValueOf(&message).Elem().SetZero()
+	reflect.ValueOf(&iteration).Elem().SetZero()
+	inCrypto = false
 	kept = keptReply{}
 	ticks = 0
 }

@@ -38,6 +38,15 @@ func TestTheVariantIsTheFirstEntryOfASmallMap(t *testing.T) {
 	}
 }
 
+func TestAVariedRangeLeavesTheNextMessageAsItWas(t *testing.T) {
+	m := mapOfSize(3)
+	install(Settings{Source: MapOrder, Variant: 1})
+	expectEqual(t, "varied", keysOf(m), 1, 2, 0)
+
+	fake.caller = Settings{Serial: 1}.Encode()
+	expectEqual(t, "next message", keysOf(m), 0, 1, 2)
+}
+
 // keptNeighbors counts the keys of b that have the same successor in a.
 func keptNeighbors(a, b []int) (n int) {
 	next := map[int]int{}
@@ -220,6 +229,9 @@ func TestCryptoIsRandomAndNoTimer(t *testing.T) {
 		b := make([]byte, 3)
 		hookCrypto(b)
 		expectEqual(t, "reads", sourcesRead(), Random)
+
+		hookWhen(1)
+		expectEqual(t, "reads after the program's own timer", sourcesRead(), Random, Timer)
 		return b
 	}
 

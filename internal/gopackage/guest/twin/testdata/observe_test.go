@@ -94,6 +94,15 @@ func TestSizesReportsEachSizeOfARangeOnce(t *testing.T) {
 	expectEqual(t, "sizes", sizesRead(), 3, 2)
 }
 
+func TestEachMessageReportsATracedSiteOnce(t *testing.T) {
+	install(Settings{})
+	for _, serial := range []uint16{1, 1, 2, 2} {
+		fake.caller = Settings{Mode: Trace, Serial: serial}.Encode()
+		hookRandom()
+	}
+	expectEqual(t, "reads", sourcesRead(), Random, Random)
+}
+
 func TestOnlyVariesOneTracedSite(t *testing.T) {
 	// A site includes the callers, so both passes run the same lines.
 	settings := Settings{Mode: Trace}
