@@ -52,42 +52,67 @@ func parsePage(page string) []pageStep {
 
 // varyingFigures matches the parts of an output that differ between runs, or between builds of Lockstep. The values in
 // shrunk calls are not among them, since the pages explain those.
-var varyingFigures = regexp.MustCompile(strings.Join([]string{
-	// Measured times, and the times of a simulation.
-	`\d+\.\d+m?s\b|\d+ms\b|\d{4}-\d\d-\d\dT[\d:.]+Z`,
+var varyingFigures = anyPhrase(
+	// Measured times, which reach minutes on a busy machine, and the times of a simulation.
+	`\d+\.\d+m?s\b|\d+ms\b|\d+m \d+s\b|\d{4}-\d\d-\d\dT[\d:.]+Z`,
 	// Ports, hashes, sizes and temporary names.
-	`127\.0\.0\.1:\d+|\b[0-9a-f]{64}\b|\d+ KiB|noraft-[0-9a-f]+|\S*/clustertest-\d+`,
+	`127\.0\.0\.1:\d+|\b[0-9a-f]{64}\b|\d+ [KM]iB|noraft-[0-9a-f]+|\S*/clustertest-\d+`,
 	// The course of a run before it was shrunk.
-	` \(shrunk from \d+\)|[Ss]hrunk from \d+|in \d+ runs|round \d+|"key\d+"`,
-	// The counts of generated calls and faults.
-	`\d+ (rounds|calls were|with an unknown|checks|errors)|\d+ of \d+ faults|(Balance|Deposit|Transfer) \d+ of \d+`,
-	// The choice of a replica or a client, and a line of a generated test.
-	`nodes=\d|(of|:) n\d\b|client \d|_test\.go:\d+`,
+	` \(shrunk from \d+\)|"key\d+"|\d+ with an unknown`,
+	// The choice of a replica or a client.
+	`nodes=\d|(of|:) n\d\b|client \d`,
+	// The position with which go test begins a message. A page may leave it out.
+	`\w+_test\.go:\d+: `,
 	// Either twin may pay the odd cent to either worker.
 	`\["[a-z]"\]: (0 on one replica, 1|1 on one replica, 0) on another`,
-}, "|"))
+)
+
+// varyingCounts matches the phrases in which only the numbers differ. A zero must stay a zero, since "0 checks held"
+// says something else.
+var varyingCounts = anyPhrase(
+	`[Ss]hrunk from \d+|in \d+ runs|round \d+`,
+	`\d+ (rounds|calls were|checks|errors)|\d+ of \d+ faults|(Balance|Deposit|Transfer) \d+ of \d+`,
+)
+
+// anyPhrase returns an expression that matches any of the patterns, also if a line ends in the place of a space.
+func anyPhrase(patterns ...string) *regexp.Regexp {
+	return regexp.MustCompile(strings.ReplaceAll(strings.Join(patterns, "|"), " ", `\s`))
+}
 
 // shrunkName matches a string that shrinking has simplified, or the name of an example's client.
 var shrunkName = regexp.MustCompile(`"([a-z]|alice|bob|carol)"`)
 
-// showsSample reports whether the output has the sample. Line breaks and varyingFigures do not count, two names may
-// have swapped their roles, and "…" stands for any text.
+// showsSample reports whether whole lines of the output are the sample. Indentation, the places at which lines wrap and
+// varying figures do not count, and two names may have swapped their roles. "…" stands for any text within a line. At
+// the end of a line, it may also stand for further lines.
 func showsSample(output, sample string) bool {
-	parts := strings.Split(numberNames(stableText(sample)), "…")
-	output = stableText(output)
+	wildcards := strings.NewReplacer("…\n", `(?s:.*)^`, "…", `.*`, " ", `\s`, "\n", `\s`)
+	pattern := regexp.MustCompile(`(?m)\A` + wildcards.Replace(regexp.QuoteMeta(numberNames(stableText(sample)))) + `^`)
 
-	// Names are numbered from where the sample begins, so try each place.
-	for start := range output {
-		beginsWord := start == 0 || output[start-1] == ' '
-		if beginsWord && beginsWithParts(numberNames(output[start:]), parts) {
+	// Names are numbered from where the sample begins, so try each line.
+	for rest := stableText(output); rest != ""; _, rest, _ = strings.Cut(rest, "\n") {
+		if pattern.MatchString(numberNames(rest)) {
 			return true
 		}
 	}
 	return false
 }
 
+var positiveNumber = regexp.MustCompile(`[1-9]\d*`)
+
+// stableText returns the lines that are not empty, with single spaces and without varying figures.
 func stableText(text string) string {
-	return varyingFigures.ReplaceAllString(strings.Join(strings.Fields(text), " "), "")
+	var lines strings.Builder
+	for line := range strings.Lines(text) {
+		if words := strings.Fields(line); len(words) > 0 {
+			lines.WriteString(strings.Join(words, " ") + "\n")
+		}
+	}
+
+	text = varyingFigures.ReplaceAllString(lines.String(), "")
+	return varyingCounts.ReplaceAllStringFunc(text, func(phrase string) string {
+		return positiveNumber.ReplaceAllString(phrase, "N")
+	})
 }
 
 // numberNames replaces each shrunkName by its number in order of appearance.
@@ -99,21 +124,6 @@ func numberNames(text string) string {
 		}
 		return "#" + strconv.Itoa(slices.Index(seen, name))
 	})
-}
-
-// beginsWithParts reports whether the text begins with the first part, and has the others in order. The last part must
-// end a word, or the sample "1" would match "10".
-func beginsWithParts(text string, parts []string) bool {
-	text, found := strings.CutPrefix(text, strings.TrimLeft(parts[0], " "))
-	for _, part := range parts[1:] {
-		if !found {
-			return false
-		}
-		_, text, found = strings.Cut(text, strings.TrimSpace(part))
-	}
-
-	openEnded := parts[len(parts)-1] == ""
-	return found && (openEnded || text == "" || text[0] == ' ')
 }
 
 func TestParsePage(t *testing.T) {
@@ -132,24 +142,35 @@ func TestParsePage(t *testing.T) {
 }
 
 func TestShowsSample(t *testing.T) {
-	const output = `found "c"` + "\nVIOLATION: after 2 steps (shrunk from 14)\n" +
-		`  1  Pay("a", "b", 10) → ok` + "\n" + `  2  Close("a") → 20` + "\ntook 1.5s\n"
+	const output = `found "c"
+VIOLATION: after 2 steps (shrunk from 14)
+  1  Pay("a", "b", 10) → ok
+  2  Close("a") → 20
+took 1m 5s; 18
+  checks held
+`
 	for _, tc := range []struct {
 		name, sample string
 		want         bool
 	}{
 		{name: "other line breaks", sample: "VIOLATION: after\n  2 steps\n", want: true},
-		{name: "other figures", sample: "VIOLATION: after 2 steps (shrunk from 9)\n…\ntook 20.1s\n", want: true},
+		{name: "other figures", sample: "VIOLATION: after 2 steps (shrunk from 9)\n…\ntook 20.1s; 9 checks held",
+			want: true},
 		{name: "swapped names", sample: `1 Pay("b", "a", 10) → ok 2 Close("b") → 20`, want: true},
-		{name: "omitted start and end", sample: "…\nPay(…) → …\n", want: true},
+		{name: "omitted start and end", sample: "…\n… Pay(…) → …\n", want: true},
 
 		{name: "another number of steps", sample: "VIOLATION: after 3 steps"},
-		{name: "another argument", sample: `Pay("a", "b", 1) → ok`},
-		{name: "the start of a number", sample: `Close("a") → 2`},
-		{name: "the end of a number", sample: "0 took"},
+		{name: "another argument", sample: `1 Pay("a", "b", 1) → ok`},
+		{name: "the start of a number", sample: `2 Close("a") → 2`},
+		{name: "the start of a line", sample: "VIOLATION: after"},
+		{name: "the end of a line", sample: "20"},
+		{name: "the end of a line after omitted ones", sample: "VIOLATION: …\n20"},
+		{name: "another call's result", sample: "1 Pay(…) → 20"},
 		{name: "another name's role", sample: `1 Pay("a", "b", 10) → ok 2 Close("b") → 20`},
-		{name: "an omitted line without an ellipsis", sample: `after 2 steps 2 Close("a") → 20`},
-		{name: "another order", sample: "Close(…) … Pay(…"},
+		{name: "an omitted line without an ellipsis", sample: `VIOLATION: after 2 steps 2 Close("a") → 20`},
+		{name: "another order", sample: "2 Close(…\n1 Pay(…"},
+		{name: "a count of something else", sample: "took 1.5s; 18 rounds held"},
+		{name: "a count of zero", sample: "took 1.5s; 0 checks held"},
 	} {
 		if got := showsSample(output, tc.sample); got != tc.want {
 			t.Errorf("%s: got %t for %q", tc.name, got, tc.sample)
