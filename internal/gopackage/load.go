@@ -49,6 +49,11 @@ var diskStore = regexp.MustCompile(`(?m)^(# |package |\s+imports )\S*` +
 const diskAdvice = "\nA replica has no files, so it cannot run a database on disk. " +
 	"To test a raft.FSM that has one, use the package fsmtest"
 
+// missingModule matches the go command's errors for a module that it cannot fetch or verify.
+var missingModule = regexp.MustCompile(`missing go\.sum entry|module lookup disabled|: (Get "|reading )https?://`)
+
+const moduleAdvice = "\nA module is missing, which may cause the other errors: make `go build` work in the package first"
+
 // buildFlags override GOFLAGS, which may be meant for tests on the host.
 var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false"}
 
@@ -72,7 +77,10 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 		text += "\nset GOMODCACHE to a writable directory, or use a vendor directory"
 		fallthrough
 	case text != "":
-		if diskStore.MatchString(text) {
+		// A database that is only imported gets patched, but not while a module is missing.
+		if missingModule.MatchString(text) {
+			text += moduleAdvice
+		} else if diskStore.MatchString(text) {
 			text += diskAdvice
 		}
 		return nil, goFailure{fmt.Errorf("go %s for GOOS=wasip1 GOARCH=wasm failed:\n%s", verb, text)}
