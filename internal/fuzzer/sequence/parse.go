@@ -187,7 +187,8 @@ func (p *parser) noCanister(name string) error {
 	for _, c := range p.codec.canisters {
 		names = append(names, c.name)
 	}
-	return wording.Errorf("there is no canister %q: want one of %s", display.Shortened(name), strings.Join(names, ", "))
+	return wording.Errorf("there is no canister %q: want one of %s. A module is named after its folder or file, "+
+		"unless you write --module NAME=PATH", display.Shortened(name), strings.Join(names, ", "))
 }
 
 // method reads CANISTER.METHOD. The method may be quoted.

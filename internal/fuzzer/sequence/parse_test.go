@@ -23,7 +23,7 @@ func TestErrorsNameTheLine(t *testing.T) {
 		"wait -1s":                `invalid time "-1s"`,
 		"wait 5":                  `invalid time "5"`,
 		"stop other":              `there is no canister "other": want one of app, my.app`,
-		"upgrade aaaaa-aa":        `there is no canister "aaaaa-aa"`,
+		"upgrade aaaaa-aa":        `unless you write --module NAME=PATH`,
 		"stop app queue-full 1":   `unexpected "queue-full" in a step "stop"`,
 		"run app.ping":            `want "of LABEL"`,
 		"2 run app.ping of 2":     `want "of LABEL"`,
