@@ -62,6 +62,9 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 		fmt.Fprintln(t.w, briefRow("run", strings.Fields(line)))
 	}
 	if t.own {
+		if advice := failedMethodsAdvice(v); advice != "" && r.Command == nil {
+			fmt.Fprintln(t.w, briefRow("calls", strings.Fields(advice)))
+		}
 		cli.Printf(t.w, "%s", t.terms.Render(trapWarnings(v.Calls, v.Sentence)))
 	}
 
@@ -80,6 +83,27 @@ func (t *chaosOutput) briefVerdict(r *chaosRun) {
 	if !r.story.HasSteps() && !t.briefCalls(r) {
 		t.briefWhere(v)
 	}
+}
+
+// failedMethodsAdvice returns the remedy if a run has agreed although most of its methods never succeeded, or "". One
+// method that only reads is enough for such a pass, and the verdict's warnings are easy to miss.
+func failedMethodsAdvice(v *check.Verdict) string {
+	var called, failed int
+	for _, s := range v.Successes {
+		if s.Calls == 0 || strings.HasSuffix(s.Method, ":upgrade") {
+			continue
+		}
+		called++
+		if s.Succeeded == 0 {
+			failed++
+		}
+	}
+
+	if v.Judgement != check.Agreed || 2*failed <= called {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d methods never succeeded, so this run says little about your program. Name valid "+
+		"calls with --call, or use --seeds, which first searches for them", failed, called)
 }
 
 // briefSummary returns the result of a batch for a terminal: the verdict, with each sentence on a line of its own.

@@ -46,6 +46,34 @@ again    cluster chaos --seed 1
 	}
 }
 
+func TestBriefAdviceIfMostMethodsFail(t *testing.T) {
+	good := check.Success{Method: "app.get", Calls: 3, Succeeded: 3}
+	bad := check.Success{Method: "app.put", Calls: 3}
+	for _, tc := range []struct {
+		name    string
+		verdict check.Verdict
+		advised bool
+	}{
+		{name: "most fail", verdict: check.Verdict{Successes: check.Successes{good, bad, bad}}, advised: true},
+		{name: "half fail", verdict: check.Verdict{Successes: check.Successes{good, bad}}},
+		{name: "not called", verdict: check.Verdict{Successes: check.Successes{good, bad, {Method: "app.rare"}}}},
+		{name: "an upgrade fails",
+			verdict: check.Verdict{Successes: check.Successes{good, bad, {Method: "app:upgrade", Calls: 1}}}},
+		{name: "no pass", verdict: check.Verdict{Judgement: check.Undecided, Successes: check.Successes{bad}}},
+	} {
+		var got strings.Builder
+		out := newChaosOutput(&got, false)
+		out.brief = true
+		out.own = true
+		out.verdict(chaosRun{Outcome: chaosrun.Outcome{Verdict: tc.verdict}})
+
+		advised := strings.Contains(got.String(), "never succeeded")
+		if advised != tc.advised || advised && !strings.HasPrefix(got.String(), "calls    2 of 3 methods") {
+			t.Errorf("%s: got:\n%s", tc.name, &got)
+		}
+	}
+}
+
 // The brief output explains the row "certain" and does not repeat the count of faults. The full output keeps both.
 func TestBriefRewordsRows(t *testing.T) {
 	simulated := chaosrun.Outcome{Faults: 4, Struck: 3, Took: time.Second, Sim: &sim.Result{Simulated: 2 * time.Second}}
