@@ -87,6 +87,10 @@ func (w *testWriter) writeKeeping(c ScenarioCall, fn *types.Func, call string) b
 		assignments = append(assignments, w.assignment(k, s, c.Times > 1))
 	}
 	if assignments == nil {
+		// The caller may declare the names again, and a second reply3 would become reply32.
+		for _, name := range names {
+			delete(w.taken, name)
+		}
 		return false
 	}
 

@@ -58,7 +58,7 @@ func TestNativeTestPassesOnWhatCallsReturn(t *testing.T) {
 	dir := testfiles.Write(t, issuingProgram)
 	scenario := scenarioOf(t, dir, "invariant_few", "take ()", "open ()",
 		`close (record { line = opt "old-line"; keys = vec { blob "old-key1" }; number = 912345678 }, "old-take", "in-a-map")`,
-		`release ("old-take")`, `apply (blob "{\"Token\":\"old-take\"}")`)
+		`release ("old-take")`, `apply (blob "{\"Token\":\"old-take\"}")`, "open ()", `release ("in-a-map")`)
 	ok := candid.Hash("Ok")
 	token := ScenarioReference{Value: "old-take", Step: 1, Path: []uint32{0}}
 	scenario.Calls[0].Times = 2
@@ -70,11 +70,19 @@ func TestNativeTestPassesOnWhatCallsReturn(t *testing.T) {
 	scenario.Calls[3].References = []ScenarioReference{token}
 	scenario.Calls[4].References = []ScenarioReference{token}
 	scenario.Calls[4].Comment = "a command"
+	scenario.Calls[6].References = []ScenarioReference{
+		{Value: "in-a-map", Step: 6, Path: []uint32{0, ok, 1, candid.Hash("others"), 0, 1}}}
 
 	test, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenario)
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	// Go cannot select the only value that is needed of step 6. Its results are still named after the step.
+	if !strings.Contains(string(test.Source), "reply6, reply6x, err :=") {
+		t.Errorf("step 6 has other names for its results:\n%s", test.Source)
+	}
+
 	output, err := goIn(t, issuingProgram, test, "test", ".")
 	if err == nil || !strings.Contains(output, "after step 5") {
 		t.Errorf("with the bug: %s\n%s", output, test.Source)
