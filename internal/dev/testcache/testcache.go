@@ -42,8 +42,11 @@ var modules = sync.OnceValue(func() string {
 	return ""
 })
 
+// builderPackages are the directories of the code that analyzes a Go package and builds its module.
+var builderPackages = []string{"internal/gopackage", "internal/gopackage/gosource", "internal/gopackage/upgrade"}
+
 // open creates the cache directory for the checkout at root, and removes unused ones. The directory's name is a hash
-// of go.mod and of the packages canister and gopackage, so that the output of an older engine or builder expires.
+// of go.mod, package canister and builderPackages, so that the output of an older engine or builder expires.
 func open(parent, root string) (string, error) {
 	entries, err := os.ReadDir(filepath.Join(root, "canister"))
 	if err != nil {
@@ -55,10 +58,12 @@ func open(parent, root string) (string, error) {
 			names = append(names, filepath.Join("canister", e.Name()))
 		}
 	}
-	builder, _ := fs.Glob(os.DirFS(root), "internal/gopackage/*.go") // the pattern is valid
-	for _, name := range builder {
-		if !strings.HasSuffix(name, "_test.go") {
-			names = append(names, name)
+	for _, pkg := range builderPackages {
+		files, _ := fs.Glob(os.DirFS(root), pkg+"/*.go") // the pattern is valid
+		for _, name := range files {
+			if !strings.HasSuffix(name, "_test.go") {
+				names = append(names, name)
+			}
 		}
 	}
 

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
 func TestFolderFollowsTheEngine(t *testing.T) {
@@ -31,5 +33,19 @@ func TestFolderFollowsTheEngine(t *testing.T) {
 	}
 	if left, _ := os.ReadDir(parent); len(left) != 2 {
 		t.Errorf("want the two folders in use, have %v", left)
+	}
+}
+
+func TestFolderFollowsTheBuilder(t *testing.T) {
+	parent := t.TempDir()
+	seen := map[string]bool{}
+	for _, name := range []string{"README.md", "internal/gopackage/build.go", "internal/gopackage/gosource/code.go",
+		"internal/gopackage/upgrade/digest.go"} {
+		root := testfiles.Write(t, map[string]string{"go.mod": "", "canister/engine.go": "", name: name})
+		dir, err := open(parent, root)
+		if err != nil || seen[dir] {
+			t.Errorf("%s does not change the folder (error: %v)", name, err)
+		}
+		seen[dir] = true
 	}
 }
