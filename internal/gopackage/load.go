@@ -23,7 +23,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 )
 
-// listFlags make go list compile packages, and describe each as a Listed.
+// listFlags make go list compile packages, and describe each as a gosource.Listed.
 var listFlags = []string{"-export", "-json=ImportPath,Name,Dir,Export,BuildID,GoFiles,CgoFiles,SFiles," +
 	"EmbedFiles,Imports,Standard,Module,Error"}
 

@@ -138,7 +138,7 @@ func (c *variableChecker) checkCode(n ast.Node) {
 	})
 }
 
-// changes is like writes, but also finds the variables whose address is taken, or whose method changes them.
+// changes is like Writes, but also finds the variables whose address is taken, or whose method changes them.
 func (c *variableChecker) changes(n ast.Node, found func(id *ast.Ident, whole bool)) {
 	c.Writes(n, found)
 	change := func(e ast.Expr) {
