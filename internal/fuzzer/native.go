@@ -114,7 +114,7 @@ func (n *nativePhase) takeTurn(ctx context.Context, length time.Duration) error 
 // open records the tests, and starts the judges. Like compiling, that takes none of the search's time.
 func (n *nativePhase) open(ctx context.Context) error {
 	n.opened = true
-	n.phase("recording the unit tests")
+	n.phase(PhaseRecording)
 	defer n.phase("")
 	defer n.discount(time.Now())
 

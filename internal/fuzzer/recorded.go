@@ -69,7 +69,7 @@ func (s *search) openRecordings(ctx context.Context) {
 		// Tests may apply other entries in each run, but a search of recorded files must repeat.
 		dir := s.options.Packages[a.Name]
 		if mayHaveTests := proposal.MayHaveTests(a.Canister, dir); mayHaveTests && r.logs == nil {
-			s.phase("recording the unit tests")
+			s.phase(PhaseRecording)
 			r.recordTests(ctx, s.target, dir)
 		} else {
 			r.skippedTests = mayHaveTests

@@ -15,13 +15,22 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
+)
+
+// The phases that a Listener can recognize. The names of the others are only text for the user, and may have a count.
+const (
+	PhaseCompiling  = "compiling"
+	PhaseRecording  = "recording the unit tests"
+	PhaseSearching  = "searching"
+	PhaseConfirming = shrink.PhaseConfirming
 )
 
 // Listener holds callbacks that report a search's progress. They are called one at a time, must be quick, and may be
 // nil.
 type Listener struct {
-	// Phase names what the search does next, such as "compiling". "" means that it goes on searching.
+	// Phase names what the search does next, such as PhaseCompiling. "" means that it goes on searching.
 	Phase func(string)
 	// Progress is called a few times a second while the workers search.
 	Progress func(runner.Progress)
@@ -77,7 +86,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	}
 	s.openRecordings(ctx)
 
-	s.phase("compiling")
+	s.phase(PhaseCompiling)
 	if s.engine, err = t.NewEngineAt(o.level(), o.guided()); err != nil {
 		return nil, err
 	}
@@ -97,7 +106,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 		r.addTo(result)
 	}
 
-	s.phase("searching")
+	s.phase(PhaseSearching)
 	if err := s.runWorkers(ctx, s.seeds()); err != nil {
 		return nil, err
 	}

@@ -45,6 +45,9 @@ func describeWarning(r *runner.Runner, f *runner.Counterexample) (v *runner.Fail
 	return v, err
 }
 
+// PhaseConfirming is the name of the phase that replays a shrunk violation on a new machine.
+const PhaseConfirming = "confirming without probes"
+
 // Confirmation says how a violation is confirmed.
 type Confirmation struct {
 	// Engine runs the new machine. It must have no probes.
@@ -69,7 +72,7 @@ func Violation(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 	}
 
 	// A guess may have dropped a step that matters, so the original sequence is the second candidate.
-	c.Phase("confirming without probes")
+	c.Phase(PhaseConfirming)
 	for _, candidate := range slices.Compact([]*runner.Counterexample{small, f}) {
 		if err == nil && (v == nil || !v.Confirmed) {
 			v, err = confirm(context.WithoutCancel(ctx), r.Target, c.Engine, candidate)

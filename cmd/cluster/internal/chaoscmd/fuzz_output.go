@@ -20,6 +20,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd/htmlreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
@@ -105,7 +106,7 @@ func checkWritable(dir string) error {
 func (f *fuzzOutput) phase(name string) {
 	f.screen.Settle()
 	f.phases.begin(name)
-	if name == "searching" {
+	if name == fuzzer.PhaseSearching {
 		fmt.Fprintf(f.c.ErrOrStderr(), "searching with seed %d and %s\n", f.cfg.Seed,
 			display.Count(uint64(f.cfg.Jobs), "job"))
 	}

@@ -4,13 +4,14 @@ import (
 	"cmp"
 
 	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 )
 
 // phaseSteps explains the phases of a search that spend their time in a compiler.
 var phaseSteps = map[string]string{
-	"compiling":                 "compiling the WebAssembly to machine code",
-	"recording the unit tests":  "building and recording the unit tests" + application.FirstBuildNote,
-	"confirming without probes": "compiling without coverage, and confirming the failure",
+	fuzzer.PhaseCompiling:  "compiling the WebAssembly to machine code",
+	fuzzer.PhaseRecording:  "building and recording the unit tests" + application.FirstBuildNote,
+	fuzzer.PhaseConfirming: "compiling without coverage, and confirming the failure",
 }
 
 // searchPhases announces the phases of a search (see fuzzer.Listener) as slow steps, one at a time.
@@ -27,7 +28,7 @@ type searchPhases struct {
 // begin ends the current phase, and announces the one with the given name.
 func (p *searchPhases) begin(name string) {
 	step := cmp.Or(phaseSteps[name], name)
-	if name == "" || name == "searching" {
+	if name == "" || name == fuzzer.PhaseSearching {
 		step = p.searching
 	}
 
