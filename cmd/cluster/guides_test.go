@@ -150,6 +150,8 @@ var (
 	firstReplica = regexp.MustCompile(`(?m)^n1 +(http://\S+)`)
 	// statusLine matches a line of progress, and the control sequences around it.
 	statusLine = regexp.MustCompile(`[^\n]*\x1b\[K(\r?\n)?|\x1b\[[?\d]*[A-Za-z]`)
+	// slowNotice matches the line that announces a slow step. The machine's load decides whether it is printed.
+	slowNotice = regexp.MustCompile(`(?m)^.* …\n`)
 	// failedSample matches the sample of a command whose exit code is 1.
 	failedSample = regexp.MustCompile(`(?m)^(VIOLATION|FAIL)|disagrees with the model`)
 )
@@ -176,7 +178,7 @@ func (r *reader) follow(step pageStep) {
 }
 
 // run returns the standard error of the commands, followed by their standard output, and the exit code. It keeps the
-// two apart because notices of slow steps come at any time.
+// two apart because their order varies, and leaves out the notices of slow steps.
 func (r *reader) run(commands string) (output string, code int) {
 	r.t.Helper()
 	commands = loopbackURL.ReplaceAllString(commands, r.address)
@@ -199,7 +201,8 @@ func (r *reader) run(commands string) (output string, code int) {
 	_ = shell.Wait()              // the exit code tells
 	r.t.Logf("%s (%v)", strings.TrimSpace(commands), time.Since(start).Round(time.Second))
 
-	output = stderr.String() + "\n" + statusLine.ReplaceAllString(string(stdout), "")
+	output = slowNotice.ReplaceAllString(stderr.String(), "") + "\n" +
+		statusLine.ReplaceAllString(string(stdout), "")
 	output = strings.NewReplacer("\r", "", r.clone+"/examples/", "examples/").Replace(output)
 	return output, shell.ProcessState.ExitCode()
 }
