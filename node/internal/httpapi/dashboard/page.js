@@ -157,7 +157,8 @@ function showRates(replicas, time) {
 
 // inPageWords gives a line of the replica's own log the page's word for a program. Values stay as they are.
 function inPageWords(text) {
-  return text.replace(/"(?:[^"\\]|\\.)*"|(?<=^| )canister(?=s?[ =])/g, found => found[0] === '"' ? found : "program");
+  return text.replace(/"(?:[^"\\]|\\.)*"|(^| )canister(?=s?[ =])/g,
+    (found, space) => found[0] === '"' ? found : space + "program");
 }
 
 function showEvents(report) {
