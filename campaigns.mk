@@ -144,7 +144,7 @@ dist/etcd-%/etcd:
 # Builds, installs and calls the canister of cluster init in all five languages. As root it installs missing compilers from Debian.
 starters: export RUSTC ?= /usr/bin/rustc
 starters: ## build and call the project of cluster init in five languages
-	cmd/cluster/internal/initcmd/projecttemplate/compilers.sh
+	cmd/cluster/internal/initcmd/compilers.sh
 	LOCKSTEP_STARTERS=all $(GO) test -vet=off -count=1 -run TestStarters ./cmd/cluster
 
 # Vets fsmtest, with its copy of raftguard, and links its tests for every system that its users have. The binaries stay, so Go links only

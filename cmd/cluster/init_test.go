@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/initcmd/projecttemplate"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/initcmd"
 )
 
 // TestStarters builds what cluster init writes, and uses it on a cluster. Go is always built, C where its compiler is. make starters
@@ -23,7 +23,7 @@ func TestStarters(t *testing.T) {
 	}
 	_, noClang := exec.LookPath("clang")
 	_, noLinker := exec.LookPath("wasm-ld")
-	for _, l := range projecttemplate.Languages() {
+	for _, l := range initcmd.Languages() {
 		t.Run(l.Name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "it's mine")
 			var out bytes.Buffer
@@ -46,7 +46,7 @@ func TestStarters(t *testing.T) {
 				if l.Name == "go" {
 					env.Setenv(levelVariable, goReplicaLevel)
 				}
-				env.Setenv("MODULE", filepath.Join(dir, projecttemplate.Module))
+				env.Setenv("MODULE", filepath.Join(dir, initcmd.Module))
 				env.Setenv("FIVE", strings.Trim(l.Five, "'"))
 				env.Defer(func() { endLeftOver(filepath.Join(env.WorkDir, "run", "lockstep", ctl.LocalName)) })
 				return nil

@@ -239,7 +239,6 @@ var importPolicy = []struct {
 	{"internal/appproperty", []string{"canister", "fsm"}, nil},
 	{"internal/appproperty/propertymonitor", []string{"canister/candid", "chaos/history", "chaos/workload", "fsm",
 		"internal/appproperty", "internal/host/ctxwait", "node"}, nil},
-	{"cmd/cluster/internal/initcmd/projecttemplate", nil, nil},
 	{"internal/dev/copytofsmtest", []string{"internal/host/fsutil"}, nil},
 	{"internal/dev/selectlongtests", nil, nil},
 	{"internal/dev/overlay", nil, nil},

@@ -1,4 +1,3 @@
-// Package initcmd implements `cluster init`, which writes an example project, and `cluster build`.
 package initcmd
 
 import (
@@ -10,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/initcmd/projecttemplate"
 )
 
 // project is the result that `cluster init` prints.
@@ -26,7 +24,7 @@ func NewInitCommand() *cobra.Command {
 	var lang, needs string
 	var asJSON bool
 	var names []string
-	for _, l := range projecttemplate.Languages() {
+	for _, l := range Languages() {
 		names = append(names, l.Name)
 		needs += fmt.Sprintf("  %-16s%s\n", l.Name, l.Needs)
 	}
@@ -57,7 +55,7 @@ Exit codes: 0 written, 3 nothing was written.`,
 			case lang == "":
 				return writePackage(c, args[0], asJSON)
 			}
-			return writeProject(c, projecttemplate.Languages()[i], args[0], asJSON)
+			return writeProject(c, Languages()[i], args[0], asJSON)
 		},
 	}
 	c.Flags().StringVar(&lang, "lang", "",
@@ -68,12 +66,12 @@ Exit codes: 0 written, 3 nothing was written.`,
 	return c
 }
 
-func writeProject(c *cobra.Command, l projecttemplate.Language, dir string, asJSON bool) error {
+func writeProject(c *cobra.Command, l Language, dir string, asJSON bool) error {
 	files, err := l.Write(dir)
 	if err != nil {
 		return err
 	}
-	p := project{l.Name, dir, files, shellPath(dir, projecttemplate.Script), shellPath(dir, projecttemplate.Module)}
+	p := project{l.Name, dir, files, shellPath(dir, buildScript), shellPath(dir, Module)}
 	if asJSON {
 		return cli.PrintJSON(c, p)
 	}
@@ -93,7 +91,7 @@ func writeProject(c *cobra.Command, l projecttemplate.Language, dir string, asJS
 }
 
 func writePackage(c *cobra.Command, dir string, asJSON bool) error {
-	files, err := projecttemplate.WritePackage(dir)
+	files, err := writeBank(dir)
 	if err != nil {
 		return err
 	}

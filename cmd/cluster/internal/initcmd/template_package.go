@@ -1,4 +1,4 @@
-package projecttemplate
+package initcmd
 
 import (
 	"bytes"
@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// WritePackage writes an ordinary Go package into dir, like Language.Write. The package is named after dir. It gets a
+// writeBank writes an ordinary Go package into dir, like Language.Write. The package is named after dir. It gets a
 // go.mod unless dir is inside a module.
-func WritePackage(dir string) ([]string, error) {
+func writeBank(dir string) ([]string, error) {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err

@@ -1,4 +1,4 @@
-package projecttemplate
+package initcmd
 
 import (
 	"embed"
@@ -18,8 +18,8 @@ var embedded embed.FS
 
 // The names of each project's build script and of the module that it builds.
 const (
-	Script = "build.sh"
-	Module = "counter.wasm"
+	buildScript = "build.sh"
+	Module      = "counter.wasm"
 )
 
 // Language is a language for which there is an example project.
@@ -97,7 +97,7 @@ func read(project string) (map[string][]byte, error) {
 // create writes a new file, and removes it if the write fails.
 func create(name string, text []byte) error {
 	mode := fs.FileMode(0o666)
-	if filepath.Base(name) == Script {
+	if filepath.Base(name) == buildScript {
 		mode = 0o777
 	}
 	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
