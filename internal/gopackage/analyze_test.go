@@ -149,6 +149,10 @@ func TestNotAProgram(t *testing.T) {
 			"go.mod":      mod + "require example.com/gone v1.0.0",
 			"bbolt/db.go": "package bbolt\nvar _ = mapFile",
 			"a.go":        "package a\nimport _ \"m/bbolt\"\nimport _ \"example.com/gone\""}},
+		{"database and a module that go.mod lacks", `mapFile\nA module is missing.*first$`, map[string]string{
+			"go.mod":      mod,
+			"bbolt/db.go": "package bbolt\nvar _ = mapFile",
+			"a.go":        "package a\nimport _ \"m/bbolt\"\nimport _ \"example.com/gone\""}},
 		{"no method", `a.go:3: \*T has no exported method`,
 			map[string]string{"go.mod": mod, "a.go": "package a\ntype T int\nfunc New() *T { return nil }"}},
 	} {

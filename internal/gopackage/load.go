@@ -49,8 +49,9 @@ var diskStore = regexp.MustCompile(`(?m)^(# |package |\s+imports )\S*` +
 const diskAdvice = "\nA replica has no files, so it cannot run a database on disk. " +
 	"To test a raft.FSM that has one, use the package fsmtest"
 
-// missingModule matches the go command's errors for a module that it cannot fetch or verify.
-var missingModule = regexp.MustCompile(`missing go\.sum entry|module lookup disabled|: (Get "|reading )https?://`)
+// missingModule matches the go command's errors for a module that it cannot find, fetch or verify.
+var missingModule = regexp.MustCompile(`no required module provides|cannot find module providing|` +
+	`missing go\.sum entry|module lookup disabled|: (Get "|reading )https?://`)
 
 const moduleAdvice = "\nA module is missing, which may cause the other errors: make `go build` work in the package first"
 
