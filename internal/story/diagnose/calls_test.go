@@ -148,3 +148,18 @@ func TestCallsAreLimited(t *testing.T) {
 		}
 	}
 }
+
+// A round's output cannot be divided among its calls, so the last one gets it.
+func TestLastCallOfARoundHasItsOutput(t *testing.T) {
+	for calls := 1; calls <= 2; calls++ {
+		round := &fsm.Round{Messages: slices.Repeat([]fsm.Message{update("add")}, calls)}
+		result := &fsm.RoundResult{Round: 7, Results: slices.Repeat([]fsm.Result{replied}, calls)}
+		p := &player{diagnoser: &diagnoser{failure: failure{canister: "app"}}, printed: []string{"adding"}}
+
+		for i, e := range p.eventsOf(round, result) {
+			if isLast := i == calls-1; slices.Equal(e.Log, p.printed) != isLast {
+				t.Errorf("call %d of %d has the output %q", i+1, calls, e.Log)
+			}
+		}
+	}
+}
