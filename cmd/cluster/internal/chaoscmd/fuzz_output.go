@@ -297,8 +297,10 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 			line("%s: %s", p.File, replayText(&p))
 		}
 	}
+	// Only the search's own steps count towards coverage. A recorded sequence may fail before the first of them.
+	failedAtOnce := r.Verdict == runner.Violation && r.Steps == 0
 	for _, c := range r.Canisters {
-		if s := c.Statements; s != nil {
+		if s := c.Statements; s != nil && !failedAtOnce {
 			line("%s: %.1f%% of statements reached (%d of %d)", c.Name, s.Percent, s.Reached, s.Total)
 		}
 	}

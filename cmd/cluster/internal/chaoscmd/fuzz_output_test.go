@@ -22,6 +22,16 @@ func TestFuzzTextCountsOmittedWarnings(t *testing.T) {
 	}
 }
 
+func TestFuzzTextHasNoCoverageBeforeTheFirstStep(t *testing.T) {
+	app := runner.CanisterResult{Name: "app", Statements: &runner.StatementCoverage{Reached: 1, Total: 9}}
+	for steps, want := range map[uint64]bool{0: false, 1: true} {
+		r := &runner.Result{Verdict: runner.Violation, Steps: steps, Canisters: []runner.CanisterResult{app}}
+		if got := fuzzText(io.Discard, r, ""); strings.Contains(got, "statements reached") != want {
+			t.Errorf("after %d steps:\n%s", steps, got)
+		}
+	}
+}
+
 func TestFuzzTextSaysHowToStateAProperty(t *testing.T) {
 	for _, tc := range []struct {
 		name       string
