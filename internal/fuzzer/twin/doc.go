@@ -23,6 +23,17 @@
 //   - Snapshots pass only with evidence that they keep something, and that a loss could show (retention.go).
 //   - A Checker has machines of its own, so it changes the course of no search.
 //
+// # Adding a check
+//
+// CONTRIBUTING.md has the steps that all checks share. A check of twins is on by default for a raft.FSM, and its saved
+// files have version 3.
+//
+//  1. Write a method of Checker, like Nondeterminism, and start it in the fuzzer's newTwins.
+//  2. Give it a case in reproduce for shrinking, in firstViolation for replays, and in Totals.Amend for the verdict.
+//     Its words are in describe.go, and its Go test in scenario.go.
+//  3. Add it beside ProblemSnapshots to the lists in replayAll, in the fuzzer's corpus_judge.go and native_judge.go,
+//     and in the command's chaos_twins.go. No test notices a gap there.
+//
 // # Goroutines
 //
 // The package starts none. A Checker belongs to one goroutine. A Program is immutable.
