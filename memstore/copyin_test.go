@@ -97,6 +97,11 @@ func TestCopyInEarns(t *testing.T) {
 // TestCopyInSavesCopies shows that writes to prefaulted pages are found, and cost one fault and no copy.
 func TestCopyInSavesCopies(t *testing.T) {
 	s, e, m := copyInTest(t, CopyInConfig{PerWrite: 1 << 20, Manual: true}, 2048)
+
+	// The prefaulter's signal comes after every so many faults of a thread, and earlier tests have left that count at any
+	// value. A memory of one unit has no prefaulter.
+	atWork(m.tracker).(*adaptive).limits.prefault.unit = 2048
+
 	for n := range 4 {
 		writePages(t, e, m, byte(n+1), 7)
 	}
@@ -108,12 +113,25 @@ func TestCopyInSavesCopies(t *testing.T) {
 	if got := countPages(own); got != 2048 {
 		t.Errorf("%d pages are the memory's own, want 2048", got)
 	}
-	before := m.Stats()
-	if got := writePages(t, e, m, 9, 300, 900, 1500); got != 3 {
-		t.Errorf("%d pages changed, want 3", got)
+
+	// The kernel counts all faults of the thread, also those on Go's own heap, stack and code. Those can only add to a
+	// message's count, so the least count of several messages is the cost of the writes.
+	least := uint64(math.MaxUint64)
+	for n := range 8 {
+		before := m.Stats()
+		first := 100 + 64*n // pages that no message has written
+		if got := writePages(t, e, m, 9, first, first+600, first+1200); got != 3 {
+			t.Errorf("message %d: %d pages changed, want 3", n, got)
+		}
+
+		after := m.Stats()
+		least = min(least, after.Faults-before.Faults)
+		if after.Signals != before.Signals {
+			t.Errorf("message %d: %d signals, want 0", n, after.Signals-before.Signals)
+		}
 	}
-	if got := m.Stats(); got.Faults-before.Faults != 3 || got.Signals != before.Signals {
-		t.Errorf("%d faults and %d signals, want 3 and 0", got.Faults-before.Faults, got.Signals-before.Signals)
+	if least != 3 {
+		t.Errorf("three writes take %d faults, want 3", least)
 	}
 }
 
