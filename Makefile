@@ -8,6 +8,7 @@ LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=go
 
 TOOLCHAINS := $(shell sh internal/gopackage/goversion/toolchains.sh)
 NEWEST_GO := $(lastword $(TOOLCHAINS))
+OLDEST_GO := $(firstword $(TOOLCHAINS))
 
 # All jobs share one set of test binaries, and so do all checkouts: a new clone links only the binaries that differ. One
 # make holds the set's lock at a time, since another checkout would replace binaries that run. The lock is not inherited
@@ -70,6 +71,8 @@ canisters: ## build the C canisters of the tests again; needs clang and lld
 test: compile ## the quick tests: unit tests, simulated clusters and one real cluster
 	@$(RUN_JOBS) $(SHORT_JOBS)
 
+# The tests are compiled once, with the newest Go: a binary can read what an older Go compiles, but not the reverse.
+check other-go: export GOTOOLCHAIN := $(NEWEST_GO)
 check: ## what CI runs
 	@.ci/tracked $(MAKE) --no-print-directory check-here
 
@@ -190,23 +193,25 @@ race-concurrent: ## raftguard and pagetrie, under the race detector
 	@$(JOBTEST) -race '-skip=^TestConversionsKeepEverything$$' ./raftguard
 	@$(JOBTEST) -race '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
 
-# The other toolchain is the newest one, or that of go.mod if the newest minor version is the default.
-OTHER_GO = $(if $(filter $(basename $(NEWEST_GO)).%,$(shell $(GO) env GOVERSION)),$(shell sed -n 's/^go /go/p' go.mod),$(NEWEST_GO))
-
-# The quick tests of these packages depend on Go's syntax, runtime, stack traces or Unicode tables, and so do these long tests.
-VERSION_PACKAGES := ./internal/gopackage/... ./internal/gostate/... ./internal/story/... ./internal/text/frozen ./exact \
-	./cmd/exactly ./clustertest/... ./chaos/workload ./internal/fuzzer/twin
+# The quick tests of these packages depend on the syntax, runtime or stack traces of the Go in PATH, and so do these long tests.
+VERSION_PACKAGES := ./internal/gopackage/... ./internal/gostate/... ./internal/story/... ./cmd/exactly ./clustertest/... \
+	./chaos/workload ./internal/fuzzer/twin
 RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 
-# Of the command's scripts, CI repeats the first and the last release, and one that reads a Go program's state.
-OTHER_SCRIPTS := 5eaa3a7|fd97099b|state$(if $(LOCKSTEP_SWEEPS),|6d44cc2d|failure)
+# Of the command's scripts, CI repeats the last two releases, and one that reads a Go program's state.
+OTHER_SCRIPTS := fd97099b|e311427d|state$(if $(LOCKSTEP_SWEEPS),|6d44cc2d|failure)
 
-# The last step runs a binary of the default Go with the other one in PATH.
-other-go: ## the tests that depend on the version of Go, with a second toolchain
-	@export GOTOOLCHAIN=$(OTHER_GO) && \
-	$(JOBTEST) -short $(call packages,$(VERSION_PACKAGES)) && \
-	$(JOBTEST) '-run=^Test(Upgrade|RuntimeLimits|OutcomesKeepTheirTexts|OlderRulesKeepTheirOutcomes)$$' ./internal/gopackage ./fsm && \
-	$(JOBTEST) '-run=^Test(StoredDataOpens|GoPackages)$$/^($(OTHER_SCRIPTS))$$' ./cmd/cluster
-	@$(JOBTEST) '-exec=env GOTOOLCHAIN=$(OTHER_GO)' '-run=^TestRuntimeInternals$$' ./internal/gopackage
+# with_go is the flag that runs test binaries with the toolchain $(1) in PATH.
+with_go = "-exec=sh '$(CURDIR)/.ci/with-go' '$$(GOTOOLCHAIN=$(1) $(GO) env GOROOT)'"
+
+# Only the last three steps compile with the oldest Go. Their tests depend on the runtime or the Unicode tables of their own
+# binary, or need one that cannot read what the Go in PATH compiles.
+other-go: ## the tests that depend on the version of Go, with the oldest toolchain
+	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) -short $(call packages,$(VERSION_PACKAGES))
+	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(Upgrade|RuntimeLimits)$$' ./internal/gopackage
+	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(StoredDataOpens|GoPackages)$$/^($(OTHER_SCRIPTS))$$' ./cmd/cluster
+	@export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) -short ./internal/text/frozen ./exact
+	@export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) '-run=^Test(OutcomesKeepTheirTexts|OlderRulesKeepTheirOutcomes)$$' ./fsm
+	@export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) $(call with_go,$(NEWEST_GO)) '-run=^TestRuntimeInternals$$' ./internal/gopackage
 
 include campaigns.mk

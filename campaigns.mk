@@ -13,7 +13,7 @@ PARTS := check-platforms check-packages check-recovery check-members check-plant
 check-all: check $(PARTS) ## check, and all parts below; takes hours
 
 ##@ Parts of check-all
-check-platforms: platforms go-versions installs ic-clients arm64 starters ## platforms, go-versions, installs, ic-clients, arm64, starters
+check-platforms: platforms go-versions oldest-go installs ic-clients arm64 starters ## platforms, go-versions, oldest-go, installs, ic-clients, arm64, starters
 check-packages: upgrade-check package-check story monitoring-check campaign-examples ## upgrade-check, package-check, story, monitoring-check, campaign-examples
 check-recovery: restore-campaign power-loss drills ## restore-campaign, power-loss, drills
 check-members: members-campaign chaos-coverage ## members-campaign, chaos-coverage
@@ -67,6 +67,10 @@ go-versions: ## build, read and upgrade Go packages with each supported Go
 		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" -run '$(RUNTIME_TESTS)' ./internal/gopackage && \
 		$(GOTEST) -count=1 -run TestUpgradeFromOlderGo ./internal/gopackage -from-go $$version || exit 1; \
 	done
+
+# make check compiles few tests with the oldest Go.
+oldest-go: ## the quick tests, compiled with the oldest supported Go
+	GOTOOLCHAIN=$(OLDEST_GO) $(MAKE) --no-print-directory test
 
 # Grows three states of a Go program until its memory is full, and deletes again. Needs 12 GB of memory, and half an hour.
 go-memory: ## fill the memory of a Go program, and delete again
