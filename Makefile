@@ -168,8 +168,10 @@ long-fsmtest: ## all tests of fsmtest
 BULKY := LargeRoundsKeepTheLogSmall|SyncSendsWhatIsMissing|SyncSurvivesManyCuts|SyncForgedDeltas|SharedTypes
 SKIP_BULKY := $(if $(LOCKSTEP_SWEEPS),,'-skip=^Test($(BULKY))$$')
 
+# raft itself has a race when a member's address changes (raftguard/DEFECTS.md), which these tests reach at random. So its
+# code is not instrumented here. race-concurrent and race-rest still do that.
 race-node: ## node, under the race detector
-	@$(JOBTEST) -race $(SKIP_BULKY) ./node
+	@$(JOBTEST) -race -gcflags=github.com/hashicorp/raft=-race=false $(SKIP_BULKY) ./node
 
 race-rest: ## node's packages and the log file, under the race detector
 	@$(JOBTEST) -race $(SKIP_BULKY) $(filter-out ./node ./raftguard,$(call packages,$(RACE)))
