@@ -7,6 +7,7 @@ import (
 	"encoding/gob"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -61,6 +62,8 @@ const cacheVersion = 2
 
 // linkKey returns a hash of the inputs of linkWith. A package's build ID covers its files, its module's version, the
 // compiler and its flags. The main package also depends on the GODEBUG defaults of go.mod or go.work.
+//
+// Modules are built with -trimpath, so the key has no path of the checkout, and a fresh clone finds the module too.
 func (s *source) linkKey(ctx context.Context, files overlay, o Options) (string, error) {
 	cmd := newTargetCommand(ctx, s.Root.Dir, "env", "GOMOD", "GOWORK", "GOVERSION", "GOROOT", "GOFLAGS",
 		"GOEXPERIMENT", "GOFIPS140", "GOWASM")
@@ -69,10 +72,12 @@ func (s *source) linkKey(ctx context.Context, files overlay, o Options) (string,
 		return "", fmt.Errorf("go env: %w", err)
 	}
 
+	goMod, rest, _ := strings.Cut(string(settings), "\n")
+	goWork, rest, _ := strings.Cut(rest, "\n")
+
 	h := sha256.New()
-	fmt.Fprintf(h, "%d %t %q %q %q\n", cacheVersion, o.Cover, linkFlags(s.settings), o.Flags.Args, settings)
-	lines := strings.Split(string(settings), "\n") // the first two are GOMOD and GOWORK
-	for _, path := range append([]string{s.settings.modfile}, lines[:min(2, len(lines))]...) {
+	fmt.Fprintf(h, "%d %t %q %q %q\n", cacheVersion, o.Cover, linkFlags(s.settings), o.Flags.Args, rest)
+	for _, path := range []string{s.settings.modfile, goMod, goWork} {
 		text, _ := s.settings.readFile(path) // GOWORK may be "" or "off"
 		fmt.Fprintf(h, "%q\n", text)
 	}
@@ -80,7 +85,11 @@ func (s *source) linkKey(ctx context.Context, files overlay, o Options) (string,
 		fmt.Fprintln(h, l.ImportPath, l.BuildID)
 	}
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		fmt.Fprintf(h, "%q %x\n", name, sha256.Sum256(files[name]))
+		place := name
+		if relative, err := filepath.Rel(s.Root.Dir, name); err == nil {
+			place = relative
+		}
+		fmt.Fprintf(h, "%q %x\n", place, sha256.Sum256(files[name]))
 	}
 	return fmt.Sprintf("%x.built", h.Sum(nil)), nil
 }

@@ -1,6 +1,7 @@
 package gopackage
 
 import (
+	"bytes"
 	"maps"
 	"os"
 	"os/exec"
@@ -22,10 +23,14 @@ func TestCachedBuildIsTheSame(t *testing.T) {
 	if err != nil || len(cold.Warnings) != 1 || len(cold.Source) != 2 {
 		t.Fatalf("want a warning about os.Exit and two files with statements, got %v", err)
 	}
+	clone := testfiles.Write(t, files) + "/app"
 	t.Setenv("TMPDIR", filepath.Join(dir, "missing")) // so that linking fails
 	t.Setenv("GOTMPDIR", filepath.Dir(folder))
 	if warm, err := Build(t.Context(), dir, o); err != nil || !reflect.DeepEqual(cold, warm) {
 		t.Errorf("the second build is not the first one from the cache: %v", err)
+	}
+	if cloned, err := Build(t.Context(), clone, o); err != nil || !bytes.Equal(cold.Wasm, cloned.Wasm) {
+		t.Errorf("a copy of the source does not get the module from the cache: %v", err)
 	}
 	f := cold.Source[0]
 	if b := f.Blocks[1]; f.Name != "app/a.go" || strings.Trim(string(f.Text[b.Start:b.End]), "{ }") != "return t.n" {
