@@ -1,3 +1,4 @@
-// Package testcache provides a cache folder for the WebAssembly modules that tests compile. It is shared by all test
-// binaries and kept between runs. Tests of compilation and of the engine's cache use folders of their own.
+// Package testcache provides cache folders for the Go packages that tests build, and the WebAssembly modules that they
+// compile. They are shared by all test binaries and kept between runs. Tests of building, of compilation and of the
+// caches use folders of their own.
 package testcache

@@ -8,44 +8,79 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+	"github.com/lockstep-raft/lockstep/internal/host/usercache"
+	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
-func TestFolderFollowsTheEngine(t *testing.T) {
-	parent, root := t.TempDir(), t.TempDir()
-	after := func(name, text string) string {
-		written := errors.Join(os.MkdirAll(filepath.Join(root, "canister"), 0o755), os.WriteFile(filepath.Join(root, name), []byte(text), 0o644))
-		dir, err := open(parent, root)
-		if err := errors.Join(written, err); err != nil {
-			t.Fatal(err)
-		}
-		return dir
-	}
-	first := after("go.mod", "v44")
-	if after("canister/engine_test.go", "a test") != first {
-		t.Error("a new test empties the cache")
-	}
-	if err := os.Chtimes(first, time.Time{}, time.Now().Add(-2*unused)); err != nil {
+// openWith opens the folders of a checkout in which one file has been edited.
+func openWith(t *testing.T, parent, edited string) folders {
+	t.Helper()
+	files := map[string]string{"go.mod": "", "canister/engine.go": ""}
+	files[edited] = edited
+	f, err := open(parent, testfiles.Write(t, files))
+	if err != nil {
 		t.Fatal(err)
 	}
-	second := after("canister/engine.go", "a setting")
-	if second == first || after("go.mod", "v45") == second {
-		t.Error("another engine gets the same folder")
-	}
-	if left, _ := os.ReadDir(parent); len(left) != 2 {
-		t.Errorf("want the two folders in use, have %v", left)
+	return f
+}
+
+func TestFoldersFollowTheirSources(t *testing.T) {
+	parent := t.TempDir()
+	first := openWith(t, parent, "README.md")
+	for _, c := range []struct {
+		edited                 string
+		newModules, newBuilder bool
+	}{
+		{edited: "canister/engine_test.go"},
+		{edited: "internal/fuzzer/search.go"},
+		{edited: "go.mod", newModules: true, newBuilder: true},
+		{edited: "canister/engine.go", newModules: true, newBuilder: true},
+		{edited: "canister/call.c", newModules: true, newBuilder: true},
+		{edited: "internal/gopackage/build.go", newBuilder: true},
+		{edited: "internal/gopackage/gosource/code.go", newBuilder: true},
+		{edited: "internal/gopackage/upgrade/digest.go", newBuilder: true},
+	} {
+		f := openWith(t, parent, c.edited)
+		if (f.modules != first.modules) != c.newModules || (f.builder != first.builder) != c.newBuilder {
+			t.Errorf("%+v: the folders were %v, and are %v", c, first, f)
+		}
 	}
 }
 
-func TestFolderFollowsTheBuilder(t *testing.T) {
+func TestNewBuilderKeepsOnlyMachineCode(t *testing.T) {
+	parent, compiled := t.TempDir(), layout.CompiledName([32]byte{1}, [32]byte{2})
+	user := func(edited string) *usercache.Cache {
+		return usercache.At(filepath.Join(openWith(t, parent, edited).builder, userDir))
+	}
+	old := user("README.md")
+	old.Put(compiled, []byte("code"))
+	old.Put("module.built", []byte("module"))
+
+	if next := user("internal/gopackage/build.go"); string(next.Get(compiled)) != "code" || next.Get("module.built") != nil {
+		t.Errorf("a new builder has the code %q and the module %q", next.Get(compiled), next.Get("module.built"))
+	}
+	if next := user("canister/engine.go"); next.Get(compiled) != nil {
+		t.Error("a new engine has the old one's code")
+	}
+}
+
+func TestOldEntriesExpire(t *testing.T) {
 	parent := t.TempDir()
-	seen := map[string]bool{}
-	for _, name := range []string{"README.md", "internal/gopackage/build.go", "internal/gopackage/gosource/code.go",
-		"internal/gopackage/upgrade/digest.go"} {
-		root := testfiles.Write(t, map[string]string{"go.mod": "", "canister/engine.go": "", name: name})
-		dir, err := open(parent, root)
-		if err != nil || seen[dir] {
-			t.Errorf("%s does not change the folder (error: %v)", name, err)
-		}
-		seen[dir] = true
+	unusedEngine, used := openWith(t, parent, "go.mod"), openWith(t, parent, "README.md")
+	old, recent := filepath.Join(used.modules, "old"), filepath.Join(used.modules, "recent")
+	past := time.Now().Add(-2 * unused)
+	if err := errors.Join(os.WriteFile(old, nil, 0o600), os.WriteFile(recent, nil, 0o600), os.Chtimes(old, past, past),
+		os.Chtimes(unusedEngine.modules, past, past), os.Chtimes(used.modules, past, past)); err != nil {
+		t.Fatal(err)
+	}
+	exists := func(path string) bool { _, err := os.Stat(path); return err == nil }
+
+	openWith(t, parent, "README.md")
+	if exists(unusedEngine.modules) || !exists(old) {
+		t.Errorf("the unused folder exists: %v; the same builder's code: %v", exists(unusedEngine.modules), exists(old))
+	}
+	openWith(t, parent, "internal/gopackage/build.go")
+	if exists(old) || !exists(recent) {
+		t.Errorf("with a new builder, the old code exists: %v; the recent code: %v", exists(old), exists(recent))
 	}
 }
