@@ -1,3 +1,8 @@
+// Only make sweeps runs this test under the race detector. Otherwise its imports would tie the inputs of race-node to
+// every edit of the builder.
+
+//go:build !race || sweeps
+
 package node
 
 import (
@@ -87,7 +92,7 @@ func buildShared(t *testing.T) (wasm []byte, dir string) {
 	must(os.WriteFile(dir+"/go.mod", []byte("module shared\ngo 1.24\n"), 0o666))
 	must(os.WriteFile(dir+"/service/types.go", []byte(types.file(sweep.Size(20, 100))), 0o666))
 
-	built, err := gopackage.Build(t.Context(), dir+"/service", gopackage.Options{})
+	built, err := gopackage.Build(t.Context(), dir+"/service", gopackage.Options{Cache: testcache.Builds()})
 	must(err)
 	if strings.Contains(fmt.Sprint(built.Warnings), "left out") {
 		t.Fatal(built.Warnings)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -111,7 +112,7 @@ func TestBursts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	built, err := gopackage.Build(t.Context(), "testdata/bursts", gopackage.Options{})
+	built, err := gopackage.Build(t.Context(), "testdata/bursts", gopackage.Options{Cache: testcache.Builds()})
 	succeeds(t, err)
 	m, err := workload.ParseModule("app", built.Wasm)
 	succeeds(t, err)

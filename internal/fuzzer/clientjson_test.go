@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
@@ -16,7 +17,8 @@ func TestClientJSON(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	built, err := gopackage.Build(t.Context(), "testdata/clients", gopackage.Options{NoJSON: true})
+	built, err := gopackage.Build(t.Context(), "testdata/clients",
+		gopackage.Options{Cache: testcache.Builds(), NoJSON: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
@@ -14,7 +15,8 @@ func TestOnlyDecodedBytesAreASuccess(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	built, err := gopackage.Build(t.Context(), "testdata/decoders", gopackage.Options{NoJSON: true})
+	built, err := gopackage.Build(t.Context(), "testdata/decoders",
+		gopackage.Options{Cache: testcache.Builds(), NoJSON: true})
 	succeeds(t, err)
 	m, err := workload.ParseModule("app", built.Wasm)
 	succeeds(t, err)

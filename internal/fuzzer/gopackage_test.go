@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
@@ -19,7 +20,7 @@ func searchedGo(t *testing.T, dir string, steps uint64) (c runner.CanisterResult
 			t.Fatal(err)
 		}
 	}
-	built, err := gopackage.Build(t.Context(), dir, gopackage.Options{Cover: true})
+	built, err := gopackage.Build(t.Context(), dir, gopackage.Options{Cache: testcache.Builds(), Cover: true})
 	check(err)
 	m, err := workload.ParseModule("app", built.Wasm)
 	check(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
@@ -30,7 +31,8 @@ func TestNativePhase(t *testing.T) {
 	_, err := sandbox.Run(t.Context(), sandbox.Command{Path: "/bin/true", Dir: t.TempDir()})
 	facility.Require(t, err, facility.Sandbox)
 
-	built, err := gopackage.Build(t.Context(), vouchersDir, gopackage.Options{Twins: true, NoJSON: true})
+	built, err := gopackage.Build(t.Context(), vouchersDir,
+		gopackage.Options{Cache: testcache.Builds(), Twins: true, NoJSON: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
@@ -15,7 +16,7 @@ import (
 
 // mixedModule builds the program of package twin's tests, as they do.
 var mixedModule = sync.OnceValues(func() (workload.Module, error) {
-	options := gopackage.Options{Twins: true, Cover: true}
+	options := gopackage.Options{Cache: testcache.Builds(), Twins: true, Cover: true}
 	built, err := gopackage.Build(context.Background(), "twin/testdata/mixed", options)
 	if err != nil {
 		return workload.Module{}, err

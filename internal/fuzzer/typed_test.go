@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
@@ -18,7 +19,8 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	built, err := gopackage.Build(t.Context(), "testdata/services/warehouse", gopackage.Options{})
+	built, err := gopackage.Build(t.Context(), "testdata/services/warehouse",
+		gopackage.Options{Cache: testcache.Builds()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,7 +104,7 @@ func TestNilMapOfARequest(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	built, err := gopackage.Build(t.Context(), "testdata/labels", gopackage.Options{})
+	built, err := gopackage.Build(t.Context(), "testdata/labels", gopackage.Options{Cache: testcache.Builds()})
 	succeeds(t, err)
 	m, err := workload.ParseModule("app", built.Wasm)
 	succeeds(t, err)

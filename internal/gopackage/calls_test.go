@@ -30,7 +30,7 @@ type replica struct {
 
 func newReplica(t *testing.T) *replica {
 	r := &replica{T: t}
-	built, err := Build(t.Context(), "testdata/calls", Options{})
+	built, err := Build(t.Context(), "testdata/calls", Options{Cache: testcache.Builds()})
 	r.check(err)
 	r.module, err = workload.ParseModule("calls", built.Wasm)
 	r.check(err)

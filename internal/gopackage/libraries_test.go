@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 )
 
 // TestLibraries upgrades testdata/libraries, which is a module of its own. The go command downloads its requirements.
@@ -49,7 +50,8 @@ type versions struct {
 }
 
 func (u *upgraded) buildTagged(tag string) workload.Module {
-	built, err := Build(u.Context(), "testdata/libraries", Options{Flags: Flags{Args: []string{"-tags=" + tag}}})
+	built, err := Build(u.Context(), "testdata/libraries",
+		Options{Cache: testcache.Builds(), Flags: Flags{Args: []string{"-tags=" + tag}}})
 	u.check(err)
 	u.warnings = append(u.warnings, built.Warnings...)
 	module, err := workload.ParseModule("upgraded", built.Wasm)

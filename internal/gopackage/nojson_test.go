@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 )
 
@@ -25,7 +26,7 @@ func (*T) Roll() map[string]uint64 { return map[string]uint64{"n": rand.Uint64()
 	u.install(fsm.KindInstall)
 	want := u.call("roll")
 
-	built, err := Build(t.Context(), dir, Options{NoJSON: true})
+	built, err := Build(t.Context(), dir, Options{Cache: testcache.Builds(), NoJSON: true})
 	u.check(err)
 	u = startModule(t, built, canister.OptBaseline)
 	u.install(fsm.KindInstall)

@@ -95,7 +95,7 @@ func newUpgraded(t *testing.T) *upgraded {
 
 // startProgram builds the package in dir, and returns a state machine that has not installed it yet.
 func startProgram(t *testing.T, dir string, level canister.OptLevel) *upgraded {
-	built, err := Build(t.Context(), dir, Options{})
+	built, err := Build(t.Context(), dir, Options{Cache: testcache.Builds()})
 	if err != nil {
 		t.Fatal(err)
 	}

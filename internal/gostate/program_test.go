@@ -40,7 +40,7 @@ var kindsModule = sync.OnceValues(func() (workload.Module, error) {
 		return workload.Module{}, err
 	}
 
-	built, err := gopackage.Build(context.Background(), dir, gopackage.Options{})
+	built, err := gopackage.Build(context.Background(), dir, gopackage.Options{Cache: testcache.Builds()})
 	if err != nil {
 		return workload.Module{}, err
 	}

@@ -30,7 +30,8 @@ var (
 // moduleOf returns a function that builds the package in dir once.
 func moduleOf(dir string) func() (workload.Module, error) {
 	return sync.OnceValues(func() (workload.Module, error) {
-		built, err := gopackage.Build(context.Background(), dir, gopackage.Options{Twins: true, Cover: true})
+		built, err := gopackage.Build(context.Background(), dir,
+			gopackage.Options{Cache: testcache.Builds(), Twins: true, Cover: true})
 		if err != nil {
 			return workload.Module{}, err
 		}

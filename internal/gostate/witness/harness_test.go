@@ -53,7 +53,7 @@ func build(t *testing.T, edited ...string) *workload.Module {
 	}
 	check(t, os.WriteFile(file, source, 0o666))
 
-	built, err := gopackage.Build(t.Context(), dir, gopackage.Options{})
+	built, err := gopackage.Build(t.Context(), dir, gopackage.Options{Cache: testcache.Builds()})
 	check(t, err)
 	m, err := workload.ParseModule("states", built.Wasm)
 	check(t, err)

@@ -52,7 +52,7 @@ func shop(t *testing.T, version int) *workload.Module {
 		check(t, os.WriteFile(file, regexp.MustCompile(`.*//v1\n|//v2 `).ReplaceAll(source, nil), 0o666))
 	}
 
-	built, err := gopackage.Build(t.Context(), dir, gopackage.Options{})
+	built, err := gopackage.Build(t.Context(), dir, gopackage.Options{Cache: testcache.Builds()})
 	check(t, err)
 	m, err := workload.ParseModule("shop", built.Wasm)
 	check(t, err)
