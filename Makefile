@@ -20,6 +20,12 @@ LOCKED := $(if $(IN_JOBS),,mkdir -p "$(TEST_BINARIES)" && flock -o "$(TEST_BINAR
 GOTEST_KEPT = env GO='$(GO)' sh "$(CURDIR)/.ci/gotest" "$(TEST_BINARIES)" -vet=off
 JOBTEST = $(LOCKED) $(GOTEST_KEPT) -p 1 -timeout 60m
 
+# SKIPPABLE_TEST is JOBTEST for the jobs whose inputs rarely change. make check skips such a job if its inputs have passed on this
+# machine. FIXTURES has all that their tests read outside their own directories; a test in internal/dev/repotest checks that.
+FIXTURES := Makefile .ci go.mod go.sum api testdata fsm/testdata packaging/monitoring
+SKIPPABLE_TEST = $(LOCKED) env GO='$(GO)' FIXTURES='$(FIXTURES)' "$(CURDIR)/.ci/unless-passed" "$(TEST_BINARIES)" $@ \
+	-vet=off -p 1 -timeout 60m
+
 # The first two tiers are lists of jobs, of which three run at a time. Real clusters wait for half of their time, so fewer
 # would leave two cores idle. More would starve them: their election timeouts are a few hundred milliseconds.
 RUN_JOBS = $(LOCKED) $(MAKE) --no-print-directory -j3 IN_JOBS=1
@@ -73,7 +79,7 @@ test: compile ## the quick tests: unit tests, simulated clusters and one real cl
 
 # The tests are compiled once, with the newest Go: a binary can read what an older Go compiles, but not the reverse.
 check other-go: export GOTOOLCHAIN := $(NEWEST_GO)
-check: ## what CI runs
+check: ## what CI runs; RUN_ALL=1 skips no job that has passed before
 	@.ci/tracked $(MAKE) --no-print-directory check-here
 
 test-long: ## the tests that test skips or shortens
@@ -125,14 +131,14 @@ HOST_TESTS := ./exact ./cmd/exactly ./memstore ./memstore/bench ./internal/host/
 contained-docker: ## the tests that depend on the host, with a container's system calls
 contained-minimal: ## the same on an old kernel without ptrace
 $(CONTAINED_JOBS): contained-%: dist/host
-	@export $(call strict,dist/host $*) && $(JOBTEST) -short "-exec='$(CURDIR)/dist/host' $*" $(HOST_TESTS)
+	@export $(call strict,dist/host $*) && $(SKIPPABLE_TEST) -short "-exec='$(CURDIR)/dist/host' $*" $(HOST_TESTS)
 
 # TEST_AS is a command that runs `make test` as another user; see .ci/run.
 check-here: dist/host ## check, on untracked files too
 	@echo "1 of 2: make test"
 	@$(TEST_AS) $(MAKE) --no-print-directory test-strict
 	@echo "2 of 2: gofmt, vet and staticcheck; the tests that make test skips or shortens; containers; the race detector"
-	@export $(call strict) && $(RUN_JOBS) $(CHECK_JOBS)
+	@export $(call strict) && $(RUN_JOBS) SKIP_PASSED=$(if $(RUN_ALL),,1) $(CHECK_JOBS)
 	@echo "all checks passed"
 
 # The analyzer cgocall opens the source at the path in cgo's output. With -trimpath that output is shared between checkouts,
@@ -162,19 +168,19 @@ long-rest: ## the long tests of the other packages
 	@$(call long,$(filter-out ./cmd/cluster $(call packages,./chaos/... $(RACE)),$(call packages,$(ALL))))
 
 long-fsmtest: ## all tests of fsmtest
-	@cd fsmtest && $(JOBTEST) ./...
+	@cd fsmtest && $(SKIPPABLE_TEST) ./...
 
 # These tests move many megabytes, which is much slower under the race detector. Only make sweeps runs them with it.
 BULKY := LargeRoundsKeepTheLogSmall|SyncSendsWhatIsMissing|SyncSurvivesManyCuts|SyncForgedDeltas|SharedTypes
-SKIP_BULKY := $(if $(LOCKSTEP_SWEEPS),,'-skip=^Test($(BULKY))$$')
+SKIP_BULKY := $(if $(LOCKSTEP_SWEEPS),-tags=sweeps,'-skip=^Test($(BULKY))$$')
 
 # raft itself has a race when a member's address changes (raftguard/DEFECTS.md), which these tests reach at random. So its
 # code is not instrumented here. race-concurrent and race-rest still do that.
 race-node: ## node, under the race detector
-	@$(JOBTEST) -race -gcflags=github.com/hashicorp/raft=-race=false $(SKIP_BULKY) ./node
+	@$(SKIPPABLE_TEST) -race -gcflags=github.com/hashicorp/raft=-race=false $(SKIP_BULKY) ./node
 
 race-rest: ## node's packages and the log file, under the race detector
-	@$(JOBTEST) -race $(SKIP_BULKY) $(filter-out ./node ./raftguard,$(call packages,$(RACE)))
+	@$(SKIPPABLE_TEST) -race $(SKIP_BULKY) $(filter-out ./node ./raftguard,$(call packages,$(RACE)))
 
 # Two more tests bound memory use. Under the race detector they skip the bound or send less, so they also run without it.
 race-bounds: ## the bounds on memory that the race detector would break
@@ -187,13 +193,13 @@ REPETITIVE := $(REPETITIVE)|StoredMemory|CheckpointCostsWhatChanged|Incremental|
 # The same holds for these tests of the state machine.
 REPETITIVE_FSM := SessionTableAgainstMap$(if $(LOCKSTEP_SWEEPS),,|MemoryModel|Request_LongResultsAreDropped)
 race-state: ## snapshot and fsm, under the race detector
-	@$(JOBTEST) -race $(if $(LOCKSTEP_SWEEPS),,-short '-skip=^Test($(REPETITIVE))$$') ./snapshot
-	@$(JOBTEST) -race -short '-skip=^Test($(REPETITIVE_FSM))$$' ./fsm
+	@$(SKIPPABLE_TEST) -race $(if $(LOCKSTEP_SWEEPS),,-short '-skip=^Test($(REPETITIVE))$$') ./snapshot
+	@$(SKIPPABLE_TEST) -race -short '-skip=^Test($(REPETITIVE_FSM))$$' ./fsm
 
 SEQUENTIAL := Laws|Persistence|ModelSteps|SetOperations|Diff|Rehashing|RootCost|Scattered|Stored|StoredCost|StoredDamage
 race-concurrent: ## raftguard and pagetrie, under the race detector
-	@$(JOBTEST) -race '-skip=^TestConversionsKeepEverything$$' ./raftguard
-	@$(JOBTEST) -race '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
+	@$(SKIPPABLE_TEST) -race '-skip=^TestConversionsKeepEverything$$' ./raftguard
+	@$(SKIPPABLE_TEST) -race '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
 
 # The quick tests of these packages depend on the syntax, runtime or stack traces of the Go in PATH, and so do these long tests.
 VERSION_PACKAGES := ./internal/gopackage/... ./internal/gostate/... ./internal/story/... ./cmd/exactly ./clustertest/... \
