@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"net"
 	"os"
 	"runtime/debug"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
 	"github.com/lockstep-raft/lockstep/internal/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/datadir"
 	"github.com/lockstep-raft/lockstep/node/internal/tcpnet"
@@ -56,20 +56,11 @@ func (m *machineWithEngine) Close() error {
 	return err
 }
 
-// queryBytes returns the replica's canister.EngineConfig.QueryBytes, given the value of GOMEMLIMIT. The default does
-// not depend on the host, so that an exact run takes the same course everywhere.
-func queryBytes(memoryLimit int64) uint64 {
-	if memoryLimit == math.MaxInt64 {
-		return 128 << 20
-	}
-	return uint64(max(memoryLimit/8, 1))
-}
-
 func (env *diskEnvironment) openMachine(p *Parts, stop func(error)) error {
 	engine, err := canister.NewEngine(configured(&env.cfg.Wrap, canister.EngineConfig{
 		CacheDir:   cmp.Or(env.cfg.ModuleCache, env.dir.File(datadir.ModulesDir)),
 		OptLevel:   env.cfg.OptLevel,
-		QueryBytes: queryBytes(debug.SetMemoryLimit(-1)),
+		QueryBytes: queryBytes(debug.SetMemoryLimit(-1), hostlimit.Memory),
 		Logger:     env.logger,
 	}))
 	if err != nil {
