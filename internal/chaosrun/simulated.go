@@ -127,7 +127,7 @@ func (o *Outcome) FindCertain(ctx context.Context) {
 		return
 	}
 	if o.Step != nil {
-		o.Step("the run failed: searching for the moment from which that was inevitable")
+		o.Step("completing the report: searching for the moment from which the failure was inevitable")
 	}
 
 	certain, err := o.failed.pool.Certain(ctx, o.failed.outcome)

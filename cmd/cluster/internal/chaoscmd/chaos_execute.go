@@ -89,7 +89,7 @@ func (o *chaosCommand) runOne(ctx context.Context, out *chaosOutput, p *plan.Pla
 		if o.runs > 1 {
 			r.number = fmt.Sprintf("run %d of %d; ", n, o.runs)
 		}
-		out.verdict(r)
+		o.showRun(ctx, out, &r)
 		judgement := runs.Judgement([]history.MarkName{})
 		if judgement != r.Verdict.Judgement {
 			out.say(runs.Sentence([]history.MarkName{}))
@@ -119,12 +119,26 @@ func (o *chaosCommand) runIn(ctx context.Context, out *chaosOutput, p *plan.Plan
 
 	r := chaosRun{Outcome: o.runner.Run(ctx, j), until: o.turn.until, untilRound: o.turn.round}
 	o.diagnose(ctx, &r)
-
-	// Scripts read the result in the report, so it is needed even if the brief output omits it.
-	if o.certain {
-		r.FindCertain(ctx)
-	}
 	return r
+}
+
+// showRun prints the result of a run, and searches for a failed one's point of no return. That takes most of the
+// time, so only the output that depends on it waits for it.
+func (o *chaosCommand) showRun(ctx context.Context, out *chaosOutput, r *chaosRun) {
+	switch {
+	case !o.certain:
+		out.verdict(*r)
+	case out.json: // the verdict is one object
+		r.FindCertain(ctx)
+		out.verdict(*r)
+	case out.omitsCertain(r): // scripts still read it in the report
+		out.verdict(*r)
+		r.FindCertain(ctx)
+	default:
+		out.findings(r)
+		r.FindCertain(ctx)
+		out.nextSteps(r)
+	}
 }
 
 // caseName names a run of one plan for --junit.

@@ -134,25 +134,43 @@ func (t *chaosOutput) progress(p real.Progress) {
 
 // verdict prints the result of a run.
 func (t *chaosOutput) verdict(r chaosRun) {
-	t.sayNotJudged()
 	if t.json {
+		t.sayNotJudged()
 		t.object("verdict", r.fields())
 		return
 	}
+	t.findings(&r)
+	t.nextSteps(&r)
+}
+
+// findings prints the first part of a run's result as text: the verdict and its evidence.
+func (t *chaosOutput) findings(r *chaosRun) {
+	t.sayNotJudged()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	t.screen.Settle()
 	if t.brief {
-		t.briefVerdict(&r)
+		t.briefVerdict(r)
 	} else {
-		t.fullVerdict(&r)
+		t.fullVerdict(r)
 	}
 	for _, d := range r.Causes {
 		fmt.Fprintln(t.w)
 		t.row("because  ", "of "+d.Words())
 	}
-	// If the calls fail without a cluster too, the cluster's events explain nothing.
-	if explained := t.brief && r.story.NeedsNoFaults(); r.Verdict.Certain != nil && !explained {
+}
+
+// omitsCertain reports whether the text leaves out a run's point of no return. If the calls fail without a cluster
+// too, the cluster's events explain nothing.
+func (t *chaosOutput) omitsCertain(r *chaosRun) bool { return t.brief && r.story.NeedsNoFaults() }
+
+// nextSteps prints the rest of a run's result as text: the point of no return, the report, and commands to run.
+func (t *chaosOutput) nextSteps(r *chaosRun) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	if r.Verdict.Certain != nil && !t.omitsCertain(r) {
 		fmt.Fprintf(t.w, "\n%s\n", t.certainRow(r.Verdict.Certain))
 	}
 	if page := r.page(); page != "" {
