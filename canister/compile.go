@@ -79,6 +79,8 @@ type source struct {
 
 // newModule compiles p with the compiler that the level asks for, or else with Cranelift.
 func (e *Engine) newModule(p *Program) (m *Module, err error) {
+	defer releaseCompilerMemory(p)
+
 	probed, probes := e.probed(p)
 	src := source{program: p, probed: probed}
 	m = &Module{Program: p, Probes: probes}

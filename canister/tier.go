@@ -100,6 +100,7 @@ func (e *Engine) optimize(m *Module, src source) error {
 		own.close()
 		return err
 	}
+	defer releaseCompilerMemory(m.Program)
 
 	code := &nativeCode{compiled: compiled, backend: own, ownsBackend: true}
 	err = e.whileOpen(func() error {
