@@ -128,6 +128,8 @@ type Module struct {
 	first     *nativeCode
 	optimized atomic.Pointer[nativeCode]
 	warmup    *time.Timer
+	// instantiating is held for reading while an instance is made, so that its code is not freed meanwhile.
+	instantiating sync.RWMutex
 
 	named sync.Once
 	names *[]string // function names by index, for backtraces
@@ -139,6 +141,16 @@ func (m *Module) code() *nativeCode {
 		return optimized
 	}
 	return m.first
+}
+
+// replaceCode gives new instances the optimized code. Each instance holds a reference of the engine's to its own code,
+// so the first code is unmapped when the last of its instances is closed.
+func (m *Module) replaceCode(optimized *nativeCode) {
+	m.instantiating.Lock()
+	defer m.instantiating.Unlock()
+
+	m.optimized.Store(optimized)
+	m.first.compiled.Close() // a second Close does nothing
 }
 
 func (m *Module) close() {

@@ -58,28 +58,42 @@ type instanceConfig struct {
 // newInstance instantiates the module and loads the state, without running the start function. Errors other than
 // errTrapAtInstantiation are host failures.
 func newInstance(c instanceConfig) (*instance, error) {
-	code := c.module.code()
-	in := &instance{config: c.Config, module: c.module, code: code, funcs: make(map[string]*wasmtime.Func)}
+	in := &instance{config: c.Config, module: c.module, funcs: make(map[string]*wasmtime.Func)}
 	in.stable = newStableMemory(c.Config)
 	in.host = systemapi.NewHost(in, systemapi.Limits{Rules: uint64(c.Rules), ReplyBytes: c.Limits.ReplyBytes, CopyWeight: c.Rules.copyWeight(),
 		WrittenPageCost: c.Rules.writtenPageCost()})
-	linker, err := code.backend.linkerFor(c.module.Program)
-	if err != nil {
+	if err := in.instantiate(); err != nil {
 		return nil, err
 	}
-	in.store = wasmtime.NewStoreWithData(code.backend.engine, in.host)
-	if in.inst, err = linker.Instantiate(in.store, code.compiled); err != nil {
-		in.store.Close()
-		if t, ok := errors.AsType[*wasmtime.Trap](err); ok && t.Code() != nil && *t.Code() == wasmtime.TableOutOfBounds {
-			return nil, errTrapAtInstantiation
-		}
-		return nil, fmt.Errorf("instantiate module %s: %w", c.module.Program.Hash, err)
-	}
+
 	in.bind()
 	if err := in.lay(c); err != nil {
 		return nil, errors.Join(err, in.close())
 	}
 	return in, nil
+}
+
+// instantiate makes the engine's instance of the module's current code.
+func (in *instance) instantiate() error {
+	m := in.module
+	m.instantiating.RLock()
+	defer m.instantiating.RUnlock()
+
+	in.code = m.code()
+	linker, err := in.code.backend.linkerFor(m.Program)
+	if err != nil {
+		return err
+	}
+
+	in.store = wasmtime.NewStoreWithData(in.code.backend.engine, in.host)
+	if in.inst, err = linker.Instantiate(in.store, in.code.compiled); err != nil {
+		in.store.Close()
+		if t, ok := errors.AsType[*wasmtime.Trap](err); ok && t.Code() != nil && *t.Code() == wasmtime.TableOutOfBounds {
+			return errTrapAtInstantiation
+		}
+		return fmt.Errorf("instantiate module %s: %w", m.Program.Hash, err)
+	}
+	return nil
 }
 
 // bind looks up the exports that package program added to the module, and sets up the instance's call path.

@@ -21,7 +21,8 @@ import (
 //	                                                                               │
 //	       each canister replaces its instances before its next executions ◀───────┘
 //
-// A canister's State is all that persists, so a new instance behaves exactly like the old one.
+// A canister's State is all that persists, so a new instance behaves exactly like the old one. Winch's code is freed
+// with its last instance.
 const (
 	// smallModule is the size in bytes below which Cranelift takes so little time that OptTiered skips Winch.
 	smallModule = 64 << 10
@@ -110,7 +111,7 @@ func (e *Engine) optimize(m *Module, src source) error {
 		if code.noStack != nil { // a recursion that works now could then stop the replica
 			return code.noStack
 		}
-		m.optimized.Store(code)
+		m.replaceCode(code)
 		e.log(slog.LevelInfo, "module optimized", m.Program)
 		return nil
 	})

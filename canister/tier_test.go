@@ -151,6 +151,23 @@ func (b *lockedBuffer) Write(p []byte) (int, error) {
 	return b.Buffer.Write(p)
 }
 
+// watchCode returns a function that reports whether the process still has the code at its address.
+func watchCode(t *testing.T, code *nativeCode) (isMapped func() bool) {
+	image := compiledImage(code.compiled)
+	address, original := int64(reflect.ValueOf(image).Pointer()), bytes.Clone(image)
+	memory, err := os.Open("/proc/self/mem")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { memory.Close() })
+
+	return func() bool {
+		now := make([]byte, len(original))
+		_, err := memory.ReadAt(now, address)
+		return err == nil && bytes.Equal(now, original)
+	}
+}
+
 // TestTiering follows a module of OptTiered from an empty cache to a restart.
 func TestTiering(t *testing.T) {
 	needWinch(t)
@@ -171,6 +188,8 @@ func TestTiering(t *testing.T) {
 			t.Fatal("a large module does not start on Winch")
 		}
 
+		winchIsMapped := watchCode(t, r.live.code)
+
 		// Another process is compiling the module, and gives up.
 		e := r.config.Engine
 		lock, err := fsutil.TryLock(e.cacheFile(e.optimizing, r.module.Program).lockPath(), 0o644)
@@ -187,7 +206,13 @@ func TestTiering(t *testing.T) {
 		synctest.Wait()
 
 		want(t, r.update("inc", ""), Replied, le32(3))
+		if !winchIsMapped() {
+			t.Fatal("Winch's code is gone, although the idle instance for queries has it")
+		}
 		want(t, r.query("get", ""), Replied, le32(4))
+		if winchIsMapped() {
+			t.Error("Winch's code stays in memory after its last instance")
+		}
 		if r.onWinch() || r.queries.idle[0].code != r.live.code || len(r.queries.idle) != 1 {
 			t.Error("an instance still has Winch's code")
 		}
