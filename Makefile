@@ -26,6 +26,10 @@ FIXTURES := Makefile .ci go.mod go.sum api testdata fsm/testdata packaging/monit
 SKIPPABLE_TEST = $(LOCKED) env GO='$(GO)' FIXTURES='$(FIXTURES)' "$(CURDIR)/.ci/unless-passed" "$(TEST_BINARIES)" $@ \
 	-vet=off -p 1 -timeout 60m
 
+# Uninstrumented code, such as raft's in race-node, would call allocators that bypass the race detector, which would then
+# report races with an earlier object at the same address. Instrumented code never calls them, so all jobs share this build.
+RACE_TEST = export GOEXPERIMENT=nosizespecializedmalloc && $(SKIPPABLE_TEST) -race
+
 # The first two tiers are lists of jobs, of which three run at a time. Real clusters wait for half of their time, so fewer
 # would leave two cores idle. More would starve them: their election timeouts are a few hundred milliseconds.
 RUN_JOBS = $(LOCKED) $(MAKE) --no-print-directory -j3 IN_JOBS=1
@@ -177,10 +181,10 @@ SKIP_BULKY := $(if $(LOCKSTEP_SWEEPS),-tags=sweeps,'-skip=^Test($(BULKY))$$')
 # raft itself has a race when a member's address changes (raftguard/DEFECTS.md), which these tests reach at random. So its
 # code is not instrumented here. race-concurrent and race-rest still do that.
 race-node: ## node, under the race detector
-	@$(SKIPPABLE_TEST) -race -gcflags=github.com/hashicorp/raft=-race=false $(SKIP_BULKY) ./node
+	@$(RACE_TEST) -gcflags=github.com/hashicorp/raft=-race=false $(SKIP_BULKY) ./node
 
 race-rest: ## node's packages and the log file, under the race detector
-	@$(SKIPPABLE_TEST) -race $(SKIP_BULKY) $(filter-out ./node ./raftguard,$(call packages,$(RACE)))
+	@$(RACE_TEST) $(SKIP_BULKY) $(filter-out ./node ./raftguard,$(call packages,$(RACE)))
 
 # Two more tests bound memory use. Under the race detector they skip the bound or send less, so they also run without it.
 race-bounds: ## the bounds on memory that the race detector would break
@@ -193,13 +197,13 @@ REPETITIVE := $(REPETITIVE)|StoredMemory|CheckpointCostsWhatChanged|Incremental|
 # The same holds for these tests of the state machine.
 REPETITIVE_FSM := SessionTableAgainstMap$(if $(LOCKSTEP_SWEEPS),,|MemoryModel|Request_LongResultsAreDropped)
 race-state: ## snapshot and fsm, under the race detector
-	@$(SKIPPABLE_TEST) -race $(if $(LOCKSTEP_SWEEPS),,-short '-skip=^Test($(REPETITIVE))$$') ./snapshot
-	@$(SKIPPABLE_TEST) -race -short '-skip=^Test($(REPETITIVE_FSM))$$' ./fsm
+	@$(RACE_TEST) $(if $(LOCKSTEP_SWEEPS),,-short '-skip=^Test($(REPETITIVE))$$') ./snapshot
+	@$(RACE_TEST) -short '-skip=^Test($(REPETITIVE_FSM))$$' ./fsm
 
 SEQUENTIAL := Laws|Persistence|ModelSteps|SetOperations|Diff|Rehashing|RootCost|Scattered|Stored|StoredCost|StoredDamage
 race-concurrent: ## raftguard and pagetrie, under the race detector
-	@$(SKIPPABLE_TEST) -race '-skip=^TestConversionsKeepEverything$$' ./raftguard
-	@$(SKIPPABLE_TEST) -race '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
+	@$(RACE_TEST) '-skip=^TestConversionsKeepEverything$$' ./raftguard
+	@$(RACE_TEST) '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
 
 # The quick tests of these packages depend on the syntax, runtime or stack traces of the Go in PATH, and so do these long tests.
 VERSION_PACKAGES := ./internal/gopackage/... ./internal/gostate/... ./internal/story/... ./cmd/exactly ./clustertest/... \

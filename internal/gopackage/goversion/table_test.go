@@ -46,7 +46,7 @@ func TestCopiesFollowTheTable(t *testing.T) {
 	newest := Newest().Toolchain
 	for _, tc := range []struct{ file, pattern, want string }{
 		{file: "packaging/Dockerfile", pattern: `golang:[\d.]+`, want: "golang:" + strings.TrimPrefix(newest, "go")},
-		{file: "Makefile", pattern: `GOEXPERIMENT=\w*`, want: "GOEXPERIMENT=" + Newest().OldCollector},
+		{file: "Makefile", pattern: `ENABLED=0 GOEXPERIMENT=\w*`, want: "ENABLED=0 GOEXPERIMENT=" + Newest().OldCollector},
 		{file: "docs/install.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
 		{file: "docs/tutorial.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
 		{file: "docs/reference/go-packages.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
