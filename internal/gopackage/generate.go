@@ -108,6 +108,7 @@ func (s *source) guestSettings(p *program) string {
 	set("StateConfig.PackageNames", config.PackageNames)
 	set("StateConfig.Durations", config.Durations)
 	set("StateConfig.Meaning", config.Meaning)
+	set("StateConfig.Unsorted", config.Unsorted)
 	set("StateConfig.Version", config.Version)
 	set("StateConfig.VersionSource", config.VersionSource)
 	set("StateConfig.VersionSharedWith", config.VersionSharedWith)

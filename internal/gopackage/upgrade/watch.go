@@ -21,6 +21,7 @@ func (r *readChecker) findWatched(d *digester) {
 	config.Functions = d.functionValues()
 	config.Instances, config.Methods = d.wrappedValues()
 	config.Meaning = r.meaning(d).Encode()
+	config.Unsorted = r.unsortedFields()
 	config.Random = d.findRandom(r.Program)
 
 	lazy := r.lazyVariables(d)

@@ -31,6 +31,9 @@ type Config struct {
 	Durations []string
 	// Meaning is the result of Meaning.Encode.
 	Meaning string
+	// Unsorted has the fields, as TYPE.FIELD, whose slices the source neither sorts nor searches although they have a
+	// method Less. The value is the name of the slices' type.
+	Unsorted map[string]string
 
 	// Version numbers the state's fields and their meaning. 0 stands for 1.
 	Version int

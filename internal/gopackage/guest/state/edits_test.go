@@ -242,12 +242,17 @@ func TestEditedOrder(t *testing.T) {
 		name, typ        string
 		state, migration any
 		less             func(a, b int) bool
+		unsorted         map[string]string
 		want             string
 	}{
 		{name: "sorted", state: only(ranking{1, 2, 3}), less: greater, want: "refused: onlyA.a was in order.*sort it"},
 		{name: "in a map", state: only(map[int]ranking{1: {1}, 2: {1, 2}}), less: greater, want: "refused"},
 		{name: "never sorted", state: only(ranking{1, 3, 2}), less: greater, want: "passed: .*not in order"},
 		{name: "one sorted by chance", state: only([]ranking{{1, 2}, {2, 1}}), less: greater, want: "passed: "},
+		{name: "in the order of arrival", state: only(ranking{1, 2}), less: greater, want: "passed: .*not in order",
+			unsorted: map[string]string{"onlyA.a": "ranking"}},
+		{name: "another is in the order of arrival", state: only(ranking{1, 2}), less: greater, want: "refused",
+			unsorted: map[string]string{"onlyA.a": "rankHeap", "onlyA.b": "ranking"}},
 		{name: "same order", state: only(ranking{1, 1, 2}), less: func(a, b int) bool { return a <= b }, want: silent},
 		{name: "one item", state: only(ranking{1}), less: greater, want: silent},
 		{name: "panic", state: only(ranking{1, 2}), want: "passed: .*panics"},
@@ -265,6 +270,7 @@ func TestEditedOrder(t *testing.T) {
 			data := saveFilled(t, comparing(typ, "old"), c.state)
 
 			next := comparing(typ, "new")
+			next.Unsorted = c.unsorted
 			if c.migration != nil {
 				next = withMigration(next, c.migration)
 			}
