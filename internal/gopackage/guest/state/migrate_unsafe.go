@@ -95,30 +95,6 @@ func (l *loader) chooseMigration() {
 	}
 }
 
-// refuseSkippedMigration refuses a state whose version, which equals the program's, comes from an imported package, if
-// the program has a new migration. Its author takes the state to have another version.
-func (l *loader) refuseSkippedMigration() {
-	annex := &l.ties.annex
-	source := annex.versionSource
-	if !annex.scoped && !l.isSameSource() { // any migration may be new
-		source = l.config.VersionSharedWith
-	}
-	if source == "" {
-		return
-	}
-
-	for _, m := range l.config.Migrations {
-		undoes := m.From > l.savedVersion // it is for the way back from a later version
-		if !undoes && !slices.Contains(annex.migrations, m.From) {
-			l.refuse(rootField.label,
-				"%s has version %d from the //lockstep:version in %s, so the migration from version %d "+
-					"would not run. To run it, mark it //lockstep:migrate %[2]d, and write //lockstep:version %[5]d in the "+
-					"program's own package. If it has run already, delete it, and write //lockstep:version %[2]d there",
-				l.savedVersion, source, m.From, l.savedVersion+1)
-		}
-	}
-}
-
 // isSameSource reports whether the state was saved by a build of the running program's source.
 func (l *loader) isSameSource() bool {
 	return l.config.Source != "" && strings.HasPrefix(l.ties.build, l.config.Source)

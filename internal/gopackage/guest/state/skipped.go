@@ -1,0 +1,90 @@
+package state
+
+import (
+	"reflect"
+	"slices"
+)
+
+// This file finds the migrations that an upgrade would skip, because an imported package gives the state its version.
+
+// refuseSkippedMigration refuses a state whose version, which equals the program's, comes from an imported package, if
+// the program has a new migration. Its author takes the state to have another version.
+func (l *loader) refuseSkippedMigration() {
+	annex := &l.ties.annex
+	source := annex.versionSource
+	if !annex.scoped && !l.isSameSource() { // the state does not list its module's migrations
+		source = l.config.VersionSharedWith
+	}
+	if source == "" {
+		return
+	}
+
+	lastRun := 0
+	if !annex.scoped {
+		lastRun = l.lastOutdatedMigration()
+	}
+	if lastRun > 0 {
+		l.warn("the state has version %d from the //lockstep:version in %s. The migration from version %d does not "+
+			"fit its fields, so it is taken to have run already", l.savedVersion, source, lastRun)
+	}
+
+	for _, m := range l.config.Migrations {
+		undoes := m.From > l.savedVersion // it is for the way back from a later version
+		if !undoes && m.From > lastRun && !slices.Contains(annex.migrations, m.From) {
+			l.refuse(rootField.label,
+				"%s has version %d from the //lockstep:version in %s, so the migration from version %d "+
+					"would not run. To run it, mark it //lockstep:migrate %[2]d, and write //lockstep:version %[5]d "+
+					"in the program's own package. If it has run already, delete it, and write "+
+					"//lockstep:version %[2]d there",
+				l.savedVersion, source, m.From, l.savedVersion+1)
+		}
+	}
+}
+
+// lastOutdatedMigration returns the highest From of the earlier migrations that could not read the saved state, or 0.
+//
+// A new migration describes the saved fields, so one that does not was written for an older state, and so were those
+// before it. This guess misses an old migration that changed only the meaning of values, which is then refused. It
+// takes a new one with a mistake in its struct for an old one, hence the warning.
+func (l *loader) lastOutdatedMigration() (from int) {
+	p := newPlan(l.start, l.ties.byFields, loading) // l.plan must not get the old types
+	f := fitting{stateShapes: len(p.shapes)}
+	for _, m := range l.config.Migrations {
+		f.seen = map[shapePair]bool{}
+		old := p.add(reflect.TypeOf(m.Method).In(1).Elem(), "the old state")
+		if m.From < l.savedVersion && !f.fits(l.saved[0].elem, old) {
+			from = max(from, m.From)
+		}
+	}
+	return from
+}
+
+// fitting compares saved shapes with a migration's.
+type fitting struct {
+	stateShapes int // the shapes with a lower index belong to the new state
+	seen        map[shapePair]bool
+}
+
+// fits reports whether saved has all fields that the migration has declared in old, with types that it can read.
+func (f fitting) fits(saved, old *shape) bool {
+	if f.seen[shapePair{saved, old}] {
+		return true
+	}
+	f.seen[shapePair{saved, old}] = true
+	if !compatible(saved, old, map[shapePair]bool{}) {
+		return false
+	}
+
+	// A type of the new state or of a library may have changed in this very upgrade.
+	old = old.matching(saved)
+	if saved.class.isMarshaled() || old.index < f.stateShapes || old.private {
+		return true
+	}
+
+	for _, want := range old.fields {
+		if have := saved.field(want.name); have == nil || !f.fits(have.shape, want.shape) {
+			return false
+		}
+	}
+	return (saved.key == nil || f.fits(saved.key, old.key)) && (saved.elem == nil || f.fits(saved.elem, old.elem))
+}
