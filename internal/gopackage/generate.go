@@ -26,6 +26,10 @@ const (
 	languageVersion = "//go:build go1.24\n\n"
 )
 
+// optionalFiles has the files of guestFiles that support a package of the standard library, and that package. They
+// would enlarge the module of a program that does not import it.
+var optionalFiles = map[string]string{"guest/state/regexp.go": "regexp", "guest/state/slog_unsafe.go": "log/slog"}
+
 // overlay maps the absolute paths of files to the contents that the compiler sees in their place.
 type overlay map[string][]byte
 
@@ -58,7 +62,7 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
-		if name == "guest/state/regexp.go" && !s.IsStandard("regexp") { // it would enlarge the module
+		if path := optionalFiles[name]; path != "" && !s.IsStandard(path) {
 			return nil
 		}
 

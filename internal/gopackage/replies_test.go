@@ -63,6 +63,7 @@ var refusals = []struct{ kind, refusal string }{
 	{"library cache", ""},
 	{"unsafe cast", `leaves.leaf holds a tree.Header, which a library has cast[^.]*\. To discard`},
 	{"lossy marshaler", ""},
+	{"log attributes", ""},
 	{"hook", `a marshaler has failed: .* has left names.compare nil`},
 	{"careful hook", ""},
 	{"sleep", ""},

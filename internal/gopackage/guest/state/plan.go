@@ -63,6 +63,7 @@ func (p *plan) shapeOf(t reflect.Type, label string) *shape {
 	s := &shape{class: c, name: t.String(), size: t.Size(), typ: t, index: len(p.shapes), library: p.isLibraryType(t),
 		open: p.isOpenInterface(t), duration: c == asInt && slices.Contains(p.Durations, t.String()),
 		unitKnown: c == asInt && slices.Contains(p.Packages, t.PkgPath()), pkg: cmp.Or(t.PkgPath(), p.enclosing)}
+	s.packed = t == slogValue.typ
 	p.shapes = append(p.shapes, s)
 	p.byType[t] = s
 

@@ -52,6 +52,7 @@ type writer struct {
 	syncMaps map[unsafe.Pointer]bool // those that are saved with their entries
 	zeroCode map[uintptr]bool        // caches returnsZero, by the entry of a function
 	hooked   []hookedValue
+	detached map[addressRange]any // the copies that packing.detach has made, by their originals
 
 	// walkedSpans and walkedMaps count those whose references are numbered.
 	walkedSpans, walkedMaps int
@@ -82,8 +83,8 @@ func writerFor(start *Baseline, p *plan) *writer {
 	p.presetMark() // the list of shapes must be complete before the blocks are written
 	return &writer{plan: p, graph: start.graph, field: &rootField, mapIndex: map[unsafe.Pointer]int{},
 		syncMaps: map[unsafe.Pointer]bool{}, zeroCode: map[uintptr]bool{}, presetNumbers: map[presetUse]int{},
-		pathNumbers: map[*node]int{},
-		ties:        ties{build: p.Build, initializer: p.Initializer, references: map[int][][]string{}, byFields: p.byFields}}
+		pathNumbers: map[*node]int{}, detached: map[addressRange]any{},
+		ties: ties{build: p.Build, initializer: p.Initializer, references: map[int][][]string{}, byFields: p.byFields}}
 }
 
 // write sets w.out to the saved state, unless it adds to w.lossy.
@@ -233,6 +234,10 @@ func (w *writer) scan(s *shape, p unsafe.Pointer, n int) {
 }
 
 func (w *writer) scanFields(s *shape, p unsafe.Pointer) {
+	if s.packed {
+		p = w.savedForm(p)
+	}
+
 	outer := w.field
 	for i := range s.fields {
 		f := &s.fields[i]
@@ -387,6 +392,10 @@ func (w *writer) value(s *shape, p unsafe.Pointer) {
 }
 
 func (w *writer) fields(s *shape, p unsafe.Pointer) {
+	if s.packed {
+		p = w.savedForm(p)
+	}
+
 	outer := w.field
 	for i := range s.fields {
 		f := &s.fields[i]

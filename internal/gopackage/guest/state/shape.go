@@ -71,6 +71,7 @@ type shape struct {
 	library   bool // the user cannot edit the type, so errors name the field that holds it
 	open      bool // an interface that may hold a library's private types
 	verified  bool // its marshaler is used only if it keeps each value
+	packed    bool // it is the type of slogValue; comparing types for each struct would cost fuel
 	skipped   []reflect.StructField
 	duration  bool // it is defined as a time.Duration
 	unitKnown bool // it is one of the user's integers, of which the build says whether it is

@@ -125,6 +125,7 @@ func (l *loader) fields(c *conversion, p unsafe.Pointer) {
 		return
 	}
 
+	start := l.at
 	outer, outerLibrary := l.field, l.library
 	isRoot := c.from == l.saved[0].elem && l.isRootMemory(p)
 	for i := range c.fields {
@@ -154,6 +155,9 @@ func (l *loader) fields(c *conversion, p unsafe.Pointer) {
 	l.field = outer
 	l.library = outerLibrary
 
+	if c.to.packed {
+		slogValue.pack(l, p, start)
+	}
 	if l.origin != allocated && l.origin != theRoot {
 		for _, f := range c.added {
 			clearAdded(f, unsafe.Add(p, f.offset))

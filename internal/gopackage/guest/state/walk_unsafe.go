@@ -175,6 +175,10 @@ func (w *walker) isPreset(v loadedValue) bool {
 }
 
 func (w *walker) fields(v loadedValue) {
+	if v.to.packed {
+		v.at = slogValue.unpack(v.at)
+	}
+
 	for i := range v.fields {
 		f := &v.fields[i]
 		if f.to == nil || !f.convert.leadsOn || isPlaceholder(v.to, f.to) {

@@ -162,6 +162,8 @@ func newKind(name string) kind {
 	case "logger":
 		buffer := new(bytes.Buffer)
 		return &audited{buffer, log.New(buffer, "", 0)}
+	case "log attributes":
+		return &annotated{args: []any{service, slog.String("name", strings.ToUpper(name))}}
 	case "sync.Map":
 		return new(synced)
 	case "executed template", "parsed template":
@@ -448,6 +450,15 @@ type audited struct {
 func (a *audited) step(n int) any {
 	a.log.Print(n)
 	return strings.Fields(a.buffer.String())
+}
+
+var service = slog.Group("service", "name", "upgraded", "port", 80)
+
+type annotated struct{ args []any }
+
+func (a *annotated) step(n int) any {
+	a.args = append(a.args, service, slog.Group("step", "text", fmt.Sprint("number ", n), "at", time.Unix(1, 0)))
+	return a.args
 }
 
 type synced struct{ seen sync.Map }
