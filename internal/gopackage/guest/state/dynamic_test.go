@@ -1,12 +1,63 @@
 package state
 
 import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rsa"
+	"database/sql"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"io/fs"
 	"math/big"
+	"net"
+	"net/textproto"
+	"net/url"
 	"reflect"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 )
+
+// linking returns the configuration of a module that has the types of values.
+func linking(values ...any) Config {
+	config := own
+	config.TypesByString = func(name string) (types []reflect.Type) {
+		for _, v := range values {
+			t := reflect.TypeOf(v)
+			if t.Kind() != reflect.Pointer {
+				t = reflect.PointerTo(t)
+			}
+			if t.String() == name {
+				types = append(types, t)
+			}
+		}
+		return types
+	}
+	return config
+}
+
+func TestStandardDataInInterface(t *testing.T) {
+	address, _ := url.Parse("https://user:word@example.com/a?b=c")
+	for _, v := range []any{json.Number("1.0"), json.RawMessage("{}"), time.March, fs.ModeDir, net.IPv4(192, 0, 2, 1),
+		&net.IPNet{IP: net.IPv6loopback}, textproto.MIMEHeader{"A": {"b"}}, address, address.Query(),
+		sql.NullTime{Time: time.Unix(1, 0).UTC(), Valid: true}, &rsa.PublicKey{N: big.NewInt(35), E: 5}} {
+		var old, next onlyA[any]
+		err := upgrade(t, linking(v), &old, func() { old.a = v })(&next)
+		if err != nil || !reflect.DeepEqual(next.a, v) {
+			t.Errorf("got %#v and the error %v, want %#v", next.a, err, v)
+		}
+	}
+}
+
+// A copy of these would not equal the standard library's variable, or would refer to such a copy.
+func TestOtherStandardTypesInInterface(t *testing.T) {
+	for _, v := range []any{base64.URLEncoding, binary.BigEndian, &ecdsa.PublicKey{Curve: elliptic.P256()}} {
+		var old, next onlyA[any]
+		expectError(t, upgrade(t, linking(v), &old, func() { old.a = v })(&next), "does not declare")
+	}
+}
 
 // A sync.Map often has a lock or a counter for each key, whose type no field has.
 func TestStandardTypesInSyncMap(t *testing.T) {
@@ -14,18 +65,8 @@ func TestStandardTypesInSyncMap(t *testing.T) {
 	counter.Store(7)
 	values := []any{new(sync.Mutex), new(sync.RWMutex), new(sync.WaitGroup), new(sync.Once), counter, big.NewInt(9)}
 
-	config := own
-	config.TypesByString = func(name string) (types []reflect.Type) {
-		for _, v := range values {
-			if reflect.TypeOf(v).String() == name {
-				types = append(types, reflect.TypeOf(v))
-			}
-		}
-		return types
-	}
-
 	var old, next onlyA[sync.Map]
-	load := upgrade(t, config, &old, func() {
+	load := upgrade(t, linking(values...), &old, func() {
 		for i, v := range values {
 			old.a.Store([16]byte{byte(i)}, v)
 		}

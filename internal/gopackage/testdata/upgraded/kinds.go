@@ -457,7 +457,8 @@ var service = slog.Group("service", "name", "upgraded", "port", 80)
 type annotated struct{ args []any }
 
 func (a *annotated) step(n int) any {
-	a.args = append(a.args, service, slog.Group("step", "text", fmt.Sprint("number ", n), "at", time.Unix(1, 0)))
+	a.args = append(a.args, service, slog.Group("step", "text", fmt.Sprint("number ", n), "at", time.Unix(1, 0)),
+		slog.Any("amount", json.Number("1.0")), time.Month(n))
 	return a.args
 }
 
