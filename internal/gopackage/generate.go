@@ -100,7 +100,7 @@ func (s *source) mainFile(p *program, d *candid.Description, guestPath string) [
 // guestSettings returns the statements that describe the program to package guest.
 func (s *source) guestSettings(p *program) string {
 	var b strings.Builder
-	set := func(name string, value any) { fmt.Fprintf(&b, "\tguest.%s = %#v\n", name, value) }
+	set := func(name string, value any) { b.WriteString(assignment("guest."+name, value)) }
 	config := &p.upgrades.Config
 
 	set("Modules", s.modulePaths())
@@ -126,7 +126,7 @@ func (s *source) guestSettings(p *program) string {
 	set("StateConfig.FormerHazards", config.FormerHazards)
 	set("StateConfig.ArgReaders", config.ArgReaders)
 	set("StateConfig.Random", config.Random)
-	return b.String()
+	return splitInit(b.String())
 }
 
 func (s *source) ownPaths() (paths []string) {

@@ -28,7 +28,7 @@ func (s *source) libraryFile(p *program, guestPath string) []byte {
 			guest, variable, v.Name, m.imports.of(v.Var.Pkg().Path()), v.Var.Name())
 	}
 	return fmt.Appendf(nil, "%spackage main\n\n%s\n%s%s\nfunc init() {\n%s}\n", languageVersion, m.imports, &symbols,
-		&m.declarations, &list)
+		&m.declarations, splitInit(list.String()))
 }
 
 // mirrors declares types with the layouts of libraries' types, which the main package cannot name.

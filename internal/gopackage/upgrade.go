@@ -109,7 +109,7 @@ func (s *source) addVariableLists(files overlay, variables []upgrade.Variable) {
 		}
 		if list.Len() > 0 {
 			name := filepath.Join(p.Dir, mainDir+"_variables.go")
-			files[name] = fmt.Appendf(nil, variableListTemplate, languageVersion, p.Name, &list)
+			files[name] = fmt.Appendf(nil, variableListTemplate, languageVersion, p.Name, splitInit(list.String()))
 		}
 	}
 }
