@@ -128,6 +128,10 @@ import "os"
 func newFSM() *fsm { os.Getenv("x"); return nil }`}},
 		{name: "a mistake is the compiler's to report", files: files{"b.go": "package a\nvar _ = typo",
 			"c.go": "//go:build ignore\n\npackage a\nimport \"C\""}, want: `undefined: typo$`},
+		{name: "a patch that is refused has a reason", want: `(?s)undefined: reserve.*cannot patch m/spool: ` +
+			`b_linux.go:3 has an init function.*m\n\timports m/spool\nGive .* //go:build !wasip1`,
+			files: files{"b.go": "package a\nimport _ \"m/spool\"", "spool/b.go": "package spool\nvar _ = reserve",
+				"spool/b_linux.go": "package spool\nfunc reserve() {}\nfunc init() { reserve() }"}},
 		{name: "a missing module is not a disk", want: "no required module provides package example.com/gone",
 			files: files{"bolt/b.go": "package bolt\nvar _ = mapFile",
 				"b.go": "package a\nimport (_ \"m/bolt\"; _ \"example.com/gone\")"}},

@@ -212,7 +212,9 @@ func (p *patcher) explain(ctx context.Context, l *gosource.Listed, reason error)
 		return context.Cause(ctx)
 	}
 
-	if l.Module != nil && l.Module.Main && !slices.Contains(p.patches.cgo, l.ImportPath) {
+	// A mistake in the user's own code needs no more than the compiler's text.
+	isOwn := l.Module != nil && l.Module.Main
+	if isOwn && reason == errBrokenOnHost {
 		return fmt.Errorf("go list for GOOS=wasip1 GOARCH=wasm failed:\n%s", strings.TrimSpace(l.Error.Err))
 	}
 
@@ -229,15 +231,20 @@ func (p *patcher) explain(ctx context.Context, l *gosource.Listed, reason error)
 
 	advice := "Move the code that needs this import into a file with //go:build !wasip1, or use a version or a " +
 		"`replace` of the module that compiles."
-	if diskStore.MatchString("# " + l.ImportPath) {
+	switch {
+	case isOwn:
+		advice = "Give the code that only the server needs //go:build !wasip1, or add a file with //go:build wasip1 " +
+			"that declares what is missing."
+	case diskStore.MatchString("# " + l.ImportPath):
 		advice += diskAdvice
 	}
 	err := fmt.Errorf("go list for GOOS=wasip1 GOARCH=wasm failed:\n%s\nThe build cannot patch %s: %w\n%s\n%s",
 		strings.TrimSpace(l.Error.Err), l.ImportPath, reason, strings.Join(chain, "\n\timports "), advice)
-	if reason == errBrokenOnHost {
+	usesCgo := slices.Contains(p.patches.cgo, l.ImportPath)
+	if reason == errBrokenOnHost || isOwn && !usesCgo { // the name of the user's package shows no database
 		return err
 	}
-	return unpatchable{error: err, path: l.ImportPath, usesCgo: slices.Contains(p.patches.cgo, l.ImportPath)}
+	return unpatchable{error: err, path: l.ImportPath, usesCgo: usesCgo}
 }
 
 // writeOverlay writes the file for the flag -overlay of a command for the target: the user's replacements, the patches,
