@@ -16,6 +16,8 @@ import (
 // pureCalls are the functions and types whose call changes nothing that other code can read.
 var pureCalls = strings.Fields(`cap complex imag len make max min new real
 	errors.New fmt.Errorf fmt.Sprintf os.FileMode os.Getenv os.Getpagesize os.Getpid reflect.TypeOf regexp.MustCompile
+	path.Base path.Clean path.Dir path.Join path/filepath.Base path/filepath.Clean path/filepath.Dir path/filepath.Join
+	os.TempDir runtime.NumCPU strings.Fields strings.Join strings.Repeat strings.Split
 	syscall.Errno syscall.Getpagesize syscall.Signal time.Duration
 	unsafe.Alignof unsafe.Offsetof unsafe.Pointer unsafe.Sizeof`)
 

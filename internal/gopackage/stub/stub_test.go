@@ -55,6 +55,12 @@ func TestComplete(t *testing.T) {
 			missing: "size", kept: []string{"reached size in p.Size, which"}, removed: []string{"init", "var size"},
 		},
 		{
+			name:    "path of the host",
+			target:  "func Dir() string { return dir }",
+			host:    "import \"path/filepath\"\nvar dir = filepath.Join(\"var\", \"spool\")",
+			missing: "dir", kept: []string{"reached dir in p.Dir, which"}, removed: []string{"var dir"},
+		},
+		{
 			name:   "init function of the host",
 			target: "var size int\nfunc F() { lock() }",
 			host:   "func lock() {}\nfunc init() { size = 4096 }",
