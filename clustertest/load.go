@@ -102,7 +102,7 @@ func loadVersion(t testing.TB, name, path string) (*version, error) {
 		p, err = canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}.Prepare(m.Wasm)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be installed as %s: %w", path, name, err)
+		return nil, fmt.Errorf("%s cannot be installed as %s: %w", path, name, gopackage.WithSizeAdvice(file, err))
 	}
 	_, isGo := p.Metadata(gopackage.Metadata)
 	return &version{Path: path, Go: isGo, Module: m, Queries: m.AllQueries(),

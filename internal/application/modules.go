@@ -64,8 +64,8 @@ func (a *App) readOrBuild(ctx context.Context, path string) (*gopackage.Module, 
 	return m, nil
 }
 
-// ParseModule is workload.ParseModule with advice for a plain WASI program. The refusal itself cannot say more, since
-// its text is replicated.
+// ParseModule is workload.ParseModule with advice for a plain WASI program and for a large Go package. The refusal
+// itself cannot say more, since its text is replicated.
 func ParseModule(name string, file []byte) (workload.Module, error) {
 	m, err := workload.ParseModule(name, file)
 	if m.IsGoPackage() { // only twins call these, and no message lists them
@@ -78,7 +78,7 @@ func ParseModule(name string, file []byte) (workload.Module, error) {
 	} else if m.Warning != "" && bytes.Contains(m.Wasm, []byte("wasi_snapshot_preview1")) {
 		m.Warning += advice
 	}
-	return m, err
+	return m, gopackage.WithSizeAdvice(file, err)
 }
 
 // ModuleName derives a canister's name from the path of its module file or Go package.

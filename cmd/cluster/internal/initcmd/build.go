@@ -61,7 +61,7 @@ func build(c *cobra.Command, dir, out string, asJSON bool) error {
 		return err
 	}
 	if _, err := workload.ParseModule("module", wasm); err != nil {
-		return fmt.Errorf("the module of %s cannot be installed: %w", dir, err)
+		return fmt.Errorf("the module of %s cannot be installed: %w", dir, gopackage.WithSizeAdvice(wasm, err))
 	}
 	if out == "" {
 		out = application.ModuleName(dir) + ".wasm"
