@@ -206,7 +206,8 @@ func (c *comparison) compare(before, after view) {
 		}
 	}
 
-	if before.detail != after.detail && before.text == after.text {
+	sameDetail := before.detail == after.detail || c.twins != nil && c.twins.sameZone(before.zone, after.zone)
+	if !sameDetail && before.text == after.text {
 		c.report(&view{text: c.a.inlineView(before, changeLimits), state: before.detail},
 			&view{text: c.b.inlineView(after, changeLimits), state: after.detail})
 	}

@@ -32,7 +32,7 @@ func (s *State) slogValue(v value) view {
 			return leaf("time.Time{}")
 		}
 		w := leaf(time.Unix(0, int64(n)).UTC().Format(time.RFC3339Nano))
-		w.detail = s.locationText(location)
+		w.detail, w.zone = s.readLocation(location)
 		return w
 	}
 

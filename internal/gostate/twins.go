@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
@@ -19,6 +20,8 @@ type TwinOptions struct {
 	Rehashed bool
 	// Restored is set if one state was decoded from a snapshot of the other. Two forms of one value are then layout.
 	Restored bool
+	// LocalOffset is that of time.Local in the second state. In the first it is 0, as in any module.
+	LocalOffset time.Duration
 	// NoSignals leaves out channels, sync.WaitGroup and sync.Once. In a raft.FSM, they coordinate one process.
 	NoSignals bool
 	// Unordered makes the order within every slice layout.
@@ -140,15 +143,10 @@ func (r *twinRules) sameValue(a, b *view) bool {
 		return false
 	case noBytes(a) && noBytes(b):
 		return true
-	case !r.Restored:
-		return false
-	case a.form == recordForm: // such as the decimals 1.5 and 1.50
+	case r.Restored && a.form == recordForm: // such as the decimals 1.5 and 1.50
 		return a.familiar != "" && a.familiar == b.familiar
 	}
-
-	// In a module the local zone is UTC, so a decoded time has either.
-	isUTC := func(w *view) bool { return w.detail == `"UTC"` || w.detail == `"Local"` }
-	return isUTC(a) && isUTC(b) && a.text == b.text
+	return false
 }
 
 // ignoresLayout reports whether this is the second pass of CompareTwins.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
@@ -31,6 +32,7 @@ func TestCompareTwins(t *testing.T) {
 	const tree = "layout [the shape of a binary tree in x]"
 	localRank := local("kinds", "ranked", "rank", "key", "rank", "left", "right")
 	localStamp := local("kinds", "entry", "Stamp", "Stamp", "cache")
+	east := gostate.TwinOptions{LocalOffset: time.Minute}
 
 	k := startKinds(t)
 	for _, c := range []struct {
@@ -89,8 +91,14 @@ func TestCompareTwins(t *testing.T) {
 		{pair: "nil bytes", want: "layout"},
 		{pair: "sharing", want: "layout"},
 		{pair: "tag", want: "layout"},
-		{pair: "UTC", options: gostate.TwinOptions{Restored: true}, want: "layout"},
-		{pair: "UTC", want: "data x"},
+		{pair: "UTC", want: "equal"},
+		{pair: "+00:00", options: east, want: "equal"},
+		{pair: "own offset", options: east, want: "equal"},
+		{pair: "own offset", want: "data x"},
+		{pair: "zone name", want: "equal"},
+		{pair: "zone and instant", want: "data x"},
+		{pair: "Unix", options: east, want: "data x"},
+		{pair: "Unix", options: gostate.TwinOptions{Restored: true, LocalOffset: time.Minute}, want: "equal"},
 		{pair: "zone", options: gostate.TwinOptions{Restored: true}, want: "data x"},
 
 		{pair: "stamp", options: localStamp, want: "equal"},

@@ -39,6 +39,8 @@ type view struct {
 	familiar string
 	// state is shown after a value, as in "[] (closed)". detail is shown only if nothing else differs.
 	state, detail string
+	// zone is that of a time, whose detail names it.
+	zone zone
 	// unshown has fields that are compared, but not shown.
 	unshown []namedValue
 	// opaque names a part of the value that cannot be read, and so not compared.

@@ -2,7 +2,6 @@ package gostate
 
 import (
 	"bytes"
-	"fmt"
 	"math/big"
 	"reflect"
 	"slices"
@@ -79,10 +78,11 @@ func (s *State) wellKnown(v value) (view, bool) {
 
 	case t.is("time", "wall", "ext", "loc"):
 		w := leaf(s.timeText(v))
-		w.detail = s.locationText(s.pointee(s.mustField(v, "loc", reflect.Pointer)))
+		w.detail, w.zone = s.readLocation(s.pointee(s.mustField(v, "loc", reflect.Pointer)))
 		return w, true
 	case isLocation(t):
-		return leaf(s.locationText(v)), true
+		text, _ := s.readLocation(v)
+		return leaf(text), true
 	case t.is("time", "C", "initTimer"), t.is("time", "C", "initTicker"):
 		return s.timer(v), true
 	case t.is("math/big", "neg", "abs"):
@@ -215,24 +215,6 @@ func (s *State) lockText(v value) string {
 		return "held"
 	}
 	return ""
-}
-
-// locationText returns the name of a time.Location, which may be nil, and its offset if that is fixed.
-func (s *State) locationText(location value) string {
-	if location.at == 0 {
-		return `"UTC"`
-	}
-	name := s.inline(s.mustField(location, "name", reflect.String), changeLimits)
-	if name == `""` && location.at < s.staticEnd { // time.Local gets its name on its first use
-		return `"Local"`
-	}
-
-	zones := s.mustField(location, "zone", reflect.Slice)
-	if s.word(zones.at+wordSize) != 1 {
-		return name
-	}
-	offset := s.word(s.mustField(value{s.elem(zones.t), s.word(zones.at)}, "offset", reflect.Int).at)
-	return fmt.Sprintf("%s%+ds", name, int64(offset))
 }
 
 // unwrapAtomic returns the variable that a type of package sync/atomic holds or points to. For a nil atomic.Pointer,

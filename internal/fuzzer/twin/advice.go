@@ -27,7 +27,7 @@ func (c *Checker) onlyReads(r *run) (bool, error) {
 		if len(fields.List) > 0 || fields.Incomplete != "" || err != nil {
 			return false, err
 		}
-		variables, err := c.compareVariables(r.before(i), &k.outcome)
+		variables, err := c.compareVariables(r.before(i), &k.outcome, gostate.TwinOptions{})
 		if len(variables) > 0 || err != nil {
 			return false, err
 		}

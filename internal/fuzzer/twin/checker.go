@@ -264,12 +264,13 @@ func (c *Checker) diffAll(a, b *outcome) (gostate.TwinChanges, error) {
 var compareOptions = gostate.Options{Values: shownChanges, Steps: maxCompareSteps, Familiar: true}
 
 // compareVariables returns the differences between the package variables in two states.
-func (c *Checker) compareVariables(a, b *outcome) (changes []gostate.Change, err error) {
+func (c *Checker) compareVariables(a, b *outcome, rules gostate.TwinOptions) (changes []gostate.Change, err error) {
 	if !c.hasVariables {
 		return nil, nil
 	}
+	rules.Local = c.Local
+	rules.NoSignals = c.isFSM
 	err = c.open(a.memory, b.memory, func(x, y *gostate.State) (err error) {
-		rules := gostate.TwinOptions{Local: c.Local, NoSignals: c.isFSM}
 		changes, err = gostate.CompareVariables(x, y, rules, compareOptions)
 		return err
 	})

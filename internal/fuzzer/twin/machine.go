@@ -71,8 +71,10 @@ func (p *Program) install(engine *canister.Engine, s hooks.Settings) (*machine, 
 	r.Work += installWork + r.Pages*runner.PageWork
 	m.collectAt = r.Pages + collectPages
 
-	// The runtime and package guest read every source as they start.
-	sites := slices.DeleteFunc(m.pending.sites, func(r hooks.Read) bool { return p.place(r) == "" })
+	// The runtime and package guest read every source as they start, but the zone only for a time in New's argument.
+	sites := slices.DeleteFunc(m.pending.sites, func(r hooks.Read) bool {
+		return p.place(r) == "" && r.Source != hooks.Zone
+	})
 	m.pending = outcome{}
 	for _, r := range sites {
 		m.note(r)

@@ -53,11 +53,16 @@ func (c *Checker) checkSources(r *run, only hooks.Source) error {
 		if c.glancing {
 			list = glanced(list)
 		}
+		check := c.checkVariation
+		if source == hooks.Zone {
+			check = c.checkZone
+		}
+
 		for _, v := range list {
 			if only != hooks.None && source != only || c.violated() || c.ended() {
 				break
 			}
-			if err := c.checkVariation(r, v, c.report); err != nil {
+			if err := check(r, v, c.report); err != nil {
 				return err
 			}
 		}
@@ -146,7 +151,11 @@ func (v *variation) reads(outcomes ...*outcome) bool {
 
 // rules returns those for a comparison of the twin with the original.
 func (v *variation) rules() gostate.TwinOptions {
-	return gostate.TwinOptions{Rehashed: v.source == hooks.HashSeed}
+	rules := gostate.TwinOptions{Rehashed: v.source == hooks.HashSeed}
+	if v.source == hooks.Zone {
+		rules.LocalOffset = hooks.ZoneOffset(v.variant)
+	}
+	return rules
 }
 
 // checkVariation runs one twin of r up to its first violation, and reports its differences.
@@ -263,7 +272,7 @@ func (j *judge) compareVariables() error {
 	}
 
 	last := len(t.run.calls) - 1
-	changes, err := j.Checker.compareVariables(&t.run.calls[last].outcome, &t.outcomes[len(t.outcomes)-1])
+	changes, err := j.Checker.compareVariables(&t.run.calls[last].outcome, &t.outcomes[len(t.outcomes)-1], t.rules())
 	if len(changes) > 0 {
 		j.warn(j.difference(last, gostate.TwinChanges{Changes: gostate.Changes{List: changes}}), variableWarning)
 	}

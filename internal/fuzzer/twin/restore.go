@@ -222,7 +222,7 @@ func (c *Checker) compareRestored(side *restored, saver *outcome) error {
 	if err != nil {
 		return err
 	}
-	variables, err := c.compareVariables(saver, &side.outcome)
+	variables, err := c.compareVariables(saver, &side.outcome, side.rules())
 	if found.LayoutOnly && len(variables) > 0 {
 		found.List = nil
 	}

@@ -47,7 +47,7 @@ func (c *Checker) changedSinceNew(o *outcome, rules gostate.TwinOptions) ([]stri
 	if err != nil {
 		return nil, err
 	}
-	variables, err := c.compareVariables(&c.original.initial, o)
+	variables, err := c.compareVariables(&c.original.initial, o, rules)
 	return fieldNames(&found, variables), err
 }
 

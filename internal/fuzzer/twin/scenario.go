@@ -9,6 +9,7 @@ import (
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/gotest"
+	"github.com/lockstep-raft/lockstep/internal/gostate"
 )
 
 // firstTestYear is the one in which the clock of testing/synctest begins.
@@ -26,7 +27,7 @@ func (c *Checker) scenario(d *difference, guilty hooks.Read) (s gotest.Scenario,
 	kept := c.addCalls(&s, r)
 
 	// The instances of a test share the package's variables.
-	changed, err := c.compareVariables(r.initial, r.before(len(r.calls)))
+	changed, err := c.compareVariables(r.initial, r.before(len(r.calls)), gostate.TwinOptions{})
 	switch {
 	case len(changed) > 0:
 		return s, "the calls change the package variable " + changed[0].Field + ", which a test cannot reset", err

@@ -129,6 +129,10 @@ type entry struct {
 	cache int `lockstep:"-"`
 }
 
+func zoned(unix int64, name string, offset int) time.Time {
+	return time.Unix(unix, 0).In(time.FixedZone(name, offset))
+}
+
 func pairs() map[string][2]any {
 	one, other := 1, 1
 	return map[string][2]any{
@@ -173,8 +177,14 @@ func pairs() map[string][2]any {
 		"nil bytes": {[]byte(nil), []byte{}},
 		"sharing":   {[]*int{&one, &one}, []*int{&one, &other}},
 		"tag":       {entry{cache: 1}, entry{cache: 2}},
-		"UTC":       {time.Unix(1, 0), time.Unix(1, 0).UTC()},
-		"zone":      {time.Unix(1, 0), time.Unix(1, 0).In(time.FixedZone("", 60))},
+
+		"UTC":              {time.Unix(1, 0), time.Unix(1, 0).UTC()},
+		"Unix":             {time.Unix(1, 0).UTC(), time.Unix(1, 0)},
+		"zone":             {time.Unix(1, 0), zoned(1, "", 60)},
+		"+00:00":           {time.Unix(1, 0), zoned(1, "", 0)},
+		"own offset":       {zoned(1, "", 60), time.Unix(1, 0)},
+		"zone name":        {zoned(1, "A", 60), zoned(1, "", 60)},
+		"zone and instant": {zoned(1, "A", 60), zoned(2, "", 60)},
 
 		"stamp":   {entry{Stamp: 1}, entry{Stamp: 2}},
 		"unnamed": {struct{ Stamp int }{1}, struct{ Stamp int }{2}},

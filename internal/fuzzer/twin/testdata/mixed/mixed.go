@@ -32,6 +32,7 @@ type State struct {
 	boxed   any
 	hidden  unsafe.Pointer
 	started time.Time
+	due     time.Time
 	expired bool
 	item    Item
 	dirty   bool
@@ -44,6 +45,9 @@ func New(bug string) *State {
 	s := &State{bug: bug, values: map[string]int{}}
 	if bug == "start" {
 		s.started = time.Now() // New
+	}
+	if bug == "planned" {
+		s.Plan("2030-01-01T00:00:00+00:00")
 	}
 	return s
 }

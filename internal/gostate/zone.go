@@ -1,0 +1,65 @@
+package gostate
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+)
+
+// zone is the location of a time, as far as twins compare it.
+type zone struct {
+	kind zoneKind
+	// offset is that of a fixedZone, in seconds.
+	offset int32
+}
+
+type zoneKind uint8
+
+const (
+	noZone    zoneKind = iota // the value is no time
+	fixedZone                 // UTC too
+	localZone
+	changingZone // it has rules, as for daylight saving time
+)
+
+// readLocation returns the name of a time.Location, which may be nil, with its offset if that is fixed.
+func (s *State) readLocation(location value) (text string, _ zone) {
+	if location.at == 0 {
+		return `"UTC"`, zone{kind: fixedZone}
+	}
+
+	// time.Local gets its name on its first use.
+	name := s.inline(s.mustField(location, "name", reflect.String), changeLimits)
+	if (name == `""` || name == `"Local"`) && location.at < s.staticEnd {
+		return `"Local"`, zone{kind: localZone}
+	}
+
+	zones := s.mustField(location, "zone", reflect.Slice)
+	switch s.word(zones.at + wordSize) {
+	case 0:
+		return name, zone{kind: fixedZone}
+	case 1:
+		offset := int64(s.word(s.mustField(value{s.elem(zones.t), s.word(zones.at)}, "offset", reflect.Int).at))
+		return fmt.Sprintf("%s%+ds", name, offset), zone{kind: fixedZone, offset: int32(offset)}
+	}
+	return name, zone{kind: changingZone}
+}
+
+// sameZone reports whether two times are in zones that make them one value, if their instants are equal. Package time
+// parses the host's own offset as time.Local, so the same text gets different locations on different hosts.
+//
+// It errs towards equality: a program can still tell the two apart, which then shows in a reply or another field.
+func (r *twinRules) sameZone(a, b zone) bool {
+	isOffset := func(z zone) bool { return z.kind == fixedZone || z.kind == localZone }
+	switch {
+	case !isOffset(a) || !isOffset(b):
+		return false
+	case b.kind == fixedZone:
+		return a.offset == b.offset
+	case a.kind == localZone: // it is only stored
+		return true
+	case r.Restored && a.offset == 0: // a snapshot may keep only the instant, for time.Unix
+		return true
+	}
+	return time.Duration(a.offset)*time.Second == r.LocalOffset
+}
