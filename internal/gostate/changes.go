@@ -108,7 +108,7 @@ func (c *comparison) report(before, after *view) {
 	}
 
 	if c.twins != nil {
-		c.noteTwinChange(before != nil && after != nil)
+		c.noteTwinChange(before, after)
 	}
 
 	c.found++

@@ -98,12 +98,19 @@ func (s *State) isPrivate(t *goType, field string) bool {
 	return len(sent) > 0 && !slices.Contains(sent, field)
 }
 
-// notePrivate records the private fields near the end of the current path.
-func (c *comparison) notePrivate() {
+// notePrivate records the private fields near the end of the current path, and reports whether there are any.
+func (c *comparison) notePrivate() (isPrivate bool) {
 	found := &c.twins.found
 	for _, step := range c.path[max(0, len(c.path)-shownSteps):] {
-		if c.a.isPrivate(step.in, step.name) && !slices.Contains(found.Private, Member{step.in.at, step.name}) {
-			found.Private = append(found.Private, Member{step.in.at, step.name})
+		if !c.a.isPrivate(step.in, step.name) {
+			continue
+		}
+		isPrivate = true
+		if m := (Member{step.in.at, step.name}); !slices.Contains(found.Private, m) {
+			found.Private = append(found.Private, m)
 		}
 	}
+	return isPrivate
 }
+
+func isError(w *view) bool { return w != nil && w.typeName == "error" }

@@ -41,6 +41,8 @@ type TwinChanges struct {
 	Fields []ChangedField
 	// Private has the private fields (reply.go) on the paths to those elements.
 	Private []Member
+	// Public is set if one of them is an error, or has no private field on its path.
+	Public bool
 	// Guesses has the containers that differ, and whose differences were all taken for layout.
 	Guesses []Guess
 	// Telemetry has the libraries whose insides were left out (telemetry.go).
@@ -116,18 +118,20 @@ func (r *twinRules) compare(a, b *State, o Options) (TwinChanges, error) {
 }
 
 // noteTwinChange records a change at the current path: its container in the first pass, and its field in the second.
-// onBothSides is set unless the value was added or removed.
-func (c *comparison) noteTwinChange(onBothSides bool) {
+// One of the views may be nil.
+func (c *comparison) noteTwinChange(before, after *view) {
 	found := &c.twins.found
 	if !c.twins.elementsOnly {
 		c.noteGuess()
 		return
 	}
 
-	c.notePrivate()
+	isPrivate := c.notePrivate()
+	found.Public = found.Public || !isPrivate || isError(before) || isError(after)
+
 	name := c.fieldText()
 	isElement := func(p pathStep) bool { return p.name == "" && p.state == nil }
-	replaced := onBothSides && slices.ContainsFunc(c.path[1:], isElement)
+	replaced := before != nil && after != nil && slices.ContainsFunc(c.path[1:], isElement)
 	if i := slices.IndexFunc(found.Fields, func(f ChangedField) bool { return f.Name == name }); i >= 0 {
 		found.Fields[i].Replaced = found.Fields[i].Replaced || replaced
 	} else if len(found.Fields) < maxChangedFields {

@@ -91,7 +91,8 @@ type warningKind uint8
 const (
 	layoutWarning warningKind = iota + 1
 	variableWarning
-	fieldWarning // after a Restore
+	privateWarning // in a reply
+	fieldWarning   // after a Restore
 	liveWarning
 )
 

@@ -58,6 +58,8 @@ func (c *Checker) reason(d *difference, place string) string {
 		return "has a container whose layout " + dependence(d, place) + "; no element or reply differed"
 	case d.warning == variableWarning:
 		return "has a package variable that " + dependence(d, place) + "; no field or reply differed"
+	case d.warning == privateWarning:
+		return "has a reply with a private field that " + dependence(d, place) + "; no encoded reply differed"
 	case d.warning == fieldWarning:
 		return fmt.Sprintf("leaves %s different in %s; no reply showed that", topField(d.fields[0].Field), into)
 	case d.key.Problem == sequence.ProblemNondeterminism:
@@ -201,6 +203,8 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 		s.Notes = append(s.Notes, note)
 	}
 	switch {
+	case d.warning == privateWarning:
+		s.Notes = append(s.Notes, "That is a bug only if your server passes the field on. "+localAdvice+".")
 	case d.warning == variableWarning && c.isFSM:
 		s.Notes = append(s.Notes, "If a package variable may differ between replicas, write "+localVariable+".")
 	case d.warning == variableWarning:

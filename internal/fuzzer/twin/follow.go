@@ -62,6 +62,9 @@ func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
 		if err != nil {
 			return agreed, err
 		}
+		if reply.private {
+			c.Counts.private = addNames(c.Counts.private, c.goName(original.export))
+		}
 		if reply.likeness != equal {
 			if goOn, err := c.judgeReply(r.prefix(i+1), side, &o, reply); !goOn || err != nil {
 				return agreed, err

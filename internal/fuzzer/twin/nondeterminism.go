@@ -202,6 +202,12 @@ func (j *judge) judge() error {
 		if original.query && reply.likeness == reordered {
 			reply = replyDiff{}
 		}
+		if reply.private && reply.likeness == equal {
+			d := j.difference(i, gostate.TwinChanges{})
+			d.reply = &o.result
+			d.omitted = reply.omitted
+			j.warn(d, privateWarning)
+		}
 
 		// A large state is compared less often. That misses only a difference that a later call overwrites.
 		affordable := !j.searching || 2*(t.Work-compared) >= j.lastCompareWork

@@ -26,6 +26,8 @@ type replyDiff struct {
 	likeness
 	// omitted has the differences in what the messages omit, such as unexported fields.
 	omitted []gostate.Change
+	// private is set if they differ only in fields that clients do not get. That leaves the likeness as it is.
+	private bool
 }
 
 // compareReplies is like diffReplies for replies that should be equal, and notes for the verdict what it has skipped or
@@ -60,15 +62,27 @@ func (c *Checker) diffReplies(original *call, other *outcome, rules gostate.Twin
 		if !found.Differ() || err != nil {
 			return err
 		}
-		d = replyDiff{likeness: reordered, omitted: found.List}
+		d.omitted = found.List
+		if !c.reachesClients(&found) {
+			d.private = true
+			return nil
+		}
 
+		d.likeness = reordered
 		rules.Unordered = true
-		if found, err = gostate.CompareReplies(x, y, rules, compareOptions); found.Differ() {
+		if found, err = gostate.CompareReplies(x, y, rules, compareOptions); c.reachesClients(&found) {
 			d.likeness = different
 		}
 		return err
 	})
 	return d, err
+}
+
+// reachesClients reports whether replies differ in more than private fields. A struct that has exported fields is made
+// for an encoder, so its other fields are taken to stay in the server, as a timing for its log does. That errs towards
+// a warning. It does not hold for errors, nor for a raft.FSM, whose server unpacks the result of Apply.
+func (p *Program) reachesClients(found *gostate.TwinChanges) bool {
+	return found.Differ() && (found.Public || p.isFSM)
 }
 
 // findResults sets o.results after the call c with the settings s. It leaves the machine in the state of o.

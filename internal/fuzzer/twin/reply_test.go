@@ -24,7 +24,7 @@ func TestTwinsCompareWholeReplies(t *testing.T) {
 		`respond ("no JSON")`:        "reply[[0]]: ",
 		`respond ("number")`:         "reply.n: ",
 		`fill (2); respond ("text")`: "depends on map order (replies.go:",
-		"issue":                      "reply[1].Secret: ",
+		"decline":                    `reply.err: error("`,
 
 		`respond ("trace")`:     "",
 		`respond ("nil error")`: "",
@@ -46,4 +46,29 @@ func TestCacheInAReturnedObjectStaysAWarning(t *testing.T) {
 	c := mixedChecker(t, "")
 	wantReplay(t, c, sequence.ProblemSnapshots, "fill (1); warm; stored", "")
 	wantAll(t, verdictOf(c, snapshots).Summary, "left 1 field different (item.cached)")
+}
+
+func TestPrivateFieldOfAReplyIsAWarning(t *testing.T) {
+	for call, want := range map[string][]string{
+		"timed": {"has a reply with a private field that depends on the clock (replies.go:", "reply.took: 0s on one"},
+		"issue": {"depends on random numbers", "reply[1].Secret: "},
+	} {
+		c := mixedChecker(t, "")
+		findings, err := c.Nondeterminism(traceOf(t, c, call))
+		must(t, err)
+		if len(findings) != 1 || !findings[0].Warning {
+			t.Fatalf("%s: findings: %v", call, findings)
+		}
+		w, err := c.Warning(t.Context(), findings[0].Counterexample)
+		must(t, err)
+		wantAll(t, textOf(w), want...)
+	}
+
+	c := mixedChecker(t, "counter")
+	wantReplay(t, c, sequence.ProblemSnapshots, "fill (1); timed", "")
+	wantAll(t, verdictOf(c, snapshots).Summary, "private fields in replies of Timed differed after Restore")
+}
+
+func TestPrivateFieldOfAMachinesReplyIsAViolation(t *testing.T) {
+	wantReplay(t, machineChecker(t, ""), sequence.ProblemNondeterminism, entries("T"), "reply.at: ")
 }

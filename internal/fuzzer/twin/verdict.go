@@ -42,6 +42,8 @@ type Counts struct {
 	unstable []string
 	// unordered has the queries whose order after a Restore was put down to local fields.
 	unordered []string
+	// private has the methods whose replies after a Restore differed in private fields.
+	private []string
 	// telemetry has the libraries whose insides were not compared.
 	telemetry []string
 	// guesses has the differences that were taken for layout.
@@ -130,6 +132,7 @@ func (t Totals) Add(c *Checker) {
 	n.addSkipped(other.skipped...)
 	n.unstable = addNames(n.unstable, other.unstable...)
 	n.unordered = addNames(n.unordered, other.unordered...)
+	n.private = addNames(n.private, other.private...)
 	n.guesses = addNames(n.guesses, other.guesses...)
 	n.telemetry = addNames(n.telemetry, other.telemetry...)
 }
@@ -312,6 +315,9 @@ func (v programVerdict) gaps() (clauses []string) {
 	}
 	if len(v.unordered) > 0 {
 		clauses = append(clauses, "another order in "+listed(v.unordered)+" was guessed to come from local fields")
+	}
+	if len(v.private) > 0 {
+		clauses = append(clauses, "private fields in replies of "+listed(v.private)+" differed after Restore")
 	}
 	if v.live {
 		clauses = append(clauses, "snapshots"+v.of+" hold commands that Raft applies again after Restore, and Persist "+

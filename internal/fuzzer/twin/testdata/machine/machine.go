@@ -79,6 +79,11 @@ func (m *machine) Apply(entry *raft.Log) any {
 		}()
 	case '%':
 		panic(time.Now())
+	case 'T':
+		return struct {
+			Key string
+			at  time.Time
+		}{key, time.Now()}
 	case '?':
 		return fmt.Sprint(entry.Index, entry.Term, entry.AppendedAt.Unix())
 	}

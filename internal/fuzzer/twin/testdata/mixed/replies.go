@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"strconv"
+	"time"
 )
 
 // A message carries none of the fields of a response.
@@ -59,6 +60,18 @@ func (s *State) Respond(part string) any {
 type Receipt struct {
 	Valid  bool
 	Secret int `json:"-"`
+	took   time.Duration
+	serial int
+	err    error
+}
+
+func (s *State) Timed() Receipt {
+	began := time.Now()
+	return Receipt{Valid: true, took: time.Since(began), serial: s.count}
+}
+
+func (s *State) Decline() Receipt {
+	return Receipt{Secret: rand.Int(), err: errors.New(strconv.Itoa(rand.Int()))}
 }
 
 func (s *State) Issue() (int, Receipt, error) { return 1, Receipt{Secret: rand.Int()}, nil }
