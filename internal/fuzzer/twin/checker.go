@@ -51,6 +51,8 @@ type Checker struct {
 	listing map[string]bool
 	// restoreReadsClock is set once a Restore has read the clock, or set a timer.
 	restoreReadsClock bool
+	// restoredReadsZone is set once a Restore, or a call after it, has read the local time zone.
+	restoredReadsZone bool
 	// differed counts how often each field has differed after a Restore.
 	differed map[string]int
 }

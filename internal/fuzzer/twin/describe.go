@@ -235,6 +235,9 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 		s.Notes = append(s.Notes, fmt.Sprintf("Restore reads the clock. It ran %s after Snapshot, as after a restart.",
 			roughly(d.trial.delay)))
 	}
+	if d.trial.zone != 0 {
+		s.Notes = append(s.Notes, zoneNote(d.trial.zone))
+	}
 	if d.trial.shortReads {
 		s.Notes = append(s.Notes,
 			"Each Read in Restore returned fewer bytes than it was asked for, as an io.Reader may.")

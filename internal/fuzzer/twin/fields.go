@@ -44,7 +44,7 @@ func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) er
 		return err
 	}
 
-	s, err := c.stability(r.prefix(i+1), side.save)
+	s, err := c.stabilityIn(r.prefix(i+1), &side.trial)
 	if s != different {
 		c.report(&difference{key: c.snapshotKey("later fields"), run: r.prefix(i + 1), at: i, trial: side.trial,
 			fields: side.fields, later: found.List, lost: topFields(&found), restored: &side.outcome})

@@ -52,10 +52,13 @@ func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
 	for i := side.save + 1; i < len(r.calls); i++ {
 		original := &r.calls[i]
 		m.waitUntil(original.time)
-		o, err := m.send(original, original.settings)
+		settings := original.settings
+		settings.Mode |= side.zone
+		o, err := m.send(original, settings)
 		if err != nil {
 			return agreed, err
 		}
+		c.noteZone(&o)
 		c.Counts.callsAfterRestore++
 
 		reply, err := c.compareReplies(original, &o, side.replyRules())
@@ -102,10 +105,12 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff
 		}
 	}
 
-	s, err := c.stability(r, side.save)
+	s, err := c.stabilityIn(r, &side.trial)
 	switch {
 	case err != nil:
 		return false, err
+	case s == different && side.zone != 0: // the trials in the original's zone judge it
+		goOn = last.query
 	case s == reordered && reply.likeness == reordered:
 		c.listing[last.export] = true
 		goOn = true
@@ -142,7 +147,12 @@ func (c *Checker) orderIsLocal(a, b *outcome, rules gostate.TwinOptions) (bool, 
 
 // stability runs r on twins in other orders, and returns how its last call fares. Restore fills maps in another order,
 // so an unstable call says nothing about it. Snapshot has the index save, and its bytes may differ.
-func (c *Checker) stability(r *run, save int) (s likeness, err error) {
+func (c *Checker) stability(r *run, save int) (likeness, error) {
+	return c.stabilityUnder(r, save, hooks.MapOrder, hooks.Select, hooks.Goroutines)
+}
+
+// stabilityUnder is like stability, for twins that vary the given sources.
+func (c *Checker) stabilityUnder(r *run, save int, sources ...hooks.Source) (s likeness, err error) {
 	var read reads
 	for i := range r.calls {
 		if i != save {
@@ -152,7 +162,7 @@ func (c *Checker) stability(r *run, save int) (s likeness, err error) {
 
 	n := len(r.calls)
 	last := &r.calls[n-1]
-	for _, source := range []hooks.Source{hooks.MapOrder, hooks.Select, hooks.Goroutines} {
+	for _, source := range sources {
 		for _, v := range variationsOf(source, &reads{}, &read) {
 			err := c.withTwin(r, v, func(t *twin) error {
 				for range n - t.first {
@@ -186,7 +196,7 @@ func (c *Checker) stability(r *run, save int) (s likeness, err error) {
 func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) error {
 	m := c.original
 	for _, name := range slices.Concat(c.app.Properties.Invariants, c.app.Properties.AtRest) {
-		verdict, reason, err := m.ask(name)
+		verdict, reason, err := c.ask(name, side.zone)
 		if verdict != appproperty.Fails || err != nil {
 			if err != nil {
 				return err
@@ -198,10 +208,10 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 		if err := m.Restore(r.calls[i].state); err != nil {
 			return err
 		}
-		verdict, _, err = m.ask(name)
+		verdict, _, err = c.ask(name, side.zone)
 		s := different
 		if verdict == appproperty.Holds && err == nil {
-			s, err = c.stability(r.prefix(i+1), side.save)
+			s, err = c.stabilityIn(r.prefix(i+1), &side.trial)
 		}
 		if s != different {
 			reason = c.target.Terms().Render(wording.Reason(reason))
@@ -215,16 +225,18 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 	return nil
 }
 
-// ask evaluates a property in the current state.
-func (m *machine) ask(property string) (_ appproperty.Verdict, reason string, _ error) {
+// ask evaluates a property in the original's current state. zone is as trial.zone.
+func (c *Checker) ask(property string, zone hooks.Mode) (_ appproperty.Verdict, reason string, _ error) {
 	q := call{export: property, arg: []byte(appproperty.Arg), query: true}
 	settings := afterSnapshot
 	settings.Serial = propertySerial
+	settings.Mode |= zone
 
-	o, err := m.send(&q, settings)
+	o, err := c.original.send(&q, settings)
 	if err == errTooSlow {
 		return appproperty.Unknown, "", nil
 	}
+	c.noteZone(&o)
 	verdict, reason := appproperty.Judge(o.result)
 	return verdict, reason, err
 }

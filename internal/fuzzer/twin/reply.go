@@ -46,6 +46,8 @@ func (c *Checker) diffReplies(original *call, other *outcome, rules gostate.Twin
 	case sameResult(&original.result, &other.result):
 	case c.sameUpToOrder(original.export, &original.result, &other.result):
 		d.likeness = reordered
+	case rules.Restored && rules.LocalOffset != 0 && c.sameUpToOffsets(original, other):
+		notes.otherOffsets = addNames(notes.otherOffsets, c.goName(original.export))
 	default:
 		return replyDiff{likeness: different}, nil
 	}

@@ -24,6 +24,8 @@ type trial struct {
 	shortReads              bool
 	// delay is the time from Snapshot to Restore. It passes on both sides.
 	delay time.Duration
+	// zone, unless it is 0, is hooks.East or hooks.West: the time zone of the other side, which then does not lag.
+	zone hooks.Mode
 }
 
 // restoreTime returns the time of the Restore after a call of Snapshot.
@@ -48,7 +50,8 @@ func (r *restored) differs() bool { return len(r.lost) > 0 }
 
 // rules returns those for a comparison with the side that has saved.
 func (r *restored) rules() gostate.TwinOptions {
-	return gostate.TwinOptions{Restored: true, Rehashed: r.reads[hooks.HashSeed] > 0}
+	return gostate.TwinOptions{Restored: true, Rehashed: r.reads[hooks.HashSeed] > 0,
+		LocalOffset: r.zone.LocalOffset()}
 }
 
 // replyRules returns those for its replies. A cache in a stored object stays a warning if a method returns the object.
@@ -168,9 +171,9 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 
 	restore := call{export: metadata.RestoreExport, arg: snapshot.result.Reply}
 	restore.result.Fuel = snapshotFuel
-	settings := hooks.Settings{Serial: restoreSerial, Source: hooks.MapOrder, Variant: t.restoreOrder}
+	settings := hooks.Settings{Mode: t.zone, Serial: restoreSerial, Source: hooks.MapOrder, Variant: t.restoreOrder}
 	if t.shortReads {
-		settings.Mode = hooks.ShortReads
+		settings.Mode |= hooks.ShortReads
 	}
 	o, err := m.send(&restore, settings)
 	if err == errTooSlow || isTooLarge(&o.result) {
@@ -187,6 +190,7 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 	}
 
 	c.restoreReadsClock = c.restoreReadsClock || o.reads[hooks.Clock]+o.reads[hooks.Timer] > 0
+	c.noteZone(&o)
 	side := &restored{trial: t, outcome: o}
 	if t.overlap > 0 {
 		return side, nil
@@ -199,6 +203,11 @@ func (c *Checker) judgeRestored(saved *run, side *restored) (*restored, error) {
 	t := side.trial
 	if err := c.compareRestored(side, &saved.calls[t.save].outcome); err != nil {
 		return nil, err
+	}
+	if side.differs() && t.zone != 0 {
+		if s, err := c.stabilityIn(saved, &t); s == different || err != nil {
+			return nil, err
+		}
 	}
 	if c.isFSM && len(side.lostFields) > 0 {
 		c.reportLostField(saved, side)

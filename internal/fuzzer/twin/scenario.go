@@ -78,6 +78,8 @@ func addRestore(to *gotest.Comparison, d *difference, kept []int) (obstacle stri
 	to.RestoredAt = timeOf(d.trial.restoreTime(&d.run.calls[d.trial.save]))
 
 	switch last := &d.run.calls[d.at]; {
+	case d.trial.zone != 0:
+		return "the two instances have different time zones, and a test has only one"
 	case d.failure != "":
 	case last.reads[hooks.Random] > 0:
 		return "the last call draws random numbers, which a test cannot hold equal"

@@ -70,6 +70,9 @@ func (s *snapshotSearch) saveAfter(n, lags int) error {
 	defer s.original.mark()()
 	base := s.manners()[s.random.IntN(len(s.manners()))]
 	base.save = n
+	if base.zone != 0 {
+		lags = 0
+	}
 	saved, err := s.save(s.whole, base)
 	if saved == nil {
 		return err
@@ -185,6 +188,9 @@ func (c *Checker) manners() []trial {
 	if c.restoreReadsClock {
 		list = append(list, trial{delay: time.Hour + time.Second}, trial{delay: farSkew})
 	}
+	if c.restoredReadsZone {
+		list = append(list, trial{zone: hooks.East}, trial{zone: hooks.West})
+	}
 	return list
 }
 
@@ -231,6 +237,9 @@ func (c *Checker) try(r *run, t trial, lags []int) error {
 		return err
 	}
 
+	if t.zone != 0 {
+		lags = []int{0}
+	}
 	var sides []*restored
 	for _, t.lag = range lags {
 		side, err := c.restore(saved, t)

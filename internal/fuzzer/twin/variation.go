@@ -43,7 +43,7 @@ var variations = [hooks.Sources][]variation{
 		{skew: 3 * time.Millisecond}, {skew: -farSkew}, {pause: 40 * day}, {skew: 100 * year}, {skew: -56 * year},
 		{variant: 2}},
 	hooks.Timer: {{squeezed: true}, {pause: 2 * time.Second}, {pause: 2 * day}},
-	hooks.Zone:  {{variant: 25}, {variant: 0}},
+	hooks.Zone:  {{variant: hooks.EastZone}, {variant: hooks.WestZone}},
 }
 
 func variants(first, n uint8) (list []variation) {

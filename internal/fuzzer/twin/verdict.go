@@ -44,6 +44,8 @@ type Counts struct {
 	unordered []string
 	// private has the methods whose replies after a Restore differed in private fields.
 	private []string
+	// otherOffsets has those whose times had the offset of the restored side's zone.
+	otherOffsets []string
 	// telemetry has the libraries whose insides were not compared.
 	telemetry []string
 	// guesses has the differences that were taken for layout.
@@ -133,6 +135,7 @@ func (t Totals) Add(c *Checker) {
 	n.unstable = addNames(n.unstable, other.unstable...)
 	n.unordered = addNames(n.unordered, other.unordered...)
 	n.private = addNames(n.private, other.private...)
+	n.otherOffsets = addNames(n.otherOffsets, other.otherOffsets...)
 	n.guesses = addNames(n.guesses, other.guesses...)
 	n.telemetry = addNames(n.telemetry, other.telemetry...)
 }
@@ -318,6 +321,9 @@ func (v programVerdict) gaps() (clauses []string) {
 	}
 	if len(v.private) > 0 {
 		clauses = append(clauses, "private fields in replies of "+listed(v.private)+" differed after Restore")
+	}
+	if len(v.otherOffsets) > 0 {
+		clauses = append(clauses, "after Restore, times in replies of "+listed(v.otherOffsets)+" have the host's offset")
 	}
 	if v.live {
 		clauses = append(clauses, "snapshots"+v.of+" hold commands that Raft applies again after Restore, and Persist "+

@@ -1,8 +1,16 @@
 package twin
 
 import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsm"
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 )
+
+// This file has the rules for twins and restored sides whose host is in another time zone.
 
 // checkZone is checkVariation for a twin in another time zone. One that begins in the middle of a run is like a process
 // whose zone changes: a time that it has parsed from +00:00 is in time.Local, and moves with it. No replica does that,
@@ -18,4 +26,47 @@ func (c *Checker) checkZone(r *run, v variation, report func(*difference)) error
 		}
 	}
 	return c.checkVariation(r.prefix(len(r.calls)), fromStart, report)
+}
+
+// noteZone records whether a restored side has read the local zone in o. Until one has, other zones change nothing.
+func (c *Checker) noteZone(o *outcome) {
+	c.restoredReadsZone = c.restoredReadsZone || o.reads[hooks.Zone] > 0
+}
+
+// stabilityIn is stability for a difference in the trial t. A call that depends on the zone without any Restore says
+// nothing about a Restore in another zone.
+func (c *Checker) stabilityIn(r *run, t *trial) (likeness, error) {
+	if t.zone != 0 {
+		if s, err := c.stabilityUnder(r, t.save, hooks.Zone); s != equal || err != nil {
+			return different, err
+		}
+	}
+	return c.stability(r, t.save)
+}
+
+// jsonTime matches a time in JSON, up to its closing quote, which is escaped in a result of type any.
+var jsonTime = regexp.MustCompile(`(\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d))\\*"`)
+
+// sameUpToOffsets reports whether two replies have the same text once their times are in UTC. A snapshot may keep only
+// a time's instant, which JSON then writes with the host's offset. Both replies must have their Go values, whose
+// comparison tells such a time from a text that the program has formatted.
+func (p *Program) sameUpToOffsets(original *call, other *outcome) bool {
+	inUTC := func(r *fsm.Result) string {
+		text := jsonTime.ReplaceAllStringFunc(p.printer.WholeReply(original.export, r.Reply), func(match string) string {
+			t, err := time.Parse(time.RFC3339, jsonTime.FindStringSubmatch(match)[1])
+			if err != nil {
+				return match
+			}
+			return t.UTC().Format(time.RFC3339Nano) + match[strings.IndexAny(match, `\"`):]
+		})
+		return sortedLists(text)
+	}
+	return original.results != nil && other.results != nil && inUTC(&original.result) == inUTC(&other.result)
+}
+
+// zoneNote explains a difference that needs a restored side in another zone.
+func zoneNote(zone hooks.Mode) string {
+	offset := time.Time{}.In(time.FixedZone("", int(zone.LocalOffset().Seconds()))).Format("-07:00")
+	return fmt.Sprintf("The restored instance is on a host in the time zone UTC%s, and the original in UTC. time.Unix "+
+		"returns a time in the host's zone: call UTC on it.", offset)
 }

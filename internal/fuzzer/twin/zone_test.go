@@ -42,3 +42,33 @@ func TestWhatAZoneChangesLaterShows(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreInAnotherZone(t *testing.T) {
+	const reads = "; due_hour; due; due_time; due_text"
+	for _, c := range []struct{ name, format, calls, want string }{
+		{name: "an hour", format: "Unix", calls: plan("Z") + "; due_hour", want: "in the time zone UTC+13:30"},
+		{name: "a text", format: "Unix", calls: plan("Z") + "; due_text", want: "changes the reply of DueText"},
+
+		{name: "only the instant is used", format: "Unix", calls: plan("Z") + "; due_time; due"},
+		{name: "the original depends on the zone too", format: "Unix", calls: plan("Z") + "; localize" + reads},
+		{name: "UTC", format: "Unix in UTC", calls: plan("Z") + reads + "; hour (0)"},
+		{name: "JSON", calls: plan("+00:00") + reads + "; " + plan("+13:30") + reads},
+		{name: "gob", format: "gob", calls: plan("+00:00") + reads + "; " + plan("-11:30") + reads},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			checker := mixedChecker(t, c.format)
+			wantReplay(t, checker, sequence.ProblemSnapshots, c.calls, c.want)
+			if !checker.restoredReadsZone || len(checker.Counts.unstable) > 0 {
+				t.Errorf("no other zone was tried, or replies were not judged: %+v", checker.Counts)
+			}
+		})
+	}
+}
+
+// Each field of a raft.FSM counts. Its time is in UTC, and in the host's zone after Restore.
+func TestMachineIsRestoredInAnotherZone(t *testing.T) {
+	c := machineChecker(t, "")
+	wantReplay(t, c, sequence.ProblemSnapshots, entries("D W D W"), "")
+	wantAll(t, verdictOf(c, snapshots).Summary, "times in replies of Apply have the host's offset")
+	wantReplay(t, c, sequence.ProblemSnapshots, entries("D Ha"), "changes what a later Apply stores in counts")
+}

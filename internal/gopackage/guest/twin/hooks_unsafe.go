@@ -349,8 +349,14 @@ func hookZone(l *time.Location, sec int64) (name string, offset int, start, end 
 	if !active() || l != time.Local || l.String() != "Local" {
 		return name, offset, start, end, isDST
 	}
-	if s, varied := observe(Zone, 0); varied {
-		name, offset = "LOC", int(ZoneOffset(s.Variant).Seconds())
+
+	s, varied := observe(Zone, 0)
+	local := s.Mode.LocalOffset()
+	if varied {
+		local = ZoneOffset(s.Variant)
+	}
+	if local != 0 {
+		name, offset = "LOC", int(local.Seconds())
 	}
 	return name, offset, start, end, isDST
 }

@@ -40,7 +40,24 @@ const (
 	ShortReads
 	// WholeReply keeps the method's results in memory.
 	WholeReply
+	// East and West give the host the time zone of EastZone or WestZone, whichever source is varied.
+	East
+	West
 )
+
+// EastZone and WestZone are the variants of Zone that are furthest from UTC.
+const EastZone, WestZone = 25, 0
+
+// LocalOffset returns the offset of the local time zone that m selects, or 0.
+func (m Mode) LocalOffset() time.Duration {
+	switch {
+	case m&East != 0:
+		return ZoneOffset(EastZone)
+	case m&West != 0:
+		return ZoneOffset(WestZone)
+	}
+	return 0
+}
 
 // SmallMap is the number of entries up to which a map keeps them in one group, in the order of their insertion.
 const SmallMap = 8

@@ -18,6 +18,7 @@ type Server struct {
 	bug     string
 	mu      sync.Mutex
 	counts  map[string]int64
+	due     time.Time
 	applied int64
 	events  chan string
 	pending sync.WaitGroup
@@ -79,6 +80,12 @@ func (m *machine) Apply(entry *raft.Log) any {
 		}()
 	case '%':
 		panic(time.Now())
+	case 'D':
+		m.due = entry.AppendedAt.Truncate(time.Second)
+	case 'W':
+		return m.due
+	case 'H':
+		m.counts[key] = int64(m.due.Hour())
 	case 'T':
 		return struct {
 			Key string
@@ -98,7 +105,16 @@ func (m *machine) expire(key string) {
 
 type snapshot struct {
 	machine *machine
-	counts  map[string]int64
+	image
+}
+
+type image struct {
+	Counts map[string]int64
+	Due    int64
+}
+
+func (m *machine) imageWith(counts map[string]int64) image {
+	return image{Counts: counts, Due: m.due.UnixMilli()}
 }
 
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
@@ -107,16 +123,16 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	case "nil":
 		return nil, nil
 	case "empty":
-		return snapshot{m, map[string]int64{}}, nil
+		return snapshot{m, m.imageWith(map[string]int64{})}, nil
 	case "purges":
 		delete(m.counts, "a")
 	case "locked":
 		m.mu.Lock()
 		fallthrough
 	case "live":
-		return snapshot{m, m.counts}, nil
+		return snapshot{m, m.imageWith(m.counts)}, nil
 	}
-	return snapshot{m, maps.Clone(m.counts)}, nil
+	return snapshot{m, m.imageWith(maps.Clone(m.counts))}, nil
 }
 
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
@@ -128,7 +144,7 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	}
 	defer sink.Cancel() // after Close, it does nothing
 	defer sink.Close()
-	return json.NewEncoder(sink).Encode(s.counts)
+	return json.NewEncoder(sink).Encode(s.image)
 }
 
 func (s snapshot) Release() {
@@ -141,5 +157,8 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	if m.bug != "merges" {
 		clear(m.counts)
 	}
-	return json.NewDecoder(r).Decode(&m.counts)
+	saved := image{Counts: m.counts}
+	err := json.NewDecoder(r).Decode(&saved)
+	m.due = time.UnixMilli(saved.Due)
+	return err
 }

@@ -16,6 +16,7 @@ type saved struct {
 	Count  int
 	Log    []string
 	Age    time.Duration
+	Due    []byte
 }
 
 func (s *State) Snapshot(w io.Writer) error {
@@ -26,7 +27,7 @@ func (s *State) Snapshot(w io.Writer) error {
 		return errors.New("nothing to save")
 	}
 	s.dirty = false
-	to := saved{Values: s.values, Count: s.count, Log: s.log}
+	to := saved{Values: s.values, Count: s.count, Log: s.log, Due: encodeTime(s.due, s.bug)}
 	if s.bug == "relative" && !s.started.IsZero() {
 		to.Age = s.Age()
 	}
@@ -66,6 +67,7 @@ func (s *State) Restore(r io.ReadCloser) error {
 		s.count = from.Count
 	}
 	s.log = from.Log
+	s.due = decodeTime(from.Due, s.bug)
 	if from.Age != 0 {
 		s.started = time.Now().Add(-from.Age)
 	}
