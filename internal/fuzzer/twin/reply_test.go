@@ -72,3 +72,14 @@ func TestPrivateFieldOfAReplyIsAWarning(t *testing.T) {
 func TestPrivateFieldOfAMachinesReplyIsAViolation(t *testing.T) {
 	wantReplay(t, machineChecker(t, ""), sequence.ProblemNondeterminism, entries("T"), "reply.at: ")
 }
+
+func TestReplyThatEmbedsANilErrorIsASuccess(t *testing.T) {
+	c := machineChecker(t, "")
+	r, err := c.record(traceOf(t, c, entries("Ea E")).Steps())
+	must(t, err)
+	for i, want := range []string{"{}", "error: no key"} {
+		wantAll(t, c.resultText(r.calls[i], &r.calls[i].result), want)
+	}
+
+	wantReplay(t, c, sequence.ProblemNondeterminism, entries("Ra"), "reply.count: ")
+}

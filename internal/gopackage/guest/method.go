@@ -4,6 +4,7 @@ package guest
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"runtime"
 	"strings"
@@ -107,10 +108,18 @@ func (m *Method) failure(out []reflect.Value) error {
 		return out[len(out)-1].Interface().(error)
 	}
 	if m.untyped {
-		err, _ := out[0].Interface().(error)
-		return err
+		if err, ok := out[0].Interface().(error); ok {
+			return evaluated(err)
+		}
 	}
 	return nil
+}
+
+// evaluated returns an error with the text of err, or nil if Error panics. A result of type any may have that method
+// without being a failure: a struct that embeds an error, which is nil after a success. Raft never calls it.
+func evaluated(err error) error {
+	defer func() { _ = recover() }()
+	return errors.New(err.Error())
 }
 
 // MarshalJSON is json.Marshal. The generated main package sets it if a method returns an empty interface.

@@ -3,6 +3,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -36,6 +37,12 @@ func (s *Server) Applied() int64         { return s.applied }
 type machine Server
 
 var total int
+
+// response has the method Error, which panics after a success.
+type response struct {
+	count int64
+	error
+}
 
 func (m *machine) Apply(entry *raft.Log) any {
 	m.mu.Lock()
@@ -86,6 +93,14 @@ func (m *machine) Apply(entry *raft.Log) any {
 		return m.due
 	case 'H':
 		m.counts[key] = int64(m.due.Hour())
+	case 'E', 'R':
+		r := response{count: m.counts[key]}
+		if key == "" {
+			r.error = errors.New("no key")
+		} else if entry.Data[0] == 'R' {
+			r.count = time.Now().Unix()
+		}
+		return r
 	case 'T':
 		return struct {
 			Key string
