@@ -55,6 +55,8 @@ type Checker struct {
 	restoredReadsZone bool
 	// differed counts how often each field has differed after a Restore.
 	differed map[string]int
+	// probes is for isProbeDue.
+	probes map[string]int
 }
 
 // difference is a point at which a twin has left the original.
@@ -71,6 +73,8 @@ type difference struct {
 	// lost names the fields of a raft.FSM that differ after Restore. later has their changes if a call has made them.
 	lost  []string
 	later []gostate.Change
+	// inVariable is set if fields has package variables that are state.
+	inVariable bool
 	// isLive is set if a snapshot holds the calls of an overlap, and applying them again does no harm.
 	isLive bool
 	// restored is the other side of a snapshot directly after Restore, if a reply differs.
@@ -108,7 +112,8 @@ type Finding struct {
 // NewChecker returns a checker whose machines run on engine. The caller must close it.
 func (p *Program) NewChecker(engine *canister.Engine) (_ *Checker, err error) {
 	c := &Checker{Program: p, engine: engine, reinstalled: map[hooks.Settings]*machine{},
-		known: map[runner.Key]*trial{}, listing: map[string]bool{}, differed: map[string]int{}}
+		known: map[runner.Key]*trial{}, listing: map[string]bool{}, differed: map[string]int{},
+		probes: map[string]int{}}
 	if c.original, err = p.install(engine, hooks.Settings{}); err != nil {
 		return nil, err
 	}

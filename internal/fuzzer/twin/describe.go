@@ -205,11 +205,8 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 	switch {
 	case d.warning == privateWarning:
 		s.Notes = append(s.Notes, "That is a bug only if your server passes the field on. "+localAdvice+".")
-	case d.warning == variableWarning && c.isFSM:
-		s.Notes = append(s.Notes, "If a package variable may differ between replicas, write "+localVariable+".")
-	case d.warning == variableWarning:
-		s.Notes = append(s.Notes,
-			"If a package variable may differ between replicas, write //lockstep:ignore above it.")
+	case d.warning == variableWarning || d.inVariable:
+		s.Notes = append(s.Notes, c.variableAdvice(d))
 	case c.isFSM && (d.reply == nil || len(d.omitted) > 0):
 		s.Notes = append(s.Notes, "docs/own-raft.md lists the usual fixes. "+localAdvice+c.localHow())
 	case d.reply == nil:
@@ -225,6 +222,8 @@ func (c *Checker) explainTwin(s *story.Story, d *difference) error {
 }
 
 const restoredFormat = "%s in the original, %s after Restore"
+
+const discardAdvice = "Restore must discard all earlier state: Raft calls it on a replica that lags. "
 
 func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 	restore := story.Step{Text: "Restore(…) into a new instance", Changes: fieldLines(d.fields, restoredFormat)}
@@ -271,9 +270,10 @@ func (c *Checker) explainSnapshot(s *story.Story, d *difference) error {
 		if err := c.explainLaterFields(s, d, &restore); err != nil {
 			return err
 		}
+	case d.inVariable:
+		s.Notes = append(s.Notes, discardAdvice+c.variableAdvice(d))
 	case d.lost != nil && d.trial.lag > 0:
-		s.Notes = append(s.Notes, "Restore must discard all earlier state: Raft calls it on a replica that lags. "+
-			localAdvice+c.localHow())
+		s.Notes = append(s.Notes, discardAdvice+localAdvice+c.localHow())
 	case d.warning != 0 && c.isFSM: // the verdict has the advice for a package variable
 	case d.warning != 0 || d.lost != nil:
 		s.Notes = append(s.Notes, saveAdvice+c.localHow())

@@ -80,9 +80,6 @@ func (c *Checker) explainLaterFields(s *story.Story, d *difference, restore *sto
 	return err
 }
 
-// localVariable says how to excuse a package variable of a raft.FSM.
-const localVariable = "//lockstep:local VARIABLE in a file with //go:build lockstep"
-
 // localHow ends an advice to declare a field as local.
 func (p *Program) localHow() string {
 	if p.isFSM {

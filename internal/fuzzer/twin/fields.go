@@ -1,6 +1,8 @@
 package twin
 
 import (
+	"slices"
+
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 )
 
@@ -24,6 +26,22 @@ func (c *Checker) checkSaver(saved *run, t trial) (reported bool, _ error) {
 
 // changedSaver is the difference.failure of checkSaver.
 const changedSaver = "Snapshot changes the machine"
+
+// checkRestored reports whether side lacks a part of the state of the one that has saved.
+func (c *Checker) checkRestored(saved *run, side *restored) (lost bool, _ error) {
+	if len(side.lostFields) > 0 {
+		c.reportLostField(saved, side)
+		return true, nil
+	}
+
+	kept, err := c.keptVariables(saved, side)
+	if len(kept) > 0 {
+		isOther := func(change gostate.Change) bool { return !slices.Contains(kept, change.Field) }
+		c.report(&difference{key: c.snapshotKey("variable " + kept[0]), run: saved, at: side.save, trial: side.trial,
+			fields: slices.DeleteFunc(slices.Clone(side.variables), isOther), lost: kept, inVariable: true})
+	}
+	return len(kept) > 0, err
+}
 
 // reportLostField reports the first wanted field in which side differs from the one that has saved.
 func (c *Checker) reportLostField(saved *run, side *restored) {

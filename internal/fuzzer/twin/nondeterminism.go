@@ -269,22 +269,6 @@ func (j *judge) compareFields(at int, original, other *outcome) (violated bool, 
 	return true, nil
 }
 
-// compareVariables warns of the package variables that the calls have made differ. Those that initialization alone has
-// made differ, such as the time of the start, matter only if a call shows them.
-func (j *judge) compareVariables() error {
-	t := j.twin
-	if len(t.outcomes) == 0 || t.reinstalled || j.glancing {
-		return nil
-	}
-
-	last := len(t.run.calls) - 1
-	changes, err := j.Checker.compareVariables(&t.run.calls[last].outcome, &t.outcomes[len(t.outcomes)-1], t.rules())
-	if len(changes) > 0 {
-		j.warn(j.difference(last, gostate.TwinChanges{Changes: gostate.Changes{List: changes}}), variableWarning)
-	}
-	return err
-}
-
 func (j *judge) difference(at int, found gostate.TwinChanges) *difference {
 	t := j.twin
 	method := ""

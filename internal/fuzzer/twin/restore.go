@@ -42,7 +42,9 @@ type restored struct {
 	lost   []string
 	// lostFields has the fields among them, each as its topField, without package variables.
 	lostFields []string
-	// private has those that are private parts of objects which clients may receive.
+	// variables has the differences in those.
+	variables []gostate.Change
+	// private has the fields that are private parts of objects which clients may receive.
 	private []gostate.Member
 }
 
@@ -209,9 +211,10 @@ func (c *Checker) judgeRestored(saved *run, side *restored) (*restored, error) {
 			return nil, err
 		}
 	}
-	if c.isFSM && len(side.lostFields) > 0 {
-		c.reportLostField(saved, side)
-		return nil, nil
+	if c.isFSM {
+		if lost, err := c.checkRestored(saved, side); lost || err != nil {
+			return nil, err
+		}
 	}
 
 	if err := c.noteRetention(saved.before(t.save), side); err != nil {
@@ -236,6 +239,7 @@ func (c *Checker) compareRestored(side *restored, saver *outcome) error {
 		found.List = nil
 	}
 	side.fields = append(found.List, variables...)
+	side.variables = variables
 	side.private = found.Private
 	side.lostFields = topFields(&found)
 	side.lost = fieldNames(&found, variables)

@@ -2,4 +2,4 @@
 
 package main
 
-//lockstep:local Server.applied
+//lockstep:local Server.applied excused

@@ -38,6 +38,13 @@ type machine Server
 
 var total int
 
+// Snapshots have all of these. Restore brings back users, excused and started, and sets touched anew.
+var (
+	users, excused   = map[string]int64{}, map[string]int64{}
+	started          = time.Now().Unix()
+	touched, written int64
+)
+
 // response has the method Error, which panics after a success.
 type response struct {
 	count int64
@@ -101,6 +108,18 @@ func (m *machine) Apply(entry *raft.Log) any {
 			r.count = time.Now().Unix()
 		}
 		return r
+	case 'U':
+		users[key] = time.Now().Unix()
+	case 'S':
+		users[key] = started
+	case 'u':
+		users[key]++
+	case 'd':
+		delete(users, key)
+	case 'X':
+		excused[key] = time.Now().Unix()
+	case 'V':
+		touched, written = time.Now().Unix(), time.Now().Unix()
 	case 'T':
 		return struct {
 			Key string
@@ -126,10 +145,14 @@ type snapshot struct {
 type image struct {
 	Counts map[string]int64
 	Due    int64
+
+	Users, Excused            map[string]int64
+	Started, Touched, Written int64
 }
 
 func (m *machine) imageWith(counts map[string]int64) image {
-	return image{Counts: counts, Due: m.due.UnixMilli()}
+	return image{Counts: counts, Due: m.due.UnixMilli(), Users: maps.Clone(users), Excused: maps.Clone(excused),
+		Started: started, Touched: touched, Written: written}
 }
 
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
@@ -171,9 +194,14 @@ func (s snapshot) Release() {
 func (m *machine) Restore(r io.ReadCloser) error {
 	if m.bug != "merges" {
 		clear(m.counts)
+		clear(users)
 	}
-	saved := image{Counts: m.counts}
+	saved := image{Counts: m.counts, Users: users}
 	err := json.NewDecoder(r).Decode(&saved)
 	m.due = time.UnixMilli(saved.Due)
+	excused, started = saved.Excused, saved.Started
+	if saved.Touched != 0 {
+		touched = time.Now().Unix()
+	}
 	return err
 }

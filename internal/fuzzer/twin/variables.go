@@ -1,0 +1,131 @@
+package twin
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gostate"
+)
+
+// A package variable that updates write and that Restore brings back is state, and is judged like a field. Any other,
+// such as a metric, is only worth a warning.
+
+// compareVariables reports the package variables in which the twin ends differently. Those that initialization alone
+// has made differ, such as the time of the start, matter only if a call shows them.
+func (j *judge) compareVariables() error {
+	t := j.twin
+	if len(t.outcomes) == 0 || j.glancing {
+		return nil
+	}
+	after := func(n int, changes []gostate.Change) *difference {
+		return j.difference(t.first+n, gostate.TwinChanges{Changes: gostate.Changes{List: changes}})
+	}
+
+	last := len(t.outcomes) - 1
+	changes, state, err := j.variablesAfter(last)
+	if len(state) == 0 || err != nil {
+		if len(changes) > 0 && !t.reinstalled {
+			j.warn(after(last, changes), variableWarning)
+		}
+		return err
+	}
+
+	// The first call that shows it is to blame.
+	for n := range last {
+		_, earlier, err := j.variablesAfter(n)
+		if err != nil {
+			return err
+		}
+		if len(earlier) > 0 {
+			last, state = n, earlier
+			break
+		}
+	}
+	d := after(last, state)
+	d.inVariable = true
+	j.report(d)
+	return nil
+}
+
+// variablesAfter returns the differences in the package variables that updates have written, at the twin's n-th outcome.
+// state has those of the variables that snapshots carry.
+func (j *judge) variablesAfter(n int) (changes, state []gostate.Change, err error) {
+	t := j.twin
+	original, other := &t.run.calls[t.first+n].outcome, &t.outcomes[n]
+	changes, err = j.Checker.compareVariables(original, other, t.rules())
+	if len(changes) > 0 && t.reinstalled && err == nil {
+		var written []gostate.Change
+		written, err = j.Checker.compareVariables(t.run.initial, original, gostate.TwinOptions{})
+		changes = inVariablesOf(changes, written)
+	}
+	if err != nil || !j.probesVariables(changes, sourceNames[t.source]) {
+		return changes, nil, err
+	}
+
+	err = j.probe(original, other, t.machine, func(a, b *outcome) error {
+		carried, err := j.Checker.compareVariables(a, b, gostate.TwinOptions{})
+		state = inVariablesOf(changes, carried)
+		return err
+	})
+	return changes, state, err
+}
+
+// keptVariables returns the package variables whose earlier state a lagging side has kept through Restore, although a
+// new instance gets them back. saved ends with the snapshot.
+func (c *Checker) keptVariables(saved *run, side *restored) (names []string, err error) {
+	if side.lag == 0 || !c.probesVariables(side.variables, "lag") {
+		return nil, nil
+	}
+
+	saver := saved.before(side.save)
+	err = c.probe(saver, saved.before(side.lag), c.original, func(a, b *outcome) error {
+		carried, err := c.compareVariables(a, b, gostate.TwinOptions{})
+		if err != nil {
+			return err
+		}
+		lost, err := c.compareVariables(saver, a, side.rules())
+		for _, change := range inVariablesOf(side.variables, carried) {
+			if !hasVariable(lost, change.Field) {
+				names = addNames(names, change.Field)
+			}
+		}
+		return err
+	})
+	return names, err
+}
+
+// probesVariables reports whether differences in variables with one cause get a probe. In a replay they all do.
+func (c *Checker) probesVariables(changes []gostate.Change, cause string) (due bool) {
+	var names []string
+	for _, change := range changes {
+		names = addNames(names, change.Field)
+	}
+	for _, name := range names {
+		due = !c.searching || c.isProbeDue(name+" "+cause) || due
+	}
+	return due
+}
+
+// inVariablesOf returns the changes in those variables that others has too.
+func inVariablesOf(changes, others []gostate.Change) []gostate.Change {
+	return slices.DeleteFunc(slices.Clone(changes), func(c gostate.Change) bool { return !hasVariable(others, c.Field) })
+}
+
+func hasVariable(changes []gostate.Change, name string) bool {
+	return slices.ContainsFunc(changes, func(c gostate.Change) bool { return c.Field == name })
+}
+
+// localVariable says how to excuse a package variable of a raft.FSM.
+const localVariable = "//lockstep:local VARIABLE in a file with //go:build lockstep"
+
+// variableAdvice returns the note for a difference in package variables.
+func (p *Program) variableAdvice(d *difference) string {
+	advice := "If a package variable may differ between replicas, write //lockstep:ignore above it."
+	if p.isFSM {
+		advice = "If a package variable may differ between replicas, write " + localVariable + "."
+	}
+	if d.inVariable {
+		return fmt.Sprintf("Updates write %s and Restore brings it back, so it is state. %s", d.fields[0].Field, advice)
+	}
+	return advice
+}
