@@ -1,6 +1,7 @@
 package fuzzer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/bits"
@@ -326,6 +327,42 @@ func (s *search) finderOf(f *runner.Counterexample) *twin.Checker {
 	c := s.workers[i].twins.finders[f]
 	c.Ended = nil
 	return c
+}
+
+// loneFindings returns the one finding of each program whose lone values have differed. Those have not ended the search.
+func (s *search) loneFindings() (findings []*runner.Counterexample) {
+	for _, p := range s.programs {
+		var first *twins
+		var checkers []*twin.Checker
+		for _, w := range s.workers {
+			if c := w.twins.checkers[p]; c != nil {
+				first = cmp.Or(first, w.twins)
+				checkers = append(checkers, c)
+			}
+		}
+		if first == nil {
+			continue
+		}
+
+		if f := checkers[0].Lone(checkers[1:]...); f != nil {
+			first.finders[f] = checkers[0]
+			findings = append(findings, f)
+		}
+	}
+	return findings
+}
+
+// finishLone adds the violations for lone values to result. They come last, since they may be mere statistics.
+func (s *search) finishLone(ctx context.Context, result *runner.Result, plain *canister.Engine) error {
+	for _, f := range s.loneFindings() {
+		v, err := s.twinViolation(ctx, f, plain)
+		if err != nil {
+			return err
+		}
+		v.FoundAfter = result.Seconds
+		result.Violations = append(result.Violations, v)
+	}
+	return nil
 }
 
 // maxTwinWarnings limits the warnings of twins, each of which takes some shrinking.

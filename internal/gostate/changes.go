@@ -107,6 +107,9 @@ func (c *comparison) report(before, after *view) {
 		return
 	}
 
+	if c.isSkipped() {
+		return
+	}
 	if c.twins != nil {
 		c.noteTwinChange(before, after)
 	}

@@ -10,7 +10,8 @@
 // A comparison also checks that the two states share the same objects
 // (sharing.go), and for an upgrade marks the losses that the program has declared (declared.go).
 // CompareTwins tells the elements of containers from their layout (twins.go, layout.go), and lists each such guess
-// (guess.go). CompareReplies applies the same rules to the results of a call (reply.go).
+// (guess.go). CompareReplies applies the same rules to the results of a call (reply.go). Twins have their own rules
+// for time zones (zone.go), and mark the numbers, flags and times that lie in no collection (lone.go).
 //
 // # Paths
 //

@@ -28,6 +28,8 @@ type TwinOptions struct {
 	Unordered bool
 	// Ignored has further fields that are not compared.
 	Ignored []Member
+	// Skipped has fields, as Change.Field names them, whose changes are left out with those of their elements.
+	Skipped []string
 }
 
 // TwinChanges are the differences between twins.
@@ -58,6 +60,8 @@ type ChangedField struct {
 	Name string
 	// Replaced is set if an element of a list differs from that at its place in the twin, as after a change of order.
 	Replaced bool
+	// Lone is nil unless the field is one.
+	Lone *Lone
 }
 
 // maxChangedFields bounds TwinChanges.Fields and Guesses. Only a recursive type has that many paths.
@@ -135,8 +139,17 @@ func (c *comparison) noteTwinChange(before, after *view) {
 	if i := slices.IndexFunc(found.Fields, func(f ChangedField) bool { return f.Name == name }); i >= 0 {
 		found.Fields[i].Replaced = found.Fields[i].Replaced || replaced
 	} else if len(found.Fields) < maxChangedFields {
-		found.Fields = append(found.Fields, ChangedField{Name: name, Replaced: replaced})
+		found.Fields = append(found.Fields, ChangedField{Name: name, Replaced: replaced, Lone: c.lone(name, before, after)})
 	}
+}
+
+// isSkipped reports whether TwinOptions.Skipped covers the current path.
+func (c *comparison) isSkipped() bool {
+	if c.twins == nil || len(c.twins.Skipped) == 0 {
+		return false
+	}
+	field, _, _ := strings.Cut(c.fieldText(), "[")
+	return slices.Contains(c.twins.Skipped, field)
 }
 
 // sameValue reports whether two views are forms of one value, between which an encoding need not distinguish.

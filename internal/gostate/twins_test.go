@@ -125,3 +125,32 @@ func TestCompareTwins(t *testing.T) {
 		}
 	}
 }
+
+func TestLoneValues(t *testing.T) {
+	k := startKinds(t)
+	for pair, want := range map[string]string{
+		"stamp":            "local entry.Stamp",
+		"zone and instant": "local desk.Pair",
+		"unnamed":          "local desk.Pair",
+		"unnamed text":     "local ",
+		"slice":            "no lone value",
+		"linked":           "no lone value",
+		"text":             "no lone value",
+	} {
+		var sides [2]*gostate.State
+		for i := range sides {
+			k.call("arrange", "%q, %d", pair, i)
+			sides[i] = k.state()
+		}
+		found, err := gostate.CompareTwins(sides[0], sides[1], gostate.TwinOptions{}, gostate.Options{})
+		k.check(err)
+
+		got := "no lone value"
+		if lone := found.Fields[0].Lone; lone != nil {
+			got = "local " + lone.LocalName
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", pair, got, want)
+		}
+	}
+}

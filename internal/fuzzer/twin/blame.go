@@ -27,7 +27,9 @@ func (c *Checker) blame(d *difference) (hooks.Read, error) {
 	for i := 0; i < min(len(suspects), maxSuspects) && !oneLine && !actsLater(d.variation.source); i++ {
 		v, differs := d.variation, false
 		v.only = suspects[i].Site
-		note := func(e *difference) { differs = differs || e.warning == d.warning }
+		note := func(e *difference) {
+			differs = differs || e.key == d.key || e.warning == d.warning && e.lone == nil && d.lone == nil
+		}
 		if err := c.checkVariation(r, v, note); err != nil {
 			return hooks.Read{}, err
 		}

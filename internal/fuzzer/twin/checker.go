@@ -57,6 +57,13 @@ type Checker struct {
 	differed map[string]int
 	// probes is for isProbeDue.
 	probes map[string]int
+
+	// lone has the lone values that have differed, and carried names those that snapshots carry (lone.go).
+	lone    []*loneField
+	carried []string
+	// surveying is set during survey, and surveyed has the fields that it has found. They are not compared again.
+	surveying bool
+	surveyed  []string
 }
 
 // difference is a point at which a twin has left the original.
@@ -81,6 +88,11 @@ type difference struct {
 	restored *outcome
 	// warning is set if the difference is no violation.
 	warning warningKind
+	// lone is set if the difference is in that value. suspects has those that differ beside a reply or a property.
+	lone     *gostate.Lone
+	suspects []gostate.Lone
+	// others has the result of a survey.
+	others []string
 
 	variation variation
 	trial     trial
@@ -91,6 +103,9 @@ type difference struct {
 	// listing is set if the order in the reply differs between any two replicas.
 	listing bool
 }
+
+// endsCheck reports whether d is a violation after which a check need not go on.
+func (d *difference) endsCheck() bool { return d.warning == 0 && d.lone == nil }
 
 type warningKind uint8
 
@@ -221,18 +236,17 @@ func (c *Checker) findNew(check func() error) (findings []Finding, err error) {
 }
 
 func (c *Checker) report(d *difference) {
-	if d.warning == 0 {
+	if d.endsCheck() {
 		c.violations++
 	}
+	c.noteLone(d)
 	if c.wanted(d.key) && !slices.ContainsFunc(c.found, func(old *difference) bool { return old.key == d.key }) {
 		c.found = append(c.found, d)
 	}
 }
 
 // violated reports whether the running check has found a violation, after which it need not go on.
-func (c *Checker) violated() bool {
-	return slices.ContainsFunc(c.found, func(d *difference) bool { return d.warning == 0 })
-}
+func (c *Checker) violated() bool { return slices.ContainsFunc(c.found, (*difference).endsCheck) }
 
 const (
 	// shownChanges limits the fields that explain a difference.
@@ -256,6 +270,7 @@ func (c *Checker) compare(a, b *outcome, rules gostate.TwinOptions) (gostate.Twi
 func (c *Checker) diff(a, b *outcome, rules gostate.TwinOptions) (found gostate.TwinChanges, err error) {
 	rules.Local = c.Local
 	rules.NoSignals = c.isFSM
+	rules.Skipped = slices.Concat(rules.Skipped, c.surveyed)
 	err = c.open(a.memory, b.memory, func(x, y *gostate.State) (err error) {
 		found, err = gostate.CompareTwins(x, y, rules, compareOptions)
 		return err

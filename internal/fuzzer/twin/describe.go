@@ -114,6 +114,12 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 		return nil, err
 	}
 
+	if d.lone != nil { // one advice for all of them replaces that for one field
+		s.Notes = slices.DeleteFunc(s.Notes, func(note string) bool { return strings.Contains(note, "//lockstep:local") })
+		s.Notes = append(s.Notes, c.loneNotes()...)
+	} else if c.isFSM {
+		s.Notes = append(s.Notes, d.otherFieldsNote()...)
+	}
 	s.Notes = append(s.Notes, c.getterAdvice(d)...)
 
 	waits := 0

@@ -12,7 +12,8 @@
 // twins need no second build or compilation. A twin that differs in package initialization is installed anew. All
 // others are saved states of the original's machine (machine.go).
 //
-// A raft.FSM also gets calls between Snapshot and Persist (persist.go), and its fields are judged (fields.go).
+// A raft.FSM also gets calls between Snapshot and Persist (persist.go), and its fields are judged (fields.go). Its
+// counters become one violation, the last (lone.go). Probes tell them, and package variables, from state (probe.go).
 //
 // # Invariants
 //

@@ -24,6 +24,12 @@ const (
 // ends, it stops shrinking, but still confirms.
 func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain *canister.Engine) (_ *runner.Failure,
 	err error) {
+	var others []string
+	if c.isFSM {
+		if others, err = c.survey(ctx, f); err != nil {
+			return nil, err
+		}
+	}
 	small, err := c.shrink(ctx, f, violationWork)
 	if err != nil {
 		return nil, err
@@ -34,6 +40,7 @@ func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, fresh.Close()) }()
+	fresh.learnLone(c)
 
 	// The saved text is what the user will replay.
 	v := c.target.Describe(&small.Counterexample)
@@ -43,6 +50,7 @@ func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain
 	}
 	d, err := fresh.reproduce(saved.Steps, f.Key, &lead{})
 	if d != nil && err == nil {
+		d.others = others
 		v, err = fresh.describe(d)
 	}
 	if err != nil {

@@ -3,6 +3,7 @@ package twin
 import (
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 )
 
@@ -12,16 +13,24 @@ import (
 // checkSaver reports a snapshot that has changed the machine's fields, unless that is known. Replicas take their
 // snapshots at different indexes.
 func (c *Checker) checkSaver(saved *run, t trial) (reported bool, _ error) {
-	key := c.snapshotKey("saver")
-	if !c.wanted(key) {
-		return false, nil
+	before, after := saved.before(t.save), &saved.calls[t.save].outcome
+	found, err := c.diff(before, after, gostate.TwinOptions{})
+	if err != nil {
+		return false, err
 	}
-	found, err := c.diff(saved.before(t.save), &saved.calls[t.save].outcome, gostate.TwinOptions{})
-	if found.Differ() {
-		c.report(&difference{key: key, run: saved, at: t.save, trial: t, failure: changedSaver, fields: found.List,
-			lost: topFields(&found)})
+	lone, err := c.takeLone(&found, before, after, c.original, gostate.TwinOptions{})
+
+	d := difference{key: c.snapshotKey("saver"), run: saved, at: t.save, trial: t, failure: changedSaver,
+		fields: loneChanges(lone), lost: loneNames(lone)}
+	c.reportLone(sequence.ProblemSnapshots, d, lone, c.report)
+	if !found.Differ() || !c.wanted(d.key) {
+		return false, err
 	}
-	return found.Differ(), err
+
+	d.fields = found.List
+	d.lost = topFields(&found)
+	c.report(&d)
+	return true, err
 }
 
 // changedSaver is the difference.failure of checkSaver.
@@ -29,6 +38,10 @@ const changedSaver = "Snapshot changes the machine"
 
 // checkRestored reports whether side lacks a part of the state of the one that has saved.
 func (c *Checker) checkRestored(saved *run, side *restored) (lost bool, _ error) {
+	d := difference{run: saved, at: side.save, trial: side.trial, fields: loneChanges(side.lone),
+		lost: loneNames(side.lone)}
+	c.reportLone(sequence.ProblemSnapshots, d, side.lone, c.report)
+
 	if len(side.lostFields) > 0 {
 		c.reportLostField(saved, side)
 		return true, nil
@@ -47,7 +60,7 @@ func (c *Checker) checkRestored(saved *run, side *restored) (lost bool, _ error)
 func (c *Checker) reportLostField(saved *run, side *restored) {
 	for _, name := range side.lostFields {
 		if key := c.snapshotKey("field " + name); c.wanted(key) {
-			c.report(&difference{key: key, run: saved, at: side.save, trial: side.trial, fields: side.fields,
+			c.report(&difference{key: key, run: saved, at: side.save, trial: side.trial, fields: side.withoutLone(),
 				lost: addNames([]string{name}, side.lostFields...)})
 			return
 		}
@@ -55,19 +68,32 @@ func (c *Checker) reportLostField(saved *run, side *restored) {
 }
 
 // checkLaterFields compares the fields after the i-th call of r with o, the outcome on a restored side. They were equal
-// after Restore, but a call may have read something that is not compared, such as a field that is wrongly local.
+// after Restore, but a call may have read something that is not compared, such as a field that is wrongly local,
+// or a lone value.
 func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) error {
 	found, err := c.compare(&r.calls[i].outcome, o, side.rules())
-	if !found.Differ() || err != nil {
+	if err != nil {
+		return err
+	}
+	lone, err := c.takeLone(&found, &r.calls[i].outcome, o, c.original, side.rules())
+	lone = slices.DeleteFunc(lone, func(l gostate.Lone) bool { return slices.Contains(loneNames(side.lone), l.Field) })
+	if !found.Differ() && len(lone) == 0 || err != nil {
+		return err
+	}
+	if s, err := c.stabilityIn(r.prefix(i+1), &side.trial); s == different || err != nil {
 		return err
 	}
 
-	s, err := c.stabilityIn(r.prefix(i+1), &side.trial)
-	if s != different {
-		c.report(&difference{key: c.snapshotKey("later fields"), run: r.prefix(i + 1), at: i, trial: side.trial,
-			fields: side.fields, later: found.List, lost: topFields(&found), restored: &side.outcome})
+	d := difference{key: c.snapshotKey("later fields"), run: r.prefix(i + 1), at: i, trial: side.trial,
+		fields: side.fields, later: loneChanges(lone), lost: loneNames(lone), restored: &side.outcome}
+	c.reportLone(sequence.ProblemSnapshots, d, lone, c.report)
+	if found.Differ() {
+		d.later = found.List
+		d.lost = topFields(&found)
+		d.suspects = side.lone
+		c.report(&d)
 	}
-	return err
+	return nil
 }
 
 // topFields returns the topField of each field that differs, without repetitions.

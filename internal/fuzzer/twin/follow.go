@@ -120,7 +120,7 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff
 	default:
 		c.report(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1, trial: side.trial,
 			reply: &o.result, omitted: reply.omitted, fields: side.fields, restored: &side.outcome,
-			listing: s == reordered})
+			listing: s == reordered, suspects: side.lone})
 	}
 	return goOn, c.original.Restore(o.state)
 }
@@ -172,7 +172,9 @@ func (c *Checker) stabilityUnder(r *run, save int, sources ...hooks.Source) (s l
 				}
 
 				o := &t.outcomes[len(t.outcomes)-1]
-				found, err := c.diff(&last.outcome, o, v.rules())
+				rules := v.rules()
+				rules.Skipped = c.knownLone()
+				found, err := c.diff(&last.outcome, o, rules)
 				if found.Differ() {
 					s = different
 				}
@@ -216,7 +218,7 @@ func (c *Checker) checkProperties(r *run, i int, side *restored, o *outcome) err
 		if s != different {
 			reason = c.target.Terms().Render(wording.Reason(reason))
 			c.report(&difference{key: c.snapshotKey(name), run: r.prefix(i + 1), at: i, trial: side.trial,
-				fields: side.fields, property: name, failure: c.goName(name) + " " + reason})
+				fields: side.fields, suspects: side.lone, property: name, failure: c.goName(name) + " " + reason})
 		}
 		if err := cmp.Or(err, m.Restore(o.state)); err != nil {
 			return err

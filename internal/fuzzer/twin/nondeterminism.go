@@ -226,7 +226,7 @@ func (j *judge) judge() error {
 func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 	t := j.twin
 	last := len(t.outcomes) - 1
-	found, err := j.compare(&t.run.calls[t.first+last].outcome, &t.outcomes[last], t.rules())
+	found, lone, err := j.compareData(t.first+last, &t.run.calls[t.first+last].outcome, &t.outcomes[last])
 	if err != nil {
 		return false, err
 	}
@@ -245,6 +245,8 @@ func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 	case reply.likeness != equal:
 		d.omitted = reply.omitted
 		d.reply = &t.outcomes[last].result
+		d.suspects = lone
+		d.fields = append(d.fields, loneChanges(lone)...)
 	case found.LayoutOnly:
 		j.warn(d, layoutWarning)
 		return false, nil
@@ -257,7 +259,7 @@ func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 
 // compareFields reports a difference between the states after the call with the index at.
 func (j *judge) compareFields(at int, original, other *outcome) (violated bool, err error) {
-	found, err := j.compare(original, other, j.twin.rules())
+	found, _, err := j.compareData(at, original, other)
 	switch {
 	case err != nil || len(found.List) == 0:
 		return false, err
@@ -267,6 +269,20 @@ func (j *judge) compareFields(at int, original, other *outcome) (violated bool, 
 	}
 	j.report(j.difference(at, found))
 	return true, nil
+}
+
+// compareData compares the states after the call with the index at. It reports the lone values, and returns them apart.
+func (j *judge) compareData(at int, original, other *outcome) (gostate.TwinChanges, []gostate.Lone, error) {
+	found, err := j.compare(original, other, j.twin.rules())
+	if err != nil {
+		return found, nil, err
+	}
+	lone, err := j.takeLone(&found, original, other, j.twin.machine, j.twin.rules())
+
+	d := j.difference(at, gostate.TwinChanges{})
+	d.fields = loneChanges(lone)
+	j.reportLone(sequence.ProblemNondeterminism, *d, lone, j.report)
+	return found, lone, err
 }
 
 func (j *judge) difference(at int, found gostate.TwinChanges) *difference {

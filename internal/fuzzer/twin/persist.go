@@ -115,10 +115,13 @@ func (c *Checker) judgeOverlap(saved *run, late, prompt *restored) error {
 		return c.reportIfStable(d)
 	}
 
+	// The trial without the overlap has found the lone values.
 	c.Counts.overlaps++
-	found, err := c.compare(&saved.calls[late.save].outcome, &o, late.rules())
+	rules := late.rules()
+	rules.Skipped = c.knownLone()
+	found, err := c.compare(&saved.calls[late.save].outcome, &o, rules)
 	if !found.Differ() && err == nil {
-		found, err = c.diff(&prompt.outcome, &late.outcome, late.rules())
+		found, err = c.diff(&prompt.outcome, &late.outcome, rules)
 		d.key = c.snapshotKey("live")
 		d.isLive = true
 	}

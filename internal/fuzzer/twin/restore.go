@@ -44,11 +44,17 @@ type restored struct {
 	lostFields []string
 	// variables has the differences in those.
 	variables []gostate.Change
+	// lone has the lone values. They end fields, and are not in lost.
+	lone []gostate.Lone
 	// private has the fields that are private parts of objects which clients may receive.
 	private []gostate.Member
 }
 
-func (r *restored) differs() bool { return len(r.lost) > 0 }
+func (r *restored) differs() bool { return len(r.lost)+len(r.lone) > 0 }
+
+func (r *restored) withoutLone() []gostate.Change {
+	return r.fields[:len(r.fields)-len(loneChanges(r.lone))]
+}
 
 // rules returns those for a comparison with the side that has saved.
 func (r *restored) rules() gostate.TwinOptions {
@@ -220,7 +226,7 @@ func (c *Checker) judgeRestored(saved *run, side *restored) (*restored, error) {
 	if err := c.noteRetention(saved.before(t.save), side); err != nil {
 		return nil, err
 	}
-	if side.differs() {
+	if len(side.lost) > 0 {
 		c.report(&difference{key: c.snapshotKey("field " + topField(side.fields[0].Field)), run: saved, at: t.save,
 			trial: t, fields: side.fields, warning: fieldWarning})
 	}
@@ -234,11 +240,15 @@ func (c *Checker) compareRestored(side *restored, saver *outcome) error {
 	if err != nil {
 		return err
 	}
+	if side.lone, err = c.takeLone(&found, saver, &side.outcome, c.original, side.rules()); err != nil {
+		return err
+	}
+
 	variables, err := c.compareVariables(saver, &side.outcome, side.rules())
 	if found.LayoutOnly && len(variables) > 0 {
 		found.List = nil
 	}
-	side.fields = append(found.List, variables...)
+	side.fields = slices.Concat(found.List, variables, loneChanges(side.lone))
 	side.variables = variables
 	side.private = found.Private
 	side.lostFields = topFields(&found)

@@ -21,7 +21,8 @@ func (c *Checker) checkZone(r *run, v variation, report func(*difference)) error
 
 	if r.window > 0 || fromStart != v {
 		differs := false
-		if err := c.checkVariation(r, v, func(*difference) { differs = true }); !differs || err != nil {
+		note := func(d *difference) { differs = differs || c.wanted(d.key) }
+		if err := c.checkVariation(r, v, note); !differs || err != nil {
 			return err
 		}
 	}

@@ -129,6 +129,16 @@ type entry struct {
 	cache int `lockstep:"-"`
 }
 
+type chainLink struct {
+	n    int
+	next *chainLink
+}
+
+type labeled = struct {
+	n    int
+	text string
+}
+
 func zoned(unix int64, name string, offset int) time.Time {
 	return time.Unix(unix, 0).In(time.FixedZone(name, offset))
 }
@@ -185,6 +195,10 @@ func pairs() map[string][2]any {
 		"own offset":       {zoned(1, "", 60), time.Unix(1, 0)},
 		"zone name":        {zoned(1, "A", 60), zoned(1, "", 60)},
 		"zone and instant": {zoned(1, "A", 60), zoned(2, "", 60)},
+
+		"text":         {"true", "false"},
+		"linked":       {&chainLink{next: &chainLink{n: 1}}, &chainLink{next: &chainLink{n: 2}}},
+		"unnamed text": {labeled{n: 1}, labeled{n: 2}},
 
 		"stamp":   {entry{Stamp: 1}, entry{Stamp: 2}},
 		"unnamed": {struct{ Stamp int }{1}, struct{ Stamp int }{2}},

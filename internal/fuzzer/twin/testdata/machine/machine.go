@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin/testdata/machine/raft"
@@ -21,10 +22,21 @@ type Server struct {
 	counts  map[string]int64
 	due     time.Time
 	applied int64
+	stats   stats
+	flags   struct{ Busy atomic.Bool }
+	serial  int64
+	cache   map[string]int64
+	notes   []string
 	events  chan string
 	pending sync.WaitGroup
 	once    sync.Once
 	message struct{ XXX_sizecache int32 }
+}
+
+// Only a machine with the bug "counts" sets these, and no snapshot has them.
+type stats struct {
+	applies, snapshots, restores int64
+	last                         time.Time
 }
 
 func newServer(bug string) *Server {
@@ -57,6 +69,10 @@ func (m *machine) Apply(entry *raft.Log) any {
 	key := string(entry.Data[1:])
 	m.applied++
 	m.events <- key
+	if m.bug == "counts" {
+		m.stats.applies++
+		m.stats.last = time.Now()
+	}
 
 	switch entry.Data[0] {
 	case '+':
@@ -120,6 +136,15 @@ func (m *machine) Apply(entry *raft.Log) any {
 		excused[key] = time.Now().Unix()
 	case 'V':
 		touched, written = time.Now().Unix(), time.Now().Unix()
+	case 'B':
+		m.flags.Busy.Store(true)
+	case 'A':
+		return m.stats.applies
+	case 'N':
+		m.serial = time.Now().Unix()
+	case 'C':
+		m.cache = map[string]int64{key: time.Now().Unix()}
+		m.notes = append(m.notes, key)
 	case 'T':
 		return struct {
 			Key string
@@ -145,6 +170,7 @@ type snapshot struct {
 type image struct {
 	Counts map[string]int64
 	Due    int64
+	Serial int64
 
 	Users, Excused            map[string]int64
 	Started, Touched, Written int64
@@ -152,12 +178,14 @@ type image struct {
 
 func (m *machine) imageWith(counts map[string]int64) image {
 	return image{Counts: counts, Due: m.due.UnixMilli(), Users: maps.Clone(users), Excused: maps.Clone(excused),
-		Started: started, Touched: touched, Written: written}
+		Serial: m.serial, Started: started, Touched: touched, Written: written}
 }
 
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	m.once.Do(func() { m.message.XXX_sizecache++ }) // neither is state
 	switch m.bug {
+	case "counts":
+		m.stats.snapshots++
 	case "nil":
 		return nil, nil
 	case "empty":
@@ -199,6 +227,10 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	saved := image{Counts: m.counts, Users: users}
 	err := json.NewDecoder(r).Decode(&saved)
 	m.due = time.UnixMilli(saved.Due)
+	m.serial = saved.Serial
+	if m.bug == "counts" {
+		m.stats.restores++
+	}
 	excused, started = saved.Excused, saved.Started
 	if saved.Touched != 0 {
 		touched = time.Now().Unix()
