@@ -329,7 +329,7 @@ func (s *search) finderOf(f *runner.Counterexample) *twin.Checker {
 	return c
 }
 
-// loneFindings returns the one finding of each program whose lone values have differed. Those have not ended the search.
+// loneFindings returns the one finding of each program whose lone values have differed. They end no search.
 func (s *search) loneFindings() (findings []*runner.Counterexample) {
 	for _, p := range s.programs {
 		var first *twins

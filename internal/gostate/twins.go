@@ -139,7 +139,8 @@ func (c *comparison) noteTwinChange(before, after *view) {
 	if i := slices.IndexFunc(found.Fields, func(f ChangedField) bool { return f.Name == name }); i >= 0 {
 		found.Fields[i].Replaced = found.Fields[i].Replaced || replaced
 	} else if len(found.Fields) < maxChangedFields {
-		found.Fields = append(found.Fields, ChangedField{Name: name, Replaced: replaced, Lone: c.lone(name, before, after)})
+		field := ChangedField{Name: name, Replaced: replaced, Lone: c.lone(name, before, after)}
+		found.Fields = append(found.Fields, field)
 	}
 }
 

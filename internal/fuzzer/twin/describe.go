@@ -115,8 +115,8 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 	}
 
 	if d.lone != nil { // one advice for all of them replaces that for one field
-		s.Notes = slices.DeleteFunc(s.Notes, func(note string) bool { return strings.Contains(note, "//lockstep:local") })
-		s.Notes = append(s.Notes, c.loneNotes()...)
+		isAdvice := func(note string) bool { return strings.Contains(note, "//lockstep:local") }
+		s.Notes = append(slices.DeleteFunc(s.Notes, isAdvice), c.loneNotes()...)
 	} else if c.isFSM {
 		s.Notes = append(s.Notes, d.otherFieldsNote()...)
 	}

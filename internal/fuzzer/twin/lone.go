@@ -203,13 +203,13 @@ func (c *Checker) loneNotes() []string {
 		}
 	}
 
-	notes = append(notes, "If they are state, compute them from the log, save them in Snapshot and set them in Restore.")
+	notes = append(notes, "If they are state, compute them from the log, save them in Snapshot, and restore them.")
 	if len(named) > 0 {
 		notes = append(notes, "If they are only statistics, paste this into a file with //go:build lockstep:",
 			"  //lockstep:local "+strings.Join(named, " "))
 	}
 	if len(unnamed) > 0 {
-		notes = append(notes, "If it is only a statistic, write //lockstep:local above "+strings.Join(unnamed, ", ")+".")
+		notes = append(notes, "For a mere statistic, write //lockstep:local above "+strings.Join(unnamed, ", ")+".")
 	}
 	return notes
 }

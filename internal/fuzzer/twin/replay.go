@@ -97,8 +97,8 @@ func (c *Checker) replay(steps []sequence.Step, problem sequence.Problem) (*runn
 	return c.describe(d)
 }
 
-// replayLone returns the violation for the lone values that the replays of a sequence have seen, or nil. It then forgets
-// them, so that the next sequence is judged by itself.
+// replayLone returns the violation for the lone values that the replays of a sequence have seen, or nil. It then
+// forgets them, so that the next sequence is judged by itself.
 func (c *Checker) replayLone(steps []sequence.Step) (*runner.Failure, error) {
 	defer func() {
 		c.lone = nil

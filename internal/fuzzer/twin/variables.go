@@ -47,8 +47,8 @@ func (j *judge) compareVariables() error {
 	return nil
 }
 
-// variablesAfter returns the differences in the package variables that updates have written, at the twin's n-th outcome.
-// state has those of the variables that snapshots carry.
+// variablesAfter returns the differences in the package variables that updates have written, at the twin's n-th
+// outcome. state has those of the variables that snapshots carry.
 func (j *judge) variablesAfter(n int) (changes, state []gostate.Change, err error) {
 	t := j.twin
 	original, other := &t.run.calls[t.first+n].outcome, &t.outcomes[n]
@@ -108,7 +108,8 @@ func (c *Checker) probesVariables(changes []gostate.Change, cause string) (due b
 
 // inVariablesOf returns the changes in those variables that others has too.
 func inVariablesOf(changes, others []gostate.Change) []gostate.Change {
-	return slices.DeleteFunc(slices.Clone(changes), func(c gostate.Change) bool { return !hasVariable(others, c.Field) })
+	isOutside := func(c gostate.Change) bool { return !hasVariable(others, c.Field) }
+	return slices.DeleteFunc(slices.Clone(changes), isOutside)
 }
 
 func hasVariable(changes []gostate.Change, name string) bool {

@@ -323,7 +323,8 @@ func (v programVerdict) gaps() (clauses []string) {
 		clauses = append(clauses, "private fields in replies of "+listed(v.private)+" differed after Restore")
 	}
 	if len(v.otherOffsets) > 0 {
-		clauses = append(clauses, "after Restore, times in replies of "+listed(v.otherOffsets)+" have the host's offset")
+		clauses = append(clauses, "after Restore, times in replies of "+listed(v.otherOffsets)+
+			" have the host's offset")
 	}
 	if v.live {
 		clauses = append(clauses, "snapshots"+v.of+" hold commands that Raft applies again after Restore, and Persist "+

@@ -53,7 +53,8 @@ var jsonTime = regexp.MustCompile(`(\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d))\
 // comparison tells such a time from a text that the program has formatted.
 func (p *Program) sameUpToOffsets(original *call, other *outcome) bool {
 	inUTC := func(r *fsm.Result) string {
-		text := jsonTime.ReplaceAllStringFunc(p.printer.WholeReply(original.export, r.Reply), func(match string) string {
+		text := p.printer.WholeReply(original.export, r.Reply)
+		text = jsonTime.ReplaceAllStringFunc(text, func(match string) string {
 			t, err := time.Parse(time.RFC3339, jsonTime.FindStringSubmatch(match)[1])
 			if err != nil {
 				return match
