@@ -6,6 +6,7 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 )
@@ -88,10 +89,7 @@ func (c *arrivalChecker) use(e ast.Expr) bool {
 		hasNoRoom := p.Max != nil && types.ExprString(p.Max) == "0" // as in append(s[:0:0], s...)
 		return hasNoRoom || c.use(p)
 	case *ast.IndexExpr:
-		if c.mayBeSlice(p) {
-			return c.use(p)
-		}
-		return c.element(p)
+		return (!c.mayBeItem(p) || c.element(p)) && (!c.mayBeSlice(p) || c.use(p))
 	case *ast.SelectorExpr:
 		if p.Sel == e {
 			return c.use(p)
@@ -131,6 +129,13 @@ func (c *arrivalChecker) mayBeSlice(e ast.Expr) bool {
 	}
 	_, isSlice := t.Underlying().(*types.Slice)
 	return isSlice || types.IsInterface(t) || sortableIn(t) != nil
+}
+
+// mayBeItem reports whether e may be an item of such a slice. Items can be slices or interfaces too, so this and
+// mayBeSlice can both hold.
+func (c *arrivalChecker) mayBeItem(e *ast.IndexExpr) bool {
+	_, inMap := c.Info.TypeOf(e.X).Underlying().(*types.Map)
+	return !c.mayBeSlice(e) || !inMap && sortableIn(c.Info.TypeOf(e)) == nil
 }
 
 // assignment checks e, which is one of left or right.
@@ -227,8 +232,10 @@ func (c *arrivalChecker) stored(e ast.Expr, target *types.Var) bool {
 
 // appended checks the new items of an append. Several at once, or those of a loop, may have been sorted before.
 func (c *arrivalChecker) appended(call *ast.CallExpr, target *types.Var) bool {
+	if mayInsert(call) {
+		return false
+	}
 	if call.Ellipsis.IsValid() {
-		// Two parts of one slice are joined to delete an item.
 		return c.stored(call.Args[1], target)
 	}
 
@@ -244,6 +251,22 @@ func (c *arrivalChecker) appended(call *ast.CallExpr, target *types.Var) bool {
 		}
 	}
 	return true
+}
+
+// mayInsert reports whether an append writes into the middle of a slice, other than to delete items as
+// append(s[:i], s[i+n:]...) does.
+func mayInsert(call *ast.CallExpr) bool {
+	head, isCut := ast.Unparen(call.Args[0]).(*ast.SliceExpr)
+	if !isCut || head.High == nil {
+		return false
+	}
+	end := types.ExprString(head.High)
+	if end == "0" || end == "len("+types.ExprString(head.X)+")" {
+		return false
+	}
+
+	tail, isJoined := ast.Unparen(call.Args[len(call.Args)-1]).(*ast.SliceExpr)
+	return !isJoined || tail.Low == nil || !strings.HasPrefix(types.ExprString(tail.Low), end+" + ")
 }
 
 // isFromCaller reports whether v is a receiver, or a parameter for which the program itself may pass a value.
