@@ -26,6 +26,7 @@ type graph struct {
 	skipped      []skippedValue
 	dynamicTypes []reflect.Type // in the interfaces of the state
 	incomplete   bool           // maxStateNodes was reached
+	slogLengths  map[slogLength]bool
 
 	layouts map[reflect.Type]*layout
 	known   map[nodeKey]*node
@@ -69,7 +70,8 @@ type untypedPointer struct {
 
 // newGraph returns the graph of the pointer root, unless it is nil, and of the package variables.
 func newGraph(c *Config, root any, layouts map[reflect.Type]*layout) *graph {
-	g := &graph{config: c, top: &node{kind: presetNode}, layouts: layouts, known: map[nodeKey]*node{}}
+	g := &graph{config: c, top: &node{kind: presetNode}, layouts: layouts, known: map[nodeKey]*node{},
+		slogLengths: map[slogLength]bool{}}
 	if root != nil {
 		g.inState = true
 		g.root = g.array(position{node: g.top}, reflect.ValueOf(root).UnsafePointer(),
@@ -224,6 +226,7 @@ func (g *graph) fields(at position, l *layout, p unsafe.Pointer) {
 	}
 
 	isState := at.node == g.root && l.typ == g.root.layout.typ && g.root.count == 1
+	edges := len(at.node.edges)
 	for i := range l.fields {
 		f := &l.fields[i]
 		fieldAt, field := at.then(f.step), unsafe.Add(p, f.offset)
@@ -241,6 +244,10 @@ func (g *graph) fields(at position, l *layout, p unsafe.Pointer) {
 		if isState && (f.preset || f.replaceable) && len(g.nodes) > known {
 			g.nodes[known].preset.own = true
 		}
+	}
+
+	if l.typ == slogValue.typ && len(at.node.edges) > edges {
+		g.slogLengths[slogLength{first: at.node.edges[len(at.node.edges)-1].to, n: *(*uint64)(p)}] = true
 	}
 }
 

@@ -20,6 +20,12 @@ type packing struct {
 // slogValue is zero unless the program imports log/slog (slog_unsafe.go).
 var slogValue packing
 
+// slogLength says that initialization has made a slog.Value of n elements. The graph has a node only for the first.
+type slogLength struct {
+	first *node
+	n     uint64
+}
+
 // savedForm returns the address from which the fields of the packed struct at p are saved.
 func (w *writer) savedForm(p unsafe.Pointer) unsafe.Pointer {
 	p = slogValue.unpack(p)

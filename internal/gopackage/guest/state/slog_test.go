@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -70,7 +71,14 @@ func TestConstantInSlogGroupIsChecked(t *testing.T) {
 	expectOutcome(t, listing("X A B"), saveFilled(t, listing("A B"), state), state, "refused: .*B was 1 and is now 2")
 }
 
-// Release 0.7.0 saves only the first element of a string or group, and relies on New for the others.
+// saveCut saves a state as release 0.7.0 does, with only the first element of a string or group.
+func saveCut(t *testing.T, old any, run func()) []byte {
+	defer func(known reflect.Type) { slogValue.typ = known }(slogValue.typ)
+	slogValue.typ = nil
+	return saveAfter(t, own, old, run)
+}
+
+// Release 0.7.0 relies on New for the other elements.
 func TestSlogValueOfEarlierRelease(t *testing.T) {
 	for name, c := range map[string]struct {
 		added slog.Attr
@@ -87,15 +95,44 @@ func TestSlogValueOfEarlierRelease(t *testing.T) {
 			}
 			old, next := create(), create()
 
-			defer func(known reflect.Type) { slogValue.typ = known }(slogValue.typ)
-			slogValue.typ = nil
-			data := saveAfter(t, own, old, func() { old.a[1] = c.added })
-			slogValue.typ = reflect.TypeFor[slog.Value]()
-
+			data := saveCut(t, old, func() { old.a[1] = c.added })
 			err := loadInto(own, data, next)
 			expectError(t, err, c.want)
 			if err == nil && describeAttrs(next.a[:]...) != describeAttrs(old.a[:]...) {
 				t.Errorf("got %v, want %v", next.a, old.a)
+			}
+		})
+	}
+}
+
+// The elements that release 0.7.0 has not saved would come from an edited New, or from the memory beyond its value.
+func TestCutSlogValueOfEditedNew(t *testing.T) {
+	text := func(n int) slog.Value { return slog.StringValue(strings.Repeat("ab", n)) }
+	group := func(n int) slog.Value {
+		return slog.GroupValue(slices.Repeat([]slog.Attr{slog.Int("a", 1)}, n)...)
+	}
+	const differs = "initializes it differently"
+
+	for name, c := range map[string]struct {
+		old, next slog.Value
+		want      string
+	}{
+		"shorter string":  {old: text(20), next: text(2), want: differs},
+		"longer string":   {old: text(2), next: text(20), want: differs},
+		"shorter literal": {old: slog.StringValue("v1.10"), next: slog.StringValue("v2"), want: differs},
+		"shorter group":   {old: group(3), next: group(2), want: differs},
+		"same string":     {old: text(9), next: text(9)},
+		"same literal":    {old: slog.StringValue("v1"), next: slog.StringValue("v1")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			data := saveCut(t, only(c.old), func() {})
+
+			edited := own
+			edited.Initializer = "edited"
+			start := starting(edited, func() any { return only(c.next) })()
+			expectError(t, Load(data, func() *Baseline { return start }), c.want)
+			if warnings := start.Warnings(); c.want == "" && len(warnings) != 1 {
+				t.Errorf("want a warning about the rest, got %q", warnings)
 			}
 		})
 	}

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"log/slog"
 	"reflect"
 	"slices"
@@ -93,6 +94,8 @@ func packSlogValue(l *loader, p unsafe.Pointer, start int) {
 
 // refuseCutSlogValue checks a value of n elements that a module of release 0.7.0 or earlier has saved, from the
 // position start on. That has saved only the first element. The others exist if the state or New has them too.
+//
+// The saved state cannot show whether New's elements have changed while their number has not, so that only warns.
 func (l *loader) refuseCutSlogValue(n uint64, start int) {
 	end := l.at
 	l.at = start + int(unsafe.Sizeof(n))
@@ -106,8 +109,20 @@ func (l *loader) refuseCutSlogValue(n uint64, start int) {
 
 	i, offset := l.block(ref)
 	b := &l.blocks[i]
-	if room := uintptr(b.count)*b.unit.size - offset; b.origin == allocated && uintptr(n)*saved.elem.elem.size > room {
-		l.refuse(l.field.label, "%s holds a slog.Value, of which the old module has saved only a part: remove the "+
-			"value first, or rename the field and drop the old one to discard its data")
+	isOfNew := b.origin != allocated && b.counterpart != nil
+	isSameNew := l.ties.initializer == l.config.Initializer && bytes.Equal(l.argument, l.start.argument)
+
+	const cut = "%s holds a slog.Value, of which the old module has saved only a part"
+	switch room := uintptr(b.count)*b.unit.size - offset; {
+	case uintptr(n)*saved.elem.elem.size <= room:
+	case !isOfNew:
+		l.refuse(l.field.label, cut+": remove the value first, or rename the field and drop the old one to discard "+
+			"its data")
+	case !l.start.graph.slogLengths[slogLength{first: b.counterpart.node, n: n}]:
+		l.refuse(l.field.label, cut+", and the new version initializes it differently: first upgrade to a new build "+
+			"of the old source")
+	case !isSameNew:
+		l.warn(cut+". It gets the rest from the new version's initialization, which is right only if that gives it "+
+			"the same value", l.field.label)
 	}
 }
