@@ -3,6 +3,7 @@ package state
 import (
 	"fmt"
 	"log/slog"
+	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -135,5 +136,25 @@ func TestCutSlogValueOfEditedNew(t *testing.T) {
 				t.Errorf("want a warning about the rest, got %q", warnings)
 			}
 		})
+	}
+}
+
+// testdata/slog.bin has a string and a group as release 0.8.0 saves them, with slogString and slogGroup.
+func TestStoredSlogValuesLoad(t *testing.T) {
+	want := []slog.Attr{slog.String("text", "stored"), slog.Group("group", "a", "first", "b", 2)}
+	if *writeFixture != "" {
+		s := new(onlyA[[]slog.Attr])
+		if err := os.WriteFile(*writeFixture, saveAfter(t, own, s, func() { s.a = want }), 0o666); err != nil {
+			t.Fatal(err)
+		}
+	}
+	data, err := os.ReadFile("testdata/slog.bin")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	got := new(onlyA[[]slog.Attr])
+	if err := loadInto(own, data, got); err != nil || !slices.EqualFunc(got.a, want, slog.Attr.Equal) {
+		t.Errorf("got %v and the error %v, want %v", got.a, err, want)
 	}
 }
