@@ -8,7 +8,8 @@ LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=go
 
 TOOLCHAINS := $(shell sh internal/gopackage/goversion/toolchains.sh)
 NEWEST_GO := $(lastword $(TOOLCHAINS))
-OLDEST_GO := $(firstword $(TOOLCHAINS))
+# The oldest Go that builds Lockstep itself. make go-versions builds users' packages with older ones.
+OLDEST_GO := $(shell sed -n 's/^go /go/p' go.mod)
 
 # All jobs share one set of test binaries, and so do all checkouts: a new clone links only the binaries that differ. One
 # make holds the set's lock at a time, since another checkout would replace binaries that run. The lock is not inherited
@@ -216,9 +217,9 @@ OTHER_SCRIPTS := fd97099b|e311427d|state$(if $(LOCKSTEP_SWEEPS),|6d44cc2d|failur
 # with_go is the flag that runs test binaries with the toolchain $(1) in PATH.
 with_go = "-exec=sh '$(CURDIR)/.ci/with-go' '$$(GOTOOLCHAIN=$(1) $(GO) env GOROOT)'"
 
-# Only the last three steps compile with the oldest Go. Their tests depend on the runtime or the Unicode tables of their own
+# Only the last three steps compile with OLDEST_GO. Their tests depend on the runtime or the Unicode tables of their own
 # binary, or need one that cannot read what the Go in PATH compiles.
-other-go: ## the tests that depend on the version of Go, with the oldest toolchain
+other-go: ## the tests that depend on the version of Go, with the toolchain of go.mod
 	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) -short $(call packages,$(VERSION_PACKAGES))
 	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(Upgrade|RuntimeLimits)$$' ./internal/gopackage
 	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(StoredDataOpens|GoPackages)$$/^($(OTHER_SCRIPTS))$$' ./cmd/cluster

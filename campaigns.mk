@@ -69,8 +69,8 @@ go-versions: ## build, read and upgrade Go packages with each supported Go
 		$(GOTEST) -count=1 -run TestUpgradeFromOlderGo ./internal/gopackage -from-go $$version || exit 1; \
 	done
 
-# make check compiles few tests with the oldest Go.
-oldest-go: ## the quick tests, compiled with the oldest supported Go
+# make check compiles few tests with OLDEST_GO.
+oldest-go: ## the quick tests, compiled with the Go of go.mod
 	GOTOOLCHAIN=$(OLDEST_GO) $(MAKE) --no-print-directory test
 
 # Grows three states of a Go program until its memory is full, and deletes again. Needs 12 GB of memory, and half an hour.
