@@ -67,9 +67,18 @@ func TestJobIsSkippedOnlyAfterTheSameInputsPassed(t *testing.T) {
 	}
 }
 
-// skippable has the directories whose tests make check may skip.
-var skippable = []string{"node", "raftguard", "pagetrie", "snapshot", "fsm", "fsmtest", "exact", "cmd/exactly",
-	"memstore", "internal/logstore/wal", "internal/host/powerloss", "internal/host/sandbox"}
+// skippableDirs returns the directories whose tests make check may skip.
+func skippableDirs(makefile string) []string {
+	dirs := []string{"fsmtest"}
+	joined := strings.ReplaceAll(makefile, "\\\n", " ")
+	for _, line := range regexp.MustCompile(`(?m)^(HOST_TESTS :=|RACE :=|\t@\$\(RACE_TEST\)).*`).FindAllString(joined, -1) {
+		for _, match := range regexp.MustCompile(` \./(\w+(?:/\w+)*)`).FindAllStringSubmatch(line, -1) {
+			dirs = append(dirs, match[1])
+		}
+	}
+	slices.Sort(dirs)
+	return slices.Compact(dirs)
+}
 
 // TestSkippableJobsReadOnlyTheirFixtures: a job that read another file would be skipped after that file has changed.
 // The test sees paths that are written as literals, and ignores those that name nothing or the root.
@@ -105,7 +114,7 @@ func TestSkippableJobsReadOnlyTheirFixtures(t *testing.T) {
 		}
 		return err
 	}
-	for _, dir := range skippable {
+	for _, dir := range skippableDirs(string(makefile)) {
 		if err := filepath.WalkDir(dir, visit); err != nil {
 			t.Fatal(err)
 		}
