@@ -123,6 +123,9 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if len(p.leftOut) > 0 {
 		wasm = appendSection(wasm, wasmprogram.PrivateSection+leftOutMetadata, strings.Join(p.leftOut, "\n"))
 	}
+	if names := s.goValueMethods(p); names != nil {
+		wasm = appendSection(wasm, wasmprogram.PrivateSection+metadata.GoValuesMetadata, strings.Join(names, "\n"))
+	}
 	if len(p.commands) > 0 {
 		wasm = appendSection(wasm, command.Section, p.commands.Encode())
 	}

@@ -1,6 +1,14 @@
 package metadata
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/program"
+)
+
+// GoValuesMetadata names the metadata that lists the methods which expect Go values in an interface. JSON cannot make
+// those, so generated calls leave them out.
+const GoValuesMetadata = program.GoMetadata + ":go-values"
 
 // JSONLine follows InterfaceHeader in the interface of a module that takes calls in JSON.
 const JSONLine = "// Its methods also take JSON.\n"
