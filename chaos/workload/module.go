@@ -47,6 +47,9 @@ type Module struct {
 	// SnapshotPair has the methods by which a Go package saves and restores its state. Generated calls leave them out,
 	// since Restore may trust its bytes.
 	SnapshotPair []string `json:",omitempty"`
+	// NeedGoValues has the methods of a Go package that expect its own types in an interface. JSON cannot make those,
+	// so generated calls leave them out too.
+	NeedGoValues []string `json:",omitempty"`
 	// GoMethods maps the methods of a Go package, other than its properties, to their names in the source.
 	GoMethods map[string]string `json:",omitempty"`
 	// Interface is the module's Candid description, or nil. Arg is the default installation argument: generated Candid
@@ -122,6 +125,9 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	}
 	if names, ok := p.Metadata(metadata.PairMetadata); ok {
 		m.SnapshotPair = strings.Fields(string(names))
+	}
+	if names, ok := p.Metadata(metadata.GoValuesMetadata); ok {
+		m.NeedGoValues = strings.Fields(string(names))
 	}
 	if p.Callable() == 0 {
 		m.Warning = fsm.NoMethods

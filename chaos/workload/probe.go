@@ -79,7 +79,7 @@ func (m *Module) probed(methods []string, query bool) (out []probed) {
 	known := func(method string) bool { return m.Interface != nil && m.Interface.Methods[method] != nil }
 	some := slices.ContainsFunc(m.Updates, known) || slices.ContainsFunc(m.Queries, known)
 	for _, method := range methods {
-		if slices.Contains(m.SnapshotPair, method) {
+		if slices.Contains(m.SnapshotPair, method) || slices.Contains(m.NeedGoValues, method) {
 			continue
 		}
 		call := probed{message: Message{Canister: m.Name, Method: method, Query: query, Caller: m.Caller}}

@@ -2,9 +2,9 @@ package workload
 
 import "testing"
 
-func TestProbeLeavesOutTheSnapshotPair(t *testing.T) {
-	m := Module{Name: "app", Updates: []string{"put", "restore"}, Queries: []string{"snapshot"},
-		SnapshotPair: []string{"restore", "snapshot"}}
+func TestProbeLeavesOutTheSnapshotPairAndMethodsForGoValues(t *testing.T) {
+	m := Module{Name: "app", Updates: []string{"on", "put", "restore"}, Queries: []string{"snapshot"},
+		SnapshotPair: []string{"restore", "snapshot"}, NeedGoValues: []string{"on"}}
 	messages, err := Probe([]Module{m}, 1, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 )
 
 // Parameters returns the header's parameters for a load, which may be nil: whether its calls are generated, and which
-// methods of Go packages no message can call.
+// methods of Go packages no message can call, or no generated one.
 func Parameters(load *workload.Load) (parameters []history.Parameter) {
 	if load == nil {
 		return nil
@@ -21,11 +21,18 @@ func Parameters(load *workload.Load) (parameters []history.Parameter) {
 		parameters = append(parameters, history.GeneratedCalls)
 	}
 
-	var leftOut []string
+	var leftOut, needGoValues []string
 	for _, m := range load.Modules {
 		for _, method := range m.LeftOut {
 			leftOut = append(leftOut, m.Name+"."+method)
 		}
+		for _, method := range m.NeedGoValues {
+			needGoValues = append(needGoValues, m.Name+"."+m.GoMethods[method])
+		}
+	}
+	if len(needGoValues) > 0 && load.Generated {
+		parameters = append(parameters,
+			history.Parameter{Name: "methods for Go values", Value: strings.Join(needGoValues, ", ")})
 	}
 	if len(leftOut) > 0 {
 		parameters = append(parameters, history.Parameter{Name: "methods left out", Value: strings.Join(leftOut, ", ")})
@@ -41,7 +48,8 @@ func GoMethods(load *workload.Load) (names map[string]string) {
 	for _, m := range load.Modules {
 		for method, name := range m.GoMethods {
 			// A verdict would list these as never called.
-			if slices.Contains(m.SnapshotPair, method) && (load.Generated || method == metadata.SkipExport) {
+			isSkipped := slices.Contains(m.SnapshotPair, method) || slices.Contains(m.NeedGoValues, method)
+			if isSkipped && (load.Generated || method == metadata.SkipExport) {
 				continue
 			}
 			if names == nil {

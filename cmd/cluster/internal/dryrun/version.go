@@ -69,9 +69,10 @@ func (v *version) signature(method string) *candid.Method {
 	return v.module.Interface.Methods[method]
 }
 
-// forClients returns those of the methods that are neither properties nor for snapshots.
+// forClients returns those of the methods that are not properties, for snapshots, or only for other Go code.
 func (v *version) forClients(methods []string) []string {
-	others := slices.Concat(v.module.Properties.Invariants, v.module.Properties.AtRest, v.module.SnapshotPair)
+	others := slices.Concat(v.module.Properties.Invariants, v.module.Properties.AtRest, v.module.SnapshotPair,
+		v.module.NeedGoValues)
 	return slices.DeleteFunc(slices.Clone(methods), func(name string) bool {
 		return v.signature(name) == nil || slices.Contains(others, name)
 	})
