@@ -33,6 +33,7 @@ func TestClientJSON(t *testing.T) {
 		wantVerdict(t, resultOf(t, c.target(t, 1500, "valid")), runner.Held, "")
 	})
 	t.Run("a result that JSON lacks is a warning", c.testResults)
+	t.Run("a method for Go values is called only on request", c.testGoValues)
 }
 
 // clients is the module of testdata/clients.
@@ -98,4 +99,14 @@ func (c clients) testResults(t *testing.T) {
 	// A sequence with a real client's call keeps its meaning.
 	r = replayedText(t, target, "1 user1 calls app.ratio hex "+hex.EncodeToString([]byte("[771234]")))
 	wantVerdict(t, r, runner.Violation, "cannot be written as JSON")
+}
+
+func (c clients) testGoValues(t *testing.T) {
+	wantVerdict(t, resultOf(t, c.target(t, 100, "on")), runner.Violation, "interface conversion")
+
+	c.Updates = []string{"on", "open"}
+	c.Queries = nil
+	r := resultOf(t, c.target(t, 300))
+	wantVerdict(t, r, runner.Held, "no call of app.on was generated")
+	wantNote(t, r, "seems to expect Go types")
 }

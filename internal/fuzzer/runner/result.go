@@ -69,7 +69,7 @@ type Result struct {
 	notes     wording.Book   // those of Notes
 	onTwins   string         // the end of Summary that AddTwinSummary has added
 	leftOut   []string       // the methods of Go packages that no message can call
-	uncalled  []wording.Text // their Snapshot and Restore, unless these were tested
+	uncalled  []wording.Text // those for Go values, and Snapshot and Restore unless these were tested
 	unknown   []wording.Text // those whose commands have a type that was not found
 	onlyGiven []wording.Text // those that accepted the user's commands, but no generated one
 	fsmGaps   []wording.Text // what was not judged of a raft.FSM

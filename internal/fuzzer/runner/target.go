@@ -175,6 +175,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 		case slices.Contains(set.AtRest, export):
 			r.atRest = append(r.atRest, f)
 		case len(t.Config.Calls) == 0 && slices.Contains(m.SnapshotPair, export):
+		case len(t.Config.Calls) == 0 && slices.Contains(m.NeedGoValues, export):
 		case export == metadata.SkipExport && gostate.FSMOf(m.Wasm) != nil: // that is Raft's part
 		case !t.narrow(f):
 		case len(f.Args) == 0 && !value.HaveValues(f.Types):

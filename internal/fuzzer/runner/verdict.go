@@ -25,6 +25,7 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 		if r.Replays == nil {
 			a.addUnknownCommands(r, total)
 			t.addUncalledPair(r, a)
+			t.addUncalledForGoValues(r, a)
 			a.addEntryNotes(r, &r.Canisters[len(r.Canisters)-1])
 		}
 	}
@@ -58,6 +59,20 @@ func (t *Target) addUncalledPair(r *Result, a *App) {
 	r.uncalled = append(r.uncalled, names...)
 	r.addNote(wording.Format("To test %s, use --fail-on snapshots, or name the calls with --call and --query.",
 		wording.Join(names, " and ")))
+}
+
+// addUncalledForGoValues notes that the search has left out the methods of a that expect Go values in an interface.
+func (t *Target) addUncalledForGoValues(r *Result, a *App) {
+	if len(t.Config.Calls) > 0 {
+		return
+	}
+
+	for _, export := range a.NeedGoValues {
+		name := wording.Method(sequence.MethodText(a.Name, export))
+		r.uncalled = append(r.uncalled, name)
+		r.addNote(wording.Format("%s seems to expect Go types in an interface, which JSON cannot make. If clients "+
+			"call it, name the calls with --call and --query. If not, write //lockstep:ignore above it.", name))
+	}
 }
 
 func (a *App) result(total *Stats, coverage Coverage) CanisterResult {

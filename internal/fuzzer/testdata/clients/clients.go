@@ -167,3 +167,8 @@ func (Faulty) MarshalJSON() ([]byte, error) { panic("not written yet") }
 
 //lockstep:query
 func (s *Service) Marshaler() Faulty { return Faulty{} }
+
+type Raised struct{ By int }
+
+// On is for other Go code, which passes only events.
+func (s *Service) On(event any) { s.raises += event.(Raised).By }
