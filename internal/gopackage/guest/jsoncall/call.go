@@ -1,7 +1,11 @@
 package jsoncall
 
 import (
+	"encoding/json"
+	"errors"
+	"io"
 	"reflect"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/plainjson"
 )
@@ -31,33 +35,35 @@ func (c *Codec) UsePlain() { c.usePlain = true }
 // call. The values do not alias arg.
 func (c *Codec) Reader(params []reflect.Value) func(arg []byte) error {
 	variables := c.plan(params)
-	return func(arg []byte) error {
-		if err := c.readAll(arg, variables); err != nil {
-			return explain(err, arg, len(params))
-		}
-		return nil
-	}
+	return func(arg []byte) error { return c.readAll(arg, variables) }
 }
 
-func (c *Codec) readAll(text []byte, params []variable) error {
-	text, ok := cutDelimiter(text, '[')
+func (c *Codec) readAll(arg []byte, params []variable) error {
+	text, ok := cutDelimiter(arg, '[')
 	for i, p := range params {
 		if i > 0 {
 			text, ok = cutDelimiter(text, ',')
 		}
 		if !ok {
-			return errNoArray
+			return explain(errNoArray, arg, len(params))
 		}
 
 		var err error
-		if text, err = c.read(text, p); err != nil {
-			return invalidArgument(i, err)
+		text, err = c.read(text, p)
+		if err == nil {
+			continue
 		}
+
+		// Reading the valid values again would double the fuel of a mistake, and a large argument would run out.
+		if len(text) > 0 {
+			arg = append([]byte("["+strings.Repeat("null,", i)+"null "), text...)
+		}
+		return explain(invalidArgument(i, err), arg, len(params))
 	}
 
 	text, closed := cutDelimiter(text, ']')
 	if isWhole := ok && closed && len(plainjson.TrimSpace(text)) == 0; !isWhole {
-		return errNoArray
+		return explain(errNoArray, arg, len(params))
 	}
 	return nil
 }
@@ -70,7 +76,8 @@ func cutDelimiter(text []byte, delimiter byte) (rest []byte, found bool) {
 	return text[1:], true
 }
 
-// read sets p to the value with which text begins, and returns the rest.
+// read sets p to the value with which text begins, and returns the rest. With an error, it returns the rest only if
+// the value is valid JSON.
 func (c *Codec) read(text []byte, p variable) ([]byte, error) {
 	if rest, ok := p.plan.Read(text, p.value); ok {
 		return rest, nil
@@ -78,8 +85,12 @@ func (c *Codec) read(text []byte, p variable) ([]byte, error) {
 
 	// An unmarshaler may keep its receiver and its text. So it gets a new variable, and the decoder's copy of the text.
 	d, v := newDecoder(text), reflect.New(p.value.Type()).Elem()
-	if err := c.decode(d, v); err != nil {
+	var syntax *json.SyntaxError
+	switch err := c.decode(d, v); {
+	case errors.As(err, &syntax), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return nil, err
+	case err != nil:
+		return text[d.InputOffset():], err
 	}
 	p.value.Set(v)
 	return text[d.InputOffset():], nil

@@ -3,6 +3,7 @@ package jsoncall
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -50,13 +51,18 @@ func TestArguments(t *testing.T) {
 	c.Prepare(types) // it would panic if it called a marshaler
 
 	for arg, want := range map[string]string{
-		` [ null , null ] `:    `[null,null]`,
-		`[1, {"misspelt": 1}]`: `invalid argument 2: json: unknown field "misspelt"`,
-		`[1]`:                  "1 arguments, the method takes 2",
-		`[1, 2, 3]`:            "3 arguments, the method takes 2",
-		`[1, null] []`:         "invalid JSON",
-		`[1, null`:             "invalid JSON",
-		`[1 null]`:             "invalid JSON",
+		` [ null , null ] `:       `[null,null]`,
+		`[1, {"misspelt": 1}]`:    `invalid argument 2: json: unknown field "misspelt"`,
+		`[1]`:                     "1 arguments, the method takes 2",
+		`[1, 2, 3]`:               "3 arguments, the method takes 2",
+		`[1, null] []`:            "invalid JSON",
+		`[1, null`:                "invalid JSON",
+		`[1 null]`:                "invalid JSON",
+		`[1, {"misspelt": 1}, 3]`: "3 arguments, the method takes 2",
+		`[1, {"misspelt": 1}`:     "invalid JSON",
+		`[1, {"misspelt": 1}.5]`:  "invalid JSON",
+		`[1, {"misspelt": }]`:     "invalid JSON",
+		`[1, 22]`:                 "invalid argument 2: ",
 	} {
 		values, err := c.Arguments([]byte(arg), types)
 		got, _ := c.Results(values)
@@ -65,6 +71,11 @@ func TestArguments(t *testing.T) {
 		}
 		if !strings.HasPrefix(string(got), want) {
 			t.Errorf("%s: got %s, want %s", arg, got, want)
+		}
+
+		params := []reflect.Value{reflect.New(types[0]).Elem(), reflect.New(types[1]).Elem()}
+		if other := c.Reader(params)([]byte(arg)); fmt.Sprint(other) != fmt.Sprint(err) {
+			t.Errorf("%s: a reader returns %v, want %v", arg, other, err)
 		}
 	}
 }
