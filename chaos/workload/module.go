@@ -115,9 +115,9 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 	m.Ticks = p.Has(program.TimerExport) || p.Has(program.HeartbeatExport)
 	_, m.goPackage = p.Metadata(program.GoMetadata)
 	_, m.raftFSM = p.Metadata(metadata.FSMMetadata)
-	if m.goPackage { // that query is the server's, and none of the package's
-		isExamples := func(query string) bool { return query == metadata.ExamplesExport }
-		m.Queries = slices.DeleteFunc(slices.Clone(m.Queries), isExamples)
+	if m.goPackage { // these queries are Lockstep's, and none of the package's
+		isOurs := func(query string) bool { return query == metadata.ExamplesExport || query == metadata.InspectExport }
+		m.Queries = slices.DeleteFunc(slices.Clone(m.Queries), isOurs)
 	}
 	m.KeepsState = m.goPackage || p.KeepMemory || p.Has(program.PreUpgradeExport) || p.Has(program.PostUpgradeExport)
 	if names, ok := p.Metadata(program.GoMetadata + ":left-out"); ok {

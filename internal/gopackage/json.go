@@ -22,7 +22,7 @@ func (s *source) addJSON(files overlay, p *program) {
 	dir := filepath.Join(s.Root.Dir, mainDir)
 	used := s.jsonTypesOf(p)
 	files[filepath.Join(dir, "jsoncalls.go")] = fmt.Appendf(nil, jsonCallsTemplate, languageVersion, guest,
-		guest+"/jsoncall", used.texts, metadata.ExamplesExport)
+		guest+"/jsoncall", used.texts, metadata.ExamplesExport, metadata.InspectExport)
 	if p.hasJSONValues {
 		files[filepath.Join(dir, "jsonvalues.go")] = fmt.Appendf(nil, jsonValuesTemplate, languageVersion,
 			guest+"/jsoncall")
@@ -52,6 +52,9 @@ func init() { guest.JSON = &jsonCodec }
 
 //go:wasmexport canister_query_%s
 func examples() { guest.Examples() }
+
+//go:wasmexport canister_query_%s
+func inspect() { guest.Inspect() }
 `
 
 const jsonValuesTemplate = `%spackage main

@@ -168,3 +168,6 @@ func (t *Table) IsPlain(r Ref) bool {
 
 // HasFreeInput reports whether the method takes JSON whose structure its Candid types do not show.
 func (m *Method) HasFreeInput() bool { return m.kinds[Custom] || m.kinds[Any] || m.kinds[Raw] }
+
+// HasUnmarshaler reports whether the method takes a type with UnmarshalJSON or UnmarshalText.
+func (m *Method) HasUnmarshaler() bool { return m.kinds[Custom] || m.kinds[Text] }

@@ -17,6 +17,7 @@ var JSON interface {
 	Reader(params []reflect.Value) func(arg []byte) error
 	Writer(results []reflect.Value) func(b []byte) ([]byte, error)
 	Examples(request []byte, methods [][]reflect.Type) ([]byte, error)
+	Refusal(values []reflect.Value, unmarshaled map[reflect.Type]bool) error
 }
 
 func isJSON(arg []byte) bool { return JSON != nil && codec.IsJSON(arg) }

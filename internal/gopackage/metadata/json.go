@@ -19,3 +19,6 @@ func TakesJSON(did string) bool { return strings.HasPrefix(did, InterfaceHeader+
 // ExamplesExport is a query of such a module that is in no interface. Its argument is a JSON array with the names of
 // each method's parameters, in the order of the methods' exported names. Its result has valid arguments for each.
 const ExamplesExport = "__lockstep_examples"
+
+// InspectExport is another such query. Its argument is a codec.Inspection. Releases up to 0.7 lack it.
+const InspectExport = "__lockstep_inspect"

@@ -17,13 +17,7 @@ func (c *Codec) Examples(request []byte, methods [][]reflect.Type) ([]byte, erro
 		return nil, errors.New("want the names of each method's parameters")
 	}
 
-	e := exampleMaker{Codec: c}
-	for _, text := range c.Texts {
-		quoted, _ := json.Marshal(text) // a string always marshals
-		e.guesses = append(e.guesses, quoted)
-	}
-	e.guesses = append(e.guesses, []byte("1"), []byte("{}"), []byte("[]"), []byte("true"))
-
+	e := c.newExampleMaker()
 	var all [][]byte
 	for i, types := range methods {
 		if len(names[i]) != len(types) {
@@ -41,6 +35,16 @@ func (c *Codec) Examples(request []byte, methods [][]reflect.Type) ([]byte, erro
 type exampleMaker struct {
 	*Codec
 	guesses [][]byte // JSON values to offer to an unmarshaler
+}
+
+func (c *Codec) newExampleMaker() exampleMaker {
+	e := exampleMaker{Codec: c}
+	for _, text := range c.Texts {
+		quoted, _ := json.Marshal(text) // a string always marshals
+		e.guesses = append(e.guesses, quoted)
+	}
+	e.guesses = append(e.guesses, []byte("1"), []byte("{}"), []byte("[]"), []byte("true"))
+	return e
 }
 
 // example returns a value that decodes as t, or null if it finds none.

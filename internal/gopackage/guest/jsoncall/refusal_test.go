@@ -1,0 +1,101 @@
+package jsoncall
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var errInvalid = errors.New("invalid")
+
+// priority has a name for its zero value, which it does not read. Its marshaler panics beyond the names.
+type priority int
+
+var priorities = []string{"unknown", "low", "high"}
+
+func (p priority) MarshalText() ([]byte, error) { return []byte(priorities[p]), nil }
+
+func (p *priority) UnmarshalText(text []byte) error {
+	if *p = priority(slices.Index(priorities, string(text))); *p <= 0 {
+		return errInvalid
+	}
+	return nil
+}
+
+type percent uint8
+
+func (p *percent) UnmarshalJSON(text []byte) error {
+	if json.Unmarshal(text, (*uint8)(p)) != nil || *p > 100 {
+		return errInvalid
+	}
+	return nil
+}
+
+// email is masked when it is written.
+type email string
+
+func (e email) MarshalText() ([]byte, error) { return []byte("***"), nil }
+
+func (e *email) UnmarshalText(text []byte) error {
+	if *e = email(text); !strings.Contains(string(text), "@") {
+		return errInvalid
+	}
+	return nil
+}
+
+type span struct{ Low, High float64 }
+
+func (s *span) UnmarshalJSON(text []byte) error {
+	type plain span
+	if json.Unmarshal(text, (*plain)(s)) != nil || s.Low > s.High {
+		return errInvalid
+	}
+	return nil
+}
+
+// timeout and point can have any value, but are not written as they are read.
+type timeout int64
+
+func (t *timeout) UnmarshalText(text []byte) error {
+	d, err := time.ParseDuration(strings.Replace(string(text), "never", "0s", 1))
+	*t = timeout(d)
+	return err
+}
+
+type point struct{ X, Y int }
+
+func (p *point) UnmarshalJSON(text []byte) error {
+	_, err := fmt.Sscanf(string(text), `"%d,%d"`, &p.X, &p.Y)
+	return err
+}
+
+func TestRefusal(t *testing.T) {
+	c := Codec{Texts: []string{"low", "high", "red", "never", "1s", "1,2"}}
+	refusal := func(v any) error { return c.Refusal([]reflect.Value{reflect.ValueOf(v)}, nil) }
+	five := priority(5)
+
+	for _, v := range []any{five, priority(-1), color(2), color(0), percent(101), span{2, 1}, &five,
+		[]priority{1, 5}, map[priority]int{5: 1}, map[string]color{"a": 2}, struct{ P priority }{5}} {
+		if refusal(v) == nil {
+			t.Errorf("%#v is not refused", v)
+		}
+	}
+	for _, v := range []any{priority(2), color(1), percent(100), span{1, 2}, span{math.NaN(), 1}, email("a@b"),
+		timeout(12345), point{3, 4}, level{}, time.Unix(1<<40, 0), map[color]int{2: 1}, struct{ C color }{},
+		(*priority)(nil), priority(0) /* null leaves it zero */} {
+		if err := refusal(v); err != nil {
+			t.Errorf("%#v: %v", v, err)
+		}
+	}
+
+	unmarshaled := map[reflect.Type]bool{reflect.TypeOf(five): true}
+	if err := c.Refusal([]reflect.Value{reflect.ValueOf(five)}, unmarshaled); err != nil {
+		t.Errorf("a value that came from its unmarshaler: %v", err)
+	}
+}
