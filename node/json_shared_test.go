@@ -161,6 +161,24 @@ func TestSharedTypes(t *testing.T) {
 		}
 	})
 
+	c.run("large and deep arguments", func(*testing.T) {
+		deep := func(levels int) string {
+			return strings.Repeat(`{"Next":`, levels-1) + "null" + strings.Repeat("}", levels-1)
+		}
+		list := func(n int, last string) string { return "[[" + strings.Repeat(`{"Name":"x"},`, n) + last + "]]" }
+		check := func(path, body, want string) { jsonCall{v2: true, path: path, body: body, want: want}.check(c) }
+
+		check("app/update/Keep", deep(1000), `200 ok {"Next":{"Next":`)
+		check("app/update/Keep", deep(1001), "400 refused bad request: Keep: the arguments are nested deeper than 1000")
+
+		// A list of 5000 takes about 90 million units to decode, and as much again if the error reads it again.
+		c.mustChange(client, "app", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("Fuel=120000000")})
+		check("app/query/Count", list(5000, `{"Nmae":1}`), `400 refused invalid argument 1: json: unknown field "Nmae"`)
+		check("app/query/Count", list(20_000, `{"Nmae":1}`), "413 refused the arguments are too large to decode")
+		check("app/query/Count", list(5000, `{"Name":"endless"}`), "500 panic the limit of 120000000 units of fuel")
+		c.mustChange(client, "app", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("Fuel=4000000000")})
+	})
+
 	c.run("exactly once", func(t *testing.T) {
 		session := jsonCall{v2: true, path: "sessions", want: "200 ok"}.check(c).session
 		call := jsonCall{v2: true, path: "app/update/Pay", body: "[1]", session: session}

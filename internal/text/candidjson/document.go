@@ -35,6 +35,9 @@ func parse(text string) (*document, position, error) {
 	if len(text) > math.MaxInt32 {
 		return nil, absent, ErrTooLarge
 	}
+	if IsTooDeep(text) {
+		return nil, absent, ErrTooDeep
+	}
 	if !json.Valid([]byte(text)) {
 		if err := json.NewDecoder(strings.NewReader(text)).Decode(new(json.RawMessage)); err != nil {
 			return nil, absent, fmt.Errorf(`invalid JSON: %w; want an array of the arguments, such as [5, "text"]`, err)

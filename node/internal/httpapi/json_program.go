@@ -87,12 +87,19 @@ func (p *goProgram) newCall(method string) (goCall, error) {
 	return call, nil
 }
 
-// arguments returns the JSON of the call's arguments, given the request's body.
-func (c goCall) arguments(body []byte) []byte {
+// arguments returns the JSON of the call's arguments, given the request's body. isEntry is set if that was the entry of
+// a raft.FSM, which is now in base64.
+func (c goCall) arguments(body []byte) (text []byte, isEntry bool, _ error) {
+	text = trimBody(body)
 	if c.method != metadata.ApplyExport {
-		return trimBody(body)
+		return text, false, nil
 	}
-	return []byte(candidjson.QuoteEntry(c.program.Description, c.method, string(trimBody(body))))
+
+	given := string(text)
+	if quoted := candidjson.QuoteEntry(c.program.Description, c.method, given); quoted != given {
+		return []byte(quoted), true, nil
+	}
+	return text, false, candidjson.CheckEntry(c.program.Description, c.method, given)
 }
 
 // trimBody returns the JSON in a request's body. An empty body has no arguments.
@@ -107,6 +114,11 @@ func trimBody(body []byte) []byte {
 func argumentsTooLarge(limit uint64) error {
 	return &wire.StatusError{Code: http.StatusRequestEntityTooLarge,
 		Err: fmt.Errorf("the arguments take more than the %d bytes that are allowed (limit ArgBytes)", limit)}
+}
+
+func entryTooLarge(limit uint64) error {
+	return &wire.StatusError{Code: http.StatusRequestEntityTooLarge, Err: fmt.Errorf("the entry is sent in base64, "+
+		"and then takes more than the %d bytes that are allowed (limit ArgBytes)", limit)}
 }
 
 func isQuery(m *candid.Method) bool { return slices.Contains(m.Modes, "query") }

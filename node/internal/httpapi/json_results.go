@@ -83,6 +83,8 @@ type goResult struct {
 	wire.Answer
 	canister string
 	invalid  error // why there is no call, and invalidCall was proposed
+	// tooCostly is set if decoding the argument has reached a limit of the call.
+	tooCostly error
 }
 
 // json returns the response without a result. hasReply is set if the caller must complete it from r.Reply.
@@ -95,6 +97,9 @@ func (r *goResult) json() (j jsonAnswer, hasReply bool) {
 		j.lose("its result was too long to keep (limit SessionReplyBytes)")
 	case r.Status == fsm.StatusReplied || r.Status == fsm.StatusNoReply:
 		return j, true
+	case r.tooCostly != nil:
+		code, _ := explain(r.tooCostly)
+		j.fail(code, outcomeRefused, r.tooCostly.Error())
 	case r.Status == fsm.StatusTrapped || r.Status == fsm.StatusOutOfFuel:
 		j.fail(http.StatusInternalServerError, outcomePanic, strings.TrimPrefix(r.Text, "canister trapped: "))
 	case r.Status == fsm.StatusSessionExpired || r.Status == fsm.StatusStale:

@@ -63,7 +63,9 @@ func (s *Server) submitV1(ctx context.Context, rep Replica, msg fsm.Message) (js
 	if err != nil {
 		return jsonAnswer{}, err
 	}
-	j, err := s.answerV1(ctx, rep.Machine(), call, goResult{Answer: a, canister: msg.Canister, invalid: invalid})
+	r := goResult{Answer: a, canister: msg.Canister, invalid: invalid}
+	s.blameArgument(ctx, rep, call, &r)
+	j, err := s.answerV1(ctx, rep.Machine(), call, r)
 
 	// It is too late to refuse the update. Later requests are refused in its place.
 	s.held.Add(int64(j.held))
@@ -85,7 +87,9 @@ func (s *Server) readV1(ctx context.Context, rep Replica, q fsm.Query, consisten
 	if err != nil {
 		return jsonAnswer{}, err
 	}
-	j, err := s.answerV1(ctx, rep.Machine(), call, goResult{Answer: a, canister: q.Canister})
+	r := goResult{Answer: a, canister: q.Canister}
+	s.blameArgument(ctx, rep, call, &r)
+	j, err := s.answerV1(ctx, rep.Machine(), call, r)
 	if err != nil {
 		return jsonAnswer{}, wire.Refused(err)
 	}
@@ -111,7 +115,12 @@ func (s *Server) newCallV1(ctx context.Context, m Machine, q fsm.Query) (call go
 		return goCall{}, wire.BadRequest("invalid JSON: it is not UTF-8"), nil
 	}
 
-	text, limit := call.arguments(q.Arg), int(m.Limits().ArgBytes)
+	text, _, invalid := call.arguments(q.Arg)
+	if invalid != nil {
+		return goCall{}, wire.BadRequest("%s: %w", q.Method, invalid), nil
+	}
+
+	limit := int(m.Limits().ArgBytes)
 	within := func(maxBytes int) error {
 		return s.convert(ctx, max(len(text), maxBytes), func() {
 			call.arg, invalid = candidjson.EncodeWithin(string(text), p.Methods[call.method].Args, maxBytes)

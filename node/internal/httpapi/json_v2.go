@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
 
@@ -33,7 +34,9 @@ func (s *Server) submitV2(ctx context.Context, rep Replica, msg fsm.Message) (js
 	if err != nil {
 		return jsonAnswer{}, err
 	}
-	return answerV2(goResult{Answer: a, canister: msg.Canister, invalid: invalid}), nil
+	r := goResult{Answer: a, canister: msg.Canister, invalid: invalid}
+	s.blameArgument(ctx, rep, call, &r)
+	return answerV2(r), nil
 }
 
 // readV2 is the readJSON of /v2/json.
@@ -46,7 +49,9 @@ func (s *Server) readV2(ctx context.Context, rep Replica, q fsm.Query, consisten
 	if err != nil {
 		return jsonAnswer{}, err
 	}
-	return answerV2(goResult{Answer: a, canister: q.Canister}), nil
+	r := goResult{Answer: a, canister: q.Canister}
+	s.blameArgument(ctx, rep, call, &r)
+	return answerV2(r), nil
 }
 
 // newCallV2 checks the call that q describes against the local state. The error is a *wire.StatusError.
@@ -63,8 +68,16 @@ func (s *Server) newCallV2(m Machine, q fsm.Query) (goCall, error) {
 		return goCall{}, err
 	}
 
+	var isEntry bool
+	call.arg, isEntry, err = call.arguments(q.Arg)
+	if err == nil && candidjson.IsTooDeep(call.arg) {
+		err = candidjson.ErrTooDeep
+	}
+	if err != nil {
+		return goCall{}, wire.BadRequest("%s: %w", q.Method, err)
+	}
+
 	// The text is checked before it gets brackets, with which 1,2 would be valid.
-	call.arg = call.arguments(q.Arg)
 	if !json.Valid(call.arg) {
 		return goCall{}, wire.BadRequest(`%s: invalid JSON: %w; want an array of the arguments, such as [5, "text"]`,
 			q.Method, json.Unmarshal(call.arg, new(json.RawMessage)))
@@ -72,10 +85,15 @@ func (s *Server) newCallV2(m Machine, q fsm.Query) (goCall, error) {
 	if !codec.IsJSON(call.arg) {
 		call.arg = slices.Concat([]byte("["), call.arg, []byte("]"))
 	}
-	if limit := m.Limits().ArgBytes; uint64(len(call.arg)) > limit {
+
+	switch limit := m.Limits().ArgBytes; {
+	case uint64(len(call.arg)) <= limit:
+		return call, nil
+	case isEntry:
+		return goCall{}, entryTooLarge(limit)
+	default:
 		return goCall{}, argumentsTooLarge(limit)
 	}
-	return call, nil
 }
 
 func olderModule(name string) error {

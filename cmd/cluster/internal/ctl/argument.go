@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/hex"
@@ -142,6 +143,7 @@ func (o *argOptions) method(ctx context.Context, c *cobra.Command, client *node.
 	}
 	arg, err := encode(text, types)
 	if err != nil {
+		err = cmp.Or(candidjson.CheckEntry(d, args[1], text), err)
 		return method{}, cli.UsageError(c, fmt.Errorf("argument of %s: %w", o.names.Method(args[1]), err))
 	}
 	return method{arg: arg, show: func(reply []byte) string {

@@ -89,6 +89,17 @@ func (s *Service) Pay(c Cents) (Receipt, error) {
 
 func (s *Service) Invite(to Email, state State, more ...Email) {}
 
+type Chain struct{ Next *Chain }
+
+func (s *Service) Keep(c *Chain) *Chain { return c }
+
+//lockstep:query
+func (s *Service) Count(list []struct{ Name string }) int {
+	for len(list) > 0 && list[len(list)-1].Name == "endless" {
+	}
+	return len(list)
+}
+
 func (s *Service) Measure() float64 {
 	s.total = 0
 	return math.NaN()
