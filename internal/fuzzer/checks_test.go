@@ -182,7 +182,7 @@ func TestEachCheckHasItsRows(t *testing.T) {
 			for _, value := range spec.Values {
 				problem := sequence.Problem(strings.Trim(types.ExprString(value), `"`))
 				// These judge nothing; see TestNativePhase and TestClientJSON.
-				if problem == sequence.ProblemNativeOnly || problem == sequence.ProblemJSONResult {
+				if problem.OnlyWarns() && problem != sequence.ProblemSlowProperty {
 					continue
 				}
 				declared++

@@ -74,7 +74,7 @@ func (t *translator) explore(s *scheduled) error {
 func (t *translator) apply(s sequence.Step) error {
 	w := t.w
 	if t.writer == nil || s.Action != sequence.Call || w.seeding {
-		return w.Apply(s)
+		return t.applyOrTranslate(s)
 	}
 	m := w.methodOf(&s)
 	if m == nil || m.JSON == nil {
@@ -91,7 +91,7 @@ func (t *translator) apply(s sequence.Step) error {
 		w.Watch = runner.Watch{Center: m.Center}
 	}
 
-	err := w.Apply(s)
+	err := t.applyOrTranslate(s)
 	if isTranslated && err == nil {
 		t.writer.Learn(w.Watch.Result.Status != fsm.StatusRejected)
 	}
@@ -100,6 +100,28 @@ func (t *translator) apply(s sequence.Step) error {
 	if s.Translated() != nil {
 		w.coverage.novelty = min(w.coverage.novelty, w.own.novelty)
 	}
+	return err
+}
+
+// applyOrTranslate applies s. If the runner skips it for a refused value, it sends the call in JSON instead, since the
+// sequence may need its other values.
+func (t *translator) applyOrTranslate(s sequence.Step) error {
+	w := t.w
+	refused := w.Refused
+	err := w.Apply(s)
+	if err != runner.ErrSkipped || w.Refused == refused {
+		return err
+	}
+
+	m := w.methodOf(&s)
+	if m == nil || !t.translate(&s, m, true) {
+		return err
+	}
+	w.Watch = runner.Watch{Center: m.Center}
+	if err = w.Apply(s); err == nil {
+		t.writer.Learn(w.Watch.Result.Status != fsm.StatusRejected)
+	}
+	w.coverage.novelty = min(w.coverage.novelty, w.own.novelty)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
@@ -34,6 +35,7 @@ func TestClientJSON(t *testing.T) {
 	})
 	t.Run("a result that JSON lacks is a warning", c.testResults)
 	t.Run("a method for Go values is called only on request", c.testGoValues)
+	t.Run("a refused value is a warning", c.testRefusedValue)
 }
 
 // clients is the module of testdata/clients.
@@ -62,7 +64,8 @@ func (c clients) testViolations(t *testing.T) {
 		{methods: "named", saved: `Named\("high"\)`},
 		{methods: "detour", saved: `(?s)after 3 steps.*Detour\("high"\)`},
 		{methods: "either", saved: `app.either \(vec {`},
-		{methods: "refused", saved: `app.refused \(3\)`, doubt: "Refused gets a value of Level"},
+		{methods: "refused exact", saved: `(?s)after 1 step.*app.exact`, doubt: "Exact gets a value of Timeout"},
+		{methods: "masked", saved: `(?s)after 2 steps.*Masked\(.*NaN`, doubt: "Masked gets"},
 		{methods: "nan", saved: `after 1 step`, doubt: "Nan gets the number NaN"},
 	} {
 		t.Run(test.methods, func(t *testing.T) {
@@ -109,4 +112,20 @@ func (c clients) testGoValues(t *testing.T) {
 	r := resultOf(t, c.target(t, 300))
 	wantVerdict(t, r, runner.Held, "no call of app.on was generated")
 	wantNote(t, r, "seems to expect Go types")
+}
+
+func (c clients) testRefusedValue(t *testing.T) {
+	target := c.target(t, 1000, "refused")
+	r := resultOf(t, target)
+	wantVerdict(t, r, runner.Held, "app.invariant_whole fails with a value that an unmarshaler refuses")
+	if w := r.Warnings; len(w) != 1 || w[0].Problem != sequence.ProblemRefusedValue ||
+		!strings.Contains(w[0].Reason, "app.refused gets a value of clients.Level") {
+		t.Errorf("the warnings are %+v", w)
+	}
+
+	// The user's own calls count.
+	const step = "1 user1 calls app.refused (3)"
+	wantVerdict(t, replayedText(t, target, step), runner.Violation, "invariant_whole")
+	target.options.Corpus = testfiles.Write(t, map[string]string{"own.txt": "lockstep-fuzz 1\n" + step + "\n"})
+	wantVerdict(t, resultOf(t, target), runner.Violation, "invariant_whole")
 }

@@ -75,6 +75,11 @@ func (s *search) readCorpus() error {
 
 // seeds returns the sequences that every worker runs first: the corpus folder's files, apart from the mixer's.
 func (s *search) seeds() (seeds [][]sequence.Step) {
+	// A failure may have a refused value without needing it.
+	if s.skipsRefused() {
+		seeds = slices.Clone(s.refusals.steps)
+	}
+
 	for _, f := range s.files {
 		if f.saved != nil && !f.recorded {
 			seeds = append(seeds, f.saved.Steps)

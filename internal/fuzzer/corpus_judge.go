@@ -138,6 +138,12 @@ func (w *worker) judgeFile(ctx context.Context, file *corpusFile, check corpusCh
 	case err != nil:
 		return err
 	case f != nil && !w.hasFound(f.Key):
+		// A replay skips no refused value. The file is a seed too, and then runs without them.
+		if file.generated && w.SkipsRefused {
+			if clause, err := w.refusedValue(f.Trace.Steps()); clause != nil || err != nil {
+				return err
+			}
+		}
 		w.failedFiles[f] = file
 		w.found = append(w.found, finding{f, w.Executed})
 		w.search.found(w, f)

@@ -28,7 +28,7 @@
 // After each sequence, a Go program gets bursts: many random updates in one transaction (burst.go, burst_share.go).
 //
 // Some calls of a Go package are sent in JSON (clientjson.go), and a counterexample in JSON is preferred
-// (clientjson_prefer.go).
+// (clientjson_prefer.go). A violation with a value that an unmarshaler refuses starts a second search (refused.go).
 //
 // The workers pause for the turns of the native phase, which learns from a Go package's unit tests (native.go). Its
 // judges are further workers, which run only what package proposal gives them (native_judge.go).

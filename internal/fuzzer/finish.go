@@ -85,6 +85,7 @@ func (s *search) finish(ctx context.Context, result *runner.Result) error {
 		if err != nil {
 			return err
 		}
+		s.origins[v] = f
 		v.Native = s.native.hasFound(f)
 		v.FoundAfter = s.seen[f.Key].FoundAfter
 		result.Violations = append(result.Violations, v)

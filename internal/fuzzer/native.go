@@ -120,11 +120,8 @@ func (n *nativePhase) open(ctx context.Context) error {
 
 	var ready []*proposal.Source
 	for _, a := range n.apps {
-		if source := proposal.Open(ctx, n.target, a, n.options.Packages[a.Name]); source != nil {
-			n.sources = append(n.sources, source)
-			if source.IsReady() {
-				ready = append(ready, source)
-			}
+		if source := n.sourceOf(ctx, a); source != nil && source.IsReady() {
+			ready = append(ready, source)
 		}
 	}
 
@@ -136,6 +133,25 @@ func (n *nativePhase) open(ctx context.Context) error {
 		n.judges = append(n.judges, j)
 	}
 	return nil
+}
+
+// sourceOf returns the source of a, which it opens if need be, or nil.
+func (n *nativePhase) sourceOf(ctx context.Context, a *runner.App) *proposal.Source {
+	if i := slices.IndexFunc(n.sources, func(s *proposal.Source) bool { return s.App == a }); i >= 0 {
+		return n.sources[i]
+	}
+
+	source := proposal.Open(ctx, n.target, a, n.options.Packages[a.Name])
+	if source != nil {
+		n.sources = append(n.sources, source)
+	}
+	return source
+}
+
+// takeSources takes over the recordings of an earlier search.
+func (n *nativePhase) takeSources(earlier *nativePhase) {
+	n.sources = earlier.sources
+	earlier.sources = nil
 }
 
 // join adds the judges to the search's workers, once those have ended. Their finds are then shrunk, and their corpus

@@ -140,6 +140,7 @@ func (j *judge) confirm(job *proposal.Job, f wire.Failure) error {
 	}()
 
 	var shortest *sequence.Trace
+	refused := j.Refused
 	for _, calls := range f.Sequences {
 		found := len(j.found)
 		if _, err := j.play(job, calls, toLastRelease(job.App)...); err != nil {
@@ -165,7 +166,9 @@ func (j *judge) confirm(job *proposal.Job, f wire.Failure) error {
 	if time.Now().After(j.deadline) {
 		f.Reason = "its replay took too long. Natively it " + f.Reason
 	}
-	if f.Method != "" { // waits are known to differ, and the job has a note for them
+
+	// Waits are known to differ, and the job has a note for them. A refused value has its own warning.
+	if f.Method != "" && j.Refused == refused {
 		j.missed = append(j.missed, job.App.NativeOnly(f.Method, f.Reason, shortest))
 	}
 	return nil

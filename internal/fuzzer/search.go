@@ -52,6 +52,9 @@ type search struct {
 	began    time.Time
 	// recordings has one for each raft.FSM whose entries the search chooses.
 	recordings []*recording
+	// refusals is nil except in a second search (see refused.go). origins has each violation as it was found.
+	refusals *refusals
+	origins  map[*runner.Failure]*runner.Counterexample
 	// runningLogs counts the workers that are running a recorded log.
 	runningLogs atomic.Int32
 	// pause is locked during a turn of the native phase.
@@ -66,6 +69,7 @@ type search struct {
 
 func newSearch(t *runner.Target, o Options, l Listener) *search {
 	s := &search{target: t, options: o, listener: l, seen: map[runner.Key]*runner.Failure{}}
+	s.origins = map[*runner.Failure]*runner.Counterexample{}
 	s.coverage.taken = runner.Coverage{}
 	s.limit.Store(math.MaxUint64)
 	s.native = s.newNativePhase()
@@ -77,7 +81,6 @@ func newSearch(t *runner.Target, o Options, l Listener) *search {
 // failed.
 func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *runner.Result, err error) {
 	s := newSearch(t, o, l)
-	result := &runner.Result{Seed: o.Seed, Jobs: o.Jobs}
 	if s.programs, err = twin.Programs(t, t.Config.FailOn); err != nil {
 		return nil, err
 	}
@@ -94,6 +97,22 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	if err := t.DropBrokenGetters(s.engine); err != nil {
 		return nil, err
 	}
+
+	result, err := s.run(ctx)
+	if err != nil {
+		return nil, err
+	}
+	found, err := s.findRefusals(result)
+	if found == nil {
+		return result, err
+	}
+	return s.searchWithout(ctx, found, time.Duration(result.Seconds*float64(time.Second)))
+}
+
+// run searches on s.engine.
+func (s *search) run(ctx context.Context) (*runner.Result, error) {
+	t, o := s.target, s.options
+	result := &runner.Result{Seed: o.Seed, Jobs: o.Jobs}
 	if err := s.startWorkers(); err != nil {
 		return nil, err
 	}
@@ -136,6 +155,7 @@ func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *ru
 	if err := s.finish(ctx, result); err != nil {
 		return nil, err
 	}
+	s.refusals.addTo(result)
 	s.native.addTo(result)
 	t.Summarize(result, total, s.coverage.taken, o.saves())
 	compared.Amend(t, result, t.Config.FailOn)
@@ -154,11 +174,17 @@ func (s *search) phase(name string) {
 }
 
 func (s *search) close() error {
+	defer s.engine.Close()
+	return s.closeWorkers()
+}
+
+// closeWorkers closes all but the engine.
+func (s *search) closeWorkers() error {
 	errs := []error{s.native.close()}
 	for _, w := range s.workers {
 		errs = append(errs, w.twins.close(), w.Close())
 	}
-	s.engine.Close()
+	s.workers = nil
 	return errors.Join(errs...)
 }
 

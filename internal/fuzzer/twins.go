@@ -111,7 +111,7 @@ func (t *twins) snapshots() func(*twin.Checker, *sequence.Trace) ([]twin.Finding
 			if m := t.w.methodOf(&s); m != nil {
 				s.Arg = m.Repaired(s.Arg)
 			}
-			return s
+			return t.w.withoutRefused(s)
 		})
 	}
 }

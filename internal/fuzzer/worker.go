@@ -102,6 +102,7 @@ func (s *search) newWorker(index int) (*worker, error) {
 	w.firstPages = w.Pages
 
 	w.Bounded = true
+	w.SkipsRefused = s.skipsRefused()
 	w.Wanted = w.isNew
 	w.Warn = w.noteWarning
 	w.Kept = w.savedStates

@@ -110,7 +110,11 @@ func (r *Runner) repeat(s *sequence.Step) error {
 	once, watch := *s, r.watchMemory(s)
 	once.Times, s.Inert = 0, false
 	for i := range s.Times {
+		refused := r.Refused
 		err := r.part(once, r.applySimple)
+		if r.Refused > refused { // a replay would make the calls
+			return ErrSkipped
+		}
 		if err == nil {
 			err = r.drainAll()
 		}

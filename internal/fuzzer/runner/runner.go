@@ -86,6 +86,9 @@ type Runner struct {
 	Ended func() bool
 	// SkipsChecks, if not nil, is asked after each step whether to leave out the check of the invariants.
 	SkipsChecks func() bool
+	// SkipsRefused skips the calls with a value that an unmarshaler refuses. Refused counts them.
+	SkipsRefused bool
+	Refused      uint64
 	// Compare, if not nil, takes the place of a rest.
 	Compare Comparison
 

@@ -21,6 +21,9 @@ func (r *Runner) call(s *sequence.Step) error {
 	if !fits || s.Cycles > 0 && (m.Query || !sequence.IsCanister(s.Caller)) {
 		return ErrSkipped
 	}
+	if err := r.skipRefused(release, m, arg); err != nil {
+		return err
+	}
 	if !m.goPackage {
 		r.Values = r.Values.WithMessage(s.Arg)
 	}

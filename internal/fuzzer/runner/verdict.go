@@ -229,6 +229,7 @@ func (r *Result) reservations(last wording.Text) wording.Text {
 			wording.Format("the checks did not finish %d of %d files of the corpus", c.NotReached, c.Total))
 	}
 
+	all = append(all, r.refusedValueReservations()...)
 	all = append(all, r.unitTestReservations()...)
 	if len(r.uncalled) > 0 {
 		all = append(all, wording.Format("no call of %s was generated", wording.Join(r.uncalled, " or ")))

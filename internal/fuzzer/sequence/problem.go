@@ -37,6 +37,10 @@ const ProblemNativeOnly Problem = "native-only"
 // serve such results.
 const ProblemJSONResult Problem = "json-result"
 
+// ProblemRefusedValue is the warning of a failure that needs a value which the unmarshaler of its type refuses. It is
+// never a violation, since no client in JSON can send that value.
+const ProblemRefusedValue Problem = "refused-value"
+
 // problemClass says what finds a problem, and what Config.FailOn does to it.
 type problemClass uint8
 
@@ -79,6 +83,7 @@ var problemTable = []problemRow{
 	{problem: ProblemSlowProperty, class: onlyWarning},
 	{problem: ProblemNativeOnly, class: onlyWarning},
 	{problem: ProblemJSONResult, class: onlyWarning},
+	{problem: ProblemRefusedValue, class: onlyWarning},
 }
 
 // Warnings lists the problems that are violations only if Config.FailOn names them.

@@ -55,6 +55,7 @@ func TestFailOnKeepsItsWords(t *testing.T) {
 		{word: "slow-property", onlyWarn: true},
 		{word: "native-only", onlyWarn: true},
 		{word: "json-result", onlyWarn: true},
+		{word: "refused-value", onlyWarn: true},
 	} {
 		_, err := ParseFailOn([]string{string(c.word)})
 		got := c

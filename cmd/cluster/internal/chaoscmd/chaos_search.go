@@ -100,7 +100,7 @@ func (o *chaosCommand) searchFurther(ctx context.Context, b *batch) (*runner.Res
 	}
 
 	for _, w := range r.Warnings {
-		if w.Problem == sequence.ProblemNativeOnly || w.Problem == sequence.ProblemJSONResult {
+		if w.Problem.OnlyWarns() && w.Problem != sequence.ProblemSlowProperty {
 			b.out.say("warning: " + r.Terms.Render(w.Brief()))
 		}
 	}

@@ -172,3 +172,22 @@ type Raised struct{ By int }
 
 // On is for other Go code, which passes only events.
 func (s *Service) On(event any) { s.raises += event.(Raised).By }
+
+// Timeout can have any value, but the search cannot write a given one in JSON.
+type Timeout int64
+
+func (t *Timeout) UnmarshalText(text []byte) error {
+	d, err := time.ParseDuration(string(text))
+	*t = Timeout(d)
+	return err
+}
+
+func (s *Service) Exact(t Timeout) { s.broken = t == 771_235 }
+
+// Masked fails at once for a level that JSON lacks, and for a valid one after two numbers that only Candid has.
+func (s *Service) Masked(l Level, x float64) {
+	if math.IsNaN(x) {
+		s.raises++
+	}
+	s.broken = l < 0 || l > 2 || s.raises == 2
+}
