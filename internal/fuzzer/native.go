@@ -141,11 +141,15 @@ func (n *nativePhase) sourceOf(ctx context.Context, a *runner.App) *proposal.Sou
 		return n.sources[i]
 	}
 
-	source := proposal.Open(ctx, n.target, a, n.options.Packages[a.Name])
+	source := proposal.Open(ctx, n.target, a, n.testsOf(a))
 	if source != nil {
 		n.sources = append(n.sources, source)
 	}
 	return source
+}
+
+func (s *search) testsOf(a *runner.App) proposal.Tests {
+	return proposal.Tests{Dir: s.options.Packages[a.Name], Duration: s.options.Duration}
 }
 
 // takeSources takes over the recordings of an earlier search.

@@ -70,7 +70,7 @@ func (s *search) openRecordings(ctx context.Context) {
 		dir := s.options.Packages[a.Name]
 		if mayHaveTests := proposal.MayHaveTests(a.Canister, dir); mayHaveTests && r.logs == nil {
 			s.phase(PhaseRecording)
-			r.recordTests(ctx, s.target, dir)
+			r.recordTests(ctx, s.target, s.testsOf(a))
 		} else {
 			r.skippedTests = mayHaveTests
 		}
@@ -82,9 +82,9 @@ func (s *search) openRecordings(ctx context.Context) {
 	}
 }
 
-func (r *recording) recordTests(ctx context.Context, t *runner.Target, dir string) {
+func (r *recording) recordTests(ctx context.Context, t *runner.Target, tests proposal.Tests) {
 	var logs []*sequence.Sequence
-	logs, r.tests = proposal.RecordEntries(ctx, t, r.app, dir)
+	logs, r.tests = proposal.RecordEntries(ctx, t, r.app, tests)
 	for _, log := range logs {
 		log.Name = "a unit test of " + r.app.Name
 		r.logs = append(r.logs, &corpusFile{path: log.Name, saved: log, recorded: true})

@@ -14,12 +14,12 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/record"
 )
 
-// RecordEntries records the tests of the raft.FSM a, whose package is in dir, and returns a sequence for each log. The
-// summary is nil if there are no tests.
-func RecordEntries(ctx context.Context, t *runner.Target, a *runner.App, dir string) (sequences []*sequence.Sequence,
+// RecordEntries records the tests of the raft.FSM a, and returns a sequence for each log. The summary is nil if
+// there are no tests.
+func RecordEntries(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) (sequences []*sequence.Sequence,
 	summary *runner.UnitTests) {
 	var recording *record.Recording
-	err := gopackage.Open(ctx, dir, flagsOf(a.Canister), func(ctx context.Context, p *gopackage.Package) error {
+	err := gopackage.Open(ctx, tests.Dir, flagsOf(a.Canister), func(ctx context.Context, p *gopackage.Package) error {
 		if !record.HasTests(p) {
 			return nil
 		}
@@ -27,7 +27,7 @@ func RecordEntries(ctx context.Context, t *runner.Target, a *runner.App, dir str
 		if err != nil {
 			return err
 		}
-		recording, err = record.Tests(ctx, p, scratch)
+		recording, err = record.Tests(ctx, p, scratch, record.Settings{Duration: tests.Duration})
 		return errors.Join(err, os.RemoveAll(scratch))
 	})
 
@@ -41,6 +41,7 @@ func RecordEntries(ctx context.Context, t *runner.Target, a *runner.App, dir str
 		return nil, nil
 	default:
 		summary.Tests = recording.Tests
+		summary.Unstarted = recording.Unstarted
 		summary.Problems = recording.Problems
 		for _, log := range recording.Logs {
 			summary.Calls += len(log)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
@@ -57,16 +58,23 @@ func flagsOf(k *runner.Canister) gopackage.Flags {
 
 var errInterrupted = errors.New("the search was interrupted")
 
-// Open records the tests of a, whose package is in dir, and builds its native search. It returns nil if there are no
-// tests. The caller must close any other result.
-func Open(ctx context.Context, t *runner.Target, a *runner.App, dir string) *Source {
+// Tests says where the tests of a program are, and how long the search for which they are recorded takes.
+type Tests struct {
+	Dir string
+	// Duration is 0 for a search without a limit on its time.
+	Duration time.Duration
+}
+
+// Open records the tests of a, and builds its native search. It returns nil if there are none. The caller
+// must close any other result.
+func Open(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) *Source {
 	s, hasTests := &Source{App: a, target: t}, true
-	s.off = gopackage.Open(ctx, dir, gopackage.Flags{}, func(ctx context.Context, p *gopackage.Package) error {
+	s.off = gopackage.Open(ctx, tests.Dir, gopackage.Flags{}, func(ctx context.Context, p *gopackage.Package) error {
 		hasTests = record.HasTests(p)
 		if !hasTests {
 			return nil
 		}
-		return s.prepare(ctx, p)
+		return s.prepare(ctx, p, tests.Duration)
 	})
 	if !hasTests {
 		return nil
@@ -77,7 +85,7 @@ func Open(ctx context.Context, t *runner.Target, a *runner.App, dir string) *Sou
 	return s
 }
 
-func (s *Source) prepare(ctx context.Context, p *gopackage.Package) (err error) {
+func (s *Source) prepare(ctx context.Context, p *gopackage.Package, duration time.Duration) (err error) {
 	if !p.HasSynctest() {
 		return errors.New("that needs the virtual time of testing/synctest, and so Go 1.25 or newer")
 	}
@@ -89,7 +97,7 @@ func (s *Source) prepare(ctx context.Context, p *gopackage.Package) (err error) 
 		return err
 	}
 
-	recording, err := record.Tests(ctx, p, s.scratch)
+	recording, err := record.Tests(ctx, p, s.scratch, record.Settings{Duration: duration})
 	if err != nil {
 		return err
 	}
@@ -132,6 +140,7 @@ func (s *Source) Summary(jobs []*Job) runner.UnitTests {
 	}
 
 	u.Tests = s.recording.Tests
+	u.Unstarted = s.recording.Unstarted
 	u.Succeeded = s.recording.Called
 	u.Problems = slices.Clone(s.recording.Problems)
 	for _, calls := range s.recording.Sequences {

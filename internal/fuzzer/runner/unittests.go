@@ -32,6 +32,8 @@ type UnitTests struct {
 	Diverged int `json:"-"`
 	// Unchecked counts the recorded sequences that the module's checks have not finished.
 	Unchecked int `json:"-"`
+	// Unstarted counts the test functions that the limits of the recording have left out.
+	Unstarted int `json:"-"`
 }
 
 // shownClauses limits the problems in a note.
@@ -128,9 +130,13 @@ func (r *Result) unitTestReservations() (all []wording.Text) {
 	return append(all, r.UncheckedTests()...)
 }
 
-// UncheckedTests returns a clause for each package whose recorded sequences were not all judged.
+// UncheckedTests returns clauses about the tests that were not recorded, or not judged as they ran.
 func (r *Result) UncheckedTests() (all []wording.Text) {
 	for _, u := range r.UnitTests {
+		if u.Unstarted > 0 {
+			all = append(all, wording.Format("the recording was cut short before %s of %s",
+				display.Count(uint64(u.Unstarted), "unit test"), u.Canister))
+		}
 		if u.Unchecked > 0 {
 			all = append(all, wording.Format("the checks did not finish %s of the unit tests of %s",
 				display.Count(uint64(u.Unchecked), "sequence"), u.Canister))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native"
@@ -20,15 +21,25 @@ type Recording struct {
 	Logs [][]Entry
 	// Tests counts the test functions that have made calls.
 	Tests int
+	// Unstarted counts those that the limits have left out.
+	Unstarted int
 	// Called has the methods that they have called, and whether a call has succeeded.
 	Called map[string]bool
 	// Problems are clauses about calls that may be missing, such as "TestServe may not open a socket".
 	Problems []string
 }
 
+// Settings describe the search that a recording is for.
+type Settings struct {
+	// Duration is its time, or 0.
+	Duration time.Duration
+}
+
 // recorder holds the state of one call to Tests.
 type recorder struct {
 	Recording
+	// testingTime is the time within which the tests of a package must begin.
+	testingTime time.Duration
 	// logs has the sequences of each test.
 	logs [][][]wire.Call
 	// entries has the logs of a raft.FSM.
@@ -40,7 +51,7 @@ func HasTests(p *gopackage.Package) bool { return len(newInstrumenter(p).testedP
 
 // Tests records the tests of p, and those of the packages in its module whose types the state embeds. scratch is the
 // absolute path of a folder for its files.
-func Tests(ctx context.Context, p *gopackage.Package, scratch string) (*Recording, error) {
+func Tests(ctx context.Context, p *gopackage.Package, scratch string, search Settings) (*Recording, error) {
 	in := newInstrumenter(p)
 	files, err := in.files()
 	if err != nil {
@@ -48,7 +59,9 @@ func Tests(ctx context.Context, p *gopackage.Package, scratch string) (*Recordin
 	}
 
 	r := &recorder{Recording: Recording{Called: map[string]bool{}}}
-	for i, own := range in.testedPackages() {
+	packages := in.testedPackages()
+	r.testingTime = testingTime(search.Duration, len(packages))
+	for i, own := range packages {
 		s := &testSource{Package: p, build: gopackage.TestBuild{Dir: own.Dir, Files: maps.Clone(files),
 			Binary: filepath.Join(scratch, fmt.Sprint("record-", i, ".test"))}}
 		if p.FSM == nil {

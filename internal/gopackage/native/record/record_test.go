@@ -112,7 +112,7 @@ func TestABadTestCostsOnlyItsOwnCalls(t *testing.T) {
 	dir := filepath.Join(testfiles.Write(t, awkward), "app")
 	err := gopackage.Open(t.Context(), dir, gopackage.Flags{}, func(ctx context.Context,
 		p *gopackage.Package) (err error) {
-		r, err = Tests(ctx, p, t.TempDir())
+		r, err = Tests(ctx, p, t.TempDir(), Settings{})
 		return err
 	})
 	if errors.Is(err, sandbox.ErrUnavailable) {
@@ -156,5 +156,29 @@ func TestLargeTestsLeaveRoomForSmallOnes(t *testing.T) {
 	}
 	if len(r.Problems) != 1 {
 		t.Errorf("the problems are %q, want one about the size", r.Problems)
+	}
+}
+
+func TestTestingTimeFollowsTheSearch(t *testing.T) {
+	for _, c := range []struct {
+		search   time.Duration
+		packages int
+		want     time.Duration
+	}{
+		{search: 0, packages: 2, want: time.Minute},
+		{search: 2 * time.Second, packages: 1, want: 10 * time.Second},
+		{search: 30 * time.Second, packages: 2, want: 15 * time.Second},
+		{search: time.Hour, packages: 1, want: time.Minute},
+	} {
+		if got := testingTime(c.search, c.packages); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
+func TestNoTestBeginsAfterItsTime(t *testing.T) {
+	r := &recorder{testingTime: -time.Second}
+	if err := r.runAll(t.Context(), &testSource{}, []string{"TestA", "TestB"}); err != nil || r.Unstarted != 2 {
+		t.Errorf("%d tests did not begin, want 2: %v", r.Unstarted, err)
 	}
 }

@@ -21,6 +21,8 @@ import (
 const (
 	// A process is killed after testTime, and no further one of a package begins after packageTime.
 	testTime, packageTime = 5 * time.Second, time.Minute
+	// leastTime lets even a short search learn from hundreds of quick tests.
+	leastTime = 10 * time.Second
 	// concurrency is the number of tests at a time. Slow tests mostly wait, so it does not depend on the CPUs.
 	concurrency = 4
 	// maxReadBytes limits the logs of one package, which are in memory until choose has run.
@@ -83,14 +85,23 @@ func (p process) subtests() (names []string) {
 	return names
 }
 
-// allowance is what the tests of one package have used.
+// testingTime returns the time within which the tests of one of several packages must begin. Together they get as long
+// as the search, since a script that sets its duration expects an end.
+func testingTime(search time.Duration, packages int) time.Duration {
+	if search == 0 {
+		return packageTime
+	}
+	return min(max(search, leastTime)/time.Duration(max(packages, 1)), packageTime)
+}
+
+// allowance is what the tests of one package may still use.
 type allowance struct {
-	began time.Time
+	until time.Time
 	read  atomic.Int64
 }
 
 func (a *allowance) isSpent() bool {
-	return a.read.Load() > maxReadBytes || time.Since(a.began) > packageTime
+	return a.read.Load() > maxReadBytes || time.Now().After(a.until)
 }
 
 // outcome is that of one test function.
@@ -103,7 +114,7 @@ type outcome struct {
 
 // runAll runs each test in a process of its own, so that none can end another or change its package variables.
 func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) error {
-	a := &allowance{began: time.Now()}
+	a := &allowance{until: time.Now().Add(r.testingTime)}
 	outcomes, started := make([]outcome, len(names)), 0
 
 	group, ctx := errgroup.WithContext(ctx)
@@ -119,6 +130,7 @@ func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) er
 		return err
 	}
 
+	r.Unstarted += len(names) - started
 	if started < len(names) {
 		r.problem("%d of %d tests did not run within the limits", len(names)-started, len(names))
 	}
