@@ -90,6 +90,8 @@ func (v vouchers) testPanic(t *testing.T) {
 func (v vouchers) testNativeOnly(t *testing.T) {
 	r := resultOf(t, v.target(t, "native"))
 	wantVerdict(t, r, runner.Held, "app.invariant_count failed in the native search only")
+	wantVerdict(t, r, runner.Held, "the tests of app give New arguments that the search did not use")
+	wantNote(t, r, "New gets other arguments in TestVouchers")
 	if len(r.Warnings) != 1 || r.Warnings[0].Problem != sequence.ProblemNativeOnly || r.Warnings[0].Steps != 3 {
 		t.Errorf("the warnings are %+v", r.Warnings)
 	}
@@ -124,6 +126,9 @@ func (v vouchers) testCorrect(t *testing.T) {
 	wantVerdict(t, r, runner.Held, "Write a unit test in which it succeeds")
 	wantNote(t, r, "from 1 unit test")
 	wantNote(t, r, "No test calls app.audit.")
+	if other := r.UnitTests[0].OtherArgs; other != nil {
+		t.Errorf("%v give New other arguments, although they are those of the search", other)
+	}
 
 	// The name of a file is the hash of its steps.
 	ordinary, _ := sequence.Files(without.options.Corpus)

@@ -97,7 +97,7 @@ func (s *Source) prepare(ctx context.Context, p *gopackage.Package, duration tim
 		return err
 	}
 
-	recording, err := record.Tests(ctx, p, s.scratch, record.Settings{Duration: duration})
+	recording, err := record.Tests(ctx, p, s.scratch, record.Settings{Duration: duration, Init: s.request.Init})
 	if err != nil {
 		return err
 	}
@@ -141,6 +141,7 @@ func (s *Source) Summary(jobs []*Job) runner.UnitTests {
 
 	u.Tests = s.recording.Tests
 	u.Unstarted = s.recording.Unstarted
+	u.OtherArgs = s.recording.OtherArgs
 	u.Succeeded = s.recording.Called
 	u.Problems = slices.Clone(s.recording.Problems)
 	for _, calls := range s.recording.Sequences {

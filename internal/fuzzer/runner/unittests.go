@@ -34,6 +34,8 @@ type UnitTests struct {
 	Unchecked int `json:"-"`
 	// Unstarted counts the test functions that the limits of the recording have left out.
 	Unstarted int `json:"-"`
+	// OtherArgs names those that give New other arguments than the search does.
+	OtherArgs []string `json:"-"`
 }
 
 // shownClauses limits the problems in a note.
@@ -62,6 +64,10 @@ func (r *Result) UnitTestNotes() (notes []wording.Text) {
 			continue
 		}
 
+		if len(u.OtherArgs) > 0 {
+			note("%s: New gets other arguments in %s. Give such values with --init. For options, search a package "+
+				"whose New passes them.", u.Canister, clauses(u.OtherArgs))
+		}
 		if u.Diverged > 0 {
 			note("%s: %s succeeded only in the tests. The search has none of their options or fields: it calls New, "+
 				"with --init.", u.Canister, display.Count(uint64(u.Diverged), "call"))
@@ -136,6 +142,9 @@ func (r *Result) UncheckedTests() (all []wording.Text) {
 		if u.Unstarted > 0 {
 			all = append(all, wording.Format("the recording was cut short before %s of %s",
 				display.Count(uint64(u.Unstarted), "unit test"), u.Canister))
+		}
+		if len(u.OtherArgs) > 0 {
+			all = append(all, wording.Format("the tests of %s give New arguments that the search did not use", u.Canister))
 		}
 		if u.Unchecked > 0 {
 			all = append(all, wording.Format("the checks did not finish %s of the unit tests of %s",

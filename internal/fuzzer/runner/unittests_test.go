@@ -9,6 +9,7 @@ func TestHeldSaysWhatTheSearchLacksOfTheTests(t *testing.T) {
 	for want, u := range map[string]UnitTests{
 		"0 steps. ": {},
 		"but the recording was cut short before 74 unit tests of app": {Unstarted: 74},
+		"but the tests of app give New arguments":                     {OtherArgs: []string{"TestLimit"}},
 	} {
 		u.Canister = "app"
 		r := Result{UnitTests: []UnitTests{u}}

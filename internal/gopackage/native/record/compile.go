@@ -19,7 +19,9 @@ import (
 // testSource holds the test files of one package, from which the parts that cannot run are removed.
 type testSource struct {
 	*gopackage.Package
-	build gopackage.TestBuild
+	// searchArg is Settings.Init.
+	searchArg []byte
+	build     gopackage.TestBuild
 	// paths are the user's test files. Their contents are in build.Files.
 	paths []string
 }

@@ -103,7 +103,7 @@ func (in *instrumenter) edit(file *ast.File) []native.Insertion {
 		case *ast.FuncDecl:
 			fn, _ := in.Info.Defs[n.Name].(*types.Func)
 			if name, ok := in.tapped[fn]; ok && n.Body != nil {
-				in.tap(n, name)
+				in.tap(n, name, fn == in.New)
 			}
 		case *ast.CallExpr:
 			if in.readsClock(n) {
@@ -120,14 +120,14 @@ func (in *instrumenter) surround(n ast.Node, before, after string) {
 }
 
 // tap makes a function log its calls.
-func (in *instrumenter) tap(d *ast.FuncDecl, name string) {
+func (in *instrumenter) tap(d *ast.FuncDecl, name string, isNew bool) {
 	receiver := "nil"
 	if d.Recv != nil {
 		receiver = in.names(d.Recv)[0]
 	}
 
 	var args []string
-	if name != "" {
+	if name != "" || isNew {
 		args = in.names(d.Type.Params)
 		if len(args) > 0 && gotypes.IsNamed(in.Info.TypeOf(d.Type.Params.List[0].Type), "context", "Context") {
 			args = args[1:]
@@ -139,8 +139,13 @@ func (in *instrumenter) tap(d *ast.FuncDecl, name string) {
 	}
 	results := in.names(d.Type.Results)
 
-	statement := fmt.Sprintf("defer lockstep_tap.Enter(%s, %q, %s)(%s);", receiver, name, pointers(args),
-		pointers(results))
+	enter := fmt.Sprintf("Enter(%s, %q, %s)", receiver, name, pointers(args))
+	if last := len(args) - 1; isNew && in.Options {
+		enter = fmt.Sprintf("EnterNew(&%s, %s)", args[last], pointers(args[:last]))
+	} else if isNew {
+		enter = fmt.Sprintf("EnterNew(nil, %s)", pointers(args))
+	}
+	statement := fmt.Sprintf("defer lockstep_tap.%s(%s);", enter, pointers(results))
 	in.insertions = append(in.insertions, native.Insertion{At: d.Body.Lbrace + 1, Text: statement})
 }
 

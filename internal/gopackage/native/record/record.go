@@ -23,6 +23,8 @@ type Recording struct {
 	Tests int
 	// Unstarted counts those that the limits have left out.
 	Unstarted int
+	// OtherArgs names those that have made a state with other arguments of New than Settings.Init.
+	OtherArgs []string
 	// Called has the methods that they have called, and whether a call has succeeded.
 	Called map[string]bool
 	// Problems are clauses about calls that may be missing, such as "TestServe may not open a socket".
@@ -33,6 +35,8 @@ type Recording struct {
 type Settings struct {
 	// Duration is its time, or 0.
 	Duration time.Duration
+	// Init is its argument of New, in Candid. A raft.FSM has none.
+	Init []byte
 }
 
 // recorder holds the state of one call to Tests.
@@ -62,8 +66,8 @@ func Tests(ctx context.Context, p *gopackage.Package, scratch string, search Set
 	packages := in.testedPackages()
 	r.testingTime = testingTime(search.Duration, len(packages))
 	for i, own := range packages {
-		s := &testSource{Package: p, build: gopackage.TestBuild{Dir: own.Dir, Files: maps.Clone(files),
-			Binary: filepath.Join(scratch, fmt.Sprint("record-", i, ".test"))}}
+		s := &testSource{Package: p, searchArg: search.Init, build: gopackage.TestBuild{Dir: own.Dir,
+			Files: maps.Clone(files), Binary: filepath.Join(scratch, fmt.Sprint("record-", i, ".test"))}}
 		if p.FSM == nil {
 			native.AddOneofs(s.build.Files, p, own)
 		}

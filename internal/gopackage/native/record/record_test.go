@@ -41,8 +41,11 @@ func TestEmbedded(*testing.T) { new(Store[string]).Put("embedded") }
 	"app/app.go": `package app
 import "example.com/m/store"
 type App struct{ *store.Store[string] }
-func New() *App { a := &App{new(store.Store[string])}; a.Put("in New"); return a }
-func (a *App) Put(key string) error { return a.Store.Put(key) }
+func New(options ...func()) *App {
+	if len(options) > 1 { return nil }
+	a := &App{new(store.Store[string])}; a.Put("in New"); return a
+}
+func (a *App) Put(key string) error { if key == "b" { New(nil) }; return a.Store.Put(key) }
 func (a App) InvariantTrue() bool { _, ok := a.Get(nil, "in a property"); return ok }
 `,
 	"app/testdata/key": "from a file",
@@ -65,6 +68,8 @@ func TestCrash(t *testing.T) {
 }
 var server = func() int { panic("no network") }()
 func TestServer(t *testing.T) { t.Log(server) }
+func TestOption(t *testing.T) { New(func() {}) }
+func TestRefusedOptions(t *testing.T) { New(nil, nil) }
 func TestHang(t *testing.T) { New().Put("hang"); time.Sleep(time.Hour) }
 func TestEndless(t *testing.T) { for { New().Put("endless") } }
 func TestSocket(t *testing.T) {
@@ -131,6 +136,10 @@ func TestABadTestCostsOnlyItsOwnCalls(t *testing.T) {
 		"put(panic) fails", "put(b), get(b)"}
 	if !slices.Equal(got, want) {
 		t.Errorf("recorded\n%q, want\n%q", got, want)
+	}
+
+	if !slices.Equal(r.OtherArgs, []string{"TestOption"}) {
+		t.Errorf("%q give New other arguments, want only TestOption", r.OtherArgs)
 	}
 
 	for _, want := range []string{"some tests do not compile (", "TestCrash failed", "TestHang did not end in time",

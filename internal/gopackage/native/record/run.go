@@ -50,8 +50,8 @@ func (s *testSource) run(ctx context.Context, args ...string) (p process, err er
 
 	var output native.TailBuffer
 	p.Exit, err = native.Process{Binary: s.build.Binary, Args: args, Timeout: testTime, Output: &output,
-		Inputs:  map[string][]byte{tap.DirFile: []byte(s.build.Dir)},
-		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1}}.Run(ctx)
+		Inputs:  map[string][]byte{tap.DirFile: []byte(s.build.Dir), tap.InitFile: s.searchArg},
+		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1, tap.OtherArgsFile: 1}}.Run(ctx)
 	p.output = output.Bytes
 	return p, err
 }
@@ -110,6 +110,8 @@ type outcome struct {
 	logs [][]byte
 	// problem ends a sentence about the test, or is "".
 	problem string
+	// hasOtherArgs is set if it has given New other arguments than the search does.
+	hasOtherArgs bool
 }
 
 // runAll runs each test in a process of its own, so that none can end another or change its package variables.
@@ -137,6 +139,9 @@ func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) er
 	for i, o := range outcomes[:started] {
 		if o.problem != "" {
 			r.problem("%s %s", names[i], o.problem)
+		}
+		if o.hasOtherArgs {
+			r.OtherArgs = append(r.OtherArgs, names[i])
 		}
 		if s.FSM != nil {
 			r.addEntries(o.logs)
@@ -176,6 +181,7 @@ func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o 
 		}
 		a.read.Add(int64(len(p.Files[wire.LogFile])))
 		o.logs = append(o.logs, p.Files[wire.LogFile])
+		o.hasOtherArgs = o.hasOtherArgs || len(p.Files[tap.OtherArgsFile]) > 0
 
 		isCut := len(p.Files[tap.CutFile]) > 0
 		o.problem = cmp.Or(o.problem, p.Failure())

@@ -46,6 +46,9 @@ var (
 func Start() {
 	dir, err := os.ReadFile(DirFile)
 	if err == nil {
+		searchArg, err = os.ReadFile(InitFile)
+	}
+	if err == nil {
 		log, err = os.Create(filepath.Join(os.TempDir(), wire.LogFile))
 	}
 	if err == nil {
