@@ -105,7 +105,6 @@ func (s *search) searchWithout(ctx context.Context, found *refusals, spent time.
 		return nil, errors.Join(err, second.closeWorkers())
 	}
 
-	s.phase("searching again, without the values that an unmarshaler refuses")
 	result, err := second.run(ctx)
 	return result, errors.Join(err, second.closeWorkers())
 }
@@ -119,6 +118,7 @@ func (found *refusals) addTo(result *runner.Result) {
 		return
 	}
 
+	result.Notes = append(result.Notes, "The search began again, without the values that an unmarshaler refuses.")
 	for _, v := range found.others {
 		same := func(other *runner.Failure) bool { return other.Problem == v.Problem && other.Subject == v.Subject }
 		if !slices.ContainsFunc(result.Violations, same) {
