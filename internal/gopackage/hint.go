@@ -193,6 +193,7 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 	if isDefined && named.Obj().Pkg() != nil {
 		at.Type = named.Obj().Pkg().Name() + "." + named.Obj().Name()
 		at.Declared = hints.Constants(h.declared(named))
+		at.Closed = gotypes.Unmarshaler(t) != nil && isEnumeration(at.Declared)
 		if h.section.Enums[enumKey(named)] != nil {
 			at.Enum = enumKey(named)
 		}
@@ -239,4 +240,13 @@ func (h *hinter) declared(t *types.Named) (all Constants) {
 		addHinted(&all, c.Val())
 	}
 	return all
+}
+
+// isEnumeration reports whether constants look like all values of their type: several texts, or numbers without a gap.
+// Limits and units have gaps. A wrong guess only narrows the values that clients send.
+func isEnumeration(c hints.Constants) bool {
+	if n := len(c.Integers); n > 1 {
+		return slices.Max(c.Integers)-slices.Min(c.Integers) == int64(n-1)
+	}
+	return len(c.Strings) > 1
 }

@@ -16,6 +16,7 @@ import ("path"; "regexp"; "strings"; "time")
 
 type Size string
 const (Small Size = "small"; Large Size = "large")
+func (*Size) UnmarshalJSON([]byte) error { return nil }
 type Key [4]byte
 type Item struct { Sizes map[Key]*Size; Mode string; Day time.Weekday; Next *Item; File, Key string }
 
@@ -56,13 +57,13 @@ func (*T) Put(item *Item, maxCount int) (int, Size, error) {
 	item := put.Args[0].Elem
 	entry := field(item, "sizes").Elem
 	for want, of := range map[string]*candid.Type{
-		"{shop.Key  4 {[] []} {[] []}}":                              field(entry, "0"),
-		"{shop.Size  0 {[] [large small]} {[] []}}":                  field(entry, "1").Elem,
-		"{  0 {[] []} {[] [fast slow]}}":                             field(item, "mode"),
-		"{time.Weekday time.Weekday 0 {[5 1 6 0 4 2 3] []} {[] []}}": field(item, "day"),
-		"{  0 {[] []} {[] [a.pdf b.pdf a.c b.c]}}":                   field(item, "file"),
-		"{  0 {[] []} {[] [k%a k%b root]}}":                          field(item, "key"),
-		"{  0 {[] []} {[7] []}}":                                     put.Args[1],
+		"{shop.Key  4 {[] []} {[] []} false}":                              field(entry, "0"),
+		"{shop.Size  0 {[] [large small]} {[] []} true}":                   field(entry, "1").Elem,
+		"{  0 {[] []} {[] [fast slow]} false}":                             field(item, "mode"),
+		"{time.Weekday time.Weekday 0 {[5 1 6 0 4 2 3] []} {[] []} false}": field(item, "day"),
+		"{  0 {[] []} {[] [a.pdf b.pdf a.c b.c]} false}":                   field(item, "file"),
+		"{  0 {[] []} {[] [k%a k%b root]} false}":                          field(item, "key"),
+		"{  0 {[] []} {[7] []} false}":                                     put.Args[1],
 	} {
 		if got := fmt.Sprint(*h.Of(of)); got != want {
 			t.Errorf("got %s, want %s", got, want)

@@ -61,6 +61,8 @@ type Hint struct {
 	// Declared are the constants of the type. Compared are those with which the code compares the field or parameter.
 	Declared Constants `json:"declared,omitzero"`
 	Compared Constants `json:"compared,omitzero"`
+	// Closed is set if the type's unmarshaler probably refuses all values but Declared.
+	Closed bool `json:"closed,omitempty"`
 }
 
 // Constants are values from the source.
