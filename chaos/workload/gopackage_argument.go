@@ -87,7 +87,7 @@ func (m *Module) appendHinted(out []byte, t *candid.Type, depth int, r *rand.Ran
 func (m *Module) constantFor(t *candid.Type, hint *hints.Hint, r *rand.Rand) []byte {
 	var from hints.Constants
 	switch n := r.IntN(8); {
-	case n < 7 && len(hint.Declared.Strings)+len(hint.Declared.Integers) > 1:
+	case (n < 7 || hint.Closed) && len(hint.Declared.Strings)+len(hint.Declared.Integers) > 1:
 		from = hint.Declared
 	case n < 3 && len(hint.Compared.Strings) > 0:
 		from.Strings = hint.Compared.Strings
