@@ -71,6 +71,9 @@ func (s *search) newJudge(index int, sources []*proposal.Source) (*judge, error)
 	}
 	for _, source := range sources {
 		job := source.NewJob(index, jobs, w.Explorer.Time())
+		if s.skipsRefused() {
+			job.KeepEnums()
+		}
 		j.jobs = append(j.jobs, job)
 		j.sampleSteps[job] = sampleSteps
 	}

@@ -63,6 +63,10 @@ func (s *Source) NewJob(index, count int, start int64) *Job {
 	return j
 }
 
+// KeepEnums keeps the job from values outside of an enum that has an unmarshaler. If the module skips such calls, their
+// finds would not replay, and the job would give up a property that has a real bug too.
+func (j *Job) KeepEnums() { j.request.KeepsEnums = true }
+
 func (j *Job) share(tests [][]wire.Call) (own [][]wire.Call) {
 	for i := j.index; i < len(tests); i += j.count {
 		own = append(own, tests[i])

@@ -77,13 +77,14 @@ func (t *placeTable) scalar(typ *candid.Type) (_ wire.Place, ok bool) {
 	case k == candid.Bool:
 		return wire.Place{Kind: wire.Bool, Size: 1}, true
 	case k.IsInteger():
-		return wire.Place{Kind: wire.Integer, Size: k.Bits() / 8, Signed: k.Signed(), Integers: integers}, true
+		return wire.Place{Kind: wire.Integer, Size: k.Bits() / 8, Signed: k.Signed(), Integers: integers,
+			Closed: h.Closed}, true
 	case k == candid.Float32:
 		return wire.Place{Kind: wire.Float, Size: 4}, true
 	case k == candid.Float64:
 		return wire.Place{Kind: wire.Float, Size: 8}, true
 	case k == candid.Text:
-		return wire.Place{Kind: wire.Text, Texts: texts}, true
+		return wire.Place{Kind: wire.Text, Texts: texts, Closed: h.Closed}, true
 	case clientjson.IsValue(typ):
 		return wire.Place{Kind: wire.Text, Texts: typ.Fields[0].Type.GoExamples()}, true
 	case k == candid.Vec && typ.Elem.Resolved().Kind == candid.Nat8:

@@ -28,6 +28,8 @@ type Request struct {
 	Invariants, AtRest []string
 	// StopAtPanic makes a panic end the search, as a false property does.
 	StopAtPanic bool
+	// KeepsEnums leaves out the calls in which a closed place has none of its constants.
+	KeepsEnums bool
 	// KnownPanics has the Failure.Key of panics that are not to be proposed again.
 	KnownPanics []string
 
@@ -88,6 +90,8 @@ type Place struct {
 	// Integers and Texts are the constants of its type, and those with which the code compares it.
 	Integers []int64
 	Texts    []string
+	// Closed is set for an enum whose unmarshaler probably refuses all other values.
+	Closed bool
 }
 
 // Report is what a search has to say. The reports of one process add up.

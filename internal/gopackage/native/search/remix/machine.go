@@ -157,7 +157,7 @@ func (m *machine) call(c *step) bool {
 	m.message = c.method.args.encode(append(m.message[:0], c.method.Header...), c.arg)
 	logged := wire.Call{Method: c.method.Name, Arg: m.message[len(c.method.Header):], Verbatim: c.verbatim,
 		Fixed: c.fixed, Failed: true}
-	if m.failure != nil || len(logged.Arg) > wire.MaxMessageBytes {
+	if m.failure != nil || len(logged.Arg) > wire.MaxMessageBytes || m.KeepsEnums && c.leavesEnum() {
 		return false
 	}
 	message := m.message
@@ -186,6 +186,16 @@ func (m *machine) call(c *step) bool {
 	}
 	m.check(m.Invariants)
 	return true
+}
+
+// leavesEnum reports whether the argument of a call has a value outside of a closed enum, unless it is prescribed.
+func (c *step) leavesEnum() (leaves bool) {
+	c.method.args.each(c.arg, func(p *place, v value) {
+		if p.Closed && !slices.Contains(p.Integers, v.n) && !slices.Contains(p.Texts, v.s) {
+			leaves = true
+		}
+	})
+	return leaves && c.fixed == 0
 }
 
 // check evaluates properties, up to the first that fails.

@@ -219,3 +219,18 @@ func TestATestIsProposedWholeDespiteAPanic(t *testing.T) {
 		}
 	}
 }
+
+func TestASearchCanKeepToTheConstantsOfAnEnum(t *testing.T) {
+	for _, keeps := range []bool{false, true} {
+		r := newRequest(t, "rent", "extend")
+		r.KeepsEnums = keeps
+
+		// The bug needs the ID 7001 in Extend.
+		id := &r.Places[r.Places[r.Methods[1].Args].Parts[0]]
+		id.Closed = true
+		id.Integers = []int64{1, 2}
+		if _, failures := explored(t, r); (len(failures) == 0) != keeps {
+			t.Errorf("KeepsEnums is %t, and the failures are %v", keeps, failures)
+		}
+	}
+}
