@@ -128,8 +128,8 @@ func (s *Suite) warnings(calls []CallCount) (all []wording.Text) {
 			all = append(all, wording.Format("no message can call %s, so that code was not tested", p.Value))
 		}
 		if p.Name == "methods for Go values" {
-			all = append(all, wording.Format("no call of %s was generated: JSON cannot make the Go types that it expects",
-				p.Value))
+			all = append(all,
+				wording.Format("no call of %s was generated: JSON cannot make the Go types that it expects", p.Value))
 		}
 	}
 	for _, c := range calls {

@@ -140,7 +140,7 @@ func (w *worker) judgeFile(ctx context.Context, file *corpusFile, check corpusCh
 	case f != nil && !w.hasFound(f.Key):
 		// A replay skips no refused value. The file is a seed too, and then runs without them.
 		if file.generated && w.SkipsRefused {
-			if clause, err := w.refusedValue(f.Trace.Steps()); clause != nil || err != nil {
+			if clause, err := w.RefusedValueAtStart(f.Trace.Steps()); clause != nil || err != nil {
 				return err
 			}
 		}

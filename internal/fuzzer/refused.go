@@ -8,7 +8,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
 // A failure that needs a value which an unmarshaler refuses is only a warning. But it has ended the search, and its key
@@ -46,13 +45,19 @@ func (s *search) sortViolation(v *runner.Failure, found *refusals) error {
 	if err != nil {
 		return err
 	}
+	clause, err := w.RefusedValueAtStart(shrunk.Steps)
+	if err != nil {
+		return err
+	}
 
 	// Shrinking may have brought in the value, so the failure must have had one before.
 	unshrunk := w.Encoded(origin.Trace.Steps())
-	clause, err := w.refusedValue(shrunk.Steps)
 	if clause != nil {
-		var before wording.Text
-		if before, err = w.refusedValue(unshrunk); before == nil {
+		before, err := w.RefusedValueAtStart(unshrunk)
+		if err != nil {
+			return err
+		}
+		if before == nil {
 			clause = nil
 		}
 	}
@@ -61,19 +66,11 @@ func (s *search) sortViolation(v *runner.Failure, found *refusals) error {
 	isUsers := func(w *worker) bool { return w.failedFiles[origin] != nil && !w.failedFiles[origin].generated }
 	if clause == nil || slices.ContainsFunc(s.workers, isUsers) {
 		found.others = append(found.others, v)
-		return err
+		return nil
 	}
 	found.warnings = append(found.warnings, v.AsWarning(clause))
 	found.steps = append(found.steps, shrunk.Steps, unshrunk)
 	return nil
-}
-
-// refusedValue is Runner.RefusedValue in the initial state, where every canister runs.
-func (w *worker) refusedValue(steps []sequence.Step) (wording.Text, error) {
-	if err := w.Restore(&w.First); err != nil {
-		return nil, err
-	}
-	return w.RefusedValue(steps...)
 }
 
 // withoutRefused returns a call for twins, whose runners skip nothing. It is in JSON if w would skip it.

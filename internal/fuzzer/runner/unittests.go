@@ -144,7 +144,8 @@ func (r *Result) UncheckedTests() (all []wording.Text) {
 				display.Count(uint64(u.Unstarted), "unit test"), u.Canister))
 		}
 		if len(u.OtherArgs) > 0 {
-			all = append(all, wording.Format("the tests of %s give New arguments that the search did not use", u.Canister))
+			all = append(all,
+				wording.Format("the tests of %s give New arguments that the search did not use", u.Canister))
 		}
 		if u.Unchecked > 0 {
 			all = append(all, wording.Format("the checks did not finish %s of the unit tests of %s",

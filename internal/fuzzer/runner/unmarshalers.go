@@ -81,6 +81,14 @@ func (r *Runner) RefusedValue(steps ...sequence.Step) (wording.Text, error) {
 	return nil, nil
 }
 
+// RefusedValueAtStart is RefusedValue in the initial state, in which it leaves r.
+func (r *Runner) RefusedValueAtStart(steps []sequence.Step) (wording.Text, error) {
+	if err := r.Restore(&r.First); err != nil {
+		return nil, err
+	}
+	return r.RefusedValue(steps...)
+}
+
 // AsWarning returns a violation as the warning of a refused value. clause is the result of RefusedValue.
 func (f *Failure) AsWarning(clause wording.Text) *Failure {
 	w := &Failure{Problem: sequence.ProblemRefusedValue, Canister: f.Canister, Steps: f.Steps, Lines: f.Lines,

@@ -6,4 +6,6 @@
 //
 // Arguments and Results are that definition. Calls use Reader and Writer, which have the same outcomes: they try
 // package plainjson on each value, and pass only those that it declines to encoding/json.
+//
+// Refusal tells a search which of its values no call in JSON could have.
 package jsoncall

@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// Candid carries most types by their kind, without their unmarshalers. So it has values that no client in JSON can send,
-// such as a number outside of an enum. A failure that needs one is only a warning.
+// Candid carries most types by their kind, without their unmarshalers. So it has values that no client in JSON can
+// send, such as a number outside of an enum. A failure that needs one is only a warning.
 //
 // An unmarshaler has no inverse, so a refusal takes evidence: the value's own text is refused, although other values of
 // its type are accepted in that form. Without evidence the value counts as valid, which errs towards a violation.

@@ -38,6 +38,11 @@ func Arguments(method string, args []reflect.Value) (_ []byte, ok bool) {
 	return layout{header: JSONHeaders[method].Args}.appendValues(nil, args, argumentText)
 }
 
+// DecodeLike returns the arguments in a message with its header, as new values with the types of like.
+func DecodeLike(message []byte, like []reflect.Value) ([]reflect.Value, error) {
+	return codec.Decode(message, layout{}.codecs(like))
+}
+
 func (l layout) appendValues(message []byte, values []reflect.Value, toJSON codec.JSONWriter) ([]byte, bool) {
 	for i, c := range l.codecs(values) {
 		var err error

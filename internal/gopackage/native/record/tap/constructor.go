@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
 )
 
@@ -51,11 +50,7 @@ func isInCall() bool {
 }
 
 func areSearchArgs(args []reflect.Value) bool {
-	var types []*codec.Type
-	for _, v := range args {
-		types = append(types, wire.CodecOf(v.Type()))
-	}
-	used, err := codec.Decode(searchArg, types)
+	used, err := wire.DecodeLike(searchArg, args)
 	if err != nil {
 		return false
 	}
