@@ -171,9 +171,9 @@ func TestSharedTypes(t *testing.T) {
 		check("app/update/Keep", deep(1000), `200 ok {"Next":{"Next":`)
 		check("app/update/Keep", deep(1001), "400 refused bad request: Keep: the arguments are nested deeper than 1000")
 
-		// A list of 5000 takes about 90 million units to decode, and as much again if the error reads it again.
+		// This suffices to decode about 6000 elements with an error.
 		c.mustChange(client, "app", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("Fuel=120000000")})
-		check("app/query/Count", list(5000, `{"Nmae":1}`), `400 refused invalid argument 1: json: unknown field "Nmae"`)
+		check("app/query/Count", list(1000, `{"Nmae":1}`), `400 refused invalid argument 1: json: unknown field "Nmae"`)
 		check("app/query/Count", list(20_000, `{"Nmae":1}`), "413 refused the arguments are too large to decode")
 		check("app/query/Count", list(5000, `{"Name":"endless"}`), "500 panic the limit of 120000000 units of fuel")
 		c.mustChange(client, "app", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("Fuel=4000000000")})

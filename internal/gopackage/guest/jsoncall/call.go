@@ -54,7 +54,7 @@ func (c *Codec) readAll(arg []byte, params []variable) error {
 			continue
 		}
 
-		// Reading the valid values again would double the fuel of a mistake, and a large argument would run out.
+		// Reading the valid values again costs fuel, of which a large argument has little left.
 		if len(text) > 0 {
 			arg = append([]byte("["+strings.Repeat("null,", i)+"null "), text...)
 		}

@@ -80,6 +80,28 @@ func TestArguments(t *testing.T) {
 	}
 }
 
+// eraser overwrites erased, and then fails.
+type eraser struct{}
+
+var erased []byte
+
+func (*eraser) UnmarshalJSON([]byte) error {
+	clear(erased)
+	return errors.New("refused")
+}
+
+// Reading it again would take the rest of a call's fuel if the value is large.
+func TestAnErrorDoesNotReadTheValuesAgain(t *testing.T) {
+	arg := []byte(`["first", "second"]`)
+	erased = arg[1 : len(arg)-1]
+	params := []reflect.Value{reflect.ValueOf(new(string)).Elem(), reflect.ValueOf(new(eraser)).Elem()}
+
+	const want = "invalid argument 2: refused"
+	if err := new(Codec).Reader(params)(arg); fmt.Sprint(err) != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
 func TestExamples(t *testing.T) {
 	c := Codec{Texts: []string{"low", "red"}}
 	methods := [][]reflect.Type{nil, typesOf("", &item{}, color(0), time.Time{}, struct{ C color }{})}
