@@ -18,6 +18,12 @@ type thing struct {
 	mu     sync.Mutex //lint:ignore U1000 it is there to be passed over
 }
 
+// response has the method Error, which panics after a success.
+type response struct {
+	n int
+	error
+}
+
 func ring(names ...string) *thing {
 	first := &thing{name: names[0], notify: make(chan int), do: func() {}}
 	last := first
@@ -65,6 +71,8 @@ func TestWhatIsEqual(t *testing.T) {
 		{"keys", map[string]int{"a": 1, "b": 2}, map[string]int{"a": 1, "b": 3}, `["b"]`},
 		{"types in interfaces", &thing{held: 5}, &thing{held: 5.0}, ".held"},
 		{"errors", errors.New("a"), errors.New("b"), ""},
+		{"a nil error that is embedded", response{n: 1}, response{n: 2}, ".n"},
+		{"that in an interface", &thing{held: response{n: 1}}, &thing{held: response{n: 2}}, ".held.n"},
 		{"time zones", now, now.In(time.FixedZone("X", 3600)), "-"},
 		{"sync.Map", syncMap("a", 1, "b", 2), syncMap("b", 2, "a", 1), "-"},
 		{"sync.Map that differs", syncMap("a", 1), syncMap("a", 2), `["a"]`},

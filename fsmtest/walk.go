@@ -53,8 +53,8 @@ func imageOf(value any, modulePath string) *image {
 	if value == nil {
 		return newLeaf(leaf, "nil", true)
 	}
-	if err, ok := value.(error); ok && !isNil(err) {
-		return newLeaf(leaf, "error "+strconv.Quote(err.Error()), false)
+	if text := errorImage(reflect.ValueOf(value)); text != nil {
+		return text
 	}
 	var out *image
 	retryWalk(func(ignoreLocks bool) {
@@ -65,9 +65,14 @@ func imageOf(value any, modulePath string) *image {
 	return out
 }
 
-func isNil(value any) bool {
-	v := reflect.ValueOf(value)
-	return v.Kind() == reflect.Pointer && v.IsNil()
+// errorImage returns the image of an error's text. It returns nil if v is no error, or if its method Error panics, as
+// that of a struct which embeds a nil error does.
+func errorImage(v reflect.Value) *image {
+	if !v.Type().Implements(reflect.TypeFor[error]()) || v.Kind() == reflect.Pointer && v.IsNil() {
+		return nil
+	}
+	defer func() { _ = recover() }()
+	return newLeaf(leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false)
 }
 
 // walk returns the image of v, which must be addressable and free of reflect's read-only flag; see open.
@@ -128,8 +133,8 @@ func (w *walker) value(v reflect.Value) *image {
 // walkDynamic captures the value in an interface. Errors are compared by text, since they may carry stack traces that
 // snapshots do not restore.
 func (w *walker) walkDynamic(v reflect.Value) *image {
-	if v.Type().Implements(reflect.TypeFor[error]()) && !(v.Kind() == reflect.Pointer && v.IsNil()) {
-		return newLeaf(leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false)
+	if text := errorImage(v); text != nil {
+		return text
 	}
 	in := w.walkCopy(v)
 	if layoutOf(v.Type()).stateless {
