@@ -69,7 +69,7 @@ func Reply(method string, results []reflect.Value) (reply []byte, failure error)
 	}
 
 	if len(results) == 1 && results[0].Kind() == reflect.Interface && results[0].Type().NumMethod() == 0 {
-		if err, ok := results[0].Interface().(error); ok {
+		if err, ok := results[0].Interface().(error); ok && hasText(err) {
 			return nil, err
 		}
 		text, _ := json.Marshal(results[0].Interface()) // without it, the reply only offers no values
@@ -79,4 +79,11 @@ func Reply(method string, results []reflect.Value) (reply []byte, failure error)
 
 	reply, _ = l.appendValues(reply, results, resultText)
 	return reply, nil
+}
+
+// hasText reports whether the method Error returns. Package guest takes a result whose Error panics for a success.
+func hasText(err error) bool {
+	defer func() { _ = recover() }()
+	_ = err.Error()
+	return true
 }

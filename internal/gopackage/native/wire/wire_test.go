@@ -51,6 +51,7 @@ func TestReply(t *testing.T) {
 		"error":         {method: func() (uint8, error) { return 7, refusal }, failure: refusal},
 		"untyped":       {method: func() any { return []int{1} }, want: "\x00\x03[1]"},
 		"untyped error": {method: func() any { return refusal }, failure: refusal},
+		"nil embedded":  {method: func() any { return struct{ error }{} }, want: "\x00\x02{}"},
 		"too long":      {method: func() string { return strings.Repeat("a", MaxMessageBytes) }},
 	} {
 		if got, failure := Reply("", reflect.ValueOf(c.method).Call(nil)); string(got) != c.want || failure != c.failure {
