@@ -22,7 +22,11 @@ func (j *judge) compareVariables() error {
 	}
 
 	last := len(t.outcomes) - 1
-	changes, state, err := j.variablesAfter(last)
+	changes, err := j.variablesAfter(last)
+	var state []gostate.Change
+	if err == nil && j.probesVariables(changes, sourceNames[t.source]) {
+		state, err = j.carriedAfter(last, changes)
+	}
 	if len(state) == 0 || err != nil {
 		if len(changes) > 0 && !t.reinstalled {
 			j.warn(after(last, changes), variableWarning)
@@ -30,9 +34,12 @@ func (j *judge) compareVariables() error {
 		return err
 	}
 
-	// The first call that shows it is to blame.
+	// The first call that shows it is to blame. Each gets a probe, since a replay must arrive at the same key.
 	for n := range last {
-		_, earlier, err := j.variablesAfter(n)
+		earlier, err := j.variablesAfter(n)
+		if len(earlier) > 0 && err == nil {
+			earlier, err = j.carriedAfter(n, earlier)
+		}
 		if err != nil {
 			return err
 		}
@@ -48,26 +55,27 @@ func (j *judge) compareVariables() error {
 }
 
 // variablesAfter returns the differences in the package variables that updates have written, at the twin's n-th
-// outcome. state has those of the variables that snapshots carry.
-func (j *judge) variablesAfter(n int) (changes, state []gostate.Change, err error) {
+// outcome.
+func (j *judge) variablesAfter(n int) ([]gostate.Change, error) {
 	t := j.twin
-	original, other := &t.run.calls[t.first+n].outcome, &t.outcomes[n]
-	changes, err = j.Checker.compareVariables(original, other, t.rules())
-	if len(changes) > 0 && t.reinstalled && err == nil {
-		var written []gostate.Change
-		written, err = j.Checker.compareVariables(t.run.initial, original, gostate.TwinOptions{})
-		changes = inVariablesOf(changes, written)
+	original := &t.run.calls[t.first+n].outcome
+	changes, err := j.Checker.compareVariables(original, &t.outcomes[n], t.rules())
+	if len(changes) == 0 || !t.reinstalled || err != nil {
+		return changes, err
 	}
-	if err != nil || !j.probesVariables(changes, sourceNames[t.source]) {
-		return changes, nil, err
-	}
+	written, err := j.Checker.compareVariables(t.run.initial, original, gostate.TwinOptions{})
+	return inVariablesOf(changes, written), err
+}
 
-	err = j.probe(original, other, t.machine, func(a, b *outcome) error {
+// carriedAfter returns those of the changes at the twin's n-th outcome that snapshots carry.
+func (j *judge) carriedAfter(n int, changes []gostate.Change) (state []gostate.Change, err error) {
+	t := j.twin
+	err = j.probe(&t.run.calls[t.first+n].outcome, &t.outcomes[n], t.machine, func(a, b *outcome) error {
 		carried, err := j.Checker.compareVariables(a, b, gostate.TwinOptions{})
 		state = inVariablesOf(changes, carried)
 		return err
 	})
-	return changes, state, err
+	return state, err
 }
 
 // keptVariables returns the package variables whose earlier state a lagging side has kept through Restore, although a

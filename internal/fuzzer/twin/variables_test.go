@@ -48,3 +48,21 @@ func TestRestoreMustDiscardAVariable(t *testing.T) {
 	calls := entries("ua $ V") + "; wait 1h; " + entries("da $ V") + "; wait 1h; " + entries("ub")
 	wantReplay(t, machineChecker(t, ""), sequence.ProblemSnapshots, calls, "")
 }
+
+// A violation that blamed a later call would have a key that its replay does not show.
+func TestVariableIsBlamedOnOneCallAfterManyProbes(t *testing.T) {
+	c := machineChecker(t, "")
+	violations := 0
+	for range 3 {
+		findings, err := c.Nondeterminism(traceOf(t, c, entries("Ua")+`; count ("a")`))
+		must(t, err)
+		for _, f := range findings {
+			if !f.Warning {
+				violations++
+			}
+		}
+	}
+	if violations != 1 {
+		t.Errorf("got %d violations, want 1", violations)
+	}
+}
