@@ -3,6 +3,7 @@ package twin
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gostate"
 )
@@ -72,7 +73,7 @@ func (j *judge) carriedAfter(n int, changes []gostate.Change) (state []gostate.C
 	t := j.twin
 	err = j.probe(&t.run.calls[t.first+n].outcome, &t.outcomes[n], t.machine, func(a, b *outcome) error {
 		carried, err := j.Checker.compareVariables(a, b, gostate.TwinOptions{})
-		state = inVariablesOf(changes, carried)
+		state = inPartsOf(changes, carried)
 		return err
 	})
 	return state, err
@@ -92,7 +93,7 @@ func (c *Checker) keptVariables(saved *run, side *restored) (names []string, err
 			return err
 		}
 		lost, err := c.compareVariables(saver, a, side.rules())
-		for _, change := range inVariablesOf(side.variables, carried) {
+		for _, change := range inPartsOf(side.variables, carried) {
 			if !hasVariable(lost, change.Field) {
 				names = addNames(names, change.Field)
 			}
@@ -102,11 +103,12 @@ func (c *Checker) keptVariables(saved *run, side *restored) (names []string, err
 	return names, err
 }
 
-// probesVariables reports whether differences in variables with one cause get a probe. In a replay they all do.
+// probesVariables reports whether differences in variables with one cause get a probe. In a replay they all do. The
+// fields of a variable count apart, so that a metric does not use up the probes of the data beside it.
 func (c *Checker) probesVariables(changes []gostate.Change, cause string) (due bool) {
 	var names []string
 	for _, change := range changes {
-		names = addNames(names, change.Field)
+		names = addNames(names, topField(change.Path))
 	}
 	for _, name := range names {
 		due = !c.searching || c.isProbeDue(name+" "+cause) || due
@@ -118,6 +120,25 @@ func (c *Checker) probesVariables(changes []gostate.Change, cause string) (due b
 func inVariablesOf(changes, others []gostate.Change) []gostate.Change {
 	isOutside := func(c gostate.Change) bool { return !hasVariable(others, c.Field) }
 	return slices.DeleteFunc(slices.Clone(changes), isOutside)
+}
+
+// inPartsOf is like inVariablesOf, but tells the fields of a variable apart: Restore may note a snapshot's size or
+// writer beside a timing. It errs towards a warning if a difference moves to another field. A list that may have been
+// cut proves nothing about fields, so the whole variable then counts.
+func inPartsOf(changes, others []gostate.Change) (kept []gostate.Change) {
+	for _, c := range inVariablesOf(changes, others) {
+		one := []gostate.Change{c}
+		theirs := inVariablesOf(others, one)
+		isCut := max(len(inVariablesOf(changes, one)), len(theirs)) >= shownChanges
+		overlaps := func(other gostate.Change) bool {
+			a, b := topField(c.Path)+".", topField(other.Path)+"."
+			return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+		}
+		if isCut || slices.ContainsFunc(theirs, overlaps) {
+			kept = append(kept, c)
+		}
+	}
+	return kept
 }
 
 func hasVariable(changes []gostate.Change, name string) bool {

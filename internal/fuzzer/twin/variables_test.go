@@ -66,3 +66,19 @@ func TestVariableIsBlamedOnOneCallAfterManyProbes(t *testing.T) {
 		t.Errorf("got %d violations, want 1", violations)
 	}
 }
+
+func TestPartsOfAVariableAreJudgedApart(t *testing.T) {
+	wantReplay(t, machineChecker(t, "writer"), sequence.ProblemNondeterminism, entries("M"), "")
+
+	// The part that no snapshot carries must not use up the probes of the other.
+	c := machineChecker(t, "")
+	for range firstProbes {
+		_, err := c.Nondeterminism(traceOf(t, c, entries("k")))
+		must(t, err)
+	}
+	findings, err := c.Nondeterminism(traceOf(t, c, entries("k K")))
+	must(t, err)
+	if len(findings) != 1 || findings[0].Warning {
+		t.Errorf("findings: %v", findings)
+	}
+}

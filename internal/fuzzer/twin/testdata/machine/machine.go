@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,6 +56,13 @@ var (
 	users, excused   = map[string]int64{}, map[string]int64{}
 	started          = time.Now().Unix()
 	touched, written int64
+)
+
+// Restore brings back session.token. It writes the others only with the bugs "metrics" and "writer".
+var (
+	session struct{ nonce, token int64 }
+	puts    int
+	metrics struct{ lastApply, writerStarted int64 }
 )
 
 // response has the method Error, which panics after a success.
@@ -136,6 +144,15 @@ func (m *machine) Apply(entry *raft.Log) any {
 		excused[key] = time.Now().Unix()
 	case 'V':
 		touched, written = time.Now().Unix(), time.Now().Unix()
+	case 'k':
+		session.nonce = rand.Int64()
+	case 'K':
+		session.token = rand.Int64()
+	case 'P':
+		m.counts[key] = 1
+		puts++
+	case 'M':
+		metrics.lastApply = time.Now().Unix()
 	case 'B':
 		m.flags.Busy.Store(true)
 	case 'A':
@@ -171,6 +188,7 @@ type image struct {
 	Counts map[string]int64
 	Due    int64
 	Serial int64
+	Token  int64
 
 	Users, Excused            map[string]int64
 	Started, Touched, Written int64
@@ -178,7 +196,7 @@ type image struct {
 
 func (m *machine) imageWith(counts map[string]int64) image {
 	return image{Counts: counts, Due: m.due.UnixMilli(), Users: maps.Clone(users), Excused: maps.Clone(excused),
-		Serial: m.serial, Started: started, Touched: touched, Written: written}
+		Serial: m.serial, Started: started, Touched: touched, Written: written, Token: session.token}
 }
 
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
@@ -231,6 +249,13 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	if m.bug == "counts" {
 		m.stats.restores++
 	}
+	if m.bug == "metrics" {
+		puts += len(m.counts)
+	}
+	if m.bug == "writer" {
+		metrics.writerStarted = saved.Started
+	}
+	session.token = saved.Token
 	excused, started = saved.Excused, saved.Started
 	if saved.Touched != 0 {
 		touched = time.Now().Unix()
