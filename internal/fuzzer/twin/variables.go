@@ -3,6 +3,7 @@ package twin
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gostate"
@@ -94,13 +95,23 @@ func (c *Checker) keptVariables(saved *run, side *restored) (names []string, err
 		}
 		lost, err := c.compareVariables(saver, a, side.rules())
 		for _, change := range inPartsOf(side.variables, carried) {
-			if !hasVariable(lost, change.Field) {
+			if !hasVariable(lost, change.Field) && !isCountedUp(change) {
 				names = addNames(names, change.Field)
 			}
 		}
 		return err
 	})
 	return names, err
+}
+
+// isCountedUp reports whether a number outside of collections is greater after Restore. A metric does that if Restore
+// stores entries by the code that counts them, and may equal the original in a new instance by chance. It errs towards
+// a warning, and an undecided search, for a sum that Restore does not reset.
+func isCountedUp(c gostate.Change) bool {
+	before, errBefore := strconv.ParseFloat(c.Before, 64)
+	after, errAfter := strconv.ParseFloat(c.After, 64)
+	areNumbers := errBefore == nil && errAfter == nil
+	return areNumbers && after > before && !strings.Contains(c.Path, "[")
 }
 
 // probesVariables reports whether differences in variables with one cause get a probe. In a replay they all do. The

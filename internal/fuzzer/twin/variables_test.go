@@ -82,3 +82,9 @@ func TestPartsOfAVariableAreJudgedApart(t *testing.T) {
 		t.Errorf("findings: %v", findings)
 	}
 }
+
+func TestMetricThatRestoreCountsUpIsNoState(t *testing.T) {
+	c := machineChecker(t, "metrics")
+	wantReplay(t, c, sequence.ProblemSnapshots, entries("Pa Pb"), "")
+	wantAll(t, programVerdict{Program: c.Program, Counts: &c.Counts}.whyNoRestores(), "the package variable Main.puts")
+}
