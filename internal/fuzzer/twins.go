@@ -359,6 +359,7 @@ func (s *search) finishLone(ctx context.Context, result *runner.Result, plain *c
 		if err != nil {
 			return err
 		}
+		s.origins[v] = f
 		v.FoundAfter = result.Seconds
 		result.Violations = append(result.Violations, v)
 	}

@@ -14,15 +14,34 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 )
 
-// mixedModule builds the program of package twin's tests, as they do.
-var mixedModule = sync.OnceValues(func() (workload.Module, error) {
+var mixedModule = sync.OnceValues(func() (workload.Module, error) { return twinModule("mixed") })
+
+// twinModule builds a program of package twin's tests, as they do.
+func twinModule(name string) (workload.Module, error) {
 	options := gopackage.Options{Cache: testcache.Builds(), Twins: true, Cover: true}
-	built, err := gopackage.Build(context.Background(), "twin/testdata/mixed", options)
+	built, err := gopackage.Build(context.Background(), "twin/testdata/"+name, options)
 	if err != nil {
 		return workload.Module{}, err
 	}
 	return workload.ParseModule("app", built.Wasm)
-})
+}
+
+// No worker finds that violation: it is added after the search.
+func TestSearchReportsLoneValues(t *testing.T) {
+	if testing.Short() {
+		t.Skip("compiles a Go module")
+	}
+	m, err := twinModule("machine")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.Arg, _ = candid.Encode(`(opt "counts")`, nil)
+	entry, _ := candid.Encode(`(blob "+a")`, nil)
+
+	call := workload.Call{Message: workload.Message{Canister: "app", Method: "apply", Arg: entry}, Weight: 1}
+	r := searched(t, testConfig{Steps: 50, Calls: []workload.Call{call}}, runner.Canister{Module: m})
+	wantVerdict(t, r, runner.Violation, "depends on the clock")
+}
 
 // Reflect takes the same edges for a map of any size.
 func TestSecondEntryOfAMapIsRewarded(t *testing.T) {
