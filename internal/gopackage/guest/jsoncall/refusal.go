@@ -87,7 +87,7 @@ func (f *refusalFinder) refuses(v reflect.Value) bool {
 
 	// A marshaler may mask the value or lack a case. The unmarshaler may still yield it.
 	var witnesses []reflect.Value
-	takesDigits := false
+	var acceptedTexts [][]byte
 	for _, text := range slices.Concat(f.guesses, plainTexts(v), [][]byte{[]byte("null")}) {
 		decoded, accepted := f.try(text, t)
 		if accepted && reflect.DeepEqual(decoded.Interface(), v.Interface()) {
@@ -95,15 +95,34 @@ func (f *refusalFinder) refuses(v reflect.Value) bool {
 		}
 		if accepted && string(text) != "null" {
 			witnesses = append(witnesses, decoded)
-			takesDigits = takesDigits || bytes.ContainsAny(text, "0123456789")
+			acceptedTexts = append(acceptedTexts, text)
 		}
 	}
 
 	// An integer that is read only from names is an enum, even without a marshaler. The guesses have its names.
-	if isInteger && len(witnesses) > 0 && !takesDigits {
+	if isInteger && f.areAllNames(acceptedTexts, t) {
 		return true
 	}
 	return slices.ContainsFunc(append(witnesses, reflect.Zero(t), f.filled(t)), f.survives)
+}
+
+// maxNames is half of the guesses that a build takes from one unmarshaler. A longer list of names may have been cut.
+const maxNames = 32
+
+// areAllNames reports whether the unmarshaler of t seems to read nothing but the given texts, which it accepts. A doubt
+// errs towards a violation.
+func (f *refusalFinder) areAllNames(texts [][]byte, t reflect.Type) bool {
+	isOther := func(text []byte) bool { return text[0] != '"' || bytes.ContainsAny(text, "0123456789") }
+	if len(texts) == 0 || len(texts) > maxNames || slices.ContainsFunc(texts, isOther) {
+		return false
+	}
+
+	// A set of flags has a value for each combination of its names.
+	first, last := texts[0], texts[len(texts)-1]
+	return !slices.ContainsFunc([]string{",", "|", "+", ";", " ", ""}, func(separator string) bool {
+		_, accepted := f.try(slices.Concat(first[:len(first)-1], []byte(separator), last[1:]), t)
+		return accepted
+	})
 }
 
 // plainTexts returns the JSON that a string or an integer would have without its methods.

@@ -75,8 +75,50 @@ func (p *point) UnmarshalJSON(text []byte) error {
 	return err
 }
 
+// levels and levelList are sets of priorities, and have no marshaler.
+type levels uint8
+
+func (l *levels) UnmarshalText(text []byte) error {
+	for name := range strings.SplitSeq(string(text), "|") {
+		var p priority
+		if err := p.UnmarshalText([]byte(name)); err != nil {
+			return err
+		}
+		*l |= 1 << p
+	}
+	return nil
+}
+
+type levelList uint8
+
+func (l *levelList) UnmarshalJSON(text []byte) error {
+	var list []priority
+	err := json.Unmarshal(text, &list)
+	for _, p := range list {
+		*l |= 1 << p
+	}
+	return err
+}
+
+// country has more names than the guesses, and no marshaler.
+type country int
+
+func countryName(c country) string { return "country " + strings.Repeat("i", int(c)) }
+
+func (c *country) UnmarshalText(text []byte) error {
+	for *c = range country(200) {
+		if string(text) == countryName(*c) {
+			return nil
+		}
+	}
+	return errInvalid
+}
+
 func TestRefusal(t *testing.T) {
 	c := Codec{Texts: []string{"low", "high", "red", "never", "1s", "1,2"}}
+	for i := range country(60) {
+		c.Texts = append(c.Texts, countryName(i))
+	}
 	refusal := func(v any) error { return c.Refusal([]reflect.Value{reflect.ValueOf(v)}, nil) }
 	five := priority(5)
 
@@ -88,7 +130,7 @@ func TestRefusal(t *testing.T) {
 	}
 	for _, v := range []any{priority(2), color(1), percent(100), span{1, 2}, span{math.NaN(), 1}, email("a@b"),
 		timeout(12345), point{3, 4}, level{}, time.Unix(1<<40, 0), map[color]int{2: 1}, struct{ C color }{},
-		(*priority)(nil), priority(0) /* null leaves it zero */} {
+		(*priority)(nil), priority(0) /* null leaves it zero */, levels(6), levelList(2), country(100)} {
 		if err := refusal(v); err != nil {
 			t.Errorf("%#v: %v", v, err)
 		}
