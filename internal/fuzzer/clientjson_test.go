@@ -2,6 +2,7 @@ package fuzzer
 
 import (
 	"encoding/hex"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -36,6 +37,7 @@ func TestClientJSON(t *testing.T) {
 	t.Run("a result that JSON lacks is a warning", c.testResults)
 	t.Run("a method for Go values is called only on request", c.testGoValues)
 	t.Run("a refused value is a warning", c.testRefusedValue)
+	t.Run("the corpus then has no refused value", c.testCorpusAfterRefusal)
 }
 
 // clients is the module of testdata/clients.
@@ -128,4 +130,24 @@ func (c clients) testRefusedValue(t *testing.T) {
 	wantVerdict(t, replayedText(t, target, step), runner.Violation, "invariant_whole")
 	target.options.Corpus = testfiles.Write(t, map[string]string{"own.txt": "lockstep-fuzz 1\n" + step + "\n"})
 	wantVerdict(t, resultOf(t, target), runner.Violation, "invariant_whole")
+}
+
+// The clients of a chaos run play the corpus, and would break the invariant.
+func (c clients) testCorpusAfterRefusal(t *testing.T) {
+	target := c.target(t, 300, "strike")
+	target.options.Corpus = t.TempDir()
+	wantVerdict(t, resultOf(t, target), runner.Held, "a value that an unmarshaler refuses")
+
+	paths, _ := sequence.Files(target.options.Corpus)
+	if len(paths) == 0 {
+		t.Fatal("the corpus is empty")
+	}
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, steps, _ := strings.Cut(string(text), "\n1 ")
+		wantVerdict(t, replayedText(t, target, "1 "+steps, "9999 user1 calls app.strike (3)"), runner.Held, "")
+	}
 }

@@ -75,11 +75,6 @@ func (s *search) readCorpus() error {
 
 // seeds returns the sequences that every worker runs first: the corpus folder's files, apart from the mixer's.
 func (s *search) seeds() (seeds [][]sequence.Step) {
-	// A failure may have a refused value without needing it.
-	if s.skipsRefused() {
-		seeds = slices.Clone(s.refusals.steps)
-	}
-
 	for _, f := range s.files {
 		if f.saved != nil && !f.recorded {
 			seeds = append(seeds, f.saved.Steps)
@@ -110,6 +105,9 @@ func (s *search) saveCorpus() error {
 			}
 			text := t.Format(&sequence.Sequence{Steps: sequence.Renumbered(e.trace.Steps())}, nil)
 			path := filepath.Join(s.options.Corpus, generatedName(text))
+			if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+				s.added = append(s.added, path)
+			}
 			if err := fsutil.WriteFile(path, text, s.corpusMode()); err != nil {
 				return err
 			}

@@ -3,6 +3,7 @@ package fuzzer
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"time"
 
@@ -73,6 +74,20 @@ func (s *search) sortViolation(v *runner.Failure, found *refusals) error {
 	return nil
 }
 
+// repeatRefusals runs the failures of the first search, since one may have a refused value without needing it.
+func (w *worker) repeatRefusals() (err error) {
+	seeds, before := w.search.refusals.steps, len(w.corpus)
+	for i := 0; i < len(seeds) && err == nil && !w.done(); i++ {
+		err = w.runSequence(seedWork, func() error { return w.replaySeed(seeds[i]) })
+	}
+
+	// Unlike other seeds, these are in no file yet.
+	for _, e := range w.corpus[before:] {
+		e.seeded = false
+	}
+	return err
+}
+
 // withoutRefused returns a call for twins, whose runners skip nothing. It is in JSON if w would skip it.
 func (w *worker) withoutRefused(s sequence.Step) sequence.Step {
 	if !w.SkipsRefused {
@@ -89,6 +104,11 @@ func (s *search) searchWithout(ctx context.Context, found *refusals, spent time.
 	o := s.options
 	if o.Duration > 0 {
 		o.Duration = max(o.Duration-spent, o.Duration/searchShare, 1)
+	}
+
+	// The first search's sequences may have refused values too, which the clients of a chaos run would play.
+	for _, path := range s.added {
+		_ = os.Remove(path) // if the folder is not writable, the second search says so
 	}
 
 	second := newSearch(s.target, o, s.listener)

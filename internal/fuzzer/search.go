@@ -55,6 +55,8 @@ type search struct {
 	// refusals is nil except in a second search (see refused.go). origins has each violation as it was found.
 	refusals *refusals
 	origins  map[*runner.Failure]*runner.Counterexample
+	// added has the paths of the files that the search has added to the corpus folder.
+	added []string
 	// runningLogs counts the workers that are running a recorded log.
 	runningLogs atomic.Int32
 	// pause is locked during a turn of the native phase.

@@ -28,6 +28,9 @@ func (w *worker) runSeeds(seeds [][]sequence.Step) error {
 	if err == nil && !w.isJudge() {
 		err = w.mixer.seed(w)
 	}
+	if err == nil && !w.isJudge() && w.SkipsRefused {
+		err = w.repeatRefusals()
+	}
 	for i := 0; i < len(seeds) && err == nil && !w.done(); i++ {
 		err = w.runSequence(seedWork, func() error { return w.replaySeed(seeds[i]) })
 	}

@@ -191,3 +191,11 @@ func (s *Service) Masked(l Level, x float64) {
 	}
 	s.broken = l < 0 || l > 2 || s.raises == 2
 }
+
+// Strike fails for the second level that JSON lacks.
+func (s *Service) Strike(l Level) {
+	if l < 0 || l > 2 {
+		s.raises++
+	}
+	s.broken = s.raises > 1
+}
