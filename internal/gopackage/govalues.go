@@ -68,9 +68,10 @@ func (s *source) needsGoValues(fn *types.Func) bool {
 	return false
 }
 
-// holdsAny reports whether t is an interface, or has one outside of maps.
+// holdsAny reports whether t is an interface, or has one outside of maps. A type with an unmarshaler does not count,
+// since that can make Go values of a client's JSON.
 func holdsAny(t types.Type, seen map[types.Type]bool) bool {
-	if t == nil || seen[t] {
+	if t == nil || seen[t] || gotypes.Unmarshaler(t) != nil {
 		return false
 	}
 	seen[t] = true

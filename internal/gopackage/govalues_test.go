@@ -20,6 +20,8 @@ type Added struct{ N int }
 type Removed struct{ N int }
 type Envelope struct{ ID string; Payload any }
 func (Envelope) check() {}
+type Tagged struct{ Payload any }
+func (t *Tagged) UnmarshalJSON([]byte) error { t.Payload = Added{}; return nil }
 
 var errNil, _ = errors.New("nil"), fmt.Sprint()
 
@@ -68,6 +70,8 @@ func TestMethodsThatNeedGoValues(t *testing.T) {
 		`(n int, options ...any) { t.n = n; for _, o := range options { t.apply(o) } }`,
 		`(key any) { t.n = t.byKey[key].(Added).N }`,
 		`(e Envelope) { Envelope.check(e) }`,
+		`(e *Tagged) { t.apply(e.Payload) }`,
+		`(batch struct{ Events []Tagged }) { for _, e := range batch.Events { t.apply(e.Payload) } }`,
 		`(doc map[string]any) { t.n = doc["added"].(Added).N }`,
 		`(e Envelope) { if _, ok := e.Payload.(Added); !ok { t.n = len(e.ID) } }`,
 	}
