@@ -96,6 +96,9 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 	if err == nil && result.Verdict == runner.Violation {
 		return o.reportSearch(ctx, output, b, result)
 	}
+	if err == nil {
+		sayRefusedValues(b, result)
+	}
 	if err == nil && cfg.UsesTwins() {
 		err = sayTwins(b, result)
 		o.noteSearched(b.out)
@@ -122,6 +125,16 @@ func (o *chaosCommand) makeCorpus(ctx context.Context, c *cobra.Command, b *batc
 		b.out.say("some updates never succeeded: for calls from your unit tests, make a --corpus with cluster fuzz")
 	}
 	return nil
+}
+
+// sayRefusedValues reports the failures that a campaign's first search has taken for warnings. No further search may
+// follow, and the seeds do not get those values.
+func sayRefusedValues(b *batch, r *runner.Result) {
+	for _, w := range r.Warnings {
+		if w.Problem == sequence.ProblemRefusedValue {
+			b.out.say("warning: " + r.Terms.Render(w.Brief()))
+		}
+	}
 }
 
 // untilInterrupt returns a context that ends when the user interrupts the command.
