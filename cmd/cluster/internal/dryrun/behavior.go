@@ -80,8 +80,12 @@ func (r *rehearsal) compareBehavior() (err error) {
 // newProbe prepares the calls of one of so many methods. Their arguments are those of a client of the version from.
 func (r *rehearsal) newProbe(from *version, export string, methods int) *probe {
 	p := &probe{Method: Method{Name: from.sourceName(export)}, export: export, unordered: unordered{}}
-	oldTypes, newTypes := from.signature(export).Args, r.next.signature(export).Args
+	if slices.Contains(r.next.module.NeedGoValues, export) {
+		p.addGap("it seems to expect Go types, which JSON cannot make")
+		return p
+	}
 
+	oldTypes, newTypes := from.signature(export).Args, r.next.signature(export).Args
 	for _, list := range r.arguments(from, export, min(maxCalls, max(totalCalls/methods, 1))) {
 		oldArg, err := candidjson.Encode(jsonText(list), oldTypes)
 		if err != nil {

@@ -134,6 +134,7 @@ func TestIdenticalUpgradeChangesNothing(t *testing.T) {
 		"Token":   "1 answer varied by chance",
 		"Keys":    randomOrder,
 		"Lists":   "(" + randomOrder + ")?",
+		"Has":     "it seems to expect Go types.*",
 		"Login":   "every call has failed",
 		"Endless": "calls were left out for their cost",
 	})
@@ -185,6 +186,7 @@ func TestEditedUpgrade(t *testing.T) {
 			"Dice":     "1 answer varied by chance",
 			"Token":    "1 answer varied by chance",
 			"Keys":     randomOrder,
+			"Has":      "it seems to expect Go types.*",
 			"Login":    "every call has failed",
 			"Endless":  "calls were left out for their cost",
 			"Page":     "its parameters have changed",

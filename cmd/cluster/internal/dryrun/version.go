@@ -69,10 +69,9 @@ func (v *version) signature(method string) *candid.Method {
 	return v.module.Interface.Methods[method]
 }
 
-// forClients returns those of the methods that are not properties, for snapshots, or only for other Go code.
+// forClients returns those of the methods that are neither properties nor for snapshots.
 func (v *version) forClients(methods []string) []string {
-	others := slices.Concat(v.module.Properties.Invariants, v.module.Properties.AtRest, v.module.SnapshotPair,
-		v.module.NeedGoValues)
+	others := slices.Concat(v.module.Properties.Invariants, v.module.Properties.AtRest, v.module.SnapshotPair)
 	return slices.DeleteFunc(slices.Clone(methods), func(name string) bool {
 		return v.signature(name) == nil || slices.Contains(others, name)
 	})

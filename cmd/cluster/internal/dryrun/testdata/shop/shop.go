@@ -157,6 +157,9 @@ func (s *Shop) Describe(name any) map[string]any {
 }
 
 //lockstep:query
+func (s *Shop) Has(key any) bool { return s.store.orders[key.(Key)] != nil }
+
+//lockstep:query
 func (s *Shop) Keys() []Key { return slices.Collect(maps.Keys(s.store.orders)) }
 
 //lockstep:query
