@@ -170,6 +170,8 @@ func TestSharedTypes(t *testing.T) {
 
 		check("app/update/Keep", deep(1000), `200 ok {"Next":{"Next":`)
 		check("app/update/Keep", deep(1001), "400 refused bad request: Keep: the arguments are nested deeper than 1000")
+		check("app/update/Unwrap", deep(10), "200 ok null")
+		check("app/update/Unwrap", deep(1000), "400 refused bad request: the arguments are nested too deeply for their")
 
 		// This suffices to decode about 6000 elements with an error.
 		c.mustChange(client, "app", fsm.Message{Kind: fsm.KindLimits, Arg: []byte("Fuel=120000000")})

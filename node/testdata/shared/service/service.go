@@ -93,6 +93,16 @@ type Chain struct{ Next *Chain }
 
 func (s *Service) Keep(c *Chain) *Chain { return c }
 
+// Nest has an unmarshaler that recurses, and takes many frames for each level.
+type Nest struct{ Next *Nest }
+
+func (n *Nest) UnmarshalJSON(text []byte) error {
+	type plain Nest
+	return json.Unmarshal(text, (*plain)(n))
+}
+
+func (s *Service) Unwrap(n *Nest) {}
+
 //lockstep:query
 func (s *Service) Count(list []struct{ Name string }) int {
 	for len(list) > 0 && list[len(list)-1].Name == "endless" {
