@@ -49,6 +49,7 @@ type scope struct {
 	unpaired, guessed bool
 	accepted          bool       // as in pairing
 	container         *container // for twins, or nil
+	exposure          exposure   // in a reply
 	// differs, unless it is nil, is set in the place of reporting a change.
 	differs *bool
 }
@@ -57,6 +58,7 @@ type scope struct {
 type visit struct {
 	before, after      identity
 	declared, unpaired bool
+	exposure           exposure
 }
 
 // pathStep is a step whose text is made only for a change.
@@ -225,6 +227,9 @@ func (c *comparison) compare(before, after view) {
 	}
 
 	depth, outer := len(c.path), c.scope
+	if before.encodes && c.scope.exposure == byFields {
+		c.scope.exposure = byMethod
+	}
 	reason := catchUnreadable(func() {
 		c.enterType(before.plain)
 		c.compareHooked(before, after)
@@ -264,7 +269,7 @@ func (c *comparison) compareContents(before, after view) {
 		return
 	}
 	if before.identity != (identity{}) && after.identity != (identity{}) {
-		strictest := visit{before: before.identity, after: after.identity}
+		strictest := visit{before: before.identity, after: after.identity, exposure: c.scope.exposure}
 		v := strictest
 		v.declared, v.unpaired = c.scope.declared != "", c.scope.unpaired
 		if c.compared[v] || v != strictest && c.compared[strictest] {
@@ -354,6 +359,9 @@ func (c *comparison) compareRecords(before, after view) {
 		outer := c.scope
 		if d := cmp.Or(c.b.declarationOf(after, name), c.a.declarationOf(before, name)); d != "" {
 			c.scope.declared, c.scope.unpaired = d, true
+		}
+		if c.a.comparesReplies() && c.scope.exposure == byFields && c.a.withholds(before.plain, name) {
+			c.scope.exposure = withheld
 		}
 		c.enterField(before.plain, name)
 		c.compareItems(pathStep{name: name, in: before.plain}, old, now)

@@ -71,7 +71,7 @@ func (s *State) referenceOf(v value) reference {
 
 // replacedView returns the view that readReply has given to v.
 func (s *State) replacedView(v value) (w view, ok bool) {
-	if s.twins != nil && s.twins.replaced != nil {
+	if s.comparesReplies() {
 		w, ok = s.twins.replaced[s.referenceOf(v)]
 	}
 	return w, ok
@@ -98,19 +98,17 @@ func (s *State) isPrivate(t *goType, field string) bool {
 	return len(sent) > 0 && !slices.Contains(sent, field)
 }
 
-// notePrivate records the private fields near the end of the current path, and reports whether there are any.
-func (c *comparison) notePrivate() (isPrivate bool) {
+// notePrivate records the private fields near the end of the current path.
+func (c *comparison) notePrivate() {
 	found := &c.twins.found
 	for _, step := range c.path[max(0, len(c.path)-shownSteps):] {
 		if !c.a.isPrivate(step.in, step.name) {
 			continue
 		}
-		isPrivate = true
 		if m := (Member{step.in.at, step.name}); !slices.Contains(found.Private, m) {
 			found.Private = append(found.Private, m)
 		}
 	}
-	return isPrivate
 }
 
 func isError(w *view) bool { return w != nil && w.typeName == "error" }

@@ -43,7 +43,7 @@ type TwinChanges struct {
 	Fields []ChangedField
 	// Private has the private fields (reply.go) on the paths to those elements.
 	Private []Member
-	// Public is set if one of them is an error, or has no private field on its path.
+	// Public is set if one of them is an error, or if an encoder may show it (exposure.go).
 	Public bool
 	// Guesses has the containers that differ, and whose differences were all taken for layout.
 	Guesses []Guess
@@ -130,8 +130,8 @@ func (c *comparison) noteTwinChange(before, after *view) {
 		return
 	}
 
-	isPrivate := c.notePrivate()
-	found.Public = found.Public || !isPrivate || isError(before) || isError(after)
+	c.notePrivate()
+	found.Public = found.Public || c.scope.exposure != withheld || isError(before) || isError(after)
 
 	name := c.fieldText()
 	isElement := func(p pathStep) bool { return p.name == "" && p.state == nil }

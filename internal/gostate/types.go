@@ -22,7 +22,8 @@ type goType struct {
 	pkg    string
 	fields []structField
 
-	shape *shape // nil until CompareTwins needs it
+	shape   *shape // nil until CompareTwins needs it
+	encodes *bool  // nil until encodesItself needs it
 }
 
 type structField struct {

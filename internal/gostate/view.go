@@ -49,6 +49,8 @@ type view struct {
 	closure uint64
 	// plain is the type of a value that reads as the language defines it, and nil for a well-known one.
 	plain *goType
+	// encodes is set for a part of a reply whose type has a method for an encoder.
+	encodes bool
 	// data and length are a string's address and bytes. isBytes is set if its type does not promise text.
 	data, length uint64
 	isBytes      bool
@@ -145,6 +147,7 @@ func (s *State) follow(v value) view {
 
 		default:
 			w = s.direct(v)
+			w.encodes = s.comparesReplies() && s.encodesItself(v.t)
 			if s.options.Familiar && !s.matching { // two values may have one familiar text
 				w.familiar = s.familiarText(v)
 			}

@@ -82,7 +82,8 @@ func (c *Checker) diffReplies(original *call, other *outcome, rules gostate.Twin
 
 // reachesClients reports whether replies differ in more than private fields. A struct that has exported fields is made
 // for an encoder, so its other fields are taken to stay in the server, as a timing for its log does. That errs towards
-// a warning. It does not hold for errors, nor for a raft.FSM, whose server unpacks the result of Apply.
+// a warning. It does not hold for errors, for types that encode themselves, nor for a raft.FSM, whose server unpacks
+// the result of Apply.
 func (p *Program) reachesClients(found *gostate.TwinChanges) bool {
 	return found.Differ() && (found.Public || p.isFSM)
 }

@@ -69,6 +69,21 @@ func TestPrivateFieldOfAReplyIsAWarning(t *testing.T) {
 	wantAll(t, verdictOf(c, snapshots).Summary, "private fields in replies of Timed differed after Restore")
 }
 
+func TestFieldThatAMethodMayEncodeIsNotPrivate(t *testing.T) {
+	c := mixedChecker(t, "")
+	for part, want := range map[string]string{
+		"promoted":       "Token.serial: ",
+		"shared":         "reply.List[0].serial: ",
+		"pointer method": "reply.Sealed.Receipt.serial: ",
+
+		"logged": "",
+		"kept":   "",
+		"trace":  "",
+	} {
+		wantReplay(t, c, sequence.ProblemNondeterminism, `seal ("`+part+`")`, want)
+	}
+}
+
 func TestPrivateFieldOfAMachinesReplyIsAViolation(t *testing.T) {
 	wantReplay(t, machineChecker(t, ""), sequence.ProblemNondeterminism, entries("T"), "reply.at: ")
 }

@@ -76,6 +76,64 @@ func (s *State) Decline() Receipt {
 
 func (s *State) Issue() (int, Receipt, error) { return 1, Receipt{Secret: rand.Int()}, nil }
 
+// A token shows its serial through a method, and so do receipts and a sealed value for the receipts in them.
+type token struct {
+	Valid  bool
+	serial int
+}
+
+func (k token) MarshalJSON() ([]byte, error) {
+	return []byte(strconv.Quote(strconv.Itoa(k.serial))), nil
+}
+
+type receipts []*Receipt
+
+func (r receipts) MarshalText() ([]byte, error) { return []byte(strconv.Itoa(r[0].serial)), nil }
+
+type sealed struct{ Receipt Receipt }
+
+func (s *sealed) GobEncode() ([]byte, error) { return []byte(strconv.Itoa(s.Receipt.serial)), nil }
+
+// A logged value shows its serial only in logs.
+type logged Receipt
+
+func (l logged) String() string  { return strconv.Itoa(l.serial) }
+func (l logged) MarshalLog() any { return l.serial }
+
+type header struct {
+	Token token
+	trace int
+}
+
+type Envelope struct {
+	header
+	First  *Receipt
+	List   receipts
+	Sealed sealed
+	Logged logged
+	kept   token
+}
+
+// Seal puts a random number into an unexported field of one part.
+func (s *State) Seal(part string) (e Envelope) {
+	switch n := rand.Int(); part {
+	case "promoted":
+		e.Token.serial = n
+	case "shared":
+		e.First = &Receipt{serial: n}
+		e.List = receipts{e.First}
+	case "pointer method":
+		e.Sealed.Receipt.serial = n
+	case "logged":
+		e.Logged.serial = n
+	case "kept":
+		e.kept.serial = n
+	case "trace":
+		e.trace = n
+	}
+	return e
+}
+
 //lockstep:query
 func (s *State) Overview() any { return response{n: s.count, keys: s.List(), state: s} }
 
