@@ -208,6 +208,7 @@ func (c *comparison) compare(before, after view) {
 		}
 	}
 
+	c.noteLocalTime(before.zone, after.zone)
 	sameDetail := before.detail == after.detail || c.twins != nil && c.twins.sameZone(before.zone, after.zone)
 	if !sameDetail && before.text == after.text {
 		c.report(&view{text: c.a.inlineView(before, changeLimits), state: before.detail},

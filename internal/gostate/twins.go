@@ -49,6 +49,8 @@ type TwinChanges struct {
 	Guesses []Guess
 	// Telemetry has the libraries whose insides were left out (telemetry.go).
 	Telemetry []string
+	// LocalTimes has the fields whose times were taken for equal, although their offsets differ (zone.go).
+	LocalTimes []string
 }
 
 // Differ reports whether more than layout differs.

@@ -3,6 +3,7 @@ package gostate
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -43,6 +44,21 @@ func (s *State) readLocation(location value) (text string, _ zone) {
 		return fmt.Sprintf("%s%+ds", name, offset), zone{kind: fixedZone, offset: int32(offset)}
 	}
 	return name, zone{kind: changingZone}
+}
+
+// noteLocalTime records the current field if its time is in time.Local on twins in different zones. The offsets then
+// differ, which an encoder would show. But time.Unix and time.Now give the same value as In(time.Local) does, also to
+// programs that use only the instant, so it is no change. That errs towards equality.
+func (c *comparison) noteLocalTime(a, b zone) {
+	otherZones := c.twins != nil && c.twins.LocalOffset != 0 && !c.twins.Restored
+	if !otherZones || a.kind != localZone || b.kind != localZone || c.isSkipped() {
+		return
+	}
+
+	found, name := &c.twins.found, nameOf(c.fieldText())
+	if len(found.LocalTimes) < maxChangedFields && !slices.Contains(found.LocalTimes, name) {
+		found.LocalTimes = append(found.LocalTimes, name)
+	}
 }
 
 // sameZone reports whether two times are in zones that make them one value, if their instants are equal. Package time

@@ -263,6 +263,7 @@ func (c *Checker) compare(a, b *outcome, rules gostate.TwinOptions) (gostate.Twi
 	found, err := c.diff(a, b, rules)
 	c.lastCompareWork = compareWork + uint64(found.Steps)*compareStepWork
 	c.Counts.addComparison(&found)
+	c.Counts.localTimes = addNames(c.Counts.localTimes, found.LocalTimes...)
 	return found, err
 }
 

@@ -61,6 +61,9 @@ func (c *Checker) diffReplies(original *call, other *outcome, rules gostate.Twin
 		found, err := gostate.CompareReplies(x, y, rules, compareOptions)
 		c.compareWork += uint64(found.Steps) * compareStepWork
 		notes.addComparison(&found)
+		if len(found.LocalTimes) > 0 {
+			notes.localTimes = addNames(notes.localTimes, "replies of "+c.goName(original.export))
+		}
 		if !found.Differ() || err != nil {
 			return err
 		}

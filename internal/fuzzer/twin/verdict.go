@@ -46,6 +46,8 @@ type Counts struct {
 	private []string
 	// otherOffsets has those whose times had the offset of the restored side's zone.
 	otherOffsets []string
+	// localTimes has the fields and replies whose times had the offset of each twin's own zone.
+	localTimes []string
 	// telemetry has the libraries whose insides were not compared.
 	telemetry []string
 	// guesses has the differences that were taken for layout.
@@ -136,6 +138,7 @@ func (t Totals) Add(c *Checker) {
 	n.unordered = addNames(n.unordered, other.unordered...)
 	n.private = addNames(n.private, other.private...)
 	n.otherOffsets = addNames(n.otherOffsets, other.otherOffsets...)
+	n.localTimes = addNames(n.localTimes, other.localTimes...)
 	n.guesses = addNames(n.guesses, other.guesses...)
 	n.telemetry = addNames(n.telemetry, other.telemetry...)
 }
@@ -325,6 +328,10 @@ func (v programVerdict) gaps() (clauses []string) {
 	if len(v.otherOffsets) > 0 {
 		clauses = append(clauses, "after Restore, times in replies of "+listed(v.otherOffsets)+
 			" have the host's offset")
+	}
+	if len(v.localTimes) > 0 {
+		clauses = append(clauses, "times"+v.of+" in time.Local have each host's offset, and only their instants were "+
+			"compared (call UTC if they are encoded): "+listed(slices.Sorted(slices.Values(v.localTimes))))
 	}
 	if v.live {
 		clauses = append(clauses, "snapshots"+v.of+" hold commands that Raft applies again after Restore, and Persist "+

@@ -22,7 +22,10 @@ func (c *Checker) checkZone(r *run, v variation, report func(*difference)) error
 	if r.window > 0 || fromStart != v {
 		differs := false
 		note := func(d *difference) { differs = differs || c.wanted(d.key) }
-		if err := c.checkVariation(r, v, note); !differs || err != nil {
+		localTimes := c.Counts.localTimes
+		err := c.checkVariation(r, v, note)
+		c.Counts.localTimes = localTimes // for the same reason, this twin's do not count
+		if !differs || err != nil {
 			return err
 		}
 	}

@@ -25,8 +25,23 @@ func TestParsedTimeIsOneValueInAllZones(t *testing.T) {
 					t.Fatalf("findings: %v", findings)
 				}
 			}
+			if names := checker.Counts.localTimes; len(names) > 0 {
+				t.Errorf("times with equal offsets are named: %v", names)
+			}
 		})
 	}
+}
+
+func TestVerdictNamesTimesInTheLocalZone(t *testing.T) {
+	c := mixedChecker(t, "")
+	findings, err := c.Nondeterminism(traceOf(t, c, plan("+02:00")+"; localize; due_time; unix (5)"))
+	must(t, err)
+	if len(findings) > 0 {
+		t.Fatalf("findings: %v", findings)
+	}
+
+	result := verdictOf(c, sequence.Set[sequence.Problem]{sequence.ProblemNondeterminism})
+	wantAll(t, result.Summary, "times in time.Local have each host's offset", "): due, replies of Unix")
 }
 
 func TestWhatAZoneChangesLaterShows(t *testing.T) {

@@ -16,6 +16,9 @@ func (s *State) DueHour() int { return s.due.Hour() }
 // Localize keeps the instant, but takes the host's offset.
 func (s *State) Localize() { s.due = s.due.Local() }
 
+// Unix returns a time in the host's zone, of which it uses only the instant.
+func (s *State) Unix(seconds int64) any { return struct{ at time.Time }{time.Unix(seconds, 0)} }
+
 // DueZone shows whether the offset was the host's.
 func (s *State) DueZone() string { return s.due.Location().String() }
 
