@@ -18,7 +18,7 @@ import (
 // Refusal returns an error that names a type whose unmarshaler refuses a part of the values, or nil. It skips the types
 // in unmarshaled.
 func (c *Codec) Refusal(values []reflect.Value, unmarshaled map[reflect.Type]bool) error {
-	f := refusalFinder{exampleMaker: c.newExampleMaker(), unmarshaled: unmarshaled}
+	f := refusalFinder{exampleMaker: c.newExampleMaker(), unmarshaled: unmarshaled, seen: map[any]bool{}}
 	for _, v := range values {
 		f.visit(v)
 	}
@@ -32,11 +32,13 @@ type refusalFinder struct {
 	exampleMaker
 	unmarshaled map[reflect.Type]bool
 	refused     reflect.Type
+	// seen has the scalars that were judged. That takes far more fuel than to decode one, and long lists repeat them.
+	seen map[any]bool
 }
 
 func (f *refusalFinder) visit(v reflect.Value) {
 	switch t := v.Type(); {
-	case f.refused != nil || f.unmarshaled[t] || f.isMessage(t):
+	case f.refused != nil || f.isRepeated(v) || f.unmarshaled[t] || f.isMessage(t):
 	case hasUnmarshaler(t):
 		if v.CanInterface() && !isSentAsText(t) && f.refuses(v) {
 			f.refused = t
@@ -44,6 +46,9 @@ func (f *refusalFinder) visit(v reflect.Value) {
 	case t.Kind() == reflect.Pointer && !v.IsNil():
 		f.visit(v.Elem())
 	case t.Kind() == reflect.Slice || t.Kind() == reflect.Array:
+		if isScalar(t.Elem()) && !hasUnmarshaler(t.Elem()) { // such as megabytes of []byte
+			return
+		}
 		for i := range v.Len() {
 			f.visit(v.Index(i))
 		}
@@ -61,6 +66,19 @@ func (f *refusalFinder) visit(v reflect.Value) {
 			}
 		}
 	}
+}
+
+// isRepeated records v if it is a scalar, and reports whether it was recorded before.
+func (f *refusalFinder) isRepeated(v reflect.Value) bool {
+	if !isScalar(v.Type()) || !v.CanInterface() {
+		return false
+	}
+	key := v.Interface()
+	if f.seen[key] {
+		return true
+	}
+	f.seen[key] = true
+	return false
 }
 
 var textUnmarshaler = reflect.TypeFor[encoding.TextUnmarshaler]()

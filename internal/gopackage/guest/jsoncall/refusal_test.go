@@ -141,3 +141,28 @@ func TestRefusal(t *testing.T) {
 		t.Errorf("a value that came from its unmarshaler: %v", err)
 	}
 }
+
+// counted is a percent that counts the calls of its unmarshaler.
+type counted uint8
+
+var countedCalls int
+
+func (c *counted) UnmarshalJSON(text []byte) error {
+	countedCalls++
+	return (*percent)(c).UnmarshalJSON(text)
+}
+
+// The query has the fuel of one call, which does not suffice to judge each element of a long list.
+func TestRefusalJudgesAValueOnce(t *testing.T) {
+	calls := func(valid int) int {
+		countedCalls = 0
+		list := append(make([]counted, valid), 101)
+		if new(Codec).Refusal([]reflect.Value{reflect.ValueOf(list)}, nil) == nil {
+			t.Errorf("101 is not refused after %d valid values", valid)
+		}
+		return countedCalls
+	}
+	if short, long := calls(1), calls(1000); long != short {
+		t.Errorf("%d calls of the unmarshaler for a long list, and %d for a short one", long, short)
+	}
+}
