@@ -37,6 +37,7 @@ func TestClientJSON(t *testing.T) {
 	t.Run("a result that JSON lacks is a warning", c.testResults)
 	t.Run("a method for Go values is called only on request", c.testGoValues)
 	t.Run("a refused value is a warning", c.testRefusedValue)
+	t.Run("a slow unmarshaler does not end the search", c.testSlowUnmarshaler)
 	t.Run("the corpus then has no refused value", c.testCorpusAfterRefusal)
 }
 
@@ -130,6 +131,13 @@ func (c clients) testRefusedValue(t *testing.T) {
 	wantVerdict(t, replayedText(t, target, step), runner.Violation, "invariant_whole")
 	target.options.Corpus = testfiles.Write(t, map[string]string{"own.txt": "lockstep-fuzz 1\n" + step + "\n"})
 	wantVerdict(t, resultOf(t, target), runner.Violation, "invariant_whole")
+}
+
+func (c clients) testSlowUnmarshaler(t *testing.T) {
+	wantVerdict(t, resultOf(t, c.target(t, 60, "costly")), runner.Held, "a value that an unmarshaler refuses")
+
+	// Without an answer, the failure counts.
+	wantVerdict(t, resultOf(t, c.target(t, 1000, "unjudged")), runner.Violation, "invariant_whole is false")
 }
 
 // The clients of a chaos run play the corpus, and would break the invariant.

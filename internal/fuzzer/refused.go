@@ -76,9 +76,10 @@ func (s *search) sortViolation(v *runner.Failure, found *refusals) error {
 
 // repeatRefusals runs the failures of the first search, since one may have a refused value without needing it.
 func (w *worker) repeatRefusals() (err error) {
+	// Their work has no limit: the queries about their values add to it, and must not end one before its failure.
 	seeds, before := w.search.refusals.steps, len(w.corpus)
 	for i := 0; i < len(seeds) && err == nil && !w.done(); i++ {
-		err = w.runSequence(seedWork, func() error { return w.replaySeed(seeds[i]) })
+		err = w.runSequence(1<<62, func() error { return w.replaySeed(seeds[i]) })
 	}
 
 	// Unlike other seeds, these are in no file yet.

@@ -16,20 +16,20 @@ import (
 // A call in Candid can have a value that the unmarshaler of its type refuses, such as a number outside of an enum. Only
 // the module can tell (see jsoncall.Codec.Refusal).
 
-// inspectionFuel limits that query. It may try every guess on each unmarshaler.
-const inspectionFuel = 200_000_000
-
 // refusedValue returns a clause such as "a value of app.Level that its unmarshaler refuses" for a message to m, or "".
-// That is also the result for the user's own arguments, and if the module gives no answer.
+// That is also the result for the user's own arguments, and if the query traps or runs out of fuel. The call then
+// counts, which errs towards a violation. An error is a failure of the host.
 func (r *Runner) refusedValue(release *Release, m *Method, message []byte) (string, error) {
 	if m.JSON == nil || !m.JSON.HasUnmarshaler() || codec.IsJSON(message) || r.isGiven(m, message) {
 		return "", nil
 	}
 
+	// The query gets the canister's own fuel limit. It may try every guess on each value of a long list, and under a
+	// lower limit a refused value would pass for a valid one.
 	names := slices.Sorted(maps.Keys(release.Module.Interface.Methods))
 	request := codec.Inspection{Method: slices.Index(names, m.Export), Unmarshalers: true, Arg: message}
 	q := fsm.Query{Canister: m.Canister, Method: metadata.InspectExport, Arg: request.Encode()}
-	result, err := r.Explorer.Query(q, inspectionFuel)
+	result, err := r.Explorer.Query(q, 0)
 	r.Work += StepWork + result.Fuel
 
 	// A module without the query rejects it too, but runs no code.

@@ -199,3 +199,28 @@ func (s *Service) Strike(l Level) {
 	}
 	s.broken = s.raises > 1
 }
+
+// Dear and Endless are digits. Their unmarshalers are slow for true, which the query about a refused value tries.
+type (
+	Dear    uint8
+	Endless uint8
+)
+
+var spun int
+
+func readDigit(text []byte, digit *uint8, spins int) error {
+	for i := 0; string(text) == "true" && i < spins; i++ {
+		spun += i
+	}
+	if json.Unmarshal(text, digit) != nil || *digit > 9 {
+		return errors.New("no digit")
+	}
+	return nil
+}
+
+func (d *Dear) UnmarshalJSON(text []byte) error { return readDigit(text, (*uint8)(d), 5_000_000) }
+
+func (e *Endless) UnmarshalJSON(text []byte) error { return readDigit(text, (*uint8)(e), math.MaxInt) }
+
+func (s *Service) Costly(d Dear)      { s.broken = d > 9 }
+func (s *Service) Unjudged(e Endless) { s.broken = e > 9 }
