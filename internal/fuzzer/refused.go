@@ -20,7 +20,7 @@ type refusals struct {
 	// warnings are the violations that have a refused value, and steps has their sequences.
 	warnings []*runner.Failure
 	steps    [][]sequence.Step
-	// others are the remaining violations. There are both kinds only with Options.KeepGoing.
+	// others are the remaining violations: those of Options.KeepGoing, and those for lone values.
 	others []*runner.Failure
 }
 
