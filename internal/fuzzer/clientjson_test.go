@@ -68,7 +68,7 @@ func (c clients) testViolations(t *testing.T) {
 		{methods: "detour", saved: `(?s)after 3 steps.*Detour\("high"\)`},
 		{methods: "either", saved: `app.either \(vec {`},
 		{methods: "refused exact", saved: `(?s)after 1 step.*app.exact`, doubt: "Exact gets a value of Timeout"},
-		{methods: "masked", saved: `(?s)after 2 steps.*Masked\(.*NaN`, doubt: "Masked gets"},
+		{methods: "masked", saved: `(?s)after 2 steps.*Masked\(.*(NaN|Inf)`, doubt: "Masked gets"},
 		{methods: "nan", saved: `after 1 step`, doubt: "Nan gets the number NaN"},
 	} {
 		t.Run(test.methods, func(t *testing.T) {

@@ -186,7 +186,7 @@ func (s *Service) Exact(t Timeout) { s.broken = t == 771_235 }
 
 // Masked fails at once for a level that JSON lacks, and for a valid one after two numbers that only Candid has.
 func (s *Service) Masked(l Level, x float64) {
-	if math.IsNaN(x) {
+	if math.IsNaN(x) || math.IsInf(x, 0) {
 		s.raises++
 	}
 	s.broken = l < 0 || l > 2 || s.raises == 2
