@@ -52,6 +52,8 @@ type machine Server
 var total int
 
 // Snapshots have all of these. Restore brings back users, excused and started, and sets touched anew.
+//
+//lockstep:drop Main.started
 var (
 	users, excused   = map[string]int64{}, map[string]int64{}
 	started          = time.Now().Unix()
