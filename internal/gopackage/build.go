@@ -97,6 +97,8 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	table := s.jsonTable(p)
 	if !o.NoJSON || table != nil || p.hasJSONValues {
 		s.addJSON(files, p)
+	} else {
+		s.addJSONDraws(files)
 	}
 	if o.Twins {
 		s.addTwins(files, p)

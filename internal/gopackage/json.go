@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"go/types"
+	"go/version"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/goversion"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 )
@@ -38,6 +40,22 @@ func (s *source) addJSON(files overlay, p *program) {
 			guest+"/jsoncall")
 	}
 }
+
+// addJSONDraws gives a module without JSON the random numbers and map orders of the replicas' module, whose failures
+// it replays. From Go 1.27 on, encoding/json calls time.ParseDuration. The linker then keeps that function's map of
+// units, and making a map draws a random number.
+func (s *source) addJSONDraws(files overlay) {
+	if version.Compare(goversion.Minor(s.settings.goVersion), "go1.27") >= 0 {
+		files[filepath.Join(s.Root.Dir, mainDir, "jsondraws.go")] = []byte(languageVersion + jsonDrawsFile)
+	}
+}
+
+const jsonDrawsFile = `package main
+
+import "time"
+
+func init() { time.ParseDuration("0") }
+`
 
 const jsonCallsTemplate = `%spackage main
 
