@@ -26,6 +26,7 @@ type State struct {
 
 	program   *Program
 	module    uint64 // the address of the runtime's moduledata
+	readOnly  uint64 // where constants and the dictionaries of generic functions begin
 	staticEnd uint64 // the variables of packages end here, and the heap follows
 	functions map[uint64]string
 	spans     []heapSpan // nil until they are needed
@@ -83,6 +84,7 @@ func (s *State) findRoot(p *Program) {
 	typesEnd := s.word(module + s.release.TypesEnd*wordSize)
 
 	s.module = module
+	s.readOnly = s.word(module + s.release.ReadOnly*wordSize)
 	_, s.staticEnd = bounds(moduleVariables)
 
 	var candidates []value

@@ -81,7 +81,7 @@ func (s *State) functionAt(at uint64) string {
 }
 
 func (s *State) isStatic(at uint64) bool {
-	return at >= s.typesBase && at < s.staticEnd && at%wordSize == 0
+	return at >= min(s.readOnly, s.typesBase) && at < s.staticEnd && at%wordSize == 0
 }
 func (s *State) isInHeap(at uint64) bool { return at >= s.staticEnd && at < s.size() }
 

@@ -235,7 +235,8 @@ func (s *State) Reopen(m Memory) (*State, error) {
 	maps.DeleteFunc(s.types, func(at uint64, _ *goType) bool { return at >= s.staticEnd })
 	other := &State{reader: reader{memory: m, cache: map[uint64]*cachedPage{}}, release: s.release,
 		typesBase: s.typesBase, types: map[uint64]*goType{}, staticTypes: s.types, program: s.program, module: s.module,
-		staticEnd: s.staticEnd, functions: s.functions, rootAt: s.rootAt, variablesAt: s.variablesAt, replyAt: s.replyAt}
+		readOnly: s.readOnly, staticEnd: s.staticEnd, functions: s.functions,
+		rootAt: s.rootAt, variablesAt: s.variablesAt, replyAt: s.replyAt}
 	other.begin(Options{})
 	err := catchFailure(func() {
 		if other.root = other.dynamic(value{anyType, s.rootAt}); other.root.t == nil {

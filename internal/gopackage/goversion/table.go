@@ -12,6 +12,8 @@ type Release struct {
 	Toolchain string
 	// TypesEnd is the word of a runtime.moduledata that points to the end of the type descriptors.
 	TypesEnd uint64
+	// ReadOnly is the word that points to the start of the other read-only data, which may lie before the types.
+	ReadOnly uint64
 	// MapWords is the number of words that an abi.MapType adds to an abi.Type.
 	MapWords uint64
 	// OldCollector is the GOEXPERIMENT that selects the collector of Go 1.25, or "" if none is needed or exists. The
@@ -21,10 +23,10 @@ type Release struct {
 
 // Supported lists the supported versions, oldest first and without gaps. toolchains.sh reads its rows too.
 var Supported = []Release{
-	{Toolchain: "go1.24.0", TypesEnd: 38, MapWords: 8},
-	{Toolchain: "go1.25.0", TypesEnd: 38, MapWords: 8},
-	{Toolchain: "go1.26.8", TypesEnd: 38, MapWords: 8, OldCollector: "nogreenteagc"},
-	{Toolchain: "go1.27.3", TypesEnd: 39, MapWords: 11, OldCollector: "nogreenteagc"},
+	{Toolchain: "go1.24.0", TypesEnd: 38, ReadOnly: 39, MapWords: 8},
+	{Toolchain: "go1.25.0", TypesEnd: 38, ReadOnly: 39, MapWords: 8},
+	{Toolchain: "go1.26.8", TypesEnd: 38, ReadOnly: 39, MapWords: 8, OldCollector: "nogreenteagc"},
+	{Toolchain: "go1.27.3", TypesEnd: 39, ReadOnly: 42, MapWords: 11, OldCollector: "nogreenteagc"},
 }
 
 // Minor returns the minor version, such as go1.26, in a text of runtime.Version or of go env GOVERSION. Such a text
