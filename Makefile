@@ -158,7 +158,7 @@ vet: ## gofmt, go vet and staticcheck
 	cd fsmtest && $(GO) vet ./... && $$(cd .. && $(GO) tool -n staticcheck) ./...
 
 # The race target runs the long tests of these packages, so test-long leaves them out.
-RACE := ./node/... ./raftguard ./internal/logstore/wal
+RACE := ./node/... ./raftguard ./internal/replica/logstore/wal
 
 # long runs the tests of the packages $(1) that -short may skip or shorten.
 long = tests=$$($(GO) run ./internal/dev/selectlongtests $(1)) && $(JOBTEST) $$tests

@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/ic/outcall"
+	"github.com/lockstep-raft/lockstep/internal/replica/outcall"
 	"github.com/lockstep-raft/lockstep/node/internal/outcalls"
 )
 

@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/lockstep-raft/lockstep/internal/logstore/wal"
+	"github.com/lockstep-raft/lockstep/internal/replica/logstore/wal"
 )
 
 // DamageError describes corruption in a log file.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/internal/logstore"
+	"github.com/lockstep-raft/lockstep/internal/replica/logstore"
 	"github.com/lockstep-raft/lockstep/node/internal/nodetest"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 	"github.com/lockstep-raft/lockstep/node/link"

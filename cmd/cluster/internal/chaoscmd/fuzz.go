@@ -23,7 +23,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
-	"github.com/lockstep-raft/lockstep/internal/ic/outcall"
+	"github.com/lockstep-raft/lockstep/internal/replica/outcall"
 )
 
 // fuzzOptions are the flags of cluster fuzz.
