@@ -6,7 +6,7 @@ GO ?= go
 # Each test binary contains the engine. gold links it in half the time of GNU ld, and omitting debug tables saves a third.
 LINK := '-ldflags=-s -w $(if $(shell command -v ld.gold),-extldflags=-fuse-ld=gold)'
 
-TOOLCHAINS := $(shell sh internal/gopackage/goversion/toolchains.sh)
+TOOLCHAINS := $(shell sh internal/goprogram/goversion/toolchains.sh)
 NEWEST_GO := $(lastword $(TOOLCHAINS))
 # The oldest Go that builds Lockstep itself. make go-versions builds users' packages with older ones.
 OLDEST_GO := $(shell sed -n 's/^go /go/p' go.mod)
@@ -99,7 +99,7 @@ race: ## the tests under the race detector
 
 # Jobs that began with an empty build cache would each compile the same packages. GUESTS import the libraries that most
 # of the tests' Go programs need. Their environment is that of internal/gopackage/target.go.
-GUESTS := ./internal/gopackage/guest/state ./internal/command/testdata/styles
+GUESTS := ./internal/gopackage/guest/state ./internal/goprogram/command/testdata/styles
 compile: ## fill Go's build cache
 	@$(GO) list -export ./... >/dev/null
 	@GOOS=wasip1 GOARCH=wasm CGO_ENABLED=0 GOEXPERIMENT=nogreenteagc $(GO) list -export $(GUESTS) >/dev/null
@@ -207,7 +207,7 @@ race-concurrent: ## raftguard and pagetrie, under the race detector
 	@$(RACE_TEST) '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
 
 # The quick tests of these packages depend on the syntax, runtime or stack traces of the Go in PATH, and so do these long tests.
-VERSION_PACKAGES := ./internal/gopackage/... ./internal/gostate/... ./internal/story/... ./cmd/exactly ./clustertest/... \
+VERSION_PACKAGES := ./internal/gopackage/... ./internal/goprogram/gostate/... ./internal/story/... ./cmd/exactly ./clustertest/... \
 	./chaos/workload ./internal/fuzzer/twin
 RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 

@@ -32,7 +32,7 @@ check-sweeps: sweeps ## sweeps
 
 # Runs the tests of which make check runs a slice (internal/dev/sweep) in full, and the bulky tests under the race detector.
 sweeps: ## the tests of which check runs only a slice, in full
-	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./internal/gostate/... ./node \
+	LOCKSTEP_SWEEPS=1 $(GOTEST) ./snapshot ./fsm ./chaos/sim ./chaos/sim/plant ./internal/goprogram/gostate/... ./node \
 		./canister ./chaos/workload ./memstore ./testdata/conformance/spec
 	LOCKSTEP_SWEEPS=1 $(RUN_JOBS) race-node race-rest race-state long-cluster other-go $(CONTAINED_JOBS)
 
@@ -63,7 +63,7 @@ go-versions: ## build, read and upgrade Go packages with each supported Go
 	for version in $(GO_VERSIONS); do \
 		echo "packages built with $$version"; \
 		GOTOOLCHAIN=$$version internal/gopackage/guest/plainjson/versions.sh -seeds 100000 && \
-		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" ./internal/gostate && \
+		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" ./internal/goprogram/gostate && \
 		$(GOTEST) -count=1 -short -exec "env GOTOOLCHAIN=$$version" ./internal/fuzzer/twin && \
 		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" -run '$(RUNTIME_TESTS)' ./internal/gopackage && \
 		$(GOTEST) -count=1 -run TestUpgradeFromOlderGo ./internal/gopackage -from-go $$version || exit 1; \

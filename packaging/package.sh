@@ -16,7 +16,7 @@ version=${release:?no release number}+git$when.$commit
 arch=$(dpkg --print-architecture)
 
 # The program reads only what its own Go or an older one compiles, so it is built with the newest.
-GOTOOLCHAIN=$(internal/gopackage/goversion/toolchains.sh | tail -n 1)
+GOTOOLCHAIN=$(internal/goprogram/goversion/toolchains.sh | tail -n 1)
 export GOTOOLCHAIN
 go build -trimpath -ldflags="-s -w" -o "$root/usr/bin/cluster" ./cmd/cluster
 program=$root/usr/bin/cluster

@@ -3,8 +3,8 @@ package program
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gosymbol"
 	"github.com/lockstep-raft/lockstep/internal/text/frozen"
+	"github.com/lockstep-raft/lockstep/internal/text/gosymbol"
 )
 
 // goProbed reports for each function of a built Go package whether it gets probes: those of the packages that

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 func TestGeneratedCallsUseTheSource(t *testing.T) {

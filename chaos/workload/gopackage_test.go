@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	leases "github.com/lockstep-raft/lockstep/examples/leases/buggy"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
 const goMarker = `(@custom "icp:public lockstep:go" "app")`

@@ -6,9 +6,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gosymbol"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/internal/text/gosymbol"
 )
 
 // ownCoverage is the part of a worker's coverage that lies in the user's own Go packages. Libraries have many more

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 // Constants are values from the source of the user's packages, for a fuzzer. The binary is a poor source of them: its

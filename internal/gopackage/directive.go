@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/command/infer"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/infer"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/upgrade"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // directives are the comments of the form //lockstep:WORD in the user's packages.

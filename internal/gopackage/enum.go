@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 // maxEnumNames limits the constants of one type that a module names.

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // This file makes a program of a raft.FSM.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 func TestHintsHaveWhatTheInterfaceLoses(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/goversion"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // addJSON adds the files that let the module take calls in JSON.

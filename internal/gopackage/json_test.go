@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/callresult"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 )
 
 func TestJSONReplyIsCandid(t *testing.T) {

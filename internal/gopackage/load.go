@@ -19,8 +19,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/goversion"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 )
 
 // listFlags make go list compile packages, and describe each as a gosource.Listed.

@@ -15,9 +15,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/goversion"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // Package is a program's analyzed source, for the packages below native, which compile it for the host.

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 )
 
 // callJSON calls a method with a JSON array of arguments, and returns its reply as JSON.

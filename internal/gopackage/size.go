@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // WithSizeAdvice returns err, which is from loading the module wasm. If that is a Go package's module and is refused

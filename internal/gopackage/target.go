@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/goversion"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 )
 
 // newTargetCommand is like newGoCommand, for the module's platform. Builds for the host keep the user's experiments,

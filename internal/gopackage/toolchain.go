@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/goversion"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 )
 
 // The user's go command compiles the package, and this program's go/types reads the result. So there are two limits:

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/goversion"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 )
 
 // fakeGo puts a go command into PATH that claims a version, and has only the toolchain that built the test besides.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // addTwins adds the file that links package twin into the module, and exports the program's own snapshots.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 func TestSnapshotPairs(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
 // encoder writes Go values as binary Candid. Equal values get equal bytes.

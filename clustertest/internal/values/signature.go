@@ -9,8 +9,8 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
-	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
 // Signature converts the arguments and results of one method. It is safe for concurrent use.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // Constants are the values in a canister's module.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // digitRun matches the parts of a text that vary among values of one format, such as the groups of a UUID.

@@ -4,8 +4,8 @@ import (
 	"math/big"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // The percentages of values that are constants of their Go type, and constants with which the code compares them.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 var (

@@ -11,8 +11,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/callresult"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // Clock is the clock of a simulated cluster's rounds. Its methods must not block.

@@ -3,8 +3,8 @@ package playback
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/command"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/command"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
-	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
 // Script is a rehearsed corpus.

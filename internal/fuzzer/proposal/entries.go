@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/record"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // RecordEntries records the tests of the raft.FSM a, and returns a sequence for each log. The summary is nil if

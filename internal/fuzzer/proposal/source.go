@@ -10,11 +10,11 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/record"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/search"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // Source proposes sequences for one Go package.

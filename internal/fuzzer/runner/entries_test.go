@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/command"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 )
 
 func TestFailureReplies(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

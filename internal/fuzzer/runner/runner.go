@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
-	"github.com/lockstep-raft/lockstep/internal/gostate/witness"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/witness"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // ErrSkipped reports that a step does not apply to the current state. Nothing has changed.

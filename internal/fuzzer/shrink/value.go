@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/omitted"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/omitted"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // simplifyValues makes arguments smaller. A value is first changed wherever it occurs, since steps often depend on

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
-	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // onlyReads reports whether no call in r of its last method has changed anything. A method that writes must not be

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // maxSuspects limits the sites that blame varies one by one.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
 // The Apply of a raft.FSM often returns nothing, and its readers use the fields directly. So for such a program a field

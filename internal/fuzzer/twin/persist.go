@@ -6,7 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // Raft goes on applying entries between the Snapshot of a raft.FSM and its Persist. The snapshot has the index of the

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // A probe finds out whether snapshots carry a value in which two states differ. It restores a snapshot of each into a

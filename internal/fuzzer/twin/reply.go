@@ -8,8 +8,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
-	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // likeness says how two replies to one call compare. A greater one is further from equal.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/omitted"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/omitted"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // Generator generates calls, and learns from their results.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/omitted"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/omitted"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 var epoch = time.Date(2030, 1, 1, 7, 13, 5, 0, time.UTC)

@@ -1,6 +1,6 @@
 package typed
 
-import "github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+import "github.com/lockstep-raft/lockstep/internal/goprogram/value"
 
 // linkReach is the number of calls whose values an argument can have.
 const linkReach = 64

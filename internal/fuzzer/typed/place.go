@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // place is a position in the arguments or the reply of a method. The elements of a list share one.

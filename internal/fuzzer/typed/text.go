@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/value"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // formats are the texts that programs commonly validate. A format is likely at a place whose name has one of its words.

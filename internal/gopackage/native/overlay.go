@@ -16,7 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
 // supportFiles has the source of the packages that are compiled into the user's test binary.

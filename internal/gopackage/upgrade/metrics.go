@@ -5,7 +5,7 @@ import (
 	"go/types"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/telemetry"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // findMetrics returns state.Config.Metrics.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/gostate"
-	"github.com/lockstep-raft/lockstep/internal/gostate/statesource"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
 )
 
 func TestAPanicHasOnlyTheUsersFrames(t *testing.T) {

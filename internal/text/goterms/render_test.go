@@ -3,7 +3,7 @@ package goterms
 import (
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 

@@ -6,13 +6,13 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/command"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gonames"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
-	"github.com/lockstep-raft/lockstep/internal/gostate"
-	"github.com/lockstep-raft/lockstep/internal/text/calltext"
-	"github.com/lockstep-raft/lockstep/internal/text/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // Terms has the names of each Go program, by the program's name. Empty Terms change no text.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 func TestCompareAnswers(t *testing.T) {

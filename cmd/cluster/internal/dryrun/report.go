@@ -3,7 +3,7 @@ package dryrun
 import (
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
 // Verdict is the outcome of a rehearsal.

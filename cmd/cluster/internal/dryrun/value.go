@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
 // Arguments and answers are trees as encoding/json decodes them, with json.Number, in the form of package candidjson.

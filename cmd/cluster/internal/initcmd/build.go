@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/goversion"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 )
 
 // NewBuildCommand returns `cluster build`.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/metadata"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // Comparison makes the test of a Scenario compare two instances. The scenario then has no Property, or with Restore one

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/hints"
 	host "github.com/lockstep-raft/lockstep/internal/gopackage/native/search"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 // garage rents bays until a full hour within a day. Its bug: Extend revives a ticket whose bay was rented again.

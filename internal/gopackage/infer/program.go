@@ -1,0 +1,214 @@
+package infer
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+)
+
+// Source is the user's part of a program, type-checked.
+type Source struct {
+	// Files has the files of all the user's packages, dependencies first.
+	Files []*ast.File
+	// Info needs Types, Defs, Uses, Selections and Instances.
+	Info *types.Info
+	// Constructor creates the state. It may fill tables of handlers.
+	Constructor *types.Func
+	// Examples returns texts that a method such as UnmarshalText is likely to accept.
+	Examples func(parser types.Object) []string
+	// OneofCases returns the structs that stand for the cases of a protobuf oneof, or nil for another type.
+	OneofCases func(types.Type) []*types.Named
+	// IsJSONValue reports whether messages carry a type as its JSON, which hides its parts from a command.
+	IsJSONValue func(types.Type) bool
+}
+
+// Program holds what all walks through one Source share.
+type Program struct {
+	Source
+	declarations map[*types.Func]*ast.FuncDecl
+	methods      map[string][]*types.Func // by name
+	// globals has the package variables, as they are after initialization.
+	globals *frame
+	// tables has the maps and lists of handlers. They are known by their types, since most are fields of the state.
+	tables map[string][]entry
+	// registered has the types that gob accepts in an interface.
+	registered []registration
+	// compared has the constants that a field is compared with anywhere, such as after it was stored.
+	compared map[*types.Var]*comparison
+	// handle has the options that the program sets on a codec.MsgpackHandle.
+	handle dialect
+}
+
+// entry is an element of a table.
+type entry struct {
+	key   constant
+	value value
+}
+
+type registration struct {
+	name string
+	typ  types.Type
+}
+
+// New reads the declarations of a program, and walks through its initialization.
+func New(s Source) *Program {
+	p := &Program{Source: s, declarations: map[*types.Func]*ast.FuncDecl{}, methods: map[string][]*types.Func{},
+		globals: newFrame(nil), tables: map[string][]entry{}, compared: map[*types.Var]*comparison{}}
+
+	var variables []ast.Stmt
+	var initializers []*types.Func
+	for _, file := range s.Files {
+		p.findComparisons(file)
+		p.findHandleOptions(file)
+		for _, decl := range file.Decls {
+			switch decl := decl.(type) {
+			case *ast.GenDecl:
+				variables = append(variables, &ast.DeclStmt{Decl: decl})
+			case *ast.FuncDecl:
+				if fn := p.declare(decl); fn != nil && decl.Recv == nil && fn.Name() == "init" {
+					initializers = append(initializers, fn)
+				}
+			}
+		}
+	}
+
+	w := p.newWalk(nil)
+	w.initializing, w.frame = true, p.globals
+	w.block(variables)
+	for _, fn := range append(initializers, s.Constructor) {
+		w.steps = 0
+		w.invoke(&function{declared: fn}, nil)
+	}
+	return p
+}
+
+func (p *Program) declare(decl *ast.FuncDecl) *types.Func {
+	fn, ok := p.Info.Defs[decl.Name].(*types.Func)
+	if !ok || decl.Body == nil {
+		return nil
+	}
+
+	p.declarations[fn] = decl
+	if decl.Recv != nil {
+		p.methods[fn.Name()] = append(p.methods[fn.Name()], fn)
+	}
+	return fn
+}
+
+// findComparisons adds the constants that a file compares fields with.
+func (p *Program) findComparisons(file *ast.File) {
+	add := func(field, operand ast.Expr, dispatches bool) {
+		selector, isSelector := ast.Unparen(field).(*ast.SelectorExpr)
+		c, isConstant := p.constantOf(operand)
+		if !isSelector || !isConstant {
+			return
+		}
+		if v, ok := p.Info.Uses[selector.Sel].(*types.Var); ok && v.IsField() {
+			p.compared[v] = p.compared[v].with(c, dispatches)
+		}
+	}
+
+	for n := range ast.Preorder(file) {
+		switch n := n.(type) {
+		case *ast.BinaryExpr:
+			if n.Op == token.EQL || n.Op == token.NEQ {
+				add(n.X, n.Y, false)
+				add(n.Y, n.X, false)
+			}
+		case *ast.SwitchStmt:
+			for _, clause := range n.Body.List {
+				for _, operand := range clause.(*ast.CaseClause).List {
+					add(n.Tag, operand, true)
+				}
+			}
+		}
+	}
+}
+
+// Method returns the commands that fn decodes from params, which are its last parameters. It returns nil for a method
+// that takes its arguments as they are.
+func (p *Program) Method(fn *types.Func, params []*types.Var) *command.Method {
+	a := p.newAnalysis(fn, params)
+	cases := a.split(a.newCase(nil), nil)
+
+	m := &command.Method{}
+	if slices.ContainsFunc(cases, func(c *kindCase) bool { return len(c.facts.decoded) > 0 }) {
+		m.Forms = a.forms(cases)
+	}
+
+	// A walk in which a kind is not bound yet loses types that later walks find.
+	isLost := func(p *place) bool { return !p.isDecoded() }
+	for _, c := range cases {
+		switch {
+		case c.facts.foreign != "":
+			m.Unknown = "it decodes them with " + c.facts.foreign
+		case slices.ContainsFunc(c.facts.untyped, isLost):
+			m.Unknown = "the variable that it decodes them into could have any type"
+		case c.facts.keyed:
+			m.Unknown = "it decodes them into a map"
+		case c.facts.parsed && m.Forms == nil:
+			m.Unknown = "it takes their bytes apart itself"
+		}
+	}
+
+	if m.Forms == nil && m.Unknown == "" {
+		return nil
+	}
+	return m
+}
+
+// Directive names a type of command that a walk cannot find.
+type Directive struct {
+	Format command.Format
+	Type   types.Type
+	// Package has the directive in its source.
+	Package *types.Package
+	// Kind, unless it is nil, is the byte before the encoding, and KindName its spelling.
+	Kind     *byte
+	KindName string
+}
+
+// Carries reports whether the format of a directive has a value of its type, other than an empty one.
+func (p *Program) Carries(d Directive) bool {
+	b := builder{analysis: &analysis{Program: p}, kindCase: &kindCase{facts: newFacts()}, format: d.Format, whole: true,
+		dialect: p.directedDialect(d), room: new(maxShapes)}
+	shape := b.value(&place{typ: d.Type})
+	fields, isStruct := d.Type.Underlying().(*types.Struct)
+	isEmptied := isStruct && fields.NumFields() > 0 && shape != nil && shape.Kind == command.Struct && shape.Fields == nil
+	return shape != nil && (!isEmptied || d.Format == command.Protobuf)
+}
+
+// Directed is like Method, but takes the types of the commands from directives. They describe the last parameter that
+// is a byte slice, or else the last string. It returns nil if there is neither.
+func (p *Program) Directed(fn *types.Func, params []*types.Var, directives []Directive) *command.Method {
+	a := p.newAnalysis(fn, params)
+	var data *place
+	for _, param := range a.params {
+		if isByteSlice(param.typ) || isBytes(param.typ) && (data == nil || !isByteSlice(data.typ)) {
+			data = param
+		}
+	}
+	if data == nil {
+		return nil
+	}
+
+	var cases []*kindCase
+	for _, d := range directives {
+		c := &kindCase{facts: newFacts(), bindings: bindings{}, names: []string{typeName(d.Type)}}
+		how := decoding{format: d.Format, dialect: p.directedDialect(d)}
+		if d.Kind != nil {
+			how.offset = 1
+			c.bindings[data.prefix(header{width: 1})] = binding{constant: integerConstant(int64(*d.Kind), d.KindName)}
+			c.names = []string{d.KindName}
+		}
+
+		decoded := data.decodedAs(d.Type, how)
+		c.facts.addDecoded(decoded)
+		c.facts.use(decoded)
+		cases = append(cases, c)
+	}
+	return &command.Method{Forms: a.forms(cases)}
+}

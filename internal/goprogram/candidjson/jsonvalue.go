@@ -1,0 +1,58 @@
+package candidjson
+
+import (
+	"bytes"
+	"encoding/json"
+	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+)
+
+// Only the module can convert a JSON value (see codec.JSONField), so its text passes through in both directions.
+
+func (e *encoder) jsonValue(p position) {
+	var text string
+	if p != absent {
+		text = e.literal(p)
+	}
+	if !utf8.ValidString(text) {
+		text = string([]rune(text)) // replaces each invalid byte, as encoding/json does
+	}
+	e.out = codec.AppendText(e.out, text)
+}
+
+// jsonKey writes the name of an object's member as a JSON value.
+func (e *encoder) jsonKey(name string) {
+	var quoted bytes.Buffer
+	writeLiteral(&quoted, name)
+	e.out = codec.AppendText(e.out, quoted.String())
+}
+
+func (p *printer) jsonValue(at position) position {
+	text, end := p.bytes(at)
+	p.fail(json.Compact(&p.out, clientjson.ValueText(text)))
+	return end
+}
+
+// jsonKey prints a JSON value as the name of an object's member, which must be a string.
+func (p *printer) jsonKey(at position) {
+	text, _ := p.bytes(at)
+	name := string(text)
+	_ = json.Unmarshal(text, &name) // any other value is named by its JSON
+	writeLiteral(&p.out, name)
+}
+
+// isAbsent reports whether a field of the current record is a JSON value that an object leaves out.
+func (p *printer) isAbsent(base int, f layoutField) bool {
+	return f.label != "" && clientjson.IsValue(f.sent) && p.data[p.fields[base+f.index].at] == 0
+}
+
+func (e *exampleWriter) jsonValue(t *candid.Type) {
+	var text string
+	if examples := t.Fields[0].Type.GoExamples(); examples != nil {
+		text = examples[0]
+	}
+	_ = json.Compact(&e.out, clientjson.ValueText([]byte(text))) // that is valid
+}

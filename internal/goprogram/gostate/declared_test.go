@@ -1,0 +1,27 @@
+package gostate
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+)
+
+func TestDropsApplyToTheirPackage(t *testing.T) {
+	old := &Program{packages: []string{"m/ids", "m/users", "m/v1"}}
+	next := &Program{packages: []string{"m/ids", "m/users", "m/v2"}}
+	section := []byte(metadata.Declarations(next.packages, []string{"T.any"},
+		map[string][]string{"m/users": {"T.user"}, "m/v2": {"T.own"}}))
+	next.own, next.dropped = metadata.ParseDeclarations(section)
+	next.droppedIn = metadata.ParseDroppedIn(section)
+
+	for path, want := range map[string]string{"m/ids": "T.any", "m/users": "T.any T.user", "m/v1": "T.any T.own",
+		"container/list": "T.any", "": "T.any T.own T.user"} {
+		got := next.droppedFor(old, path)
+		slices.Sort(got)
+		if strings.Join(got, " ") != want {
+			t.Errorf("%q: got %q, want %s", path, got, want)
+		}
+	}
+}
