@@ -13,11 +13,11 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/upgrade"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource/upgrade"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 )
 
 // linkCached is like linkWith, but takes the module from o.Cache if none of its inputs has changed.

@@ -9,9 +9,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/infer"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/infer"
 )
 
 // findCommands describes the commands that the program's methods decode from their arguments.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/infer"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/upgrade"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource/infer"
+	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/gosource/upgrade"
 )
 
 // directives are the comments of the form //lockstep:WORD in the user's packages.

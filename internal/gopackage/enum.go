@@ -5,8 +5,8 @@ import (
 	"go/types"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // maxEnumNames limits the constants of one type that a module names.

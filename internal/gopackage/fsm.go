@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
 // This file makes a program of a raft.FSM.

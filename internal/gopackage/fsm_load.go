@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
 // This file decides whether a package is built as an ordinary program or as a raft.FSM.

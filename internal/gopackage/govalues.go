@@ -6,7 +6,7 @@ import (
 	"go/types"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // An empty interface in an argument gets a JSON value. But some methods are exported for other Go code, and expect the

@@ -5,9 +5,9 @@ import (
 	"go/types"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/derive"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/gosource/derive"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 func (s *source) newDeriver() *derive.Deriver {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // libraryFile returns the file of the main package that lists the watched variables of libraries.

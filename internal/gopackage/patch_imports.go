@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/stub"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 )
 
 // registering lists the standard packages whose initialization changes the behavior of others.

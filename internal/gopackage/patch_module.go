@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 )
 
 // The go command refuses an overlay for the module cache. So a module from there is replaced by a copy, which the

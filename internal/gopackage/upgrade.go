@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/upgrade"
+	"github.com/lockstep-raft/lockstep/internal/gosource/upgrade"
 	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
 )
 

@@ -37,8 +37,8 @@ func TestFoldersFollowTheirSources(t *testing.T) {
 		{edited: "canister/engine.go", newModules: true, newBuilder: true},
 		{edited: "canister/call.c", newModules: true, newBuilder: true},
 		{edited: "internal/gopackage/build.go", newBuilder: true},
-		{edited: "internal/gopackage/gosource/code.go", newBuilder: true},
-		{edited: "internal/gopackage/upgrade/digest.go", newBuilder: true},
+		{edited: "internal/gosource/code.go", newBuilder: true},
+		{edited: "internal/gosource/upgrade/digest.go", newBuilder: true},
 	} {
 		f := openWith(t, parent, c.edited)
 		if (f.modules != first.modules) != c.newModules || (f.builder != first.builder) != c.newBuilder {

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // A test decodes the arguments of a call in JSON as the module does, since only the program's types know their meaning.

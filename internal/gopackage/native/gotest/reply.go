@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // A program issues other random IDs in a native test than in the failure. So the test keeps each one that a later call

@@ -12,7 +12,7 @@ import (
 	"unicode"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // Scenario is a failure of a program, as a list of calls.

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // tapFolder is the folder of package tap, for package native.

@@ -12,10 +12,10 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/record/tap"
 	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 //go:embed logtap/logtap.go

@@ -1,0 +1,120 @@
+package raftfsm
+
+import (
+	"go/types"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+)
+
+// loggers has an expression for each common type of logger, and for a context. PKG stands for the type's package. They
+// discard their output where they can: each time stamp is a read of the clock, which twins must vary.
+var loggers = map[string]string{
+	"context.Context":                        "PKG.Background()",
+	"io.Writer":                              "IO.Discard",
+	"*log.Logger":                            `PKG.New(IO.Discard, "", 0)`,
+	"*log/slog.Logger":                       "PKG.New(PKG.DiscardHandler)",
+	"github.com/go-kit/kit/log.Logger":       "PKG.NewNopLogger()",
+	"github.com/go-kit/log.Logger":           "PKG.NewNopLogger()",
+	"github.com/go-logr/logr.Logger":         "PKG.Discard()",
+	"github.com/hashicorp/go-hclog.Logger":   "PKG.NewNullLogger()",
+	"github.com/rs/zerolog.Logger":           "PKG.Nop()",
+	"*github.com/rs/zerolog.Logger":          "&[]PKG.Logger{PKG.Nop()}[0]",
+	"*github.com/sirupsen/logrus.Entry":      "PKG.NewEntry(PKG.New())",
+	"*github.com/sirupsen/logrus.Logger":     "PKG.New()",
+	"github.com/sirupsen/logrus.FieldLogger": "PKG.New()",
+	"*go.uber.org/zap.Logger":                "PKG.NewNop()",
+	"*go.uber.org/zap.SugaredLogger":         "PKG.NewNop().Sugar()",
+}
+
+var packageIO = types.NewPackage("io", "io")
+
+// argument returns an expression for a constructor's parameter of the type t, or "" if only the user can choose one.
+func (m *Machine) argument(t types.Type, q types.Qualifier) string {
+	named, ok := gotypes.WithoutPointer(t).(*types.Named)
+	if !ok || named.Obj().Pkg() == nil {
+		return plainValue(t, q)
+	}
+
+	name := named.String()
+	if isPointer(t) {
+		name = "*" + name
+	}
+	if logger := loggers[name]; logger != "" {
+		if strings.Contains(logger, "IO.") {
+			logger = strings.ReplaceAll(logger, "IO.", q(packageIO)+".")
+		}
+		return strings.ReplaceAll(logger, "PKG.", q(named.Obj().Pkg())+".")
+	}
+	if _, isStruct := named.Underlying().(*types.Struct); isStruct {
+		return m.configuration(t, named, q)
+	}
+	return plainValue(t, q)
+}
+
+// plainValue returns a value that most constructors accept, or "" if t is not plain. A size or a timeout of zero often
+// switches something off.
+func plainValue(t types.Type, q types.Qualifier) string {
+	named, isDefined := types.Unalias(t).(*types.Named)
+	list, isList := t.Underlying().(*types.Slice)
+	switch {
+	case gotypes.IsNamed(t, "time", "Duration"):
+		return q(named.Obj().Pkg()) + ".Minute"
+	case isDefined && hasConstants(named): // a mode or a policy
+		return ""
+	case gotypes.IsBasicWith(t, types.IsString):
+		return `"node1"`
+	case gotypes.IsBasicWith(t, types.IsBoolean):
+		return "false"
+	case gotypes.IsBasicWith(t, types.IsInteger|types.IsFloat):
+		return "4"
+	case isList && gotypes.IsBasicWith(list.Elem(), types.IsOrdered):
+		return "nil"
+	}
+	return ""
+}
+
+func hasConstants(t *types.Named) bool {
+	scope := t.Obj().Parent()
+	if scope == nil {
+		return false
+	}
+	for _, name := range scope.Names() {
+		if c, ok := scope.Lookup(name).(*types.Const); ok && types.Identical(c.Type(), t) {
+			return true
+		}
+	}
+	return false
+}
+
+// configuration returns a value of t, which is or points to the struct named. It returns "" unless the struct has a
+// function for its defaults, or only exported fields that are plain values or loggers.
+func (m *Machine) configuration(t types.Type, named *types.Named, q types.Qualifier) string {
+	if named.Obj().Pkg() != m.source.Root || named.TypeArgs() != nil {
+		return ""
+	}
+	defaults, _ := m.source.Root.Scope().Lookup("Default" + named.Obj().Name()).(*types.Func)
+	if hasArity(defaults, 0, 1) && types.Identical(resultOf(defaults), t) {
+		return defaults.Name() + "()"
+	}
+
+	var fields []string
+	for f := range named.Underlying().(*types.Struct).Fields() {
+		inner, isDefined := gotypes.WithoutPointer(f.Type()).(*types.Named)
+		mayRecur := isDefined && isPointer(f.Type()) && inner.Obj().Pkg() == m.source.Root
+		if mayRecur || !f.Exported() {
+			return ""
+		}
+		value := m.argument(f.Type(), q)
+		if value == "" {
+			return ""
+		}
+		fields = append(fields, f.Name()+": "+value)
+	}
+
+	literal := named.Obj().Name() + "{" + strings.Join(fields, ", ") + "}"
+	if isPointer(t) {
+		return "&" + literal
+	}
+	return literal
+}

@@ -1,0 +1,260 @@
+package raftfsm
+
+import (
+	"cmp"
+	"fmt"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+)
+
+// constructorName excludes the functions that only look up a machine, or copy one.
+var constructorName = regexp.MustCompile(`(?i)^(must)?(new|make|create|open|init|build)`)
+
+// constructors returns the functions that create the machine or, without any, its Base. The simplest come first.
+func (m *Machine) constructors() []*types.Func {
+	var own, ofBase []*types.Func
+	scope := m.source.Root.Scope()
+	for _, name := range scope.Names() {
+		fn, ok := scope.Lookup(name).(*types.Func)
+		if !ok || !constructorName.MatchString(name) || fn.Signature().Results().Len() == 0 {
+			continue
+		}
+		switch t, ok := gotypes.WithoutPointer(m.source.concreteResult(fn)).(*types.Named); {
+		case ok && t.Obj() == m.Type.Obj():
+			own = append(own, fn)
+		case ok && m.Base != nil && types.Identical(t, m.Base):
+			ofBase = append(ofBase, fn)
+		}
+	}
+
+	if own == nil {
+		own = ofBase
+	}
+	slices.SortStableFunc(own, func(a, b *types.Func) int {
+		return cmp.Or(cmp.Compare(len(a.Name()), len(b.Name())), cmp.Compare(len(required(a)), len(required(b))))
+	})
+	return own
+}
+
+// concreteResult returns the type of the first result of fn. For an interface, it returns the type that all return
+// statements have, if there is one.
+func (s *Source) concreteResult(fn *types.Func, callers ...*types.Func) types.Type {
+	declared, decl := resultOf(fn), s.declarationOf(fn)
+	if !types.IsInterface(declared) || decl == nil || slices.Contains(callers, fn) {
+		return declared
+	}
+
+	var returned []types.Type
+	ast.Inspect(decl.Body, func(n ast.Node) bool {
+		if r, ok := n.(*ast.ReturnStmt); ok && len(r.Results) > 0 && !s.Info.Types[r.Results[0]].IsNil() {
+			result := s.withoutInterface(r.Results[0])
+			t := s.Info.TypeOf(result)
+			if tuple, ok := t.(*types.Tuple); ok {
+				t = tuple.At(0).Type()
+			}
+			if callee := s.callee(result); callee != nil && types.IsInterface(t) {
+				t = s.concreteResult(callee, append(callers, fn)...)
+			}
+			returned = append(returned, t)
+		}
+		_, isLiteral := n.(*ast.FuncLit)
+		return !isLiteral
+	})
+
+	if returned = slices.CompactFunc(returned, types.Identical); len(returned) != 1 {
+		return declared
+	}
+	return returned[0]
+}
+
+// withoutInterface returns the operand of a conversion to an interface, or else e.
+func (s *Source) withoutInterface(e ast.Expr) ast.Expr {
+	if call, ok := e.(*ast.CallExpr); ok && s.Info.Types[call.Fun].IsType() && types.IsInterface(s.Info.TypeOf(e)) {
+		return call.Args[0]
+	}
+	return e
+}
+
+// callee returns the function or method that e calls by its name, or nil.
+func (s *Source) callee(e ast.Expr) *types.Func {
+	if call, ok := ast.Unparen(e).(*ast.CallExpr); ok {
+		return s.namedFunction(call.Fun)
+	}
+	return nil
+}
+
+// required returns the parameters of fn but a variadic one.
+func required(fn *types.Func) []*types.Var {
+	params := slices.Collect(fn.Signature().Params().Variables())
+	if fn.Signature().Variadic() {
+		return params[:len(params)-1]
+	}
+	return params
+}
+
+// chooseConstructor sets m.Constructor, unless the zero value will do.
+func (m *Machine) chooseConstructor() *Refusal {
+	if m.Type.TypeParams() != nil {
+		return m.askForFunction(m.Type.Obj().Pos(), "it has type parameters")
+	}
+
+	all := m.constructors()
+	for _, fn := range all {
+		if m.whyUncallable(fn) == "" {
+			m.Constructor = fn
+			return nil
+		}
+	}
+	if len(all) > 0 {
+		return m.askForFunction(all[0].Pos(), all[0].Name()+" "+m.whyUncallable(all[0]))
+	}
+
+	if _, isMap := m.Type.Underlying().(*types.Map); isMap {
+		return m.askForFunction(m.Type.Obj().Pos(), "it has no constructor, and its zero value is a nil map")
+	}
+	if field := m.unsetField(); field != nil {
+		return m.askForFunction(field.Pos(), "it has no constructor, and Apply needs a value in its field "+field.Name())
+	}
+	return nil
+}
+
+// startsServer matches the functions that show a constructor to do more than create a machine.
+var startsServer = regexp.MustCompile(`raft\.New(Raft|TCPTransport|FileSnapshotStore)|^net\.(Dial|Listen)`)
+
+// whyUncallable returns a clause about fn, or "" if the adapter can call it.
+func (m *Machine) whyUncallable(fn *types.Func) string {
+	if results, _ := gotypes.Results(fn); len(results) != 1 || fn.Signature().TypeParams() != nil {
+		return "has further results or type parameters"
+	}
+	for _, param := range required(fn) {
+		if m.argument(param.Type(), m.shortName) == "" {
+			return "needs a value of the type " + types.TypeString(param.Type(), m.shortName)
+		}
+	}
+	for _, o := range m.source.Uses(m.source.Reach(fn)...) {
+		if called, ok := o.(*types.Func); ok && (startsServer.MatchString(called.FullName()) || usesFiles(called)) {
+			return "calls " + qualified(called)
+		}
+	}
+	return ""
+}
+
+// unsetField returns a field that is nil in the zero value, and that Apply uses without setting or testing it.
+func (m *Machine) unsetField() *types.Var {
+	s, code := m.source, m.source.Reach(m.Apply, m.ApplyBatch)
+	used, handled := map[types.Object]bool{}, map[types.Object]bool{}
+	handle := func(operands ...ast.Expr) {
+		for _, e := range operands {
+			if selector, ok := ast.Unparen(e).(*ast.SelectorExpr); ok {
+				handled[s.Info.Uses[selector.Sel]] = true
+			}
+		}
+	}
+	for _, decl := range code {
+		for n := range ast.Preorder(decl) {
+			switch n := n.(type) {
+			case *ast.Ident:
+				used[s.Info.Uses[n]] = true
+			case *ast.AssignStmt:
+				handle(n.Lhs...)
+			case *ast.BinaryExpr:
+				handle(n.X, n.Y)
+			}
+		}
+	}
+	return findNilField(m.Type, func(f *types.Var) bool {
+		return s.Root == f.Pkg() && (used[f] || f.Embedded()) && !handled[f]
+	})
+}
+
+// findNilField returns a wanted field of t, or of a wanted struct in it, whose zero value is unusable.
+func findNilField(t types.Type, wanted func(*types.Var) bool) *types.Var {
+	fields, ok := t.Underlying().(*types.Struct)
+	for i := 0; ok && i < fields.NumFields(); i++ {
+		f := fields.Field(i)
+		if !wanted(f) {
+			continue
+		}
+		switch f.Type().Underlying().(type) {
+		case *types.Map, *types.Pointer, *types.Interface, *types.Signature, *types.Chan:
+			return f
+		}
+		if inner := findNilField(f.Type(), wanted); inner != nil {
+			return inner
+		}
+	}
+	return nil
+}
+
+// askForFunction returns the refusal of a machine that only the user can create, for the given reason.
+func (m *Machine) askForFunction(pos token.Pos, reason string) *Refusal {
+	return &Refusal{Pos: pos, Text: fmt.Sprintf("%s is a raft.FSM, but %s. Create it in a new file lockstep.go, which "+
+		"other builds leave out:\n\n%s\nIf it needs files or a network, use the package fsmtest instead. %s",
+		m.Name(), reason, m.outline(), seeManual)}
+}
+
+const seeManual = "See docs/raft-fsm.md"
+
+// outline returns the file with Function, indented.
+func (m *Machine) outline() string {
+	name := m.Name()
+	if m.Type.TypeParams() != nil {
+		name += "[…]"
+	}
+	result, value := "*"+name, "&"+name+"{…}"
+
+	if all := m.constructors(); len(all) > 0 {
+		fn := all[0]
+		var args []string
+		for _, param := range required(fn) {
+			args = append(args, cmp.Or(m.argument(param.Type(), m.shortName),
+				"/* "+types.TypeString(param.Type(), m.shortName)+" */"))
+		}
+
+		call := fn.Name() + "(" + strings.Join(args, ", ") + ")"
+		_, fails := gotypes.Results(fn)
+		lacksArgument := strings.Contains(call, "/* ") || m.whyUncallable(fn) == ""
+		switch {
+		case !lacksArgument || m.Type.TypeParams() != nil:
+		case m.createsBase(fn) && !fails:
+			value = "(" + result + ")(" + call + ")"
+		case m.createsBase(fn):
+		case fails:
+			result, value = "("+types.TypeString(resultOf(fn), m.shortName)+", error)", call
+		default:
+			result, value = types.TypeString(resultOf(fn), m.shortName), call
+		}
+	}
+	return fmt.Sprintf("    //go:build %s\n\n    package %s\n\n    func %s() %s {\n        return %s\n    }\n",
+		Tag, m.source.Root.Name(), Function, result, value)
+}
+
+// createsBase reports whether the result of a constructor must be converted.
+func (m *Machine) createsBase(fn *types.Func) bool {
+	return m.Base != nil && types.Identical(gotypes.WithoutPointer(m.source.concreteResult(fn)), m.Base)
+}
+
+// shortName is the types.Qualifier for messages.
+func (m *Machine) shortName(p *types.Package) string {
+	if p == m.source.Root {
+		return ""
+	}
+	return p.Name()
+}
+
+// qualified returns a name such as os.Create or DB.Update.
+func qualified(fn *types.Func) string {
+	name := fn.Name()
+	if receiver := fn.Signature().Recv(); receiver != nil {
+		if t, ok := gotypes.WithoutPointer(receiver.Type()).(*types.Named); ok {
+			name = t.Obj().Name() + "." + name
+		}
+	}
+	return fn.Pkg().Name() + "." + name
+}

@@ -1,0 +1,216 @@
+package raftfsm
+
+import (
+	"fmt"
+	"go/token"
+	"go/types"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+)
+
+// Machine is a type with the methods of a raft.FSM.
+type Machine struct {
+	// Type is the type that the program's state points to.
+	Type *types.Named
+	// These are the user's methods. ApplyBatch is nil unless the machine is a raft.BatchingFSM.
+	Apply, ApplyBatch, Snapshot, Restore *types.Func
+	// Base is the struct as which Type is defined, as in `type fsm Store`, or nil.
+	Base *types.Named
+	// Constructor creates the machine or its Base. It is nil for the zero value.
+	Constructor *types.Func
+
+	log    *types.Named // raft.Log
+	source *Source
+}
+
+// Refusal says why a machine cannot run, and what to do.
+type Refusal struct {
+	Pos  token.Pos
+	Text string
+}
+
+// Candidates returns the machines among the types of the root package, without their constructors.
+func (s *Source) Candidates() (machines []*Machine) {
+	for _, name := range s.Root.Scope().Names() {
+		if n, ok := s.Root.Scope().Lookup(name).(*types.TypeName); ok && !n.IsAlias() {
+			if m := s.machineOf(n.Type()); m != nil {
+				machines = append(machines, m)
+			}
+		}
+	}
+	return machines
+}
+
+// Find returns the machine of the root package, or why it cannot run. It returns neither if there is none.
+func (s *Source) Find() (*Machine, *Refusal) {
+	if own, ok := s.Root.Scope().Lookup(Function).(*types.Func); ok {
+		m, refusal := s.createdBy(own)
+		if refusal != nil {
+			return nil, refusal
+		}
+		return m, m.obstacle(own)
+	}
+
+	candidates := s.Candidates()
+	if len(candidates) == 0 {
+		return nil, nil
+	}
+	m := candidates[0]
+	if len(candidates) > 1 {
+		var names []string
+		for _, c := range candidates {
+			names = append(names, c.Name())
+		}
+		return nil, m.askForFunction(m.Type.Obj().Pos(), "it is one of several ("+strings.Join(names, ", ")+")")
+	}
+
+	// A function of the user's would not help a machine that needs a disk, so that message comes first.
+	refusal := m.chooseConstructor()
+	constructors := m.constructors()
+	if m.Constructor != nil {
+		constructors = []*types.Func{m.Constructor}
+	}
+	if obstacle := m.obstacle(constructors...); obstacle != nil {
+		return nil, obstacle
+	}
+	return m, refusal
+}
+
+// createdBy returns the machine that the user's Function returns.
+func (s *Source) createdBy(own *types.Func) (*Machine, *Refusal) {
+	results, _ := gotypes.Results(own)
+	var m *Machine
+	if len(results) == 1 && own.Signature().Params().Len() == 0 && own.Signature().TypeParams() == nil {
+		m = s.machineOf(s.concreteResult(own))
+	}
+
+	switch {
+	case m == nil:
+		return nil, &Refusal{Pos: own.Pos(), Text: fmt.Sprintf("want func %s() *T or (*T, error), where *T has the "+
+			"methods Apply, Snapshot and Restore of a raft.FSM", Function)}
+	case m.Type.Obj().Pkg() != s.Root && !m.Type.Obj().Exported():
+		return nil, &Refusal{Pos: own.Pos(), Text: fmt.Sprintf("%s is unexported: move %s to package %s, and test that",
+			m.Name(), Function, m.Type.Obj().Pkg().Name())}
+	}
+	m.Constructor = own
+	return m, nil
+}
+
+// machineOf returns t, or the type that it points to, as a machine. It returns nil for any other type.
+func (s *Source) machineOf(t types.Type) *Machine {
+	named, ok := gotypes.WithoutPointer(t).(*types.Named)
+	if !ok || types.IsInterface(named) {
+		return nil
+	}
+	m := &Machine{Type: named, Apply: methodOf(named, "Apply"), Snapshot: methodOf(named, "Snapshot"),
+		Restore: methodOf(named, "Restore"), source: s}
+	if m.log = logOf(m.Apply); m.log == nil || !isSnapshot(m.Snapshot) || !isRestore(m.Restore) {
+		return nil
+	}
+
+	if batch := methodOf(named, "ApplyBatch"); hasArity(batch, 1, 1) &&
+		types.Identical(paramOf(batch), types.NewSlice(paramOf(m.Apply))) &&
+		types.Identical(resultOf(batch), types.NewSlice(resultOf(m.Apply))) {
+		m.ApplyBatch = batch
+	}
+	m.Base = s.baseOf(named)
+	return m
+}
+
+// Name returns the name of the machine's type.
+func (m *Machine) Name() string { return m.Type.Obj().Name() }
+
+// usesHost matches the functions that read a process's surroundings.
+var usesHost = regexp.MustCompile(`^(os\.(Getenv|LookupEnv|Hostname|Getpid|Stat)|runtime\.NumCPU|net\.(Dial|Lookup)|` +
+	`(net/http|\(\*net/http\.Client\))\.(Get|Post|Do))`)
+
+// Untested returns metadata.FSM.Untested.
+func (m *Machine) Untested() (clauses []string) {
+	if m.ApplyBatch != nil {
+		clauses = append(clauses, "ApplyBatch got only batches of one entry")
+	}
+	if hasArity(methodOf(m.Type, "StoreConfiguration"), 2, 0) {
+		clauses = append(clauses, "StoreConfiguration was not called")
+	}
+
+	s := m.source
+	isOutside := func(fn *types.Func) bool { return usesFiles(fn) || usesHost.MatchString(fn.FullName()) }
+	if _, fn := s.firstCall(s.reachWith(s.Reach(m.Constructor), m.Apply, m.ApplyBatch), isOutside); fn != nil {
+		clauses = append(clauses, "Apply reaches "+qualified(fn)+", which may differ between your replicas but not here")
+	}
+	return clauses
+}
+
+// Code returns the functions by which Raft and the adapter enter the user's code.
+func (m *Machine) Code() []*types.Func {
+	return append(m.snapshotCode(), m.Apply, m.ApplyBatch, m.Constructor)
+}
+
+func (m *Machine) snapshotCode() []*types.Func {
+	snapshot := resultOf(m.Snapshot)
+	return []*types.Func{m.Snapshot, m.Restore, methodOf(snapshot, "Persist"), methodOf(snapshot, "Release")}
+}
+
+// logOf returns the type raft.Log of an Apply with raft's signature, or nil.
+func logOf(apply *types.Func) *types.Named {
+	if !hasArity(apply, 1, 1) || !types.Identical(resultOf(apply), types.NewInterfaceType(nil, nil)) {
+		return nil
+	}
+	log, ok := gotypes.WithoutPointer(paramOf(apply)).(*types.Named)
+	if !ok || log.Obj().Name() != "Log" || !isPointer(paramOf(apply)) {
+		return nil
+	}
+	if data := fieldOf(log, "Data"); data == nil || !gotypes.IsByteSlice(data.Type()) {
+		return nil
+	}
+	return log
+}
+
+func isSnapshot(fn *types.Func) bool {
+	if !hasArity(fn, 0, 2) || !gotypes.IsError(fn.Signature().Results().At(1).Type()) {
+		return false
+	}
+	snapshot := resultOf(fn)
+	persist := methodOf(snapshot, "Persist")
+	if !types.IsInterface(snapshot) || !hasArity(persist, 1, 1) || !hasArity(methodOf(snapshot, "Release"), 0, 0) {
+		return false
+	}
+
+	sink, ok := paramOf(persist).Underlying().(*types.Interface)
+	return ok && !slices.ContainsFunc(slices.Collect(sink.Methods()), func(method *types.Func) bool {
+		return !slices.Contains([]string{"Write", "Close", "ID", "Cancel"}, method.Name())
+	})
+}
+
+func isRestore(fn *types.Func) bool {
+	return hasArity(fn, 1, 1) && gotypes.IsStream(paramOf(fn), "ReadCloser") && gotypes.IsError(resultOf(fn))
+}
+
+// methodOf returns an exported method of t or *t, or nil.
+func methodOf(t types.Type, name string) *types.Func {
+	o, _, _ := types.LookupFieldOrMethod(t, true, nil, name)
+	method, _ := o.(*types.Func)
+	return method
+}
+
+// fieldOf returns an exported field of t, or nil.
+func fieldOf(t types.Type, name string) *types.Var {
+	o, _, _ := types.LookupFieldOrMethod(t, true, nil, name)
+	field, _ := o.(*types.Var)
+	return field
+}
+
+func hasArity(fn *types.Func, params, results int) bool {
+	return fn != nil && fn.Signature().Params().Len() == params && fn.Signature().Results().Len() == results
+}
+
+func paramOf(fn *types.Func) types.Type  { return fn.Signature().Params().At(0).Type() }
+func resultOf(fn *types.Func) types.Type { return fn.Signature().Results().At(0).Type() }
+
+func isPointer(t types.Type) bool {
+	_, ok := types.Unalias(t).(*types.Pointer)
+	return ok
+}

@@ -1,0 +1,316 @@
+package upgrade
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+)
+
+// digester hashes parts of the user's source together with all declarations that they use. An upgrade compares such
+// hashes to learn whether two versions have the same code for a function or for the value of a variable. Comments and
+// layout do not count.
+type digester struct {
+	*Source
+	declarations map[types.Object]ast.Node
+	methods      map[string][]ast.Node // by name
+	parts        map[ast.Node]*part
+	// environment is a hash of what else decides the behaviour of code: libraries, Go, and the linker's variables.
+	environment string
+}
+
+// part is a declaration or function literal.
+type part struct {
+	hash string
+	uses []ast.Node
+}
+
+func newDigester(s *Source) *digester {
+	d := &digester{Source: s, declarations: map[types.Object]ast.Node{}, methods: map[string][]ast.Node{},
+		parts: map[ast.Node]*part{}}
+	for _, decl := range s.declarations() {
+		switch decl := decl.(type) {
+		case *ast.FuncDecl:
+			d.declarations[s.Info.Defs[decl.Name]] = decl
+			if decl.Recv != nil {
+				d.methods[decl.Name.Name] = append(d.methods[decl.Name.Name], decl)
+			}
+		case *ast.GenDecl:
+			d.addSpecs(decl)
+		}
+	}
+
+	// The syntax does not show the contents of embedded files.
+	embeds := slices.ContainsFunc(s.Users, func(p *gosource.Checked) bool {
+		return slices.ContainsFunc(p.Types.Imports(), func(i *types.Package) bool { return i.Path() == "embed" })
+	})
+	d.environment = s.hashPackages(func(l *gosource.Listed) bool { return embeds || !l.IsUsers() && !l.Standard })
+	return d
+}
+
+func (d *digester) addSpecs(decl *ast.GenDecl) {
+	for _, spec := range decl.Specs {
+		switch spec := spec.(type) {
+		case *ast.TypeSpec:
+			d.declarations[d.Info.Defs[spec.Name]] = spec
+		case *ast.ValueSpec:
+			for _, name := range spec.Names {
+				d.declarations[d.Info.Defs[name]] = spec
+				if decl.Tok == token.CONST { // its value may depend on its place in the group
+					d.declarations[d.Info.Defs[name]] = decl
+				}
+			}
+		}
+	}
+}
+
+// hashPackages returns a hash of the compiled packages that satisfy keep, of Go's runtime and of the linker's variables.
+func (s *Source) hashPackages(keep func(*gosource.Listed) bool) string {
+	ids := slices.Clone(s.LinkerVariables)
+	for _, l := range s.All {
+		if keep(l) || l.ImportPath == "runtime" {
+			ids = append(ids, l.BuildID)
+		}
+	}
+	return shortHash(ids)
+}
+
+func shortHash(texts []string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", texts))
+	return fmt.Sprintf("%x", sum[:8])
+}
+
+func (d *digester) partOf(n ast.Node) *part {
+	if p := d.parts[n]; p != nil {
+		return p
+	}
+
+	p := &part{}
+	var tokens []string
+	ast.Inspect(n, func(n ast.Node) bool {
+		if _, isComment := n.(*ast.CommentGroup); isComment {
+			return false
+		}
+		tokens = append(tokens, fmt.Sprintf("%T %s", n, textOf(n)))
+		if id, ok := n.(*ast.Ident); ok {
+			p.uses = append(p.uses, d.declarationsOf(d.Info.Uses[id])...)
+		}
+		return true
+	})
+	p.hash = shortHash(tokens)
+	d.parts[n] = p
+	return p
+}
+
+// textOf returns the name, value or operator of a node, if it has one.
+func textOf(n ast.Node) string {
+	switch n := n.(type) {
+	case *ast.Ident:
+		return n.Name
+	case *ast.BasicLit:
+		return n.Value
+	case *ast.BinaryExpr:
+		return n.Op.String()
+	case *ast.UnaryExpr:
+		return n.Op.String()
+	case *ast.AssignStmt:
+		return n.Tok.String()
+	case *ast.IncDecStmt:
+		return n.Tok.String()
+	case *ast.BranchStmt:
+		return n.Tok.String()
+	case *ast.SliceExpr:
+		return fmt.Sprint(n.Low != nil, n.High != nil)
+	}
+	return ""
+}
+
+// declarationsOf returns the user's declaration of o, if any. For an interface's method, it returns all methods of that
+// name.
+func (d *digester) declarationsOf(o types.Object) []ast.Node {
+	if fn, ok := o.(*types.Func); ok {
+		if receiver := fn.Signature().Recv(); receiver != nil && types.IsInterface(receiver.Type()) {
+			return d.methods[fn.Name()]
+		}
+		o = fn.Origin()
+	}
+	if decl := d.declarations[o]; decl != nil {
+		return []ast.Node{decl}
+	}
+	return nil
+}
+
+// closure returns roots and the declarations that they use, directly or not.
+func (d *digester) closure(roots ...ast.Node) (all []ast.Node) {
+	seen := map[ast.Node]bool{}
+	for queue := slices.Clone(roots); len(queue) > 0; queue = queue[1:] {
+		if n := queue[0]; !seen[n] {
+			seen[n] = true
+			all = append(all, n)
+			queue = append(queue, d.partOf(n).uses...)
+		}
+	}
+	return all
+}
+
+// hashCode returns the hash of the functions, variables and constants in the closure of n. It leaves out types, which
+// an upgrade converts, and libraries, which it cannot judge.
+func (d *digester) hashCode(n ast.Node) string {
+	isType := func(n ast.Node) bool { _, ok := n.(*ast.TypeSpec); return ok }
+	return d.hash(slices.DeleteFunc(d.closure(n), isType), "")
+}
+
+// hashInitializer returns a hash that is equal for two versions only if nodes compute the same values in both.
+func (d *digester) hashInitializer(nodes []ast.Node) string { return d.hash(nodes, d.environment) }
+
+func (d *digester) hash(nodes []ast.Node, context string) string {
+	hashes := []string{context}
+	for _, n := range nodes {
+		hashes = append(hashes, d.partOf(n).hash)
+	}
+	slices.Sort(hashes)
+	return shortHash(hashes)
+}
+
+// initialization returns the code that may run before New has returned.
+func (d *digester) initialization(constructor *types.Func) []ast.Node {
+	return d.closure(d.initializers(constructor)...)
+}
+
+// initializers returns New, the init functions and the initializers of package variables.
+func (d *digester) initializers(constructor *types.Func) []ast.Node {
+	roots := d.declarationsOf(constructor)
+	for _, decl := range d.Source.declarations() {
+		switch decl := decl.(type) {
+		case *ast.FuncDecl:
+			if decl.Recv == nil && decl.Name.Name == "init" {
+				roots = append(roots, decl)
+			}
+		case *ast.GenDecl:
+			for _, spec := range decl.Specs {
+				if spec, ok := spec.(*ast.ValueSpec); ok && decl.Tok == token.VAR && len(spec.Values) > 0 {
+					roots = append(roots, spec)
+				}
+			}
+		}
+	}
+	return roots
+}
+
+// functionValues returns the user's functions that a field can hold, as state.Config.Functions does.
+func (d *digester) functionValues() map[string][]state.Function {
+	everywhere := func(ast.Node) bool { return true }
+	var values []ast.Node
+	for _, decl := range d.Source.declarations() {
+		d.forFunctionValues(decl, everywhere, func(n ast.Node) {
+			if id, named := n.(*ast.Ident); named {
+				values = append(values, d.declarationsOf(d.Info.Uses[id])...)
+			} else {
+				values = append(values, n)
+			}
+		})
+	}
+
+	byFile := map[string][]state.Function{}
+	for _, p := range d.Users {
+		for i, file := range p.ListedFiles() {
+			name := p.ImportPath + "/" + p.GoFiles[i]
+			for _, n := range values {
+				if !encloses(file, n) || isProtobuf(file) {
+					continue
+				}
+				f := state.Function{FirstLine: d.Fset.Position(n.Pos()).Line, LastLine: d.Fset.Position(n.End()).Line,
+					Hash: d.hashCode(n)}
+				if !slices.Contains(byFile[name], f) {
+					byFile[name] = append(byFile[name], f)
+				}
+			}
+		}
+	}
+	return byFile
+}
+
+// wrappedValues returns the function values for which the compiler generates a closure, as state.Config.Instances and
+// state.Config.Methods do.
+func (d *digester) wrappedValues() (instances map[string][]state.Function, methods map[string]string) {
+	instances, methods = map[string][]state.Function{}, map[string]string{}
+	for _, p := range d.Users {
+		for i, file := range p.ListedFiles() {
+			called := map[*ast.Ident]bool{}
+			enter := func(n ast.Node) bool {
+				if call, ok := n.(*ast.CallExpr); ok {
+					called[genericName(call.Fun)] = true
+				}
+				return !isProtobuf(file)
+			}
+
+			d.forFunctionValues(file, enter, func(n ast.Node) {
+				id, named := n.(*ast.Ident)
+				if !named || called[id] {
+					return
+				}
+
+				fn := d.Info.Uses[id].(*types.Func).Origin()
+				switch signature := fn.Signature(); {
+				case signature.TypeParams().Len()+signature.RecvTypeParams().Len() > 0:
+					name, line := p.ImportPath+"/"+p.GoFiles[i], d.Fset.Position(id.Pos()).Line
+					instances[name] = append(instances[name], state.Function{FirstLine: line, LastLine: line, Hash: d.hashOf(fn)})
+				case signature.Recv() != nil && !types.IsInterface(signature.Recv().Type()):
+					methods[runtimeName(fn)] = d.hashOf(fn)
+				}
+			})
+		}
+	}
+	return instances, methods
+}
+
+// hashOf is like hashCode. A library's function has only its name.
+func (d *digester) hashOf(fn *types.Func) string {
+	if decl := d.declarations[fn]; decl != nil {
+		return d.hashCode(decl)
+	}
+	return fn.FullName()
+}
+
+// genericName returns the name of the function in an expression such as f, p.f or p.f[T], or nil.
+func genericName(e ast.Expr) *ast.Ident {
+	switch e := ast.Unparen(e).(type) {
+	case *ast.Ident:
+		return e
+	case *ast.SelectorExpr:
+		return e.Sel
+	case *ast.IndexExpr:
+		return genericName(e.X)
+	case *ast.IndexListExpr:
+		return genericName(e.X)
+	}
+	return nil
+}
+
+// forFunctionValues calls found for each function literal and each name of a function below n that is not called.
+// It calls enter for every node, and skips the children of those for which enter returns false.
+func (s *Source) forFunctionValues(n ast.Node, enter func(ast.Node) bool, found func(ast.Node)) {
+	called := map[ast.Node]bool{}
+	ast.Inspect(n, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.CallExpr:
+			called[ast.Unparen(n.Fun)] = true
+		case *ast.SelectorExpr:
+			called[n.Sel] = called[n]
+		case *ast.FuncLit:
+			if !called[n] {
+				found(n)
+			}
+		case *ast.Ident:
+			if _, isFunction := s.Info.Uses[n].(*types.Func); isFunction && !called[n] {
+				found(n)
+			}
+		}
+		return enter(n)
+	})
+}

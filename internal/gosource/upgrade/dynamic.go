@@ -1,0 +1,80 @@
+package upgrade
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+)
+
+// checkAssertions warns of the types that the program seems to take out of its state's interfaces, and that are not
+// among DeclaredTypes, which the module lists. An assertion on a variable does not count: that is usually a parameter,
+// as in a heap's Push.
+func (s *Source) checkAssertions() {
+	var listed []*types.TypeName
+	for _, p := range s.Users {
+		for _, n := range p.DeclaredTypes() {
+			if named, ok := gotypes.WithoutPointer(n.Type()).(*types.Named); ok {
+				listed = append(listed, named.Obj())
+			}
+		}
+	}
+	check := func(n ast.Node) bool {
+		a, ok := n.(*ast.TypeAssertExpr)
+		if !ok || a.Type == nil {
+			return true
+		}
+		_, isVariable := ast.Unparen(a.X).(*ast.Ident)
+		t, ok := gotypes.WithoutPointer(s.Info.TypeOf(a.Type)).(*types.Named)
+		_, isPointer := types.Unalias(s.Info.TypeOf(a.Type)).(*types.Pointer)
+		if ok && isPointer && t.TypeArgs().Len() > 0 && t.Obj().Parent() == t.Obj().Pkg().Scope() {
+			return true // an upgrade finds it among the module's types
+		}
+		if ok && !isVariable && s.Owns(t.Obj().Pkg()) && !types.IsInterface(t) && !slices.Contains(listed, t.Obj()) {
+			s.warn(a.Pos(), "an upgrade fails while an interface of the state holds the type %s: declare it or, if it "+
+				"is generic, an alias of each instance at package level", t.Obj().Name())
+		}
+		return true
+	}
+	for _, p := range s.Users {
+		for _, file := range p.Files {
+			if !ast.IsGenerated(file) {
+				ast.Inspect(file, check)
+			}
+		}
+	}
+}
+
+// packageNames returns state.Config.PackageNames.
+func (s *Source) packageNames() map[string]string {
+	names := map[string]string{}
+	for _, l := range s.All {
+		if !l.Standard {
+			names[l.ImportPath] = l.Name
+		}
+	}
+	return names
+}
+
+// durationTypes returns state.Config.Durations. A type does not show what it was defined as, but its declaration does.
+func (s *Source) durationTypes() (names []string) {
+	durations := map[types.Type]bool{}
+	for grown := true; grown; {
+		grown = false
+		for _, decl := range s.declarations() {
+			decl, _ := decl.(*ast.GenDecl)
+			for i := 0; decl != nil && decl.Tok == token.TYPE && i < len(decl.Specs); i++ {
+				spec := decl.Specs[i].(*ast.TypeSpec)
+				n, base := s.Info.Defs[spec.Name], types.Unalias(s.Info.TypeOf(spec.Type))
+				if !durations[n.Type()] && (durations[base] || gotypes.IsNamed(base, "time", "Duration")) {
+					durations[n.Type()] = true
+					names = append(names, n.Pkg().Name()+"."+n.Name())
+					grown = true
+				}
+			}
+		}
+	}
+	return names
+}

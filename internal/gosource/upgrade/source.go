@@ -1,0 +1,59 @@
+package upgrade
+
+import (
+	"fmt"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+)
+
+// Source is the code to analyze, with what the analysis needs of the build. All functions must be set.
+type Source struct {
+	*gosource.Code
+	// LinkerVariables has the linker's -X flags. They are part of the hashes.
+	LinkerVariables []string
+	// ReadFile returns a file of a library as the compiler sees it.
+	ReadFile func(path string) ([]byte, error)
+	// OneofCases returns the structs for the cases of the protobuf oneof t, and nil for any other type. It is called
+	// for each interface that the state may hold.
+	OneofCases func(t types.Type) []*types.Named
+	// Report receives the warnings and refusals in the order in which they are found. It may receive one twice.
+	Report func(Diagnostic)
+}
+
+// Diagnostic is a message about a place in the source. Its text says what to do.
+type Diagnostic struct {
+	Pos  token.Pos
+	Text string
+	// IsRefusal is set if the program must not be built. Otherwise this is a warning.
+	IsRefusal bool
+}
+
+func (s *Source) refuse(pos token.Pos, format string, args ...any) {
+	s.Report(Diagnostic{Pos: pos, Text: fmt.Sprintf(format, args...), IsRefusal: true})
+}
+
+func (s *Source) warn(pos token.Pos, format string, args ...any) {
+	s.Report(Diagnostic{Pos: pos, Text: fmt.Sprintf(format, args...)})
+}
+
+// declarations returns the top-level declarations of the user's packages.
+func (s *Source) declarations() (decls []ast.Decl) {
+	for _, p := range s.Users {
+		for _, file := range p.Files {
+			decls = append(decls, file.Decls...)
+		}
+	}
+	return decls
+}
+
+// isProtobuf reports whether protoc has generated a file. Its variables only describe the messages.
+func isProtobuf(file *ast.File) bool {
+	return ast.IsGenerated(file) && slices.ContainsFunc(file.Comments, func(c *ast.CommentGroup) bool {
+		return c.Pos() < file.Package && strings.Contains(c.Text(), "protoc-gen-")
+	})
+}
