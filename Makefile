@@ -207,7 +207,7 @@ race-concurrent: ## raftguard and pagetrie, under the race detector
 	@$(RACE_TEST) '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
 
 # The quick tests of these packages depend on the syntax, runtime or stack traces of the Go in PATH, and so do these long tests.
-VERSION_PACKAGES := ./internal/gopackage/... ./internal/goprogram/gostate/... ./internal/story/... ./cmd/exactly ./clustertest/... \
+VERSION_PACKAGES := ./internal/gopackage/... ./internal/goprogram/gostate/... ./internal/harness/story/... ./cmd/exactly ./clustertest/... \
 	./chaos/workload ./internal/fuzzer/twin
 RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 

@@ -10,9 +10,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/story"
-	"github.com/lockstep-raft/lockstep/internal/story/diagnose"
-	"github.com/lockstep-raft/lockstep/internal/story/record"
+	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/internal/harness/story/record"
+	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
 )
 
 // maxStepLog limits the texts that are kept of what the programs print in one step.

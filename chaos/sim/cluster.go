@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/chaosrun/knobs"
+	"github.com/lockstep-raft/lockstep/internal/harness/knobs"
 )
 
 // cluster is a running simulation.

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/appproperty/propertymonitor"
+	"github.com/lockstep-raft/lockstep/internal/harness/propertymonitor"
 )
 
 // sampleEvery is the interval, in virtual time, at which propertyWatch polls for a new round. Rounds are rarely

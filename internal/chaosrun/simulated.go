@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
 	"github.com/lockstep-raft/lockstep/internal/application"
-	"github.com/lockstep-raft/lockstep/internal/chaosrun/knobs"
+	"github.com/lockstep-raft/lockstep/internal/harness/knobs"
 )
 
 // statesFolder is the report's subdirectory for the replicas' checkpoints.

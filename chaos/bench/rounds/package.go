@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/packagebench"
-	program "github.com/lockstep-raft/lockstep/internal/packagebench/store"
+	"github.com/lockstep-raft/lockstep/internal/harness/packagebench"
+	program "github.com/lockstep-raft/lockstep/internal/harness/packagebench/store"
 )
 
 const (

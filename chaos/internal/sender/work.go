@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/playback"
+	"github.com/lockstep-raft/lockstep/internal/harness/playback"
 )
 
 // Work is the workload of a plan's clients.

@@ -13,8 +13,8 @@ import (
 	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
-	"github.com/lockstep-raft/lockstep/internal/story"
-	"github.com/lockstep-raft/lockstep/internal/story/record"
+	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/internal/harness/story/record"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

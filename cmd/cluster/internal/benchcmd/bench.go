@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/bench/rounds"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/packagebench"
+	"github.com/lockstep-raft/lockstep/internal/harness/packagebench"
 )
 
 func NewBenchCommand() *cobra.Command {

@@ -11,9 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/real"
 	"github.com/lockstep-raft/lockstep/internal/chaosrun"
-	"github.com/lockstep-raft/lockstep/internal/story"
-	"github.com/lockstep-raft/lockstep/internal/story/diagnose"
-	"github.com/lockstep-raft/lockstep/internal/story/roundlog"
+	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/internal/harness/story/roundlog"
+	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
 )
 
 // maxDiagnoses is the number of one command's failures that are shrunk and printed. Later ones are mostly the same.

@@ -19,8 +19,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/internal/application"
-	"github.com/lockstep-raft/lockstep/internal/story"
-	"github.com/lockstep-raft/lockstep/internal/story/diagnose"
+	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
 )
 
 // runDrills runs the chosen drills on replica processes, and reports on them.

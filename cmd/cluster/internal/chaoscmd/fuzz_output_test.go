@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/text/goterms"
+	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 )
 
 func TestFuzzTextCountsOmittedWarnings(t *testing.T) {

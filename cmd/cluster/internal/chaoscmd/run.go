@@ -20,8 +20,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/application"
-	"github.com/lockstep-raft/lockstep/internal/story"
-	"github.com/lockstep-raft/lockstep/internal/story/diagnose"
+	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/internal/run/diagnose"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 

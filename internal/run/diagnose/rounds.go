@@ -16,8 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
-	"github.com/lockstep-raft/lockstep/internal/story"
-	"github.com/lockstep-raft/lockstep/internal/story/record"
+	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/internal/harness/story/record"
 )
 
 // The limits on the work of a log's rounds, and of the invariant's checks between them, in the unit of package runner:
