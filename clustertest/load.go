@@ -18,10 +18,10 @@ import (
 	"github.com/lockstep-raft/lockstep/clustertest/internal/testbuild"
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // The working directory and the environment before any test has changed them.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/sim"
-	"github.com/lockstep-raft/lockstep/internal/application"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // Run runs test many times in virtual time, each time against newly installed programs and with other faults. It runs

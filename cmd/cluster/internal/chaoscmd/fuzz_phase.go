@@ -3,8 +3,8 @@ package chaoscmd
 import (
 	"cmp"
 
-	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // phaseSteps explains the phases of a search that spend their time in a compiler.

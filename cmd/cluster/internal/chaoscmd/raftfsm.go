@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // fsmLines returns a line for each raft.FSM, with its type and its creation: the build has chosen both.

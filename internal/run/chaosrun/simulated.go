@@ -17,8 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/chaos/sim/plant"
-	"github.com/lockstep-raft/lockstep/internal/application"
 	"github.com/lockstep-raft/lockstep/internal/harness/knobs"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // statesFolder is the report's subdirectory for the replicas' checkpoints.
