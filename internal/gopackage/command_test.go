@@ -37,7 +37,7 @@ var (
 
 func analyzeStyles(t *testing.T) *styledProgram {
 	styledOnce.Do(func() {
-		s, err := load(t.Context(), "../command/testdata/styles")
+		s, err := load(t.Context(), "../goprogram/command/testdata/styles")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +124,7 @@ func TestCommandsAreFound(t *testing.T) {
 		}
 	}
 
-	const golden = "../command/testdata/styles/forms.txt"
+	const golden = "../goprogram/command/testdata/styles/forms.txt"
 	if os.Getenv("UPDATE_FORMS") != "" {
 		if err := os.WriteFile(golden, []byte(got.String()), 0o644); err != nil {
 			t.Fatal(err)
@@ -214,7 +214,7 @@ func TestChangedSectionsDoNotPanic(t *testing.T) {
 }
 
 func TestCommandsDoNotDependOnTheRun(t *testing.T) {
-	s, err := load(t.Context(), "../command/testdata/styles")
+	s, err := load(t.Context(), "../goprogram/command/testdata/styles")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ func stored(t *testing.T, release string) string {
 		t.Skip("runs tar and compiles modules")
 	}
 	dir := t.TempDir()
-	archive := filepath.Join("../../testdata/released", release, "stored.tar.gz")
+	archive := filepath.Join("../../../testdata/released", release, "stored.tar.gz")
 	if out, err := exec.Command("tar", "-xzf", archive, "--no-same-owner", "-C", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
