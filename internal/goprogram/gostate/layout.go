@@ -79,7 +79,7 @@ func (s *State) shapeOf(t *goType) *shape {
 		t.shape.bTree = s.bTreeFields(t, t.shape.own)
 		t.shape.heapField = s.heapFieldOf(t)
 		if !t.shape.own {
-			t.shape.telemetry = telemetry.LibraryOf(importPath(s.packageOf(t)), t.name)
+			t.shape.telemetry = library.LibraryOf(importPath(s.packageOf(t)), t.name)
 		}
 	}
 	if node, ok := s.treeLinks(t); ok {

@@ -37,7 +37,7 @@ func (s *State) isMetric(w *view) bool {
 
 func (s *State) isMetricType(t *goType) bool {
 	pkg := importPath(s.packageOf(t))
-	return telemetry.MetricsLibraryOf(pkg) != "" && telemetry.LibraryOf(pkg, t.name) != ""
+	return library.MetricsLibraryOf(pkg) != "" && library.LibraryOf(pkg, t.name) != ""
 }
 
 // compareMetrics compares two metrics across an upgrade, which may have started them again. Their fields mean

@@ -8,10 +8,10 @@ import (
 
 // checkLibraryGoroutines warns of the goroutines of libraries that wake up by a timer. An upgrade fails once such a
 // goroutine has run, since it cannot see the goroutine's variables.
-func (a *Analysis) checkLibraryGoroutines(libraries []*library) {
-	declarationOf := func(call *ast.CallExpr) (*library, *ast.FuncDecl) {
+func (a *Analysis) checkLibraryGoroutines(libraries []*parsedLibrary) {
+	declarationOf := func(call *ast.CallExpr) (*parsedLibrary, *ast.FuncDecl) {
 		fn, ok := a.Info.Uses[genericName(call.Fun)].(*types.Func)
-		i := slices.IndexFunc(libraries, func(l *library) bool {
+		i := slices.IndexFunc(libraries, func(l *parsedLibrary) bool {
 			return ok && fn.Pkg() != nil && l.ImportPath == fn.Pkg().Path()
 		})
 		if i < 0 {
@@ -47,7 +47,7 @@ func (a *Analysis) checkLibraryGoroutines(libraries []*library) {
 }
 
 // function returns the library's function or method with this name, or nil unless there is exactly one.
-func (l *library) function(name string, isMethod bool) (found *ast.FuncDecl) {
+func (l *parsedLibrary) function(name string, isMethod bool) (found *ast.FuncDecl) {
 	for _, file := range l.files {
 		for _, decl := range file.Decls {
 			fn, ok := decl.(*ast.FuncDecl)
@@ -64,7 +64,7 @@ func (l *library) function(name string, isMethod bool) (found *ast.FuncDecl) {
 }
 
 // startsTimedGoroutine reports whether fn has a go statement outside any condition, whose function uses a timer.
-func (l *library) startsTimedGoroutine(fn *ast.FuncDecl) bool {
+func (l *parsedLibrary) startsTimedGoroutine(fn *ast.FuncDecl) bool {
 	return slices.ContainsFunc(fn.Body.List, func(statement ast.Stmt) bool {
 		start, ok := statement.(*ast.GoStmt)
 		if !ok {

@@ -34,8 +34,8 @@ var harmless = regexp.MustCompile(`^(` +
 // runtimeHash matches a reference to a hash function of the runtime, whose key is new in each instance.
 var runtimeHash = regexp.MustCompile(`(?m)^//go:linkname \S+ runtime\.\w*[hH]ash`)
 
-// library is a package of another module, parsed.
-type library struct {
+// parsedLibrary is a package of another module, parsed.
+type parsedLibrary struct {
 	*gosource.Listed
 	files []*ast.File
 	uses  nameUses
@@ -50,7 +50,7 @@ func newNameUses() nameUses {
 
 // findLibraryVariables adds the variables of libraries that may change or be shared to the findings.
 func (a *Analysis) findLibraryVariables() error {
-	var libraries []*library
+	var libraries []*parsedLibrary
 	everywhere := newNameUses()
 	for _, l := range a.All {
 		if l.Standard || l.IsUsers() || harmless.MatchString(l.ImportPath) {
@@ -125,8 +125,8 @@ func (s *Source) importedVariables() (variables []*types.Var) {
 	return variables
 }
 
-func (a *Analysis) parseLibrary(l *gosource.Listed) (*library, error) {
-	parsed := &library{Listed: l, uses: newNameUses()}
+func (a *Analysis) parseLibrary(l *gosource.Listed) (*parsedLibrary, error) {
+	parsed := &parsedLibrary{Listed: l, uses: newNameUses()}
 	for _, name := range l.GoFiles {
 		path := filepath.Join(l.Dir, name)
 		text, err := a.ReadFile(path)
@@ -163,7 +163,7 @@ func (s *Source) servesOnlyBadger(l *gosource.Listed) bool {
 }
 
 // variablesOf returns the package variables of a library, except those that protoc has generated.
-func (s *Source) variablesOf(l *library) (variables []*types.Var, err error) {
+func (s *Source) variablesOf(l *parsedLibrary) (variables []*types.Var, err error) {
 	var names []string
 	for _, file := range l.files {
 		for _, spec := range variableSpecs(file) {

@@ -12,7 +12,7 @@ import (
 func (s *Source) findMetrics(watched []Variable) state.Metrics {
 	m := state.Metrics{Packages: map[string]string{}, Variables: map[string]string{}, Types: map[string]string{}}
 	for _, l := range s.All {
-		if library := telemetry.MetricsLibraryOf(l.ImportPath); library != "" && !l.Standard && !l.IsUsers() {
+		if library := library.MetricsLibraryOf(l.ImportPath); library != "" && !l.Standard && !l.IsUsers() {
 			m.Packages[l.ImportPath] = library
 		}
 	}
@@ -70,7 +70,7 @@ func (s *Source) libraryOfMetric(t *types.Named) string {
 	if pkg == nil || s.Owns(pkg) {
 		return ""
 	}
-	library := telemetry.MetricsLibraryOf(pkg.Path())
+	library := library.MetricsLibraryOf(pkg.Path())
 	if library == "" {
 		return ""
 	}

@@ -37,7 +37,7 @@ type packageCode struct {
 }
 
 // findReadNames starts from all of the user's code, and from the initializers and methods of libraries.
-func findReadNames(users []*gosource.Checked, libraries []*library) *readNames {
+func findReadNames(users []*gosource.Checked, libraries []*parsedLibrary) *readNames {
 	r := &readNames{read: map[spelling]bool{}, uncalled: map[spelling][]packageCode{}}
 	for _, user := range users {
 		for _, file := range user.Files {

@@ -29,8 +29,8 @@ func TestReadNames(t *testing.T) {
 		"var derived = key + 1":                           true,
 		"func init() { register(get) }":                   true,
 	} {
-		lib := &library{Listed: &gosource.Listed{ImportPath: "lib"}, files: parse(common + code)}
-		if got := findReadNames([]*gosource.Checked{user}, []*library{lib}).read[spellingOf("lib", "key")]; got != want {
+		lib := &parsedLibrary{Listed: &gosource.Listed{ImportPath: "lib"}, files: parse(common + code)}
+		if got := findReadNames([]*gosource.Checked{user}, []*parsedLibrary{lib}).read[spellingOf("lib", "key")]; got != want {
 			t.Errorf("%s: key is read: %t, want %t", code, got, want)
 		}
 	}
