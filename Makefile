@@ -99,7 +99,7 @@ race: ## the tests under the race detector
 
 # Jobs that began with an empty build cache would each compile the same packages. GUESTS import the libraries that most
 # of the tests' Go programs need. Their environment is that of internal/gopackage/target.go.
-GUESTS := ./internal/gopackage/guest/state ./internal/goprogram/command/testdata/styles
+GUESTS := ./internal/guest/state ./internal/goprogram/command/testdata/styles
 compile: ## fill Go's build cache
 	@$(GO) list -export ./... >/dev/null
 	@GOOS=wasip1 GOARCH=wasm CGO_ENABLED=0 GOEXPERIMENT=nogreenteagc $(GO) list -export $(GUESTS) >/dev/null

@@ -62,7 +62,7 @@ go-versions: export GOTOOLCHAIN = $(NEWEST_GO)
 go-versions: ## build, read and upgrade Go packages with each supported Go
 	for version in $(GO_VERSIONS); do \
 		echo "packages built with $$version"; \
-		GOTOOLCHAIN=$$version internal/gopackage/guest/plainjson/versions.sh -seeds 100000 && \
+		GOTOOLCHAIN=$$version internal/guest/plainjson/versions.sh -seeds 100000 && \
 		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" ./internal/goprogram/gostate && \
 		$(GOTEST) -count=1 -short -exec "env GOTOOLCHAIN=$$version" ./internal/fuzzer/twin && \
 		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" -run '$(RUNTIME_TESTS)' ./internal/gopackage && \

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/proposal"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
 )
 
 // judge is one job of the native phase. It runs native searches, and then what they propose in the module.

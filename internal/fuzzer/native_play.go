@@ -3,10 +3,10 @@ package fuzzer
 import (
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/proposal"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
 )
 
 // play applies calls and a rest, and reports whether they were not cut short. upgrades has the numbers of calls after

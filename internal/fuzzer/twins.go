@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

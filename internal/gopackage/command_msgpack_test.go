@@ -7,8 +7,8 @@ import (
 	msgpack "github.com/hashicorp/go-msgpack/v2/codec"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command/testdata/styles"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 func TestMessagePackOfOtherEncodersIsRecognized(t *testing.T) {

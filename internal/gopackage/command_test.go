@@ -17,9 +17,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command/testdata/styles"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // styledProgram is the analysis of package styles, which the tests also call natively.

@@ -2,7 +2,6 @@ package gopackage
 
 import (
 	"bytes"
-	"embed"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -10,23 +9,19 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal"
 )
 
-// guestFiles has the source of package guest and its subpackages.
-//
-//go:embed guest/*.go guest/*/*.go
-var guestFiles embed.FS
-
 const (
-	// guestParent begins the import paths of the packages in guestFiles.
-	guestParent = "github.com/lockstep-raft/lockstep/internal/gopackage/"
+	// guestParent begins the import paths of the packages in internal.Guest.
+	guestParent = "github.com/lockstep-raft/lockstep/internal/"
 	// mainDir is the directory, below the user's package, in which the overlay puts the main package.
 	mainDir = "lockstep_main"
 	// languageVersion lets a generated file use Go 1.24 even if the user's go.mod names an older version.
 	languageVersion = "//go:build go1.24\n\n"
 )
 
-// optionalFiles has the files of guestFiles that support a package of the standard library, and that package. They
+// optionalFiles has the guest's files that support a package of the standard library, and that package. They
 // would enlarge the module of a program that does not import it.
 var optionalFiles = map[string]string{"guest/state/regexp.go": "regexp", "guest/state/slog_unsafe.go": "log/slog"}
 
@@ -58,7 +53,7 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 	}
 
 	// The user's module cannot import this one's internal packages, so it gets a copy of them under its own path.
-	return files, fs.WalkDir(guestFiles, "guest", func(name string, e fs.DirEntry, err error) error {
+	return files, fs.WalkDir(internal.Guest, "guest", func(name string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
@@ -71,7 +66,7 @@ func (s *source) generate(p *program, d *candid.Description) (overlay, error) {
 			return nil
 		}
 
-		text, err := guestFiles.ReadFile(name)
+		text, err := internal.Guest.ReadFile(name)
 		text = bytes.TrimPrefix(text, []byte("//go:build wasip1\n\n"))
 		text = bytes.ReplaceAll(text, []byte(`"`+guestParent), []byte(`"`+parent))
 		files[filepath.Join(dir, name)] = append([]byte(languageVersion), text...)

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // maxHinted limits the constants of one hint, and the patterns of a module.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 func TestJSONReplyIsCandid(t *testing.T) {

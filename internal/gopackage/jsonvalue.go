@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // A type that Candid lacks and encoding/json serves is a JSON value in the interface (see codec.JSONField). Only the

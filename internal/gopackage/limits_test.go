@@ -120,7 +120,7 @@ func TestPacerMatchesTheRuntime(t *testing.T) {
 		t.Fatal(err)
 	}
 	runtime := wordsOf(t, filepath.Join(strings.TrimSpace(string(root)), "src/runtime/mgcpacer.go"), "gcControllerState")
-	for i, name := range wordsOf(t, "guest/collector.go", "pacer") {
+	for i, name := range wordsOf(t, "../guest/collector.go", "pacer") {
 		if name != "_" && runtime[i] != name {
 			t.Errorf("word %d is %s in the runtime, not %s", i, runtime[i], name)
 		}

@@ -7,7 +7,6 @@ import (
 	"go/token"
 	"go/types"
 	"go/version"
-	"io/fs"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -131,9 +130,6 @@ func TestFiles(dir string) []string {
 	paths, _ := filepath.Glob(filepath.Join(globEscaper.Replace(dir), "*_test.go")) // the pattern is valid
 	return paths
 }
-
-// GuestSource returns the source of the folder guest.
-func GuestSource() fs.FS { return guestFiles }
 
 // TestBuild describes a test binary for the host.
 type TestBuild struct {

@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // Behind another Raft, the caller of a method gets its results as Go values. A reply of Lockstep's may omit a part of

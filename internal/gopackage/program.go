@@ -6,11 +6,11 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gosource/upgrade"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // program is what the package offers to a cluster.

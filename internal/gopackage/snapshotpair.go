@@ -3,8 +3,8 @@ package gopackage
 import (
 	"go/types"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // PairSignatures lists the forms of a program's own Snapshot and Restore, for messages.

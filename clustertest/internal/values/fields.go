@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // maxDepth ends a value that contains itself. Package candid has the same limit.

@@ -51,7 +51,7 @@ var importPolicy = []struct {
 	{"node/internal/datadir", []string{"internal/layout", "internal/host/fsutil", "fsm", "internal/replica/logstore", "internal/replica/logstore/wal", "node/internal/wire",
 		"node/link", "node/logfile", "pagetrie", "raftguard", "snapshot"}, []string{"github.com/hashicorp/raft"}},
 	{"node/internal/icapi", []string{"canister", "fsm", "internal/ic", "internal/host/releasenumber", "node/internal/wire"}, nil},
-	{"node/internal/httpapi", []string{"canister", "fsm", "internal/gopackage/guest/codec", "internal/goprogram/gonames", "internal/goprogram/metadata", "internal/goprogram/candidjson",
+	{"node/internal/httpapi", []string{"canister", "fsm", "internal/guest/codec", "internal/goprogram/gonames", "internal/goprogram/metadata", "internal/goprogram/candidjson",
 		"internal/ic/envelope", "node/internal/icapi", "internal/access", "internal/host/hostlimit",
 		"internal/host/connbuffer", "internal/text/textfile", "internal/host/ctxwait", "node/internal/telemetry", "node/internal/wire", "pagetrie"},
 		[]string{"github.com/prometheus/client_golang/prometheus/promhttp"}},
@@ -83,7 +83,7 @@ var importPolicy = []struct {
 	{"internal/goprogram/gostate/witness", []string{"internal/goprogram/gostate", "canister", "internal/text/display"}, nil},
 	{"cmd/cluster/internal/dryrun", []string{"canister", "chaos/workload", "fsm", "internal/appproperty", "internal/goprogram/gostate",
 		"internal/goprogram/clientjson", "internal/goprogram/hints", "internal/goprogram/candidjson", "internal/text/display",
-		"internal/gopackage/guest/state", "internal/harness/goterms", "snapshot"}, nil},
+		"internal/guest/state", "internal/harness/goterms", "snapshot"}, nil},
 	{"internal/harness/story", []string{"internal/text/display"}, nil},
 	{"internal/harness/story/roundlog", []string{"pagetrie"}, nil},
 	{"internal/harness/story/record", []string{"internal/goprogram/command", "canister", "fsm", "internal/goprogram/callresult", "internal/gopackage", "internal/goprogram/gostate",
@@ -136,7 +136,7 @@ var importPolicy = []struct {
 	{"chaos/plan", nil, nil}, // fsmtest has a copy
 	{"chaos/internal/proxy", nil, nil},
 	{"chaos/internal/leaderproxy", nil, nil},
-	{"chaos/internal/commandcalls", []string{"canister", "chaos", "fsm", "internal/goprogram/gonames", "internal/gopackage/guest/codec", "internal/ic", "node", "pagetrie"}, nil},
+	{"chaos/internal/commandcalls", []string{"canister", "chaos", "fsm", "internal/goprogram/gonames", "internal/guest/codec", "internal/ic", "node", "pagetrie"}, nil},
 	{"chaos/internal/crashfs", []string{"internal/layout", "snapshot", "chaos/ground", "chaos/history", "chaos/plan"}, nil},
 	{"chaos/internal/localcluster",
 		[]string{"internal/layout", "internal/host/fsutil", "snapshot", "node", "chaos/history", "chaos/tempdir", "chaos/internal/child",
@@ -148,7 +148,7 @@ var importPolicy = []struct {
 	{"internal/text/frozen", nil, nil},
 	{"internal/goprogram/callresult", []string{"canister/candid"}, nil},
 	{"internal/goprogram/calltext", []string{"internal/goprogram/clientjson",
-		"internal/gopackage/guest/codec", "internal/goprogram/omitted", "internal/goprogram/callresult",
+		"internal/guest/codec", "internal/goprogram/omitted", "internal/goprogram/callresult",
 		"canister/candid"}, nil},
 	{"internal/harness/goterms", []string{"canister/candid", "canister/program", "chaos/workload", "internal/appproperty",
 		"internal/goprogram/command", "internal/goprogram/gonames", "internal/goprogram/metadata", "internal/goprogram/gostate", "internal/goprogram/calltext",
@@ -157,7 +157,7 @@ var importPolicy = []struct {
 		"internal/text/wording"}, nil},
 	{"internal/text/wording", []string{"internal/text/textfile"}, nil},
 	{"internal/harness/chaostext", []string{"chaos/check", "chaos/history", "internal/text/wording"}, nil},
-	{"internal/goprogram/candidjson", []string{"internal/goprogram/clientjson", "internal/gopackage/guest/codec",
+	{"internal/goprogram/candidjson", []string{"internal/goprogram/clientjson", "internal/guest/codec",
 		"internal/goprogram/metadata", "canister/candid"}, nil},
 	{"chaos/check", []string{"internal/goprogram/callresult", "internal/goprogram/calltext", "internal/ic/rejects", "internal/text/textfile", "internal/text/limithint", "pagetrie", "chaos/plan", "chaos/history", "chaos/internal/rootcompare",
 		"internal/text/wording"}, []string{"github.com/anishathalye/porcupine"}},
@@ -173,24 +173,24 @@ var importPolicy = []struct {
 		"internal/host/usercache", "internal/layout", "internal/harness/storedstate", "internal/text/textfile", "memstore", "node",
 		"snapshot", "internal/goprogram/candidjson", "testdata",
 		"internal/text/wording"}, nil},
-	{"internal/goprogram/command", []string{"canister/candid", "canister/program", "internal/gopackage/guest/codec",
+	{"internal/goprogram/command", []string{"canister/candid", "canister/program", "internal/guest/codec",
 		"internal/goprogram/gostate", "internal/goprogram/calltext"}, []string{"github.com/hashicorp/go-msgpack/v2", "google.golang.org/protobuf"}},
 	{"internal/gopackage", []string{"internal/goprogram/callresult", "internal/text/display", "internal/goprogram/command", "internal/ic/rejects", "canister/candid", "canister/program", "internal/host/usercache"}, nil},
 	{"internal/gosource", nil, nil},
 	{"internal/gosource/upgrade", []string{"internal/gosource", "internal/gosource/gotypes",
-		"internal/gopackage/guest/state", "internal/library"}, nil},
-	{"internal/gopackage/native", []string{"canister/candid", "internal/gopackage", "internal/host/sandbox"},
+		"internal/guest/state", "internal/library"}, nil},
+	{"internal/fuzzer/native", []string{"canister/candid", "internal/gopackage", "internal/host/sandbox"},
 		[]string{"golang.org/x/sync"}},
 	// These four are compiled into the user's test binary.
-	{"internal/gopackage/native/wire", []string{"internal/gopackage/guest/codec"}, nil},
-	{"internal/gopackage/native/record/tap", []string{"internal/gopackage/native/wire"}, nil},
-	{"internal/gopackage/native/record/logtap", nil, nil},
-	{"internal/gopackage/native/search/probe", nil, nil},
-	{"internal/gopackage/native/search/remix", []string{"internal/gopackage/guest/codec",
-		"internal/gopackage/native/search/probe", "internal/gopackage/native/wire"}, nil},
+	{"internal/fuzzer/native/wire", []string{"internal/guest/codec"}, nil},
+	{"internal/fuzzer/native/record/tap", []string{"internal/fuzzer/native/wire"}, nil},
+	{"internal/fuzzer/native/record/logtap", nil, nil},
+	{"internal/fuzzer/native/search/probe", nil, nil},
+	{"internal/fuzzer/native/search/remix", []string{"internal/guest/codec",
+		"internal/fuzzer/native/search/probe", "internal/fuzzer/native/wire"}, nil},
 	{"internal/goprogram/omitted", []string{"canister/candid"}, nil},
-	{"internal/gopackage/guest", nil, nil}, // compiled into the user's module
-	{"internal/gopackage/guest/protocall", nil, []string{"google.golang.org/protobuf"}},
+	{"internal/guest", nil, nil}, // compiled into the user's module
+	{"internal/guest/protocall", nil, []string{"google.golang.org/protobuf"}},
 	{"internal/run/chaosrun", []string{"canister", "chaos", "internal/run/application", "internal/harness/knobs",
 		"internal/host/hostlimit", "memstore"}, nil},
 	{"internal/harness/knobs", []string{"canister", "chaos/plan", "fsm", "node", "raftguard", "snapshot"}, nil},
@@ -202,13 +202,13 @@ var importPolicy = []struct {
 		"internal/harness/goterms", "internal/text/wording"}, []string{"github.com/hashicorp/raft"}},
 	{"clustertest/internal/stacks", nil, nil},
 	{"clustertest/internal/values", []string{"internal/goprogram/clientjson",
-		"canister", "internal/gopackage/guest/codec", "internal/goprogram/candidjson"}, nil},
+		"canister", "internal/guest/codec", "internal/goprogram/candidjson"}, nil},
 	{"internal/fuzzer", []string{"canister", "fsm", "internal/gopackage", "internal/text/display", "internal/host/fsutil"}, []string{"golang.org/x/sync"}},
 	// None of the fuzzer's other packages may import the search, which is internal/fuzzer itself.
-	{"internal/goprogram/value", []string{"canister/candid", "internal/gopackage/guest/codec"}, nil},
+	{"internal/goprogram/value", []string{"canister/candid", "internal/guest/codec"}, nil},
 	{"internal/fuzzer/generate", []string{"canister/candid", "internal/goprogram/value", "internal/goprogram/hints"}, nil},
 	{"internal/fuzzer/typed", []string{"canister/candid", "internal/fuzzer/generate", "internal/goprogram/value",
-		"internal/gopackage/guest/codec", "internal/goprogram/hints", "internal/goprogram/omitted"}, nil},
+		"internal/guest/codec", "internal/goprogram/hints", "internal/goprogram/omitted"}, nil},
 	{"internal/fuzzer/sequence", []string{"canister", "chaos/workload", "fsm", "internal/goprogram/value", "internal/text/display", "internal/text/textfile",
 		"internal/text/wording"}, nil},
 	{"internal/fuzzer/runner", []string{"internal/goprogram/gostate", "internal/goprogram/command", "canister", "chaos/workload", "fsm", "internal/appproperty", "internal/goprogram/callresult",
@@ -218,7 +218,7 @@ var importPolicy = []struct {
 	{"internal/fuzzer/twin", []string{"canister", "fsm", "internal/appproperty", "internal/fuzzer/runner", "internal/text/wording",
 		"internal/fuzzer/sequence", "internal/fuzzer/shrink", "internal/gopackage", "internal/goprogram/gostate", "internal/harness/story",
 		"internal/text/display", "internal/harness/goterms"}, nil},
-	{"internal/fuzzer/shrink", []string{"internal/goprogram/clientjson", "internal/gopackage/guest/codec", "canister", "fsm", "internal/fuzzer/runner", "internal/fuzzer/sequence",
+	{"internal/fuzzer/shrink", []string{"internal/goprogram/clientjson", "internal/guest/codec", "canister", "fsm", "internal/fuzzer/runner", "internal/fuzzer/sequence",
 		"internal/goprogram/value", "internal/goprogram/omitted", "internal/text/display"}, nil},
 	{"internal/fuzzer/proposal", []string{"canister/candid", "internal/fuzzer/runner", "internal/fuzzer/sequence",
 		"internal/goprogram/value", "internal/gopackage", "internal/goprogram/gostate"}, nil},
@@ -378,8 +378,8 @@ func TestCgoAndUnsafeStayInTheirFiles(t *testing.T) {
 	for _, name := range goFiles(t) {
 		folder, _, _ := strings.Cut(name, "/")
 		home := folder == "memstore" || folder == "canister"
-		walk := folder == "fsmtest" || strings.HasPrefix(name, "internal/gopackage/guest/") // look into users' state
-		kernel := folder == "exact" || strings.HasPrefix(name, "internal/host/sandbox/")    // make raw system calls
+		walk := folder == "fsmtest" || strings.HasPrefix(name, "internal/guest/")        // look into users' state
+		kernel := folder == "exact" || strings.HasPrefix(name, "internal/host/sandbox/") // make raw system calls
 		base := strings.TrimSuffix(strings.TrimSuffix(name, ".go"), "_test")
 		for _, imported := range imports(t, name) {
 			if imported == "C" && !(home && strings.HasSuffix(base, "_cgo")) {

@@ -1,6 +1,6 @@
 // Package proposal turns the unit tests of a Go package into sequences for a search to judge.
 //
-//	Open ─▶ Source: the recorded tests, and the binary of the native search (internal/gopackage/native)
+//	Open ─▶ Source: the recorded tests, and the binary of the native search (internal/fuzzer/native)
 //	          └─▶ Job.Search, for each job ─▶ finds, which have failed natively
 //	                                      └─▶ Job.Next: the tests, and remixed sequences that reach new code
 //

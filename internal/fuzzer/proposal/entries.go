@@ -7,10 +7,10 @@ import (
 	"os"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/record"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 

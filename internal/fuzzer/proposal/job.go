@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 )
 
 // Job is one of the parallel native searches of a Source. It runs one process after another.

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/search"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/search"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // maxWait is the longest wait. A test on the real clock may need to go from the module's start to today.

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/search"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/record"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/search"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // isJSON reports whether a step calls a Go package in JSON.

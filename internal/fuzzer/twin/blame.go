@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // maxSuspects limits the sites that blame varies one by one.

@@ -8,8 +8,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // Checker runs the twins of one program.

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // The limits on shrinking, as package runner counts work.

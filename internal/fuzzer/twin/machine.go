@@ -9,9 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // reads has, for each source, 0 if it was not read, and otherwise one more than the largest hooks.Read.Size.

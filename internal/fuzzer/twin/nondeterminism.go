@@ -6,8 +6,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // Nondeterminism runs a sequence of a search on twins. It returns the differences that it has not returned before.

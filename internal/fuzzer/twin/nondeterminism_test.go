@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // This test also shows that the builder finds each function that it redirects, in the version of Go that runs it.

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // Raft goes on applying entries between the Snapshot of a raft.FSM and its Persist. The snapshot has the index of the

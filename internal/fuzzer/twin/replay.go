@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // Replay is like Target.Replay. It also runs a sequence on twins if the sequence or the target asks for that.

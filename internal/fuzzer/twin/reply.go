@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // likeness says how two replies to one call compare. A greater one is further from equal.

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // firstTestYear is the one in which the clock of testing/synctest begins.

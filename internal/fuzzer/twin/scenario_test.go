@@ -3,9 +3,9 @@ package twin
 import (
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gopackage"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/native/gotest"
 )
 
 // Each test must fail for the bug, and pass for the calls that differ from it only by being correct.

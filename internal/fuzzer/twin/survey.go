@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	hooks "github.com/lockstep-raft/lockstep/internal/gopackage/guest/twin"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 // surveyWork limits a survey, as package runner counts work.

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/omitted"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // Limits in bytes, beyond which output is cut.

@@ -6,8 +6,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // Only the module can convert a JSON value (see codec.JSONField), so its text passes through in both directions.

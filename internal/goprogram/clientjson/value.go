@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // IsValue reports whether t is a JSON value (see codec.JSONField). It is encoded like a text.

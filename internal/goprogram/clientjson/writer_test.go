@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // These name the shapes of methodOf.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 var (

@@ -1,6 +1,6 @@
 package value
 
-import "github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+import "github.com/lockstep-raft/lockstep/internal/guest/codec"
 
 // Call is a successful call of a Go package, as the head of the list of all such calls in a sequence. The list is
 // immutable, so saved states share it.

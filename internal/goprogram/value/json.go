@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // InJSON returns a message with the integers and strings of the JSON in a message's texts and blobs, or nil if there

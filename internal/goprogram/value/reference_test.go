@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 func message(t *testing.T, text string) []byte {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // A form has about maxShapes shapes at most, and a recursive type occurs maxNesting times within itself.

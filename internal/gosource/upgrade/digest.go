@@ -8,8 +8,8 @@ import (
 	"go/types"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // digester hashes parts of the user's source together with all declarations that they use. An upgrade compares such

@@ -6,8 +6,8 @@ import (
 	"go/types"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // ReadDrop reads the names after a //lockstep:drop.

@@ -3,7 +3,7 @@ package upgrade
 import (
 	"go/types"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // Findings tell a module how to notice that an upgrade would lose data, or change its meaning.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // A hazard is a way in which the state may depend on something that an upgrade changes, and that memory does not show.

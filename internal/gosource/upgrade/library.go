@@ -12,8 +12,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // An upgrade resets the package variables of libraries too, and a library's objects may depend on them. So they are

@@ -5,8 +5,8 @@ import (
 	"go/types"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // meaning returns the constants and comparisons that an upgrade compares between versions.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"go/types"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
 

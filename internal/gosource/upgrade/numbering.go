@@ -11,9 +11,9 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // numbering collects the constants whose numbers a state may hold.

@@ -7,8 +7,8 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // readChecker proves that a use of a variable changes neither the variable nor the data that it refers to. A use that

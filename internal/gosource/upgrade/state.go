@@ -7,8 +7,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
 // stateChecker warns of the fields whose data an upgrade cannot keep. The upgrade itself decides by their values.

@@ -1,0 +1,166 @@
+package gotest
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"go/types"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+)
+
+// A test decodes the arguments of a call in JSON as the module does, since only the program's types know their meaning.
+
+// jsonArguments is arguments for a call in JSON.
+func (l *literals) jsonArguments(fn *types.Func, message []byte) string {
+	var sent []json.RawMessage
+	params := gotypes.Params(fn)
+	if err := json.Unmarshal(message, &sent); err != nil || len(sent) != len(params) {
+		l.check(fmt.Errorf("the arguments of %s are invalid", fn.Name()))
+		return ""
+	}
+
+	var list []string
+	if len(params) < fn.Signature().Params().Len() {
+		list = append(list, l.std("context", "Background()"))
+	}
+	for i, p := range params {
+		expr := l.jsonScalar(p.Type(), sent[i])
+		if expr == "" {
+			expr = l.jsonDecoded(p.Type(), string(sent[i]))
+		}
+		list = append(list, expr)
+	}
+
+	if fn.Signature().Variadic() {
+		list[len(list)-1] += "..."
+	}
+	return strings.Join(list, ", ")
+}
+
+// jsonScalar returns a literal or a kept variable for a string, integer or bool without an unmarshaler, and else "".
+func (l *literals) jsonScalar(t types.Type, text []byte) string {
+	isPlain := gotypes.IsBasicWith(t, types.IsString|types.IsInteger|types.IsBoolean) && !hasUnmarshaler(t)
+	if !isPlain || string(text) == "null" || gotypes.IsNamed(t, "encoding/json", "Number") {
+		return ""
+	}
+
+	value, literal := string(text), string(text)
+	if json.Unmarshal(text, &value) == nil {
+		literal = strconv.Quote(value)
+	}
+	for _, k := range l.referred() {
+		if k.Value == value && k.IsInteger == gotypes.IsBasicWith(t, types.IsInteger) {
+			return l.converted(k, t)
+		}
+	}
+	return literal
+}
+
+func hasUnmarshaler(t types.Type) bool {
+	methods := types.NewMethodSet(types.NewPointer(t))
+	return methods.Lookup(nil, "UnmarshalJSON") != nil || methods.Lookup(nil, "UnmarshalText") != nil
+}
+
+// referred returns the kept variables that the current call refers to.
+func (l *literals) referred() (list []*kept) {
+	for _, k := range l.kept {
+		same := func(r ScenarioReference) bool { return r.Value == k.Value && r.Step == k.Step }
+		if slices.ContainsFunc(l.references, same) {
+			list = append(list, k)
+		}
+	}
+	return list
+}
+
+// jsonDecoded returns an expression that decodes text as the type t.
+func (l *literals) jsonDecoded(t types.Type, text string) string {
+	// Module and test must agree on the package that decodes.
+	switch pointer, _ := t.Underlying().(*types.Pointer); {
+	case text == "null" && gotypes.HoldsMessage(t):
+		return "nil"
+	case pointer != nil && gotypes.IsMessage(pointer.Elem()):
+		protojson := l.use("google.golang.org/protobuf/encoding/protojson", "protojson")
+		return l.decodedBy(t, fmt.Sprintf("v = new(%s)\nif err := %s.Unmarshal([]byte(%s), v)",
+			l.typeText(pointer.Elem()), protojson, l.jsonSource(text)))
+	case gotypes.HoldsMessage(t):
+		l.check(fmt.Errorf("a call in JSON has a %s", l.typeText(t)))
+	}
+	return l.jsonUnmarshaled(t, text)
+}
+
+// jsonUnmarshaled is like jsonDecoded, but always uses encoding/json.
+func (l *literals) jsonUnmarshaled(t types.Type, text string) string {
+	unmarshal := l.std("encoding/json", "Unmarshal")
+	return l.decodedBy(t, fmt.Sprintf("if err := %s([]byte(%s), &v)", unmarshal, l.jsonSource(text)))
+}
+
+// decodedBy returns an expression of type t. decode sets v, and ends in the header of an if that declares err.
+func (l *literals) decodedBy(t types.Type, decode string) string {
+	return fmt.Sprintf("func() (v %s) {\n%s; err != nil {\n%s.Fatal(err)\n}\nreturn v\n}()", l.typeText(t), decode,
+		l.testName)
+}
+
+// jsonSource returns an expression for text, with the kept variables in place of their values.
+func (l *literals) jsonSource(text string) string {
+	source := strconv.Quote(text)
+	if strconv.CanBackquote(text) {
+		source = "`" + text + "`"
+	}
+
+	var pairs []string
+	for _, k := range l.referred() {
+		if strings.Contains(text, k.Value) {
+			pairs = append(pairs, strconv.Quote(k.Value), l.textOf(k))
+		}
+	}
+	if pairs != nil {
+		source = fmt.Sprintf("%s(%s).Replace(%s)", l.std("strings", "NewReplacer"), strings.Join(pairs, ", "), source)
+	}
+	return source
+}
+
+// maxSelectionDepth ends a search through a type that contains itself.
+const maxSelectionDepth = 8
+
+// selectInJSON is selectResult for a call in JSON. The path of r ends in the ID of the key under which the value
+// stood, so it selects the only result or field of its kind that has this key.
+func selectInJSON(results []types.Type, names []string, r ScenarioReference) (_ selection, ok bool) {
+	var found []selection
+	var visit func(s selection, key string, depth int)
+	visit = func(s selection, key string, depth int) {
+		s.guards = slices.Clip(s.guards) // siblings append to them
+		t := gotypes.WithoutPointer(s.typ)
+		if fields, isStruct := t.Underlying().(*types.Struct); isStruct && !isParsed(t) {
+			for i := 0; i < fields.NumFields() && depth < maxSelectionDepth; i++ {
+				f, inner := fields.Field(i), s
+				name, _, _ := strings.Cut(reflect.StructTag(fields.Tag(i)).Get("json"), ",")
+				if (f.Exported() || f.Embedded()) && inner.enter(candid.Hash(codec.SnakeCase(f.Name()))) {
+					visit(inner, cmp.Or(name, f.Name()), depth+1)
+				}
+			}
+			return
+		}
+
+		s.dereference(false)
+		hasKey := candid.Hash(codec.SnakeCase(key)) == r.Path[len(r.Path)-1]
+		isTextOrInteger := isScalar(s.typ) && !gotypes.IsBytes(s.typ)
+		if hasKey && isTextOrInteger && gotypes.IsBasicWith(s.typ, types.IsInteger) == r.IsInteger {
+			found = append(found, s)
+		}
+	}
+
+	for i, t := range results {
+		visit(selection{expr: names[i], typ: t}, "", 0)
+	}
+	if len(found) != 1 {
+		return selection{}, false
+	}
+	return found[0], true
+}

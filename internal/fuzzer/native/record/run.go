@@ -1,0 +1,209 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/logtap"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/tap"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
+)
+
+const (
+	// A process is killed after testTime, and no further one of a package begins after packageTime.
+	testTime, packageTime = 5 * time.Second, time.Minute
+	// leastTime lets even a short search learn from hundreds of quick tests.
+	leastTime = 10 * time.Second
+	// concurrency is the number of tests at a time. Slow tests mostly wait, so it does not depend on the CPUs.
+	concurrency = 4
+	// maxReadBytes limits the logs of one package, which are in memory until choose has run.
+	maxReadBytes = 64 << 20
+	// maxProcesses limits those of one test, and maxSkipBytes their argument, which the kernel limits too.
+	maxProcesses, maxSkipBytes = 8, 64 << 10
+)
+
+// process is a run of the test binary that has ended.
+type process struct {
+	native.Exit
+	output []byte
+}
+
+func (s *testSource) run(ctx context.Context, args ...string) (p process, err error) {
+	if _, missing := os.Stat(s.build.Binary); missing != nil { // no test file is left
+		p.Succeeded = true
+		return p, nil
+	}
+
+	logBytes := int64(wire.MaxLogBytes)
+	if s.FSM != nil {
+		logBytes = logtap.MaxLogBytes
+	}
+
+	var output native.TailBuffer
+	p.Exit, err = native.Process{Binary: s.build.Binary, Args: args, Timeout: testTime, Output: &output,
+		Inputs:  map[string][]byte{tap.DirFile: []byte(s.build.Dir), tap.InitFile: s.searchArg},
+		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1, tap.OtherArgsFile: 1}}.Run(ctx)
+	p.output = output.Bytes
+	return p, err
+}
+
+var (
+	// testName matches a line of -test.list, but no benchmark. A fuzz test runs its seed corpus.
+	testName = regexp.MustCompile(`(?m)^(Test|Example|Fuzz)[\pL\pN_]*$`)
+	// testEvent and lastLine match lines of -test.v.
+	testEvent = regexp.MustCompile(`=== (RUN|PAUSE|CONT) +(\S+/\S+)\n`)
+	lastLine  = regexp.MustCompile(`(?m)^(PASS|FAIL)$`)
+)
+
+// testNames returns the tests that the process has listed. The package and its external tests may use the same name.
+func (p process) testNames() []string {
+	names := testName.FindAllString(string(p.output), -1)
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// subtests returns the innermost subtests that the process has run, in that order.
+func (p process) subtests() (names []string) {
+	for _, event := range testEvent.FindAllStringSubmatch(string(p.output), -1) {
+		name := event[2]
+		if n := len(names); n > 0 && strings.HasPrefix(name+"/", names[n-1]+"/") {
+			names = names[:n-1] // its parent, or itself before a pause
+		}
+		if event[1] != "PAUSE" {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// testingTime returns the time within which the tests of one of several packages must begin. Together they get as long
+// as the search, since a script that sets its duration expects an end.
+func testingTime(search time.Duration, packages int) time.Duration {
+	if search == 0 {
+		return packageTime
+	}
+	return min(max(search, leastTime)/time.Duration(max(packages, 1)), packageTime)
+}
+
+// allowance is what the tests of one package may still use.
+type allowance struct {
+	until time.Time
+	read  atomic.Int64
+}
+
+func (a *allowance) isSpent() bool {
+	return a.read.Load() > maxReadBytes || time.Now().After(a.until)
+}
+
+// outcome is that of one test function.
+type outcome struct {
+	// logs has the log of each of its processes.
+	logs [][]byte
+	// problem ends a sentence about the test, or is "".
+	problem string
+	// hasOtherArgs is set if it has given New other arguments than the search does.
+	hasOtherArgs bool
+}
+
+// runAll runs each test in a process of its own, so that none can end another or change its package variables.
+func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) error {
+	a := &allowance{until: time.Now().Add(r.testingTime)}
+	outcomes, started := make([]outcome, len(names)), 0
+
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(concurrency)
+	for ; started < len(names) && !a.isSpent() && ctx.Err() == nil; started++ {
+		name, o := names[started], &outcomes[started]
+		group.Go(func() (err error) {
+			*o, err = s.runTest(ctx, name, a)
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+
+	r.Unstarted += len(names) - started
+	if started < len(names) {
+		r.problem("%d of %d tests did not run within the limits", len(names)-started, len(names))
+	}
+	for i, o := range outcomes[:started] {
+		if o.problem != "" {
+			r.problem("%s %s", names[i], o.problem)
+		}
+		if o.hasOtherArgs {
+			r.OtherArgs = append(r.OtherArgs, names[i])
+		}
+		if s.FSM != nil {
+			r.addEntries(o.logs)
+		} else {
+			r.add(names[i], o.calls()...)
+		}
+	}
+	return nil
+}
+
+func (o *outcome) calls() (logs [][]wire.Call) {
+	for _, log := range o.logs {
+		logs = append(logs, wire.ParseLog(log))
+	}
+	return logs
+}
+
+// addEntries adds the logs of one test of a raft.FSM.
+func (r *recorder) addEntries(logs [][]byte) {
+	before := len(r.entries.logs)
+	for _, log := range logs {
+		r.entries.add(log)
+	}
+	if len(r.entries.logs) > before {
+		r.Tests++
+	}
+}
+
+// runTest runs one test function. That may be a whole suite, so if a subtest ends the process, it runs the others again.
+func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o outcome, _ error) {
+	skip := ""
+	for {
+		// Subtests run one at a time, so the output shows which was running when the process ended.
+		p, err := s.run(ctx, "-test.run=^"+name+"$", "-test.skip="+skip, "-test.v", "-test.parallel=1")
+		if err != nil {
+			return o, err
+		}
+		a.read.Add(int64(len(p.Files[wire.LogFile])))
+		o.logs = append(o.logs, p.Files[wire.LogFile])
+		o.hasOtherArgs = o.hasOtherArgs || len(p.Files[tap.OtherArgsFile]) > 0
+
+		isCut := len(p.Files[tap.CutFile]) > 0
+		o.problem = cmp.Or(o.problem, p.Failure())
+		if isCut {
+			o.problem = cmp.Or(o.problem, "makes more calls than are kept")
+		}
+
+		subtests := p.subtests()
+		if lastLine.Match(p.output) || len(subtests) == 0 {
+			return o, nil
+		}
+
+		// Later subtests may build on earlier ones. But those must go too if they reach a limit together.
+		if reachedAgain := len(o.logs) > 1 && (p.TimedOut || isCut); !reachedAgain {
+			subtests = subtests[len(subtests)-1:]
+		}
+		for _, subtest := range subtests {
+			pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(subtest), "/", "$/^") + "$"
+			skip = strings.TrimPrefix(skip+"|"+pattern, "|")
+		}
+		if len(o.logs) == maxProcesses || len(skip) > maxSkipBytes || a.isSpent() {
+			return o, nil
+		}
+	}
+}

@@ -1,0 +1,130 @@
+package jsoncall
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"reflect"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/plainjson"
+)
+
+// variable is a parameter or result that all calls of a method reuse.
+type variable struct {
+	value reflect.Value
+	plan  *plainjson.Plan
+}
+
+// plan prepares plainjson for the addressable values. Unlike Prepare, it draws no random numbers.
+func (c *Codec) plan(values []reflect.Value) (variables []variable) {
+	for _, v := range values {
+		plan := new(plainjson.Plan)
+		if c.usePlain && !c.isMessage(v.Type()) {
+			plan = c.plans.Of(v.Type())
+		}
+		variables = append(variables, variable{value: v, plan: plan})
+	}
+	return variables
+}
+
+// UsePlain lets later readers and writers try plainjson first. That is tested only with the supported versions of Go.
+func (c *Codec) UsePlain() { c.usePlain = true }
+
+// Reader returns a function that is like Arguments, but sets params. They must be addressable, and zero before each
+// call. The values do not alias arg.
+func (c *Codec) Reader(params []reflect.Value) func(arg []byte) error {
+	variables := c.plan(params)
+	return func(arg []byte) error { return c.readAll(arg, variables) }
+}
+
+func (c *Codec) readAll(arg []byte, params []variable) error {
+	text, ok := cutDelimiter(arg, '[')
+	for i, p := range params {
+		if i > 0 {
+			text, ok = cutDelimiter(text, ',')
+		}
+		if !ok {
+			return explain(errNoArray, arg, len(params))
+		}
+
+		var err error
+		text, err = c.read(text, p)
+		if err == nil {
+			continue
+		}
+
+		// Reading the valid values again costs fuel, of which a large argument has little left.
+		if len(text) > 0 {
+			arg = append([]byte("["+strings.Repeat("null,", i)+"null "), text...)
+		}
+		return explain(invalidArgument(i, err), arg, len(params))
+	}
+
+	text, closed := cutDelimiter(text, ']')
+	if isWhole := ok && closed && len(plainjson.TrimSpace(text)) == 0; !isWhole {
+		return explain(errNoArray, arg, len(params))
+	}
+	return nil
+}
+
+func cutDelimiter(text []byte, delimiter byte) (rest []byte, found bool) {
+	text = plainjson.TrimSpace(text)
+	if len(text) == 0 || text[0] != delimiter {
+		return nil, false
+	}
+	return text[1:], true
+}
+
+// read sets p to the value with which text begins, and returns the rest. With an error, it returns the rest only if
+// the value is valid JSON.
+func (c *Codec) read(text []byte, p variable) ([]byte, error) {
+	if rest, ok := p.plan.Read(text, p.value); ok {
+		return rest, nil
+	}
+
+	// An unmarshaler may keep its receiver and its text. So it gets a new variable, and the decoder's copy of the text.
+	d, v := newDecoder(text), reflect.New(p.value.Type()).Elem()
+	var syntax *json.SyntaxError
+	switch err := c.decode(d, v); {
+	case errors.As(err, &syntax), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return nil, err
+	case err != nil:
+		return text[d.InputOffset():], err
+	}
+	p.value.Set(v)
+	return text[d.InputOffset():], nil
+}
+
+// Writer returns a function that is like Results, but appends to b. The results must be addressable.
+func (c *Codec) Writer(results []reflect.Value) func(b []byte) ([]byte, error) {
+	variables := c.plan(results)
+	return func(b []byte) ([]byte, error) { return c.writeAll(b, variables) }
+}
+
+func (c *Codec) writeAll(b []byte, results []variable) (_ []byte, err error) {
+	switch len(results) {
+	case 0:
+		return append(b, "null"...), nil
+	case 1:
+		return c.write(b, results[0])
+	}
+
+	delimiter := byte('[')
+	for _, r := range results {
+		if b, err = c.write(append(b, delimiter), r); err != nil {
+			return nil, err
+		}
+		delimiter = ','
+	}
+	return append(b, ']'), nil
+}
+
+func (c *Codec) write(b []byte, r variable) ([]byte, error) {
+	if longer := r.plan.Append(b, r.value); longer != nil {
+		return longer, nil
+	}
+
+	text, err := c.encode(r.value.Interface()) // a copy, so no marshaler sees the variable
+	return append(b, text...), err
+}

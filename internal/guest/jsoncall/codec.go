@@ -1,0 +1,131 @@
+package jsoncall
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/plainjson"
+)
+
+// Codec converts the values of one program.
+type Codec struct {
+	// Messages is nil unless the program has protobuf messages.
+	Messages Messages
+	// Texts are likely to be accepted by one of the program's unmarshalers. Examples tries them.
+	Texts []string
+
+	usePlain bool
+	plans    plainjson.Plans
+}
+
+// Prepare has encoding/json analyze the types. It runs none of their methods.
+func (c *Codec) Prepare(types []reflect.Type) {
+	for _, t := range types {
+		// The encoder of a pointer type includes that of its element, and writes nil without calling it.
+		if !c.isMessage(t) {
+			_, _ = json.Marshal(reflect.Zero(reflect.PointerTo(t)).Interface())
+		}
+	}
+}
+
+// Arguments decodes a JSON array that has one value of each type.
+func (c *Codec) Arguments(arg []byte, types []reflect.Type) ([]reflect.Value, error) {
+	values, err := c.arguments(arg, types)
+	if err != nil {
+		return nil, explain(err, arg, len(types))
+	}
+	return values, nil
+}
+
+// explain returns the error to report for arg, whose decoding has failed with err. Invalid syntax or a wrong count
+// explains more than the first value that does not fit.
+func explain(err error, arg []byte, params int) error {
+	var sent []json.RawMessage
+	if invalid := json.Unmarshal(arg, &sent); invalid != nil {
+		return fmt.Errorf("invalid JSON: %w", invalid)
+	}
+	if len(sent) != params {
+		return fmt.Errorf("%d arguments, the method takes %d: want a JSON array of them", len(sent), params)
+	}
+	return err
+}
+
+func invalidArgument(i int, err error) error { return fmt.Errorf("invalid argument %d: %w", i+1, err) }
+
+var errNoArray = errors.New("want a JSON array of the arguments")
+
+func (c *Codec) arguments(arg []byte, types []reflect.Type) ([]reflect.Value, error) {
+	d := newDecoder(arg)
+	if token, _ := d.Token(); token != json.Delim('[') {
+		return nil, errNoArray
+	}
+
+	values := make([]reflect.Value, len(types))
+	for i, t := range types {
+		values[i] = reflect.New(t).Elem()
+		if err := c.decode(d, values[i]); err != nil {
+			return nil, invalidArgument(i, err)
+		}
+	}
+
+	if token, _ := d.Token(); token != json.Delim(']') {
+		return nil, errNoArray
+	}
+	if _, err := d.Token(); err != io.EOF {
+		return nil, errNoArray
+	}
+	return values, nil
+}
+
+func newDecoder(text []byte) *json.Decoder {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	return d
+}
+
+// decode reads the next value into v, which is zero.
+func (c *Codec) decode(d *json.Decoder, v reflect.Value) error {
+	if !c.isMessage(v.Type()) {
+		return d.Decode(v.Addr().Interface())
+	}
+
+	var text json.RawMessage
+	if err := d.Decode(&text); err != nil {
+		return err
+	}
+	return c.Messages.Unmarshal(text, v)
+}
+
+// Results encodes one value as itself, several as an array, and none as null.
+func (c *Codec) Results(values []reflect.Value) ([]byte, error) {
+	switch len(values) {
+	case 0:
+		return []byte("null"), nil
+	case 1:
+		return c.encode(values[0].Interface())
+	}
+
+	texts := make([][]byte, len(values))
+	for i, v := range values {
+		var err error
+		if texts[i], err = c.encode(v.Interface()); err != nil {
+			return nil, err
+		}
+	}
+	return array(texts), nil
+}
+
+func (c *Codec) encode(v any) ([]byte, error) {
+	if v != nil && c.isMessage(reflect.TypeOf(v)) {
+		return c.Messages.Marshal(reflect.ValueOf(v))
+	}
+	return json.Marshal(v)
+}
+
+func array(texts [][]byte) []byte {
+	return append(append([]byte{'['}, bytes.Join(texts, []byte{','})...), ']')
+}

@@ -1,0 +1,14 @@
+package jsoncall
+
+import (
+	"encoding/json"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+)
+
+// LinkJSONValues lets package codec convert the JSON values in Candid messages.
+func LinkJSONValues() {
+	codec.JSONValues.Valid = json.Valid
+	codec.JSONValues.Marshal = json.Marshal
+	codec.JSONValues.Unmarshal = func(text []byte, pointer any) error { return newDecoder(text).Decode(pointer) }
+}

@@ -1,0 +1,188 @@
+package plainjson_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/guest/jsoncall"
+	"github.com/lockstep-raft/lockstep/internal/guest/plainjson"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 0, "the first seed of TestAgreesWithEncodingJSON")
+	seeds     = flag.Uint64("seeds", 2000, "the number of its seeds")
+)
+
+// method compares the calls that use plainjson with their definition. Its variables are both parameters and results.
+type method struct {
+	codec     jsoncall.Codec
+	types     []reflect.Type
+	variables []reflect.Value
+	read      func([]byte) error
+	write     func([]byte) ([]byte, error)
+}
+
+func newMethod(types ...reflect.Type) *method {
+	m := &method{types: types}
+	for _, t := range types {
+		m.variables = append(m.variables, reflect.New(t).Elem())
+	}
+	m.codec.UsePlain()
+	m.read = m.codec.Reader(m.variables)
+	m.write = m.codec.Writer(m.variables)
+	return m
+}
+
+// outcome describes the error of f or its panic, and the number of marshalers that it has called.
+func outcome(f func() error) (text string) {
+	methodCalls = 0
+	defer func() { text += fmt.Sprintf(", panic %v, %d calls", recover(), methodCalls) }()
+	return fmt.Sprint(f())
+}
+
+func (m *method) compareWrite() error {
+	var got, want []byte
+	gotOutcome := outcome(func() (err error) { got, err = m.write(nil); return err })
+	wantOutcome := outcome(func() (err error) { want, err = m.codec.Results(m.variables); return err })
+	if gotOutcome != wantOutcome || !bytes.Equal(got, want) {
+		return fmt.Errorf("wrote %q (%s), want %q (%s)", got, gotOutcome, want, wantOutcome)
+	}
+	return nil
+}
+
+func (m *method) compareRead(text []byte) error {
+	for _, v := range m.variables {
+		v.SetZero()
+	}
+	buffer := bytes.Clone(text)
+	gotOutcome := outcome(func() error { return m.read(buffer) })
+	clear(buffer) // no value may alias it
+
+	var want []reflect.Value
+	wantOutcome := outcome(func() (err error) { want, err = m.codec.Arguments(text, m.types); return err })
+	if gotOutcome != wantOutcome {
+		return fmt.Errorf("read %q: %s, want %s", text, gotOutcome, wantOutcome)
+	}
+	for i, w := range want {
+		if v := m.variables[i]; !reflect.DeepEqual(v.Interface(), w.Interface()) || !sameDetails(v, w) {
+			return fmt.Errorf("read %q as %#v, want %#v", text, v, w)
+		}
+	}
+	return nil
+}
+
+// sameDetails compares what reflect.DeepEqual ignores, at the top level.
+func sameDetails(a, b reflect.Value) bool {
+	if a.Kind() == reflect.Slice && a.Type().Elem().Kind() != reflect.Uint8 {
+		return a.Cap() == b.Cap()
+	}
+	return !a.CanFloat() || math.Signbit(a.Float()) == math.Signbit(b.Float())
+}
+
+// compareGenerated writes generated values, and reads their text and mutations of it.
+func (m *method) compareGenerated(g generator) error {
+	values := []any{}
+	for _, v := range m.variables {
+		v.SetZero()
+		g.fill(v, 5)
+		values = append(values, v.Interface())
+	}
+	if err := m.compareWrite(); err != nil {
+		return err
+	}
+
+	valid, err := json.Marshal(values)
+	if err != nil {
+		valid = []byte("[{}]")
+	}
+	for _, mutations := range []int{0, 1, 1, 1, 1, 1, 2, 3} {
+		text := valid
+		for range mutations {
+			text = g.mutate(text)
+		}
+		if err := m.compareRead(text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func TestAgreesWithEncodingJSON(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		g := generator{rand.New(rand.NewPCG(seed, 0))}
+		var types []reflect.Type
+		for range pick(g, 0, 1, 1, 1, 1, 1, 2, 2, 3) {
+			types = append(types, g.typ(g.IntN(4)))
+		}
+
+		m := newMethod(types...)
+		for range 4 {
+			if err := m.compareGenerated(g); err != nil {
+				t.Fatalf("%v: %v\nrepeat: go test ./internal/guest/plainjson -seed %d -seeds 1", types, err, seed)
+			}
+		}
+	}
+}
+
+func TestEveryTokenForEveryType(t *testing.T) {
+	for _, typ := range append(ordinaryTypes, unusualTypes...) {
+		m := newMethod(typ)
+		for _, token := range otherTokens {
+			if err := m.compareRead([]byte("[" + token + "]")); err != nil {
+				t.Errorf("%v: %v", typ, err)
+			}
+		}
+	}
+}
+
+func TestDeepValues(t *testing.T) {
+	for _, depth := range []int{400, 600, 11_000} {
+		text := strings.Repeat("[", depth) + strings.Repeat("]", depth)
+		if err := newMethod(reflect.TypeFor[lists]()).compareRead([]byte(text)); err != nil {
+			t.Errorf("the outcomes differ at depth %d", depth)
+		}
+	}
+
+	m, cycle := newMethod(reflect.TypeFor[*tree]()), &tree{}
+	cycle.Next = cycle
+	m.variables[0].Set(reflect.ValueOf(cycle))
+	if err := m.compareWrite(); err != nil {
+		t.Error(err)
+	}
+}
+
+// A package that declined everything would pass the comparisons.
+func TestOrdinaryValuesAreAccepted(t *testing.T) {
+	var request struct {
+		embedder
+		Big   uint64 `json:"big,omitempty"`
+		Ratio float64
+		Data  []byte
+		At    time.Time
+		Pair  [2]int8
+		Tree  *tree
+	}
+	text := []byte(`{"last": "<é\n\u2028\ud83d\ude00>", "First": true, "Rev": -3, "big": 18446744073709551615,
+		"Ratio": 1e-7, "Data": "QUJD", "At": "2020-01-02T03:04:05Z", "Pair": [-128, 127],
+		"Tree": {"Next": null, "children": [{"children": []}]}}`)
+	v := reflect.ValueOf(&request).Elem()
+	plan, buffer := new(plainjson.Plans).Of(v.Type()), make([]byte, 0, 1000)
+
+	allocations := testing.AllocsPerRun(10, func() {
+		v.SetZero()
+		if _, ok := plan.Read(text, v); !ok || plan.Append(buffer, v) == nil {
+			t.Fatal("the value is declined")
+		}
+	})
+	if allocations != 4 {
+		t.Errorf("%v allocations, want those of Last, Data, Tree and Children", allocations)
+	}
+}
