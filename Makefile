@@ -98,7 +98,7 @@ race: ## the tests under the race detector
 ##@ Steps and jobs of test and check
 
 # Jobs that began with an empty build cache would each compile the same packages. GUESTS import the libraries that most
-# of the tests' Go programs need. Their environment is that of internal/gopackage/target.go.
+# of the tests' Go programs need. Their environment is that of internal/gobuild/target.go.
 GUESTS := ./internal/guest/state ./internal/goprogram/command/testdata/styles
 compile: ## fill Go's build cache
 	@$(GO) list -export ./... >/dev/null
@@ -207,7 +207,7 @@ race-concurrent: ## raftguard and pagetrie, under the race detector
 	@$(RACE_TEST) '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
 
 # The quick tests of these packages depend on the syntax, runtime or stack traces of the Go in PATH, and so do these long tests.
-VERSION_PACKAGES := ./internal/gopackage/... ./internal/goprogram/gostate/... ./internal/harness/story/... ./cmd/exactly ./clustertest/... \
+VERSION_PACKAGES := ./internal/gobuild/... ./internal/goprogram/gostate/... ./internal/harness/story/... ./cmd/exactly ./clustertest/... \
 	./chaos/workload ./internal/fuzzer/twin
 RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 
@@ -221,10 +221,10 @@ with_go = "-exec=sh '$(CURDIR)/.ci/with-go' '$$(GOTOOLCHAIN=$(1) $(GO) env GOROO
 # binary, or need one that cannot read what the Go in PATH compiles.
 other-go: ## the tests that depend on the version of Go, with the toolchain of go.mod
 	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) -short $(call packages,$(VERSION_PACKAGES))
-	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(Upgrade|RuntimeLimits)$$' ./internal/gopackage
+	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(Upgrade|RuntimeLimits)$$' ./internal/gobuild
 	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(StoredDataOpens|GoPackages)$$/^($(OTHER_SCRIPTS))$$' ./cmd/cluster
 	@export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) -short ./internal/text/frozen ./exact
 	@export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) '-run=^Test(OutcomesKeepTheirTexts|OlderRulesKeepTheirOutcomes)$$' ./fsm
-	@export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) $(call with_go,$(NEWEST_GO)) '-run=^TestRuntimeInternals$$' ./internal/gopackage
+	@export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) $(call with_go,$(NEWEST_GO)) '-run=^TestRuntimeInternals$$' ./internal/gobuild
 
 include campaigns.mk

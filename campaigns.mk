@@ -65,8 +65,8 @@ go-versions: ## build, read and upgrade Go packages with each supported Go
 		GOTOOLCHAIN=$$version internal/guest/plainjson/versions.sh -seeds 100000 && \
 		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" ./internal/goprogram/gostate && \
 		$(GOTEST) -count=1 -short -exec "env GOTOOLCHAIN=$$version" ./internal/fuzzer/twin && \
-		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" -run '$(RUNTIME_TESTS)' ./internal/gopackage && \
-		$(GOTEST) -count=1 -run TestUpgradeFromOlderGo ./internal/gopackage -from-go $$version || exit 1; \
+		$(GOTEST) -count=1 -exec "env GOTOOLCHAIN=$$version" -run '$(RUNTIME_TESTS)' ./internal/gobuild && \
+		$(GOTEST) -count=1 -run TestUpgradeFromOlderGo ./internal/gobuild -from-go $$version || exit 1; \
 	done
 
 # make check compiles few tests with OLDEST_GO.
@@ -75,7 +75,7 @@ oldest-go: ## the quick tests, compiled with the Go of go.mod
 
 # Grows three states of a Go program until its memory is full, and deletes again. Needs 12 GB of memory, and half an hour.
 go-memory: ## fill the memory of a Go program, and delete again
-	$(GO) test -v -count=1 -timeout 2h -run TestFullMemory ./internal/gopackage -fill blocks,texts,records
+	$(GO) test -v -count=1 -timeout 2h -run TestFullMemory ./internal/gobuild -fill blocks,texts,records
 
 # Searches the applications of testdata/apps: each buggy one with five seeds, and each fixed one for two minutes.
 fuzz-campaign: ## search the applications with known bugs, and their fixes

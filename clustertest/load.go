@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/clustertest/internal/values"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
@@ -31,7 +31,7 @@ var (
 )
 
 // buildFlags returns the flags with which the test was built, and the names of those that are not known.
-var buildFlags = sync.OnceValues(func() (gopackage.Flags, []string) { return testbuild.Flags(startDir) })
+var buildFlags = sync.OnceValues(func() (gobuild.Flags, []string) { return testbuild.Flags(startDir) })
 
 // loadPrograms builds or reads the programs and their upgrades.
 func loadPrograms(t testing.TB, list []Program) (*programs, error) {
@@ -102,16 +102,16 @@ func loadVersion(t testing.TB, name, path string) (*version, error) {
 		p, err = canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}.Prepare(m.Wasm)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be installed as %s: %w", path, name, gopackage.WithSizeAdvice(file, err))
+		return nil, fmt.Errorf("%s cannot be installed as %s: %w", path, name, gobuild.WithSizeAdvice(file, err))
 	}
-	_, isGo := p.Metadata(gopackage.Metadata)
+	_, isGo := p.Metadata(gobuild.Metadata)
 	return &version{Path: path, Go: isGo, Module: m, Queries: m.AllQueries(),
-		constants: gopackage.ConstantsOf(p).Integers}, nil
+		constants: gobuild.ConstantsOf(p).Integers}, nil
 }
 
 // readModule returns the contents of a module file, or builds the Go package in a directory.
 func readModule(t testing.TB, path string) ([]byte, error) {
-	if !gopackage.IsPackage(path) {
+	if !gobuild.IsPackage(path) {
 		return readFile(path, workload.MaxModuleBytes)
 	}
 	flags, unknown := buildFlags()
@@ -119,19 +119,19 @@ func readModule(t testing.TB, path string) ([]byte, error) {
 		t.Logf("the command line of go test is not known, so %s follows %s only from GOFLAGS", path,
 			strings.Join(unknown, ", "))
 	}
-	m, err := gopackage.Build(context.Background(), path, gopackage.Options{Cache: usercache.Default(), Flags: flags})
+	m, err := gobuild.Build(context.Background(), path, gobuild.Options{Cache: usercache.Default(), Flags: flags})
 	if err != nil {
 		return nil, err
 	}
 
-	inputs, err := gopackage.Inputs(context.Background(), path, flags)
+	inputs, err := gobuild.Inputs(context.Background(), path, flags)
 	if err != nil {
 		return nil, err
 	}
 	for _, input := range inputs {
 		declareInput(input)
 	}
-	for _, name := range gopackage.InputVariables {
+	for _, name := range gobuild.InputVariables {
 		os.Getenv(name) // the go command records what a test looks up
 	}
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // The tagged file does not compile, so the build ends early and shows that it has read the file.
@@ -20,7 +20,7 @@ func TestProgramIsBuiltWithTheFlagsOfTheTest(t *testing.T) {
 	}
 	before := buildFlags
 	t.Cleanup(func() { buildFlags = before })
-	buildFlags = func() (gopackage.Flags, []string) { return gopackage.Flags{Args: []string{"-tags=fast"}}, nil }
+	buildFlags = func() (gobuild.Flags, []string) { return gobuild.Flags{Args: []string{"-tags=fast"}}, nil }
 
 	_, err := readModule(t, dir)
 	mustMatch(t, err, "fast.go:3.*undefined: missing")

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 const year = 366 * 24 * time.Hour
@@ -23,8 +23,8 @@ func withTimeout(t *testing.T, path string, d time.Duration) Options {
 	if err != nil {
 		t.Fatal(err)
 	}
-	constants, _ := json.Marshal(gopackage.Constants{Integers: []int64{int64(d)}})
-	section := fmt.Sprintf("(@custom \"icp:private %s:constants\" %q)\n  (memory", gopackage.Metadata, constants)
+	constants, _ := json.Marshal(gobuild.Constants{Integers: []int64{int64(d)}})
+	section := fmt.Sprintf("(@custom \"icp:private %s:constants\" %q)\n  (memory", gobuild.Metadata, constants)
 
 	path = filepath.Join(t.TempDir(), filepath.Base(path))
 	if err := os.WriteFile(path, []byte(strings.Replace(string(text), "(memory", section, 1)), 0o600); err != nil {

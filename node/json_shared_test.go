@@ -22,7 +22,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/node/internal/wire"
 )
@@ -92,7 +92,7 @@ func buildShared(t *testing.T) (wasm []byte, dir string) {
 	must(os.WriteFile(dir+"/go.mod", []byte("module shared\ngo 1.24\n"), 0o666))
 	must(os.WriteFile(dir+"/service/types.go", []byte(types.file(sweep.Size(20, 100))), 0o666))
 
-	built, err := gopackage.Build(t.Context(), dir+"/service", gopackage.Options{Cache: testcache.Builds()})
+	built, err := gobuild.Build(t.Context(), dir+"/service", gobuild.Options{Cache: testcache.Builds()})
 	must(err)
 	if strings.Contains(fmt.Sprint(built.Warnings), "left out") {
 		t.Fatal(built.Warnings)

@@ -13,7 +13,7 @@ import (
 )
 
 // nativeResult matches the report on a native test that confirms a failure, or that the host has no sandbox for. The
-// tests of package gopackage fail if a sandbox goes unused.
+// tests of package gobuild fail if a sandbox goes unused.
 const nativeResult = `(fails natively, \d+ of|compiles, but did not run: no sandbox)`
 
 func TestFuzzFindsTheLeaseBug(t *testing.T) {

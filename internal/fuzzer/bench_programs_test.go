@@ -9,7 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
@@ -100,7 +100,7 @@ func (p buggyProgram) target(t testing.TB) *runner.Target {
 	if p.dir == "" {
 		app = appModule(t, "app", p.name+"/buggy")
 	} else {
-		built, err := gopackage.Build(t.Context(), p.dir, gopackage.Options{Cover: true, Twins: true, NoJSON: true})
+		built, err := gobuild.Build(t.Context(), p.dir, gobuild.Options{Cover: true, Twins: true, NoJSON: true})
 		if err != nil {
 			t.Fatal(err)
 		}

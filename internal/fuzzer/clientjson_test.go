@@ -12,15 +12,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 func TestClientJSON(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	built, err := gopackage.Build(t.Context(), "testdata/clients",
-		gopackage.Options{Cache: testcache.Builds(), NoJSON: true})
+	built, err := gobuild.Build(t.Context(), "testdata/clients",
+		gobuild.Options{Cache: testcache.Builds(), NoJSON: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/generate"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
@@ -68,13 +68,13 @@ func (v *valuer) payable(m *canister.Module) bool {
 // readConstants adds the constants and the short texts of m, the first module of the canister a.
 func (v *valuer) readConstants(a *runner.App, m *canister.Module) {
 	tested := m.Program
-	if a.First != a.Last && bytes.Contains(a.Wasm, []byte(gopackage.Metadata)) {
+	if a.First != a.Last && bytes.Contains(a.Wasm, []byte(gobuild.Metadata)) {
 		config := canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}
 		if p, err := config.Prepare(a.Wasm); err == nil { // the upgrade reports an error
 			tested = p
 		}
 	}
-	source := gopackage.ConstantsOf(tested)
+	source := gobuild.ConstantsOf(tested)
 	c := generate.Constants{SourceIntegers: source.Integers, SourceStrings: source.Strings, Words: wordsOf(m.Program)}
 	if m.Probes != nil {
 		c.Integers = m.Probes.Constants

@@ -8,15 +8,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 func TestOnlyDecodedBytesAreASuccess(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	built, err := gopackage.Build(t.Context(), "testdata/decoders",
-		gopackage.Options{Cache: testcache.Builds(), NoJSON: true})
+	built, err := gobuild.Build(t.Context(), "testdata/decoders",
+		gobuild.Options{Cache: testcache.Builds(), NoJSON: true})
 	succeeds(t, err)
 	m, err := workload.ParseModule("app", built.Wasm)
 	succeeds(t, err)

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // searchedGo searches a Go package, and shrinks its violations. It confirms none, which would compile the module again.
@@ -20,7 +20,7 @@ func searchedGo(t *testing.T, dir string, steps uint64) (c runner.CanisterResult
 			t.Fatal(err)
 		}
 	}
-	built, err := gopackage.Build(t.Context(), dir, gopackage.Options{Cache: testcache.Builds(), Cover: true})
+	built, err := gobuild.Build(t.Context(), dir, gobuild.Options{Cache: testcache.Builds(), Cover: true})
 	check(err)
 	m, err := workload.ParseModule("app", built.Wasm)
 	check(err)

@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -31,8 +31,8 @@ func TestNativePhase(t *testing.T) {
 	_, err := sandbox.Run(t.Context(), sandbox.Command{Path: "/bin/true", Dir: t.TempDir()})
 	facility.Require(t, err, facility.Sandbox)
 
-	built, err := gopackage.Build(t.Context(), vouchersDir,
-		gopackage.Options{Cache: testcache.Builds(), Twins: true, NoJSON: true})
+	built, err := gobuild.Build(t.Context(), vouchersDir,
+		gobuild.Options{Cache: testcache.Builds(), Twins: true, NoJSON: true})
 	if err != nil {
 		t.Fatal(err)
 	}

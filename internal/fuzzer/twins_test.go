@@ -11,15 +11,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 var mixedModule = sync.OnceValues(func() (workload.Module, error) { return twinModule("mixed") })
 
 // twinModule builds a program of package twin's tests, as they do.
 func twinModule(name string) (workload.Module, error) {
-	options := gopackage.Options{Cache: testcache.Builds(), Twins: true, Cover: true}
-	built, err := gopackage.Build(context.Background(), "twin/testdata/"+name, options)
+	options := gobuild.Options{Cache: testcache.Builds(), Twins: true, Cover: true}
+	built, err := gobuild.Build(context.Background(), "twin/testdata/"+name, options)
 	if err != nil {
 		return workload.Module{}, err
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // The bugs of this service lie behind seven and nine calls that pass on random IDs.
@@ -19,8 +19,8 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	built, err := gopackage.Build(t.Context(), "testdata/services/warehouse",
-		gopackage.Options{Cache: testcache.Builds()})
+	built, err := gobuild.Build(t.Context(), "testdata/services/warehouse",
+		gobuild.Options{Cache: testcache.Builds()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func TestNilMapOfARequest(t *testing.T) {
 	if testing.Short() {
 		t.Skip("compiles a Go module")
 	}
-	built, err := gopackage.Build(t.Context(), "testdata/labels", gopackage.Options{Cache: testcache.Builds()})
+	built, err := gobuild.Build(t.Context(), "testdata/labels", gobuild.Options{Cache: testcache.Builds()})
 	succeeds(t, err)
 	m, err := workload.ParseModule("app", built.Wasm)
 	succeeds(t, err)

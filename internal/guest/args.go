@@ -2,7 +2,7 @@
 
 package guest
 
-// programArgs returns os.Args. The builder makes package os call it (args.go in package gopackage), so it runs before
+// programArgs returns os.Args. The builder makes package os call it (args.go in package gobuild), so it runs before
 // this package is initialized. The name is the same in all modules, so that no upgrade changes it.
 func programArgs() []string { return []string{"program"} }
 

@@ -80,7 +80,7 @@ func endInitialization() {
 	}
 }
 
-// trapUpgrade ends an upgrade that has failed with err. Package gopackage recognizes the refusals by their beginning.
+// trapUpgrade ends an upgrade that has failed with err. Package gobuild recognizes the refusals by their beginning.
 func trapUpgrade(refusal string, err error) {
 	if errors.As(err, new(state.MarshalerError)) {
 		refusal = "a marshaler has failed: "

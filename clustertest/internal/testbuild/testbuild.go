@@ -10,18 +10,18 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // Flags returns the flags of the test binary, which was started in dir. unknown names those that it may have been
 // built with although they cannot be found.
-func Flags(dir string) (f gopackage.Flags, unknown []string) {
+func Flags(dir string) (f gobuild.Flags, unknown []string) {
 	if f, ok := ofGoTest(); ok {
 		return f, nil
 	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
-		return gopackage.Flags{Dir: dir}, []string{"-tags", "-ldflags", "-overlay", "-modfile", "-mod"}
+		return gobuild.Flags{Dir: dir}, []string{"-tags", "-ldflags", "-overlay", "-modfile", "-mod"}
 	}
 	f, unknown = recorded(info.Settings)
 	f.Dir = dir
@@ -29,7 +29,7 @@ func Flags(dir string) (f gopackage.Flags, unknown []string) {
 }
 
 // recorded returns the flags that a binary has recorded.
-func recorded(settings []debug.BuildSetting) (f gopackage.Flags, unknown []string) {
+func recorded(settings []debug.BuildSetting) (f gobuild.Flags, unknown []string) {
 	unknown = []string{"-overlay", "-modfile", "-mod"}
 	for _, s := range settings {
 		switch {
@@ -48,7 +48,7 @@ func recorded(settings []debug.BuildSetting) (f gopackage.Flags, unknown []strin
 var temporaryBinary = regexp.MustCompile(`/go-build\d+/b\d+/[^/]+$`)
 
 // ofGoTest returns the flags of the go test that has built this binary.
-func ofGoTest() (f gopackage.Flags, ok bool) {
+func ofGoTest() (f gobuild.Flags, ok bool) {
 	// With -exec, other processes stand between the two. But a binary from elsewhere was not built by a go test that
 	// merely is among its ancestors.
 	self, _ := os.Executable() // without it, only the parent is asked

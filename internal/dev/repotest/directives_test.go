@@ -62,10 +62,10 @@ func acceptedDirectives(t *testing.T) (words []string) {
 	return words
 }
 
-// findReadDirective returns the declaration of readDirective, from a directive.go in or below package gopackage.
+// findReadDirective returns the declaration of readDirective, from a directive.go in or below package gobuild.
 func findReadDirective(t *testing.T) *ast.FuncDecl {
 	t.Helper()
-	const folder = "internal/gopackage/"
+	const folder = "internal/gobuild/"
 	for _, name := range goFiles(t) {
 		if !strings.HasPrefix(name, folder) || filepath.Base(name) != "directive.go" {
 			continue

@@ -21,7 +21,7 @@ const unused = 48 * time.Hour
 // that folder cannot be created.
 func Modules() string { return current().modules }
 
-// Builds returns the cache for gopackage.Options, or nil.
+// Builds returns the cache for gobuild.Options, or nil.
 func Builds() *usercache.Cache {
 	if current().builder == "" {
 		return nil
@@ -51,7 +51,7 @@ type folders struct {
 // These patterns match the code that compiles a module, and the code that analyzes a Go package and builds its module.
 var (
 	engineSources  = []string{"go.mod", "canister/*.go", "canister/*.[ch]"}
-	builderSources = []string{"internal/gopackage/*.go", "internal/gosource/*.go",
+	builderSources = []string{"internal/gobuild/*.go", "internal/gosource/*.go",
 		"internal/gosource/upgrade/*.go"}
 )
 

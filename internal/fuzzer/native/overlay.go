@@ -15,7 +15,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
@@ -33,12 +33,12 @@ const (
 )
 
 // SupportPath returns the path under which the packages of p's module import a folder below this one.
-func SupportPath(p *gopackage.Package, folder string) string {
+func SupportPath(p *gobuild.Package, folder string) string {
 	return path.Join(p.ModulePath, supportDir, "native", folder)
 }
 
 // SupportFile returns the path of a file in the copy of such a folder.
-func SupportFile(p *gopackage.Package, folder, name string) string {
+func SupportFile(p *gobuild.Package, folder, name string) string {
 	return filepath.Join(p.ModuleDir, supportDir, "native", folder, name)
 }
 
@@ -48,9 +48,9 @@ type Insertion struct {
 	Text string
 }
 
-// Instrument returns the files for gopackage.TestBuild in which each file of p's module has the insertions that edit
+// Instrument returns the files for gobuild.TestBuild in which each file of p's module has the insertions that edit
 // returns for it. Those may use the package in a folder below this one, as "lockstep_" and its name.
-func Instrument(p *gopackage.Package, folder string, edit func(*ast.File) []Insertion) (map[string][]byte, error) {
+func Instrument(p *gobuild.Package, folder string, edit func(*ast.File) []Insertion) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	if err := cmp.Or(addSupport(files, p), addJSONHeaders(files, p)); err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func Insert(file *token.File, text []byte, insertions []Insertion) (out []byte) 
 }
 
 // addSupport adds the copies of supportFiles and of package codec.
-func addSupport(files map[string][]byte, p *gopackage.Package) error {
+func addSupport(files map[string][]byte, p *gobuild.Package) error {
 	copies := `"` + p.ModulePath + "/" + supportDir + "/"
 	imports := strings.NewReplacer(`"`+ownParent+"fuzzer/", copies, `"`+ownParent, copies)
 
@@ -112,7 +112,7 @@ func addSupport(files map[string][]byte, p *gopackage.Package) error {
 }
 
 // addJSONHeaders adds a file to package wire, which tells it where the messages of p have JSON values.
-func addJSONHeaders(files map[string][]byte, p *gopackage.Package) error {
+func addJSONHeaders(files map[string][]byte, p *gobuild.Package) error {
 	d, err := candid.Parse(p.Candid)
 	if err != nil {
 		return err
@@ -135,7 +135,7 @@ func addJSONHeaders(files map[string][]byte, p *gopackage.Package) error {
 }
 
 // AddOneofs adds a test file to the package own, which makes the cases of p's oneofs known to package wire.
-func AddOneofs(files map[string][]byte, p *gopackage.Package, own gopackage.OwnPackage) {
+func AddOneofs(files map[string][]byte, p *gobuild.Package, own gobuild.OwnPackage) {
 	if len(p.Oneofs) == 0 {
 		return
 	}

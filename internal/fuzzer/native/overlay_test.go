@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 func TestInsertionsKeepTheirOrder(t *testing.T) {
@@ -23,7 +23,7 @@ func TestInsertionsKeepTheirOrder(t *testing.T) {
 
 func TestSupportImportsOnlyItsCopies(t *testing.T) {
 	files := map[string][]byte{}
-	if err := addSupport(files, &gopackage.Package{ModulePath: "user.example/m", ModuleDir: "/m"}); err != nil {
+	if err := addSupport(files, &gobuild.Package{ModulePath: "user.example/m", ModuleDir: "/m"}); err != nil {
 		t.Fatal(err)
 	}
 

@@ -10,7 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
@@ -19,7 +19,7 @@ import (
 func RecordEntries(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) (sequences []*sequence.Sequence,
 	summary *runner.UnitTests) {
 	var recording *record.Recording
-	err := gopackage.Open(ctx, tests.Dir, flagsOf(a.Canister), func(ctx context.Context, p *gopackage.Package) error {
+	err := gobuild.Open(ctx, tests.Dir, flagsOf(a.Canister), func(ctx context.Context, p *gobuild.Package) error {
 		if !record.HasTests(p) {
 			return nil
 		}

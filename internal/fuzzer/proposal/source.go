@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/search"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
@@ -36,14 +36,14 @@ func MayHaveTests(k *runner.Canister, dir string) bool {
 		return false
 	}
 	own, _ := metadata.ParseDeclarations(gostate.CustomSections(k.Wasm)[metadata.DeclarationsSection])
-	return len(own) > 1 || len(gopackage.TestFiles(dir)) > 0
+	return len(own) > 1 || len(gobuild.TestFiles(dir)) > 0
 }
 
 // HasTests reports whether Open would return a Source. It may have to analyze the package.
 func HasTests(ctx context.Context, k *runner.Canister, dir string) bool {
 	has := MayHaveTests(k, dir)
-	if has && len(gopackage.TestFiles(dir)) == 0 {
-		_ = gopackage.Open(ctx, dir, flagsOf(k), func(_ context.Context, p *gopackage.Package) error {
+	if has && len(gobuild.TestFiles(dir)) == 0 {
+		_ = gobuild.Open(ctx, dir, flagsOf(k), func(_ context.Context, p *gobuild.Package) error {
 			has = record.HasTests(p)
 			return nil
 		}) // the Source would report an error
@@ -52,8 +52,8 @@ func HasTests(ctx context.Context, k *runner.Canister, dir string) bool {
 }
 
 // flagsOf returns the flags that select the program of k in its package.
-func flagsOf(k *runner.Canister) gopackage.Flags {
-	return gopackage.Flags{PreferFSM: gostate.FSMOf(k.Wasm) != nil}
+func flagsOf(k *runner.Canister) gobuild.Flags {
+	return gobuild.Flags{PreferFSM: gostate.FSMOf(k.Wasm) != nil}
 }
 
 var errInterrupted = errors.New("the search was interrupted")
@@ -69,7 +69,7 @@ type Tests struct {
 // must close any other result.
 func Open(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) *Source {
 	s, hasTests := &Source{App: a, target: t}, true
-	s.off = gopackage.Open(ctx, tests.Dir, gopackage.Flags{}, func(ctx context.Context, p *gopackage.Package) error {
+	s.off = gobuild.Open(ctx, tests.Dir, gobuild.Flags{}, func(ctx context.Context, p *gobuild.Package) error {
 		hasTests = record.HasTests(p)
 		if !hasTests {
 			return nil
@@ -85,7 +85,7 @@ func Open(ctx context.Context, t *runner.Target, a *runner.App, tests Tests) *So
 	return s
 }
 
-func (s *Source) prepare(ctx context.Context, p *gopackage.Package, duration time.Duration) (err error) {
+func (s *Source) prepare(ctx context.Context, p *gobuild.Package, duration time.Duration) (err error) {
 	if !p.HasSynctest() {
 		return errors.New("that needs the virtual time of testing/synctest, and so Go 1.25 or newer")
 	}

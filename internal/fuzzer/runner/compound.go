@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -187,7 +187,7 @@ const (
 // over.
 func (r *Runner) refusesUnasked(a *App, again bool, result *fsm.Result) bool {
 	asked := a.Old != nil && !again || a.UpgradeArg != nil || r.upgradeAsked
-	return !asked && a.IsGoPackage() && result.Status == fsm.StatusTrapped && gopackage.IsRefusal(result.Text)
+	return !asked && a.IsGoPackage() && result.Status == fsm.StatusTrapped && gobuild.IsRefusal(result.Text)
 }
 
 // refusesMigration reports whether a trap text is Motoko's refusal of an upgrade with incompatible stable variables,

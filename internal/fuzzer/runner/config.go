@@ -6,7 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // Config describes the application, its users, and the failures that count as violations.
@@ -57,7 +57,7 @@ type Canister struct {
 	// UpgradeArg is the argument of upgrades; nil means the module's Arg.
 	UpgradeArg []byte
 	// Source is the source of Module, if that is a Go package built for line coverage.
-	Source []gopackage.File
+	Source []gobuild.File
 	// ModuleFlags is the value of --module and the other flags that select the Go package, for advice. It may be "".
 	ModuleFlags string
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
@@ -85,7 +85,7 @@ func (o *entryObserver) edgesOf(m *canister.Module) map[int]int {
 	if o.edges[m] == nil {
 		o.edges[m] = map[int]int{}
 		for i, name := range m.Program.FunctionNames() {
-			if block, ok := gopackage.BlockOf(name); ok && m.Probes.FirstEdge[i] < m.Probes.FirstEdge[i+1] {
+			if block, ok := gobuild.BlockOf(name); ok && m.Probes.FirstEdge[i] < m.Probes.FirstEdge[i+1] {
 				o.edges[m][block] = m.Probes.FirstEdge[i]
 			}
 		}

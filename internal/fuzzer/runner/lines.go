@@ -6,7 +6,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // StatementCoverage is the coverage of Go source, counted as by `go test -cover`.
@@ -45,13 +45,13 @@ type Line struct {
 
 // addSource sets the coverage of a Go package's source, and removes the functions that stand for its blocks from
 // c.Functions.
-func (c *CanisterResult) addSource(files []gopackage.File) {
+func (c *CanisterResult) addSource(files []gobuild.File) {
 	if len(files) == 0 || len(c.Functions) == 0 {
 		return
 	}
 	reached, ordinary := map[int]bool{}, c.Functions[:0]
 	for _, f := range c.Functions {
-		if id, ok := gopackage.BlockOf(f.Name); ok {
+		if id, ok := gobuild.BlockOf(f.Name); ok {
 			reached[id] = f.Taken > 0
 		} else {
 			ordinary = append(ordinary, f)
@@ -70,11 +70,11 @@ func (c *CanisterResult) addSource(files []gopackage.File) {
 
 // sourceLines returns the lines of a file. Comments and braces mark no line: the block of an if begins at its brace, so
 // the line of every condition that was never true would be partly unreached.
-func sourceLines(file gopackage.File, reached map[int]bool) (lines []Line) {
+func sourceLines(file gobuild.File, reached map[int]bool) (lines []Line) {
 	for text := range strings.Lines(string(file.Text)) {
 		lines = append(lines, Line{Number: len(lines) + 1, Text: strings.TrimRight(text, "\r\n")})
 	}
-	blockAt := make([]*gopackage.Block, len(file.Text)+1)
+	blockAt := make([]*gobuild.Block, len(file.Text)+1)
 	for i, b := range file.Blocks {
 		for at := b.Start; at < b.End; at++ {
 			blockAt[at] = &file.Blocks[i]

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"sort"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // profileBlocks returns whether each block of a file was reached, by the beginning of its line in a cover profile.
-func profileBlocks(file gopackage.File, reached map[int]bool) map[string]bool {
+func profileBlocks(file gobuild.File, reached map[int]bool) map[string]bool {
 	starts := []int{0}
 	for line := range bytes.Lines(file.Text) {
 		starts = append(starts, starts[len(starts)-1]+len(line))

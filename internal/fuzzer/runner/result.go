@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
@@ -273,7 +273,7 @@ func (t *Target) Describe(f *Counterexample) *Failure {
 
 	// A refusal ends in the line that accepts the loss.
 	reason := f.reason.String()
-	if !gopackage.IsRefusal(reason) || len(reason) > maxRefusalBytes {
+	if !gobuild.IsRefusal(reason) || len(reason) > maxRefusalBytes {
 		reason = display.Shortened(reason)
 	}
 

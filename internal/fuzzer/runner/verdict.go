@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -91,7 +91,7 @@ func (a *App) result(total *Stats, coverage Coverage) CanisterResult {
 		}
 	}
 	if m := coverage[a.Hash]; m != nil {
-		_, c.Go = m.Module.Program.Metadata(gopackage.Metadata)
+		_, c.Go = m.Module.Program.Metadata(gobuild.Metadata)
 	}
 	c.addSource(a.Source)
 	for _, f := range c.Functions {

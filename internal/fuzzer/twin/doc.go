@@ -8,7 +8,7 @@
 //	                     ▼
 //	            difference ─▶ shrink ─▶ confirm without probes ─▶ blame a line (failure.go, blame.go) ─▶ verdict
 //
-// The sources are varied by the hooks of package gopackage/guest/twin. They are part of the search's own module, so
+// The sources are varied by the hooks of package guest/twin. They are part of the search's own module, so
 // twins need no second build or compilation. A twin that differs in package initialization is installed anew. All
 // others are saved states of the original's machine (machine.go).
 //

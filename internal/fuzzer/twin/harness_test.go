@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 const mixedDir = "testdata/mixed"
@@ -30,8 +30,8 @@ var (
 // moduleOf returns a function that builds the package in dir once.
 func moduleOf(dir string) func() (workload.Module, error) {
 	return sync.OnceValues(func() (workload.Module, error) {
-		built, err := gopackage.Build(context.Background(), dir,
-			gopackage.Options{Cache: testcache.Builds(), Twins: true, Cover: true})
+		built, err := gobuild.Build(context.Background(), dir,
+			gobuild.Options{Cache: testcache.Builds(), Twins: true, Cover: true})
 		if err != nil {
 			return workload.Module{}, err
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
@@ -41,7 +41,7 @@ func Programs(t *runner.Target, failOn sequence.Set[sequence.Problem]) (programs
 		case len(programs) == 0:
 			err = errors.New("it needs a Go package: give --module with the directory of its source")
 		case problem == sequence.ProblemSnapshots && !slices.ContainsFunc(programs, (*Program).hasPair):
-			err = fmt.Errorf("%s. It needs both methods:\n%s", programs[0].missingPair(), gopackage.PairSignatures)
+			err = fmt.Errorf("%s. It needs both methods:\n%s", programs[0].missingPair(), gobuild.PairSignatures)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("--fail-on %s: %w", problem, err)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // Each test must fail for the bug, and pass for the calls that differ from it only by being correct.
@@ -36,7 +36,7 @@ func TestNativeTests(t *testing.T) {
 				t.Fatalf("no scenario: %+v", v)
 			}
 
-			test, err := gotest.WriteTest(t.Context(), mixedDir, gopackage.Flags{}, v.Scenario)
+			test, err := gotest.WriteTest(t.Context(), mixedDir, gobuild.Flags{}, v.Scenario)
 			must(t, err)
 			if test.Failed != test.Runs {
 				t.Errorf("it failed in %d of %d runs:\n%s", test.Failed, test.Runs, test.Source)
@@ -46,7 +46,7 @@ func TestNativeTests(t *testing.T) {
 			}
 
 			c.correct(t, &v.Scenario)
-			test, err = gotest.WriteTest(t.Context(), mixedDir, gopackage.Flags{}, v.Scenario)
+			test, err = gotest.WriteTest(t.Context(), mixedDir, gobuild.Flags{}, v.Scenario)
 			must(t, err)
 			if test.Failed > 0 {
 				t.Errorf("it failed without the bug:\n%s", test.Source)

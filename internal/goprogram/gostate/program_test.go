@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
 )
@@ -40,7 +40,7 @@ var kindsModule = sync.OnceValues(func() (workload.Module, error) {
 		return workload.Module{}, err
 	}
 
-	built, err := gopackage.Build(context.Background(), dir, gopackage.Options{Cache: testcache.Builds()})
+	built, err := gobuild.Build(context.Background(), dir, gobuild.Options{Cache: testcache.Builds()})
 	if err != nil {
 		return workload.Module{}, err
 	}

@@ -1,7 +1,7 @@
 // Package hints holds what the source of a Go package says about the values in its messages. The Candid interface
 // loses it: there, an enum is a plain text or integer, and an array is a list of any length.
 //
-//	gopackage.Build ─▶ Section, in the module ─▶ Load ─▶ Hints.Of(a type in the interface) ─▶ generated arguments
+//	gobuild.Build ─▶ Section, in the module ─▶ Load ─▶ Hints.Of(a type in the interface) ─▶ generated arguments
 //
 // # Invariants
 //

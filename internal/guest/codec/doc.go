@@ -14,7 +14,7 @@
 //	other type with MarshalText, UnmarshalText  text, unless it is a number, string or bool
 //	other type that encoding/json serves        record { "json.text" : text }: see [JSONField]
 //
-// Package gopackage derives the same types from the source, for the module's interface.
+// Package gobuild derives the same types from the source, for the module's interface.
 //
 // Decoding is as lenient as encoding/json: unknown fields and arguments are skipped, missing fields stay zero, and an
 // integer may have any Candid type if its value fits.

@@ -8,7 +8,7 @@ import (
 )
 
 // A value that only encoding/json can convert, such as an any, is a JSON value in a message: a record whose one field
-// has its JSON as a text. Package gopackage decides which types those are, and this package follows the messages' types.
+// has its JSON as a text. Package gobuild decides which types those are, and this package follows the messages' types.
 //
 // Every text has a meaning, so that generators of arguments need no rules for it. The empty text is an absent field of a
 // struct, and null elsewhere. A text that is not valid JSON stands for that string.

@@ -11,7 +11,7 @@ import (
 )
 
 // The builder redirects calls of the standard library to the functions hookX, and their calls of originalX to the
-// library (redirect.go in package gopackage). So each pair has the signature of the function that it stands for.
+// library (redirect.go in package gobuild). So each pair has the signature of the function that it stands for.
 
 // hooks keeps the linker from dropping them.
 var hooks []any

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 //go:embed store/store.go
@@ -24,7 +24,7 @@ func Build(ctx context.Context, dir string) ([]byte, error) {
 		return nil, err
 	}
 
-	m, err := gopackage.Build(ctx, dir, gopackage.Options{})
+	m, err := gobuild.Build(ctx, dir, gobuild.Options{})
 	if err != nil {
 		return nil, err
 	}

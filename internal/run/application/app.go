@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/tempdir"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
@@ -54,7 +54,7 @@ type App struct {
 	compiler  Compiler
 	temporary []*tempdir.Dir
 	// sources has the source of each built Go package. If it is nil, packages are built without line coverage.
-	sources map[canister.ModuleHash][]gopackage.File
+	sources map[canister.ModuleHash][]gobuild.File
 }
 
 // Open reads the modules or the stored state, and the messages for them.

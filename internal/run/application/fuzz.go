@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/snapshot"
@@ -42,7 +42,7 @@ func (a *App) OpenFuzz(ctx context.Context, cfg *runner.Config, seed uint64, scr
 	cfg.PreferFSM = a.Spec.PreferFSM
 
 	// A replay gets the same module as a search, although it reports no coverage.
-	a.sources = map[canister.ModuleHash][]gopackage.File{}
+	a.sources = map[canister.ModuleHash][]gobuild.File{}
 	t, next := fuzzTarget{App: a, cfg: cfg, seed: seed, principals: sequence.Users(cfg.Owner)}, fsm.CanisterID(1)
 	if a.Spec.Data != "" {
 		if err := t.addStored(ctx, scratch); err != nil {

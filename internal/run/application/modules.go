@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
@@ -43,17 +43,17 @@ func (a *App) ReadModule(ctx context.Context, path string) ([]byte, error) {
 	return m.Wasm, nil
 }
 
-func (a *App) readOrBuild(ctx context.Context, path string) (*gopackage.Module, error) {
-	if path == "-" || !gopackage.IsPackage(path) {
+func (a *App) readOrBuild(ctx context.Context, path string) (*gobuild.Module, error) {
+	if path == "-" || !gobuild.IsPackage(path) {
 		file, err := a.Read(path, workload.MaxModuleBytes)
-		return &gopackage.Module{Wasm: file}, err
+		return &gobuild.Module{Wasm: file}, err
 	}
 	done := a.slow(buildStep(path))
 	forSearch := a.sources != nil
-	options := gopackage.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch}
+	options := gobuild.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch}
 	options.NoJSON = forSearch && !a.ReplaysJSON
 	options.Flags.PreferFSM = a.Spec.PreferFSM
-	m, err := gopackage.Build(ctx, path, options)
+	m, err := gobuild.Build(ctx, path, options)
 	done()
 	if err != nil {
 		return nil, err
@@ -78,12 +78,12 @@ func ParseModule(name string, file []byte) (workload.Module, error) {
 	} else if m.Warning != "" && bytes.Contains(m.Wasm, []byte("wasi_snapshot_preview1")) {
 		m.Warning += advice
 	}
-	return m, gopackage.WithSizeAdvice(file, err)
+	return m, gobuild.WithSizeAdvice(file, err)
 }
 
 // ModuleName derives a canister's name from the path of its module file or Go package.
 func ModuleName(path string) string {
-	if abs, err := filepath.Abs(path); err == nil && gopackage.IsPackage(path) {
+	if abs, err := filepath.Abs(path); err == nil && gobuild.IsPackage(path) {
 		path = abs + ".wasm" // so that "." has a name, and a dot in the name is kept
 	}
 	return workload.ModuleName(path)
@@ -101,7 +101,7 @@ func SplitModule(text string) (name, path string) {
 func PackageDirs(modules []string) map[string]string {
 	dirs := map[string]string{}
 	for _, text := range modules {
-		if name, path := SplitModule(text); gopackage.IsPackage(path) {
+		if name, path := SplitModule(text); gobuild.IsPackage(path) {
 			dirs[name] = path
 		}
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
@@ -59,7 +59,7 @@ func (s *Spec) SelectFSM(ctx context.Context, slow func(step string) (done func(
 	hasPair := false
 	for _, dir := range PackageDirs(s.Modules) {
 		done := slow(buildStep(dir))
-		_ = gopackage.Open(ctx, dir, gopackage.Flags{}, func(_ context.Context, p *gopackage.Package) error {
+		_ = gobuild.Open(ctx, dir, gobuild.Flags{}, func(_ context.Context, p *gobuild.Package) error {
 			if p.FSM == nil {
 				ordinary = append(ordinary, dir)
 				hasPair = hasPair || p.Snapshot != nil
@@ -70,9 +70,9 @@ func (s *Spec) SelectFSM(ctx context.Context, slow func(step string) (done func(
 	}
 
 	// If the machine cannot be built, the user needs that error.
-	flags := gopackage.Flags{PreferFSM: true}
+	flags := gobuild.Flags{PreferFSM: true}
 	s.PreferFSM = !hasPair && slices.ContainsFunc(ordinary, func(dir string) (found bool) {
-		err := gopackage.Open(ctx, dir, flags, func(_ context.Context, p *gopackage.Package) error {
+		err := gobuild.Open(ctx, dir, flags, func(_ context.Context, p *gobuild.Package) error {
 			found = p.FSM != nil
 			return nil
 		})
@@ -83,7 +83,7 @@ func (s *Spec) SelectFSM(ctx context.Context, slow func(step string) (done func(
 // moduleFlags returns runner.Canister.ModuleFlags for the named module.
 func (s *Spec) moduleFlags(name string) string {
 	for _, text := range s.Modules {
-		if own, path := SplitModule(text); own != name || !gopackage.IsPackage(path) {
+		if own, path := SplitModule(text); own != name || !gobuild.IsPackage(path) {
 			continue
 		}
 		if s.PreferFSM {

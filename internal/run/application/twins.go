@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
@@ -16,7 +16,7 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 	for _, text := range a.Spec.Modules {
 		name, path := SplitModule(text)
 		i := slices.IndexFunc(cfg.Canisters, func(k runner.Canister) bool { return k.Name == name })
-		if i < 0 || !gopackage.IsPackage(path) {
+		if i < 0 || !gobuild.IsPackage(path) {
 			continue
 		}
 		isFSM := IsFSM(cfg.Canisters[i].Module)
@@ -26,9 +26,9 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 
 		// The verdict on a raft.FSM needs line coverage.
 		done := a.slow("building package " + path + " for twins")
-		options := gopackage.Options{Cache: usercache.Default(), Twins: true, NoJSON: true, Cover: isFSM}
+		options := gobuild.Options{Cache: usercache.Default(), Twins: true, NoJSON: true, Cover: isFSM}
 		options.Flags.PreferFSM = a.Spec.PreferFSM
-		built, err := gopackage.Build(ctx, path, options)
+		built, err := gobuild.Build(ctx, path, options)
 		done()
 		if err != nil {
 			return err

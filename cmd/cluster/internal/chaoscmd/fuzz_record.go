@@ -17,7 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/proposal"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -101,8 +101,8 @@ func runRecorded(ctx context.Context, c *cobra.Command, dir string) (result *rec
 	}
 	defer cli.RemoveBusy(scratch)
 
-	flags := gopackage.Flags{PreferFSM: true}
-	err = gopackage.Open(ctx, dir, flags, func(ctx context.Context, p *gopackage.Package) (err error) {
+	flags := gobuild.Flags{PreferFSM: true}
+	err = gobuild.Open(ctx, dir, flags, func(ctx context.Context, p *gobuild.Package) (err error) {
 		result, err = command.Record(ctx, p, scratch)
 		return err
 	})

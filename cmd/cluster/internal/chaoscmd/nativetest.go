@@ -13,7 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/gotest"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
@@ -61,7 +61,7 @@ func (n *nativeTests) add(ctx context.Context, canister string, a *runner.Accoun
 }
 
 func writeNativeTest(ctx context.Context, dir string, s gotest.Scenario, out string) (*story.Test, error) {
-	test, err := gotest.WriteTest(ctx, dir, gopackage.Flags{}, s)
+	test, err := gotest.WriteTest(ctx, dir, gobuild.Flags{}, s)
 	if err == nil && out == "" {
 		out, err = os.MkdirTemp("", "lockstep-failure-")
 	}

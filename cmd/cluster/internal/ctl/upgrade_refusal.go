@@ -3,7 +3,7 @@ package ctl
 import (
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // refusalBreaks puts a migration's source on lines of its own, where the user can copy it. Each line is indented, so
@@ -16,7 +16,7 @@ var refusalBreaks = strings.NewReplacer(
 
 // UpgradeRefusalLines breaks the text of a trap into lines, if a Go package has refused an upgrade.
 func UpgradeRefusalLines(text string) string {
-	if !gopackage.IsRefusal(text) {
+	if !gobuild.IsRefusal(text) {
 		return text
 	}
 

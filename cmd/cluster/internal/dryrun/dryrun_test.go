@@ -16,7 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 )
 
@@ -52,7 +52,7 @@ func shop(t *testing.T, version int) *workload.Module {
 		check(t, os.WriteFile(file, regexp.MustCompile(`.*//v1\n|//v2 `).ReplaceAll(source, nil), 0o666))
 	}
 
-	built, err := gopackage.Build(t.Context(), dir, gopackage.Options{Cache: testcache.Builds()})
+	built, err := gobuild.Build(t.Context(), dir, gobuild.Options{Cache: testcache.Builds()})
 	check(t, err)
 	m, err := workload.ParseModule("shop", built.Wasm)
 	check(t, err)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
@@ -53,7 +53,7 @@ type built struct {
 func build(c *cobra.Command, dir, out string, asJSON bool) error {
 	if _, err := os.Stat(dir); err != nil {
 		return err
-	} else if !gopackage.IsPackage(dir) {
+	} else if !gobuild.IsPackage(dir) {
 		return cli.UsageError(c, fmt.Errorf("%s is a file: name the directory of a Go package", dir))
 	}
 	wasm, err := cli.NewApp(c, application.Spec{}).ReadModule(c.Context(), dir)
@@ -61,7 +61,7 @@ func build(c *cobra.Command, dir, out string, asJSON bool) error {
 		return err
 	}
 	if _, err := workload.ParseModule("module", wasm); err != nil {
-		return fmt.Errorf("the module of %s cannot be installed: %w", dir, gopackage.WithSizeAdvice(wasm, err))
+		return fmt.Errorf("the module of %s cannot be installed: %w", dir, gobuild.WithSizeAdvice(wasm, err))
 	}
 	if out == "" {
 		out = application.ModuleName(dir) + ".wasm"

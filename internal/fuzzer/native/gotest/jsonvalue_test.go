@@ -6,7 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
 )
 
@@ -61,7 +61,7 @@ func TestNativeTestWithJSONValues(t *testing.T) {
 				{Value: "912345678", IsInteger: true, Step: 1, Path: inJSON}}},
 	}}
 
-	test, err := WriteTest(t.Context(), testfiles.Write(t, untypedProgram), gopackage.Flags{}, scenario)
+	test, err := WriteTest(t.Context(), testfiles.Write(t, untypedProgram), gobuild.Flags{}, scenario)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
@@ -23,7 +23,7 @@ import (
 // literals writes the arguments of messages as Go expressions, for a file of the program's own package. Each expression
 // has the value that package codec would decode.
 type literals struct {
-	pkg *gopackage.Package
+	pkg *gobuild.Package
 	// imported maps an import path to its name in the file, and taken has all names that the file declares.
 	imported map[string]string
 	taken    map[string]bool

@@ -7,7 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // issuingProgram has a false invariant once it has got back six of the values that it has issued.
@@ -73,7 +73,7 @@ func TestNativeTestPassesOnWhatCallsReturn(t *testing.T) {
 	scenario.Calls[6].References = []ScenarioReference{
 		{Value: "in-a-map", Step: 6, Path: []uint32{0, ok, 1, candid.Hash("others"), 0, 1}}}
 
-	test, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenario)
+	test, err := WriteTest(t.Context(), dir, gobuild.Flags{}, scenario)
 	if err != nil {
 		t.Fatal(err)
 	}

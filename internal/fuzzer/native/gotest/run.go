@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	gobuild "go/build"
+	"go/build"
 	"io"
 	"os"
 	"path/filepath"
@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -45,7 +45,7 @@ const (
 
 // WriteTest writes a test for a scenario of the package in dir, compiles it for the host and runs it in a sandbox.
 // It changes nothing in dir. The error says why there is no test, as the end of a sentence.
-func WriteTest(ctx context.Context, dir string, flags gopackage.Flags, scenario Scenario) (*NativeTest, error) {
+func WriteTest(ctx context.Context, dir string, flags gobuild.Flags, scenario Scenario) (*NativeTest, error) {
 	scratch, err := os.MkdirTemp("", "lockstep-test-")
 	if err != nil {
 		return nil, err
@@ -56,8 +56,8 @@ func WriteTest(ctx context.Context, dir string, flags gopackage.Flags, scenario 
 	}
 
 	var test *NativeTest
-	err = gopackage.Open(ctx, dir, flags, func(ctx context.Context, pkg *gopackage.Package) (err error) {
-		r := &testRunner{pkg: pkg, scenario: &scenario, scratch: scratch, ownTests: gopackage.TestFiles(pkg.Root.Dir)}
+	err = gobuild.Open(ctx, dir, flags, func(ctx context.Context, pkg *gobuild.Package) (err error) {
+		r := &testRunner{pkg: pkg, scenario: &scenario, scratch: scratch, ownTests: gobuild.TestFiles(pkg.Root.Dir)}
 		test, err = r.writeAndRun(ctx)
 		return err
 	})
@@ -69,7 +69,7 @@ var runSandboxed = sandbox.Run
 
 // testRunner compiles and runs one test.
 type testRunner struct {
-	pkg      *gopackage.Package
+	pkg      *gobuild.Package
 	scenario *Scenario
 	scratch  string
 	// ownTests are the paths of the user's test files.
@@ -151,7 +151,7 @@ func (r *testRunner) name() *NativeTest {
 
 // isForAllPlatforms reports whether a file's name has no ending such as _linux.
 func isForAllPlatforms(name string) bool {
-	nowhere := gobuild.Context{GOOS: "none", GOARCH: "none", Compiler: "gc",
+	nowhere := build.Context{GOOS: "none", GOARCH: "none", Compiler: "gc",
 		OpenFile: func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("package p")), nil }}
 	matches, _ := nowhere.MatchFile("", name)
 	return matches
@@ -166,8 +166,8 @@ func (r *testRunner) compile(ctx context.Context, test *NativeTest) error {
 		files[path] = nil
 	}
 
-	err := r.pkg.CompileTest(ctx, gopackage.TestBuild{Dir: r.pkg.Root.Dir, Files: files, Binary: r.binary()})
-	if _, ok := errors.AsType[gopackage.CompileError](err); ok {
+	err := r.pkg.CompileTest(ctx, gobuild.TestBuild{Dir: r.pkg.Root.Dir, Files: files, Binary: r.binary()})
+	if _, ok := errors.AsType[gobuild.CompileError](err); ok {
 		return fmt.Errorf("it would not compile for this machine: %w", err)
 	}
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
@@ -26,7 +26,7 @@ import (
 func scenarioOf(t *testing.T, dir, property string, calls ...string) Scenario {
 	t.Helper()
 	var did string
-	err := gopackage.Open(t.Context(), dir, gopackage.Flags{}, func(_ context.Context, pkg *gopackage.Package) error {
+	err := gobuild.Open(t.Context(), dir, gobuild.Flags{}, func(_ context.Context, pkg *gobuild.Package) error {
 		did = pkg.Candid
 		return nil
 	})
@@ -112,7 +112,7 @@ func TestNativeTestFailsOnTheBugOnly(t *testing.T) {
 	dir := testfiles.Write(t, timedProgram)
 	scenario := scenarioOf(t, dir, "invariant_on_linux", `note ("%d")`, `note ("")`, "begin (3)", "end ()")
 	scenario.Calls[1].Times = 2
-	test, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenario)
+	test, err := WriteTest(t.Context(), dir, gobuild.Flags{}, scenario)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -208,7 +208,7 @@ func TestLiteralsHaveTheDecodedValues(t *testing.T) {
 		*arg = bytes.Replace(*arg, old, special, 1)
 	}
 
-	test, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenario)
+	test, err := WriteTest(t.Context(), dir, gobuild.Flags{}, scenario)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -236,7 +236,7 @@ func TestNoTestForAHiddenType(t *testing.T) {
 			"func (*T) Take(other.Outer) { panic(1) }\n",
 	})
 	scenario := scenarioOf(t, dir, "", `take (record { in = record { a = 1 } })`)
-	_, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenario)
+	_, err := WriteTest(t.Context(), dir, gobuild.Flags{}, scenario)
 	if err == nil || !strings.Contains(err.Error(), "inner") || strings.Contains(err.Error(), filepath.Dir(dir)) {
 		t.Errorf("got %v, want an error that names the type", err)
 	}
@@ -260,7 +260,7 @@ func New() *T { return &T{} }
 func (*T) Take() { if err := write(); err != nil { panic(err) } }
 `, journal)})
 
-	test, err := WriteTest(t.Context(), dir, gopackage.Flags{}, scenarioOf(t, dir, "", "take ()"))
+	test, err := WriteTest(t.Context(), dir, gobuild.Flags{}, scenarioOf(t, dir, "", "take ()"))
 	if err != nil {
 		t.Fatal(err)
 	}

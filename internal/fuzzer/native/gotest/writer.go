@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -85,7 +85,7 @@ type testWriter struct {
 }
 
 // writeTest returns the source of a test that plays a scenario on the program.
-func writeTest(pkg *gopackage.Package, scenario *Scenario, style testStyle) ([]byte, error) {
+func writeTest(pkg *gobuild.Package, scenario *Scenario, style testStyle) ([]byte, error) {
 	w := &testWriter{testStyle: style, scenario: scenario, inBubble: mayWait(pkg),
 		literals: literals{pkg: pkg, imported: map[string]string{}, taken: map[string]bool{"v": true, "err": true}}}
 	switch {
@@ -116,7 +116,7 @@ func writeTest(pkg *gopackage.Package, scenario *Scenario, style testStyle) ([]b
 }
 
 // mayWait reports whether the program may read the clock or start a goroutine.
-func mayWait(pkg *gopackage.Package) bool {
+func mayWait(pkg *gobuild.Package) bool {
 	if pkg.HasLibraries() {
 		return true
 	}

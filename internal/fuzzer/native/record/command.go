@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // Command is a command of the user's that builds and runs a raft.FSM, such as go test ./... . It runs in the current
@@ -36,7 +36,7 @@ const stopTime = 5 * time.Second
 
 // Record runs the command, and returns the entries that the raft.FSM of p has applied in all its processes. If ctx
 // ends, it interrupts the command, and returns those so far. scratch is the absolute path of a private folder.
-func (c Command) Record(ctx context.Context, p *gopackage.Package, scratch string) (*CommandResult, error) {
+func (c Command) Record(ctx context.Context, p *gobuild.Package, scratch string) (*CommandResult, error) {
 	host, err := p.NewHostCommand(ctx, c.Args)
 	if err != nil {
 		return nil, err

@@ -13,15 +13,15 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // testSource holds the test files of one package, from which the parts that cannot run are removed.
 type testSource struct {
-	*gopackage.Package
+	*gobuild.Package
 	// searchArg is Settings.Init.
 	searchArg []byte
-	build     gopackage.TestBuild
+	build     gobuild.TestBuild
 	// paths are the user's test files. Their contents are in build.Files.
 	paths []string
 }
@@ -37,7 +37,7 @@ const (
 
 // read loads the test files. It reports whether one of them uses package clustertest.
 func (s *testSource) read() (usesClusters bool) {
-	for _, path := range gopackage.TestFiles(s.build.Dir) {
+	for _, path := range gobuild.TestFiles(s.build.Dir) {
 		text, err := s.ReadFile(path)
 		s.build.Files[path] = text // which hides a file that cannot be read
 		if err == nil {
@@ -56,7 +56,7 @@ func (s *testSource) compile(ctx context.Context) (skipped string, _ error) {
 	_ = os.Remove(s.build.Binary) // an earlier one would stay if no test is left
 	for round := 0; ; round++ {
 		err := s.CompileTest(ctx, s.build)
-		output, failed := errors.AsType[gopackage.CompileError](err)
+		output, failed := errors.AsType[gobuild.CompileError](err)
 		if !failed || round == maxRounds || !s.removeErrors(string(output), round >= declarationRounds) {
 			return skipped, err
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/logtap"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // vendored is an old module, whose machine is also tested from another package.
@@ -72,7 +72,7 @@ func TestCommandRecordsEachMachine(t *testing.T) {
 	}
 	t.Chdir(link)
 
-	check := func(ctx context.Context, p *gopackage.Package, command string) {
+	check := func(ctx context.Context, p *gobuild.Package, command string) {
 		var output bytes.Buffer
 		r, err := Command{Args: strings.Fields(command), Output: &output}.Record(ctx, p, t.TempDir())
 		if err != nil {
@@ -95,13 +95,13 @@ func TestCommandRecordsEachMachine(t *testing.T) {
 	}
 
 	// The second command would get the result of package fsm from the cache.
-	use := func(ctx context.Context, p *gopackage.Package) error {
+	use := func(ctx context.Context, p *gobuild.Package) error {
 		check(ctx, p, "go test ./... -overlay overlay.json")
 		t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -cover -overlay=overlay.json")
 		check(ctx, p, "go test ./...")
 		return nil
 	}
-	if err := gopackage.Open(t.Context(), filepath.Join(dir, "fsm"), gopackage.Flags{}, use); err != nil {
+	if err := gobuild.Open(t.Context(), filepath.Join(dir, "fsm"), gobuild.Flags{}, use); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
@@ -18,14 +18,14 @@ const tapFolder = "record/tap"
 
 // instrumenter finds the insertions that make a program log its calls.
 type instrumenter struct {
-	*gopackage.Package
+	*gobuild.Package
 	// tapped has the name under which each function is logged, as tap.Enter takes it.
 	tapped map[*types.Func]string
 
 	insertions []native.Insertion
 }
 
-func newInstrumenter(p *gopackage.Package) *instrumenter {
+func newInstrumenter(p *gobuild.Package) *instrumenter {
 	in := &instrumenter{Package: p, tapped: map[*types.Func]string{p.New: ""}}
 	if p.FSM == nil {
 		in.addMethods(p.State, map[*types.Named]bool{})
@@ -78,7 +78,7 @@ func (in *instrumenter) addMethods(t types.Type, seen map[*types.Named]bool) {
 }
 
 // testedPackages returns the packages that have tests, and declare New or a method of the program.
-func (in *instrumenter) testedPackages() (list []gopackage.OwnPackage) {
+func (in *instrumenter) testedPackages() (list []gobuild.OwnPackage) {
 	declaring := map[string]bool{}
 	for fn := range in.tapped {
 		declaring[fn.Pkg().Path()] = true
@@ -88,7 +88,7 @@ func (in *instrumenter) testedPackages() (list []gopackage.OwnPackage) {
 	}
 
 	for _, own := range slices.Backward(in.Own) {
-		if own.InModule && declaring[own.Types.Path()] && len(gopackage.TestFiles(own.Dir)) > 0 {
+		if own.InModule && declaring[own.Types.Path()] && len(gobuild.TestFiles(own.Dir)) > 0 {
 			list = append(list, own)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/tap"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -39,7 +39,7 @@ var sandboxSetup = fmt.Sprintf(`
 `, wire.LogFile, tap.DirFile)
 
 // applyMethods returns the methods through which the raft.FSM of p gets its entries.
-func applyMethods(p *gopackage.Package) []*types.Func {
+func applyMethods(p *gobuild.Package) []*types.Func {
 	if p.FSM.ApplyBatch == nil {
 		return []*types.Func{p.FSM.Apply}
 	}
@@ -48,7 +48,7 @@ func applyMethods(p *gopackage.Package) []*types.Func {
 
 // tapMachine returns the files of an overlay in which the raft.FSM of p logs its entries. setup is the body of an init
 // function of package logtap. read returns a file as the host's compiler sees it.
-func tapMachine(p *gopackage.Package, setup string, read func(string) ([]byte, error)) (map[string][]byte, error) {
+func tapMachine(p *gobuild.Package, setup string, read func(string) ([]byte, error)) (map[string][]byte, error) {
 	folder := filepath.Join(p.ModuleDir, logtapFolder)
 	files := map[string][]byte{
 		filepath.Join(folder, "logtap.go"): []byte(native.LanguageVersion + logtapSource),
@@ -56,7 +56,7 @@ func tapMachine(p *gopackage.Package, setup string, read func(string) ([]byte, e
 	}
 
 	for _, method := range applyMethods(p) {
-		declares := func(own gopackage.OwnPackage) bool { return own.InModule && own.Types.Path() == method.Pkg().Path() }
+		declares := func(own gobuild.OwnPackage) bool { return own.InModule && own.Types.Path() == method.Pkg().Path() }
 		if !slices.ContainsFunc(p.Own, declares) || types.IsInterface(method.Signature().Recv().Type()) {
 			return nil, fmt.Errorf("%s has no body in the module %s: give %s a method %s that calls it",
 				method.FullName(), p.ModulePath, p.FSM.Type.Obj().Name(), method.Name())

@@ -10,7 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // Recording holds the calls of a program's unit tests.
@@ -51,11 +51,11 @@ type recorder struct {
 }
 
 // HasTests reports whether there are test files that may call the program.
-func HasTests(p *gopackage.Package) bool { return len(newInstrumenter(p).testedPackages()) > 0 }
+func HasTests(p *gobuild.Package) bool { return len(newInstrumenter(p).testedPackages()) > 0 }
 
 // Tests records the tests of p, and those of the packages in its module whose types the state embeds. scratch is the
 // absolute path of a folder for its files.
-func Tests(ctx context.Context, p *gopackage.Package, scratch string, search Settings) (*Recording, error) {
+func Tests(ctx context.Context, p *gobuild.Package, scratch string, search Settings) (*Recording, error) {
 	in := newInstrumenter(p)
 	files, err := in.files()
 	if err != nil {
@@ -66,14 +66,14 @@ func Tests(ctx context.Context, p *gopackage.Package, scratch string, search Set
 	packages := in.testedPackages()
 	r.testingTime = testingTime(search.Duration, len(packages))
 	for i, own := range packages {
-		s := &testSource{Package: p, searchArg: search.Init, build: gopackage.TestBuild{Dir: own.Dir,
+		s := &testSource{Package: p, searchArg: search.Init, build: gobuild.TestBuild{Dir: own.Dir,
 			Files: maps.Clone(files), Binary: filepath.Join(scratch, fmt.Sprint("record-", i, ".test"))}}
 		if p.FSM == nil {
 			native.AddOneofs(s.build.Files, p, own)
 		}
 
 		names, err := r.prepare(ctx, s)
-		if output, failed := errors.AsType[gopackage.CompileError](err); failed {
+		if output, failed := errors.AsType[gobuild.CompileError](err); failed {
 			r.problem("the tests of %s do not compile (%v)", own.Types.Name(), output)
 			continue
 		}

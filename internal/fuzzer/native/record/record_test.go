@@ -13,7 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
@@ -115,8 +115,8 @@ func TestABadTestCostsOnlyItsOwnCalls(t *testing.T) {
 
 	var r *Recording
 	dir := filepath.Join(testfiles.Write(t, awkward), "app")
-	err := gopackage.Open(t.Context(), dir, gopackage.Flags{}, func(ctx context.Context,
-		p *gopackage.Package) (err error) {
+	err := gobuild.Open(t.Context(), dir, gobuild.Flags{}, func(ctx context.Context,
+		p *gobuild.Package) (err error) {
 		r, err = Tests(ctx, p, t.TempDir(), Settings{})
 		return err
 	})

@@ -9,14 +9,14 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/search/probe"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // Binary is the absolute path of a compiled search.
 type Binary string
 
 // Build compiles the search of p into the folder scratch, an absolute path. p must have testing/synctest.
-func Build(ctx context.Context, p *gopackage.Package, scratch string) (Binary, error) {
+func Build(ctx context.Context, p *gobuild.Package, scratch string) (Binary, error) {
 	blocks := 0
 	files, err := native.Instrument(p, "search/probe", func(file *ast.File) (probes []native.Insertion) {
 		for _, at := range blockStarts(file) {
@@ -31,14 +31,14 @@ func Build(ctx context.Context, p *gopackage.Package, scratch string) (Binary, e
 	}
 
 	// The user's tests may set package variables, which a module would not have.
-	for _, path := range gopackage.TestFiles(p.Root.Dir) {
+	for _, path := range gobuild.TestFiles(p.Root.Dir) {
 		files[path] = nil
 	}
 	files[filepath.Join(p.Root.Dir, "lockstep_search_test.go")] = testFile(p)
 	native.AddOneofs(files, p, p.Root)
 
 	binary := filepath.Join(scratch, "search.test")
-	return Binary(binary), p.CompileTest(ctx, gopackage.TestBuild{Dir: p.Root.Dir, Files: files, Binary: binary})
+	return Binary(binary), p.CompileTest(ctx, gobuild.TestBuild{Dir: p.Root.Dir, Files: files, Binary: binary})
 }
 
 // blockStarts returns the positions in a file at which a list of statements begins.
@@ -70,7 +70,7 @@ func blockStarts(file *ast.File) (starts []token.Pos) {
 }
 
 // testFile returns the test that runs the search. testing/synctest works only in a test.
-func testFile(p *gopackage.Package) []byte {
+func testFile(p *gobuild.Package) []byte {
 	header := native.LanguageVersion
 	if p.HasOldTimers() {
 		header += "//go:debug asynctimerchan=0\n\n"

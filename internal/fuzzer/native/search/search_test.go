@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/dev/facility"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -42,8 +42,8 @@ func TestAProcessReportsHowItEnded(t *testing.T) {
 		"app_test.go": "package app\nvar _ = notCompiled"})
 	var binary Binary
 	var d *candid.Description
-	err := gopackage.Open(t.Context(), dir, gopackage.Flags{}, func(ctx context.Context,
-		p *gopackage.Package) (err error) {
+	err := gobuild.Open(t.Context(), dir, gobuild.Flags{}, func(ctx context.Context,
+		p *gobuild.Package) (err error) {
 		if d, err = candid.Parse(p.Candid); err == nil {
 			binary, err = Build(ctx, p, t.TempDir())
 		}

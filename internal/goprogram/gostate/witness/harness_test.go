@@ -15,7 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate/statesource"
 )
 
@@ -53,7 +53,7 @@ func build(t *testing.T, edited ...string) *workload.Module {
 	}
 	check(t, os.WriteFile(file, source, 0o666))
 
-	built, err := gopackage.Build(t.Context(), dir, gopackage.Options{Cache: testcache.Builds()})
+	built, err := gobuild.Build(t.Context(), dir, gobuild.Options{Cache: testcache.Builds()})
 	check(t, err)
 	m, err := workload.ParseModule("states", built.Wasm)
 	check(t, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
@@ -79,7 +79,7 @@ func (p *program) tryUpgrade(to *workload.Module) (refusal, loss string) {
 	check(p.T, p.Restore(saved))
 
 	switch r := p.send(fsm.Message{Kind: fsm.KindUpgrade, Module: to.Wasm}); {
-	case r.Status == fsm.StatusTrapped && gopackage.IsRefusal(r.Text):
+	case r.Status == fsm.StatusTrapped && gobuild.IsRefusal(r.Text):
 		return r.Text, ""
 	case r.Status != fsm.StatusReplied:
 		return "", fmt.Sprintf("the upgrade has ended %s: %s", r.Status, r.Text)

@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/gopackage"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
@@ -66,7 +66,7 @@ func readProgram(c *statesource.Canister) *program {
 	sections := gostate.CustomSections(module)
 	names := gonames.Parse(sections[metadata.NamesSection])
 	p.methods = names.Methods
-	p.packages = strings.Fields(string(sections[wasmprogram.PublicSection+gopackage.Metadata]))
+	p.packages = strings.Fields(string(sections[wasmprogram.PublicSection+gobuild.Metadata]))
 	if service, err := candid.Parse(string(sections[wasmprogram.PublicSection+"candid:service"])); err == nil {
 		p.commands = command.Load(sections[command.Section], service)
 		p.constants = new(hints.InSections(sections, service)).ConstantName

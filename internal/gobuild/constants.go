@@ -1,0 +1,93 @@
+package gobuild
+
+import (
+	"encoding/json"
+	"go/ast"
+	"go/constant"
+	"go/types"
+	"slices"
+	"unicode/utf8"
+
+	wasmprogram "github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
+)
+
+// Constants are values from the source of the user's packages, for a fuzzer. The binary is a poor source of them: its
+// strings have no separators, short ones are compiled into comparisons of bytes, and most integers are addresses.
+type Constants struct {
+	Integers []int64  `json:"integers,omitempty"`
+	Strings  []string `json:"strings,omitempty"`
+}
+
+const (
+	// constantsMetadata names the private metadata section that has a module's Constants as JSON.
+	constantsMetadata = hints.ConstantsMetadata
+	// A module has at most maxConstants of each kind, and no string of more than maxStringBytes.
+	maxConstants, maxStringBytes = 1024, 64
+)
+
+// ConstantsOf returns the constants of a built package. Other modules have none.
+func ConstantsOf(p *wasmprogram.Program) Constants {
+	text, _ := p.Metadata(constantsMetadata)
+	return Constants(hints.ParseConstants(text))
+}
+
+// constants returns the values of the constant expressions in the user's packages, beginning with the root.
+func (s *source) constants() (c Constants) {
+	visit := func(n ast.Node) bool {
+		if call, ok := n.(*ast.CallExpr); ok && s.makesMessage(call) {
+			return false
+		}
+		if e, ok := n.(ast.Expr); ok && s.Info.Types[e].Value != nil {
+			c.add(s.Info.Types[e].Value)
+			return false
+		}
+		return true
+	}
+	for _, p := range slices.Backward(s.Users) {
+		for _, file := range p.Files {
+			ast.Inspect(file, visit)
+		}
+	}
+	return c
+}
+
+// makesMessage reports whether call creates an error, whose text no argument is compared with.
+func (s *source) makesMessage(call *ast.CallExpr) bool {
+	selector, ok := call.Fun.(*ast.SelectorExpr)
+	if !ok {
+		return false
+	}
+	fn, ok := s.Info.Uses[selector.Sel].(*types.Func)
+	return ok && (fn.FullName() == "errors.New" || fn.FullName() == "fmt.Errorf")
+}
+
+func (c *Constants) add(v constant.Value) {
+	switch v.Kind() {
+	case constant.Int:
+		n, exact := constant.Int64Val(v)
+		if unsigned, fits := constant.Uint64Val(v); fits {
+			n, exact = int64(unsigned), true
+		}
+		if exact && (n < 0 || n > 2) { // a fuzzer tries the smallest numbers anyway
+			c.Integers = addConstant(c.Integers, n)
+		}
+	case constant.String:
+		if text := constant.StringVal(v); text != "" && len(text) <= maxStringBytes && utf8.ValidString(text) {
+			c.Strings = addConstant(c.Strings, text)
+		}
+	}
+}
+
+func addConstant[T comparable](list []T, v T) []T {
+	if len(list) == maxConstants || slices.Contains(list, v) {
+		return list
+	}
+	return append(list, v)
+}
+
+// section returns the contents of the section constantsMetadata.
+func (c Constants) section() string {
+	text, _ := json.Marshal(c) // integers and strings always marshal
+	return string(text)
+}

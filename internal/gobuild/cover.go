@@ -1,0 +1,145 @@
+package gobuild
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// For line coverage, `go tool cover` divides the user's files into blocks, and each of its counters is replaced by the
+// call of an empty function. A fuzzer's probes then see which blocks run, and the module's memory holds no counters.
+// The tool inserts no line breaks, so panics name the original lines.
+
+// File is a source file of a module that was built with Options.Cover.
+type File struct {
+	// Name is the package's import path and the file's name.
+	Name   string
+	Text   []byte
+	Blocks []Block
+}
+
+// Block is a run of statements without branches, as `go tool cover` defines it.
+type Block struct {
+	// ID identifies the block in its module: see BlockOf.
+	ID int
+	// Start and End are offsets in File.Text.
+	Start, End int
+	Statements int
+}
+
+// blockFunc and a Block.ID form the name of the function that the block calls.
+const blockFunc = "lockstepBlock"
+
+// BlockOf returns the ID of the Block that has run if the module's function of that name has run. ok is false for
+// ordinary functions.
+func BlockOf(function string) (id int, ok bool) {
+	_, digits, found := strings.Cut(function, "."+blockFunc)
+	id, err := strconv.Atoi(digits)
+	return id, found && err == nil
+}
+
+// cover adds instrumented copies of the user's files to an overlay, and returns the originals with their blocks.
+func (s *source) cover(ctx context.Context, files overlay) (sources []File, err error) {
+	scratch, err := os.MkdirTemp("", "lockstep-cover-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(scratch)
+	if scratch, err = filepath.Abs(scratch); err != nil { // the go command runs in another directory
+		return nil, err
+	}
+	c := coverer{dir: s.Root.Dir, input: filepath.Join(scratch, "input.go")}
+	for _, p := range s.Users {
+		for _, name := range p.GoFiles {
+			f, original := File{Name: path.Join(p.ImportPath, name)}, filepath.Join(p.Dir, name)
+			if f.Text, err = s.settings.readFile(original); err != nil {
+				return nil, err
+			}
+			if files[original], err = c.instrument(ctx, &f); err != nil {
+				return nil, fmt.Errorf("go tool cover %s: %w", original, err)
+			}
+			if len(f.Blocks) > 0 {
+				sources = append(sources, f)
+			}
+		}
+	}
+	return sources, nil
+}
+
+// coverer instruments the files of one module.
+type coverer struct {
+	dir    string // where the go command runs, which selects the toolchain
+	input  string // the tool's input file
+	blocks int    // the number of blocks so far
+}
+
+var (
+	// In the tool's output, counters matches a counter, positions a block's lines and packed columns, and sizes its
+	// number of statements.
+	counters  = regexp.MustCompile(blockFunc + `s\.Count\[(\d+)\] = 1`)
+	positions = regexp.MustCompile(`\t(\d+), (\d+), (0x\w+), // \[`)
+	sizes     = regexp.MustCompile(`\t(\d+), // \d`)
+
+	// The source's own line directives are hidden from the tool, which would report the positions that they name.
+	hideDirectives = strings.NewReplacer("//line ", "//l\x01ne ", "/*line ", "/*l\x01ne ")
+	showDirectives = strings.NewReplacer("//l\x01ne ", "//line ", "/*l\x01ne ", "/*line ")
+)
+
+// instrument sets f.Blocks, and returns the text to compile.
+func (c *coverer) instrument(ctx context.Context, f *File) ([]byte, error) {
+	if err := os.WriteFile(c.input, []byte(hideDirectives.Replace(string(f.Text))), 0o600); err != nil {
+		return nil, err
+	}
+	cmd := newGoCommand(ctx, c.dir, "tool", "cover", "-mode=set", "-var="+blockFunc+"s", c.input)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s", err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	_, code, _ := strings.Cut(string(out), "\n") // the first line is a directive that names the input file
+	code, table, found := strings.Cut(code, "\nvar "+blockFunc+"s = struct {")
+	first := c.blocks
+	if f.Blocks = parseBlocks(table, f.Text, first); !found || len(f.Blocks) != len(counters.FindAllString(code, -1)) {
+		return nil, errors.New("its output has an unknown form")
+	}
+	c.blocks += len(f.Blocks)
+	text := []byte(counters.ReplaceAllStringFunc(showDirectives.Replace(code), func(counter string) string {
+		return fmt.Sprintf("%s%d()", blockFunc, first+number(counters.FindStringSubmatch(counter)[1]))
+	}))
+	for _, b := range f.Blocks {
+		text = fmt.Appendf(text, "\n//go:noinline\nfunc %s%d() {}\n", blockFunc, b.ID)
+	}
+	return text, nil
+}
+
+// parseBlocks reads the table that the tool appends to a file with the given text. IDs begin at first.
+func parseBlocks(table string, text []byte, first int) (blocks []Block) {
+	starts := []int{0}
+	for line := range bytes.Lines(text) {
+		starts = append(starts, starts[len(starts)-1]+len(line))
+	}
+	offset := func(line, column int) int {
+		return min(starts[min(max(line, 1), len(starts))-1]+max(column-1, 0), len(text))
+	}
+	at, statements := positions.FindAllStringSubmatch(table, -1), sizes.FindAllStringSubmatch(table, -1)
+	for i := range min(len(at), len(statements)) {
+		columns := number(at[i][3])
+		blocks = append(blocks, Block{ID: first + i, Start: offset(number(at[i][1]), columns&0xffff),
+			End: offset(number(at[i][2]), columns>>16), Statements: number(statements[i][1])})
+	}
+	return blocks
+}
+
+// number parses a decimal or hexadecimal number that a pattern has matched.
+func number(text string) int {
+	n, _ := strconv.ParseInt(text, 0, 64)
+	return int(n)
+}

@@ -1,0 +1,220 @@
+package gobuild
+
+import (
+	"cmp"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+)
+
+// This file makes a program of a raft.FSM.
+
+func (s *source) adapterPath() string { return filepath.Join(s.Root.Dir, metadata.AdapterFile) }
+
+// addAdapter adds the machine's adapter to the root package, so that the analysis follows a command through it.
+func (s *source) addAdapter() error {
+	s.adapter = []byte(languageVersion + s.fsm.Adapter())
+	file, err := parser.ParseFile(s.Fset, s.adapterPath(), s.adapter, parser.SkipObjectResolution)
+	if err == nil {
+		config := &types.Config{Importer: s.Importer, Sizes: gosource.Sizes}
+		err = types.NewChecker(config, s.Fset, s.Root.Types, s.Info).Files([]*ast.File{file})
+	}
+	if err != nil {
+		return fmt.Errorf("the raft.FSM %s cannot be created as %s (%w): declare func %s() *%[1]s", s.fsm.Name(),
+			s.fsm.Creation(), err, raftfsm.Function)
+	}
+
+	s.Root.Files = append(s.Root.Files, file)
+	return nil
+}
+
+func (s *source) adapterMethod(name string) *types.Func {
+	method, _, _ := types.LookupFieldOrMethod(s.Root.Types.Scope().Lookup(raftfsm.AdapterType).Type(), false, nil, name)
+	return method.(*types.Func)
+}
+
+// findFSMProgram is findProgram for a machine.
+func (s *source) findFSMProgram() *program {
+	p := &program{directives: s.readDirectives(), state: types.NewPointer(s.fsm.Type),
+		constructor: s.Root.Types.Scope().Lookup(raftfsm.AdapterNew).(*types.Func)}
+
+	apply := s.adapterMethod("Apply")
+	for _, fn := range []*types.Func{s.fsm.Apply, s.fsm.ApplyBatch, s.fsm.Constructor} {
+		if fn != nil {
+			p.directed[apply] = append(p.directed[apply], p.directed[fn.Origin()]...)
+		}
+	}
+	p.methods = []method{
+		{fn: apply, name: metadata.ApplyExport, kind: update, receiver: "adapter(state)"},
+		{fn: skipToIndex, name: metadata.SkipExport, kind: update, receiver: "guest.RaftLog"},
+	}
+
+	s.addFSMMethods(p, s.fsm.Type, "")
+	if base := s.fsm.Base; base != nil {
+		s.addFSMMethods(p, base, baseReceiver)
+
+		// A field that is local in one of the two types is local in the other.
+		other := map[string]string{base.Obj().Name(): s.fsm.Name(), s.fsm.Name(): base.Obj().Name()}
+		for i, f := range p.local {
+			if f.Package == s.Root.ImportPath {
+				p.local[i].SameAs = other[f.Type]
+			}
+		}
+	}
+
+	s.finishProgram(p)
+	s.omitUnreachedPatches(p)
+	return p
+}
+
+// skipToIndex stands for that method of guest.RaftLog.
+var skipToIndex = types.NewFunc(token.NoPos, nil, "SkipToIndex", types.NewSignatureType(nil, nil, nil,
+	types.NewTuple(types.NewParam(token.NoPos, nil, "index", types.Typ[types.Uint64])),
+	types.NewTuple(types.NewParam(token.NoPos, nil, "", types.Universe.Lookup("error").Type())), false))
+
+// addFSMMethods adds the properties, queries and getters of t. receiver is as in method.
+func (s *source) addFSMMethods(p *program, t *types.Named, receiver string) {
+	for _, m := range s.exportedMethods(p, types.NewPointer(t)) {
+		m.receiver = receiver
+		if m.kind == update && !slices.Contains(p.localGetters, m.fn.Origin()) && s.fsm.IsGetter(m.fn, p.isLocal) {
+			m.kind = query
+			m.isGuessed = true
+		}
+		if m.kind != update {
+			s.addMethod(p, m)
+		}
+	}
+}
+
+// isLocal reports whether a field, a package variable or a function may give each replica another value.
+func (p *program) isLocal(o types.Object) bool {
+	switch o := o.(type) {
+	case *types.Func:
+		return isUnavailable(o)
+	case *types.Var:
+		return p.ignored[o] || o.IsField() && slices.ContainsFunc(p.local, func(f metadata.Field) bool {
+			return isField(o, f)
+		})
+	}
+	return false
+}
+
+// isField reports whether f identifies v. For a struct that is not at the top level, it compares only the names.
+func isField(v *types.Var, f metadata.Field) bool {
+	if f.Name != v.Name() || f.Package != v.Pkg().Path() {
+		return false
+	}
+	owner := v.Pkg().Scope().Lookup(f.Type)
+	if owner == nil {
+		return true
+	}
+	declared, _, _ := types.LookupFieldOrMethod(owner.Type(), true, v.Pkg(), f.Name)
+	return declared == v.Origin()
+}
+
+// readers returns the queries and the properties.
+func (p *program) readers() (methods []*types.Func) {
+	for _, m := range p.methods {
+		if m.kind != update {
+			methods = append(methods, m.fn)
+		}
+	}
+	return methods
+}
+
+// reachOfFSM returns the declarations that the machine may run, in the order of the source.
+func (s *source) reachOfFSM(p *program) []ast.Node {
+	code := s.fsmSource().Reach(append(s.fsm.Code(), p.readers()...)...)
+	slices.SortFunc(code, func(a, b ast.Node) int { return cmp.Compare(a.Pos(), b.Pos()) })
+	return code
+}
+
+// omitUnreachedPatches removes the warnings about patched packages, unless the machine calls into such a library. A
+// test that reaches a patch is undecided all the same.
+func (s *source) omitUnreachedPatches(p *program) {
+	called := map[string]bool{}
+	for _, o := range s.fsmSource().Uses(s.reachOfFSM(p)...) {
+		if fn, ok := o.(*types.Func); ok && fn.Pkg() != nil && !s.Owns(fn.Pkg()) {
+			called[fn.Pkg().Path()] = true
+		}
+	}
+
+	s.warnings = slices.DeleteFunc(s.warnings, func(warning string) bool {
+		path, _, _ := strings.Cut(warning, " ")
+		return slices.Contains(s.settings.patches.warnings, warning) && !called[path]
+	})
+}
+
+// largeModule is the default limit of a module's size.
+const largeModule = 64 << 20
+
+func (s *source) warnOfLargeFSM(size int) {
+	if size > largeModule {
+		s.warn(s.fsm.Type.Obj().Pos(), "the module of %s has %d MiB, since it links all that its package imports: give "+
+			"the files of the server around it //go:build !wasip1", s.fsm.Name(), size>>20)
+	}
+}
+
+// addFSMFiles adds the adapter, and the file of the main package that gives it the log.
+func (s *source) addFSMFiles(files overlay, guestPath string) {
+	files[s.adapterPath()] = s.adapter
+	files[filepath.Join(s.Root.Dir, mainDir, "fsm.go")] = fmt.Appendf(nil, fsmTemplate, languageVersion,
+		s.Root.ImportPath, guestPath, s.fsm.Creation(), metadata.FirstIndex, raftfsm.AdapterType)
+}
+
+const fsmTemplate = `%spackage main
+
+import (
+	user %q
+	%q
+)
+
+func init() {
+	guest.ConstructorName = %q
+	guest.RaftLog.Begin(%d)
+}
+
+var nextEntry = guest.RaftLog.Next
+
+func adapter(state any) user.%[6]s {
+	return user.%[6]s{State: typed(construct, state), Next: nextEntry}
+}
+`
+
+func (s *source) describeFSM(p *program) *metadata.FSM {
+	f := &metadata.FSM{Type: s.fsm.Name(), Creation: s.fsm.Creation(), Untested: s.fsm.Untested()}
+	if s.fsm.Constructor != nil {
+		f.Constructor = s.fsm.Constructor.Name()
+	}
+	for _, m := range p.methods {
+		if m.isGuessed {
+			f.Getters = append(f.Getters, m.name)
+		}
+	}
+
+	var excused []string
+	for o := range p.ignored {
+		if !isMethod(o) {
+			excused = append(excused, o.Name())
+		}
+	}
+	slices.Sort(excused)
+	if excused != nil {
+		f.Untested = append(f.Untested, "package variables were not compared ("+strings.Join(excused, ", ")+")")
+	}
+
+	isDisplaced := func(m method) bool { return m.kind == property && !p.discards(m.fn.Origin()) }
+	if other, _ := s.ordinaryProgram(); other != nil && slices.ContainsFunc(other.methods, isDisplaced) {
+		f.Untested = append(f.Untested, "the properties of "+other.stateType().Name()+" were not judged")
+	}
+	return f
+}

@@ -1,0 +1,175 @@
+package gobuild
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"go/ast"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+)
+
+// This file decides whether a package is built as an ordinary program or as a raft.FSM.
+
+// loadProgram is like load, and also finds the package's raft.FSM if that is to be the program.
+func loadProgram(ctx context.Context, dir string, preferFSM bool) (s *source, err error) {
+	settings := settingsOf(ctx)
+	syntax := settings.scanForFSM(dir)
+
+	// An ordinary program is built without the tag and the patches of a machine, which could change its meaning.
+	if !syntax.HasFunction {
+		s, err = load(ctx, dir)
+		if err != nil && (syntax.Type == "" || errors.Is(err, errExportData)) {
+			return nil, err
+		}
+		if err == nil && s.staysOrdinary(preferFSM) {
+			return s, nil
+		}
+	}
+
+	isTagged := func(p *gosource.Checked) bool { return settings.scanForFSM(p.Dir).HasTag }
+	if s == nil || slices.ContainsFunc(s.Users, isTagged) && (syntax.Type != "" || s.fsmSource().Candidates() != nil) {
+		settings.addTag(raftfsm.Tag)
+		settings.patchesOwn = !syntax.HasCgo
+		if s, err = load(ctx, dir); err != nil {
+			return nil, explainFSMFailure(syntax, err)
+		}
+	}
+	return s, s.selectFSM(syntax)
+}
+
+func (s *settings) scanForFSM(dir string) raftfsm.Syntax {
+	dir, _ = filepath.Abs(dir) // as in an overlay. Without a working directory, go list fails too
+	return raftfsm.Scan(dir, s.readFile)
+}
+
+// addTag adds a build tag to the user's own.
+func (s *settings) addTag(tag string) {
+	old, _ := parseFlags(s.args).last("tags")
+	tags := strings.FieldsFunc(old, func(r rune) bool { return r == ',' || r == ' ' })
+	if !slices.Contains(tags, tag) {
+		s.args = append(s.args, "-tags="+strings.Join(append(tags, tag), ","))
+	}
+}
+
+// ordinaryProgram returns the program that the package is by its New, or nil, and whether that has no refusal.
+func (s *source) ordinaryProgram() (_ *program, valid bool) {
+	trial := *s
+	trial.fsm = nil
+	trial.warnings, trial.refusals = nil, nil
+	p := trial.findProgram()
+	if p != nil {
+		trial.describe(p)
+	}
+	return p, len(trial.refusals) == 0
+}
+
+// staysOrdinary reports whether the package is built as a program by its New. With preferFSM, that needs its own
+// snapshots.
+func (s *source) staysOrdinary(preferFSM bool) bool {
+	p, valid := s.ordinaryProgram()
+	if p == nil || preferFSM && p.pair.snapshot == nil {
+		return false
+	}
+	machines := s.fsmSource().Candidates()
+
+	// A type with properties or queries was written as a program. A mistake in it must not select another one.
+	isMachine := func(m *raftfsm.Machine) bool {
+		return m.Type.Obj() == p.stateType() || m.Base != nil && m.Base.Obj() == p.stateType()
+	}
+	if !valid {
+		isMarked := slices.ContainsFunc(p.methods, func(m method) bool { return m.kind != update })
+		return isMarked && !slices.ContainsFunc(machines, isMachine)
+	}
+
+	orFlag := ", or give cluster fuzz --fail-on snapshots"
+	if p.pair.snapshot != nil {
+		orFlag = ""
+	}
+	for _, m := range machines {
+		s.warn(m.Type.Obj().Pos(), "%s is a raft.FSM, but the program is the result of New, with its methods as calls. "+
+			"To test the raft.FSM instead, declare func %s() *%[1]s%[3]s: see docs/raft-fsm.md", m.Name(),
+			raftfsm.Function, orFlag)
+	}
+	return true
+}
+
+func (s *source) fsmSource() *raftfsm.Source {
+	var files []*ast.File
+	for _, p := range s.Users {
+		files = append(files, p.Files...)
+	}
+	indexed := raftfsm.NewSource(s.Root.Types, s.Info, files)
+	indexed.NeedsCgo = s.settings.patches.cgo
+	return indexed
+}
+
+// selectFSM sets s.fsm, if the package has a machine.
+func (s *source) selectFSM(syntax raftfsm.Syntax) error {
+	m, refusal := s.fsmSource().Find()
+	switch {
+	case refusal != nil:
+		s.refuse(refusal.Pos, "%s", refusal.Text)
+		return errors.New(s.refusals[0])
+	case m != nil:
+		s.fsm = m
+		return s.addAdapter()
+	case syntax.Type != "" && syntax.HasCgo: // the build has left out the machine's file
+		return errors.New(raftfsm.NeedsCgo(syntax.Type, `import "C"`))
+	}
+	return nil
+}
+
+// unpatchable is the failure of a build with a package that compiles for the host, and cannot be patched.
+type unpatchable struct {
+	error
+	path    string
+	usesCgo bool
+}
+
+// missingCode matches the errors that follow if the build leaves out the files with cgo.
+var missingCode = regexp.MustCompile(`undefined|missing method|exclude all Go files`)
+
+// explainFSMFailure replaces the compiler's errors with one message, if they show that a machine cannot run.
+func explainFSMFailure(syntax raftfsm.Syntax, err error) error {
+	if syntax.Type == "" {
+		return err
+	}
+	if syntax.HasCgo && missingCode.MatchString(err.Error()) {
+		return errors.New(raftfsm.NeedsCgo(syntax.Type, `import "C"`))
+	}
+
+	switch library, ok := errors.AsType[unpatchable](err); {
+	case ok && library.usesCgo:
+		return errors.New(raftfsm.NeedsCgo(syntax.Type, library.path) + unusedImportAdvice)
+	case ok && diskStore.MatchString("# "+library.path):
+		return errors.New(raftfsm.OnDisk(syntax.Type, library.path) + unusedImportAdvice)
+	}
+	return err
+}
+
+const unusedImportAdvice = ". If only the server around the machine uses that library, move that code into a file " +
+	"with //go:build !wasip1"
+
+// otherRaft matches the import paths of Raft libraries whose state machines have other methods.
+var otherRaft = regexp.MustCompile(`^(github\.com/(lni/dragonboat|coreos/etcd/raft|goraft/raft|shaj13/raft|` +
+	`tiglabs/raft)|go\.etcd\.io/(etcd/)?raft)\b`)
+
+// otherRaftAdvice returns a paragraph for a refused package that imports another Raft library, or "".
+func otherRaftAdvice(syntax raftfsm.Syntax) string {
+	i := slices.IndexFunc(syntax.Imports, otherRaft.MatchString)
+	if isWrapped := syntax.HasNew && syntax.AppliesBytes; i < 0 || isWrapped {
+		return ""
+	}
+	return fmt.Sprintf(`
+It uses %s, but only a state machine for hashicorp/raft runs as it is. Wrap yours in a package with:
+    func New() *State
+    func (s *State) Apply(command []byte) any
+To test its snapshots too, add these and give --fail-on nondeterminism,snapshots (see docs/own-raft.md):
+%s`, otherRaft.FindString(syntax.Imports[i]), PairSignatures)
+}

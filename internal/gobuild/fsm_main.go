@@ -1,0 +1,56 @@
+package gobuild
+
+import (
+	"bytes"
+	"go/parser"
+	"go/token"
+	"maps"
+	"path/filepath"
+	"slices"
+)
+
+// The go command imports no package main. So one with a raft.FSM gets another name, and its func main never runs.
+
+// renamedMain is that name. It keeps the columns of the source, and is the same for all versions of a program, whose
+// saved state has the names of types.
+const renamedMain = "Main"
+
+// renameMain renames the root package for the analysis, if it needs that.
+func (s *source) renameMain() {
+	if s.fsm != nil && s.Root.Name == "main" {
+		s.Root.Name = renamedMain
+		s.Root.Types.SetName(renamedMain)
+	}
+}
+
+// withRenamedMain returns an overlay in which all files of a renamed package have its new name.
+func (s *source) withRenamedMain(files overlay) (_ overlay, err error) {
+	if s.fsm == nil || s.Root.Name != renamedMain {
+		return files, nil
+	}
+
+	// The go command compares the package clauses of test files too.
+	files = maps.Clone(files)
+	for _, path := range TestFiles(s.Root.Dir) {
+		files[path] = []byte("package " + renamedMain + "\n")
+	}
+
+	for _, name := range append(slices.Clone(s.Root.GoFiles), filepath.Base(s.adapterPath())) {
+		path := filepath.Join(s.Root.Dir, name)
+		text, replaced := files[path]
+		if !replaced {
+			if text, err = s.settings.readFile(path); err != nil {
+				return nil, err
+			}
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, text, parser.PackageClauseOnly)
+		if err != nil {
+			return nil, err
+		}
+
+		// The go command refuses //go:debug outside package main.
+		header := bytes.ReplaceAll(text[:file.Name.Pos()-file.FileStart], []byte("//go:debug"), []byte("// go:debug"))
+		files[path] = slices.Concat(header, []byte(renamedMain), text[file.Name.End()-file.FileStart:])
+	}
+	return files, nil
+}

@@ -1,0 +1,32 @@
+package gobuild
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+)
+
+// The package has no New, so that the build ends before it compiles Go's runtime with a cold cache.
+func TestUnwritableGoCache(t *testing.T) {
+	dir := testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.24\n", "a.go": "package a"})
+	for name, home := range map[string]string{"unwritable home": filepath.Join(dir, "a.go"), "no home": ""} {
+		t.Run(name, func(t *testing.T) {
+			temp := t.TempDir()
+			for key, value := range map[string]string{"HOME": home, "GOCACHE": "", "XDG_CACHE_HOME": "", "TMPDIR": temp} {
+				t.Setenv(key, value)
+			}
+			if _, err := Build(t.Context(), dir, Options{}); err == nil || !strings.Contains(err.Error(), "needs func New") {
+				t.Errorf("Build returned %v, want a refusal", err)
+			}
+			if _, err := Inputs(t.Context(), dir, Flags{}); err != nil {
+				t.Errorf("Inputs returned %v", err)
+			}
+			if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
+				t.Errorf("the temporary directory has %v (%v)", left, err)
+			}
+		})
+	}
+}

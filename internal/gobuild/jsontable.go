@@ -1,0 +1,60 @@
+package gobuild
+
+import (
+	"go/ast"
+	"go/types"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/gosource/derive"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+)
+
+func (s *source) newDeriver() *derive.Deriver {
+	declaration := func(fn *types.Func) ast.Node {
+		if !s.Owns(fn.Pkg()) {
+			return nil
+		}
+		return s.declarationAt(fn)
+	}
+	return &derive.Deriver{Source: derive.Source{Info: s.Info, Declaration: declaration, Texts: s.parserTexts,
+		Constants: s.ConstantsOf, Name: s.TypeName}}
+}
+
+// jsonTable describes the methods for which a call in JSON can differ from one in Candid. It returns nil if there are
+// none, and for a raft.FSM, whose clients are those of its own Raft.
+func (s *source) jsonTable(p *program) *clientjson.Table {
+	if s.fsm != nil {
+		return nil
+	}
+
+	d := s.newDeriver()
+	d.Table.Methods = map[string]*clientjson.Method{}
+	for _, m := range p.methods {
+		params := gotypes.Params(m.fn)
+		takesProtojson := slices.ContainsFunc(params, func(v *types.Var) bool { return gotypes.HoldsMessage(v.Type()) })
+		if m.kind == property || takesProtojson {
+			continue
+		}
+
+		results, _ := gotypes.Results(m.fn)
+		differs := slices.ContainsFunc(results, derive.MayFailToMarshal)
+		described := new(clientjson.Method)
+		for _, v := range params {
+			shape := d.Shape(v.Type())
+			described.Params = append(described.Params, shape)
+
+			// A decoder takes nil as it takes no bytes.
+			isDecoded := p.commands[m.name] != nil && d.Table.Shapes[shape].Kind == clientjson.Bytes
+			differs = differs || !isDecoded && !d.Table.IsPlain(shape)
+		}
+		if differs {
+			d.Table.Methods[m.name] = described
+		}
+	}
+
+	if len(d.Table.Methods) == 0 {
+		return nil
+	}
+	return &d.Table
+}

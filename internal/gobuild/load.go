@@ -1,0 +1,218 @@
+package gobuild
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"go/importer"
+	"go/parser"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+)
+
+// listFlags make go list compile packages, and describe each as a gosource.Listed.
+var listFlags = []string{"-export", "-json=ImportPath,Name,Dir,Export,BuildID,GoFiles,CgoFiles,SFiles," +
+	"EmbedFiles,Imports,Standard,Module,Error"}
+
+// source is the package to build, with its dependencies.
+type source struct {
+	*gosource.Code
+
+	// fsm is the machine that is the program, or nil. The root then has one more file, whose text is adapter.
+	fsm     *raftfsm.Machine
+	adapter []byte
+
+	oneofs []*types.Named // the cases of the protobuf oneofs in the state and in messages
+
+	settings           *settings
+	refusals, warnings []string
+	leftOut            []string // the warnings about methods that no message can call
+}
+
+// diskStore matches the paths of common databases that do not compile for the target.
+var diskStore = regexp.MustCompile(`(?m)^(# |package |\s+imports )\S*` +
+	`(bolt|badger|ristretto|pebble|leveldb|sqlite|lmdb|mdb-go)`)
+
+const diskAdvice = "\nA replica has no files, so it cannot run a database on disk. " +
+	"To test a raft.FSM that has one, use the package fsmtest"
+
+// missingModule matches the go command's errors for a module that it cannot find, fetch or verify.
+var missingModule = regexp.MustCompile(`no required module provides|cannot find module providing|` +
+	`missing go\.sum entry|module lookup disabled|: (Get "|reading )https?://`)
+
+const moduleAdvice = "\nA module is missing, which may cause the other errors: make `go build` work in the package first"
+
+// buildFlags override GOFLAGS, which may be meant for tests on the host.
+var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false"}
+
+// goCommand runs the go command for the target in dir, and returns its output.
+func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, error) {
+	cmd := newTargetCommand(ctx, dir, slices.Concat([]string{verb}, buildFlags, settingsOf(ctx).args, args)...)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+
+	switch text := strings.TrimSpace(stderr.String()); {
+	case err == nil:
+		return out, nil
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case errors.Is(err, exec.ErrNotFound):
+		return nil, errors.New("a directory is built as a Go package, which needs " + goversion.Range() + " in PATH")
+	case strings.Contains(text, "go.mod file not found"):
+		return nil, errors.New("it is in no Go module: run `go mod init NAME` there")
+	case strings.Contains(text, "could not create module cache") || strings.Contains(text, "module cache not found"):
+		text += "\nset GOMODCACHE to a writable directory, or use a vendor directory"
+		fallthrough
+	case text != "":
+		// A database that is only imported gets patched, but not while a module is missing.
+		if missingModule.MatchString(text) {
+			text += moduleAdvice
+		} else if diskStore.MatchString(text) {
+			text += diskAdvice
+		}
+		return nil, goFailure{fmt.Errorf("go %s for GOOS=wasip1 GOARCH=wasm failed:\n%s", verb, text)}
+	}
+	return nil, fmt.Errorf("go %s: %w", verb, err)
+}
+
+// load compiles the package in dir, and reads the user's part of it.
+func load(ctx context.Context, dir string) (*source, error) {
+	if files, _ := filepath.Glob(filepath.Join(globEscaper.Replace(dir), "*.go")); len(files) == 0 {
+		return nil, errors.New("it is a directory without Go files: want a Go package, or a .wasm or .wat file")
+	}
+	all, err := listPatched(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+
+	s := &source{Code: gosource.NewCode(all), settings: settingsOf(ctx)}
+	s.warnings = slices.Concat(s.settings.warnings, s.settings.patches.warnings)
+	s.warnOfToolchain()
+	if len(s.All) == 0 || !s.All[len(s.All)-1].IsUsers() {
+		return nil, errors.New("it is in no Go module of yours: run `go mod init NAME` there")
+	}
+	if len(s.All[len(s.All)-1].GoFiles) == 0 {
+		return nil, errors.New("it has only test files: want the directory of the package with New")
+	}
+	return s, s.check()
+}
+
+// list compiles the package in dir with the patches so far, and returns it after its dependencies.
+func list(ctx context.Context, dir string, flags ...string) (all []*gosource.Listed, err error) {
+	run := func(overlayFlags ...string) error {
+		out, err := goCommand(ctx, dir, "list", slices.Concat(listFlags, flags, overlayFlags, []string{"-deps", "."})...)
+		if err == nil {
+			all, err = decodeListed(out)
+		}
+		return err
+	}
+
+	s := settingsOf(ctx)
+	if len(s.patches.files) == 0 { // a cached build then needs no temporary directory
+		err = run()
+		return all, err
+	}
+	err = withScratch(func(scratch string) error {
+		path := filepath.Join(scratch, "overlay.json")
+		if err := s.writeOverlay(path, nil); err != nil {
+			return err
+		}
+		return run("-overlay", path)
+	})
+	return all, err
+}
+
+func decodeListed(out []byte) (all []*gosource.Listed, err error) {
+	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
+		l := new(gosource.Listed)
+		if err := d.Decode(l); err != nil {
+			return nil, fmt.Errorf("read the output of go list: %w", err)
+		}
+		all = append(all, l)
+	}
+	return all, nil
+}
+
+var globEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`)
+
+// check type-checks the user's packages, against the compiler's export data for all others.
+func (s *source) check() error {
+	exports := map[string]string{}
+	for _, l := range s.All {
+		exports[l.ImportPath] = l.Export
+	}
+	imported := &packages{own: map[string]*types.Package{},
+		compiled: importer.ForCompiler(s.Fset, "gc", func(path string) (io.ReadCloser, error) {
+			return os.Open(exports[path])
+		})}
+	s.Importer = imported
+
+	// Dependencies come first in s.All, so each of the user's packages is checked before those that import it.
+	config := types.Config{Importer: imported, Sizes: gosource.Sizes}
+	for _, l := range s.All {
+		if !l.IsUsers() {
+			continue
+		}
+
+		p := &gosource.Checked{Listed: l}
+		for _, name := range l.GoFiles {
+			path := filepath.Join(l.Dir, name)
+			text, err := s.settings.readFile(path)
+			if err != nil {
+				return err
+			}
+			file, err := parser.ParseFile(s.Fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
+			if err != nil {
+				return err
+			}
+			p.Files = append(p.Files, file)
+		}
+
+		var err error
+		p.Types, err = config.Check(l.ImportPath, s.Fset, p.Files, s.Info)
+		if err = cmp.Or(imported.failure, err); err != nil {
+			return fmt.Errorf("it compiles, but its types cannot be read: %w", err)
+		}
+		s.Users = append(s.Users, p)
+		s.Root = p
+		imported.own[l.ImportPath] = p.Types
+	}
+	return nil
+}
+
+// packages is a types.Importer that prefers packages that were checked from source.
+type packages struct {
+	own      map[string]*types.Package
+	compiled types.Importer
+	// failure is an errExportData, or nil. The type checker keeps only the text of an importer's error.
+	failure error
+}
+
+func (p *packages) Import(path string) (_ *types.Package, err error) {
+	if own := p.own[path]; own != nil {
+		return own, nil
+	}
+
+	// The importer panics on a format that it does not know.
+	defer func() {
+		if reason := recover(); reason != nil {
+			err = fmt.Errorf("%w: %v", errExportData, reason)
+			p.failure = err
+		}
+	}()
+	return p.compiled.Import(path)
+}

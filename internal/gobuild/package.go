@@ -1,0 +1,190 @@
+package gobuild
+
+import (
+	"context"
+	"errors"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"go/version"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+)
+
+// Package is a program's analyzed source, for the packages below native, which compile it for the host.
+type Package struct {
+	Fset *token.FileSet
+	Info *types.Info
+	// Own has the user's packages in the build, dependencies first. Root is the last of them, and declares New.
+	Own  []OwnPackage
+	Root OwnPackage
+	// ModulePath and ModuleDir describe the module of Root.
+	ModulePath, ModuleDir string
+
+	// New returns the State, a pointer. Options is set if it is called without its variadic parameter.
+	New     *types.Func
+	State   types.Type
+	Options bool
+	// Methods has the updates, queries and properties, by their names in the module.
+	Methods map[string]*types.Func
+	// Oneofs are the cases of the protobuf oneofs in messages.
+	Oneofs []*types.Named
+	// Candid is the text of the module's interface.
+	Candid string
+	// Snapshot and Restore are the program's own. Both are nil unless both exist, with fitting signatures.
+	Snapshot, Restore *types.Func
+	// Local has the fields that may differ between replicas.
+	Local []metadata.Field
+	// FSM is the machine that is the program, or nil. New and the updates then exist only in the module.
+	FSM *raftfsm.Machine
+
+	source *source
+}
+
+// OwnPackage is one of the user's packages, as it is compiled for a replica.
+type OwnPackage struct {
+	Dir   string
+	Types *types.Package
+	Files []*ast.File
+	// InModule is set if it belongs to the module of Package.Root.
+	InModule bool
+}
+
+// Open analyzes the package in dir, and calls use with it. The package is valid only until use returns, and its
+// methods need the context that use gets.
+func Open(ctx context.Context, dir string, flags Flags, use func(context.Context, *Package) error) error {
+	_, err := withGoCache(ctx, func(ctx context.Context) error {
+		return withSettings(ctx, dir, flags, func(ctx context.Context) error {
+			s, err := loadProgram(ctx, dir, flags.PreferFSM)
+			if err != nil {
+				return err
+			}
+
+			var did string
+			p := s.findProgram()
+			if p != nil {
+				did = s.describe(p) // it also finds the options of New, and the cases of oneofs
+			}
+			if len(s.refusals) > 0 {
+				return errors.New("the package has changed: " + s.refusals[0])
+			}
+			return use(ctx, s.exported(p, did))
+		})
+	})
+	return err
+}
+
+func (s *source) exported(p *program, did string) *Package {
+	pkg := &Package{Fset: s.Fset, Info: s.Info, ModulePath: s.Root.Module.Path, ModuleDir: s.Root.Module.Dir,
+		New: p.constructor, State: p.state, Options: p.options, Methods: map[string]*types.Func{}, Oneofs: s.oneofs,
+		Candid: did, Snapshot: p.pair.snapshot, Restore: p.pair.restore, Local: p.local, FSM: s.fsm, source: s}
+	for _, m := range p.methods {
+		pkg.Methods[m.name] = m.fn
+	}
+	for _, c := range s.Users {
+		pkg.Root = OwnPackage{Dir: c.Dir, Types: c.Types, Files: c.ListedFiles(),
+			InModule: c.Module.Path == pkg.ModulePath}
+		pkg.Own = append(pkg.Own, pkg.Root)
+	}
+	return pkg
+}
+
+// ReadFile returns the contents of a source file, after the user's own overlay.
+func (p *Package) ReadFile(path string) ([]byte, error) { return p.source.settings.readFile(path) }
+
+// IsStandard reports whether the build has the package with this path from the standard library.
+func (p *Package) IsStandard(path string) bool { return p.source.IsStandard(path) }
+
+// CanImport reports whether Root may import the package with this path.
+func (p *Package) CanImport(path string) bool { return p.source.CanImport(path) }
+
+// OneofCases returns the structs for the cases of the protobuf oneof t. It returns nil for any other type, and if Root
+// cannot name them.
+func (p *Package) OneofCases(t types.Type) []*types.Named { return p.source.oneofCases(t) }
+
+// HasLibraries reports whether the build has a package that is neither the user's nor in the standard library.
+func (p *Package) HasLibraries() bool {
+	return slices.ContainsFunc(p.source.All, func(l *gosource.Listed) bool { return !l.Standard && !l.IsUsers() })
+}
+
+// HasSynctest reports whether the toolchain has the virtual time of testing/synctest.
+func (p *Package) HasSynctest() bool {
+	return version.Compare(goversion.Minor(p.source.settings.goVersion), "go1.25") >= 0
+}
+
+// HasOldTimers reports whether the version of Go in go.mod selects timers that testing/synctest refuses.
+func (p *Package) HasOldTimers() bool {
+	return version.Compare("go"+p.source.Root.Module.GoVersion, "go1.23") < 0
+}
+
+// TestFiles returns the paths of the test files in dir, whatever their build constraints are.
+func TestFiles(dir string) []string {
+	paths, _ := filepath.Glob(filepath.Join(globEscaper.Replace(dir), "*_test.go")) // the pattern is valid
+	return paths
+}
+
+// TestBuild describes a test binary for the host.
+type TestBuild struct {
+	// Dir is the directory of the package.
+	Dir string
+	// Files maps absolute paths to the contents that the compiler sees there. Nil contents hide a file.
+	Files map[string][]byte
+	// Binary is the absolute path to write. Other files with that prefix are written too.
+	Binary string
+}
+
+// CompileError is the output of a go command that could not build a test. It lists all errors in the package.
+type CompileError string
+
+// Error returns the first of them.
+func (e CompileError) Error() string {
+	for line := range strings.Lines(string(e)) {
+		if !strings.HasPrefix(line, "# ") && !strings.HasPrefix(line, "go: downloading ") {
+			return strings.TrimSpace(line)
+		}
+	}
+	return "the go command failed"
+}
+
+// CompileTest builds a test binary. It writes none if build constraints exclude all test files.
+func (p *Package) CompileTest(ctx context.Context, b TestBuild) error {
+	settings := p.source.settings
+	files, replaced := overlay{}, map[string]string{}
+	maps.Copy(replaced, settings.replaced)
+	for path, contents := range b.Files {
+		if contents == nil {
+			replaced[path] = ""
+		} else {
+			files[path] = contents
+		}
+	}
+	list := b.Binary + ".overlay"
+	if err := files.write(list, replaced); err != nil {
+		return err
+	}
+
+	ldflags := "-ldflags=" + strings.Join(append([]string{"-s", "-w"}, settings.variables...), " ")
+	args := slices.Concat([]string{"test", "-c", "-vet=off", "-race=false", "-cover=false", "-gcflags=-e"},
+		settings.args, []string{ldflags, "-overlay", list, "-o", b.Binary, "."})
+	cmd := newGoCommand(ctx, b.Dir, args...)
+	cmd.Env = append(cmd.Env, "GOOS=", "GOARCH=")
+	output, err := cmd.CombinedOutput()
+
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
+		// The compiler names the copy of a file, whose name ends in the original's.
+		copies := regexp.MustCompile(`(?m)^(\s*).*?` + regexp.QuoteMeta(filepath.Base(list)) + `\.\d+\.`)
+		return CompileError(copies.ReplaceAll(output, []byte("$1")))
+	}
+	return nil
+}

@@ -1,0 +1,218 @@
+package gobuild
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+// settings are what GOFLAGS and Options.Flags ask of every go command of one build.
+type settings struct {
+	// args are flags for go list and go build, and env is added to their environment.
+	args, env []string
+	// goVersion is the GOVERSION of the toolchain that runs, or "" if go env fails.
+	goVersion string
+	// experiment is the user's GOEXPERIMENT.
+	experiment string
+	// directRoot, unless it is "", is the GOROOT whose go command runs for the target, in place of that in PATH.
+	directRoot string
+	// variables are the linker's -X flags.
+	variables []string
+	// modfile and overlayFile are absolute paths, or "".
+	modfile, overlayFile string
+	// replaced maps the absolute path of a file to that of its replacement, or to "" if the overlay deletes it.
+	replaced map[string]string
+	// patches apply only to the commands for the target.
+	patches patches
+	// patchesOwn lets them change the main module too. The server around a raft.FSM was not written for the target.
+	patchesOwn bool
+	warnings   []string
+}
+
+type settingsKey struct{}
+
+func settingsOf(ctx context.Context) *settings {
+	if s, ok := ctx.Value(settingsKey{}).(*settings); ok {
+		return s
+	}
+	return &settings{goVersion: ownGo}
+}
+
+// withSettings calls work with a context in which go commands follow f and GOFLAGS.
+func withSettings(ctx context.Context, dir string, f Flags, work func(context.Context) error) error {
+	s, err := resolveSettings(ctx, dir, f)
+	if err != nil {
+		return err
+	}
+
+	// The overlay is written again, with absolute paths: the go commands run in another directory.
+	if s.overlayFile != "" {
+		scratch, err := os.MkdirTemp("", "lockstep-overlay-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(scratch)
+		list, err := filepath.Abs(filepath.Join(scratch, "overlay.json"))
+		if err != nil {
+			return err
+		}
+		if err := (overlay{}).write(list, s.replaced); err != nil {
+			return err
+		}
+		s.args = append(s.args, "-overlay="+list)
+	}
+	return s.withToolchain(ctx, dir, work)
+}
+
+func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error) {
+	s := &settings{}
+	env, err := readGoEnv(ctx, dir)
+	if err != nil {
+		return s, nil // go list fails too, and explains why
+	}
+	s.goVersion = env.GOVERSION
+	s.experiment = cmp.Or(f.Experiment, env.GOEXPERIMENT)
+
+	flags := parseFlags(slices.Concat(splitQuoted(env.GOFLAGS), f.Args))
+	if s.variables, err = flags.linkerVariables(); err != nil {
+		return nil, err
+	}
+	if err := flags.checkCompilerFlags(); err != nil {
+		return nil, err
+	}
+	if f.Experiment != "" {
+		s.env = []string{"GOEXPERIMENT=" + f.Experiment}
+	}
+	for _, name := range []string{"tags", "toolexec"} {
+		if value, ok := flags.last(name); ok {
+			s.args = append(s.args, "-"+name+"="+value)
+		}
+	}
+
+	if f.Dir == "" {
+		f.Dir = dir
+	}
+	if f.Dir, err = filepath.Abs(f.Dir); err != nil {
+		return nil, err
+	}
+	if err := s.followModuleFlags(ctx, flags, f.Dir, env); err != nil {
+		return nil, err
+	}
+	if path, _ := flags.last("overlay"); path != "" {
+		return s, s.readOverlay(resolvePath(f.Dir, path), f.Dir)
+	}
+	s.args = append(s.args, "-overlay=") // Flags may have cancelled that of GOFLAGS
+	return s, nil
+}
+
+// followModuleFlags follows -mod and -modfile of a command that ran in dir. own is the environment of the package.
+func (s *settings) followModuleFlags(ctx context.Context, flags flagValues, dir string, own goEnv) error {
+	mode, hasMode := flags.last("mod")
+	modfile, hasModfile := flags.last("modfile")
+	if !hasMode && !hasModfile {
+		return nil
+	}
+	other, err := readGoEnv(ctx, dir)
+	if err != nil {
+		return err
+	}
+
+	// The go.mod and the vendor directory of one module say nothing about another.
+	if !isSameFile(own.root(), other.root()) {
+		if modfile != "" {
+			s.warnings = append(s.warnings, "-modfile does not apply to the program, which has its own "+own.root())
+		}
+		modfile = ""
+		if mode == "vendor" {
+			mode = "" // the default uses a vendor directory if there is one
+		}
+	}
+	s.modfile = resolvePath(dir, modfile)
+	s.args = append(s.args, "-mod="+mode, "-modfile="+s.modfile)
+	return nil
+}
+
+// readOverlay reads the file of -overlay, whose paths are relative to dir.
+func (s *settings) readOverlay(path, dir string) error {
+	var list struct{ Replace map[string]string }
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &list)
+	}
+	if err != nil {
+		return fmt.Errorf("the build cannot follow -overlay: %w", err)
+	}
+
+	s.overlayFile = path
+	s.replaced = map[string]string{}
+	for from, to := range list.Replace {
+		s.replaced[resolvePath(dir, from)] = resolvePath(dir, to)
+	}
+	return nil
+}
+
+// readFile returns the contents of a file as the go command sees it.
+func (s *settings) readFile(path string) ([]byte, error) {
+	if text, ok := s.patches.files[path]; ok {
+		return text, nil
+	}
+	if original, ok := s.patches.copied[path]; ok {
+		path = original
+	} else if replacement, ok := s.replaced[path]; ok {
+		path = replacement
+	}
+	return os.ReadFile(path)
+}
+
+// resolvePath makes a path absolute. "" stays "".
+func resolvePath(dir, path string) string {
+	switch {
+	case path == "":
+		return ""
+	case filepath.IsAbs(path):
+		return filepath.Clean(path)
+	}
+	return filepath.Join(dir, path)
+}
+
+func isSameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errors.Join(errA, errB) == nil && os.SameFile(infoA, infoB)
+}
+
+// goEnv is a part of the output of go env.
+type goEnv struct{ GOFLAGS, GOMOD, GOWORK, GOENV, GOVERSION, GOEXPERIMENT string }
+
+func readGoEnv(ctx context.Context, dir string) (env goEnv, err error) {
+	err = readGoJSON(ctx, dir, &env, "env", "-json", "GOFLAGS", "GOMOD", "GOWORK", "GOENV", "GOVERSION", "GOEXPERIMENT")
+	if env.GOWORK == "off" {
+		env.GOWORK = ""
+	}
+	return env, err
+}
+
+// root returns the file that defines the main modules.
+func (e goEnv) root() string {
+	if e.GOWORK != "" {
+		return e.GOWORK
+	}
+	return e.GOMOD
+}
+
+// readGoJSON decodes the output of a go command that takes no build flags.
+func readGoJSON(ctx context.Context, dir string, into any, args ...string) error {
+	out, err := newGoCommand(ctx, dir, args...).Output()
+	if err == nil {
+		err = json.Unmarshal(out, into)
+	}
+	if err != nil {
+		return fmt.Errorf("go %s: %w", args[0], err)
+	}
+	return nil
+}

@@ -1,0 +1,40 @@
+package gobuild
+
+import (
+	"context"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
+)
+
+// newTargetCommand is like newGoCommand, for the module's platform. Builds for the host keep the user's experiments,
+// and so share Go's build cache with the user's own builds.
+func newTargetCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
+	s, cmd := settingsOf(ctx), newGoCommand(ctx, dir, args...)
+	cmd.Env = append(cmd.Env, "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
+
+	// The last mention of an experiment counts, so the user's choice wins.
+	if r, _ := goversion.Lookup(s.goVersion); r.OldCollector != "" {
+		cmd.Env = append(cmd.Env, "GOEXPERIMENT="+strings.TrimSuffix(r.OldCollector+","+s.experiment, ","))
+	}
+
+	if s.directRoot != "" {
+		cmd.Path = filepath.Join(s.directRoot, "bin", "go")
+		cmd.Env = append(cmd.Env, "GOROOT="+s.directRoot)
+	}
+	return cmd
+}
+
+// checkLauncher sets s.directRoot if the go command in PATH fails for the target. That of Go 1.24 crashes on an
+// experiment that it does not know, even if it only launches a newer toolchain.
+func (s *settings) checkLauncher(ctx context.Context, dir string) {
+	s.directRoot = ""
+	if newTargetCommand(ctx, dir, "env", "GOVERSION").Run() == nil {
+		return
+	}
+
+	root, _ := newGoCommand(ctx, dir, "env", "GOROOT").Output() // on an error, go list fails too, and explains why
+	s.directRoot = strings.TrimSpace(string(root))
+}

@@ -1,0 +1,130 @@
+package gobuild
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/upgrade"
+	"github.com/lockstep-raft/lockstep/internal/ic/rejects"
+)
+
+// This file connects package upgrade: it supplies its input, and turns its findings into files of the user's packages.
+
+func (s *source) upgradeSource() *upgrade.Source {
+	return &upgrade.Source{
+		Code:            s.Code,
+		LinkerVariables: s.settings.variables,
+		ReadFile:        s.settings.readFile,
+		OneofCases:      s.oneofCases,
+		Report: func(d upgrade.Diagnostic) {
+			if d.IsRefusal {
+				s.refuse(d.Pos, "%s", d.Text)
+			} else {
+				s.warn(d.Pos, "%s", d.Text)
+			}
+		},
+	}
+}
+
+// checkState warns of the parts of the state and of the user's code that would fail an upgrade.
+func (s *source) checkState(p *program) *upgrade.Analysis {
+	input := upgrade.Program{New: p.constructor, State: p.state, Ignored: p.ignored, Directives: p.forUpgrades}
+	for _, m := range p.methods {
+		input.Methods = append(input.Methods, m.fn)
+	}
+	return upgrade.CheckState(s.upgradeSource(), input)
+}
+
+// addTypeLists adds a file to each of the user's packages that lists its types, so that an upgrade can find those of
+// the values in interfaces. The list also keeps the linker from removing the methods of a type that only the saved
+// state uses.
+func (s *source) addTypeLists(files overlay) {
+	for _, p := range s.Users {
+		var list strings.Builder
+		for _, n := range p.DeclaredTypes() {
+			fmt.Fprintf(&list, "(*%s)(nil), ", n.Name())
+		}
+		name := filepath.Join(p.Dir, mainDir+"_types.go")
+		files[name] = fmt.Appendf(nil, typeListTemplate, languageVersion, p.Name, &list)
+	}
+}
+
+// typeListTemplate uses linkname because either package may be internal, and hidden from the other.
+const typeListTemplate = `%spackage %s
+
+import _ "unsafe"
+
+//go:linkname lockstepAddTypes main.addTypes
+func lockstepAddTypes(...interface{})
+
+func init() { lockstepAddTypes(%s) }
+`
+
+// addMigrations adds a file that lists the migrations, which may be unexported, to the package of the state's type.
+func (s *source) addMigrations(files overlay, p *program) {
+	if len(p.upgrades.Migrations) == 0 {
+		return
+	}
+
+	stateType := p.stateType()
+	var calls strings.Builder
+	for _, m := range p.upgrades.Migrations {
+		fmt.Fprintf(&calls, "\tlockstepAddMigration(%d, (*%s).%s, map[string]interface{}{", m.From, stateType.Name(),
+			m.Method.Name())
+		for _, old := range slices.Sorted(maps.Keys(m.OldTypes)) {
+			fmt.Fprintf(&calls, "%q: (*%s)(nil), ", old, m.OldTypes[old])
+		}
+		calls.WriteString("})\n")
+	}
+
+	pkg := s.CheckedOf(stateType.Pkg())
+	files[filepath.Join(pkg.Dir, mainDir+"_migrations.go")] = fmt.Appendf(nil, migrationListTemplate, languageVersion,
+		pkg.Name, &calls)
+}
+
+// migrationListTemplate uses linkname as typeListTemplate does.
+const migrationListTemplate = `%spackage %s
+
+import _ "unsafe"
+
+//go:linkname lockstepAddMigration main.addMigration
+func lockstepAddMigration(int, interface{}, map[string]interface{})
+
+func init() {
+%s}
+`
+
+// addVariableLists adds a file to each of the user's packages that lists its watched variables.
+func (s *source) addVariableLists(files overlay, variables []upgrade.Variable) {
+	for _, p := range s.Users {
+		var list strings.Builder
+		for _, v := range variables {
+			if v.Var.Pkg() == p.Types {
+				fmt.Fprintf(&list, "\tlockstepWatch(%q, &%s, %q, %t)\n",
+					v.Name, v.Var.Name(), v.Definition, v.Ignored)
+			}
+		}
+		if list.Len() > 0 {
+			name := filepath.Join(p.Dir, mainDir+"_variables.go")
+			files[name] = fmt.Appendf(nil, variableListTemplate, languageVersion, p.Name, splitInit(list.String()))
+		}
+	}
+}
+
+// variableListTemplate uses linkname as typeListTemplate does.
+const variableListTemplate = `%spackage %s
+
+import _ "unsafe"
+
+//go:linkname lockstepWatch main.watch
+func lockstepWatch(name, pointer, definition, ignored interface{})
+
+func init() {
+%s}
+`
+
+// IsRefusal reports whether the text of a trap says that a Go package has refused an upgrade.
+func IsRefusal(trap string) bool { return rejects.IsUpgradeRefusal(trap) }
