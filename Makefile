@@ -207,8 +207,9 @@ race-concurrent: ## raftguard and pagetrie, under the race detector
 	@$(RACE_TEST) '-skip=^Test($(SEQUENTIAL))$$' ./pagetrie
 
 # The quick tests of these packages depend on the syntax, runtime or stack traces of the Go in PATH, and so do these long tests.
-VERSION_PACKAGES := ./internal/gobuild/... ./internal/goprogram/gostate/... ./internal/harness/story/... ./cmd/exactly ./clustertest/... \
-	./chaos/workload ./internal/fuzzer/twin
+VERSION_PACKAGES := ./internal/gobuild/... ./internal/gosource/... ./internal/guest/... ./internal/goprogram/gostate/... \
+	./internal/goprogram/clientjson ./internal/fuzzer/native/... ./internal/fuzzer/twin ./internal/harness/story/... \
+	./internal/run/diagnose ./cmd/exactly ./clustertest/... ./chaos/workload
 RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 
 # Of the command's scripts, CI repeats the last two releases, and one that reads a Go program's state.
