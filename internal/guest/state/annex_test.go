@@ -15,6 +15,9 @@ type annexed struct {
 	index *rowIndex // its hook splits row, which is a loss
 }
 
+// annexedPackage is the path that this package had in release 0.7.0. The annex records it as the package of the hook.
+const annexedPackage = "github.com/lockstep-raft/lockstep/internal/gopackage/guest/state"
+
 type annexedPhase int
 
 type annexedHeap []int
@@ -66,7 +69,7 @@ func TestStoredAnnexLoads(t *testing.T) {
 		"scope":          a.scoped,
 		"version source": a.versionSource == "m/users",
 		"migrations":     reflect.DeepEqual(a.migrations, []int{1}),
-		"lossy hooks":    reflect.DeepEqual(a.lossyHooks, []member{{own.ownPackage(), "rowIndex.MarshalBinary"}}),
+		"lossy hooks":    reflect.DeepEqual(a.lossyHooks, []member{{annexedPackage, "rowIndex.MarshalBinary"}}),
 		"meaning":        reflect.DeepEqual(decodeMeaning(a.meaning.source), annexedMeaning(1)),
 		"orders":         len(a.meaning.orders) == 1 && a.meaning.orders[0].label == "annexed.ranks" && a.meaning.orders[0].held,
 	} {
@@ -78,11 +81,11 @@ func TestStoredAnnexLoads(t *testing.T) {
 	// The hook's package decides which directive accepts its loss.
 	const split = "is saved by rowIndex.MarshalBinary"
 	next := annexedConfig()
-	next.PackageNames = map[string]string{own.ownPackage(): "state", "m/users": "users"}
+	next.PackageNames = map[string]string{annexedPackage: "state", "m/users": "users"}
 	next.DroppedIn = map[string][]string{"m/users": {"rowIndex.MarshalBinary"}}
 	expectError(t, loadInto(next, data, new(annexed)), split)
 
-	next.DroppedIn = map[string][]string{own.ownPackage(): {"rowIndex.MarshalBinary"}}
+	next.DroppedIn = map[string][]string{annexedPackage: {"rowIndex.MarshalBinary"}}
 	got := new(annexed)
 	expectError(t, loadInto(next, data, got), "")
 	if got.phase != 1 || !reflect.DeepEqual(got.ranks, annexedHeap{3, 9, 5}) || got.row.ID != 7 {
