@@ -1,5 +1,3 @@
-//go:build wasip1
-
 package guest
 
 // programArgs returns os.Args. The builder makes package os call it (args.go in package gobuild), so it runs before

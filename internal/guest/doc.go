@@ -14,5 +14,8 @@
 //
 // burst.go has the faster calls that only a search makes.
 //
+// Only the files that import ic0 or link to the runtime need wasip1. The tests run the rest on the host, with fakes of
+// ic0 (see ic0_linux.go) and of runtimeInternals.
+//
 // One message runs at a time. Other goroutines run only while it waits, and after an update until all are blocked.
 package guest
