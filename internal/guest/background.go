@@ -37,6 +37,10 @@ func markBackground() background {
 
 // losses returns what an upgrade would lose outside memory. inPlace reports whether the goroutines of the next
 // version's New will refer to the loaded objects.
+//
+// The variables of a goroutine or timer cannot be seen, so this errs towards a loss: one that holds no data counts too.
+// But goroutines are told apart only by their go statement. A method's goroutine is missed if the runtime lists it
+// before an idle one that initialization has started with the same statement.
 func (b background) losses(inPlace bool) (losses []state.Loss) {
 	add := func(name, text string) {
 		if l := (state.Loss{Name: name, Text: text}); !slices.Contains(losses, l) {
@@ -76,6 +80,9 @@ func (b background) losses(inPlace bool) (losses []state.Loss) {
 
 // functionName returns the name of the declared function around a code address, in the form that //lockstep:drop
 // takes: PACKAGE.FUNCTION or PACKAGE.TYPE.METHOD.
+//
+// It removes the suffixes that the compiler is known to add, so one directive covers all literals of a function. Any
+// other suffix stays, such as the -range1 of a loop over a function. A directive must then repeat it, or has no effect.
 func functionName(pc uintptr) string {
 	name := runtime.FuncForPC(pc).Name()
 	name = strings.NewReplacer("(*", "", ")", "", "[...]", "", "-fm", "", "%2e", ".").Replace(name)

@@ -44,7 +44,7 @@ type pacer struct {
 }
 
 // agreesWithMemStats reports whether the last counters have the values that the runtime's API reports. A field that was
-// added or removed before them would move them.
+// added or removed before them would move them. Earlier fields that have only changed places go unnoticed.
 func (p *pacer) agreesWithMemStats() bool {
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
@@ -94,6 +94,7 @@ func paceCollector(before heapSizes) {
 
 	// The allowance shrinks with the room that is left, so that small updates cannot use it all up soon. The update
 	// whose cycle finds the heap full is not refused: that would undo the finding, which deletions must correct.
+	// Garbage counts too, since only a cycle can tell it from data. So an update that keeps nothing may be refused.
 	now := measureHeap()
 	allowance := max(64<<10, (softLimit-min(p.heapMarked, softLimit))/1024)
 	if (before.full || p.isCrowded()) && now.allocated-before.allocated > allowance {
@@ -136,6 +137,9 @@ func paceCollector(before heapSizes) {
 // markAhead marks in proportion to an update's allocations, so that a cycle ends within runway bytes even if all data
 // is live. The runtime expects only the last cycle's work, and plans to end it at the goal. In a heap that has grown,
 // its pace there is a ratio of two numbers near zero: the cycle stalls, or one message pays for all the rest.
+//
+// It errs towards marking more than is needed. Its bound on fuel, like that of helpCollector, assumes the default
+// limit: under a much lower one, marking may use up an update's fuel.
 func markAhead(before, now heapSizes, runway uint64) {
 	const (
 		portion = 64 << 10      // the bytes that one assist scans
@@ -159,7 +163,7 @@ func helpCollector() {
 }
 
 // collectIfDue runs the collection that loading has put off. Otherwise every query would start it, until an update
-// comes.
+// comes. Half of the goal errs towards a needless collection, which costs only the upgrade's fuel.
 func collectIfDue() {
 	var stats runtime.MemStats
 	if runtime.ReadMemStats(&stats); stats.HeapAlloc >= stats.NextGC/2 {

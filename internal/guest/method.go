@@ -115,6 +115,7 @@ func (m *Method) failure(out []reflect.Value) error {
 
 // evaluated returns an error with the text of err, or nil if Error panics. A result of type any may have that method
 // without being a failure: a struct that embeds an error, which is nil after a success. Raft never calls it.
+// This errs towards a failure: a successful result whose Error returns is reported as an error.
 func evaluated(err error) error {
 	defer func() { _ = recover() }()
 	return errors.New(err.Error())

@@ -11,6 +11,7 @@ import (
 
 // maxWait is how long a message may wait. A replica does not really wait: when all goroutines are blocked, the module's
 // clock jumps to the next timer. So the limit is reached at once by a deadlock, and soon by a wait beside a ticker.
+// It errs towards a trap: a longer wait that would have ended is also reported as blocked.
 const maxWait = time.Minute
 
 var watchdog = time.AfterFunc(maxWait, reportBlocked)
@@ -100,6 +101,8 @@ func frameFunction(line string) string {
 var Modules []string
 
 // isUsers reports whether a source file belongs to the user's package or its libraries.
+// A stack trace has only paths, so generated files are recognized by their name. A user's file with that name is
+// missing from the text of a trap.
 func isUsers(file string) bool {
 	for _, module := range Modules {
 		if rest, ok := strings.CutPrefix(file, module); ok && (rest[0] == '/' || rest[0] == '@') {
@@ -112,7 +115,7 @@ func isUsers(file string) bool {
 var runnable = []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
 
 // maxYields bounds runGoroutines, for goroutines that never block. Before Go 1.26, which added the metric, it always
-// takes blindYields turns.
+// takes blindYields turns. Both err towards stopping early: a goroutine that needs more goes on in a later message.
 const maxYields, blindYields = 10_000, 100
 
 // runGoroutines lets the other goroutines run until all have ended or are blocked. Otherwise they would run during some

@@ -34,7 +34,9 @@ func (c *Codec) Examples(request []byte, methods [][]reflect.Type) ([]byte, erro
 
 type exampleMaker struct {
 	*Codec
-	guesses [][]byte // JSON values to offer to an unmarshaler
+	// guesses are JSON values to offer to an unmarshaler, which cannot list what it accepts. If it refuses them all, an
+	// example may be null.
+	guesses [][]byte
 }
 
 func (c *Codec) newExampleMaker() exampleMaker {

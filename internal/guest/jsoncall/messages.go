@@ -13,7 +13,8 @@ type Messages interface {
 	Marshal(v reflect.Value) ([]byte, error)
 }
 
-// maxNesting ends the search for a message in a type that contains itself.
+// maxNesting ends the search for a message in a type that contains itself. A message that lies deeper is left to
+// encoding/json.
 const maxNesting = 8
 
 // isMessage reports whether c.Messages converts t: it is a message, or holds messages and has no JSON form of its own.
@@ -21,7 +22,8 @@ func (c *Codec) isMessage(t reflect.Type) bool {
 	for i := 0; c.Messages != nil && i < maxNesting; i++ {
 		switch k := t.Kind(); {
 		case k == reflect.Struct:
-			// Unlike the method set, the first field tells a message from a struct that embeds one.
+			// Unlike the method set, the first field tells a message from a struct that embeds one. Messages of
+			// generators that omit this field are left to encoding/json.
 			return t.NumField() > 0 && t.Field(0).Type.Name() == "MessageState" &&
 				t.Field(0).Type.PkgPath() == "google.golang.org/protobuf/internal/impl"
 		case k != reflect.Pointer && k != reflect.Slice && k != reflect.Map, hasOwnForm(t):

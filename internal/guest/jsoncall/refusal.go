@@ -83,7 +83,8 @@ func (f *refusalFinder) isRepeated(v reflect.Value) bool {
 
 var textUnmarshaler = reflect.TypeFor[encoding.TextUnmarshaler]()
 
-// isSentAsText reports whether Candid's decoder has called the UnmarshalText of t.
+// isSentAsText reports whether Candid's decoder has called the UnmarshalText of t. Such a value counts as valid,
+// which errs towards a violation if t also has a stricter UnmarshalJSON.
 func isSentAsText(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
 	return !isScalar(t) && p.Implements(textUnmarshaler) && p.Implements(reflect.TypeFor[encoding.TextMarshaler]())
@@ -91,7 +92,8 @@ func isSentAsText(t reflect.Type) bool {
 
 func isScalar(t reflect.Type) bool { return t.Kind() <= reflect.Float64 || t.Kind() == reflect.String }
 
-// refuses reports whether the unmarshaler of v's type refuses v.
+// refuses reports whether the unmarshaler of v's type refuses v. It can try only some texts, so it errs towards a
+// warning if the unmarshaler makes v only of a text that is neither v's own nor among the guesses.
 func (f *refusalFinder) refuses(v reflect.Value) bool {
 	t := v.Type()
 	own, hasText := f.marshal(v)

@@ -67,7 +67,8 @@ func (ps *Plans) addField(p *Plan, declared reflect.StructField) bool {
 	return true
 }
 
-// isPlainName reports whether name is valid in a tag for all versions of Go, and needs no escapes.
+// isPlainName reports whether name is valid in a tag for all versions of Go, and needs no escapes. It errs towards
+// no, which costs only speed.
 func isPlainName(name string) bool {
 	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.$@/"
 	return name != "-" && strings.Trim(name, plain) == ""

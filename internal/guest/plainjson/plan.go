@@ -111,6 +111,9 @@ func kindOf(t reflect.Type) kind {
 }
 
 // hasOwnForm reports whether encoding/json of any version converts t other than by its kind.
+//
+// It goes by the names of methods and packages, since Go 1.24 lacks the newer interfaces. A wrong yes costs only speed.
+// A method that a later Go adds would be missed, so modules use this package only with the supported versions.
 func hasOwnForm(t reflect.Type) bool {
 	pointer := reflect.PointerTo(t)
 	switch reflect.Zero(pointer).Interface().(type) {

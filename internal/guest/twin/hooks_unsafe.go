@@ -217,6 +217,8 @@ func hookNextGoroutine(processor uintptr) (goroutine uintptr, inheritTime bool) 
 		return goroutine, inheritTime
 	}
 
+	// There are too many orders to try them all. Passing over up to seven goroutines samples some, and may miss the one
+	// that matters.
 	passed := uint64(1)
 	if message.draws[Goroutines]++; s.Variant > 0 {
 		passed = mix(message.draws[Goroutines], uint64(s.Variant)) % 8
@@ -256,6 +258,7 @@ func hookRandom() uint64 {
 }
 
 // hookRand is runtime.rand for all other packages. Its caller may be inlined anywhere, so only the stack tells.
+// Callers outside the packages below are neither varied nor reported, which errs towards missing a source.
 func hookRand() uint64 {
 	x := originalRand()
 	if !active() || installation.settings.Mode&Sizes != 0 {
@@ -343,7 +346,8 @@ func hookWhen(d time.Duration) int64 {
 }
 
 // hookZone looks up the offset of a location. In a module, the local one is UTC and has no cache, so each use comes
-// here.
+// here. If the program has set time.Local to a zone with another name, all replicas have that zone, so it is not
+// varied.
 func hookZone(l *time.Location, sec int64) (name string, offset int, start, end int64, isDST bool) {
 	name, offset, start, end, isDST = originalZone(l, sec)
 	if !active() || l != time.Local || l.String() != "Local" {

@@ -120,6 +120,7 @@ func observe(source Source, size int) (s Settings, varied bool) {
 const ownFrames = 4
 
 // site returns a hash of the innermost calls, which is not 0. A search pays for each frame, and needs only the loop.
+// Reads that differ only in outer calls have the same site, so they are reported once and varied together.
 //
 //go:noinline
 func site(mode Mode) uint32 {

@@ -141,6 +141,8 @@ func (f *errorFinder) enter(v reflect.Value) bool {
 	return isNew
 }
 
+// mayHoldError reports whether a value of type t is worth a visit. The structs of time and sync are skipped, since they
+// hold internals of those packages. So the text of an error within a sync.Map is not kept.
 func mayHoldError(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Interface, reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:

@@ -74,6 +74,8 @@ type mapSlot struct {
 }
 
 // shuffleRange changes the order of a range that has just begun. The map must have a directory.
+//
+// Beyond the limits above, only the beginning of the range is varied. That may miss a dependence on neighbours.
 func shuffleRange(iterator *mapIterator, t *mapDescriptor, m *mapHeader, variant uint8) {
 	if m.used > maxShuffled || message.shuffled+m.used > shuffleBudget {
 		return
