@@ -1,81 +1,157 @@
 package library
 
 import (
+	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// library is a library for logs, metrics or traces. Its structs describe one replica: they hold times of
-// calls, samplers, buffers and random IDs. So twins treat them as local.
-type library struct {
-	// path is an import path, and stands for the packages below it too.
-	path string
-	// values names the structs that are plain values. A program may store them as data, so they are compared.
-	values []string
-	// metrics has the directories below path whose packages hold metrics. An upgrade may start those again.
-	metrics []string
+// Kind says what a library is for. That of an unknown library is zero.
+type Kind int
+
+const (
+	// Logger, Metrics and Tracer are for telemetry. Their structs describe one process: they hold times of calls,
+	// samplers, buffers and random IDs. Replicas are not compared by them.
+	Logger Kind = iota + 1
+	Metrics
+	Tracer
+	// Network is for connections and gossip, and Concurrency for coordinating goroutines. fsmtest skips their types.
+	Network
+	Concurrency
+
+	// Database keeps data outside the program's memory, and so cannot run in a replica.
+	Database
+	// Mapper is a layer on a Database, such as an ORM. Its structs hold the database, or the user's data.
+	Mapper
+	// Container keeps data in memory.
+	Container
+
+	// Random has generators of random numbers, or seeds. Twins take the state in its structs for layout.
+	Random
+	// Identifier and Crypto generate IDs and keys, which are data.
+	Identifier
+	Crypto
+
+	Codec  // encodes and decodes values
+	Errors // creates and wraps errors
+	Raft   // implements Raft
+	Other  // has a row only for the facts in it
+)
+
+// Library is a row of the table.
+//
+// To add a library, give it a row in table.go with its Path and Kind. Set another field only if the library's source
+// shows that it applies. Then run go generate ./chaos/ground, which updates fsmtest's copy.
+//
+// Lists of names are separated by spaces. A function is named Func or Type.Method.
+type Library struct {
+	// Path is an import path without a major version such as /v2. It stands for all major versions and, outside the
+	// standard library, for the packages below it. Of two rows that match, the one with the longer path counts.
+	Path string
+	Kind Kind
+
+	// values names the structs of a library for telemetry that are plain values. A program may store them as data.
+	values string
+	// cachesTypes is set for a codec whose structs cache the types that one process has met.
+	cachesTypes bool
+	// metrics names the directories of a Tracer whose packages hold metrics.
+	metrics string
+	// InMemory has the functions and fields by which a Database is opened without files.
+	InMemory []string
+
+	// main is the directory of the package that programs call, if that is not Path. The fields below describe only
+	// that package.
+	main string
+	// Format is set if the shapes of commands can be inferred from a Codec's calls. It is a command.Format.
+	Format string
+	// Quiet has, for types of a Logger, an expression for a value that writes little or nothing. PKG stands for the
+	// type's package, and IO for package io.
+	Quiet map[string]string
+	// random, clock and files name the functions that read randomness, read the clock, and use files.
+	random, clock, files string
+	// resettable names the package variables that hold only caches, descriptions, loggers or the state of a generator
+	// of unique values. It is everything if that is true of all variables in all the library's packages.
+	resettable string
 }
 
-var everywhere = []string{""}
+const everything = "*"
 
-var libraries = []library{
-	{path: "log/slog", values: []string{"Attr", "Record", "Value"}},
-	{path: "log"},
-	{path: "github.com/apex/log"},
-	{path: "github.com/charmbracelet/log"},
-	{path: "github.com/go-kit/kit/log"},
-	{path: "github.com/go-kit/log"},
-	{path: "github.com/go-logr"},
-	{path: "github.com/hashicorp/go-hclog"},
-	{path: "github.com/rs/zerolog"},
-	{path: "github.com/sirupsen/logrus"},
-	{path: "go.uber.org/zap", values: []string{"Entry", "Field"}},
-	{path: "k8s.io/klog"},
-
-	{path: "expvar", metrics: everywhere},
-	{path: "github.com/armon/go-metrics", values: []string{"Label"}, metrics: everywhere},
-	{path: "github.com/DataDog/datadog-go", metrics: everywhere},
-	{path: "github.com/go-kit/kit/metrics", metrics: everywhere},
-	{path: "github.com/hashicorp/go-metrics", values: []string{"Label"}, metrics: everywhere},
-	{path: "github.com/prometheus/client_golang/prometheus", metrics: everywhere},
-	{path: "github.com/rcrowley/go-metrics", metrics: everywhere},
-	{path: "github.com/uber-go/tally", metrics: everywhere},
-	{path: "github.com/VictoriaMetrics/metrics", metrics: everywhere},
-
-	{path: "github.com/opentracing/opentracing-go"},
-	{path: "go.opencensus.io", values: []string{"SpanContext"}, metrics: []string{"/metric", "/stats"}},
-	{path: "go.opentelemetry.io/otel", values: []string{"KeyValue", "SpanContext", "Value"},
-		metrics: []string{"/internal/global", "/metric", "/sdk/metric"}},
-	{path: "golang.org/x/net/trace"},
-
-	// The handles of these codecs cache the types that a replica has met.
-	{path: "github.com/hashicorp/go-msgpack", values: []string{"RawExt"}},
-	{path: "github.com/ugorji/go/codec", values: []string{"RawExt"}},
-}
-
-// LibraryOf returns the path of the library whose insides a type is, or "". name is as reflect prints it.
-func LibraryOf(pkg, name string) string {
-	_, name, _ = strings.Cut(name, ".")
-	for _, l := range libraries {
-		if pkg != l.path && !strings.HasPrefix(pkg, l.path+"/") {
-			continue
-		}
-		if slices.Contains(l.values, name) {
-			return ""
-		}
-		return l.path
+var byPath = func() map[string]Library {
+	rows := map[string]Library{}
+	for _, l := range table {
+		rows[l.Path] = l
 	}
-	return ""
+	return rows
+}()
+
+// Of returns the library that a package belongs to, or the zero Library.
+func Of(importPath string) Library {
+	pkg := withoutVersion(importPath)
+
+	// A user's module may be called log/store, so a path without a host stands only for itself.
+	host, _, _ := strings.Cut(pkg, "/")
+	for strings.Contains(host, ".") && pkg != host && byPath[pkg].Path == "" {
+		pkg = pkg[:strings.LastIndexByte(pkg, '/')]
+	}
+	return byPath[pkg]
 }
 
-// MetricsLibraryOf returns the path of the library whose metrics a package holds, or "".
+// OfMain is like Of, but returns the zero Library unless the package is its library's main one. The others may have
+// another purpose: a database has helpers that open no file, and a codec has packages for other formats.
+func OfMain(importPath string) Library {
+	l := Of(importPath)
+	if withoutVersion(importPath) != path.Join(l.Path, l.main) {
+		return Library{}
+	}
+	return l
+}
+
+var majorVersion = regexp.MustCompile(`/v[1-9][0-9]*(/|$)`)
+
+func withoutVersion(importPath string) string { return majorVersion.ReplaceAllString(importPath, "$1") }
+
+func has(names, name string) bool { return slices.Contains(strings.Fields(names), name) }
+
+// Is reports whether the library has one of the kinds.
+func (l Library) Is(kinds ...Kind) bool { return slices.Contains(kinds, l.Kind) }
+
+// IsLocal reports whether the library's struct of that name describes one process, and is no data of the program.
+func (l Library) IsLocal(name string) bool {
+	return (l.Is(Logger, Metrics, Tracer) || l.cachesTypes) && !has(l.values, name)
+}
+
+// MetricsLibraryOf returns the path of the library whose metrics a package holds, or "". An upgrade may start those
+// metrics again.
 func MetricsLibraryOf(pkg string) string {
-	for _, l := range libraries {
-		for _, dir := range l.metrics {
-			if strings.HasPrefix(pkg+"/", l.path+dir+"/") {
-				return l.path
-			}
-		}
+	l := Of(pkg)
+	isIn := func(dir string) bool { return strings.HasPrefix(withoutVersion(pkg)+"/", l.Path+"/"+dir+"/") }
+	if l.Kind == Metrics || slices.ContainsFunc(strings.Fields(l.metrics), isIn) {
+		return l.Path
 	}
 	return ""
+}
+
+// ReadsRandomness reports whether a function's result is random whatever its arguments. A constructor with a seed is
+// not, nor is a method of the generator that it returns. A function that generates a key counts even if it takes a
+// reader, since that may be nil or ignored.
+func ReadsRandomness(pkg, name string) bool { return has(OfMain(pkg).random, name) }
+
+// OffersRandomness reports whether a package has such functions, or generators.
+func OffersRandomness(pkg string) bool {
+	l := OfMain(pkg)
+	return l.Kind == Random || l.random != ""
+}
+
+// ReadsClock reports whether a function's result depends on the current time.
+func ReadsClock(pkg, name string) bool { return has(OfMain(pkg).clock, name) }
+
+// UsesFiles reports whether a function opens or creates files, or treats an open one as storage. File.Read and
+// File.Write do not count, since the file may be a standard stream.
+func UsesFiles(pkg, name string) bool { return has(OfMain(pkg).files, name) }
+
+// MayReset reports whether an upgrade changes no data by resetting a package variable. If variable is "", it reports
+// that for all variables of the package.
+func MayReset(pkg, variable string) bool {
+	return Of(pkg).resettable == everything || has(OfMain(pkg).resettable, variable)
 }

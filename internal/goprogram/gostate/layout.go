@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // Twins may hold equal elements in containers of different shapes: a skip list draws its levels at random, and a tree's
@@ -79,7 +77,7 @@ func (s *State) shapeOf(t *goType) *shape {
 		t.shape.bTree = s.bTreeFields(t, t.shape.own)
 		t.shape.heapField = s.heapFieldOf(t)
 		if !t.shape.own {
-			t.shape.telemetry = library.LibraryOf(importPath(s.packageOf(t)), t.name)
+			t.shape.telemetry = s.telemetryOf(t)
 		}
 	}
 	if node, ok := s.treeLinks(t); ok {

@@ -3,9 +3,20 @@ package gostate
 import (
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
+
+// telemetryOf returns the path of the library whose insides the struct t is, or "". Such a struct differs between
+// correct replicas. That of an unknown library is compared, which errs towards a violation.
+func (s *State) telemetryOf(t *goType) string {
+	l := library.Of(importPath(s.packageOf(t)))
+	if _, name, _ := strings.Cut(t.name, "."); l.IsLocal(name) {
+		return l.Path
+	}
+	return ""
+}
 
 // skipsTelemetry reports whether a comparison of twins leaves out the values of t, and notes their library.
 func (s *State) skipsTelemetry(t *goType) bool {
@@ -36,8 +47,7 @@ func (s *State) isMetric(w *view) bool {
 }
 
 func (s *State) isMetricType(t *goType) bool {
-	pkg := importPath(s.packageOf(t))
-	return library.MetricsLibraryOf(pkg) != "" && library.LibraryOf(pkg, t.name) != ""
+	return library.MetricsLibraryOf(importPath(s.packageOf(t))) != "" && s.telemetryOf(t) != ""
 }
 
 // compareMetrics compares two metrics across an upgrade, which may have started them again. Their fields mean
