@@ -49,7 +49,7 @@ func (c *comparison) enterType(t *goType) {
 		layout = "the shape of a binary tree"
 	case shape.bTree != nil:
 		layout = "the nodes of a B-tree"
-	case slices.Contains(generatorPackages, t.pkg):
+	case shape.generator:
 		layout = "the state of a random number generator"
 	default:
 		return

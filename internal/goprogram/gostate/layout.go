@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // Twins may hold equal elements in containers of different shapes: a skip list draws its levels at random, and a tree's
@@ -13,8 +15,6 @@ import (
 // a candidate, which the structure must confirm (derived.go).
 
 var (
-	generatorPackages = []string{"math/rand", "math/rand/v2", "golang.org/x/exp/rand", "hash/maphash"}
-
 	towerName = regexp.MustCompile(`(?i)next|forward|fwd|level|tower|link|succ|skip|head|lane`)
 	// These name numbers in a container or its nodes.
 	levelName = regexp.MustCompile(`(?i)^(cur|curr|current|max|top|highest|num|n)?_?(level|height|lvl)s?$`)
@@ -43,6 +43,9 @@ type shape struct {
 	elementOf *treeNode
 	// bTree is set for what may be the node of a B-tree.
 	bTree *bTreeNode
+	// generator is set for a struct of a generator of random numbers. A container may get its levels or seeds from one.
+	// One that produces the program's data is taken for layout too, which errs towards a warning.
+	generator bool
 	// own is set for a struct of the user's.
 	own bool
 	// telemetry is the library for logs, metrics or traces that a struct belongs to, or "".
@@ -71,7 +74,7 @@ func (s *State) shapeOf(t *goType) *shape {
 		return t.shape
 	}
 
-	t.shape = &shape{heap: s.isHeap(t)}
+	t.shape = &shape{heap: s.isHeap(t), generator: library.Of(t.pkg).Kind == library.Random}
 	if t.kind == reflect.Struct && t.at != 0 {
 		t.shape.own = s.isOwn(t) || slices.Contains(s.program.own, importPath(t.pkg))
 		t.shape.bTree = s.bTreeFields(t, t.shape.own)
@@ -103,7 +106,7 @@ func (s *State) containerView(v value) (w view, ok bool) {
 		return s.sortedView(v), true
 	case shape.node != nil:
 		return s.treeView(v, shape.node), true
-	case slices.Contains(generatorPackages, v.t.pkg):
+	case shape.generator:
 		return view{form: hiddenForm}, true
 	}
 	return view{}, false

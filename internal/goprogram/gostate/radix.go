@@ -1,17 +1,16 @@
 package gostate
 
-import "reflect"
+import (
+	"reflect"
 
-const (
-	radixPackage = "github.com/hashicorp/go-immutable-radix"
-	memDBPackage = "github.com/hashicorp/go-memdb"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // stringType reads the header of a []byte as a string.
 var stringType = &goType{kind: reflect.String, size: 2 * wordSize, name: "string", pointers: true}
 
 func isRadixTree(t *goType) bool {
-	return t.is(radixPackage, "root", "size") || t.is(radixPackage+"/v2", "root", "size")
+	return t.is(library.ImmutableRadix, "root", "size") || t.is(library.ImmutableRadix+"/v2", "root", "size")
 }
 
 // radixTree returns the view of a tree of go-immutable-radix: a table of its keys and values.

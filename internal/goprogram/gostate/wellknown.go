@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // A struct of a library is recognized by the package of its unexported fields, and by their names. A type that the user
@@ -126,7 +128,7 @@ func (s *State) wellKnown(v value) (view, bool) {
 		return w, true
 	case isRadixTree(t):
 		return s.radixTree(v), true
-	case t.is(memDBPackage, "schema", "root", "primary"):
+	case t.is(library.MemDB, "schema", "root", "primary"):
 		return s.memDB(v), true
 
 	case t.is("sync/atomic", "v") && strings.HasSuffix(t.name, ".Bool"):
