@@ -4,6 +4,8 @@ import (
 	"container/heap"
 	"reflect"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
 // container returns the image of a third-party container, such as a B-tree, by iterating over its elements through its
@@ -15,7 +17,7 @@ func (w *walker) container(v reflect.Value) *image {
 		return nil
 	}
 	self := v.Addr()
-	if from == "github.com/hashicorp/go-memdb" && v.Type().Name() == "MemDB" {
+	if from == library.MemDB && v.Type().Name() == "MemDB" {
 		return w.memdb(self)
 	}
 	radix := strings.Contains(from, "radix")

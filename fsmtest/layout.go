@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
 // layout describes how to walk values of a type. It is computed once per type.
@@ -80,32 +82,40 @@ func holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 	return true
 }
 
-// localPackages lists packages with process-local types: loggers, connections, files, metrics, and storage engines of
-// which only the contents matter. "..." matches all subpackages.
+// localPackages lists the packages with process-local types, besides the libraries that isLocalPackage finds by their
+// kind. "..." matches all subpackages. Prometheus and OpenTelemetry have exporters and plug-ins in many modules, so all
+// their packages count, also those with data.
 var localPackages = strings.Fields(`
-bufio context crypto/tls database/sql... expvar html/template internal... io log... net net/http... os... plugin reflect runtime...
-sync... syscall testing... text/template time unique
-github.com/armon/go-metrics... github.com/boltdb/bolt github.com/cockroachdb/pebble... github.com/dgraph-io/badger...
-github.com/go-kit/kit/log... github.com/go-kit/log... github.com/golang/glog github.com/hashicorp/go-hclog github.com/hashicorp/go-metrics...
-github.com/hashicorp/memberlist github.com/hashicorp/serf... github.com/mattn/go-sqlite3 github.com/prometheus... github.com/rs/zerolog...
-github.com/sirupsen/logrus github.com/syndtr/goleveldb... go.etcd.io/bbolt go.opentelemetry.io... go.uber.org/zap... golang.org/x/sync...
-golang.org/x/time/rate google.golang.org/grpc... google.golang.org/protobuf/internal... google.golang.org/protobuf/reflect...
-google.golang.org/protobuf/runtime... k8s.io/klog... modernc.org/sqlite...`)
+bufio context crypto/tls database/sql/driver html/template internal... io net net/http... os... plugin reflect
+runtime... sync... syscall testing... text/template time unique
+github.com/prometheus... go.opentelemetry.io...
+google.golang.org/protobuf/internal... google.golang.org/protobuf/reflect... google.golang.org/protobuf/runtime...`)
 
 // localRaftTypes lists the hashicorp/raft types that a machine may reference but that are not part of its state.
 var localRaftTypes = strings.Fields("Config FileSnapshotStore InmemSnapshotStore InmemStore InmemTransport LogCache NetworkTransport Observer Raft Transport")
 
 // isProcessLocal reports whether t is a process-local type, which the memory walk skips: a struct or interface type
-// that is listed in localRaftTypes, comes from one of localPackages, or has a name that ends in "Logger".
+// that is listed in localRaftTypes, comes from a local package, or has a name that ends in "Logger".
+//
+// The name is the only sign of a user's own logger, whose buffers and counters differ between correct machines. The
+// rules err towards a pass, since state in such a type is not compared. So the summary lists what they have skipped.
 func isProcessLocal(t reflect.Type) bool {
 	if t.PkgPath() == "" || t.Kind() != reflect.Struct && t.Kind() != reflect.Interface {
 		return false
 	}
-	if t.PkgPath() == "github.com/hashicorp/raft" {
+	if t.PkgPath() == library.HashicorpRaft {
 		return slices.Contains(localRaftTypes, t.Name())
 	}
-	return strings.HasSuffix(t.Name(), "Logger") || slices.ContainsFunc(localPackages, func(p string) bool {
+	return strings.HasSuffix(t.Name(), "Logger") || isLocalPackage(t.PkgPath())
+}
+
+// isLocalPackage reports whether the types of a package belong to one process. Those of a database do, since only its
+// contents matter. A library.Mapper is walked, to reach the database in it.
+func isLocalPackage(path string) bool {
+	isListed := slices.ContainsFunc(localPackages, func(p string) bool {
 		above, tree := strings.CutSuffix(p, "...")
-		return t.PkgPath() == above || tree && strings.HasPrefix(t.PkgPath(), above+"/")
+		return path == above || tree && strings.HasPrefix(path, above+"/")
 	})
+	return isListed || library.Of(path).Is(library.Logger, library.Metrics, library.Tracer, library.Network,
+		library.Concurrency, library.Database)
 }

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
 // survey records which kinds of storage a walk through a state machine's memory has found. The summary uses it to
@@ -16,13 +18,15 @@ type survey struct {
 	local []string
 	// database reports whether the walk has read the contents of a database.
 	database bool
+	// store reports whether the walk has skipped a database, or could not read one.
+	store bool
 	// files reports whether commands have changed files in the machine's directories, other than database files.
 	files bool
 }
 
 // onlyDatabase reports whether the walk has read a database, and the machine has no other files or stores.
 func (s *survey) onlyDatabase() bool {
-	return s.database && !s.files && !slices.ContainsFunc(s.skipped, isStore)
+	return s.database && !s.files && !s.store
 }
 
 // recordDatabase records whether the walk could read a database of type t. It does nothing if s is nil.
@@ -30,6 +34,7 @@ func (s *survey) recordDatabase(t reflect.Type, read bool) {
 	if s != nil && read {
 		s.database = true
 	} else if s != nil {
+		s.store = true
 		s.skipped = append(s.skipped, t.String())
 	}
 }
@@ -65,11 +70,9 @@ func (s *survey) recordType(t reflect.Type) {
 	}
 }
 
-// storePackages holds substrings that identify the import paths of storage engines.
-var storePackages = strings.Fields("badger bolt leveldb pebble sql")
-
-func isStore(name string) bool {
-	return slices.ContainsFunc(storePackages, func(part string) bool { return strings.Contains(name, part) })
+// isStore reports whether the package at path belongs to a database.
+func isStore(path string) bool {
+	return library.Of(path).Kind == library.Database || path == "database/sql/driver"
 }
 
 // isPlumbing reports whether the package at path has only types that are not worth listing as skipped: locks, and the
@@ -93,6 +96,7 @@ func (s *survey) skip(t reflect.Type, seen map[reflect.Type]bool) {
 	case t.Kind() == reflect.Func:
 		s.skipped = append(s.skipped, "functions")
 	case isProcessLocal(t) && (isStore(path) || path == "os" || path == "io" || path == "bufio"):
+		s.store = s.store || isStore(path)
 		s.skipped = append(s.skipped, t.String())
 	case t.Kind() == reflect.Chan:
 		s.local = append(s.local, "channels")
