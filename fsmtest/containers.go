@@ -11,6 +11,10 @@ import (
 // container returns the image of a third-party container, such as a B-tree, by iterating over its elements through its
 // methods. Its memory layout depends on the insertion order, so walking its fields would show false differences. It
 // returns nil if v is not such a container.
+//
+// No list of containers is complete, so any struct of another module counts that has a length and an iteration method
+// with a usual name. That errs towards a pass, since its other fields are not compared. A container with other methods,
+// or in the machine's own module, is compared by its layout, which errs towards a failure.
 func (w *walker) container(v reflect.Value) *image {
 	from := v.Type().PkgPath()
 	if from == w.modulePath || strings.HasPrefix(from, w.modulePath+"/") {
@@ -90,6 +94,8 @@ func (w *walker) memdb(db reflect.Value) *image {
 	return w.walk(open(txn.Elem().FieldByName("rootTxn")))
 }
 
+// isHeap reports whether t implements heap.Interface, and so has its elements in an order that follows the insertions.
+// That errs towards a pass for a stack or a queue with those methods: a change of its order is not seen.
 func isHeap(t reflect.Type) bool {
 	return t.Name() != "" && reflect.PointerTo(t).Implements(reflect.TypeFor[heap.Interface]())
 }

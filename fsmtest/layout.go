@@ -48,11 +48,16 @@ func isStateless(t reflect.Type) bool { return !holdsState(t, map[reflect.Type]b
 
 // isSkippedField reports whether the walk skips the field f: it is named _, or is bookkeeping in generated code, such
 // as protobuf's size cache.
+// Encoding a message fills that cache. Generated code lies in any package, so this goes by names, and errs towards a
+// pass for a user's field with such a name.
 func isSkippedField(f reflect.StructField) bool {
 	return f.Name == "_" || f.Name == "sizeCache" || strings.HasSuffix(f.Name, "_sizecache") || strings.HasSuffix(f.Name, "_NoUnkeyedLiteral")
 }
 
 // holdsState reports whether a value of type t can hold replicated state.
+//
+// Functions, channels and addresses cannot be compared between machines, so a type with nothing else holds none. That
+// errs towards a pass: the keys of a map of channels, and the length of a slice of functions, are skipped too.
 func holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] {
 		return false

@@ -8,6 +8,9 @@ import (
 )
 
 // isHeap reports whether t is a slice that implements heap.Interface.
+//
+// The order in a heap follows that of the insertions. Only the names of the methods are checked, not that order, which
+// errs towards a warning for a stack or a queue that has them too.
 func (s *State) isHeap(t *goType) bool {
 	isNamedSlice := t.kind == reflect.Slice && !strings.HasPrefix(t.name, "[]")
 	return isNamedSlice && s.hasHeapMethods(t)
@@ -29,6 +32,8 @@ type heapField struct {
 
 // heapFieldOf returns the field with the elements, if the struct t implements heap.Interface, or is a library's type
 // that is called a heap and holds a function to order them. Otherwise it returns nil.
+//
+// The name finds the heaps that do without package heap. It errs towards a warning, as isHeap does.
 func (s *State) heapFieldOf(t *goType) *heapField {
 	name, _, _ := strings.Cut(t.name, "[")
 	isCalledHeap := !t.shape.own && strings.HasSuffix(strings.ToLower(name), "heap")

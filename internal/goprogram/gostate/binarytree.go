@@ -18,6 +18,9 @@ type treeNode struct {
 }
 
 // treeLinks returns the description of t, if it is the node of a binary tree.
+//
+// The nodes of a doubly linked list have two links too, so these must be an array or be named like left and right.
+// Other names err towards a violation. A tree whose shape is data, such as an expression, errs towards a warning.
 func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
 	isLink := func(field *goType) bool { return field.kind == reflect.Pointer && s.elem(field).at == t.at }
 	var left, right bool
@@ -51,6 +54,8 @@ func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
 }
 
 // mayBalance reports whether a field is named like those that keep a binary tree balanced.
+// In a library's node that is enough to omit it, since nothing can confirm a treap's priority. That errs towards a
+// warning.
 func mayBalance(name string, t *goType) bool {
 	return isNumber(t) && (shapeName.MatchString(name) || levelName.MatchString(name))
 }

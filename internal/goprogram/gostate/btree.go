@@ -8,6 +8,8 @@ import (
 
 // Where a B-tree splits its nodes follows from the order of insertion. An ordinary tree may have the same type of node,
 // so two trees are compared by their items only if both keep the rules of a B-tree in every node.
+// An ordinary tree that happens to keep them errs towards a warning, and a B+ tree, whose separators count as items,
+// towards a violation.
 
 // bTreeNode has the fields of a type that may be the node of a B-tree.
 type bTreeNode struct {

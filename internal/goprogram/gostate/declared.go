@@ -100,6 +100,9 @@ func (s *State) declarationOf(record view, field string) Declaration {
 }
 
 // drops reports whether a //lockstep:drop names a field or method of t.
+//
+// The memory has no name for an unnamed struct, so any directive that ends in the field's name counts for it. That errs
+// towards a declared loss.
 func (s *State) drops(t *goType, field string) bool {
 	path := importPath(cmp.Or(s.packageOf(t), t.pkg))
 	name, _, _ := strings.Cut(t.name, "[")

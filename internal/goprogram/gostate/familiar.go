@@ -45,6 +45,7 @@ const uuidBytes = 16
 
 // uuidText formats an array of 16 bytes whose type is a UUID. A type that is defined from one leaves no trace of it in
 // the memory, so an ID with the version and variant of RFC 9562 counts too.
+// Another kind of ID may so read as a UUID. Its bytes are compared all the same.
 func (s *State) uuidText(v value) string {
 	if s.elem(v.t).kind != reflect.Uint8 {
 		return ""

@@ -154,6 +154,9 @@ func (s *State) roleOf(t *goType, field string) role {
 }
 
 // ownRolesOf is rolesOf for a struct of the user's.
+//
+// Its names only select candidates for the structure to confirm, so an unusual name errs towards a violation. Buckets
+// are the exception: any list beside a value of hash/maphash may count as such, which errs towards a warning.
 func (s *State) ownRolesOf(t *goType) map[string]role {
 	inSkipList := s.leadsToTower(t, 1)
 	hasSeed := s.anyField(t, 0, func(f structField) bool { return s.typeAt(f.typeAt).pkg == "hash/maphash" })
@@ -181,6 +184,10 @@ func (s *State) ownRolesOf(t *goType) map[string]role {
 	return roles
 }
 
+// rolesOf returns the roles of the fields of the struct t.
+//
+// A library's containers keep seeds and scratch pointers that follow from no structure, so there the usual name of a
+// field is enough. That errs towards a warning if such a field holds data.
 func (s *State) rolesOf(t *goType) map[string]role {
 	if t.shape.own {
 		return s.ownRolesOf(t)
@@ -225,6 +232,8 @@ func (s *State) isTagged(t *goType, i int) bool {
 	return reflect.StructTag(tag).Get("lockstep") == "-"
 }
 
+// mayBeBuckets reports whether a list may be the buckets of a hash table, whose order follows the seed. Any list of
+// other elements than numbers and strings may. If the seeds differ, all of it is layout, which errs towards a warning.
 func (s *State) mayBeBuckets(list *goType) bool {
 	elem := s.elem(list)
 	return !isNumber(elem) && elem.kind != reflect.String

@@ -26,6 +26,7 @@ func (c *comparison) lone(name string, before, after *view) *Lone {
 }
 
 // isLoneChange reports whether two views are numbers, flags or times. One may be a nil pointer.
+// Statistics have those types, but so has data such as a counter of IDs. So a Lone is still a violation.
 func isLoneChange(before, after *view) bool {
 	if before == nil || after == nil || before.form != leafForm || after.form != leafForm {
 		return false

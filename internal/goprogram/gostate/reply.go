@@ -84,6 +84,9 @@ type Member struct {
 }
 
 // isPrivate reports whether a struct of the user's sends some of its fields to clients, but not this one.
+//
+// The server's encoder is not known, so this assumes the rules of encoding/json. It errs towards a warning if the
+// server sends the field in another way.
 func (s *State) isPrivate(t *goType, field string) bool {
 	if t == nil || t.at == 0 || !s.shapeOf(t).own {
 		return false

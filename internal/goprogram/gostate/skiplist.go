@@ -6,6 +6,9 @@ import (
 )
 
 // isTower reports whether a field is a list of links to nodes that have a field of the same type.
+//
+// The children of a tree have such a type too, so the name must suggest a skip list, and lowestLink checks the links.
+// A tower with an unusual name is compared in full, which errs towards a violation.
 func (s *State) isTower(name string, t *goType) bool {
 	isList := t.kind == reflect.Slice || t.kind == reflect.Array
 	sameType := func(f structField) bool { return f.typeAt == t.at }

@@ -19,6 +19,7 @@ func (s *State) telemetryOf(t *goType) string {
 }
 
 // skipsTelemetry reports whether a comparison of twins leaves out the values of t, and notes their library.
+// That errs towards equality if the program keeps data there, as in a counter that it reads back.
 func (s *State) skipsTelemetry(t *goType) bool {
 	var library string
 	switch {

@@ -156,6 +156,7 @@ func (c *comparison) isSkipped() bool {
 }
 
 // sameValue reports whether two views are forms of one value, between which an encoding need not distinguish.
+// A program can still tell nil from empty bytes, so this errs towards a warning.
 func (r *twinRules) sameValue(a, b *view) bool {
 	noBytes := func(w *view) bool { return w.isBytes && w.length == 0 || w.form == leafForm && w.text == "nil" }
 	switch {
@@ -197,6 +198,7 @@ func (s *State) twinView(v value) view {
 }
 
 // isBookkeeping reports whether a library changes a field of t when a value is only copied or encoded.
+// Generated messages lie in any package, so their cache is known only by its name. That errs towards equality.
 func isBookkeeping(t *goType, field string) bool {
 	return strings.HasSuffix(field, "X_sizecache") || // gogo/protobuf, and golang/protobuf before 1.4
 		t.pkg == "github.com/tidwall/btree" && field == "isoid"

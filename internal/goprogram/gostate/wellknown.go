@@ -50,6 +50,8 @@ func (s *State) isMessageInternal(name string, field value) bool {
 
 // isDefaultCost reports whether a field of an item of jellydator/ttlcache holds the function that returns no cost. The
 // library makes one for each item, and an upgrade replaces them through package reflect.
+//
+// It goes by the function's name, and errs towards equality for a function of the user's with such a name.
 func (s *State) isDefaultCost(item *goType, name string, field value) bool {
 	if name != "calculateCost" || item.pkg != "github.com/jellydator/ttlcache/v3" {
 		return false
