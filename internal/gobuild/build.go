@@ -191,18 +191,10 @@ func linkFlags(s *settings) []string {
 	return []string{"-buildmode=c-shared", strings.Join(ldflags, " ")}
 }
 
-// link compiles the generated files and links the module.
-func (s *source) link(ctx context.Context, files overlay) ([]byte, error) {
-	scratch, err := os.MkdirTemp("", "lockstep-build-")
+// link compiles the generated files and links the module. scratch is a directory for its files.
+func (s *source) link(ctx context.Context, files overlay, scratch string) ([]byte, error) {
+	files, err := s.withRenamedMain(files)
 	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(scratch)
-	if scratch, err = filepath.Abs(scratch); err != nil { // the go command runs in another directory
-		return nil, err
-	}
-
-	if files, err = s.withRenamedMain(files); err != nil {
 		return nil, err
 	}
 

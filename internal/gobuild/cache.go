@@ -47,13 +47,16 @@ func (s *source) linkCached(ctx context.Context, files overlay, o Options) (m Mo
 
 // linkWith links the module, instrumented if o.Cover is set.
 func (s *source) linkWith(ctx context.Context, files overlay, o Options) (m Module, err error) {
-	if o.Cover {
-		files = maps.Clone(files)
-		if m.Source, err = s.cover(ctx, files); err != nil {
-			return m, err
+	err = withScratch("lockstep-build-", func(scratch string) (err error) {
+		if o.Cover {
+			files = maps.Clone(files)
+			if m.Source, err = s.cover(ctx, files, scratch); err != nil {
+				return err
+			}
 		}
-	}
-	m.Wasm, err = s.link(ctx, files)
+		m.Wasm, err = s.link(ctx, files, scratch)
+		return err
+	})
 	return m, err
 }
 

@@ -46,15 +46,7 @@ func BlockOf(function string) (id int, ok bool) {
 }
 
 // cover adds instrumented copies of the user's files to an overlay, and returns the originals with their blocks.
-func (s *source) cover(ctx context.Context, files overlay) (sources []File, err error) {
-	scratch, err := os.MkdirTemp("", "lockstep-cover-")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(scratch)
-	if scratch, err = filepath.Abs(scratch); err != nil { // the go command runs in another directory
-		return nil, err
-	}
+func (s *source) cover(ctx context.Context, files overlay, scratch string) (sources []File, err error) {
 	c := coverer{dir: s.Root.Dir, input: filepath.Join(scratch, "input.go")}
 	for _, p := range s.Users {
 		for _, name := range p.GoFiles {

@@ -56,3 +56,16 @@ func isGoCacheWritable(ctx context.Context) bool {
 	probe, err := os.MkdirTemp(dir, "lockstep-")
 	return err == nil && os.Remove(probe) == nil
 }
+
+// withScratch calls work with the absolute path of a temporary directory, since the go command runs in another one.
+func withScratch(prefix string, work func(dir string) error) error {
+	dir, err := os.MkdirTemp("", prefix)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	if dir, err = filepath.Abs(dir); err != nil {
+		return err
+	}
+	return work(dir)
+}

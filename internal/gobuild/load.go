@@ -126,7 +126,7 @@ func list(ctx context.Context, dir string, flags ...string) (all []*gosource.Lis
 		err = run()
 		return all, err
 	}
-	err = withScratch(func(scratch string) error {
+	err = withScratch("lockstep-patch-", func(scratch string) error {
 		path := filepath.Join(scratch, "overlay.json")
 		if err := s.writeOverlay(path, nil); err != nil {
 			return err

@@ -73,7 +73,7 @@ func (p *patcher) addReplace(ctx context.Context, env goEnv, directive string) e
 		return err
 	}
 
-	return withScratch(func(scratch string) error {
+	return withScratch("lockstep-patch-", func(scratch string) error {
 		file := filepath.Join(scratch, "go."+kind)
 		if err := os.WriteFile(file, text, 0o600); err != nil {
 			return err
@@ -81,17 +81,4 @@ func (p *patcher) addReplace(ctx context.Context, env goEnv, directive string) e
 		p.patches.files[path], err = newGoCommand(ctx, p.dir, kind, "edit", "-print", "-replace="+directive, file).Output()
 		return err
 	})
-}
-
-// withScratch calls work with the absolute path of a temporary directory.
-func withScratch(work func(dir string) error) error {
-	dir, err := os.MkdirTemp("", "lockstep-patch-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	if dir, err = filepath.Abs(dir); err != nil {
-		return err
-	}
-	return work(dir)
 }

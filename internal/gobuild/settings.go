@@ -50,23 +50,19 @@ func withSettings(ctx context.Context, dir string, f Flags, work func(context.Co
 		return err
 	}
 
+	if s.overlayFile == "" {
+		return s.withToolchain(ctx, dir, work)
+	}
+
 	// The overlay is written again, with absolute paths: the go commands run in another directory.
-	if s.overlayFile != "" {
-		scratch, err := os.MkdirTemp("", "lockstep-overlay-")
-		if err != nil {
-			return err
-		}
-		defer os.RemoveAll(scratch)
-		list, err := filepath.Abs(filepath.Join(scratch, "overlay.json"))
-		if err != nil {
-			return err
-		}
+	return withScratch("lockstep-overlay-", func(scratch string) error {
+		list := filepath.Join(scratch, "overlay.json")
 		if err := (overlay{}).write(list, s.replaced); err != nil {
 			return err
 		}
 		s.args = append(s.args, "-overlay="+list)
-	}
-	return s.withToolchain(ctx, dir, work)
+		return s.withToolchain(ctx, dir, work)
+	})
 }
 
 func resolveSettings(ctx context.Context, dir string, f Flags) (*settings, error) {
