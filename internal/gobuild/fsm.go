@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
-	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
@@ -25,21 +25,17 @@ func (s *source) addAdapter() error {
 	s.adapter = []byte(languageVersion + s.fsm.Adapter())
 	file, err := parser.ParseFile(s.Fset, s.adapterPath(), s.adapter, parser.SkipObjectResolution)
 	if err == nil {
-		config := &types.Config{Importer: s.Importer, Sizes: gosource.Sizes}
-		err = types.NewChecker(config, s.Fset, s.Root.Types, s.Info).Files([]*ast.File{file})
+		err = s.AddToRoot(file)
 	}
 	if err != nil {
 		return fmt.Errorf("the raft.FSM %s cannot be created as %s (%w): declare func %s() *%[1]s", s.fsm.Name(),
 			s.fsm.Creation(), err, raftfsm.Function)
 	}
-
-	s.Root.Files = append(s.Root.Files, file)
 	return nil
 }
 
 func (s *source) adapterMethod(name string) *types.Func {
-	method, _, _ := types.LookupFieldOrMethod(s.Root.Types.Scope().Lookup(raftfsm.AdapterType).Type(), false, nil, name)
-	return method.(*types.Func)
+	return gotypes.Method(s.Root.Types.Scope().Lookup(raftfsm.AdapterType).Type(), name)
 }
 
 // findFSMProgram is findProgram for a machine.
@@ -142,7 +138,7 @@ func (s *source) reachOfFSM(p *program) []ast.Node {
 // test that reaches a patch is undecided all the same.
 func (s *source) omitUnreachedPatches(p *program) {
 	called := map[string]bool{}
-	for _, o := range s.fsmSource().Uses(s.reachOfFSM(p)...) {
+	for _, o := range s.Uses(s.reachOfFSM(p)...) {
 		if fn, ok := o.(*types.Func); ok && fn.Pkg() != nil && !s.Owns(fn.Pkg()) {
 			called[fn.Pkg().Path()] = true
 		}

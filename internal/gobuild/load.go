@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"go/ast"
 	"go/importer"
 	"go/parser"
 	"go/types"
@@ -162,13 +163,12 @@ func (s *source) check() error {
 	s.Importer = imported
 
 	// Dependencies come first in s.All, so each of the user's packages is checked before those that import it.
-	config := types.Config{Importer: imported, Sizes: gosource.Sizes}
 	for _, l := range s.All {
 		if !l.IsUsers() {
 			continue
 		}
 
-		p := &gosource.Checked{Listed: l}
+		var files []*ast.File
 		for _, name := range l.GoFiles {
 			path := filepath.Join(l.Dir, name)
 			text, err := s.settings.readFile(path)
@@ -179,17 +179,14 @@ func (s *source) check() error {
 			if err != nil {
 				return err
 			}
-			p.Files = append(p.Files, file)
+			files = append(files, file)
 		}
 
-		var err error
-		p.Types, err = config.Check(l.ImportPath, s.Fset, p.Files, s.Info)
+		err := s.AddPackage(l, files...)
 		if err = cmp.Or(imported.failure, err); err != nil {
 			return fmt.Errorf("it compiles, but its types cannot be read: %w", err)
 		}
-		s.Users = append(s.Users, p)
-		s.Root = p
-		imported.own[l.ImportPath] = p.Types
+		imported.own[l.ImportPath] = s.Root.Types
 	}
 	return nil
 }

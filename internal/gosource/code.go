@@ -6,19 +6,25 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // Code is a package with its dependencies.
 type Code struct {
 	Fset *token.FileSet
-	// Info describes the syntax of Users.
+	// Info describes the syntax of Users. Its InitOrder is empty: each Checked has its own.
 	Info *types.Info
 	// All has every package of the build, dependencies first. Users has the user's own, and Root is the last of them.
 	All   []*Listed
 	Users []*Checked
 	Root  *Checked
+	// Files has the files of all Users, in order. Only AddPackage and AddToRoot may change these three fields.
+	Files []*ast.File
 	// Importer returns the types of a package in All.
 	Importer types.Importer
+
+	index *index
 }
 
 // Sizes are the sizes of types in a module.
@@ -29,18 +35,40 @@ func NewCode(all []*Listed) *Code {
 	return &Code{All: all, Fset: token.NewFileSet(), Info: &types.Info{
 		Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
 		Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{},
-		Instances: map[*ast.Ident]types.Instance{}}}
+		Instances: map[*ast.Ident]types.Instance{}, Implicits: map[ast.Node]types.Object{},
+		Scopes: map[ast.Node]*types.Scope{}, FileVersions: map[*ast.File]string{}}}
+}
+
+// AddPackage type-checks one of the user's packages, and makes it the Root. Its dependencies must be added first.
+func (c *Code) AddPackage(l *Listed, files ...*ast.File) error {
+	p := &Checked{Listed: l, Types: types.NewPackage(l.ImportPath, "")}
+	if err := c.check(p, files); err != nil {
+		return err
+	}
+	c.Users = append(c.Users, p)
+	c.Root = p
+	return nil
+}
+
+// AddToRoot type-checks a further file of the root package, and adds it.
+func (c *Code) AddToRoot(file *ast.File) error { return c.check(c.Root, []*ast.File{file}) }
+
+func (c *Code) check(p *Checked, files []*ast.File) error {
+	config := &types.Config{Importer: c.Importer, Sizes: Sizes}
+	if err := types.NewChecker(config, c.Fset, p.Types, c.Info).Files(files); err != nil {
+		return err
+	}
+	p.Files = append(p.Files, files...)
+	c.Files = append(c.Files, files...)
+
+	// The next check would overwrite the list.
+	p.InitOrder = append(p.InitOrder, c.Info.InitOrder...)
+	c.Info.InitOrder = nil
+	return nil
 }
 
 // Owns reports whether pkg is one of the user's packages.
-func (c *Code) Owns(pkg *types.Package) bool {
-	for _, p := range c.Users {
-		if p.Types == pkg {
-			return true
-		}
-	}
-	return false
-}
+func (c *Code) Owns(pkg *types.Package) bool { return c.CheckedOf(pkg) != nil }
 
 // IsStandard reports whether the program imports the package with this path from the standard library, directly or not.
 func (c *Code) IsStandard(path string) bool {
@@ -54,59 +82,71 @@ func (c *Code) CanImport(path string) bool {
 	return isVisible && !strings.HasPrefix(path, "vendor/")
 }
 
-// PackageAt returns the package of the user's that has pos in one of its files, or nil.
-func (c *Code) PackageAt(pos token.Pos) *Checked {
-	for _, p := range c.Users {
-		if slices.ContainsFunc(p.Files, func(f *ast.File) bool { return f.FileStart <= pos && pos <= f.FileEnd }) {
-			return p
+// FileAt returns the user's file that has pos, or nil.
+func (c *Code) FileAt(pos token.Pos) *ast.File {
+	for _, file := range c.Files {
+		if file.FileStart <= pos && pos <= file.FileEnd {
+			return file
 		}
 	}
 	return nil
 }
 
-// CheckedOf returns the user's package with these types. It panics unless the user owns pkg.
+// PackageAt returns the package of the user's that has pos in one of its files, or nil.
+func (c *Code) PackageAt(pos token.Pos) *Checked {
+	file := c.FileAt(pos)
+	return c.findUser(func(p *Checked) bool { return slices.Contains(p.Files, file) })
+}
+
+// CheckedOf returns the user's package with these types, or nil.
 func (c *Code) CheckedOf(pkg *types.Package) *Checked {
-	return c.Users[slices.IndexFunc(c.Users, func(p *Checked) bool { return p.Types == pkg })]
+	return c.findUser(func(p *Checked) bool { return p.Types == pkg })
+}
+
+func (c *Code) findUser(wanted func(*Checked) bool) *Checked {
+	if i := slices.IndexFunc(c.Users, wanted); i >= 0 {
+		return c.Users[i]
+	}
+	return nil
 }
 
 // IsGenerated reports whether pos is in a generated file, which the user cannot correct.
 func (c *Code) IsGenerated(pos token.Pos) bool {
-	for _, p := range c.Users {
-		for _, file := range p.Files {
-			if file.FileStart <= pos && pos <= file.FileEnd {
-				return ast.IsGenerated(file)
-			}
-		}
-	}
-	return false
+	file := c.FileAt(pos)
+	return file != nil && ast.IsGenerated(file)
 }
 
 // IsEditable reports whether the user has written the declaration of o.
 func (c *Code) IsEditable(o types.Object) bool { return c.Owns(o.Pkg()) && !c.IsGenerated(o.Pos()) }
 
 // TypeName returns t as the user would write it in the root package.
-func (c *Code) TypeName(t types.Type) string {
-	return types.TypeString(t, func(p *types.Package) string {
-		if p == c.Root.Types {
-			return ""
-		}
-		return p.Name()
-	})
+func (c *Code) TypeName(t types.Type) string { return types.TypeString(t, c.Qualifier) }
+
+// Qualifier is the types.Qualifier of TypeName.
+func (c *Code) Qualifier(p *types.Package) string {
+	if p == c.Root.Types {
+		return ""
+	}
+	return p.Name()
 }
 
 // ConstantsOf returns the constants of type t in its own package and in the user's.
-func (c *Code) ConstantsOf(t *types.Named) (all []*types.Const) {
-	packages := []*types.Package{t.Obj().Pkg()}
+func (c *Code) ConstantsOf(t *types.Named) []*types.Const {
+	all := gotypes.Constants(t.Obj().Pkg(), t)
 	for _, p := range c.Users {
-		if p.Types != packages[0] {
-			packages = append(packages, p.Types)
+		if p.Types != t.Obj().Pkg() {
+			all = append(all, gotypes.Constants(p.Types, t)...)
 		}
 	}
+	return all
+}
 
-	for _, p := range packages {
-		for _, name := range p.Scope().Names() {
-			if k, ok := p.Scope().Lookup(name).(*types.Const); ok && types.Identical(k.Type(), t) {
-				all = append(all, k)
+// Implementers returns the DeclaredTypes of all Users whose pointers implement i.
+func (c *Code) Implementers(i *types.Interface) (all []*types.TypeName) {
+	for _, p := range c.Users {
+		for _, n := range p.DeclaredTypes() {
+			if types.Implements(types.NewPointer(n.Type()), i) {
+				all = append(all, n)
 			}
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"go/ast"
 	"go/parser"
-	"go/types"
 	"slices"
 	"testing"
 )
@@ -15,13 +14,9 @@ func newTestCode(t *testing.T, text string) *Code {
 	listed := &Listed{ImportPath: "m/app"}
 	c := NewCode([]*Listed{listed})
 	file, err := parser.ParseFile(c.Fset, "a.go", text, parser.ParseComments)
-	if err != nil {
-		t.Fatal(err)
+	if err == nil {
+		err = c.AddPackage(listed, file)
 	}
-
-	c.Root = &Checked{Listed: listed, Files: []*ast.File{file}}
-	c.Users = []*Checked{c.Root}
-	c.Root.Types, err = new(types.Config).Check(listed.ImportPath, c.Fset, c.Root.Files, c.Info)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,8 @@ import (
 	"go/ast"
 	"go/types"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // Listed is a package as `go list` describes it.
@@ -46,6 +48,8 @@ type Checked struct {
 	*Listed
 	Files []*ast.File
 	Types *types.Package
+	// InitOrder is that field of types.Info, for this package.
+	InitOrder []*types.Initializer
 }
 
 // ListedFiles returns the syntax of GoFiles, and so leaves out the adapter of a raft.FSM.
@@ -53,11 +57,7 @@ func (c *Checked) ListedFiles() []*ast.File { return c.Files[:len(c.GoFiles)] }
 
 // DeclaredTypes returns the types and aliases at the top level of the package that a variable can have.
 func (c *Checked) DeclaredTypes() (names []*types.TypeName) {
-	for _, name := range c.Types.Scope().Names() {
-		n, ok := c.Types.Scope().Lookup(name).(*types.TypeName)
-		if !ok {
-			continue
-		}
+	for _, n := range gotypes.Objects[*types.TypeName](c.Types) {
 		generic, _ := n.Type().(interface{ TypeParams() *types.TypeParamList })
 		i, _ := n.Type().Underlying().(*types.Interface)
 		if (generic == nil || generic.TypeParams().Len() == 0) && (i == nil || i.IsMethodSet()) {

@@ -33,20 +33,11 @@ func (c *Code) Writes(n ast.Node, found func(id *ast.Ident, whole bool)) {
 // VariableOf returns the variable at the root of an expression such as v.f[i], or nil. whole reports that e is that
 // variable itself.
 func (c *Code) VariableOf(e ast.Expr) (id *ast.Ident, whole bool) {
-	switch e := ast.Unparen(e).(type) {
-	case *ast.Ident:
-		return e, true
-	case *ast.SelectorExpr:
-		if c.Info.Selections[e] == nil { // a variable of another package
-			return e.Sel, true
-		}
-		id, _ = c.VariableOf(e.X)
-	case *ast.IndexExpr:
-		id, _ = c.VariableOf(e.X)
-	case *ast.SliceExpr:
-		id, _ = c.VariableOf(e.X)
-	case *ast.StarExpr:
-		id, _ = c.VariableOf(e.X)
+	container := Container(e)
+	if field, ok := container.(*ast.SelectorExpr); ok && c.Info.Selections[field] != nil {
+		id, _ = c.VariableOf(field.X)
+		return id, false
 	}
-	return id, false
+	id = NameOf(container) // it may be qualified by a package
+	return id, id != nil && container == ast.Unparen(e)
 }

@@ -3,16 +3,24 @@ package gotypes
 import (
 	"go/types"
 	"reflect"
-	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
+// SentFields returns the fields of a struct that messages carry.
+func SentFields(s *types.Struct) (fields []*types.Var) {
+	for i := range s.NumFields() {
+		if IsSent(s, i) {
+			fields = append(fields, s.Field(i))
+		}
+	}
+	return fields
+}
+
 // IsSent reports whether messages carry field i of a struct.
 func IsSent(s *types.Struct, i int) bool {
 	f := s.Field(i)
-	_, isStruct := f.Type().Underlying().(*types.Struct)
-	return codec.Sent(f.Exported() || f.Embedded() && isStruct, reflect.StructTag(s.Tag(i)))
+	return codec.Sent(f.Exported() || f.Embedded() && IsStruct(f.Type()), reflect.StructTag(s.Tag(i)))
 }
 
 // IsMessage reports whether t is a protobuf message.
@@ -41,9 +49,19 @@ func IsText(t types.Type) bool { return types.Implements(types.NewPointer(t), Te
 // EmbedsText reports whether t is a struct of several fields that embeds a type with MarshalText and UnmarshalText.
 func EmbedsText(t types.Type) bool {
 	s, ok := t.Underlying().(*types.Struct)
-	return ok && s.NumFields() > 1 && slices.ContainsFunc(slices.Collect(s.Fields()), func(f *types.Var) bool {
-		return f.Embedded() && (IsText(f.Type()) || types.Implements(f.Type(), TextCodec))
-	})
+	return ok && s.NumFields() > 1 && EmbeddedWith(t, TextCodec) != nil
+}
+
+// EmbeddedWith returns the first embedded field of a struct that implements i, itself or by a pointer to it, or nil.
+func EmbeddedWith(t types.Type, i *types.Interface) *types.Var {
+	if s, ok := t.Underlying().(*types.Struct); ok {
+		for f := range s.Fields() {
+			if f.Embedded() && (types.Implements(f.Type(), i) || types.Implements(types.NewPointer(f.Type()), i)) {
+				return f
+			}
+		}
+	}
+	return nil
 }
 
 // TextCodec is the interface with MarshalText and UnmarshalText.

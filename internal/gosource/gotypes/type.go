@@ -11,6 +11,26 @@ func IsNamed(t types.Type, path, name string) bool {
 	return ok && n.Obj().Name() == name && n.Obj().Pkg() != nil && n.Obj().Pkg().Path() == path
 }
 
+// QualifiedName returns a name such as "encoding/json.RawMessage", or "" unless a package defines t.
+func QualifiedName(t types.Type) string {
+	if named, ok := types.Unalias(t).(*types.Named); ok && named.Obj().Pkg() != nil {
+		return named.Obj().Pkg().Path() + "." + named.Obj().Name()
+	}
+	return ""
+}
+
+// Is reports whether the underlying type of t is a T, such as a *types.Map.
+func Is[T types.Type](t types.Type) bool {
+	_, ok := t.Underlying().(T)
+	return ok
+}
+
+// IsPointer reports whether the underlying type of t is a pointer.
+func IsPointer(t types.Type) bool { return Is[*types.Pointer](t) }
+
+// IsStruct reports whether the underlying type of t is a struct.
+func IsStruct(t types.Type) bool { return Is[*types.Struct](t) }
+
 // IsError reports whether t is the type error.
 func IsError(t types.Type) bool { return types.Identical(t, types.Universe.Lookup("error").Type()) }
 

@@ -1,0 +1,105 @@
+package gosource
+
+import (
+	"go/ast"
+	"go/types"
+	"iter"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+)
+
+// Nodes returns the nodes of the type N in code, in preorder.
+func Nodes[N, Root ast.Node](code ...Root) iter.Seq[N] {
+	return func(yield func(N) bool) {
+		for _, root := range code {
+			for n := range ast.Preorder(root) {
+				if wanted, ok := n.(N); ok && !yield(wanted) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Uses returns the identifiers in code that refer to an object, each with that object.
+func (c *Code) Uses(code ...ast.Node) iter.Seq2[*ast.Ident, types.Object] {
+	return func(yield func(*ast.Ident, types.Object) bool) {
+		for id := range Nodes[*ast.Ident](code...) {
+			if o := c.Info.Uses[id]; o != nil && !yield(id, o) {
+				return
+			}
+		}
+	}
+}
+
+// NameOf returns the f in an expression such as f, x.f, x.f[i] or x.f[K, V], and nil for any other node.
+func NameOf(n ast.Node) *ast.Ident {
+	switch n := n.(type) {
+	case *ast.Ident:
+		return n
+	case *ast.SelectorExpr:
+		return n.Sel
+	case *ast.ParenExpr:
+		return NameOf(n.X)
+	case *ast.IndexExpr:
+		return NameOf(n.X)
+	case *ast.IndexListExpr:
+		return NameOf(n.X)
+	}
+	return nil
+}
+
+// FuncOf returns the function or method that n names, or nil. The method of a generic type keeps its type arguments,
+// which typeutil.Callee would remove.
+func (c *Code) FuncOf(n ast.Node) *types.Func {
+	fn, _ := c.Info.Uses[NameOf(n)].(*types.Func)
+	return fn
+}
+
+// Callee returns the function or method that e calls by its name. It returns nil if e is no such call.
+func (c *Code) Callee(e ast.Expr) *types.Func {
+	if call, ok := ast.Unparen(e).(*ast.CallExpr); ok {
+		return c.FuncOf(call.Fun)
+	}
+	return nil
+}
+
+// CalleeName returns the full name of the function, method or builtin that a call names, or "".
+func (c *Code) CalleeName(call *ast.CallExpr) string {
+	switch callee := c.Info.Uses[NameOf(call.Fun)].(type) {
+	case *types.Builtin:
+		return callee.Name()
+	case *types.Func:
+		return callee.FullName()
+	}
+	return ""
+}
+
+// FieldValues returns the fields to which a struct literal gives a value, each with that value. It returns none for
+// another literal.
+func (c *Code) FieldValues(literal *ast.CompositeLit) iter.Seq2[*types.Var, ast.Expr] {
+	return func(yield func(*types.Var, ast.Expr) bool) {
+		s, isStruct := gotypes.WithoutPointer(c.Info.TypeOf(literal)).Underlying().(*types.Struct)
+		for i, more := 0, isStruct; more && i < len(literal.Elts); i++ {
+			if pair, isKeyed := literal.Elts[i].(*ast.KeyValueExpr); isKeyed {
+				more = yield(c.Info.Uses[NameOf(pair.Key)].(*types.Var), pair.Value)
+			} else {
+				more = yield(s.Field(i), literal.Elts[i])
+			}
+		}
+	}
+}
+
+// Container returns the x in an expression such as x[i], x[i:j] or *x, at any depth, or else e without parentheses.
+func Container(e ast.Expr) ast.Expr {
+	switch e := ast.Unparen(e).(type) {
+	case *ast.IndexExpr:
+		return Container(e.X)
+	case *ast.SliceExpr:
+		return Container(e.X)
+	case *ast.StarExpr:
+		return Container(e.X)
+	default:
+		return e
+	}
+}
