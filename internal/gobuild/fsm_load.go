@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"go/ast"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -100,13 +99,7 @@ func (s *source) staysOrdinary(preferFSM bool) bool {
 }
 
 func (s *source) fsmSource() *raftfsm.Source {
-	var files []*ast.File
-	for _, p := range s.Users {
-		files = append(files, p.Files...)
-	}
-	indexed := raftfsm.NewSource(s.Root.Types, s.Info, files)
-	indexed.NeedsCgo = s.settings.patches.cgo
-	return indexed
+	return &raftfsm.Source{Code: s.Code, NeedsCgo: s.settings.patches.cgo}
 }
 
 // selectFSM sets s.fsm, if the package has a machine.

@@ -32,7 +32,7 @@ func (m *Machine) Adapter() string {
 	a.writeNew()
 	a.writeType()
 
-	header := "package " + m.source.Root.Name() + "\n\n"
+	header := "package " + m.source.Root.Types.Name() + "\n\n"
 	for i, path := range a.imports {
 		header += fmt.Sprintf("import lockstep%d %q\n", i, path)
 	}
@@ -47,7 +47,7 @@ func (m *Machine) Creation() string {
 
 	var args []string
 	for _, param := range required(m.Constructor) {
-		args = append(args, m.argument(param.Type(), m.shortName))
+		args = append(args, m.argument(param.Type(), m.source.Qualifier))
 	}
 	call := m.Constructor.Name() + "(" + strings.Join(args, ", ") + ")"
 	if m.createsBase(m.Constructor) {
@@ -58,7 +58,7 @@ func (m *Machine) Creation() string {
 
 // importName is the types.Qualifier of the file. Its names cannot collide with the user's.
 func (a *adapter) importName(p *types.Package) string {
-	if p == a.source.Root {
+	if p == a.source.Root.Types {
 		return ""
 	}
 	if !slices.Contains(a.imports, p.Path()) {
@@ -80,14 +80,14 @@ func (a *adapter) writeNew() {
 	var defaults strings.Builder
 	for i, param := range required(a.Constructor) {
 		value := a.argument(param.Type(), a.importName)
-		if plainValue(param.Type(), a.shortName) == "" {
+		if plainValue(param.Type(), a.source.Qualifier) == "" {
 			args = append(args, value)
 			continue
 		}
 
 		// The interface shows the name, unless it would hide one of the package's.
 		name, t := param.Name(), a.typeName(param.Type())
-		if _, hidden := a.source.Root.Scope().LookupParent(name, 0); hidden != nil || name == "" || name == "_" {
+		if _, hidden := a.source.Root.Types.Scope().LookupParent(name, 0); hidden != nil || name == "" || name == "_" {
 			name = fmt.Sprintf("%s_%d", name, i)
 		}
 		params = append(params, name+" *"+t)
@@ -113,7 +113,7 @@ func (a *adapter) writeCall(call string) {
 		fmt.Fprintf(a, "\tlockstepValue := lockstepResult.(%s)\n", a.typeName(concrete))
 		value = "lockstepValue"
 	}
-	if !isPointer(concrete) {
+	if !gotypes.IsPointer(concrete) {
 		value = "&" + value
 	}
 	fmt.Fprintf(a, "\treturn (*%s)(%s), nil\n}\n", a.typeName(a.Type), value)

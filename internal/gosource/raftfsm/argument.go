@@ -37,7 +37,7 @@ func (m *Machine) argument(t types.Type, q types.Qualifier) string {
 	}
 
 	name := named.String()
-	if isPointer(t) {
+	if gotypes.IsPointer(t) {
 		name = "*" + name
 	}
 	if logger := loggers[name]; logger != "" {
@@ -46,7 +46,7 @@ func (m *Machine) argument(t types.Type, q types.Qualifier) string {
 		}
 		return strings.ReplaceAll(logger, "PKG.", q(named.Obj().Pkg())+".")
 	}
-	if _, isStruct := named.Underlying().(*types.Struct); isStruct {
+	if gotypes.IsStruct(named) {
 		return m.configuration(t, named, q)
 	}
 	return plainValue(t, q)
@@ -60,8 +60,8 @@ func plainValue(t types.Type, q types.Qualifier) string {
 	switch {
 	case gotypes.IsNamed(t, "time", "Duration"):
 		return q(named.Obj().Pkg()) + ".Minute"
-	case isDefined && hasConstants(named): // a mode or a policy
-		return ""
+	case isDefined && named.Obj().Pkg() != nil && len(gotypes.Constants(named.Obj().Pkg(), named)) > 0:
+		return "" // a mode or a policy
 	case gotypes.IsBasicWith(t, types.IsString):
 		return `"node1"`
 	case gotypes.IsBasicWith(t, types.IsBoolean):
@@ -74,26 +74,13 @@ func plainValue(t types.Type, q types.Qualifier) string {
 	return ""
 }
 
-func hasConstants(t *types.Named) bool {
-	scope := t.Obj().Parent()
-	if scope == nil {
-		return false
-	}
-	for _, name := range scope.Names() {
-		if c, ok := scope.Lookup(name).(*types.Const); ok && types.Identical(c.Type(), t) {
-			return true
-		}
-	}
-	return false
-}
-
 // configuration returns a value of t, which is or points to the struct named. It returns "" unless the struct has a
 // function for its defaults, or only exported fields that are plain values or loggers.
 func (m *Machine) configuration(t types.Type, named *types.Named, q types.Qualifier) string {
-	if named.Obj().Pkg() != m.source.Root || named.TypeArgs() != nil {
+	if named.Obj().Pkg() != m.source.Root.Types || named.TypeArgs() != nil {
 		return ""
 	}
-	defaults, _ := m.source.Root.Scope().Lookup("Default" + named.Obj().Name()).(*types.Func)
+	defaults, _ := m.source.Root.Types.Scope().Lookup("Default" + named.Obj().Name()).(*types.Func)
 	if hasArity(defaults, 0, 1) && types.Identical(resultOf(defaults), t) {
 		return defaults.Name() + "()"
 	}
@@ -101,7 +88,7 @@ func (m *Machine) configuration(t types.Type, named *types.Named, q types.Qualif
 	var fields []string
 	for f := range named.Underlying().(*types.Struct).Fields() {
 		inner, isDefined := gotypes.WithoutPointer(f.Type()).(*types.Named)
-		mayRecur := isDefined && isPointer(f.Type()) && inner.Obj().Pkg() == m.source.Root
+		mayRecur := isDefined && gotypes.IsPointer(f.Type()) && inner.Obj().Pkg() == m.source.Root.Types
 		if mayRecur || !f.Exported() {
 			return ""
 		}
@@ -113,7 +100,7 @@ func (m *Machine) configuration(t types.Type, named *types.Named, q types.Qualif
 	}
 
 	literal := named.Obj().Name() + "{" + strings.Join(fields, ", ") + "}"
-	if isPointer(t) {
+	if gotypes.IsPointer(t) {
 		return "&" + literal
 	}
 	return literal

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -19,10 +20,8 @@ var constructorName = regexp.MustCompile(`(?i)^(must)?(new|make|create|open|init
 // constructors returns the functions that create the machine or, without any, its Base. The simplest come first.
 func (m *Machine) constructors() []*types.Func {
 	var own, ofBase []*types.Func
-	scope := m.source.Root.Scope()
-	for _, name := range scope.Names() {
-		fn, ok := scope.Lookup(name).(*types.Func)
-		if !ok || !constructorName.MatchString(name) || fn.Signature().Results().Len() == 0 {
+	for _, fn := range gotypes.Objects[*types.Func](m.source.Root.Types) {
+		if !constructorName.MatchString(fn.Name()) || fn.Signature().Results().Len() == 0 {
 			continue
 		}
 		switch t, ok := gotypes.WithoutPointer(m.source.concreteResult(fn)).(*types.Named); {
@@ -45,7 +44,7 @@ func (m *Machine) constructors() []*types.Func {
 // concreteResult returns the type of the first result of fn. For an interface, it returns the type that all return
 // statements have, if there is one.
 func (s *Source) concreteResult(fn *types.Func, callers ...*types.Func) types.Type {
-	declared, decl := resultOf(fn), s.declarationOf(fn)
+	declared, decl := resultOf(fn), s.FuncDecl(fn)
 	if !types.IsInterface(declared) || decl == nil || slices.Contains(callers, fn) {
 		return declared
 	}
@@ -58,7 +57,7 @@ func (s *Source) concreteResult(fn *types.Func, callers ...*types.Func) types.Ty
 			if tuple, ok := t.(*types.Tuple); ok {
 				t = tuple.At(0).Type()
 			}
-			if callee := s.callee(result); callee != nil && types.IsInterface(t) {
+			if callee := s.Callee(result); callee != nil && types.IsInterface(t) {
 				t = s.concreteResult(callee, append(callers, fn)...)
 			}
 			returned = append(returned, t)
@@ -79,14 +78,6 @@ func (s *Source) withoutInterface(e ast.Expr) ast.Expr {
 		return call.Args[0]
 	}
 	return e
-}
-
-// callee returns the function or method that e calls by its name, or nil.
-func (s *Source) callee(e ast.Expr) *types.Func {
-	if call, ok := ast.Unparen(e).(*ast.CallExpr); ok {
-		return s.namedFunction(call.Fun)
-	}
-	return nil
 }
 
 // required returns the parameters of fn but a variadic one.
@@ -115,7 +106,7 @@ func (m *Machine) chooseConstructor() *Refusal {
 		return m.askForFunction(all[0].Pos(), all[0].Name()+" "+m.whyUncallable(all[0]))
 	}
 
-	if _, isMap := m.Type.Underlying().(*types.Map); isMap {
+	if gotypes.Is[*types.Map](m.Type) {
 		return m.askForFunction(m.Type.Obj().Pos(), "it has no constructor, and its zero value is a nil map")
 	}
 	if field := m.unsetField(); field != nil {
@@ -133,8 +124,8 @@ func (m *Machine) whyUncallable(fn *types.Func) string {
 		return "has further results or type parameters"
 	}
 	for _, param := range required(fn) {
-		if m.argument(param.Type(), m.shortName) == "" {
-			return "needs a value of the type " + types.TypeString(param.Type(), m.shortName)
+		if m.argument(param.Type(), m.source.Qualifier) == "" {
+			return "needs a value of the type " + m.source.TypeName(param.Type())
 		}
 	}
 	for _, o := range m.source.Uses(m.source.Reach(fn)...) {
@@ -156,20 +147,18 @@ func (m *Machine) unsetField() *types.Var {
 			}
 		}
 	}
-	for _, decl := range code {
-		for n := range ast.Preorder(decl) {
-			switch n := n.(type) {
-			case *ast.Ident:
-				used[s.Info.Uses[n]] = true
-			case *ast.AssignStmt:
-				handle(n.Lhs...)
-			case *ast.BinaryExpr:
-				handle(n.X, n.Y)
-			}
+	for n := range gosource.Nodes[ast.Node](code...) {
+		switch n := n.(type) {
+		case *ast.Ident:
+			used[s.Info.Uses[n]] = true
+		case *ast.AssignStmt:
+			handle(n.Lhs...)
+		case *ast.BinaryExpr:
+			handle(n.X, n.Y)
 		}
 	}
 	return findNilField(m.Type, func(f *types.Var) bool {
-		return s.Root == f.Pkg() && (used[f] || f.Embedded()) && !handled[f]
+		return s.Root.Types == f.Pkg() && (used[f] || f.Embedded()) && !handled[f]
 	})
 }
 
@@ -213,8 +202,8 @@ func (m *Machine) outline() string {
 		fn := all[0]
 		var args []string
 		for _, param := range required(fn) {
-			args = append(args, cmp.Or(m.argument(param.Type(), m.shortName),
-				"/* "+types.TypeString(param.Type(), m.shortName)+" */"))
+			args = append(args, cmp.Or(m.argument(param.Type(), m.source.Qualifier),
+				"/* "+m.source.TypeName(param.Type())+" */"))
 		}
 
 		call := fn.Name() + "(" + strings.Join(args, ", ") + ")"
@@ -226,13 +215,13 @@ func (m *Machine) outline() string {
 			value = "(" + result + ")(" + call + ")"
 		case m.createsBase(fn):
 		case fails:
-			result, value = "("+types.TypeString(resultOf(fn), m.shortName)+", error)", call
+			result, value = "("+m.source.TypeName(resultOf(fn))+", error)", call
 		default:
-			result, value = types.TypeString(resultOf(fn), m.shortName), call
+			result, value = m.source.TypeName(resultOf(fn)), call
 		}
 	}
 	return fmt.Sprintf("    //go:build %s\n\n    package %s\n\n    func %s() %s {\n        return %s\n    }\n",
-		Tag, m.source.Root.Name(), Function, result, value)
+		Tag, m.source.Root.Types.Name(), Function, result, value)
 }
 
 // createsBase reports whether the result of a constructor must be converted.
@@ -240,21 +229,11 @@ func (m *Machine) createsBase(fn *types.Func) bool {
 	return m.Base != nil && types.Identical(gotypes.WithoutPointer(m.source.concreteResult(fn)), m.Base)
 }
 
-// shortName is the types.Qualifier for messages.
-func (m *Machine) shortName(p *types.Package) string {
-	if p == m.source.Root {
-		return ""
-	}
-	return p.Name()
-}
-
 // qualified returns a name such as os.Create or DB.Update.
 func qualified(fn *types.Func) string {
 	name := fn.Name()
-	if receiver := fn.Signature().Recv(); receiver != nil {
-		if t, ok := gotypes.WithoutPointer(receiver.Type()).(*types.Named); ok {
-			name = t.Obj().Name() + "." + name
-		}
+	if t := gotypes.Receiver(fn); t != nil {
+		name = t.Obj().Name() + "." + name
 	}
 	return fn.Pkg().Name() + "." + name
 }

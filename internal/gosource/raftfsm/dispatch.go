@@ -7,6 +7,9 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // Branch is the code that applies one kind of command.
@@ -24,7 +27,7 @@ const maxCallDepth = 5
 // That dispatch is a switch, a chain of ifs, a table of handlers or a method of an interface. If the entry passes
 // several, it is the one with the most branches.
 func (s *Source) Branches(apply *types.Func) []Branch {
-	decl := s.declarationOf(apply)
+	decl := s.FuncDecl(apply)
 	if decl == nil {
 		return nil
 	}
@@ -116,8 +119,8 @@ func (d *dispatchFinder) branchesOf(n ast.Node) []Branch {
 			return clauseBranches(n.Body)
 		}
 	case *ast.TypeSwitchStmt:
-		for part := range ast.Preorder(n.Assign) {
-			if assertion, ok := part.(*ast.TypeAssertExpr); ok && d.isKind(assertion.X) {
+		for assertion := range gosource.Nodes[*ast.TypeAssertExpr](n.Assign) {
+			if d.isKind(assertion.X) {
 				return clauseBranches(n.Body)
 			}
 		}
@@ -130,7 +133,7 @@ func (d *dispatchFinder) branchesOf(n ast.Node) []Branch {
 			return d.handlers(d.Info.TypeOf(n.X))
 		}
 	case *ast.SelectorExpr:
-		if method, ok := d.Info.Uses[n.Sel].(*types.Func); ok && isAbstract(method) && d.isKind(n.X) {
+		if method := d.FuncOf(n); method != nil && gotypes.IsAbstract(method) && d.isKind(n.X) {
 			return d.implementationBranches(method)
 		}
 	}

@@ -4,6 +4,9 @@ import (
 	"go/ast"
 	"go/types"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // A switch on the machine's own state or configuration is no dispatch. So the search for one tracks the variables that
@@ -20,10 +23,8 @@ func (d *dispatchFinder) dependsOnEntry(n ast.Node) bool {
 
 // markVariables records that all variables in n depend on the entry.
 func (d *dispatchFinder) markVariables(n ast.Node) {
-	for part := range ast.Preorder(n) {
-		if id, ok := part.(*ast.Ident); ok {
-			d.mark(id)
-		}
+	for id := range gosource.Nodes[*ast.Ident](n) {
+		d.mark(id)
 	}
 }
 
@@ -84,7 +85,7 @@ func (d *dispatchFinder) enter(call *ast.CallExpr) (callees []*ast.FuncDecl) {
 	for _, decl := range d.calleesOf(call) {
 		// A generated decoder switches on the fields of a command, not on its kind.
 		name := decl.Name.Name
-		isDecoder := d.generated[decl] && reading.MatchString(name) || slices.Contains(msgpDecoders, name)
+		isDecoder := reading.MatchString(name) && d.IsGenerated(decl.Pos()) || slices.Contains(msgpDecoders, name)
 		if d.seen[decl] || isDecoder {
 			continue
 		}
@@ -103,26 +104,12 @@ func (d *dispatchFinder) enter(call *ast.CallExpr) (callees []*ast.FuncDecl) {
 
 // calleesOf returns the user's functions that call may run.
 func (s *Source) calleesOf(call *ast.CallExpr) []*ast.FuncDecl {
-	switch fn := s.namedFunction(call.Fun); {
+	switch fn := s.Callee(call); {
 	case fn == nil:
-	case isAbstract(fn):
+	case gotypes.IsAbstract(fn):
 		return s.implementations(fn)
-	case s.declarationOf(fn) != nil:
-		return []*ast.FuncDecl{s.declarationOf(fn)}
-	}
-	return nil
-}
-
-// namedFunction returns the function or method that n names, or nil.
-func (s *Source) namedFunction(n ast.Node) *types.Func {
-	switch n := n.(type) {
-	case *ast.IndexExpr:
-		return s.namedFunction(n.X)
-	case *ast.SelectorExpr:
-		return s.namedFunction(n.Sel)
-	case *ast.Ident:
-		fn, _ := s.Info.Uses[n].(*types.Func)
-		return fn
+	case s.FuncDecl(fn) != nil:
+		return []*ast.FuncDecl{s.FuncDecl(fn)}
 	}
 	return nil
 }

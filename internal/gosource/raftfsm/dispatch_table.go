@@ -1,11 +1,12 @@
 package raftfsm
 
 import (
-	"cmp"
 	"go/ast"
 	"go/types"
-	"maps"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // A table of handlers is identified by its type, since it passes through fields, variables and results.
@@ -28,7 +29,7 @@ func (s *Source) handlers(t types.Type) (branches []Branch) {
 		}
 	}
 
-	for n := range s.allNodes {
+	for n := range gosource.Nodes[ast.Node](s.Files...) {
 		switch n := n.(type) {
 		case *ast.CompositeLit:
 			for i := 0; i < len(n.Elts) && tables.has(s.Info.TypeOf(n)); i++ {
@@ -66,13 +67,12 @@ func holdsHandlers(t types.Type) bool {
 
 	if record, ok := elem.Underlying().(*types.Struct); ok {
 		for field := range record.Fields() {
-			if _, isFunction := field.Type().Underlying().(*types.Signature); isFunction {
+			if gotypes.Is[*types.Signature](field.Type()) {
 				return true
 			}
 		}
 	}
-	_, isFunction := elem.Underlying().(*types.Signature)
-	return isFunction
+	return gotypes.Is[*types.Signature](elem)
 }
 
 type tableTypes []types.Type
@@ -86,8 +86,8 @@ func (all tableTypes) has(t types.Type) bool {
 // withSourceTables returns t and the tables from which a loop fills it, as when a constructor binds methods.
 func (s *Source) withSourceTables(t types.Type) tableTypes {
 	tables := tableTypes{t}
-	for n := range s.allNodes {
-		if loop, ok := n.(*ast.RangeStmt); ok && s.assignsSlot(loop.Body, tables[:1]) {
+	for loop := range gosource.Nodes[*ast.RangeStmt](s.Files...) {
+		if s.assignsSlot(loop.Body, tables[:1]) {
 			tables = append(tables, s.Info.TypeOf(loop.X))
 		}
 	}
@@ -103,8 +103,8 @@ func (s *Source) assignedSlot(n *ast.AssignStmt, tables tableTypes) *ast.IndexEx
 }
 
 func (s *Source) assignsSlot(code ast.Node, tables tableTypes) bool {
-	for n := range ast.Preorder(code) {
-		if assignment, ok := n.(*ast.AssignStmt); ok && s.assignedSlot(assignment, tables) != nil {
+	for assignment := range gosource.Nodes[*ast.AssignStmt](code) {
+		if s.assignedSlot(assignment, tables) != nil {
 			return true
 		}
 	}
@@ -118,8 +118,8 @@ func (s *Source) handlerIn(e ast.Expr) (name string, body []ast.Stmt) {
 			name, body = "", literal.Body.List
 			return false
 		}
-		if fn := s.namedFunction(n); fn != nil && s.declarationOf(fn) != nil {
-			name, body = fn.Name(), s.declarationOf(fn).Body.List
+		if decl := s.FuncDecl(s.FuncOf(n)); decl != nil {
+			name, body = decl.Name.Name, decl.Body.List
 		}
 		return true
 	})
@@ -137,23 +137,12 @@ func (s *Source) handlerIn(e ast.Expr) (name string, body []ast.Stmt) {
 
 // implementations returns the user's methods behind a method of one of the user's interfaces.
 func (s *Source) implementations(abstract *types.Func) (methods []*ast.FuncDecl) {
-	owner, ok := abstract.Signature().Recv().Type().(*types.Named)
-	if !ok || s.declarations[owner.Obj()] == nil {
+	if owner := gotypes.Receiver(abstract); owner == nil || s.Declaration(owner.Obj()) == nil {
 		return nil
 	}
-
-	required := owner.Underlying().(*types.Interface)
-	for o := range s.declarations {
-		fn, ok := o.(*types.Func)
-		if !ok || fn.Name() != abstract.Name() || fn.Signature().Recv() == nil || s.declarationOf(fn) == nil {
-			continue
-		}
-		t := fn.Signature().Recv().Type()
-		if types.Implements(t, required) || types.Implements(types.NewPointer(t), required) {
-			methods = append(methods, s.declarationOf(fn))
-		}
+	for _, fn := range s.Implementations(abstract) {
+		methods = append(methods, s.FuncDecl(fn))
 	}
-	slices.SortFunc(methods, byPosition)
 	return methods
 }
 
@@ -168,16 +157,3 @@ func (s *Source) implementationBranches(abstract *types.Func) (branches []Branch
 	}
 	return branches
 }
-
-// allNodes yields the syntax of all declarations, in the order of the source.
-func (s *Source) allNodes(yield func(ast.Node) bool) {
-	for _, decl := range slices.SortedFunc(maps.Values(s.declarations), byPosition) {
-		for n := range ast.Preorder(decl) {
-			if !yield(n) {
-				return
-			}
-		}
-	}
-}
-
-func byPosition[N ast.Node](a, b N) int { return cmp.Compare(a.Pos(), b.Pos()) }

@@ -2,12 +2,13 @@ package raftfsm
 
 import (
 	"go/ast"
-	"go/parser"
-	"go/token"
 	"go/types"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/sourcetest"
 )
 
 const dispatchPrelude = `package p
@@ -33,21 +34,11 @@ func (m *M) Apply(l *Log) any {
 // parseApply returns a package whose Apply goes on with body, and a function that returns the line of a node.
 func parseApply(t *testing.T, body, declarations string) (*Source, *types.Func, func(ast.Node) string) {
 	t.Helper()
-	text, fset := dispatchPrelude+body+"\nreturn nil\n}\n"+declarations, token.NewFileSet()
-	file, err := parser.ParseFile(fset, "p.go", text, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
-		Uses: map[*ast.Ident]types.Object{}}
-	pkg, err := new(types.Config).Check("p", fset, []*ast.File{file}, info)
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := dispatchPrelude + body + "\nreturn nil\n}\n" + declarations
+	code := sourcetest.Load(t, "p", text, nil)
 
-	apply, _, _ := types.LookupFieldOrMethod(pkg.Scope().Lookup("M").Type(), true, pkg, "Apply")
-	line := func(n ast.Node) string { return strings.Split(text, "\n")[fset.Position(n.Pos()).Line-1] }
-	return NewSource(pkg, info, []*ast.File{file}), apply.(*types.Func), line
+	line := func(n ast.Node) string { return strings.Split(text, "\n")[code.Fset.Position(n.Pos()).Line-1] }
+	return &Source{Code: code}, gotypes.Method(code.Root.Types.Scope().Lookup("M").Type(), "Apply"), line
 }
 
 func TestBranches(t *testing.T) {

@@ -22,7 +22,7 @@ func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) 
 	s := m.source
 	results, _ := gotypes.Results(method)
 	isForDisplay := slices.Contains([]string{"String", "GoString", "Error"}, method.Name()) // it may print addresses
-	if len(results) == 0 || isForDisplay || s.declarationOf(method) == nil || commandName.MatchString(method.Name()) {
+	if len(results) == 0 || isForDisplay || s.FuncDecl(method) == nil || commandName.MatchString(method.Name()) {
 		return false
 	}
 
@@ -66,10 +66,9 @@ var replicaLibrary = regexp.MustCompile(`^(expvar|runtime)$|metrics$`)
 func (m *Machine) describesReplica(o types.Object) bool {
 	switch o := o.(type) {
 	case *types.Var:
-		_, isChannel := o.Type().Underlying().(*types.Chan)
-		return isChannel && o.IsField()
+		return gotypes.Is[*types.Chan](o.Type()) && o.IsField()
 	case *types.Func:
-		isImported := o.Pkg() != nil && o.Pkg() != m.source.Root
+		isImported := o.Pkg() != nil && o.Pkg() != m.source.Root.Types
 		return isImported && (o.Pkg() == m.log.Obj().Pkg() ||
 			replicaLibrary.MatchString(o.Pkg().Path()) && o.Signature().Results().Len() > 0)
 	}
@@ -79,10 +78,10 @@ func (m *Machine) describesReplica(o types.Object) bool {
 // changesReceiver reports whether a method visibly changes data that its receiver refers to.
 func (s *Source) changesReceiver(method *types.Func, seen map[*types.Func]bool) bool {
 	method = method.Origin()
-	decl := s.declarationOf(method)
+	decl := s.FuncDecl(method)
 	if decl == nil {
 		receiver := method.Signature().Recv().Type()
-		return (isPointer(receiver) || types.IsInterface(receiver)) && commandName.MatchString(method.Name())
+		return (gotypes.IsPointer(receiver) || types.IsInterface(receiver)) && commandName.MatchString(method.Name())
 	}
 	if seen[method] {
 		return false
@@ -124,7 +123,7 @@ func (w *writeFinder) changes(n ast.Node) bool {
 }
 
 func (w *writeFinder) callChanges(call *ast.CallExpr) bool {
-	fn := w.callee(call)
+	fn := w.Callee(call)
 	switch name := types.ExprString(call.Fun); {
 	case fn != nil && fn.Signature().Recv() != nil:
 		return w.isShared(call.Fun) && w.changesReceiver(fn, w.seen)

@@ -34,11 +34,9 @@ type Refusal struct {
 
 // Candidates returns the machines among the types of the root package, without their constructors.
 func (s *Source) Candidates() (machines []*Machine) {
-	for _, name := range s.Root.Scope().Names() {
-		if n, ok := s.Root.Scope().Lookup(name).(*types.TypeName); ok && !n.IsAlias() {
-			if m := s.machineOf(n.Type()); m != nil {
-				machines = append(machines, m)
-			}
+	for _, n := range gotypes.Objects[*types.TypeName](s.Root.Types) {
+		if m := s.machineOf(n.Type()); m != nil && !n.IsAlias() {
+			machines = append(machines, m)
 		}
 	}
 	return machines
@@ -46,7 +44,7 @@ func (s *Source) Candidates() (machines []*Machine) {
 
 // Find returns the machine of the root package, or why it cannot run. It returns neither if there is none.
 func (s *Source) Find() (*Machine, *Refusal) {
-	if own, ok := s.Root.Scope().Lookup(Function).(*types.Func); ok {
+	if own, ok := s.Root.Types.Scope().Lookup(Function).(*types.Func); ok {
 		m, refusal := s.createdBy(own)
 		if refusal != nil {
 			return nil, refusal
@@ -91,7 +89,7 @@ func (s *Source) createdBy(own *types.Func) (*Machine, *Refusal) {
 	case m == nil:
 		return nil, &Refusal{Pos: own.Pos(), Text: fmt.Sprintf("want func %s() *T or (*T, error), where *T has the "+
 			"methods Apply, Snapshot and Restore of a raft.FSM", Function)}
-	case m.Type.Obj().Pkg() != s.Root && !m.Type.Obj().Exported():
+	case m.Type.Obj().Pkg() != s.Root.Types && !m.Type.Obj().Exported():
 		return nil, &Refusal{Pos: own.Pos(), Text: fmt.Sprintf("%s is unexported: move %s to package %s, and test that",
 			m.Name(), Function, m.Type.Obj().Pkg().Name())}
 	}
@@ -105,13 +103,13 @@ func (s *Source) machineOf(t types.Type) *Machine {
 	if !ok || types.IsInterface(named) {
 		return nil
 	}
-	m := &Machine{Type: named, Apply: methodOf(named, "Apply"), Snapshot: methodOf(named, "Snapshot"),
-		Restore: methodOf(named, "Restore"), source: s}
+	m := &Machine{Type: named, Apply: gotypes.Method(named, "Apply"), Snapshot: gotypes.Method(named, "Snapshot"),
+		Restore: gotypes.Method(named, "Restore"), source: s}
 	if m.log = logOf(m.Apply); m.log == nil || !isSnapshot(m.Snapshot) || !isRestore(m.Restore) {
 		return nil
 	}
 
-	if batch := methodOf(named, "ApplyBatch"); hasArity(batch, 1, 1) &&
+	if batch := gotypes.Method(named, "ApplyBatch"); hasArity(batch, 1, 1) &&
 		types.Identical(paramOf(batch), types.NewSlice(paramOf(m.Apply))) &&
 		types.Identical(resultOf(batch), types.NewSlice(resultOf(m.Apply))) {
 		m.ApplyBatch = batch
@@ -132,7 +130,7 @@ func (m *Machine) Untested() (clauses []string) {
 	if m.ApplyBatch != nil {
 		clauses = append(clauses, "ApplyBatch got only batches of one entry")
 	}
-	if hasArity(methodOf(m.Type, "StoreConfiguration"), 2, 0) {
+	if hasArity(gotypes.Method(m.Type, "StoreConfiguration"), 2, 0) {
 		clauses = append(clauses, "StoreConfiguration was not called")
 	}
 
@@ -151,7 +149,7 @@ func (m *Machine) Code() []*types.Func {
 
 func (m *Machine) snapshotCode() []*types.Func {
 	snapshot := resultOf(m.Snapshot)
-	return []*types.Func{m.Snapshot, m.Restore, methodOf(snapshot, "Persist"), methodOf(snapshot, "Release")}
+	return []*types.Func{m.Snapshot, m.Restore, gotypes.Method(snapshot, "Persist"), gotypes.Method(snapshot, "Release")}
 }
 
 // logOf returns the type raft.Log of an Apply with raft's signature, or nil.
@@ -160,7 +158,7 @@ func logOf(apply *types.Func) *types.Named {
 		return nil
 	}
 	log, ok := gotypes.WithoutPointer(paramOf(apply)).(*types.Named)
-	if !ok || log.Obj().Name() != "Log" || !isPointer(paramOf(apply)) {
+	if !ok || log.Obj().Name() != "Log" || !gotypes.IsPointer(paramOf(apply)) {
 		return nil
 	}
 	if data := fieldOf(log, "Data"); data == nil || !gotypes.IsByteSlice(data.Type()) {
@@ -174,8 +172,8 @@ func isSnapshot(fn *types.Func) bool {
 		return false
 	}
 	snapshot := resultOf(fn)
-	persist := methodOf(snapshot, "Persist")
-	if !types.IsInterface(snapshot) || !hasArity(persist, 1, 1) || !hasArity(methodOf(snapshot, "Release"), 0, 0) {
+	persist, release := gotypes.Method(snapshot, "Persist"), gotypes.Method(snapshot, "Release")
+	if !types.IsInterface(snapshot) || !hasArity(persist, 1, 1) || !hasArity(release, 0, 0) {
 		return false
 	}
 
@@ -187,13 +185,6 @@ func isSnapshot(fn *types.Func) bool {
 
 func isRestore(fn *types.Func) bool {
 	return hasArity(fn, 1, 1) && gotypes.IsStream(paramOf(fn), "ReadCloser") && gotypes.IsError(resultOf(fn))
-}
-
-// methodOf returns an exported method of t or *t, or nil.
-func methodOf(t types.Type, name string) *types.Func {
-	o, _, _ := types.LookupFieldOrMethod(t, true, nil, name)
-	method, _ := o.(*types.Func)
-	return method
 }
 
 // fieldOf returns an exported field of t, or nil.
@@ -209,8 +200,3 @@ func hasArity(fn *types.Func, params, results int) bool {
 
 func paramOf(fn *types.Func) types.Type  { return fn.Signature().Params().At(0).Type() }
 func resultOf(fn *types.Func) types.Type { return fn.Signature().Results().At(0).Type() }
-
-func isPointer(t types.Type) bool {
-	_, ok := types.Unalias(t).(*types.Pointer)
-	return ok
-}

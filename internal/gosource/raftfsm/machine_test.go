@@ -1,14 +1,14 @@
 package raftfsm
 
 import (
-	"go/ast"
 	"go/parser"
-	"go/token"
 	"go/types"
 	"path"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/sourcetest"
 )
 
 // libraries has the little that the cases need of each package.
@@ -25,18 +25,6 @@ var libraries = map[string]string{
 		type Raft struct{}; func NewRaft(); func (*Raft) State() int`,
 }
 
-// libraryImporter has the libraries that were checked.
-type libraryImporter map[string]*types.Package
-
-func (l libraryImporter) Import(name string) (_ *types.Package, err error) {
-	if l[name] == nil {
-		fset := token.NewFileSet()
-		file, _ := parser.ParseFile(fset, name, "package "+path.Base(name)+";"+libraries[name], 0)
-		l[name], err = (&types.Config{IgnoreFuncBodies: true}).Check(name, fset, []*ast.File{file}, nil)
-	}
-	return l[name], err
-}
-
 // findIn returns the machine of a package with code, which declares the type T and may omit its methods. It also
 // type-checks the adapter.
 func findIn(t *testing.T, code string) (*Machine, *Refusal) {
@@ -49,33 +37,24 @@ func findIn(t *testing.T, code string) (*Machine, *Refusal) {
 			code += "\nfunc (*T) " + name + rest
 		}
 	}
-	header := "package a\n"
-	for name := range libraries {
+	header, texts := "package a\n", map[string]string{}
+	for name, text := range libraries {
+		texts[name] = "package " + path.Base(name) + ";" + text
 		if regexp.MustCompile(`\b` + path.Base(name) + `\.`).MatchString(code) {
 			header += `import "` + name + "\"\n"
 		}
 	}
 
-	fset, pkg := token.NewFileSet(), types.NewPackage("a", "a")
-	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
-		Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{}}
-	checker := types.NewChecker(&types.Config{Importer: libraryImporter{}}, fset, pkg, info)
-	check := func(text string) []*ast.File {
-		file, err := parser.ParseFile(fset, "a.go", text, 0)
-		if err == nil {
-			err = checker.Files([]*ast.File{file})
-		}
-		if err != nil {
-			t.Fatalf("%v in:\n%s", err, text)
-		}
-		return []*ast.File{file}
-	}
-
-	s := NewSource(pkg, info, check(header+code))
-	s.NeedsCgo = []string{"example.com/zstd"}
+	s := &Source{Code: sourcetest.Load(t, "a", header+code, texts), NeedsCgo: []string{"example.com/zstd"}}
 	m, refusal := s.Find()
 	if m != nil && refusal == nil {
-		check(m.Adapter())
+		file, err := parser.ParseFile(s.Fset, "adapter.go", m.Adapter(), 0)
+		if err == nil {
+			err = s.AddToRoot(file)
+		}
+		if err != nil {
+			t.Fatalf("%v in:\n%s", err, m.Adapter())
+		}
 	}
 	return m, refusal
 }

@@ -29,7 +29,7 @@ func (m *Machine) obstacle(constructors ...*types.Func) *Refusal {
 	saving := s.reachWith(creation, m.snapshotCode()...)
 
 	usesDatabase := func(fn *types.Func) bool {
-		return s.declarations[fn.Origin()] == nil && database.MatchString(fn.Pkg().Path())
+		return s.Declaration(fn) == nil && database.MatchString(fn.Pkg().Path())
 	}
 	id, fn := s.firstCall(applying, usesDatabase)
 	for _, o := range s.Uses(creation...) {

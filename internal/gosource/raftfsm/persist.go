@@ -7,6 +7,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 var (
@@ -21,20 +24,16 @@ var (
 func (m *Machine) PersistLocks() bool {
 	s := m.source
 	creation := s.Reach(m.Constructor, m.Apply, m.Snapshot)
-	roots := []*types.Func{methodOf(resultOf(m.Snapshot), "Persist")}
+	roots := []*types.Func{gotypes.Method(resultOf(m.Snapshot), "Persist")}
 	code := s.reachWith(creation, roots...)
 	if len(code) == 0 { // it is a library's
 		return true
 	}
 
 	seen := map[types.Type]bool{}
-	for _, decl := range code {
-		for n := range ast.Preorder(decl) {
-			if call, ok := n.(*ast.CallExpr); ok {
-				for _, arg := range call.Args {
-					roots = appendEncoders(roots, s.Info.TypeOf(arg), seen)
-				}
-			}
+	for call := range gosource.Nodes[*ast.CallExpr](code...) {
+		for _, arg := range call.Args {
+			roots = appendEncoders(roots, s.Info.TypeOf(arg), seen)
 		}
 	}
 
@@ -73,8 +72,7 @@ func (s *Source) leaksUnlocked(decl ast.Node) bool {
 	receiver := s.Info.Defs[fn.Name].(*types.Func).Signature().Recv()
 	_, isField := exit.Results[0].(*ast.SelectorExpr)
 	isLive := (&writeFinder{Source: s, shared: map[types.Object]bool{receiver: true}}).isShared(exit.Results[0])
-	_, isMap := s.Info.TypeOf(exit.Results[0]).Underlying().(*types.Map)
-	return isField && isLive && isMap
+	return isField && isLive && gotypes.Is[*types.Map](s.Info.TypeOf(exit.Results[0]))
 }
 
 // appendEncoders appends the encoding methods of t and of the types within it.
@@ -110,7 +108,7 @@ func (s *Source) maySynchronize(o types.Object) bool {
 			return true
 		}
 	case *types.Func:
-		if o.Pkg() == nil || o.Pkg() == s.Root || s.declarationOf(o) != nil {
+		if o.Pkg() == nil || o.Pkg() == s.Root.Types || s.FuncDecl(o) != nil {
 			return false
 		}
 		first, _, _ := strings.Cut(o.Pkg().Path(), "/")

@@ -6,6 +6,9 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // Many machines log an error and return nil, or put it into an unexported field of their reply. Only the path of an
@@ -15,7 +18,7 @@ import (
 // changed the state.
 func (s *Source) Rejections(apply *types.Func, branches []Branch) []ast.Stmt {
 	r := &rejectionFinder{Source: s, seen: map[*ast.FuncDecl]bool{}}
-	if decl := s.declarationOf(apply); decl != nil && len(branches) == 0 {
+	if decl := s.FuncDecl(apply); decl != nil && len(branches) == 0 {
 		r.scan(decl.Body.List)
 	}
 	for _, b := range branches {
@@ -102,18 +105,18 @@ func (s *Source) endsInRefusal(code []ast.Stmt) bool {
 	if !ok || len(exit.Results) != 1 || !s.onlyReports(&ast.BlockStmt{List: code[:len(code)-1]}) {
 		return false
 	}
-	fn := s.callee(exit.Results[0])
-	if fn == nil || s.declarationOf(fn) == nil || !s.onlyReports(s.declarationOf(fn).Body) {
+	decl := s.FuncDecl(s.Callee(exit.Results[0]))
+	if decl == nil || !s.onlyReports(decl.Body) {
 		return false
 	}
 
-	body := s.declarationOf(fn).Body.List
+	body := decl.Body.List
 	last, ok := body[len(body)-1].(*ast.ReturnStmt) // a function with a result is not empty
 	if !ok || len(last.Results) == 0 {
 		return false
 	}
-	for n := range ast.Preorder(last) {
-		if e, ok := n.(ast.Expr); ok && s.hasErrorType(e) {
+	for e := range gosource.Nodes[ast.Expr](last) {
+		if s.hasErrorType(e) {
 			return true
 		}
 	}
@@ -141,8 +144,7 @@ func (s *Source) holdsError(e ast.Expr) bool {
 	case *ast.SelectorExpr:
 		return s.holdsError(e.Sel)
 	case *ast.Ident:
-		v, ok := s.Info.Uses[e].(*types.Var)
-		return ok && v.Kind() == types.PackageVar && s.hasErrorType(e)
+		return gotypes.IsPackageVariable(s.Info.Uses[e]) && s.hasErrorType(e)
 	case *ast.CallExpr:
 		return s.hasErrorType(e) && (kindName(e.Fun) == "New" || kindName(e.Fun) == "Errorf")
 	}
