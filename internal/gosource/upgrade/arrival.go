@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -18,7 +19,6 @@ import (
 // order that the callers of an appending function keep. The upgrade then only warns.
 type arrivalChecker struct {
 	*readChecker
-	mentions map[*types.Var][]*ast.Ident // the declaration too
 	// unkeyed has the values that struct literals give to a field without naming it.
 	unkeyed map[*types.Var][]ast.Expr
 	// seen has the variables of the current proof. They may share slices, so a doubt about one fails all.
@@ -26,24 +26,23 @@ type arrivalChecker struct {
 }
 
 func newArrivalChecker(r *readChecker) *arrivalChecker {
-	c := &arrivalChecker{readChecker: r, mentions: map[*types.Var][]*ast.Ident{}, unkeyed: map[*types.Var][]ast.Expr{}}
-	for n := range r.parents {
-		switch n := n.(type) {
-		case *ast.Ident:
-			if v, ok := r.Info.ObjectOf(n).(*types.Var); ok {
-				c.mentions[v.Origin()] = append(c.mentions[v.Origin()], n)
-			}
-		case *ast.CompositeLit:
-			fields, isStruct := gotypes.WithoutPointer(r.Info.TypeOf(n)).Underlying().(*types.Struct)
-			for i, value := range n.Elts {
-				if _, isKeyed := value.(*ast.KeyValueExpr); isStruct && !isKeyed {
-					f := fields.Field(i).Origin()
-					c.unkeyed[f] = append(c.unkeyed[f], value)
-				}
+	c := &arrivalChecker{readChecker: r, unkeyed: map[*types.Var][]ast.Expr{}}
+	for literal := range gosource.Nodes[*ast.CompositeLit](r.Files...) {
+		for f, value := range r.FieldValues(literal) {
+			if r.Parent(value) == literal {
+				c.unkeyed[f.Origin()] = append(c.unkeyed[f.Origin()], value)
 			}
 		}
 	}
 	return c
+}
+
+// mentions returns the identifiers of v. An unnamed parameter, and the variable of a type switch, have no Definition.
+func (c *arrivalChecker) mentions(v *types.Var) []*ast.Ident {
+	if name := c.Definition(v); name != nil {
+		return append([]*ast.Ident{name}, c.References(v)...)
+	}
+	return c.References(v)
 }
 
 func (c *arrivalChecker) variable(v *types.Var) bool {
@@ -55,32 +54,21 @@ func (c *arrivalChecker) variable(v *types.Var) bool {
 	}
 	c.seen[v] = true
 
-	return every(c.mentions[v], func(id *ast.Ident) bool { return c.use(id) }) &&
+	return every(c.mentions(v), func(id *ast.Ident) bool { return c.use(id) }) &&
 		every(c.unkeyed[v], func(value ast.Expr) bool { return c.stored(value, v) })
 }
 
 // root returns the variable or field that e is, or is a part of, or nil.
 func (c *arrivalChecker) root(e ast.Expr) *types.Var {
-	switch e := ast.Unparen(e).(type) {
-	case *ast.Ident:
-		if v, ok := c.Info.ObjectOf(e).(*types.Var); ok {
-			return v.Origin()
-		}
-	case *ast.SelectorExpr:
-		return c.root(e.Sel)
-	case *ast.StarExpr:
-		return c.root(e.X)
-	case *ast.IndexExpr:
-		return c.root(e.X)
-	case *ast.SliceExpr:
-		return c.root(e.X)
+	if v, ok := c.Info.ObjectOf(gosource.NameOf(gosource.Container(e))).(*types.Var); ok {
+		return v.Origin()
 	}
 	return nil
 }
 
 // use checks what the program does with e, which is such a slice or leads to some.
 func (c *arrivalChecker) use(e ast.Expr) bool {
-	switch p := c.parents[e].(type) {
+	switch p := c.Parent(e).(type) {
 	case *ast.Field, *ast.BinaryExpr: // a declaration, or a comparison with nil
 		return true
 	case *ast.ParenExpr, *ast.StarExpr, *ast.UnaryExpr:
@@ -94,8 +82,8 @@ func (c *arrivalChecker) use(e ast.Expr) bool {
 		if p.Sel == e {
 			return c.use(p)
 		}
-		method, ok := c.Info.Uses[p.Sel].(*types.Func)
-		isFollowed := ok && method.Name() != "Less" && c.bodies[method.Origin()] != nil
+		method := c.FuncOf(p)
+		isFollowed := c.FuncDecl(method) != nil && method.Name() != "Less"
 		return isFollowed && c.variable(method.Origin().Signature().Recv())
 	case *ast.RangeStmt:
 		if p.X != e {
@@ -127,14 +115,13 @@ func (c *arrivalChecker) mayBeSlice(e ast.Expr) bool {
 	if t == nil { // a blank identifier
 		return false
 	}
-	_, isSlice := t.Underlying().(*types.Slice)
-	return isSlice || types.IsInterface(t) || sortableIn(t) != nil
+	return gotypes.Is[*types.Slice](t) || types.IsInterface(t) || sortableIn(t) != nil
 }
 
 // mayBeItem reports whether e may be an item of such a slice. Items can be slices or interfaces too, so this and
 // mayBeSlice can both hold.
 func (c *arrivalChecker) mayBeItem(e *ast.IndexExpr) bool {
-	_, inMap := c.Info.TypeOf(e.X).Underlying().(*types.Map)
+	inMap := gotypes.Is[*types.Map](c.Info.TypeOf(e.X))
 	return !c.mayBeSlice(e) || !inMap && sortableIn(c.Info.TypeOf(e)) == nil
 }
 
@@ -149,15 +136,13 @@ func (c *arrivalChecker) assignment(e ast.Expr, left, right []ast.Expr) bool {
 
 // element checks a use of an item. A function that sorts by hand assigns items, and one that searches halves an index.
 func (c *arrivalChecker) element(e *ast.IndexExpr) bool {
-	if a, ok := c.parents[e].(*ast.AssignStmt); ok && a.Tok == token.ASSIGN && slices.Contains(a.Lhs, ast.Expr(e)) {
+	if a, ok := c.Parent(e).(*ast.AssignStmt); ok && a.Tok == token.ASSIGN && slices.Contains(a.Lhs, ast.Expr(e)) {
 		_, isNewItem := a.Rhs[0].(*ast.CompositeLit)
 		return isNewItem && len(a.Rhs) == 1
 	}
-	if fn := c.functionAround(e); fn != nil {
-		for n := range ast.Preorder(fn) {
-			if c.bisects(n) {
-				return false
-			}
+	for _, outer := range c.Enclosing(e) {
+		if fn, ok := outer.(*ast.FuncDecl); ok {
+			return !slices.ContainsFunc(slices.Collect(ast.Preorder(fn)), c.bisects)
 		}
 	}
 	return true
@@ -168,41 +153,30 @@ func (c *arrivalChecker) bisects(n ast.Node) bool {
 	case *ast.BinaryExpr:
 		return n.Op == token.SHR || n.Op == token.QUO && types.ExprString(n.Y) == "2"
 	case *ast.CallExpr:
-		return c.callee(n) == "sort.Search" || c.callee(n) == "sort.Find"
+		return c.CalleeName(n) == "sort.Search" || c.CalleeName(n) == "sort.Find"
 	}
 	return false
 }
 
-// These match results of callee. The first kind ignores the order of a slice, and keeps no reference to it. The second
-// returns its first argument with fewer items, or with more at the end.
+// These match results of CalleeName. The first kind ignores the order of a slice, and keeps no reference to it. The
+// second returns its first argument with fewer items, or with more at the end.
 var (
 	ignoresOrder = regexp.MustCompile(`^(len|cap|clear|delete|fmt\..*|(\(\*)?encoding/(json|gob)\..*|` +
 		`slices\.(Clone|Concat|Values|All|Backward|(Contains|Index|Equal|Min|Max)(Func)?))$`)
 	keepsArrival = regexp.MustCompile(`^(append|slices\.(Clip|Grow|Delete|DeleteFunc))$`)
 )
 
-// callee returns the full name of the function or builtin that a call names, or "".
-func (c *arrivalChecker) callee(call *ast.CallExpr) string {
-	switch fn := c.Info.Uses[genericName(call.Fun)].(type) {
-	case *types.Builtin:
-		return fn.Name()
-	case *types.Func:
-		return fn.FullName()
-	}
-	return ""
-}
-
 // argument checks what a call does with its argument of the index i.
 func (c *arrivalChecker) argument(call *ast.CallExpr, i int) bool {
-	switch name := c.callee(call); {
+	switch name := c.CalleeName(call); {
 	case ignoresOrder.MatchString(name), i == 1 && (name == "copy" || name == "append" && call.Ellipsis.IsValid()):
 		return true
 	case i == 0 && keepsArrival.MatchString(name), c.Info.Types[call.Fun].IsType():
 		return c.use(call)
 	}
 
-	fn, ok := c.Info.Uses[genericName(call.Fun)].(*types.Func)
-	if !ok || c.bodies[fn.Origin()] == nil {
+	fn := c.Callee(call)
+	if c.FuncDecl(fn) == nil {
 		return false
 	}
 	params := fn.Origin().Signature().Params()
@@ -217,7 +191,7 @@ func (c *arrivalChecker) stored(e ast.Expr, target *types.Var) bool {
 	case *ast.UnaryExpr:
 		return e.Op == token.AND && c.stored(e.X, target)
 	case *ast.CallExpr:
-		name := c.callee(e)
+		name := c.CalleeName(e)
 		if name == "make" {
 			return true
 		}
@@ -239,7 +213,7 @@ func (c *arrivalChecker) appended(call *ast.CallExpr, target *types.Var) bool {
 		return c.stored(call.Args[1], target)
 	}
 
-	for n := c.parents[call]; n != nil; n = c.parents[n] {
+	for _, n := range c.Enclosing(call) {
 		switch loop := n.(type) {
 		case *ast.ForStmt:
 			return false
@@ -272,29 +246,11 @@ func mayInsert(call *ast.CallExpr) bool {
 // isFromCaller reports whether v is a receiver, or a parameter for which the program itself may pass a value.
 func (c *arrivalChecker) isFromCaller(v *types.Var) bool {
 	isForClients := func(id *ast.Ident) bool { return c.isOnlyForClients(id) }
-	return v.Kind() == types.RecvVar || v.Kind() == types.ParamVar && !every(c.mentions[v], isForClients)
+	return v.Kind() == types.RecvVar || v.Kind() == types.ParamVar && !every(c.mentions(v), isForClients)
 }
 
 // isOnlyForClients reports whether n is in an update or query that the program itself does not call.
 func (c *arrivalChecker) isOnlyForClients(n ast.Node) bool {
-	for ; n != nil; n = c.parents[n] {
-		switch n := n.(type) {
-		case *ast.FuncLit:
-			return false
-		case *ast.FuncDecl:
-			fn, _ := c.Info.Defs[n.Name].(*types.Func)
-			return slices.Contains(c.Methods, fn) && len(c.uses[fn]) == 0
-		}
-	}
-	return false
-}
-
-// functionAround returns the declaration of the function that contains n, or nil.
-func (c *arrivalChecker) functionAround(n ast.Node) *ast.FuncDecl {
-	for ; n != nil; n = c.parents[n] {
-		if fn, ok := n.(*ast.FuncDecl); ok {
-			return fn
-		}
-	}
-	return nil
+	fn := c.FuncAround(n)
+	return slices.Contains(c.Methods, fn) && len(c.References(fn)) == 0
 }

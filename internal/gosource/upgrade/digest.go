@@ -4,11 +4,11 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"go/ast"
-	"go/token"
 	"go/types"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
@@ -17,9 +17,7 @@ import (
 // layout do not count.
 type digester struct {
 	*Source
-	declarations map[types.Object]ast.Node
-	methods      map[string][]ast.Node // by name
-	parts        map[ast.Node]*part
+	parts map[ast.Node]*part
 	// environment is a hash of what else decides the behaviour of code: libraries, Go, and the linker's variables.
 	environment string
 }
@@ -31,19 +29,7 @@ type part struct {
 }
 
 func newDigester(s *Source) *digester {
-	d := &digester{Source: s, declarations: map[types.Object]ast.Node{}, methods: map[string][]ast.Node{},
-		parts: map[ast.Node]*part{}}
-	for _, decl := range s.declarations() {
-		switch decl := decl.(type) {
-		case *ast.FuncDecl:
-			d.declarations[s.Info.Defs[decl.Name]] = decl
-			if decl.Recv != nil {
-				d.methods[decl.Name.Name] = append(d.methods[decl.Name.Name], decl)
-			}
-		case *ast.GenDecl:
-			d.addSpecs(decl)
-		}
-	}
+	d := &digester{Source: s, parts: map[ast.Node]*part{}}
 
 	// The syntax does not show the contents of embedded files.
 	embeds := slices.ContainsFunc(s.Users, func(p *gosource.Checked) bool {
@@ -51,22 +37,6 @@ func newDigester(s *Source) *digester {
 	})
 	d.environment = s.hashPackages(func(l *gosource.Listed) bool { return embeds || !l.IsUsers() && !l.Standard })
 	return d
-}
-
-func (d *digester) addSpecs(decl *ast.GenDecl) {
-	for _, spec := range decl.Specs {
-		switch spec := spec.(type) {
-		case *ast.TypeSpec:
-			d.declarations[d.Info.Defs[spec.Name]] = spec
-		case *ast.ValueSpec:
-			for _, name := range spec.Names {
-				d.declarations[d.Info.Defs[name]] = spec
-				if decl.Tok == token.CONST { // its value may depend on its place in the group
-					d.declarations[d.Info.Defs[name]] = decl
-				}
-			}
-		}
-	}
 }
 
 // hashPackages returns a hash of the compiled packages that satisfy keep, of Go's runtime and of the linker's variables.
@@ -132,17 +102,22 @@ func textOf(n ast.Node) string {
 
 // declarationsOf returns the user's declaration of o, if any. For an interface's method, it returns all methods of that
 // name.
-func (d *digester) declarationsOf(o types.Object) []ast.Node {
-	if fn, ok := o.(*types.Func); ok {
-		if receiver := fn.Signature().Recv(); receiver != nil && types.IsInterface(receiver.Type()) {
-			return d.methods[fn.Name()]
+func (d *digester) declarationsOf(o types.Object) (all []ast.Node) {
+	if fn, ok := o.(*types.Func); ok && gotypes.IsAbstract(fn) {
+		for _, method := range d.MethodsNamed(fn.Name()) {
+			all = append(all, d.Declaration(method))
 		}
-		o = fn.Origin()
+		return all
 	}
-	if decl := d.declarations[o]; decl != nil {
-		return []ast.Node{decl}
+
+	decl := d.Declaration(o)
+	if decl == nil {
+		return nil
 	}
-	return nil
+	if _, isConstant := o.(*types.Const); isConstant { // its value may depend on its place in the group
+		decl = d.Parent(decl)
+	}
+	return []ast.Node{decl}
 }
 
 // closure returns roots and the declarations that they use, directly or not.
@@ -184,30 +159,15 @@ func (d *digester) initialization(constructor *types.Func) []ast.Node {
 
 // initializers returns New, the init functions and the initializers of package variables.
 func (d *digester) initializers(constructor *types.Func) []ast.Node {
-	roots := d.declarationsOf(constructor)
-	for _, decl := range d.Source.declarations() {
-		switch decl := decl.(type) {
-		case *ast.FuncDecl:
-			if decl.Recv == nil && decl.Name.Name == "init" {
-				roots = append(roots, decl)
-			}
-		case *ast.GenDecl:
-			for _, spec := range decl.Specs {
-				if spec, ok := spec.(*ast.ValueSpec); ok && decl.Tok == token.VAR && len(spec.Values) > 0 {
-					roots = append(roots, spec)
-				}
-			}
-		}
-	}
-	return roots
+	return slices.Concat(d.declarationsOf(constructor), d.Initializers())
 }
 
 // functionValues returns the user's functions that a field can hold, as state.Config.Functions does.
 func (d *digester) functionValues() map[string][]state.Function {
 	everywhere := func(ast.Node) bool { return true }
 	var values []ast.Node
-	for _, decl := range d.Source.declarations() {
-		d.forFunctionValues(decl, everywhere, func(n ast.Node) {
+	for _, file := range d.Files {
+		d.forFunctionValues(file, everywhere, func(n ast.Node) {
 			if id, named := n.(*ast.Ident); named {
 				values = append(values, d.declarationsOf(d.Info.Uses[id])...)
 			} else {
@@ -244,7 +204,7 @@ func (d *digester) wrappedValues() (instances map[string][]state.Function, metho
 			called := map[*ast.Ident]bool{}
 			enter := func(n ast.Node) bool {
 				if call, ok := n.(*ast.CallExpr); ok {
-					called[genericName(call.Fun)] = true
+					called[gosource.NameOf(call.Fun)] = true
 				}
 				return !isProtobuf(file)
 			}
@@ -255,12 +215,12 @@ func (d *digester) wrappedValues() (instances map[string][]state.Function, metho
 					return
 				}
 
-				fn := d.Info.Uses[id].(*types.Func).Origin()
+				fn := d.FuncOf(id).Origin()
 				switch signature := fn.Signature(); {
 				case signature.TypeParams().Len()+signature.RecvTypeParams().Len() > 0:
 					name, line := p.ImportPath+"/"+p.GoFiles[i], d.Fset.Position(id.Pos()).Line
 					instances[name] = append(instances[name], state.Function{FirstLine: line, LastLine: line, Hash: d.hashOf(fn)})
-				case signature.Recv() != nil && !types.IsInterface(signature.Recv().Type()):
+				case signature.Recv() != nil && !gotypes.IsAbstract(fn):
 					methods[runtimeName(fn)] = d.hashOf(fn)
 				}
 			})
@@ -271,25 +231,10 @@ func (d *digester) wrappedValues() (instances map[string][]state.Function, metho
 
 // hashOf is like hashCode. A library's function has only its name.
 func (d *digester) hashOf(fn *types.Func) string {
-	if decl := d.declarations[fn]; decl != nil {
+	if decl := d.Declaration(fn); decl != nil {
 		return d.hashCode(decl)
 	}
 	return fn.FullName()
-}
-
-// genericName returns the name of the function in an expression such as f, p.f or p.f[T], or nil.
-func genericName(e ast.Expr) *ast.Ident {
-	switch e := ast.Unparen(e).(type) {
-	case *ast.Ident:
-		return e
-	case *ast.SelectorExpr:
-		return e.Sel
-	case *ast.IndexExpr:
-		return genericName(e.X)
-	case *ast.IndexListExpr:
-		return genericName(e.X)
-	}
-	return nil
 }
 
 // forFunctionValues calls found for each function literal and each name of a function below n that is not called.
@@ -307,7 +252,7 @@ func (s *Source) forFunctionValues(n ast.Node, enter func(ast.Node) bool, found 
 				found(n)
 			}
 		case *ast.Ident:
-			if _, isFunction := s.Info.Uses[n].(*types.Func); isFunction && !called[n] {
+			if s.FuncOf(n) != nil && !called[n] {
 				found(n)
 			}
 		}

@@ -47,16 +47,11 @@ func (s *Source) dropScope(p *gosource.Checked, name string) string {
 		}
 	}
 
-	for _, file := range p.Files {
-		for n := range ast.Preorder(file) {
-			spec, ok := n.(*ast.TypeSpec)
-			if !ok || spec.Name.Name != first {
-				continue
-			}
-			// An alias stands for its target, and an interface has nothing to drop.
-			if t, ok := types.Unalias(s.Info.TypeOf(spec.Name)).(*types.Named); ok && !types.IsInterface(t) {
-				return t.Obj().Pkg().Path()
-			}
+	for spec := range gosource.Nodes[*ast.TypeSpec](p.Files...) {
+		// An alias stands for its target, and an interface has nothing to drop.
+		t, ok := types.Unalias(s.Info.TypeOf(spec.Name)).(*types.Named)
+		if ok && spec.Name.Name == first && !types.IsInterface(t) {
+			return t.Obj().Pkg().Path()
 		}
 	}
 	return ""

@@ -2,10 +2,10 @@ package upgrade
 
 import (
 	"go/ast"
-	"go/token"
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -21,28 +21,20 @@ func (s *Source) checkAssertions() {
 			}
 		}
 	}
-	check := func(n ast.Node) bool {
-		a, ok := n.(*ast.TypeAssertExpr)
-		if !ok || a.Type == nil {
-			return true
+
+	for a := range gosource.Nodes[*ast.TypeAssertExpr](s.Files...) {
+		if a.Type == nil || s.IsGenerated(a.Pos()) {
+			continue
 		}
 		_, isVariable := ast.Unparen(a.X).(*ast.Ident)
 		t, ok := gotypes.WithoutPointer(s.Info.TypeOf(a.Type)).(*types.Named)
 		_, isPointer := types.Unalias(s.Info.TypeOf(a.Type)).(*types.Pointer)
 		if ok && isPointer && t.TypeArgs().Len() > 0 && t.Obj().Parent() == t.Obj().Pkg().Scope() {
-			return true // an upgrade finds it among the module's types
+			continue // an upgrade finds it among the module's types
 		}
 		if ok && !isVariable && s.Owns(t.Obj().Pkg()) && !types.IsInterface(t) && !slices.Contains(listed, t.Obj()) {
 			s.warn(a.Pos(), "an upgrade fails while an interface of the state holds the type %s: declare it or, if it "+
 				"is generic, an alias of each instance at package level", t.Obj().Name())
-		}
-		return true
-	}
-	for _, p := range s.Users {
-		for _, file := range p.Files {
-			if !ast.IsGenerated(file) {
-				ast.Inspect(file, check)
-			}
 		}
 	}
 }
@@ -63,16 +55,16 @@ func (s *Source) durationTypes() (names []string) {
 	durations := map[types.Type]bool{}
 	for grown := true; grown; {
 		grown = false
-		for _, decl := range s.declarations() {
-			decl, _ := decl.(*ast.GenDecl)
-			for i := 0; decl != nil && decl.Tok == token.TYPE && i < len(decl.Specs); i++ {
-				spec := decl.Specs[i].(*ast.TypeSpec)
-				n, base := s.Info.Defs[spec.Name], types.Unalias(s.Info.TypeOf(spec.Type))
-				if !durations[n.Type()] && (durations[base] || gotypes.IsNamed(base, "time", "Duration")) {
-					durations[n.Type()] = true
-					names = append(names, n.Pkg().Name()+"."+n.Name())
-					grown = true
-				}
+		for _, n := range s.Declared() {
+			spec, isType := s.Declaration(n).(*ast.TypeSpec)
+			if !isType || durations[n.Type()] {
+				continue
+			}
+			base := types.Unalias(s.Info.TypeOf(spec.Type))
+			if durations[base] || gotypes.IsNamed(base, "time", "Duration") {
+				durations[n.Type()] = true
+				names = append(names, n.Pkg().Name()+"."+n.Name())
+				grown = true
 			}
 		}
 	}

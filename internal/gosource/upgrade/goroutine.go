@@ -2,17 +2,18 @@ package upgrade
 
 import (
 	"go/ast"
-	"go/types"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 )
 
 // checkLibraryGoroutines warns of the goroutines of libraries that wake up by a timer. An upgrade fails once such a
 // goroutine has run, since it cannot see the goroutine's variables.
 func (a *Analysis) checkLibraryGoroutines(libraries []*parsedLibrary) {
 	declarationOf := func(call *ast.CallExpr) (*parsedLibrary, *ast.FuncDecl) {
-		fn, ok := a.Info.Uses[genericName(call.Fun)].(*types.Func)
+		fn := a.Callee(call)
 		i := slices.IndexFunc(libraries, func(l *parsedLibrary) bool {
-			return ok && fn.Pkg() != nil && l.ImportPath == fn.Pkg().Path()
+			return fn != nil && fn.Pkg() != nil && l.ImportPath == fn.Pkg().Path()
 		})
 		if i < 0 {
 			return nil, nil
@@ -26,9 +27,8 @@ func (a *Analysis) checkLibraryGoroutines(libraries []*parsedLibrary) {
 		}
 	}
 
-	for _, decl := range a.declarations() {
-		user, ok := decl.(*ast.FuncDecl)
-		if !ok || a.IsGenerated(user.Pos()) {
+	for _, user := range a.Functions() {
+		if a.IsGenerated(user.Pos()) {
 			continue
 		}
 		for n := range ast.Preorder(user) {
@@ -70,7 +70,7 @@ func (l *parsedLibrary) startsTimedGoroutine(fn *ast.FuncDecl) bool {
 		if !ok {
 			return false
 		}
-		name := genericName(start.Call.Fun)
+		name := gosource.NameOf(start.Call.Fun)
 		if name == nil {
 			return usesTimer(start)
 		}
@@ -82,12 +82,11 @@ func (l *parsedLibrary) startsTimedGoroutine(fn *ast.FuncDecl) bool {
 
 // usesTimer goes by spelling alone, since the bodies of libraries' functions are not type-checked.
 func usesTimer(code ast.Node) bool {
-	for n := range ast.Preorder(code) {
-		if selector, ok := n.(*ast.SelectorExpr); ok {
-			pkg, _ := selector.X.(*ast.Ident)
-			if pkg != nil && pkg.Name == "time" && slices.Contains([]string{"NewTicker", "Tick", "NewTimer"}, selector.Sel.Name) {
-				return true
-			}
+	for selector := range gosource.Nodes[*ast.SelectorExpr](code) {
+		pkg, _ := selector.X.(*ast.Ident)
+		isTimer := slices.Contains([]string{"NewTicker", "Tick", "NewTimer"}, selector.Sel.Name)
+		if isTimer && pkg != nil && pkg.Name == "time" {
+			return true
 		}
 	}
 	return false

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
@@ -42,16 +44,13 @@ func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
 		c.addHazard(state.Loss{Name: name, Text: name + " " + text})
 	}
 
-	ast.Inspect(fn, func(n ast.Node) bool {
-		if call, ok := n.(*ast.CallExpr); ok {
-			if c.revealsAddress(call) {
-				add(call, "turns an address into data, and an upgrade moves all objects")
-			} else if callee := c.calleeOf(call); later && changesUnwatched.MatchString(callee) {
-				add(call, "calls "+callee+", whose data an upgrade resets")
-			}
+	for call := range gosource.Nodes[*ast.CallExpr](fn) {
+		if c.revealsAddress(call) {
+			add(call, "turns an address into data, and an upgrade moves all objects")
+		} else if callee := c.CalleeName(call); later && changesUnwatched.MatchString(callee) {
+			add(call, "calls "+callee+", whose data an upgrade resets")
 		}
-		return true
-	})
+	}
 	if later {
 		c.Writes(fn, func(id *ast.Ident, _ bool) {
 			if v := c.packageVariable(id); v != nil && c.IsStandard(v.Pkg().Path()) {
@@ -59,14 +58,6 @@ func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
 			}
 		})
 	}
-}
-
-// calleeOf returns the full name of the function that is called, or "".
-func (s *Source) calleeOf(call *ast.CallExpr) string {
-	if fn, ok := s.Info.Uses[calleeName(call)].(*types.Func); ok {
-		return fn.FullName()
-	}
-	return ""
 }
 
 func (s *Source) revealsAddress(call *ast.CallExpr) bool {
@@ -81,14 +72,13 @@ func (s *Source) revealsAddress(call *ast.CallExpr) bool {
 	printsAddress := func(arg ast.Expr) bool {
 		// Package fmt follows only pointers to compound values, unless a method formats the value.
 		if p, ok := s.Info.TypeOf(arg).Underlying().(*types.Pointer); ok {
-			_, toBasic := p.Elem().Underlying().(*types.Basic)
-			return toBasic && types.NewMethodSet(p).Len() == 0
+			return gotypes.Is[*types.Basic](p.Elem()) && types.NewMethodSet(p).Len() == 0
 		}
 		v := s.Info.Types[arg].Value
 		return v != nil && v.Kind() == constant.String &&
 			strings.Contains(strings.ReplaceAll(constant.StringVal(v), "%%", ""), "%p")
 	}
-	callee := s.calleeOf(call)
+	callee := s.CalleeName(call)
 	formatsAddress := formatsText.MatchString(callee) && slices.ContainsFunc(call.Args, printsAddress)
 	return formatsAddress || takesAddress.MatchString(callee)
 }

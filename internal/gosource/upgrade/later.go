@@ -5,6 +5,7 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -51,12 +52,12 @@ func (v *laterValues) add(function ast.Node) {
 		case *ast.CompositeLit:
 			v.addLiteral(n)
 		case *ast.CallExpr:
-			passed[genericName(n.Fun)] = true
-			if fn, ok := v.Info.Uses[genericName(n.Fun)].(*types.Func); ok && !v.Owns(fn.Pkg()) {
+			passed[gosource.NameOf(n.Fun)] = true
+			if fn := v.Callee(n); fn != nil && !v.Owns(fn.Pkg()) {
 				v.addResults(fn)
 				for _, arg := range n.Args {
 					passed[arg] = true
-					passed[genericName(arg)] = true
+					passed[gosource.NameOf(arg)] = true
 				}
 			}
 		}
@@ -79,16 +80,8 @@ func (v *laterValues) assign(name *ast.Ident, value ast.Expr) {
 
 // addLiteral notes the fields of a struct literal that are interfaces. The others are judged by their types.
 func (v *laterValues) addLiteral(literal *ast.CompositeLit) {
-	s, isStruct := gotypes.WithoutPointer(v.Info.TypeOf(literal)).Underlying().(*types.Struct)
-	for i := 0; isStruct && i < len(literal.Elts); i++ {
-		value, field := literal.Elts[i], (*types.Var)(nil)
-		if pair, isKeyed := value.(*ast.KeyValueExpr); isKeyed {
-			value = pair.Value
-			field, _ = v.Info.Uses[genericName(pair.Key)].(*types.Var)
-		} else {
-			field = s.Field(i)
-		}
-		if field != nil && types.IsInterface(field.Type()) && !v.isKept(value) {
+	for field, value := range v.FieldValues(literal) {
+		if types.IsInterface(field.Type()) && !v.isKept(value) {
 			v.assigned[field.Origin()] = true
 		}
 	}
@@ -99,8 +92,7 @@ func (v *laterValues) isKept(e ast.Expr) bool {
 	if _, isIndexed := ast.Unparen(e).(*ast.IndexExpr); isIndexed {
 		return false
 	}
-	variable, ok := v.Info.Uses[genericName(e)].(*types.Var)
-	return v.Info.Types[e].IsNil() || ok && !variable.IsField() && variable.Parent() == variable.Pkg().Scope()
+	return v.Info.Types[e].IsNil() || gotypes.IsPackageVariable(v.Info.Uses[gosource.NameOf(e)])
 }
 
 // addResults notes the results of a library's function. A method usually returns a copy or a part of its receiver.

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
@@ -69,9 +70,9 @@ func (a *Analysis) findLibraryVariables() error {
 	}
 	for _, user := range a.Users {
 		a.noteArgReader(user.ImportPath, user.Files)
-		for _, file := range user.Files {
-			everywhere.add(file)
-		}
+	}
+	for _, file := range a.Files {
+		everywhere.add(file)
 	}
 
 	a.checkLibraryGoroutines(libraries)
@@ -110,11 +111,11 @@ func (a *Analysis) findLibraryVariables() error {
 func (s *Source) importedVariables() (variables []*types.Var) {
 	for id, o := range s.Info.Uses {
 		v, ok := o.(*types.Var)
-		if !ok || v.Pkg() == nil || v.Parent() != v.Pkg().Scope() || s.Owns(v.Pkg()) || slices.Contains(variables, v) {
+		if !ok || v.Kind() != types.PackageVar || s.Owns(v.Pkg()) || slices.Contains(variables, v) {
 			continue
 		}
 
-		_, isBasic := v.Type().Underlying().(*types.Basic)
+		isBasic := gotypes.Is[*types.Basic](v.Type())
 		name := s.variableName(v)
 		isKnown := name == "os.Stdout" || name == "os.Stderr" // to package state
 		if !isBasic && !isKnown && !s.IsGenerated(id.Pos()) && s.CanImport(v.Pkg().Path()) {
@@ -250,16 +251,13 @@ func (u nameUses) write(targets ...ast.Expr) {
 // noteArgReader adds a package to Config.ArgReaders if a file mentions os.Args, or flag.CommandLine, which is named
 // after it. It goes by spelling alone.
 func (a *Analysis) noteArgReader(path string, files []*ast.File) {
-	for _, file := range files {
-		for n := range ast.Preorder(file) {
-			use, ok := n.(*ast.SelectorExpr)
-			if !ok || use.Sel.Name != "Args" && use.Sel.Name != "CommandLine" {
-				continue
-			}
-			if name := types.ExprString(use); name == "os.Args" || name == "flag.CommandLine" {
-				a.found.Config.ArgReaders = append(a.found.Config.ArgReaders, path)
-				return
-			}
+	for use := range gosource.Nodes[*ast.SelectorExpr](files...) {
+		if use.Sel.Name != "Args" && use.Sel.Name != "CommandLine" {
+			continue
+		}
+		if name := types.ExprString(use); name == "os.Args" || name == "flag.CommandLine" {
+			a.found.Config.ArgReaders = append(a.found.Config.ArgReaders, path)
+			return
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"go/types"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
@@ -24,30 +25,20 @@ var (
 // comparisons returns the user's methods that compare, and the functions by which a field is sorted or searched.
 func (d *digester) comparisons() (all []state.Comparison) {
 	for _, name := range comparisonMethods {
-		for _, decl := range d.methods[name] {
-			method := d.Info.Defs[decl.(*ast.FuncDecl).Name].(*types.Func)
-			receiver := gotypes.WithoutPointer(types.Unalias(method.Signature().Recv().Type()))
-			if t, ok := types.Unalias(receiver).(*types.Named); ok {
-				all = append(all, state.Comparison{Type: d.savedName(method.Pkg(), t.Obj().Name()),
-					Name: t.Obj().Name() + "." + name, Hash: d.hashCode(decl)})
-			}
+		for _, method := range d.MethodsNamed(name) {
+			receiver := gotypes.Receiver(method).Obj().Name()
+			all = append(all, state.Comparison{Type: d.savedName(method.Pkg(), receiver), Name: receiver + "." + name,
+				Hash: d.hashOf(method)})
 		}
 	}
 
-	for _, decl := range d.Source.declarations() {
-		for n := range ast.Preorder(decl) {
-			call, ok := n.(*ast.CallExpr)
-			if !ok {
-				continue
-			}
-			fn, ok := d.Info.Uses[genericName(call.Fun)].(*types.Func)
-			if !ok || fn.Signature().Recv() != nil || !slices.Contains(sortingFunctions, fn.FullName()) {
-				continue
-			}
-			if field := d.selectedField(call.Args[0]); field != nil {
-				all = append(all, state.Comparison{Name: "the comparison of the field " + field.Name(),
-					Hash: d.hashCode(call.Args[len(call.Args)-1])})
-			}
+	for call := range gosource.Nodes[*ast.CallExpr](d.Files...) {
+		if !slices.Contains(sortingFunctions, d.CalleeName(call)) {
+			continue
+		}
+		if field := d.selectedField(call.Args[0]); field != nil {
+			all = append(all, state.Comparison{Name: "the comparison of the field " + field.Name(),
+				Hash: d.hashCode(call.Args[len(call.Args)-1])})
 		}
 	}
 	return all

@@ -81,21 +81,9 @@ func (s *Source) libraryOfMetric(t *types.Named) string {
 			return library
 		}
 	case *types.Interface: // an expvar.Var is any value with a String method
-		if library != "expvar" && !s.userImplements(u) {
+		if library != "expvar" && len(s.Implementers(u)) == 0 { // a type of the user's may hold data
 			return library
 		}
 	}
 	return ""
-}
-
-// userImplements reports whether an interface may hold a type of the user's, and so data.
-func (s *Source) userImplements(i *types.Interface) bool {
-	for _, p := range s.Users {
-		for _, declared := range p.DeclaredTypes() {
-			if types.Implements(types.NewPointer(declared.Type()), i) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -62,7 +62,7 @@ func (d *Directives) omitOtherMigrations() {
 	s := d.source
 	var own, held []Migration
 	for _, m := range d.migrations {
-		receiver := gotypes.WithoutPointer(m.Method.Signature().Recv().Type()).(*types.Named).Obj()
+		receiver := gotypes.Receiver(m.Method).Obj()
 		switch {
 		case m.Method.Pkg() == s.Root.Types || receiver == d.stateName():
 			own = append(own, m)

@@ -21,13 +21,10 @@ func (s *Source) variableName(v types.Object) string {
 // functionName returns the name of a function as //lockstep:drop takes it.
 func (s *Source) functionName(decl *ast.FuncDecl) string {
 	fn := s.Info.Defs[decl.Name].(*types.Func)
-	name := s.variableName(fn)
-	if receiver := fn.Signature().Recv(); receiver != nil {
-		if named, ok := gotypes.WithoutPointer(receiver.Type()).(*types.Named); ok {
-			name = s.variableName(named.Obj()) + "." + fn.Name()
-		}
+	if receiver := gotypes.Receiver(fn); receiver != nil {
+		return s.variableName(receiver.Obj()) + "." + fn.Name()
 	}
-	return name
+	return s.variableName(fn)
 }
 
 // savedName returns a name in the form of state.Enum.Type.
@@ -40,9 +37,8 @@ func (s *Source) savedName(pkg *types.Package, name string) string {
 
 // runtimeName returns the name that package runtime has for a method of a named type.
 func runtimeName(method *types.Func) string {
-	receiver := types.Unalias(method.Signature().Recv().Type())
-	name := gotypes.WithoutPointer(receiver).(*types.Named).Obj().Name()
-	if _, isPointer := receiver.(*types.Pointer); isPointer {
+	name := gotypes.Receiver(method).Obj().Name()
+	if gotypes.IsPointer(method.Signature().Recv().Type()) {
 		name = "(*" + name + ")"
 	}
 	return symbolPrefix(method.Pkg().Path()) + "." + name + "." + method.Name()

@@ -232,7 +232,7 @@ func (n *numbering) add(c *types.Const, kind state.ConstantKind, isFlag bool) {
 // findEscapes marks the types whose values are indexes or positions of bits, or are converted to other integers. In the
 // type's own methods, such as String, only bits count.
 func (n *numbering) findEscapes() {
-	for _, decl := range n.declarations() {
+	for _, decl := range n.Decls() {
 		var receiver types.Type
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil {
 			receiver = n.Info.TypeOf(fn.Recv.List[0].Type)
@@ -258,7 +258,7 @@ func (n *numbering) escapingType(node ast.Node) types.Type {
 		if n.selectedField(e.X) == nil && !n.isLocalVariable(e.X) { // a package variable is a table, as of names
 			return nil
 		}
-		if _, isMap := n.Info.TypeOf(e.X).Underlying().(*types.Map); !isMap {
+		if !gotypes.Is[*types.Map](n.Info.TypeOf(e.X)) {
 			return n.Info.TypeOf(e.Index)
 		}
 	case *ast.BinaryExpr:
@@ -281,7 +281,7 @@ func (n *numbering) isLocalVariable(e ast.Expr) bool {
 		return n.isLocalVariable(e.X)
 	case *ast.Ident:
 		v, ok := n.Info.Uses[e].(*types.Var)
-		return ok && v.Parent() != v.Pkg().Scope()
+		return ok && v.Kind() != types.PackageVar
 	}
 	return false
 }

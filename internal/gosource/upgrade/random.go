@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -57,7 +58,7 @@ func (d *digester) findRandom(p Program) map[string]bool {
 	}
 
 	names := map[string]bool{}
-	for o := range d.declarations {
+	for _, o := range d.Declared() {
 		switch o := o.(type) {
 		case *types.Var:
 			if f.random[o] {
@@ -120,19 +121,13 @@ func (f *randomFlow) signatureOf(n ast.Node) *types.Signature {
 
 // markTarget marks the variable and the fields on the way to the place e.
 func (f *randomFlow) markTarget(e ast.Expr) {
-	switch e := ast.Unparen(e).(type) {
+	switch e := gosource.Container(e).(type) {
 	case *ast.Ident:
 		if v, ok := f.Info.ObjectOf(e).(*types.Var); ok {
 			f.mark(v)
 		}
 	case *ast.SelectorExpr:
 		f.markTarget(e.Sel)
-		f.markTarget(e.X)
-	case *ast.IndexExpr:
-		f.markTarget(e.X)
-	case *ast.SliceExpr:
-		f.markTarget(e.X)
-	case *ast.StarExpr:
 		f.markTarget(e.X)
 	case *ast.UnaryExpr:
 		f.markTarget(e.X)
@@ -168,7 +163,11 @@ func (f *randomFlow) follow(decl ast.Node) {
 				f.markResults(decl)
 			}
 		case *ast.CompositeLit:
-			f.followLiteral(n)
+			for field, value := range f.FieldValues(n) {
+				if f.isRandom(value) {
+					f.mark(field)
+				}
+			}
 		case *ast.CallExpr:
 			f.followCall(n)
 		}
@@ -181,18 +180,6 @@ func (f *randomFlow) assign(targets, values []ast.Expr) {
 		index, isEntry := targets[i].(*ast.IndexExpr)
 		if f.isRandom(values[min(i, len(values)-1)]) || isEntry && f.isRandom(index.Index) {
 			f.markTarget(targets[i])
-		}
-	}
-}
-
-func (f *randomFlow) followLiteral(literal *ast.CompositeLit) {
-	s, isStruct := gotypes.WithoutPointer(f.Info.TypeOf(literal)).Underlying().(*types.Struct)
-	for i := 0; isStruct && i < len(literal.Elts); i++ {
-		switch pair, isKeyed := literal.Elts[i].(*ast.KeyValueExpr); {
-		case isKeyed && f.isRandom(pair.Value):
-			f.markTarget(pair.Key)
-		case !isKeyed && f.isRandom(literal.Elts[i]):
-			f.mark(s.Field(i))
 		}
 	}
 }
@@ -239,16 +226,15 @@ func (f *randomFlow) isBuffer(arg ast.Expr) bool {
 		return unary.Op == token.AND
 	}
 	t := f.Info.TypeOf(arg)
-	return t != nil && types.Identical(t.Underlying(), types.NewSlice(types.Typ[types.Byte]))
+	return t != nil && gotypes.IsByteSlice(t)
 }
 
 // calleesOf returns the user's functions that a call may run, and whether it may run a random source.
 func (f *randomFlow) calleesOf(call *ast.CallExpr) (callees []ast.Node, isSource bool) {
 	fun := ast.Unparen(call.Fun)
-	_, isNamed := f.Info.Uses[genericName(fun)].(*types.Func)
 	_, isLiteral := fun.(*ast.FuncLit)
 	candidates := []ast.Expr{fun}
-	if tv := f.Info.Types[fun]; !isNamed && !isLiteral && tv.IsValue() { // any value of its type
+	if tv := f.Info.Types[fun]; f.FuncOf(fun) == nil && !isLiteral && tv.IsValue() { // any value of its type
 		candidates = slices.DeleteFunc(slices.Clone(f.values), func(value ast.Expr) bool {
 			return !types.Identical(f.Info.TypeOf(value), tv.Type.Underlying())
 		})
@@ -256,8 +242,8 @@ func (f *randomFlow) calleesOf(call *ast.CallExpr) (callees []ast.Node, isSource
 
 	for _, candidate := range candidates {
 		callees = append(callees, f.functionsOf(candidate)...)
-		fn, ok := f.Info.Uses[genericName(candidate)].(*types.Func)
-		isSource = isSource || ok && !f.Owns(fn.Pkg()) && randomSource.MatchString(fn.FullName())
+		fn := f.FuncOf(candidate)
+		isSource = isSource || fn != nil && !f.Owns(fn.Pkg()) && randomSource.MatchString(fn.FullName())
 	}
 	return callees, isSource
 }
@@ -267,7 +253,7 @@ func (f *randomFlow) functionsOf(e ast.Expr) []ast.Node {
 	if literal, ok := ast.Unparen(e).(*ast.FuncLit); ok {
 		return []ast.Node{literal}
 	}
-	if fn, ok := f.Info.Uses[genericName(e)].(*types.Func); ok {
+	if fn := f.FuncOf(e); fn != nil {
 		return f.declarationsOf(fn)
 	}
 	return nil
@@ -275,7 +261,7 @@ func (f *randomFlow) functionsOf(e ast.Expr) []ast.Node {
 
 // callbacksOf returns the user's functions that a call passes to a library that runs them at once.
 func (f *randomFlow) callbacksOf(call *ast.CallExpr) (callbacks []ast.Node) {
-	if fn, ok := f.Info.Uses[genericName(call.Fun)].(*types.Func); ok && runsCallback.MatchString(fn.Name()) {
+	if fn := f.Callee(call); fn != nil && runsCallback.MatchString(fn.Name()) {
 		for _, arg := range call.Args {
 			callbacks = append(callbacks, f.functionsOf(arg)...)
 		}
@@ -308,8 +294,7 @@ func (f *randomFlow) isRandom(e ast.Expr) (random bool) {
 			callees, isSource := f.calleesOf(n)
 			returnsRandom := func(callee ast.Node) bool { return f.returns[callee] }
 			random = random || isSource || slices.ContainsFunc(slices.Concat(callees, f.callbacksOf(n)), returnsRandom)
-			_, isNamed := f.Info.Uses[genericName(n.Fun)].(*types.Func)
-			return (len(callees) == 0 || !isNamed) && !random
+			return (len(callees) == 0 || f.Callee(n) == nil) && !random
 		}
 		return !random
 	})
@@ -318,12 +303,13 @@ func (f *randomFlow) isRandom(e ast.Expr) (random bool) {
 
 // capturesRandom reports whether a function literal uses a random local variable of the code around it.
 func (f *randomFlow) capturesRandom(literal *ast.FuncLit) bool {
-	for n := range ast.Preorder(literal) {
-		id, _ := n.(*ast.Ident)
-		v, ok := f.Info.Uses[id].(*types.Var)
-		if ok && f.random[v] && !v.IsField() && v.Parent() != v.Pkg().Scope() {
+	for _, o := range f.Uses(literal) {
+		if v, ok := o.(*types.Var); ok && f.random[v] && isLocal(v) {
 			return true
 		}
 	}
 	return false
 }
+
+// isLocal reports whether v is a variable, parameter, receiver or result of a function.
+func isLocal(v *types.Var) bool { return !v.IsField() && v.Kind() != types.PackageVar }

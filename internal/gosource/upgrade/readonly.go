@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
@@ -15,32 +16,7 @@ import (
 // it does not understand counts as a change.
 type readChecker struct {
 	*variableChecker
-	parents  map[ast.Node]ast.Node
-	uses     map[types.Object][]*ast.Ident
 	followed map[types.Object]bool // in the current proof
-}
-
-func newReadChecker(c *variableChecker, decls []ast.Decl) *readChecker {
-	r := &readChecker{variableChecker: c, parents: map[ast.Node]ast.Node{}, uses: map[types.Object][]*ast.Ident{}}
-	for _, decl := range decls {
-		var current ast.Node
-		ast.Inspect(decl, func(n ast.Node) bool {
-			switch n := n.(type) {
-			case nil:
-				current = r.parents[current]
-				return true
-			case *ast.Ident:
-				o := c.Info.Uses[n]
-				if fn, ok := o.(*types.Func); ok {
-					o = fn.Origin()
-				}
-				r.uses[o] = append(r.uses[o], n)
-			}
-			r.parents[n], current = current, n
-			return true
-		})
-	}
-	return r
 }
 
 // isRead reports whether the use e provably changes nothing.
@@ -50,7 +26,7 @@ func (r *readChecker) isRead(e ast.Expr) bool {
 }
 
 func (r *readChecker) reads(e ast.Expr) bool {
-	switch p := r.parents[e].(type) {
+	switch p := r.Parent(e).(type) {
 	case *ast.ParenExpr, *ast.StarExpr:
 		return r.reads(p.(ast.Expr))
 	case *ast.IndexExpr:
@@ -72,7 +48,7 @@ func (r *readChecker) reads(e ast.Expr) bool {
 		i := slices.Index(p.Rhs, e)
 		return i >= 0 && (r.isCopied(e) || r.definesReader(p.Lhs[i]))
 	case *ast.RangeStmt:
-		_, receives := r.Info.TypeOf(p.X).Underlying().(*types.Chan)
+		receives := gotypes.Is[*types.Chan](r.Info.TypeOf(p.X))
 		return p.X == e && !receives && r.definesReader(p.Key) && r.definesReader(p.Value)
 	case *ast.CallExpr:
 		return p.Fun == e || r.isCopied(e) || r.calleeReads(p, slices.Index(p.Args, e))
@@ -111,12 +87,8 @@ func isMutable(v *types.Var) bool { return !isImmutable(v.Type()) }
 
 // isInert reports whether the usual methods of t, or of the type that it points to, change no data of the program.
 func isInert(t types.Type) bool {
-	n, ok := gotypes.WithoutPointer(t).(*types.Named)
-	if !ok || n.Obj().Pkg() == nil {
-		return false
-	}
-	name := n.Obj().Pkg().Path() + "." + n.Obj().Name()
-	return state.Inert(name) || slices.Contains(readOnlyTypes, name)
+	name := gotypes.QualifiedName(gotypes.WithoutPointer(t))
+	return name != "" && state.Inert(name) || slices.Contains(readOnlyTypes, name)
 }
 
 var readOnlyTypes = []string{"sync.Once", "time.Location", "regexp.Regexp", "text/template.Template", "log.Logger",
@@ -138,12 +110,12 @@ func (r *readChecker) allUses(o types.Object, ok func(*ast.Ident) bool) bool {
 		return true
 	}
 	r.followed[o] = true
-	return !slices.ContainsFunc(r.uses[o], func(id *ast.Ident) bool { return !ok(id) })
+	return every(r.References(o), ok)
 }
 
 func (r *readChecker) methodReads(method *types.Func) bool {
 	receiver := method.Signature().Recv()
-	return isImmutable(receiver.Type()) || r.bodies[method] != nil && r.holderReads(receiver)
+	return isImmutable(receiver.Type()) || r.FuncDecl(method) != nil && r.holderReads(receiver)
 }
 
 // libraryReader matches the full names of functions that neither change nor keep their arguments.
@@ -151,11 +123,17 @@ var libraryReader = regexp.MustCompile(`^(fmt\.(Sprint|Errorf)|strings\.Join|sli
 
 // calleeReads reports whether a call only reads its argument with the index i.
 func (r *readChecker) calleeReads(call *ast.CallExpr, i int) bool {
-	switch fn := r.Info.Uses[calleeName(call)].(type) {
+	// The answer selects the hash in Variable.Definition, and saved states have the hash for "no" for these forms.
+	switch call.Fun.(type) {
+	case *ast.ParenExpr, *ast.IndexListExpr:
+		return false
+	}
+
+	switch fn := r.Info.Uses[gosource.NameOf(call.Fun)].(type) {
 	case *types.Builtin:
 		return fn.Name() == "len" || fn.Name() == "cap"
 	case *types.Func:
-		if fn = fn.Origin(); r.bodies[fn] == nil {
+		if fn = fn.Origin(); r.FuncDecl(fn) == nil {
 			return libraryReader.MatchString(fn.FullName())
 		}
 		params := fn.Signature().Params()
@@ -164,38 +142,18 @@ func (r *readChecker) calleeReads(call *ast.CallExpr, i int) bool {
 	return false
 }
 
-// calleeName returns the name of the called function, or nil.
-func calleeName(call *ast.CallExpr) *ast.Ident {
-	fun := call.Fun
-	if instance, ok := fun.(*ast.IndexExpr); ok {
-		fun = instance.X
-	}
-	if selector, ok := fun.(*ast.SelectorExpr); ok {
-		return selector.Sel
-	}
-	id, _ := fun.(*ast.Ident)
-	return id
-}
-
 // callersRead reports whether n is in a plain function whose callers all only read its result.
 func (r *readChecker) callersRead(n ast.Node) bool {
-	for ; n != nil; n = r.parents[n] {
-		switch n := n.(type) {
-		case *ast.FuncLit:
-			return false
-		case *ast.FuncDecl:
-			return n.Recv == nil && r.allUses(r.Info.Defs[n.Name], r.resultIsRead)
-		}
-	}
-	return false
+	fn := r.FuncAround(n)
+	return fn != nil && fn.Signature().Recv() == nil && r.allUses(fn, r.resultIsRead)
 }
 
 // resultIsRead reports whether id is called, and the result only read.
 func (r *readChecker) resultIsRead(id *ast.Ident) bool {
 	var fun ast.Node = id
-	if selector, ok := r.parents[id].(*ast.SelectorExpr); ok {
+	if selector, ok := r.Parent(id).(*ast.SelectorExpr); ok {
 		fun = selector
 	}
-	call, ok := r.parents[fun].(*ast.CallExpr)
+	call, ok := r.Parent(fun).(*ast.CallExpr)
 	return ok && call.Fun == fun && r.reads(call)
 }

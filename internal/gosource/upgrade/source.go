@@ -41,16 +41,6 @@ func (s *Source) warn(pos token.Pos, format string, args ...any) {
 	s.Report(Diagnostic{Pos: pos, Text: fmt.Sprintf(format, args...)})
 }
 
-// declarations returns the top-level declarations of the user's packages.
-func (s *Source) declarations() (decls []ast.Decl) {
-	for _, p := range s.Users {
-		for _, file := range p.Files {
-			decls = append(decls, file.Decls...)
-		}
-	}
-	return decls
-}
-
 // isProtobuf reports whether protoc has generated a file. Its variables only describe the messages.
 func isProtobuf(file *ast.File) bool {
 	return ast.IsGenerated(file) && slices.ContainsFunc(file.Comments, func(c *ast.CommentGroup) bool {

@@ -46,22 +46,18 @@ func newFixture(t *testing.T, packages ...sample) *fixture {
 		}
 
 		l := &gosource.Listed{ImportPath: p.path, Name: file.Name.Name, Dir: p.path, GoFiles: []string{"a.go"}}
-		var info *types.Info // only the user's syntax is described
+		code.All = append(code.All, l)
 		if p.path == "m" || strings.HasPrefix(p.path, "m/") {
 			l.Module = &gosource.ListedModule{Path: "m", Main: true}
-			info = code.Info
+			if err = code.AddPackage(l, file); err == nil {
+				imported[p.path] = code.Root.Types
+			}
 		} else {
 			l.Standard = !strings.Contains(p.path, ".")
+			imported[p.path], err = (&types.Config{Importer: imported}).Check(p.path, code.Fset, []*ast.File{file}, nil)
 		}
-
-		files := []*ast.File{file}
-		if imported[p.path], err = (&types.Config{Importer: imported}).Check(p.path, code.Fset, files, info); err != nil {
+		if err != nil {
 			t.Fatal(err)
-		}
-		code.All = append(code.All, l)
-		if l.IsUsers() {
-			code.Root = &gosource.Checked{Listed: l, Files: files, Types: imported[p.path]}
-			code.Users = append(code.Users, code.Root)
 		}
 	}
 

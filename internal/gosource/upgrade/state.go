@@ -14,10 +14,9 @@ import (
 // stateChecker warns of the fields whose data an upgrade cannot keep. The upgrade itself decides by their values.
 type stateChecker struct {
 	*Analysis
-	digester *digester
-	later    *laterValues
-	structs  []usedType // the user's, checked or queued
-	warned   map[*types.Var]bool
+	later   *laterValues
+	structs []usedType // the user's, checked or queued
+	warned  map[*types.Var]bool
 }
 
 // usedType is a type in the state.
@@ -37,7 +36,7 @@ func (t usedType) part(typ types.Type) usedType {
 
 // checkFields warns of the fields in the state that would fail an upgrade.
 func (a *Analysis) checkFields(d *digester) {
-	c := &stateChecker{Analysis: a, digester: d, later: d.findLaterValues(a.Program), warned: map[*types.Var]bool{}}
+	c := &stateChecker{Analysis: a, later: d.findLaterValues(a.Program), warned: map[*types.Var]bool{}}
 	if why := c.obstacle(usedType{Type: a.State, fromNew: true}, new([]usedType)); why != "" {
 		a.warn(a.New.Pos(), "the state will survive no upgrade unless you give its type MarshalBinary and "+
 			"UnmarshalBinary now: %s", why)
@@ -153,7 +152,7 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 	}
 	for _, f := range fields {
 		part := t.part(withoutContainers(f.Type()))
-		if _, isFunction := part.Underlying().(*types.Signature); isFunction && part.Type != f.Type() {
+		if gotypes.Is[*types.Signature](part.Type) && part.Type != f.Type() {
 			continue // a list of callbacks, which is usually empty
 		}
 		if c.isEditableStruct(part.Type) { // the user's items in a container
@@ -211,14 +210,9 @@ func (c *stateChecker) interfaceObstacle(t usedType, seen *[]usedType) string {
 		return ""
 	}
 
-	for _, p := range c.Users {
-		for _, n := range p.DeclaredTypes() {
-			if !types.Implements(types.NewPointer(n.Type()), i) {
-				continue
-			}
-			if why := c.obstacle(usedType{Type: n.Type(), fromNew: t.fromNew}, seen); why != "" {
-				return fmt.Sprintf("it may have the type %s, and %s", n.Name(), why)
-			}
+	for _, n := range c.Implementers(i) {
+		if why := c.obstacle(usedType{Type: n.Type(), fromNew: t.fromNew}, seen); why != "" {
+			return fmt.Sprintf("it may have the type %s, and %s", n.Name(), why)
 		}
 	}
 	return ""
@@ -260,7 +254,7 @@ var marshalerPairs = []*types.Interface{gotypes.CodecInterface("MarshalBinary", 
 // hasMarshaler reports whether *t has a pair of methods that no embedded field has.
 func hasMarshaler(t types.Type) bool {
 	return slices.ContainsFunc(marshalerPairs, func(pair *types.Interface) bool {
-		return types.Implements(types.NewPointer(t), pair) && embeddedWith(t, pair) == nil
+		return types.Implements(types.NewPointer(t), pair) && gotypes.EmbeddedWith(t, pair) == nil
 	})
 }
 
@@ -268,7 +262,7 @@ func hasMarshaler(t types.Type) bool {
 // those methods too.
 func embeddedMarshaler(t types.Type) (field *types.Var, declared bool) {
 	for _, pair := range marshalerPairs {
-		if f := embeddedWith(t, pair); f != nil {
+		if f := gotypes.EmbeddedWith(t, pair); f != nil {
 			field = f
 			for method := range pair.Methods() {
 				_, path, _ := types.LookupFieldOrMethod(t, true, nil, method.Name())
@@ -277,15 +271,4 @@ func embeddedMarshaler(t types.Type) (field *types.Var, declared bool) {
 		}
 	}
 	return field, declared
-}
-
-func embeddedWith(t types.Type, pair *types.Interface) *types.Var {
-	if s, ok := t.Underlying().(*types.Struct); ok {
-		for f := range s.Fields() {
-			if f.Embedded() && (types.Implements(f.Type(), pair) || types.Implements(types.NewPointer(f.Type()), pair)) {
-				return f
-			}
-		}
-	}
-	return nil
 }

@@ -11,7 +11,7 @@ import (
 // checkTextHook warns if an upgrade saves the user's struct t by MarshalText, and UnmarshalText plainly omits a field.
 func (c *stateChecker) checkTextHook(t types.Type) {
 	named, isNamed := t.(*types.Named)
-	if _, isStruct := t.Underlying().(*types.Struct); !isNamed || !isStruct || !c.IsEditable(named.Obj()) {
+	if !isNamed || !gotypes.IsStruct(t) || !c.IsEditable(named.Obj()) {
 		return
 	}
 
@@ -24,8 +24,7 @@ func (c *stateChecker) checkTextHook(t types.Type) {
 		return
 	}
 
-	unmarshaler, _, _ := types.LookupFieldOrMethod(pointer, true, nil, "UnmarshalText")
-	restored, isKnown := c.restoredFields(unmarshaler.(*types.Func).Origin())
+	restored, isKnown := c.restoredFields(gotypes.Method(t, "UnmarshalText").Origin())
 	for _, f := range fields {
 		switch f.Type().Underlying().(type) {
 		case *types.Basic, *types.Slice, *types.Map:
@@ -41,7 +40,7 @@ func (c *stateChecker) checkTextHook(t types.Type) {
 // restoredFields returns the fields that an unmarshaler names. isKnown is false if it uses its receiver as a whole, and
 // so may set any field.
 func (c *stateChecker) restoredFields(unmarshaler *types.Func) (restored map[*types.Var]bool, isKnown bool) {
-	decl := c.digester.declarations[unmarshaler]
+	decl := c.Declaration(unmarshaler)
 	if decl == nil {
 		return nil, false
 	}

@@ -33,14 +33,13 @@ func (r *readChecker) unsortedFields() map[string]string {
 func (s *Source) sortableFields() map[string][]*types.Var {
 	byLabel := map[string][]*types.Var{}
 	for _, p := range s.Users {
-		for _, name := range p.Types.Scope().Names() {
-			declared := p.Types.Scope().Lookup(name)
+		for _, declared := range gotypes.Objects[*types.TypeName](p.Types) {
 			fields, isStruct := declared.Type().Underlying().(*types.Struct)
-			if _, isType := declared.(*types.TypeName); !isType || !isStruct {
+			if !isStruct {
 				continue
 			}
 			for f := range fields.Fields() {
-				if label := name + "." + f.Name(); sortableIn(f.Type()) != nil {
+				if label := declared.Name() + "." + f.Name(); sortableIn(f.Type()) != nil {
 					byLabel[label] = append(byLabel[label], f.Origin())
 				}
 			}
@@ -58,7 +57,7 @@ func sortableIn(t types.Type) *types.Named {
 	const maxDepth = 4 // a type may contain itself
 	for range maxDepth {
 		named, _ := types.Unalias(t).(*types.Named)
-		if _, isSlice := t.Underlying().(*types.Slice); isSlice && named != nil &&
+		if gotypes.Is[*types.Slice](t) && named != nil &&
 			gotypes.Hook(named, "Less") != nil && gotypes.Hook(named, "Swap") != nil {
 			return named
 		}

@@ -15,7 +15,6 @@ import (
 type variableChecker struct {
 	*Analysis
 	warned  map[*types.Var]bool
-	bodies  map[*types.Func]*ast.FuncDecl
 	mutates map[*types.Func]bool // methods, by whether they change their receiver
 	// later has the code that may run after initialization. New counts as initialization: an upgrade repeats it.
 	later     []ast.Node
@@ -25,15 +24,8 @@ type variableChecker struct {
 }
 
 func (a *Analysis) checkVariables(d *digester) {
-	c := &variableChecker{Analysis: a, warned: map[*types.Var]bool{},
-		bodies: map[*types.Func]*ast.FuncDecl{}, mutates: map[*types.Func]bool{}}
-	decls := a.declarations()
-	for _, decl := range decls {
-		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil {
-			c.bodies[a.Info.Defs[fn.Name].(*types.Func)] = fn
-		}
-	}
-	for _, decl := range decls {
+	c := &variableChecker{Analysis: a, warned: map[*types.Var]bool{}, mutates: map[*types.Func]bool{}}
+	for _, decl := range a.Decls() {
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil {
 			c.runsLater(fn)
 		} else {
@@ -43,12 +35,12 @@ func (a *Analysis) checkVariables(d *digester) {
 	for i := 0; i < len(c.later); i++ {
 		c.checkCode(c.later[i])
 	}
-	for _, decl := range decls {
-		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Body != nil && !a.IsGenerated(fn.Pos()) {
+	for _, fn := range a.Functions() {
+		if !a.IsGenerated(fn.Pos()) {
 			c.findHazards(fn, slices.Contains(c.later, ast.Node(fn)))
 		}
 	}
-	newReadChecker(c, decls).findWatched(d)
+	(&readChecker{variableChecker: c}).findWatched(d)
 }
 
 func (c *variableChecker) runsLater(n ast.Node) {
@@ -59,8 +51,8 @@ func (c *variableChecker) runsLater(n ast.Node) {
 
 // usedLater notes that the function that id names, if any, may run after initialization.
 func (c *variableChecker) usedLater(id *ast.Ident) {
-	if fn, ok := c.Info.Uses[id].(*types.Func); ok && c.bodies[fn.Origin()] != nil {
-		c.runsLater(c.bodies[fn.Origin()])
+	if decl := c.FuncDecl(c.FuncOf(id)); decl != nil {
+		c.runsLater(decl)
 	}
 }
 
@@ -100,7 +92,7 @@ func (c *variableChecker) isOnce(n ast.Node) bool {
 
 // packageVariable returns the package variable that id names, or nil. An ignored variable does not count.
 func (c *variableChecker) packageVariable(id *ast.Ident) *types.Var {
-	if v, ok := c.Info.Uses[id].(*types.Var); ok && v.Pkg() != nil && v.Parent() == v.Pkg().Scope() && !c.Ignored[v] {
+	if v, ok := c.Info.Uses[id].(*types.Var); ok && v.Kind() == types.PackageVar && !c.Ignored[v] {
 		return v
 	}
 	return nil
@@ -166,8 +158,7 @@ func (c *variableChecker) changes(n ast.Node, found func(id *ast.Ident, whole bo
 func (c *variableChecker) mayWriteThrough(e ast.Expr) bool {
 	t := c.Info.TypeOf(e)
 	_, isElement := ast.Unparen(e).(*ast.IndexExpr)
-	_, isStruct := t.Underlying().(*types.Struct)
-	return !(isElement && isStruct) && !isSavedSpecially(t) && !gotypes.IsNamed(t, "sync", "Pool")
+	return !(isElement && gotypes.IsStruct(t)) && !isSavedSpecially(t) && !gotypes.IsNamed(t, "sync", "Pool")
 }
 
 // libraryMutator matches the full names of the methods of libraries that change their receiver, by convention.
@@ -177,12 +168,12 @@ var libraryMutator = regexp.MustCompile(`^\(\*math/rand|^\(\*.*\)\.((Add|Sub|Mul
 // isMutator reports whether a method visibly changes its receiver.
 func (c *variableChecker) isMutator(method *types.Func) bool {
 	method = method.Origin()
-	if c.bodies[method] == nil {
+	if c.FuncDecl(method) == nil {
 		return libraryMutator.MatchString(method.FullName()) && method.FullName() != "(*sync.Pool).Put"
 	}
 	if _, known := c.mutates[method]; !known {
 		c.mutates[method] = false // ends recursion
-		c.changes(c.bodies[method], func(id *ast.Ident, whole bool) {
+		c.changes(c.FuncDecl(method), func(id *ast.Ident, whole bool) {
 			if c.Info.Uses[id] == method.Signature().Recv() && !whole {
 				c.mutates[method] = true
 			}

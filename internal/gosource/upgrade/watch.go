@@ -28,27 +28,23 @@ func (r *readChecker) findWatched(d *digester) {
 	changesInInitialization := func(use *ast.Ident) bool {
 		return slices.ContainsFunc(initialization, func(n ast.Node) bool { return encloses(n, use) }) && !r.isRead(use)
 	}
-	for _, p := range r.Users {
-		for _, file := range p.Files {
-			for _, spec := range variableSpecs(file) {
-				for _, id := range spec.Names {
-					v := r.Info.Defs[id].(*types.Var)
-					if r.Ignored[v] {
-						config.Dropped = append(config.Dropped, r.variableName(v))
-					}
-					if len(r.uses[v]) == 0 || isProtobuf(file) {
-						continue
-					}
-
-					w := Variable{Var: v, Name: r.variableName(v), Definition: config.Initializer,
-						Ignored: r.Ignored[v] || lazy[v]}
-					if !slices.ContainsFunc(r.uses[v], changesInInitialization) {
-						w.Definition = d.hashInitializer(d.closure(spec))
-					}
-					r.found.Variables = append(r.found.Variables, w)
-				}
-			}
+	for _, o := range r.Declared() {
+		v, ok := o.(*types.Var)
+		if !ok {
+			continue
 		}
+		if r.Ignored[v] {
+			config.Dropped = append(config.Dropped, r.variableName(v))
+		}
+		if len(r.References(v)) == 0 || isProtobuf(r.FileAt(v.Pos())) {
+			continue
+		}
+
+		w := Variable{Var: v, Name: r.variableName(v), Definition: config.Initializer, Ignored: r.Ignored[v] || lazy[v]}
+		if !slices.ContainsFunc(r.References(v), changesInInitialization) {
+			w.Definition = d.hashInitializer(d.closure(r.Declaration(v)))
+		}
+		r.found.Variables = append(r.found.Variables, w)
 	}
 }
 
@@ -86,7 +82,7 @@ func (r *readChecker) lazyVariables(d *digester) map[types.Object]bool {
 	for _, n := range code {
 		r.changes(n, func(id *ast.Ident, _ bool) {
 			if v := r.packageVariable(id); v != nil {
-				lazy[v] = !slices.ContainsFunc(r.uses[v], mayChange)
+				lazy[v] = !slices.ContainsFunc(r.References(v), mayChange)
 			}
 		})
 	}
@@ -94,8 +90,8 @@ func (r *readChecker) lazyVariables(d *digester) map[types.Object]bool {
 		delete(lazy, once)
 	}
 
-	for v, decl := range d.declarations {
-		if spec, ok := decl.(*ast.ValueSpec); ok && r.isLazyValue(d, v, spec) {
+	for _, v := range r.Declared() {
+		if spec, ok := r.Declaration(v).(*ast.ValueSpec); ok && r.isLazyValue(d, v, spec) {
 			lazy[v] = true
 		}
 	}
@@ -105,16 +101,12 @@ func (r *readChecker) lazyVariables(d *digester) map[types.Object]bool {
 // withCallees returns code and the functions that it calls, except those that other code may call after initialization.
 func (r *readChecker) withCallees(code []ast.Node) []ast.Node {
 	for i := 0; i < len(code); i++ {
-		ast.Inspect(code[i], func(n ast.Node) bool {
-			id, _ := n.(*ast.Ident)
-			if fn, ok := r.Info.Uses[id].(*types.Func); ok {
-				if body := r.bodies[fn.Origin()]; body != nil && !slices.Contains(code, ast.Node(body)) &&
-					!slices.Contains(r.later, ast.Node(body)) {
-					code = append(code, body)
-				}
+		for id := range r.Uses(code[i]) {
+			decl := r.FuncDecl(r.FuncOf(id))
+			if decl != nil && !slices.Contains(code, ast.Node(decl)) && !slices.Contains(r.later, ast.Node(decl)) {
+				code = append(code, decl)
 			}
-			return true
-		})
+		}
 	}
 	return code
 }
@@ -126,7 +118,7 @@ func (r *readChecker) isLazyValue(d *digester, v types.Object, spec *ast.ValueSp
 		return false
 	}
 	call, ok := spec.Values[0].(*ast.CallExpr)
-	if !ok || !strings.HasPrefix(r.calleeOf(call), "sync.OnceValue") {
+	if !ok || !strings.HasPrefix(r.CalleeName(call), "sync.OnceValue") {
 		return false
 	}
 	r.followed = map[types.Object]bool{}
@@ -145,24 +137,24 @@ func (r *readChecker) isRepeatable(d *digester, f ast.Expr) bool {
 		return inNew && !r.isRead(use)
 	}
 
-	repeatable := true
 	for _, n := range d.closure(f) {
-		ast.Inspect(n, func(inner ast.Node) bool {
-			id, _ := inner.(*ast.Ident)
-			switch o := r.Info.Uses[id].(type) {
+		for _, o := range r.Uses(n) {
+			switch o := o.(type) {
 			case *types.Func:
-				repeatable = repeatable && !nondeterministic.MatchString(o.FullName())
+				if nondeterministic.MatchString(o.FullName()) {
+					return false
+				}
 			case *types.Var:
-				isLocal := !o.IsField() && o.Parent() != o.Pkg().Scope()
-				isCaptured := isLocal && (o.Pos() < n.Pos() || o.Pos() >= n.End())
-				mayHoldState := !o.IsField() && !isLocal && !isImmutable(o.Type()) &&
-					slices.ContainsFunc(r.uses[o], isSetByNew)
-				repeatable = repeatable && !isCaptured && !mayHoldState && o.Pkg().Path() != "crypto/rand"
+				isCaptured := isLocal(o) && (o.Pos() < n.Pos() || o.Pos() >= n.End())
+				mayHoldState := o.Kind() == types.PackageVar && !isImmutable(o.Type()) &&
+					slices.ContainsFunc(r.References(o), isSetByNew)
+				if isCaptured || mayHoldState || o.Pkg().Path() == "crypto/rand" {
+					return false
+				}
 			}
-			return repeatable
-		})
+		}
 	}
-	return repeatable
+	return true
 }
 
 func encloses(outer, inner ast.Node) bool {
