@@ -1,7 +1,6 @@
 package gobuild
 
 import (
-	"go/ast"
 	"go/constant"
 	"go/token"
 	"go/types"
@@ -16,14 +15,9 @@ import (
 
 // findCommands describes the commands that the program's methods decode from their arguments.
 func (s *source) findCommands(p *program) {
-	var files []*ast.File
-	for _, pkg := range s.Users {
-		files = append(files, pkg.Files...)
-	}
-
 	// The module decodes no command itself, so it need not know their oneofs.
 	defer func(known []*types.Named) { s.oneofs = known }(slices.Clone(s.oneofs))
-	program := infer.New(infer.Source{Files: files, Info: s.Info, Constructor: p.constructor,
+	program := infer.New(infer.Source{Code: s.Code, Constructor: p.constructor,
 		Examples: s.parserExamples, OneofCases: s.oneofCases, IsJSONValue: s.isJSONValue})
 
 	p.commands = command.Methods{}

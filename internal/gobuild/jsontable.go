@@ -1,7 +1,6 @@
 package gobuild
 
 import (
-	"go/ast"
 	"go/types"
 	"slices"
 
@@ -11,14 +10,7 @@ import (
 )
 
 func (s *source) newDeriver() *derive.Deriver {
-	declaration := func(fn *types.Func) ast.Node {
-		if !s.Owns(fn.Pkg()) {
-			return nil
-		}
-		return s.declarationAt(fn)
-	}
-	return &derive.Deriver{Source: derive.Source{Info: s.Info, Declaration: declaration, Texts: s.parserTexts,
-		Constants: s.ConstantsOf, Name: s.TypeName}}
+	return &derive.Deriver{Source: derive.Source{Code: s.Code, Texts: s.parserTexts}}
 }
 
 // jsonTable describes the methods for which a call in JSON can differ from one in Candid. It returns nil if there are

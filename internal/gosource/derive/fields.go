@@ -28,7 +28,7 @@ func (d *Deriver) object(t types.Type) clientjson.Shape {
 	for _, c := range all {
 		if slices.ContainsFunc(all, c.isHiddenBy) {
 			s.Lossy = true
-			s.Name = d.Name(t)
+			s.Name = d.TypeName(t)
 			continue
 		}
 
@@ -59,8 +59,7 @@ func candidates(t types.Type, path []uint32, outer []types.Type) (all []candidat
 	for i := range s.NumFields() {
 		f, tag := s.Field(i), reflect.StructTag(s.Tag(i)).Get("json")
 		target := gotypes.WithoutPointer(f.Type())
-		_, isStruct := target.Underlying().(*types.Struct)
-		embeds := f.Embedded() && isStruct
+		embeds := f.Embedded() && gotypes.IsStruct(target)
 		if tag == "-" || !f.Exported() && !embeds {
 			continue
 		}

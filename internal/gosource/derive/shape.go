@@ -1,27 +1,21 @@
 package derive
 
 import (
-	"go/ast"
 	"go/constant"
 	"go/types"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // Source is what the build knows about the user's packages.
 type Source struct {
-	Info *types.Info
-	// Declaration returns that of one of the user's functions, or nil.
-	Declaration func(*types.Func) ast.Node
+	*gosource.Code
 	// Texts returns the texts that a parser's source suggests, and some guesses if those are few.
 	Texts func(parser types.Object) (suggested, guesses []string)
-	// Constants returns those of a type.
-	Constants func(*types.Named) []*types.Const
-	// Name returns a type as the user would write it.
-	Name func(types.Type) string
 }
 
 // Deriver adds shapes to a table.
@@ -93,7 +87,7 @@ func (d *Deriver) shape(t types.Type) clientjson.Shape {
 			return clientjson.Shape{Kind: clientjson.Any}
 		}
 	}
-	return clientjson.Shape{Kind: clientjson.Null, Name: d.Name(t)}
+	return clientjson.Shape{Kind: clientjson.Null, Name: d.TypeName(t)}
 }
 
 var ranges = map[types.BasicKind]candid.Kind{
@@ -113,7 +107,7 @@ func (d *Deriver) basic(t types.Type, u *types.Basic) clientjson.Shape {
 	case info&types.IsString != 0:
 		return clientjson.Shape{Kind: clientjson.String, Constants: d.constants(t)}
 	}
-	return clientjson.Shape{Kind: clientjson.Null, Name: d.Name(t)}
+	return clientjson.Shape{Kind: clientjson.Null, Name: d.TypeName(t)}
 }
 
 // constants returns the declared values of a string type, or those of an integer type in decimal.
@@ -123,7 +117,7 @@ func (d *Deriver) constants(t types.Type) (texts []string) {
 		return nil
 	}
 
-	for _, c := range d.Constants(named) {
+	for _, c := range d.ConstantsOf(named) {
 		if c.Val().Kind() == constant.String {
 			texts = append(texts, constant.StringVal(c.Val()))
 		} else {

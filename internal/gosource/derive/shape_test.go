@@ -1,43 +1,30 @@
 package derive
 
 import (
+	_ "embed"
 	"encoding/json"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"go/types"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/sourcetest"
 )
 
-// checked returns a Deriver, and the types in a file. source is nil to read it. Its own Unmarshal counts as package
-// json's.
-func checked(t *testing.T, name string, source any) (*Deriver, func(name string) types.Type) {
-	fset := token.NewFileSet()
-	file, err := parser.ParseFile(fset, name, source, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}
-	pkg, err := new(types.Config).Check("json", fset, []*ast.File{file}, info)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	d := &Deriver{Source: Source{Info: info, Name: types.Type.String,
-		Constants: func(*types.Named) []*types.Const { return nil },
-		Texts:     func(types.Object) (_, _ []string) { return nil, nil },
-		Declaration: func(fn *types.Func) ast.Node {
-			return file.Decls[slices.IndexFunc(file.Decls, func(d ast.Decl) bool { return fn.Pos() < d.End() })]
-		}}}
-	return d, func(name string) types.Type { return pkg.Scope().Lookup(name).Type() }
+// checked returns a Deriver, and the types in a file. Its own Unmarshal counts as package json's.
+func checked(t *testing.T, text string) (*Deriver, func(name string) types.Type) {
+	code := sourcetest.Load(t, "json", text, nil)
+	d := &Deriver{Source: Source{Code: code, Texts: func(types.Object) (_, _ []string) { return nil, nil }}}
+	return d, func(name string) types.Type { return code.Root.Types.Scope().Lookup(name).Type() }
 }
 
+//go:embed types_test.go
+var compiledTypes string
+
 func TestShapesAgreeWithPackageJSON(t *testing.T) {
-	d, typeOf := checked(t, "types_test.go", nil)
+	d, typeOf := checked(t, compiledTypes)
 	for _, v := range []any{Embedding{Right: &Right{Tagged: &Tagged{}}}, Tagged{}, Plain{}} {
 		typ := reflect.TypeOf(v)
 		shape := d.Shape(typeOf(typ.Name()))
@@ -64,7 +51,7 @@ func TestShapesAgreeWithPackageJSON(t *testing.T) {
 }
 
 func TestMayFailToMarshal(t *testing.T) {
-	_, typeOf := checked(t, "types_test.go", nil)
+	_, typeOf := checked(t, compiledTypes)
 	for name, want := range map[string]bool{"Plain": false, "Embedding": true, "ByStruct": true} {
 		if got := MayFailToMarshal(typeOf(name)); got != want {
 			t.Errorf("%s: got %t", name, got)
@@ -98,7 +85,7 @@ func (n *Nullable) UnmarshalJSON([]byte) error { return nil }
 `
 
 func TestTheInputsOfUnmarshalers(t *testing.T) {
-	d, typeOf := checked(t, "", unmarshalers)
+	d, typeOf := checked(t, unmarshalers)
 	for name, want := range map[string]string{"Flags": "[true", "Event": `","Cents":`, "Nullable": "\n3\n"} {
 		shape := d.Shape(typeOf(name))
 		var examples []string

@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // unmarshaled returns the shape of a type with UnmarshalJSON or UnmarshalText.
 func (d *Deriver) unmarshaled(t types.Type) clientjson.Shape {
 	parser := gotypes.Unmarshaler(t)
-	s := clientjson.Shape{Kind: clientjson.Text, Name: d.Name(t)}
+	s := clientjson.Shape{Kind: clientjson.Text, Name: d.TypeName(t)}
 	s.Constants, s.Guesses = d.Texts(parser)
 	if gotypes.IsBasicWith(t, types.IsString) {
 		s.Constants = append(s.Constants, d.constants(t)...)
@@ -41,8 +42,8 @@ func (d *Deriver) unmarshaled(t types.Type) clientjson.Shape {
 // inputs returns the types that an UnmarshalJSON probably reads. hasTexts says that it is known to take some texts.
 func (d *Deriver) inputs(parser *types.Func, hasTexts bool) []types.Type {
 	// The method may be promoted from an embedded field, even from an interface.
-	receiver, ok := gotypes.WithoutPointer(parser.Signature().Recv().Type()).(*types.Named)
-	if !ok {
+	receiver := gotypes.Receiver(parser)
+	if receiver == nil {
 		return nil
 	}
 	finder := inputFinder{Source: d.Source, receiver: receiver, seen: map[*types.Func]bool{}}
@@ -56,7 +57,7 @@ func (d *Deriver) inputs(parser *types.Func, hasTexts bool) []types.Type {
 	case receiver.TypeArgs().Len() > 0:
 		first := receiver.TypeArgs().At(0)
 		return []types.Type{first, types.NewSlice(first), receiver.Underlying()}
-	case hasTexts && d.Declaration(parser.Origin()) == nil:
+	case hasTexts && d.Declaration(parser) == nil:
 		return nil
 	}
 
@@ -100,25 +101,19 @@ type inputFinder struct {
 }
 
 func (f *inputFinder) visit(fn *types.Func) {
-	decl := f.Declaration(fn.Origin())
+	decl := f.Declaration(fn)
 	if decl == nil || f.seen[fn.Origin()] {
 		return
 	}
 	f.seen[fn.Origin()] = true
 
-	for n := range ast.Preorder(decl) {
-		if call, ok := n.(*ast.CallExpr); ok {
-			f.call(call, decl)
-		}
+	for call := range gosource.Nodes[*ast.CallExpr](decl) {
+		f.call(call, decl)
 	}
 }
 
 func (f *inputFinder) call(e *ast.CallExpr, decl ast.Node) {
-	name, _ := ast.Unparen(e.Fun).(*ast.Ident)
-	if selector, ok := ast.Unparen(e.Fun).(*ast.SelectorExpr); ok {
-		name = selector.Sel
-	}
-	fn, _ := f.Info.Uses[name].(*types.Func)
+	fn := f.Callee(e)
 	if fn == nil || fn.Pkg() == nil {
 		return
 	}
@@ -136,8 +131,8 @@ func (f *inputFinder) call(e *ast.CallExpr, decl ast.Node) {
 	}
 
 	// The target is an interface, which the function has set to a pointer.
-	for n := range ast.Preorder(decl) {
-		if assignment, ok := n.(*ast.AssignStmt); ok && len(assignment.Rhs) == 1 {
+	for assignment := range gosource.Nodes[*ast.AssignStmt](decl) {
+		if len(assignment.Rhs) == 1 {
 			pointer, isPointer := f.Info.TypeOf(assignment.Rhs[0]).(*types.Pointer)
 			if isPointer && types.AssignableTo(pointer, target) {
 				f.found = append(f.found, f.instantiated(pointer.Elem()))

@@ -4,6 +4,8 @@ import (
 	"go/ast"
 	"go/types"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // A walk follows calls to the depth maxDepth, and through one recursion, such as that of a batch of commands.
@@ -38,11 +40,10 @@ func (w *walk) call(e *ast.CallExpr) value {
 }
 
 func (w *walk) builtin(e *ast.CallExpr) value {
-	name, _ := ast.Unparen(e.Fun).(*ast.Ident)
-	switch {
-	case name != nil && name.Name == "new":
+	switch w.CalleeName(e) {
+	case "new":
 		return &cell{typ: w.typeOf(e.Args[0]), value: w.eval(e.Args[0])}
-	case name != nil && name.Name == "len":
+	case "len":
 		if in, ok := w.eval(e.Args[0]).(input); ok {
 			w.touch(in.at)
 		}
@@ -62,12 +63,12 @@ func (w *walk) invoke(f *function, args tuple) value {
 	if signature.Recv() != nil && !f.bound && len(args) > 0 {
 		receiver, args = args[0], args[1:]
 	}
-	if signature.Recv() != nil && types.IsInterface(signature.Recv().Type()) {
+	if gotypes.IsAbstract(f.declared) {
 		return w.dispatch(f.declared, receiver, args)
 	}
 
 	// A function without an input matters only if it creates the variable that a decoder fills.
-	decl := w.declarations[f.declared.Origin()]
+	decl := w.FuncDecl(f.declared)
 	isRelevant := w.initializing || isKnown(receiver) || slices.ContainsFunc(args, isKnown) || mayCreate(signature)
 	if decl == nil || !isRelevant {
 		w.escape(append(tuple{receiver}, args...))
@@ -92,8 +93,8 @@ func mayCreate(signature *types.Signature) bool {
 		return false
 	}
 	t := signature.Results().At(0).Type()
-	_, isFunc := t.Underlying().(*types.Signature)
-	return isFunc || isPointer(t) || isTable(t) || types.IsInterface(t) && t != types.Universe.Lookup("error").Type()
+	isInterface := types.IsInterface(t) && t != types.Universe.Lookup("error").Type()
+	return gotypes.Is[*types.Signature](t) || gotypes.IsPointer(t) || isTable(t) || isInterface
 }
 
 // frameOf returns the frame for a call of a declared function, with its type arguments.
@@ -107,10 +108,8 @@ func (w *walk) frameOf(f *function) *frame {
 
 	// Since Go 1.27, a method may have type parameters of its own and those of its receiver.
 	bind(generic.TypeParams(), f.typeArgs)
-	if receiver := f.declared.Signature().Recv(); receiver != nil {
-		if named, ok := pointee(receiver.Type()).(*types.Named); ok {
-			bind(generic.RecvTypeParams(), w.frame.concreteList(named.TypeArgs()))
-		}
+	if named := gotypes.Receiver(f.declared); named != nil {
+		bind(generic.RecvTypeParams(), w.frame.concreteList(named.TypeArgs()))
 	}
 	return frame
 }
@@ -122,18 +121,16 @@ const maxImplementations = 4
 func (w *walk) dispatch(abstract *types.Func, receiver value, args tuple) value {
 	if t := dynamicType(receiver); t != nil {
 		o, path, _ := types.LookupFieldOrMethod(t, true, abstract.Pkg(), abstract.Name())
-		if fn, ok := o.(*types.Func); ok && !types.IsInterface(fn.Signature().Recv().Type()) {
+		if fn, ok := o.(*types.Func); ok && !gotypes.IsAbstract(fn) {
 			return w.invoke(&function{declared: fn, receiver: w.fieldAt(receiver, t, path[:len(path)-1]), bound: true}, args)
 		}
 	}
 
 	// A codec in a field of the state, say, is one of the user's types. It may also be a library's.
 	w.escape(append(tuple{receiver}, args...))
-	contract := abstract.Signature().Recv().Type().Underlying().(*types.Interface)
 	var results []tuple
-	for _, fn := range w.methods[abstract.Name()] {
-		implements := types.Implements(types.NewPointer(pointee(fn.Signature().Recv().Type())), contract)
-		if implements && len(results) < maxImplementations && slices.ContainsFunc(args, isKnown) {
+	for _, fn := range w.Implementations(abstract) {
+		if len(results) < maxImplementations && slices.ContainsFunc(args, isKnown) {
 			results = append(results, asTuple(w.invoke(&function{declared: fn, bound: true}, args)))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // The packages whose Unmarshal and NewDecoder read a format. Most libraries for JSON copy the standard one's functions.
@@ -54,7 +55,7 @@ func (w *walk) callLibrary(f *function, args tuple, e *ast.CallExpr) (result val
 	if fn == nil || fn.Pkg() == nil {
 		return nil, false
 	}
-	if result, known = w.callGenerated(f, args); known || w.declarations[fn.Origin()] != nil {
+	if result, known = w.callGenerated(f, args); known || w.FuncDecl(fn) != nil {
 		return result, known
 	}
 	if s, ok := f.receiver.(*stream); ok {
@@ -213,7 +214,7 @@ func (w *walk) decode(s *stream, target value, static types.Type) {
 			variable, target = inner, inner
 		}
 	}
-	if variable == nil && static != nil && isPointer(static) {
+	if variable == nil && static != nil && gotypes.IsPointer(static) {
 		variable = &cell{typ: static, escaped: true}
 	}
 	if variable == nil || !isDecodable(pointee(variable.typ), s.format) {
@@ -243,7 +244,7 @@ func isDecodable(t types.Type, format command.Format) bool {
 		return false
 	}
 	if format == command.Protobuf {
-		return isStruct(t)
+		return gotypes.IsStruct(t)
 	}
 
 	// JSON decodes into an interface with methods only if that holds a pointer, which the walk did not see.
@@ -266,7 +267,7 @@ func (w *walk) register(args tuple, e *ast.CallExpr) {
 	}
 
 	// Register names a defined type after its package's path, and any other as package reflect prints it.
-	name := qualifiedName(t)
+	name := gotypes.QualifiedName(t)
 	if given, ok := args[0].(constant); ok && len(args) == 2 {
 		name = given.text()
 	} else if name == "" {

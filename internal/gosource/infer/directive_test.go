@@ -30,7 +30,7 @@ func TestDirectivesDescribeTheLastBytes(t *testing.T) {
 }
 
 func TestEachDirectiveIsAForm(t *testing.T) {
-	p := newTestProgram(t, `import "github.com/vmihailenco/msgpack/v5"`+directedTypes+`func (f *FSM) Apply([]byte) {}`)
+	p := newTestProgram(t, `import _ "github.com/vmihailenco/msgpack/v5"`+directedTypes+`func (f *FSM) Apply([]byte) {}`)
 	withKind := p.directive(command.Gob, "Put")
 	withKind.Kind, withKind.KindName = new(byte(9)), "kindPut"
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // encoded returns the shape of the bytes at p, if the case decodes them or fixes their first bytes, and otherwise nil.
@@ -155,7 +156,7 @@ func (b builder) flags(p *place, prefix []byte) (flags []byte) {
 
 // wellKnown returns the kind of a type that every format except protobuf has its own encoding for, or "".
 func wellKnown(t types.Type) command.Kind {
-	switch qualifiedName(t) {
+	switch gotypes.QualifiedName(t) {
 	case "time.Time":
 		return command.Time
 	case "time.Duration":
@@ -166,7 +167,7 @@ func wellKnown(t types.Type) command.Kind {
 
 // special returns the shape of a type that does not encode as its structure says, and reports whether t is one.
 func (b builder) special(t types.Type, p *place) (_ *command.Shape, isSpecial bool) {
-	has := func(method string) bool { return !isPointer(t) && methodOf(t, nil, method) != nil }
+	has := func(method string) bool { return gotypes.Hook(t, method) != nil }
 	switch kind := wellKnown(t); {
 	case b.format == command.Protobuf:
 		return nil, false
@@ -175,10 +176,10 @@ func (b builder) special(t types.Type, p *place) (_ *command.Shape, isSpecial bo
 	case kind != "":
 		return &command.Shape{Kind: kind}, true
 	case b.format == command.Gob: // the bytes of its own decoder are unknown, and a field may be absent
-		return nil, !types.IsInterface(t) && (has("GobDecode") || has("UnmarshalBinary")) && p.decoding == nil
+		return nil, (has("GobDecode") || has("UnmarshalBinary")) && p.decoding == nil
 	}
 
-	switch qualifiedName(t) {
+	switch gotypes.QualifiedName(t) {
 	case "encoding/json.RawMessage", "encoding/json/jsontext.Value":
 		if s := b.encoded(p, command.RawJSON); s != nil {
 			return s, true
@@ -189,10 +190,8 @@ func (b builder) special(t types.Type, p *place) (_ *command.Shape, isSpecial bo
 	}
 
 	switch {
-	case types.IsInterface(t):
-		return nil, false
 	case has("UnmarshalText") && !(has("UnmarshalJSON") && b.takesOnlyValues(t, p)):
-		return b.parsed(t, p, methodOf(t, nil, "UnmarshalText")), true
+		return b.parsed(t, p, gotypes.Method(t, "UnmarshalText")), true
 	case has("UnmarshalJSON") && !hasExportedField(t): // that of a struct with fields mostly adds defaults or checks
 		return b.unmarshaled(t, p), true
 	}
@@ -221,12 +220,12 @@ func (b builder) parsed(t types.Type, p *place, parser *types.Func) *command.Sha
 
 	// The spelling of an integer's constant is a guess: the longest example that ends its name, as "put" ends OpPut.
 	spelling := ""
-	if isBasic(t, types.IsString) {
+	if gotypes.IsBasicWith(t, types.IsString) {
 		spelling = to.constant.text()
 	}
 	for _, example := range s.Examples {
 		ends := strings.HasSuffix(letters(to.constant.name), letters(example))
-		if !isBasic(t, types.IsString) && ends && len(letters(example)) > len(letters(spelling)) {
+		if !gotypes.IsBasicWith(t, types.IsString) && ends && len(letters(example)) > len(letters(spelling)) {
 			spelling = example
 		}
 	}

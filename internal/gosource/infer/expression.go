@@ -5,6 +5,8 @@ import (
 	goconstant "go/constant"
 	"go/token"
 	"go/types"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // eval returns the value of e, which may be nil. The caller must follow the result, or let it escape.
@@ -122,7 +124,7 @@ func (w *walk) selector(e *ast.SelectorExpr) value {
 	// A method with a pointer receiver takes the address of a variable.
 	fn := selection.Obj().(*types.Func)
 	var receiver value
-	if t := w.Info.TypeOf(e.X); len(path) == 1 && !isPointer(t) && isPointer(fn.Signature().Recv().Type()) {
+	if len(path) == 1 && !gotypes.IsPointer(w.Info.TypeOf(e.X)) && gotypes.IsPointer(fn.Signature().Recv().Type()) {
 		receiver = w.address(e.X)
 	} else {
 		receiver = w.fieldAt(w.eval(e.X), selection.Recv(), path[:len(path)-1])

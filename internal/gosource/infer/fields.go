@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // structShape returns the shape of a struct, with the fields that the case reads.
@@ -17,7 +18,7 @@ func (b builder) structShape(t types.Type, p *place) *command.Shape {
 
 	// If no field seems to be read, the walk has probably lost the value. A type's own decoder may read any field.
 	isRead := func(f *types.Var) bool { return b.facts.touched[p.field(f)] }
-	hasDecoder := methodOf(t, nil, "UnmarshalJSON") != nil
+	hasDecoder := gotypes.Method(t, "UnmarshalJSON") != nil
 	b.whole = b.whole || b.facts.incomplete || hasDecoder || !slices.ContainsFunc(slices.Collect(u.Fields()), isRead)
 
 	s := &command.Shape{Kind: command.Struct, Name: typeName(t)}
@@ -55,7 +56,7 @@ func (b builder) structShape(t types.Type, p *place) *command.Shape {
 // isPromoting reports whether JSON has the fields of the embedded struct f in the outer object.
 func (b builder) isPromoting(f *types.Var, tag reflect.StructTag) bool {
 	name, _, _ := strings.Cut(tag.Get("json"), ",")
-	return b.format == command.JSON && f.Embedded() && isStruct(pointee(f.Type())) && name == ""
+	return b.format == command.JSON && f.Embedded() && gotypes.IsStruct(pointee(f.Type())) && name == ""
 }
 
 // field returns a field of a struct, and reports whether the format has it.
@@ -71,7 +72,7 @@ func (b builder) field(f *types.Var, tag reflect.StructTag, at *place) (_ comman
 	if b.format == command.JSON {
 		options := strings.Split(tag.Get("json"), ",")
 		field.Wire = cmp.Or(options[0], f.Name())
-		field.Quoted = slices.Contains(options[1:], "string") && isBasic(pointee(f.Type()), ^types.BasicInfo(0))
+		field.Quoted = slices.Contains(options[1:], "string") && gotypes.IsBasicWith(pointee(f.Type()), ^0)
 	}
 	return field, field.Shape != nil && (b.format != command.JSON || tag.Get("json") != "-")
 }

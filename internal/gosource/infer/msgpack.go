@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 )
 
 // library is a family of MessagePack decoders that treat Go's types alike.
@@ -86,10 +87,10 @@ func (p *Program) directedDialect(d Directive) dialect {
 	return p.dialectOf(newCodec)
 }
 
-// findHandleOptions notes the options that a file sets on any codec.MsgpackHandle. A walk cannot tell handles apart,
-// since it does not follow assignments to fields.
-func (p *Program) findHandleOptions(file *ast.File) {
-	for n := range ast.Preorder(file) {
+// findHandleOptions notes the options that the program sets on any codec.MsgpackHandle. A walk cannot tell handles
+// apart, since it does not follow assignments to fields.
+func (p *Program) findHandleOptions() {
+	for n := range gosource.Nodes[ast.Node](p.Files...) {
 		switch n := n.(type) {
 		case *ast.AssignStmt:
 			field, ok := n.Lhs[0].(*ast.SelectorExpr)
@@ -100,10 +101,8 @@ func (p *Program) findHandleOptions(file *ast.File) {
 			if !isMsgpackHandle(p.Info.TypeOf(n)) {
 				continue
 			}
-			for part := range ast.Preorder(n) {
-				if pair, ok := part.(*ast.KeyValueExpr); ok {
-					p.setHandleOption(pair.Key, pair.Value)
-				}
+			for pair := range gosource.Nodes[*ast.KeyValueExpr](n) {
+				p.setHandleOption(pair.Key, pair.Value)
 			}
 		}
 	}

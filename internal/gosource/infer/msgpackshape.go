@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // ownDecoders has the methods with which a type decodes itself, in the order in which a library looks for them.
@@ -20,16 +21,12 @@ var ownDecoders = map[library][]string{
 
 // ownDecoder returns the method that the library calls instead of following the structure of t, or nil.
 func (l library) ownDecoder(t types.Type) *types.Func {
-	if isPointer(t) || types.IsInterface(t) {
-		return nil
-	}
-
 	for _, name := range ownDecoders[l] {
-		switch fn := methodOf(t, nil, name); {
+		switch fn := gotypes.Hook(t, name); {
 		case fn == nil:
 		case name == "CodecDecodeSelf" && isFromCodecgen(fn): // it follows the structure
 			return nil
-		case name == "UnmarshalBinary" && l == newCodec && methodOf(t, nil, "MarshalBinary") == nil:
+		case name == "UnmarshalBinary" && l == newCodec && gotypes.Hook(t, "MarshalBinary") == nil:
 		default:
 			return fn
 		}
@@ -172,17 +169,15 @@ func (d dialect) ignores(f *types.Var, tag []string) bool {
 		return true
 	}
 	if !f.Exported() {
-		return d.library == oldCodec || !f.Embedded() || !isStruct(f.Type())
+		return d.library == oldCodec || !f.Embedded() || !gotypes.IsStruct(f.Type())
 	}
-
-	_, isFunc := f.Type().Underlying().(*types.Signature)
-	return isFunc && d.library == newCodec
+	return gotypes.Is[*types.Signature](f.Type()) && d.library == newCodec
 }
 
 // mayInline reports whether the library puts the fields of f into the outer struct, if their keys are free.
 func (d dialect) mayInline(f *types.Var, tag []string) bool {
 	switch {
-	case !f.Embedded() || !isStruct(pointee(f.Type())):
+	case !f.Embedded() || !gotypes.IsStruct(pointee(f.Type())):
 		return false
 	case d.library == oldCodec:
 		return tag[0] == "" && len(tag) == 1

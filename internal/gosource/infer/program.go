@@ -7,14 +7,12 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 )
 
 // Source is the user's part of a program, type-checked.
 type Source struct {
-	// Files has the files of all the user's packages, dependencies first.
-	Files []*ast.File
-	// Info needs Types, Defs, Uses, Selections and Instances.
-	Info *types.Info
+	*gosource.Code
 	// Constructor creates the state. It may fill tables of handlers.
 	Constructor *types.Func
 	// Examples returns texts that a method such as UnmarshalText is likely to accept.
@@ -28,8 +26,6 @@ type Source struct {
 // Program holds what all walks through one Source share.
 type Program struct {
 	Source
-	declarations map[*types.Func]*ast.FuncDecl
-	methods      map[string][]*types.Func // by name
 	// globals has the package variables, as they are after initialization.
 	globals *frame
 	// tables has the maps and lists of handlers. They are known by their types, since most are fields of the state.
@@ -55,51 +51,34 @@ type registration struct {
 
 // New reads the declarations of a program, and walks through its initialization.
 func New(s Source) *Program {
-	p := &Program{Source: s, declarations: map[*types.Func]*ast.FuncDecl{}, methods: map[string][]*types.Func{},
-		globals: newFrame(nil), tables: map[string][]entry{}, compared: map[*types.Var]*comparison{}}
-
-	var variables []ast.Stmt
-	var initializers []*types.Func
-	for _, file := range s.Files {
-		p.findComparisons(file)
-		p.findHandleOptions(file)
-		for _, decl := range file.Decls {
-			switch decl := decl.(type) {
-			case *ast.GenDecl:
-				variables = append(variables, &ast.DeclStmt{Decl: decl})
-			case *ast.FuncDecl:
-				if fn := p.declare(decl); fn != nil && decl.Recv == nil && fn.Name() == "init" {
-					initializers = append(initializers, fn)
-				}
-			}
-		}
-	}
+	p := &Program{Source: s, globals: newFrame(nil), tables: map[string][]entry{},
+		compared: map[*types.Var]*comparison{}}
+	p.findComparisons()
+	p.findHandleOptions()
 
 	w := p.newWalk(nil)
 	w.initializing, w.frame = true, p.globals
-	w.block(variables)
-	for _, fn := range append(initializers, s.Constructor) {
+	for _, decl := range s.Decls() {
+		if group, ok := decl.(*ast.GenDecl); ok {
+			w.declaration(group)
+		}
+	}
+
+	run := func(fn *types.Func) {
 		w.steps = 0
 		w.invoke(&function{declared: fn}, nil)
 	}
+	for _, n := range s.Initializers() {
+		if init, ok := n.(*ast.FuncDecl); ok {
+			run(s.Info.Defs[init.Name].(*types.Func))
+		}
+	}
+	run(s.Constructor)
 	return p
 }
 
-func (p *Program) declare(decl *ast.FuncDecl) *types.Func {
-	fn, ok := p.Info.Defs[decl.Name].(*types.Func)
-	if !ok || decl.Body == nil {
-		return nil
-	}
-
-	p.declarations[fn] = decl
-	if decl.Recv != nil {
-		p.methods[fn.Name()] = append(p.methods[fn.Name()], fn)
-	}
-	return fn
-}
-
-// findComparisons adds the constants that a file compares fields with.
-func (p *Program) findComparisons(file *ast.File) {
+// findComparisons adds the constants that the program compares fields with.
+func (p *Program) findComparisons() {
 	add := func(field, operand ast.Expr, dispatches bool) {
 		selector, isSelector := ast.Unparen(field).(*ast.SelectorExpr)
 		c, isConstant := p.constantOf(operand)
@@ -111,7 +90,7 @@ func (p *Program) findComparisons(file *ast.File) {
 		}
 	}
 
-	for n := range ast.Preorder(file) {
+	for n := range gosource.Nodes[ast.Node](p.Files...) {
 		switch n := n.(type) {
 		case *ast.BinaryExpr:
 			if n.Op == token.EQL || n.Op == token.NEQ {

@@ -3,11 +3,11 @@ package infer
 import (
 	goconstant "go/constant"
 	"go/types"
-	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
@@ -34,7 +34,7 @@ func (b builder) argumentAs(t types.Type, p *place) *command.Shape {
 	if !p.shaped || b.IsJSONValue(t) {
 		return &command.Shape{Kind: command.Declared}
 	}
-	if isBytes(t) || isBasic(t, types.IsInteger) {
+	if isBytes(t) || gotypes.IsBasicWith(t, types.IsInteger) {
 		return b.scalar(t, p, nil)
 	}
 
@@ -43,12 +43,9 @@ func (b builder) argumentAs(t types.Type, p *place) *command.Shape {
 		return &command.Shape{Kind: command.Pointer, Required: true, Elem: b.argumentAs(u.Elem(), p)}
 	case *types.Struct:
 		s := &command.Shape{Kind: command.Struct, Name: typeName(t)}
-		for i := range u.NumFields() {
-			f := u.Field(i)
-			if codec.Sent(f.Exported() || f.Embedded() && isStruct(f.Type()), reflect.StructTag(u.Tag(i))) {
-				s.Fields = append(s.Fields,
-					command.Field{Name: f.Name(), Wire: codec.SnakeCase(f.Name()), Shape: b.argument(p.field(f))})
-			}
+		for _, f := range gotypes.SentFields(u) {
+			s.Fields = append(s.Fields,
+				command.Field{Name: f.Name(), Wire: codec.SnakeCase(f.Name()), Shape: b.argument(p.field(f))})
 		}
 		return s
 	}
@@ -143,7 +140,7 @@ func (b builder) isOnlyPointer(p *place) bool {
 		return false
 	}
 	for _, sibling := range p.parent.children {
-		if sibling != p && b.facts.touched[sibling] && isPointer(sibling.typ) && isStruct(pointee(sibling.typ)) {
+		if sibling != p && b.facts.touched[sibling] && pointsToStruct(sibling.typ) {
 			return false
 		}
 	}
@@ -280,7 +277,7 @@ func (b builder) usualValues(t types.Type, p *place, field *types.Var) []constan
 	}
 
 	// A number that is only tested with == is mostly an amount or an ID.
-	if all == nil || !all.dispatches && !isBasic(t, types.IsString) {
+	if all == nil || !all.dispatches && !gotypes.IsBasicWith(t, types.IsString) {
 		return nil
 	}
 	return all.constants
@@ -294,13 +291,7 @@ func enumeration(t types.Type) []constant {
 		return nil
 	}
 
-	var declared []*types.Const
-	scope := named.Obj().Pkg().Scope()
-	for _, name := range scope.Names() {
-		if c, ok := scope.Lookup(name).(*types.Const); ok && types.Identical(c.Type(), t) {
-			declared = append(declared, c)
-		}
-	}
+	declared := gotypes.Constants(named.Obj().Pkg(), t)
 	slices.SortStableFunc(declared, func(a, b *types.Const) int { return int(a.Pos() - b.Pos()) })
 
 	var all *comparison

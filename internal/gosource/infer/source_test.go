@@ -1,10 +1,6 @@
 package infer
 
 import (
-	"errors"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"go/types"
 	"slices"
 	"strings"
@@ -12,6 +8,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/sourcetest"
 )
 
 // libraries has the packages that a test's source may import. A walk knows a library only by its path and its
@@ -64,30 +62,10 @@ const prelude = `package kv; import ("bytes"; "encoding/base64"; "encoding/binar
 // defaultState ends each source that has no constructor.
 const defaultState = "\ntype FSM struct{}; func New() *FSM { return &FSM{} }"
 
-type stubImporter struct{}
-
-func (stubImporter) Import(path string) (*types.Package, error) {
-	pkg, _, err := typeCheck(path, libraries[path], nil)
-	return pkg, err
-}
-
-func typeCheck(path, source string, info *types.Info) (*types.Package, *ast.File, error) {
-	fset := token.NewFileSet()
-	file, err := parser.ParseFile(fset, path, source, 0)
-	if err != nil {
-		return nil, nil, err
-	}
-
-	// Soft errors are those such as an unused import, or a function without a body.
-	var hard []error
-	config := types.Config{Importer: stubImporter{}, Error: func(err error) {
-		if !err.(types.Error).Soft {
-			hard = append(hard, err)
-		}
-	}}
-	pkg, _ := config.Check(path, fset, []*ast.File{file}, info)
-	return pkg, file, errors.Join(hard...)
-}
+// usesOfPrelude ends each source, which need not use every import.
+const usesOfPrelude = `
+	var _, _, _, _, _ = bytes.NewReader, base64.StdEncoding, binary.BigEndian, gob.Register, json.Unmarshal
+	var _, _, _, _, _, _ = xml.Unmarshal, store.Use, proto.Unmarshal, strconv.Atoi, strings.ToLower, time.Duration(0)`
 
 // testProgram is the package example.com/kv, whose type FSM has the method Apply.
 type testProgram struct {
@@ -102,20 +80,14 @@ func newTestProgram(t *testing.T, source string) testProgram {
 	if !strings.Contains(source, "func New(") {
 		source += defaultState
 	}
-	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{},
-		Uses: map[*ast.Ident]types.Object{}, Selections: map[*ast.SelectorExpr]*types.Selection{},
-		Instances: map[*ast.Ident]types.Instance{}}
-	pkg, file, err := typeCheck("example.com/kv", prelude+source, info)
-	if err != nil {
-		t.Fatal(err)
-	}
+	code := sourcetest.Load(t, "example.com/kv", prelude+source+usesOfPrelude, libraries)
+	pkg := code.Root.Types
 
 	p := testProgram{pkg: pkg}
-	p.apply = methodOf(p.typeNamed("FSM"), pkg, "Apply")
+	p.apply = gotypes.Method(p.typeNamed("FSM"), "Apply")
 	p.params = slices.Collect(p.apply.Signature().Params().Variables())
 	p.Program = New(Source{
-		Files:       []*ast.File{file},
-		Info:        info,
+		Code:        code,
 		Constructor: pkg.Scope().Lookup("New").(*types.Func),
 		Examples:    func(types.Object) []string { return []string{"put", "get"} },
 		OneofCases:  p.implementations,
@@ -128,9 +100,10 @@ func (p testProgram) typeNamed(name string) types.Type { return p.pkg.Scope().Lo
 
 // implementations returns the package's structs that implement an interface, in the order of their names.
 func (p testProgram) implementations(t types.Type) (list []*types.Named) {
+	required := t.Underlying().(*types.Interface)
 	for _, name := range p.pkg.Scope().Names() {
 		named, ok := p.typeNamed(name).(*types.Named)
-		if ok && isStruct(named) && types.Implements(types.NewPointer(named), t.Underlying().(*types.Interface)) {
+		if ok && gotypes.IsStruct(named) && types.Implements(types.NewPointer(named), required) {
 			list = append(list, named)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // maxWalks limits the walks through one method. After that, no case is split further.
@@ -157,14 +159,14 @@ func isOperation(c *kindCase, p *place) bool {
 	if root == nil || root.element != p.element || p.header != nil || len(kindsOf(c, p)) < 2 {
 		return false
 	}
-	return c.facts.compared[p].dispatches || isBasic(pointee(p.typ), types.IsString) || typeName(p.typ) != ""
+	return c.facts.compared[p].dispatches || gotypes.IsBasicWith(pointee(p.typ), types.IsString) || typeName(p.typ) != ""
 }
 
 // splitUnion divides a case whose command has a pointer for each kind, of which one is set. It returns nil for others.
 func (a *analysis) splitUnion(c *kindCase, scope *place) (parts []*kindCase) {
 	members := slices.DeleteFunc(slices.Clone(c.facts.nilTested), func(p *place) bool {
 		inCommand := p.parent != nil && p.parent.decoding != nil && p.element == scope
-		return !inCommand || !isPointer(p.typ) || !isStruct(pointee(p.typ)) || wellKnown(pointee(p.typ)) != ""
+		return !inCommand || !pointsToStruct(p.typ) || wellKnown(pointee(p.typ)) != ""
 	})
 	if len(members) < 2 || a.walks > maxWalks {
 		return nil

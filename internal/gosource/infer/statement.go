@@ -5,6 +5,8 @@ import (
 	"go/token"
 	"go/types"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // block walks statements. Like statement, it reports whether the code after them is never reached.
@@ -317,9 +319,8 @@ func isTable(t types.Type) bool {
 	}
 
 	isCallable := func(t types.Type) bool {
-		_, isFunc := t.Underlying().(*types.Signature)
 		methods, isInterface := t.Underlying().(*types.Interface)
-		return isFunc || isInterface && methods.NumMethods() > 0
+		return gotypes.Is[*types.Signature](t) || isInterface && methods.NumMethods() > 0
 	}
 	if s, ok := pointee(elem).Underlying().(*types.Struct); ok {
 		return slices.ContainsFunc(slices.Collect(s.Fields()), func(f *types.Var) bool {

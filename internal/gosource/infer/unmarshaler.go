@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // A type with UnmarshalJSON may take any JSON value, whatever its own structure. An enumeration mostly takes a string,
@@ -21,7 +22,7 @@ func (b builder) takesOnlyValues(t types.Type, p *place) bool {
 
 // unmarshaled returns the shape of a type with UnmarshalJSON. Where the source leaves a doubt, it has both forms.
 func (b builder) unmarshaled(t types.Type, p *place) *command.Shape {
-	parser := methodOf(t, nil, "UnmarshalJSON")
+	parser := gotypes.Method(t, "UnmarshalJSON")
 	r := jsonReader{Program: b.Program, seen: map[*types.Func]bool{}}
 	r.visit(parser)
 
@@ -30,8 +31,8 @@ func (b builder) unmarshaled(t types.Type, p *place) *command.Shape {
 		other = r.parsed
 	}
 	takesText := r.unquotes || r.seesQuotes
-	if other == nil && !takesText && isBasic(t, types.IsNumeric|types.IsBoolean) { // the source shows neither
-		other, takesText = t.Underlying(), true
+	if other == nil && !takesText && gotypes.IsBasicWith(t, types.IsNumeric|types.IsBoolean) {
+		other, takesText = t.Underlying(), true // the source shows neither
 	}
 
 	text, value := b.parsed(t, p, parser), b.unmarshaledValue(t, p, other)
@@ -50,7 +51,7 @@ func (b builder) unmarshaledValue(t types.Type, p *place, wire types.Type) *comm
 	switch {
 	case wire == nil:
 		return nil
-	case isBasic(wire, types.IsInteger) && isBasic(t, types.IsInteger): // it keeps its constants
+	case gotypes.IsBasicWith(wire, types.IsInteger) && gotypes.IsBasicWith(t, types.IsInteger): // it keeps its constants
 		return b.scalar(t, p, nil)
 	}
 
@@ -82,7 +83,7 @@ var parsedTypes = map[string]types.BasicKind{
 }
 
 func (r *jsonReader) visit(fn *types.Func) {
-	decl := r.declarations[fn.Origin()]
+	decl := r.FuncDecl(fn)
 	if decl == nil || r.seen[fn.Origin()] {
 		return
 	}
@@ -103,11 +104,7 @@ func (r *jsonReader) visit(fn *types.Func) {
 }
 
 func (r *jsonReader) call(e *ast.CallExpr) {
-	name, _ := ast.Unparen(e.Fun).(*ast.Ident)
-	if selector, ok := ast.Unparen(e.Fun).(*ast.SelectorExpr); ok {
-		name = selector.Sel
-	}
-	fn, _ := r.Info.Uses[name].(*types.Func)
+	fn := r.Callee(e)
 	if fn == nil || fn.Pkg() == nil {
 		return
 	}
@@ -128,7 +125,7 @@ func (r *jsonReader) call(e *ast.CallExpr) {
 
 func (r *jsonReader) decodeInto(t types.Type) {
 	switch {
-	case isBasic(t, types.IsString) && qualifiedName(t) != "encoding/json.Number":
+	case gotypes.IsBasicWith(t, types.IsString) && gotypes.QualifiedName(t) != "encoding/json.Number":
 		r.unquotes = true
 	case types.IsInterface(t): // a type switch follows, mostly over float64 and string
 		r.seesQuotes = true

@@ -7,6 +7,7 @@ import (
 	"go/types"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // value is what a walk knows about an expression: one of the types in this file, or nil for nothing.
@@ -181,15 +182,7 @@ func pointee(t types.Type) types.Type {
 	return types.Unalias(t)
 }
 
-func isPointer(t types.Type) bool {
-	_, ok := t.Underlying().(*types.Pointer)
-	return ok
-}
-
-func isBasic(t types.Type, info types.BasicInfo) bool {
-	b, ok := t.Underlying().(*types.Basic)
-	return ok && b.Info()&info != 0
-}
+func pointsToStruct(t types.Type) bool { return gotypes.IsPointer(t) && gotypes.IsStruct(pointee(t)) }
 
 func isByte(t types.Type) bool {
 	b, ok := t.Underlying().(*types.Basic)
@@ -201,12 +194,7 @@ func isByteSlice(t types.Type) bool {
 	return ok && isByte(s.Elem())
 }
 
-func isBytes(t types.Type) bool { return isByteSlice(t) || isBasic(t, types.IsString) }
-
-func isStruct(t types.Type) bool {
-	_, ok := t.Underlying().(*types.Struct)
-	return ok
-}
+func isBytes(t types.Type) bool { return isByteSlice(t) || gotypes.IsBasicWith(t, types.IsString) }
 
 // elemOf returns the type of the elements of a slice or an array, or nil.
 func elemOf(t types.Type) types.Type {
@@ -225,19 +213,4 @@ func typeName(t types.Type) string {
 		return named.Obj().Name()
 	}
 	return ""
-}
-
-// qualifiedName returns a name such as "encoding/json.RawMessage", or "".
-func qualifiedName(t types.Type) string {
-	if named, ok := types.Unalias(t).(*types.Named); ok && named.Obj().Pkg() != nil {
-		return named.Obj().Pkg().Path() + "." + named.Obj().Name()
-	}
-	return ""
-}
-
-// methodOf returns a method of t or of a pointer to it, or nil.
-func methodOf(t types.Type, pkg *types.Package, name string) *types.Func {
-	o, _, _ := types.LookupFieldOrMethod(t, true, pkg, name)
-	fn, _ := o.(*types.Func)
-	return fn
 }

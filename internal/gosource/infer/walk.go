@@ -4,6 +4,8 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // maxSteps limits the expressions that one walk visits. After that it follows no more calls.
@@ -190,7 +192,7 @@ func (w *walk) compare(x, y value, dispatches bool) outcome {
 // fits reports whether c can be a value of t, or of the type that t points to.
 func fits(c constant, t types.Type) bool {
 	if c.isString() {
-		return isBasic(pointee(t), types.IsString)
+		return gotypes.IsBasicWith(pointee(t), types.IsString)
 	}
-	return isBasic(pointee(t), types.IsInteger)
+	return gotypes.IsBasicWith(pointee(t), types.IsInteger)
 }
