@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"go/ast"
 	"go/constant"
-	"go/types"
 	"slices"
 	"unicode/utf8"
 
@@ -54,12 +53,8 @@ func (s *source) constants() (c Constants) {
 
 // makesMessage reports whether call creates an error, whose text no argument is compared with.
 func (s *source) makesMessage(call *ast.CallExpr) bool {
-	selector, ok := call.Fun.(*ast.SelectorExpr)
-	if !ok {
-		return false
-	}
-	fn, ok := s.Info.Uses[selector.Sel].(*types.Func)
-	return ok && (fn.FullName() == "errors.New" || fn.FullName() == "fmt.Errorf")
+	name := s.CalleeName(call)
+	return name == "errors.New" || name == "fmt.Errorf"
 }
 
 func (c *Constants) add(v constant.Value) {

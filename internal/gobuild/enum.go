@@ -24,7 +24,7 @@ func (s *source) enums() hints.Enums {
 
 		if named, ok := t.(*types.Named); ok && gotypes.IsEnum(named) {
 			if names := s.constantNames(named); len(names) > 0 {
-				all[enumKey(named)] = names
+				all[gotypes.QualifiedName(named)] = names
 			}
 		}
 		if m, ok := t.Underlying().(*types.Map); ok {
@@ -42,9 +42,6 @@ func (s *source) enums() hints.Enums {
 	}
 	return all
 }
-
-// enumKey returns the key of t in hints.Enums.
-func enumKey(t *types.Named) string { return t.Obj().Pkg().Path() + "." + t.Obj().Name() }
 
 // constantNames returns the names of the constants of type t by their values. Of two equal ones, the first counts.
 func (s *source) constantNames(t *types.Named) map[string]string {

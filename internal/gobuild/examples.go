@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // A type with UnmarshalText rejects most texts. So the interface lists examples for it, which generated calls use. They
@@ -56,12 +58,6 @@ func formatOf(o types.Object) []string {
 	return nil
 }
 
-// textExamples returns texts that t's UnmarshalText is likely to accept.
-func (s *source) textExamples(t types.Type) []string {
-	method, _, _ := types.LookupFieldOrMethod(t, true, nil, "UnmarshalText")
-	return s.parserExamples(method)
-}
-
 // parserExamples returns texts that a method is likely to accept.
 func (s *source) parserExamples(method types.Object) []string {
 	return slices.Concat(s.parserTexts(method))
@@ -105,17 +101,13 @@ func (f *exampleFinder) visit(o types.Object) {
 	}
 	f.seen[o] = true
 	fn, isFunc := o.(*types.Func)
-	switch _, isVar := o.(*types.Var); {
-	case f.Owns(o.Pkg()) && (isFunc || isVar && o.Parent() == o.Pkg().Scope()):
-		if decl := f.declarationAt(o); decl != nil {
+	switch {
+	case f.Owns(o.Pkg()) && (isFunc || gotypes.IsPackageVariable(o)):
+		if decl := f.Declaration(o); decl != nil {
 			ast.Inspect(decl, f.inspect)
 		}
 	case isFunc && fn.Signature().Recv() != nil:
-		receiver := fn.Signature().Recv().Type()
-		if pointer, ok := receiver.(*types.Pointer); ok {
-			receiver = pointer.Elem()
-		}
-		if named, ok := types.Unalias(receiver).(*types.Named); ok && parsingMethod.MatchString(fn.Name()) {
+		if named := gotypes.Receiver(fn); named != nil && parsingMethod.MatchString(fn.Name()) {
 			f.add(formatOf(named.Obj())...)
 		}
 	case isFunc:
@@ -124,27 +116,6 @@ func (f *exampleFinder) visit(o types.Object) {
 }
 
 var parsingMethod = regexp.MustCompile(`^(Unmarshal|SetString|Parse|Scan)`)
-
-// declarationAt returns the declaration of one of the user's functions or package variables, or nil.
-func (s *source) declarationAt(o types.Object) ast.Node {
-	contains := func(n ast.Node) bool { return n.Pos() <= o.Pos() && o.Pos() < n.End() }
-	for _, p := range s.Users {
-		for _, file := range p.Files {
-			for n := range ast.Preorder(file) {
-				if !contains(file) {
-					break
-				}
-				switch n.(type) {
-				case *ast.FuncDecl, *ast.ValueSpec:
-					if contains(n) {
-						return n
-					}
-				}
-			}
-		}
-	}
-	return nil
-}
 
 func (f *exampleFinder) inspect(n ast.Node) bool {
 	if call, ok := n.(*ast.CallExpr); ok && f.makesMessage(call) {

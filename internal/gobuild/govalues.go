@@ -40,8 +40,7 @@ func isHeapPush(fn *types.Func, state types.Type) bool {
 	if fn.Name() != "Push" || len(params) != 1 || !types.IsInterface(params[0].Type()) {
 		return false
 	}
-	methods := types.NewMethodSet(state)
-	lacks := func(name string) bool { return methods.Lookup(nil, name) == nil }
+	lacks := func(name string) bool { return gotypes.Method(state, name) == nil }
 	return !slices.ContainsFunc([]string{"Len", "Less", "Swap", "Pop"}, lacks)
 }
 
@@ -54,10 +53,10 @@ func (s *source) needsGoValues(fn *types.Func) bool {
 		}
 
 		u := &anyUses{source: s, followed: map[*types.Var]bool{}}
-		u.follow(v.Origin(), fn, false)
+		u.followParam(v.Origin(), fn, false)
 
 		// An empty list is valid, so a list among other parameters may only hold options.
-		_, isList := v.Type().Underlying().(*types.Slice)
+		isList := gotypes.Is[*types.Slice](v.Type())
 		isAlone := len(params) == 1
 		isRequired := u.insists && (isAlone || !isList)
 		isOnlyAsserted := isAlone && u.assertsGo && !u.usesOtherwise
@@ -83,7 +82,7 @@ func holdsAny(t types.Type, seen map[types.Type]bool) bool {
 	case interface{ Elem() types.Type }:
 		return holdsAny(u.Elem(), seen)
 	case *types.Struct:
-		return slices.ContainsFunc(sentFields(u), func(f *types.Var) bool { return holdsAny(f.Type(), seen) })
+		return slices.ContainsFunc(gotypes.SentFields(u), func(f *types.Var) bool { return holdsAny(f.Type(), seen) })
 	}
 	return false
 }
@@ -102,39 +101,32 @@ type anyUses struct {
 	usesOtherwise bool
 }
 
-// follow notes the uses of v, a variable of fn. inBranch says that fn is called under a condition.
-func (u *anyUses) follow(v *types.Var, fn *types.Func, inBranch bool) {
+// followParam notes the uses of v, a parameter of fn. inBranch says that fn is called under a condition.
+func (u *anyUses) followParam(v *types.Var, fn *types.Func, inBranch bool) {
+	u.usesOtherwise = u.usesOtherwise || u.FuncDecl(fn) == nil
+	u.follow(v, inBranch)
+}
+
+// follow notes the uses of v. inBranch says that it gets its value under a condition.
+func (u *anyUses) follow(v *types.Var, inBranch bool) {
 	if u.followed[v] {
 		return
 	}
 	u.followed[v] = true
 
-	decl, _ := u.declarationAt(fn.Origin()).(*ast.FuncDecl)
-	if decl == nil || decl.Body == nil {
-		u.usesOtherwise = true
-		return
+	for _, id := range u.References(v) {
+		u.note(anyUse{value: id, inBranch: inBranch || u.isInBranch(id)})
 	}
-	ast.PreorderStack(decl.Body, nil, func(n ast.Node, outer []ast.Node) bool {
-		if id, ok := n.(*ast.Ident); ok && u.Info.Uses[id] == v {
-			u.note(anyUse{fn: fn, value: id, outer: outer, inBranch: inBranch || isInBranch(id, outer)})
-		}
-		return true
-	})
 }
 
-// anyUse is an expression in fn that holds a part of the parameter. outer has the nodes around it, the innermost last.
+// anyUse is an expression that holds a part of the parameter.
 type anyUse struct {
-	fn       *types.Func
 	value    ast.Expr
-	outer    []ast.Node
 	inBranch bool
 }
 
-// parent returns the node that is n levels above the value.
-func (at anyUse) parent(n int) ast.Node { return at.outer[max(len(at.outer)-n, 0)] }
-
-func isInBranch(id *ast.Ident, outer []ast.Node) bool {
-	return slices.ContainsFunc(outer, func(n ast.Node) bool {
+func (u *anyUses) isInBranch(id *ast.Ident) bool {
+	return slices.ContainsFunc(u.Enclosing(id), func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.IfStmt:
 			return id.Pos() > n.Body.Pos()
@@ -146,20 +138,19 @@ func isInBranch(id *ast.Ident, outer []ast.Node) bool {
 }
 
 func (u *anyUses) note(at anyUse) {
-	switch parent := at.parent(1).(type) {
+	switch parent := u.Parent(at.value).(type) {
 	case *ast.ParenExpr, *ast.SelectorExpr, *ast.IndexExpr, *ast.StarExpr:
 		part := parent.(ast.Expr)
 		element, isElement := part.(*ast.IndexExpr)
 		isKey := isElement && element.Index == at.value
 		if !isKey && holdsAny(u.Info.TypeOf(part), map[types.Type]bool{}) {
 			at.value = part
-			at.outer = at.outer[:len(at.outer)-1]
 			u.note(at)
 			return
 		}
 	case *ast.TypeAssertExpr:
 		if parent.Type == nil {
-			u.noteSwitch(at)
+			u.noteSwitch(u.Parent(u.Parent(parent)).(*ast.TypeSwitchStmt), at)
 			return
 		}
 		_, isChecked := u.Info.TypeOf(parent).(*types.Tuple)
@@ -183,7 +174,7 @@ func (u *anyUses) note(at anyUse) {
 		}
 	case *ast.BinaryExpr:
 		// A method may refuse nil, but one that goes on without the value has other work.
-		if test, ok := at.parent(2).(*ast.IfStmt); ok && u.isRefusalOfNil(parent, test) {
+		if test, ok := u.Parent(parent).(*ast.IfStmt); ok && u.isRefusalOfNil(parent, test) {
 			return
 		}
 		u.expectsJSON = u.expectsJSON || types.IsInterface(u.Info.TypeOf(at.value))
@@ -204,22 +195,17 @@ func (u *anyUses) isRefusalOfNil(e *ast.BinaryExpr, test *ast.IfStmt) bool {
 func (u *anyUses) followVariable(name *ast.Ident, at anyUse) bool {
 	v, declares := u.Info.Defs[name].(*types.Var)
 	if declares {
-		u.follow(v, at.fn, at.inBranch)
+		u.follow(v, at.inBranch)
 	}
 	return declares
 }
 
 // followCall follows an argument into the user's function. It returns false if the use remains unknown.
 func (u *anyUses) followCall(call *ast.CallExpr, at anyUse) bool {
-	name, _ := ast.Unparen(call.Fun).(*ast.Ident)
-	if selector, ok := ast.Unparen(call.Fun).(*ast.SelectorExpr); ok {
-		name = selector.Sel
-	}
-
-	fn, isFunc := u.Info.Uses[name].(*types.Func)
+	fn := u.Callee(call)
 	i := slices.Index(call.Args, at.value)
-	if !isFunc || i < 0 || !u.Owns(fn.Pkg()) {
-		return u.isInMessage(at.outer)
+	if fn == nil || i < 0 || !u.Owns(fn.Pkg()) {
+		return slices.ContainsFunc(u.Enclosing(at.value), u.isMessage)
 	}
 
 	// A method expression takes its receiver as an argument.
@@ -227,38 +213,32 @@ func (u *anyUses) followCall(call *ast.CallExpr, at anyUse) bool {
 	if called, ok := u.Info.TypeOf(call.Fun).(*types.Signature); !ok || called.Params().Len() != params.Len() {
 		return false
 	}
-	u.follow(params.At(min(i, params.Len()-1)), fn, at.inBranch)
+	u.followParam(params.At(min(i, params.Len()-1)), fn, at.inBranch)
 	return true
 }
 
-// isInMessage reports whether one of the nodes makes an error, a panic or a line of a log.
-func (u *anyUses) isInMessage(nodes []ast.Node) bool {
-	return slices.ContainsFunc(nodes, func(n ast.Node) bool {
-		call, ok := n.(*ast.CallExpr)
-		if !ok {
-			return false
-		}
-		if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
-			fn, _ := u.Info.Uses[selector.Sel].(*types.Func)
-			return fn != nil && fn.Pkg() != nil &&
-				(fn.FullName() == "fmt.Errorf" || fn.Pkg().Path() == "log" || fn.Pkg().Path() == "log/slog")
-		}
-		name, _ := call.Fun.(*ast.Ident)
-		return u.Info.Uses[name] == types.Universe.Lookup("panic")
-	})
+// isMessage reports whether n makes an error, a panic or a line of a log.
+func (u *anyUses) isMessage(n ast.Node) bool {
+	call, ok := n.(*ast.CallExpr)
+	if !ok {
+		return false
+	}
+	fn := u.Callee(call)
+	logs := fn != nil && fn.Pkg() != nil && (fn.Pkg().Path() == "log" || fn.Pkg().Path() == "log/slog")
+	return logs || u.CalleeName(call) == "fmt.Errorf" || u.CalleeName(call) == "panic"
 }
 
 // noteSwitch notes a type switch on the value.
-func (u *anyUses) noteSwitch(at anyUse) {
+func (u *anyUses) noteSwitch(choice *ast.TypeSwitchStmt, at anyUse) {
 	goTypes := 0
-	for _, statement := range at.parent(3).(*ast.TypeSwitchStmt).Body.List {
+	for _, statement := range choice.Body.List {
 		clause := statement.(*ast.CaseClause)
 		for _, e := range clause.List {
 			if u.noteType(e) {
 				goTypes++
 			}
 		}
-		if clause.List == nil && u.usesValue(clause, at) {
+		if clause.List == nil && u.usesValue(clause, choice, at.value) {
 			u.expectsJSON = true
 		}
 	}
@@ -270,17 +250,17 @@ func (u *anyUses) noteSwitch(at anyUse) {
 }
 
 // usesValue reports whether the default clause of a type switch does more with the value than to report it.
-func (u *anyUses) usesValue(clause *ast.CaseClause, at anyUse) (uses bool) {
-	names := []string{types.ExprString(at.value)}
-	if guard, ok := at.parent(2).(*ast.AssignStmt); ok {
+func (u *anyUses) usesValue(clause *ast.CaseClause, choice *ast.TypeSwitchStmt, value ast.Expr) (uses bool) {
+	names := []string{types.ExprString(value)}
+	if guard, ok := choice.Assign.(*ast.AssignStmt); ok {
 		names = append(names, types.ExprString(guard.Lhs[0]))
 	}
 
-	ast.PreorderStack(clause, nil, func(n ast.Node, outer []ast.Node) bool {
-		if e, ok := n.(ast.Expr); ok && slices.Contains(names, types.ExprString(e)) && !u.isInMessage(outer) {
+	ast.Inspect(clause, func(n ast.Node) bool {
+		if e, ok := n.(ast.Expr); ok && slices.Contains(names, types.ExprString(e)) {
 			uses = true
 		}
-		return !uses
+		return !uses && !u.isMessage(n)
 	})
 	return uses
 }
@@ -288,7 +268,7 @@ func (u *anyUses) usesValue(clause *ast.CaseClause, at anyUse) (uses bool) {
 // noteType notes an assertion to the type e, and reports whether the program or a library declares that type. Code that
 // asserts any other type, even an int, is meant for plain data, and it is a bug if JSON never yields that.
 func (u *anyUses) noteType(e ast.Expr) (isGo bool) {
-	named, ok := types.Unalias(gotypes.WithoutPointer(u.Info.TypeOf(e))).(*types.Named)
+	named, ok := gotypes.WithoutPointer(u.Info.TypeOf(e)).(*types.Named)
 	if ok && named.Obj().Pkg() != nil && !u.IsStandard(named.Obj().Pkg().Path()) {
 		i, isInterface := named.Underlying().(*types.Interface)
 		isGo = !isInterface || i.NumMethods() > 0

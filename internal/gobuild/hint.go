@@ -33,10 +33,8 @@ func (s *source) hints(p *program) string {
 	h := &hinter{source: s, compared: map[types.Object]*Constants{}, seen: map[string]bool{}}
 	h.section.Params = map[string][]string{}
 	h.section.Enums = s.enums()
-	for _, user := range s.Users {
-		for _, file := range user.Files {
-			ast.Inspect(file, h.inspect)
-		}
+	for _, file := range s.Files {
+		ast.Inspect(file, h.inspect)
 	}
 
 	for _, m := range p.methods {
@@ -63,7 +61,7 @@ func (h *hinter) inspect(n ast.Node) bool {
 		}
 	case *ast.CallExpr:
 		h.addPattern(n)
-		if format := textTests[h.calledName(n)]; format != "" && len(n.Args) == 2 {
+		if format := textTests[h.CalleeName(n)]; format != "" && len(n.Args) == 2 {
 			h.compareText(n.Args[0], n.Args[1], format)
 		}
 	}
@@ -93,7 +91,7 @@ func (h *hinter) compareText(variable, other ast.Expr, format string) {
 // compare notes a comparison, if it is one of a field or parameter with a constant.
 func (h *hinter) compare(variable, other ast.Expr) {
 	call, isCall := h.unwrapped(variable).(*ast.CallExpr)
-	if isCall && slices.Contains([]string{"path.Ext", "path/filepath.Ext"}, h.calledName(call)) {
+	if isCall && slices.Contains([]string{"path.Ext", "path/filepath.Ext"}, h.CalleeName(call)) {
 		h.compareText(call.Args[0], other, textTests["strings.HasSuffix"])
 	} else if v := h.Info.Types[other].Value; v != nil {
 		h.noteCompared(variable, v)
@@ -104,20 +102,10 @@ func (h *hinter) compare(variable, other ast.Expr) {
 func (h *hinter) unwrapped(e ast.Expr) ast.Expr {
 	e = ast.Unparen(e)
 	call, ok := e.(*ast.CallExpr)
-	if ok && slices.Contains([]string{"strings.ToLower", "strings.ToUpper", "strings.TrimSpace"}, h.calledName(call)) {
+	if ok && slices.Contains([]string{"strings.ToLower", "strings.ToUpper", "strings.TrimSpace"}, h.CalleeName(call)) {
 		return h.unwrapped(call.Args[0])
 	}
 	return e
-}
-
-// calledName returns the full name of the function that a call selects, or "".
-func (h *hinter) calledName(call *ast.CallExpr) string {
-	if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
-		if fn, ok := h.Info.Uses[selector.Sel].(*types.Func); ok {
-			return fn.FullName()
-		}
-	}
-	return ""
 }
 
 // noteCompared adds v to the constants of a field or parameter. It ignores any other expression.
@@ -154,7 +142,8 @@ func (h *hinter) addPattern(call *ast.CallExpr) {
 	if len(call.Args) == 0 || len(h.section.Patterns) == maxHinted {
 		return
 	}
-	compiles := slices.Contains([]string{"regexp.MustCompile", "regexp.Compile", "regexp.MatchString"}, h.calledName(call))
+	name := h.CalleeName(call)
+	compiles := name == "regexp.MustCompile" || name == "regexp.Compile" || name == "regexp.MatchString"
 	if v := h.Info.Types[call.Args[0]].Value; compiles && v != nil {
 		h.section.Patterns = addConstant(h.section.Patterns, constant.StringVal(v))
 	}
@@ -182,7 +171,7 @@ func (h *hinter) addMethod(m method) {
 func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 	t = types.Unalias(t)
 	named, isDefined := t.(*types.Named)
-	_, isBasic := t.Underlying().(*types.Basic)
+	isBasic := gotypes.Is[*types.Basic](t)
 	isTime := gotypes.IsNamed(t, "time", "Time") || gotypes.IsNamed(t, "time", "Duration")
 	if isTime || h.isJSONValue(t) || isDefined && !isBasic && h.seen[t.String()] {
 		return
@@ -194,8 +183,8 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 		at.Type = named.Obj().Pkg().Name() + "." + named.Obj().Name()
 		at.Declared = hints.Constants(h.declared(named))
 		at.Closed = gotypes.Unmarshaler(t) != nil && isEnumeration(at.Declared)
-		if h.section.Enums[enumKey(named)] != nil {
-			at.Enum = enumKey(named)
+		if h.section.Enums[gotypes.QualifiedName(named)] != nil {
+			at.Enum = gotypes.QualifiedName(named)
 		}
 	}
 	if c := h.compared[holder]; isBasic && c != nil {
@@ -226,10 +215,8 @@ func (h *hinter) addInner(at hints.Place, t types.Type, holder types.Object) {
 	case interface{ Elem() types.Type }:
 		h.add(inner(hints.Element), u.Elem(), holder)
 	case *types.Struct:
-		for i := range u.NumFields() {
-			if f := u.Field(i); gotypes.IsSent(u, i) {
-				h.add(inner(codec.SnakeCase(f.Name())), f.Type(), f)
-			}
+		for _, f := range gotypes.SentFields(u) {
+			h.add(inner(codec.SnakeCase(f.Name())), f.Type(), f)
 		}
 	}
 }

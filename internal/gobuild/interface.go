@@ -196,7 +196,7 @@ func (d *describer) define(t types.Type, body func(types.Type) string) string {
 
 // text returns the definition of a type with UnmarshalText, in the form that candid.Type.GoExamples reads.
 func (d *describer) text(t types.Type) string {
-	examples, _ := json.Marshal(d.textExamples(t)) // strings always marshal
+	examples, _ := json.Marshal(d.parserExamples(gotypes.Method(t, "UnmarshalText"))) // strings always marshal
 	return "text; //lockstep:examples " + string(examples)
 }
 
@@ -227,7 +227,7 @@ func (d *describer) oneof(cases []*types.Named) string {
 
 func (d *describer) record(s *types.Struct) string {
 	var fields []string
-	for _, f := range sentFields(s) {
+	for _, f := range gotypes.SentFields(s) {
 		name := codec.SnakeCase(f.Name())
 		d.goNames.AddField(name, f.Name())
 		fields = append(fields, fmt.Sprintf(`"%s" : %s`, name, d.typ(f.Type())))

@@ -148,7 +148,7 @@ func (j *jsonTypes) visit(t types.Type) {
 		}
 		j.seen[named] = true
 		for _, name := range []string{"UnmarshalJSON", "UnmarshalText"} {
-			if method, _, _ := types.LookupFieldOrMethod(t, true, nil, name); method != nil {
+			if method := gotypes.Method(t, name); method != nil {
 				j.addTexts(j.parserExamples(method))
 			}
 		}

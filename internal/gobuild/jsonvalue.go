@@ -64,20 +64,9 @@ func (s *source) isHandle(t types.Type) bool {
 
 // holdsOnlyHandles reports whether some of the user's types implement i, and JSON has the data of none of them.
 func (s *source) holdsOnlyHandles(i *types.Interface) bool {
-	found := false
-	for _, p := range s.Users {
-		for _, declared := range p.DeclaredTypes() {
-			t := declared.Type()
-			if !types.Implements(types.NewPointer(t), i) {
-				continue
-			}
-			if !s.isHandle(t) && s.obstacle(t, asResult) == "" {
-				return false
-			}
-			found = true
-		}
-	}
-	return found
+	implementers := s.Implementers(i)
+	hasData := func(n *types.TypeName) bool { return !s.isHandle(n.Type()) && s.obstacle(n.Type(), asResult) == "" }
+	return len(implementers) > 0 && !slices.ContainsFunc(implementers, hasData)
 }
 
 func (s *source) paramsObstacle(params []*types.Var, how carrier) string {
@@ -158,7 +147,7 @@ func (o *obstacleFinder) inStruct(t types.Type, s *types.Struct) string {
 	}
 
 	var fields []types.Type
-	for _, f := range sentFields(s) {
+	for _, f := range gotypes.SentFields(s) {
 		// A struct such as a mutex has nothing to decode, and its zero value is ready for use.
 		if o.how == inCandid || !isOpaque(f.Type()) {
 			fields = append(fields, f.Type())
@@ -177,31 +166,21 @@ func isScalar(t types.Type) bool {
 	return isBasic && basicTypes[basic.Kind()] != "" || gotypes.IsText(t) && !gotypes.EmbedsText(t)
 }
 
-func sentFields(s *types.Struct) (fields []*types.Var) {
-	for i := range s.NumFields() {
-		if gotypes.IsSent(s, i) {
-			fields = append(fields, s.Field(i))
-		}
-	}
-	return fields
-}
-
 // isOpaque reports whether t is a struct that has all its data in unexported fields.
 func isOpaque(t types.Type) bool {
 	s, ok := t.Underlying().(*types.Struct)
-	if !ok || gotypes.IsMessage(t) || len(sentFields(s)) > 0 {
+	if !ok || gotypes.IsMessage(t) || len(gotypes.SentFields(s)) > 0 {
 		return false
 	}
 	return slices.ContainsFunc(slices.Collect(s.Fields()), func(f *types.Var) bool {
-		_, isStruct := f.Type().Underlying().(*types.Struct)
-		return !f.Exported() && (!f.Embedded() || !isStruct)
+		return !f.Exported() && (!f.Embedded() || !gotypes.IsStruct(f.Type()))
 	})
 }
 
 // clashingFields names two fields that would have the same name in Candid, or returns "".
 func clashingFields(s *types.Struct) string {
 	names := map[uint32]string{}
-	for _, f := range sentFields(s) {
+	for _, f := range gotypes.SentFields(s) {
 		id := candid.Hash(codec.SnakeCase(f.Name()))
 		if other, taken := names[id]; taken {
 			return other + " and " + f.Name()

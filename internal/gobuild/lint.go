@@ -56,10 +56,8 @@ func (s *source) lintedCode(p *program) (code []ast.Node) {
 	if s.fsm != nil {
 		return s.reachOfFSM(p)
 	}
-	for _, pkg := range s.Users {
-		for _, file := range pkg.Files {
-			code = append(code, file)
-		}
+	for _, file := range s.Files {
+		code = append(code, file)
 	}
 	return code
 }
@@ -75,8 +73,8 @@ func isUnavailable(fn *types.Func) bool {
 }
 
 func (s *source) lintUse(id *ast.Ident) {
-	fn, ok := s.Info.Uses[id].(*types.Func)
-	if !ok || s.Owns(fn.Pkg()) {
+	fn := s.FuncOf(id)
+	if fn == nil || s.Owns(fn.Pkg()) {
 		return
 	}
 	name := fn.FullName()

@@ -154,10 +154,9 @@ func (s *source) checkProperty(fn *types.Func) {
 
 // checkStrayProperties warns of exported functions that are named like properties, but would never be checked.
 func (s *source) checkStrayProperties(p *program) {
-	scope := s.Root.Types.Scope()
-	for _, name := range scope.Names() {
-		if fn, ok := scope.Lookup(name).(*types.Func); ok && gonames.Property(name) != "" {
-			s.warn(fn.Pos(), "%s is not checked: a property is a method of %s", name, s.TypeName(p.state))
+	for _, fn := range gotypes.Objects[*types.Func](s.Root.Types) {
+		if gonames.Property(fn.Name()) != "" {
+			s.warn(fn.Pos(), "%s is not checked: a property is a method of %s", fn.Name(), s.TypeName(p.state))
 		}
 	}
 }

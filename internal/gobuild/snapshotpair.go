@@ -21,14 +21,7 @@ type snapshotPair struct {
 
 // findPair returns the pair of a state. An ignored method counts: that directive only hides it from clients.
 func findPair(state types.Type) snapshotPair {
-	method := func(name string) *types.Func {
-		if selection := types.NewMethodSet(state).Lookup(nil, name); selection != nil {
-			return selection.Obj().(*types.Func)
-		}
-		return nil
-	}
-
-	switch snapshot, restore := method("Snapshot"), method("Restore"); {
+	switch snapshot, restore := gotypes.Method(state, "Snapshot"), gotypes.Method(state, "Restore"); {
 	case snapshot != nil && !isSnapshot(snapshot):
 		return snapshotPair{mismatch: snapshot}
 	case restore != nil && !isRestore(restore):
