@@ -17,21 +17,9 @@ import (
 // name the methods. A method that they miss is called like any other, until it gets //lockstep:ignore. The values of a
 // map never count: a wrong assertion on one of those is a common bug.
 
-// goValueMethods returns the names of the methods that need Go values. If no other update is left, it returns none:
-// generated calls would otherwise have nothing to call.
-func (s *source) goValueMethods(p *program) (names []string) {
-	others := false
-	for _, m := range p.methods {
-		if isHeapPush(m.fn, p.state) || s.needsGoValues(m.fn) {
-			names = append(names, m.name)
-		} else if m.kind == update && m.fn != p.pair.snapshot && m.fn != p.pair.restore {
-			others = true
-		}
-	}
-	if !others {
-		return nil
-	}
-	return names
+// goValueMethods returns the names of the methods that need Go values, unless they are the only updates.
+func (s *source) goValueMethods(p *program) []string {
+	return p.withheld(func(m method) bool { return isHeapPush(m.fn, p.state) || s.needsGoValues(m.fn) })
 }
 
 // isHeapPush reports whether fn is the Push of heap.Interface, which only package heap may call.

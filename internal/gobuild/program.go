@@ -93,6 +93,23 @@ func (p *program) stateType() *types.TypeName {
 	return gotypes.WithoutPointer(p.state).(*types.Named).Obj()
 }
 
+// withheld returns the names of the methods that generated calls are to leave out, which are the unfit ones. If no
+// update remains but the pair's, it returns none: generated calls would otherwise have nothing to call.
+func (p *program) withheld(isUnfit func(method) bool) (names []string) {
+	others := false
+	for _, m := range p.methods {
+		if isUnfit(m) {
+			names = append(names, m.name)
+		} else if m.kind == update && !p.pair.has(m) {
+			others = true
+		}
+	}
+	if !others {
+		return nil
+	}
+	return names
+}
+
 // marshaler matches the methods by which encoding packages convert a value. They are not calls.
 var marshaler = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text|JSON)|Append(Binary|Text)|Gob(En|De)code)$`)
 

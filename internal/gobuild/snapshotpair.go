@@ -4,7 +4,6 @@ import (
 	"go/types"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
-	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
 // PairSignatures lists the forms of a program's own Snapshot and Restore, for messages.
@@ -71,19 +70,5 @@ func (p snapshotPair) streams(fn *types.Func) bool {
 	return !gotypes.IsByteSlice(results[0])
 }
 
-// pairExports returns the names of the pair's methods that clients can call. If they are the only updates, it returns
-// none: generated calls would otherwise have nothing to call.
-func (p *program) pairExports() (names []string) {
-	others := false
-	for _, m := range p.methods {
-		if m.fn == p.pair.snapshot || m.fn == p.pair.restore {
-			names = append(names, codec.SnakeCase(m.fn.Name()))
-		} else if m.kind == update {
-			others = true
-		}
-	}
-	if !others {
-		return nil
-	}
-	return names
-}
+// has reports whether m belongs to the pair.
+func (p snapshotPair) has(m method) bool { return m.fn == p.snapshot || m.fn == p.restore }

@@ -131,7 +131,7 @@ func (s *source) finishTwins(wasm []byte, p *program) []byte {
 // appendPair adds the section that keeps generated calls away from the program's own snapshots, if it has any.
 // For a raft.FSM, it keeps them from skipping indexes.
 func (s *source) appendPair(wasm []byte, p *program) []byte {
-	names := p.pairExports()
+	names := p.withheld(p.pair.has)
 	if s.fsm != nil {
 		names = []string{metadata.SkipExport}
 	}
