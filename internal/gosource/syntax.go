@@ -2,6 +2,7 @@ package gosource
 
 import (
 	"go/ast"
+	"go/token"
 	"go/types"
 	"iter"
 
@@ -31,6 +32,9 @@ func (c *Code) Uses(code ...ast.Node) iter.Seq2[*ast.Ident, types.Object] {
 		}
 	}
 }
+
+// Has reports whether pos lies in n.
+func Has(n ast.Node, pos token.Pos) bool { return n.Pos() <= pos && pos < n.End() }
 
 // NameOf returns the f in an expression such as f, x.f, x.f[i] or x.f[K, V], and nil for any other node.
 func NameOf(n ast.Node) *ast.Ident {

@@ -1,0 +1,29 @@
+// Package effects answers what the user's code may do: write state, lock, or read files, the clock or randomness. All
+// analyses of the source ask it, so that they agree.
+//
+//	gosource.Code ─▶ Program (SSA) ─▶ Graph (calls, by VTA) ─▶ Sites, Of
+//
+//	graph.go    builds SSA for the user's packages, and resolves their calls
+//	origin.go   finds the variables whose data a value refers to
+//	write.go    Writes, Reports and Keeps: reads a function, and summarizes it for its callers
+//	call.go     the same for a call
+//	outside.go  Locks, Files, Clock and Randomness, from the code that is reached
+//	library.go  functions without a body: the table of libraries, then conventions
+//
+// # Answers
+//
+// Yes means that some path through the source has the effect, and No that none has. All between them is unknown, and
+// each caller says which way it errs there.
+//
+// A function with a body is judged by its body, never by its name. Libraries are loaded without bodies. So their
+// functions are judged by package library, and otherwise are unknown. A name can then make the answer Likely or
+// Unlikely, but never Yes or No.
+//
+// # Limits
+//
+//   - Conditions and the order of statements are ignored, and a function that is mentioned counts as called.
+//   - Reflection, package unsafe and assembly are invisible, except as calls of a library.
+//   - The writes of a method that only a library calls, such as String, are not attributed to the library's caller.
+//
+// The package reads no files and starts no goroutines. Its types are not safe for concurrent use.
+package effects

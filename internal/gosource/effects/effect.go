@@ -1,0 +1,102 @@
+package effects
+
+import (
+	"cmp"
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+)
+
+// Effect is a set of the things that code may do.
+type Effect uint8
+
+const (
+	// Writes changes data that outlives the function: a package variable, or data of a parameter or captured variable.
+	Writes Effect = 1 << iota
+	// Reports is a write that only says what happened. It stores an error, or changes a logger, metric or trace.
+	Reports
+	// Keeps stores a reference to such data where the analysis cannot follow it, so other code may write through it.
+	Keeps
+
+	// Locks synchronizes with other goroutines, by a lock, a channel or an atomic operation.
+	Locks
+	// Files uses files, directly or through a database.
+	Files
+	Clock
+	Randomness
+)
+
+// Changes are the effects by which data changes at once.
+const Changes = Writes | Reports
+
+// Answer says whether code has an effect. Answers are ordered, so a caller states its bias in one comparison.
+type Answer uint8
+
+const (
+	No Answer = iota
+	// Unlikely, Unknown and Likely all mean that the source does not show it. The first and the last add a guess.
+	Unlikely
+	Unknown
+	Likely
+	Yes
+)
+
+// Site is a place at which code may have an effect.
+type Site struct {
+	Effect Effect
+	Answer Answer
+	// Pos is in the user's code. For Writes, Reports and Keeps it is in the code that was asked about: the effects of
+	// a callee stand at the opening parenthesis of its call, and InCall is set.
+	Pos    token.Pos
+	InCall bool
+	// Variable is the package variable, parameter or receiver through which that code reaches the data, or nil.
+	Variable *types.Var
+	// Callee is the library's function that has one of the other effects, or nil.
+	Callee *types.Func
+}
+
+// IsThroughReceiver reports whether the site reaches data of the method's receiver.
+func (s Site) IsThroughReceiver() bool {
+	return s.Variable != nil && s.Variable.Kind() == types.RecvVar
+}
+
+// Sites returns the places at which code, or a function that it calls, may have one of the wanted effects. A node may
+// be a declaration, a statement or an expression within the graph's scope. No site has the answer No.
+func (g *Graph) Sites(wanted Effect, code ...ast.Node) (sites []Site) {
+	g.guard(func() { sites = g.sitesOf(wanted, code) })
+	if g.Failure != nil {
+		return []Site{{Effect: wanted, Answer: Unknown}}
+	}
+	return slices.DeleteFunc(sites, func(s Site) bool { return s.Effect&wanted == 0 || s.Answer == No })
+}
+
+func (g *Graph) sitesOf(wanted Effect, code []ast.Node) (sites []Site) {
+	if wanted&(Changes|Keeps) != 0 {
+		for _, n := range code {
+			sites = append(sites, g.writesIn(n)...)
+		}
+		slices.SortFunc(sites, func(a, b Site) int {
+			return cmp.Or(cmp.Compare(a.Pos, b.Pos), cmp.Compare(positionOf(a.Variable), positionOf(b.Variable)))
+		})
+	}
+	if wanted&outside != 0 {
+		sites = append(sites, g.outsideOf(code)...)
+	}
+	return sites
+}
+
+// Of answers whether code has any of the wanted effects.
+func (g *Graph) Of(wanted Effect, code ...ast.Node) (answer Answer) {
+	for _, site := range g.Sites(wanted, code...) {
+		answer = max(answer, site.Answer)
+	}
+	return answer
+}
+
+func positionOf(v *types.Var) token.Pos {
+	if v == nil {
+		return token.NoPos
+	}
+	return v.Pos()
+}
