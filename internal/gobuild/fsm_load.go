@@ -99,7 +99,7 @@ func (s *source) staysOrdinary(preferFSM bool) bool {
 }
 
 func (s *source) fsmSource() *raftfsm.Source {
-	return &raftfsm.Source{Code: s.Code, NeedsCgo: s.settings.patches.cgo}
+	return &raftfsm.Source{Program: s.effects, NeedsCgo: s.settings.patches.cgo}
 }
 
 // selectFSM sets s.fsm, if the package has a machine.

@@ -21,6 +21,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
@@ -31,6 +32,7 @@ var listFlags = []string{"-export", "-json=ImportPath,Name,Dir,Export,BuildID,Go
 // source is the package to build, with its dependencies.
 type source struct {
 	*gosource.Code
+	effects *effects.Program
 
 	// fsm is the machine that is the program, or nil. The root then has one more file, whose text is adapter.
 	fsm     *raftfsm.Machine
@@ -101,6 +103,7 @@ func load(ctx context.Context, dir string) (*source, error) {
 	}
 
 	s := &source{Code: gosource.NewCode(all), settings: settingsOf(ctx)}
+	s.effects = effects.New(s.Code)
 	s.warnings = slices.Concat(s.settings.warnings, s.settings.patches.warnings)
 	s.warnOfToolchain()
 	if len(s.All) == 0 || !s.All[len(s.All)-1].IsUsers() {

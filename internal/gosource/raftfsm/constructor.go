@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -129,7 +130,7 @@ func (m *Machine) whyUncallable(fn *types.Func) string {
 		}
 	}
 	for _, o := range m.source.Uses(m.source.Reach(fn)...) {
-		if called, ok := o.(*types.Func); ok && (startsServer.MatchString(called.FullName()) || usesFiles(called)) {
+		if called, ok := o.(*types.Func); ok && (startsServer.MatchString(called.FullName()) || m.source.usesFiles(effects.Yes)(called)) {
 			return "calls " + qualified(called)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/gosource/sourcetest"
 )
@@ -38,7 +39,7 @@ func parseApply(t *testing.T, body, declarations string) (*Source, *types.Func, 
 	code := sourcetest.Load(t, "p", text, nil)
 
 	line := func(n ast.Node) string { return strings.Split(text, "\n")[code.Fset.Position(n.Pos()).Line-1] }
-	return &Source{Code: code}, gotypes.Method(code.Root.Types.Scope().Lookup("M").Type(), "Apply"), line
+	return &Source{Program: effects.New(code)}, gotypes.Method(code.Root.Types.Scope().Lookup("M").Type(), "Apply"), line
 }
 
 func TestBranches(t *testing.T) {
@@ -116,6 +117,12 @@ func TestRejections(t *testing.T) {
 		if c.Key == "" { return refuse() } // rejects
 		if c.Key == "*" { return m.size() }
 		m.put()
+	case "has misleading names":
+		if c.Key != "" { m.withdraw(); return nil }
+		if c.Version > 0 { m.checkout(); return nil }
+	case "has a harmless helper":
+		if m.store(c.Key) == 0 { m.complain(); return nil } // rejects
+		m.put()
 	case "writes first":
 		m.mode++
 		if err := notify(); err != nil { return nil }
@@ -125,6 +132,10 @@ func TestRejections(t *testing.T) {
 		if key == "" { return ErrMissing } // rejects
 		return save()
 	}
+	func (m *M) withdraw() { m.mode-- }
+	func (m *M) checkout() { m.drop() }
+	func (m *M) store(key string) int { return m.keys[key] }
+	func (m *M) complain() { Printf(m.mode) }
 	func refuse() any { return &reply{err: ErrMissing} }
 	func (m *M) size() any { return len(m.keys) }
 	func (m *M) probe() error { return ErrMissing }`

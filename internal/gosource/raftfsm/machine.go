@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -135,7 +136,7 @@ func (m *Machine) Untested() (clauses []string) {
 	}
 
 	s := m.source
-	isOutside := func(fn *types.Func) bool { return usesFiles(fn) || usesHost.MatchString(fn.FullName()) }
+	isOutside := func(fn *types.Func) bool { return s.usesFiles(effects.Yes)(fn) || usesHost.MatchString(fn.FullName()) }
 	if _, fn := s.firstCall(s.reachWith(s.Reach(m.Constructor), m.Apply, m.ApplyBatch), isOutside); fn != nil {
 		clauses = append(clauses, "Apply reaches "+qualified(fn)+", which may differ between your replicas but not here")
 	}

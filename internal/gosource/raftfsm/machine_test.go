@@ -8,18 +8,21 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/sourcetest"
 )
 
 // libraries has the little that the cases need of each package.
 var libraries = map[string]string{
-	"io":               "type Writer interface{}; type ReadCloser interface{ Close() error }; var Discard Writer",
-	"log":              "type Logger struct{}; func New(any, string, int) *Logger",
-	"os":               "func ReadFile(string); func WriteFile(string)",
-	"sync":             "type Mutex struct{}; func (*Mutex) Lock()",
-	"time":             "type Duration int64; const Minute Duration = 60e9",
-	"go.etcd.io/bbolt": "type DB struct{}; func (*DB) Update()",
-	"example.com/zstd": "func Compress()",
+	"encoding/json":       "func Marshal(any)",
+	"example.com/catalog": "func List()",
+	"io":                  "type Writer interface{}; type ReadCloser interface{ Close() error }; var Discard Writer",
+	"log":                 "type Logger struct{}; func New(any, string, int) *Logger",
+	"os":                  "func ReadFile(string); func WriteFile(string)",
+	"sync":                "type Mutex struct{}; func (*Mutex) Lock()",
+	"time":                "type Duration int64; const Minute Duration = 60e9",
+	"go.etcd.io/bbolt":    "type DB struct{}; func (*DB) Update()",
+	"example.com/zstd":    "func Compress()",
 	"example.com/raft": `type Log struct{ Index uint64; Data []byte }; type Sink interface{ ID() string }
 		type Snapshot interface{ Persist(Sink) error; Release() }; type FSM interface{ Apply(*Log) any }
 		type Raft struct{}; func NewRaft(); func (*Raft) State() int`,
@@ -45,7 +48,8 @@ func findIn(t *testing.T, code string) (*Machine, *Refusal) {
 		}
 	}
 
-	s := &Source{Code: sourcetest.Load(t, "a", header+code, texts), NeedsCgo: []string{"example.com/zstd"}}
+	s := &Source{Program: effects.New(sourcetest.Load(t, "a", header+code, texts)),
+		NeedsCgo: []string{"example.com/zstd"}}
 	m, refusal := s.Find()
 	if m != nil && refusal == nil {
 		file, err := parser.ParseFile(s.Fset, "adapter.go", m.Adapter(), 0)
@@ -127,6 +131,9 @@ func TestGetters(t *testing.T) {
 		func (t *T) GetCopy() item { t.mu.Lock(); c := *t.items[0]; c.n++; return c }
 		func (t *T) GetAll() map[int]int { m := map[int]int{}; for k, i := range t.items { m[k] = i.n }; return m }
 		func (t *T) Touch() int { i := t.items[0]; i.n++; return i.n }
+		func (t *T) GetClone() item { c := *t.items[0]; reset(&c); return c }
+		func reset(i *item) { i.n = 0 }
+		func (t *T) Consume() int { reset(t.items[0]); return 0 }
 		func (t *T) Take() int { return t.drop() }
 		func (t *T) drop() int { delete(t.items, 0); return 0 }
 		func (t *T) String() string { return "" }
@@ -151,13 +158,16 @@ func TestPersistLocks(t *testing.T) {
 		func (t *T) MarshalJSON() { t.mu.Lock() }
 		func (v view) Persist(sink raft.Sink) error { `
 	for rest, want := range map[string]bool{
-		"sink.ID(); return nil }":             false,
-		"v.t.mu.Lock(); return nil }":         true,
-		"v.t.save(); return nil }":            true,
-		"v.t.all(); return nil }":             false,
-		"var a any; println(a); return nil }": true,
+		"sink.ID(); return nil }":                  false,
+		"v.t.mu.Lock(); return nil }":              true,
+		"v.t.save(); return nil }":                 true,
+		"v.t.all(); return nil }":                  false,
+		"var a any; json.Marshal(a); return nil }": true,
 		"v.own(); return nil }; func (v view) own() map[int]int { v.t.mu.Lock(); var c T; return c.m }": true,
-		"println(v.t); return nil }": true,
+		"json.Marshal(v.t); return nil }":   true,
+		"json.Marshal(v.t.m); return nil }": false,
+		"catalog.List(); return nil }":      true,
+		"log.New(nil, ``, 0); return nil }": false,
 	} {
 		if m, _ := findIn(t, machine+rest); m.PersistLocks() != want {
 			t.Errorf("%s: want %t", rest, want)

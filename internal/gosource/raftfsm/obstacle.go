@@ -6,31 +6,33 @@ import (
 	"go/types"
 	"regexp"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
-var (
-	// database matches the import paths of common databases on disk.
-	database = regexp.MustCompile(`^database/sql$|^gorm\.io/|/(b?bolt|bolthold|storm|badger|badgerhold|pebble|leveldb|` +
-		`levigo|g[o]?rocksdb|sqlx|(go-)?sqlite3?|lmdb|gomdb|nutsdb|bitcask|rosedb|pogreb)(/v\d+)?$`)
-	// inMemory matches the names by which such a database is opened without files.
-	inMemory = regexp.MustCompile(`^(WithInMemory|InMemory|NewMem|NewMemStorage)$`)
+// inMemory matches the names by which a database is opened without files. The user's own option may have such a name
+// too, so any object counts. That errs towards building a machine whose entries then fail.
+var inMemory = regexp.MustCompile(`^(WithInMemory|InMemory|NewMem|NewMemStorage)$`)
 
-	fileFunction = regexp.MustCompile(`^((os|io/ioutil)\.(Open|Create|Read(File|Dir)|WriteFile|Mkdir|Rename|TempFile)|` +
-		`\(\*os\.File\)\.(Sync|Seek|WriteAt|ReadAt|Truncate)$)`)
-)
+func isDatabase(fn *types.Func) bool {
+	return fn.Pkg() != nil && library.OfMain(fn.Pkg().Path()).Is(library.Database, library.Mapper)
+}
 
-func usesFiles(fn *types.Func) bool { return fileFunction.MatchString(fn.FullName()) }
+// usesFiles returns a test for the functions that use files themselves, with at least the given answer.
+func (s *Source) usesFiles(least effects.Answer) func(*types.Func) bool {
+	return func(fn *types.Func) bool { return !isDatabase(fn) && s.OfLibrary(effects.Files, fn) >= least }
+}
 
-// obstacle returns the refusal of a machine that keeps its state on disk or needs cgo, or nil.
+// obstacle returns the refusal of a machine that keeps its state on disk or needs cgo, or nil. It errs towards a
+// build: only code that the machine names counts, and a library that is unknown does not.
 func (m *Machine) obstacle(constructors ...*types.Func) *Refusal {
 	s := m.source
 	creation := s.Reach(constructors...)
 	applying := s.reachWith(creation, m.Apply, m.ApplyBatch)
 	saving := s.reachWith(creation, m.snapshotCode()...)
 
-	usesDatabase := func(fn *types.Func) bool {
-		return s.Declaration(fn) == nil && database.MatchString(fn.Pkg().Path())
-	}
+	usesDatabase := func(fn *types.Func) bool { return s.Declaration(fn) == nil && isDatabase(fn) }
 	id, fn := s.firstCall(applying, usesDatabase)
 	for _, o := range s.Uses(creation...) {
 		if inMemory.MatchString(o.Name()) {
@@ -39,10 +41,8 @@ func (m *Machine) obstacle(constructors ...*types.Func) *Refusal {
 	}
 
 	// A file that only Apply writes may be a log that nothing depends on.
-	if saved, _ := s.firstCall(saving, usesFiles); id == nil && saved != nil {
-		id, fn = s.firstCall(applying, func(fn *types.Func) bool {
-			return usesFiles(fn) || fn.FullName() == "(*os.File).Write" || fn.FullName() == "(*os.File).WriteString"
-		})
+	if saved, _ := s.firstCall(saving, s.usesFiles(effects.Yes)); id == nil && saved != nil {
+		id, fn = s.firstCall(applying, s.usesFiles(effects.Likely))
 	}
 	if id != nil {
 		return &Refusal{Pos: id.Pos(), Text: OnDisk(m.Name(), qualified(fn))}

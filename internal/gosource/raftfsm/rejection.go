@@ -4,10 +4,10 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
-	"regexp"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -42,7 +42,7 @@ func (r *rejectionFinder) scan(code []ast.Stmt) {
 		switch {
 		case isIf && r.rejects(test, worked):
 			r.found = append(r.found, test.Body.List[0])
-			worked = worked || test.Init != nil && r.mayWork(test.Init)
+			worked = worked || test.Init != nil && !r.onlyReports(test.Init)
 			continue
 		case r.onlyFails([]ast.Stmt{statement}):
 			r.found = append(r.found, statement)
@@ -61,7 +61,7 @@ func (r *rejectionFinder) scan(code []ast.Stmt) {
 				last = call
 			}
 		}
-		worked = worked || r.mayWork(statement) || r.writes(statement)
+		worked = worked || !r.onlyReports(statement)
 	}
 
 	if last == nil {
@@ -102,7 +102,7 @@ func (r *rejectionFinder) rejects(test *ast.IfStmt, worked bool) bool {
 // `return fail("no such key")`: it writes nothing, and returns nil or mentions an error.
 func (s *Source) endsInRefusal(code []ast.Stmt) bool {
 	exit, ok := code[len(code)-1].(*ast.ReturnStmt)
-	if !ok || len(exit.Results) != 1 || !s.onlyReports(&ast.BlockStmt{List: code[:len(code)-1]}) {
+	if !ok || len(exit.Results) != 1 || !s.onlyReports(code[:len(code)-1]...) {
 		return false
 	}
 	decl := s.FuncDecl(s.Callee(exit.Results[0]))
@@ -126,7 +126,7 @@ func (s *Source) endsInRefusal(code []ast.Stmt) bool {
 // onlyFails reports whether code ends by returning a new or predefined error, perhaps in a struct, and does nothing
 // else.
 func (s *Source) onlyFails(code []ast.Stmt) bool {
-	if len(code) == 0 || !s.onlyReports(&ast.BlockStmt{List: code[:len(code)-1]}) {
+	if len(code) == 0 || !s.onlyReports(code[:len(code)-1]...) {
 		return false
 	}
 	exit, ok := code[len(code)-1].(*ast.ReturnStmt)
@@ -155,53 +155,35 @@ func (s *Source) hasErrorType(e ast.Expr) bool {
 	return s.Info.TypeOf(e) == types.Universe.Lookup("error").Type()
 }
 
-var (
-	// reporting matches the names of functions that log, count or clean up, and reading those that decode or look up.
-	reporting = regexp.MustCompile(`(?i)^(log(f|ger|err.*)?$|[fs]?print|err|warn|info|debug|trace|msg|with|wrap|str|` +
-		`inc$|incrcounter|r?(un)?lock$|abort$|rollback$)`)
-	reading = regexp.MustCompile(`(?i)decode|unmarshal|parse|valid|^(get|find|lookup|check|has|is|new|now|must)`)
-)
-
 // onlyReports reports whether code does no more than log and return.
-func (s *Source) onlyReports(code ast.Node) bool { return !s.writes(code) && !s.mayWork(code) }
+func (s *Source) onlyReports(code ...ast.Stmt) bool {
+	return !slices.ContainsFunc(code, func(statement ast.Stmt) bool { return s.work(statement) != nil })
+}
 
-func (s *Source) mayWork(code ast.Node) bool { return s.workIn(code) != nil }
+// work returns the places in code that may change the state. An unknown one counts, so this errs towards an entry that
+// has succeeded. Logs, metrics and a stored error, such as that of a reply, are no state.
+func (s *Source) work(code ast.Node) []effects.Site {
+	var sites []effects.Site
+	for _, site := range s.Whole().Sites(effects.Writes, code) {
+		if site.Answer >= effects.Unknown {
+			sites = append(sites, site)
+		}
+	}
+	return sites
+}
+
+// writes reports whether code changes the state itself, and not in a call that may yet give up.
+func (s *Source) writes(code ast.Node) bool {
+	return slices.ContainsFunc(s.work(code), func(site effects.Site) bool { return !site.InCall })
+}
 
 // workIn returns the first call in code that may change the state, or nil.
 func (s *Source) workIn(code ast.Node) *ast.CallExpr {
-	for n := range ast.Preorder(code) {
-		call, ok := n.(*ast.CallExpr)
-		if !ok || !s.Info.Types[call.Fun].IsValue() {
-			continue
-		}
-		if name := kindName(call.Fun); !reporting.MatchString(name) && !reading.MatchString(name) {
+	sites := s.work(code)
+	for call := range gosource.Nodes[*ast.CallExpr](code) {
+		if slices.ContainsFunc(sites, func(site effects.Site) bool { return site.InCall && site.Pos == call.Lparen }) {
 			return call
 		}
 	}
 	return nil
-}
-
-// writes reports whether code sets a field or an element. The error field of a reply does not count.
-func (s *Source) writes(code ast.Node) bool {
-	isState := func(e ast.Expr) bool {
-		_, isVariable := e.(*ast.Ident)
-		return !isVariable && !s.hasErrorType(e)
-	}
-
-	for n := range ast.Preorder(code) {
-		switch n := n.(type) {
-		case *ast.AssignStmt:
-			if slices.ContainsFunc(n.Lhs, isState) {
-				return true
-			}
-		case *ast.IncDecStmt:
-			if isState(n.X) {
-				return true
-			}
-		}
-		if s.callsBuiltin(n, "delete", "clear") {
-			return true
-		}
-	}
-	return false
 }

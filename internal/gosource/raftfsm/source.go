@@ -5,13 +5,13 @@ import (
 	"go/types"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // Source is the code in whose root package a machine may be.
 type Source struct {
-	*gosource.Code
+	*effects.Program
 	// NeedsCgo has the import paths of the dependencies that work only with cgo.
 	NeedsCgo []string
 }
