@@ -116,7 +116,8 @@ func TestPackageVariables(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			v := newVariables()
 			config := Config{Packages: own.Packages, Types: []any{(*item)(nil), (*big.Int)(nil), (*regexp.Regexp)(nil)},
-				Variables: []Variable{{Name: "p.unchanged", Pointer: newVariables()}, {Name: "p.v", Pointer: v}}}
+				Variables: []Variable{{Name: "p.unchanged", Pointer: newVariables()},
+					{Name: "p.v", Pointer: v, Definition: "first"}}}
 			data := saveAfter(t, config, v.state, func() { c.run(v) })
 
 			// The new version has other values in the variable, so the state cannot share them.

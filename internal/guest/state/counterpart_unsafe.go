@@ -91,7 +91,9 @@ func (l *loader) unstableVariables() (losses []loss) {
 			packages = []string{path}
 		}
 
-		isSameCode := v.Definition == old.definition && !l.seesOtherArgs(packages)
+		// An earlier release may have chosen the hash of all initialization where this one chooses a narrower one.
+		isSameDefinition := old.definition == v.Definition || old.definition == l.config.Initializer
+		isSameCode := isSameDefinition && !l.seesOtherArgs(packages)
 		if isSameCode && l.differs(old.sum, now) || l.isRandom(old.name, old.sum, now) {
 			losses = append(losses, loss{kind: unstable, name: old.name})
 		}
