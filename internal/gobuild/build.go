@@ -144,6 +144,10 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if o.Twins {
 		wasm = s.finishTwins(wasm, p)
 	}
+	if s.effects.Failure != nil {
+		s.warnings = append(s.warnings, fmt.Sprintf("%s: the effects of its code are unknown (%v), so some warnings are "+
+			"missing, and an upgrade may be refused for a table that is filled lazily", dir, s.effects.Failure))
+	}
 	return &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source}, nil
 }
 

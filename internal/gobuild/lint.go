@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 )
 
 // unavailable lists the functions of the standard library that do not work in a replica as they do in `go test`. A
@@ -97,11 +99,11 @@ func (p *program) discards(fn types.Object) bool {
 	return slices.ContainsFunc(p.methods, func(m method) bool { return m.fn.Origin() == fn && m.kind != update })
 }
 
-// lintQuery warns of assignments to the fields of a query's receiver.
+// lintQuery warns where a query writes data of its receiver. A write that the source does not show gets no warning.
 func (s *source) lintQuery(decl *ast.FuncDecl, fn *types.Func) {
-	s.Writes(decl.Body, func(id *ast.Ident, whole bool) {
-		if s.Info.Uses[id] == fn.Signature().Recv() && !whole {
-			s.warn(id.Pos(), "%s changes the state, but a replica discards the changes of queries and properties", fn.Name())
+	for _, site := range s.effects.Whole().Sites(effects.Changes, decl) {
+		if site.Answer == effects.Yes && site.IsThroughReceiver() {
+			s.warn(site.Pos, "%s changes the state, but a replica discards the changes of queries and properties", fn.Name())
 		}
-	})
+	}
 }

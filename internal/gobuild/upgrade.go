@@ -15,6 +15,7 @@ import (
 
 func (s *source) upgradeSource() *upgrade.Source {
 	return &upgrade.Source{
+		Effects:         s.effects,
 		Code:            s.Code,
 		LinkerVariables: s.settings.variables,
 		ReadFile:        s.settings.readFile,

@@ -1,8 +1,6 @@
 package gosource
 
 import (
-	"fmt"
-	"go/ast"
 	"go/parser"
 	"slices"
 	"testing"
@@ -85,30 +83,6 @@ func TestDeclaredTypesAreThoseOfVariables(t *testing.T) {
 		got = append(got, c.TypeName(name.Type()))
 	}
 	if want := []string{"Alias", "Methods", "Plain"}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-func TestWrites(t *testing.T) {
-	c := newTestCode(t, `package app
-		var assigned, counted, read int
-		var deleted, cleared map[int]int
-		var copied, source []int
-		var nested struct{ list []*int }
-
-		func f() {
-			assigned = read
-			(counted)++
-			delete(deleted, read)
-			clear(cleared)
-			copy(copied[1:], source)
-			*nested.list[read] = len(source)
-		}`)
-
-	var got []string
-	c.Writes(c.Root.Files[0], func(id *ast.Ident, whole bool) { got = append(got, fmt.Sprint(id.Name, " ", whole)) })
-	want := []string{"assigned true", "counted true", "deleted false", "cleared false", "copied false", "nested false"}
-	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -107,3 +107,15 @@ func Container(e ast.Expr) ast.Expr {
 		return e
 	}
 }
+
+// VariableOf returns the variable at the root of an expression such as v.f[i], or nil. whole reports that e is that
+// variable itself.
+func (c *Code) VariableOf(e ast.Expr) (id *ast.Ident, whole bool) {
+	container := Container(e)
+	if field, ok := container.(*ast.SelectorExpr); ok && c.Info.Selections[field] != nil {
+		id, _ = c.VariableOf(field.X)
+		return id, false
+	}
+	id = NameOf(container) // it may be qualified by a package
+	return id, id != nil && container == ast.Unparen(e)
+}

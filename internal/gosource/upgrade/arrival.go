@@ -18,15 +18,15 @@ import (
 // A use that it does not understand counts as keeping an order, so it errs towards refusing an upgrade. It overlooks an
 // order that the callers of an appending function keep. The upgrade then only warns.
 type arrivalChecker struct {
-	*readChecker
+	*variableChecker
 	// unkeyed has the values that struct literals give to a field without naming it.
 	unkeyed map[*types.Var][]ast.Expr
 	// seen has the variables of the current proof. They may share slices, so a doubt about one fails all.
 	seen map[*types.Var]bool
 }
 
-func newArrivalChecker(r *readChecker) *arrivalChecker {
-	c := &arrivalChecker{readChecker: r, unkeyed: map[*types.Var][]ast.Expr{}}
+func newArrivalChecker(r *variableChecker) *arrivalChecker {
+	c := &arrivalChecker{variableChecker: r, unkeyed: map[*types.Var][]ast.Expr{}}
 	for literal := range gosource.Nodes[*ast.CompositeLit](r.Files...) {
 		for f, value := range r.FieldValues(literal) {
 			if r.Parent(value) == literal {

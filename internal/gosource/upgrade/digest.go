@@ -181,7 +181,7 @@ func (d *digester) functionValues() map[string][]state.Function {
 		for i, file := range p.ListedFiles() {
 			name := p.ImportPath + "/" + p.GoFiles[i]
 			for _, n := range values {
-				if !encloses(file, n) || isProtobuf(file) {
+				if !gosource.Has(file, n.Pos()) || isProtobuf(file) {
 					continue
 				}
 				f := state.Function{FirstLine: d.Fset.Position(n.Pos()).Line, LastLine: d.Fset.Position(n.End()).Line,

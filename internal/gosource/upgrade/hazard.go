@@ -3,12 +3,14 @@ package upgrade
 import (
 	"go/ast"
 	"go/constant"
+	"go/token"
 	"go/types"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
@@ -36,9 +38,9 @@ func (a *Analysis) addHazard(l state.Loss) {
 // findHazards finds the hazards in a function of the user's. later reports whether it may run after initialization.
 func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
 	name := c.functionName(fn)
-	add := func(at ast.Node, text string) {
+	add := func(at token.Pos, text string) {
 		if !c.drops(name) {
-			c.warn(at.Pos(), "an upgrade will fail, since %s %s. If no data depends on that, write //lockstep:drop %[1]s",
+			c.warn(at, "an upgrade will fail, since %s %s. If no data depends on that, write //lockstep:drop %[1]s",
 				name, text)
 		}
 		c.addHazard(state.Loss{Name: name, Text: name + " " + text})
@@ -46,17 +48,17 @@ func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {
 
 	for call := range gosource.Nodes[*ast.CallExpr](fn) {
 		if c.revealsAddress(call) {
-			add(call, "turns an address into data, and an upgrade moves all objects")
+			add(call.Pos(), "turns an address into data, and an upgrade moves all objects")
 		} else if callee := c.CalleeName(call); later && changesUnwatched.MatchString(callee) {
-			add(call, "calls "+callee+", whose data an upgrade resets")
+			add(call.Pos(), "calls "+callee+", whose data an upgrade resets")
 		}
 	}
-	if later {
-		c.Writes(fn, func(id *ast.Ident, _ bool) {
-			if v := c.packageVariable(id); v != nil && c.IsStandard(v.Pkg().Path()) {
-				add(id, "changes "+c.variableName(v)+", which an upgrade resets")
-			}
-		})
+
+	// A hazard refuses every upgrade, so only an assignment that the source shows is one.
+	for _, site := range c.changesIn(effects.Changes, effects.Yes, fn) {
+		if later && !site.InCall && c.IsStandard(site.Variable.Pkg().Path()) {
+			add(site.Pos, "changes "+c.variableName(site.Variable)+", which an upgrade resets")
+		}
 	}
 }
 

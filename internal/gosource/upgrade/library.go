@@ -13,24 +13,15 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // An upgrade resets the package variables of libraries too, and a library's objects may depend on them. So they are
 // watched like the user's. The go command refuses an overlay for the module cache, so the main package finds them by
 // their symbols instead.
-
-// harmless matches the packages and variables of libraries that hold only caches, descriptions, loggers or the state
-// of a generator of unique values. Resetting them changes no data.
-var harmless = regexp.MustCompile(`^(` +
-	`google\.golang\.org/(protobuf|genproto)|github\.com/(golang|gogo)/protobuf|golang\.org/x/sys|` +
-	`github\.com/google/uuid\.(last\w+|clockSeq|nodeID|ifname|pool|poolPos)|github\.com/gofrs/uuid|` +
-	`go\.mongodb\.org/mongo-driver/bson/primitive\.(objectIDCounter|processUnique)|` +
-	`github\.com/shopspring/decimal\.factorials|` +
-	`github\.com/dgraph-io/ristretto(/v2)?/z\.allocRef|github\.com/dustin/go-humanize\.riParseRegex|` +
-	`go\.uber\.org/zap|github\.com/(sirupsen/logrus|rs/zerolog|hashicorp/go-hclog)` +
-	`)($|/)`)
 
 // runtimeHash matches a reference to a hash function of the runtime, whose key is new in each instance.
 var runtimeHash = regexp.MustCompile(`(?m)^//go:linkname \S+ runtime\.\w*[hH]ash`)
@@ -54,7 +45,7 @@ func (a *Analysis) findLibraryVariables() error {
 	var libraries []*parsedLibrary
 	everywhere := newNameUses()
 	for _, l := range a.All {
-		if l.Standard || l.IsUsers() || harmless.MatchString(l.ImportPath) {
+		if l.Standard || l.IsUsers() || library.MayReset(l.ImportPath, "") {
 			continue
 		}
 		parsed, err := a.parseLibrary(l)
@@ -89,8 +80,8 @@ func (a *Analysis) findLibraryVariables() error {
 				uses = everywhere
 			}
 			// A reference to a variable keeps the linker from removing it, so constant tables are left out.
-			isConstant := !uses.mentioned[v.Name()] || !uses.written[v.Name()] && isImmutable(v.Type())
-			if !isConstant && !harmless.MatchString(a.variableName(v)) && gosource.Sizes.Sizeof(v.Type()) > 0 {
+			isConstant := !uses.mentioned[v.Name()] || !uses.written[v.Name()] && effects.IsImmutable(v.Type())
+			if !isConstant && !library.MayReset(l.ImportPath, v.Name()) && gosource.Sizes.Sizeof(v.Type()) > 0 {
 				watched := Variable{Var: v, Name: a.variableName(v), Definition: a.found.Config.Initializer}
 				a.found.Libraries = append(a.found.Libraries, watched)
 				if !read.has(v) {

@@ -8,21 +8,20 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // An upgrade takes a value that cannot be saved from the new New. If that has other data, the reason may be an edit,
 // such as another log level, or a new key from a random source. Memory does not tell the two apart, so the source must.
 
 var (
-	// randomSource matches the functions whose results depend on the time or on randomness, whatever their arguments.
-	randomSource = regexp.MustCompile(`^time\.(Now|Since|Until)$|^hash/maphash\.MakeSeed$|^crypto/rand\.|` +
-		`^math/rand(/v2)?\.([^N]|N$|Norm)|/(uuid|ulid|ksuid|xid|go-uuid|go-nanoid)\b[^()]*\.(New|Make|Generate|Must$)|` +
-		`\.Generate\w*Key`)
+	// keyGenerator matches the usual names of functions that make a key.
+	keyGenerator = regexp.MustCompile(`^Generate\w*Key`)
 	// runsCallback matches the names of functions that call their argument, as sync.Once.Do and buntdb's Update do.
+	// Any other is assumed to run it later, which errs towards a value that is not random.
 	runsCallback = regexp.MustCompile(`^(Do|Go|Once\w+|Update|Batch|Range|Each|ForEach)$`)
-	// logPackage matches the packages whose methods keep nothing of their arguments.
-	logPackage = regexp.MustCompile(`^log\b|/(zap|zerolog|logrus|go-hclog)$`)
 )
 
 // randomFlow follows values from those sources through the code that initialization calls. It ignores the order of
@@ -214,7 +213,7 @@ func (f *randomFlow) followCall(call *ast.CallExpr) {
 		}
 	}
 	if selector, ok := ast.Unparen(call.Fun).(*ast.SelectorExpr); ok && f.Info.Selections[selector] != nil {
-		if pkg := f.Info.Selections[selector].Obj().Pkg(); pkg != nil && !logPackage.MatchString(pkg.Path()) {
+		if pkg := f.Info.Selections[selector].Obj().Pkg(); pkg != nil && !library.Of(pkg.Path()).Is(library.Logger) {
 			f.markTarget(selector.X)
 		}
 	}
@@ -243,9 +242,17 @@ func (f *randomFlow) calleesOf(call *ast.CallExpr) (callees []ast.Node, isSource
 	for _, candidate := range candidates {
 		callees = append(callees, f.functionsOf(candidate)...)
 		fn := f.FuncOf(candidate)
-		isSource = isSource || fn != nil && !f.Owns(fn.Pkg()) && randomSource.MatchString(fn.FullName())
+		isSource = isSource || fn != nil && !f.Owns(fn.Pkg()) && f.isSource(fn)
 	}
 	return callees, isSource
+}
+
+// isSource reports whether the result of a library's function depends on the clock or on randomness. If that is
+// unknown, only the name of a key generator counts: any other edit of New could be refused by mistake.
+func (f *randomFlow) isSource(fn *types.Func) bool {
+	random := f.Effects.OfLibrary(effects.Randomness, fn)
+	return max(random, f.Effects.OfLibrary(effects.Clock, fn)) >= effects.Likely ||
+		random == effects.Unknown && keyGenerator.MatchString(fn.Name())
 }
 
 // functionsOf returns the user's functions that a function literal or a name stands for.

@@ -9,11 +9,14 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 )
 
 // Source is the code to analyze, with what the analysis needs of the build. All functions must be set.
 type Source struct {
 	*gosource.Code
+	// Effects analyzes the same code.
+	Effects *effects.Program
 	// LinkerVariables has the linker's -X flags. They are part of the hashes.
 	LinkerVariables []string
 	// ReadFile returns a file of a library as the compiler sees it.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 )
 
 // sample is a package of one file. A path below m is the user's, one with a dot a library's, and any other stands for
@@ -63,6 +64,7 @@ func newFixture(t *testing.T, packages ...sample) *fixture {
 
 	f := &fixture{}
 	f.Source = &Source{
+		Effects:    effects.New(code),
 		Code:       code,
 		ReadFile:   func(path string) ([]byte, error) { return []byte(texts[path]), nil },
 		OneofCases: func(types.Type) []*types.Named { return nil },

@@ -11,7 +11,7 @@ import (
 // fields that keep their items in the order of arrival: the program appends, deletes and reads, and sorts only copies.
 
 // unsortedFields returns state.Config.Unsorted.
-func (r *readChecker) unsortedFields() map[string]string {
+func (r *variableChecker) unsortedFields() map[string]string {
 	byLabel := r.sortableFields()
 	if len(byLabel) == 0 {
 		return nil

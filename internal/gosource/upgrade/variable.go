@@ -2,11 +2,11 @@ package upgrade
 
 import (
 	"go/ast"
-	"go/token"
 	"go/types"
-	"regexp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -14,8 +14,7 @@ import (
 // only the plain cases. The upgrade itself finds all, but by then their data can only be discarded.
 type variableChecker struct {
 	*Analysis
-	warned  map[*types.Var]bool
-	mutates map[*types.Func]bool // methods, by whether they change their receiver
+	warned map[*types.Var]bool
 	// later has the code that may run after initialization. New counts as initialization: an upgrade repeats it.
 	later     []ast.Node
 	onceCalls []*ast.CallExpr // for which isOnce holds
@@ -24,7 +23,7 @@ type variableChecker struct {
 }
 
 func (a *Analysis) checkVariables(d *digester) {
-	c := &variableChecker{Analysis: a, warned: map[*types.Var]bool{}, mutates: map[*types.Func]bool{}}
+	c := &variableChecker{Analysis: a, warned: map[*types.Var]bool{}}
 	for _, decl := range a.Decls() {
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv != nil {
 			c.runsLater(fn)
@@ -40,7 +39,7 @@ func (a *Analysis) checkVariables(d *digester) {
 			c.findHazards(fn, slices.Contains(c.later, ast.Node(fn)))
 		}
 	}
-	(&readChecker{variableChecker: c}).findWatched(d)
+	c.findWatched(d)
 }
 
 func (c *variableChecker) runsLater(n ast.Node) {
@@ -87,15 +86,8 @@ func (c *variableChecker) isOnce(n ast.Node) bool {
 		return false
 	}
 	id, _ := c.VariableOf(selector.X)
-	return c.packageVariable(id) != nil
-}
-
-// packageVariable returns the package variable that id names, or nil. An ignored variable does not count.
-func (c *variableChecker) packageVariable(id *ast.Ident) *types.Var {
-	if v, ok := c.Info.Uses[id].(*types.Var); ok && v.Kind() == types.PackageVar && !c.Ignored[v] {
-		return v
-	}
-	return nil
+	v, ok := c.Info.Uses[id].(*types.Var)
+	return ok && v.Kind() == types.PackageVar && !c.Ignored[v]
 }
 
 // checkCode checks code that may run after initialization.
@@ -111,73 +103,31 @@ func (c *variableChecker) checkCode(n ast.Node) {
 		return true
 	})
 
-	c.changes(n, func(id *ast.Ident, _ bool) {
-		v := c.packageVariable(id)
-		if v == nil || !c.Owns(v.Pkg()) || c.warned[v] || c.IsGenerated(v.Pos()) || c.IsGenerated(id.Pos()) {
-			return
+	// An unknown change gets no warning, since most uses of a library's value would have one.
+	for _, site := range c.changesIn(effects.Changes, effects.Likely, n) {
+		v := site.Variable
+		if !c.Owns(v.Pkg()) || c.warned[v] || c.IsGenerated(v.Pos()) || c.IsGenerated(site.Pos) {
+			continue
 		}
-		inOnce := slices.ContainsFunc(c.onceCalls, func(call *ast.CallExpr) bool { return encloses(call, id) })
+		inOnce := slices.ContainsFunc(c.onceCalls, func(call *ast.CallExpr) bool { return gosource.Has(call, site.Pos) })
 		switch library := c.metricsIn(v.Type(), 0); {
 		case inOnce || c.drops(c.variableName(v)) || slices.Contains(c.notedMetrics, library):
 		case library != "":
 			c.notedMetrics = append(c.notedMetrics, library)
-			c.warn(id.Pos(), "an upgrade starts the metrics of %s again, such as %s", library, v.Name())
+			c.warn(site.Pos, "an upgrade starts the metrics of %s again, such as %s", library, v.Name())
 		default:
 			c.warned[v] = true
-			c.warn(id.Pos(), "the package variable %s may change here, and an upgrade then fails: make it a field of "+
+			c.warn(site.Pos, "the package variable %s may change here, and an upgrade then fails: make it a field of "+
 				"the state or, if resetting it loses nothing, write //lockstep:ignore above its declaration", v.Name())
 		}
+	}
+}
+
+// changesIn returns the places at which code has one of the effects on a package variable that is not ignored, with at
+// least the given answer. It does not include those within the functions that code calls.
+func (c *variableChecker) changesIn(wanted effects.Effect, least effects.Answer, code ...ast.Node) []effects.Site {
+	return slices.DeleteFunc(c.Effects.Whole().Sites(wanted, code...), func(site effects.Site) bool {
+		return site.Answer < least || site.Variable == nil || site.Variable.Kind() != types.PackageVar ||
+			c.Ignored[site.Variable]
 	})
-}
-
-// changes is like Writes, but also finds the variables whose address is taken, or whose method changes them.
-func (c *variableChecker) changes(n ast.Node, found func(id *ast.Ident, whole bool)) {
-	c.Writes(n, found)
-	change := func(e ast.Expr) {
-		if id, _ := c.VariableOf(e); id != nil {
-			found(id, false)
-		}
-	}
-	ast.Inspect(n, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.UnaryExpr:
-			if n.Op == token.AND && c.mayWriteThrough(n.X) {
-				change(n.X)
-			}
-		case *ast.SelectorExpr:
-			if s := c.Info.Selections[n]; s != nil && s.Kind() == types.MethodVal && c.isMutator(s.Obj().(*types.Func)) {
-				change(n.X)
-			}
-		}
-		return true
-	})
-}
-
-// mayWriteThrough reports whether the address of e is likely taken to store data. That of a struct in a table is
-// usually taken to avoid a copy.
-func (c *variableChecker) mayWriteThrough(e ast.Expr) bool {
-	t := c.Info.TypeOf(e)
-	_, isElement := ast.Unparen(e).(*ast.IndexExpr)
-	return !(isElement && gotypes.IsStruct(t)) && !isSavedSpecially(t) && !gotypes.IsNamed(t, "sync", "Pool")
-}
-
-// libraryMutator matches the full names of the methods of libraries that change their receiver, by convention.
-var libraryMutator = regexp.MustCompile(`^\(\*math/rand|^\(\*.*\)\.((Add|Sub|Mul|Inc|Dec|And|Or|Swap|Set|Put|Store|` +
-	`LoadOr|LoadAnd|CompareAnd|Push|Pop|Insert|ReplaceOr|Move|Delete|Remove|Clear|Reset|Write)([A-Z0-9]|$))`)
-
-// isMutator reports whether a method visibly changes its receiver.
-func (c *variableChecker) isMutator(method *types.Func) bool {
-	method = method.Origin()
-	if c.FuncDecl(method) == nil {
-		return libraryMutator.MatchString(method.FullName()) && method.FullName() != "(*sync.Pool).Put"
-	}
-	if _, known := c.mutates[method]; !known {
-		c.mutates[method] = false // ends recursion
-		c.changes(c.FuncDecl(method), func(id *ast.Ident, whole bool) {
-			if c.Info.Uses[id] == method.Signature().Recv() && !whole {
-				c.mutates[method] = true
-			}
-		})
-	}
-	return c.mutates[method]
 }
