@@ -39,8 +39,6 @@ func markBackground() background {
 // version's New will refer to the loaded objects.
 //
 // The variables of a goroutine or timer cannot be seen, so this errs towards a loss: one that holds no data counts too.
-// But goroutines are told apart only by their go statement. A method's goroutine is missed if the runtime lists it
-// before an idle one that initialization has started with the same statement.
 func (b background) losses(inPlace bool) (losses []state.Loss) {
 	add := func(name, text string) {
 		if l := (state.Loss{Name: name, Text: text}); !slices.Contains(losses, l) {
@@ -57,12 +55,19 @@ func (b background) losses(inPlace bool) (losses []state.Loss) {
 
 	// Each goroutine of initialization must still be there, with its mark.
 	missing := slices.Clone(b.creators)
+	var others []uintptr
 	for _, g := range internals.goroutines() {
-		i := slices.Index(missing, g.creator)
-		if name := functionName(g.creator - 1); i < 0 {
-			add(name, "a goroutine that "+name+" has started is still waiting, and an upgrade would end it")
-		} else if g.marked && inPlace {
+		if i := slices.Index(missing, g.creator); i >= 0 && g.marked && inPlace {
 			missing = slices.Delete(missing, i, i+1)
+		} else {
+			others = append(others, g.creator)
+		}
+	}
+
+	// A method may use the same go statement, so the others can be judged only after all marks are found.
+	for _, creator := range others {
+		if name := functionName(creator - 1); !slices.Contains(missing, creator) {
+			add(name, "a goroutine that "+name+" has started is still waiting, and an upgrade would end it")
 		}
 	}
 	for _, creator := range missing {

@@ -89,6 +89,8 @@ func TestLossesOfGoroutinesAndTimers(t *testing.T) {
 		{name: "its objects move", before: []goroutine{cleaner}, after: []goroutine{idleCleaner}, moved: true,
 			want: []string{restarted}},
 		{name: "goroutines of a method", after: []goroutine{mailer, mailer}, want: []string{ended}},
+		{name: "a method's from the same statement", before: []goroutine{mailer},
+			after: []goroutine{mailer, {creator: mailer.creator, marked: true}}, want: []string{ended}},
 		{name: "both", before: []goroutine{cleaner}, after: []goroutine{mailer}, want: []string{ended, restarted}},
 
 		{name: "timer of a method", timersAfter: timers, want: []string{timer}},
