@@ -8,7 +8,7 @@
 //
 //	Directives   what may be dropped, the version, migrations     drop.go, version.go, migrate.go
 //	CheckState   fields that cannot be saved                      state.go, later.go, texthook.go, dynamic.go
-//	             package variables, and uses that only read them  variable.go, watch.go, readonly.go
+//	             package variables, and those filled lazily       variable.go, watch.go, lazy.go
 //	             losses that memory does not show                 hazard.go
 //	             hashes of code, and random values from New       digest.go, random.go
 //	             numbers of constants, and sort orders            numbering.go, meaning.go
