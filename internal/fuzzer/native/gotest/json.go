@@ -64,8 +64,7 @@ func (l *literals) jsonScalar(t types.Type, text []byte) string {
 }
 
 func hasUnmarshaler(t types.Type) bool {
-	methods := types.NewMethodSet(types.NewPointer(t))
-	return methods.Lookup(nil, "UnmarshalJSON") != nil || methods.Lookup(nil, "UnmarshalText") != nil
+	return gotypes.Hook(t, "UnmarshalJSON") != nil || gotypes.Hook(t, "UnmarshalText") != nil
 }
 
 // referred returns the kept variables that the current call refers to.

@@ -157,7 +157,7 @@ func (l *literals) value(t types.Type, r candid.Raw) string {
 	case *types.Pointer:
 		return l.pointer(u, r)
 	case *types.Slice:
-		if types.Identical(u.Elem(), types.Typ[types.Byte]) {
+		if gotypes.IsByteSlice(t) {
 			bytes, err := r.Blob()
 			l.check(err)
 			return l.typeText(t) + "(" + strconv.Quote(string(bytes)) + ")"
@@ -246,16 +246,15 @@ func (l *literals) constantOr(t types.Type, value constant.Value, literal string
 	}
 
 	pkg := named.Obj().Pkg()
-	for _, name := range pkg.Scope().Names() {
-		c, ok := pkg.Scope().Lookup(name).(*types.Const)
-		if !ok || !types.Identical(c.Type(), t) || c.Val().ExactString() != value.ExactString() {
+	for _, c := range gotypes.Constants(pkg, t) {
+		if c.Val().ExactString() != value.ExactString() {
 			continue
 		}
 		if pkg == l.pkg.Root.Types {
-			return name
+			return c.Name()
 		}
 		if c.Exported() && l.pkg.CanImport(pkg.Path()) {
-			return l.qualifier(pkg) + "." + name
+			return l.qualifier(pkg) + "." + c.Name()
 		}
 	}
 	return literal
@@ -392,11 +391,7 @@ var zeroLiterals = []string{"0", `""`, "false", "nil"}
 
 func (l *literals) record(t types.Type, s *types.Struct, r candid.Raw) string {
 	var list []string
-	for i := range s.NumFields() {
-		f := s.Field(i)
-		if !gotypes.IsSent(s, i) {
-			continue
-		}
+	for _, f := range gotypes.SentFields(s) {
 		raw, sent := l.field(r, codec.SnakeCase(f.Name()))
 		if !sent || clientjson.IsAbsent(raw) {
 			continue

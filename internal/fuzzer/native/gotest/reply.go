@@ -168,7 +168,7 @@ func (s *selection) dereference(beforeField bool) {
 		s.guards = append(s.guards, s.expr+" != nil")
 		s.typ = p.Elem()
 		s.addressable = true
-		if _, isStruct := s.typ.Underlying().(*types.Struct); !isStruct || !beforeField {
+		if !gotypes.IsStruct(s.typ) || !beforeField {
 			s.expr = "(*" + s.expr + ")"
 		}
 	}
@@ -270,11 +270,10 @@ func (l *literals) textOf(k *kept) string {
 
 // fromText returns an expression of type t for the string that a message has.
 func (l *literals) fromText(t types.Type, text string) string {
-	_, isArray := t.Underlying().(*types.Array)
 	switch {
 	case isParsed(t):
 		return fmt.Sprintf("func() (v %s) {\n_ = v.UnmarshalText([]byte(%s))\nreturn v\n}()", l.typeText(t), text)
-	case isArray:
+	case gotypes.Is[*types.Array](t):
 		return fmt.Sprintf("func() (v %s) {\ncopy(v[:], %s)\nreturn v\n}()", l.typeText(t), text)
 	case types.Identical(t, types.Typ[types.String]):
 		return text

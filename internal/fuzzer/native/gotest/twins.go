@@ -187,7 +187,7 @@ func (w *testWriter) incomparable(t types.Type, seen map[types.Type]bool) string
 			return "an unsafe.Pointer"
 		}
 	case *types.Map:
-		if _, isPointer := u.Key().Underlying().(*types.Pointer); isPointer {
+		if gotypes.IsPointer(u.Key()) {
 			return "a map with pointers as keys"
 		}
 		return w.incomparable(u.Elem(), seen)

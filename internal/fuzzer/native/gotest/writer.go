@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -115,26 +116,24 @@ func writeTest(pkg *gobuild.Package, scenario *Scenario, style testStyle) ([]byt
 	return format.Source(w.file(w.outcomeClosure() + body))
 }
 
-// mayWait reports whether the program may read the clock or start a goroutine.
+// mayWait reports whether the program may read the clock or start a goroutine. It judges by imports and go statements,
+// so it errs toward yes, and the test then runs in virtual time without need.
 func mayWait(pkg *gobuild.Package) bool {
 	if pkg.HasLibraries() {
 		return true
 	}
 
-	found := false
 	for _, p := range pkg.Own {
 		for _, imported := range p.Types.Imports() {
-			found = found || slices.Contains([]string{"time", "context", "sync"}, imported.Path())
+			if slices.Contains([]string{"time", "context", "sync"}, imported.Path()) {
+				return true
+			}
 		}
-		for _, file := range p.Files {
-			ast.Inspect(file, func(n ast.Node) bool {
-				_, isGo := n.(*ast.GoStmt)
-				found = found || isGo
-				return !found
-			})
+		for range gosource.Nodes[*ast.GoStmt](p.Files...) {
+			return true
 		}
 	}
-	return found
+	return false
 }
 
 func (w *testWriter) printf(format string, args ...any) { fmt.Fprintf(&w.body, format+"\n", args...) }

@@ -182,6 +182,7 @@ func pointers(names []string) string {
 
 // readsClock reports whether a call asks for the time in a way that a test can replace: through a function or an
 // interface that a field or a package variable holds. The times in a test's arguments are relative to that clock.
+// It misses a clock in a local variable or a parameter, and takes any other such source of a time for a clock.
 func (in *instrumenter) readsClock(call *ast.CallExpr) bool {
 	if len(call.Args) > 0 || !gotypes.IsNamed(in.Info.TypeOf(call), "time", "Time") {
 		return false
@@ -190,7 +191,7 @@ func (in *instrumenter) readsClock(call *ast.CallExpr) bool {
 	holder := ast.Unparen(call.Fun)
 	if s, ok := holder.(*ast.SelectorExpr); ok && in.Info.Selections[s] != nil {
 		method, isMethod := in.Info.Selections[s].Obj().(*types.Func)
-		if isMethod && types.IsInterface(method.Signature().Recv().Type()) {
+		if isMethod && gotypes.IsAbstract(method) {
 			holder = ast.Unparen(s.X)
 		}
 	}
@@ -200,5 +201,5 @@ func (in *instrumenter) readsClock(call *ast.CallExpr) bool {
 
 	id, _ := holder.(*ast.Ident)
 	v, ok := in.Info.Uses[id].(*types.Var)
-	return ok && (v.IsField() || v.Parent() == v.Pkg().Scope())
+	return ok && (v.IsField() || gotypes.IsPackageVariable(v))
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/tap"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
@@ -57,7 +58,7 @@ func tapMachine(p *gobuild.Package, setup string, read func(string) ([]byte, err
 
 	for _, method := range applyMethods(p) {
 		declares := func(own gobuild.OwnPackage) bool { return own.InModule && own.Types.Path() == method.Pkg().Path() }
-		if !slices.ContainsFunc(p.Own, declares) || types.IsInterface(method.Signature().Recv().Type()) {
+		if !slices.ContainsFunc(p.Own, declares) || gotypes.IsAbstract(method) {
 			return nil, fmt.Errorf("%s has no body in the module %s: give %s a method %s that calls it",
 				method.FullName(), p.ModulePath, p.FSM.Type.Obj().Name(), method.Name())
 		}
@@ -108,12 +109,10 @@ func isDeclarationOf(d *ast.FuncDecl, method *types.Func) bool {
 	}
 
 	// The first name in a receiver's type is that of the type, or of an alias.
-	receiver, _ := gotypes.WithoutPointer(method.Signature().Recv().Type()).(*types.Named)
-	for n := range ast.Preorder(d.Recv.List[0].Type) {
-		if id, ok := n.(*ast.Ident); ok {
-			named := method.Pkg().Scope().Lookup(id.Name)
-			return named != nil && receiver != nil && gotypes.WithoutPointer(named.Type()) == receiver.Origin()
-		}
+	receiver := gotypes.Receiver(method)
+	for id := range gosource.Nodes[*ast.Ident](d.Recv.List[0].Type) {
+		named := method.Pkg().Scope().Lookup(id.Name)
+		return named != nil && receiver != nil && gotypes.WithoutPointer(named.Type()) == receiver.Origin()
 	}
 	return false
 }
