@@ -224,10 +224,8 @@ func (l *literals) fromReply(t types.Type, r candid.Raw) string {
 	}
 
 	var pairs []string
-	for _, k := range l.kept {
-		same := func(ref ScenarioReference) bool { return ref.Value == k.Value && ref.Step == k.Step }
+	for _, k := range l.referred() {
 		switch {
-		case !slices.ContainsFunc(l.references, same):
 		case k.Value == text && k.IsInteger == isInteger:
 			return l.converted(k, t)
 		case l.isCommand && !isInteger && strings.Contains(text, k.Value):
