@@ -44,19 +44,10 @@ func moduleReply(results []*candid.Type, native []byte) []byte {
 	if !clientjson.HasValue(results) {
 		return message
 	}
-	parts, err := candid.Parts(nil, message)
-	if err != nil {
-		return message
-	}
-
-	var out []byte
-	copied := 0
-	for _, p := range parts {
-		if clientjson.IsValue(p.Type) {
-			text := clientjson.ValueText(value.Contents(value.Text, message[p.Start:p.End]))
-			out = value.AppendContents(append(out, message[copied:p.Start]...), value.Text, text)
-			copied = p.End
+	return value.Rewrite(message, func(p candid.Part, encoded []byte) []byte {
+		if !clientjson.IsValue(p.Type) {
+			return nil
 		}
-	}
-	return append(out, message[copied:]...)
+		return value.AppendContents(nil, value.Text, clientjson.ValueText(value.Contents(value.Text, encoded)))
+	})
 }

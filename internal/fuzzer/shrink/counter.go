@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
 // maxCounted limits the steps of a sequence, and the repetitions of a call, for removeCounted.
@@ -56,7 +57,7 @@ func (s *shrinker) removeWithCounter(i int) bool {
 // positiveIntegers returns the distinct positive integers in the arguments that shrinking may change, last step first.
 func (s *shrinker) positiveIntegers(steps []sequence.Step) (values []*big.Int) {
 	for _, step := range slices.Backward(steps) {
-		rewriteParts(step.Arg, func(p candid.Part, encoded []byte) []byte {
+		value.Rewrite(step.Arg, func(p candid.Part, encoded []byte) []byte {
 			if !p.Type.Kind.IsInteger() || s.fixed(&step) {
 				return nil
 			}
@@ -73,7 +74,7 @@ func (s *shrinker) positiveIntegers(steps []sequence.Step) (values []*big.Int) {
 // lowered returns a message in which the integers that equal only are smaller by one. If only is nil, all above 1 are.
 func lowered(message []byte, only *big.Int) []byte {
 	one := big.NewInt(1)
-	return rewriteParts(message, func(p candid.Part, encoded []byte) []byte {
+	return value.Rewrite(message, func(p candid.Part, encoded []byte) []byte {
 		if !p.Type.Kind.IsInteger() {
 			return nil
 		}

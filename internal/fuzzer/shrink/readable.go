@@ -48,7 +48,7 @@ func (s *shrinker) rename(old []byte, letter byte, position int) bool {
 				continue
 			}
 			n := -1
-			steps[i].Arg = rewriteParts(steps[i].Arg, func(p candid.Part, encoded []byte) []byte {
+			steps[i].Arg = value.Rewrite(steps[i].Arg, func(p candid.Part, encoded []byte) []byte {
 				if value.ClassOf(p.Type) != value.Text {
 					return nil
 				}
@@ -68,7 +68,7 @@ func (s *shrinker) shiftLetters() bool {
 	return s.change(func(steps []sequence.Step) {
 		for i := range steps {
 			if s.isNameable(&steps[i]) {
-				steps[i].Arg = rewriteParts(steps[i].Arg, nextLetter)
+				steps[i].Arg = value.Rewrite(steps[i].Arg, nextLetter)
 			}
 		}
 	})

@@ -225,7 +225,7 @@ func replaceValues(message []byte, t *candid.Type, old, replacement []byte) []by
 		return replaceParts(message, value.ClassOf(t), old, replacement)
 	}
 	from, to := candid.Integer(t.Kind, old), candid.Integer(t.Kind, replacement)
-	return rewriteParts(message, func(p candid.Part, encoded []byte) []byte {
+	return value.Rewrite(message, func(p candid.Part, encoded []byte) []byte {
 		if k := p.Type.Kind; k.IsInteger() && candid.Integer(k, encoded).Cmp(from) == 0 {
 			return candid.AppendInteger(nil, k, to)
 		}
@@ -238,27 +238,10 @@ func replaceParts(message []byte, c value.Class, old, replacement []byte) []byte
 	if !bytes.Contains(message, old) {
 		return message
 	}
-	return rewriteParts(message, func(p candid.Part, encoded []byte) []byte {
+	return value.Rewrite(message, func(p candid.Part, encoded []byte) []byte {
 		if value.ClassOf(p.Type) == c && bytes.Equal(encoded, old) {
 			return replacement
 		}
 		return nil
 	})
-}
-
-// rewriteParts calls rewrite for each value in a Candid message, and returns the message with those values replaced for
-// which rewrite returned non-nil. If it does so for a record, it must return nil for the fields.
-func rewriteParts(message []byte, rewrite func(p candid.Part, encoded []byte) []byte) []byte {
-	parts, err := candid.Parts(nil, message)
-	if err != nil {
-		return message
-	}
-	var out []byte
-	copied := 0
-	for _, p := range parts {
-		if replacement := rewrite(p, message[p.Start:p.End]); replacement != nil {
-			out, copied = append(append(out, message[copied:p.Start]...), replacement...), p.End
-		}
-	}
-	return append(out, message[copied:]...)
 }

@@ -9,7 +9,7 @@
 // reply from which it came (reference.go, path.go).
 //
 // times.go encodes and simplifies the times and durations of a Go package. round.go finds the amounts and durations
-// among a module's constants.
+// among a module's constants. splice.go replaces values in a message.
 //
 // # Invariants
 //

@@ -61,16 +61,15 @@ func (c Cache) Replace(arg []byte, now map[Scalar]Scalar) []byte {
 		return ReplaceInJSON(arg, now)
 	}
 
-	var out []byte
-	copied, parts := 0, c.Decode(arg).Parts
+	out := Splicer{Message: arg}
+	parts := c.Decode(arg).Parts
 	for i, p := range parts {
 		old, isScalar := ScalarOf(arg, parts, i)
 		if s, changes := now[old]; isScalar && changes && s.encoded(p.Type) != nil {
-			out = append(append(out, arg[copied:p.Start]...), s.encoded(p.Type)...)
-			copied = p.End
+			out.Replace(p.Start, p.End, s.encoded(p.Type))
 		}
 	}
-	return append(out, arg[copied:]...)
+	return out.Result()
 }
 
 // Resolves reports whether Resolve finds a value that fits for each of the references.

@@ -28,20 +28,6 @@ func timeScalar(t time.Time) scalar { return scalar{value.Time, t.UTC().Format(t
 // the same in two messages of one shape.
 type visitor func(place string, s scalar) scalar
 
-// splicer builds a copy of a message in which some ranges are replaced.
-type splicer struct {
-	message, out []byte
-	copied       int
-}
-
-// replace replaces a range that begins at or after the end of the previous one.
-func (s *splicer) replace(start, end int, with []byte) {
-	s.out = append(append(s.out, s.message[s.copied:start]...), with...)
-	s.copied = end
-}
-
-func (s *splicer) result() []byte { return append(s.out, s.message[s.copied:]...) }
-
 // rewrite returns a copy of a message with the scalars that visit returns. It keeps a scalar whose replacement does not
 // fit its type.
 func rewrite(message []byte, visit visitor) []byte {
@@ -50,7 +36,7 @@ func rewrite(message []byte, visit visitor) []byte {
 		return rewriteContents("", value.Text, message, visit)
 	}
 
-	s := splicer{message: message}
+	s := value.Splicer{Message: message}
 	places, children := make([]string, len(parts)), map[int]int{}
 	for i, p := range parts {
 		places[i] = strconv.Itoa(children[p.Parent])
@@ -67,10 +53,10 @@ func rewrite(message []byte, visit visitor) []byte {
 			continue
 		}
 		if with := rewritePart(places[i], p.Type, message[p.Start:p.End], visit); with != nil {
-			s.replace(p.Start, p.End, with)
+			s.Replace(p.Start, p.End, with)
 		}
 	}
-	return s.result()
+	return s.Result()
 }
 
 // rewritePart returns the new encoding of a Candid value, or nil to keep it.
@@ -134,7 +120,7 @@ func rewriteContents(place string, class value.Class, contents []byte, visit vis
 var jsonToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*"(?:\s*:)?|-?[0-9][0-9.eE+-]*`)
 
 func rewriteJSON(place string, text []byte, visit visitor) []byte {
-	s := splicer{message: text}
+	s := value.Splicer{Message: text}
 	key, seen := "", map[string]int{}
 	for _, at := range jsonToken.FindAllIndex(text, -1) {
 		token := text[at[0]:at[1]]
@@ -151,13 +137,13 @@ func rewriteJSON(place string, text []byte, visit visitor) []byte {
 		switch now := visit(place+"."+key+strconv.Itoa(seen[key]), old); {
 		case now == old:
 		case now.class == value.Integer:
-			s.replace(at[0], at[1], []byte(now.text))
+			s.Replace(at[0], at[1], []byte(now.text))
 		default:
 			quoted, _ := json.Marshal(now.text) // strings always marshal
-			s.replace(at[0], at[1], quoted)
+			s.Replace(at[0], at[1], quoted)
 		}
 	}
-	return s.result()
+	return s.Result()
 }
 
 // jsonScalar decodes a string or a whole number.
@@ -219,7 +205,7 @@ func protoFields(message []byte) (fields []protoField) {
 const maxPlaceBytes = 100
 
 func rewriteProto(place string, message []byte, visit visitor) []byte {
-	s := splicer{message: message}
+	s := value.Splicer{Message: message}
 	for _, f := range protoFields(message) {
 		inner, encoded := place+"."+strconv.FormatUint(f.tag, 10), message[f.start:f.end]
 		switch wire := f.tag & 7; {
@@ -227,7 +213,7 @@ func rewriteProto(place string, message []byte, visit visitor) []byte {
 			n, _ := binary.Uvarint(encoded)
 			text := visit(inner, scalar{value.Integer, strconv.FormatUint(n, 10)}).text
 			if now, err := strconv.ParseUint(text, 10, 64); err == nil && now != n {
-				s.replace(f.start, f.end, binary.AppendUvarint(nil, now))
+				s.Replace(f.start, f.end, binary.AppendUvarint(nil, now))
 			}
 		case wire == wireBytes && len(inner) < maxPlaceBytes:
 			// The wire does not tell a string from a nested message, which mostly has control codes.
@@ -236,11 +222,11 @@ func rewriteProto(place string, message []byte, visit visitor) []byte {
 				class = value.Blob
 			}
 			if with := rewriteContents(inner, class, contents, visit); !bytes.Equal(with, contents) {
-				s.replace(f.start, f.end, value.AppendContents(nil, class, with))
+				s.Replace(f.start, f.end, value.AppendContents(nil, class, with))
 			}
 		}
 	}
-	return s.result()
+	return s.Result()
 }
 
 // placed is a scalar with its place.
