@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
@@ -55,7 +56,7 @@ func pairFields(s reflect.Type, t *candid.Type) ([]int, error) {
 			continue
 		}
 		at := findField(t, f.Name)
-		if at < 0 && isTuple(t) && position < len(indexes) {
+		if at < 0 && clientjson.IsTuple(t) && position < len(indexes) {
 			at = position
 		}
 		if at < 0 || indexes[at] >= 0 {
@@ -79,12 +80,7 @@ func findField(t *candid.Type, name string) int {
 	return found
 }
 
-func isTuple(t *candid.Type) bool {
-	n := len(t.Fields)
-	return t.Kind == candid.Record && n > 0 && t.Fields[n-1].ID == uint32(n-1) // fields are sorted by ID
-}
-
-func isPair(t *candid.Type) bool { return isTuple(t) && len(t.Fields) == 2 }
+func isPair(t *candid.Type) bool { return clientjson.IsTuple(t) && len(t.Fields) == 2 }
 
 func isBytes(v reflect.Value, t *candid.Type) bool {
 	return v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && t.Elem.Resolved().Kind == candid.Nat8

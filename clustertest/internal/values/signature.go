@@ -121,7 +121,7 @@ func (s *Signature) resultTypes(n int) (types []*candid.Type, tuple bool, err er
 		switch t := s.ok.Type.Resolved(); {
 		case t.Kind == candid.Null:
 			types = nil
-		case isTuple(t) && n != 1:
+		case clientjson.IsTuple(t) && n != 1:
 			types, tuple = nil, true
 			for _, f := range t.Fields {
 				types = append(types, f.Type)

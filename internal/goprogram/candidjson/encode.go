@@ -125,7 +125,7 @@ func (e *encoder) list(array position, t *candid.Type, depth int) error {
 	n := e.count(array)
 	if t.Kind == candid.Vec {
 		e.out = binary.AppendUvarint(e.out, uint64(n))
-	} else if !isTuple(t) || n != len(t.Fields) {
+	} else if !clientjson.IsTuple(t) || n != len(t.Fields) {
 		return mismatch(fmt.Sprintf("an array of length %d", n), t)
 	}
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
 func (e *encoder) fromBool(b bool, t *candid.Type) error {
@@ -32,7 +33,7 @@ func (e *encoder) fromString(s string, t *candid.Type) error {
 		return mismatch("a string", t)
 	case t.Kind == candid.Text:
 		e.out = append(binary.AppendUvarint(e.out, uint64(len(s))), s...)
-	case isBlob(t):
+	case clientjson.IsBlob(t):
 		b, err := base64.StdEncoding.DecodeString(s)
 		if err != nil {
 			return fmt.Errorf("bytes are written in base64: %w", err)

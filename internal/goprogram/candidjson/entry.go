@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
@@ -36,7 +37,7 @@ func entryIn(d *candid.Description, method, text string) (object string, isEntry
 	if d == nil || method != metadata.ApplyExport || d.Methods[metadata.SkipExport] == nil {
 		return "", false
 	}
-	if m := d.Methods[method]; m == nil || len(m.Args) != 1 || !isBlob(m.Args[0].Resolved()) {
+	if m := d.Methods[method]; m == nil || len(m.Args) != 1 || !clientjson.IsBlob(m.Args[0].Resolved()) {
 		return "", false
 	}
 

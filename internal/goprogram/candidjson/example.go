@@ -46,7 +46,7 @@ func (e *exampleWriter) example(t *candid.Type, name string) {
 		e.literal(t.GoExamples()[0])
 	case t.Kind == candid.Text:
 		e.literal(name)
-	case isBlob(t):
+	case clientjson.IsBlob(t):
 		e.literal("")
 	case isMap(t):
 		e.out.WriteString("{}")

@@ -4,10 +4,11 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
 func takesString(t *candid.Type) bool {
-	return t.Kind == candid.Text || t.Kind == candid.Principal || isBlob(t) || isTimestamp(t) || t.IsGoTime()
+	return t.Kind == candid.Text || t.Kind == candid.Principal || clientjson.IsBlob(t) || isTimestamp(t) || t.IsGoTime()
 }
 
 func isFloat(t *candid.Type) bool { return t.Kind == candid.Float32 || t.Kind == candid.Float64 }
@@ -17,7 +18,7 @@ func isFloat(t *candid.Type) bool { return t.Kind == candid.Float32 || t.Kind ==
 func mismatch(got string, t *candid.Type) error {
 	want := "null"
 	switch {
-	case isBlob(t):
+	case clientjson.IsBlob(t):
 		want = "a string in base64"
 	case takesString(t):
 		want = "a string"
@@ -27,7 +28,7 @@ func mismatch(got string, t *candid.Type) error {
 		want = "an integer"
 	case isFloat(t):
 		want = "a number"
-	case isTuple(t):
+	case clientjson.IsTuple(t):
 		want = fmt.Sprintf("an array of length %d", len(t.Fields))
 	case t.Kind == candid.Record || isMap(t):
 		want = "an object"

@@ -77,10 +77,10 @@ func (p *printer) byKind(at position, sent, t *candid.Type) position {
 		return p.jsonValue(at)
 	case !isCompound:
 		return p.scalar(at, sent, t)
-	case sent.Kind != t.Kind || isBlob(t) && !isBlob(sent):
+	case sent.Kind != t.Kind || clientjson.IsBlob(t) && !clientjson.IsBlob(sent):
 		p.fail(fmt.Errorf("a %s, not a %s", sent.Kind, t.Kind))
 		return at
-	case isBlob(t):
+	case clientjson.IsBlob(t):
 		data, end := p.bytes(at)
 		p.blob(data)
 		return end
@@ -231,7 +231,7 @@ func (p *printer) layoutOf(sent, t *candid.Type) *layout {
 	}
 
 	l, fields := &layout{brackets: "[]"}, t.Fields
-	if !isTuple(t) {
+	if !clientjson.IsTuple(t) {
 		l.brackets, fields = "{}", byName(fields)
 	}
 	for _, f := range fields {
@@ -239,7 +239,7 @@ func (p *printer) layoutOf(sent, t *candid.Type) *layout {
 		if field.index >= 0 {
 			field.sent = sent.Fields[field.index].Type
 		}
-		if !isTuple(t) {
+		if !clientjson.IsTuple(t) {
 			field.label = p.label(f)
 		}
 		l.fields = append(l.fields, field)

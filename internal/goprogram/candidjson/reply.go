@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
 // Decode converts a Candid message with values of the given types to JSON: a single value as itself, and any other
@@ -174,7 +175,7 @@ func (x *indexed) bytes(p position) ([]byte, position) {
 // isIndexed reports whether a field of type t at p has an extent: it contains other values.
 func (x *indexed) isIndexed(p position, t *candid.Type) bool {
 	if t.Kind == candid.Opt || t.Kind == candid.Vec {
-		return x.data[p.at] != 0 && !isBlob(t)
+		return x.data[p.at] != 0 && !clientjson.IsBlob(t)
 	}
 	return len(t.Fields) > 0 && t.Kind != candid.Service
 }
@@ -196,7 +197,7 @@ func (x *indexed) skipField(p position, t *candid.Type) position {
 // skip returns the position after the value at p.
 func (x *indexed) skip(p position, t *candid.Type) position {
 	switch k := t.Kind; {
-	case k == candid.Text || isBlob(t):
+	case k == candid.Text || clientjson.IsBlob(t):
 		_, p = x.bytes(p)
 	case k == candid.Opt || k == candid.Vec: // an opt's tag reads like a length
 		var n uint64

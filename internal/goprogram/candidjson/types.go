@@ -8,10 +8,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
-func isBlob(t *candid.Type) bool {
-	return t.Kind == candid.Vec && t.Elem.Resolved().Kind == candid.Nat8
-}
-
 // isTimestamp reports whether t has the fields of protobuf's Timestamp. Its Duration has the same.
 func isTimestamp(t *candid.Type) bool {
 	has := func(name string, kind candid.Kind) bool {
@@ -22,18 +18,13 @@ func isTimestamp(t *candid.Type) bool {
 	return t.Kind == candid.Record && len(t.Fields) == 2 && has("seconds", candid.Int64) && has("nanos", candid.Int32)
 }
 
-func isTuple(t *candid.Type) bool {
-	n := len(t.Fields)
-	return t.Kind == candid.Record && n > 0 && t.Fields[n-1].ID == uint32(n-1) // fields are sorted by ID
-}
-
 // isMap reports whether t is a list of pairs whose keys can be the names in a JSON object.
 func isMap(t *candid.Type) bool {
 	if t.Kind != candid.Vec {
 		return false
 	}
 	pair := t.Elem.Resolved()
-	if !isTuple(pair) || len(pair.Fields) != 2 {
+	if !clientjson.IsTuple(pair) || len(pair.Fields) != 2 {
 		return false
 	}
 	key := pair.Fields[0].Type.Resolved()

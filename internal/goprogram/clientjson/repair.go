@@ -23,7 +23,7 @@ func (m *Method) Repair(message []byte) []byte {
 	copied := 0
 	for i, s := range m.shapesOf(parts) {
 		p := parts[i]
-		isVerbatim := s.Kind == Raw && isBlob(p.Type) || s.Kind == Number && p.Type.Kind == candid.Text
+		isVerbatim := s.Kind == Raw && IsBlob(p.Type) || s.Kind == Number && p.Type.Kind == candid.Text
 		if !isVerbatim || isValidVerbatim(s.Kind, contents(message[p.Start:p.End])) {
 			continue
 		}

@@ -28,12 +28,12 @@ func (w *Writer) scalar(s *Shape, v candid.Raw) (text string, fits bool) {
 		return w.float(math.Float64frombits(binary.LittleEndian.Uint64(encoded)), 64)
 	case s.Kind == String && t.Kind == candid.Text:
 		return quote(string(contents(encoded))), true
-	case s.Kind == Bytes && isBlob(t):
+	case s.Kind == Bytes && IsBlob(t):
 		return quote(base64.StdEncoding.EncodeToString(contents(encoded))), true
 	case s.Kind == Time && t.IsGoTime() && len(t.Fields) == 2:
 		seconds, nanoseconds := binary.LittleEndian.Uint64(encoded), binary.LittleEndian.Uint32(encoded[8:])
 		return w.time(time.Unix(int64(seconds), int64(nanoseconds)))
-	case s.Kind == Raw && isBlob(t), s.Kind == Number && t.Kind == candid.Text:
+	case s.Kind == Raw && IsBlob(t), s.Kind == Number && t.Kind == candid.Text:
 		return w.verbatim(s, contents(encoded))
 	case s.Kind == Null:
 		w.impossible("a value of " + s.Name + ", which encoding/json cannot decode")
@@ -41,8 +41,15 @@ func (w *Writer) scalar(s *Shape, v candid.Raw) (text string, fits bool) {
 	return "", false
 }
 
-func isBlob(t *candid.Type) bool {
+// IsBlob reports whether t is a vector of bytes.
+func IsBlob(t *candid.Type) bool {
 	return t.Kind == candid.Vec && t.Elem.Resolved().Kind == candid.Nat8
+}
+
+// IsTuple reports whether t is a record whose fields are numbered from 0. An empty record is not.
+func IsTuple(t *candid.Type) bool {
+	n := len(t.Fields)
+	return t.Kind == candid.Record && n > 0 && t.Fields[n-1].ID == uint32(n-1) // fields are sorted by ID
 }
 
 // contents returns an encoded text or blob without its length.

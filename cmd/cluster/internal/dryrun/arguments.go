@@ -68,7 +68,7 @@ func (w *argumentWriter) value(t *candid.Type, name string) any {
 	switch t = t.Resolved(); {
 	case w.room < 0:
 		return nil
-	case t.IsGoTime() || clientjson.IsValue(t) || isBytes(t):
+	case t.IsGoTime() || clientjson.IsValue(t) || clientjson.IsBlob(t):
 		return w.scalar(t, name)
 	case t.Kind == candid.Opt:
 		return w.value(t.Elem, name)
@@ -133,7 +133,7 @@ func (w *argumentWriter) scalar(t *candid.Type, name string) any {
 func (w *argumentWriter) score(s gostate.Scalar, t *candid.Type, name string) (score int) {
 	hint := w.hints.Of(t)
 	switch {
-	case isBytes(t) && hint.Length > 0 && len(s.Text) != hint.Length:
+	case clientjson.IsBlob(t) && hint.Length > 0 && len(s.Text) != hint.Length:
 		return -1
 	case hint.Type != "" && strings.HasSuffix("."+hint.Type, "."+s.Type):
 		score += 8
@@ -157,15 +157,11 @@ func plainName(name string) string {
 	return strings.TrimSuffix(strings.ToLower(strings.ReplaceAll(name, "_", "")), "s")
 }
 
-func isBytes(t *candid.Type) bool {
-	return t.Kind == candid.Vec && t.Elem.Resolved().Kind == candid.Nat8
-}
-
 // asArgument returns a value of the state as one of type t, or nil if it is none.
 func asArgument(s gostate.Scalar, t *candid.Type) (v any) {
 	isPlainText := t.Kind == candid.Text && t.GoExamples() == nil
 	switch {
-	case isBytes(t) && s.IsString:
+	case clientjson.IsBlob(t) && s.IsString:
 		return base64.StdEncoding.EncodeToString([]byte(s.Text))
 	case !utf8.ValidString(s.Text), isPlainText && !s.IsString:
 		return nil
@@ -200,7 +196,7 @@ func (w *argumentWriter) madeUp(t *candid.Type) any {
 		texts = []string{w.now.UTC().Format(time.RFC3339Nano), "2000-01-01T00:00:00Z", "2200-01-01T00:00:00Z"}
 	case t.Kind == candid.Bool:
 		texts = []string{"false", "true"}
-	case t.Kind == candid.Text || isBytes(t):
+	case t.Kind == candid.Text || clientjson.IsBlob(t):
 		texts = append(texts, "", "a")
 	default:
 		texts = slices.Concat([]string{"10", "0", "1", "100"}, texts)
@@ -210,5 +206,5 @@ func (w *argumentWriter) madeUp(t *candid.Type) any {
 	if w.isVaried {
 		text = texts[w.random.IntN(len(texts))]
 	}
-	return asArgument(gostate.Scalar{Text: text, IsString: t.Kind == candid.Text || isBytes(t)}, t)
+	return asArgument(gostate.Scalar{Text: text, IsString: t.Kind == candid.Text || clientjson.IsBlob(t)}, t)
 }
