@@ -154,7 +154,7 @@ func (e *encoder) entries(object position, pair []candid.Field, depth int) error
 			err = e.fromString(m.key, keyType)
 		case clientjson.IsValue(keyType):
 			e.jsonKey(m.key)
-		case !isNumber(m.key):
+		case !clientjson.IsNumber(m.key):
 			return fmt.Errorf("the key %q is no number", m.key)
 		default:
 			err = e.fromNumber(m.key, keyType)

@@ -3,7 +3,6 @@ package candidjson
 import (
 	"encoding/base64"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -143,12 +142,6 @@ func floatBits(t *candid.Type) int {
 		return 32
 	}
 	return 64
-}
-
-// isNumber reports whether text is a JSON number, without space around it.
-func isNumber(text string) bool {
-	isDigit := func(c byte) bool { return '0' <= c && c <= '9' }
-	return text != "" && (text[0] == '-' || isDigit(text[0])) && isDigit(text[len(text)-1]) && json.Valid([]byte(text))
 }
 
 // fromCandid writes a single value that is given in Candid's text, for the types that no Go package has.

@@ -74,7 +74,7 @@ func (e *exampleWriter) sequence(brackets string, n int, item func(i int)) {
 	e.out.WriteByte(brackets[1])
 }
 
-func (e *exampleWriter) literal(v any) { writeLiteral(&e.out, v) }
+func (e *exampleWriter) literal(v any) { e.out.WriteString(clientjson.Literal(v)) }
 
 // zero returns the JSON for the zero value of t.
 func zero(t *candid.Type) any {

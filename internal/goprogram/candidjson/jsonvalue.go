@@ -1,7 +1,6 @@
 package candidjson
 
 import (
-	"bytes"
 	"encoding/json"
 	"unicode/utf8"
 
@@ -25,9 +24,7 @@ func (e *encoder) jsonValue(p position) {
 
 // jsonKey writes the name of an object's member as a JSON value.
 func (e *encoder) jsonKey(name string) {
-	var quoted bytes.Buffer
-	writeLiteral(&quoted, name)
-	e.out = codec.AppendText(e.out, quoted.String())
+	e.out = codec.AppendText(e.out, clientjson.Literal(name))
 }
 
 func (p *printer) jsonValue(at position) position {
@@ -41,7 +38,7 @@ func (p *printer) jsonKey(at position) {
 	text, _ := p.bytes(at)
 	name := string(text)
 	_ = json.Unmarshal(text, &name) // any other value is named by its JSON
-	writeLiteral(&p.out, name)
+	p.out.WriteString(clientjson.Literal(name))
 }
 
 // isAbsent reports whether a field of the current record is a JSON value that an object leaves out.

@@ -206,9 +206,7 @@ func (p *printer) variant(at position, sent, t *candid.Type) position {
 // label returns the beginning of an object's member.
 func (p *printer) label(f candid.Field) string {
 	p.unnamed = p.unnamed || f.Name == ""
-	var text bytes.Buffer
-	writeLiteral(&text, f.String())
-	return text.String() + ":"
+	return clientjson.Literal(f.String()) + ":"
 }
 
 type typePair struct{ sent, declared *candid.Type }

@@ -1,7 +1,6 @@
 package candidjson
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
@@ -13,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 )
 
 // pieceBytes is the part of a long text or blob that is converted at a time. It is a whole number of base64's groups.
@@ -107,7 +107,7 @@ func (p *printer) coerced(data []byte, sent, t *candid.Type) {
 	if json.Valid([]byte(text)) {
 		p.out.WriteString(text)
 	} else {
-		writeLiteral(&p.out, text)
+		p.out.WriteString(clientjson.Literal(text))
 	}
 }
 
@@ -140,15 +140,6 @@ func escaped(text []byte) []byte {
 	if !slices.ContainsFunc(text, func(c byte) bool { return c < ' ' || c > '~' || c == '"' || c == '\\' }) {
 		return text
 	}
-	var quoted bytes.Buffer
-	writeLiteral(&quoted, string(text))
-	return quoted.Bytes()[1 : quoted.Len()-1]
-}
-
-// writeLiteral writes a string or another value that always marshals.
-func writeLiteral(out *bytes.Buffer, v any) {
-	e := json.NewEncoder(out)
-	e.SetEscapeHTML(false)
-	_ = e.Encode(v)
-	out.Truncate(out.Len() - 1) // the newline
+	quoted := clientjson.Literal(string(text))
+	return []byte(quoted[1 : len(quoted)-1])
 }

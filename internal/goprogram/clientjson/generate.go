@@ -72,11 +72,11 @@ func (w *Writer) generateScalar(s *Shape) string {
 	case s.Kind == Float || s.Kind == Number:
 		return w.number()
 	case s.Kind == String && isConstant:
-		return quote(pick(w, s.Constants))
+		return Literal(pick(w, s.Constants))
 	case s.Kind == String:
 		return w.text()
 	case s.Kind == Bytes:
-		return quote(base64.StdEncoding.EncodeToString([]byte(w.values.Text())))
+		return Literal(base64.StdEncoding.EncodeToString([]byte(w.values.Text())))
 	case s.Kind == Time:
 		text, _ := w.time(w.values.Time())
 		return cmp.Or(text, null)
@@ -110,9 +110,9 @@ func (w *Writer) free(depth int) string {
 // text returns a string. Within an unmarshaler, that is often one of its constants, such as the name of a variant.
 func (w *Writer) text() string {
 	if w.within != nil && len(w.within.Constants) > 0 && w.percent(50) {
-		return quote(pick(w, w.within.Constants))
+		return Literal(pick(w, w.within.Constants))
 	}
-	return quote(w.values.Text())
+	return Literal(w.values.Text())
 }
 
 func (w *Writer) integer(k candid.Kind) string {

@@ -27,9 +27,9 @@ func (w *Writer) scalar(s *Shape, v candid.Raw) (text string, fits bool) {
 	case s.Kind == Float && t.Kind == candid.Float64:
 		return w.float(math.Float64frombits(binary.LittleEndian.Uint64(encoded)), 64)
 	case s.Kind == String && t.Kind == candid.Text:
-		return quote(string(contents(encoded))), true
+		return Literal(string(contents(encoded))), true
 	case s.Kind == Bytes && IsBlob(t):
-		return quote(base64.StdEncoding.EncodeToString(contents(encoded))), true
+		return Literal(base64.StdEncoding.EncodeToString(contents(encoded))), true
 	case s.Kind == Time && t.IsGoTime() && len(t.Fields) == 2:
 		seconds, nanoseconds := binary.LittleEndian.Uint64(encoded), binary.LittleEndian.Uint32(encoded[8:])
 		return w.time(time.Unix(int64(seconds), int64(nanoseconds)))
@@ -83,7 +83,7 @@ func (w *Writer) time(at time.Time) (text string, fits bool) {
 			return w.altered(local.Format(`"2006-01-02T15:04:05.999999999-07:00"`)), true
 		}
 	}
-	return quote(at.Format(time.RFC3339Nano)), true
+	return Literal(at.Format(time.RFC3339Nano)), true
 }
 
 // verbatim is scalar for a json.RawMessage or a json.Number.
@@ -99,7 +99,7 @@ func (w *Writer) verbatim(s *Shape, text []byte) (_ string, fits bool) {
 // after null, but an empty RawMessage from Candid is not nil.
 func isValidVerbatim(k Kind, text []byte) bool {
 	if k == Number {
-		return len(text) == 0 || isNumber(string(text))
+		return len(text) == 0 || IsNumber(string(text))
 	}
 	isTrimmed := len(text) > 0 && text[0] > ' ' && text[len(text)-1] > ' '
 	return isTrimmed && json.Valid(text) && utf8.Valid(text)

@@ -41,7 +41,7 @@ func (w *Writer) unmarshaled(s *Shape, v candid.Raw) string {
 	// Candid's decoder calls UnmarshalText too, except for a string type.
 	isString := s.Underlying != nil && w.table.Shapes[*s.Underlying].Kind == String
 	if text, err := v.Text(); err == nil && s.Kind == Text && !isString && w.within == nil {
-		return quote(w.withOtherNumbers(text))
+		return Literal(w.withOtherNumbers(text))
 	}
 
 	w.doubt("a value of " + s.Name + " that its unmarshaler may refuse or change")
@@ -105,7 +105,7 @@ func (w *Writer) formsOf(s *Shape) (forms []*form) {
 
 	forms = append(forms, &form{keeps: true, prior: textShare, write: func(v candid.Raw) string {
 		if text, err := v.Text(); err == nil {
-			return quote(w.withOtherNumbers(text))
+			return Literal(w.withOtherNumbers(text))
 		}
 		return w.altered(w.text())
 	}})
@@ -115,7 +115,7 @@ func (w *Writer) formsOf(s *Shape) (forms []*form) {
 
 	// A big.Int takes its text without quotes.
 	forms = append(forms, &form{keeps: true, prior: textShare / 4, write: func(v candid.Raw) string {
-		if text, _ := v.Text(); isNumber(text) {
+		if text, _ := v.Text(); IsNumber(text) {
 			return text
 		}
 		return w.altered(w.number())
@@ -138,8 +138,8 @@ func (w *Writer) literalForms(s *Shape, texts []string, prior float64) (forms []
 		if isJSON {
 			add(text, func(varied string) string { return string(ValueText([]byte(varied))) })
 		}
-		if !isJSON || isNumber(text) {
-			add(text, quote)
+		if !isJSON || IsNumber(text) {
+			add(text, func(varied string) string { return Literal(varied) })
 		}
 	}
 	return forms

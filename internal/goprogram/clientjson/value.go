@@ -1,9 +1,9 @@
 package clientjson
 
 import (
-	"bytes"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
@@ -55,22 +55,22 @@ func ValueText(text []byte) []byte {
 	case json.Valid(text):
 		return text
 	}
-	return []byte(quote(string(text)))
+	return []byte(Literal(string(text)))
 }
 
 const null = "null"
 
-// quote returns text as a JSON string.
-func quote(text string) string {
-	var b bytes.Buffer
+// Literal returns the JSON of a string, or of another value that always marshals. It does not escape HTML.
+func Literal(v any) string {
+	var b strings.Builder
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	_ = e.Encode(text) // a string always marshals
-	return string(b.Bytes()[:b.Len()-1])
+	_ = e.Encode(v)
+	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// isNumber reports whether text is a JSON number, without space around it.
-func isNumber(text string) bool {
-	var n json.Number
-	return json.Unmarshal([]byte(text), &n) == nil && string(n) == text
+// IsNumber reports whether text is a JSON number, without space around it.
+func IsNumber(text string) bool {
+	isDigit := func(c byte) bool { return '0' <= c && c <= '9' }
+	return text != "" && (text[0] == '-' || isDigit(text[0])) && isDigit(text[len(text)-1]) && json.Valid([]byte(text))
 }

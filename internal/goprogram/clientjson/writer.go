@@ -242,9 +242,9 @@ func (w *Writer) object(s *Shape, value func(Field) string) string {
 		}
 
 		if f.Quoted && text != null {
-			text = quote(text)
+			text = Literal(text)
 		}
-		members = append(members, member(quote(f.Name), text))
+		members = append(members, member(Literal(f.Name), text))
 	}
 	return object(members)
 }
@@ -263,7 +263,7 @@ func object(members []string) string { return "{" + strings.Join(members, ",") +
 // member joins a key and a value, both in JSON. A key that is no string gets quotes.
 func member(key, value string) string {
 	if !strings.HasPrefix(key, `"`) {
-		key = quote(key)
+		key = Literal(key)
 	}
 	return key + ":" + cmp.Or(value, null)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -46,7 +47,7 @@ func (v *version) answer(method string, result fsm.Result) any {
 	t, mayFail := v.answerType(method)
 	if cases, _ := tree.(map[string]any); mayFail {
 		if failure, failed := cases["Err"]; failed {
-			return note("error " + jsonText(failure))
+			return note("error " + clientjson.Literal(failure))
 		}
 		tree = cases["Ok"]
 	}
@@ -207,7 +208,7 @@ func sortedBy(list []any, texts []string) []any {
 		if texts[i] != texts[j] {
 			return cmp.Compare(texts[i], texts[j])
 		}
-		return cmp.Compare(jsonText(list[i]), jsonText(list[j]))
+		return cmp.Compare(clientjson.Literal(list[i]), clientjson.Literal(list[j]))
 	})
 
 	sorted := make([]any, len(list))
@@ -223,5 +224,5 @@ func answerText(v any) string {
 	case note, constant:
 		return display.Shortened(fmt.Sprint(v))
 	}
-	return display.Shortened(jsonText(v))
+	return display.Shortened(clientjson.Literal(v))
 }

@@ -51,7 +51,7 @@ func (r *rehearsal) arguments(v *version, method string, limit int) (lists [][]a
 		for i, t := range v.signature(method).Args {
 			list = append(list, w.value(t, v.hints.Param(method, i)))
 		}
-		if text := jsonText(list); !seen[text] {
+		if text := clientjson.Literal(list); !seen[text] {
 			seen[text] = true
 			lists = append(lists, list)
 		}
@@ -171,7 +171,7 @@ func asArgument(s gostate.Scalar, t *candid.Type) (v any) {
 		v, _ = parseJSON(s.Text) // it is valid
 	}
 
-	if _, err := candidjson.Encode(jsonText([]any{v}), []*candid.Type{t}); err != nil {
+	if _, err := candidjson.Encode(clientjson.Literal([]any{v}), []*candid.Type{t}); err != nil {
 		return nil
 	}
 	return v

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -87,13 +88,14 @@ func (r *rehearsal) newProbe(from *version, export string, methods int) *probe {
 
 	oldTypes, newTypes := from.signature(export).Args, r.next.signature(export).Args
 	for _, list := range r.arguments(from, export, min(maxCalls, max(totalCalls/methods, 1))) {
-		oldArg, err := candidjson.Encode(jsonText(list), oldTypes)
+		oldArg, err := candidjson.Encode(clientjson.Literal(list), oldTypes)
 		if err != nil {
 			continue
 		}
 
 		named := conform(list, tupleOf(oldTypes), from.toName)
-		newArg, err := candidjson.Encode(jsonText(conform(named, tupleOf(newTypes), r.next.toNumber)), newTypes)
+		conformed := conform(named, tupleOf(newTypes), r.next.toNumber)
+		newArg, err := candidjson.Encode(clientjson.Literal(conformed), newTypes)
 		if err != nil {
 			p.addGap("its parameters have changed")
 			continue

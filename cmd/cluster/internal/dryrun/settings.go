@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/candidjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
@@ -119,7 +120,7 @@ func (r *rehearsal) zeroArgument() []byte {
 		return nil
 	}
 	types := r.Module.Interface.Init
-	argument, _ := candidjson.Encode(jsonText(make([]any, len(types))), types) // New refuses an empty result
+	argument, _ := candidjson.Encode(clientjson.Literal(make([]any, len(types))), types) // New refuses an empty result
 	return argument
 }
 

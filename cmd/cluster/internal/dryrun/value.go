@@ -14,14 +14,6 @@ import (
 // record is a struct, as opposed to a map.
 type record map[string]any
 
-func jsonText(v any) string {
-	var b strings.Builder
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	_ = e.Encode(v) // a tree always marshals
-	return strings.TrimSuffix(b.String(), "\n")
-}
-
 func parseJSON(text string) (v any, err error) {
 	d := json.NewDecoder(strings.NewReader(text))
 	d.UseNumber()
