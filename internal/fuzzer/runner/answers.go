@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math/big"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -14,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -240,10 +240,7 @@ func difference(a, b string) (string, string) {
 		if from > 0 && max(len(a), len(b)) > answerBytes {
 			text = "…" + text[from:]
 		}
-		if len(text) > answerBytes {
-			return strings.ToValidUTF8(text[:answerBytes], "") + "…"
-		}
-		return text
+		return display.Truncated(text, answerBytes)
 	}
 	return cut(a), cut(b)
 }

@@ -13,14 +13,18 @@ import (
 const shownBytes = 200
 
 // Shortened truncates a text to about 200 bytes.
-func Shortened(text string) string {
-	if len(text) <= shownBytes {
+func Shortened(text string) string { return Truncated(text, shownBytes) }
+
+// Truncated returns text, or the whole characters in its first n bytes and an ellipsis if it is longer.
+func Truncated(text string, n int) string {
+	if len(text) <= n {
 		return text
 	}
-	return strings.ToValidUTF8(text[:shownBytes], "") + "…"
+	return strings.ToValidUTF8(text[:n], "") + "…"
 }
 
-// OneLine escapes the line breaks and other control codes of a canister's text.
+// OneLine escapes the line breaks and other control codes of a canister's text, which could otherwise
+// forge a verdict.
 func OneLine(text string) string { return textfile.Escape(text, "") }
 
 // Abridged shortens a list to about n lines: the first ones, the last ones, and a line that counts the rest.

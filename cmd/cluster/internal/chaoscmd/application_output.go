@@ -65,7 +65,7 @@ func goProgramLine(name string, properties appproperty.Set, terms goterms.Terms)
 	if properties.Len() > 0 {
 		text += ", checked by " + terms[name].Join(slices.Concat(properties.Invariants, properties.AtRest))
 	}
-	return cli.Fill(runWidth, briefLabel("program"), briefIndent, strings.Fields(oneLine(text)))
+	return cli.Fill(runWidth, briefLabel("program"), briefIndent, strings.Fields(display.OneLine(text)))
 }
 
 // shownTraps is the most methods that trapWarnings names.

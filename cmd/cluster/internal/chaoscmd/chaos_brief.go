@@ -121,7 +121,7 @@ func (t *chaosOutput) briefSummary(b *batch, wanted []history.MarkName, end *bat
 
 	var lines, sentence []string
 	prefix := word + ": "
-	phrases := cli.Phrases(oneLine(text))
+	phrases := cli.Phrases(display.OneLine(text))
 	for i, phrase := range phrases {
 		sentence = append(sentence, phrase)
 		if strings.HasSuffix(phrase, ".") || i == len(phrases)-1 {

@@ -18,6 +18,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/harness/chaostext"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -66,7 +67,7 @@ func (t *chaosOutput) say(text string) {
 
 // row prints a label and prose, which a terminal wraps. The caller must hold mu.
 func (t *chaosOutput) row(label, prose string) {
-	fmt.Fprintln(t.w, cli.Hang(t.w, label, oneLine(prose)))
+	fmt.Fprintln(t.w, cli.Hang(t.w, label, display.OneLine(prose)))
 }
 
 // verdictRow is like row for a verdict.
@@ -76,11 +77,8 @@ func (t *chaosOutput) verdictRow(label string, verdict wording.Text) {
 
 // sentence renders a verdict, on one line.
 func (t *chaosOutput) sentence(verdict wording.Text) string {
-	return oneLine(cli.Verdict(t.w, t.terms, verdict))
+	return display.OneLine(cli.Verdict(t.w, t.terms, verdict))
 }
-
-// oneLine escapes the line breaks of a text that may quote a program, which could otherwise forge a verdict.
-func oneLine(text string) string { return cli.Escape(text, "") }
 
 // quoted prepares a text that may quote a program for say. JSON keeps it as it is.
 func (t *chaosOutput) quoted(text wording.Text) string {
@@ -195,7 +193,7 @@ func (t *chaosOutput) nextSteps(r *chaosRun) {
 
 // fullVerdict prints the verdict, then the evidence for a violation or else the outcomes of the calls.
 func (t *chaosOutput) fullVerdict(r *chaosRun) {
-	_ = cli.Paint(t.w, "\n"+oneLine(r.Verdict.Sentence)+"\n")
+	_ = cli.Paint(t.w, "\n"+display.OneLine(r.Verdict.Sentence)+"\n")
 	if figures := r.figures(false); figures != "" {
 		cli.Println(t.w, figures)
 	}
@@ -214,7 +212,7 @@ func (t *chaosOutput) explain(r *chaosRun) {
 		if v == nil || f.State != check.Broken {
 			continue
 		}
-		cli.Printf(t.w, "\n%s\n", oneLine(t.terms.Render(chaostext.Violation(&r.Verdict, v))))
+		cli.Printf(t.w, "\n%s\n", display.OneLine(t.terms.Render(chaostext.Violation(&r.Verdict, v))))
 		if f.Checker == check.Properties && r.story != nil {
 			cli.Printf(t.w, "%s", r.story.Text())
 			if r.story.HasSteps() { // the report has the run's own last calls and events
@@ -265,7 +263,7 @@ func (t *chaosOutput) events(title string, events []history.Event) {
 		label := "    " + history.Clock(e.At) + "  "
 		words := t.terms.Render(chaostext.Event(e))
 		if e.Data != (history.Event{}).Data { // an argument or a reply is not wrapped
-			fmt.Fprintln(t.w, label+oneLine(words))
+			fmt.Fprintln(t.w, label+display.OneLine(words))
 		} else {
 			t.row(label, words)
 		}

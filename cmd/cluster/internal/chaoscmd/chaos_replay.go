@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 	"github.com/lockstep-raft/lockstep/chaos/sim"
 	"github.com/lockstep-raft/lockstep/internal/host/buildid"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // A plan fixes the faults, but not the order of concurrent events. That changes with the build of Lockstep and with the
@@ -40,7 +41,7 @@ func (o *chaosCommand) sayOtherBuild(out *chaosOutput) {
 	if o.origin == nil || buildid.IsRunning(o.origin.Build) {
 		return
 	}
-	theirs := cmp.Or(oneLine(o.origin.Build), "not recorded")
+	theirs := cmp.Or(display.OneLine(o.origin.Build), "not recorded")
 	out.say(fmt.Sprintf("another build made this plan's run (%.100s; this is %s), so events may interleave differently",
 		theirs, buildid.String()))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // fsmLines returns a line for each raft.FSM, with its type and its creation: the build has chosen both.
@@ -22,7 +23,7 @@ func fsmLines(modules ...workload.Module) (lines []string) {
 		if !m.Installed {
 			text += ", created by " + goterms.NewPrinter(&m).Constructor(m.Arg)
 		}
-		lines = append(lines, briefLabel("raft.FSM")+oneLine(text))
+		lines = append(lines, briefLabel("raft.FSM")+display.OneLine(text))
 	}
 	return lines
 }

@@ -57,7 +57,7 @@ func (b *briefOutput) started(c *chaos.Cluster) {
 }
 
 func (b *briefOutput) row(label, text string) {
-	b.print(cli.Fill(runWidth, briefLabel(label), briefIndent, cli.Phrases(oneLine(text))) + "\n")
+	b.print(cli.Fill(runWidth, briefLabel(label), briefIndent, cli.Phrases(display.OneLine(text))) + "\n")
 }
 
 func (b *briefOutput) print(text string) {
@@ -109,7 +109,7 @@ func (b *briefOutput) progressed(p chaos.Progress) {
 	for _, r := range p.Replicas {
 		if r.CheckpointFailure != "" && !b.warned {
 			b.warned = true
-			b.say(oneLine(fmt.Sprintf("warning: %s cannot take checkpoints: %s", r.Name, r.CheckpointFailure)))
+			b.say(display.OneLine(fmt.Sprintf("warning: %s cannot take checkpoints: %s", r.Name, r.CheckpointFailure)))
 		}
 	}
 }
@@ -127,14 +127,14 @@ func (b *briefOutput) verdict(v *chaos.Verdict, told *story.Story) error {
 	var text strings.Builder
 	if t := v.Traffic; t.Refused+t.Unknown > 0 {
 		fmt.Fprintf(&text, "warning: calls refused: %d; with an unknown outcome: %d; the last error: %s\n",
-			t.Refused, t.Unknown, oneLine(t.LastError))
+			t.Refused, t.Unknown, display.OneLine(t.LastError))
 	}
 	if b.own {
 		text.WriteString(b.terms.Render(trapWarnings(v.Traffic.Methods, v.Sentence)))
 	}
 
 	w := b.c.OutOrStdout()
-	fmt.Fprintf(&text, "\n%s\n%s", oneLine(cli.Verdict(w, b.terms, wording.Of(v, v.Sentence))), told.Text())
+	fmt.Fprintf(&text, "\n%s\n%s", display.OneLine(cli.Verdict(w, b.terms, wording.Of(v, v.Sentence))), told.Text())
 	if !b.cluster.Temporary() {
 		fmt.Fprintf(&text, "data and logs: %s\n", b.cluster.Path())
 	}

@@ -16,12 +16,7 @@ const (
 	maxLineBytes = 400
 )
 
-func shortened(line string) string {
-	if len(line) <= maxLineBytes {
-		return line
-	}
-	return strings.ToValidUTF8(line[:maxLineBytes], "") + "…"
-}
+func shortened(line string) string { return display.Truncated(line, maxLineBytes) }
 
 // limited returns the first n lines, shortened, and a line that counts the others.
 func limited(lines []string, n int, noun string) (kept []string) {
