@@ -2,7 +2,6 @@ package runner
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -32,11 +31,7 @@ func (r *Runner) memoryBefore(a *App) *statesource.Canister {
 }
 
 func (r *Runner) memoryOf(a *App) *statesource.Canister {
-	all := statesource.FromExplorer(r.Explorer)
-	if i := slices.IndexFunc(all, func(c statesource.Canister) bool { return c.Name == a.Name }); i >= 0 {
-		return &all[i]
-	}
-	return nil
+	return statesource.Named(statesource.FromExplorer(r.Explorer), a.Name)
 }
 
 // compareFields warns if the upgrade of a has changed the state before, which may be nil.

@@ -110,10 +110,8 @@ func (m *machine) outcome(result fsm.Result) outcome {
 	o.result.Reply = bytes.Clone(result.Reply)
 	o.state = new(m.Save())
 	m.kept = append(m.kept, o.state.Machine)
-	for _, c := range statesource.FromExplorer(m.Explorer) {
-		if c.Name == m.name {
-			o.memory = c.Memory
-		}
+	if c := statesource.Named(statesource.FromExplorer(m.Explorer), m.name); c != nil {
+		o.memory = c.Memory
 	}
 	return o
 }

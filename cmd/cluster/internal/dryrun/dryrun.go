@@ -187,11 +187,7 @@ func (r *rehearsal) canister() fsm.ExploredCanister {
 
 // memory returns the canister's current memory, or nil if it has no module.
 func (r *rehearsal) memory() *statesource.Canister {
-	all := statesource.FromExplorer(r.explorer)
-	if i := slices.IndexFunc(all, func(c statesource.Canister) bool { return c.Name == r.report.Name }); i >= 0 {
-		return &all[i]
-	}
-	return nil
+	return statesource.Named(statesource.FromExplorer(r.explorer), r.report.Name)
 }
 
 func (r *rehearsal) compareFields() error {

@@ -118,6 +118,16 @@ func FromExplorer(e *fsm.Explorer) (canisters []Canister) {
 	return canisters
 }
 
+// Named returns the canister with a name, or nil.
+func Named(canisters []Canister, name string) *Canister {
+	for i := range canisters {
+		if canisters[i].Name == name {
+			return &canisters[i]
+		}
+	}
+	return nil
+}
+
 func machineMemory(read func(memstore.Version, uint64) ([]byte, error), m memstore.Version) gostate.Memory {
 	return gostate.Memory{Pages: uint64(m.Size), ReadPage: func(page uint64, buf []byte) error {
 		contents, err := read(m, page)

@@ -47,7 +47,7 @@ func (r *fieldReader) note(format string, args ...any) {
 func (r *fieldReader) addFields(step *story.Step, before, after *State) {
 	for i := range after.Canisters {
 		now := &after.Canisters[i]
-		old := before.named(now.Name)
+		old := statesource.Named(before.Canisters, now.Name)
 		unchanged := old == nil || old.Version == now.Version && old.Hash == now.Hash
 		if unchanged || slices.Contains(r.unreadable, now.Name) || !r.programs.of(now).isGo() {
 			continue

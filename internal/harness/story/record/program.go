@@ -81,7 +81,7 @@ func (p *program) isGo() bool { return !errors.Is(p.err, gostate.ErrNotGo) }
 // describe returns a step without its time and fields.
 func (ps *programs) describe(e *entry) story.Step {
 	step := story.Step{Number: e.Number, Text: e.Text, Details: limited(e.Parts, maxDetails, "part")}
-	p := ps.of(e.after.named(e.Canister))
+	p := ps.of(statesource.Named(e.after.Canisters, e.Canister))
 
 	if e.Method != "" {
 		method := cmp.Or(p.methods[e.Method], e.Method)

@@ -32,15 +32,6 @@ func StateOf(e *fsm.Explorer, names []string) *State {
 	return &State{Canisters: slices.DeleteFunc(statesource.FromExplorer(e), other), saved: e.Save()}
 }
 
-func (s *State) named(name string) *statesource.Canister {
-	for i := range s.Canisters {
-		if s.Canisters[i].Name == name {
-			return &s.Canisters[i]
-		}
-	}
-	return nil
-}
-
 // Event is a step as the state machine has seen it.
 type Event struct {
 	// Number is 0 for the check of a property.
