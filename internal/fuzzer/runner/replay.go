@@ -179,11 +179,6 @@ func (t *Target) Reproduce(ctx context.Context, engine *canister.Engine, v *Fail
 		return err
 	}
 	v.Events, v.Account, v.Confirmed = out.events, out.account, out.failure != nil
-
-	comments := []string{t.Terms().Render(v.Wording()), ""}
-	for _, line := range v.commentLines() {
-		comments = append(comments, display.Shortened(line))
-	}
-	v.Text = t.Format(saved, append(comments, ""))
+	v.Text = t.annotated(saved, v)
 	return nil
 }

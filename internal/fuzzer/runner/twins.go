@@ -99,12 +99,17 @@ func (t *Target) Annotate(v *Failure) error {
 	if err != nil {
 		return err
 	}
+	v.Text = t.annotated(saved, v)
+	return nil
+}
+
+// annotated returns the text of a sequence, with the story of v in its comments.
+func (t *Target) annotated(saved *sequence.Sequence, v *Failure) []byte {
 	comments := []string{t.Terms().Render(v.Wording()), ""}
 	for _, line := range v.commentLines() {
 		comments = append(comments, display.Shortened(line))
 	}
-	v.Text = t.Format(saved, append(comments, ""))
-	return nil
+	return t.Format(saved, append(comments, ""))
 }
 
 // Decide gives r its verdict again, after violations were added.
