@@ -1,7 +1,6 @@
 package benchcmd
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -189,9 +188,7 @@ func (b *benchMemory) run(c *cobra.Command) error {
 
 func (b *benchMemory) write(c *cobra.Command, result memoryResult) error {
 	if b.json {
-		e := json.NewEncoder(c.OutOrStdout())
-		e.SetIndent("", "  ")
-		return e.Encode(result)
+		return cli.WriteIndentedJSON(c.OutOrStdout(), result)
 	}
 	return result.writeText(c.OutOrStdout())
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"strings"
 	"unicode/utf8"
 
@@ -38,6 +39,13 @@ func quoteBytes(word string) string {
 }
 
 func PrintJSON(c *cobra.Command, v any) error { return json.NewEncoder(c.OutOrStdout()).Encode(v) }
+
+// WriteIndentedJSON writes v as JSON for people to read.
+func WriteIndentedJSON(w io.Writer, v any) error {
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(v)
+}
 
 func OrDash(s string) string {
 	if s == "" {

@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -240,9 +239,7 @@ func sideOf(c *snapshot.Checkpoint) diffSide {
 
 func (o *diffOptions) print(w io.Writer, r *diffResult) error {
 	if o.asJSON {
-		encoder := json.NewEncoder(w)
-		encoder.SetIndent("", "  ")
-		if err := encoder.Encode(r); err != nil {
+		if err := cli.WriteIndentedJSON(w, r); err != nil {
 			return err
 		}
 	} else {

@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -87,9 +86,7 @@ func inspectAs(c *cobra.Command, path, name string, asJSON bool) error {
 	}
 	i.Path = name
 	if asJSON {
-		encoder := json.NewEncoder(c.OutOrStdout())
-		encoder.SetIndent("", "  ")
-		return encoder.Encode(i)
+		return cli.WriteIndentedJSON(c.OutOrStdout(), i)
 	}
 	return i.print(c.OutOrStdout())
 }

@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -216,9 +215,7 @@ func comparedCheckpoints(r *replay.Report) (n uint64) {
 
 func printReplay(w io.Writer, dir string, r *replay.Report, asJSON bool) error {
 	if asJSON {
-		encoder := json.NewEncoder(w)
-		encoder.SetIndent("", "  ")
-		return encoder.Encode(&replayed{dir, r})
+		return cli.WriteIndentedJSON(w, &replayed{dir, r})
 	}
 	cli.Printf(w, "from %s (round %d) to round %d, log index %d: %d rounds, %d messages in %s\n",
 		r.From, r.FromRound, r.Round, r.Index, r.Rounds, r.Messages, r.Elapsed.Round(time.Millisecond))
