@@ -62,9 +62,7 @@ func (c *Counts) add(other *Counts) {
 	c.panicked += other.panicked
 	c.notCompared = cmp.Or(c.notCompared, other.notCompared)
 	c.inHook = cmp.Or(c.inHook, other.inHook)
-	if c.Why == "" {
-		c.Why = other.Why
-	}
+	c.Why = cmp.Or(c.Why, other.Why)
 	c.attempts.merge(&other.attempts)
 	for _, e := range other.errors {
 		c.errors.add([]byte(e.kind), &e.first, e.calls, e.varies)
@@ -179,9 +177,7 @@ func (s *Stats) tally(center int, r *fsm.Result) {
 		c.Succeeded++
 		return
 	}
-	if c.Why == "" {
-		c.Why = why
-	}
+	c.Why = cmp.Or(c.Why, why)
 
 	kind := s.errorKind(r)
 	c.errors.add(kind, r, 1, false)

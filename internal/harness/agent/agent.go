@@ -7,6 +7,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"time"
 
@@ -87,9 +88,7 @@ func (a *Agent) Send(ctx context.Context, r Request) (*Response, error) {
 		return nil, err
 	}
 	request.Header.Set("Content-Type", "application/cbor")
-	for name, values := range a.Header {
-		request.Header[name] = values
-	}
+	maps.Copy(request.Header, a.Header)
 	request.Host = a.Header.Get("Host")
 	answer, err := a.HTTP.Do(request)
 	if err != nil {

@@ -1,6 +1,7 @@
 package playback
 
 import (
+	"maps"
 	"math/big"
 	"math/rand/v2"
 	"slices"
@@ -170,9 +171,7 @@ func fresh(s scalar, random *rand.Rand) scalar {
 
 // learn notes the reply to a successful call of the first step.
 func (t *track) learn(reply []byte) {
-	for s, sent := range t.sent {
-		t.used[s] = sent
-	}
+	maps.Copy(t.used, t.sent)
 	if len(reply) > MaxReplyBytes || t.steps[0].Reply == nil {
 		return
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -47,12 +48,7 @@ func WriteIndentedJSON(w io.Writer, v any) error {
 	return encoder.Encode(v)
 }
 
-func OrDash(s string) string {
-	if s == "" {
-		return "-"
-	}
-	return s
-}
+func OrDash(s string) string { return cmp.Or(s, "-") }
 
 // BytesText formats a size in human-readable units.
 func BytesText(n uint64) string {

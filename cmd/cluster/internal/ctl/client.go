@@ -283,8 +283,7 @@ func (o *ClientOptions) finish(c *cobra.Command, end outcome) error {
 
 // callFailed returns the error for a call without a result, which states whether the call may have run.
 func callFailed(what string, err error) error {
-	var call *node.CallError
-	if errors.As(err, &call) && call.Outcome == node.OutcomeUnknown {
+	if call, ok := errors.AsType[*node.CallError](err); ok && call.Outcome == node.OutcomeUnknown {
 		return &cli.ExitError{Code: cli.ExitUndecided,
 			Err: fmt.Errorf("%s: whether it happened is not known: %w", what, err)}
 	}

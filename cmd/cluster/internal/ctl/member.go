@@ -152,8 +152,7 @@ func beginChange(ctx context.Context, client *node.Client, change node.MemberCha
 }
 
 func memberFailed(what string, err error) error {
-	var failed *node.CallError
-	if errors.As(err, &failed) && failed.Code == 404 {
+	if failed, ok := errors.AsType[*node.CallError](err); ok && failed.Code == 404 {
 		err = fmt.Errorf("upgrade all replicas first: the one at %s, or its leader, "+
 			"runs a program without cluster member", failed.Address)
 	}

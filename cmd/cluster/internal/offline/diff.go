@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -313,12 +314,7 @@ func printPages(w io.Writer, memory string, m replay.MemoryDifference) {
 	}
 }
 
-func orNone(s string) string {
-	if s == "" {
-		return "none"
-	}
-	return s
-}
+func orNone(s string) string { return cmp.Or(s, "none") }
 
 // printRange prints both sides of a range in rows of eight bytes, up to 64 bytes.
 func printRange(w io.Writer, page uint64, r snapshot.ByteRange) {

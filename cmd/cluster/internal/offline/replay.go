@@ -154,8 +154,7 @@ func replicaFolders(dir string) ([]string, error) {
 
 func (o *replayOptions) run(c *cobra.Command, dir string) error {
 	folder, err := replay.OpenFolder(dir)
-	var corruption *logfile.DamageError
-	if errors.As(err, &corruption) {
+	if _, ok := errors.AsType[*logfile.DamageError](err); ok {
 		return &cli.ExitError{Code: cli.ExitBad, Err: err}
 	}
 	if err != nil {
@@ -170,8 +169,7 @@ func (o *replayOptions) run(c *cobra.Command, dir string) error {
 		Options: replay.Options{Tracker: memstore.Tracker(o.tracker), OptLevel: canister.OptLevel(o.optLevel),
 			Workers: o.workers},
 	})
-	var entry *replay.EntryError
-	if errors.As(err, &entry) {
+	if _, ok := errors.AsType[*replay.EntryError](err); ok {
 		return &cli.ExitError{Code: cli.ExitBad,
 			Err: fmt.Errorf("%s, after round %d: %w; take the folder of another replica", dir, report.Round, err)}
 	}
