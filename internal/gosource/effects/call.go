@@ -4,6 +4,8 @@ import (
 	"go/types"
 
 	"golang.org/x/tools/go/ssa"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // call notes the writes of a call, and the origins of its result.
@@ -20,17 +22,12 @@ func (f *flow) call(call ssa.CallInstruction) {
 		args = append([]ssa.Value{common.Value}, args...)
 	}
 
-	// A helper such as withLock(f) has the callees of all its callers, and only one of them runs for each.
-	callees, limit := f.calleesOf(call), Yes
-	if _, isPassed := common.Value.(*ssa.Parameter); isPassed && !common.IsInvoke() && len(callees) > 1 {
-		limit = Unknown
-	}
-
-	for _, callee := range callees {
-		if fn := withoutBody(callee); fn != nil {
+	callees := f.calleesOf(call)
+	for _, c := range callees {
+		if fn := withoutBody(c.Function); fn != nil {
 			f.callLibrary(fn, args, call.Value())
 		} else {
-			f.apply(callee, call.Value(), f.argumentsOf(callee, common.Value, args), limit)
+			f.apply(c.Function, call.Value(), f.argumentsOf(c.Function, common.Value, args), c.limit)
 		}
 	}
 	switch {
@@ -113,8 +110,8 @@ func (f *flow) callLibrary(fn *types.Func, args []ssa.Value, result *ssa.Call) {
 		f.refer(result, given, Unknown)
 	}
 
-	// A method usually returns a part of its receiver, such as an item of a container.
-	if !guess.copies && fn.Signature().Recv() != nil {
+	// A method usually returns a part of its receiver, such as an item of a container. A slice is usually a new list.
+	if !guess.copies && fn.Signature().Recv() != nil && !gotypes.Is[*types.Slice](result.Type()) {
 		f.refer(result, f.load(f.shared(args[0])), Likely)
 	}
 }
@@ -125,9 +122,13 @@ func (f *flow) callUnknown(value ssa.Value, args []ssa.Value, result *ssa.Call) 
 	for _, arg := range args {
 		given.add(f.shared(arg), Yes)
 	}
-	f.note(Writes, f.reachable(given), Unknown)
+	answer := Unknown
+	if reportingName.MatchString(fieldName(value)) {
+		answer = Unlikely
+	}
+	f.note(Writes, f.reachable(given), answer)
 	if !isFromLibrary(value) {
-		f.note(Writes, origins{{}: Yes}, Unknown)
+		f.note(Writes, origins{{}: Yes}, answer)
 	}
 
 	// The value may be an iterator over some data, or return the same data each time, as that of sync.OnceValue does.
@@ -136,6 +137,18 @@ func (f *flow) callUnknown(value ssa.Value, args []ssa.Value, result *ssa.Call) 
 	if result != nil {
 		f.refer(result, given, Unknown)
 	}
+}
+
+// fieldName returns the name of the field from which v was loaded, or "".
+func fieldName(v ssa.Value) string {
+	if load, ok := v.(*ssa.UnOp); ok {
+		if field, ok := load.X.(*ssa.FieldAddr); ok {
+			if s, ok := gotypes.WithoutPointer(field.X.Type()).Underlying().(*types.Struct); ok {
+				return s.Field(field.Field).Name()
+			}
+		}
+	}
+	return ""
 }
 
 // runCallbacks notes that a library may call the functions among args with any part of the memory given.

@@ -12,8 +12,8 @@
 //
 // # Answers
 //
-// Yes means that some path through the source has the effect, and No that none has. All between them is unknown, and
-// each caller says which way it errs there.
+// Yes means that some path through the source has the effect, and No that none has, within the limits below. All
+// between them is unknown, and each caller says which way it errs there.
 //
 // A function with a body is judged by its body, never by its name. Libraries are loaded without bodies. So their
 // functions are judged by package library, and otherwise are unknown. A name can then make the answer Likely or
@@ -23,7 +23,10 @@
 //
 //   - Conditions and the order of statements are ignored, and a function that is mentioned counts as called.
 //   - Reflection, package unsafe and assembly are invisible, except as calls of a library.
-//   - The writes of a method that only a library calls, such as String, are not attributed to the library's caller.
+//   - A library's caller is charged with the functions that it passes. Of the methods that the library may call, such
+//     as String, it is not charged with the writes, and with the other effects only for encoders and for the methods of
+//     a parameter's interface.
+//   - An append to spare capacity is no write.
 //
 // The package reads no files and starts no goroutines. Its types are not safe for concurrent use.
 package effects

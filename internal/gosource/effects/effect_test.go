@@ -26,6 +26,7 @@ var libraries = map[string]string{
 	"maps":             "func Values[K comparable, V any](map[K]V) func(func(V) bool) { return nil }",
 	"os":               "func ReadFile(string) []byte",
 	"slices":           "func Clone[T any]([]T) []T { return nil }",
+	"strconv":          "func AppendInt([]byte, int)",
 	"sync":             "type Mutex struct{ state int }; func (*Mutex) Lock(); func (*Mutex) Unlock()",
 	"time":             "func Now() int; func Unix(int) int",
 	"go.etcd.io/bbolt": "type DB struct{}; func (*DB) View()",
@@ -138,6 +139,8 @@ func TestWrites(t *testing.T) {
 			rest: "func even(a, b *item, n int) { if n == 0 { a.n++ }; odd(a, b, n) }\n" +
 				"func odd(a, b *item, n int) { even(b, a, n-1) }"},
 
+		{name: "error in a map", body: "failed[0] = t.err", rest: "var failed map[int]error", want: Yes},
+
 		{name: "library's mutator", body: "l.PushBack(1)", rest: "var l list.List", want: Likely},
 		{name: "library's item", body: "l.Front().Value.(*item).n++", rest: "var l list.List", want: Likely},
 		{name: "decoding into the state", body: "json.Unmarshal(data, &t.items)", want: Likely},
@@ -147,11 +150,18 @@ func TestWrites(t *testing.T) {
 		{name: "deep copy", body: `c := *t.items[0]; c.tags = make([]string, 1); c.tags[0] = ""`, want: Unknown},
 		{name: "transaction", body: "var x txn; x.open(t); x.t.n++", want: Unknown,
 			rest: "type txn struct{ t *T }; func (x *txn) open(t *T) { x.t = t }"},
+		{name: "standard function that fills a buffer", body: "strconv.AppendInt(data, 1)", want: Unknown},
+		{name: "interface out of a library", want: Unknown,
+			body: "r, ok := new(list.List).Front().Value.(runner); if !ok { r = idle{} }; r.run(t)",
+			rest: `type runner interface{ run(*T) }; type idle struct{}; func (idle) run(*T) {}
+				type set struct{}; func (set) run(t *T) { t.n++ }`},
+		{name: "unknown function that logs", body: "l.logf()", rest: "var l struct{ logf func() }", want: Unlikely},
 		{name: "library's reader", body: "l.Len()", rest: "var l list.List", want: Unlikely},
 		{name: "decoding into a variable", body: "var i item; json.Unmarshal(data, &i)", want: Unlikely},
 
 		{name: "copy", body: "c := *t.items[0]; c.n++; set(&c)", rest: "func set(i *item) { i.n = 1 }"},
 		{name: "new map", body: "m := map[int]*item{}; for k, i := range t.items { m[k] = i }"},
+		{name: "appended copy", body: "s := append(t.order[:0:0], t.order...); s[0] = nil"},
 		{name: "cloned slice", body: "s := slices.Clone(t.order); s[0] = nil"},
 		{name: "collecting closure", body: "var all []int; t.each(func(i *item) { all = append(all, i.n+t.n) })",
 			rest: "func (t *T) each(f func(*item)) { for _, i := range t.items { f(i) } }"},
@@ -177,6 +187,7 @@ func TestKeeps(t *testing.T) {
 		{name: "by a helper", body: "t.adopt(table)", want: Yes,
 			rest: table + "func (t *T) adopt(m map[int]*item) { t.items = m }"},
 		{name: "within new memory", body: "t.order = []*item{table[0]}", rest: table, want: Unknown},
+		{name: "an error as any", body: "anything = failures[0]", rest: "var anything any; var failures []error"},
 		{name: "only a number", body: "t.n = table[0].n", rest: table},
 	})
 }
@@ -189,10 +200,11 @@ func TestLocks(t *testing.T) {
 		{name: "channel", body: "<-t.events", want: Yes},
 		{name: "stored closure", body: "t.hook()", rest: "func newT(t *T) { t.hook = func() { t.mu.Lock() } }", want: Yes},
 		{name: "encoding method", body: "json.Marshal([]*T{t})", rest: encoder, want: Yes},
-		{name: "encoding of any", body: "write(1)", rest: encoder + "; func write(v any) { json.Marshal(v) }", want: Yes},
+		{name: "encoding of any", body: "write(1)", rest: encoder + "; func write(v any) { json.Marshal(v) }", want: Unknown},
 		{name: "method for a library", body: "heap.Push(t, 1)", rest: "func (t *T) Push(any) { t.mu.Lock() }", want: Yes},
 		{name: "unknown function", body: "t.hook()", want: Unknown},
 		{name: "path that ends like a logger's", body: "catalog.List()", want: Unknown},
+		{name: "printing", body: "fmt.Sprint(t)", rest: encoder},
 		{name: "logger", body: `log.Printf("", t)`, rest: encoder},
 		{name: "encoding of another type", body: "json.Marshal(t.items)", rest: encoder},
 		{name: "library's iterator", body: "for range maps.Values(t.items) {}"},
@@ -213,6 +225,8 @@ func TestClock(t *testing.T) {
 	checkExamples(t, Clock, []example{
 		{name: "call", body: "time.Now()", want: Yes},
 		{name: "variable", body: "now()", rest: "var now = time.Now", want: Yes},
+		{name: "another caller's closure", body: "run(func() {})", want: Unknown,
+			rest: "func run(f func()) { f() }; func other() { run(func() { time.Now() }) }"},
 		{name: "conversion", body: "time.Unix(1)"},
 		{name: "library that cannot", body: "names.Pick()"},
 	})

@@ -36,9 +36,13 @@ type Graph struct {
 	scope   []ast.Node
 	inScope map[ast.Node]bool
 	byFile  map[*token.File][]*ssa.Function
+	// mentioned caches typesInScope.
+	mentioned []types.Type
 	// dynamic has the callees of function values and of interfaces' methods.
 	dynamic   map[ssa.CallInstruction][]*ssa.Function
 	summaries map[*ssa.Function]*summary
+	// stale has the functions that have used a summary which has grown since.
+	stale []*ssa.Function
 }
 
 // Whole returns the graph of all the user's code.
@@ -182,20 +186,38 @@ func (g *Graph) functionsIn(n ast.Node) (functions []*ssa.Function) {
 	return functions
 }
 
+// callee is a function that a call may run.
+type callee struct {
+	*ssa.Function
+	// limit is Yes, or Unknown if the function may belong only to other runs of the call.
+	limit Answer
+}
+
 // calleesOf returns the functions that a call may run, if the source shows any.
-func (g *Graph) calleesOf(call ssa.CallInstruction) []*ssa.Function {
-	if fn := call.Common().StaticCallee(); fn != nil {
-		return []*ssa.Function{fn}
+func (g *Graph) calleesOf(call ssa.CallInstruction) (callees []callee) {
+	common, found, limit := call.Common(), g.dynamic[call], Yes
+	if fn := common.StaticCallee(); fn != nil {
+		return []callee{{fn, Yes}}
 	}
-	callees, abstract := g.dynamic[call], call.Common().Method
-	if callees != nil || abstract == nil || !g.Owns(abstract.Pkg()) {
+
+	// A helper such as withLock(f) has the callees of all its callers, and only one of them runs for each.
+	if _, isPassed := common.Value.(*ssa.Parameter); isPassed && !common.IsInvoke() && len(found) > 1 {
+		limit = Unknown
+	}
+	for _, fn := range found {
+		callees = append(callees, callee{fn, limit})
+	}
+	if !common.IsInvoke() || !g.Owns(common.Method.Pkg()) {
 		return callees
 	}
 
 	// VTA loses a value that passes through a library, as a decoded command does. Any of the user's types may be it.
-	for _, method := range g.Implementations(abstract) {
-		if fn := g.ssa.FuncValue(method); fn != nil && g.admits(fn) {
-			callees = append(callees, fn)
+	if found != nil {
+		limit = Unknown
+	}
+	for _, method := range g.Implementations(common.Method) {
+		if fn := g.ssa.FuncValue(method); fn != nil && g.admits(fn) && !slices.Contains(found, fn) {
+			callees = append(callees, callee{fn, limit})
 		}
 	}
 	return callees

@@ -15,8 +15,13 @@ import (
 
 // This file judges the functions whose bodies are not loaded. It has all conventions about their names.
 
-// onlyReads matches the full names of the standard functions that change nothing of the program's.
-var onlyReads = regexp.MustCompile(`^(bytes|cmp|errors|math|math/bits|path|strconv|strings|time|unicode(/utf8)?)\.|` +
+// onlyReads reports whether fn is a standard function that changes nothing of the program's.
+func onlyReads(fn *types.Func) bool {
+	fillsArgument := strings.HasPrefix(fn.Name(), "Append") || fn.Name() == "EncodeRune" || fn.Name() == "As"
+	return standardReader.MatchString(fn.FullName()) && !fillsArgument
+}
+
+var standardReader = regexp.MustCompile(`^(bytes|cmp|errors|math|math/bits|path|strconv|strings|time|unicode(/utf8)?)\.|` +
 	`^\((error|time\.\w+)\)\.|^fmt\.(Errorf|Print|Sprint)|^sort\.Search|^encoding/json\.Marshal|` +
 	`^\(?encoding/binary\.(\w+\)\.Uint|Uvarint|Varint)|^(maps|slices)\.(All|Backward|BinarySearch|Clone|Collect|` +
 	`Compare|Concat|Contains|Equal|Index|Keys|Max|Min|Sorted|Values)`)
@@ -30,7 +35,7 @@ var (
 	decodingName   = firstWord(`[dD]ecode|[uU]nmarshal`)
 	readingName    = firstWord(`Check|Contains|Find|Get|Has|Is|Len|Load|Lookup|Must|New|Now|Parse|String|Valid(ate)?`)
 	// reportingName also matches the methods that end a transaction or a lock after a failure.
-	reportingName = firstWord(`(Debug|Err(or)?|Info|[lL]og|Msg|Print|Trace|Warn(ing)?|Wrap)(f|ln|w)?|With|` +
+	reportingName = firstWord(`(?i:debug|err(or)?|info|log(ger)?|msg|f?print|trace|warn(ing)?|wrap)(f|ln|w)?|Str|With|` +
 		`Abort|Rollback|R?(Unl|L)ock`)
 )
 
@@ -64,17 +69,20 @@ func (g *Graph) guessWrites(fn *types.Func, args []ssa.Value) writeGuess {
 	// A method with a value for its receiver returns its result, as that of a decimal does.
 	receiver := fn.Signature().Recv()
 	mayChange := receiver == nil || types.IsInterface(receiver.Type()) || gotypes.IsPointerToNamed(receiver.Type())
+	isCommand := commandName.MatchString(name) && name != "Open" // a cipher or a file system stays as it is
 	isGenerator := receiver != nil && library.Of(path).Is(library.Random)
 
 	switch last := len(args) - 1; {
-	case onlyReads.MatchString(fn.FullName()):
+	case onlyReads(fn):
 		guess.toTarget, guess.others = No, No
 	case decodingName.MatchString(name) && last >= 0:
 		guess.toTarget, guess.others = Likely, Unlikely
-		if !gotypes.IsBytes(args[last].Type()) {
+		if !gotypes.IsBytes(args[last].Type()) { // as in Unmarshal(data, &v)
 			guess.target = last
+		} else { // as in v.Unmarshal(data) and Decode(dst, src)
+			guess.target = max(last-1, 0)
 		}
-	case mayChange && (commandName.MatchString(name) || arithmeticName.MatchString(name) || isGenerator):
+	case mayChange && (isCommand || arithmeticName.MatchString(name) || isGenerator):
 		guess.toTarget, guess.others, guess.elsewhere = Likely, Unlikely, Unknown
 	case readingName.MatchString(name), reportingName.MatchString(name):
 		guess.toTarget, guess.others, guess.elsewhere = Unlikely, Unlikely, Unlikely
@@ -115,7 +123,7 @@ func (p *Program) OfLibrary(effect Effect, fn *types.Func) Answer {
 
 	// A lock of a logger's own, or the time in its lines, is nothing that the program can see.
 	case row.Is(library.Logger, library.Metrics, library.Tracer, library.Codec, library.Errors),
-		effect != Locks && row.Is(library.Container, library.Identifier):
+		effect != Locks && row.Is(library.Container, library.Identifier, library.Random):
 		return No
 	case effect == Locks || effect == Files || p.Owns(fn.Pkg()):
 		return Unknown

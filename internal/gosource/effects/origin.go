@@ -70,13 +70,21 @@ func (f *flow) originsOf(v ssa.Value) origins {
 
 // shared returns the origins that other code can change if it gets v.
 func (f *flow) shared(v ssa.Value) origins {
-	if boxed, ok := v.(*ssa.MakeInterface); ok {
-		v = boxed.X
-	}
-	if IsImmutable(v.Type()) {
+	if IsImmutable(unboxed(v).Type()) {
 		return nil
 	}
 	return f.originsOf(v)
+}
+
+// unboxed returns the value that was converted to the interface v, or else v.
+func unboxed(v ssa.Value) ssa.Value {
+	switch v := v.(type) {
+	case *ssa.MakeInterface:
+		return v.X
+	case *ssa.ChangeInterface:
+		return unboxed(v.X)
+	}
+	return v
 }
 
 // load returns the origins of a value that is read from the memory o.
@@ -108,10 +116,16 @@ func (f *flow) reachable(o origins) origins {
 func certaintyOf(store *ssa.Store) Answer {
 	_, isVariable := store.Addr.(*ssa.Alloc)
 	_, isParameter := store.Val.(*ssa.Parameter)
-	if isVariable && (isParameter || !gotypes.IsStruct(store.Val.Type())) && countStores(store.Addr) == 1 {
+	isStruct := gotypes.IsStruct(store.Val.Type())
+	switch {
+	case !isVariable, isStruct && !isParameter:
+		return Unknown
+	case countStores(store.Addr) == 1:
 		return Yes
+	case isStruct:
+		return Unknown
 	}
-	return Unknown
+	return Likely
 }
 
 // countStores counts the stores to an address and to its fields.

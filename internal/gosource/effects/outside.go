@@ -21,9 +21,10 @@ const outside = Locks | Files | Clock | Randomness
 // walk visits the code that some nodes reach, the nearest first.
 type walk struct {
 	*Graph
-	queue   []visit
-	seen    map[*ssa.Function]bool
-	encoded map[types.Type]bool
+	queue []visit
+	// seen and encoded have the highest limit with which a function or a type has been reached.
+	seen    map[*ssa.Function]Answer
+	encoded map[types.Type]Answer
 	sites   []Site
 }
 
@@ -32,16 +33,23 @@ type visit struct {
 	fn *ssa.Function
 	// part limits it to the instructions in a node, unless it is nil.
 	part ast.Node
-	// from is where it was reached. A wrapper has no positions of its own.
-	from token.Pos
+	from route
 }
+
+// route says where and how surely code was reached. A wrapper has no positions of its own.
+type route struct {
+	pos   token.Pos
+	limit Answer
+}
+
+func (r route) atMost(limit Answer) route { return route{pos: r.pos, limit: min(r.limit, limit)} }
 
 // outsideOf returns the sites of the outside effects that code reaches.
 func (g *Graph) outsideOf(code []ast.Node) []Site {
-	w := &walk{Graph: g, seen: map[*ssa.Function]bool{}, encoded: map[types.Type]bool{}}
+	w := &walk{Graph: g, seen: map[*ssa.Function]Answer{}, encoded: map[types.Type]Answer{}}
 	for _, n := range code {
 		for _, fn := range g.functionsIn(n) {
-			w.queue = append(w.queue, visit{fn: fn, part: n})
+			w.queue = append(w.queue, visit{fn: fn, part: n, from: route{pos: fn.Pos(), limit: Yes}})
 		}
 	}
 
@@ -49,63 +57,69 @@ func (g *Graph) outsideOf(code []ast.Node) []Site {
 		v := w.queue[0]
 		for pos, instr := range instructions(v.fn) {
 			if v.part == nil || gosource.Has(v.part, pos) {
-				w.step(cmp.Or(pos, v.from, v.fn.Pos()), instr)
+				w.step(route{pos: cmp.Or(pos, v.from.pos), limit: v.from.limit}, instr)
 			}
 		}
 	}
 	return w.sites
 }
 
-func (w *walk) step(pos token.Pos, instr ssa.Instruction) {
-	add := func(effect Effect, answer Answer) {
-		w.sites = append(w.sites, Site{Effect: effect, Answer: answer, Pos: pos})
-	}
-
-	w.reach(pos, mentionedBy(instr))
+func (w *walk) step(at route, instr ssa.Instruction) {
+	w.reach(at, mentionedBy(instr)...)
 	switch instr := instr.(type) {
 	case *ssa.Send, *ssa.Select:
-		add(Locks, Yes)
+		w.add(at, Locks, nil)
 	case *ssa.UnOp:
 		if instr.Op == token.ARROW {
-			add(Locks, Yes)
+			w.add(at, Locks, nil)
 		} else if v, ok := instr.X.(*ssa.Global); ok && v.String() == "crypto/rand.Reader" {
-			add(Randomness, Yes)
+			w.add(at, Randomness, nil)
 		}
 	case ssa.CallInstruction:
-		if !w.call(pos, instr) {
-			add(outside, Unknown)
+		if !w.call(at, instr) {
+			w.add(at.atMost(Unknown), outside, nil)
 		}
 	}
 }
 
+func (w *walk) add(at route, effect Effect, fn *types.Func) {
+	w.sites = append(w.sites, Site{Effect: effect, Answer: at.limit, Pos: at.pos, Callee: fn})
+}
+
 // call follows a call. It returns false if that may run a function value whose code is not in the source.
-func (w *walk) call(pos token.Pos, call ssa.CallInstruction) bool {
+func (w *walk) call(at route, call ssa.CallInstruction) bool {
 	common, callees := call.Common(), w.calleesOf(call)
-	if common.StaticCallee() == nil { // step has reached any other
-		w.reach(pos, callees)
+	if callees == nil && !common.IsInvoke() {
+		return !isStored(common.Value)
+	}
+
+	var libraries []*types.Func
+	for _, c := range callees {
+		if common.StaticCallee() == nil { // step has reached any other
+			w.reach(at.atMost(c.limit), c.Function)
+		}
+		if fn := withoutBody(c.Function); fn != nil {
+			libraries = append(libraries, fn)
+		}
 	}
 
 	// A library's interface may hold its own types besides the user's.
 	if common.IsInvoke() && (callees == nil || !w.Owns(common.Method.Pkg())) {
-		w.addLibrary(pos, common.Method)
+		w.addLibrary(at, common.Method)
+		libraries = append(libraries, common.Method)
 	}
-	if callees == nil && !common.IsInvoke() && isStored(common.Value) {
-		return false
-	}
-	if callees != nil && !slices.ContainsFunc(callees, func(fn *ssa.Function) bool { return fn.Blocks == nil }) {
+	if libraries == nil {
 		return true
 	}
 
 	// A library may call the functions that it gets, and the methods of its other arguments.
-	encodes := slices.ContainsFunc(callees, mayEncode) || common.IsInvoke() && !isReporter(common.Method)
 	for _, arg := range common.Args {
 		if boxed, ok := arg.(*ssa.MakeInterface); ok {
 			required := types.NewMethodSet(arg.Type())
-			w.reach(pos, w.methodsOf(boxed.X.Type(), func(name string) bool { return required.Lookup(nil, name) != nil }))
-			arg = boxed.X
+			w.reach(at, w.methodsOf(boxed.X.Type(), func(name string) bool { return required.Lookup(nil, name) != nil })...)
 		}
-		if encodes {
-			w.reachEncoders(pos, arg.Type())
+		if slices.ContainsFunc(libraries, mayEncode) {
+			w.reachEncoders(at, unboxed(arg).Type())
 		}
 	}
 	return !slices.ContainsFunc(common.Args, isStored)
@@ -121,20 +135,21 @@ func isStored(v ssa.Value) bool {
 	return gotypes.Is[*types.Signature](v.Type())
 }
 
-func (w *walk) reach(pos token.Pos, functions []*ssa.Function) {
+func (w *walk) reach(at route, functions ...*ssa.Function) {
 	for _, fn := range functions {
+		isInitializer := fn.Pkg != nil && fn == fn.Pkg.Func("init")
 		if declared := withoutBody(fn); declared != nil {
-			w.addLibrary(pos, declared)
-		} else if isInitializer := fn.Pkg != nil && fn == fn.Pkg.Func("init"); !isInitializer && !w.seen[fn] {
-			w.seen[fn] = true
-			w.queue = append(w.queue, visit{fn: fn, from: pos})
+			w.addLibrary(at, declared)
+		} else if !isInitializer && w.seen[fn] < at.limit {
+			w.seen[fn] = at.limit
+			w.queue = append(w.queue, visit{fn: fn, from: at})
 		}
 	}
 }
 
-func (w *walk) addLibrary(pos token.Pos, fn *types.Func) {
+func (w *walk) addLibrary(at route, fn *types.Func) {
 	for _, effect := range []Effect{Locks, Files, Clock, Randomness} {
-		w.sites = append(w.sites, Site{Effect: effect, Answer: w.OfLibrary(effect, fn), Pos: pos, Callee: fn})
+		w.add(at.atMost(w.OfLibrary(effect, fn)), effect, fn)
 	}
 }
 
@@ -143,39 +158,48 @@ func (w *walk) addLibrary(pos token.Pos, fn *types.Func) {
 var encodingMethod = regexp.MustCompile(`^(Marshal[A-Z]?\w*|GobEncode|CodecEncodeSelf|EncodeMsgpack|WriteTo)$`)
 
 // mayEncode reports whether fn may call those methods. Printing and logging do not.
-func mayEncode(fn *ssa.Function) bool {
-	declared := withoutBody(fn)
-	return declared != nil && !isReporter(declared) && !library.Of(pathOf(declared)).Is(library.Errors) &&
-		(!onlyReads.MatchString(declared.FullName()) || library.Of(pathOf(declared)).Is(library.Codec))
+func mayEncode(fn *types.Func) bool {
+	path := pathOf(fn)
+	return library.Of(path).Is(library.Codec) ||
+		path != "fmt" && !isReporter(fn) && !library.Of(path).Is(library.Errors) && !onlyReads(fn)
 }
 
-var anyType = types.NewInterfaceType(nil, nil).Complete()
-
 // reachEncoders reaches the user's encoding methods of t and of the types within it.
-func (w *walk) reachEncoders(pos token.Pos, t types.Type) {
-	if types.Identical(t, anyType) {
-		t = anyType // each mention of interface{} is another value
-	}
-	if w.encoded[t] {
+func (w *walk) reachEncoders(at route, t types.Type) {
+	if w.encoded[t] >= at.limit {
 		return
 	}
-	w.encoded[t] = true
+	w.encoded[t] = at.limit
 
 	if named, ok := types.Unalias(t).(*types.Named); ok && w.Owns(named.Obj().Pkg()) {
-		w.reach(pos, w.methodsOf(types.NewPointer(named), encodingMethod.MatchString))
+		w.reach(at, w.methodsOf(types.NewPointer(named), encodingMethod.MatchString)...)
 	}
 	switch u := t.Underlying().(type) {
 	case *types.Struct:
 		for f := range u.Fields() {
-			w.reachEncoders(pos, f.Type())
+			w.reachEncoders(at, f.Type())
 		}
 	case interface{ Elem() types.Type }:
-		w.reachEncoders(pos, u.Elem())
-	case *types.Interface: // an empty one may hold any type that the scope mentions
-		if u.Empty() {
-			for _, o := range w.Uses(w.scope...) {
-				w.reachEncoders(pos, o.Type())
+		w.reachEncoders(at, u.Elem())
+	case *types.Interface:
+		for _, held := range w.typesInScope() {
+			if types.Implements(types.NewPointer(held), u) {
+				w.reachEncoders(at.atMost(Unknown), held)
 			}
 		}
 	}
+}
+
+// typesInScope returns the user's types that the scope mentions.
+func (g *Graph) typesInScope() []types.Type {
+	if g.mentioned == nil {
+		seen := map[types.Object]bool{}
+		for _, o := range g.Uses(g.scope...) {
+			if _, isType := o.(*types.TypeName); isType && !seen[o] && g.Owns(o.Pkg()) {
+				seen[o] = true
+				g.mentioned = append(g.mentioned, o.Type())
+			}
+		}
+	}
+	return g.mentioned
 }

@@ -33,16 +33,26 @@ type summary struct {
 	// results has the memory that the results refer to, and held the memory that they lead to through new memory.
 	results, held origins
 	// users has the functions that have read this summary. In a recursion they do so before it is complete.
-	users map[*ssa.Function]bool
+	users []*ssa.Function
 }
 
 // writesIn returns the sites of Writes, Reports and Keeps in n.
 func (g *Graph) writesIn(n ast.Node) (sites []Site) {
-	for _, fn := range g.functionsIn(n) {
+	functions := g.functionsIn(n)
+	for _, fn := range functions {
+		g.summaryOf(fn)
+	}
+	for len(g.stale) > 0 { // this ends, since answers only rise
+		fn := g.stale[0]
+		g.stale = g.stale[1:]
+		g.summarize(fn)
+	}
+
+	for _, fn := range functions {
 		// What a literal does to captured variables stands where it is created, if they outlive that function.
 		isNested := fn.Parent() != nil && fn.Syntax() != n && gosource.Has(n, fn.Syntax().Pos())
 
-		for at, changes := range g.summaryOf(fn).sites {
+		for at, changes := range g.summaries[fn].sites {
 			for c, answer := range changes {
 				_, isGlobal := c.value.(*ssa.Global)
 				if gosource.Has(n, at.pos) && (isGlobal || !isNested) {
@@ -65,14 +75,13 @@ func variableOf(value ssa.Value) (v *types.Var) {
 func (g *Graph) summaryOf(fn *ssa.Function) *summary {
 	if g.summaries[fn] == nil {
 		g.summaries[fn] = &summary{sites: map[place]map[change]Answer{}, changes: map[change]Answer{},
-			results: origins{}, held: origins{}, users: map[*ssa.Function]bool{}}
+			results: origins{}, held: origins{}}
 		g.summarize(fn)
 	}
 	return g.summaries[fn]
 }
 
-// summarize reads fn until nothing grows. If its summary has grown, it reads the users of that again. This ends, since
-// answers only rise.
+// summarize reads fn until nothing grows. If its summary has grown, the users of that become stale.
 func (g *Graph) summarize(fn *ssa.Function) {
 	f := &flow{Graph: g, summary: g.summaries[fn], fn: fn, values: table{}, contents: table{}}
 	changes, results, held := maps.Clone(f.changes), maps.Clone(f.results), maps.Clone(f.held)
@@ -85,11 +94,12 @@ func (g *Graph) summarize(fn *ssa.Function) {
 	}
 
 	if !maps.Equal(changes, f.changes) || !maps.Equal(results, f.results) || !maps.Equal(held, f.held) {
-		users := f.users
-		f.users = map[*ssa.Function]bool{}
-		for user := range users {
-			g.summarize(user)
+		for _, user := range f.users {
+			if !slices.Contains(g.stale, user) {
+				g.stale = append(g.stale, user)
+			}
 		}
+		f.users = nil
 	}
 }
 
@@ -130,7 +140,12 @@ func (f *flow) step(instr ssa.Instruction) {
 		f.refer(instr, f.load(f.originsOf(instr.X)), Yes)
 	case *ssa.Next:
 		f.refer(instr, f.load(f.originsOf(instr.Iter.(*ssa.Range).X)), Yes)
+	case *ssa.Slice:
+		if limit, ok := instr.Max.(*ssa.Const); !ok || limit.Int64() > 0 { // s[:0:0] begins a copy
+			f.refer(instr, f.originsOf(instr.X), Yes)
+		}
 	case *ssa.MakeClosure:
+		f.at.inCall = instr.Fn.Parent() == nil // a method value
 		f.apply(instr.Fn.(*ssa.Function), nil, f.bindingsOf(instr), Yes)
 	case ssa.CallInstruction:
 		f.call(instr)
@@ -161,16 +176,17 @@ func (f *flow) note(effect Effect, o origins, limit Answer) {
 		if _, isGlobal := r.value.(*ssa.Global); isGlobal {
 			c.root = root{}
 		}
-		isOwn := c.value != nil && c.value.Parent() == f.fn
-		if isOwn || c.value == nil && effect != Keeps {
+		if f.isOwn(c.root) || c.value == nil && effect != Keeps {
 			f.changes[c] = max(f.changes[c], answer)
 		}
 	}
 }
 
 func (f *flow) store(address, value ssa.Value, certainty Answer) {
+	// An error in a map or a slice is a record that the program keeps.
 	effect := Writes
-	if gotypes.IsError(value.Type()) {
+	_, isElement := address.(*ssa.IndexAddr)
+	if gotypes.IsError(value.Type()) && !isElement && !gotypes.Is[*types.Map](address.Type()) {
 		effect = Reports
 	}
 	f.note(effect, f.originsOf(address), Yes)
@@ -196,24 +212,28 @@ func (f *flow) receive(result, channel ssa.Value) {
 // leave notes that v is returned.
 func (f *flow) leave(v ssa.Value) {
 	direct := f.shared(v)
-	for r, answer := range f.reachable(direct) {
-		_, isDirect := direct[r]
-		_, isBelow := direct[root{value: r.value}]
-		switch o := (origins{r: answer}); {
-		case r.isNew():
-		case isDirect:
-			f.results.add(o, Yes)
-		case !isBelow:
-			f.held.add(o, Unknown)
-			f.note(Keeps, o, Yes)
-		}
-	}
-
-	// A library or a client may call a method or a literal, so not all uses of its results are in the source.
-	if f.fn.Parent() != nil || f.fn.Signature.Recv() != nil {
+	isOpen := f.fn.Parent() != nil || f.fn.Signature.Recv() != nil
+	if isOpen { // a library or a client may call a literal or a method, so not all uses of the result are in the source
 		f.note(Keeps, f.reachable(direct), Unknown)
 	}
+
+	for r, answer := range direct {
+		switch _, isGlobal := r.value.(*ssa.Global); {
+		case r.isNew():
+			held := f.reachable(origins{r: answer})
+			f.note(Keeps, held, Yes)
+			maps.DeleteFunc(held, func(r root, _ Answer) bool { return r.isNew() || !f.isOwn(r) })
+			f.held.add(held, Unknown)
+		case isGlobal && isOpen: // it counts as kept, and each caller of an interface would get those of all its methods
+			f.results.add(origins{{}: answer}, Yes)
+		default:
+			f.results.add(origins{r: answer}, Yes)
+		}
+	}
 }
+
+// isOwn reports whether r belongs to the function that is being read.
+func (f *flow) isOwn(r root) bool { return r.value != nil && r.value.Parent() == f.fn }
 
 // binder returns the origins that a parameter or captured variable of a callee has at one call.
 type binder func(ssa.Value) origins
@@ -235,7 +255,10 @@ func indexOf[V ssa.Value](list []V, v ssa.Value) int {
 // apply notes the changes of a callee, and the origins of its result unless that is nil. No answer exceeds limit.
 func (f *flow) apply(callee *ssa.Function, result *ssa.Call, bind binder, limit Answer) {
 	s := f.summaryOf(callee)
-	s.users[f.fn] = true
+	if n := len(s.users); n == 0 || s.users[n-1] != f.fn {
+		s.users = append(s.users, f.fn)
+	}
+
 	actual := func(r root) origins {
 		switch _, isGlobal := r.value.(*ssa.Global); {
 		case isGlobal || r.value == nil:

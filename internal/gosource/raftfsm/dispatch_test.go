@@ -123,6 +123,8 @@ func TestRejections(t *testing.T) {
 	case "has a harmless helper":
 		if m.store(c.Key) == 0 { m.complain(); return nil } // rejects
 		m.put()
+	case "delegates a read":
+		return m.read(c.Key)
 	case "writes first":
 		m.mode++
 		if err := notify(); err != nil { return nil }
@@ -136,6 +138,10 @@ func TestRejections(t *testing.T) {
 	func (m *M) checkout() { m.drop() }
 	func (m *M) store(key string) int { return m.keys[key] }
 	func (m *M) complain() { Printf(m.mode) }
+	func (m *M) read(key string) any {
+		if key == "?" { return reply{ErrMissing} } // rejects
+		return m.keys[key]
+	}
 	func refuse() any { return &reply{err: ErrMissing} }
 	func (m *M) size() any { return len(m.keys) }
 	func (m *M) probe() error { return ErrMissing }`

@@ -61,6 +61,9 @@ func (r *rejectionFinder) scan(code []ast.Stmt) {
 				last = call
 			}
 		}
+		if exit, returns := statement.(*ast.ReturnStmt); returns && !worked && last == nil {
+			last = r.firstOwnCall(exit) // a handler that only reads may reject too
+		}
 		worked = worked || !r.onlyReports(statement)
 	}
 
@@ -73,6 +76,16 @@ func (r *rejectionFinder) scan(code []ast.Stmt) {
 			r.scan(callee.Body.List)
 		}
 	}
+}
+
+// firstOwnCall returns the first call of one of the user's functions in code, or nil.
+func (s *Source) firstOwnCall(code ast.Node) *ast.CallExpr {
+	for call := range gosource.Nodes[*ast.CallExpr](code) {
+		if s.calleesOf(call) != nil {
+			return call
+		}
+	}
+	return nil
 }
 
 // rejects reports whether the body of test gives up. After some work, only an error shows that.
@@ -157,19 +170,15 @@ func (s *Source) hasErrorType(e ast.Expr) bool {
 
 // onlyReports reports whether code does no more than log and return.
 func (s *Source) onlyReports(code ...ast.Stmt) bool {
-	return !slices.ContainsFunc(code, func(statement ast.Stmt) bool { return s.work(statement) != nil })
+	return !slices.ContainsFunc(code, func(statement ast.Stmt) bool { return len(s.work(statement)) > 0 })
 }
 
 // work returns the places in code that may change the state. An unknown one counts, so this errs towards an entry that
 // has succeeded. Logs, metrics and a stored error, such as that of a reply, are no state.
 func (s *Source) work(code ast.Node) []effects.Site {
-	var sites []effects.Site
-	for _, site := range s.Whole().Sites(effects.Writes, code) {
-		if site.Answer >= effects.Unknown {
-			sites = append(sites, site)
-		}
-	}
-	return sites
+	return slices.DeleteFunc(s.Whole().Sites(effects.Writes, code), func(site effects.Site) bool {
+		return site.Answer < effects.Unknown
+	})
 }
 
 // writes reports whether code changes the state itself, and not in a call that may yet give up.

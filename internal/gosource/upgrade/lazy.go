@@ -27,9 +27,12 @@ func (r *variableChecker) lazyVariables(d *digester, uses unsureUses) map[types.
 	}
 	code = r.withCallees(code)
 
-	// A variable that this overlooks stays watched, which errs towards a refusal.
-	for _, site := range r.changesIn(effects.Changes, effects.Likely, code...) {
-		lazy[site.Variable] = !uses.mayChangeOutside(site.Variable, code)
+	// An unknown call is taken to fill a variable only if its declaration computes nothing. One that this overlooks stays
+	// watched, which errs towards a refusal.
+	for _, site := range r.changesIn(effects.Changes, effects.Unlikely, code...) {
+		if spec, ok := r.Declaration(site.Variable).(*ast.ValueSpec); site.Answer >= effects.Likely || ok && isLiteral(spec) {
+			lazy[site.Variable] = !uses.mayChangeOutside(site.Variable, code)
+		}
 	}
 	for once := range eager {
 		delete(lazy, once)
@@ -42,6 +45,14 @@ func (r *variableChecker) lazyVariables(d *digester, uses unsureUses) map[types.
 		}
 	}
 	return lazy
+}
+
+// isLiteral reports whether a variable's declaration computes nothing: it has no value, or a literal.
+func isLiteral(spec *ast.ValueSpec) bool {
+	for range gosource.Nodes[*ast.CallExpr](spec) {
+		return false
+	}
+	return true
 }
 
 // withCallees returns code and the functions that it calls, except those that other code may call after initialization.
@@ -104,7 +115,8 @@ func (r *variableChecker) isRepeatable(d *digester, uses unsureUses, call *ast.C
 	if slices.ContainsFunc(sites, func(site effects.Site) bool { return site.Answer >= effects.Likely }) {
 		return false
 	}
-	if i := slices.IndexFunc(sites, func(site effects.Site) bool { return site.Callee != nil }); i >= 0 {
+	isOfLibrary := func(site effects.Site) bool { return site.Callee != nil && !r.IsStandard(site.Callee.Pkg().Path()) }
+	if i := slices.IndexFunc(sites, isOfLibrary); i >= 0 {
 		r.warn(sites[i].Pos, "an upgrade computes this value again, and assumes that %s returns the same each time. "+
 			"If it does not, make the value a field of the state", sites[i].Callee.FullName())
 	}

@@ -33,6 +33,8 @@ func TestLazyVariables(t *testing.T) {
 		{name: "result in the state", code: value("nil") + "; func (t *T) Keep() { t.kept = v() }"},
 		{name: "function that is passed on", code: value("nil") + "; func (t *T) Keep() { t.get = v }"},
 		{name: "filled once", code: byOnce + "func (*T) Get() int { once.Do(fill); return v[0] }", isLazy: true},
+		{name: "filled by an unknown library", imports: "example.com/names", isLazy: true, warning: "names.Fill",
+			code: "var once sync.Once; var v []int; func (*T) Get() int { once.Do(func() { names.Fill(&v) }); return v[0] }"},
 		{name: "filled once and written", code: byOnce + "func (*T) Set() { once.Do(fill); m := v; m[0]++ }",
 			warning: "the package variable v may change here"},
 	} {
@@ -46,7 +48,7 @@ func TestLazyVariables(t *testing.T) {
 					func OnceValue[T any](f func() T) func() T { return f }`},
 				sample{"time", "package time; func Now() []byte"},
 				sample{"crypto/ed25519", "package ed25519; func GenerateKey(any) []byte; func NewKeyFromSeed([]byte) []byte"},
-				sample{"example.com/names", "package names; func Pick() []byte"},
+				sample{"example.com/names", "package names; func Pick() []byte; func Fill(any)"},
 				sample{"m", header + "type T struct{ kept []byte; get func() []byte `lockstep:\"-\"` }\n" +
 					"func New() *T { return nil }\n" + tc.code})
 			f.All[3].Imports = []string{"crypto/ed25519"}

@@ -112,6 +112,7 @@ func (c *variableChecker) checkCode(n ast.Node) {
 		inOnce := slices.ContainsFunc(c.onceCalls, func(call *ast.CallExpr) bool { return gosource.Has(call, site.Pos) })
 		switch library := c.metricsIn(v.Type(), 0); {
 		case inOnce || c.drops(c.variableName(v)) || slices.Contains(c.notedMetrics, library):
+		case library == "" && site.Effect == effects.Reports && site.Answer < effects.Yes: // a logger, or a metric's name
 		case library != "":
 			c.notedMetrics = append(c.notedMetrics, library)
 			c.warn(site.Pos, "an upgrade starts the metrics of %s again, such as %s", library, v.Name())

@@ -66,8 +66,8 @@ type unsureUses struct {
 
 func (r *variableChecker) findUses() unsureUses {
 	var code []ast.Node
-	for _, decl := range r.Decls() {
-		code = append(code, decl)
+	for _, file := range r.Files {
+		code = append(code, file)
 	}
 
 	u := unsureUses{places: map[*types.Var][]token.Pos{}}
