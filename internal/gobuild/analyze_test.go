@@ -119,8 +119,30 @@ func TestLibraryGoroutines(t *testing.T) {
 	}
 }
 
+func TestBlamesDiskStore(t *testing.T) {
+	for text, want := range map[string]bool{
+		"# m/a\na.go:1: x\n# github.com/boltdb/bolt\ndb.go:1: x":             true,
+		"package m\n\timports modernc.org/sqlite: build constraints exclude": true,
+		"# github.com/outcaste-io/ristretto/z":                               true,
+		"# example.com/thunderbolt":                                          false,
+		"# m\na.go:1: could not import go.etcd.io/bbolt":                     false,
+	} {
+		if got := blamesDiskStore(text); got != want {
+			t.Errorf("%q: got %t", text, got)
+		}
+	}
+}
+
 func TestNotAProgram(t *testing.T) {
 	const mod = "module m\ngo 1.24\n"
+	withDatabase := func(requirement, imports string) map[string]string {
+		return map[string]string{
+			"go.mod":       mod + "require go.etcd.io/bbolt v1.0.0\nreplace go.etcd.io/bbolt => ./bbolt\n" + requirement,
+			"bbolt/go.mod": "module go.etcd.io/bbolt",
+			"bbolt/db.go":  "package bbolt\nvar _ = mapFile",
+			"a.go":         "package a\nimport _ \"go.etcd.io/bbolt\"\n" + imports,
+		}
+	}
 	for _, c := range []struct {
 		name, want string
 		files      map[string]string
@@ -143,16 +165,13 @@ func TestNotAProgram(t *testing.T) {
 			"raft/raft.go": "package raft\ntype Log struct{ Data []byte }",
 			"a.go": "package a\nimport \"github.com/hashicorp/raft\"\ntype T int\nfunc New() *T { return nil }\n" +
 				"func (*T) Apply(*raft.Log) any { return nil }\nfunc (*T) Get() {}"}},
-		{"database", `(?s)undefined: mapFile.*cannot run a database on disk.*fsmtest`, map[string]string{"go.mod": mod,
+		{"database", `(?s)undefined: mapFile.*cannot run a database on disk.*fsmtest`, withDatabase("", "")},
+		{"named like a database", `undefined: mapFile$`, map[string]string{"go.mod": mod,
 			"bbolt/db.go": "package bbolt\nvar _ = mapFile", "a.go": "package a\nimport _ \"m/bbolt\""}},
-		{"database and a missing module", `mapFile\nA module is missing.*first$`, map[string]string{
-			"go.mod":      mod + "require example.com/gone v1.0.0",
-			"bbolt/db.go": "package bbolt\nvar _ = mapFile",
-			"a.go":        "package a\nimport _ \"m/bbolt\"\nimport _ \"example.com/gone\""}},
-		{"database and a module that go.mod lacks", `mapFile\nA module is missing.*first$`, map[string]string{
-			"go.mod":      mod,
-			"bbolt/db.go": "package bbolt\nvar _ = mapFile",
-			"a.go":        "package a\nimport _ \"m/bbolt\"\nimport _ \"example.com/gone\""}},
+		{"database and a missing module", `mapFile\nA module is missing.*first$`,
+			withDatabase("require example.com/gone v1.0.0", `import _ "example.com/gone"`)},
+		{"database and a module that go.mod lacks", `mapFile\nA module is missing.*first$`,
+			withDatabase("", `import _ "example.com/gone"`)},
 		{"no method", `a.go:3: \*T has no exported method`,
 			map[string]string{"go.mod": mod, "a.go": "package a\ntype T int\nfunc New() *T { return nil }"}},
 	} {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // This file decides whether a package is built as an ordinary program or as a raft.FSM.
@@ -137,11 +138,11 @@ func explainFSMFailure(syntax raftfsm.Syntax, err error) error {
 		return errors.New(raftfsm.NeedsCgo(syntax.Type, `import "C"`))
 	}
 
-	switch library, ok := errors.AsType[unpatchable](err); {
-	case ok && library.usesCgo:
-		return errors.New(raftfsm.NeedsCgo(syntax.Type, library.path) + unusedImportAdvice)
-	case ok && diskStore.MatchString("# "+library.path):
-		return errors.New(raftfsm.OnDisk(syntax.Type, library.path) + unusedImportAdvice)
+	switch failed, ok := errors.AsType[unpatchable](err); {
+	case ok && failed.usesCgo:
+		return errors.New(raftfsm.NeedsCgo(syntax.Type, failed.path) + unusedImportAdvice)
+	case ok && isDiskStore(failed.path):
+		return errors.New(raftfsm.OnDisk(syntax.Type, failed.path) + unusedImportAdvice)
 	}
 	return err
 }
@@ -149,13 +150,15 @@ func explainFSMFailure(syntax raftfsm.Syntax, err error) error {
 const unusedImportAdvice = ". If only the server around the machine uses that library, move that code into a file " +
 	"with //go:build !wasip1"
 
-// otherRaft matches the import paths of Raft libraries whose state machines have other methods.
-var otherRaft = regexp.MustCompile(`^(github\.com/(lni/dragonboat|coreos/etcd/raft|goraft/raft|shaj13/raft|` +
-	`tiglabs/raft)|go\.etcd\.io/(etcd/)?raft)\b`)
+// isOtherRaft reports whether a package belongs to a Raft library whose state machines have other methods.
+func isOtherRaft(path string) bool {
+	l := library.Of(path)
+	return l.Is(library.Raft) && l.Path != library.HashicorpRaft
+}
 
 // otherRaftAdvice returns a paragraph for a refused package that imports another Raft library, or "".
 func otherRaftAdvice(syntax raftfsm.Syntax) string {
-	i := slices.IndexFunc(syntax.Imports, otherRaft.MatchString)
+	i := slices.IndexFunc(syntax.Imports, isOtherRaft)
 	if isWrapped := syntax.HasNew && syntax.AppliesBytes; i < 0 || isWrapped {
 		return ""
 	}
@@ -164,5 +167,5 @@ It uses %s, but only a state machine for hashicorp/raft runs as it is. Wrap your
     func New() *State
     func (s *State) Apply(command []byte) any
 To test its snapshots too, add these and give --fail-on nondeterminism,snapshots (see docs/own-raft.md):
-%s`, otherRaft.FindString(syntax.Imports[i]), PairSignatures)
+%s`, library.Of(syntax.Imports[i]).Path, PairSignatures)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // listFlags make go list compile packages, and describe each as a gosource.Listed.
@@ -45,9 +46,22 @@ type source struct {
 	leftOut            []string // the warnings about methods that no message can call
 }
 
-// diskStore matches the paths of common databases that do not compile for the target.
-var diskStore = regexp.MustCompile(`(?m)^(# |package |\s+imports )\S*` +
-	`(bolt|badger|ristretto|pebble|leveldb|sqlite|lmdb|mdb-go)`)
+// isDiskStore reports whether a package that does not compile for the target belongs to a database. It only selects
+// advice, so an unknown database gets the compiler's errors alone. Badger fails in its cache, ristretto or a fork of
+// it, and a program that uses only that cache gets the advice wrongly.
+func isDiskStore(path string) bool {
+	return library.Of(path).Is(library.Database, library.Mapper) || strings.Contains(path, "ristretto")
+}
+
+// failedPackage matches the go command's mention of a package that has failed, or that imports such a package.
+var failedPackage = regexp.MustCompile(`(?m)^(?:# |package |\s+imports )([^\s:]+)`)
+
+// blamesDiskStore reports whether the errors of a go command name a database.
+func blamesDiskStore(text string) bool {
+	return slices.ContainsFunc(failedPackage.FindAllStringSubmatch(text, -1), func(match []string) bool {
+		return isDiskStore(match[1])
+	})
+}
 
 const diskAdvice = "\nA replica has no files, so it cannot run a database on disk. " +
 	"To test a raft.FSM that has one, use the package fsmtest"
@@ -84,7 +98,7 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 		// A database that is only imported gets patched, but not while a module is missing.
 		if missingModule.MatchString(text) {
 			text += moduleAdvice
-		} else if diskStore.MatchString(text) {
+		} else if blamesDiskStore(text) {
 			text += diskAdvice
 		}
 		return nil, goFailure{fmt.Errorf("go %s for GOOS=wasip1 GOARCH=wasm failed:\n%s", verb, text)}

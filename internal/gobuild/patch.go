@@ -235,7 +235,7 @@ func (p *patcher) explain(ctx context.Context, l *gosource.Listed, reason error)
 	case isOwn:
 		advice = "Give the code that only the server needs //go:build !wasip1, or add a file with //go:build wasip1 " +
 			"that declares what is missing."
-	case diskStore.MatchString("# " + l.ImportPath):
+	case isDiskStore(l.ImportPath):
 		advice += diskAdvice
 	}
 	err := fmt.Errorf("go list for GOOS=wasip1 GOARCH=wasm failed:\n%s\nThe build cannot patch %s: %w\n%s\n%s",

@@ -5,26 +5,24 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
-// loggers has an expression for each common type of logger, and for a context. PKG stands for the type's package. They
-// discard their output where they can: each time stamp is a read of the clock, which twins must vary.
-var loggers = map[string]string{
-	"context.Context":                        "PKG.Background()",
-	"io.Writer":                              "IO.Discard",
-	"*log.Logger":                            `PKG.New(IO.Discard, "", 0)`,
-	"*log/slog.Logger":                       "PKG.New(PKG.DiscardHandler)",
-	"github.com/go-kit/kit/log.Logger":       "PKG.NewNopLogger()",
-	"github.com/go-kit/log.Logger":           "PKG.NewNopLogger()",
-	"github.com/go-logr/logr.Logger":         "PKG.Discard()",
-	"github.com/hashicorp/go-hclog.Logger":   "PKG.NewNullLogger()",
-	"github.com/rs/zerolog.Logger":           "PKG.Nop()",
-	"*github.com/rs/zerolog.Logger":          "&[]PKG.Logger{PKG.Nop()}[0]",
-	"*github.com/sirupsen/logrus.Entry":      "PKG.NewEntry(PKG.New())",
-	"*github.com/sirupsen/logrus.Logger":     "PKG.New()",
-	"github.com/sirupsen/logrus.FieldLogger": "PKG.New()",
-	"*go.uber.org/zap.Logger":                "PKG.NewNop()",
-	"*go.uber.org/zap.SugaredLogger":         "PKG.NewNop().Sugar()",
+// quietValue returns an expression for a logger, a writer or a context, or "". It has the form of Library.Quiet. A
+// logger discards its output where it can: each time stamp is a read of the clock, which twins must vary.
+func quietValue(t *types.Named, isPointer bool) string {
+	path, name := t.Obj().Pkg().Path(), t.Obj().Name()
+	if isPointer {
+		name = "*" + name
+	}
+
+	switch path + "." + name {
+	case "context.Context":
+		return "PKG.Background()"
+	case "io.Writer":
+		return "IO.Discard"
+	}
+	return library.OfMain(path).Quiet[name]
 }
 
 var packageIO = types.NewPackage("io", "io")
@@ -36,11 +34,7 @@ func (m *Machine) argument(t types.Type, q types.Qualifier) string {
 		return plainValue(t, q)
 	}
 
-	name := named.String()
-	if gotypes.IsPointer(t) {
-		name = "*" + name
-	}
-	if logger := loggers[name]; logger != "" {
+	if logger := quietValue(named, gotypes.IsPointer(t)); logger != "" {
 		if strings.Contains(logger, "IO.") {
 			logger = strings.ReplaceAll(logger, "IO.", q(packageIO)+".")
 		}
