@@ -83,7 +83,7 @@ func TestLookalikesAreUnknown(t *testing.T) {
 	}
 }
 
-func TestOnlyMainPackagesAreDatabasesAndDecoders(t *testing.T) {
+func TestOnlyMainPackagesAreDatabases(t *testing.T) {
 	for pkg, want := range map[string]bool{
 		"github.com/dgraph-io/badger/v4":            true,
 		"github.com/dgraph-io/badger/v4/skl":        false,
@@ -92,19 +92,6 @@ func TestOnlyMainPackagesAreDatabasesAndDecoders(t *testing.T) {
 	} {
 		if got := OfMain(pkg).Is(Database, Mapper); got != want {
 			t.Errorf("%s is a database: got %t", pkg, got)
-		}
-	}
-
-	for pkg, want := range map[string]string{
-		"encoding/json/v2":                              "json",
-		"github.com/hashicorp/go-msgpack/codec":         "msgpack",
-		"github.com/hashicorp/go-msgpack/v2/codec":      "msgpack",
-		"github.com/vmihailenco/msgpack/v5/msgpcode":    "",
-		"google.golang.org/protobuf/proto":              "protobuf",
-		"google.golang.org/protobuf/encoding/protojson": "",
-	} {
-		if got := OfMain(pkg).Format; got != want {
-			t.Errorf("%s has the format %q, want %q", pkg, got, want)
 		}
 	}
 }

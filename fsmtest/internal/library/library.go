@@ -33,9 +33,8 @@ const (
 
 	// Random has generators of random numbers, or seeds. Twins take the state in its structs for layout.
 	Random
-	// Identifier and Crypto generate IDs and keys, which are data.
+	// Identifier generates IDs, which are data.
 	Identifier
-	Crypto
 
 	Codec  // encodes and decodes values
 	Errors // creates and wraps errors
@@ -61,14 +60,10 @@ type Library struct {
 	cachesTypes bool
 	// metrics names the directories of a Tracer whose packages hold metrics.
 	metrics string
-	// InMemory has the functions and fields by which a Database is opened without files.
-	InMemory []string
 
 	// main is the directory of the package that programs call, if that is not Path. The fields below describe only
 	// that package.
 	main string
-	// Format is set if the shapes of commands can be inferred from a Codec's calls. It is a command.Format.
-	Format string
 	// Quiet has, for types of a Logger, an expression for a value that writes little or nothing. PKG stands for the
 	// type's package, and IO for package io.
 	Quiet map[string]string
@@ -102,7 +97,7 @@ func Of(importPath string) Library {
 }
 
 // OfMain is like Of, but returns the zero Library unless the package is its library's main one. The others may have
-// another purpose: a database has helpers that open no file, and a codec has packages for other formats.
+// another purpose: a database has helpers that open no file.
 func OfMain(importPath string) Library {
 	l := Of(importPath)
 	if withoutVersion(importPath) != path.Join(l.Path, l.main) {

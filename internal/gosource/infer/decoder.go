@@ -15,6 +15,9 @@ import (
 )
 
 // The packages whose Unmarshal and NewDecoder read a format. Most libraries for JSON copy the standard one's functions.
+//
+// These are patterns, and no rows of package library, since servers use forks and copies that no table can list. They
+// err towards a format: a package that is only named like a decoder gives forms that the program refuses.
 var (
 	jsonPackage     = regexp.MustCompile(`(^|[/-])json([/-]|$)|jsoniter|/sonic$`)
 	protobufPackage = regexp.MustCompile(`/protobuf/proto$`)

@@ -23,6 +23,8 @@ const (
 	vmihailenco5
 )
 
+// Like jsonPackage, these patterns also match a copy below another path, such as Consul's. They miss a fork that has
+// changed these names, whose calls then count as those of an unknown format.
 var (
 	codecPackage       = regexp.MustCompile(`/(go-msgpack(/v\d+)?|ugorji/go)/codec$`)
 	vmihailencoPackage = regexp.MustCompile(`/vmihailenco/msgpack(/v\d+)?$`)
