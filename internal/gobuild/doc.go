@@ -13,6 +13,8 @@
 //
 // Open offers the analyzed source to the packages below native, which compile it for the host (package.go).
 //
+// Inspect finds a raft.FSM and its commands in the source for the host, with cgo and tests (inspect.go).
+//
 // # Invariants
 //
 //   - Nothing is written to the user's module: the generated files exist only in an overlay.

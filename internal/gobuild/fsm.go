@@ -38,10 +38,9 @@ func (s *source) adapterMethod(name string) *types.Func {
 	return gotypes.Method(s.Root.Types.Scope().Lookup(raftfsm.AdapterType).Type(), name)
 }
 
-// findFSMProgram is findProgram for a machine.
-func (s *source) findFSMProgram() *program {
-	p := &program{directives: s.readDirectives(), state: types.NewPointer(s.fsm.Type),
-		constructor: s.Root.Types.Scope().Lookup(raftfsm.AdapterNew).(*types.Func)}
+// newFSMProgram returns the program of a machine, with only the method that applies an entry.
+func (s *source) newFSMProgram(constructor *types.Func) *program {
+	p := &program{directives: s.readDirectives(), state: types.NewPointer(s.fsm.Type), constructor: constructor}
 
 	apply := s.adapterMethod("Apply")
 	for _, fn := range []*types.Func{s.fsm.Apply, s.fsm.ApplyBatch, s.fsm.Constructor} {
@@ -49,10 +48,15 @@ func (s *source) findFSMProgram() *program {
 			p.directed[apply] = append(p.directed[apply], p.directed[fn.Origin()]...)
 		}
 	}
-	p.methods = []method{
-		{fn: apply, name: metadata.ApplyExport, kind: update, receiver: "adapter(state)"},
-		{fn: skipToIndex, name: metadata.SkipExport, kind: update, receiver: "guest.RaftLog"},
-	}
+	p.methods = []method{{fn: apply, name: metadata.ApplyExport, kind: update, receiver: "adapter(state)"}}
+	return p
+}
+
+// findFSMProgram is findProgram for a machine.
+func (s *source) findFSMProgram() *program {
+	p := s.newFSMProgram(s.Root.Types.Scope().Lookup(raftfsm.AdapterNew).(*types.Func))
+	p.methods = append(p.methods,
+		method{fn: skipToIndex, name: metadata.SkipExport, kind: update, receiver: "guest.RaftLog"})
 
 	s.addFSMMethods(p, s.fsm.Type, "")
 	if base := s.fsm.Base; base != nil {

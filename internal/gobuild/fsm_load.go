@@ -112,6 +112,9 @@ func (s *source) selectFSM(syntax raftfsm.Syntax) error {
 		return errors.New(s.refusals[0])
 	case m != nil:
 		s.fsm = m
+		if own := s.CheckedOf(m.Type.Obj().Pkg()); s.ForHost && own != nil {
+			s.Root = own // the type may be unexported, or that of an external test
+		}
 		return s.addAdapter()
 	case syntax.Type != "" && syntax.HasCgo: // the build has left out the machine's file
 		return errors.New(raftfsm.NeedsCgo(syntax.Type, `import "C"`))

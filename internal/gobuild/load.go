@@ -72,12 +72,22 @@ var missingModule = regexp.MustCompile(`no required module provides|cannot find 
 
 const moduleAdvice = "\nA module is missing, which may cause the other errors: make `go build` work in the package first"
 
-// buildFlags override GOFLAGS, which may be meant for tests on the host.
-var buildFlags = []string{"-trimpath", "-buildvcs=false", "-race=false", "-cover=false"}
+// These flags override GOFLAGS, which may be meant for tests on the host. hostFlags leave -trimpath to the user, and so
+// share Go's build cache with the user's own tests.
+var (
+	hostFlags  = []string{"-buildvcs=false", "-race=false", "-cover=false"}
+	buildFlags = append([]string{"-trimpath"}, hostFlags...)
+)
 
-// goCommand runs the go command for the target in dir, and returns its output.
+// goCommand runs the go command in dir, for the platform of the settings, and returns its output.
 func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, error) {
-	cmd := newTargetCommand(ctx, dir, slices.Concat([]string{verb}, buildFlags, settingsOf(ctx).args, args)...)
+	s := settingsOf(ctx)
+	newCommand, flags, platform := newTargetCommand, buildFlags, "GOOS=wasip1 GOARCH=wasm"
+	if s.forHost {
+		newCommand, flags, platform = newHostCommand, hostFlags, "this machine"
+	}
+
+	cmd := newCommand(ctx, dir, slices.Concat([]string{verb}, flags, s.args, args)...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
@@ -98,10 +108,10 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 		// A database that is only imported gets patched, but not while a module is missing.
 		if missingModule.MatchString(text) {
 			text += moduleAdvice
-		} else if blamesDiskStore(text) {
+		} else if !s.forHost && blamesDiskStore(text) {
 			text += diskAdvice
 		}
-		return nil, goFailure{fmt.Errorf("go %s for GOOS=wasip1 GOARCH=wasm failed:\n%s", verb, text)}
+		return nil, goFailure{fmt.Errorf("go %s for %s failed:\n%s", verb, platform, text)}
 	}
 	return nil, fmt.Errorf("go %s: %w", verb, err)
 }
@@ -111,12 +121,17 @@ func load(ctx context.Context, dir string) (*source, error) {
 	if files, _ := filepath.Glob(filepath.Join(globEscaper.Replace(dir), "*.go")); len(files) == 0 {
 		return nil, errors.New("it is a directory without Go files: want a Go package, or a .wasm or .wat file")
 	}
-	all, err := listPatched(ctx, dir)
+	listAll := listPatched
+	if settingsOf(ctx).forHost {
+		listAll = listWithTests
+	}
+	all, err := listAll(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
 
 	s := &source{Code: gosource.NewCode(all), settings: settingsOf(ctx)}
+	s.ForHost = s.settings.forHost
 	s.effects = effects.New(s.Code)
 	s.warnings = slices.Concat(s.settings.warnings, s.settings.patches.warnings)
 	s.warnOfToolchain()
@@ -187,10 +202,13 @@ func (s *source) check() error {
 
 		var files []*ast.File
 		for _, name := range l.GoFiles {
-			path := filepath.Join(l.Dir, name)
+			path := resolvePath(l.Dir, name)
 			text, err := s.settings.readFile(path)
 			if err != nil {
 				return err
+			}
+			if filepath.IsAbs(name) { // cgo has written it into Go's build cache
+				text = withoutCgoHeader(text, l.Dir)
 			}
 			file, err := parser.ParseFile(s.Fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
 			if err != nil {

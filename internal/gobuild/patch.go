@@ -11,7 +11,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -174,9 +173,7 @@ var errBrokenOnHost = errors.New("it does not compile for this machine either")
 // listForHost compiles a package for the host, without patches. It lists the package after its dependencies.
 func (p *patcher) listForHost(ctx context.Context, path string) ([]*gosource.Listed, error) {
 	args := slices.Concat([]string{"list", "-deps"}, buildFlags, p.args, listFlags, []string{path})
-	cmd := newGoCommand(ctx, p.dir, args...)
-	cmd.Env = append(cmd.Env, "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
-	out, err := cmd.Output()
+	out, err := newHostCommand(ctx, p.dir, args...).Output()
 	if err != nil {
 		return nil, errBrokenOnHost
 	}

@@ -31,7 +31,9 @@ type settings struct {
 	patches patches
 	// patchesOwn lets them change the main module too. The server around a raft.FSM was not written for the target.
 	patchesOwn bool
-	warnings   []string
+	// forHost makes load read the tests of the package for this machine. Nothing is then compiled for the target.
+	forHost  bool
+	warnings []string
 }
 
 type settingsKey struct{}

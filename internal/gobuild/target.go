@@ -4,6 +4,7 @@ import (
 	"context"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
@@ -24,6 +25,13 @@ func newTargetCommand(ctx context.Context, dir string, args ...string) *exec.Cmd
 		cmd.Path = filepath.Join(s.directRoot, "bin", "go")
 		cmd.Env = append(cmd.Env, "GOROOT="+s.directRoot)
 	}
+	return cmd
+}
+
+// newHostCommand is like newGoCommand, for this machine. As in go test, cgo is on if there is a C compiler.
+func newHostCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
+	cmd := newGoCommand(ctx, dir, args...)
+	cmd.Env = append(cmd.Env, "GOOS="+runtime.GOOS, "GOARCH="+runtime.GOARCH)
 	return cmd
 }
 

@@ -120,7 +120,7 @@ func (s *settings) unsupportedGo() (cause, advice string) {
 
 // warnOfToolchain lists what a module of an unsupported toolchain lacks.
 func (s *source) warnOfToolchain() {
-	if s.settings.isSupported() {
+	if s.settings.isSupported() || s.ForHost {
 		return
 	}
 	cause, advice := s.settings.unsupportedGo()

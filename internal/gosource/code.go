@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -15,14 +16,17 @@ type Code struct {
 	Fset *token.FileSet
 	// Info describes the syntax of Users. Its InitOrder is empty: each Checked has its own.
 	Info *types.Info
-	// All has every package of the build, dependencies first. Users has the user's own, and Root is the last of them.
+	// All has every package of the build, dependencies first. Users has the user's own, and Root is the last of them,
+	// except on the host, where an external test package and its imports may follow.
 	All   []*Listed
 	Users []*Checked
 	Root  *Checked
-	// Files has the files of all Users, in order. Only AddPackage and AddToRoot may change these three fields.
+	// Files has the files of all Users, in order. Only AddPackage and AddToRoot may change it, and Users.
 	Files []*ast.File
 	// Importer returns the types of a package in All.
 	Importer types.Importer
+	// ForHost is set if this is the build of the package's tests for this machine, and not that of a module.
+	ForHost bool
 
 	index *index
 }
@@ -55,6 +59,9 @@ func (c *Code) AddToRoot(file *ast.File) error { return c.check(c.Root, []*ast.F
 
 func (c *Code) check(p *Checked, files []*ast.File) error {
 	config := &types.Config{Importer: c.Importer, Sizes: Sizes}
+	if c.ForHost {
+		config.Sizes = types.SizesFor("gc", runtime.GOARCH)
+	}
 	if err := types.NewChecker(config, c.Fset, p.Types, c.Info).Files(files); err != nil {
 		return err
 	}
@@ -114,6 +121,11 @@ func (c *Code) findUser(wanted func(*Checked) bool) *Checked {
 func (c *Code) IsGenerated(pos token.Pos) bool {
 	file := c.FileAt(pos)
 	return file != nil && ast.IsGenerated(file)
+}
+
+// IsTest reports whether pos is in a test file, which only code for the host has.
+func (c *Code) IsTest(pos token.Pos) bool {
+	return c.ForHost && strings.HasSuffix(c.Fset.PositionFor(pos, false).Filename, "_test.go")
 }
 
 // IsEditable reports whether the user has written the declaration of o.

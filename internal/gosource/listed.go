@@ -17,6 +17,8 @@ type Listed struct {
 	EmbedFiles, Imports   []string
 	Standard              bool
 	Module                *ListedModule
+	// CompiledGoFiles is set only with the flag -compiled. It has the output of cgo in place of CgoFiles.
+	CompiledGoFiles []string
 	// Error is set only with the flag -e.
 	Error *struct{ Err string }
 }

@@ -13,7 +13,7 @@ import (
 // Source is the user's part of a program, type-checked.
 type Source struct {
 	*gosource.Code
-	// Constructor creates the state. It may fill tables of handlers.
+	// Constructor creates the state. It may fill tables of handlers. It is nil for the zero value.
 	Constructor *types.Func
 	// Examples returns texts that a method such as UnmarshalText is likely to accept.
 	Examples func(parser types.Object) []string
@@ -73,16 +73,19 @@ func New(s Source) *Program {
 			run(s.Info.Defs[init.Name].(*types.Func))
 		}
 	}
-	run(s.Constructor)
+	if s.Constructor != nil {
+		run(s.Constructor)
+	}
 	return p
 }
 
-// findComparisons adds the constants that the program compares fields with.
+// findComparisons adds the constants that the program compares fields with. Those of tests are expected results,
+// and say nothing of the commands that the program takes.
 func (p *Program) findComparisons() {
 	add := func(field, operand ast.Expr, dispatches bool) {
 		selector, isSelector := ast.Unparen(field).(*ast.SelectorExpr)
 		c, isConstant := p.constantOf(operand)
-		if !isSelector || !isConstant {
+		if !isSelector || !isConstant || p.IsTest(field.Pos()) {
 			return
 		}
 		if v, ok := p.Info.Uses[selector.Sel].(*types.Var); ok && v.IsField() {

@@ -26,10 +26,13 @@ type adapter struct {
 	imports []string
 }
 
-// Adapter returns a file for the machine's package, from its package clause on.
+// Adapter returns a file for the machine's package, from its package clause on. On the host it lacks AdapterNew:
+// it only shows the analysis how data becomes an entry.
 func (m *Machine) Adapter() string {
 	a := &adapter{Machine: m}
-	a.writeNew()
+	if !m.source.ForHost {
+		a.writeNew()
+	}
 	a.writeType()
 
 	header := "package " + m.source.Root.Types.Name() + "\n\n"

@@ -22,7 +22,7 @@ var constructorName = regexp.MustCompile(`(?i)^(must)?(new|make|create|open|init
 func (m *Machine) constructors() []*types.Func {
 	var own, ofBase []*types.Func
 	for _, fn := range gotypes.Objects[*types.Func](m.source.Root.Types) {
-		if !constructorName.MatchString(fn.Name()) || fn.Signature().Results().Len() == 0 {
+		if !constructorName.MatchString(fn.Name()) || m.source.IsTest(fn.Pos()) || fn.Signature().Results().Len() == 0 {
 			continue
 		}
 		switch t, ok := gotypes.WithoutPointer(m.source.concreteResult(fn)).(*types.Named); {
@@ -53,7 +53,7 @@ func (s *Source) concreteResult(fn *types.Func, callers ...*types.Func) types.Ty
 	var returned []types.Type
 	ast.Inspect(decl.Body, func(n ast.Node) bool {
 		if r, ok := n.(*ast.ReturnStmt); ok && len(r.Results) > 0 && !s.Info.Types[r.Results[0]].IsNil() {
-			result := s.withoutInterface(r.Results[0])
+			result := s.withoutInterface(s.initialValue(r.Results[0]))
 			t := s.Info.TypeOf(result)
 			if tuple, ok := t.(*types.Tuple); ok {
 				t = tuple.At(0).Type()
@@ -71,6 +71,35 @@ func (s *Source) concreteResult(fn *types.Func, callers ...*types.Func) types.Ty
 		return declared
 	}
 	return returned[0]
+}
+
+// initialValue returns the value of a variable of an interface type that only its declaration sets, or else e. A test
+// checks the error of a constructor before it returns the machine. An assignment through a pointer goes unnoticed.
+//
+// It applies only on the host. In a module it would select constructors that earlier builds did not call.
+func (s *Source) initialValue(e ast.Expr) ast.Expr {
+	id, isName := e.(*ast.Ident)
+	if !isName || !s.ForHost || !types.IsInterface(s.Info.TypeOf(e)) {
+		return e
+	}
+	for _, use := range s.References(s.Info.Uses[id]) {
+		if assignment, ok := s.Parent(use).(*ast.AssignStmt); ok && slices.Contains(assignment.Lhs, ast.Expr(use)) {
+			return e
+		}
+	}
+
+	name := s.Definition(s.Info.Uses[id])
+	switch decl := s.Parent(name).(type) {
+	case *ast.AssignStmt:
+		if decl.Lhs[0] == name {
+			return decl.Rhs[0]
+		}
+	case *ast.ValueSpec:
+		if decl.Names[0] == name && decl.Values != nil {
+			return decl.Values[0]
+		}
+	}
+	return e
 }
 
 // withoutInterface returns the operand of a conversion to an interface, or else e.
