@@ -60,7 +60,8 @@ func (s *source) inferCommands(program *infer.Program, m method) *command.Method
 	return found
 }
 
-// tokenName matches the names of values that a program has issued itself, and that are opaque to its clients.
+// tokenName matches the names of values that a program has issued itself, and that are opaque to its clients. Its
+// only effect is that a method which decodes base64 is not listed as one with commands of an unknown format.
 var tokenName = regexp.MustCompile(`(?i)(token|cursor|continuation)$`)
 
 // takesToken reports whether all that m could decode is a page token or the like. The search takes those from replies.

@@ -51,7 +51,8 @@ func (s *source) constants() (c Constants) {
 	return c
 }
 
-// makesMessage reports whether call creates an error, whose text no argument is compared with.
+// makesMessage reports whether call creates an error, whose text no argument is compared with. It knows only
+// the standard library, so the messages of other libraries become constants, which are useless but harmless.
 func (s *source) makesMessage(call *ast.CallExpr) bool {
 	name := s.CalleeName(call)
 	return name == "errors.New" || name == "fmt.Errorf"

@@ -20,6 +20,7 @@ const maxExamples = 64
 
 // formats lists examples of well-known formats. A pattern matches the lowercase "PATH.NAME" of a library's type or
 // function, and the first match counts. Each format has few examples, so that calls meet at the same value.
+// The patterns are loose, so that they cover unknown libraries. A wrong match only adds texts that a parser rejects.
 var formats = []struct {
 	pattern  *regexp.Regexp
 	examples []string
@@ -115,6 +116,8 @@ func (f *exampleFinder) visit(o types.Object) {
 	}
 }
 
+// parsingMethod matches the methods by which a library's type reads a text. A use of any other method, such as String,
+// says nothing about the input. A parser with another name adds no examples.
 var parsingMethod = regexp.MustCompile(`^(Unmarshal|SetString|Parse|Scan)`)
 
 func (f *exampleFinder) inspect(n ast.Node) bool {
@@ -139,7 +142,8 @@ var (
 	prefix    = regexp.MustCompile(`[-_:/#]$`)
 )
 
-// examplesFrom returns the texts that a constant in a parser suggests.
+// examplesFrom returns the texts that a constant in a parser suggests. It guesses the role of the constant from its
+// characters: a format for scanning, a separator, a prefix, or a whole text. A wrong guess wastes calls.
 func examplesFrom(c string) []string {
 	switch {
 	case c == "" || len(c) > maxStringBytes || !utf8.ValidString(c):

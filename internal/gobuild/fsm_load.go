@@ -129,7 +129,8 @@ type unpatchable struct {
 	usesCgo bool
 }
 
-// missingCode matches the errors that follow if the build leaves out the files with cgo.
+// missingCode matches the errors that follow if the build leaves out the files with cgo. A typo in a package
+// with cgo matches too, and is then reported as a need for cgo. The build has failed either way.
 var missingCode = regexp.MustCompile(`undefined|missing method|exclude all Go files`)
 
 // explainFSMFailure replaces the compiler's errors with one message, if they show that a machine cannot run.

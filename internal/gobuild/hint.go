@@ -45,7 +45,8 @@ func (s *source) hints(p *program) string {
 	return h.section.Encode()
 }
 
-// inspect notes comparisons with constants, and regular expressions.
+// inspect notes comparisons with constants, and regular expressions. It does not follow values, so it misses the
+// comparison of a copy. Hints only steer generated calls.
 func (h *hinter) inspect(n ast.Node) bool {
 	switch n := n.(type) {
 	case *ast.BinaryExpr:

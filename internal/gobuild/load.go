@@ -66,7 +66,8 @@ func blamesDiskStore(text string) bool {
 const diskAdvice = "\nA replica has no files, so it cannot run a database on disk. " +
 	"To test a raft.FSM that has one, use the package fsmtest"
 
-// missingModule matches the go command's errors for a module that it cannot find, fetch or verify.
+// missingModule matches the go command's errors for a module that it cannot find, fetch or verify. If their wording
+// changes, only the advice is lost.
 var missingModule = regexp.MustCompile(`no required module provides|cannot find module providing|` +
 	`missing go\.sum entry|module lookup disabled|: (Get "|reading )https?://`)
 

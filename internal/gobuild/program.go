@@ -110,7 +110,8 @@ func (p *program) withheld(isUnfit func(method) bool) (names []string) {
 	return names
 }
 
-// marshaler matches the methods by which encoding packages convert a value. They are not calls.
+// marshaler matches the methods by which encoding packages convert a value. They are not calls. It goes by the
+// name alone, so such a method is left out even if the user has meant it for clients.
 var marshaler = regexp.MustCompile(`^((Marshal|Unmarshal)(Binary|Text|JSON)|Append(Binary|Text)|Gob(En|De)code)$`)
 
 func (s *source) findMethods(p *program) {

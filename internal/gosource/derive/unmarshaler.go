@@ -118,6 +118,8 @@ func (f *inputFinder) call(e *ast.CallExpr, decl ast.Node) {
 		return
 	}
 
+	// Many libraries copy these functions of encoding/json, so any path with "json" counts. A false match adds a
+	// wrong input. If no call matches, inputs guesses from the receiver.
 	decodes := strings.Contains(fn.Pkg().Path(), "json") && (fn.Name() == "Unmarshal" || fn.Name() == "Decode")
 	if !decodes || len(e.Args) == 0 {
 		f.visit(fn)

@@ -87,7 +87,8 @@ func isKnown(v value) bool {
 	return v != nil && !isConstant
 }
 
-// mayCreate reports whether a function may return a new variable, a handler or a table of handlers.
+// mayCreate reports whether a function may return a new variable, a handler or a table of handlers. A walk
+// enters such a function even if it gets no input. It skips those with parameters, and so may lose a type.
 func mayCreate(signature *types.Signature) bool {
 	if signature.Results().Len() == 0 || signature.Params().Len() > 0 {
 		return false

@@ -44,9 +44,11 @@ var (
 	// identities return their argument, at least for the values that a form has.
 	identities = []string{"bytes.Clone", "slices.Clone", "strings.Clone", "bytes.TrimSpace", "strings.TrimSpace",
 		"strings.ToLower", "strings.ToUpper"}
-	// decodingName matches the functions of other formats.
+	// decodingName matches the functions of other formats, so that the user learns why there is no form. A function
+	// that is only named so gives that remark wrongly.
 	decodingName = regexp.MustCompile(`^(Must)?(Unmarshal|Decode|Deserialize)(Bytes|From\w+)?$|^NewDecoder(Bytes)?$`)
-	// convertingName matches the functions that decompress bytes, or read them from a text.
+	// convertingName matches the functions that decompress bytes, or read them from a text. Their result is
+	// followed only to name them if it reaches a decoder. Another name loses that remark.
 	convertingName = regexp.MustCompile(`^(Decode|Decompress|NewReader)`)
 	// textPackage matches the packages whose Decode only converts bytes.
 	textPackage = regexp.MustCompile(`^(unicode/|encoding/(base\d+|hex|pem)$)`)

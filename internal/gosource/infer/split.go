@@ -153,7 +153,8 @@ func selectsPayload(p *place, parts []*kindCase) bool {
 	})
 }
 
-// isOperation reports whether p may be the field of a decoded value that says what to do.
+// isOperation reports whether p may be the field of a decoded value that says what to do. It takes a switch,
+// a string or a defined type for a sign of that. It may mistake an option for a kind, which only adds forms.
 func isOperation(c *kindCase, p *place) bool {
 	root := p.decodedRoot()
 	if root == nil || root.element != p.element || p.header != nil || len(kindsOf(c, p)) < 2 {
@@ -163,6 +164,7 @@ func isOperation(c *kindCase, p *place) bool {
 }
 
 // splitUnion divides a case whose command has a pointer for each kind, of which one is set. It returns nil for others.
+// Two optional structs look the same, and then get a form each.
 func (a *analysis) splitUnion(c *kindCase, scope *place) (parts []*kindCase) {
 	members := slices.DeleteFunc(slices.Clone(c.facts.nilTested), func(p *place) bool {
 		inCommand := p.parent != nil && p.parent.decoding != nil && p.element == scope

@@ -47,7 +47,7 @@ func (m *Machine) argument(t types.Type, q types.Qualifier) string {
 }
 
 // plainValue returns a value that most constructors accept, or "" if t is not plain. A size or a timeout of zero often
-// switches something off.
+// switches something off. The value may differ from that in production, so Creation shows it.
 func plainValue(t types.Type, q types.Qualifier) string {
 	named, isDefined := types.Unalias(t).(*types.Named)
 	list, isList := t.Underlying().(*types.Slice)
@@ -69,7 +69,8 @@ func plainValue(t types.Type, q types.Qualifier) string {
 }
 
 // configuration returns a value of t, which is or points to the struct named. It returns "" unless the struct has a
-// function for its defaults, or only exported fields that are plain values or loggers.
+// function for its defaults, or only exported fields that are plain values or loggers. An unexported field may
+// need more than a literal can give, so this errs towards asking for Function.
 func (m *Machine) configuration(t types.Type, named *types.Named, q types.Qualifier) string {
 	if named.Obj().Pkg() != m.source.Root.Types || named.TypeArgs() != nil {
 		return ""

@@ -15,10 +15,12 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
-// constructorName excludes the functions that only look up a machine, or copy one.
+// constructorName excludes the functions that only look up a machine, or copy one. It misses a constructor with
+// another name. The machine then starts as its zero value, unless unsetField shows that to be unusable.
 var constructorName = regexp.MustCompile(`(?i)^(must)?(new|make|create|open|init|build)`)
 
-// constructors returns the functions that create the machine or, without any, its Base. The simplest come first.
+// constructors returns the functions that create the machine or, without any, its Base. The simplest come first:
+// a longer name mostly adds a variant, as NewWithCache does. Function overrides a wrong choice.
 func (m *Machine) constructors() []*types.Func {
 	var own, ofBase []*types.Func
 	for _, fn := range gotypes.Objects[*types.Func](m.source.Root.Types) {
@@ -145,7 +147,8 @@ func (m *Machine) chooseConstructor() *Refusal {
 	return nil
 }
 
-// startsServer matches the functions that show a constructor to do more than create a machine.
+// startsServer matches the functions that show a constructor to do more than create a machine. It errs towards
+// asking for Function, since a call counts even if it never runs. It misses a server that a library starts.
 var startsServer = regexp.MustCompile(`raft\.New(Raft|TCPTransport|FileSnapshotStore)|^net\.(Dial|Listen)`)
 
 // whyUncallable returns a clause about fn, or "" if the adapter can call it.
@@ -167,6 +170,8 @@ func (m *Machine) whyUncallable(fn *types.Func) string {
 }
 
 // unsetField returns a field that is nil in the zero value, and that Apply uses without setting or testing it.
+// Such a machine would panic, and be accused wrongly. It errs towards the zero value: an assignment or a comparison
+// anywhere in the reached code counts, even if it comes after the use.
 func (m *Machine) unsetField() *types.Var {
 	s, code := m.source, m.source.Reach(m.Apply, m.ApplyBatch)
 	used, handled := map[types.Object]bool{}, map[types.Object]bool{}

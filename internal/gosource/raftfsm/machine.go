@@ -151,7 +151,8 @@ func (s *Source) machineOf(t types.Type) *Machine {
 // Name returns the name of the machine's type.
 func (m *Machine) Name() string { return m.Type.Obj().Name() }
 
-// usesHost matches the functions that read a process's surroundings.
+// usesHost matches the functions that read a process's surroundings. It only adds a remark to a verdict, and lists
+// the common ones: no remark does not mean that Apply reads none.
 var usesHost = regexp.MustCompile(`^(os\.(Getenv|LookupEnv|Hostname|Getpid|Stat)|runtime\.NumCPU|net\.(Dial|Lookup)|` +
 	`(net/http|\(\*net/http\.Client\))\.(Get|Post|Do))`)
 
@@ -182,7 +183,8 @@ func (m *Machine) snapshotCode() []*types.Func {
 	return []*types.Func{m.Snapshot, m.Restore, gotypes.Method(snapshot, "Persist"), gotypes.Method(snapshot, "Release")}
 }
 
-// logOf returns the type raft.Log of an Apply with raft's signature, or nil.
+// logOf returns the type raft.Log of an Apply with raft's signature, or nil. It goes by the shape and not by the
+// import path, so that forks of hashicorp/raft count. So does any other library with that shape.
 func logOf(apply *types.Func) *types.Named {
 	if !hasArity(apply, 1, 1) || !types.Identical(resultOf(apply), types.NewInterfaceType(nil, nil)) {
 		return nil

@@ -21,7 +21,8 @@ const (
 
 // Syntax is what the files of a package show before they compile, whatever their build constraints are.
 type Syntax struct {
-	// Type names the receiver of a method like Apply(*raft.Log), or is "".
+	// Type names the receiver of a method like Apply(*raft.Log), or is "". Without types, the Log of any package
+	// counts. That can cost a second load, or name a type as a raft.FSM in the error of a build that has failed.
 	Type string
 	// Imports has the import paths of all files.
 	Imports []string
