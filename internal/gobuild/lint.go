@@ -99,10 +99,11 @@ func (p *program) discards(fn types.Object) bool {
 	return slices.ContainsFunc(p.methods, func(m method) bool { return m.fn.Origin() == fn && m.kind != update })
 }
 
-// lintQuery warns where a query writes data of its receiver. A write that the source does not show gets no warning.
+// lintQuery warns where a query itself writes data of its receiver. It errs towards silence: a helper that a query calls
+// usually fills a cache, whose loss is harmless.
 func (s *source) lintQuery(decl *ast.FuncDecl, fn *types.Func) {
 	for _, site := range s.effects.Whole().Sites(effects.Changes, decl) {
-		if site.Answer == effects.Yes && site.IsThroughReceiver() {
+		if site.Answer == effects.Yes && site.IsThroughReceiver() && !site.InCall {
 			s.warn(site.Pos, "%s changes the state, but a replica discards the changes of queries and properties", fn.Name())
 		}
 	}
