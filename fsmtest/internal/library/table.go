@@ -122,7 +122,7 @@ var table = []Library{
 	{Path: "hash/maphash", Kind: Random, random: "MakeSeed"},
 	{Path: "math/rand", Kind: Random, random: randFunctions},
 	{Path: "golang.org/x/exp/rand", Kind: Random, random: randFunctions},
-	{Path: "pgregory.net/rand", Kind: Random, random: randFunctions},
+	{Path: "pgregory.net/rand", Kind: Random, random: randFunctions + " New"}, // its seed is optional,
 
 	{Path: "uuid", Kind: Identifier, random: "New NewV4 NewV7"},
 	{Path: "github.com/gofrs/uuid", Kind: Identifier, resettable: everything,
