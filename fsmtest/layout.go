@@ -121,6 +121,6 @@ func isLocalPackage(path string) bool {
 		above, tree := strings.CutSuffix(p, "...")
 		return path == above || tree && strings.HasPrefix(path, above+"/")
 	})
-	return isListed || library.Of(path).Is(library.Logger, library.Metrics, library.Tracer, library.Network,
-		library.Concurrency, library.Database)
+	return isListed || isStore(path) ||
+		library.Of(path).Is(library.Logger, library.Metrics, library.Tracer, library.Network, library.Concurrency)
 }

@@ -70,9 +70,13 @@ func (s *survey) recordType(t reflect.Type) {
 	}
 }
 
-// isStore reports whether the package at path belongs to a database.
+// isStore reports whether the package at path belongs to a database. The packages below a database's main one may be
+// plain containers, as those of nutsdb are, so they count only for the engines whose insides are known to hold none.
 func isStore(path string) bool {
-	return library.Of(path).Kind == library.Database || path == "database/sql/driver"
+	engines := []string{"github.com/cockroachdb/pebble", "github.com/dgraph-io/badger", "github.com/syndtr/goleveldb",
+		"modernc.org/sqlite"}
+	return library.OfMain(path).Is(library.Database) || slices.Contains(engines, library.Of(path).Path) ||
+		path == "database/sql/driver"
 }
 
 // isPlumbing reports whether the package at path has only types that are not worth listing as skipped: locks, and the
