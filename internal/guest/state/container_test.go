@@ -152,14 +152,18 @@ func TestRandomPresetIsNotReplaced(t *testing.T) {
 	expectError(t, loadInto(edited, data, create("new")), "")
 
 	key := "old"
-	config := Config{Packages: own.Packages, Variables: []Variable{{Name: "p.key", Pointer: &key, Definition: "all"}}}
+	config := Config{Packages: own.Packages, Initializer: "wide",
+		Variables: []Variable{{Name: "p.key", Pointer: &key, Definition: "all"}}}
 	data = saveAfter(t, config, only(1), func() {})
 	key = "new"
 	config.Variables[0].Definition = "edited"
 	expectError(t, loadInto(config, data, only(1)), "")
 	config.Initializer = "all" // only the choice of the hash has changed
 	expectError(t, loadInto(config, data, only(1)), "p.key depends on the time or on randomness")
-	config.Initializer = ""
+	config.Initializer = "wide"
+	config.Variables[0].Definition = "wide"
+	expectError(t, loadInto(config, data, only(1)), "p.key depends on the time or on randomness")
+	config.Variables[0].Definition = "edited"
 	config.Random = map[string]bool{"p.key": false}
 	expectError(t, loadInto(config, data, only(1)), "p.key depends on the time or on randomness")
 }

@@ -91,8 +91,9 @@ func (l *loader) unstableVariables() (losses []loss) {
 			packages = []string{path}
 		}
 
-		// An earlier release may have chosen the hash of all initialization where this one chooses a narrower one.
-		isSameDefinition := old.definition == v.Definition || old.definition == l.config.Initializer
+		// Two releases may choose differently between the hash of a declaration and that of all initialization.
+		isSameDefinition := old.definition == v.Definition || old.definition == l.config.Initializer ||
+			v.Definition == l.ties.initializer
 		isSameCode := isSameDefinition && !l.seesOtherArgs(packages)
 		if isSameCode && l.differs(old.sum, now) || l.isRandom(old.name, old.sum, now) {
 			losses = append(losses, loss{kind: unstable, name: old.name})
