@@ -39,6 +39,19 @@ var homes = map[string][]string{
 	"google.golang.org/protobuf":          {"chaos/bench/rounds", "internal/goprogram/command", "internal/guest/protocall"},
 }
 
+// denied has the imports that the order would allow, but that would break a property of a folder.
+var denied = []struct {
+	folders, imports []string
+	reason           string
+}{
+	{folders: []string{"node", "internal/goprogram"}, imports: []string{"go/types"},
+		reason: "a replica reads a module without Go's type checker"},
+	{folders: []string{"canister", "fsm"}, imports: []string{"internal/text/display", "internal/text/wording"},
+		reason: "the texts of outcomes are replicated, so they must not follow the wording for people"},
+	{folders: []string{"node/client"}, imports: []string{"node/internal/httpapi", "node/internal/datadir"},
+		reason: "a client does not link the server"},
+}
+
 // place is the position of a folder in the order of layers.
 type place struct {
 	// rank grows towards the base.
@@ -128,6 +141,12 @@ func TestImportsFollowTheLayers(t *testing.T) {
 		for _, imported := range imports(t, name) {
 			local, isLocal := strings.CutPrefix(imported, modulePath)
 			host, _, _ := strings.Cut(imported, "/")
+			for _, d := range denied {
+				if isInAny(path.Dir(name), d.folders) && isInAny(local, d.imports) {
+					t.Errorf("%s imports %s: %s", name, local, d.reason)
+				}
+			}
+
 			switch {
 			case isLocal && !order.allows(path.Dir(name), local):
 				t.Errorf("%s imports %s, which does not follow it in the layers of DESIGN.md", name, local)
