@@ -5,7 +5,8 @@ import (
 	"go/token"
 	"os"
 	"path/filepath"
-	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // refuse records a reason why the package cannot be built.
@@ -26,8 +27,5 @@ func (s *source) add(list []string, pos token.Pos, text string) []string {
 			at.Filename = relative
 		}
 	}
-	if text = fmt.Sprintf("%s:%d: %s", at.Filename, at.Line, text); slices.Contains(list, text) {
-		return list
-	}
-	return append(list, text)
+	return ordered.Add(list, fmt.Sprintf("%s:%d: %s", at.Filename, at.Line, text))
 }

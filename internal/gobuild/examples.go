@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // A type with UnmarshalText rejects most texts. So the interface lists examples for it, which generated calls use. They
@@ -88,11 +89,8 @@ type exampleFinder struct {
 }
 
 func (f *exampleFinder) add(texts ...string) {
-	for _, text := range texts {
-		if len(f.examples) < maxExamples && !slices.Contains(f.examples, text) {
-			f.examples = append(f.examples, text)
-		}
-	}
+	f.examples = ordered.Add(f.examples, texts...)
+	f.examples = f.examples[:min(len(f.examples), maxExamples)]
 }
 
 // visit adds the format of a library's function, or searches the declaration of the user's function or variable.

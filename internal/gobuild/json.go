@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
@@ -135,7 +136,7 @@ func (s *source) jsonTypesOf(p *program) *jsonTypes {
 
 	if j.texts != nil {
 		for _, format := range formats {
-			j.addTexts(format.examples[:1])
+			j.texts = ordered.Add(j.texts, format.examples[0])
 		}
 	}
 	return j
@@ -149,7 +150,7 @@ func (j *jsonTypes) visit(t types.Type) {
 		j.seen[named] = true
 		for _, name := range []string{"UnmarshalJSON", "UnmarshalText"} {
 			if method := gotypes.Method(t, name); method != nil {
-				j.addTexts(j.parserExamples(method))
+				j.texts = ordered.Add(j.texts, j.parserExamples(method)...)
 			}
 		}
 	}
@@ -166,14 +167,6 @@ func (j *jsonTypes) visit(t types.Type) {
 			if f.Exported() || f.Embedded() {
 				j.visit(f.Type())
 			}
-		}
-	}
-}
-
-func (j *jsonTypes) addTexts(texts []string) {
-	for _, text := range texts {
-		if !slices.Contains(j.texts, text) {
-			j.texts = append(j.texts, text)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gobuild/stub"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -86,10 +87,7 @@ type patcher struct {
 }
 
 func (p *patcher) find(path string) *gosource.Listed {
-	if i := slices.IndexFunc(p.all, func(l *gosource.Listed) bool { return l.ImportPath == path }); i >= 0 {
-		return p.all[i]
-	}
-	return nil
+	return ordered.Find(p.all, func(l *gosource.Listed) bool { return l.ImportPath == path })
 }
 
 // broken returns the packages that do not compile although their imports do.

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // hasOpaqueFields reports whether a message hides its data behind accessors, as those of the opaque API do.
@@ -52,11 +54,7 @@ func (s *source) oneofCases(t types.Type) (cases []*types.Named) {
 		cases = append(cases, wrapper)
 	}
 
-	for _, c := range cases {
-		if !slices.Contains(s.oneofs, c) {
-			s.oneofs = append(s.oneofs, c)
-		}
-	}
+	s.oneofs = ordered.Add(s.oneofs, cases...)
 	return cases
 }
 
@@ -77,9 +75,7 @@ type imports []string
 
 // of returns the name under which the file imports a path.
 func (list *imports) of(path string) string {
-	if !slices.Contains(*list, path) {
-		*list = append(*list, path)
-	}
+	*list = ordered.Add(*list, path)
 	return fmt.Sprint("p", slices.Index(*list, path))
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // Code is a package with its dependencies.
@@ -91,30 +92,18 @@ func (c *Code) CanImport(path string) bool {
 
 // FileAt returns the user's file that has pos, or nil.
 func (c *Code) FileAt(pos token.Pos) *ast.File {
-	for _, file := range c.Files {
-		if file.FileStart <= pos && pos <= file.FileEnd {
-			return file
-		}
-	}
-	return nil
+	return ordered.Find(c.Files, func(file *ast.File) bool { return file.FileStart <= pos && pos <= file.FileEnd })
 }
 
 // PackageAt returns the package of the user's that has pos in one of its files, or nil.
 func (c *Code) PackageAt(pos token.Pos) *Checked {
 	file := c.FileAt(pos)
-	return c.findUser(func(p *Checked) bool { return slices.Contains(p.Files, file) })
+	return ordered.Find(c.Users, func(p *Checked) bool { return slices.Contains(p.Files, file) })
 }
 
 // CheckedOf returns the user's package with these types, or nil.
 func (c *Code) CheckedOf(pkg *types.Package) *Checked {
-	return c.findUser(func(p *Checked) bool { return p.Types == pkg })
-}
-
-func (c *Code) findUser(wanted func(*Checked) bool) *Checked {
-	if i := slices.IndexFunc(c.Users, wanted); i >= 0 {
-		return c.Users[i]
-	}
-	return nil
+	return ordered.Find(c.Users, func(p *Checked) bool { return p.Types == pkg })
 }
 
 // IsGenerated reports whether pos is in a generated file, which the user cannot correct.

@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // unmarshaled returns the shape of a type with UnmarshalJSON or UnmarshalText.
@@ -31,9 +32,7 @@ func (d *Deriver) unmarshaled(t types.Type) clientjson.Shape {
 
 	s.Kind = clientjson.Custom
 	for _, input := range d.inputs(parser, len(s.Constants) > 0) {
-		if r := d.Shape(input); !slices.Contains(s.Inputs, r) {
-			s.Inputs = append(s.Inputs, r)
-		}
+		s.Inputs = ordered.Add(s.Inputs, d.Shape(input))
 	}
 	s.Inputs = append(s.Inputs, d.merged(s.Inputs)...)
 	return s

@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
@@ -193,11 +194,9 @@ func (w *walk) reachEncoders(at route, t types.Type) {
 // typesInScope returns the user's types that the scope mentions.
 func (g *Graph) typesInScope() []types.Type {
 	if g.mentioned == nil {
-		seen := map[types.Object]bool{}
 		for _, o := range g.Uses(g.scope...) {
-			if _, isType := o.(*types.TypeName); isType && !seen[o] && g.Owns(o.Pkg()) {
-				seen[o] = true
-				g.mentioned = append(g.mentioned, o.Type())
+			if _, isType := o.(*types.TypeName); isType && g.Owns(o.Pkg()) {
+				g.mentioned = ordered.Add(g.mentioned, o.Type())
 			}
 		}
 	}

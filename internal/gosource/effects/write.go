@@ -11,6 +11,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // place is where an instruction stands.
@@ -94,11 +95,7 @@ func (g *Graph) summarize(fn *ssa.Function) {
 	}
 
 	if !maps.Equal(changes, f.changes) || !maps.Equal(results, f.results) || !maps.Equal(held, f.held) {
-		for _, user := range f.users {
-			if !slices.Contains(g.stale, user) {
-				g.stale = append(g.stale, user)
-			}
-		}
+		g.stale = ordered.Add(g.stale, f.users...)
 		f.users = nil
 	}
 }

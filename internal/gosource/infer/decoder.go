@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // The packages whose Unmarshal and NewDecoder read a format. Most libraries for JSON copy the standard one's functions.
@@ -223,7 +224,7 @@ func (w *walk) decode(s *stream, target value, static types.Type) {
 		variable = &cell{typ: static, escaped: true}
 	}
 	if variable == nil || !isDecodable(pointee(variable.typ), s.format) {
-		w.untyped = appendNew(w.untyped, s.at)
+		w.untyped = ordered.Add(w.untyped, s.at)
 		w.escape(s)
 		return
 	}

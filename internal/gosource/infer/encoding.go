@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // encoded returns the shape of the bytes at p, if the case decodes them or fixes their first bytes, and otherwise nil.
@@ -209,7 +210,7 @@ func (b builder) parsed(t types.Type, p *place, parser *types.Func) *command.Sha
 	s := &command.Shape{Kind: command.String}
 	for _, example := range b.Examples(parser) {
 		if example = strings.Trim(example, `"`); example != "" && !strings.Contains(example, `"`) {
-			s.Examples = appendNew(s.Examples, example)
+			s.Examples = ordered.Add(s.Examples, example)
 		}
 	}
 

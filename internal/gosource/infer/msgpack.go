@@ -10,6 +10,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // library is a family of MessagePack decoders that treat Go's types alike.
@@ -76,15 +77,13 @@ func (p *Program) directedDialect(d Directive) dialect {
 	if named, ok := pointee(d.Type).(*types.Named); ok && named.Obj().Pkg() != nil {
 		packages = append(packages, named.Obj().Pkg())
 	}
-	packages = appendNew(packages, d.Package)
+	packages = ordered.Add(packages, d.Package)
 
 	for i := 0; i < len(packages); i++ {
 		if l := libraryOf(packages[i]); l != noLibrary {
 			return p.dialectOf(l)
 		}
-		for _, imported := range packages[i].Imports() {
-			packages = appendNew(packages, imported)
-		}
+		packages = ordered.Add(packages, packages[i].Imports()...)
 	}
 	return p.dialectOf(newCodec)
 }

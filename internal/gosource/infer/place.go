@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // place is a position in the arguments of a method, such as a field of the value in an envelope's payload. A pointer
@@ -142,24 +143,17 @@ func (f *facts) use(p *place) {
 
 func (f *facts) addDecoded(p *place) {
 	f.touch(p)
-	f.decoded = appendNew(f.decoded, p)
+	f.decoded = ordered.Add(f.decoded, p)
 }
 
 func (f *facts) addComparison(p *place, c constant, dispatches bool) {
-	f.tested = appendNew(f.tested, p)
+	f.tested = ordered.Add(f.tested, p)
 	f.compared[p] = f.compared[p].with(c, dispatches)
 }
 
 // decodedFrom returns the values that are decoded from the bytes at p.
 func (f *facts) decodedFrom(p *place) []*place {
 	return slices.DeleteFunc(slices.Clone(f.decoded), func(d *place) bool { return d.parent != p })
-}
-
-func appendNew[T comparable](list []T, v T) []T {
-	if slices.Contains(list, v) {
-		return list
-	}
-	return append(list, v)
 }
 
 // comparison has the constants that a value is compared with.

@@ -6,6 +6,7 @@ import (
 	"go/types"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // maxSteps limits the expressions that one walk visits. After that it follows no more calls.
@@ -161,7 +162,7 @@ func (w *walk) isNil(v value) outcome {
 	if b.present {
 		return isFalse
 	}
-	w.nilTested = appendNew(w.nilTested, in.at)
+	w.nilTested = ordered.Add(w.nilTested, in.at)
 	return undecided
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // The names that Adapter declares.
@@ -64,9 +65,7 @@ func (a *adapter) importName(p *types.Package) string {
 	if p == a.source.Root.Types {
 		return ""
 	}
-	if !slices.Contains(a.imports, p.Path()) {
-		a.imports = append(a.imports, p.Path())
-	}
+	a.imports = ordered.Add(a.imports, p.Path())
 	return fmt.Sprint("lockstep", slices.Index(a.imports, p.Path()))
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
@@ -121,16 +122,8 @@ func (d *digester) declarationsOf(o types.Object) (all []ast.Node) {
 }
 
 // closure returns roots and the declarations that they use, directly or not.
-func (d *digester) closure(roots ...ast.Node) (all []ast.Node) {
-	seen := map[ast.Node]bool{}
-	for queue := slices.Clone(roots); len(queue) > 0; queue = queue[1:] {
-		if n := queue[0]; !seen[n] {
-			seen[n] = true
-			all = append(all, n)
-			queue = append(queue, d.partOf(n).uses...)
-		}
-	}
-	return all
+func (d *digester) closure(roots ...ast.Node) []ast.Node {
+	return ordered.Closure(func(n ast.Node) []ast.Node { return d.partOf(n).uses }, roots...)
 }
 
 // hashCode returns the hash of the functions, variables and constants in the closure of n. It leaves out types, which

@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
@@ -29,11 +30,7 @@ var (
 		`flag\.(Set$|Var|Func|Text|Bool|U?[Ii]nt|Float|String|Duration))`)
 )
 
-func (a *Analysis) addHazard(l state.Loss) {
-	if !slices.Contains(a.found.Hazards, l) {
-		a.found.Hazards = append(a.found.Hazards, l)
-	}
-}
+func (a *Analysis) addHazard(l state.Loss) { a.found.Hazards = ordered.Add(a.found.Hazards, l) }
 
 // findHazards finds the hazards in a function of the user's. later reports whether it may run after initialization.
 func (c *variableChecker) findHazards(fn *ast.FuncDecl, later bool) {

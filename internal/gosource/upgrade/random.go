@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
@@ -185,11 +186,7 @@ func (f *randomFlow) assign(targets, values []ast.Expr) {
 
 func (f *randomFlow) followCall(call *ast.CallExpr) {
 	callees, _ := f.calleesOf(call)
-	for _, callee := range slices.Concat(callees, f.callbacksOf(call)) {
-		if !slices.Contains(f.code, callee) {
-			f.code = append(f.code, callee)
-		}
-	}
+	f.code = ordered.Add(f.code, slices.Concat(callees, f.callbacksOf(call))...)
 
 	for _, callee := range callees {
 		params := f.signatureOf(callee).Params()

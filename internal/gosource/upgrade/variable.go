@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // variableChecker warns of the uses of package variables that fail an upgrade, since it initializes them anew. It knows
@@ -42,11 +43,7 @@ func (a *Analysis) checkVariables(d *digester) {
 	c.findWatched(d)
 }
 
-func (c *variableChecker) runsLater(n ast.Node) {
-	if !slices.Contains(c.later, n) {
-		c.later = append(c.later, n)
-	}
-}
+func (c *variableChecker) runsLater(n ast.Node) { c.later = ordered.Add(c.later, n) }
 
 // usedLater notes that the function that id names, if any, may run after initialization.
 func (c *variableChecker) usedLater(id *ast.Ident) {
