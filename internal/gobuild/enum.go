@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // maxEnumNames limits the constants of one type that a module names.
@@ -14,30 +15,21 @@ const maxEnumNames = 1024
 
 // enums returns the names of the constants of each integer type that a variable, field or parameter of the user's has.
 func (s *source) enums() hints.Enums {
-	all, seen := hints.Enums{}, map[types.Type]bool{}
-	var visit func(t types.Type)
-	visit = func(t types.Type) {
-		if t = types.Unalias(t); seen[t] {
-			return
+	var declared []types.Type
+	for _, o := range s.Info.Defs {
+		if v, ok := o.(*types.Var); ok {
+			declared = append(declared, types.Unalias(v.Type()))
 		}
-		seen[t] = true
+	}
 
+	// The user's fields are among the variables, and those of libraries do not count.
+	withoutFields := func(t types.Type) []types.Type { return gotypes.Parts(t)[len(gotypes.Fields(t)):] }
+	all := hints.Enums{}
+	for _, t := range ordered.Closure(withoutFields, declared...) {
 		if named, ok := t.(*types.Named); ok && gotypes.IsEnum(named) {
 			if names := s.constantNames(named); len(names) > 0 {
 				all[gotypes.QualifiedName(named)] = names
 			}
-		}
-		if m, ok := t.Underlying().(*types.Map); ok {
-			visit(m.Key())
-		}
-		if container, ok := t.Underlying().(interface{ Elem() types.Type }); ok {
-			visit(container.Elem())
-		}
-	}
-
-	for _, o := range s.Info.Defs {
-		if v, ok := o.(*types.Var); ok {
-			visit(v.Type())
 		}
 	}
 	return all

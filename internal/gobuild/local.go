@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // documentedFields maps the comments above and behind the fields of a file's structs to those fields. pkg is the import
@@ -108,16 +109,11 @@ func (s *source) packagesNamed(name string) (packages []*types.Package) {
 // fieldNamed returns the field of a defined struct that has a name, if any.
 func fieldNamed(t types.Type, name string) []metadata.Field {
 	named, isDefined := types.Unalias(t).(*types.Named)
-	fields, isStruct := t.Underlying().(*types.Struct)
-	if !isDefined || !isStruct {
-		return nil
-	}
-
 	var all []string
-	for f := range fields.Fields() {
+	for _, f := range gotypes.Fields(t) {
 		all = append(all, f.Name())
 	}
-	if !slices.Contains(all, name) {
+	if !isDefined || !slices.Contains(all, name) {
 		return nil
 	}
 	return []metadata.Field{{Package: named.Obj().Pkg().Path(), Type: named.Obj().Name(), Name: name, Struct: all}}

@@ -63,13 +63,10 @@ func (d *Deriver) inputs(parser *types.Func, hasTexts bool) []types.Type {
 	// A library's type may be written as itself, or as its first field, like one that wraps a sql.NullString.
 	guesses := []types.Type{types.Typ[types.String], receiver.Underlying()}
 	first := receiver.Underlying()
-	for {
-		s, isStruct := first.Underlying().(*types.Struct)
-		if !isStruct || s.NumFields() == 0 || gotypes.Unmarshaler(first) != nil {
-			return append(guesses, first)
-		}
-		first = s.Field(0).Type()
+	for gotypes.Fields(first) != nil && gotypes.Unmarshaler(first) == nil {
+		first = gotypes.Fields(first)[0].Type()
 	}
+	return append(guesses, first)
 }
 
 // merged returns, for an unmarshaler that reads several structs, each later one with the fields of the first. That

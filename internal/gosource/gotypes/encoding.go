@@ -3,7 +3,9 @@ package gotypes
 import (
 	"go/types"
 	"reflect"
+	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
@@ -31,37 +33,19 @@ func IsMessage(t types.Type) bool {
 }
 
 // HoldsMessage reports whether t is a protobuf message, or a pointer, slice or map of messages.
-func HoldsMessage(t types.Type) bool {
-	const maxDepth = 8 // a type may contain itself
-	for range maxDepth {
-		container, ok := t.Underlying().(interface{ Elem() types.Type })
-		if !ok {
-			break
-		}
-		t = container.Elem()
-	}
-	return IsMessage(t)
-}
+func HoldsMessage(t types.Type) bool { return slices.ContainsFunc(WithElements(t), IsMessage) }
 
 // IsText reports whether *t implements encoding.TextMarshaler and encoding.TextUnmarshaler.
 func IsText(t types.Type) bool { return types.Implements(types.NewPointer(t), TextCodec) }
 
 // EmbedsText reports whether t is a struct of several fields that embeds a type with MarshalText and UnmarshalText.
-func EmbedsText(t types.Type) bool {
-	s, ok := t.Underlying().(*types.Struct)
-	return ok && s.NumFields() > 1 && EmbeddedWith(t, TextCodec) != nil
-}
+func EmbedsText(t types.Type) bool { return len(Fields(t)) > 1 && EmbeddedWith(t, TextCodec) != nil }
 
 // EmbeddedWith returns the first embedded field of a struct that implements i, itself or by a pointer to it, or nil.
 func EmbeddedWith(t types.Type, i *types.Interface) *types.Var {
-	if s, ok := t.Underlying().(*types.Struct); ok {
-		for f := range s.Fields() {
-			if f.Embedded() && (types.Implements(f.Type(), i) || types.Implements(types.NewPointer(f.Type()), i)) {
-				return f
-			}
-		}
-	}
-	return nil
+	return ordered.Find(Fields(t), func(f *types.Var) bool {
+		return f.Embedded() && (types.Implements(f.Type(), i) || types.Implements(types.NewPointer(f.Type()), i))
+	})
 }
 
 // TextCodec is the interface with MarshalText and UnmarshalText.

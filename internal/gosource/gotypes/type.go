@@ -3,6 +3,8 @@ package gotypes
 import (
 	"go/types"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // IsNamed reports whether t is the type with this name in the package with this path.
@@ -81,4 +83,33 @@ func IsPointerToNamed(t types.Type) bool {
 		_, ok = types.Unalias(p.Elem()).(*types.Named)
 	}
 	return ok
+}
+
+// Fields returns the fields of a struct, and nil for any other type.
+func Fields(t types.Type) []*types.Var {
+	if s, ok := t.Underlying().(*types.Struct); ok {
+		return slices.Collect(s.Fields())
+	}
+	return nil
+}
+
+// Parts returns the types directly within t, without aliases: those of its fields, keys and elements, or its target.
+func Parts(t types.Type) (parts []types.Type) {
+	for _, f := range Fields(t) {
+		parts = append(parts, types.Unalias(f.Type()))
+	}
+	if m, ok := t.Underlying().(*types.Map); ok {
+		parts = append(parts, types.Unalias(m.Key()))
+	}
+	return append(parts, elementOf(t)...)
+}
+
+// WithElements returns t, the type that it points to or has as its elements, that type's, and so on.
+func WithElements(t types.Type) []types.Type { return ordered.Closure(elementOf, types.Unalias(t)) }
+
+func elementOf(t types.Type) []types.Type {
+	if container, ok := t.Underlying().(interface{ Elem() types.Type }); ok {
+		return []types.Type{types.Unalias(container.Elem())}
+	}
+	return nil
 }

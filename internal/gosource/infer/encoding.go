@@ -200,8 +200,7 @@ func (b builder) special(t types.Type, p *place) (_ *command.Shape, isSpecial bo
 }
 
 func hasExportedField(t types.Type) bool {
-	s, ok := t.Underlying().(*types.Struct)
-	return ok && slices.ContainsFunc(slices.Collect(s.Fields()), (*types.Var).Exported)
+	return slices.ContainsFunc(gotypes.Fields(t), (*types.Var).Exported)
 }
 
 // parsed returns the shape of a type that parses itself from a string.

@@ -7,6 +7,7 @@ import (
 	"go/types"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // eval returns the value of e, which may be nil. The caller must follow the result, or let it escape.
@@ -162,14 +163,7 @@ func (w *walk) field(v value, f *types.Var) value {
 
 // fieldNamed returns a direct field of the struct that t is or points to, or nil.
 func fieldNamed(t types.Type, name string) *types.Var {
-	if s, ok := pointee(t).Underlying().(*types.Struct); ok {
-		for f := range s.Fields() {
-			if f.Name() == name {
-				return f
-			}
-		}
-	}
-	return nil
+	return ordered.Find(gotypes.Fields(pointee(t)), func(f *types.Var) bool { return f.Name() == name })
 }
 
 // element returns any element of a list.

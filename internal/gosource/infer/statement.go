@@ -322,12 +322,9 @@ func isTable(t types.Type) bool {
 		methods, isInterface := t.Underlying().(*types.Interface)
 		return gotypes.Is[*types.Signature](t) || isInterface && methods.NumMethods() > 0
 	}
-	if s, ok := pointee(elem).Underlying().(*types.Struct); ok {
-		return slices.ContainsFunc(slices.Collect(s.Fields()), func(f *types.Var) bool {
-			return !f.Embedded() && isCallable(f.Type()) && !isOneof(f.Type())
-		})
-	}
-	return isCallable(elem)
+	return isCallable(elem) || slices.ContainsFunc(gotypes.Fields(pointee(elem)), func(f *types.Var) bool {
+		return !f.Embedded() && isCallable(f.Type()) && !isOneof(f.Type())
+	})
 }
 
 func tableKey(t types.Type) string { return t.Underlying().String() }

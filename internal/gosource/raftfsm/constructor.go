@@ -199,9 +199,7 @@ func (m *Machine) unsetField() *types.Var {
 
 // findNilField returns a wanted field of t, or of a wanted struct in it, whose zero value is unusable.
 func findNilField(t types.Type, wanted func(*types.Var) bool) *types.Var {
-	fields, ok := t.Underlying().(*types.Struct)
-	for i := 0; ok && i < fields.NumFields(); i++ {
-		f := fields.Field(i)
+	for _, f := range gotypes.Fields(t) {
 		if !wanted(f) {
 			continue
 		}

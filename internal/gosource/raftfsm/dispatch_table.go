@@ -60,19 +60,8 @@ func holdsHandlers(t types.Type) bool {
 	if !ok {
 		return false
 	}
-	elem := table.Elem()
-	if pointer, ok := elem.(*types.Pointer); ok {
-		elem = pointer.Elem()
-	}
-
-	if record, ok := elem.Underlying().(*types.Struct); ok {
-		for field := range record.Fields() {
-			if gotypes.Is[*types.Signature](field.Type()) {
-				return true
-			}
-		}
-	}
-	return gotypes.Is[*types.Signature](elem)
+	elem, isFunction := gotypes.WithoutPointer(table.Elem()), gotypes.Is[*types.Signature]
+	return isFunction(elem) || gotypes.IsStruct(elem) && slices.ContainsFunc(gotypes.Parts(elem), isFunction)
 }
 
 type tableTypes []types.Type

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
@@ -30,34 +31,14 @@ func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) 
 			return false
 		}
 	}
-	for _, t := range results {
-		if holdsField(t, isLocal, map[types.Type]bool{}) {
+	for _, t := range ordered.Closure(gotypes.Parts, results...) {
+		if slices.ContainsFunc(gotypes.Fields(t), func(f *types.Var) bool { return isLocal(f) }) {
 			return false
 		}
 	}
 	return !slices.ContainsFunc(s.Whole().Sites(effects.Changes, s.FuncDecl(method)), func(site effects.Site) bool {
 		return site.Answer >= effects.Likely && site.IsThroughReceiver()
 	})
-}
-
-// holdsField reports whether a value of t may contain a wanted field.
-func holdsField(t types.Type, wanted func(types.Object) bool, seen map[types.Type]bool) bool {
-	if seen[t] {
-		return false
-	}
-	seen[t] = true
-
-	switch u := t.Underlying().(type) {
-	case *types.Struct:
-		for f := range u.Fields() {
-			if wanted(f) || holdsField(f.Type(), wanted, seen) {
-				return true
-			}
-		}
-	case interface{ Elem() types.Type }:
-		return holdsField(u.Elem(), wanted, seen)
-	}
-	return false
 }
 
 // describesReplica reports whether o is local without a directive: a channel, or a function of raft or for metrics.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
 )
 
@@ -30,13 +31,20 @@ type numbering struct {
 func (a *Analysis) numberedTypes() (all []state.Enum) {
 	n := &numbering{Source: a.Source, enums: map[string]*state.Enum{}, reached: map[types.Type]bool{},
 		libraries: map[string][]*types.Named{}}
-	n.reach(a.State)
+	roots := []types.Type{types.Unalias(a.State)}
 	if a.found.HasInterfaces {
 		for _, o := range a.Info.Uses {
 			switch o.(type) {
 			case *types.TypeName, *types.Const:
-				n.reach(o.Type())
+				roots = append(roots, types.Unalias(o.Type()))
 			}
+		}
+	}
+	for _, t := range ordered.Closure(dataParts, roots...) {
+		n.reached[t] = true
+		if named, ok := t.(*types.Named); ok && gotypes.IsEnum(named) && !n.Owns(named.Obj().Pkg()) {
+			path := named.Obj().Pkg().Path()
+			n.libraries[path] = append(n.libraries[path], named)
 		}
 	}
 
@@ -58,29 +66,12 @@ func (a *Analysis) numberedTypes() (all []state.Enum) {
 	return all
 }
 
-func (n *numbering) reach(t types.Type) {
-	if t = types.Unalias(t); n.reached[t] {
-		return
+// dataParts is like gotypes.Parts, without the first field of a protobuf message, which leads to its descriptors.
+func dataParts(t types.Type) []types.Type {
+	if gotypes.IsMessage(t) {
+		return gotypes.Parts(t)[1:]
 	}
-	n.reached[t] = true
-
-	if named, ok := t.(*types.Named); ok && gotypes.IsEnum(named) && !n.Owns(named.Obj().Pkg()) {
-		path := named.Obj().Pkg().Path()
-		n.libraries[path] = append(n.libraries[path], named)
-	}
-	switch u := t.Underlying().(type) {
-	case *types.Struct:
-		for f := range u.Fields() {
-			if !gotypes.IsNamed(f.Type(), "google.golang.org/protobuf/internal/impl", "MessageState") {
-				n.reach(f.Type())
-			}
-		}
-	case *types.Map:
-		n.reach(u.Key())
-		n.reach(u.Elem())
-	case interface{ Elem() types.Type }:
-		n.reach(u.Elem())
-	}
+	return gotypes.Parts(t)
 }
 
 // addLibrary adds a library's exported constants. Only its source shows which of them iota counts. The package has

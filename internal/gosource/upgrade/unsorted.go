@@ -34,11 +34,7 @@ func (s *Source) sortableFields() map[string][]*types.Var {
 	byLabel := map[string][]*types.Var{}
 	for _, p := range s.Users {
 		for _, declared := range gotypes.Objects[*types.TypeName](p.Types) {
-			fields, isStruct := declared.Type().Underlying().(*types.Struct)
-			if !isStruct {
-				continue
-			}
-			for f := range fields.Fields() {
+			for _, f := range gotypes.Fields(declared.Type()) {
 				if label := declared.Name() + "." + f.Name(); sortableIn(f.Type()) != nil {
 					byLabel[label] = append(byLabel[label], f.Origin())
 				}
@@ -54,19 +50,11 @@ func every[T any](list []T, holds func(T) bool) bool {
 
 // sortableIn returns the slice type with Less and Swap that t is, points to, or has as its elements, or nil.
 func sortableIn(t types.Type) *types.Named {
-	const maxDepth = 4 // a type may contain itself
-	for range maxDepth {
-		named, _ := types.Unalias(t).(*types.Named)
-		if gotypes.Is[*types.Slice](t) && named != nil &&
-			gotypes.Hook(named, "Less") != nil && gotypes.Hook(named, "Swap") != nil {
+	for _, t := range gotypes.WithElements(t) {
+		named, ok := t.(*types.Named)
+		if ok && gotypes.Is[*types.Slice](t) && gotypes.Hook(t, "Less") != nil && gotypes.Hook(t, "Swap") != nil {
 			return named
 		}
-
-		container, ok := t.Underlying().(interface{ Elem() types.Type })
-		if !ok {
-			break
-		}
-		t = container.Elem()
 	}
 	return nil
 }
