@@ -5,6 +5,7 @@ import (
 	"go/types"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // index leads from objects to the user's syntax, and from a node to those around it. Its lists are in the order of the
@@ -172,4 +173,10 @@ func (c *Code) FuncAround(n ast.Node) *types.Func {
 		}
 	}
 	return nil
+}
+
+// Around returns the nearest node of the type N around n, or nil.
+func Around[N ast.Node](c *Code, n ast.Node) N {
+	found, _ := ordered.Find(c.Enclosing(n), func(outer ast.Node) bool { _, ok := outer.(N); return ok }).(N)
+	return found
 }

@@ -140,12 +140,8 @@ func (c *arrivalChecker) element(e *ast.IndexExpr) bool {
 		_, isNewItem := a.Rhs[0].(*ast.CompositeLit)
 		return isNewItem && len(a.Rhs) == 1
 	}
-	for _, outer := range c.Enclosing(e) {
-		if fn, ok := outer.(*ast.FuncDecl); ok {
-			return !slices.ContainsFunc(slices.Collect(ast.Preorder(fn)), c.bisects)
-		}
-	}
-	return true
+	fn := gosource.Around[*ast.FuncDecl](c.Code, e)
+	return fn == nil || !slices.ContainsFunc(slices.Collect(ast.Preorder(fn)), c.bisects)
 }
 
 func (c *arrivalChecker) bisects(n ast.Node) bool {

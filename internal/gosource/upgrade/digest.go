@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"go/ast"
+	"go/token"
 	"go/types"
 	"slices"
 
@@ -157,31 +158,15 @@ func (d *digester) initializers(constructor *types.Func) []ast.Node {
 
 // functionValues returns the user's functions that a field can hold, as state.Config.Functions does.
 func (d *digester) functionValues() map[string][]state.Function {
-	everywhere := func(ast.Node) bool { return true }
-	var values []ast.Node
-	for _, file := range d.Files {
-		d.forFunctionValues(file, everywhere, func(n ast.Node) {
-			if id, named := n.(*ast.Ident); named {
-				values = append(values, d.declarationsOf(d.Info.Uses[id])...)
-			} else {
-				values = append(values, n)
-			}
-		})
-	}
-
 	byFile := map[string][]state.Function{}
-	for _, p := range d.Users {
-		for i, file := range p.ListedFiles() {
-			name := p.ImportPath + "/" + p.GoFiles[i]
-			for _, n := range values {
-				if !gosource.Has(file, n.Pos()) || isProtobuf(file) {
-					continue
-				}
-				f := state.Function{FirstLine: d.Fset.Position(n.Pos()).Line, LastLine: d.Fset.Position(n.End()).Line,
-					Hash: d.hashCode(n)}
-				if !slices.Contains(byFile[name], f) {
-					byFile[name] = append(byFile[name], f)
-				}
+	for value := range gosource.Nodes[ast.Expr](d.Files...) {
+		if !d.isFunctionValue(value) {
+			continue
+		}
+		for _, n := range d.functionsOf(value) {
+			if name := d.fileName(n.Pos()); name != "" {
+				byFile[name] = ordered.Add(byFile[name], state.Function{FirstLine: d.Fset.Position(n.Pos()).Line,
+					LastLine: d.Fset.Position(n.End()).Line, Hash: d.hashCode(n)})
 			}
 		}
 	}
@@ -192,34 +177,30 @@ func (d *digester) functionValues() map[string][]state.Function {
 // state.Config.Methods do.
 func (d *digester) wrappedValues() (instances map[string][]state.Function, methods map[string]string) {
 	instances, methods = map[string][]state.Function{}, map[string]string{}
-	for _, p := range d.Users {
-		for i, file := range p.ListedFiles() {
-			called := map[*ast.Ident]bool{}
-			enter := func(n ast.Node) bool {
-				if call, ok := n.(*ast.CallExpr); ok {
-					called[gosource.NameOf(call.Fun)] = true
-				}
-				return !isProtobuf(file)
-			}
+	for id := range gosource.Nodes[*ast.Ident](d.Files...) {
+		if d.FuncOf(id) == nil || d.isCalled(id) || d.fileName(id.Pos()) == "" {
+			continue
+		}
 
-			d.forFunctionValues(file, enter, func(n ast.Node) {
-				id, named := n.(*ast.Ident)
-				if !named || called[id] {
-					return
-				}
-
-				fn := d.FuncOf(id).Origin()
-				switch signature := fn.Signature(); {
-				case signature.TypeParams().Len()+signature.RecvTypeParams().Len() > 0:
-					name, line := p.ImportPath+"/"+p.GoFiles[i], d.Fset.Position(id.Pos()).Line
-					instances[name] = append(instances[name], state.Function{FirstLine: line, LastLine: line, Hash: d.hashOf(fn)})
-				case signature.Recv() != nil && !gotypes.IsAbstract(fn):
-					methods[runtimeName(fn)] = d.hashOf(fn)
-				}
-			})
+		fn := d.FuncOf(id).Origin()
+		switch signature := fn.Signature(); {
+		case signature.TypeParams().Len()+signature.RecvTypeParams().Len() > 0:
+			name, line := d.fileName(id.Pos()), d.Fset.Position(id.Pos()).Line
+			instances[name] = append(instances[name], state.Function{FirstLine: line, LastLine: line, Hash: d.hashOf(fn)})
+		case signature.Recv() != nil && !gotypes.IsAbstract(fn):
+			methods[runtimeName(fn)] = d.hashOf(fn)
 		}
 	}
 	return instances, methods
+}
+
+// fileName returns the runtime's name of the file at pos. It returns "" for an adapter and for the output of protoc.
+func (s *Source) fileName(pos token.Pos) string {
+	p, file := s.PackageAt(pos), s.FileAt(pos)
+	if i := slices.Index(p.ListedFiles(), file); i >= 0 && !isProtobuf(file) {
+		return p.ImportPath + "/" + p.GoFiles[i]
+	}
+	return ""
 }
 
 // hashOf is like hashCode. A library's function has only its name.
@@ -230,25 +211,22 @@ func (d *digester) hashOf(fn *types.Func) string {
 	return fn.FullName()
 }
 
-// forFunctionValues calls found for each function literal and each name of a function below n that is not called.
-// It calls enter for every node, and skips the children of those for which enter returns false.
-func (s *Source) forFunctionValues(n ast.Node, enter func(ast.Node) bool, found func(ast.Node)) {
-	called := map[ast.Node]bool{}
-	ast.Inspect(n, func(n ast.Node) bool {
-		switch n := n.(type) {
-		case *ast.CallExpr:
-			called[ast.Unparen(n.Fun)] = true
-		case *ast.SelectorExpr:
-			called[n.Sel] = called[n]
-		case *ast.FuncLit:
-			if !called[n] {
-				found(n)
-			}
-		case *ast.Ident:
-			if s.FuncOf(n) != nil && !called[n] {
-				found(n)
-			}
-		}
-		return enter(n)
-	})
+// isFunctionValue reports whether n is a function literal or the name of a function, and is not called in place. The f
+// of f[T]() counts as a value, and saved states have its hash.
+func (s *Source) isFunctionValue(n ast.Node) bool {
+	_, isLiteral := n.(*ast.FuncLit)
+	if id, _ := n.(*ast.Ident); !isLiteral && s.FuncOf(id) == nil {
+		return false
+	}
+	if qualified, ok := s.Parent(n).(*ast.SelectorExpr); ok {
+		n = qualified
+	}
+	call := gosource.Around[*ast.CallExpr](s.Code, n)
+	return call == nil || ast.Unparen(call.Fun) != n
+}
+
+// isCalled reports whether id is the f in a call such as f(), x.f() or f[T]().
+func (s *Source) isCalled(id *ast.Ident) bool {
+	call := gosource.Around[*ast.CallExpr](s.Code, id)
+	return call != nil && gosource.NameOf(call.Fun) == id
 }

@@ -41,7 +41,7 @@ func (d *digester) findLaterValues(p Program) *laterValues {
 
 func (v *laterValues) add(function ast.Node) {
 	passed := map[ast.Node]bool{}
-	enter := func(n ast.Node) bool {
+	for n := range ast.Preorder(function) {
 		switch n := n.(type) {
 		case *ast.AssignStmt:
 			for i, target := range n.Lhs {
@@ -60,15 +60,13 @@ func (v *laterValues) add(function ast.Node) {
 					passed[gosource.NameOf(arg)] = true
 				}
 			}
+		case *ast.Ident, *ast.FuncLit:
+			signature, ok := v.Info.TypeOf(n.(ast.Expr)).(*types.Signature)
+			if ok && !passed[n] && v.isFunctionValue(n) {
+				v.functions = append(v.functions, signature)
+			}
 		}
-		return true
 	}
-
-	v.forFunctionValues(function, enter, func(n ast.Node) {
-		if signature, ok := v.Info.TypeOf(n.(ast.Expr)).(*types.Signature); ok && !passed[n] {
-			v.functions = append(v.functions, signature)
-		}
-	})
 }
 
 func (v *laterValues) assign(name *ast.Ident, value ast.Expr) {

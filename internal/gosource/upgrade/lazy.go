@@ -79,16 +79,8 @@ func (r *variableChecker) onceValueOf(v *types.Var) *ast.CallExpr {
 		return nil
 	}
 
-	isCalled := func(id *ast.Ident) bool {
-		outer := r.Parent(id)
-		if _, isQualified := outer.(*ast.SelectorExpr); isQualified {
-			outer = r.Parent(outer)
-		}
-		call, ok := outer.(*ast.CallExpr)
-		return ok && gosource.NameOf(call.Fun) == id
-	}
 	call, ok := spec.Values[0].(*ast.CallExpr)
-	if !ok || !strings.HasPrefix(r.CalleeName(call), "sync.OnceValue") || !every(r.References(v), isCalled) {
+	if !ok || !strings.HasPrefix(r.CalleeName(call), "sync.OnceValue") || !every(r.References(v), r.isCalled) {
 		return nil
 	}
 	return call

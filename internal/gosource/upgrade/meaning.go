@@ -46,13 +46,8 @@ func (d *digester) comparisons() (all []state.Comparison) {
 
 // selectedField returns the field f of an expression such as s.f or s.f[key], or nil.
 func (s *Source) selectedField(e ast.Expr) *types.Var {
-	switch e := ast.Unparen(e).(type) {
-	case *ast.IndexExpr:
-		return s.selectedField(e.X)
-	case *ast.SelectorExpr:
-		if v, ok := s.Info.Uses[e.Sel].(*types.Var); ok && v.IsField() {
-			return v
-		}
+	if v, ok := s.Info.Uses[gosource.NameOf(e)].(*types.Var); ok && v.IsField() {
+		return v
 	}
 	return nil
 }

@@ -44,10 +44,10 @@ type randomFlow struct {
 func (d *digester) findRandom(p Program) map[string]bool {
 	f := &randomFlow{digester: d, state: p.State, code: d.initializers(p.New), random: map[types.Object]bool{},
 		returns: map[ast.Node]bool{}}
-	for _, decl := range d.initialization(p.New) {
-		d.forFunctionValues(decl, func(ast.Node) bool { return true }, func(n ast.Node) {
-			f.values = append(f.values, n.(ast.Expr))
-		})
+	for e := range gosource.Nodes[ast.Expr](d.initialization(p.New)...) {
+		if d.isFunctionValue(e) {
+			f.values = append(f.values, e)
+		}
 	}
 
 	for f.grown = true; f.grown; {
@@ -253,12 +253,12 @@ func (f *randomFlow) isSource(fn *types.Func) bool {
 }
 
 // functionsOf returns the user's functions that a function literal or a name stands for.
-func (f *randomFlow) functionsOf(e ast.Expr) []ast.Node {
+func (d *digester) functionsOf(e ast.Expr) []ast.Node {
 	if literal, ok := ast.Unparen(e).(*ast.FuncLit); ok {
 		return []ast.Node{literal}
 	}
-	if fn := f.FuncOf(e); fn != nil {
-		return f.declarationsOf(fn)
+	if fn := d.FuncOf(e); fn != nil {
+		return d.declarationsOf(fn)
 	}
 	return nil
 }

@@ -54,19 +54,14 @@ func (c *variableChecker) usedLater(id *ast.Ident) {
 
 // findFunctionValues notes the functions that n mentions without calling them, and the goroutines that it starts.
 func (c *variableChecker) findFunctionValues(n ast.Node) {
-	enter := func(n ast.Node) bool {
-		if _, isGo := n.(*ast.GoStmt); isGo {
+	ast.Inspect(n, func(n ast.Node) bool {
+		_, isGo := n.(*ast.GoStmt)
+		if id, named := n.(*ast.Ident); named && c.isFunctionValue(id) {
+			c.usedLater(id)
+		} else if isGo || c.isFunctionValue(n) {
 			c.runsLater(n)
 		}
 		return !c.isOnce(n)
-	}
-
-	c.forFunctionValues(n, enter, func(n ast.Node) {
-		if id, named := n.(*ast.Ident); named {
-			c.usedLater(id)
-		} else {
-			c.runsLater(n)
-		}
 	})
 }
 
