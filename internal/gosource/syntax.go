@@ -119,3 +119,17 @@ func (c *Code) VariableOf(e ast.Expr) (id *ast.Ident, whole bool) {
 	id = NameOf(container) // it may be qualified by a package
 	return id, id != nil && container == ast.Unparen(e)
 }
+
+// Sides returns the targets and the values of an assignment or a ValueSpec, and nil for any other node.
+func Sides(n ast.Node) (targets, values []ast.Expr) {
+	switch n := n.(type) {
+	case *ast.AssignStmt:
+		return n.Lhs, n.Rhs
+	case *ast.ValueSpec:
+		for _, name := range n.Names {
+			targets = append(targets, name)
+		}
+		return targets, n.Values
+	}
+	return nil, nil
+}

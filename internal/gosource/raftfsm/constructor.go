@@ -91,15 +91,8 @@ func (s *Source) initialValue(e ast.Expr) ast.Expr {
 	}
 
 	name := s.Definition(s.Info.Uses[id])
-	switch decl := s.Parent(name).(type) {
-	case *ast.AssignStmt:
-		if decl.Lhs[0] == name {
-			return decl.Rhs[0]
-		}
-	case *ast.ValueSpec:
-		if decl.Names[0] == name && decl.Values != nil {
-			return decl.Values[0]
-		}
+	if targets, values := gosource.Sides(s.Parent(name)); values != nil && targets[0] == name {
+		return values[0]
 	}
 	return e
 }

@@ -57,14 +57,11 @@ func (d *dispatchFinder) propagate(code ast.Node) {
 
 	for n := range ast.Preorder(code) {
 		switch n := n.(type) {
-		case *ast.AssignStmt:
-			flow(n, n.Lhs...)
+		case *ast.AssignStmt, *ast.ValueSpec:
+			targets, _ := gosource.Sides(n)
+			flow(n, targets...)
 		case *ast.RangeStmt:
 			flow(n.X, n.Key, n.Value)
-		case *ast.ValueSpec:
-			for _, name := range n.Names {
-				flow(n, name)
-			}
 		case *ast.CallExpr: // a decoder fills its receiver or an argument
 			flow(n, append([]ast.Expr{n.Fun}, n.Args...)...)
 		case *ast.FuncLit:

@@ -93,14 +93,9 @@ func (c *arrivalChecker) use(e ast.Expr) bool {
 	case *ast.KeyValueExpr:
 		key := c.root(p.Key)
 		return key != nil && key.IsField() && c.assignment(e, []ast.Expr{p.Key}, []ast.Expr{p.Value})
-	case *ast.AssignStmt:
-		return c.assignment(e, p.Lhs, p.Rhs)
-	case *ast.ValueSpec:
-		var names []ast.Expr
-		for _, name := range p.Names {
-			names = append(names, name)
-		}
-		return p.Values == nil || c.assignment(e, names, p.Values)
+	case *ast.AssignStmt, *ast.ValueSpec:
+		targets, values := gosource.Sides(p)
+		return values == nil || c.assignment(e, targets, values)
 	case *ast.CallExpr:
 		return c.argument(p, slices.Index(p.Args, e))
 	case *ast.ReturnStmt:

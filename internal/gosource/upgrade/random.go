@@ -148,14 +148,8 @@ func (f *randomFlow) follow(decl ast.Node) {
 		switch n := n.(type) {
 		case *ast.FuncLit:
 			return n == decl // another is followed if it is called
-		case *ast.AssignStmt:
-			f.assign(n.Lhs, n.Rhs)
-		case *ast.ValueSpec:
-			var names []ast.Expr
-			for _, name := range n.Names {
-				names = append(names, name)
-			}
-			f.assign(names, n.Values)
+		case *ast.AssignStmt, *ast.ValueSpec:
+			f.assign(gosource.Sides(n))
 		case *ast.RangeStmt:
 			f.assign([]ast.Expr{n.Key, n.Value}, []ast.Expr{n.X})
 		case *ast.ReturnStmt:
