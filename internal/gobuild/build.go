@@ -117,7 +117,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	// The sections come from the analysis, which runs every time, so they are not part of the cached module.
 	wasm := appendSection(m.Wasm, wasmprogram.PublicSection+"candid:service", did)
 	wasm = appendSection(wasm, wasmprogram.PublicSection+Metadata, strings.Join(s.userPaths(), "\n"))
-	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, s.constants().section())
+	wasm = appendSection(wasm, wasmprogram.PrivateSection+constantsMetadata, s.constantsSection())
 	wasm = appendSection(wasm, wasmprogram.PrivateSection+hints.Metadata, s.hints(p))
 	wasm = appendSection(wasm, metadata.NamesSection, p.names.JSON())
 	wasm = appendSection(wasm, metadata.DeclarationsSection,

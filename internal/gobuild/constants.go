@@ -13,10 +13,7 @@ import (
 
 // Constants are values from the source of the user's packages, for a fuzzer. The binary is a poor source of them: its
 // strings have no separators, short ones are compiled into comparisons of bytes, and most integers are addresses.
-type Constants struct {
-	Integers []int64  `json:"integers,omitempty"`
-	Strings  []string `json:"strings,omitempty"`
-}
+type Constants = hints.Constants
 
 const (
 	// constantsMetadata names the private metadata section that has a module's Constants as JSON.
@@ -28,7 +25,7 @@ const (
 // ConstantsOf returns the constants of a built package. Other modules have none.
 func ConstantsOf(p *wasmprogram.Program) Constants {
 	text, _ := p.Metadata(constantsMetadata)
-	return Constants(hints.ParseConstants(text))
+	return hints.ParseConstants(text)
 }
 
 // constants returns the values of the constant expressions in the user's packages, beginning with the root.
@@ -38,7 +35,7 @@ func (s *source) constants() (c Constants) {
 			return false
 		}
 		if e, ok := n.(ast.Expr); ok && s.Info.Types[e].Value != nil {
-			c.add(s.Info.Types[e].Value)
+			addValue(&c, s.Info.Types[e].Value)
 			return false
 		}
 		return true
@@ -58,7 +55,7 @@ func (s *source) makesMessage(call *ast.CallExpr) bool {
 	return name == "errors.New" || name == "fmt.Errorf"
 }
 
-func (c *Constants) add(v constant.Value) {
+func addValue(c *Constants, v constant.Value) {
 	switch v.Kind() {
 	case constant.Int:
 		n, exact := constant.Int64Val(v)
@@ -82,8 +79,8 @@ func addConstant[T comparable](list []T, v T) []T {
 	return append(list, v)
 }
 
-// section returns the contents of the section constantsMetadata.
-func (c Constants) section() string {
-	text, _ := json.Marshal(c) // integers and strings always marshal
+// constantsSection returns the contents of the section constantsMetadata.
+func (s *source) constantsSection() string {
+	text, _ := json.Marshal(s.constants()) // integers and strings always marshal
 	return string(text)
 }

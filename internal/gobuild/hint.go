@@ -127,7 +127,7 @@ func (h *hinter) noteCompared(variable ast.Expr, v constant.Value) {
 	}
 }
 
-// addHinted is like Constants.add, but keeps the smallest numbers too.
+// addHinted is like addValue, but keeps the smallest numbers too.
 func addHinted(c *Constants, v constant.Value) {
 	if len(c.Integers)+len(c.Strings) == maxHinted {
 		return
@@ -136,7 +136,7 @@ func addHinted(c *Constants, v constant.Value) {
 		c.Integers = addConstant(c.Integers, n)
 		return
 	}
-	c.add(v)
+	addValue(c, v)
 }
 
 func (h *hinter) addPattern(call *ast.CallExpr) {
@@ -182,14 +182,14 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 	at.Hint = hints.Hint{}
 	if isDefined && named.Obj().Pkg() != nil {
 		at.Type = named.Obj().Pkg().Name() + "." + named.Obj().Name()
-		at.Declared = hints.Constants(h.declared(named))
+		at.Declared = h.declared(named)
 		at.Closed = gotypes.Unmarshaler(t) != nil && isEnumeration(at.Declared)
 		if h.section.Enums[gotypes.QualifiedName(named)] != nil {
 			at.Enum = gotypes.QualifiedName(named)
 		}
 	}
 	if c := h.compared[holder]; isBasic && c != nil {
-		at.Compared = hints.Constants(*c)
+		at.Compared = *c
 	}
 	whole := isBasic || gotypes.IsText(t) && !gotypes.EmbedsText(t)
 	if array, ok := t.Underlying().(*types.Array); ok && !whole {

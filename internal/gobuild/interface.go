@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource/derive"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // describer writes the Candid interface of a program. Its types must match those of package codec.
@@ -65,7 +66,7 @@ func (s *source) describe(p *program) string {
 func appliesLog(fn *types.Func) bool {
 	params := gotypes.Params(fn)
 	takesLog := len(params) == 1 &&
-		gotypes.IsNamed(gotypes.WithoutPointer(params[0].Type()), "github.com/hashicorp/raft", "Log")
+		gotypes.IsNamed(gotypes.WithoutPointer(params[0].Type()), library.HashicorpRaft, "Log")
 	return fn.Name() == "Apply" && takesLog
 }
 

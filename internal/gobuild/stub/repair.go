@@ -7,6 +7,8 @@ import (
 	"go/types"
 	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 )
 
 // repair removes the code that has the error e, and reports whether it could.
@@ -152,12 +154,7 @@ func (c *completion) removeValue(group *ast.GenDecl, spec *ast.ValueSpec, name s
 func (c *completion) mayHaveEffect(e ast.Expr) (found bool) {
 	ast.Inspect(e, func(n ast.Node) bool {
 		if call, ok := n.(*ast.CallExpr); ok {
-			name, _ := call.Fun.(*ast.Ident)
-			if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
-				name = selector.Sel
-			}
-
-			switch callee := c.info.Uses[name].(type) {
+			switch callee := c.info.Uses[gosource.NameOf(call.Fun)].(type) {
 			case *types.Func:
 				found = found || callee.Pkg() != nil && !c.IsStandard(callee.Pkg().Path())
 			case *types.Var:

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 )
 
 // Package is a package that does not compile for wasip1.
@@ -162,7 +163,7 @@ func (c *completion) check() error {
 
 	c.errors = nil
 	c.info = &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}
-	config := types.Config{Importer: c.Importer, Sizes: types.SizesFor("gc", "wasm"), Error: func(err error) {
+	config := types.Config{Importer: c.Importer, Sizes: gosource.Sizes, Error: func(err error) {
 		if e := err.(types.Error); !strings.HasPrefix(e.Msg, "\t") { // those continue the error before
 			c.errors = append(c.errors, e)
 		}

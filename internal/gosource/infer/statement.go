@@ -204,9 +204,7 @@ func (w *walk) returnStatement(s *ast.ReturnStmt) {
 			results = append(results, c.value)
 		}
 	case len(results) == 1:
-		if several, ok := results[0].(tuple); ok {
-			results = several
-		}
+		results = asTuple(results[0])
 	}
 	w.frame.returned = append(w.frame.returned, results)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 	"github.com/lockstep-raft/lockstep/internal/guest/state"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // stateChecker warns of the fields whose data an upgrade cannot keep. The upgrade itself decides by their values.
@@ -128,7 +129,7 @@ func (c *stateChecker) structObstacle(t usedType, seen *[]usedType) string {
 	switch is := func(path, name string) bool { return gotypes.IsNamed(t.Type, path, name) }; {
 	case is("sync/atomic", "Pointer"):
 		return c.obstacle(t.part(t.Type.(*types.Named).TypeArgs().At(0)), seen)
-	case is("sync", "Map") || is("github.com/hashicorp/go-memdb", "MemDB"): // package state sees behind their pointers
+	case is("sync", "Map") || is(library.MemDB, "MemDB"): // package state sees behind their pointers
 		c.found.HasInterfaces = true
 		return ""
 	case is("unique", "Handle") || is("hash/maphash", "Seed") || is("time", "Timer"):
