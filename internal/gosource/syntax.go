@@ -22,6 +22,16 @@ func Nodes[N, Root ast.Node](code ...Root) iter.Seq[N] {
 	}
 }
 
+// First returns the first wanted node of the type N in code, or nil.
+func First[N ast.Node](code ast.Node, wanted func(N) bool) (none N) {
+	for n := range Nodes[N](code) {
+		if wanted(n) {
+			return n
+		}
+	}
+	return none
+}
+
 // Uses returns the identifiers in code that refer to an object, each with that object.
 func (c *Code) Uses(code ...ast.Node) iter.Seq2[*ast.Ident, types.Object] {
 	return func(yield func(*ast.Ident, types.Object) bool) {

@@ -92,12 +92,7 @@ func (s *Source) assignedSlot(n *ast.AssignStmt, tables tableTypes) *ast.IndexEx
 }
 
 func (s *Source) assignsSlot(code ast.Node, tables tableTypes) bool {
-	for assignment := range gosource.Nodes[*ast.AssignStmt](code) {
-		if s.assignedSlot(assignment, tables) != nil {
-			return true
-		}
-	}
-	return false
+	return gosource.First(code, func(n *ast.AssignStmt) bool { return s.assignedSlot(n, tables) != nil }) != nil
 }
 
 // handlerIn returns the last function in e, which is the handler if it has wrappers. A literal has no name.

@@ -80,12 +80,7 @@ func (r *rejectionFinder) scan(code []ast.Stmt) {
 
 // firstOwnCall returns the first call of one of the user's functions in code, or nil.
 func (s *Source) firstOwnCall(code ast.Node) *ast.CallExpr {
-	for call := range gosource.Nodes[*ast.CallExpr](code) {
-		if s.calleesOf(call) != nil {
-			return call
-		}
-	}
-	return nil
+	return gosource.First(code, func(call *ast.CallExpr) bool { return s.calleesOf(call) != nil })
 }
 
 // rejects reports whether the body of test gives up. After some work, only an error shows that.
@@ -128,12 +123,7 @@ func (s *Source) endsInRefusal(code []ast.Stmt) bool {
 	if !ok || len(last.Results) == 0 {
 		return false
 	}
-	for e := range gosource.Nodes[ast.Expr](last) {
-		if s.hasErrorType(e) {
-			return true
-		}
-	}
-	return s.Info.Types[last.Results[0]].IsNil()
+	return gosource.First(last, s.hasErrorType) != nil || s.Info.Types[last.Results[0]].IsNil()
 }
 
 // onlyFails reports whether code ends by returning a new or predefined error, perhaps in a struct, and does nothing
@@ -189,10 +179,7 @@ func (s *Source) writes(code ast.Node) bool {
 // workIn returns the first call in code that may change the state, or nil.
 func (s *Source) workIn(code ast.Node) *ast.CallExpr {
 	sites := s.work(code)
-	for call := range gosource.Nodes[*ast.CallExpr](code) {
-		if slices.ContainsFunc(sites, func(site effects.Site) bool { return site.InCall && site.Pos == call.Lparen }) {
-			return call
-		}
-	}
-	return nil
+	return gosource.First(code, func(call *ast.CallExpr) bool {
+		return slices.ContainsFunc(sites, func(site effects.Site) bool { return site.InCall && site.Pos == call.Lparen })
+	})
 }

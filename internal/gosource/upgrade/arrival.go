@@ -136,7 +136,7 @@ func (c *arrivalChecker) element(e *ast.IndexExpr) bool {
 		return isNewItem && len(a.Rhs) == 1
 	}
 	fn := gosource.Around[*ast.FuncDecl](c.Code, e)
-	return fn == nil || !slices.ContainsFunc(slices.Collect(ast.Preorder(fn)), c.bisects)
+	return fn == nil || gosource.First(fn, c.bisects) == nil
 }
 
 func (c *arrivalChecker) bisects(n ast.Node) bool {

@@ -94,12 +94,8 @@ func (u unsureUses) mayChangeOutside(v *types.Var, code []ast.Node) bool {
 // isFirstValue reports whether pos is in a variable's declaration, and not in a function literal there. The code at
 // such a place makes the variable's value, which is no change.
 func isFirstValue(decl ast.Node, pos token.Pos) bool {
-	for literal := range gosource.Nodes[*ast.FuncLit](decl) {
-		if gosource.Has(literal, pos) {
-			return false
-		}
-	}
-	return gosource.Has(decl, pos)
+	holdsPos := func(literal *ast.FuncLit) bool { return gosource.Has(literal, pos) }
+	return gosource.Has(decl, pos) && gosource.First(decl, holdsPos) == nil
 }
 
 func anyHas(code []ast.Node, pos token.Pos) bool {
