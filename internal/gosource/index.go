@@ -180,3 +180,13 @@ func Around[N ast.Node](c *Code, n ast.Node) N {
 	found, _ := ordered.Find(c.Enclosing(n), func(outer ast.Node) bool { _, ok := outer.(N); return ok }).(N)
 	return found
 }
+
+// FunctionsNamedIn returns the FuncDecl of each function of the user's that n calls by name, or uses as a value.
+func (c *Code) FunctionsNamedIn(n ast.Node) (decls []ast.Node) {
+	for id := range c.Uses(n) {
+		if decl := c.FuncDecl(c.FuncOf(id)); decl != nil {
+			decls = ordered.Add(decls, ast.Node(decl))
+		}
+	}
+	return decls
+}

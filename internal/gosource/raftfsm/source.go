@@ -3,7 +3,6 @@ package raftfsm
 import (
 	"go/ast"
 	"go/types"
-	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
@@ -119,14 +118,7 @@ func (r *reach) dispatch(abstract *types.Func, t *types.Named) {
 
 // fillsTable reports whether init, or a function that it names, uses a reached table of functions or interfaces.
 func (r *reach) fillsTable(init ast.Node) bool {
-	code := []ast.Node{init}
-	for id := range r.Uses(init) {
-		if decl := r.FuncDecl(r.FuncOf(id)); decl != nil {
-			code = append(code, decl)
-		}
-	}
-
-	for _, o := range r.Uses(slices.Compact(code)...) {
+	for _, o := range r.Uses(append(r.FunctionsNamedIn(init), init)...) {
 		_, isVariable := r.Declaration(o).(*ast.ValueSpec)
 		if !isVariable || !r.seen[o] {
 			continue

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // lazyVariables returns the package variables that are initialized on their first use, with a value that does not
@@ -57,15 +58,9 @@ func isLiteral(spec *ast.ValueSpec) bool {
 
 // withCallees returns code and the functions that it calls, except those that other code may call after initialization.
 func (r *variableChecker) withCallees(code []ast.Node) []ast.Node {
-	for i := 0; i < len(code); i++ {
-		for id := range r.Uses(code[i]) {
-			decl := r.FuncDecl(r.FuncOf(id))
-			if decl != nil && !slices.Contains(code, ast.Node(decl)) && !slices.Contains(r.later, ast.Node(decl)) {
-				code = append(code, decl)
-			}
-		}
-	}
-	return code
+	runsLater := func(decl ast.Node) bool { return slices.Contains(r.later, decl) }
+	callees := func(n ast.Node) []ast.Node { return slices.DeleteFunc(r.FunctionsNamedIn(n), runsLater) }
+	return ordered.Closure(callees, code...)
 }
 
 // onceValueOf returns the call of sync.OnceValue or OnceValues that initializes v, if the program only ever calls v.

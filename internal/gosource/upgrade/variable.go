@@ -43,21 +43,14 @@ func (a *Analysis) checkVariables(d *digester) {
 	c.findWatched(d)
 }
 
-func (c *variableChecker) runsLater(n ast.Node) { c.later = ordered.Add(c.later, n) }
-
-// usedLater notes that the function that id names, if any, may run after initialization.
-func (c *variableChecker) usedLater(id *ast.Ident) {
-	if decl := c.FuncDecl(c.FuncOf(id)); decl != nil {
-		c.runsLater(decl)
-	}
-}
+func (c *variableChecker) runsLater(code ...ast.Node) { c.later = ordered.Add(c.later, code...) }
 
 // findFunctionValues notes the functions that n mentions without calling them, and the goroutines that it starts.
 func (c *variableChecker) findFunctionValues(n ast.Node) {
 	ast.Inspect(n, func(n ast.Node) bool {
 		_, isGo := n.(*ast.GoStmt)
 		if id, named := n.(*ast.Ident); named && c.isFunctionValue(id) {
-			c.usedLater(id)
+			c.runsLater(c.FunctionsNamedIn(id)...)
 		} else if isGo || c.isFunctionValue(n) {
 			c.runsLater(n)
 		}
@@ -86,7 +79,7 @@ func (c *variableChecker) isOnce(n ast.Node) bool {
 func (c *variableChecker) checkCode(n ast.Node) {
 	ast.Inspect(n, func(n ast.Node) bool {
 		if id, ok := n.(*ast.Ident); ok {
-			c.usedLater(id)
+			c.runsLater(c.FunctionsNamedIn(id)...)
 		}
 		if c.isOnce(n) {
 			c.onceCalls = append(c.onceCalls, n.(*ast.CallExpr))
