@@ -160,7 +160,9 @@ func (s *Source) hasErrorType(e ast.Expr) bool {
 
 // onlyReports reports whether code does no more than log and return.
 func (s *Source) onlyReports(code ...ast.Stmt) bool {
-	return !slices.ContainsFunc(code, func(statement ast.Stmt) bool { return len(s.work(statement)) > 0 })
+	return !slices.ContainsFunc(code, func(statement ast.Stmt) bool {
+		return s.Whole().Of(effects.Writes, statement) >= effects.Unknown
+	})
 }
 
 // work returns the places in code that may change the state. An unknown one counts, so this errs towards an entry that
