@@ -128,8 +128,8 @@ func MetricsLibraryOf(pkg string) string {
 }
 
 // ReadsRandomness reports whether a function's result is random whatever its arguments. A constructor with a seed is
-// not, nor is a method of the generator that it returns. A function that generates a key counts even if it takes a
-// reader, since that may be nil or ignored.
+// not, unless the seed is optional, nor is a method of the generator that it returns. A function that generates a key
+// counts even if it takes a reader, since that may be nil or ignored.
 func ReadsRandomness(pkg, name string) bool { return has(OfMain(pkg).random, name) }
 
 // OffersRandomness reports whether a package has such functions, or generators.
