@@ -11,7 +11,7 @@
 //
 // A raft.FSM becomes a program through the adapter of package raftfsm (fsm_load.go, fsm.go).
 //
-// Open offers the analyzed source to the packages below native, which compile it for the host (package.go).
+// Open offers the analyzed source to internal/fuzzer/native, which compiles it for the host (package.go).
 //
 // Inspect finds a raft.FSM and its commands in the source for the host, with cgo and tests (inspect.go).
 //

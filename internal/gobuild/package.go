@@ -19,7 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
-// Package is a program's analyzed source, for the packages below native, which compile it for the host.
+// Package is a program's analyzed source, for internal/fuzzer/native, which compiles it for the host.
 type Package struct {
 	Fset *token.FileSet
 	Info *types.Info
