@@ -71,12 +71,9 @@ func (s *survey) recordType(t reflect.Type) {
 }
 
 // isStore reports whether the package at path belongs to a database. The packages below a database's main one may be
-// plain containers, as those of nutsdb are, so they count only for the engines whose insides are known to hold none.
+// plain containers, as those of nutsdb are.
 func isStore(path string) bool {
-	engines := []string{"github.com/cockroachdb/pebble", "github.com/dgraph-io/badger", "github.com/syndtr/goleveldb",
-		"modernc.org/sqlite"}
-	return library.OfMain(path).Is(library.Database) || slices.Contains(engines, library.Of(path).Path) ||
-		path == "database/sql/driver"
+	return library.OfMain(path).Is(library.Database) || library.Of(path).OnlyStorage || path == "database/sql/driver"
 }
 
 // isPlumbing reports whether the package at path has only types that are not worth listing as skipped: locks, and the

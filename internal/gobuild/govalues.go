@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // An empty interface in an argument gets a JSON value. But some methods are exported for other Go code, and expect the
@@ -212,7 +213,7 @@ func (u *anyUses) isMessage(n ast.Node) bool {
 		return false
 	}
 	fn := u.Callee(call)
-	logs := fn != nil && fn.Pkg() != nil && (fn.Pkg().Path() == "log" || fn.Pkg().Path() == "log/slog")
+	logs := fn != nil && fn.Pkg() != nil && library.Of(fn.Pkg().Path()).Is(library.Logger)
 	return logs || u.CalleeName(call) == "fmt.Errorf" || u.CalleeName(call) == "panic"
 }
 

@@ -56,6 +56,8 @@ type Library struct {
 	cachesTypes bool
 	// metrics names the directories of a Tracer whose packages hold metrics.
 	metrics string
+	// OnlyStorage is set for a Database whose other packages have no containers for a program's own use.
+	OnlyStorage bool
 
 	// main is the directory of the package that programs call, if that is not Path. The fields below describe only
 	// that package.
