@@ -21,6 +21,7 @@ func onlyReads(fn *types.Func) bool {
 	return standardReader.MatchString(fn.FullName()) && !fillsArgument
 }
 
+// standardReader matches their full names. One that it lacks is unknown, which errs towards a write.
 var standardReader = regexp.MustCompile(`^(bytes|cmp|errors|math|math/bits|path|strconv|strings|time|unicode(/utf8)?)\.|` +
 	`^\((error|time\.\w+)\)\.|^fmt\.(Errorf|Print|Sprint)|^sort\.Search|^encoding/json\.Marshal|` +
 	`^\(?encoding/binary\.(\w+\)\.Uint|Uvarint|Varint)|^(maps|slices)\.(All|Backward|BinarySearch|Clone|Collect|` +

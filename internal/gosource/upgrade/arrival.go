@@ -150,7 +150,8 @@ func (c *arrivalChecker) bisects(n ast.Node) bool {
 }
 
 // These match results of CalleeName. The first kind ignores the order of a slice, and keeps no reference to it. The
-// second returns its first argument with fewer items, or with more at the end.
+// second returns its first argument with fewer items, or with more at the end. Any other function counts as keeping
+// an order, which errs towards a refusal.
 var (
 	ignoresOrder = regexp.MustCompile(`^(len|cap|clear|delete|fmt\..*|(\(\*)?encoding/(json|gob)\..*|` +
 		`slices\.(Clone|Concat|Values|All|Backward|(Contains|Index|Equal|Min|Max)(Func)?))$`)

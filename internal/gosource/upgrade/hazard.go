@@ -22,9 +22,11 @@ import (
 var (
 	// takesAddress matches the functions that return an address as a number.
 	takesAddress = regexp.MustCompile(`^\(reflect\.Value\)\.(Pointer|UnsafeAddr)$`)
-	// formatsText matches the functions whose text the program may keep.
+	// formatsText matches the functions whose text the program may keep. That errs towards a hazard for a text
+	// that is only logged.
 	formatsText = regexp.MustCompile(`^fmt\.(Sprint|Append)`)
-	// changesUnwatched matches the functions that store data in variables that an upgrade does not watch.
+	// changesUnwatched matches the functions that store data in variables that an upgrade does not watch. No source
+	// shows them, so one that this list lacks is reset in silence.
 	changesUnwatched = regexp.MustCompile(`^((log|log/slog|runtime/debug)\.Set|` +
 		`github\.com/google/uuid\.Set(Node|Clock)|expvar\.(New|Publish|Get)|mime\.AddExtensionType|` +
 		`flag\.(Set$|Var|Func|Text|Bool|U?[Ii]nt|Float|String|Duration))`)

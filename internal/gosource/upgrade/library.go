@@ -33,7 +33,8 @@ type parsedLibrary struct {
 	uses  nameUses
 }
 
-// nameUses has the names that functions mention, and those that they may write to. It goes by spelling alone.
+// nameUses has the names that functions mention, and those that they may write to. It goes by spelling alone, since
+// libraries are parsed without types, which package effects needs. A local of the same name errs towards watching.
 type nameUses struct{ mentioned, written map[string]bool }
 
 func newNameUses() nameUses {

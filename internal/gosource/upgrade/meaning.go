@@ -16,6 +16,7 @@ func (a *Analysis) meaning(d *digester) state.Meaning {
 }
 
 var (
+	// comparisonMethods are the usual names of methods that order values. The edit of one with another name is missed.
 	comparisonMethods = []string{"Less", "less", "LessThan", "Compare", "compare", "Cmp"}
 	// sortingFunctions take a slice first, and a comparison last.
 	sortingFunctions = []string{"sort.Slice", "sort.SliceStable", "slices.SortFunc", "slices.SortStableFunc",
