@@ -36,8 +36,9 @@ type Graph struct {
 	scope   []ast.Node
 	inScope map[ast.Node]bool
 	byFile  map[*token.File][]*ssa.Function
-	// mentioned caches typesInScope.
-	mentioned []types.Type
+	// These cache typesInScope and Implementations.
+	mentioned       []types.Type
+	implementations map[*types.Func][]*types.Func
 	// dynamic has the callees of function values and of interfaces' methods.
 	dynamic   map[ssa.CallInstruction][]*ssa.Function
 	summaries map[*ssa.Function]*summary
@@ -61,7 +62,8 @@ func (p *Program) Whole() *Graph {
 // types that other code would put into it, such as the store on disk of the server around a machine.
 func (p *Program) Within(scope []ast.Node) *Graph {
 	g := &Graph{Program: p, scope: scope, inScope: map[ast.Node]bool{}, byFile: map[*token.File][]*ssa.Function{},
-		dynamic: map[ssa.CallInstruction][]*ssa.Function{}, summaries: map[*ssa.Function]*summary{}}
+		dynamic: map[ssa.CallInstruction][]*ssa.Function{}, summaries: map[*ssa.Function]*summary{},
+		implementations: map[*types.Func][]*types.Func{}}
 	for _, decl := range scope {
 		g.inScope[decl] = true
 	}
@@ -215,7 +217,10 @@ func (g *Graph) calleesOf(call ssa.CallInstruction) (callees []callee) {
 	if found != nil {
 		limit = Unknown
 	}
-	for _, method := range g.Implementations(common.Method) {
+	if _, known := g.implementations[common.Method]; !known {
+		g.implementations[common.Method] = g.Implementations(common.Method)
+	}
+	for _, method := range g.implementations[common.Method] {
 		if fn := g.ssa.FuncValue(method); fn != nil && g.admits(fn) && !slices.Contains(found, fn) {
 			callees = append(callees, callee{fn, limit})
 		}
@@ -239,10 +244,15 @@ func instructions(fn *ssa.Function) iter.Seq2[token.Pos, ssa.Instruction] {
 	return func(yield func(token.Pos, ssa.Instruction) bool) {
 		var pos token.Pos
 		for _, block := range fn.Blocks {
+			next := -1 // the index of the instruction that has pos. An array literal has thousands without one in a row
 			for i, instr := range block.Instrs {
-				isExplicit := func(next ssa.Instruction) bool { return explicitPosition(next).IsValid() }
-				if n := slices.IndexFunc(block.Instrs[i:], isExplicit); n >= 0 {
-					pos = explicitPosition(block.Instrs[i+n])
+				if i > next {
+					for next = i; next < len(block.Instrs) && !explicitPosition(block.Instrs[next]).IsValid(); {
+						next++
+					}
+					if next < len(block.Instrs) {
+						pos = explicitPosition(block.Instrs[next])
+					}
 				}
 				if !yield(pos, instr) {
 					return
