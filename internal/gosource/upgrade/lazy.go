@@ -99,7 +99,8 @@ func (r *variableChecker) isRepeatable(d *digester, uses unsureUses, call *ast.C
 	}
 
 	sites := r.Effects.Whole().Sites(effects.Clock|effects.Randomness, append(code, call)...)
-	if slices.ContainsFunc(sites, func(site effects.Site) bool { return site.Answer >= effects.Likely }) {
+	varies := func(site effects.Site) bool { return site.Answer >= effects.Likely }
+	if r.Effects.Failure != nil || slices.ContainsFunc(sites, varies) {
 		return false
 	}
 	isOfLibrary := func(site effects.Site) bool { return site.Callee != nil && !r.IsStandard(site.Callee.Pkg().Path()) }
