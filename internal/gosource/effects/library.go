@@ -137,7 +137,7 @@ func (p *Program) OfLibrary(effect Effect, fn *types.Func) Answer {
 }
 
 // These match a generator of IDs that is not in the table, such as a fork. They err towards randomness for an ID that
-// such a library computes from its arguments. A further path would refuse upgrades that pass today.
+// such a library computes from its arguments. A further path would refuse upgrades that earlier releases accept.
 var (
 	generatorPath = regexp.MustCompile(`/(rand|uuid|ulid|ksuid|xid)\b`)
 	generatorName = regexp.MustCompile(`^(New|Make|Generate|Must$)`)
