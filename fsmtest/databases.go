@@ -6,7 +6,6 @@ import (
 	"database/sql"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -83,38 +82,6 @@ func sqlImage(w *walker, v reflect.Value) *image {
 		parts = append(parts, part{"." + name, held})
 	}
 	return join(table, parts)
-}
-
-// findUnread records in s.unread the SQLite tables in images that could not be read. They deserve a note because two
-// such tables compare equal, whatever they hold.
-func (s *coverage) findUnread(images ...*image) {
-	visited := map[*image]bool{}
-	for len(images) > 0 {
-		m := images[len(images)-1]
-		if images = images[:len(images)-1]; m == nil || visited[m] {
-			continue
-		}
-		visited[m] = true
-		for _, p := range m.parts {
-			if p.unread {
-				s.unread[strings.TrimPrefix(p.name, ".")] = p.text
-			} else if len(p.parts) > 0 {
-				images = append(images, p.image)
-			}
-		}
-	}
-}
-
-func (rn *runner) reportUnread() {
-	rn.t.Helper()
-	var lines []string
-	for name, text := range rn.coverage.unread {
-		lines = append(lines, fmt.Sprintf("\n    table %q: %s", name, text))
-	}
-	if slices.Sort(lines); len(lines) > 0 {
-		rn.logOrFail("these tables could not be read, and are seen only through snapshots and answers. "+
-			"Options.State can return their rows."+strings.Join(lines, ""), true)
-	}
 }
 
 func (w *walker) rows(ctx context.Context, db *sql.DB, query string) (out *image, err error) {

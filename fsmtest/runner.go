@@ -289,3 +289,15 @@ func (rn *runner) logOrFail(text string, note bool) {
 	rn.failed = true
 	rn.t.Error(text)
 }
+
+// refuseTooLarge recovers the panic tooLarge, and fails the test with advice. It must be deferred.
+func refuseTooLarge(t testing.TB) {
+	t.Helper()
+	switch p := recover(); p.(type) {
+	case nil:
+	case tooLarge:
+		t.Fatalf("fsmtest: the machine holds more than %d values, too many to compare. Let Options.State return its state, or a hash of it.", maxParts)
+	default:
+		panic(p)
+	}
+}

@@ -1,7 +1,6 @@
 package fsmtest
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -109,41 +108,4 @@ func (s *survey) skip(t reflect.Type, seen map[reflect.Type]bool) {
 			s.skip(t.Field(i).Type, seen)
 		}
 	}
-}
-
-// summary returns the log message that says what was tested and what was skipped. lists is the number of command lists
-// that ran, out of wanted.
-func (rn *runner) summary(lists, wanted int, seconds float64) string {
-	text := fmt.Sprintf("tested %s of commands in %.2f s: %s, snapshots of up to %s", count(lists, "list", "lists"),
-		seconds,
-		count(rn.coverage.commands, "command", "commands"), count(rn.coverage.largestSnapshot, "byte", "bytes"))
-	if rn.failed {
-		return text
-	}
-	if lists < wanted {
-		text += fmt.Sprintf("\nskipped for time: %d of %d lists; Options.Seeds lifts that limit", wanted-lists, wanted)
-	}
-	if rn.coverage.longestList < rn.Commands {
-		text += fmt.Sprintf("\nskipped: the longest list had %s, not %d; every fourth seed from seed 3 on has that many",
-			count(rn.coverage.longestList, "command", "commands"), rn.Commands)
-	}
-	return text + rn.skipped()
-}
-
-// skipped returns the lines of the summary that name the state that was not compared. Each begins with a newline.
-func (rn *runner) skipped() (text string) {
-	skipped := rn.survey.skipped
-	if rn.usesFiles && !rn.survey.database || rn.survey.files {
-		skipped = append(skipped[:len(skipped):len(skipped)], "files")
-	}
-	if len(skipped) > 0 && rn.State == nil {
-		text += "\nskipped in memory, and seen only through snapshots and answers: " + strings.Join(skipped, ", ")
-	}
-	if len(rn.survey.local) > 0 {
-		text += "\nskipped in memory, as local to a process: " + strings.Join(rn.survey.local, ", ")
-	}
-	if rn.usesFiles && rn.Open == nil {
-		text += "\nskipped: restarts on the machine's own disk, which need Options.Open"
-	}
-	return text
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"testing"
 	"time"
 )
 
@@ -33,18 +32,6 @@ const maxParts = 3_000_000
 
 // tooLarge is the panic value that aborts a walk after maxParts values: the state machine is too large to compare.
 type tooLarge struct{}
-
-// refuseTooLarge recovers the panic tooLarge, and fails the test with advice. It must be deferred.
-func refuseTooLarge(t testing.TB) {
-	t.Helper()
-	switch p := recover(); p.(type) {
-	case nil:
-	case tooLarge:
-		t.Fatalf("fsmtest: the machine holds more than %d values, too many to compare. Let Options.State return its state, or a hash of it.", maxParts)
-	default:
-		panic(p)
-	}
-}
 
 // imageOf returns a comparable deep copy of everything that is reachable from value, a state machine or a response. The
 // copy omits process-local values (see walker), and holds only the text of an error. modulePath is the state machine's
