@@ -1,6 +1,10 @@
 package fsmtest
 
-import "time"
+import (
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+)
 
 // applier applies entries on a separate goroutine while a snapshot is written: some before the first write, and one at
 // each write. Under the race detector it does not synchronise with the writer, so that the detector can find races
@@ -21,7 +25,7 @@ type applier struct {
 const applyTimeout = 20 * time.Millisecond
 
 func newApplier(r *replica, s script) *applier {
-	own := &replica{runner: r.runner, variant: r.variant, fsm: r.fsm, outcome: &outcome{answers: make([]*image, len(s.entries))}}
+	own := &replica{runner: r.runner, variant: r.variant, fsm: r.fsm, outcome: &outcome{answers: make([]*image.Image, len(s.entries))}}
 	a := &applier{replica: own, script: s}
 	a.before, a.requests, a.stop, a.done = make(chan struct{}), make(chan chan struct{}), make(chan struct{}), make(chan struct{})
 	return a

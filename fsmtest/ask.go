@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // linearizabilityCheck is the linearizability check of the clients' responses. It only holds the texts for reporting a
@@ -75,14 +77,14 @@ var (
 
 // reply is the outcome of an operation.
 type reply struct {
-	answer *image
+	answer *image.Image
 	err    error
 }
 
 // execute performs a client operation on this replica and returns the response. It returns errRefused if the operation
 // certainly had no effect. Any other error means that the outcome is unknown; errUnanswered is for a timeout or a
 // crash.
-func (inc *incarnation) execute(operation []byte) (*image, error) {
+func (inc *incarnation) execute(operation []byte) (*image.Image, error) {
 	role, term := inc.raft.State(), inc.raft.CurrentTerm()
 	replies := make(chan reply, 1)
 	go func() { replies <- inc.executeRecovering(bytes.Clone(operation)) }()
@@ -125,7 +127,7 @@ func (inc *incarnation) executeRecovering(operation []byte) (r reply) {
 	if err != nil {
 		return reply{err: err}
 	}
-	return reply{answer: imageOf(answer, inc.member.cluster.runner.modulePath)}
+	return reply{answer: image.Of(answer, inc.member.cluster.runner.modulePath)}
 }
 
 func (inc *incarnation) do(operation []byte) (any, error) {
@@ -150,7 +152,7 @@ func (rn *runner) checkCalls(c *cluster, s script) *finding {
 	if wrong == nil {
 		return nil
 	}
-	return &finding{check: linearizabilityCheck, where: inAnswers, script: s, call: wrong.request, differences: rn.visibleInAnswers(differences(wrong.want, wrong.answer))}
+	return &finding{check: linearizabilityCheck, where: inAnswers, script: s, call: wrong.request, differences: rn.visibleInAnswers(image.Differences(wrong.want, wrong.answer))}
 }
 
 // describeCall returns the text that a report appends to step number at: which replica answered the step's client

@@ -1,6 +1,10 @@
 package fsmtest
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+)
 
 const probes = 32 // the most commands that runner.learnCaches tries
 
@@ -8,10 +12,10 @@ const probes = 32 // the most commands that runner.learnCaches tries
 // not reported. A field counts as a cache if it is empty after Restore and the next command rebuilds it completely. To
 // rule out a command that merely stores its own data, the rebuilt field must have several elements, and must equal that
 // of a machine that was never restored.
-func (rn *runner) learnCaches(s script, found []difference, known noise) {
-	var suspects []difference
+func (rn *runner) learnCaches(s script, found []image.Difference, known noise) {
+	var suspects []image.Difference
 	for _, d := range found {
-		if d.before != nil && d.after != nil && d.after.zero && !d.before.zero {
+		if d.Before != nil && d.After != nil && d.After.Zero && !d.Before.Zero {
 			suspects = append(suspects, d)
 		}
 	}
@@ -31,23 +35,23 @@ func (rn *runner) learnCaches(s script, found []difference, known noise) {
 // probe tests whether the command e rebuilds any of the suspects, which are fields that were empty after Restore. It
 // applies the entries in before and then e, takes and restores a snapshot, and applies e a second time. It adds the
 // paths of the fields that e rebuilt to known, and returns the remaining suspects.
-func (rn *runner) probe(before []entry, e entry, suspects []difference, known noise) []difference {
+func (rn *runner) probe(before []entry, e entry, suspects []image.Difference, known noise) []image.Difference {
 	first, second := e, e
 	first.index = before[len(before)-1].index + 1
 	second.index = first.index + 1
 	s := script{entries: append(append([]entry(nil), before...), first, second), cut: len(before) + 1}
 	saved, next := rn.runScript(s, restoreCheck.base), rn.runScript(s, restoreCheck.other)
-	lost := differences(saved.cut, next.cut)
-	changed, missing := differences(saved.cut, saved.end), differences(saved.end, next.end)
-	back := func(d difference) bool { return !overlapsPath(changed, d.kind) && !overlapsPath(missing, d.kind) }
+	lost := image.Differences(saved.cut, next.cut)
+	changed, missing := image.Differences(saved.cut, saved.end), image.Differences(saved.end, next.end)
+	back := func(d image.Difference) bool { return !overlapsPath(changed, d.Kind) && !overlapsPath(missing, d.Kind) }
 	whole := false
 	for _, d := range lost {
-		whole = whole || d.before != nil && len(d.before.parts) > 1 && d.before.form != record && d.after != nil && d.after.zero && back(d)
+		whole = whole || d.Before != nil && len(d.Before.Parts) > 1 && d.Before.Form != image.Record && d.After != nil && d.After.Zero && back(d)
 	}
-	var left []difference
+	var left []image.Difference
 	for _, d := range suspects {
-		if whole && overlapsPath(lost, d.kind) && back(d) {
-			known[d.kind] = true
+		if whole && overlapsPath(lost, d.Kind) && back(d) {
+			known[d.Kind] = true
 		} else {
 			left = append(left, d)
 		}
@@ -57,9 +61,9 @@ func (rn *runner) probe(before []entry, e entry, suspects []difference, known no
 
 // overlapsPath reports whether the path pattern of any difference in found overlaps the pattern kind, meaning that one
 // of the two is a prefix of the other.
-func overlapsPath(found []difference, kind string) bool {
+func overlapsPath(found []image.Difference, kind string) bool {
 	for _, d := range found {
-		if strings.HasPrefix(d.kind, kind) || strings.HasPrefix(kind, d.kind) {
+		if strings.HasPrefix(d.Kind, kind) || strings.HasPrefix(kind, d.Kind) {
 			return true
 		}
 	}

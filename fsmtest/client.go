@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // Client describes a server's requests and their expected responses. In simulated clusters, several clients send
@@ -44,7 +46,7 @@ func (c *Client) validate(t testing.TB) {
 	switch m := c.Model(); {
 	case m == nil:
 		t.Fatal("fsmtest: Client.Model returned nil instead of a model")
-	case layoutOf(reflect.TypeOf(m)).stateless:
+	case !image.HoldsState(reflect.TypeOf(m)):
 		t.Fatalf("fsmtest: the state of a %T cannot be seen. Keep it in the fields of a struct", m)
 	}
 }

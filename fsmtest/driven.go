@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 )
 
@@ -60,7 +61,7 @@ func (inc *incarnation) callFSM(method string, e *raft.Log, call func() error) (
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			if _, large := p.(tooLarge); large {
+			if _, large := p.(image.TooLarge); large {
 				panic(p)
 			}
 			err = fmt.Errorf("panic: %v", p)
@@ -152,7 +153,7 @@ func (inc *incarnation) recordEntries(entries ...*raft.Log) {
 }
 
 func (inc *incarnation) recordAnswer(e *raft.Log, answer any) {
-	seen := imageOf(answer, inc.member.cluster.runner.modulePath)
+	seen := image.Of(answer, inc.member.cluster.runner.modulePath)
 	inc.mu.Lock()
 	defer inc.mu.Unlock()
 	inc.answers[e.Index] = seen

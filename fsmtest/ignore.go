@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // answerRoot is the first element of the paths into Apply's result.
@@ -58,23 +60,23 @@ func prefixMatches(path, pattern []string) bool {
 }
 
 // visible filters differences in the machines' memory, dropping those that Options.Ignore covers.
-func (rn *runner) visible(found []difference) []difference {
-	return slices.DeleteFunc(found, func(d difference) bool { return rn.ignores("", d) })
+func (rn *runner) visible(found []image.Difference) []image.Difference {
+	return slices.DeleteFunc(found, func(d image.Difference) bool { return rn.ignores("", d) })
 }
 
 // visibleInAnswers filters differences in responses, dropping those that Options.Ignore covers.
-func (rn *runner) visibleInAnswers(found []difference) []difference {
-	return slices.DeleteFunc(found, func(d difference) bool { return rn.ignores(answerRoot, d) })
+func (rn *runner) visibleInAnswers(found []image.Difference) []image.Difference {
+	return slices.DeleteFunc(found, func(d image.Difference) bool { return rn.ignores(answerRoot, d) })
 }
 
 // ignores reports whether Options.Ignore covers the difference d. root is prefixed to d's path: answerRoot for a
 // response, and "" for memory. A difference between an empty container and a filled one is covered if all the elements
 // are.
-func (rn *runner) ignores(root string, d difference) bool {
+func (rn *runner) ignores(root string, d image.Difference) bool {
 	if len(rn.Ignore) == 0 {
 		return false
 	}
-	path, deeper := segments(root+d.path), false
+	path, deeper := segments(root+d.Path), false
 	for _, text := range rn.Ignore {
 		if pattern := segments(text); len(pattern) > 0 && prefixMatches(path, pattern) {
 			if len(pattern) <= len(path) {
@@ -86,41 +88,41 @@ func (rn *runner) ignores(root string, d difference) bool {
 	if !deeper {
 		return false
 	}
-	inside := d.elements()
-	return len(inside) > 0 && !slices.ContainsFunc(inside, func(e difference) bool { return !rn.ignores(root, e) })
+	inside := elementsOf(d)
+	return len(inside) > 0 && !slices.ContainsFunc(inside, func(e image.Difference) bool { return !rn.ignores(root, e) })
 }
 
-// elements splits a difference between a filled container and an empty or absent one into one difference per element.
+// elementsOf splits a difference between a filled container and an empty or absent one into one difference per element.
 // It returns nil for any other difference.
-func (d difference) elements() (inside []difference) {
-	filled, other := d.before, d.after
-	if filled == nil || len(filled.parts) == 0 {
+func elementsOf(d image.Difference) (inside []image.Difference) {
+	filled, other := d.Before, d.After
+	if filled == nil || len(filled.Parts) == 0 {
 		filled, other = other, filled
 	}
-	if filled == nil || filled.form == record || other != nil && len(other.parts) > 0 {
+	if filled == nil || filled.Form == image.Record || other != nil && len(other.Parts) > 0 {
 		return nil
 	}
-	for i, p := range filled.parts {
-		inside = append(inside, d.below(p.key(i), filled.form, p.image, nil))
+	for i, p := range filled.Parts {
+		inside = append(inside, d.Below(keyOf(p, i), filled.Form, p.Image, nil))
 	}
 	return inside
 }
 
-// key returns the path segment for p, which is part number i of its parent: p's name, or "[i]" for a list element.
-func (p part) key(i int) string {
-	if p.name == "" {
+// keyOf returns the path segment for p, which is part number i of its parent: p's name, or "[i]" for a list element.
+func keyOf(p image.Part, i int) string {
+	if p.Name == "" {
 		return "[" + strconv.Itoa(i) + "]"
 	}
-	return p.name
+	return p.Name
 }
 
-// has reports whether a pattern matches any path in an image.
-func (m *image) has(pattern []string) bool {
+// hasPath reports whether a pattern matches any path in an image.
+func hasPath(m *image.Image, pattern []string) bool {
 	if m == nil || len(pattern) == 0 {
 		return m != nil
 	}
-	for i, p := range m.parts {
-		if prefixMatches([]string{strings.TrimPrefix(p.key(i), ".")}, pattern[:1]) && p.has(pattern[1:]) {
+	for i, p := range m.Parts {
+		if prefixMatches([]string{strings.TrimPrefix(keyOf(p, i), ".")}, pattern[:1]) && hasPath(p.Image, pattern[1:]) {
 			return true
 		}
 	}
@@ -130,8 +132,8 @@ func (m *image) has(pattern []string) bool {
 // ignorePattern returns the most specific Options.Ignore pattern that hides the difference d whatever the commands are.
 // It replaces each key in d's path with [*], unless the key seems to be a constant of the program. That is assumed for
 // a string key that an empty machine already has, or that occurs in no command of s.
-func (rn *runner) ignorePattern(root string, d difference, s script) string {
-	path, text := segments(d.path), root
+func (rn *runner) ignorePattern(root string, d image.Difference, s script) string {
+	path, text := segments(d.Path), root
 	for i, segment := range path {
 		if segment[0] != '[' {
 			text += "." + segment
@@ -141,7 +143,7 @@ func (rn *runner) ignorePattern(root string, d difference, s script) string {
 		constant := err == nil && !slices.ContainsFunc(slices.Concat(s.entries, s.other), func(e entry) bool {
 			return bytes.Contains(e.data, []byte(key)) || len(e.data) > 0 && strings.Contains(key, string(e.data))
 		})
-		if !constant && (err != nil || root != "" || !rn.empty.has(path[:i+1])) {
+		if !constant && (err != nil || root != "" || !hasPath(rn.empty, path[:i+1])) {
 			segment = "[*]"
 		}
 		text += segment
@@ -156,9 +158,11 @@ func (rn *runner) matchPatterns(out *outcome) {
 			continue
 		}
 		pattern := segments(text)
-		inAnswer := func(a *image) bool { return len(pattern) > 0 && pattern[0] == answerRoot && a.has(pattern[1:]) }
+		inAnswer := func(a *image.Image) bool {
+			return len(pattern) > 0 && pattern[0] == answerRoot && hasPath(a, pattern[1:])
+		}
 		rn.coverage.matched[text] = len(pattern) > 0 &&
-			(out.cut.has(pattern) || out.end.has(pattern) || slices.ContainsFunc(out.answers, inAnswer))
+			(hasPath(out.cut, pattern) || hasPath(out.end, pattern) || slices.ContainsFunc(out.answers, inAnswer))
 	}
 }
 

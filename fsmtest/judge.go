@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // finding is a detected violation, with the data needed to report it.
@@ -12,14 +14,14 @@ type finding struct {
 	check       *check
 	where       where
 	entry       int // index in script of the entry whose responses differ
-	differences []difference
+	differences []image.Difference
 	failure     *failure
 	note        bool
 	script      script
-	generated   int          // number of commands or steps before shrinking
-	dropped     []difference // differences that disappeared during shrinking
-	scenario    []string     // the steps of the cluster scenario, as text; nil without a cluster
-	call        *request     // the client operation that got a wrong response
+	generated   int                // number of commands or steps before shrinking
+	dropped     []image.Difference // differences that disappeared during shrinking
+	scenario    []string           // the steps of the cluster scenario, as text; nil without a cluster
+	call        *request           // the client operation that got a wrong response
 }
 
 type where uint8
@@ -37,23 +39,23 @@ const (
 // times and process-wide counters. Differences at these paths are not reported.
 type noise map[string]bool
 
-func (n noise) add(where string, found []difference) {
+func (n noise) add(where string, found []image.Difference) {
 	for _, d := range found {
-		n[where+d.kind] = true
+		n[where+d.Kind] = true
 	}
 }
 
 // learn adds the paths at which two identically treated machines differ.
 func (n noise) learn(a, b *outcome) {
-	n.add("", differences(a.cut, b.cut))
-	n.add("", differences(a.end, b.end))
+	n.add("", image.Differences(a.cut, b.cut))
+	n.add("", image.Differences(a.end, b.end))
 	for i := range a.answers {
-		n.add("answer", differences(a.answers[i], b.answers[i]))
+		n.add("answer", image.Differences(a.answers[i], b.answers[i]))
 	}
 }
 
-func (n noise) filter(where string, found []difference) []difference {
-	return slices.DeleteFunc(found, func(d difference) bool { return n[where+d.kind] })
+func (n noise) filter(where string, found []image.Difference) []image.Difference {
+	return slices.DeleteFunc(found, func(d image.Difference) bool { return n[where+d.Kind] })
 }
 
 // try runs a script under both variants of the check w, and returns the difference that judge finds, or nil.
@@ -67,7 +69,7 @@ func (rn *runner) try(w *check, s script, known noise) *finding {
 // judge compares two outcomes of the script s, leaving out the noise in known and the ignored paths. It returns a
 // finding for the most informative difference, or nil if there is none.
 func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *finding {
-	found := func(at where, d []difference) *finding {
+	found := func(at where, d []image.Difference) *finding {
 		return &finding{check: w, where: at, differences: d, script: s, note: w.note || at == inBytes && !rn.SameBytes}
 	}
 	if other.failure != nil || base.failure != nil {
@@ -78,7 +80,7 @@ func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *
 		}
 		return f
 	}
-	memory := rn.visible(known.filter("", differences(base.cut, other.cut)))
+	memory := rn.visible(known.filter("", image.Differences(base.cut, other.cut)))
 	if len(memory) > 0 && !w.memoryOnlyIsNote {
 		return found(inMemory, memory)
 	}
@@ -86,13 +88,13 @@ func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *
 		if s.entries[i].membership {
 			continue
 		}
-		if d := rn.visibleInAnswers(known.filter("answer", differences(base.answers[i], other.answers[i]))); len(d) > 0 {
+		if d := rn.visibleInAnswers(known.filter("answer", image.Differences(base.answers[i], other.answers[i]))); len(d) > 0 {
 			f := found(inAnswers, d)
 			f.entry = i
 			return f
 		}
 	}
-	end := rn.visible(known.filter("", differences(base.end, other.end)))
+	end := rn.visible(known.filter("", image.Differences(base.end, other.end)))
 	if len(end) > 0 && !w.memoryOnlyIsNote {
 		return found(inFinalMemory, end)
 	}
@@ -110,12 +112,12 @@ func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *
 // judgeSnapshots compares the final snapshots of two outcomes. If their bytes differ, it restores both and returns a
 // finding if the restored states differ. A difference in bytes alone is a finding only for the check "again", which
 // runs the same script twice.
-func (rn *runner) judgeSnapshots(w *check, base, other *outcome, known noise, found func(where, []difference) *finding) *finding {
+func (rn *runner) judgeSnapshots(w *check, base, other *outcome, known noise, found func(where, []image.Difference) *finding) *finding {
 	if bytes.Equal(base.finalSnapshot, other.finalSnapshot) {
 		return nil
 	}
 	a, b := rn.restoredImage(base.finalSnapshot), rn.restoredImage(other.finalSnapshot)
-	if d := rn.visible(known.filter("", differences(a, b))); len(d) > 0 {
+	if d := rn.visible(known.filter("", image.Differences(a, b))); len(d) > 0 {
 		return found(inSnapshot, d)
 	}
 	if w.name != "again" {
@@ -124,7 +126,7 @@ func (rn *runner) judgeSnapshots(w *check, base, other *outcome, known noise, fo
 	return found(inBytes, nil)
 }
 
-func (rn *runner) restoredImage(saved []byte) *image {
+func (rn *runner) restoredImage(saved []byte) *image.Image {
 	h := newHost(rn.t)
 	defer h.close()
 	r := rn.replica(h, variant{}, 0)
@@ -151,12 +153,12 @@ func (rn *runner) learnNoise(w *check, s script) noise {
 		known.learn(rn.runScript(s, how), rn.runScript(s, how))
 	}
 	young, old := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{settle: idleTime})
-	known.add("", differences(young.end, old.end))
-	for _, d := range differences(rn.runScript(script{}, w.base).end, rn.runScript(script{}, w.other).end) {
+	known.add("", image.Differences(young.end, old.end))
+	for _, d := range image.Differences(rn.runScript(script{}, w.base).end, rn.runScript(script{}, w.other).end) {
 		// Ignore a field that the variant sets even in an empty machine, such as a count of restores. A field that
 		// starts non-zero is still compared: it may be a limit that Restore forgets.
-		if d.before == nil || d.before.zero {
-			known[d.kind] = true
+		if d.Before == nil || d.Before.Zero {
+			known[d.Kind] = true
 		}
 	}
 	return known

@@ -5,15 +5,17 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // request is one operation as its client saw it.
 type request struct {
 	operation    []byte
-	began, ended int    // logical times; ended is the constant never if the outcome is unknown
-	answer       *image // nil if there was no response
-	step         int    // index of the operation's step in the scenario
-	replica      int    // number of the replica that answered
+	began, ended int          // logical times; ended is the constant never if the outcome is unknown
+	answer       *image.Image // nil if there was no response
+	step         int          // index of the operation's step in the scenario
+	replica      int          // number of the replica that answered
 }
 
 const never = math.MaxInt
@@ -23,7 +25,7 @@ const never = math.MaxInt
 // client received.
 type mismatch struct {
 	*request
-	want *image
+	want *image.Image
 }
 
 // linearizer searches for a linearization: an order of all calls in which a model returns the same answers. It
@@ -79,17 +81,17 @@ func (s *linearizer) search(sum uint64, model Model) bool {
 			model = s.replay()
 		}
 		before := s.runner.stateOf(model)
-		answer := imageOf(model.Do(bytes.Clone(c.operation)), s.runner.modulePath)
+		answer := image.Of(model.Do(bytes.Clone(c.operation)), s.runner.modulePath)
 		after := s.runner.stateOf(model)
 		switch {
-		case c.answer != nil && len(s.runner.visibleInAnswers(differences(answer, c.answer))) > 0:
+		case c.answer != nil && len(s.runner.visibleInAnswers(image.Differences(answer, c.answer))) > 0:
 			if len(s.order) > s.best && c.ended == next {
 				s.best, s.mismatch = len(s.order), mismatch{c, answer}
 			}
 		case c.answer == nil && before == after:
 			// A call without a response that leaves the model unchanged need not be linearized.
 		default:
-			spot := [2]uint64{sum + mix(uint64(i)+1, 1), after}
+			spot := [2]uint64{sum + image.Mix(uint64(i)+1, 1), after}
 			if s.seen[spot] {
 				break
 			}
@@ -113,4 +115,4 @@ func (s *linearizer) replay() Model {
 	return model
 }
 
-func (rn *runner) stateOf(m Model) uint64 { return imageOf(m, rn.modulePath).sum }
+func (rn *runner) stateOf(m Model) uint64 { return image.Of(m, rn.modulePath).Sum }

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/ground"
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/plan"
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/raftguard"
 )
@@ -68,13 +69,13 @@ type incarnation struct {
 	busy     bool             // a call into the state machine is in progress
 	taken    *delayedSnapshot // the newest snapshot taken, or nil
 	applied  uint64           // the newest index that the machine has received
-	answers  map[uint64]*image
+	answers  map[uint64]*image.Image
 }
 
 // powerOn starts a member's raft. All members are in the initial configuration.
 func (m *member) powerOn() error {
 	inc := &incarnation{member: m, dead: make(chan struct{}), stopped: make(chan struct{}), fence: raftguard.NewFence(),
-		host: newHost(m.cluster.runner.t), entering: make(chan struct{}, 1), answers: map[uint64]*image{}}
+		host: newHost(m.cluster.runner.t), entering: make(chan struct{}, 1), answers: map[uint64]*image.Image{}}
 	inc.machine = m.cluster.runner.machine(inc.host)
 	m.mu.Lock()
 	inc.disk = ground.NewDisk(m.image, m.faults, &m.gate, inc.dead)

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // Limits on repeated runs. Some nondeterminism is rare: a map of two keys iterates in its other order only one time in
@@ -87,8 +89,8 @@ func (rn *runner) findLateWrite(s script) *finding {
 		}
 		known, rested := maps.Clone(idle), rn.restoredImage(after)
 		// Ignore values that differ in every snapshot, such as a timestamp.
-		known.add("", differences(rested, rn.restoredImage(out.finalSnapshot)))
-		if d := rn.visible(known.filter("", differences(rn.restoredImage(before), rested))); len(d) > 0 {
+		known.add("", image.Differences(rested, rn.restoredImage(out.finalSnapshot)))
+		if d := rn.visible(known.filter("", image.Differences(rn.restoredImage(before), rested))); len(d) > 0 {
 			return &finding{check: lateWriteCheck, where: inSnapshot, differences: d, script: begin}
 		}
 	}

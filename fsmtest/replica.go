@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // replica drives one machine as raft does, and records its responses.
@@ -21,11 +23,11 @@ type replica struct {
 
 // outcome holds the observable results of a machine, for comparison.
 type outcome struct {
-	answers       []*image // the result of each entry; nil if the machine did not receive it
-	cut           *image   // the machine's memory after script.cut entries
-	end           *image   // the machine's memory after all entries
-	finalSnapshot []byte   // a snapshot taken at the end
-	failure       *failure // the error or panic that ended the run early, or nil
+	answers       []*image.Image // the result of each entry; nil if the machine did not receive it
+	cut           *image.Image   // the machine's memory after script.cut entries
+	end           *image.Image   // the machine's memory after all entries
+	finalSnapshot []byte         // a snapshot taken at the end
+	failure       *failure       // the error or panic that ended the run early, or nil
 }
 
 // failure is an error or a panic that the raft.FSM contract does not allow.
@@ -42,7 +44,7 @@ func (t *failure) same(other *failure) bool {
 }
 
 func (rn *runner) replica(h *host, how variant, entries int) *replica {
-	return &replica{runner: rn, variant: how, fsm: rn.machine(h), outcome: &outcome{answers: make([]*image, entries)}}
+	return &replica{runner: rn, variant: how, fsm: rn.machine(h), outcome: &outcome{answers: make([]*image.Image, entries)}}
 }
 
 // callFSM runs call, which calls the named method of the state machine for the entry at position at. It records an
@@ -53,7 +55,7 @@ func (r *replica) callFSM(method string, at int, call func() error) {
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			if _, large := p.(tooLarge); large {
+			if _, large := p.(image.TooLarge); large {
 				panic(p)
 			}
 			r.outcome.failure = &failure{method: method, entry: at, text: fmt.Sprintf("panic: %v", p), stack: callers(debug.Stack())}
@@ -136,7 +138,7 @@ func (r *replica) apply(l *raft.Log, at int) {
 }
 
 func (r *replica) recordAnswer(at int, answer any) {
-	r.outcome.answers[at] = imageOf(answer, r.runner.modulePath)
+	r.outcome.answers[at] = image.Of(answer, r.runner.modulePath)
 }
 
 // afterBatch runs after a batch was applied. It records a failure if the machine modified the entries' data. Depending
@@ -160,14 +162,14 @@ func (r *replica) afterBatch(entries []entry, logs []*raft.Log, at int) {
 }
 
 // captureState takes an image of the machine's memory, or of the value that Options.State returns.
-func (r *replica) captureState() *image {
+func (r *replica) captureState() *image.Image {
 	if r.outcome.failure != nil {
 		return nil
 	}
 	if r.runner.State != nil {
-		return imageOf(r.runner.State(r.fsm), r.runner.modulePath)
+		return image.Of(r.runner.State(r.fsm), r.runner.modulePath)
 	}
-	return imageOf(r.fsm, r.runner.modulePath)
+	return image.Of(r.fsm, r.runner.modulePath)
 }
 
 // refusesSnapshot reports whether the machine's Snapshot method returns an error. A panic does not count as a refusal;

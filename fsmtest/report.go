@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 const (
@@ -26,8 +28,8 @@ func (rn *runner) report(f *finding) string {
 	b.WriteByte('\n')
 	shown := distinct(f.differences)
 	for _, d := range shown {
-		before, after := d.sides()
-		place := strings.TrimPrefix(d.path, ".")
+		before, after := d.Sides()
+		place := strings.TrimPrefix(d.Path, ".")
 		switch {
 		case place != "":
 		case f.call != nil:
@@ -46,7 +48,7 @@ func (rn *runner) report(f *finding) string {
 	}
 	rn.commands(&b, f)
 	if len(f.dropped) > 0 {
-		fmt.Fprintf(&b, "With all commands, this differs too: %s", strings.TrimPrefix(f.dropped[0].path, "."))
+		fmt.Fprintf(&b, "With all commands, this differs too: %s", strings.TrimPrefix(f.dropped[0].Path, "."))
 		if len(f.dropped) > 1 {
 			fmt.Fprintf(&b, ", and %s", count(len(f.dropped)-1, "other place", "other places"))
 		}
@@ -60,12 +62,12 @@ func (rn *runner) report(f *finding) string {
 
 // distinct returns the differences to show in a report: at most shownDifferences, leaving out those that have the same
 // path pattern and values as an earlier one.
-func distinct(all []difference) (shown []difference) {
+func distinct(all []image.Difference) (shown []image.Difference) {
 	for _, d := range all {
-		before, after := d.sides()
-		if len(shown) < shownDifferences && !slices.ContainsFunc(shown, func(earlier difference) bool {
-			a, b := earlier.sides()
-			return earlier.kind == d.kind && a == before && b == after
+		before, after := d.Sides()
+		if len(shown) < shownDifferences && !slices.ContainsFunc(shown, func(earlier image.Difference) bool {
+			a, b := earlier.Sides()
+			return earlier.Kind == d.Kind && a == before && b == after
 		}) {
 			shown = append(shown, d)
 		}
@@ -140,7 +142,7 @@ func (rn *runner) reason(f *finding) string {
 // ignoreHint returns a hint that shows the Options.Ignore pattern for the finding's first difference, or "" if that has
 // no path.
 func (rn *runner) ignoreHint(f *finding) string {
-	if len(f.differences) == 0 || f.differences[0].kind == "" {
+	if len(f.differences) == 0 || f.differences[0].Kind == "" {
 		return ""
 	}
 	root := ""

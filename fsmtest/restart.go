@@ -1,6 +1,10 @@
 package fsmtest
 
-import "github.com/hashicorp/raft"
+import (
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+)
 
 // folder is the data directory of a machine created by Options.Open.
 type folder struct {
@@ -61,7 +65,7 @@ func (r *replica) reopen(h *host) *replica {
 // restarted is a variant.atCut function. It restarts the machine on its own directory and applies the log again from
 // the start, as raft does without a snapshot. The responses to the replayed entries are ignored.
 func restarted(r *replica, h *host, s script) *replica {
-	answers := append([]*image(nil), r.outcome.answers...)
+	answers := append([]*image.Image(nil), r.outcome.answers...)
 	next := r.reopen(h)
 	next.feed(s.entries, 0, s.cut)
 	next.outcome.answers = answers

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // runner holds the state of one call to Run.
@@ -34,9 +36,9 @@ type runner struct {
 	seed                 uint64      // the seed that is being tested; 0 in Fuzz
 	unconfirmed          unconfirmed // findings from command lists that did not recur
 
-	empty     *image // the memory of a new machine
-	survey    survey // what the walk found in a machine that has applied commands
-	usesFiles bool   // New or Open has created a temporary directory
+	empty     *image.Image // the memory of a new machine
+	survey    image.Survey // what the walk found in a machine that has applied commands
+	usesFiles bool         // New or Open has created a temporary directory
 	coverage  coverage
 }
 
@@ -172,7 +174,7 @@ func (rn *runner) isDuplicate(f *finding) bool {
 	if f.failure != nil {
 		return slices.ContainsFunc(rn.failures, f.failure.same)
 	}
-	return len(f.differences) > 0 && f.where != inAnswers && !slices.ContainsFunc(f.differences, func(d difference) bool { return !rn.reportedPaths[d.kind] })
+	return len(f.differences) > 0 && f.where != inAnswers && !slices.ContainsFunc(f.differences, func(d image.Difference) bool { return !rn.reportedPaths[d.Kind] })
 }
 
 // sample returns a new state machine whose cleanups have already run, so only its type may be used. The first call also
@@ -184,10 +186,10 @@ func (rn *runner) sample(s script) raft.FSM {
 	r := rn.replica(h, variant{}, len(s.entries))
 	if rn.empty == nil {
 		rn.empty = r.captureState()
-		before := plainFiles(h.dirs)
+		before := image.PlainFiles(h.dirs)
 		if r.feed(s.entries, 0, min(len(s.entries), unseenEntries)); rn.State == nil {
-			rn.survey = surveyOf(r.fsm, rn.modulePath)
-			rn.survey.files = !maps.Equal(before, plainFiles(h.dirs))
+			rn.survey = image.SurveyOf(r.fsm, rn.modulePath)
+			rn.survey.Files = !maps.Equal(before, image.PlainFiles(h.dirs))
 		}
 	}
 	return r.fsm
@@ -268,7 +270,7 @@ func (rn *runner) emit(f *finding) {
 		// Record the path as reported, so that other checks do not repeat it. Paths from the overwriting check are not
 		// recorded: it alone restores into a used machine, so another check's difference has another cause.
 		if f.where != inAnswers && f.check != overwriteCheck {
-			rn.reportedPaths[d.kind] = true
+			rn.reportedPaths[d.Kind] = true
 		}
 	}
 	if f.failure != nil && !f.note {
@@ -295,8 +297,8 @@ func refuseTooLarge(t testing.TB) {
 	t.Helper()
 	switch p := recover(); p.(type) {
 	case nil:
-	case tooLarge:
-		t.Fatalf("fsmtest: the machine holds more than %d values, too many to compare. Let Options.State return its state, or a hash of it.", maxParts)
+	case image.TooLarge:
+		t.Fatalf("fsmtest: the machine holds more than %d values, too many to compare. Let Options.State return its state, or a hash of it.", image.MaxParts)
 	default:
 		panic(p)
 	}

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 func TestAThousandCommandsFollowARestore(t *testing.T) {
@@ -27,14 +29,14 @@ func TestReportNamesTheLineOfTheCommand(t *testing.T) {
 }
 
 func TestCyclesWithoutPointers(t *testing.T) {
-	folder := func(size int) *image {
+	folder := func(size int) *image.Image {
 		list := []any{size, nil}
 		list[1] = list
 		root := map[string]any{"list": list}
 		root["child"] = map[string]any{"..": root}
-		return imageOf(root, "")
+		return image.Of(root, "")
 	}
-	if same, other := differences(folder(1), folder(1)), differences(folder(1), folder(2)); len(same) != 0 || len(other) != 1 {
+	if same, other := image.Differences(folder(1), folder(1)), image.Differences(folder(1), folder(2)); len(same) != 0 || len(other) != 1 {
 		t.Errorf("equal values differ at %v, others at %v", same, other)
 	}
 }

@@ -3,6 +3,8 @@ package fsmtest
 import (
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // shrink removes the script entries that are not needed to reproduce f. It stops at the given deadline. A script that
@@ -42,9 +44,9 @@ func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
 }
 
 // shows reports whether f has a difference whose path pattern equals that of d, contains it, or lies inside it.
-func (f *finding) shows(d difference) bool {
-	return slices.ContainsFunc(f.differences, func(own difference) bool {
-		return own.kind == "" || hasPathPrefix(d.kind, own.kind) || hasPathPrefix(own.kind, d.kind)
+func (f *finding) shows(d image.Difference) bool {
+	return slices.ContainsFunc(f.differences, func(own image.Difference) bool {
+		return own.Kind == "" || hasPathPrefix(d.Kind, own.Kind) || hasPathPrefix(own.Kind, d.Kind)
 	})
 }
 

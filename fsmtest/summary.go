@@ -3,7 +3,10 @@ package fsmtest
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // summary returns the log message that says what was tested and what was skipped. lists is the number of command lists
@@ -27,15 +30,15 @@ func (rn *runner) summary(lists, wanted int, seconds float64) string {
 
 // skipped returns the lines of the summary that name the state that was not compared. Each begins with a newline.
 func (rn *runner) skipped() (text string) {
-	skipped := rn.survey.skipped
-	if rn.usesFiles && !rn.survey.database || rn.survey.files {
+	skipped := rn.survey.Skipped
+	if rn.usesFiles && !rn.survey.Database || rn.survey.Files {
 		skipped = append(skipped[:len(skipped):len(skipped)], "files")
 	}
 	if len(skipped) > 0 && rn.State == nil {
 		text += "\nskipped in memory, and seen only through snapshots and answers: " + strings.Join(skipped, ", ")
 	}
-	if len(rn.survey.local) > 0 {
-		text += "\nskipped in memory, as local to a process: " + strings.Join(rn.survey.local, ", ")
+	if len(rn.survey.Local) > 0 {
+		text += "\nskipped in memory, as local to a process: " + strings.Join(rn.survey.Local, ", ")
 	}
 	if rn.usesFiles && rn.Open == nil {
 		text += "\nskipped: restarts on the machine's own disk, which need Options.Open"
@@ -45,19 +48,19 @@ func (rn *runner) skipped() (text string) {
 
 // findUnread records in s.unread the SQLite tables in images that could not be read. They deserve a note because two
 // such tables compare equal, whatever they hold.
-func (s *coverage) findUnread(images ...*image) {
-	visited := map[*image]bool{}
+func (s *coverage) findUnread(images ...*image.Image) {
+	visited := map[*image.Image]bool{}
 	for len(images) > 0 {
 		m := images[len(images)-1]
 		if images = images[:len(images)-1]; m == nil || visited[m] {
 			continue
 		}
 		visited[m] = true
-		for _, p := range m.parts {
-			if p.unread {
-				s.unread[strings.TrimPrefix(p.name, ".")] = p.text
-			} else if len(p.parts) > 0 {
-				images = append(images, p.image)
+		for _, p := range m.Parts {
+			if p.Unread {
+				s.unread[strings.TrimPrefix(p.Name, ".")] = p.Text
+			} else if len(p.Parts) > 0 {
+				images = append(images, p.Image)
 			}
 		}
 	}
@@ -73,4 +76,11 @@ func (rn *runner) reportUnread() {
 		rn.logOrFail("these tables could not be read, and are seen only through snapshots and answers. "+
 			"Options.State can return their rows."+strings.Join(lines, ""), true)
 	}
+}
+
+func count(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return strconv.Itoa(n) + " " + many
 }

@@ -7,25 +7,27 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 var address = regexp.MustCompile(`0x[0-9a-f]{6,}`)
 
 // likelyCause looks at the two values of a difference between identically treated machines, and returns a sentence with
 // a likely cause, such as the clock or map order. It returns "" if it has no guess.
-func likelyCause(d difference) string {
-	if d.before == nil || d.after == nil {
+func likelyCause(d image.Difference) string {
+	if d.Before == nil || d.After == nil {
 		return ""
 	}
-	a, b := d.before, d.after
+	a, b := d.Before, d.After
 	switch {
-	case address.MatchString(a.text) && address.ReplaceAllString(a.text, "") == address.ReplaceAllString(b.text, ""):
+	case address.MatchString(a.Text) && address.ReplaceAllString(a.Text, "") == address.ReplaceAllString(b.Text, ""):
 		return "An address in memory is part of it. Print what a pointer leads to, not the pointer."
-	case isNow(a.text) && isNow(b.text):
+	case isNow(a.Text) && isNow(b.Text):
 		return "It looks like the local clock. Put the time into the command, where all replicas see the same."
 	case permuted(a, b):
 		return "The same elements have another order. The order of a map differs each time: sort its keys first."
-	case nearlyEqual(a.text, b.text):
+	case nearlyEqual(a.Text, b.Text):
 		return "The sums differ by a rounding error. Floating-point numbers that are added in the order of a map give another sum each time: sort its keys first."
 	}
 	return ""
@@ -43,19 +45,19 @@ func isNow(text string) bool {
 	})
 }
 
-func permuted(a, b *image) bool {
+func permuted(a, b *image.Image) bool {
 	x, y := elements(a), elements(b)
 	slices.Sort(x)
 	slices.Sort(y)
 	return len(x) > 1 && slices.Equal(x, y)
 }
 
-func elements(m *image) []string {
-	if m.form != list {
-		return strings.FieldsFunc(m.text, func(r rune) bool { return strings.ContainsRune(" ,;:{}[]\"\n", r) })
+func elements(m *image.Image) []string {
+	if m.Form != image.List {
+		return strings.FieldsFunc(m.Text, func(r rune) bool { return strings.ContainsRune(" ,;:{}[]\"\n", r) })
 	}
 	var out []string
-	for _, p := range m.parts {
+	for _, p := range m.Parts {
 		out = append(out, p.String())
 	}
 	return out

@@ -41,7 +41,7 @@ func (rn *runner) recordUnconfirmed(f *finding, known noise) {
 	}
 	var u unconfirmed
 	if compared && (f.where == inMemory || f.where == inFinalMemory) {
-		u = unconfirmed{InMemory: 1, FirstPath: strings.TrimPrefix(left[0].path, ".")}
+		u = unconfirmed{InMemory: 1, FirstPath: strings.TrimPrefix(left[0].Path, ".")}
 	} else {
 		u = unconfirmed{Findings: 1, FirstReport: rn.report(f), FirstSeed: rn.seed}
 	}

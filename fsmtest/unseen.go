@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // Limits for finding "unseen" state: state that the memory walk cannot reach, in files, most storage engines, closures
@@ -63,12 +65,12 @@ func (rn *runner) findUnseen(w *check, s script) *finding {
 	}
 	differ := rn.alwaysDiffer
 	switch {
-	case rn.survey.database && (len(base.finalSnapshot)-len(other.finalSnapshot))%databasePage == 0:
+	case rn.survey.Database && (len(base.finalSnapshot)-len(other.finalSnapshot))%databasePage == 0:
 		// The snapshots are probably copies of a database file, whose pages may be laid out differently after a
 		// Restore.
 		return nil
 	case histogramOf(base.finalSnapshot) != histogramOf(other.finalSnapshot):
-	case !rn.usesFiles && len(rn.survey.skipped) == 0:
+	case !rn.usesFiles && len(rn.survey.Skipped) == 0:
 		return nil
 	default:
 		differ = rn.alwaysReordered
@@ -81,14 +83,14 @@ func (rn *runner) findUnseen(w *check, s script) *finding {
 
 // mayMissState reports whether the machine can have state that the comparison of memory misses.
 func (rn *runner) mayMissState() bool {
-	return rn.State == nil && (!rn.survey.onlyDatabase() || len(rn.coverage.unread) > 0)
+	return rn.State == nil && (!rn.survey.OnlyDatabase() || len(rn.coverage.unread) > 0)
 }
 
 // unseenFinding returns the finding that the final snapshots of two outcomes differ.
 func unseenFinding(w *check, s script, base, other *outcome) *finding {
-	next := difference{path: "the next snapshot", before: newLeaf(quoted, string(base.finalSnapshot), false),
-		after: newLeaf(quoted, string(other.finalSnapshot), false)}
-	return &finding{check: w, where: unseen, differences: []difference{next}, script: s}
+	next := image.Difference{Path: "the next snapshot", Before: image.NewLeaf(image.Quoted, string(base.finalSnapshot), false),
+		After: image.NewLeaf(image.Quoted, string(other.finalSnapshot), false)}
+	return &finding{check: w, where: unseen, differences: []image.Difference{next}, script: s}
 }
 
 // explained reports whether the final snapshots of base and other may differ only because of memory that is
@@ -98,8 +100,8 @@ func unseenFinding(w *check, s script, base, other *outcome) *finding {
 // is waived if the commands added none.
 func (rn *runner) explained(base, other, alike *outcome) bool {
 	always := noise{}
-	always.add("", differences(base.end, alike.end))
-	if len(always.filter("", differences(base.end, other.end))) == 0 {
+	always.add("", image.Differences(base.end, alike.end))
+	if len(always.filter("", image.Differences(base.end, other.end))) == 0 {
 		return false
 	}
 	added, changed := len(base.finalSnapshot)-len(rn.runScript(script{}, variant{}).finalSnapshot), len(base.finalSnapshot)-len(other.finalSnapshot)
@@ -125,7 +127,7 @@ func (rn *runner) alwaysDiffer(w *check, s script) bool {
 			sides[side] = append(sides[side], h)
 		}
 		// Byte counts prove nothing for a database, whose pages always differ. Only the lengths are compared then.
-		alike := between[0] <= 2*within[0] || rn.survey.database
+		alike := between[0] <= 2*within[0] || rn.survey.Database
 		if alike && between[1] <= 2*within[1]+lengthSlack || rn.isOverdue() {
 			return false
 		}
@@ -185,8 +187,8 @@ func (rn *runner) recordCoverage(s script, out *outcome) {
 		return
 	}
 	a, b, always := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{}), noise{}
-	always.add("", differences(a.end, b.end))
-	changes := always.filter("", slices.Concat(differences(a.end, out.cut), differences(a.end, out.end)))
+	always.add("", image.Differences(a.end, b.end))
+	changes := always.filter("", slices.Concat(image.Differences(a.end, out.cut), image.Differences(a.end, out.end)))
 	rn.coverage.ignoredChange = rn.coverage.ignoredChange || len(changes) > 0
 	rn.coverage.memoryChange = len(rn.visible(changes)) > 0
 	rn.coverage.snapshotChange = rn.coverage.snapshotChange || histogramOf(a.finalSnapshot) != histogramOf(out.finalSnapshot)

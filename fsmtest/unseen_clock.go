@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // Snapshots of equal machines may differ because Apply stored the time where the memory walk cannot see it, or
@@ -110,8 +112,8 @@ func groupsDiffer(a, b []*outcome) (differ, judged bool) {
 	}
 	// Memory that the other checks have let pass, such as an ignored field, may be what the snapshots differ in.
 	always := noise{}
-	always.add("", differences(a[0].end, a[1].end))
-	differ = between > 2*within && len(always.filter("", differences(a[0].end, b[0].end))) == 0
+	always.add("", image.Differences(a[0].end, a[1].end))
+	differ = between > 2*within && len(always.filter("", image.Differences(a[0].end, b[0].end))) == 0
 	return differ, differ || within+between == 0
 }
 
@@ -123,14 +125,14 @@ func (rn *runner) findUnseenVariation(s script) *finding {
 	}
 	emptyA, emptyB := rn.runScript(script{}, variant{}), rn.runScript(script{}, variant{settle: idleTime})
 	always := noise{}
-	always.add("", differences(emptyA.end, emptyB.end))
+	always.add("", image.Differences(emptyA.end, emptyB.end))
 	var a, b *outcome
 	for range unseenRounds {
 		empty := rn.runScript(script{}, variant{})
 		a, b = rn.runScript(s, variant{settle: delayed.settle}), rn.runScript(s, variant{})
 		fromA, fromB := rn.resave(a.finalSnapshot), rn.resave(b.finalSnapshot)
 		if !sameContents(emptyA, empty) || sameContents(a, b) || !sameContents(a, fromA) || !sameContents(b, fromB) ||
-			len(a.finalSnapshot)%databasePage == 0 || len(always.filter("", differences(fromA.end, fromB.end))) > 0 {
+			len(a.finalSnapshot)%databasePage == 0 || len(always.filter("", image.Differences(fromA.end, fromB.end))) > 0 {
 			return nil
 		}
 	}
@@ -158,7 +160,7 @@ func (rn *runner) checkVariation(v verdict) {
 			return
 		}
 	}
-	if len(rn.survey.skipped)+len(rn.survey.local)+len(rn.coverage.unread) > 0 || rn.usesFiles || !rn.coverage.memoryChange {
+	if len(rn.survey.Skipped)+len(rn.survey.Local)+len(rn.coverage.unread) > 0 || rn.usesFiles || !rn.coverage.memoryChange {
 		rn.logOrFail("could not judge whether Apply is deterministic: snapshots of equal machines differ, and the machine "+
 			"may have state that the test cannot see in memory.\nThe cause may be harmless (an order, a timestamp or "+
 			"a nonce in the snapshot) or a defect (a clock, a random number or the order of a map in Apply). "+

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // variant is one of the ways in which raft may deliver the same entries to a machine.
@@ -67,7 +69,7 @@ func restored(r *replica, h *host, _ script) *replica {
 func overwritten(r *replica, h *host, s script) *replica {
 	saved := r.save()
 	next := r.newSuccessor(h)
-	next.outcome = &outcome{answers: make([]*image, len(s.other))}
+	next.outcome = &outcome{answers: make([]*image.Image, len(s.other))}
 	next.feed(s.other, 0, len(s.other))
 	next.outcome = r.outcome
 	next.restore(saved)

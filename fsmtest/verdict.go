@@ -5,6 +5,8 @@ package fsmtest
 import (
 	"cmp"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
 // clusterCheck is the check that compares a cluster's replicas with a machine that applies the same log entry by entry.
@@ -112,7 +114,7 @@ func (rn *runner) checkSnapshots(c *cluster, s script) *finding {
 // outcome returns the incarnation's responses and final snapshot, for comparison with the reference outcome base.
 // Whatever the incarnation did not produce, because it was down or restored a snapshot, is copied from base.
 func (inc *incarnation) outcome(s script, base *outcome) *outcome {
-	out := &outcome{answers: make([]*image, len(s.entries)), finalSnapshot: base.finalSnapshot}
+	out := &outcome{answers: make([]*image.Image, len(s.entries)), finalSnapshot: base.finalSnapshot}
 	inc.mu.Lock()
 	for i, e := range s.entries {
 		out.answers[i] = base.answers[i]

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )
@@ -19,7 +20,7 @@ const modulePath = "github.com/lockstep-raft/lockstep/"
 const home = "fsmtest/internal"
 
 // copied lists the directories of the packages to copy.
-var copied = []string{"chaos/ground", "chaos/plan", "exact", "internal/library", "raftguard"}
+var copied = []string{"chaos/ground", "chaos/plan", "exact", "internal/fuzzer/fsmcheck/image", "internal/library", "raftguard"}
 
 // skipped matches the files that are not copied: tests, and the parts of package plan that fsmtest does not use.
 var skipped = regexp.MustCompile(`_test\.go$|^chaos/plan/(generate.*|shrink|settled|describe)\.go$`)
@@ -74,7 +75,7 @@ func copies(root string) (map[string][]byte, error) {
 // copyOf returns a source file rewritten for fsmtest. The package documentation is not copied.
 func copyOf(folder, name string, text []byte) []byte {
 	builds := "go1.25"
-	if folder == "internal/library" { // the comparison of memory needs it with every version of Go
+	if strings.HasPrefix(folder, "internal/") { // the comparison of memory needs these with every version of Go
 		builds = "go1.22"
 	}
 	if rest, ok := bytes.CutPrefix(text, []byte("//go:build ")); ok {

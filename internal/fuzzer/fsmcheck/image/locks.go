@@ -1,4 +1,4 @@
-package fsmtest
+package image
 
 import (
 	"reflect"

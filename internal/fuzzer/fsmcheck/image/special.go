@@ -1,4 +1,4 @@
-package fsmtest
+package image
 
 import (
 	"bytes"
@@ -27,7 +27,7 @@ var stringerTypes = []reflect.Type{
 
 // specialOf returns a function that builds the image of a value of type t, if t's fields do not represent its value, as
 // with time.Time, sync.Map or a database. For other types it returns nil.
-func specialOf(t reflect.Type) func(*walker, reflect.Value) *image {
+func specialOf(t reflect.Type) func(*walker, reflect.Value) *Image {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
 		return timeImage
@@ -36,7 +36,7 @@ func specialOf(t reflect.Type) func(*walker, reflect.Value) *image {
 	case t == reflect.TypeFor[clist.List]():
 		return listImage
 	case t == reflect.TypeFor[clist.Element]():
-		return func(w *walker, v reflect.Value) *image { return w.walkAny(v.Addr().Interface().(*clist.Element).Value) }
+		return func(w *walker, v reflect.Value) *Image { return w.walkAny(v.Addr().Interface().(*clist.Element).Value) }
 	case t == reflect.TypeFor[bytes.Buffer]():
 		return bufferImage
 	case t == reflect.TypeFor[sql.DB]():
@@ -55,12 +55,12 @@ func specialOf(t reflect.Type) func(*walker, reflect.Value) *image {
 	return nil
 }
 
-func timeImage(_ *walker, v reflect.Value) *image {
+func timeImage(_ *walker, v reflect.Value) *Image {
 	at := v.Addr().Interface().(*time.Time)
-	return newLeaf(leaf, at.UTC().Format(time.RFC3339Nano), at.IsZero())
+	return NewLeaf(Leaf, at.UTC().Format(time.RFC3339Nano), at.IsZero())
 }
 
-func syncMapImage(w *walker, v reflect.Value) *image {
+func syncMapImage(w *walker, v reflect.Value) *Image {
 	var parts []mapEntry
 	v.Addr().Interface().(*sync.Map).Range(func(key, value any) bool {
 		parts = append(parts, mapEntry{w.key(reflect.ValueOf(key)), reflect.ValueOf(&value).Elem()})
@@ -69,35 +69,35 @@ func syncMapImage(w *walker, v reflect.Value) *image {
 	return w.table(parts)
 }
 
-func listImage(w *walker, v reflect.Value) *image {
-	var parts []part
+func listImage(w *walker, v reflect.Value) *Image {
+	var parts []Part
 	for e := v.Addr().Interface().(*clist.List).Front(); e != nil; e = e.Next() {
-		parts = append(parts, part{image: w.walkAny(e.Value)})
+		parts = append(parts, Part{Image: w.walkAny(e.Value)})
 	}
-	return join(list, parts)
+	return join(List, parts)
 }
 
-func bufferImage(_ *walker, v reflect.Value) *image {
+func bufferImage(_ *walker, v reflect.Value) *Image {
 	b := v.Addr().Interface().(*bytes.Buffer)
-	return newLeaf(quoted, b.String(), b.Len() == 0)
+	return NewLeaf(Quoted, b.String(), b.Len() == 0)
 }
 
-func stringerImage(_ *walker, v reflect.Value) *image {
-	return newLeaf(leaf, v.Addr().Interface().(fmt.Stringer).String(), v.IsZero())
+func stringerImage(_ *walker, v reflect.Value) *Image {
+	return NewLeaf(Leaf, v.Addr().Interface().(fmt.Stringer).String(), v.IsZero())
 }
 
-func handleImage(w *walker, v reflect.Value) *image {
+func handleImage(w *walker, v reflect.Value) *Image {
 	if v.IsZero() { // Value would panic
-		return newLeaf(leaf, "nil", true)
+		return NewLeaf(Leaf, "nil", true)
 	}
 	return w.walkCopy(v.MethodByName("Value").Call(nil)[0])
 }
 
-func atomicImage(w *walker, v reflect.Value) *image {
+func atomicImage(w *walker, v reflect.Value) *Image {
 	return w.walkCopy(v.Addr().MethodByName("Load").Call(nil)[0])
 }
 
 // walkAny returns the image of value as the contents of an interface, including its dynamic type.
-func (w *walker) walkAny(value any) *image {
+func (w *walker) walkAny(value any) *Image {
 	return w.walk(reflect.ValueOf(&value).Elem())
 }

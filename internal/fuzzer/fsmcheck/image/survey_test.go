@@ -1,4 +1,4 @@
-package fsmtest
+package image
 
 import (
 	"database/sql"
@@ -57,8 +57,8 @@ func TestSurveyKnowsDatabasesByTheirPackages(t *testing.T) {
 		{name: "logger", machine: &struct{ H slog.Handler }{}, local: []string{"slog.Handler"}},
 		{name: "own logger", machine: &struct{ L sqlLogger }{}, local: []string{"fsmtest.sqlLogger"}},
 	} {
-		s := surveyOf(c.machine, "x")
-		if !slices.Equal(s.skipped, c.skipped) || !slices.Equal(s.local, c.local) || s.store != c.store {
+		s := SurveyOf(c.machine, "x")
+		if !slices.Equal(s.Skipped, c.skipped) || !slices.Equal(s.Local, c.local) || s.Store != c.store {
 			t.Errorf("%s: got %+v", c.name, s)
 		}
 	}

@@ -1,4 +1,4 @@
-package fsmtest
+package image
 
 import (
 	clist "container/list"
@@ -81,15 +81,15 @@ func TestWhatIsEqual(t *testing.T) {
 		{"nothing", nil, nil, "-"},
 		{"an order", []int{1, 2, 3}, []int{3, 2, 1}, ""},
 	} {
-		found := differences(imageOf(c.a, "x"), imageOf(c.b, "x"))
+		found := Differences(Of(c.a, "x"), Of(c.b, "x"))
 		switch {
 		case c.path == "-" && len(found) > 0:
-			t.Errorf("%s: %q differs: %v, %v", c.name, found[0].path, found[0].before, found[0].after)
-		case c.path != "-" && (len(found) != 1 || found[0].path != c.path):
+			t.Errorf("%s: %q differs: %v, %v", c.name, found[0].Path, found[0].Before, found[0].After)
+		case c.path != "-" && (len(found) != 1 || found[0].Path != c.path):
 			t.Errorf("%s: found %v, want one difference at %q", c.name, found, c.path)
 		}
 	}
-	if found := differences(nil, nil); len(found) > 0 {
+	if found := Differences(nil, nil); len(found) > 0 {
 		t.Errorf("nothing differs from nothing: %v", found)
 	}
 }

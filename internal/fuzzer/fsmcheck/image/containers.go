@@ -1,11 +1,11 @@
-package fsmtest
+package image
 
 import (
 	"container/heap"
 	"reflect"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // container returns the image of a third-party container, such as a B-tree, by iterating over its elements through its
@@ -15,7 +15,7 @@ import (
 // No list of containers is complete, so any struct of another module counts that has a length and an iteration method
 // with a usual name. That errs towards a pass, since its other fields are not compared. A container with other methods,
 // or in the machine's own module, is compared by its layout, which errs towards a failure.
-func (w *walker) container(v reflect.Value) *image {
+func (w *walker) container(v reflect.Value) *Image {
 	from := v.Type().PkgPath()
 	if from == w.modulePath || strings.HasPrefix(from, w.modulePath+"/") {
 		return nil
@@ -63,7 +63,7 @@ func isIterator(t reflect.Type) bool {
 
 // visit calls the iteration method each and returns an image of the elements that it passes to its callback. stopAt is
 // the callback result that would end the iteration: true for radix trees, false for other containers.
-func (w *walker) visit(each reflect.Value, stopAt bool) *image {
+func (w *walker) visit(each reflect.Value, stopAt bool) *Image {
 	var parts []mapEntry
 	visitor := each.Type().In(0)
 	each.Call([]reflect.Value{reflect.MakeFunc(visitor, func(args []reflect.Value) []reflect.Value {
@@ -80,16 +80,16 @@ func (w *walker) visit(each reflect.Value, stopAt bool) *image {
 	if visitor.NumIn() == 2 {
 		return w.table(parts)
 	}
-	elements := make([]part, len(parts))
+	elements := make([]Part, len(parts))
 	for i, e := range parts {
-		elements[i].image = w.walkCopy(e.value)
+		elements[i].Image = w.walkCopy(e.value)
 	}
-	return join(list, elements)
+	return join(List, elements)
 }
 
 // memdb captures the contents of a go-memdb database, which has a radix tree for each index of each table. It uses a
 // single read transaction.
-func (w *walker) memdb(db reflect.Value) *image {
+func (w *walker) memdb(db reflect.Value) *Image {
 	txn := db.MethodByName("Txn").Call([]reflect.Value{reflect.ValueOf(false)})[0]
 	return w.walk(open(txn.Elem().FieldByName("rootTxn")))
 }
