@@ -20,10 +20,6 @@ type applier struct {
 	timedOut bool // a wait timed out, so the snapshot's writes no longer wait for Apply
 }
 
-// applyTimeout is how long a write of the snapshot waits for a command to be applied. The wait needs a limit because
-// Apply may block until the snapshot ends, as in a database that must grow its file.
-const applyTimeout = 20 * time.Millisecond
-
 func newApplier(r *replica, s script) *applier {
 	own := &replica{runner: r.runner, variant: r.variant, fsm: r.fsm, outcome: &outcome{answers: make([]*image.Image, len(s.entries))}}
 	a := &applier{replica: own, script: s}
@@ -73,15 +69,17 @@ func (a *applier) applyNext() {
 	select {
 	case a.requests <- applied:
 		a.wait(applied)
-	case <-time.After(applyTimeout):
+	case <-time.After(a.replica.runner.applyTimeout()):
 		a.timedOut = true
 	}
 }
 
+// wait waits for an entry to be applied. It needs a limit because Apply may block until the snapshot ends, as in a
+// database that must grow its file.
 func (a *applier) wait(applied <-chan struct{}) {
 	select {
 	case <-applied:
-	case <-time.After(applyTimeout):
+	case <-time.After(a.replica.runner.applyTimeout()):
 		a.timedOut = true
 	}
 }

@@ -152,7 +152,8 @@ func (rn *runner) checkCalls(c *cluster, s script) *finding {
 	if wrong == nil {
 		return nil
 	}
-	return &finding{check: linearizabilityCheck, where: inAnswers, script: s, call: wrong.request, differences: rn.visibleInAnswers(image.Differences(wrong.want, wrong.answer))}
+	return &finding{check: linearizabilityCheck, where: inAnswers, script: s, details: details{call: wrong.request},
+		differences: rn.visibleInAnswers(image.Differences(wrong.want, wrong.answer))}
 }
 
 // describeCall returns the text that a report appends to step number at: which replica answered the step's client

@@ -73,74 +73,54 @@ var overwriteCheck = &check{
 	snapshots: true,
 }
 
-// checks lists the checks that every script goes through, in the order of reporting. More basic defects come first,
-// since they can also cause later checks to fail.
-var checks = []*check{
-	lateWriteCheck,
-	repeatCheck,
-	restoreCheck,
-	overwriteCheck,
-	{
-		name:          "small reads",
-		base:          variant{atCut: restored},
-		other:         variant{atCut: restored, smallReads: true},
-		headline:      "Restore depends on how many bytes a Read returns",
-		sides:         [2]string{"read at once", "one byte at a time"},
-		reason:        "Read may return less than it is asked for: read with io.ReadFull, io.ReadAll or a decoder.",
-		alwaysExplain: true,
-		snapshots:     true,
-	},
-	{
-		name:      "meanwhile",
-		base:      variant{atCut: restored},
-		other:     variant{atCut: restoredConcurrently},
-		headline:  "a snapshot is not of one moment: it holds what was applied after Snapshot had returned",
-		sides:     [2]string{"written at once", "written while commands were applied"},
-		reason:    "Persist runs concurrently with Apply. Snapshot must copy whatever later commands change.",
-		restores:  true,
-		snapshots: true,
-	},
-	{
-		name:      "failed snapshot",
-		other:     variant{atCut: afterFailedSnapshots},
-		headline:  "taking a snapshot changes the machine",
-		sides:     [2]string{"without snapshots", "after some that failed or were given up"},
-		reason:    "Snapshot, Persist and Release must leave the machine as it is, whether a snapshot succeeds or not.",
-		snapshots: true,
-	},
-	{
-		name:          "reused bytes",
-		other:         variant{reuse: true},
-		headline:      "the machine keeps Log.Data, and changes when those bytes are used for something else",
-		sides:         [2]string{"with the bytes left alone", "with the bytes overwritten"},
-		reason:        "After Apply, the bytes belong to raft and its log store. Copy what the machine keeps.",
-		alwaysExplain: true,
-	},
-	{
-		name:          "batches",
-		other:         variant{batch: 64},
-		headline:      "the machine depends on how ApplyBatch gets its entries",
-		sides:         [2]string{"one at a time", "in batches"},
-		reason:        "Where batches end differs between replicas. Use each entry's own Index and Type: indexes have gaps, and not all entries are commands.",
-		alwaysExplain: true,
-		appliesTo:     isBatching,
-	},
-	{
-		name:      "Apply and ApplyBatch",
-		other:     variant{single: true},
-		headline:  "Apply and ApplyBatch do different things",
-		sides:     [2]string{"through ApplyBatch", "through Apply"},
-		reason:    "raft.RecoverCluster calls Apply even where a machine has an ApplyBatch.",
-		appliesTo: isBatching,
-	},
-	{
-		name:     "AppendedAt",
-		other:    variant{shift: 26 * time.Hour},
-		headline: "state comes from Log.AppendedAt",
-		sides:    [2]string{"appended one day", "appended another day"},
-		reason:   "All replicas see the same AppendedAt, but raft keeps it for operators only: it may jump, or be missing. A time in the command is safer.",
-		note:     true,
-	},
+var smallReadsCheck = &check{
+	name:          "small reads",
+	base:          variant{atCut: restored},
+	other:         variant{atCut: restored, smallReads: true},
+	headline:      "Restore depends on how many bytes a Read returns",
+	sides:         [2]string{"read at once", "one byte at a time"},
+	reason:        "Read may return less than it is asked for: read with io.ReadFull, io.ReadAll or a decoder.",
+	alwaysExplain: true,
+	snapshots:     true,
+}
+
+var meanwhileCheck = &check{
+	name:      "meanwhile",
+	base:      variant{atCut: restored},
+	other:     variant{atCut: restoredConcurrently},
+	headline:  "a snapshot is not of one moment: it holds what was applied after Snapshot had returned",
+	sides:     [2]string{"written at once", "written while commands were applied"},
+	reason:    "Persist runs concurrently with Apply. Snapshot must copy whatever later commands change.",
+	restores:  true,
+	snapshots: true,
+}
+
+var failedSnapshotCheck = &check{
+	name:      "failed snapshot",
+	other:     variant{atCut: afterFailedSnapshots},
+	headline:  "taking a snapshot changes the machine",
+	sides:     [2]string{"without snapshots", "after some that failed or were given up"},
+	reason:    "Snapshot, Persist and Release must leave the machine as it is, whether a snapshot succeeds or not.",
+	snapshots: true,
+}
+
+var batchCheck = &check{
+	name:          "batches",
+	other:         variant{batch: 64},
+	headline:      "the machine depends on how ApplyBatch gets its entries",
+	sides:         [2]string{"one at a time", "in batches"},
+	reason:        "Where batches end differs between replicas. Use each entry's own Index and Type: indexes have gaps, and not all entries are commands.",
+	alwaysExplain: true,
+	appliesTo:     isBatching,
+}
+
+var recoveryCheck = &check{
+	name:      "Apply and ApplyBatch",
+	other:     variant{single: true},
+	headline:  "Apply and ApplyBatch do different things",
+	sides:     [2]string{"through ApplyBatch", "through Apply"},
+	reason:    "raft.RecoverCluster calls Apply even where a machine has an ApplyBatch.",
+	appliesTo: isBatching,
 }
 
 func isBatching(m raft.FSM) bool {

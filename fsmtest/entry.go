@@ -1,6 +1,7 @@
 package fsmtest
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"time"
 
@@ -12,6 +13,7 @@ type entry struct {
 	index      uint64
 	term       uint64
 	data       []byte
+	extensions []byte
 	membership bool // the entry is a Raft configuration change, not a command
 	appended   time.Time
 }
@@ -19,6 +21,7 @@ type entry struct {
 // log returns the entry as a new raft.Log with its own copy of the data.
 func (e entry) log() *raft.Log {
 	l := &raft.Log{Index: e.index, Term: e.term, Type: raft.LogCommand, Data: append([]byte(nil), e.data...), AppendedAt: e.appended}
+	l.Extensions = bytes.Clone(e.extensions)
 	if e.membership {
 		l.Type = raft.LogConfiguration
 	}

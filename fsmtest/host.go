@@ -64,3 +64,5 @@ func (h *host) close() {
 		f()
 	}
 }
+
+func (rn *runner) newHost() *host { return newHost(rn.t) }

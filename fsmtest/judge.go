@@ -2,60 +2,15 @@ package fsmtest
 
 import (
 	"bytes"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
-// finding is a detected violation, with the data needed to report it.
-type finding struct {
-	check       *check
-	where       where
-	entry       int // index in script of the entry whose responses differ
-	differences []image.Difference
-	failure     *failure
-	note        bool
-	script      script
-	generated   int                // number of commands or steps before shrinking
-	dropped     []image.Difference // differences that disappeared during shrinking
-	scenario    []string           // the steps of the cluster scenario, as text; nil without a cluster
-	call        *request           // the client operation that got a wrong response
-}
-
-type where uint8
-
-const (
-	inMemory      where = iota // in memory, at the script's snapshot position
-	inAnswers                  // in the results of Apply
-	inFinalMemory              // in memory, at the end of the script
-	inSnapshot                 // in the states restored from the final snapshots
-	inBytes                    // only in the bytes of the final snapshots
-	unseen                     // in snapshots, from state that the memory walk cannot see
-)
-
-// noise is the set of path patterns at which even identically treated machines differ, such as directory names, start
-// times and process-wide counters. Differences at these paths are not reported.
-type noise map[string]bool
-
-func (n noise) add(where string, found []image.Difference) {
-	for _, d := range found {
-		n[where+d.Kind] = true
-	}
-}
-
-// learn adds the paths at which two identically treated machines differ.
-func (n noise) learn(a, b *outcome) {
-	n.add("", image.Differences(a.cut, b.cut))
-	n.add("", image.Differences(a.end, b.end))
-	for i := range a.answers {
-		n.add("answer", image.Differences(a.answers[i], b.answers[i]))
-	}
-}
-
-func (n noise) filter(where string, found []image.Difference) []image.Difference {
-	return slices.DeleteFunc(found, func(d image.Difference) bool { return n[where+d.Kind] })
+// details are the parts of a finding that only a cluster has.
+type details struct {
+	scenario []string // the steps of the cluster scenario, as text; nil without a cluster
+	call     *request // the client operation that got a wrong response
 }
 
 // try runs a script under both variants of the check w, and returns the difference that judge finds, or nil.
@@ -134,12 +89,6 @@ func (rn *runner) restoredImage(saved []byte) *image.Image {
 	return r.captureState()
 }
 
-// hasPathPrefix reports whether path equals place or names something inside it.
-func hasPathPrefix(path, place string) bool {
-	after, ok := strings.CutPrefix(strings.TrimPrefix(path, "."), strings.TrimPrefix(place, "."))
-	return ok && (after == "" || after[0] == '.' || after[0] == '[')
-}
-
 // learnNoise returns the noise for the check w: the paths at which machines differ for harmless reasons. It collects
 // them from three comparisons: two identical runs of s, a new machine and one that has been idle for a while, and two
 // machines without commands that run under w's two variants.
@@ -166,3 +115,18 @@ func (rn *runner) learnNoise(w *check, s script) noise {
 
 // idleTime is how long learnNoise leaves a new machine idle, so that its background goroutines have run.
 const idleTime = 5 * time.Millisecond
+
+// sameKind reports whether other is the same kind of finding as f. Shrinking uses it to avoid replacing one defect with
+// a different one.
+func (f *finding) sameKind(other *finding) bool {
+	return f.note == other.note && (f.failure == nil) == (other.failure == nil) && (f.where == inBytes) == (other.where == inBytes) && (f.call == nil) == (other.call == nil)
+}
+
+// tries returns how many times a script must pass the check w to count as passing. Checks for nondeterministic failures
+// need several runs.
+func (rn *runner) tries(w *check) int {
+	if w.memoryOnlyIsNote {
+		return 6
+	}
+	return 1
+}

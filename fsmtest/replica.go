@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"runtime/debug"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -55,34 +53,12 @@ func (r *replica) callFSM(method string, at int, call func() error) {
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			if _, large := p.(image.TooLarge); large {
-				panic(p)
-			}
-			r.outcome.failure = &failure{method: method, entry: at, text: fmt.Sprintf("panic: %v", p), stack: callers(debug.Stack())}
+			r.outcome.failure = failureOfPanic(method, at, p)
 		}
 	}()
 	if err := call(); err != nil {
 		r.outcome.failure = &failure{method: method, entry: at, text: err.Error()}
 	}
-}
-
-// callers returns the source locations of up to four of the state machine's own frames in a panic's stack trace.
-func callers(stack []byte) string {
-	var out []string
-	_, after, _ := strings.Cut(string(stack), "panic(")
-	own := false // whether the function on the previous line belongs to the state machine
-	for _, line := range strings.SplitAfter(after, "\n")[1:] {
-		if strings.Contains(line, "fsmtest.(*replica)") {
-			break
-		}
-		if place, ok := strings.CutPrefix(line, "\t"); !ok {
-			own = !strings.HasPrefix(line, "runtime.") && !strings.HasPrefix(line, "internal/") && !strings.HasPrefix(line, "panic(") && !strings.Contains(line, "/fsmtest.")
-		} else if own && len(out) < 4 {
-			place, _, _ = strings.Cut(place, " +0x")
-			out = append(out, strings.TrimSpace(place))
-		}
-	}
-	return strings.Join(out, ", ")
 }
 
 // feed applies the entries in the range [from, to).
@@ -138,7 +114,7 @@ func (r *replica) apply(l *raft.Log, at int) {
 }
 
 func (r *replica) recordAnswer(at int, answer any) {
-	r.outcome.answers[at] = image.Of(answer, r.runner.modulePath)
+	r.outcome.answers[at] = r.runner.imageOfAnswer(answer)
 }
 
 // afterBatch runs after a batch was applied. It records a failure if the machine modified the entries' data. Depending
@@ -159,17 +135,6 @@ func (r *replica) afterBatch(entries []entry, logs []*raft.Log, at int) {
 	if r.variant.sleep > 0 {
 		time.Sleep(r.variant.sleep)
 	}
-}
-
-// captureState takes an image of the machine's memory, or of the value that Options.State returns.
-func (r *replica) captureState() *image.Image {
-	if r.outcome.failure != nil {
-		return nil
-	}
-	if r.runner.State != nil {
-		return image.Of(r.runner.State(r.fsm), r.runner.modulePath)
-	}
-	return image.Of(r.fsm, r.runner.modulePath)
 }
 
 // refusesSnapshot reports whether the machine's Snapshot method returns an error. A panic does not count as a refusal;

@@ -1,33 +1,8 @@
 package fsmtest
 
-import (
-	"github.com/hashicorp/raft"
+import "github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 
-	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
-)
-
-// folder is the data directory of a machine created by Options.Open.
-type folder struct {
-	dir string
-	// host holds the clean-ups of the machine that has the folder open.
-	host *host
-}
-
-// open closes the machine that uses the folder, if any, and opens another.
-func (f *folder) open(rn *runner) raft.FSM {
-	f.close()
-	f.host = newHost(rn.t)
-	return rn.Open(f.host, f.dir)
-}
-
-func (f *folder) close() {
-	if f.host != nil {
-		f.host.close()
-	}
-}
-
-// restartChecks lists the checks that restart a machine on its own data directory. They run only if Options.Open is
-// set.
+// restartChecks lists the checks that restart a machine on its own data directory. They run only if it has one.
 var restartChecks = []*check{
 	{
 		name:     "restart",
@@ -58,7 +33,7 @@ var restartChecks = []*check{
 // replica records into the same outcome.
 func (r *replica) reopen(h *host) *replica {
 	next := &replica{runner: r.runner, variant: r.variant, outcome: r.outcome}
-	r.callFSM("Open", -1, func() error { next.fsm = h.folder.open(r.runner); return nil })
+	r.callFSM("Open", -1, func() error { next.fsm = r.runner.reopen(h); return nil })
 	return next
 }
 

@@ -50,21 +50,6 @@ func (f *finding) shows(d image.Difference) bool {
 	})
 }
 
-// sameKind reports whether other is the same kind of finding as f. Shrinking uses it to avoid replacing one defect with
-// a different one.
-func (f *finding) sameKind(other *finding) bool {
-	return f.note == other.note && (f.failure == nil) == (other.failure == nil) && (f.where == inBytes) == (other.where == inBytes) && (f.call == nil) == (other.call == nil)
-}
-
-// tries returns how many times a script must pass the check w to count as passing. Checks for nondeterministic failures
-// need several runs.
-func (rn *runner) tries(w *check) int {
-	if w.memoryOnlyIsNote {
-		return 6
-	}
-	return 1
-}
-
 func (s script) commands() int {
 	n := 0
 	for _, e := range s.entries {

@@ -22,17 +22,6 @@ const (
 	databasePage  = 4096 // size of a database page, in bytes
 )
 
-// histogram counts how often each byte value occurs in a snapshot. It is the same for snapshots that differ only in the
-// order of their parts.
-type histogram [256]int
-
-func histogramOf(data []byte) (h histogram) {
-	for _, b := range data {
-		h[b]++
-	}
-	return h
-}
-
 // distance returns two measures of how much two snapshots differ. d[0] is the sum of the differences between their
 // counts of each byte value, and d[1] is the difference between their lengths. A timestamp in each snapshot affects
 // d[0], but hardly d[1].

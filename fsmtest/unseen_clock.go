@@ -139,11 +139,6 @@ func (rn *runner) findUnseenVariation(s script) *finding {
 	return unseenFinding(repeatCheck, s, a, b)
 }
 
-// sameContents reports whether the final snapshots of two outcomes differ at most in their order.
-func sameContents(a, b *outcome) bool {
-	return histogramOf(a.finalSnapshot) == histogramOf(b.finalSnapshot)
-}
-
 // checkVariation runs after all other checks of command lists have passed. It fails the test, or notes that it could
 // not judge, if snapshots of equal machines differed while some state was not compared. v is the verdict of the test
 // with pauses.

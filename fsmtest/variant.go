@@ -22,7 +22,7 @@ type variant struct {
 
 // runScript runs the script on a new state machine under the variant how, and returns the results.
 func (rn *runner) runScript(s script, how variant) *outcome {
-	h := newHost(rn.t)
+	h := rn.newHost()
 	defer h.close()
 	r := rn.replica(h, how, len(s.entries))
 	r.feed(s.entries, 0, s.cut)

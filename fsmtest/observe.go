@@ -1,0 +1,53 @@
+package fsmtest
+
+import (
+	"fmt"
+	"runtime/debug"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
+)
+
+// callers returns the source locations of up to four of the state machine's own frames in a panic's stack trace.
+func callers(stack []byte) string {
+	var out []string
+	_, after, _ := strings.Cut(string(stack), "panic(")
+	own := false // whether the function on the previous line belongs to the state machine
+	for _, line := range strings.SplitAfter(after, "\n")[1:] {
+		if strings.Contains(line, "fsmtest.(*replica)") {
+			break
+		}
+		if place, ok := strings.CutPrefix(line, "\t"); !ok {
+			own = !strings.HasPrefix(line, "runtime.") && !strings.HasPrefix(line, "internal/") && !strings.HasPrefix(line, "panic(") && !strings.Contains(line, "/fsmtest.")
+		} else if own && len(out) < 4 {
+			place, _, _ = strings.Cut(place, " +0x")
+			out = append(out, strings.TrimSpace(place))
+		}
+	}
+	return strings.Join(out, ", ")
+}
+
+// captureState takes an image of the machine's memory, or of the value that Options.State returns.
+func (r *replica) captureState() *image.Image {
+	if r.outcome.failure != nil {
+		return nil
+	}
+	if r.runner.State != nil {
+		return image.Of(r.runner.State(r.fsm), r.runner.modulePath)
+	}
+	return image.Of(r.fsm, r.runner.modulePath)
+}
+
+func (rn *runner) imageOfAnswer(answer any) *image.Image { return image.Of(answer, rn.modulePath) }
+
+// failureOfPanic describes the panic p of a method, at the entry at. The function that recovers p must call it.
+func failureOfPanic(method string, at int, p any) *failure {
+	if _, large := p.(image.TooLarge); large {
+		panic(p)
+	}
+	return &failure{method: method, entry: at, text: fmt.Sprintf("panic: %v", p), stack: callers(debug.Stack())}
+}
+
+// applyTimeout returns how long a write of a snapshot waits for a command to be applied.
+func (*runner) applyTimeout() time.Duration { return 20 * time.Millisecond }
