@@ -1,0 +1,2 @@
+// Package fsmcheck judges a raft.FSM that runs natively, in the user's test binary.
+package fsmcheck

@@ -1,0 +1,79 @@
+package fsmcheck
+
+import "time"
+
+// Result is the outcome of a search or a replay. It is a violation if it has Violations, otherwise undecided if it has
+// Undecided, and otherwise a pass.
+type Result struct {
+	// Machine is the dynamic type of the machine.
+	Machine    string
+	Violations []*Violation
+	// Warnings are findings that fail no test.
+	Warnings []*Violation
+	// Undecided has the reasons, and Caveats what was skipped or guessed. Both are clauses without a full stop.
+	Undecided, Caveats []string
+	Kinds              []Kind
+	// Properties names the properties that were judged.
+	Properties []string
+	Stats      Stats
+}
+
+// Kind counts the entries of one kind of command in the judged logs.
+type Kind struct {
+	Name               string
+	Applied, Succeeded uint64
+}
+
+// Stats count the work of a search.
+type Stats struct {
+	// Given is the number of recorded or saved logs, and Reached the number of those that the search has begun.
+	Given, Reached int
+	// Judged counts the logs, given and mixed, that met all checks. Lost counts those that ended in a crash, a hang
+	// or a denial of the sandbox.
+	Judged, Lost int
+	// Entries counts the entries of the judged logs, and Succeeded those that the machine seems to have accepted.
+	Entries, Succeeded uint64
+	// Machines and Processes count the calls of lockstepFSM and the starts of the binary.
+	Machines, Processes int
+	Elapsed             time.Duration
+}
+
+// Problem is the class of a Violation. The values are the names that --fail-on and the JSON of cluster fuzz use.
+type Problem string
+
+const (
+	Nondeterminism Problem = "nondeterminism"
+	Snapshots      Problem = "snapshots"
+	Invariant      Problem = "invariant"
+	AtRest         Problem = "at-rest"
+	Traps          Problem = "traps"
+)
+
+// Violation is one defect, with the shortest log that was found to show it. Its texts may have any bytes of the
+// machine's, so they need escaping.
+type Violation struct {
+	Problem Problem
+	// Key is the same for each occurrence of the defect. It has no keys of maps.
+	Key string
+	// Headline is one sentence without a full stop, such as "Apply depends on the clock, which lease.go:12 reads".
+	Headline string
+	// Line is the user's line that reads a source of nondeterminism, or "".
+	Line string
+	// Steps tell the log in words, with the calls of Snapshot and Restore in their places.
+	Steps []Step
+	// Differences show what differs, as in `values["a"]: absent in the original, "b" after Restore`.
+	Differences []string
+	// Advice has whole sentences, and lines of code that begin with two spaces.
+	Advice []string
+	// Log repeats the defect in a replay. ShrunkFrom is the number of commands with which it was found.
+	Log        Log
+	ShrunkFrom int
+}
+
+// Step is a line in the story of a violation.
+type Step struct {
+	// Number counts the commands from 1. It is 0 for other steps.
+	Number int
+	// Text is the call with its result, such as `Apply(command{Op: "set"}) → nil`.
+	Text string
+}

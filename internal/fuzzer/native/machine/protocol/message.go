@@ -1,0 +1,144 @@
+package protocol
+
+import "time"
+
+const (
+	// Test is the test function that serves requests.
+	Test = "TestLockstepMachine"
+	// FolderVariable is the environment variable with the machine's folder. Without it, Test skips.
+	FolderVariable = "LOCKSTEP_MACHINE_FOLDER"
+	// RequestFD and ResponseFD are the descriptors of the two streams in the machine's process.
+	RequestFD, ResponseFD = 3, 4
+)
+
+// Op is an operation on the machine.
+type Op int
+
+const (
+	// New calls lockstepFSM. The process has one machine at a time.
+	New Op = iota + 1
+	// Close runs the machine's cleanups.
+	Close
+	Apply
+	ApplyBatch
+	StoreConfiguration
+	Snapshot
+	// Persist gets a Response with SinkCall for each use of the sink that the judge must answer, with Resume.
+	Persist
+	Resume
+	Release
+	Restore
+	// Capture takes an image of the machine and of the package variables.
+	Capture
+	// Invariants and AtRest call the properties with those names.
+	Invariants
+	AtRest
+)
+
+// String returns the name of the user's function that the operation calls.
+func (o Op) String() string {
+	return [...]string{"", "lockstepFSM", "a cleanup of lockstepFSM", "Apply", "ApplyBatch", "StoreConfiguration",
+		"Snapshot", "Persist", "Persist", "Release", "Restore", "reading the state", "a property", "a property"}[o]
+}
+
+// Entry is a raft.Log.
+type Entry struct {
+	Index, Term      uint64
+	Data, Extensions []byte
+	AppendedAt       time.Time
+	// Members is set for a change of the configuration. It is the raft.Configuration in Data, as JSON.
+	Members []byte
+}
+
+// Request asks for one operation.
+type Request struct {
+	ID uint64
+	Op Op
+
+	// Now is the original clock of the call, and Key selects its original random numbers.
+	Now       time.Time
+	Key       uint64
+	Variation Variation
+
+	Entries []Entry
+	// CaptureAtOnce makes Apply and ApplyBatch take the image that the next Capture returns, before the goroutines
+	// that they have started can run.
+	CaptureAtOnce bool
+
+	// Data is the snapshot for Restore, and MaxRead the most bytes that one Read returns.
+	Data    []byte
+	MaxRead int
+
+	// Room is the number of bytes that Persist may write without a SinkCall. With Resume, Error is the result of the
+	// last SinkCall.
+	Room  int
+	Error string
+}
+
+// SinkMethod is a method of raft.SnapshotSink.
+type SinkMethod int
+
+const (
+	SinkWrite SinkMethod = iota + 1
+	SinkClose
+	SinkCancel
+)
+
+// Response is the result of a Request.
+type Response struct {
+	ID uint64
+	// Error is the text of an error that the call has returned. It is never empty for an error.
+	Error string
+	// Panic is the value of a panic, and Stack has the user's innermost frames.
+	Panic, Stack string
+	// Sites has the reads of sources during the call.
+	Sites []Site
+
+	Machine *Machine // of New
+	Answers []Answer // of Apply and ApplyBatch
+	State   *State   // of Capture
+	// Kinds has the kinds of command whose code has run, as package probe counts them.
+	Kinds []int
+	// ChangedData has the positions in Request.Entries of the entries whose Data the machine has changed.
+	ChangedData []int
+	// IsNil is set if Snapshot has returned nil.
+	IsNil bool
+	// Unread is the number of bytes that Restore has left.
+	Unread int
+	// Property names the property that has failed with Error or Panic.
+	Property string
+
+	// Written has the bytes that Persist has written within its Room. They come before the SinkCall, whose argument
+	// is Data.
+	Written  []byte
+	SinkCall SinkMethod
+	Data     []byte
+}
+
+// Machine describes the result of lockstepFSM.
+type Machine struct {
+	// Type is its dynamic type, such as "store.FSM".
+	Type                            string
+	IsBatching, StoresConfiguration bool
+	// HasFolder is set if lockstepFSM has called TempDir, and a restart will get the same folders.
+	HasFolder          bool
+	Invariants, AtRest []string
+	// Variables is a hash of the package variables before the call.
+	Variables uint64
+}
+
+// Answer is the result of one entry.
+type Answer struct {
+	// Image is as package image encodes it.
+	Image []byte
+	// Failed is a guess that the machine has rejected the entry.
+	Failed bool
+}
+
+// State is what the process has read of the machine.
+type State struct {
+	// Image and Variables are as package image encodes them. Variables is a record with a part for each variable.
+	Image, Variables []byte
+	// Survey is an image.Survey, as JSON.
+	Survey []byte
+}
