@@ -14,7 +14,8 @@
 //   - The filter lists what is allowed, so a system call that Linux gains later is denied.
 //   - The supervisor reads paths only to report a denial, which Landlock would not. Landlock confines the calls that
 //     the supervisor lets through, so a path that changes in between gains nothing.
-//   - The program starts only after all restrictions are in place, and has no descriptors but its standard streams.
+//   - The program starts only after all restrictions are in place, and has no descriptors but its standard streams
+//     and Command.Files.
 //
 // # Goroutines
 //

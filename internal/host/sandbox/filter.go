@@ -34,6 +34,10 @@ var harmlessCalls = []uint32{
 	unix.SYS_CHDIR, unix.SYS_FCHDIR, unix.SYS_UMASK, unix.SYS_EXECVE,
 }
 
+// syncCalls only wait for the disk.
+var syncCalls = []uint32{unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNC_FILE_RANGE, unix.SYS_MSYNC, unix.SYS_SYNCFS,
+	unix.SYS_SYNC}
+
 // writeFlags are the flags with which openat may change a file. O_TRUNC does so even with O_RDONLY.
 const writeFlags = unix.O_WRONLY | unix.O_RDWR | unix.O_CREAT | unix.O_TRUNC
 
@@ -41,6 +45,7 @@ const writeFlags = unix.O_WRONLY | unix.O_RDWR | unix.O_CREAT | unix.O_TRUNC
 const (
 	allow     = unix.SECCOMP_RET_ALLOW
 	supervise = unix.SECCOMP_RET_USER_NOTIF
+	succeed   = unix.SECCOMP_RET_ERRNO // with the errno 0, the call returns 0 and does nothing
 )
 
 // The offsets in struct seccomp_data. The low half of an argument comes first.
@@ -51,7 +56,7 @@ const (
 )
 
 // newFilter returns the filter for the process pid. Calls that it does not allow go to the supervisor.
-func newFilter(pid uint32) []unix.SockFilter {
+func newFilter(p profile, pid uint32) []unix.SockFilter {
 	// The calls of another architecture have other numbers. Those of x32 have a high bit set, and match no rule.
 	filter := []unix.SockFilter{load(archOffset), jump(unix.BPF_JEQ, auditArch, 1, 0), ret(supervise), load(callOffset)}
 	rule := func(call uint32, body ...unix.SockFilter) {
@@ -59,6 +64,12 @@ func newFilter(pid uint32) []unix.SockFilter {
 		filter = append(filter, body...)
 	}
 
+	// The first rule for a call decides.
+	if p.SkipSync {
+		for _, call := range syncCalls {
+			rule(call, ret(succeed))
+		}
+	}
 	for _, call := range slices.Concat(harmlessCalls, harmlessArchCalls) {
 		rule(call, ret(allow))
 	}

@@ -3,6 +3,7 @@
 package sandbox
 
 import (
+	"encoding/json"
 	"errors"
 	"os"
 	"runtime"
@@ -12,35 +13,48 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const (
-	// launcherName, as the name of this binary, makes it the launcher of the program in its arguments.
-	launcherName = "lockstep-sandbox-launcher"
-	// controlSocket is the launcher's socket. A report on it is an errno in one byte and the step that has failed, or a
-	// zero with the filter's listener.
-	controlSocket = 3
-)
+// launcherName, as the name of this binary, makes it the launcher. Its arguments are a profile in JSON, and the program
+// with its own arguments.
+const launcherName = "lockstep-sandbox-launcher"
+
+// profile is the part of a Command that the launcher needs.
+type profile struct {
+	Dir      string
+	Files    int
+	Server   bool
+	SkipSync bool
+}
+
+// controlSocket returns the launcher's socket, which follows the program's descriptors. A report on it is an errno in
+// one byte and the step that has failed, or a zero with the filter's listener.
+func (p profile) controlSocket() int { return unix.Stderr + p.Files + 1 }
 
 // Restrictions cannot be applied between the fork and the exec of package os/exec, so they need a process in between.
 func init() {
-	if len(os.Args) < 2 || os.Args[0] != launcherName {
+	if len(os.Args) < 3 || os.Args[0] != launcherName {
 		return
 	}
 
-	step, err := launch(os.Args[1:])
+	var p profile
+	if json.Unmarshal([]byte(os.Args[1]), &p) != nil {
+		os.Exit(1)
+	}
+
+	step, err := launch(p, os.Args[2:])
 	errno, ok := errors.AsType[syscall.Errno](err)
 	if !ok {
 		errno = unix.EINVAL
 	}
-	_, _ = unix.Write(controlSocket, append([]byte{byte(errno)}, step...)) // without it, Run reports an early end
+	_, _ = unix.Write(p.controlSocket(), append([]byte{byte(errno)}, step...)) // without it, Run reports an early end
 	os.Exit(1)
 }
 
 // launch restricts this process and replaces it with a program. It returns only if a step fails.
-func launch(args []string) (step string, err error) {
+func launch(p profile, args []string) (step string, err error) {
 	// The restrictions apply to one thread, and execve ends all others.
 	runtime.LockOSThread()
 
-	if err := closeDescriptorsOnExec(); err != nil {
+	if err := closeDescriptorsOnExec(p.controlSocket()); err != nil {
 		return "/proc", err
 	}
 	// A core dump would be written outside the folder.
@@ -53,25 +67,25 @@ func launch(args []string) (step string, err error) {
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return "prctl", err
 	}
-	if err := confineWrites("."); err != nil {
+	if err := confineWrites(p.Dir); err != nil {
 		return "Landlock", err
 	}
-	listener, err := installFilter(newFilter(uint32(os.Getpid())))
+	listener, err := installFilter(newFilter(p, uint32(os.Getpid())))
 	if err != nil {
 		return "seccomp", err
 	}
-	if err := unix.Sendmsg(controlSocket, []byte{0}, unix.UnixRights(listener), nil, 0); err != nil {
+	if err := unix.Sendmsg(p.controlSocket(), []byte{0}, unix.UnixRights(listener), nil, 0); err != nil {
 		return "sendmsg", err
 	}
 	return "execve", syscall.Exec(args[0], args, os.Environ())
 }
 
-// closeDescriptorsOnExec keeps all but the standard streams from the program. Package os/exec passes on those that this
-// process has inherited, and Landlock does not confine a file that is already open.
-func closeDescriptorsOnExec() error {
+// closeDescriptorsOnExec keeps the descriptors from first on from the program. Package os/exec passes on those that
+// this process has inherited, and Landlock does not confine a file that is already open.
+func closeDescriptorsOnExec(first int) error {
 	entries, err := os.ReadDir("/proc/self/fd")
 	for _, entry := range entries {
-		if fd, _ := strconv.Atoi(entry.Name()); fd > unix.Stderr {
+		if fd, _ := strconv.Atoi(entry.Name()); fd >= first {
 			unix.CloseOnExec(fd)
 		}
 	}

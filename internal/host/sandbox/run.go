@@ -3,13 +3,16 @@
 package sandbox
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -47,7 +50,7 @@ func Run(ctx context.Context, c Command) (Result, error) {
 	exited := make(chan error, 1)
 	go func() { exited <- cmd.Wait() }()
 
-	s := supervisor{dir: dir, movesFiles: version >= landlockRefer}
+	s := supervisor{dir: dir, movesFiles: version >= landlockRefer, onDenied: c.OnDenied}
 	if s.listener, err = awaitLaunch(control); err == nil {
 		defer unix.Close(s.listener)
 		err = s.serve()
@@ -69,6 +72,11 @@ func Run(ctx context.Context, c Command) (Result, error) {
 
 // startLauncher starts this binary as the launcher, and returns a socket on which that reports.
 func startLauncher(ctx context.Context, c Command, dir string) (cmd *exec.Cmd, control int, err error) {
+	settings, err := json.Marshal(profile{Dir: dir, Files: len(c.Files), Server: c.Server, SkipSync: c.SkipSync})
+	if err != nil {
+		return nil, 0, err
+	}
+
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, 0, os.NewSyscallError("socketpair", err)
@@ -77,14 +85,15 @@ func startLauncher(ctx context.Context, c Command, dir string) (cmd *exec.Cmd, c
 	defer theirs.Close()
 
 	cmd = exec.CommandContext(ctx, "/proc/self/exe")
-	cmd.Args = append([]string{launcherName, c.Path}, c.Args...)
-	cmd.Dir = dir
+	cmd.Args = append([]string{launcherName, string(settings), c.Path}, c.Args...)
+	cmd.Dir = cmp.Or(c.WorkDir, dir)
 	if !c.EmptyEnv {
 		cmd.Env = cmd.Environ()
 	}
 	cmd.Env = append(cmd.Env, "TMPDIR="+dir, "GOTMPDIR="+dir)
+	cmd.Env = append(cmd.Env, c.Env...)
 	cmd.Stdout, cmd.Stderr = c.Output, c.Output
-	cmd.ExtraFiles = []*os.File{theirs}
+	cmd.ExtraFiles = append(slices.Clone(c.Files), theirs)
 	// In a session of its own, the program cannot open the user's terminal as /dev/tty.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 

@@ -3,6 +3,7 @@ package sandbox
 import (
 	"errors"
 	"io"
+	"os"
 )
 
 // ErrUnavailable is wrapped by the error of Run if the host offers no sandbox. The program has not been started then.
@@ -13,15 +14,27 @@ type Command struct {
 	// Path is the program's absolute path, and Args are its arguments after the name.
 	Path string
 	Args []string
-	// Dir is the only folder in which it may write. It is also its working directory and its TMPDIR. It must not
-	// contain links.
+	// Dir is the only folder in which it may write. It is also its TMPDIR. It must not contain links.
 	Dir string
+	// WorkDir is its working directory, or "" for Dir. It grants no right to write.
+	WorkDir string
 	// Output receives its standard output and error.
 	Output io.Writer
-	// EmptyEnv leaves it only the variables that name Dir.
+	// Files become its descriptors 3, 4 and so on. Run does not close them.
+	Files []*os.File
+	// EmptyEnv leaves it only the variables that name Dir, and Env.
 	EmptyEnv bool
+	// Env has variables in the form "key=value". They override all others, TMPDIR too.
+	Env []string
 	// MaxBytes, unless it is 0, limits its resident memory, and the size of each file that it writes.
 	MaxBytes uint64
+	// Server allows what the tests and stores of a server need. The package's documentation lists it.
+	Server bool
+	// SkipSync makes fsync and its relatives succeed without doing anything.
+	SkipSync bool
+	// OnDenied, unless it is nil, is called with each denied action before its system call returns. It runs on the
+	// goroutine of Run, and the program's other supervised calls wait for it.
+	OnDenied func(action string)
 }
 
 // Result is the outcome of a program that has been started.

@@ -22,7 +22,8 @@ type supervisor struct {
 	// movesFiles is set if Landlock lets a file move to another directory.
 	movesFiles bool
 	// denied is the first action that was denied.
-	denied string
+	denied   string
+	onDenied func(action string)
 }
 
 // serve answers calls until the program has ended.
@@ -51,21 +52,18 @@ func (s *supervisor) answer() error {
 	}
 
 	reply := response{id: r.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
-	action := s.forbiddenAction(r)
-	if action != "" {
+	if action := s.forbiddenAction(r); action != "" {
+		// The arguments of an interrupted call may have been overwritten, so a denial counts only if the call still waits.
+		if err := checkWaiting(s.listener, r.id); err != nil {
+			return err
+		}
+		s.denied = cmp.Or(s.denied, action)
+		if s.onDenied != nil {
+			s.onDenied(action)
+		}
 		reply = response{id: r.id, errno: -int32(unix.EPERM)}
 	}
-
-	// The arguments of an interrupted call may have been overwritten, so only a delivered denial counts.
-	for {
-		if err = sendResponse(s.listener, reply); err != unix.EINTR {
-			break
-		}
-	}
-	if err == nil {
-		s.denied = cmp.Or(s.denied, action)
-	}
-	return err
+	return sendResponse(s.listener, reply)
 }
 
 // ownStreams may be opened for writing, although they are outside the folder.

@@ -72,8 +72,20 @@ func receiveRequest(listener int) (*request, error) {
 	return r, err
 }
 
+// checkWaiting returns ENOENT if the call of a request has been interrupted.
+func checkWaiting(listener int, id uint64) error {
+	return operate(listener, unix.SECCOMP_IOCTL_NOTIF_ID_VALID, unsafe.Pointer(&id))
+}
+
 func sendResponse(listener int, r response) error {
-	_, err := result(unix.Syscall(unix.SYS_IOCTL, uintptr(listener), unix.SECCOMP_IOCTL_NOTIF_SEND,
-		uintptr(unsafe.Pointer(&r))))
-	return err
+	return operate(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&r))
+}
+
+// operate performs an operation on a request. It repeats one that a signal interrupts, or the call would wait forever.
+func operate(listener int, operation uintptr, arg unsafe.Pointer) error {
+	for {
+		if _, err := result(unix.Syscall(unix.SYS_IOCTL, uintptr(listener), operation, uintptr(arg))); err != unix.EINTR {
+			return err
+		}
+	}
 }
