@@ -48,11 +48,14 @@ func (s *settings) scanForFSM(dir string) raftfsm.Syntax {
 	return raftfsm.Scan(dir, s.readFile)
 }
 
+func (s *settings) tags() []string {
+	list, _ := parseFlags(s.args).last("tags")
+	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == ' ' })
+}
+
 // addTag adds a build tag to the user's own.
 func (s *settings) addTag(tag string) {
-	old, _ := parseFlags(s.args).last("tags")
-	tags := strings.FieldsFunc(old, func(r rune) bool { return r == ',' || r == ' ' })
-	if !slices.Contains(tags, tag) {
+	if tags := s.tags(); !slices.Contains(tags, tag) {
 		s.args = append(s.args, "-tags="+strings.Join(append(tags, tag), ","))
 	}
 }
