@@ -6,6 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // Codec reads and writes the text of one application's sequences. It may be used concurrently.
@@ -14,6 +15,8 @@ type Codec struct {
 	users     []User
 	// names holds the names that stand for principals in arguments.
 	names []principalText
+	// anyCanister, unless it is nil, stands for a canister of any name, which may have further methods.
+	anyCanister *codecCanister
 }
 
 // Signatures describes a configured canister to a Codec.
@@ -56,6 +59,19 @@ func NewCodec(canisters []Signatures, users []User) *Codec {
 	return c
 }
 
+// NewFSMCodec returns a Codec that parses the sequences of any raft.FSM without its module. It knows only the types of
+// the two updates that all such modules have.
+func NewFSMCodec() *Codec {
+	methods := &methodSet{types: map[string][]*candid.Type{
+		metadata.ApplyExport: {{Kind: candid.Vec, Elem: &candid.Type{Kind: candid.Nat8}}},
+		metadata.SkipExport:  {{Kind: candid.Nat64}},
+	}}
+
+	c := NewCodec(nil, NewUsers(nil))
+	c.anyCanister = &codecCanister{first: methods, last: methods}
+	return c
+}
+
 func methodsOf(m *workload.Module) *methodSet {
 	set := &methodSet{types: map[string][]*candid.Type{}, description: m.Interface}
 	for _, name := range slices.Concat(m.Updates, m.AllQueries(), m.Properties.Invariants, m.Properties.AtRest) {
@@ -75,7 +91,7 @@ func (c *Codec) canister(name string) *codecCanister {
 			return &c.canisters[i]
 		}
 	}
-	return nil
+	return c.anyCanister
 }
 
 // versions tracks which version of its module each canister runs, as the steps of a sequence are parsed or formatted.

@@ -57,7 +57,7 @@ func (c *Codec) Parse(name string, file []byte) (*Sequence, error) {
 		}
 	}
 	if !begun {
-		return nil, fmt.Errorf("%s: the file is empty: want a sequence that begins with %q", name, formatName+" 1")
+		return nil, fmt.Errorf("%s: the file is empty: want a sequence that begins with %q", name, FormatName+" 1")
 	}
 	return &p.sequence, nil
 }
@@ -85,9 +85,15 @@ func (p *parser) number(what string, least, most int) (int, error) {
 }
 
 func (p *parser) header() error {
-	if p.keyword() != formatName {
-		return fmt.Errorf("this is not a sequence of cluster fuzz: its first line must be %q", formatName+" 1")
+	switch p.keyword() {
+	case FormatName:
+	case LogFormatName:
+		return errors.New("this is a log of a raft.FSM that ran natively: only cluster fuzz reads it, and only for " +
+			"a package whose tests declare func lockstepFSM(t testing.TB)")
+	default:
+		return fmt.Errorf("this is not a sequence of cluster fuzz: its first line must be %q", FormatName+" 1")
 	}
+
 	version := p.word()
 	for p.version = 1; p.version <= formatVersion; p.version++ {
 		if version == strconv.Itoa(p.version) {
@@ -128,7 +134,7 @@ func (p *parser) line() (err error) {
 		return err
 	}
 	if need := p.codec.versionOf([]Step{s}); need > p.version {
-		return fmt.Errorf("this step needs the first line \"%s %d\"", formatName, need)
+		return fmt.Errorf("this step needs the first line \"%s %d\"", FormatName, need)
 	}
 	p.note(&s)
 	p.labels[s.Label], p.sequence.Steps = true, append(p.sequence.Steps, s)
@@ -271,7 +277,7 @@ func (p *parser) argumentTypes(s *Step) ([]*candid.Type, error) {
 		}
 		return nil, nil
 	}
-	if types, exported := methods.types[s.Method]; exported {
+	if types, exported := methods.types[s.Method]; exported || p.codec.anyCanister != nil {
 		return types, nil
 	}
 	return nil, fmt.Errorf("module %s does not export the method %q", s.Canister, display.Shortened(s.Method))

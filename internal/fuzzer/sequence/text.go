@@ -17,9 +17,12 @@ import (
 // A saved sequence is a text file; docs/reference/sequences.md has its grammar. Its first line is the format's name and
 // version.
 const (
-	formatName    = "lockstep-fuzz"
+	FormatName    = "lockstep-fuzz"
 	formatVersion = 3
 )
+
+// LogFormatName begins a file of package logfile, which may be in the same folders.
+const LogFormatName = "lockstep-log"
 
 var actionWords = [...]string{Call: "calls", Run: "run", Return: "return", Drop: "drop",
 	Reject:  "reject",
@@ -62,7 +65,7 @@ func (c *Codec) Format(s *Sequence, comments []string) []byte {
 	if slices.ContainsFunc(s.FailOn, Problem.NeedsTwins) {
 		version = 3
 	}
-	fmt.Fprintf(&b, "%s %d\n", formatName, version)
+	fmt.Fprintf(&b, "%s %d\n", FormatName, version)
 	for _, line := range comments {
 		fmt.Fprintln(&b, strings.TrimRight("# "+display.OneLine(line), " "))
 	}

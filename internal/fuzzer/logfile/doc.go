@@ -1,0 +1,24 @@
+// Package logfile stores the log of a raft.FSM that runs natively: a saved violation, or a file of a corpus.
+//
+//	lockstep-log 1
+//	# Restore into an instance that lags leaves values different from the original
+//	problem snapshots
+//	clock 2026-03-01T12:00:00Z
+//	places snapshot 2 persist 2 lagging 1
+//	# command{Op: "set", Key: "a"}
+//	command index 3 term 2 data `{"Op":"set","Key":"a"}`
+//	configuration index 4 term 2 at 2026-03-01T12:00:01Z data 0x81a75365727665727390
+//
+// After the first line, each line is a keyword with its values. An entry has any of index, term, at (its AppendedAt),
+// extensions and data, in any order. Bytes are a Go string literal, or 0x and hexadecimal digits. Unknown words are
+// errors, so a later version can add lines, such as one that groups entries into a batch.
+//
+// Parse also reads the entries of a sequence (package sequence) that was saved for the same machine as a module.
+//
+// # Invariants
+//
+//   - Parsing a formatted log returns the same bytes, numbers and instants, within the limits.
+//   - Comments have no meaning.
+//
+// The package starts no goroutines.
+package logfile
