@@ -25,6 +25,18 @@ type Survey struct {
 	Store bool
 	// Files reports whether commands have changed files in the machine's directories, other than database files.
 	Files bool
+
+	// Only Rule.Read sets the other fields.
+
+	// Read names the kinds of store that were read, such as "bbolt". SQL reports whether one is an SQL database.
+	Read []string
+	SQL  bool
+	// Layouts has a phrase for each field whose layout was ignored, such as "the order of a heap in fsm.timers".
+	Layouts []string
+	// Marked has the entries of Rule.Local that were met. MarkedSum is a hash of the plain data in those fields, without
+	// that of collaborators. If it differs between two machines, their snapshots may differ for a declared reason.
+	Marked    []string
+	MarkedSum uint64
 }
 
 // OnlyDatabase reports whether the walk has read a database, and the machine has no other files or stores.

@@ -1,24 +1,58 @@
 package image
 
 import (
-	"fmt"
-	"hash/maphash"
 	"math/bits"
 	"reflect"
 	"strconv"
 	"strings"
 )
 
-// Image is a deep copy of a value, without addresses, capacities and other details in which replicas may differ.
+// Image is a deep copy of a value, without addresses, capacities and other details in which replicas may differ. It has
+// no cycles, but may share subtrees with itself and with other images, so it must not be changed.
 type Image struct {
-	Form  Form
-	typ   reflect.Type // the dynamic type of an interface's value; nil elsewhere
-	Text  string       // the value of a leaf, as a report shows it
-	Parts []Part
-	Sum   uint64 // hash of the whole subtree; equal images have equal sums
-	Zero  bool   // holds only zero values and empty containers
-	// Unread marks a database table that could not be read. text holds the error.
+	Form Form
+	Zero bool // holds only zero values and empty containers
+	// Unread marks a database or a table that could not be read. Text holds the reason.
 	Unread bool
+	traits traits
+	// formulas has the ways in which a number follows from the container around it.
+	formulas formulas
+
+	Text  string // the value of a leaf, as a report shows it
+	Parts []Part
+	// Sum is a hash of the whole subtree, and the same in every process. Images with equal sums have no differences.
+	// The converse fails only for unread databases, and for numbers that follow from a container's layout.
+	Sum uint64
+
+	typ   string // the dynamic type of an interface's value; "" elsewhere
+	owner string // the type of a struct, as a directive names it
+}
+
+// traits are the facts about an image that a comparison needs, besides its contents.
+type traits uint16
+
+const (
+	scalar     traits = 1 << iota // a number, a flag or a time
+	own                           // a struct of the user's, or the package variables
+	single                        // a struct whose numbers may be lone: it is no node of a list or a tree
+	stored                        // a database
+	holdsStore                    // a database, or a value that leads to one
+	named                         // its keys are the names of tables or buckets
+	indexed                       // its first part has rows, and the others have indexes of them
+	unordered                     // a list whose order means nothing
+)
+
+// formulas is a set of ways in which a number follows from its container. The bits have a meaning only for one field.
+type formulas uint16
+
+// is reports whether m has one of the traits. It may be nil.
+func (m *Image) is(t traits) bool { return m != nil && m.traits&t != 0 }
+
+// with returns a copy of m that has further traits.
+func (m *Image) with(t traits) *Image {
+	out := *m
+	out.traits |= t
+	return &out
 }
 
 type Part struct {
@@ -36,30 +70,47 @@ const (
 	Table              // keyed elements, such as a map
 )
 
-var hashSeed = maphash.MakeSeed()
-
 // Mix returns a hash of two hashes, in their order.
 func Mix(a, b uint64) uint64 {
 	hi, lo := bits.Mul64(a^0x9e3779b97f4a7c15, b^0xd6e8feb86659fd93)
 	return hi ^ lo ^ bits.RotateLeft64(a, 23)
 }
 
-func NewLeaf(f Form, text string, zero bool) *Image {
-	return &Image{Form: f, Text: text, Zero: zero, Sum: maphash.String(hashSeed, text)}
+// hashOf returns a hash of a text. Package maphash would give another one in each process.
+func hashOf(text string) uint64 {
+	sum := Mix(uint64(len(text)), 0)
+	for ; len(text) >= 8; text = text[8:] {
+		sum = Mix(sum, uint64(text[0])|uint64(text[1])<<8|uint64(text[2])<<16|uint64(text[3])<<24|
+			uint64(text[4])<<32|uint64(text[5])<<40|uint64(text[6])<<48|uint64(text[7])<<56)
+	}
+
+	var rest uint64
+	for i := range len(text) {
+		rest = rest<<8 | uint64(text[i])
+	}
+	return Mix(sum, rest)
 }
+
+func NewLeaf(f Form, text string, zero bool) *Image {
+	return &Image{Form: f, Text: text, Zero: zero, Sum: hashOf(text) + uint64(f)}
+}
+
+// Join returns a record of package variables, whose names are such as ".counter".
+func Join(parts []Part) *Image { return join(Record, parts).with(own | single) }
 
 // join builds an image from its parts. An empty container, or a struct whose fields are all zero, is marked as zero, so
 // a nil map equals an empty one.
 func join(f Form, parts []Part) *Image {
 	out := &Image{Form: f, Parts: parts, Zero: f == Record || len(parts) == 0}
 	for i, p := range parts {
+		out.traits |= p.traits & holdsStore
 		if f == Record {
 			out.Zero = out.Zero && p.Zero
 		}
 		if f == List {
 			out.Sum = Mix(out.Sum+uint64(i)+1, p.Sum)
 		} else {
-			out.Sum = Mix(Mix(out.Sum+1, maphash.String(hashSeed, p.Name)), p.Sum)
+			out.Sum = Mix(Mix(out.Sum+1, hashOf(p.Name)), p.Sum)
 		}
 	}
 	return out
@@ -69,9 +120,9 @@ func join(f Form, parts []Part) *Image {
 // type matters: 5 differs from 5.0.
 func withType(in *Image, typ reflect.Type) *Image {
 	out := *in
-	out.typ = typ
+	out.typ = typ.String()
 	out.Zero = false
-	out.Sum = Mix(in.Sum, maphash.String(hashSeed, typ.String()))
+	out.Sum = Mix(in.Sum, hashOf(out.typ))
 	return &out
 }
 
@@ -128,109 +179,4 @@ func (m *Image) format(depth int) string {
 	}
 	b.WriteByte('}')
 	return b.String()
-}
-
-// Difference is a path at which two images differ.
-type Difference struct {
-	Path          string // the fields and keys that lead here from the machine
-	Kind          string // path with [*] in place of every key and index
-	Before, After *Image // nil if the value is absent
-}
-
-func (d Difference) Sides() (before, after string) {
-	if d.Before == nil || d.After == nil {
-		return d.Before.String(), d.After.String()
-	}
-	before, after = d.Before.format(3), d.After.format(3)
-	same := 0
-	for same < min(len(before), len(after)) && before[same] == after[same] {
-		same++
-	}
-	if before, after = excerpt(before, same), excerpt(after, same); d.Before.typ != d.After.typ {
-		before, after = typed(d.Before, before), typed(d.After, after)
-	}
-	return before, after
-}
-
-func typed(m *Image, text string) string {
-	if m.typ == nil {
-		return text
-	}
-	return fmt.Sprintf("%s (%s)", text, m.typ)
-}
-
-const maxDifferences = 200
-
-// Differences lists the deepest paths at which a and b differ, at most maxDifferences.
-func Differences(a, b *Image) []Difference {
-	var out []Difference
-	compare(&out, Difference{Before: a, After: b})
-	return out
-}
-
-func compare(out *[]Difference, at Difference) {
-	a, b := at.Before, at.After
-	if len(*out) >= maxDifferences || a == b || a != nil && b != nil && a.Sum == b.Sum {
-		return
-	}
-	if a == nil || b == nil || a.Form != b.Form || a.Form <= Quoted || a.typ != b.typ ||
-		a.Form != Record && (len(a.Parts) == 0 || len(b.Parts) == 0) {
-		*out = append(*out, at)
-		return
-	}
-	if a.Form == List {
-		compareLists(out, at)
-		return
-	}
-	right := make(map[string]*Image, len(b.Parts))
-	for _, p := range b.Parts {
-		right[p.Name] = p.Image
-	}
-	for _, p := range a.Parts {
-		compare(out, at.Below(p.Name, a.Form, p.Image, right[p.Name]))
-		delete(right, p.Name)
-	}
-	for _, p := range b.Parts {
-		if right[p.Name] != nil {
-			compare(out, at.Below(p.Name, a.Form, nil, p.Image))
-		}
-	}
-}
-
-func compareLists(out *[]Difference, at Difference) {
-	a, b := at.Before.Parts, at.After.Parts
-	if reordered(a, b) {
-		*out = append(*out, at)
-		return
-	}
-	for i := range max(len(a), len(b)) {
-		var left, right *Image
-		if i < len(a) {
-			left = a[i].Image
-		}
-		if i < len(b) {
-			right = b[i].Image
-		}
-		compare(out, at.Below("["+strconv.Itoa(i)+"]", List, left, right))
-	}
-}
-
-// reordered reports whether two lists have the same elements, in any order.
-func reordered(a, b []Part) bool {
-	var sum uint64
-	for _, p := range a {
-		sum += Mix(p.Sum, 1)
-	}
-	for _, p := range b {
-		sum -= Mix(p.Sum, 1)
-	}
-	return sum == 0 && len(a) == len(b)
-}
-
-func (d Difference) Below(name string, f Form, before, after *Image) Difference {
-	kind := name
-	if f != Record {
-		kind = "[*]"
-	}
-	return Difference{Path: d.Path + name, Kind: d.Kind + kind, Before: before, After: after}
 }

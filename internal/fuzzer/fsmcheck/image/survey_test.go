@@ -55,7 +55,7 @@ func TestSurveyKnowsDatabasesByTheirPackages(t *testing.T) {
 		{name: "connection", machine: &struct{ C driver.Conn }{}, skipped: []string{"driver.Conn"}, store: true},
 		{name: "file", machine: &struct{ F *os.File }{}, skipped: []string{"os.File"}},
 		{name: "logger", machine: &struct{ H slog.Handler }{}, local: []string{"slog.Handler"}},
-		{name: "own logger", machine: &struct{ L sqlLogger }{}, local: []string{"fsmtest.sqlLogger"}},
+		{name: "own logger", machine: &struct{ L sqlLogger }{}, local: []string{"image.sqlLogger"}},
 	} {
 		s := SurveyOf(c.machine, "x")
 		if !slices.Equal(s.Skipped, c.skipped) || !slices.Equal(s.Local, c.local) || s.Store != c.store {

@@ -1,0 +1,164 @@
+package image
+
+import (
+	"cmp"
+	"fmt"
+)
+
+// Difference is a path at which two images differ.
+type Difference struct {
+	Path          string // the fields and keys that lead here from the machine
+	Kind          string // path with [*] in place of every key and index
+	Before, After *Image // nil if the value is absent
+
+	// Field is the innermost struct field of the user's around the difference, or else the innermost of any struct. It
+	// is named as in //lockstep:local: "fsm.cache", "cache.Entry.stamp", or "counter" for a package variable. It is ""
+	// if there is none, or if it holds a database.
+	Field string
+	// Lone is set for a number, a flag or a time in a struct of the user's that lies in no collection.
+	Lone bool
+	// Stored is set inside a database.
+	Stored bool
+
+	isOwnField, inCollection bool
+}
+
+// Sides returns the two values for a report. Long ones are cut around their first difference.
+func (d Difference) Sides() (before, after string) {
+	if d.Before == nil || d.After == nil {
+		return d.Before.String(), d.After.String()
+	}
+	before, after = d.Before.format(3), d.After.format(3)
+	same := 0
+	for same < min(len(before), len(after)) && before[same] == after[same] {
+		same++
+	}
+	if before, after = excerpt(before, same), excerpt(after, same); d.Before.typ != d.After.typ {
+		before, after = typed(d.Before, before), typed(d.After, after)
+	}
+	return before, after
+}
+
+func typed(m *Image, text string) string {
+	if m.typ == "" {
+		return text
+	}
+	return fmt.Sprintf("%s (%s)", text, m.typ)
+}
+
+// Below returns the difference at a part of d's values, which have the form f.
+func (d Difference) Below(name string, f Form, before, after *Image) Difference {
+	d.Path += name
+	d.descend(name, f == Record, before, after)
+	return d
+}
+
+// descend moves all of d but its Path to a part of its values.
+func (d *Difference) descend(name string, keepName bool, before, after *Image) {
+	outer := cmp.Or(d.Before, d.After)
+	d.Before, d.After = before, after
+	if keepName {
+		d.Kind += name
+	} else {
+		d.Kind += "[*]"
+	}
+
+	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
+	d.inCollection = d.inCollection || !outer.is(single)
+	isNil := func(m *Image) bool { return m != nil && m.Form == Leaf && m.Text == "nil" }
+	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)
+	d.Lone = areScalars && !d.inCollection
+
+	if outer == nil || !outer.is(own) && (outer.owner == "" || d.isOwnField) {
+		return
+	}
+	d.isOwnField = outer.is(own)
+	switch {
+	case before.is(holdsStore) || after.is(holdsStore):
+		d.Field = ""
+		d.isOwnField = false
+	case outer.owner == "":
+		d.Field = name[min(1, len(name)):]
+	default:
+		d.Field = outer.owner + name
+	}
+}
+
+const maxDifferences = 200
+
+// Differences lists the deepest paths at which a and b differ, at most maxDifferences.
+func Differences(a, b *Image) []Difference {
+	var out []Difference
+	compare(&out, Difference{Before: a, After: b})
+	return out
+}
+
+func compare(out *[]Difference, at Difference) {
+	a, b := at.Before, at.After
+	if len(*out) >= maxDifferences || haveOneSum(a, b) {
+		return
+	}
+	if !haveOneForm(a, b) || a.Form != Record && (len(a.Parts) == 0 || len(b.Parts) == 0) || reordered(a, b) {
+		*out = append(*out, at)
+		return
+	}
+
+	pairParts(a, b, func(name string, before, after *Image) { compare(out, at.Below(name, a.Form, before, after)) })
+}
+
+func haveOneSum(a, b *Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }
+
+// haveOneForm reports whether a and b have parts that correspond.
+func haveOneForm(a, b *Image) bool {
+	return a != nil && b != nil && a.Form == b.Form && a.Form > Quoted && a.typ == b.typ
+}
+
+// pairParts calls visit for the parts of a and b that have one name or position, unless they have one sum. A part that
+// one side lacks is nil.
+func pairParts(a, b *Image, visit func(name string, before, after *Image)) {
+	if a.Form == List {
+		for i := range max(len(a.Parts), len(b.Parts)) {
+			if before, after := partAt(a.Parts, i), partAt(b.Parts, i); !haveOneSum(before, after) {
+				visit(indexName(i), before, after)
+			}
+		}
+		return
+	}
+
+	right := make(map[string]*Image, len(b.Parts))
+	for _, p := range b.Parts {
+		right[p.Name] = p.Image
+	}
+	for _, p := range a.Parts {
+		if after := right[p.Name]; !haveOneSum(p.Image, after) {
+			visit(p.Name, p.Image, after)
+		}
+		delete(right, p.Name)
+	}
+	for _, p := range b.Parts {
+		if right[p.Name] != nil {
+			visit(p.Name, nil, p.Image)
+		}
+	}
+}
+
+func indexName(i int) string { return fmt.Sprintf("[%d]", i) }
+
+func partAt(parts []Part, i int) *Image {
+	if i >= len(parts) {
+		return nil
+	}
+	return parts[i].Image
+}
+
+// reordered reports whether a and b are lists with the same elements, in any order.
+func reordered(a, b *Image) bool {
+	if a.Form != List || len(a.Parts) != len(b.Parts) {
+		return false
+	}
+	var sum uint64
+	for i := range a.Parts {
+		sum += Mix(a.Parts[i].Sum, 1) - Mix(b.Parts[i].Sum, 1)
+	}
+	return sum == 0
+}

@@ -1,0 +1,136 @@
+package image
+
+import "strings"
+
+const (
+	// maxOfOneKind bounds the differences that Distinct lists for a Kind.
+	maxOfOneKind = 5
+	// shownSteps bounds the steps in a path. One into a linked list has a step for each node.
+	shownSteps = 24
+)
+
+// Distinct is like Differences, but lists a few differences of each Kind, so that a long queue cannot hide a database.
+//
+// A Kind keeps the names of tables and of top-level buckets. It leaves out the steps from a struct to another of its
+// type, so all nodes of a list or a tree have the same Kinds. The elements of a collection are listed even if it is
+// empty on one side. A difference inside a shared object is listed at its first path, and one in a database that could
+// not be read is not listed.
+func Distinct(a, b *Image) []Difference {
+	d := distinction{counts: map[string]int{}, kinds: map[string]string{}, entered: map[visit]bool{}}
+	d.compare(Difference{Before: a, After: b, Stored: a.is(stored) || b.is(stored)})
+	return d.list
+}
+
+// distinction is a running call of Distinct.
+type distinction struct {
+	list []Difference
+	// found counts all differences, and counts those of each Kind.
+	found  int
+	counts map[string]int
+
+	steps []string
+	// kinds has the Kind of the outermost struct of each type on the path.
+	kinds   map[string]string
+	entered map[visit]bool
+}
+
+// visit is a pair of objects in a context. A row that is also in a queue must be reported as a row too.
+type visit struct {
+	before, after        *Image
+	stored, inCollection bool
+}
+
+func (d *distinction) compare(at Difference) {
+	a, b := at.Before, at.After
+	if haveOneSum(a, b) || a != nil && b != nil && (a.Unread || b.Unread || isSameNumber(a, b)) {
+		return
+	}
+	if !haveOneForm(a, b) || reordered(a, b) && !a.is(unordered) {
+		d.report(at)
+		return
+	}
+
+	here := visit{before: a, after: b, stored: at.Stored, inCollection: at.inCollection}
+	if differs, ok := d.entered[here]; ok {
+		if differs {
+			d.found++
+		}
+		return
+	}
+	if kind, isNested := d.kinds[a.owner]; isNested {
+		at.Kind = kind
+	} else if a.owner != "" {
+		d.kinds[a.owner] = at.Kind
+		defer delete(d.kinds, a.owner)
+	}
+
+	found := d.found
+	d.compareParts(&at)
+	d.entered[here] = d.found > found
+}
+
+func (d *distinction) compareParts(at *Difference) {
+	a, b := at.Before, at.After
+	found := d.found
+	visit := func(name string, before, after *Image) {
+		if a.is(indexed) && d.found > found { // the indexes would repeat the difference of the rows
+			return
+		}
+		below := *at
+		below.descend(name, a.Form == Record || a.is(named), before, after)
+		d.steps = append(d.steps, name)
+		d.compare(below)
+		d.steps = d.steps[:len(d.steps)-1]
+	}
+
+	if a.Form != List || !a.is(unordered) && len(a.Parts) == len(b.Parts) {
+		pairParts(a, b, visit)
+		return
+	}
+
+	// By position, one lost element would make all later ones differ.
+	left, right := unmatched(a, b), unmatched(b, a)
+	for i := range max(len(left), len(right)) {
+		switch {
+		case i >= len(right):
+			visit(indexName(left[i]), a.Parts[left[i]].Image, nil)
+		case i >= len(left):
+			visit(indexName(right[i]), nil, b.Parts[right[i]].Image)
+		default:
+			visit(indexName(left[i]), a.Parts[left[i]].Image, b.Parts[right[i]].Image)
+		}
+	}
+}
+
+// unmatched returns the positions of the elements of a that have no equal in b.
+func unmatched(a, b *Image) (positions []int) {
+	unused := make(map[uint64]int, len(b.Parts))
+	for _, p := range b.Parts {
+		unused[p.Sum]++
+	}
+	for i, p := range a.Parts {
+		if unused[p.Sum]--; unused[p.Sum] < 0 {
+			positions = append(positions, i)
+		}
+	}
+	return positions
+}
+
+// isSameNumber reports whether two numbers, of which one follows from its container, are equal or follow by one formula.
+func isSameNumber(a, b *Image) bool {
+	return a.formulas|b.formulas != 0 && (a.formulas&b.formulas != 0 || a.Text == b.Text)
+}
+
+func (d *distinction) report(at Difference) {
+	d.found++
+	if d.counts[at.Kind]++; d.counts[at.Kind] > maxOfOneKind {
+		return
+	}
+
+	if n := len(d.steps); n > shownSteps {
+		at.Path = strings.Join(d.steps[:shownSteps/2], "") + " ... " + strings.Join(d.steps[n-shownSteps/2:], "")
+	} else {
+		at.Path = strings.Join(d.steps, "")
+	}
+	d.list = append(d.list, at)
+}
