@@ -102,6 +102,11 @@ func WithScratch(c *cobra.Command, do func(dir string) error) error {
 // and prints answer, which tells the user what is happening. The second exits the process. forget restores the default
 // handling of signals.
 func CancelledBySignal(c *cobra.Command, answer string) (_ context.Context, forget func()) {
+	return CancelledBySignalWithUndo(c, answer, func() {})
+}
+
+// CancelledBySignalWithUndo is like CancelledBySignal, but calls undo before the second signal exits the process.
+func CancelledBySignalWithUndo(c *cobra.Command, answer string, undo func()) (_ context.Context, forget func()) {
 	stop, twice, forgetSignals := Interrupts(c.Context(),
 		func() { Printf(c.ErrOrStderr(), "interrupted: %s; interrupt again to abort\n", answer) })
 	ctx, cancel := context.WithCancel(twice)
@@ -112,6 +117,7 @@ func CancelledBySignal(c *cobra.Command, answer string) (_ context.Context, forg
 		case <-twice.Done():
 		}
 		if <-twice.Done(); context.Cause(twice) == ErrInterruptedTwice {
+			undo()
 			os.Exit(ExitUndecided)
 		}
 	}()
