@@ -29,8 +29,9 @@ type Step struct {
 	Number int `json:"number,omitempty"`
 	// Omitted makes the step a gap, which stands for that many steps.
 	Omitted int `json:"omitted,omitempty"`
-	// Time is counted from the first state.
-	Time time.Duration `json:"time_ns"`
+	// Time is counted from the first state, unless the step is Untimed.
+	Time    time.Duration `json:"time_ns"`
+	Untimed bool          `json:"-"`
 	// Text is a call as Go would write it, or describes another event.
 	Text   string `json:"text,omitempty"`
 	Result string `json:"result,omitempty"`
@@ -103,6 +104,9 @@ func (s *Story) Lines() (lines []string) {
 	}
 	for _, step := range s.Steps {
 		head := fmt.Sprintf("  %*s  %-*s  ", numberWidth, step.Label(), timeWidth, step.Clock())
+		if timeWidth == 0 {
+			head = strings.TrimSuffix(head, "  ")
+		}
 		lines = append(lines, head+step.Headline())
 		for _, effect := range step.Effects() {
 			lines = append(lines, strings.Repeat(" ", utf8.RuneCountInString(head)+2)+effect)
@@ -159,9 +163,9 @@ func (s Step) Label() string {
 	return strconv.Itoa(s.Number)
 }
 
-// Clock returns the step's time, or "" for a gap.
+// Clock returns the step's time, or "" if it has none.
 func (s Step) Clock() string {
-	if s.Omitted > 0 {
+	if s.Omitted > 0 || s.Untimed {
 		return ""
 	}
 	return s.Time.String()
