@@ -20,6 +20,19 @@ func Files(dir string) (files []string, err error) {
 	return files, err
 }
 
+// ReplayFiles returns the files that a value of --replay names: the Files of a folder, or else the path itself.
+func ReplayFiles(path string) ([]string, error) {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		return []string{path}, nil
+	}
+
+	files, err := Files(path)
+	if err == nil && len(files) == 0 {
+		err = fmt.Errorf("%s has no .txt file", path)
+	}
+	return files, err
+}
+
 // ReadFile reads and parses a file.
 func (c *Codec) ReadFile(path string) (*Sequence, error) {
 	if info, err := os.Stat(path); err == nil && info.Size() > MaxFileBytes {
