@@ -64,6 +64,8 @@ type Result struct {
 
 	// Terms word the text and the page for a user with Go packages.
 	Terms goterms.Terms `json:"-"`
+	// WithoutModule is set for a raft.FSM that ran natively. Summary and Notes then say all about its kinds of command.
+	WithoutModule bool `json:"-"`
 
 	summary   wording.Text   // the parts of Summary
 	notes     wording.Book   // those of Notes
@@ -126,6 +128,8 @@ type Failure struct {
 	Name  string `json:"-"`
 	File  string `json:"file,omitempty"`
 	Again string `json:"again,omitempty"`
+	// Key identifies the defect, if Subject does not.
+	Key string `json:"-"`
 
 	subject, reason wording.Text // the parts of Subject and Reason
 	goLines         []string     // see Target.goLines

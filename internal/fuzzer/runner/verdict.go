@@ -381,7 +381,7 @@ func (r *Result) held(failing wording.Text) wording.Text {
 // Headline is like Summary, whose beginning scripts match, but for a reader. It names updates that never succeeded
 // before the good news, since the code behind them was not tested.
 func (r *Result) Headline() wording.Text {
-	if failing := r.failingUpdates(); failing != "" && r.Verdict == Held {
+	if failing := r.failingUpdates(); failing != "" && r.Verdict == Held && !r.WithoutModule {
 		return wording.Format("%s%s. Otherwise %s", failing, r.failingAdvice(), r.held(nil))
 	}
 	return r.Wording()
