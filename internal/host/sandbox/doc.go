@@ -9,16 +9,47 @@
 // else fails with EPERM: other writes, metadata such as modes and times, links, processes, sockets, and signals to
 // other processes. It guards against accidents, and keeps nothing secret: the program reads what its user can read.
 //
+// # Servers
+//
+// Command.Server adds what the tests and stores of a server need. The program may:
+//
+//   - bind TCP and UDP sockets to any address. Each is tied to the loopback device, so no other host reaches it.
+//   - connect and send to the addresses on which it listens at that moment. Any other port of this host looks closed,
+//     which is a denial unless the program has once bound that port. Other hosts and multicast groups are denied.
+//   - use socket pairs and Unix sockets in the folder, and ask netlink about interfaces.
+//   - make links, truncate and lock files, and change modes, owners and times in the folder.
+//   - take a shared lock on any file that it can read, and make sparse files of any size.
+//
+// Two kinds of failure are no denials. A call on a path outside the folder fails with ENOENT or EEXIST if it would do
+// so without the sandbox. Optional features with a usual fallback, such as multipath TCP, look unsupported.
+//
+// A socket is replaced when it first needs an address. Of the options that were set before, it keeps SO_REUSEADDR,
+// SO_REUSEPORT and IPV6_V6ONLY. Earlier copies of its descriptor, and registrations with epoll, stay with the old one.
+//
 // # Invariants
 //
 //   - The filter lists what is allowed, so a system call that Linux gains later is denied.
-//   - The supervisor reads paths only to report a denial, which Landlock would not. Landlock confines the calls that
-//     the supervisor lets through, so a path that changes in between gains nothing.
+//   - Landlock confines the calls that open, create, link, rename or remove a file. The supervisor reads their paths
+//     only to report a denial, which Landlock would not, so a path that changes in between gains nothing.
+//   - The kernel keeps the traffic of a server on the loopback device, whatever address the supervisor has read.
 //   - The program starts only after all restrictions are in place, and has no descriptors but its standard streams
 //     and Command.Files.
 //
+// # Races
+//
+// For a server's other calls, the supervisor looks first and the kernel acts afterwards. So:
+//
+//   - A thread that changes an address, a path, a link or a descriptor in between can reach another local port or Unix
+//     socket, or change the metadata of a file outside the folder. Before Linux 6.2, it can also truncate that file.
+//   - If the program closes a port in between and another program binds it at once, the call reaches that program.
+//     A connected UDP socket is checked only when it connects, so there the gap lasts as long as the socket.
+//   - Two programs that both ask to share a port, as with SO_REUSEPORT, share its traffic. And any program on this host
+//     can connect to the server.
+//   - Memory and disk are polled, and may exceed their limits until the next look. That misses a directory that the
+//     program has made unreadable.
+//
 // # Goroutines
 //
-// Run may be called from any goroutine, which then is the supervisor. Importing the package adds the launcher to the
-// binary: it runs in an init function.
+// Run may be called from any goroutine, which then is the supervisor. Others watch the memory and the disk. Importing
+// the package adds the launcher to the binary: it runs in an init function.
 package sandbox

@@ -19,7 +19,7 @@ var harmlessCalls = []uint32{
 	// Memory.
 	unix.SYS_MMAP, unix.SYS_MUNMAP, unix.SYS_MREMAP, unix.SYS_MPROTECT, unix.SYS_MADVISE, unix.SYS_MINCORE,
 	unix.SYS_MSYNC, unix.SYS_BRK,
-	// Descriptors. No socket can be made, so sendmsg serves only the launcher.
+	// Descriptors. No socket can be made, so sendmsg reaches only a peer in Command.Files.
 	unix.SYS_READ, unix.SYS_READV, unix.SYS_PREAD64, unix.SYS_WRITE, unix.SYS_WRITEV, unix.SYS_PWRITE64, unix.SYS_LSEEK,
 	unix.SYS_FTRUNCATE, unix.SYS_FALLOCATE, unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_FADVISE64, unix.SYS_SENDFILE,
 	unix.SYS_COPY_FILE_RANGE, unix.SYS_CLOSE, unix.SYS_DUP, unix.SYS_DUP3, unix.SYS_PIPE2, unix.SYS_EVENTFD2,
@@ -33,6 +33,13 @@ var harmlessCalls = []uint32{
 	// The process itself. A program that replaces it stays in the sandbox.
 	unix.SYS_CHDIR, unix.SYS_FCHDIR, unix.SYS_UMASK, unix.SYS_EXECVE,
 }
+
+// Other commands of ioctl and fcntl can change a file that is open for reading, lock it, or send signals.
+var (
+	harmlessIoctls = []uint32{unix.TCGETS, unix.TCGETS2, unix.TIOCGWINSZ}
+	harmlessFcntls = []uint32{unix.F_GETFD, unix.F_SETFD, unix.F_GETFL, unix.F_SETFL, unix.F_DUPFD,
+		unix.F_DUPFD_CLOEXEC}
+)
 
 // syncCalls only wait for the disk.
 var syncCalls = []uint32{unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNC_FILE_RANGE, unix.SYS_MSYNC, unix.SYS_SYNCFS,
@@ -59,10 +66,7 @@ const (
 func newFilter(p profile, pid uint32) []unix.SockFilter {
 	// The calls of another architecture have other numbers. Those of x32 have a high bit set, and match no rule.
 	filter := []unix.SockFilter{load(archOffset), jump(unix.BPF_JEQ, auditArch, 1, 0), ret(supervise), load(callOffset)}
-	rule := func(call uint32, body ...unix.SockFilter) {
-		filter = append(filter, jump(unix.BPF_JEQ, call, 0, uint8(len(body))))
-		filter = append(filter, body...)
-	}
+	rule := func(call uint32, body ...unix.SockFilter) { filter = append(filter, when(call, body...)...) }
 
 	// The first rule for a call decides.
 	if p.SkipSync {
@@ -70,32 +74,43 @@ func newFilter(p profile, pid uint32) []unix.SockFilter {
 			rule(call, ret(succeed))
 		}
 	}
+	if p.Server {
+		filter = append(filter, serverRules(pid)...)
+	}
 	for _, call := range slices.Concat(harmlessCalls, harmlessArchCalls) {
 		rule(call, ret(allow))
 	}
 
-	rule(unix.SYS_OPENAT, loadArg(2), jump(unix.BPF_JSET, writeFlags, 0, 1), ret(supervise), ret(allow))
+	rule(unix.SYS_OPENAT, allowReading(2)...)
 	rule(unix.SYS_CLONE, loadArg(0), jump(unix.BPF_JSET, unix.CLONE_THREAD, 0, 1), ret(allow), ret(supervise))
 	// A filter cannot read the flags of clone3. After this error, the C library falls back to clone.
-	rule(unix.SYS_CLONE3, ret(unix.SECCOMP_RET_ERRNO|uint32(unix.ENOSYS)))
+	rule(unix.SYS_CLONE3, retErrno(unix.ENOSYS))
 
 	rule(unix.SYS_KILL, allowIfArg(0, pid)...)
 	rule(unix.SYS_TGKILL, allowIfArg(0, pid)...)
 	rule(unix.SYS_PRLIMIT64, allowIfArg(0, 0, pid)...)
 	rule(unix.SYS_PRCTL, allowIfArg(0, unix.PR_SET_VMA, unix.PR_SET_NAME, unix.PR_GET_NAME, unix.PR_CAPBSET_READ)...)
-	// Other commands can change a file that is open for reading, lock it, or send signals.
-	rule(unix.SYS_IOCTL, allowIfArg(1, unix.TCGETS, unix.TCGETS2, unix.TIOCGWINSZ)...)
-	rule(unix.SYS_FCNTL, allowIfArg(1, unix.F_GETFD, unix.F_SETFD, unix.F_GETFL, unix.F_SETFL, unix.F_DUPFD,
-		unix.F_DUPFD_CLOEXEC)...)
+	rule(unix.SYS_IOCTL, allowIfArg(1, harmlessIoctls...)...)
+	rule(unix.SYS_FCNTL, allowIfArg(1, harmlessFcntls...)...)
 
 	return append(filter, ret(supervise))
+}
+
+// when returns instructions that run body if the loaded word is value. All paths through body must return.
+func when(value uint32, body ...unix.SockFilter) []unix.SockFilter {
+	return append([]unix.SockFilter{jump(unix.BPF_JEQ, value, 0, uint8(len(body)))}, body...)
+}
+
+// allowReading returns instructions that allow a call if the flags of open in an argument cannot change a file.
+func allowReading(index int) []unix.SockFilter {
+	return []unix.SockFilter{loadArg(index), jump(unix.BPF_JSET, writeFlags, 0, 1), ret(supervise), ret(allow)}
 }
 
 // allowIfArg returns instructions that allow a call if one of its arguments has one of the values.
 func allowIfArg(index int, values ...uint32) []unix.SockFilter {
 	body := []unix.SockFilter{loadArg(index)}
 	for _, value := range values {
-		body = append(body, jump(unix.BPF_JEQ, value, 0, 1), ret(allow))
+		body = append(body, when(value, ret(allow))...)
 	}
 	return append(body, ret(supervise))
 }
@@ -110,6 +125,8 @@ func loadArg(index int) unix.SockFilter { return load(argsOffset + 8*uint32(inde
 func jump(test uint16, operand uint32, ifTrue, ifFalse uint8) unix.SockFilter {
 	return unix.SockFilter{Code: unix.BPF_JMP | test | unix.BPF_K, K: operand, Jt: ifTrue, Jf: ifFalse}
 }
+
+func retErrno(errno unix.Errno) unix.SockFilter { return ret(unix.SECCOMP_RET_ERRNO | uint32(errno)) }
 
 func ret(action uint32) unix.SockFilter {
 	return unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: action}

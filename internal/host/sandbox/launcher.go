@@ -67,14 +67,24 @@ func launch(p profile, args []string) (step string, err error) {
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return "prctl", err
 	}
-	if err := confineWrites(p.Dir); err != nil {
+	if p.Server {
+		if err := dropNetworkCapabilities(); err != nil {
+			return "capset", err
+		}
+	}
+	if err := confineWrites(p); err != nil {
 		return "Landlock", err
 	}
 	listener, err := installFilter(newFilter(p, uint32(os.Getpid())))
 	if err != nil {
 		return "seccomp", err
 	}
-	if err := unix.Sendmsg(p.controlSocket(), []byte{0}, unix.UnixRights(listener), nil, 0); err != nil {
+
+	// On this thread, a server's sendmsg would wait for the supervisor, which needs the listener first. Another
+	// goroutine has no filter: the runtime starts no thread from one that is locked.
+	sent := make(chan error)
+	go func() { sent <- unix.Sendmsg(p.controlSocket(), []byte{0}, unix.UnixRights(listener), nil, 0) }()
+	if err := <-sent; err != nil {
 		return "sendmsg", err
 	}
 	return "execve", syscall.Exec(args[0], args, os.Environ())
@@ -92,14 +102,32 @@ func closeDescriptorsOnExec(first int) error {
 	return err
 }
 
+// dropNetworkCapabilities keeps a program of root from changing the host's network through netlink, and from moving a
+// socket to another device. After PR_SET_NO_NEW_PRIVS, execve does not restore them.
+func dropNetworkCapabilities() error {
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var sets [2]unix.CapUserData
+	if err := unix.Capget(&header, &sets[0]); err != nil {
+		return err
+	}
+
+	const network = 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_NET_RAW
+	if sets[0].Permitted&network == 0 {
+		return nil
+	}
+	sets[0].Effective &^= network
+	sets[0].Permitted &^= network
+	return unix.Capset(&header, &sets[0])
+}
+
 // The versions of Landlock that have added rights.
 const (
 	landlockRefer    = 2 // before it, no file can move to another directory
 	landlockTruncate = 3
 )
 
-// confineWrites lets the calling thread change only the files below dir, and write to /dev/null.
-func confineWrites(dir string) error {
+// confineWrites lets the calling thread change only the files in the folder, and write to /dev/null.
+func confineWrites(p profile) error {
 	version, err := landlockVersion()
 	if err != nil {
 		return err
@@ -113,6 +141,9 @@ func confineWrites(dir string) error {
 	if version >= landlockTruncate {
 		allowed |= unix.LANDLOCK_ACCESS_FS_TRUNCATE
 	}
+	if p.Server {
+		allowed |= unix.LANDLOCK_ACCESS_FS_MAKE_SYM | unix.LANDLOCK_ACCESS_FS_MAKE_SOCK
+	}
 
 	// The filter denies the calls that make other kinds of files.
 	ruleset, err := newRuleset(allowed)
@@ -121,7 +152,7 @@ func confineWrites(dir string) error {
 	}
 	defer unix.Close(ruleset)
 
-	for path, access := range map[string]uint64{dir: allowed, os.DevNull: unix.LANDLOCK_ACCESS_FS_WRITE_FILE} {
+	for path, access := range map[string]uint64{p.Dir: allowed, os.DevNull: unix.LANDLOCK_ACCESS_FS_WRITE_FILE} {
 		fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
 		if err != nil {
 			return err
@@ -131,6 +162,11 @@ func confineWrites(dir string) error {
 		if err != nil {
 			return err
 		}
+	}
+	if p.Server {
+		// A logger may open /dev/stderr. This fails for a pipe, which needs no rule.
+		const write = unix.LANDLOCK_ACCESS_FS_WRITE_FILE | unix.LANDLOCK_ACCESS_FS_TRUNCATE
+		_ = allowBeneath(ruleset, unix.Stderr, allowed&write)
 	}
 	return restrictSelf(ruleset)
 }

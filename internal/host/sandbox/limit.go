@@ -13,17 +13,20 @@ import (
 // memoryInterval is the time between two looks at a program's memory. It can fill some tens of MiB in that time.
 const memoryInterval = 20 * time.Millisecond
 
-// limit holds a process to Command.MaxBytes. The caller must call exceeded once the process has ended. That reports
-// whether it was killed for its memory.
+// limit holds a process to Command.MaxBytes, but leaves a server's files to limitDisk. The caller must call exceeded
+// once the process has ended. That reports whether it was killed for its memory.
 //
 // No resource limit bounds the resident memory: Go reserves far more address space than it uses, and a control group
 // needs privileges. So limit polls.
-func limit(p *os.Process, maxBytes uint64) (exceeded func() bool) {
+func limit(p *os.Process, c Command) (exceeded func() bool) {
+	maxBytes := c.MaxBytes
 	if maxBytes == 0 {
 		return func() bool { return false }
 	}
-	// This fails if the process has ended, or has a lower limit.
-	_ = unix.Prlimit(p.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: maxBytes, Max: maxBytes}, nil)
+	if !c.Server {
+		// This fails if the process has ended, or has a lower limit.
+		_ = unix.Prlimit(p.Pid, unix.RLIMIT_FSIZE, &unix.Rlimit{Cur: maxBytes, Max: maxBytes}, nil)
+	}
 
 	ended, killed := make(chan struct{}), make(chan bool, 1)
 	go func() {

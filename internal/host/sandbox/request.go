@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -44,19 +45,51 @@ func (r *request) descriptorPath(index int) (string, error) {
 	return os.Readlink(fmt.Sprintf("/proc/%d/fd/%d", r.thread, fd))
 }
 
+// descriptorFile returns the entry in /proc for the descriptor in the first argument.
+func (r *request) descriptorFile() string {
+	return fmt.Sprintf("/proc/%d/fd/%d", r.thread, int32(r.args[0]))
+}
+
+// descriptorFlags returns the flags, such as O_NONBLOCK and O_CLOEXEC, of the descriptor in the first argument.
+func (r *request) descriptorFlags() (flags int, err error) {
+	info, err := os.ReadFile(fmt.Sprintf("/proc/%d/fdinfo/%d", r.thread, int32(r.args[0])))
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(info), "flags:")
+	_, err = fmt.Sscanf(rest, "%o", &flags)
+	return flags, err
+}
+
 // text returns the string to which an argument points.
 func (r *request) text(index int) (string, error) {
-	memory, err := os.Open(fmt.Sprintf("/proc/%d/mem", r.thread))
-	if err != nil {
-		return "", err
-	}
-	defer memory.Close()
-
-	buffer := make([]byte, unix.PathMax)
-	n, _ := memory.ReadAt(buffer, int64(r.args[index])) // it fails at the end of the mapping, perhaps after the string
-	text, _, ended := bytes.Cut(buffer[:n], []byte{0})
+	buffer, _ := r.memory(r.args[index], unix.PathMax) // it fails at the end of the mapping, perhaps after the string
+	text, _, ended := bytes.Cut(buffer, []byte{0})
 	if !ended {
 		return "", errors.New("the string has no end")
 	}
 	return string(text), nil
+}
+
+// memory returns bytes of the program's memory. It returns fewer only with an error.
+func (r *request) memory(address, length uint64) ([]byte, error) {
+	memory, err := os.Open(fmt.Sprintf("/proc/%d/mem", r.thread))
+	if err != nil {
+		return nil, err
+	}
+	defer memory.Close()
+
+	buffer := make([]byte, length)
+	n, err := memory.ReadAt(buffer, int64(address))
+	return buffer[:n], err
+}
+
+// workingDir is AT_FDCWD as an argument.
+const workingDir = 1<<64 + unix.AT_FDCWD
+
+// as returns the request in the form of another call that affects the same files.
+func (r *request) as(call uint32, args ...uint64) *request {
+	other := request{id: r.id, thread: r.thread, call: call, arch: r.arch}
+	copy(other.args[:], args)
+	return &other
 }

@@ -44,15 +44,21 @@ func Run(ctx context.Context, c Command) (Result, error) {
 	}
 	defer unix.Close(control)
 
-	exceeded := limit(cmd.Process, c.MaxBytes)
+	s := supervisor{dir: dir, movesFiles: version >= landlockRefer, denials: denials{notify: c.OnDenied}}
+	if c.Server {
+		s.server = true
+		s.maxDisk = diskFactor * c.MaxBytes
+	}
+	exceeded := limit(cmd.Process, c)
+	stopDiskLimit := s.limitDisk(cmd.Process)
 
 	// Some kernels report the end of a filter's process only once that has been reaped.
 	exited := make(chan error, 1)
 	go func() { exited <- cmd.Wait() }()
 
-	s := supervisor{dir: dir, movesFiles: version >= landlockRefer, onDenied: c.OnDenied}
 	if s.listener, err = awaitLaunch(control); err == nil {
 		defer unix.Close(s.listener)
+		s.network = newNetwork(s.listener)
 		err = s.serve()
 	}
 	if err != nil {
@@ -61,13 +67,14 @@ func Run(ctx context.Context, c Command) (Result, error) {
 
 	exit := <-exited
 	outOfMemory := exceeded()
+	stopDiskLimit()
 	if err != nil && ctx.Err() == nil {
 		return Result{}, err
 	}
 	if exit != nil && ctx.Err() == nil && !errors.As(exit, new(*exec.ExitError)) {
 		return Result{}, exit
 	}
-	return Result{Succeeded: exit == nil, Denied: s.denied, OutOfMemory: outOfMemory}, nil
+	return Result{Succeeded: exit == nil, Denied: s.denials.first, OutOfMemory: outOfMemory}, nil
 }
 
 // startLauncher starts this binary as the launcher, and returns a socket on which that reports.

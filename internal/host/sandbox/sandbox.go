@@ -14,7 +14,8 @@ type Command struct {
 	// Path is the program's absolute path, and Args are its arguments after the name.
 	Path string
 	Args []string
-	// Dir is the only folder in which it may write. It is also its TMPDIR. It must not contain links.
+	// Dir is the only folder in which it may write. It is also its TMPDIR. Without Server, it must not
+	// contain links.
 	Dir string
 	// WorkDir is its working directory, or "" for Dir. It grants no right to write.
 	WorkDir string
@@ -26,14 +27,15 @@ type Command struct {
 	EmptyEnv bool
 	// Env has variables in the form "key=value". They override all others, TMPDIR too.
 	Env []string
-	// MaxBytes, unless it is 0, limits its resident memory, and the size of each file that it writes.
+	// MaxBytes, unless it is 0, limits its resident memory, and the size of each file that it writes. With Server,
+	// files may have any size, but it is killed with a denial once it has filled four times as much of the disk.
 	MaxBytes uint64
 	// Server allows what the tests and stores of a server need. The package's documentation lists it.
 	Server bool
 	// SkipSync makes fsync and its relatives succeed without doing anything.
 	SkipSync bool
-	// OnDenied, unless it is nil, is called with each denied action before its system call returns. It runs on the
-	// goroutine of Run, and the program's other supervised calls wait for it.
+	// OnDenied, unless it is nil, is called with each denied action before its system call returns, or before the
+	// program is killed for it. Calls do not overlap, and the program's other supervised calls wait for them.
 	OnDenied func(action string)
 }
 

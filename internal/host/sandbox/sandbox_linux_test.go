@@ -110,13 +110,22 @@ func init() {
 		// Read as text, this path stays in the folder.
 		err = open(arg+"/../../../own/file", os.O_WRONLY|os.O_CREATE)
 	default:
-		err = forbidden[name].do(arg)
+		err = findAction(name)(arg)
 	}
 	if err != nil {
 		fmt.Println(err)
 		os.Exit(1)
 	}
 	os.Exit(0)
+}
+
+func findAction(name string) func(arg string) error {
+	for _, actions := range []map[string]func(string) error{commandActions, fileActions, socketActions} {
+		if do := actions[name]; do != nil {
+			return do
+		}
+	}
+	return forbidden[name].do
 }
 
 func doOrdinaryWork(file string) error {
@@ -135,7 +144,11 @@ func doOrdinaryWork(file string) error {
 }
 
 // host is a folder that has the sandbox's folder, and a file outside that.
-type host struct{ root, own, file string }
+type host struct {
+	root, own, file string
+	// options has the fields of each Command other than its program and its folder.
+	options Command
+}
 
 func newHost(t *testing.T) host {
 	root := t.TempDir()
@@ -170,7 +183,12 @@ func (h host) command(t *testing.T, action, arg string) Command {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Command{Path: self, Args: []string{actionArg, action, arg}, Dir: h.own}
+
+	c := h.options
+	c.Path = self
+	c.Args = []string{actionArg, action, arg}
+	c.Dir = h.own
+	return c
 }
 
 // run performs an action in the sandbox, and fails the test if anything outside has changed.

@@ -19,9 +19,12 @@ type supervisor struct {
 	dir      string
 	// movesFiles is set if Landlock lets a file move to another directory.
 	movesFiles bool
-	// denied is the first action that was denied.
-	denied   string
-	onDenied func(action string)
+	denials    denials
+
+	// These serve Command.Server.
+	server  bool
+	maxDisk uint64 // in bytes, or 0
+	network network
 }
 
 // serve answers calls until the program has ended.
@@ -49,19 +52,42 @@ func (s *supervisor) answer() error {
 		return err
 	}
 
-	reply := response{id: r.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
-	if action := s.forbiddenAction(r); action != "" {
-		// The arguments of an interrupted call may have been overwritten, so a denial counts only if the call still waits.
+	d := s.decide(r)
+	if d.denied != "" {
+		// The arguments of an interrupted call may have been overwritten, so its denial does not count.
 		if err := checkWaiting(s.listener, r.id); err != nil {
 			return err
 		}
-		s.denied = cmp.Or(s.denied, action)
-		if s.onDenied != nil {
-			s.onDenied(action)
-		}
-		reply = response{id: r.id, errno: -int32(unix.EPERM)}
+		s.denials.add(d.denied)
+	}
+
+	reply := response{id: r.id, value: d.value, errno: -int32(d.errno)}
+	if !d.skip {
+		reply.flags = unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE
 	}
 	return sendResponse(s.listener, reply)
+}
+
+func (s *supervisor) decide(r *request) decision {
+	if r.arch != auditArch {
+		return deny("make a system call of another architecture")
+	}
+	if s.server {
+		return s.decideForServer(withModernCall(r))
+	}
+	if action := s.forbiddenAction(r); action != "" {
+		return deny(action)
+	}
+	return proceed
+}
+
+// decideForServer decides on a call under Command.Server.
+func (s *supervisor) decideForServer(r *request) decision {
+	switch r.call {
+	case unix.SYS_BIND, unix.SYS_LISTEN, unix.SYS_CONNECT, unix.SYS_SENDTO, unix.SYS_SENDMSG, unix.SYS_SETSOCKOPT:
+		return s.decideOnSocket(r)
+	}
+	return s.decideOnFile(r)
 }
 
 // ownStreams may be opened for writing, although they are outside the folder.
@@ -69,10 +95,6 @@ var ownStreams = []string{os.DevNull, "/dev/stdout", "/dev/stderr"}
 
 // forbiddenAction describes a call that must be denied. It returns "" for one that may go on.
 func (s *supervisor) forbiddenAction(r *request) string {
-	if r.arch != auditArch {
-		return "make a system call of another architecture"
-	}
-
 	switch r.call {
 	case unix.SYS_OPENAT:
 		path := r.path(0)

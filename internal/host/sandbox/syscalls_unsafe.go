@@ -60,7 +60,7 @@ type request struct {
 // response is struct seccomp_notif_resp.
 type response struct {
 	id    uint64
-	_     int64 // result
+	value int64
 	errno int32 // negative
 	flags uint32
 }
@@ -81,10 +81,22 @@ func sendResponse(listener int, r response) error {
 	return operate(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&r))
 }
 
+// replaceDescriptor makes the descriptor in the first argument of a request a copy of ours, as dup3 would.
+func replaceDescriptor(listener int, r *request, ours, flags int) error {
+	// This is struct seccomp_notif_addfd.
+	arg := struct {
+		id                             uint64
+		mode, source, target, newFlags uint32
+	}{id: r.id, mode: unix.SECCOMP_ADDFD_FLAG_SETFD, source: uint32(ours), target: uint32(r.args[0]),
+		newFlags: uint32(flags)}
+	return operate(listener, unix.SECCOMP_IOCTL_NOTIF_ADDFD, unsafe.Pointer(&arg))
+}
+
 // operate performs an operation on a request. It repeats one that a signal interrupts, or the call would wait forever.
 func operate(listener int, operation uintptr, arg unsafe.Pointer) error {
 	for {
-		if _, err := result(unix.Syscall(unix.SYS_IOCTL, uintptr(listener), operation, uintptr(arg))); err != unix.EINTR {
+		_, err := result(unix.Syscall(unix.SYS_IOCTL, uintptr(listener), operation, uintptr(arg)))
+		if err != unix.EINTR {
 			return err
 		}
 	}
