@@ -1,7 +1,6 @@
 package fsmtest
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
@@ -35,25 +34,6 @@ const (
 // noise is the set of path patterns at which even identically treated machines differ, such as directory names, start
 // times and process-wide counters. Differences at these paths are not reported.
 type noise map[string]bool
-
-func (n noise) add(where string, found []image.Difference) {
-	for _, d := range found {
-		n[where+d.Kind] = true
-	}
-}
-
-// learn adds the paths at which two identically treated machines differ.
-func (n noise) learn(a, b *outcome) {
-	n.add("", image.Differences(a.cut, b.cut))
-	n.add("", image.Differences(a.end, b.end))
-	for i := range a.answers {
-		n.add("answer", image.Differences(a.answers[i], b.answers[i]))
-	}
-}
-
-func (n noise) filter(where string, found []image.Difference) []image.Difference {
-	return slices.DeleteFunc(found, func(d image.Difference) bool { return n[where+d.Kind] })
-}
 
 // hasPathPrefix reports whether path equals place or names something inside it.
 func hasPathPrefix(path, place string) bool {

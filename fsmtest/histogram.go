@@ -15,3 +15,15 @@ func histogramOf(data []byte) (h histogram) {
 func sameContents(a, b *outcome) bool {
 	return histogramOf(a.finalSnapshot) == histogramOf(b.finalSnapshot)
 }
+
+// distance returns two measures of how much two snapshots differ. d[0] is the sum of the differences between their
+// counts of each byte value, and d[1] is the difference between their lengths. A timestamp in each snapshot affects
+// d[0], but hardly d[1].
+func (h *histogram) distance(other *histogram) (d [2]int) {
+	for i := range h {
+		d[0] += max(h[i]-other[i], other[i]-h[i])
+		d[1] += h[i] - other[i]
+	}
+	d[1] = max(d[1], -d[1])
+	return d
+}

@@ -2,6 +2,7 @@ package fsmtest
 
 import (
 	"bytes"
+	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
@@ -129,4 +130,23 @@ func (rn *runner) tries(w *check) int {
 		return 6
 	}
 	return 1
+}
+
+func (n noise) add(where string, found []image.Difference) {
+	for _, d := range found {
+		n[where+d.Kind] = true
+	}
+}
+
+// learn adds the paths at which two identically treated machines differ.
+func (n noise) learn(a, b *outcome) {
+	n.add("", image.Differences(a.cut, b.cut))
+	n.add("", image.Differences(a.end, b.end))
+	for i := range a.answers {
+		n.add("answer", image.Differences(a.answers[i], b.answers[i]))
+	}
+}
+
+func (n noise) filter(where string, found []image.Difference) []image.Difference {
+	return slices.DeleteFunc(found, func(d image.Difference) bool { return n[where+d.Kind] })
 }

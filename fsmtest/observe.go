@@ -51,3 +51,8 @@ func failureOfPanic(method string, at int, p any) *failure {
 
 // applyTimeout returns how long a write of a snapshot waits for a command to be applied.
 func (*runner) applyTimeout() time.Duration { return 20 * time.Millisecond }
+
+// same reports whether two failures are equal, ignoring the entry at which they occurred.
+func (t *failure) same(other *failure) bool {
+	return t.method == other.method && t.text == other.text && t.stack == other.stack
+}

@@ -36,11 +36,6 @@ type failure struct {
 	stack  string
 }
 
-// same reports whether two failures are equal, ignoring the entry at which they occurred.
-func (t *failure) same(other *failure) bool {
-	return t.method == other.method && t.text == other.text && t.stack == other.stack
-}
-
 func (rn *runner) replica(h *host, how variant, entries int) *replica {
 	return &replica{runner: rn, variant: how, fsm: rn.machine(h), outcome: &outcome{answers: make([]*image.Image, entries)}}
 }

@@ -22,18 +22,6 @@ const (
 	databasePage  = 4096 // size of a database page, in bytes
 )
 
-// distance returns two measures of how much two snapshots differ. d[0] is the sum of the differences between their
-// counts of each byte value, and d[1] is the difference between their lengths. A timestamp in each snapshot affects
-// d[0], but hardly d[1].
-func (h *histogram) distance(other *histogram) (d [2]int) {
-	for i := range h {
-		d[0] += max(h[i]-other[i], other[i]-h[i])
-		d[1] += h[i] - other[i]
-	}
-	d[1] = max(d[1], -d[1])
-	return d
-}
-
 // findUnseen detects differences in state that the memory walk cannot reach. It compares the final snapshots of the
 // two variants of w, and returns a finding if they differ consistently. It applies only to checks that restore a
 // snapshot, and only if Options.State is nil.
