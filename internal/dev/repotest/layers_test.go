@@ -23,6 +23,7 @@ var homes = map[string][]string{
 	"github.com/hashicorp/go-hclog":               {"chaos", "node/internal/telemetry"},
 	"github.com/hashicorp/go-msgpack/v2":          {"internal/goprogram/command"},
 	"github.com/hashicorp/raft": {"chaos", "clustertest", "examples", "fsm", "fsmtest", "internal/harness",
+		"internal/fuzzer/fsmcheck", "internal/fuzzer/native/machine",
 		"internal/replica/logstore", "internal/run/diagnose", "node", "raftguard", "snapshot"},
 	"github.com/hashicorp/raft-boltdb/v2": {"internal/replica/logstore"},
 	"github.com/ianlancetaylor/demangle":  {"internal/text/demangle"},

@@ -1,6 +1,9 @@
 package protocol
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 const (
 	// Test is the test function that serves requests.
@@ -91,6 +94,8 @@ type Response struct {
 	Error string
 	// Panic is the value of a panic, and Stack has the user's innermost frames.
 	Panic, Stack string
+	// Unreadable says why a reply or the state could not be read.
+	Unreadable string
 	// Sites has the reads of sources during the call.
 	Sites []Site
 
@@ -141,4 +146,15 @@ type State struct {
 	Image, Variables []byte
 	// Survey is an image.Survey, as JSON.
 	Survey []byte
+}
+
+// VariablePath returns the name of a variable's part in State.Variables. No path into a machine begins like it.
+func VariablePath(name string) string { return "var " + name + ";" }
+
+// CutVariable splits a path that begins with a VariablePath.
+func CutVariable(path string) (name, rest string, ok bool) {
+	if path, ok = strings.CutPrefix(path, "var "); !ok {
+		return "", "", false
+	}
+	return strings.Cut(path, ";")
 }

@@ -1,0 +1,131 @@
+package machine
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"os"
+	"reflect"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/probe"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+)
+
+// batchingFSM and configurationStore are interfaces that older versions of raft lack.
+type batchingFSM interface {
+	ApplyBatch([]*raft.Log) []any
+}
+
+type configurationStore interface {
+	StoreConfiguration(index uint64, configuration raft.Configuration)
+}
+
+func logOf(e protocol.Entry) *raft.Log {
+	l := &raft.Log{Index: e.Index, Term: e.Term, Type: raft.LogCommand, Data: bytes.Clone(e.Data)}
+	if e.Members != nil {
+		l.Type = raft.LogConfiguration
+	}
+
+	setIfPresent := func(name string, value any) {
+		if field := reflect.ValueOf(l).Elem().FieldByName(name); field.IsValid() {
+			field.Set(reflect.ValueOf(value))
+		}
+	}
+	setIfPresent("Extensions", e.Extensions)
+	setIfPresent("AppendedAt", e.AppendedAt)
+	return l
+}
+
+// apply calls Apply or ApplyBatch.
+func (s *server) apply(r *protocol.Request, out *protocol.Response) {
+	// The machine may set the field Data to another slice, which changes no bytes.
+	logs, data := make([]*raft.Log, len(r.Entries)), make([][]byte, len(r.Entries))
+	for i, e := range r.Entries {
+		logs[i] = logOf(e)
+		data[i] = logs[i].Data
+	}
+
+	var answers []any
+	probe.TakeKinds()
+	controlled(r, out, func() {
+		if r.Op == protocol.ApplyBatch {
+			answers = s.current.fsm.(batchingFSM).ApplyBatch(logs)
+		} else {
+			answers = []any{s.current.fsm.Apply(logs[0])}
+		}
+	})
+	out.Kinds = probe.TakeKinds()
+
+	// From here on, a panic is not the machine's.
+	defer reportUnreadable(out)
+	if r.CaptureAtOnce {
+		s.early = s.readState()
+	}
+	for _, answer := range answers {
+		out.Answers = append(out.Answers, protocol.Answer{Image: image.Encode(s.Rule.Reply(answer)),
+			Failed: isRejection(answer)})
+	}
+	for i, e := range r.Entries {
+		if !bytes.Equal(data[i], e.Data) {
+			out.ChangedData = append(out.ChangedData, i)
+		}
+	}
+}
+
+func (s *server) storeConfiguration(r *protocol.Request, out *protocol.Response) error {
+	var members raft.Configuration
+	if err := json.Unmarshal(r.Entries[0].Members, &members); err != nil {
+		return err
+	}
+	controlled(r, out, func() { s.current.fsm.(configurationStore).StoreConfiguration(r.Entries[0].Index, members) })
+	return nil
+}
+
+func (s *server) takeSnapshot(r *protocol.Request, out *protocol.Response) (err error) {
+	controlled(r, out, func() { s.snapshot, err = s.current.fsm.Snapshot() })
+	out.IsNil = s.snapshot == nil
+	return err
+}
+
+func (s *server) restore(r *protocol.Request, out *protocol.Response) (err error) {
+	from := &source{left: r.Data, maxRead: r.MaxRead}
+	controlled(r, out, func() { err = s.current.fsm.Restore(from) })
+
+	_ = from.Close() // raft does so too, and it cannot fail
+	out.Unread = len(from.left)
+	return err
+}
+
+// source is the reader of a snapshot.
+type source struct {
+	mu      sync.Mutex
+	left    []byte
+	maxRead int
+	closed  bool
+}
+
+func (s *source) Read(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.closed:
+		return 0, os.ErrClosed
+	case len(s.left) == 0:
+		return 0, io.EOF
+	}
+
+	n := copy(p[:min(len(p), s.maxRead)], s.left)
+	s.left = s.left[n:]
+	return n, nil
+}
+
+func (s *source) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+	return nil
+}

@@ -1,0 +1,162 @@
+package machine
+
+import (
+	"cmp"
+	"encoding/gob"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/sources"
+)
+
+// Setup is what the build knows of the user's package.
+type Setup struct {
+	// New calls lockstepFSM.
+	New func(t *testing.T) any
+	// Also returns the machine as the type on which its own is defined, whose properties count too. It may be nil.
+	Also    func(fsm any) any
+	Rule    image.Rule
+	Modules []sources.Module
+}
+
+// server holds the state of a machine's process.
+type server struct {
+	Setup
+	folder string
+	// keepsFolders is set if TempDir returns the same folders for each machine. tempDirs counts its calls for the
+	// current one.
+	keepsFolders bool
+	tempDirs     atomic.Int32
+
+	// current is the machine, or nil. snapshot is its open snapshot, and sink is set while that is written.
+	current  *instance
+	snapshot raft.FSMSnapshot
+	sink     atomic.Pointer[sink]
+	// early is the state that an entry has captured at once.
+	early *protocol.State
+
+	mu        sync.Mutex
+	responses *gob.Encoder
+}
+
+// maxStack ends an endless recursion before it reaches the limit of memory.
+const maxStack = 256 << 20
+
+// Serve answers the judge's requests until it closes the stream. In a run without a judge, it skips the test.
+func Serve(t *testing.T, setup Setup) {
+	folder := os.Getenv(protocol.FolderVariable)
+	if folder == "" {
+		t.Skip("only cluster fuzz runs this test")
+	}
+	debug.SetMaxStack(maxStack)
+	sources.Configure(setup.Modules)
+
+	// The judge empties the folder between machines. What TestMain has created lies outside of it, and stays.
+	t.Setenv("TMPDIR", folder)
+	t.Setenv("GOTMPDIR", folder)
+	s := &server{Setup: setup, folder: folder, responses: gob.NewEncoder(openStream(protocol.ResponseFD))}
+	s.keepsFolders = sources.ReplaceTempDir(s.tempDir)
+
+	requests := gob.NewDecoder(openStream(protocol.RequestFD))
+	for {
+		r := new(protocol.Request)
+		if err := requests.Decode(r); err != nil {
+			return
+		}
+		if r.Op == protocol.Resume {
+			s.sink.Load().resume <- r
+		} else {
+			go s.serve(r)
+		}
+	}
+}
+
+// openStream returns a pipe that waits in Go's poller. A blocking read would keep the only processor from the
+// machine's goroutines.
+func openStream(fd int) *os.File {
+	_ = syscall.SetNonblock(fd, true) // a blocking stream is only slower
+	return os.NewFile(uintptr(fd), "judge")
+}
+
+// tempDir returns the next folder of the current machine. After a restart, it exists already.
+func (s *server) tempDir() string {
+	dir := filepath.Join(s.folder, fmt.Sprintf("%03d", s.tempDirs.Add(1)))
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		panic(err)
+	}
+	return dir
+}
+
+// serve carries out a request, and responds however that ends.
+func (s *server) serve(r *protocol.Request) {
+	out := &protocol.Response{ID: r.ID}
+	hasReturned := false
+	defer func() {
+		if p := recover(); p != nil {
+			out.Panic, out.Stack = fmt.Sprint("panic: ", p), sources.UserFrames(0)
+		} else if !hasReturned {
+			out.Panic = "it has ended its goroutine, as t.Fatal does"
+		}
+		s.respond(out)
+	}()
+
+	if err := s.do(r, out); err != nil {
+		out.Error = cmp.Or(err.Error(), "an error without a text")
+	}
+	hasReturned = true
+}
+
+func (s *server) do(r *protocol.Request, out *protocol.Response) error {
+	switch r.Op {
+	case protocol.New:
+		return s.create(r, out)
+	case protocol.Close:
+		s.current.close()
+		s.current, s.snapshot, s.early = nil, nil, nil
+	case protocol.Apply, protocol.ApplyBatch:
+		s.apply(r, out)
+	case protocol.StoreConfiguration:
+		return s.storeConfiguration(r, out)
+	case protocol.Snapshot:
+		return s.takeSnapshot(r, out)
+	case protocol.Persist:
+		return s.persist(r, out)
+	case protocol.Release:
+		controlled(r, out, s.snapshot.Release)
+	case protocol.Restore:
+		return s.restore(r, out)
+	case protocol.Capture:
+		defer reportUnreadable(out)
+		out.State = s.capture()
+	case protocol.Invariants:
+		return judgeProperties(r, out, s.current.invariants)
+	case protocol.AtRest:
+		settle()
+		return judgeProperties(r, out, s.current.atRest)
+	}
+	return nil
+}
+
+func (s *server) respond(out *protocol.Response) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_ = s.responses.Encode(out) // if the judge has gone, Serve ends too
+}
+
+// controlled runs a call of the machine with the request's sources, and notes the places that have read them.
+func controlled(r *protocol.Request, out *protocol.Response, call func()) {
+	leave := sources.Enter(sources.Call{Now: r.Now, Key: r.Key, Variation: r.Variation,
+		Constructor: r.Op == protocol.New})
+	defer func() { out.Sites = append(out.Sites, leave()...) }()
+	call()
+}
