@@ -4,9 +4,11 @@
 //	chaos/ground ──────► fsmtest/internal/ground
 //	chaos/plan ────────► fsmtest/internal/plan
 //	exact ─────────────► fsmtest/internal/exact
+//	fsmcheck's checks ─► fsmtest
 //	fsmcheck/image ────► fsmtest/internal/image
 //	internal/library ──► fsmtest/internal/library
 //	raftguard ─────────► fsmtest/internal/raftguard
 //
-// `go generate ./chaos/ground` runs it in the module's root. All copies but library need Go 1.25, for testing/synctest.
+// `go generate ./chaos/ground` runs it in the module's root. The copies of the first three and of raftguard need
+// Go 1.25, for testing/synctest.
 package main

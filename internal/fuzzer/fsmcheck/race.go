@@ -1,0 +1,5 @@
+//go:build race
+
+package fsmcheck
+
+const raceEnabled = true
