@@ -1,2 +1,28 @@
-// Package fsmcheck judges a raft.FSM that runs natively, in the user's test binary.
+// Package fsmcheck judges a raft.FSM that runs natively, in the user's test binary. It gives one log to several
+// machines, in each of the ways that hashicorp/raft may, and compares their replies, memory, databases and snapshots.
+//
+//	recorded logs ─▶ mix.go ─▶ a script ─▶ trials (trial.go, sources.go): two runs each ─▶ compare.go ─▶ findings
+//	                                          │                                                             │
+//	             the user's test binary ◀── remote.go, in a process (runner.go)         confirm.go, shrink.go
+//	                                                                                                        │
+//	                                     Result ◀── verdict.go ◀── ledger.go ◀── story.go ◀─────────────────╯
+//
+// # The checks that fsmtest shares
+//
+// The checks, the ways to deliver a log, and the shrinker are those of fsmtest, which gets a generated copy of their
+// files; internal/dev/copytofsmtest lists them. Those files need Go 1.22, and may use only what both packages declare:
+// the types runner, host and details, and their methods in runner.go and remote.go. What counts as a violation is not
+// shared. Here it is the rule that a machine has under WebAssembly.
+//
+// # Invariants
+//
+//   - A machine gets only calls that hashicorp/raft makes, apart from its properties and one Snapshot of a new machine,
+//     whose failure does not count.
+//   - Two runs of a trial differ in one respect. All else, such as the clock and the folder's name, is the same.
+//   - A violation has recurred twice with each machine in a new process, and without a denial of the sandbox.
+//   - A log in which a call hangs, or Apply ends the process, is lost. It counts towards no pass.
+//
+// # Goroutines
+//
+// Each job has a goroutine with a runner of its own. They share the ledger.
 package fsmcheck

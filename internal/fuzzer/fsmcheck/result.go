@@ -68,6 +68,9 @@ type Violation struct {
 	// Log repeats the defect in a replay. ShrunkFrom is the number of commands with which it was found.
 	Log        Log
 	ShrunkFrom int
+
+	// areas names all places that differ with that log.
+	areas []string
 }
 
 // Step is a line in the story of a violation.

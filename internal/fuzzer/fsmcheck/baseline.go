@@ -1,0 +1,118 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+)
+
+// ownValues are the places in which machines differ before they get an entry, such as a port or the time of the start.
+type ownValues struct {
+	paths []string
+	// kinds has the collections whose keys differ.
+	kinds []string
+}
+
+// learn adds the places in which two images differ. With withKeys, it also adds whole collections whose keys do.
+func (o *ownValues) learn(a, b *image.Image, withKeys bool) {
+	if a == nil || b == nil {
+		return
+	}
+	for _, d := range image.Distinct(a, b) {
+		if d.Before != nil && d.After != nil {
+			o.paths = appendNew(o.paths, d.Path)
+		} else if withKeys && !d.Stored {
+			o.kinds = appendNew(o.kinds, d.Kind)
+		}
+	}
+}
+
+func (o *ownValues) has(d image.Difference) bool {
+	return slices.Contains(o.paths, d.Path) || slices.Contains(o.kinds, d.Kind)
+}
+
+// idleTime is how long a new machine is left alone, to see what its goroutines change without an entry.
+const idleTime = 60 * time.Millisecond
+
+// learnBaseline creates the first machines. It finds out what differs between two new ones, and whether they can share
+// a process.
+func (rn *runner) learnBaseline() error {
+	h := rn.newHost()
+	rn.begin(settings{})
+	rn.machine(h)
+	rn.facts = rn.current.facts
+	h.close()
+	rn.stopProcess()
+
+	first := rn.play(script{}, side{})
+	second := rn.play(script{}, side{})
+	rn.empty = first.end
+	rn.inNewProcesses(func() {
+		rn.own.learn(first.end, rn.play(script{}, side{}).end, true)
+		rn.own.learn(first.end, rn.play(script{}, side{variant: variant{settle: idleTime}}).end, true)
+	})
+	if l := rn.lost.Load(); l != nil {
+		return cmp.Or(l.err, errors.New(l.reason))
+	}
+	rn.isolateUnlessNew(second)
+
+	// Real replicas start at other times, and with other random numbers.
+	for _, source := range sourcesOf(first.sites[inConstructor]) {
+		for variant := 1; variant <= source.Variants(); variant++ {
+			how := settings{phase: inConstructor, variation: protocol.Variation{Source: source, Variant: variant}}
+			rn.own.learn(first.end, rn.play(script{}, side{settings: how}).end, false)
+			rn.lost.Store(nil) // a certificate may have expired at that time, or the like
+		}
+	}
+	return nil
+}
+
+// isolateUnlessNew gives each machine its own process unless the new machine of a run is like the first.
+func (rn *runner) isolateUnlessNew(run *result) {
+	isForeign := func(d image.Difference) bool { return !rn.own.has(d) }
+	if run.end != nil && slices.ContainsFunc(image.Distinct(rn.empty, run.end), isForeign) {
+		rn.isolate("a second one does not start like the first")
+	}
+}
+
+// checkSharing looks for state that earlier machines have left in the process. It would hide what a snapshot loses.
+func (rn *runner) checkSharing() {
+	rn.isolateUnlessNew(rn.play(script{}, side{}))
+	if rn.isolated || !rn.hasUnreadState() {
+		return
+	}
+
+	used := rn.emptySnapshot()
+	rn.stopProcess()
+	if fresh := rn.emptySnapshot(); len(used.finalSnapshot) != len(fresh.finalSnapshot) && !rn.isOverdue() {
+		rn.isolate("a second one does not start like the first")
+	}
+}
+
+// noteChanges records whether the entries of a run have changed anything that the judge reads.
+func (rn *runner) noteChanges(run *result) {
+	for _, state := range []*image.Image{run.cut, run.end} {
+		for _, d := range image.Distinct(rn.empty, state) {
+			// A machine in files may still count its entries in memory.
+			rn.changesMemory = rn.changesMemory || !rn.own.has(d) && !d.Lone
+			if !rn.own.has(d) {
+				rn.ledger.noteChange()
+			}
+		}
+	}
+	if rn.ledger.hasChange() || run.finalSnapshot == nil {
+		return
+	}
+
+	// A header may differ in each snapshot, but hardly in its length.
+	const slack = 8
+	a, b := rn.emptySnapshot(), rn.emptySnapshot()
+	isLonger := len(run.finalSnapshot) > len(a.finalSnapshot)+slack
+	if a.failure != nil || isLonger || sameContents(a, b) && !sameContents(a, run.outcome) {
+		rn.ledger.noteChange()
+	}
+}

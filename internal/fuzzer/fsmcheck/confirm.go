@@ -1,0 +1,196 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+const (
+	// recurrences is the number of further times that a finding must appear.
+	recurrences = 2
+	// shrinkTime limits the shrinking of a violation, and briefShrinkTime that of other findings.
+	shrinkTime, briefShrinkTime = 30 * time.Second, 2 * time.Second
+)
+
+// examine runs a trial, and reports its new findings. base is a run of the trial's base side, or nil. It returns the
+// run of the other side.
+func (rn *runner) examine(t *trial, s script, base *result) (other *result) {
+	if base == nil {
+		base = rn.play(s, t.baseSide())
+	}
+	if !t.isSingle {
+		other = rn.play(s, t.otherSide())
+	}
+
+	for _, f := range rn.compare(t, s, base, other) {
+		// The last finding may have included this one.
+		if !rn.isDone() && len(rn.ledger.unknown([]*finding{f})) > 0 {
+			rn.pursue(f)
+		}
+	}
+	return other
+}
+
+// pursue confirms a finding, shrinks it, and enters it into the ledger.
+func (rn *runner) pursue(f *finding) {
+	confirmed := rn.confirm(f)
+	switch {
+	case rn.isOverdue():
+		return
+	case confirmed == nil:
+		rn.explainUnconfirmed(f)
+		return
+	case confirmed.denial() != "":
+		rn.ledger.addDenied(confirmed, rn.headline(confirmed))
+		return
+	}
+
+	limit := briefShrinkTime
+	if f.class == violation {
+		limit = shrinkTime
+	}
+	shrunk := rn.shrinkWithin(confirmed, limit)
+	rn.ledger.add(shrunk, rn.describe(shrunk))
+}
+
+// denial returns the action of the sandbox that may have caused the finding, or "". A failure may follow from any
+// denial. A difference needs one in a method of the machine, since both sides have met those of their start.
+func (f *finding) denial() (action string) {
+	for _, run := range []*result{f.base, f.other} {
+		if run != nil && f.failure != nil {
+			action = cmp.Or(action, run.deniedEver)
+		} else if run != nil {
+			action = cmp.Or(action, run.denied)
+		}
+	}
+	return action
+}
+
+// confirm returns f as it appears again with each machine in a new process, or nil.
+func (rn *runner) confirm(f *finding) (confirmed *finding) {
+	rn.inNewProcesses(func() { confirmed = rn.recur(f) })
+	return confirmed
+}
+
+// recur returns f as it last appeared, if it does so often enough.
+func (rn *runner) recur(f *finding) *finding {
+	seen := 0
+	for range (recurrences + 1) * rn.tries(f.check) {
+		if next := rn.repeat(f, f.script); next != nil {
+			f = next
+			seen++
+		}
+		if seen == recurrences || rn.isOverdue() {
+			break
+		}
+	}
+	if seen < recurrences {
+		return nil
+	}
+
+	// What differs between any two machines is not the fault of this trial's variation.
+	if t := f.trial; f.failure == nil && t.name != repeatCheck.name {
+		alike := rn.compare(againTrial, f.script, f.base, rn.play(f.script, t.baseSide()))
+		if slices.ContainsFunc(alike, func(other *finding) bool { return other.area == f.area }) {
+			return nil
+		}
+	}
+	return f
+}
+
+// repeat runs the trial of f on a script, and returns the finding that is like f, or nil.
+func (rn *runner) repeat(f *finding, s script) *finding {
+	s.other = s.lagging()
+	t := f.trial
+	base := rn.play(s, t.baseSide())
+	var other *result
+	if !t.isSingle {
+		other = rn.play(s, t.otherSide())
+	}
+
+	all := rn.compare(t, s, base, other)
+	i := slices.IndexFunc(all, f.sameKind)
+	if i < 0 {
+		return nil
+	}
+	next := all[i]
+	next.check = f.check
+	for _, g := range all {
+		next.areas = append(next.areas, g.area)
+	}
+	next.beside = slices.DeleteFunc(all, func(g *finding) bool { return g == next || g.class != next.class })
+	return next
+}
+
+// lagging returns the entries that remain of those that the lagging instance has applied, up to the snapshot.
+func (s script) lagging() []entry {
+	n := 0
+	for len(s.other) > 0 && n < s.cut && s.entries[n].index <= s.other[len(s.other)-1].index {
+		n++
+	}
+	return s.entries[:n]
+}
+
+func (f *finding) sameKind(other *finding) bool {
+	return f.area == other.area && f.class == other.class
+}
+
+// tries returns how many times a script must pass a check to count as passing. Only what no variation controls needs
+// more than one.
+func (rn *runner) tries(w *check) int {
+	if w.memoryOnlyIsNote {
+		return 4
+	}
+	return 1
+}
+
+func (rn *runner) try(w *check, s script, _ noise) *finding { return w.try(s) }
+
+// shrinkWithin returns f with fewer entries, if that is confirmed too.
+func (rn *runner) shrinkWithin(f *finding, limit time.Duration) *finding {
+	// A shorter script may make an entry hang, which must cost neither the log nor the finding.
+	try := func(run func() *finding) *finding {
+		found := run()
+		if l := rn.lost.Load(); l != nil && l.err == nil {
+			rn.lost.Store(nil)
+			return nil
+		}
+		return found
+	}
+
+	w := *f.check
+	start := *f
+	start.check = &w
+	w.try = func(s script) *finding { return try(func() *finding { return rn.repeat(&start, s) }) }
+	shrunk := rn.shrink(&start, nil, rn.now().Add(limit))
+
+	if len(shrunk.script.entries) < len(f.script.entries) {
+		f = cmp.Or(try(func() *finding { return rn.confirm(shrunk) }), f)
+	}
+	f.generated = start.generated
+	return f
+}
+
+// explainUnconfirmed looks for the reason why a finding has not recurred in new processes.
+func (rn *runner) explainUnconfirmed(f *finding) {
+	if !rn.isolated && rn.recur(f) != nil {
+		rn.isolate("earlier ones in the same process changed the results")
+		rn.lose(&loss{isRetried: true})
+		return
+	}
+
+	// Nondeterminism makes any trial fail by chance.
+	if f.trial.name != repeatCheck.name {
+		for range rn.tries(againTrial.check) {
+			rn.examine(againTrial, f.script, nil)
+		}
+	}
+	if rn.survey.SQL && f.trial != laterTrial {
+		rn.examine(laterTrial, f.script, nil)
+	}
+
+	if len(rn.ledger.unknown([]*finding{f})) > 0 && !rn.isOverdue() {
+		rn.ledger.addUnconfirmed(f, rn.headline(f))
+	}
+}

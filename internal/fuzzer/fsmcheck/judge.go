@@ -1,0 +1,154 @@
+package fsmcheck
+
+import "slices"
+
+const (
+	// maxDropped limits the entries that are taken out of a log because they panic.
+	maxDropped = 12
+	// firstLogs is the number of logs that get the costly checks, which later ones get only now and then.
+	firstLogs = 3
+)
+
+// judgeLog runs all trials on a log, and enters the outcome into the ledger.
+func (rn *runner) judgeLog(j job) error {
+	for {
+		rn.lost.Store(nil)
+		rn.job = j
+		clear(rn.resaved)
+		s, base := rn.runTrials(j)
+
+		switch l := rn.lost.Load(); {
+		case l == nil:
+			rn.ledger.finish(j, s, base)
+			return nil
+		case l.err != nil:
+			return l.err
+		case !l.isRetried:
+			rn.ledger.addLoss(j, l)
+			return nil
+		}
+	}
+}
+
+// isDone reports whether the current log needs no further trials.
+func (rn *runner) isDone() bool { return rn.isOverdue() || rn.ledger.isDecided() }
+
+// runTrials returns the script that it has judged, with its plain run. That is nil if no command was left.
+func (rn *runner) runTrials(j job) (script, *result) {
+	s, base := rn.withoutPanics(j.scripts[0])
+	if base == nil || rn.isOverdue() {
+		return s, nil
+	}
+	rn.noteChanges(base)
+	if !rn.isolated && (j.number < firstLogs || j.number%10 == 0) {
+		rn.checkSharing()
+		if rn.isolated {
+			rn.lose(&loss{isRetried: true})
+		}
+	}
+
+	rn.judgeDeterminism(j, s, base)
+	rn.judgeSnapshots(s, base)
+	for _, places := range j.scripts[1:] {
+		s.cut = min(places.cut, len(s.entries))
+		s.late = min(places.late, len(s.entries))
+		s.other = places.other
+		s.other = s.lagging()
+		if !rn.isDone() {
+			rn.judgeSnapshots(s, rn.play(s, side{}))
+		}
+	}
+	return s, base
+}
+
+// withoutPanics runs a script, and takes out each entry at which the machine fails. It reports those failures. The run
+// is nil if too many entries fail.
+func (rn *runner) withoutPanics(s script) (script, *result) {
+	for range maxDropped {
+		if s.commands() == 0 || rn.isDone() {
+			break
+		}
+
+		base := rn.play(s, side{settings: settings{watchesFiles: true}})
+		if base.failure == nil {
+			return s, base
+		}
+		rn.examine(plainTrial, s, base)
+
+		// Only the last snapshot has failed. All else can still be compared.
+		if base.failure.entry < 0 {
+			base.failure, base.finalSnapshot = nil, nil
+			return s, base
+		}
+		s = s.without(base.failure.entry, base.failure.entry+1)
+		s.other = s.lagging()
+	}
+	return s, nil
+}
+
+func (rn *runner) judgeDeterminism(j job, s script, base *result) {
+	if rn.hasProperties() {
+		rn.examineAll(s, nil, plainTrial)
+	}
+	rn.examineAll(s, nil, lateTrial)
+	if rn.survey.SQL && (j.number < firstLogs || rn.ledger.hasNewKind(s, base)) {
+		rn.examineAll(s, base, laterTrial)
+	}
+	rn.examineAll(s, base, againTrial)
+
+	rn.varySources(inApply, s, base)
+	if j.isGiven || j.number%4 == 0 { // its reads are the same in each log
+		rn.varySources(inConstructor, s, base)
+	}
+	if rn.facts.IsBatching {
+		rn.examineAll(s, base, batchTrials...)
+	}
+}
+
+func (rn *runner) hasProperties() bool { return len(rn.facts.Invariants)+len(rn.facts.AtRest) > 0 }
+
+// judgeSnapshots runs the trials that act at the place of the snapshot. plain is the run without one.
+func (rn *runner) judgeSnapshots(s script, plain *result) {
+	if rn.isDone() || !rn.canSnapshot(s.entries[:s.cut]) {
+		return
+	}
+
+	fromSnapshot := rn.examine(restoreTrial, s, plain)
+	if fromSnapshot.isComplete() {
+		rn.ledger.noteRestore()
+	}
+	rn.varySources(inSnapshots, s, fromSnapshot)
+	if rn.hasProperties() {
+		rn.examineAll(s, nil, restoringTrial)
+	}
+
+	trials := snapshotTrials
+	if rn.facts.HasFolder {
+		trials = slices.Concat(trials, rn.restartTrials())
+	}
+
+	// The last trial is the likeliest to make a call hang, which ends the log.
+	for _, t := range slices.Concat(trials, []*trial{failedSnapshotTrial}) {
+		base := plain
+		if t.base.atCut != nil {
+			base = fromSnapshot
+		}
+		if t == overwriteTrial && len(s.other) == 0 || t == meanwhileTrial && s.cut == len(s.entries) {
+			continue
+		}
+
+		began := rn.now()
+		rn.examineAll(s, base, t)
+		if t == meanwhileTrial && rn.now().Sub(began) > rn.applyTimeout() {
+			rn.blockedLogs++
+		}
+	}
+}
+
+func (rn *runner) examineAll(s script, base *result, trials ...*trial) {
+	for _, t := range trials {
+		if !rn.isDone() {
+			rn.examine(t, s, base)
+		}
+	}
+}

@@ -1,0 +1,277 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/process"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+)
+
+// remote is a raft.FSM whose methods run in a machine's process. Where the machine panics, it panics with a *failure.
+// The result of Apply is an image.
+type remote struct {
+	runner  *runner
+	run     *result
+	process *process.Process
+	facts   protocol.Machine
+	// files has the plain files of the new machine, if the run watches them.
+	files map[string]int64
+	// isBroken is set after a panic or the end of the process, and isPersisting during Persist.
+	isBroken, isPersisting atomic.Bool
+	// hasSnapshot is set from Snapshot to Release.
+	hasSnapshot bool
+}
+
+// batchingRemote and configuredRemote add the optional methods. Raft never calls StoreConfiguration on a machine that
+// has ApplyBatch.
+type (
+	batchingRemote   struct{ *remote }
+	configuredRemote struct{ *remote }
+)
+
+func (m *remote) withMethods() raft.FSM {
+	switch {
+	case m.facts.IsBatching:
+		return batchingRemote{m}
+	case m.facts.StoresConfiguration:
+		return configuredRemote{m}
+	}
+	return m
+}
+
+// phases has the phase of each call whose sources can vary.
+var phases = map[protocol.Op]phase{
+	protocol.New:   inConstructor,
+	protocol.Apply: inApply, protocol.ApplyBatch: inApply, protocol.StoreConfiguration: inApply,
+	protocol.Snapshot: inSnapshots, protocol.Persist: inSnapshots, protocol.Resume: inSnapshots,
+	protocol.Restore: inSnapshots,
+}
+
+// send makes one request with the run's variation, and adds the sources and denials that it has met to the run.
+func (m *remote) send(r protocol.Request, limit time.Duration) (*protocol.Response, error) {
+	in, varies := phases[r.Op]
+	if varies && in == m.run.settings.phase {
+		r.Variation = m.run.settings.variation
+	}
+
+	before, _ := m.process.Denials()
+	out, err := m.process.Call(r, limit)
+	after, denied := m.process.Denials()
+	if _, hasEnded := errors.AsType[*process.Ended](err); err != nil && !hasEnded {
+		m.runner.lose(&loss{err: err})
+	}
+	if err != nil || out.Panic != "" {
+		m.isBroken.Store(true)
+	}
+
+	m.run.mu.Lock()
+	defer m.run.mu.Unlock()
+	m.run.deniedEver = cmp.Or(denied, m.run.deniedEver)
+	if after > before && varies && in != inConstructor {
+		m.run.denied = denied
+	}
+	if err == nil && varies {
+		m.run.sites[in] = appendNew(m.run.sites[in], out.Sites...)
+	}
+	return out, err
+}
+
+func appendNew[T comparable](list []T, items ...T) []T {
+	for _, item := range items {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
+		}
+	}
+	return list
+}
+
+// call is like send, but panics with a *failure unless the method has returned.
+func (m *remote) call(r protocol.Request) *protocol.Response {
+	if m.runner.isOverdue() {
+		panic(&failure{text: "the log is lost"})
+	}
+	if r.Now.IsZero() {
+		r.Now = m.runner.job.clock
+	}
+
+	out, err := m.send(r, callLimit)
+	switch {
+	case err != nil:
+		panic(m.failureOfEnd(r, err))
+	case out.Unreadable != "":
+		m.runner.lose(&loss{reason: "the machine could not be read: " + out.Unreadable +
+			". //lockstep:local can leave out a field or a type"})
+		panic(&failure{text: out.Unreadable})
+	case out.Panic != "":
+		panic(&failure{method: out.Property, text: out.Panic, stack: out.Stack})
+	}
+	return out
+}
+
+// failureOfEnd describes a call that has got no response. A crash while a snapshot is written or restored is the
+// machine's failure. Any other end loses the log: an entry out of its place may be invalid, and a call that hangs may
+// wait for the server.
+func (m *remote) failureOfEnd(r protocol.Request, err error) *failure {
+	end, _ := errors.AsType[*process.Ended](err)
+	inSnapshot := phases[r.Op] == inSnapshots || m.isPersisting.Load()
+	if end == nil || !end.Crashed || !inSnapshot {
+		_, denied := m.process.Denials()
+		l := &loss{reason: fmt.Sprintf("%v %v%s", r.Op, err, deniedClause(denied))}
+		if len(r.Entries) == 1 {
+			l.entry = &r.Entries[0]
+		}
+		m.runner.lose(l)
+	}
+	return &failure{text: endedPrefix + err.Error()}
+}
+
+const endedPrefix = "it "
+
+// failureOfPanic returns the failure with which a remote has panicked in a method, at the entry at.
+func failureOfPanic(method string, at int, p any) *failure {
+	f, ok := p.(*failure)
+	if !ok {
+		panic(p)
+	}
+	return &failure{method: cmp.Or(f.method, method), entry: at, text: f.text, stack: f.stack}
+}
+
+func (f *failure) isPanic() bool { return strings.HasPrefix(f.text, "panic: ") }
+
+// isError reports whether the method has returned.
+func (f *failure) isError() bool {
+	return !f.isPanic() && !strings.HasPrefix(f.text, endedPrefix+"ended")
+}
+
+func errorOf(out *protocol.Response) error {
+	if out.Error == "" {
+		return nil
+	}
+	return errors.New(out.Error)
+}
+
+// Apply implements raft.FSM.
+func (m *remote) Apply(l *raft.Log) any { return m.apply(protocol.Apply, []*raft.Log{l})[0] }
+
+// ApplyBatch implements raft.BatchingFSM.
+func (m batchingRemote) ApplyBatch(logs []*raft.Log) []any { return m.apply(protocol.ApplyBatch, logs) }
+
+// StoreConfiguration implements raft.ConfigurationStore.
+func (m configuredRemote) StoreConfiguration(index uint64, members raft.Configuration) {
+	m.call(protocol.Request{Op: protocol.StoreConfiguration, Key: index,
+		Entries: []protocol.Entry{{Index: index, Members: membersOf(members)}}})
+}
+
+func membersOf(c raft.Configuration) []byte {
+	text, _ := json.Marshal(c) // its fields always marshal
+	return text
+}
+
+// apply gives entries to the machine. Its clock and its random numbers follow from the first entry, so they stay the
+// same when a shrinker removes others.
+func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
+	r := protocol.Request{Op: op, Now: logs[0].AppendedAt, Key: logs[0].Index,
+		CaptureAtOnce: slices.Contains(m.run.eagerAt, logs[len(logs)-1].Index)}
+	for _, l := range logs {
+		e := protocol.Entry{Index: l.Index, Term: l.Term, Data: l.Data, Extensions: l.Extensions, AppendedAt: l.AppendedAt}
+		if l.Type == raft.LogConfiguration {
+			e.Members = membersOf(raft.DecodeConfiguration(l.Data))
+		}
+		r.Entries = append(r.Entries, e)
+	}
+
+	out := m.call(r)
+	for _, i := range out.ChangedData {
+		logs[i].Data = nil // replica.afterBatch reports that
+	}
+	for _, a := range out.Answers {
+		answers = append(answers, m.decode(a.Image))
+	}
+
+	if len(logs) == 1 && len(answers) == 1 {
+		m.run.mu.Lock()
+		m.run.applied[logs[0].Index] = application{kinds: out.Kinds, failed: out.Answers[0].Failed}
+		m.run.mu.Unlock()
+	}
+	m.judgeProperties(protocol.Invariants, r.Now)
+	return answers
+}
+
+func (rn *runner) imageOfAnswer(answer any) *image.Image { return answer.(*image.Image) }
+
+func (m *remote) decode(data []byte) *image.Image {
+	decoded, err := image.Decode(data)
+	if err != nil {
+		m.runner.lose(&loss{reason: "the machine could not be read: " + err.Error()})
+		panic(&failure{text: err.Error()})
+	}
+	return decoded
+}
+
+// judgeProperties calls the invariants or the properties at rest, if the run is to.
+func (m *remote) judgeProperties(op protocol.Op, now time.Time) {
+	if !m.run.settings.judgesProperties {
+		return
+	}
+	if out := m.call(protocol.Request{Op: op, Now: now}); out.Error != "" {
+		panic(&failure{method: out.Property, text: out.Error})
+	}
+}
+
+// Restore implements raft.FSM.
+func (m *remote) Restore(reader io.ReadCloser) error {
+	from := reader.(*source)
+	out := m.call(protocol.Request{Op: protocol.Restore, Data: from.left, MaxRead: from.maxRead})
+	from.left = from.left[len(from.left)-min(out.Unread, len(from.left)):]
+	if out.Error == "" {
+		m.judgeProperties(protocol.Invariants, m.runner.job.clock)
+	}
+	return errorOf(out)
+}
+
+// captureState returns an image of the machine and the package variables, or nil after a failure.
+func (r *replica) captureState() (state *image.Image) {
+	r.callFSM("Capture", -1, func() error {
+		state = r.runner.current.capture()
+		return nil
+	})
+	return state
+}
+
+func (m *remote) capture() *image.Image {
+	m.judgeProperties(protocol.AtRest, m.runner.job.clock)
+	state := m.call(protocol.Request{Op: protocol.Capture}).State
+
+	var survey image.Survey
+	_ = json.Unmarshal(state.Survey, &survey) // the same build has written it
+	m.run.marked = survey.MarkedSum
+	survey.Files = m.files != nil && !maps.Equal(m.files, image.PlainFiles([]string{m.runner.folder()}))
+	mergeSurvey(&m.runner.survey, survey)
+
+	// Parts without a name add nothing to a path.
+	variables := m.decode(state.Variables)
+	return image.Join(append([]image.Part{{Image: m.decode(state.Image)}}, variables.Parts...))
+}
+
+func mergeSurvey(into *image.Survey, s image.Survey) {
+	into.Skipped = appendNew(into.Skipped, s.Skipped...)
+	into.Read = appendNew(into.Read, s.Read...)
+	into.Layouts = appendNew(into.Layouts, s.Layouts...)
+	into.Marked = appendNew(into.Marked, s.Marked...)
+	into.Database = into.Database || s.Database
+	into.Store = into.Store || s.Store
+	into.Files = into.Files || s.Files
+	into.SQL = into.SQL || s.SQL
+}

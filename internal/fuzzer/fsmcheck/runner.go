@@ -1,0 +1,199 @@
+package fsmcheck
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/process"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+)
+
+const (
+	// callLimit is the time after which a call hangs. lockstepFSM may also wait for the process and TestMain to start.
+	callLimit, startLimit = 10 * time.Second, 90 * time.Second
+	// machinesPerProcess bounds the goroutines and files that machines without cleanups leave behind.
+	machinesPerProcess = 200
+)
+
+// runner runs scripts for one job, on one machine at a time. All its machines have the same folder.
+type runner struct {
+	ctx     context.Context
+	program *Program
+	ledger  *ledger
+	dir     string
+
+	process *process.Process
+	// created counts the machines of the process, and variables is the hash of its variables before the first.
+	created   int
+	variables uint64
+	// isolated gives each machine a process of its own.
+	isolated bool
+	current  *remote
+
+	// facts describes the first machine, and empty is its state.
+	facts protocol.Machine
+	empty *image.Image
+	own   ownValues
+	// survey sums up the machines so far. Its field Files is set once entries have changed a plain file.
+	survey image.Survey
+	// changesMemory is set once entries have changed memory or a database.
+	changesMemory bool
+	// refusesEmptySnapshot is always set: raft takes no snapshot before the first entry.
+	refusesEmptySnapshot bool
+	// blockedLogs counts the runs in which an open snapshot has blocked Apply.
+	blockedLogs int
+
+	// job is the current log.
+	job job
+	// resaved has the results of resave for the current log.
+	resaved map[string]*result
+	// lost ends the current log. Until it is cleared, all calls fail at once.
+	lost atomic.Pointer[loss]
+
+	// run is the result that the current machines add to.
+	run *result
+}
+
+// loss is the reason for which a log cannot be judged.
+type loss struct {
+	reason string
+	// entry is the entry that was being applied, or nil.
+	entry *protocol.Entry
+	// err is set if the whole search must end.
+	err error
+	// isConstructor is set if lockstepFSM has failed, and isRetried if the log only needs to begin again.
+	isConstructor, isRetried bool
+	// isDenied is set if the failure of lockstepFSM has followed a denial of the sandbox.
+	isDenied bool
+}
+
+// settings are what a run varies inside the machine's process.
+type settings struct {
+	variation protocol.Variation
+	phase     phase
+	// isEager reads the state before the goroutines of the last entry can run.
+	isEager bool
+	// judgesProperties calls the properties.
+	judgesProperties bool
+	// watchesFiles looks for plain files that the entries change.
+	watchesFiles bool
+	// delay is real time that passes before the run.
+	delay time.Duration
+}
+
+// phase is the group of calls in which a source varies.
+type phase int
+
+const (
+	inApply phase = iota
+	inSnapshots
+	inConstructor
+)
+
+// side is one of the two runs of a trial.
+type side struct {
+	variant
+	settings
+}
+
+// result is the outcome of a run, with the facts that only a machine's process knows.
+type result struct {
+	*outcome
+	settings settings
+	// eagerAt has the indexes of the entries after which the state is read.
+	eagerAt []uint64
+
+	mu    sync.Mutex // Apply and Persist overlap
+	sites map[phase][]protocol.Site
+	// applied describes each entry, by its index.
+	applied map[uint64]application
+	// marked is a hash of the fields that directives leave out.
+	marked uint64
+	// denied is an action that the sandbox has denied during a method of the machine, and deniedEver one at any time.
+	denied, deniedEver string
+}
+
+// application is what one entry has done.
+type application struct {
+	kinds  []int
+	failed bool
+}
+
+// play runs a script on new machines.
+func (rn *runner) play(s script, how side) *result {
+	time.Sleep(how.delay)
+	run := rn.begin(how.settings)
+	if how.isEager && len(s.entries) > 0 {
+		run.eagerAt = []uint64{s.entries[max(0, s.cut-1)].index, s.entries[len(s.entries)-1].index}
+	}
+	run.outcome = rn.runScript(s, how.variant)
+
+	// Raft tries again later if Snapshot returns an error. A machine that refuses one while it is new has taken that
+	// way to say that there is nothing to save, so the rest of the run still counts.
+	if f := run.failure; f != nil && f.method == "Snapshot" && f.isError() && rn.emptySnapshot().failure != nil {
+		run.failure, run.finalSnapshot = nil, nil
+		rn.ledger.caveat("Snapshot returned an error in some states, as it does in a new machine")
+	}
+	return run
+}
+
+func (rn *runner) begin(how settings) *result {
+	rn.run = &result{settings: how, sites: map[phase][]protocol.Site{}, applied: map[uint64]application{}}
+	return rn.run
+}
+
+// isComplete reports whether the run has reached the end of its script.
+func (r *result) isComplete() bool { return r.failure == nil && r.end != nil }
+
+// resave restores a snapshot into a new machine, and returns its state and its own snapshot.
+func (rn *runner) resave(saved []byte, how settings) *result {
+	run := rn.begin(how)
+	h := rn.newHost()
+	defer h.close()
+
+	r := rn.replica(h, variant{}, 0)
+	r.restore(saved)
+	r.outcome.end = r.captureState()
+	r.outcome.finalSnapshot = r.save()
+	run.outcome = r.outcome
+	return run
+}
+
+// resaveOnce is like resave without settings, but remembers its results.
+func (rn *runner) resaveOnce(saved []byte) *result {
+	if rn.resaved[string(saved)] == nil {
+		rn.resaved[string(saved)] = rn.resave(saved, settings{})
+	}
+	return rn.resaved[string(saved)]
+}
+
+// emptySnapshot takes a snapshot of a new machine. Raft never does, so its failure is no finding.
+func (rn *runner) emptySnapshot() *outcome {
+	rn.begin(settings{})
+	h := rn.newHost()
+	defer h.close()
+
+	r := rn.replica(h, variant{}, 0)
+	r.outcome.finalSnapshot = r.save()
+	return r.outcome
+}
+
+// applyTimeout returns how long a write of a snapshot waits for an entry. The wait is generous until the machine has
+// shown that an open snapshot blocks it.
+func (rn *runner) applyTimeout() time.Duration {
+	const evidence = 3
+	if rn.blockedLogs >= evidence {
+		return 20 * time.Millisecond
+	}
+	return 500 * time.Millisecond
+}
+
+func (rn *runner) now() time.Time { return time.Now() }
+
+// isOverdue reports whether further runs are useless.
+func (rn *runner) isOverdue() bool { return rn.lost.Load() != nil }
+
+func (rn *runner) lose(l *loss) { rn.lost.CompareAndSwap(nil, l) }

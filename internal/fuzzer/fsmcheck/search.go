@@ -1,0 +1,120 @@
+package fsmcheck
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// overtime is how long Options.FinishRecorded may extend a search.
+const overtime = 10 * time.Minute
+
+// Search judges the given logs, and then mixes of them, until a limit of o is reached or a violation is found.
+//
+// Its error wraps sandbox.ErrUnavailable if the host has no sandbox. If ctx ends, it returns the result so far.
+func Search(ctx context.Context, p *Program, logs []Log, o Options) (*Result, error) {
+	return judgeAll(ctx, newLedger(p, logs, o, true))
+}
+
+// Replay is like Search, but judges only the given logs, and all of them.
+func Replay(ctx context.Context, p *Program, logs []Log, o Options) (*Result, error) {
+	o.Steps, o.Duration, o.KeepGoing = 0, 0, true
+	return judgeAll(ctx, newLedger(p, logs, o, false))
+}
+
+func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
+	for _, log := range l.given {
+		if err := checkConfigurations(log); err != nil {
+			return nil, err
+		}
+	}
+
+	group, jobs := errgroup.WithContext(ctx)
+	for n := range max(1, l.options.Jobs) {
+		rn := &runner{ctx: jobs, program: l.program, ledger: l, refusesEmptySnapshot: true,
+			job: job{clock: l.began.Round(0)},
+			dir: filepath.Join(l.options.Scratch, fmt.Sprint("job", n+1)), resaved: map[string]*result{}}
+		group.Go(rn.work)
+	}
+
+	err := group.Wait()
+	if ctx.Err() != nil {
+		l.undecided("the search was interrupted")
+	} else if err != nil {
+		return nil, err
+	}
+	return l.result(), nil
+}
+
+// work judges logs until the ledger has no more.
+func (rn *runner) work() error {
+	defer func() {
+		rn.stopProcess()
+		_ = removeAll(rn.dir) // the caller removes the scratch directory
+		rn.ledger.addFacts(rn)
+	}()
+
+	if err := rn.learnBaseline(); err != nil {
+		// What the sandbox has denied may work outside of it.
+		if rn.lost.Load().isDenied {
+			rn.ledger.undecided(err.Error())
+			return nil
+		}
+		return err
+	}
+
+	for {
+		j, ok := rn.ledger.nextJob()
+		if !ok {
+			return nil
+		}
+		if err := rn.judgeLog(j); err != nil {
+			return err
+		}
+	}
+}
+
+// nextJob returns the next log to judge, unless the search is over.
+func (l *ledger) nextJob() (j job, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	o := l.options
+	isGiven := l.stats.Reached < len(l.given)
+
+	// Mixes get a third of the time even if the given logs have used it up.
+	var deadline time.Duration
+	switch {
+	case isGiven && o.FinishRecorded:
+		deadline = o.Duration + overtime
+	case o.FinishRecorded:
+		deadline = max(o.Duration, min(l.givenTime, o.Duration+overtime)+o.Duration/3)
+	default:
+		deadline = o.Duration
+	}
+
+	// If most logs are lost, the search is undecided however long it goes on.
+	const evidence = 12
+	isHopeless := !isGiven && l.stats.Lost >= evidence && l.stats.Lost > l.stats.Judged
+	isLate := o.Duration > 0 && l.jobs > 0 && time.Since(l.began) > deadline
+	if l.isDecidedLocked() || isHopeless || isLate || o.Steps > 0 && l.steps >= o.Steps {
+		return j, false
+	}
+
+	random := rand.New(rand.NewPCG(o.Seed, uint64(l.jobs)))
+	if isGiven {
+		j = givenJob(l.given[l.stats.Reached], random)
+		l.stats.Reached++
+		l.givenTime = time.Since(l.began)
+	} else if j, ok = l.mixer.next(random); !ok {
+		return j, false
+	}
+
+	j.number = l.jobs
+	l.jobs++
+	l.steps += uint64(j.scripts[0].commands())
+	return j, true
+}

@@ -1,0 +1,201 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+const shownDifferences = 5
+
+// describe tells a finding to the user.
+func (rn *runner) describe(f *finding) *Violation {
+	v := &Violation{Problem: f.problem(), Key: f.key(), Headline: rn.headline(f), Line: f.trial.site.Line,
+		Steps: rn.steps(f), Advice: rn.advice(f), Log: logOf(f.script, rn.job.clock), ShrunkFrom: f.generated}
+	v.Log.Name = rn.job.name
+
+	// Each area gets a line before any gets its second.
+	all := append([]*finding{f}, f.beside...)
+	for n := range shownDifferences {
+		for _, one := range all {
+			if n < len(one.differences) && len(v.Differences) < shownDifferences {
+				v.Differences = append(v.Differences, rn.differenceText(one, one.differences[n]))
+			}
+		}
+	}
+
+	// A lone value that differs beside a violation is likely part of it.
+	v.areas = f.areas
+	return v
+}
+
+func (f *finding) problem() Problem {
+	switch {
+	case f.failure == nil || !f.trial.isSingle:
+		return f.trial.problem
+	case strings.HasPrefix(f.failure.method, "Invariant"):
+		return Invariant
+	case strings.HasPrefix(f.failure.method, "AtRest"):
+		return AtRest
+	case f.failure.entry >= 0 && f.failure.isPanic():
+		return Traps
+	case f.failure.entry >= 0:
+		return Nondeterminism
+	}
+	return Snapshots
+}
+
+func (rn *runner) headline(f *finding) string {
+	if f.failure != nil {
+		text := fmt.Sprintf("%s failed: %s%s", f.failure.method,
+			display.Shortened(rn.withoutFolder(f.failure.text)), atClause(f.failure.stack))
+		if f.trial.site.Source != 0 {
+			return f.trial.headline + ": in the twin, " + text
+		}
+		return text
+	}
+
+	areas := []string{f.area}
+	for _, other := range f.beside {
+		areas = appendNew(areas, other.area)
+	}
+	const shown = 3
+	return f.trial.headline + ", in " + strings.Join(display.Abridged(areas, shown), ", ")
+}
+
+// withoutFolder replaces the name of the machine's folder, which means nothing after the search.
+func (rn *runner) withoutFolder(text string) string {
+	return strings.ReplaceAll(text, rn.folder(), "FOLDER")
+}
+
+func (rn *runner) differenceText(f *finding, d image.Difference) string {
+	place := pathText(d.Path)
+	switch f.where {
+	case inAnswers:
+		place = fmt.Sprintf("the reply to step %d", script{entries: f.script.entries[:f.entry+1]}.commands())
+		if d.Path != "" {
+			place = pathText(d.Path) + " in " + place
+		}
+	case inSnapshot:
+		place += ", restored from the last snapshot"
+	}
+
+	before, after := d.Sides()
+	return rn.withoutFolder(fmt.Sprintf("%s: %s %s, %s %s", place, before, f.check.sides[0], after, f.check.sides[1]))
+}
+
+// steps tells the script of a finding, with the replies of the base.
+func (rn *runner) steps(f *finding) (steps []Step) {
+	method := "Apply"
+	if rn.facts.IsBatching {
+		method = "ApplyBatch"
+	}
+
+	number := 0
+	for i, e := range f.script.entries {
+		if e.membership {
+			steps = append(steps, Step{Text: "a change of the cluster's members"})
+		} else {
+			number++
+			text := fmt.Sprintf("%s(%s)", method, rn.entryText(e))
+			if answer := f.base.answers[i]; answer != nil {
+				text += " → " + rn.withoutFolder(answer.String())
+			}
+			steps = append(steps, Step{Number: number, Text: text})
+		}
+
+		if i+1 == f.script.cut && f.check.snapshots {
+			for _, text := range f.snapshotSteps() {
+				steps = append(steps, Step{Text: text})
+			}
+		}
+	}
+	return steps
+}
+
+// snapshotSteps returns the steps that the trial takes at the place of the snapshot.
+func (f *finding) snapshotSteps() []string {
+	s := f.script
+	upTo := func(n int) int { return script{entries: s.entries[:n]}.commands() }
+	const snapshot = "Snapshot()"
+
+	switch f.check.name {
+	case overwriteCheck.name:
+		return []string{snapshot, fmt.Sprintf("Restore(…) into an instance that has applied up to step %d",
+			upTo(len(s.lagging())))}
+	case smallReadsCheck.name:
+		return []string{snapshot, "Restore(…) from a reader that returns one byte at a time"}
+	case meanwhileCheck.name:
+		return []string{snapshot, "Persist(…) while the next steps are applied", "Restore(…), and the next steps again"}
+	case failedSnapshotCheck.name:
+		return []string{"Snapshot() several times: writes fail, or Release follows without Persist"}
+	case snapshotName:
+		return []string{snapshot}
+	case restartChecks[0].name:
+		return []string{"a restart without a snapshot, after which raft applies the steps above again"}
+	case restartChecks[1].name:
+		return []string{snapshot, fmt.Sprintf("a restart after step %d, and Restore(…)", upTo(s.late))}
+	case skippedRestoreName:
+		return []string{snapshot, fmt.Sprintf("a restart after step %d, without Restore", upTo(s.late))}
+	}
+	return []string{snapshot, "Restore(…) into a new instance"}
+}
+
+// shownEntry limits the text of an entry, in bytes.
+const shownEntry = 400
+
+// entryText returns an entry as a Go value if its format is known, and else as text.
+func (rn *runner) entryText(e entry) (text string) {
+	if rn.program.Describe != nil {
+		text = rn.program.Describe(e.data)
+	}
+	if text == "" && json.Valid(e.data) {
+		text = strings.TrimSpace(string(e.data))
+	}
+	if text == "" {
+		text = strconv.Quote(string(e.data))
+	}
+
+	text = display.Truncated(text, shownEntry)
+	if len(e.extensions) > 0 {
+		text += ", Extensions: " + display.Shortened(strconv.Quote(string(e.extensions)))
+	}
+	return text
+}
+
+func (rn *runner) advice(f *finding) (advice []string) {
+	switch {
+	case f.problem() == Traps:
+		return []string{"Every replica would stop at such an entry, and again at each start. In a mix of recorded " +
+			"logs, it may be one that the server never proposes there."}
+	case f.failure != nil && !f.check.alwaysExplain && !f.check.note:
+		return nil
+	case f.trial == meanwhileTrial && f.where == inMemory && f.class == warning:
+		return []string{"Applying those entries again did no harm, and Persist may hold a lock."}
+	}
+
+	advice = []string{f.check.reason}
+	if f.where == unseen {
+		return append(advice, "Memory shows no difference, so the state is in a file or a store that cannot be read.")
+	}
+
+	var names []string
+	for _, one := range append([]*finding{f}, f.beside...) {
+		if one.failure != nil || one.where == inAnswers || one.differences[0].Stored {
+			continue
+		}
+		if name := cmp.Or(variableOf(one.differences[0]), one.differences[0].Field); name != "" {
+			names = appendNew(names, name)
+		}
+	}
+	if len(names) > 0 {
+		advice = append(advice, "If it is no replicated state, but a cache or a part of the server, write beside "+
+			"lockstepFSM:", "  //lockstep:local "+strings.Join(names, " "))
+	}
+	return advice
+}

@@ -1,0 +1,241 @@
+package fsmcheck_test
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/probe"
+)
+
+// TestLockstepMachine serves the toy that the working directory names. The other tests start this binary for it.
+// It lacks the hooks of the standard library, so the tests of cmd/cluster cover the sources and restarts.
+func TestLockstepMachine(t *testing.T) {
+	dir, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
+	}
+	trait := filepath.Base(dir)
+	probe.Watch("shared", &shared)
+	probe.Watch("applied", &applied)
+
+	const module = "github.com/lockstep-raft/lockstep"
+	machine.Serve(t, machine.Setup{New: func(t *testing.T) any { return newToy(t, trait) },
+		Rule: image.Rule{Modules: []string{module}, Package: module + "/internal/fuzzer/fsmcheck_test"}})
+}
+
+var (
+	shared  = map[string]string{}
+	applied int
+	// hidden is not watched, like the variable of a library.
+	hidden  = map[string]string{}
+	started bool
+)
+
+// toy is a correct store of texts, apart from one trait.
+type toy struct {
+	trait string
+	mu    sync.Mutex
+	Data  toyData
+	// values is Data.Values, or a package variable.
+	values func() map[string]string
+	reads  int
+	note   string
+}
+
+type toyData struct {
+	Values map[string]string
+	Owners map[string]string
+	Last   uint64
+	Frozen bool
+}
+
+func newToy(t *testing.T, trait string) raft.FSM {
+	m := &toy{trait: trait, Data: toyData{Values: map[string]string{}, Owners: map[string]string{}}}
+	m.values = func() map[string]string { return m.Data.Values }
+	switch trait {
+	case "variable", "variable-kept":
+		m.values = func() map[string]string { return shared }
+	case "hidden-variable":
+		m.values = func() map[string]string { return hidden }
+	case "starts-once":
+		if started {
+			panic("reuse of a name")
+		}
+		started = true
+	case "never-starts":
+		t.Fatal("the certificate is missing")
+	case "own-port":
+		m.note = fmt.Sprint(os.Getpid())
+	case "batch-size", "apply-unused":
+		return batchingToy{m}
+	case "invariant":
+		return ruledToy{m}
+	}
+	return m
+}
+
+func (m *toy) Apply(l *raft.Log) any {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.trait == "live-with-index" && l.Index <= m.Data.Last {
+		return nil
+	}
+
+	op, key, _ := strings.Cut(string(l.Data), " ")
+	kind := slices.Index(toyKinds, op)
+	if kind < 0 || m.trait == "rejects-most" && kind > 0 {
+		return errors.New("unknown command")
+	}
+	probe.Kind(kind)
+	if m.trait == "does-nothing" {
+		return nil
+	}
+
+	m.Data.Last = l.Index
+	m.misbehave(op, key, l)
+	switch op {
+	case "add":
+		m.values()[key] += "x" + string(l.Extensions)
+	case "delete":
+		delete(m.values(), key)
+	case "own":
+		m.Data.Owners[key] = "someone"
+	case "freeze":
+		m.Data.Frozen = true
+	}
+	return len(m.values()[key])
+}
+
+var toyKinds = []string{"add", "delete", "own", "freeze"}
+
+func (m *toy) misbehave(op, key string, l *raft.Log) {
+	switch _, exists := m.values()[key]; m.trait {
+	case "counts":
+		m.reads++
+	case "counts-in-variable":
+		applied++
+	case "address":
+		m.Data.Owners["last"] = fmt.Sprint(os.Getpid(), time.Now().UnixNano())
+	case "late-write":
+		go func() {
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			m.Data.Owners[key] = "late"
+		}()
+	case "panics", "exits":
+		if op == "delete" && !exists && m.trait == "exits" {
+			os.Exit(1)
+		} else if op == "delete" && !exists {
+			panic("no such key")
+		}
+	case "always-exits":
+		os.Exit(1)
+	case "changes-entry":
+		l.Data[0] = '#'
+	}
+}
+
+type toySnapshot struct {
+	m    *toy
+	data []byte
+}
+
+func (m *toy) encode() []byte {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	saved := m.Data
+	saved.Values = m.values()
+	switch m.trait {
+	case "loses-field":
+		saved.Owners = map[string]string{}
+	case "loses-flag":
+		saved.Frozen = false
+	}
+	data, _ := json.Marshal(saved)
+	return data
+}
+
+func (m *toy) Snapshot() (raft.FSMSnapshot, error) { return toySnapshot{m, m.encode()}, nil }
+
+func (s toySnapshot) Persist(sink raft.SnapshotSink) error {
+	if strings.HasPrefix(s.m.trait, "live") {
+		s.data = s.m.encode()
+	}
+	_, err := sink.Write(s.data)
+	switch {
+	case err != nil && s.m.trait == "remembers-failure":
+		s.m.note = err.Error()
+	case s.m.trait == "hides-error":
+		_ = sink.Close()
+		return nil
+	}
+	return err
+}
+
+func (toySnapshot) Release() {}
+
+func (m *toy) Restore(r io.ReadCloser) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	data, err := io.ReadAll(r)
+	switch m.trait {
+	case "restore-exits":
+		os.Exit(1)
+	case "restore-denied":
+		err = os.WriteFile("outside", data, 0o600)
+	}
+
+	var saved toyData
+	if err = cmp.Or(err, json.Unmarshal(data, &saved)); err != nil {
+		return err
+	}
+	if m.trait != "keeps-keys" && m.trait != "variable-kept" {
+		clear(m.values())
+	}
+	if m.trait != "hidden-variable" {
+		maps.Copy(m.values(), saved.Values)
+	}
+	m.Data.Owners, m.Data.Last, m.Data.Frozen = saved.Owners, saved.Last, saved.Frozen
+	return nil
+}
+
+type batchingToy struct{ *toy }
+
+func (m batchingToy) Apply(*raft.Log) any { panic("raft calls only ApplyBatch") }
+
+func (m batchingToy) ApplyBatch(logs []*raft.Log) []any {
+	answers := make([]any, len(logs))
+	for i, l := range logs {
+		if l.Type == raft.LogCommand {
+			answers[i] = m.toy.Apply(l)
+		}
+	}
+	if m.trait == "batch-size" {
+		m.Data.Owners["batch"] = fmt.Sprint(len(logs))
+	}
+	return answers
+}
+
+type ruledToy struct{ *toy }
+
+func (m ruledToy) InvariantShort() error {
+	if len(m.Data.Values["a"]) > 2 {
+		return errors.New("a is too long")
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package fsmcheck
+
+import (
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+)
+
+// trial is a check with the rule by which its two runs are compared.
+type trial struct {
+	*check
+	problem Problem
+	// headline says what is wrong. A place follows it, such as "in values".
+	headline string
+	// baseSettings and otherSettings complete the check's variants.
+	baseSettings, otherSettings settings
+	// sameAs names the checks whose finding in a field is the same defect as this one's.
+	sameAs []*check
+
+	// memory says how a difference counts that no reply or snapshot shows.
+	memory memoryRule
+	// reapplies is set if the other side gets entries that its state may hold already. Only its final state counts.
+	reapplies bool
+	// sharesHistory is set if both sides make the same calls of a database, so that even its files are equal.
+	sharesHistory bool
+	// isSingle is set if there is no other side. The finding is a failure of the base.
+	isSingle bool
+	// site is the place that is varied. Its line is empty if all are.
+	site protocol.Site
+}
+
+type memoryRule int
+
+const (
+	memoryCounts memoryRule = iota
+	memoryWarns
+	memoryIsIgnored
+)
+
+func (t *trial) baseSide() side  { return side{t.base, t.baseSettings} }
+func (t *trial) otherSide() side { return side{t.other, t.otherSettings} }
+
+// plainTrial applies a log and saves the result. restoringTrial also restores a snapshot. Both judge the properties.
+var (
+	plainTrial = &trial{check: &check{name: "plain"}, problem: Snapshots, isSingle: true,
+		baseSettings: settings{judgesProperties: true}}
+	restoringTrial = &trial{check: &check{name: "plain", base: variant{atCut: restored}, snapshots: true},
+		problem: Snapshots, isSingle: true, baseSettings: settings{judgesProperties: true}}
+)
+
+// lateTrial reads the state once before and once after the goroutines of an entry have run.
+var lateTrial = &trial{
+	check: &check{name: lateWriteCheck.name, base: lateWriteCheck.other, reason: lateWriteCheck.reason,
+		sides: [2]string{"a little later", "when Apply returns"}},
+	problem: Nondeterminism, headline: "the machine changes after Apply has returned",
+	otherSettings: settings{isEager: true}, sharesHistory: true,
+}
+
+var againTrial = &trial{
+	check: &check{name: repeatCheck.name, sides: repeatCheck.sides, memoryOnlyIsNote: true,
+		reason: "The clock, random numbers and map order of Go were the same for both. Something else decides: " +
+			"a goroutine, a select, an address, the process, or a function of SQL or C."},
+	problem: Nondeterminism, headline: "two machines that applied the same entries differ", sharesHistory: true,
+}
+
+// laterTrial finds a clock that SQL reads, which no variation reaches. CURRENT_TIMESTAMP counts whole seconds.
+var laterTrial = &trial{
+	check: &check{name: repeatCheck.name, sides: [2]string{"in one", "in one that started a second later"},
+		reason: "SQL reads the clock or random numbers of its own process. Put such values into the entry."},
+	problem: Nondeterminism, headline: againTrial.headline, sharesHistory: true,
+	otherSettings: settings{delay: 1100 * time.Millisecond},
+}
+
+var restoreTrial = &trial{
+	check:   withSides(restoreCheck, "in the original", "after Restore"),
+	problem: Snapshots, headline: "Restore of a snapshot into a new instance differs from the original",
+}
+
+var overwriteTrial = &trial{
+	check:   withSides(overwriteCheck, "in a new instance", "in the one that lags"),
+	problem: Snapshots, headline: "Restore of a snapshot into an instance that lags keeps some of its state",
+	sameAs: []*check{restoreCheck},
+}
+
+var meanwhileTrial = &trial{
+	check: meanwhileCheck, problem: Snapshots, reapplies: true,
+	headline: "a snapshot holds entries that were applied after Snapshot had returned",
+}
+
+// snapshotTrials lists the other trials that depend on the place of the snapshot. More basic defects come first, since they
+// make later trials fail too.
+var snapshotTrials = []*trial{
+	overwriteTrial,
+	{check: smallReadsCheck, problem: Snapshots, headline: smallReadsCheck.headline},
+	meanwhileTrial,
+	{
+		check: &check{name: snapshotName, other: variant{atCut: afterSnapshot}, snapshots: true,
+			sides: [2]string{"without a snapshot", "after one"}, reason: failedSnapshotCheck.reason},
+		problem: Snapshots, headline: failedSnapshotCheck.headline,
+	},
+}
+
+// failedSnapshotTrial only warns of memory: a machine may keep the error for its operator.
+var failedSnapshotTrial = &trial{
+	check: failedSnapshotCheck, problem: Snapshots, memory: memoryWarns, sameAs: []*check{{name: snapshotName}},
+	headline: "a snapshot that fails or is given up changes the machine",
+}
+
+var batchTrials = []*trial{
+	{check: batchCheck, problem: Nondeterminism, headline: batchCheck.headline},
+	// Most servers never call RecoverCluster.
+	{check: asNote(recoveryCheck), problem: Nondeterminism, headline: recoveryCheck.headline},
+}
+
+// restartTrials returns the trials that restart a machine on its own disk.
+func (rn *runner) restartTrials() []*trial {
+	withoutSnapshot := &trial{check: restartChecks[0], problem: Snapshots,
+		headline: "a restart on its own disk leaves the machine different from one that kept running"}
+	withSnapshot := &trial{check: restartChecks[1], problem: Snapshots, sameAs: []*check{restoreCheck, overwriteCheck},
+		headline: "Restore at a restart on its own disk does not bring the machine back to its snapshot"}
+
+	// With this option, raft applies the entries after the newest snapshot to what the disk holds.
+	if rn.program.SkipsRestoreOnStart {
+		withSnapshot = &trial{problem: Snapshots, headline: withoutSnapshot.headline, reapplies: true,
+			sameAs: []*check{restartChecks[0]},
+			check: &check{name: skippedRestoreName, other: variant{atCut: restartedWithoutRestore}, snapshots: true,
+				sides: restartChecks[0].sides,
+				reason: "With NoSnapshotRestoreOnStart, raft applies the entries after the newest snapshot again at " +
+					"each start. The disk must hold all earlier ones, and Apply must skip the later ones that it holds."}}
+	}
+	return []*trial{withoutSnapshot, withSnapshot}
+}
+
+const snapshotName, skippedRestoreName = "snapshot", "restart without Restore"
+
+// afterSnapshot is a variant.atCut function. The machine writes a snapshot, and applies the rest of the script.
+func afterSnapshot(r *replica, _ *host, _ script) *replica {
+	r.save()
+	return r
+}
+
+// restartedWithoutRestore is like restartedWithSnapshot, but does not restore the snapshot.
+func restartedWithoutRestore(r *replica, h *host, s script) *replica {
+	r.save()
+	r.feed(s.entries, s.cut, s.late)
+	return r.reopen(h)
+}
+
+func withSides(w *check, base, other string) *check {
+	changed := *w
+	changed.sides = [2]string{base, other}
+	return &changed
+}
+
+func asNote(w *check) *check {
+	changed := *w
+	changed.note = true
+	return &changed
+}

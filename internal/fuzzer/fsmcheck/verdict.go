@@ -1,0 +1,161 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// shownNames limits a list of names in a sentence.
+const shownNames = 8
+
+func listOf(names []string) string { return strings.Join(display.Abridged(names, shownNames), ", ") }
+
+// result returns the verdict. All jobs have ended.
+func (l *ledger) result() *Result {
+	if v := l.loneViolation(); v != nil {
+		l.addViolation(v)
+	}
+	l.stats.Elapsed = time.Since(l.began)
+	return &Result{Machine: l.facts.Type, Violations: l.violations, Warnings: l.warnings, Kinds: l.kinds, Stats: l.stats,
+		Properties: slices.Concat(l.facts.Invariants, l.facts.AtRest),
+		Undecided:  slices.Concat(l.reasons, l.vacuity()), Caveats: slices.Concat(l.stateCaveats(), l.searchCaveats())}
+}
+
+// loneViolation returns the one violation for all lone values that no other has shown, or nil. If each counter ended a
+// search, the user would excuse one a run, and see a real loss only after the last. It stays a violation, since a lost
+// flag looks just like a counter.
+func (l *ledger) loneViolation() *Violation {
+	var areas, fields, causes []string
+	var example *Violation
+	for _, value := range l.lone {
+		isShown := func(v *Violation) bool { return slices.Contains(v.areas, value.area) }
+		if slices.ContainsFunc(l.violations, isShown) {
+			continue
+		}
+
+		example = cmp.Or(example, value.example)
+		areas = append(areas, value.area)
+		causes = append(causes, fmt.Sprintf("  %s: %s", value.area, strings.Join(value.causes, "; ")))
+		if value.field != "" {
+			fields = appendNew(fields, value.field)
+		}
+	}
+	if example == nil {
+		return nil
+	}
+
+	v := *example
+	v.Key = "lone values"
+	v.Headline = "numbers, flags or times differ between replicas, though no reply or snapshot showed them: " +
+		listOf(areas)
+	if v.Line != "" {
+		v.Headline += ". The first depends on " + v.Line
+	}
+	v.Advice = append(causes, "If they are state, compute them from the log, save them in Snapshot, and restore them.")
+	if len(fields) > 0 {
+		v.Advice = append(v.Advice, "If they are only statistics, paste this beside lockstepFSM:",
+			"  //lockstep:local "+strings.Join(fields, " "))
+	}
+	return &v
+}
+
+// vacuity returns the reasons for which a pass would say too little.
+func (l *ledger) vacuity() (reasons []string) {
+	s := l.stats
+	switch {
+	case len(l.violations) > 0, l.facts.Type == "":
+		return nil
+	case s.Given == 0:
+		return []string{"there are no entries to apply"}
+	case s.Lost >= s.Judged && s.Lost > 0:
+		return []string{fmt.Sprintf("%d of %s could not be judged: %s", s.Lost,
+			display.Count(uint64(s.Lost+s.Judged), "log"), l.firstLosses())}
+	case 2*s.Reached < s.Given:
+		reasons = append(reasons, fmt.Sprintf("the search ended after %d of %s", s.Reached,
+			display.Count(uint64(s.Given), "recorded log")))
+	}
+
+	succeeded := len(l.kinds) - len(l.kindsWithoutSuccess())
+	isReplay := l.mixer.logs == nil // one saved log has few kinds, and may change nothing once its defect is fixed
+	switch {
+	case isReplay:
+	case s.Succeeded == 0:
+		reasons = append(reasons, "no entry succeeded")
+	case 2*succeeded < len(l.kinds), l.options.NeedAllKinds && succeeded < len(l.kinds):
+		reasons = append(reasons, fmt.Sprintf("only %d of %d kinds of command succeeded", succeeded, len(l.kinds)))
+	case !l.changed:
+		reasons = append(reasons, "the entries changed neither memory nor a database that can be read, nor a snapshot")
+	case !l.restored:
+		reasons = append(reasons, "no snapshot was restored")
+	}
+
+	if l.program.Uncontrolled != "" {
+		reasons = append(reasons, "the clock, random numbers and map order could not be varied: "+l.program.Uncontrolled)
+	}
+	return reasons
+}
+
+func (l *ledger) kindsWithoutSuccess() []Kind {
+	return slices.DeleteFunc(slices.Clone(l.kinds), func(k Kind) bool { return k.Succeeded > 0 })
+}
+
+func (l *ledger) firstLosses() string {
+	const shown = 3
+	return strings.Join(display.Abridged(l.losses, shown), "; ")
+}
+
+// stateCaveats says which parts of the state were not compared, or only by a guess.
+func (l *ledger) stateCaveats() (caveats []string) {
+	list := func(text string, names []string) {
+		if len(names) > 0 {
+			caveats = append(caveats, text+listOf(slices.Sorted(slices.Values(names))))
+		}
+	}
+
+	unread := l.survey.Skipped
+	if l.survey.Files && !l.survey.Database {
+		unread = append(slices.Clip(unread), "plain files")
+	}
+	list("seen only through replies and snapshots: ", unread)
+	if l.survey.Files && l.survey.Database {
+		caveats = append(caveats, "files beside the database, if they hold state, were compared only for nondeterminism")
+	}
+	if l.survey.SQL {
+		caveats = append(caveats, "the clock of SQL was varied by only a second")
+	}
+
+	var marked []string
+	for _, name := range l.survey.Marked {
+		marked = append(marked, path.Base(name))
+	}
+	list("local by a directive: ", marked)
+	list("compared without their layout: ", l.survey.Layouts)
+	list("ignored in memory, since new machines differ there: ", l.own)
+	list("differences that did not recur: ", l.unstable)
+	return caveats
+}
+
+// searchCaveats says which logs and checks were left out.
+func (l *ledger) searchCaveats() []string {
+	caveats := l.caveats
+	s := l.stats
+	if s.Lost > 0 && s.Lost < s.Judged {
+		caveats = append(caveats, display.Count(uint64(s.Lost), "log")+" could not be judged: "+l.firstLosses())
+	}
+	if s.Reached < s.Given && len(l.violations) == 0 {
+		caveats = append(caveats, fmt.Sprintf("%d of the recorded logs were not reached", s.Given-s.Reached))
+	}
+	if len(l.kinds) == 0 {
+		caveats = append(caveats, "the kinds of command could not be counted")
+	}
+	if !l.facts.HasFolder && (l.survey.Database || l.survey.Store || l.survey.Files) {
+		caveats = append(caveats, "no restart was tried, since lockstepFSM does not call t.TempDir")
+	}
+	return caveats
+}
