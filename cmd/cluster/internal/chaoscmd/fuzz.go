@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -69,7 +70,10 @@ applies are saved in --corpus for this and later searches, and may hold secrets.
 
 A package may instead have a raft.FSM (see docs/raft-fsm.md). Its determinism and its snapshots are
 judged without --fail-on, and it is upgraded only on request. The search is undecided unless at
-least half of its kinds of command succeed.
+least half of its kinds of command succeed. If a test file declares
+  func lockstepFSM(t testing.TB) raft.FSM
+the machine runs natively, in the sandbox, so it may use disks and cgo. It gets the entries that the
+tests apply, and prints to machine.log in --out. Flags that need WebAssembly are then refused.
 
 In other languages, the rules are Boolean queries named invariant_* and at_rest_*. The calls come
 from the simulated users user1, user2, user3, owner (who installs the modules) and anonymous. If a
@@ -238,7 +242,16 @@ func (o *fuzzOptions) run(c *cobra.Command) error {
 	if err != nil {
 		return cli.UsageError(c, err)
 	}
+
+	machine, err := fsmcmd.Select(c, o.own.Modules, o.failOn)
+	if err != nil {
+		return err
+	}
+
 	search := func() error {
+		if machine != nil {
+			return o.runMachine(c, cfg, *machine)
+		}
 		if o.own.Data == "" {
 			return o.runIn(c, cfg, "")
 		}
@@ -336,12 +349,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 
 func (o *fuzzOptions) readReplays(t *runner.Target) (sequences []*sequence.Sequence, err error) {
 	for _, path := range o.replays {
-		files := []string{path}
-		if info, statErr := os.Stat(path); statErr == nil && info.IsDir() {
-			if files, err = sequence.Files(path); err == nil && len(files) == 0 {
-				err = fmt.Errorf("%s has no .txt file", path)
-			}
-		}
+		files, err := sequence.ReplayFiles(path)
 		for i := 0; i < len(files) && err == nil; i++ {
 			var s *sequence.Sequence
 			s, err = t.ReadFile(files[i])

@@ -6,6 +6,7 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -36,6 +37,9 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report string) {
 	if !judgesProperties(r) && !f.cfg.UsesTwins() {
 		s.Notice = whyNotJudged(&f.o.own, f.o.modules)
 	}
+	if r.WithoutModule {
+		fsmcmd.AddToShard(&s.Summary, r)
+	}
 	search := campaign.Example{Seed: r.Seed, Again: searchCommand(f.c, r)}
 	if report != "" {
 		search.Report = filepath.Base(report)
@@ -56,5 +60,8 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report string) {
 
 // violationName is the same for all sequences that break the same rule.
 func violationName(v *runner.Failure) wording.Text {
+	if v.Key != "" {
+		return wording.Format("%s (%s)", wording.Verbatim(v.Key), v.Problem)
+	}
 	return wording.Format("%s (%s)", v.SubjectWording(), v.Problem)
 }

@@ -113,10 +113,6 @@ func (f *fuzzOutput) phase(name string) {
 }
 
 func (f *fuzzOutput) progress(p runner.Progress) {
-	if !f.screen.Terminal && p.Seconds < f.shown+max(f.shown, pipeProgressSeconds) {
-		return
-	}
-	f.shown = p.Seconds
 	line := fmt.Sprintf("%3.0f s  %s  %s a second  %s  %d in the corpus",
 		p.Seconds, display.Count(p.Steps, "step"),
 		display.Count(uint64(float64(p.Steps)/max(p.Seconds, 0.001)), ""),
@@ -124,6 +120,15 @@ func (f *fuzzOutput) progress(p runner.Progress) {
 	if f.cfg.Duration > 0 && p.Seconds > f.cfg.Duration.Seconds()+1 {
 		line += "  waiting for a slow execution"
 	}
+	f.showProgress(p.Seconds, line)
+}
+
+// showProgress prints the line for a phase that has run for so many seconds, unless it is too early for a pipe.
+func (f *fuzzOutput) showProgress(seconds float64, line string) {
+	if !f.screen.Terminal && seconds < f.shown+max(f.shown, pipeProgressSeconds) {
+		return
+	}
+	f.shown = seconds
 	f.screen.Show([]string{line})
 }
 
@@ -289,7 +294,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 			line("    %s", cli.Escape(display.Shortened(step), ""))
 		}
 	}
-	if len(r.Violations) == 0 && r.Replays == nil {
+	if len(r.Violations) == 0 && r.Replays == nil && !r.WithoutModule {
 		b.WriteString(neverSucceededText(r.NeverSucceeded(), r.Terms))
 	}
 	for _, p := range r.Replays {

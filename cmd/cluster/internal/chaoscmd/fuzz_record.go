@@ -84,14 +84,18 @@ func (o *fuzzOptions) recordCommand(c *cobra.Command, t *runner.Target) error {
 	return err
 }
 
-// runRecorded runs the command with a tap in the raft.FSM of dir.
-func runRecorded(ctx context.Context, c *cobra.Command, dir string) (result *record.CommandResult, _ error) {
+// commandToRecord returns the command after "--".
+func commandToRecord(c *cobra.Command) record.Command {
 	// Standard output is for the verdict.
 	command := record.Command{Args: c.Flags().Args(), Output: cli.Unescaped(c.ErrOrStderr())}
 	if in, ok := c.InOrStdin().(*os.File); ok && !isDevice(in) {
 		command.Input = in
 	}
+	return command
+}
 
+// runRecorded runs the command with a tap in the raft.FSM of dir.
+func runRecorded(ctx context.Context, c *cobra.Command, dir string) (result *record.CommandResult, _ error) {
 	scratch, err := os.MkdirTemp("", "lockstep-record-")
 	if err == nil {
 		scratch, err = filepath.Abs(scratch)
@@ -103,7 +107,7 @@ func runRecorded(ctx context.Context, c *cobra.Command, dir string) (result *rec
 
 	flags := gobuild.Flags{PreferFSM: true}
 	err = gobuild.Open(ctx, dir, flags, func(ctx context.Context, p *gobuild.Package) (err error) {
-		result, err = command.Record(ctx, p, scratch)
+		result, err = commandToRecord(c).Record(ctx, p, scratch)
 		return err
 	})
 	return result, err

@@ -136,6 +136,14 @@ func (s *shardFlag) identifyProgram(app *application.App, more ...[]byte) {
 	s.summary.Progress(true)
 }
 
+// identifyMachine is like identifyProgram for a raft.FSM that runs natively. id is a hash of its binary's inputs.
+func (s *shardFlag) identifyMachine(name, id string) {
+	if s.summary != nil {
+		s.summary.Program = fmt.Sprintf("%.100s (sha256 %.16s)", name, id)
+		s.summary.Progress(true)
+	}
+}
+
 // campaignCommand returns the command line without the flags that may differ between the shards of a campaign.
 func campaignCommand(c *cobra.Command) string {
 	return givenCommand(c, "shard", "seeds", "budget", "jobs", "sim", "listen", "corpus", "module-cache", "verbose")

@@ -1,0 +1,74 @@
+package fsmcmd
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+)
+
+// readReplays reads the files of --replay.
+func readReplays(paths []string) (files []*logfile.File, _ error) {
+	for _, path := range paths {
+		names, err := sequence.ReplayFiles(path)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, name := range names {
+			f, err := logfile.ReadFile(name)
+			if err != nil {
+				return nil, err
+			}
+			files = append(files, f)
+		}
+	}
+	return files, nil
+}
+
+// readCorpus reads the folder of --corpus. skipped has an error for each file that is no log.
+func readCorpus(dir string) (files []*logfile.File, skipped []error, _ error) {
+	names, err := sequence.Files(dir)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	for _, name := range names {
+		f, err := logfile.ReadFile(name)
+		if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
+			return nil, nil, err
+		}
+		if err != nil {
+			skipped = append(skipped, err)
+			continue
+		}
+		files = append(files, f)
+	}
+	return files, skipped, nil
+}
+
+// recordedPrefix begins the name of a log that a command has recorded.
+const recordedPrefix = "recorded-"
+
+// saveInCorpus writes a log to the folder, and reports whether it is new there. The name does not depend on times, so
+// the same entries are saved once, however often they are recorded.
+func saveInCorpus(dir, prefix string, log fsmcheck.Log, describe func([]byte) string) (isNew bool, _ error) {
+	hash := sha256.New()
+	for _, e := range log.Entries {
+		fmt.Fprintf(hash, "%d %d %t %x %x\n", e.Index, e.Term, e.IsConfiguration, e.Extensions, e.Data)
+	}
+	path := filepath.Join(dir, fmt.Sprintf("%s%.8x.txt", prefix, hash.Sum(nil)))
+	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+
+	file := logfile.File{Log: log}
+	return true, fsutil.WriteFile(path, file.Format("Recorded entries, which may hold secrets.", describe), 0o600)
+}

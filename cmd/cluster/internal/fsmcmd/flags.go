@@ -1,0 +1,77 @@
+package fsmcmd
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
+)
+
+// Machine is the --module of a package whose tests declare lockstepFSM.
+type Machine struct{ Name, Dir string }
+
+// workingFlags are those that work for a machine. All others are refused, so a new flag is never ignored.
+var workingFlags = []string{"module", "no-unit-tests", "fail-on", "keep-going", "seed", "shard", "steps", "duration",
+	"jobs", "corpus", "replay", "out", "json", "junit"}
+
+// workingFailOn are the values of --fail-on that work, besides "all".
+var workingFailOn = sequence.Set[sequence.Problem]{sequence.ProblemTrap, sequence.ProblemNeverSucceeded,
+	sequence.ProblemNondeterminism, sequence.ProblemSnapshots}
+
+// Select returns the machine among the values of --module, or nil if there is none. It returns a usage error if the
+// other flags of c do not work for it. failOn has the words of --fail-on.
+func Select(c *cobra.Command, modules, failOn []string) (*Machine, error) {
+	for _, module := range modules {
+		name, dir := application.SplitModule(module)
+		if !gobuild.IsPackage(dir) {
+			continue
+		}
+		declares, err := fsmbuild.Declares(dir)
+		if err != nil {
+			return nil, fmt.Errorf("--module %s: %w", module, err)
+		}
+		if !declares {
+			continue
+		}
+
+		err = checkFlags(c.Flags(), failOn)
+		if len(modules) > 1 {
+			err = errors.New("it must be the only --module")
+		}
+		if err != nil {
+			return nil, cli.UsageError(c, fmt.Errorf("the tests of %s declare lockstepFSM, so its machine runs "+
+				"natively, and not as WebAssembly: %w", dir, err))
+		}
+		return &Machine{Name: name, Dir: dir}, nil
+	}
+	return nil, nil
+}
+
+// checkFlags returns an error that names all flags that do not work.
+func checkFlags(flags *pflag.FlagSet, failOn []string) error {
+	var refused []string
+	flags.Visit(func(f *pflag.Flag) {
+		if !slices.Contains(workingFlags, f.Name) {
+			refused = append(refused, "--"+f.Name)
+		}
+	})
+	for _, word := range failOn {
+		if _, err := sequence.ParseSet([]string{word}, nil, workingFailOn...); err != nil {
+			refused = append(refused, "--fail-on "+strings.TrimSpace(word))
+		}
+	}
+
+	if refused == nil {
+		return nil
+	}
+	return fmt.Errorf("remove %s, which only WebAssembly supports", strings.Join(refused, ", "))
+}

@@ -1,0 +1,163 @@
+package fsmcmd
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// search judges the files of the corpus and the recorded logs, and then mixes of them.
+func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmcheck.Log) error {
+	r.outcome.Seed = r.Options.Seed
+	r.outcome.Jobs = r.Options.Jobs
+	logs := append(logsOf(files), recorded...)
+	if countEntries(logs) == 0 {
+		r.outcome.Undecided = []string{r.noEntries()}
+		return nil
+	}
+
+	// A saved panic is a violation without --fail-on, as in a replay.
+	r.Phase(fuzzer.PhaseSearching)
+	for _, f := range files {
+		if f.Problem != fsmcheck.Traps || r.Options.FailOnPanics {
+			continue
+		}
+		result, err := r.replayTogether(ctx, []*logfile.File{f})
+		if err != nil {
+			return err
+		}
+		r.outcome.Violations = addDistinct(r.outcome.Violations, result.Violations)
+	}
+	if len(r.outcome.Violations) > 0 && !r.Options.KeepGoing {
+		return nil
+	}
+
+	result, err := r.judge(ctx, fsmcheck.Search, logs, r.searchOptions())
+	if err == nil {
+		r.outcome.add(result)
+	}
+	return err
+}
+
+// searchOptions returns the options with the functions that follow a search.
+func (r *run) searchOptions() fsmcheck.Options {
+	o := r.Options
+
+	show := r.newProgress()
+	o.Progress = func(s fsmcheck.Stats) {
+		show(fmt.Sprintf("%s  %s judged  %d of %d given logs", display.Count(s.Entries, "step"),
+			display.Count(uint64(s.Judged), "log"), s.Reached, s.Given))
+	}
+
+	began := time.Now()
+	r.outcome.foundAfter = map[string]float64{}
+	o.Found = func(v *fsmcheck.Violation) {
+		r.outcome.foundAfter[v.Key] = time.Since(began).Seconds()
+		r.Found(r.outcome.failure(v))
+	}
+
+	if r.Corpus != "" {
+		o.Keep = func(log fsmcheck.Log) {
+			isNew, err := saveInCorpus(r.Corpus, "", log, r.outcome.Describe)
+			if err != nil { // the verdict does not depend on it
+				cli.Println(r.c.ErrOrStderr(), "warning: --corpus:", err)
+			} else if isNew {
+				r.outcome.Corpus++
+			}
+		}
+	}
+	return o
+}
+
+// replay judges the files of --replay. The judge reports a defect once, so each saved violation is judged alone, and
+// gets its own answer. The others, such as a corpus, are judged together: one of them may change nothing.
+func (r *run) replay(ctx context.Context, files []*logfile.File) error {
+	r.Phase("replaying")
+
+	var groups [][]*logfile.File
+	var others []*logfile.File
+	for _, f := range files {
+		if f.Problem != "" || f.Places != nil {
+			groups = append(groups, []*logfile.File{f})
+		} else {
+			others = append(others, f)
+		}
+	}
+	if others != nil {
+		groups = append(groups, others)
+	}
+
+	for _, group := range groups {
+		result, err := r.replayTogether(ctx, group)
+		if err != nil {
+			return err
+		}
+		r.outcome.addReplay(logsOf(group), result, ctx.Err() != nil)
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return nil
+}
+
+// replayTogether judges files that have the same problem.
+func (r *run) replayTogether(ctx context.Context, files []*logfile.File) (*fsmcheck.Result, error) {
+	o := fsmcheck.Options{Jobs: min(r.Options.Jobs, len(files)), KeepGoing: len(files) > 1,
+		FailOnPanics: r.Options.FailOnPanics || files[0].Problem == fsmcheck.Traps}
+	return r.judge(ctx, fsmcheck.Replay, logsOf(files), o)
+}
+
+// judgeFunc is fsmcheck.Search or fsmcheck.Replay.
+type judgeFunc func(context.Context, *fsmcheck.Program, []fsmcheck.Log, fsmcheck.Options) (*fsmcheck.Result, error)
+
+// judge calls f with a new folder.
+func (r *run) judge(ctx context.Context, f judgeFunc, logs []fsmcheck.Log, o fsmcheck.Options) (
+	_ *fsmcheck.Result, err error) {
+	if o.Scratch, err = os.MkdirTemp(r.scratch, "run-"); err != nil {
+		return nil, err
+	}
+	o.Output = r.log
+	return f(ctx, &r.built.Program, logs, o)
+}
+
+func logsOf(files []*logfile.File) (logs []fsmcheck.Log) {
+	for _, f := range files {
+		logs = append(logs, f.Log)
+	}
+	return logs
+}
+
+// addDistinct appends the findings of more whose keys are not in list.
+func addDistinct(list, more []*fsmcheck.Violation) []*fsmcheck.Violation {
+	for _, v := range more {
+		if !slices.ContainsFunc(list, func(known *fsmcheck.Violation) bool { return known.Key == v.Key }) {
+			list = append(list, v)
+		}
+	}
+	return list
+}
+
+// progressEvery is the least time between two lines of progress.
+const progressEvery = 250 * time.Millisecond
+
+// newProgress returns a function that reports the progress of a phase that begins now.
+func (r *run) newProgress() (show func(text string)) {
+	began := time.Now()
+	shown := began
+	return func(text string) {
+		if time.Since(shown) < progressEvery {
+			return
+		}
+		shown = time.Now()
+		seconds := shown.Sub(began).Seconds()
+		r.Progress(seconds, fmt.Sprintf("%3.0f s  %s", seconds, text))
+	}
+}

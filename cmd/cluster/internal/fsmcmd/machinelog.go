@@ -1,0 +1,100 @@
+package fsmcmd
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+)
+
+const (
+	logName = "machine.log"
+	// logPart is the size of the beginning and of the end that the file keeps, before control codes are escaped.
+	logPart = 1 << 20
+)
+
+// machineLog is the file for what the machines and the unit tests print. It exists only if they print something. The
+// beginning is written at once, so that it can be read during a search, and the end by Close.
+type machineLog struct {
+	// path is "" if nothing is kept.
+	path string
+
+	mu      sync.Mutex
+	file    *os.File
+	escaped io.Writer
+	size    uint64 // of all output
+	end     []byte
+	err     error
+}
+
+// newMachineLog returns the log in the folder out, which may be "". It removes that of an earlier search.
+func newMachineLog(out string) (*machineLog, error) {
+	if out == "" {
+		return &machineLog{}, nil
+	}
+
+	l := &machineLog{path: filepath.Join(out, logName)}
+	if err := os.Remove(l.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	return l, nil
+}
+
+// Write never fails, since the machine would then see a broken pipe. Close returns the first error.
+func (l *machineLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	room := logPart - min(l.size, logPart)
+	l.size += uint64(len(p))
+	beginning := p[:min(uint64(len(p)), room)]
+	l.write(beginning)
+
+	l.end = append(l.end, p[len(beginning):]...)
+	if len(l.end) > 2*logPart {
+		l.end = append(l.end[:0], l.end[len(l.end)-logPart:]...)
+	}
+	return len(p), nil
+}
+
+func (l *machineLog) write(p []byte) {
+	if l.path == "" || len(p) == 0 || l.err != nil {
+		return
+	}
+
+	if l.file == nil {
+		if l.err = os.MkdirAll(filepath.Dir(l.path), 0o777); l.err != nil {
+			return
+		}
+		if l.file, l.err = os.Create(l.path); l.err != nil {
+			return
+		}
+		l.escaped = &textfile.Writer{Raw: l.file}
+	}
+	_, l.err = l.escaped.Write(p)
+}
+
+// Close writes the end of the output, and returns a sentence that names the file, or "" if nothing was printed.
+func (l *machineLog) Close() (note string, _ error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+
+	if l.size > 2*logPart {
+		l.write(fmt.Appendf(nil, "\n… %s left out …\n", display.Count(l.size-2*logPart, "byte")))
+	}
+	l.write(l.end[max(len(l.end)-logPart, 0):])
+
+	switch {
+	case l.file != nil:
+		return "The machine's own output is in " + l.path + ".", errors.Join(l.err, l.file.Close())
+	case l.path == "" && l.size > 0:
+		return "To keep the machine's own output, give --out.", nil
+	}
+	return "", l.err
+}

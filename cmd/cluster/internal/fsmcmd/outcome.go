@@ -1,0 +1,117 @@
+package fsmcmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Outcome is the sum of the judge's results in one command, with the facts that only the command knows.
+type Outcome struct {
+	fsmcheck.Result
+	// Name is that of the --module. Describe is as in fsmcheck.Program.
+	Name     string
+	Describe func(data []byte) string
+
+	Seed        uint64
+	Jobs        int
+	Interrupted bool
+	// Corpus counts the logs in the corpus folder at the end.
+	Corpus      int
+	CorpusFiles runner.CorpusFiles
+	UnitTests   []runner.UnitTests
+	// LogNote is a sentence about the machine's own output, or "".
+	LogNote string
+
+	notes      []string
+	foundAfter map[string]float64 // seconds, by key
+	isReplay   bool
+	replays    []runner.Replay
+	// replayed has the file in which a replay has found a violation.
+	replayed map[*fsmcheck.Violation]string
+}
+
+// addCorpus notes the numbers of files in the corpus folder that were read and skipped.
+func (o *Outcome) addCorpus(read int, skipped []error) {
+	o.Corpus = read
+	o.CorpusFiles = runner.CorpusFiles{Total: read + len(skipped), NotRunnable: len(skipped)}
+	if len(skipped) > 0 {
+		o.Caveats = append(o.Caveats,
+			fmt.Sprintf("%d of %d files of the corpus could not be run", len(skipped), o.CorpusFiles.Total))
+		o.notes = append(o.notes, fmt.Sprintf("warning: skipped %v", skipped[0]))
+	}
+}
+
+// add adds one result of the judge.
+func (o *Outcome) add(r *fsmcheck.Result) {
+	o.Machine = cmp.Or(o.Machine, r.Machine)
+	o.Violations = addDistinct(o.Violations, r.Violations)
+	o.Warnings = addDistinct(o.Warnings, r.Warnings)
+	o.Undecided = union(o.Undecided, r.Undecided)
+	o.Caveats = union(o.Caveats, r.Caveats)
+	o.Properties = union(o.Properties, r.Properties)
+
+	for _, kind := range r.Kinds {
+		i := slices.IndexFunc(o.Kinds, func(k fsmcheck.Kind) bool { return k.Name == kind.Name })
+		if i < 0 {
+			o.Kinds = append(o.Kinds, kind)
+			continue
+		}
+		o.Kinds[i].Applied += kind.Applied
+		o.Kinds[i].Succeeded += kind.Succeeded
+	}
+
+	o.Stats.Judged += r.Stats.Judged
+	o.Stats.Entries += r.Stats.Entries
+	o.Stats.Succeeded += r.Stats.Succeeded
+	o.Stats.Elapsed += r.Stats.Elapsed
+}
+
+func union(list, more []string) []string {
+	for _, text := range more {
+		if !slices.Contains(list, text) {
+			list = append(list, text)
+		}
+	}
+	return list
+}
+
+// addReplay adds the result of a replay of logs, whose names are their files.
+func (o *Outcome) addReplay(logs []fsmcheck.Log, r *fsmcheck.Result, interrupted bool) {
+	if !o.isReplay {
+		o.isReplay = true
+		o.replayed = map[*fsmcheck.Violation]string{}
+	}
+
+	for _, log := range logs {
+		failed := false
+		for _, v := range r.Violations {
+			if len(logs) == 1 || v.Log.Name == log.Name {
+				o.replayed[v] = log.Name
+				failed = true
+			}
+		}
+
+		// Beside a violation, another log may have the same defect, which is reported only once.
+		if failed || len(r.Violations) == 0 && len(r.Undecided) == 0 && !interrupted {
+			o.replays = append(o.replays, runner.Replay{File: log.Name, Steps: countCommands(log), Failed: failed,
+				Events: []runner.Event{}, GoLines: entryLines(log)})
+		}
+	}
+
+	// Two files with the same defect have both failed.
+	rest := *r
+	rest.Violations = nil
+	o.Violations = append(o.Violations, r.Violations...)
+	if len(logs) == 1 {
+		rest.Undecided = nil
+		for _, reason := range r.Undecided {
+			rest.Undecided = append(rest.Undecided, display.Shortened(logs[0].Name)+": "+reason)
+		}
+	}
+	o.add(&rest)
+}

@@ -1,0 +1,123 @@
+package fsmcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// record returns the logs of the user's command that the corpus did not have, and those of the unit tests.
+func (r *run) record(ctx context.Context) (logs []fsmcheck.Log, err error) {
+	if r.Command != nil {
+		if logs, err = r.recordCommand(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if r.NoUnitTests {
+		return logs, nil
+	}
+
+	r.Phase("recording the unit tests")
+	show := r.newProgress()
+	progress := func(done, all int) {
+		show(fmt.Sprintf("recorded %d of %s", done, display.Count(uint64(all), "test")))
+	}
+	tests, err := r.built.RecordTests(ctx,
+		fsmbuild.RecordOptions{Jobs: r.Options.Jobs, Output: r.log, Progress: progress})
+	if err != nil {
+		return nil, fmt.Errorf("record the unit tests: %w", err)
+	}
+
+	r.outcome.Caveats = append(r.outcome.Caveats, tests.Problems...)
+	r.outcome.UnitTests = []runner.UnitTests{{Canister: r.Name, Tests: tests.Tests, Calls: countEntries(tests.Logs)}}
+	return append(logs, tests.Logs...), ctx.Err()
+}
+
+// recordCommand runs the user's command, saves its logs in the corpus, and returns those that are new there.
+func (r *run) recordCommand(ctx context.Context) (added []fsmcheck.Log, err error) {
+	var line string
+	for _, arg := range r.Command.Args {
+		line += " " + cli.QuoteArg(arg)
+	}
+	cli.Println(r.c.ErrOrStderr(), "recording the entries of "+r.Name+" in:"+line)
+
+	r.commandRuns.Lock()
+	recording, err := r.built.RecordCommand(ctx, *r.Command)
+	if err == nil {
+		added, err = r.saveRecording(recording)
+	}
+	r.commandRuns.Unlock()
+
+	// An interrupt is the usual end of a server, but may be meant for all of this command.
+	switch interrupted := ctx.Err() != nil; {
+	case interrupted && err == nil:
+		return nil, &cli.ExitError{Code: cli.ExitUndecided,
+			Err: errors.New("interrupted: there is no verdict. To search: " + r.Again)}
+	case interrupted:
+		return nil, &cli.ExitError{Code: cli.ExitUndecided, Err: fmt.Errorf("interrupted: %w", err)}
+	case err == nil && recording.Failure != nil:
+		cli.Printf(r.c.ErrOrStderr(), "warning: the command failed (%v), so the recording may lack entries\n",
+			recording.Failure)
+	}
+	return added, err
+}
+
+// saveRecording writes a command's logs to the corpus, and says what they hold. It returns an error if there are none.
+func (r *run) saveRecording(recording *fsmbuild.Recording) (added []fsmcheck.Log, _ error) {
+	if len(recording.Logs) == 0 {
+		return nil, fmt.Errorf("no entry was recorded: %s", whyNoEntries(recording))
+	}
+
+	for _, log := range recording.Logs {
+		isNew, err := saveInCorpus(r.Corpus, recordedPrefix, log, r.outcome.Describe)
+		if err != nil {
+			return nil, fmt.Errorf("--corpus: %w", err)
+		}
+		if isNew {
+			added = append(added, log)
+		}
+	}
+	r.outcome.Corpus += len(added)
+
+	cli.Printf(r.c.ErrOrStderr(), "recorded %s in %s, and added %s to %s. Entries may hold secrets\n",
+		display.Count(uint64(countEntries(recording.Logs)), "entry"), display.Count(uint64(len(recording.Logs)), "log"),
+		display.Count(uint64(len(added)), "file"), r.Corpus)
+	for _, problem := range recording.Problems {
+		cli.Println(r.c.ErrOrStderr(), "warning:", display.OneLine(problem))
+	}
+	return added, nil
+}
+
+func whyNoEntries(recording *fsmbuild.Recording) string {
+	switch {
+	case len(recording.Problems) > 0:
+		return strings.Join(recording.Problems, "; ")
+	case recording.Failure != nil:
+		return fmt.Sprintf("the command failed (%v)", recording.Failure)
+	}
+	return "the command must build the package with go, as go test and go run do, and reach the machine's Apply"
+}
+
+func countEntries(logs []fsmcheck.Log) (n int) {
+	for _, log := range logs {
+		n += len(log.Entries)
+	}
+	return n
+}
+
+// noEntries returns the reason why a search without entries is undecided, with the ways to get some.
+func (r *run) noEntries() string {
+	cause := "no unit test of " + r.Dir + " applies one to the machine. Add such a test"
+	if r.NoUnitTests {
+		cause = "the unit tests were not run. Remove --no-unit-tests"
+	}
+	return fmt.Sprintf("there is no entry to judge: %s, or record a command that runs the machine: "+
+		"%s --module %s --corpus corpus -- go test ./...", cause, r.c.CommandPath(), cli.QuoteArg(r.Dir))
+}

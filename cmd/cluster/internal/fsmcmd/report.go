@@ -1,0 +1,222 @@
+package fsmcmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/harness/story"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Report returns the outcome as the result of any other search.
+func (o *Outcome) Report() *runner.Result {
+	r := &runner.Result{WithoutModule: true, Seed: o.Seed, Jobs: o.Jobs, Interrupted: o.Interrupted,
+		Steps: o.Stats.Entries, Seconds: o.Stats.Elapsed.Seconds(), Replays: o.replays,
+		Violations: o.failures(o.Violations), Warnings: o.failures(o.Warnings),
+		Canisters: []runner.CanisterResult{o.counts()}, Faults: map[sequence.Fault]uint64{},
+		Corpus: o.Corpus, CorpusFiles: o.CorpusFiles, UnitTests: o.UnitTests}
+
+	// With terms, the output says how to state a property. That is no help while nothing is judged.
+	if o.Stats.Judged > 0 || len(o.Violations) > 0 {
+		r.Terms = goterms.Terms{o.Name: {}}
+	}
+
+	notes := slices.Clone(o.notes)
+	undecided := o.whyUndecided()
+	switch {
+	case len(r.Violations) > 0:
+		r.Verdict = runner.Violation
+		r.Summary = r.Violations[0].Sentence()
+		for _, clause := range slices.Concat(undecided, o.Caveats) {
+			notes = append(notes, "note: "+clause)
+		}
+	case len(undecided) > 0:
+		r.Verdict = runner.Undecided
+		r.Summary = strings.Join(undecided, "; ")
+		for _, clause := range o.Caveats {
+			notes = append(notes, "note: "+clause)
+		}
+	default:
+		r.Verdict = runner.Held
+		r.Summary = o.heldSummary()
+	}
+
+	// A violation ends a search before it has seen all kinds, and a replay is not meant to have all.
+	if r.Verdict != runner.Violation && !o.isReplay {
+		notes = append(notes, o.kindNotes()...)
+	}
+	if o.LogNote != "" && (r.Verdict != runner.Held || len(r.Warnings) > 0) {
+		notes = append(notes, o.LogNote)
+	}
+
+	r.Summary = display.OneLine(r.Summary)
+	r.Notes = escaped(notes)
+	return r
+}
+
+func (o *Outcome) whyUndecided() []string {
+	switch {
+	case len(o.Violations) > 0:
+	case o.Interrupted:
+		return []string{"interrupted after " + display.Count(o.Stats.Entries, "step") + " without a violation"}
+	case len(o.Undecided) == 0 && o.Stats.Entries == 0:
+		return []string{"no entry was judged"}
+	}
+	return o.Undecided
+}
+
+// heldSummary begins like the summary of a module, which scripts match.
+func (o *Outcome) heldSummary() string {
+	text := "no check failed in "
+	if len(o.Properties) > 0 {
+		text = display.Count(uint64(len(o.Properties)), "property") + " held in "
+	}
+
+	if o.isReplay {
+		text += display.Count(uint64(len(o.replays)), "replayed sequence")
+	} else {
+		text += display.Count(o.Stats.Entries, "step")
+	}
+	if len(o.Caveats) > 0 {
+		text += ", but " + strings.Join(o.Caveats, ", and ")
+	}
+	return fmt.Sprintf("%s. %s ran natively, on %s", text, cmp.Or(o.Machine, o.Name),
+		display.Count(uint64(o.Stats.Judged), "log"))
+}
+
+// kindNotes names all kinds of command that lack entries, and all that never succeeded.
+func (o *Outcome) kindNotes() (notes []string) {
+	var lacking, failing []string
+	for _, k := range o.Kinds {
+		if k.Applied == 0 {
+			lacking = append(lacking, k.Name)
+		} else if k.Succeeded == 0 {
+			failing = append(failing, fmt.Sprintf("%s (%s)", k.Name, display.Count(k.Applied, "entry")))
+		}
+	}
+
+	if lacking != nil {
+		notes = append(notes, fmt.Sprintf("warning: no entries of %d of %s of command: %s. Apply them in a test, or "+
+			"record a command after --", len(lacking), display.Count(uint64(len(o.Kinds)), "kind"),
+			strings.Join(lacking, ", ")))
+	}
+	if failing != nil {
+		notes = append(notes, "warning: never succeeded: "+strings.Join(failing, ", "))
+	}
+	return notes
+}
+
+// counts describes the machine as a program whose only method is Apply.
+func (o *Outcome) counts() runner.CanisterResult {
+	apply := runner.NamedCounts{Name: metadata.ApplyExport,
+		Counts: runner.Counts{Calls: o.Stats.Entries, Succeeded: o.Stats.Succeeded}}
+	for _, k := range o.Kinds {
+		apply.Commands = append(apply.Commands, runner.NamedCounts{Name: display.OneLine(k.Name),
+			Counts: runner.Counts{Calls: k.Applied, Succeeded: k.Succeeded}})
+	}
+
+	// The judge does not count the calls of a property, but each judged log has at least one.
+	logs := runner.Counts{Calls: uint64(o.Stats.Judged), Succeeded: uint64(o.Stats.Judged)}
+	properties := []runner.NamedCounts{}
+	for _, name := range o.Properties {
+		properties = append(properties, runner.NamedCounts{Name: name, Counts: logs})
+	}
+	return runner.CanisterResult{Name: o.Name, Methods: []runner.NamedCounts{apply}, Properties: properties}
+}
+
+func (o *Outcome) failures(list []*fsmcheck.Violation) []*runner.Failure {
+	failures := []*runner.Failure{}
+	for _, v := range list {
+		failures = append(failures, o.failure(v))
+	}
+	return failures
+}
+
+func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
+	subject, reason, _ := strings.Cut(display.OneLine(v.Headline), " ")
+	f := &runner.Failure{Problem: sequence.Problem(v.Problem), Canister: o.Name, Key: display.OneLine(v.Key),
+		Subject: subject, Reason: reason, Steps: countCommands(v.Log), ShrunkFrom: v.ShrunkFrom, Confirmed: true,
+		FoundAfter: o.foundAfter[v.Key], Native: o.UnitTests != nil, Lines: entryLines(v.Log), File: o.replayed[v]}
+	f.Story = storyOf(v)
+
+	f.Name = string(v.Problem)
+	if sequence.IsPlainName(o.Name) {
+		f.Name = strings.TrimLeft(o.Name+"-"+f.Name, "-")
+	}
+	file := logfile.File{Log: v.Log, Problem: v.Problem}
+	f.Text = file.Format(f.Sentence(), o.Describe)
+	return f
+}
+
+// shownCommands is the number of commands that a story shows at each of its ends.
+const shownCommands = 20
+
+// storyOf returns the steps of v, with its differences below the last one. It leaves out the commands in the middle of
+// a long log, but no call of Snapshot or Restore.
+func storyOf(v *fsmcheck.Violation) *story.Story {
+	var steps []story.Step
+	for i, step := range v.Steps {
+		if step.Number == 0 || i < shownCommands || i >= len(v.Steps)-shownCommands {
+			steps = append(steps, story.Step{Number: step.Number, Text: display.OneLine(step.Text), Untimed: true})
+			continue
+		}
+		if steps[len(steps)-1].Omitted == 0 {
+			steps = append(steps, story.Step{})
+		}
+		steps[len(steps)-1].Omitted++
+	}
+
+	if steps == nil {
+		steps = []story.Step{{Text: "lockstepFSM(t)", Untimed: true}}
+	}
+	steps[len(steps)-1].Changes = escaped(v.Differences)
+	return &story.Story{Steps: steps, Notes: escaped(v.Advice)}
+}
+
+func escaped(texts []string) (lines []string) {
+	for _, text := range texts {
+		lines = append(lines, display.OneLine(text))
+	}
+	return lines
+}
+
+func entryLines(log fsmcheck.Log) []string {
+	lines := []string{}
+	for _, e := range log.Entries {
+		lines = append(lines, logfile.EntryLine(e))
+	}
+	return lines
+}
+
+func countCommands(log fsmcheck.Log) (n int) {
+	for _, e := range log.Entries {
+		if !e.IsConfiguration {
+			n++
+		}
+	}
+	return n
+}
+
+// AddToShard adds to a shard's summary what the merged verdict must not lose: the kinds of command, and the caveats.
+func AddToShard(s *campaign.Summary, r *runner.Result) {
+	for _, kind := range r.Canisters[0].Methods[0].Commands {
+		name := history.MarkName(r.Canisters[0].Name + "." + metadata.ApplyExport + " with " + kind.Name)
+		s.Reachable = append(s.Reachable, name)
+		s.Marks[name] += kind.Succeeded
+	}
+
+	s.Notice = ""
+	if r.Verdict == runner.Held {
+		s.Notice = fmt.Sprintf("In shard %s, %s.", s.Shard, r.Summary)
+	}
+}

@@ -1,0 +1,103 @@
+package fsmcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+var judged = fsmcheck.Stats{Judged: 2, Entries: 5}
+
+func TestVerdicts(t *testing.T) {
+	lost := []*fsmcheck.Violation{{Headline: "Restore loses a"}}
+	for want, o := range map[string]Outcome{
+		"held: no check failed in 5 steps, but a, and b. kv.FSM ran natively, on 2 logs": {
+			Result: fsmcheck.Result{Machine: "kv.FSM", Stats: judged, Caveats: []string{"a", "b"}}},
+		"held: 1 property held in 5 steps": {
+			Result: fsmcheck.Result{Stats: judged, Properties: []string{"InvariantA"}, Warnings: lost}},
+		"undecided: no entry was judged": {},
+		`undecided: a; b\nHELD`:          {Result: fsmcheck.Result{Stats: judged, Undecided: []string{"a", "b\nHELD"}}},
+		"undecided: interrupted after 5 steps without a violation": {
+			Result: fsmcheck.Result{Stats: judged}, Interrupted: true},
+		"violation: Restore loses a": {
+			Result: fsmcheck.Result{Violations: lost, Undecided: []string{"a"}}, Interrupted: true},
+	} {
+		r := o.Report()
+		if got := string(r.Verdict) + ": " + r.Summary; !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestEachReplayedFileGetsItsAnswer(t *testing.T) {
+	var o Outcome
+	replay := func(r fsmcheck.Result, names ...string) *runner.Result {
+		var logs []fsmcheck.Log
+		for _, name := range names {
+			logs = append(logs, fsmcheck.Log{Name: name})
+		}
+		r.Stats = judged
+		o.addReplay(logs, &r, false)
+		return o.Report()
+	}
+	failing := func(name string) fsmcheck.Result {
+		return fsmcheck.Result{Violations: []*fsmcheck.Violation{{Key: "same", Log: fsmcheck.Log{Name: name}}}}
+	}
+
+	if r := replay(fsmcheck.Result{}, "a", "b"); !strings.Contains(r.Summary, "failed in 2 replayed sequences") {
+		t.Errorf("got %q", r.Summary)
+	}
+	if r := replay(fsmcheck.Result{Undecided: []string{"it hung"}}, "c"); r.Summary != "c: it hung" {
+		t.Errorf("got %q", r.Summary)
+	}
+
+	replay(failing(""), "d")
+	r := replay(failing("f"), "e", "f")
+	var got string
+	for _, p := range r.Replays {
+		got += fmt.Sprint(p.File, " ", p.Failed, ", ")
+	}
+	for _, v := range r.Violations {
+		got += v.File
+	}
+	if got != "a false, b false, d true, f true, df" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestALongStoryKeepsItsSnapshot(t *testing.T) {
+	v := &fsmcheck.Violation{Differences: []string{"a differs"}}
+	for n := 1; n <= 100; n++ {
+		v.Steps = append(v.Steps, fsmcheck.Step{Number: n, Text: "Apply"})
+		if n == 50 {
+			v.Steps = append(v.Steps, fsmcheck.Step{Text: "Snapshot()"})
+		}
+	}
+
+	got := strings.Join(strings.Fields(storyOf(v).Text()), " ")
+	if !strings.Contains(got, "20 Apply … 30 more steps Snapshot() … 30 more steps 81 Apply") ||
+		!strings.HasSuffix(got, "100 Apply a differs") {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestErrorsSayWhatToDo(t *testing.T) {
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	for want, err := range map[string]error{
+		"package fsmtest":     explain(t.Context(), fmt.Errorf("%w (Landlock)", sandbox.ErrUnavailable), ""),
+		"failed\nSee the log": explain(t.Context(), errors.New("lockstepFSM failed"), "See the log"),
+		"there is no verdict": explain(interrupted, errors.New("signal: killed"), ""),
+	} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

@@ -1,0 +1,191 @@
+package fsmcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Search is a search or a replay of one machine.
+type Search struct {
+	Machine
+	Listener
+	// Options has the limits. Run sets the folder, the output and the functions.
+	Options fsmcheck.Options
+
+	// Corpus is a folder that exists, or "". Replays has the values of --replay.
+	Corpus      string
+	Replays     []string
+	NoUnitTests bool
+	// Command is the one after "--", or nil. Again is the command line without it.
+	Command *record.Command
+	Again   string
+	// Out is the folder for the machine's own output, or "".
+	Out string
+}
+
+// Listener receives the events of a search. No function may be nil.
+type Listener struct {
+	// Phase is as in fuzzer.Listener. Progress gets a line about a phase that has run for so many seconds.
+	Phase    func(name string)
+	Progress func(seconds float64, line string)
+	Found    func(*runner.Failure)
+	// Built gets the hash of the binary's inputs.
+	Built func(id string)
+}
+
+// run is the state of a Search.
+type run struct {
+	*Search
+	c       *cobra.Command
+	scratch string
+	log     *machineLog
+	built   *fsmbuild.Built
+	outcome Outcome
+	// commandRuns is locked while the user's command runs.
+	commandRuns sync.Mutex
+}
+
+// Run builds the machine, gathers its logs, and judges them.
+func (s *Search) Run(c *cobra.Command) (_ *runner.Result, err error) {
+	r := &run{Search: s, c: c, outcome: Outcome{Name: s.Name}}
+	files, err := r.readFiles()
+	if err != nil {
+		return nil, err
+	}
+	if r.log, err = newMachineLog(s.Out); err != nil {
+		return nil, fmt.Errorf("--out: %w", err)
+	}
+	if r.scratch, err = newScratch(); err != nil {
+		return nil, err
+	}
+
+	cleanUp := func() {
+		// Even a second signal must not end this process before the command, which is killed within seconds.
+		r.commandRuns.Lock()
+		defer r.commandRuns.Unlock()
+		cli.RemoveBusy(r.scratch)
+	}
+	ctx, forget := cli.CancelledBySignalWithUndo(c, "ending the search", cleanUp)
+	defer forget()
+	defer cleanUp()
+
+	err = r.buildAndJudge(ctx, files)
+	s.Phase("")
+	logNote, logErr := r.log.Close()
+	if logErr != nil {
+		cli.Println(c.ErrOrStderr(), "warning: the machine's own output could not be saved:", logErr)
+	}
+	if err != nil {
+		return nil, explain(ctx, err, logNote)
+	}
+
+	r.outcome.Interrupted = ctx.Err() != nil
+	r.outcome.LogNote = logNote
+	return r.outcome.Report(), nil
+}
+
+// newScratch returns the absolute path of a new folder. It has no links, which the sandbox requires.
+func newScratch() (string, error) {
+	parent, err := filepath.Abs(os.TempDir())
+	if err == nil {
+		parent, err = filepath.EvalSymlinks(parent)
+	}
+	if err != nil {
+		return "", fmt.Errorf("the folder for temporary files: %w", err)
+	}
+	return os.MkdirTemp(parent, "lockstep-fuzz-")
+}
+
+// explain returns the command's error for a search that has no result.
+func explain(ctx context.Context, err error, logNote string) error {
+	switch {
+	case errors.As(err, new(*cli.ExitError)):
+		return err
+	case ctx.Err() != nil:
+		return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: there is no verdict")}
+	case errors.Is(err, sandbox.ErrUnavailable):
+		return fmt.Errorf("%w, and the machine of lockstepFSM runs only in one. Use Linux 5.13 or newer with Landlock "+
+			"and seccomp, or check the machine in go test with package fsmtest (see docs/raft-fsm.md)", err)
+	case logNote != "":
+		return fmt.Errorf("%w\n%s", err, logNote)
+	}
+	return err
+}
+
+// readFiles returns the files of --replay or --corpus. It comes first, so that a mistake does not wait for the build.
+func (r *run) readFiles() ([]*logfile.File, error) {
+	files, err := readReplays(r.Replays)
+	if err != nil {
+		return nil, fmt.Errorf("--replay: %w", err)
+	}
+
+	if r.Corpus != "" {
+		var skipped []error
+		if files, skipped, err = readCorpus(r.Corpus); err != nil {
+			return nil, fmt.Errorf("--corpus: %w", err)
+		}
+		r.outcome.addCorpus(len(files), skipped)
+	}
+
+	if slices.ContainsFunc(files, func(f *logfile.File) bool { return f.FromSequence }) {
+		r.outcome.Caveats = append(r.outcome.Caveats,
+			"only the entries of files that were saved for WebAssembly were used, without their waits and queries")
+	}
+	return files, nil
+}
+
+func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) (err error) {
+	if err := r.checkSandbox(ctx); err != nil {
+		return err
+	}
+
+	scratch, err := os.MkdirTemp(r.scratch, "build-")
+	if err != nil {
+		return err
+	}
+	if r.built, err = fsmbuild.Build(ctx, r.Dir, fsmbuild.Options{Scratch: scratch, Phase: r.Phase}); err != nil {
+		return err
+	}
+	r.Phase("")
+	r.Built(r.built.ID)
+	r.outcome.Describe = r.built.Program.Describe
+	r.outcome.Caveats = append(r.outcome.Caveats, r.built.Caveats...)
+	for _, warning := range r.built.Warnings {
+		cli.Println(r.c.ErrOrStderr(), "warning:", display.OneLine(warning))
+	}
+
+	if len(r.Replays) > 0 {
+		return r.replay(ctx, files)
+	}
+	recorded, err := r.record(ctx)
+	if err != nil {
+		return err
+	}
+	return r.search(ctx, files, recorded)
+}
+
+// checkSandbox returns an error if the host has no sandbox. It runs a program that does not exist, which fails only
+// after all restrictions are in place. Other errors are left to the first real program.
+func (r *run) checkSandbox(ctx context.Context) error {
+	_, err := sandbox.Run(ctx, sandbox.Command{Path: filepath.Join(r.scratch, "absent"), Dir: r.scratch, Server: true})
+	if errors.Is(err, sandbox.ErrUnavailable) {
+		return err
+	}
+	return nil
+}
