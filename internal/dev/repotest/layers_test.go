@@ -31,7 +31,7 @@ var homes = map[string][]string{
 	"github.com/prometheus/client_golang": {"node"},
 	"github.com/spf13/cobra":              {"cmd/cluster"},
 	"github.com/spf13/pflag":              {"cmd/cluster"},
-	"go.etcd.io/bbolt":                    {"internal/replica/logstore"},
+	"go.etcd.io/bbolt":                    {"examples/counters", "internal/replica/logstore"},
 	"go.yaml.in/yaml/v3":                  {"cmd/cluster"},
 	"golang.org/x/net":                    {"chaos/bench/rounds", "internal/replica/outcall"},
 	"golang.org/x/sync":                   {"chaos/bench/rounds", "fsm", "internal/fuzzer"},
