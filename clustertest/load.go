@@ -97,12 +97,12 @@ func loadVersion(t testing.TB, name, path string) (*version, error) {
 		return nil, err
 	}
 	var p *canister.Program
-	m, err := workload.ParseModule(name, file)
+	m, err := workload.ParseModule(name, file.Wasm)
 	if err == nil {
 		p, err = canister.Config{Limits: canister.DefaultLimits(), Rules: fsm.NewestRules}.Prepare(m.Wasm)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be installed as %s: %w", path, name, gobuild.WithSizeAdvice(file, err))
+		return nil, fmt.Errorf("%s cannot be installed as %s: %w", path, name, file.WithSizeAdvice(err))
 	}
 	_, isGo := p.Metadata(gobuild.Metadata)
 	return &version{Path: path, Go: isGo, Module: m, Queries: m.AllQueries(),
@@ -110,9 +110,10 @@ func loadVersion(t testing.TB, name, path string) (*version, error) {
 }
 
 // readModule returns the contents of a module file, or builds the Go package in a directory.
-func readModule(t testing.TB, path string) ([]byte, error) {
+func readModule(t testing.TB, path string) (*gobuild.Module, error) {
 	if !gobuild.IsPackage(path) {
-		return readFile(path, workload.MaxModuleBytes)
+		file, err := readFile(path, workload.MaxModuleBytes)
+		return &gobuild.Module{Wasm: file}, err
 	}
 	flags, unknown := buildFlags()
 	if len(unknown) > 0 {
@@ -138,7 +139,7 @@ func readModule(t testing.TB, path string) ([]byte, error) {
 	for _, warning := range m.Warnings {
 		t.Log(warning)
 	}
-	return m.Wasm, nil
+	return m, nil
 }
 
 func readFile(path string, limit int64) ([]byte, error) {

@@ -50,9 +50,9 @@ func store(t *testing.T, bug string) []Program {
 	path := filepath.Join(scratch, "store.wasm")
 	if childOf == "" {
 		buildStore.Do(func() {
-			wasm, err := readModule(t, storePath)
+			m, err := readModule(t, storePath)
 			if err == nil {
-				err = os.WriteFile(path, wasm, 0o600)
+				err = os.WriteFile(path, m.Wasm, 0o600)
 			}
 			if err != nil {
 				t.Fatal(err)

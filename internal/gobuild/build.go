@@ -44,6 +44,9 @@ type Module struct {
 	Warnings []string
 	// Source has the user's files that contain statements, if Options.Cover is set.
 	Source []File
+
+	// explainLargeFSM completes the refusal of a raft.FSM's module for its size. It is nil for any other module.
+	explainLargeFSM func(refusal error) error
 }
 
 // IsPackage reports whether path, given as a module, stands for a Go package: it is a directory.
@@ -58,7 +61,7 @@ func Build(ctx context.Context, dir string, o Options) (*Module, error) {
 	temporary, err := withGoCache(ctx, func(ctx context.Context) error {
 		return withSettings(ctx, dir, o.Flags, func(ctx context.Context) (err error) {
 			if m, err = build(ctx, dir, o); err != nil && ctx.Err() == nil {
-				err = fmt.Errorf("%w%s", err, otherRaftAdvice(settingsOf(ctx).scanForFSM(dir)))
+				err = explainFailure(ctx, dir, err)
 			}
 			return err
 		})
@@ -148,7 +151,15 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 		s.warnings = append(s.warnings, fmt.Sprintf("%s: the effects of its code are unknown (%v), so some warnings are "+
 			"missing, and an upgrade may be refused for a table that is filled lazily", dir, s.effects.Failure))
 	}
-	return &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source}, nil
+	if misplaced := s.settings.declarations(dir).misplaced(); misplaced != "" {
+		s.warnings = append(s.warnings, misplaced)
+	}
+
+	built := &Module{Wasm: wasm, Warnings: s.warnings, Source: m.Source}
+	if s.fsm != nil {
+		built.explainLargeFSM = func(refusal error) error { return s.explainLargeFSM(dir, refusal) }
+	}
+	return built, nil
 }
 
 // Metadata names the metadata section that marks a module as a built Go package.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -111,8 +110,8 @@ func (s *source) selectFSM(syntax raftfsm.Syntax) error {
 	m, refusal := s.fsmSource().Find()
 	switch {
 	case refusal != nil:
-		s.refuse(refusal.Pos, "%s", refusal.Text)
-		return errors.New(s.refusals[0])
+		reason := s.add(nil, refusal.Pos, refusal.Reason)[0]
+		return &noModule{reason: reason, text: s.add(nil, refusal.Pos, refusal.String())[0]}
 	case m != nil:
 		s.fsm = m
 		if own := s.CheckedOf(m.Type.Obj().Pkg()); s.ForHost && own != nil {
@@ -120,42 +119,10 @@ func (s *source) selectFSM(syntax raftfsm.Syntax) error {
 		}
 		return s.addAdapter()
 	case syntax.Type != "" && syntax.HasCgo: // the build has left out the machine's file
-		return errors.New(raftfsm.NeedsCgo(syntax.Type, `import "C"`))
+		return importsC(syntax)
 	}
 	return nil
 }
-
-// unpatchable is the failure of a build with a package that compiles for the host, and cannot be patched.
-type unpatchable struct {
-	error
-	path    string
-	usesCgo bool
-}
-
-// missingCode matches the errors that follow if the build leaves out the files with cgo. A typo in a package
-// with cgo matches too, and is then reported as a need for cgo. The build has failed either way.
-var missingCode = regexp.MustCompile(`undefined|missing method|exclude all Go files`)
-
-// explainFSMFailure replaces the compiler's errors with one message, if they show that a machine cannot run.
-func explainFSMFailure(syntax raftfsm.Syntax, err error) error {
-	if syntax.Type == "" {
-		return err
-	}
-	if syntax.HasCgo && missingCode.MatchString(err.Error()) {
-		return errors.New(raftfsm.NeedsCgo(syntax.Type, `import "C"`))
-	}
-
-	switch failed, ok := errors.AsType[unpatchable](err); {
-	case ok && failed.usesCgo:
-		return errors.New(raftfsm.NeedsCgo(syntax.Type, failed.path) + unusedImportAdvice)
-	case ok && isDiskStore(failed.path):
-		return errors.New(raftfsm.OnDisk(syntax.Type, failed.path) + unusedImportAdvice)
-	}
-	return err
-}
-
-const unusedImportAdvice = ". If only the server around the machine uses that library, move that code into a file " +
-	"with //go:build !wasip1"
 
 // isOtherRaft reports whether a package belongs to a Raft library whose state machines have other methods.
 func isOtherRaft(path string) bool {

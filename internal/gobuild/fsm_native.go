@@ -2,6 +2,7 @@ package gobuild
 
 import (
 	"context"
+	"fmt"
 	buildcontext "go/build"
 	"path/filepath"
 	"runtime"
@@ -23,13 +24,20 @@ func DeclaresNativeFSM(dir string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return slices.ContainsFunc(s.onHost(found), isNative), nil
+	return s.declarations(dir).hasNative(), nil
 }
+
+// declarations are the functions with the name lockstepFSM in one directory.
+type declarations []raftfsm.Declaration
+
+func (all declarations) hasNative() bool { return slices.ContainsFunc(all, isNative) }
 
 func isNative(d raftfsm.Declaration) bool { return d.InTest() && d.Params == 1 }
 
-// onHost returns the declarations that the build of a machine's tests has.
-func (s *settings) onHost(all []raftfsm.Declaration) []raftfsm.Declaration {
+// declarations returns those in dir that the build of a machine's tests has.
+func (s *settings) declarations(dir string) declarations {
+	all, _ := raftfsm.Declarations(dir) // go list reports a directory that cannot be read
+
 	host := buildcontext.Default
 	host.GOOS, host.GOARCH = runtime.GOOS, runtime.GOARCH
 	host.BuildTags = append(s.tags(), raftfsm.Tag, goversion.Minor(s.goVersion)) // it may be newer than our own Go
@@ -38,4 +46,20 @@ func (s *settings) onHost(all []raftfsm.Declaration) []raftfsm.Declaration {
 		matches, err := host.MatchFile(filepath.Split(d.Path))
 		return !matches && err == nil // the compiler reports an error in the file's header
 	})
+}
+
+// misplaced returns a message for a function that no build calls, as "FILE:LINE: text", or "". It is only a warning if
+// the package builds without the function.
+func (all declarations) misplaced() string {
+	isValid := func(d raftfsm.Declaration) bool { return isNative(d) || !d.InTest() && d.Params == 0 }
+	if len(all) == 0 || slices.ContainsFunc(all, isValid) {
+		return ""
+	}
+
+	d := all[0]
+	text := fmt.Sprintf("%s:%d: this %s is not used: ", d.Path, d.Line, raftfsm.Function)
+	if d.InTest() {
+		return text + "in a test file, it must be " + raftfsm.NativeSignature
+	}
+	return text + "with a parameter, it must be in a _test.go file, as " + raftfsm.NativeSignature
 }

@@ -136,7 +136,7 @@ func newFSM() *fsm { os.Getenv("x"); return nil }`}},
 			files: files{"bolt/b.go": "package bolt\nvar _ = mapFile",
 				"b.go": "package a\nimport (_ \"m/bolt\"; _ \"example.com/gone\")"}},
 		{name: "cgo", files: files{"b.go": "package a\nimport \"C\"\nfunc c() {}", "c.go": "package a\nvar _ = c"},
-			want: `(?s)^fsm is a raft.FSM that needs cgo.*fsmtest.Run`},
+			want: `^fsm is a raft.FSM that needs cgo`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			all := files{"go.mod": "module m\ngo 1.24", "raft/raft.go": string(raft), "a.go": machine}

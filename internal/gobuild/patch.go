@@ -201,6 +201,13 @@ func (p *patcher) importerFor(l *gosource.Listed) *packages {
 		})}
 }
 
+// unpatchable is the failure of a build with a package that compiles for the host, and cannot be patched.
+type unpatchable struct {
+	error
+	path            string
+	usesCgo, onDisk bool
+}
+
 // explain returns the error of a build in which l could not be patched for the given reason.
 func (p *patcher) explain(ctx context.Context, l *gosource.Listed, reason error) error {
 	if ctx.Err() != nil {
@@ -236,10 +243,12 @@ func (p *patcher) explain(ctx context.Context, l *gosource.Listed, reason error)
 	err := fmt.Errorf("go list for GOOS=wasip1 GOARCH=wasm failed:\n%s\nThe build cannot patch %s: %w\n%s\n%s",
 		strings.TrimSpace(l.Error.Err), l.ImportPath, reason, strings.Join(chain, "\n\timports "), advice)
 	usesCgo := slices.Contains(p.patches.cgo, l.ImportPath)
-	if reason == errBrokenOnHost || isOwn && !usesCgo { // the name of the user's package shows no database
+	if reason == errBrokenOnHost {
 		return err
 	}
-	return unpatchable{error: err, path: l.ImportPath, usesCgo: usesCgo}
+
+	// The name of the user's package shows no database.
+	return unpatchable{error: err, path: l.ImportPath, usesCgo: usesCgo, onDisk: !isOwn && isDiskStore(l.ImportPath)}
 }
 
 // writeOverlay writes the file for the flag -overlay of a command for the target: the user's replacements, the patches,

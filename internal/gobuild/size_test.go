@@ -1,7 +1,9 @@
 package gobuild
 
 import (
+	"context"
 	"encoding/binary"
+	"errors"
 	"strings"
 	"testing"
 
@@ -23,7 +25,7 @@ func TestSizeAdvice(t *testing.T) {
 		ending   string
 	}{
 		"program":          {tooManyFunctions, []string{ofGo}, "does not need //go:build !wasip1"},
-		"machine":          {tooManyFunctions, []string{ofGo, metadata.FSMSection}, "natively with fsmtest"},
+		"machine":          {tooManyFunctions, []string{ofGo, metadata.FSMSection}, "raft.FSM in a test file"},
 		"another language": {tooManyFunctions, nil, "the limit is 50000"},
 		"another refusal":  {header + "\x63\x00", []string{ofGo}, "99"},
 	} {
@@ -33,8 +35,22 @@ func TestSizeAdvice(t *testing.T) {
 		}
 
 		_, err := workload.ParseModule("a", wasm)
-		if err = WithSizeAdvice(wasm, err); err == nil || !strings.HasSuffix(err.Error(), c.ending) {
+		if err = (&Module{Wasm: wasm}).WithSizeAdvice(err); err == nil || !strings.HasSuffix(err.Error(), c.ending) {
 			t.Errorf("%s: got the error %v, want the ending %q", name, err, c.ending)
 		}
+	}
+}
+
+func TestSizeAdviceHasTheOutline(t *testing.T) {
+	dir := writeMachine(t, map[string]string{"b.go": emptyStep})
+	err := withSettings(t.Context(), dir, Flags{}, func(ctx context.Context) error {
+		s, err := loadProgram(ctx, dir, false)
+		if err != nil {
+			return err
+		}
+		return s.explainLargeFSM(dir, errors.New("too large"))
+	})
+	if want := "raft.FSM {\n        return &fsm{}\n    }"; !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got %v, want the ending %s", err, want)
 	}
 }

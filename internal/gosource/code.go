@@ -28,6 +28,8 @@ type Code struct {
 	Importer types.Importer
 	// ForHost is set if this is the build of the package's tests for this machine, and not that of a module.
 	ForHost bool
+	// OnError, if not nil, receives all type errors, and packages are added in spite of them. Info then has holes.
+	OnError func(error)
 
 	index *index
 }
@@ -59,11 +61,11 @@ func (c *Code) AddPackage(l *Listed, files ...*ast.File) error {
 func (c *Code) AddToRoot(file *ast.File) error { return c.check(c.Root, []*ast.File{file}) }
 
 func (c *Code) check(p *Checked, files []*ast.File) error {
-	config := &types.Config{Importer: c.Importer, Sizes: Sizes}
+	config := &types.Config{Importer: c.Importer, Sizes: Sizes, Error: c.OnError}
 	if c.ForHost {
 		config.Sizes = types.SizesFor("gc", runtime.GOARCH)
 	}
-	if err := types.NewChecker(config, c.Fset, p.Types, c.Info).Files(files); err != nil {
+	if err := types.NewChecker(config, c.Fset, p.Types, c.Info).Files(files); err != nil && c.OnError == nil {
 		return err
 	}
 	p.Files = append(p.Files, files...)

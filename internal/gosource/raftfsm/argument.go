@@ -25,6 +25,12 @@ func quietValue(t *types.Named, isPointer bool) string {
 	return library.OfMain(path).Quiet[name]
 }
 
+// isQuiet reports whether t has a quietValue.
+func isQuiet(t types.Type) bool {
+	named, ok := gotypes.WithoutPointer(t).(*types.Named)
+	return ok && named.Obj().Pkg() != nil && quietValue(named, gotypes.IsPointer(t)) != ""
+}
+
 var packageIO = types.NewPackage("io", "io")
 
 // argument returns an expression for a constructor's parameter of the type t, or "" if only the user can choose one.
@@ -68,6 +74,14 @@ func plainValue(t types.Type, q types.Qualifier) string {
 	return ""
 }
 
+// defaultsOf returns the function DefaultT of a type T, or nil.
+func defaultsOf(t *types.Named) *types.Func {
+	if fn, _ := t.Obj().Pkg().Scope().Lookup("Default" + t.Obj().Name()).(*types.Func); hasArity(fn, 0, 1) {
+		return fn
+	}
+	return nil
+}
+
 // configuration returns a value of t, which is or points to the struct named. It returns "" unless the struct has a
 // function for its defaults, or only exported fields that are plain values or loggers. An unexported field may
 // need more than a literal can give, so this errs towards asking for Function.
@@ -75,8 +89,7 @@ func (m *Machine) configuration(t types.Type, named *types.Named, q types.Qualif
 	if named.Obj().Pkg() != m.source.Root.Types || named.TypeArgs() != nil {
 		return ""
 	}
-	defaults, _ := m.source.Root.Types.Scope().Lookup("Default" + named.Obj().Name()).(*types.Func)
-	if hasArity(defaults, 0, 1) && types.Identical(resultOf(defaults), t) {
+	if defaults := defaultsOf(named); defaults != nil && types.Identical(resultOf(defaults), t) {
 		return defaults.Name() + "()"
 	}
 

@@ -2,13 +2,10 @@ package raftfsm
 
 import (
 	"cmp"
-	"fmt"
 	"go/ast"
-	"go/token"
 	"go/types"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
@@ -22,26 +19,29 @@ var constructorName = regexp.MustCompile(`(?i)^(must)?(new|make|create|open|init
 // constructors returns the functions that create the machine or, without any, its Base. The simplest come first:
 // a longer name mostly adds a variant, as NewWithCache does. Function overrides a wrong choice.
 func (m *Machine) constructors() []*types.Func {
-	var own, ofBase []*types.Func
-	for _, fn := range gotypes.Objects[*types.Func](m.source.Root.Types) {
-		if !constructorName.MatchString(fn.Name()) || m.source.IsTest(fn.Pos()) || fn.Signature().Results().Len() == 0 {
+	own := m.source.constructorsOf(m.Type, m.source.Root.Types)
+	if own == nil && m.Base != nil {
+		return m.source.constructorsOf(m.Base, m.source.Root.Types)
+	}
+	return own
+}
+
+// constructorsOf returns the functions of pkg that create a wanted, in that order.
+func (s *Source) constructorsOf(wanted *types.Named, pkg *types.Package) (all []*types.Func) {
+	for _, fn := range gotypes.Objects[*types.Func](pkg) {
+		if !constructorName.MatchString(fn.Name()) || s.IsTest(fn.Pos()) || fn.Signature().Results().Len() == 0 {
 			continue
 		}
-		switch t, ok := gotypes.WithoutPointer(m.source.concreteResult(fn)).(*types.Named); {
-		case ok && t.Obj() == m.Type.Obj():
-			own = append(own, fn)
-		case ok && m.Base != nil && types.Identical(t, m.Base):
-			ofBase = append(ofBase, fn)
+		t, ok := gotypes.WithoutPointer(s.concreteResult(fn)).(*types.Named)
+		if ok && t.Obj() == wanted.Obj() && (wanted.TypeArgs() == nil || types.Identical(t, wanted)) {
+			all = append(all, fn)
 		}
 	}
 
-	if own == nil {
-		own = ofBase
-	}
-	slices.SortStableFunc(own, func(a, b *types.Func) int {
+	slices.SortStableFunc(all, func(a, b *types.Func) int {
 		return cmp.Or(cmp.Compare(len(a.Name()), len(b.Name())), cmp.Compare(len(required(a)), len(required(b))))
 	})
-	return own
+	return all
 }
 
 // concreteResult returns the type of the first result of fn. For an interface, it returns the type that all return
@@ -128,7 +128,7 @@ func (m *Machine) chooseConstructor() *Refusal {
 		}
 	}
 	if len(all) > 0 {
-		return m.askForFunction(all[0].Pos(), all[0].Name()+" "+m.whyUncallable(all[0]))
+		return m.refuseConstructor(all[0])
 	}
 
 	if gotypes.Is[*types.Map](m.Type) {
@@ -154,19 +154,32 @@ func (m *Machine) whyUncallable(fn *types.Func) string {
 			return "needs a value of the type " + m.source.TypeName(param.Type())
 		}
 	}
-	for _, o := range m.source.Uses(m.source.Reach(fn)...) {
-		if called, ok := o.(*types.Func); ok && (startsServer.MatchString(called.FullName()) || m.source.usesFiles(effects.Yes)(called)) {
-			return "calls " + qualified(called)
-		}
+	if called := m.source.outsideCall(fn); called != nil {
+		return "calls " + qualified(called)
 	}
 	return ""
+}
+
+func isServerStart(fn *types.Func) bool { return startsServer.MatchString(fn.FullName()) }
+
+// outsideCall returns a function by which a constructor starts Raft, or opens files or sockets. It may return nil.
+func (s *Source) outsideCall(constructor *types.Func) *types.Func {
+	_, called := s.firstCall(s.Reach(constructor), func(fn *types.Func) bool {
+		return isServerStart(fn) || s.usesFiles(effects.Yes)(fn)
+	})
+	return called
 }
 
 // unsetField returns a field that is nil in the zero value, and that Apply uses without setting or testing it.
 // Such a machine would panic, and be accused wrongly. It errs towards the zero value: an assignment or a comparison
 // anywhere in the reached code counts, even if it comes after the use.
 func (m *Machine) unsetField() *types.Var {
-	s, code := m.source, m.source.Reach(m.Apply, m.ApplyBatch)
+	isNeeded := m.source.needsValue(m.source.Reach(m.Apply, m.ApplyBatch))
+	return findNilField(m.Type, func(f *types.Var) bool { return m.source.Root.Types == f.Pkg() && isNeeded(f) })
+}
+
+// needsValue returns a test for the user's fields that code uses without setting or testing them.
+func (s *Source) needsValue(code []ast.Node) func(*types.Var) bool {
 	used, handled := map[types.Object]bool{}, map[types.Object]bool{}
 	handle := func(operands ...ast.Expr) {
 		for _, e := range operands {
@@ -185,9 +198,7 @@ func (m *Machine) unsetField() *types.Var {
 			handle(n.X, n.Y)
 		}
 	}
-	return findNilField(m.Type, func(f *types.Var) bool {
-		return s.Root.Types == f.Pkg() && (used[f] || f.Embedded()) && !handled[f]
-	})
+	return func(f *types.Var) bool { return s.Owns(f.Pkg()) && (used[f] || f.Embedded()) && !handled[f] }
 }
 
 // findNilField returns a wanted field of t, or of a wanted struct in it, whose zero value is unusable.
@@ -205,49 +216,6 @@ func findNilField(t types.Type, wanted func(*types.Var) bool) *types.Var {
 		}
 	}
 	return nil
-}
-
-// askForFunction returns the refusal of a machine that only the user can create, for the given reason.
-func (m *Machine) askForFunction(pos token.Pos, reason string) *Refusal {
-	return &Refusal{Pos: pos, Text: fmt.Sprintf("%s is a raft.FSM, but %s. Create it in a new file lockstep.go, which "+
-		"other builds leave out:\n\n%s\nIf it needs files or a network, use the package fsmtest instead. %s",
-		m.Name(), reason, m.outline(), seeManual)}
-}
-
-const seeManual = "See docs/raft-fsm.md"
-
-// outline returns the file with Function, indented.
-func (m *Machine) outline() string {
-	name := m.Name()
-	if m.Type.TypeParams() != nil {
-		name += "[…]"
-	}
-	result, value := "*"+name, "&"+name+"{…}"
-
-	if all := m.constructors(); len(all) > 0 {
-		fn := all[0]
-		var args []string
-		for _, param := range required(fn) {
-			args = append(args, cmp.Or(m.argument(param.Type(), m.source.Qualifier),
-				"/* "+m.source.TypeName(param.Type())+" */"))
-		}
-
-		call := fn.Name() + "(" + strings.Join(args, ", ") + ")"
-		_, fails := gotypes.Results(fn)
-		lacksArgument := strings.Contains(call, "/* ") || m.whyUncallable(fn) == ""
-		switch {
-		case !lacksArgument || m.Type.TypeParams() != nil:
-		case m.createsBase(fn) && !fails:
-			value = "(" + result + ")(" + call + ")"
-		case m.createsBase(fn):
-		case fails:
-			result, value = "("+m.source.TypeName(resultOf(fn))+", error)", call
-		default:
-			result, value = m.source.TypeName(resultOf(fn)), call
-		}
-	}
-	return fmt.Sprintf("    //go:build %s\n\n    package %s\n\n    func %s() %s {\n        return %s\n    }\n",
-		Tag, m.source.Root.Types.Name(), Function, result, value)
 }
 
 // createsBase reports whether the result of a constructor must be converted.

@@ -2,7 +2,7 @@
 // program. docs/reference/raft-fsm.md has the rules.
 //
 //	Scan (syntax only) ─▶ go list ─▶ Find ─▶ type (machine.go) ─▶ constructor (constructor.go) ─▶ Adapter
-//	                                           └─▶ state on disk, or cgo? one message (obstacle.go)
+//	                                           └─▶ state on disk, or cgo? (obstacle.go) ─▶ a test's outline (outline.go)
 //
 // # Invariants
 //

@@ -2,7 +2,7 @@ package raftfsm
 
 import (
 	"fmt"
-	"go/token"
+	"go/ast"
 	"go/types"
 	"regexp"
 	"slices"
@@ -25,12 +25,6 @@ type Machine struct {
 
 	log    *types.Named // raft.Log
 	source *Source
-}
-
-// Refusal says why a machine cannot run, and what to do.
-type Refusal struct {
-	Pos  token.Pos
-	Text string
 }
 
 // Candidates returns the machines among the types of the root package, without their constructors. It leaves out
@@ -113,14 +107,14 @@ func (s *Source) createdBy(own *types.Func) (*Machine, *Refusal) {
 
 	switch {
 	case m == nil && s.ForHost:
-		return nil, &Refusal{Pos: own.Pos(), Text: fmt.Sprintf("want func %s(t testing.TB) raft.FSM, whose source shows "+
-			"one type of machine. If it does not, add a type assertion, as in return fsm.(*T)", Function)}
+		return nil, &Refusal{Pos: own.Pos(), Reason: "want " + NativeSignature + ", whose source shows one type of machine",
+			Advice: "If it does not, add a type assertion, as in return fsm.(*T)"}
 	case m == nil:
-		return nil, &Refusal{Pos: own.Pos(), Text: fmt.Sprintf("want func %s() *T or (*T, error), where *T has the "+
+		return nil, &Refusal{Pos: own.Pos(), Reason: fmt.Sprintf("want func %s() *T or (*T, error), where *T has the "+
 			"methods Apply, Snapshot and Restore of a raft.FSM", Function)}
 	case s.ForHost && s.Owns(m.Type.Obj().Pkg()): // the adapter goes into the machine's own package
 	case m.Type.Obj().Pkg() != s.Root.Types && !m.Type.Obj().Exported():
-		return nil, &Refusal{Pos: own.Pos(), Text: fmt.Sprintf("%s is unexported: move %s to package %s, and test that",
+		return nil, &Refusal{Pos: own.Pos(), Reason: fmt.Sprintf("%s is unexported: move %s to package %s, and test that",
 			m.Name(), Function, m.Type.Obj().Pkg().Name())}
 	}
 	m.Constructor = own
@@ -146,6 +140,30 @@ func (s *Source) machineOf(t types.Type) *Machine {
 	}
 	m.Base = s.baseOf(named)
 	return m
+}
+
+// Likeliest returns the machine that an outline is for, whether or not it can run. It returns nil if there are several.
+func (s *Source) Likeliest() *Machine {
+	if own := s.function(); own != nil {
+		if m, _ := s.createdBy(own); m != nil {
+			return m
+		}
+	}
+	if candidates := s.Candidates(); len(candidates) == 1 {
+		return candidates[0]
+	}
+	return nil
+}
+
+// Decisive returns the declarations that decide whether Find refuses the machine. If no constructor can be called,
+// the other code only selects the message.
+func (m *Machine) Decisive() []ast.Node {
+	all := m.constructors()
+	isCallable := func(fn *types.Func) bool { return m.whyUncallable(fn) == "" }
+	if m.Constructor == nil && len(all) > 0 && !slices.ContainsFunc(all, isCallable) {
+		return m.source.Reach(all...)
+	}
+	return m.source.Reach(append(m.Code(), all...)...)
 }
 
 // Name returns the name of the machine's type.

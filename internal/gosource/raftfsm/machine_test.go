@@ -21,16 +21,18 @@ var libraries = map[string]string{
 	"os":                  "func ReadFile(string); func WriteFile(string)",
 	"sync":                "type Mutex struct{}; func (*Mutex) Lock()",
 	"time":                "type Duration int64; const Minute Duration = 60e9",
-	"go.etcd.io/bbolt":    "type DB struct{}; func (*DB) Update()",
+	"path/filepath":       "func Join(...string) string",
+	"testing":             "type TB interface{ TempDir() string; Fatal(...any); Cleanup(func()) }",
 	"example.com/zstd":    "func Compress()",
+	"go.etcd.io/bbolt": `type DB struct{}; func (*DB) Update(); func (*DB) Close() error
+		func Open(path string, options *int) (*DB, error)`,
 	"example.com/raft": `type Log struct{ Index uint64; Data []byte }; type Sink interface{ ID() string }
 		type Snapshot interface{ Persist(Sink) error; Release() }; type FSM interface{ Apply(*Log) any }
 		type Raft struct{}; func NewRaft(); func (*Raft) State() int`,
 }
 
-// findIn returns the machine of a package with code, which declares the type T and may omit its methods. It also
-// type-checks the adapter.
-func findIn(t *testing.T, code string) (*Machine, *Refusal) {
+// sourceOf returns a package with code, which declares the type T and may omit its methods.
+func sourceOf(t *testing.T, code string) *Source {
 	for name, rest := range map[string]string{
 		"Apply":    "(*raft.Log) any { return nil }",
 		"Snapshot": "() (raft.Snapshot, error) { return nil, nil }",
@@ -48,8 +50,13 @@ func findIn(t *testing.T, code string) (*Machine, *Refusal) {
 		}
 	}
 
-	s := &Source{Program: effects.New(sourcetest.Load(t, "a", header+code, texts)),
+	return &Source{Program: effects.New(sourcetest.Load(t, "a", header+code, texts)),
 		NeedsCgo: []string{"example.com/zstd"}}
+}
+
+// findIn returns the machine of sourceOf, and type-checks its adapter.
+func findIn(t *testing.T, code string) (*Machine, *Refusal) {
+	s := sourceOf(t, code)
 	m, refusal := s.Find()
 	if m != nil && refusal == nil {
 		file, err := parser.ParseFile(s.Fset, "adapter.go", m.Adapter(), 0)
@@ -106,8 +113,8 @@ func TestCreation(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			switch m, refusal := findIn(t, c.code); {
 			case refusal != nil:
-				if isCreation := strings.HasSuffix(c.want, "()"); isCreation || !strings.Contains(refusal.Text, c.want) {
-					t.Errorf("got %s, want %s", refusal.Text, c.want)
+				if isCreation := strings.HasSuffix(c.want, "()"); isCreation || !strings.Contains(refusal.String(), c.want) {
+					t.Errorf("got %s, want %s", refusal, c.want)
 				}
 			case m == nil && c.want != "none":
 				t.Errorf("found no machine, want %s", c.want)

@@ -1,7 +1,6 @@
 package raftfsm
 
 import (
-	"fmt"
 	"go/ast"
 	"go/types"
 	"regexp"
@@ -45,12 +44,12 @@ func (m *Machine) obstacle(constructors ...*types.Func) *Refusal {
 		id, fn = s.firstCall(applying, s.usesFiles(effects.Likely))
 	}
 	if id != nil {
-		return &Refusal{Pos: id.Pos(), Text: OnDisk(m.Name(), qualified(fn))}
+		return &Refusal{Pos: id.Pos(), Reason: OnDisk(m.Name(), qualified(fn)), Advice: m.NativeAdvice()}
 	}
 
 	needsCgo := func(fn *types.Func) bool { return slices.Contains(s.NeedsCgo, fn.Pkg().Path()) }
 	if id, fn := s.firstCall(slices.Concat(applying, saving), needsCgo); id != nil {
-		return &Refusal{Pos: id.Pos(), Text: NeedsCgo(m.Name(), qualified(fn))}
+		return &Refusal{Pos: id.Pos(), Reason: NeedsCgo(m.Name(), qualified(fn)), Advice: m.NativeAdvice()}
 	}
 	return nil
 }
@@ -63,29 +62,4 @@ func (s *Source) firstCall(code []ast.Node, wanted func(*types.Func) bool) (*ast
 		}
 	}
 	return nil, nil
-}
-
-// OnDisk returns the message for a machine of the named type that keeps its state on disk, as evidence shows.
-func OnDisk(name, evidence string) string {
-	return fmt.Sprintf("%s is a raft.FSM that keeps its state on disk (%s), and a replica has no files. %s", name,
-		evidence, testOutline("Open:    func(t testing.TB, dir string) raft.FSM { return /* a "+name+" in dir */ }"))
-}
-
-// NeedsCgo is like OnDisk, for a machine that needs cgo.
-func NeedsCgo(name, evidence string) string {
-	return fmt.Sprintf("%s is a raft.FSM that needs cgo (%s), and a replica runs WebAssembly. %s", name, evidence,
-		testOutline("New:     func(t testing.TB) raft.FSM { return /* an empty "+name+" */ }"))
-}
-
-func testOutline(creation string) string {
-	return `Test it with the package fsmtest, in a _test.go file:
-
-    func TestFSM(t *testing.T) {
-        fsmtest.Run(t, fsmtest.Options{
-            ` + creation + `,
-            Command: func(r *rand.Rand) []byte { return /* one log entry, with few keys */ },
-        })
-    }
-
-See fsmtest/README.md`
 }

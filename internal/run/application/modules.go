@@ -35,15 +35,7 @@ func (a *App) readModules(ctx context.Context) (modules []workload.Module, err e
 }
 
 // ReadModule returns the contents of a module file. If path is a directory, it builds the Go package there.
-func (a *App) ReadModule(ctx context.Context, path string) ([]byte, error) {
-	m, err := a.readOrBuild(ctx, path)
-	if err != nil {
-		return nil, err
-	}
-	return m.Wasm, nil
-}
-
-func (a *App) readOrBuild(ctx context.Context, path string) (*gobuild.Module, error) {
+func (a *App) ReadModule(ctx context.Context, path string) (*gobuild.Module, error) {
 	if path == "-" || !gobuild.IsPackage(path) {
 		file, err := a.Read(path, workload.MaxModuleBytes)
 		return &gobuild.Module{Wasm: file}, err
@@ -66,8 +58,8 @@ func (a *App) readOrBuild(ctx context.Context, path string) (*gobuild.Module, er
 
 // ParseModule is workload.ParseModule with advice for a plain WASI program and for a large Go package. The refusal
 // itself cannot say more, since its text is replicated.
-func ParseModule(name string, file []byte) (workload.Module, error) {
-	m, err := workload.ParseModule(name, file)
+func ParseModule(name string, file *gobuild.Module) (workload.Module, error) {
+	m, err := workload.ParseModule(name, file.Wasm)
 	if m.IsGoPackage() { // only twins call these, and no message lists them
 		m.Updates = slices.DeleteFunc(m.Updates, metadata.IsForTwins)
 	}
@@ -78,7 +70,7 @@ func ParseModule(name string, file []byte) (workload.Module, error) {
 	} else if m.Warning != "" && bytes.Contains(m.Wasm, []byte("wasi_snapshot_preview1")) {
 		m.Warning += advice
 	}
-	return m, gobuild.WithSizeAdvice(file, err)
+	return m, file.WithSizeAdvice(err)
 }
 
 // ModuleName derives a canister's name from the path of its module file or Go package.
@@ -119,11 +111,11 @@ func (s *Spec) TestedPackages() map[string]string {
 // readModule reads [NAME=]PATH, the value of a flag.
 func (a *App) readModule(ctx context.Context, flag, text string) (workload.Module, error) {
 	name, path := SplitModule(text)
-	file, err := a.readOrBuild(ctx, path)
+	file, err := a.ReadModule(ctx, path)
 	if err != nil {
 		return workload.Module{}, fmt.Errorf("%s: %w", flag, err)
 	}
-	m, err := ParseModule(name, file.Wasm)
+	m, err := ParseModule(name, file)
 	if err != nil {
 		return m, fmt.Errorf("%s %s cannot be installed as %s: %w", flag, path, name, err)
 	}

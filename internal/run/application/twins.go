@@ -33,7 +33,7 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 		if err != nil {
 			return err
 		}
-		twins, err := ParseModule(name, built.Wasm)
+		twins, err := ParseModule(name, built)
 		if err != nil {
 			return err
 		}

@@ -56,12 +56,13 @@ func build(c *cobra.Command, dir, out string, asJSON bool) error {
 	} else if !gobuild.IsPackage(dir) {
 		return cli.UsageError(c, fmt.Errorf("%s is a file: name the directory of a Go package", dir))
 	}
-	wasm, err := cli.NewApp(c, application.Spec{}).ReadModule(c.Context(), dir)
+	m, err := cli.NewApp(c, application.Spec{}).ReadModule(c.Context(), dir)
 	if err != nil {
 		return err
 	}
+	wasm := m.Wasm
 	if _, err := workload.ParseModule("module", wasm); err != nil {
-		return fmt.Errorf("the module of %s cannot be installed: %w", dir, gobuild.WithSizeAdvice(wasm, err))
+		return fmt.Errorf("the module of %s cannot be installed: %w", dir, m.WithSizeAdvice(err))
 	}
 	if out == "" {
 		out = application.ModuleName(dir) + ".wasm"
