@@ -77,6 +77,9 @@ func Build(ctx context.Context, dir string, o Options) (*Module, error) {
 }
 
 func build(ctx context.Context, dir string, o Options) (*Module, error) {
+	if err := precheck(ctx, dir, o); err != nil {
+		return nil, err
+	}
 	s, err := loadProgram(ctx, dir, o.Flags.PreferFSM)
 	if err != nil {
 		return nil, err
@@ -159,6 +162,7 @@ func build(ctx context.Context, dir string, o Options) (*Module, error) {
 	if s.fsm != nil {
 		built.explainLargeFSM = func(refusal error) error { return s.explainLargeFSM(dir, refusal) }
 	}
+	markBuilt(ctx, dir, o)
 	return built, nil
 }
 

@@ -9,7 +9,8 @@
 //
 // A dependency that lacks something on wasip1 is built from a patched copy (patch.go).
 //
-// A raft.FSM becomes a program through the adapter of package raftfsm (fsm_load.go, fsm.go).
+// A raft.FSM becomes a program through the adapter of package raftfsm (fsm_load.go, fsm.go). A refusal is
+// sought before anything is compiled (fsm_precheck.go), and points to the native judge (fsm_refusal.go).
 //
 // Open offers the analyzed source to internal/fuzzer/native, which compiles it for the host (package.go).
 //

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
 // IsFSM reports whether m was built from a raft.FSM.
@@ -59,6 +60,10 @@ func (s *Spec) SelectFSM(ctx context.Context, slow func(step string) (done func(
 	hasPair := false
 	for _, dir := range PackageDirs(s.Modules) {
 		done := slow(buildStep(dir))
+		if gobuild.IsRefusedEarly(ctx, dir, gobuild.Options{Cache: usercache.Default()}) {
+			done()
+			continue
+		}
 		_ = gobuild.Open(ctx, dir, gobuild.Flags{}, func(_ context.Context, p *gobuild.Package) error {
 			if p.FSM == nil {
 				ordinary = append(ordinary, dir)
