@@ -114,14 +114,14 @@ func contact(to netip.AddrPort) error {
 	return errors.Join(wantErrno(tcpErr, unix.ECONNREFUSED), wantErrno(udpErr, unix.ECONNREFUSED))
 }
 
-// checkUnreached fails the test if anything has arrived at a node. A message of its own must come first.
+// checkUnreached ends the test if anything has arrived at a node. A message of its own must come first.
 func (n node) checkUnreached(t *testing.T) {
 	t.Helper()
 	if err := exchange(n.tcp, n.address.String()); err != nil {
-		t.Errorf("TCP: %v", err)
+		t.Fatalf("TCP: %v", err)
 	}
 	if err := exchangeDatagrams(n.udp, n.address.String()); err != nil {
-		t.Errorf("UDP: %v", err)
+		t.Fatalf("UDP: %v", err)
 	}
 }
 
