@@ -223,6 +223,7 @@ with_go = "-exec=sh '$(CURDIR)/.ci/with-go' '$$(GOTOOLCHAIN=$(1) $(GO) env GOROO
 other-go: ## the tests that depend on the version of Go, with the toolchain of go.mod
 	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) -short $(call packages,$(VERSION_PACKAGES))
 	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(Upgrade|RuntimeLimits)$$' ./internal/gobuild
+	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^TestHooks$$' ./internal/fuzzer/native/stdlib
 	@$(JOBTEST) $(call with_go,$(OLDEST_GO)) '-run=^Test(StoredDataOpens|GoPackages)$$/^($(OTHER_SCRIPTS))$$' ./cmd/cluster
 	@export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) -short ./internal/text/frozen ./exact
 	@export GOTOOLCHAIN=$(OLDEST_GO) && $(JOBTEST) '-run=^Test(OutcomesKeepTheirTexts|OlderRulesKeepTheirOutcomes)$$' ./fsm
