@@ -114,6 +114,13 @@ func (c *Code) IsGenerated(pos token.Pos) bool {
 	return file != nil && ast.IsGenerated(file)
 }
 
+// IsProtobuf reports whether protoc has generated a file. Its variables only describe the messages.
+func IsProtobuf(file *ast.File) bool {
+	return ast.IsGenerated(file) && slices.ContainsFunc(file.Comments, func(c *ast.CommentGroup) bool {
+		return c.Pos() < file.Package && strings.Contains(c.Text(), "protoc-gen-")
+	})
+}
+
 // IsTest reports whether pos is in a test file, which only code for the host has.
 func (c *Code) IsTest(pos token.Pos) bool {
 	return c.ForHost && strings.HasSuffix(c.Fset.PositionFor(pos, false).Filename, "_test.go")

@@ -197,7 +197,7 @@ func (d *digester) wrappedValues() (instances map[string][]state.Function, metho
 // fileName returns the runtime's name of the file at pos. It returns "" for an adapter and for the output of protoc.
 func (s *Source) fileName(pos token.Pos) string {
 	p, file := s.PackageAt(pos), s.FileAt(pos)
-	if i := slices.Index(p.ListedFiles(), file); i >= 0 && !isProtobuf(file) {
+	if i := slices.Index(p.ListedFiles(), file); i >= 0 && !gosource.IsProtobuf(file) {
 		return p.ImportPath + "/" + p.GoFiles[i]
 	}
 	return ""

@@ -161,7 +161,7 @@ func (s *Source) variablesOf(l *parsedLibrary) (variables []*types.Var, err erro
 	for _, file := range l.files {
 		for _, spec := range variableSpecs(file) {
 			for _, id := range spec.Names {
-				if id.Name != "_" && !isProtobuf(file) {
+				if id.Name != "_" && !gosource.IsProtobuf(file) {
 					names = append(names, id.Name)
 				}
 			}

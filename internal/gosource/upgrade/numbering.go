@@ -108,7 +108,7 @@ var sentinelName = regexp.MustCompile(`^_?(n|[nN]um|[mM]ax|last|end)[A-Z_]|^_?(c
 	`^[a-z_].*(Count|Max|Last|End|Len|Limit|_end)$|[sS]entinel`)
 
 func (n *numbering) addFile(pkg *types.Package, file *ast.File) {
-	isSchema := isProtobuf(file)
+	isSchema := gosource.IsProtobuf(file)
 	for _, decl := range file.Decls {
 		group, ok := decl.(*ast.GenDecl)
 		if !ok || group.Tok != token.CONST {

@@ -2,11 +2,8 @@ package upgrade
 
 import (
 	"fmt"
-	"go/ast"
 	"go/token"
 	"go/types"
-	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
@@ -42,11 +39,4 @@ func (s *Source) refuse(pos token.Pos, format string, args ...any) {
 
 func (s *Source) warn(pos token.Pos, format string, args ...any) {
 	s.Report(Diagnostic{Pos: pos, Text: fmt.Sprintf(format, args...)})
-}
-
-// isProtobuf reports whether protoc has generated a file. Its variables only describe the messages.
-func isProtobuf(file *ast.File) bool {
-	return ast.IsGenerated(file) && slices.ContainsFunc(file.Comments, func(c *ast.CommentGroup) bool {
-		return c.Pos() < file.Package && strings.Contains(c.Text(), "protoc-gen-")
-	})
 }
