@@ -10,12 +10,14 @@
 //
 //	Candid ◀─candid.go─▶ free value ◀─plain.go─▶ wire value ◀─json.go, gob.go, protobuf.go, msgpack.go─▶ bytes
 //
+// Entries shows the commands that a native raft.FSM has applied, which come without a module (entry.go).
+//
 // # Invariants
 //
 //   - Equal arguments give equal bytes, in every process.
 //   - Decode accepts a message only if Encode gives the same bytes again. So it never changes what a call means, and
 //     the decoders of the formats need to read only what the encoders write. Only that of MessagePack reads more,
-//     for Recognize.
+//     for Recognize, and that of gob for Entries.
 //   - The program receives only bytes. Nothing in its module depends on this package.
 //
 // # Goroutines

@@ -165,6 +165,7 @@ const (
 	anyEncoding              // also the MessagePack of other encoders
 	nearest                  // also their JSON and protobuf, of which the decoders may miss any part
 	anyGob                   // also any well-formed gob, which gives no value
+	anyFormat                // like nearest, and also the values in their gob
 )
 
 // fromWire is the inverse of toWire. It reports whether v is a value of s.
@@ -227,6 +228,9 @@ func (s *Shape) decode(data []byte, m match) (_ any, ok bool) {
 
 	// The decoders are lenient, so only encoding again tells whether the data has this shape and no other.
 	format := formats[s.Format]
+	if m == anyFormat && s.Format == Gob {
+		format.decode = decodeAnyGob
+	}
 	values := format.decode(s.wire, data)
 	if values == nil || exact && !bytes.Equal(format.encode(s.wire, values), data) {
 		return nil, false

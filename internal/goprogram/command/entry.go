@@ -1,0 +1,144 @@
+package command
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/gob"
+	"fmt"
+	"go/token"
+	"reflect"
+	"slices"
+	"time"
+)
+
+// Entries reads the commands of a method whose only parameter is a byte slice, such as the data of a raft.FSM's entry.
+// It needs no module, and is safe for concurrent use.
+type Entries struct {
+	// Forms has those for the known kinds of command.
+	Forms []*Form
+}
+
+// NewEntries prepares the forms of m, which may be nil.
+func NewEntries(m *Method) *Entries {
+	e := &Entries{}
+	if m == nil {
+		return e
+	}
+
+	for _, f := range m.Forms {
+		isValid := f.Params.isValid("") && len(f.Params.Fields) == 1 && f.Params.toPlain().Fields[0].Shape.Kind == Bytes
+		if isValid && !f.Other {
+			e.Forms = append(e.Forms, f)
+		}
+	}
+	return e
+}
+
+// Read returns the position in Forms of a command's form, and the command as in Put{Key: "a"}. It returns -1 and "" for
+// other data. The text lacks the fields that the form lacks, and in gob the values in interfaces.
+func (e *Entries) Read(data []byte) (form int, text string) {
+	for _, how := range []match{anyEncoding, anyFormat} {
+		for i, f := range e.Forms {
+			shape := f.Params.Fields[0].Shape
+			if value, ok := shape.fromWire(string(data), how); ok {
+				return i, shape.text(value)
+			}
+		}
+	}
+	return -1, ""
+}
+
+// decodeAnyGob is like decodeGob, for the stream of a gob.Encoder. Package gob matches fields by their names, so it can
+// decode into types that are made from the shapes.
+func decodeAnyGob(fields []Field, data []byte) (values []any) {
+	d := gob.NewDecoder(bytes.NewReader(data))
+	for _, f := range fields {
+		t := gobType(f.Shape)
+		if t == nil {
+			return nil
+		}
+		v := reflect.New(t)
+		if d.DecodeValue(v) != nil {
+			return nil
+		}
+		values = append(values, gobValue(f.Shape, v.Elem()))
+	}
+	return values
+}
+
+var gobBasicTypes = map[Kind]reflect.Type{Bool: reflect.TypeFor[bool](), Int: reflect.TypeFor[int64](),
+	Duration: reflect.TypeFor[int64](), Uint: reflect.TypeFor[uint64](), Float: reflect.TypeFor[float64](),
+	String: reflect.TypeFor[string](), Bytes: reflect.TypeFor[[]byte](), Time: reflect.TypeFor[time.Time]()}
+
+// gobType returns a type that receives the values of a plain shape, or nil. An interface has none, since gob would need
+// its types in the registry of the whole process.
+func gobType(s *Shape) reflect.Type {
+	switch {
+	case s.Kind == Bytes && s.Len > 0:
+		return reflect.ArrayOf(s.Len, reflect.TypeFor[byte]())
+	case s.Kind == Struct:
+		var fields []reflect.StructField
+		for _, f := range s.Fields {
+			if t := gobType(f.Shape); t != nil && token.IsExported(f.Wire) {
+				fields = append(fields, reflect.StructField{Name: f.Wire, Type: t})
+			}
+		}
+		return reflect.StructOf(fields)
+	case s.Kind == Map:
+		key, elem := gobType(s.Elem.Fields[0].Shape), gobType(s.Elem.Fields[1].Shape)
+		if key == nil || elem == nil || !key.Comparable() {
+			return nil
+		}
+		return reflect.MapOf(key, elem)
+	case s.Elem == nil:
+		return gobBasicTypes[s.Kind]
+	}
+
+	switch elem := gobType(s.Elem); {
+	case elem == nil:
+		return nil
+	case s.Kind == Pointer:
+		return reflect.PointerTo(elem)
+	case s.Len > 0:
+		return reflect.ArrayOf(s.Len, elem)
+	default:
+		return reflect.SliceOf(elem)
+	}
+}
+
+// gobValue converts a value of gobType(s). An invalid v stands for a field that the type lacks.
+func gobValue(s *Shape, v reflect.Value) any {
+	if !v.IsValid() {
+		return s.zero()
+	}
+
+	items := []any{}
+	switch s.Kind {
+	case Pointer:
+		if v.IsNil() {
+			return nil
+		}
+		return gobValue(s.Elem, v.Elem())
+	case Bytes:
+		data := make([]byte, v.Len())
+		reflect.Copy(reflect.ValueOf(data), v)
+		return string(data)
+	case Struct:
+		for _, f := range s.Fields {
+			items = append(items, gobValue(f.Shape, v.FieldByName(f.Wire)))
+		}
+	case List:
+		for _, item := range v.Seq2() {
+			items = append(items, gobValue(s.Elem, item))
+		}
+	case Map:
+		for key, elem := range v.Seq2() {
+			items = append(items, []any{gobValue(s.Elem.Fields[0].Shape, key), gobValue(s.Elem.Fields[1].Shape, elem)})
+		}
+		keyText := func(entry any) string { return fmt.Sprint(entry.([]any)[0]) }
+		slices.SortFunc(items, func(a, b any) int { return cmp.Compare(keyText(a), keyText(b)) })
+	default:
+		return v.Interface()
+	}
+	return items
+}
