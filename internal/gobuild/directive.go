@@ -18,6 +18,7 @@ type directives struct {
 	queries      map[types.Object]bool // methods
 	ignored      map[types.Object]bool // methods and package variables
 	local        []metadata.Field      // the fields that may differ between replicas
+	localTypes   []*types.TypeName     // the types whose values may, as a whole
 	localGetters []*types.Func         // the methods of a raft.FSM that are not to be taken for getters
 	forUpgrades  *upgrade.Directives   // drop, version and migrate
 	// directed has the types of commands that the user has named, by method.

@@ -117,6 +117,9 @@ func (*fsm) Restore(io.ReadCloser) error { return nil }`
 			files: files{"raft/b.go": "//go:build lockstep\n\npackage raft\n//lockstep:local a.Server.hits"}},
 		{name: "no property is local", want: " invariant_x ",
 			files: files{"b.go": tagged + "//lockstep:local fsm.InvariantX\n\nfunc (*fsm) InvariantX() bool { return true }"}},
+		{name: "local struct", files: files{"b.go": tagged + "//lockstep:local Server"}, want: "^apply n skip"},
+		{name: "local type without fields", files: files{"b.go": tagged + "//lockstep:local id\ntype id int"},
+			want: "there is no id: want .* the struct TYPE"},
 		{name: "mistyped field", files: files{"b.go": tagged + "//lockstep:local fsm.hit"}, want: "there is no fsm.hit"},
 		{name: "local method and variable", want: `^apply n skip.*compared \(calls\)`, files: files{"b.go": tagged +
 			"//lockstep:local Server.Hits, calls\nvar calls int\nfunc (*fsm) Calls() int { return calls }"}},

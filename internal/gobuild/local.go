@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // documentedFields maps the comments above and behind the fields of a file's structs to those fields. pkg is the import
@@ -59,22 +61,35 @@ func (s *source) readLocalNames(d *directives, pos token.Pos, names []string) {
 
 	for _, name := range names {
 		name = strings.TrimSuffix(name, ",")
-		found := d.markLocal(s.PackageAt(pos).Types, name)
+		own := s.PackageAt(pos)
+		found := s.markLocal(d, own.Types, name)
+
+		// An external test need not name the package that it tests.
+		if tested := s.testedBy(own); !found && tested != nil {
+			found = s.markLocal(d, tested.Types, name)
+		}
 		if qualifier, rest, _ := strings.Cut(name, "."); !found {
 			for _, pkg := range s.packagesNamed(qualifier) {
-				found = d.markLocal(pkg, rest) || found
+				found = s.markLocal(d, pkg, rest) || found
 			}
 		}
 		if !found {
 			s.refuse(pos, "//lockstep:local: there is no %s: want TYPE.FIELD, where the struct TYPE declares FIELD, "+
-				"TYPE.METHOD or VARIABLE. For another package, begin with its name", name)
+				"the struct TYPE, TYPE.METHOD or VARIABLE. For another package, begin with its name", name)
 		}
 	}
 }
 
-// markLocal marks a field, a method or a variable of pkg, and reports whether it exists.
-func (d *directives) markLocal(pkg *types.Package, name string) bool {
-	name, member, _ := strings.Cut(name, ".")
+// testedBy returns the package of which p is the external test, or nil.
+func (s *source) testedBy(p *gosource.Checked) *gosource.Checked {
+	return ordered.Find(s.Users, func(other *gosource.Checked) bool {
+		return other.Dir == p.Dir && other.ImportPath+"_test" == p.ImportPath
+	})
+}
+
+// markLocal marks a type, a field, a method or a variable of pkg, and reports whether it exists.
+func (s *source) markLocal(d *directives, pkg *types.Package, name string) bool {
+	name, member, hasMember := strings.Cut(name, ".")
 	switch o := pkg.Scope().Lookup(name).(type) {
 	case *types.Var:
 		if member == "" {
@@ -82,6 +97,9 @@ func (d *directives) markLocal(pkg *types.Package, name string) bool {
 			return true
 		}
 	case *types.TypeName:
+		if !hasMember {
+			return s.markLocalType(d, o.Type())
+		}
 		if method, _, _ := types.LookupFieldOrMethod(o.Type(), true, pkg, member); isMethod(method) {
 			d.localGetters = append(d.localGetters, method.(*types.Func).Origin())
 			return true
@@ -91,6 +109,24 @@ func (d *directives) markLocal(pkg *types.Package, name string) bool {
 		return fields != nil
 	}
 	return false
+}
+
+// markLocalType marks all values of a defined type, and reports whether it can. A module excuses only fields, so there
+// it marks those of a struct.
+func (s *source) markLocalType(d *directives, t types.Type) bool {
+	named, isDefined := types.Unalias(t).(*types.Named)
+	switch {
+	case !isDefined || named.Obj().Pkg() == nil:
+		return false
+	case s.ForHost:
+		d.localTypes = append(d.localTypes, named.Obj())
+		return true
+	}
+
+	for _, f := range gotypes.Fields(t) {
+		d.local = append(d.local, fieldNamed(t, f.Name())...)
+	}
+	return gotypes.IsStruct(t)
 }
 
 // packagesNamed returns the packages of the build that have a name.
