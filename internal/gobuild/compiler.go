@@ -1,0 +1,85 @@
+package gobuild
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Compiler builds test binaries for the host, with the user's flags.
+type Compiler struct {
+	settings *settings
+	// dir is the directory whose go.mod or go.work applies, or "" for that of each package.
+	dir string
+}
+
+// ReadFile returns the contents of a source file, after the user's own overlay.
+func (c *Compiler) ReadFile(path string) ([]byte, error) { return c.settings.readFile(path) }
+
+// TestFiles returns the paths of the test files in dir, whatever their build constraints are.
+func TestFiles(dir string) []string {
+	paths, _ := filepath.Glob(filepath.Join(globEscaper.Replace(dir), "*_test.go")) // the pattern is valid
+	return paths
+}
+
+// TestBuild describes a test binary for the host.
+type TestBuild struct {
+	// Dir is the directory of the package.
+	Dir string
+	// Files maps absolute paths to the contents that the compiler sees there. Nil contents hide a file.
+	Files map[string][]byte
+	// Binary is the absolute path to write. Other files with that prefix are written too.
+	Binary string
+}
+
+// CompileError is the output of a go command that could not build a test. It lists all errors in the package.
+type CompileError string
+
+// Error returns the first of them.
+func (e CompileError) Error() string {
+	for line := range strings.Lines(string(e)) {
+		if !strings.HasPrefix(line, "# ") && !strings.HasPrefix(line, "go: downloading ") {
+			return strings.TrimSpace(line)
+		}
+	}
+	return "the go command failed"
+}
+
+// Compile builds a test binary. It writes none if build constraints exclude all test files.
+func (c *Compiler) Compile(ctx context.Context, b TestBuild) error {
+	settings := c.settings
+	files, replaced := overlay{}, map[string]string{}
+	maps.Copy(replaced, settings.replaced)
+	for path, contents := range b.Files {
+		if contents == nil {
+			replaced[path] = ""
+		} else {
+			files[path] = contents
+		}
+	}
+	list := b.Binary + ".overlay"
+	if err := files.write(list, replaced); err != nil {
+		return err
+	}
+
+	ldflags := "-ldflags=" + strings.Join(append([]string{"-s", "-w"}, settings.variables...), " ")
+	args := slices.Concat([]string{"test", "-c", "-vet=off", "-race=false", "-cover=false", "-gcflags=-e"},
+		settings.args, []string{ldflags, "-overlay", list, "-o", b.Binary, b.Dir})
+	cmd := newGoCommand(context.WithValue(ctx, settingsKey{}, settings), cmp.Or(c.dir, b.Dir), args...)
+	cmd.Env = append(cmd.Env, "GOOS=", "GOARCH=")
+	output, err := cmd.CombinedOutput()
+
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil:
+		// The compiler names the copy of a file, whose name ends in the original's.
+		copies := regexp.MustCompile(`(?m)^(\s*).*?` + regexp.QuoteMeta(filepath.Base(list)) + `\.\d+\.`)
+		return CompileError(copies.ReplaceAll(output, []byte("$1")))
+	}
+	return nil
+}
