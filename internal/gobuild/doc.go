@@ -14,7 +14,7 @@
 //
 // Open offers the analyzed source to internal/fuzzer/native, which compiles it for the host (package.go).
 //
-// Inspect finds a raft.FSM and its commands in the source for the host, with cgo and tests (inspect.go).
+// Inspect finds the raft.FSM of a test's lockstepFSM in the source for the host, with cgo (inspect.go, hostload.go).
 //
 // # Invariants
 //

@@ -1,6 +1,7 @@
 package gobuild
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -17,7 +18,7 @@ type goCacheKey struct{}
 
 // newGoCommand returns a go command that runs in dir.
 func newGoCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd := exec.CommandContext(ctx, cmp.Or(settingsOf(ctx).goPath, "go"), args...)
 	cmd.Dir = dir
 	cmd.Env = append(cmd.Environ(), settingsOf(ctx).env...)
 	if cache, ok := ctx.Value(goCacheKey{}).(string); ok {

@@ -1,121 +1,200 @@
 package gobuild
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"go/token"
+	"go/types"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
-// Inspection is a raft.FSM as the source for the host shows it.
+// InspectOptions are the settings of Inspect.
+type InspectOptions struct {
+	// Scratch is the absolute path of a folder, which must last as long as Inspection.Compiler is used.
+	Scratch string
+	// Toolchain, which may be nil, returns the toolchain to use in place of the one with these values of go env.
+	Toolchain func(goroot, gomodcache, version string) (Toolchain, error)
+	// DynamicName is that of the machine that lockstepFSM has returned in an earlier run, or "".
+	DynamicName string
+}
+
+// Inspection is the raft.FSM that a test's lockstepFSM returns, as the source for the host shows it.
 type Inspection struct {
-	// Source has the package and its tests. Its Root declares the Machine, if that type is the user's.
-	Source  *raftfsm.Source
-	Machine *raftfsm.Machine
-	// Kinds has the code for each kind of command, or is nil if Apply shows no choice among kinds.
-	Kinds []raftfsm.Branch
-	// Commands has the shapes of an entry's data, or is nil if Apply takes the bytes as they are.
+	*raftfsm.Creation
+	// Source has the package and its tests, without the bodies of the test functions. It may have type errors.
+	Source *raftfsm.Source
+	// Package is the inspected package.
+	Package *gosource.Checked
+	// Commands has the shapes of an entry's data, or is nil if they are unknown.
 	Commands *command.Method
-	Warnings []string
+	// Local has what may differ between replicas, as "import/path.Type.field" or "import/path.Type". Ignored has the
+	// package variables and methods that directives leave out.
+	Local   []string
+	Ignored map[types.Object]bool
+	// Compiler builds tests against the libraries that the inspection has compiled.
+	Compiler *Compiler
+
+	source *source
 }
 
-// Inspect finds the raft.FSM of the package in dir, as go test compiles it with the tag lockstep. It compiles nothing
-// for WebAssembly, so the machine may use cgo or a disk.
-func Inspect(ctx context.Context, dir string, flags Flags) (found *Inspection, err error) {
-	_, err = withGoCache(ctx, func(ctx context.Context) error {
-		return withSettings(ctx, dir, flags, func(ctx context.Context) (err error) {
-			found, err = inspect(ctx, dir)
+// Inspect analyzes the package in dir as go test compiles it with the tag lockstep. It compiles only libraries, and
+// those for the host, so the machine may use cgo or a disk.
+func Inspect(ctx context.Context, dir string, o InspectOptions) (found *Inspection, err error) {
+	err = withSettings(ctx, dir, Flags{}, func(ctx context.Context) error {
+		ctx, err := withHostSettings(ctx, dir, o)
+		if err != nil {
 			return err
-		})
+		}
+		settingsOf(ctx).addTag(raftfsm.Tag)
+		s, err := load(ctx, dir)
+		if err == nil {
+			found, err = s.inspect(o.DynamicName)
+		}
+		return err
 	})
-	if err != nil {
-		return nil, fmt.Errorf("inspect %s: %w", dir, err)
-	}
-	return found, nil
+	return found, err
 }
 
-func inspect(ctx context.Context, dir string) (*Inspection, error) {
-	settings := settingsOf(ctx)
-	settings.forHost = true
-	settings.addTag(raftfsm.Tag)
-	s, err := load(ctx, dir)
-	if err != nil {
-		return nil, err
-	}
-
+func (s *source) inspect(dynamicName string) (*Inspection, error) {
 	// An external test package is checked last, after the package that it tests.
-	s.Root = s.Users[slices.IndexFunc(s.Users, func(p *gosource.Checked) bool { return p.Dir == s.Root.Dir })]
-	if err := s.selectFSM(raftfsm.Syntax{}); err != nil {
-		return nil, err
+	s.Root = ordered.Find(s.Users, func(p *gosource.Checked) bool { return p.Dir == s.Root.Dir })
+	in := &Inspection{Source: s.fsmSource(), Package: s.Root, source: s,
+		Compiler: &Compiler{settings: s.settings, dir: s.Root.Dir}}
+
+	own := in.Source.TestFunction()
+	if own == nil {
+		return nil, s.refusal("no test file declares func " + raftfsm.Function + "(t testing.TB) raft.FSM")
 	}
-	if s.fsm == nil {
-		return nil, fmt.Errorf("it has no raft.FSM: declare func %s(t testing.TB) raft.FSM in a test file",
-			raftfsm.Function)
+	if failure := recovered(func() { in.Creation = in.Source.Created(own, dynamicName) }); failure != nil {
+		return nil, s.refusal(fmt.Sprintf("%s cannot be analyzed (%v)", raftfsm.Function, failure))
+	}
+	if in.Creation == nil {
+		s.refuse(own.Pos(), "want func %s(t testing.TB) raft.FSM. It may take a *testing.T, return the machine's own type "+
+			"or another interface, and return an error too", raftfsm.Function)
+		return nil, s.refusal(s.refusals...)
 	}
 
-	p := s.newFSMProgram(s.fsm.Constructor)
-	s.findCommands(p)
+	p := &program{directives: s.readDirectives()}
+	in.Ignored = p.ignored
+	in.Local = in.localNames(p.directives)
+	in.checkProperties(p)
+	if len(in.Appliers) > 0 {
+		in.Try("the format of the commands", in.findCommands)
+	}
 	if len(s.refusals) > 0 {
-		return nil, errors.New(strings.Join(s.refusals, "\n"))
+		return nil, s.refusal(s.refusals...)
 	}
-
-	code := s.fsmSource()
-	return &Inspection{Source: code, Machine: s.fsm, Kinds: code.Branches(cmp.Or(s.fsm.ApplyBatch, s.fsm.Apply)),
-		Commands: p.commands[metadata.ApplyExport], Warnings: s.warnings}, nil
+	return in, nil
 }
 
-// listWithTests is like list, for the packages of the test binary. Their GoFiles are those that the compiler gets.
-//
-// The go command compiles the package again with its test files, and so each package between it and an external test.
-// It lists such a variant as "PATH [ROOT.test]". A binary has only one of the two, so the variant takes the plain path,
-// and imports need no ImportMap.
-func listWithTests(ctx context.Context, dir string) (all []*gosource.Listed, err error) {
-	listed, err := list(ctx, dir, "-test", "-compiled", "-json=CompiledGoFiles")
-	if err != nil {
-		return nil, err
+// refusal returns an error with the given lines. It begins with the first errors in the source, which may be the cause.
+func (s *source) refusal(lines ...string) error {
+	const shown = 3
+	var causes []string
+	for _, l := range s.All {
+		if l.Error != nil {
+			causes = ordered.Add(causes, strings.TrimSpace(l.Error.Err))
+		}
 	}
+	for _, e := range s.typeErrors[:min(shown, len(s.typeErrors))] {
+		causes = s.add(causes, e.Pos, e.Msg)
+	}
+	return errors.New(strings.Join(append(causes[:min(shown, len(causes))], lines...), "\n"))
+}
 
-	hasVariant := map[string]bool{}
-	for _, l := range listed {
-		if path, _, isVariant := strings.Cut(l.ImportPath, " ["); isVariant {
-			hasVariant[path] = true
+// localNames returns Inspection.Local. What is local in one type of `type fsm Store` is local in the other.
+func (in *Inspection) localNames(d directives) (names []string) {
+	add := func(pkg, name, member string) {
+		names = ordered.Add(names, pkg+"."+name+member)
+		if m := in.Result; m != nil && m.Base != nil && pkg == m.Type.Obj().Pkg().Path() {
+			if base := m.Base.Obj().Name(); name == base || name == m.Name() {
+				names = ordered.Add(names, pkg+"."+base+member, pkg+"."+m.Name()+member)
+			}
 		}
 	}
 
-	for _, l := range listed {
-		isTestMain := l.Name == "main" && strings.HasSuffix(l.ImportPath, ".test") && len(hasVariant) > 0
-		if hasVariant[l.ImportPath] || isTestMain {
+	for _, f := range d.local {
+		add(f.Package, f.Type, "."+f.Name)
+	}
+	for _, t := range d.localTypes {
+		// The machine would be left out too, and every check would pass.
+		if m := in.Result; m != nil && (t == m.Type.Obj() || m.Base != nil && t == m.Base.Obj()) {
+			in.source.refuse(t.Pos(), "//lockstep:local %s names the machine itself: name its fields, as %[1]s.FIELD", t.Name())
+		}
+		add(t.Pkg().Path(), t.Name(), "")
+	}
+	return names
+}
+
+// checkProperties refuses the malformed ones. The judge finds properties by reflection, and would overlook those.
+func (in *Inspection) checkProperties(p *program) {
+	if in.Result == nil {
+		return
+	}
+	p.state = types.NewPointer(in.Result.Type)
+	in.source.checkStrayProperties(p)
+
+	for _, t := range []*types.Named{in.Result.Type, in.Result.Base} {
+		if t == nil {
 			continue
 		}
-		l.ImportPath, _, _ = strings.Cut(l.ImportPath, " [")
-		for i, path := range l.Imports {
-			l.Imports[i], _, _ = strings.Cut(path, " [")
+		for selection := range types.NewMethodSet(types.NewPointer(t)).Methods() {
+			fn := selection.Obj().(*types.Func)
+			if gonames.Property(fn.Name()) != "" && in.Source.Owns(fn.Pkg()) && !p.ignored[fn.Origin()] {
+				in.source.checkProperty(fn)
+			}
 		}
-		l.GoFiles = l.CompiledGoFiles
-		all = append(all, l)
 	}
-	return all, nil
 }
 
-// cgoHeader matches the beginning of cgo's translation of a file, with the path of the original.
-var cgoHeader = regexp.MustCompile(`^// Code generated by cmd/cgo; DO NOT EDIT\.\s+//line (.*):1:1\n`)
-
-// withoutCgoHeader makes the translation of a file in dir count as the user's, and not as generated. It also corrects
-// the path: with -trimpath, the build cache may have the translation of an equal file in another directory.
-func withoutCgoHeader(text []byte, dir string) []byte {
-	header := cgoHeader.FindSubmatch(text)
-	if header == nil {
-		return text
+func (in *Inspection) findCommands() {
+	s := in.source
+	s.fsm = in.Appliers[0]
+	if err := s.addAdapter(); err != nil {
+		panic(err)
 	}
-	original := filepath.Join(dir, filepath.Base(string(header[1])))
-	return fmt.Appendf(nil, "//line %s:1:1\n%s", original, text[len(header[0]):])
+	p := s.newFSMProgram(in.Function)
+	s.findCommands(p)
+	in.Commands = p.commands[metadata.ApplyExport]
+}
+
+// Try runs an analysis that a verdict can do without, and turns its panic into a warning about the subject. The
+// analyses expect source without errors, and may meet syntax that is newer than they are.
+func (in *Inspection) Try(subject string, analyze func()) {
+	if failure := recovered(analyze); failure != nil {
+		in.Warn(in.Function.Pos(), "the analysis of %s has failed (%v)", subject, failure)
+	}
+}
+
+func recovered(work func()) (failure any) {
+	defer func() { failure = recover() }()
+	work()
+	return nil
+}
+
+// Warn adds a warning about a place in the source.
+func (in *Inspection) Warn(pos token.Pos, format string, args ...any) {
+	in.source.warn(pos, format, args...)
+}
+
+// Warnings returns the warnings so far.
+func (in *Inspection) Warnings() []string { return slices.Clone(in.source.warnings) }
+
+// Position returns the place of pos in a file of the user's. It follows the line directives of cgo's translation only.
+func (in *Inspection) Position(pos token.Pos) token.Position {
+	at := in.Source.Fset.PositionFor(pos, false)
+	if filepath.Dir(at.Filename) != in.Source.PackageAt(pos).Dir {
+		return in.Source.Fset.Position(pos)
+	}
+	return at
 }

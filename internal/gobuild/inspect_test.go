@@ -1,18 +1,17 @@
 package gobuild
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
@@ -69,28 +68,40 @@ func kindNames(kinds []raftfsm.Branch) (names []string) {
 	return names
 }
 
-// summarize returns the machine, its kinds, and the numbers of its rejections and forms.
-func summarize(t *testing.T, found *Inspection) string {
-	rejections := found.Source.Rejections(found.Machine.Apply, found.Kinds)
-	if found.Source.Whole(); found.Source.Failure != nil {
-		t.Errorf("the effects are unknown: %v", found.Source.Failure)
+// inspectModule inspects a module of writeHostModule, in which a test opens the machine unless files has a_test.go.
+func inspectModule(t *testing.T, files map[string]string) (*Inspection, error) {
+	all := map[string]string{"a_test.go": hostTest + opens}
+	maps.Copy(all, files)
+	return Inspect(t.Context(), writeHostModule(t, all), InspectOptions{Scratch: t.TempDir()})
+}
+
+// summarize returns the machine, its appliers and kinds, the number of its forms, and what is local.
+func summarize(found *Inspection) string {
+	var appliers []string
+	for _, m := range found.Appliers {
+		appliers = append(appliers, m.Name())
 	}
 	forms := 0
 	if found.Commands != nil {
 		forms = len(found.Commands.Forms)
 	}
-	kinds := strings.ReplaceAll(fmt.Sprint(kindNames(found.Kinds)), `"`, "")
-	return fmt.Sprintf("%s %s rejections=%d forms=%d", found.Machine.Name(), kinds, len(rejections), forms)
+	kinds := strings.ReplaceAll(fmt.Sprint(kindNames(found.Kinds())), `"`, "")
+	return fmt.Sprintf("%s guess=%t %s %s forms=%d local=%s", found.Result.Name(), found.IsGuess, appliers, kinds, forms,
+		found.Local)
 }
 
-// The third form is that of an unknown operation.
-const wantStore = `^store \[set delete\] rejections=1 forms=3$`
+const (
+	opens = "func lockstepFSM(t testing.TB) raft.FSM { f, err := Open(t.TempDir()); if err != nil { t.Fatal(err) }; " +
+		"return f }\n"
+	// The third form is that of an unknown operation.
+	wantStore = `^store guess=false \[store\] \[set delete\] forms=3 `
+)
 
 func TestInspect(t *testing.T) {
 	const (
-		opens    = "{ f, err := Open(t.TempDir()); if err != nil { t.Fatal(err) }; return f }"
 		external = "package a_test\nimport (\"testing\"; \"m/helper\"; \"m/raft\")\n"
 		helper   = "package helper\nimport (a \"m\"; \"m/raft\")\nfunc Open() raft.FSM { f, _ := a.Open(\"\"); return f }"
+		wrong    = `a_test.go:5: want func lockstepFSM\(t testing.TB\) raft.FSM`
 	)
 	type files = map[string]string
 
@@ -99,41 +110,83 @@ func TestInspect(t *testing.T) {
 		files files
 		want  string
 	}{
-		{name: "no tests", want: wantStore},
-		{name: "a mock is no candidate", files: files{"a_test.go": hostTest}, want: wantStore},
-		{name: "an interface and an error", want: wantStore,
-			files: files{"a_test.go": hostTest + "func lockstepFSM(t testing.TB) raft.FSM " + opens}},
-		{name: "the tag, and a testing.T", want: `^mock \[\]`, files: files{"a_test.go": "//go:build lockstep\n\n" +
-			hostTest + "func lockstepFSM(*testing.T) raft.FSM { var f raft.FSM = mock{}; return f }"}},
-		{name: "two types", want: `a_test.go:5: want func lockstepFSM\(t testing.TB\)`, files: files{"a_test.go": hostTest +
-			"func lockstepFSM(testing.TB) raft.FSM { f, _ := Open(\"\"); f = mock{f}; return f }"}},
-		{name: "another parameter", want: "want func lockstepFSM",
+		{name: "tests that do not compile", want: wantStore,
+			files: files{"b_test.go": "package a\nimport \"m/gone\"\nvar _ = typo\nfunc TestA() { gone.F("}},
+		{name: "a wrapper in a test", want: `^mock guess=false \[store\] \[set delete\]`,
+			files: files{"a_test.go": "//go:build lockstep\n\n" + hostTest +
+				"func lockstepFSM(*testing.T) (mock, error) { f, err := Open(\"\"); return mock{f}, err }"}},
+		{name: "two types", want: `^store guess=true \[store\]`, files: files{"a_test.go": hostTest +
+			"func lockstepFSM(testing.TB) any { f, _ := Open(\"\"); f = mock{f}; return f }"}},
+		{name: "another parameter", want: wrong,
 			files: files{"a_test.go": hostTest + "func lockstepFSM(string) *store { return nil }"}},
-		{name: "a directive", want: "forms=1$", files: files{"a_test.go": hostTest +
-			"//lockstep:command gob Command\nfunc lockstepFSM(t testing.TB) raft.FSM " + opens}},
-		{name: "a wrong directive", want: "a_test.go:5: .*Typo is no type", files: files{"a_test.go": hostTest +
-			"//lockstep:command gob Typo\nfunc lockstepFSM(t testing.TB) raft.FSM " + opens}},
-		{name: "an external test", want: wantStore,
-			files: files{"x_test.go": "package a_test\nimport a \"m\"\nvar _ a.Command"}},
+		{name: "another result", want: `(?s)undefined: typo.*` + wrong,
+			files: files{"a_test.go": hostTest + "func lockstepFSM(testing.TB) *Command { return typo }"}},
+		{name: "directives", want: `forms=1 local=\[m.store.keys m/raft.Log m.Command\]$`, files: files{
+			"a_test.go": hostTest + "//lockstep:command gob Command\n" + opens + "//lockstep:local store.keys raft.Log",
+			"x_test.go": "package a_test\n//lockstep:local Command"}},
+		{name: "the machine is local", want: "store names the machine itself",
+			files: files{"b_test.go": "package a\n//lockstep:local store"}},
+		{name: "a wrong directive", want: "a_test.go:5: .*Typo is no type",
+			files: files{"a_test.go": hostTest + "//lockstep:command gob Typo\n" + opens}},
+		{name: "a malformed property", want: "b_test.go:2: the property InvariantA must take no arguments",
+			files: files{"b_test.go": "package a\nfunc (*store) InvariantA(int) bool { return true }"}},
 		{name: "a helper that imports the package", want: wantStore, files: files{"helper/helper.go": helper,
 			"a_test.go": hostTest, "x_test.go": external + "func lockstepFSM(testing.TB) raft.FSM { return helper.Open() }"}},
-		{name: "package main", want: wantStore, files: files{
-			"a.go":     strings.Replace(hostMachine, "package a", "package main", 1),
-			"weigh.go": "package main\nfunc weigh(string) int { return 1 }\nfunc main() {}", "a_test.go": "package main"}},
-		{name: "no machine", files: files{"a.go": "package a"}, want: "it has no raft.FSM"},
-		{name: "a test that does not compile", files: files{"a_test.go": "package a\nvar _ = typo"},
-			want: `(?s)for this machine failed.*undefined: typo`},
+		{name: "no function", files: files{"a_test.go": hostTest}, want: "no test file declares func lockstepFSM"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			found, err := Inspect(t.Context(), writeHostModule(t, c.files), Flags{})
+			found, err := inspectModule(t, c.files)
 			got := fmt.Sprint(err)
 			if err == nil {
-				got = summarize(t, found)
+				got = summarize(found)
 			}
 			if !regexp.MustCompile(c.want).MatchString(got) {
 				t.Errorf("got %s\nwant %s", got, c.want)
 			}
 		})
+	}
+}
+
+func TestInspectFindsVariables(t *testing.T) {
+	found, err := inspectModule(t, map[string]string{"weigh.go": `package a
+import ("errors"; "log"; "sync"; "time")
+var (
+	written, byHandler, byHook, byServer int
+	index, table = map[string]int{}, map[string]int{"a": 1}
+	lazy, timed  map[string]int
+	once, clock  sync.Once
+	mu           sync.Mutex
+	lastError    = errors.New("")
+	logger       = log.Default()
+	handlers     = map[string]func(string){}
+	hook         func(bool)
+)
+func init() { handlers["a"] = func(string) { byHandler++ } }
+func init() { hook = func(bool) { byHook++ } }
+func Serve() { byServer++ }
+func fill() { lazy = map[string]int{"a": 1} }
+func weigh(key string) int {
+	mu.Lock()
+	once.Do(fill)
+	clock.Do(func() { timed = map[string]int{"a": time.Now().Day()} })
+	handlers[key](key)
+	hook(true)
+	logger.SetPrefix(key)
+	lastError = nil
+	written++
+	delete(index, key)
+	return table[key] + lazy[key] + timed[key] + byServer
+}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var got []string
+	for _, v := range found.Variables() {
+		got = append(got, v.Name())
+	}
+	if want := []string{"written", "byHandler", "byHook", "index", "timed"}; !slices.Equal(got, want) {
+		t.Errorf("got %s, want %s (%v)", got, want, found.Source.Failure)
 	}
 }
 
@@ -143,16 +196,15 @@ func TestInspectCgo(t *testing.T) {
 
 	// The second directory gets the first one's translation from the build cache.
 	for range 2 {
-		dir := writeHostModule(t, map[string]string{"weigh.go": `package a
+		found, err := inspectModule(t, map[string]string{"weigh.go": `package a
 // static short twice(short n) { return 2 * n; }
 import "C"
-var weight = C.twice(1)
+var _, weight = C.twice(1), C.twice(2)
 func weigh(key string) int { return int(C.twice(C.short(len(key)))) }`})
-		found, err := Inspect(t.Context(), dir, Flags{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := summarize(t, found); !regexp.MustCompile(wantStore).MatchString(got) {
+		if got := summarize(found); !regexp.MustCompile(wantStore).MatchString(got) {
 			t.Errorf("got %s", got)
 		}
 
@@ -160,72 +212,24 @@ func weigh(key string) int { return int(C.twice(C.short(len(key)))) }`})
 		if got := weight.Type().Underlying().String(); got != "int16" {
 			t.Errorf("C.short is %s", got)
 		}
-		at := found.Source.Fset.Position(weight.Pos())
-		if !isSameFile(at.Filename, filepath.Join(dir, "weigh.go")) || at.Line != 4 || !found.Source.IsEditable(weight) {
+		at := found.Position(weight.Pos())
+		isOriginal := at.Filename == filepath.Join(found.Package.Dir, "weigh.go") && at.Line == 4 && at.Column == 8
+		if !isOriginal || !found.Source.IsEditable(weight) {
 			t.Errorf("weight is at %s, or counts as generated", at)
 		}
 	}
 }
 
-func TestInspectMachineOnDisk(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles tests for the host")
-	}
-	found, err := Inspect(t.Context(), "../gosource/raftfsm/testdata/ondisk", Flags{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := summarize(t, found); !regexp.MustCompile(wantStore).MatchString(got) {
-		t.Errorf("got %s", got)
-	}
-}
-
 func TestInspectIgnoresComparisonsInTests(t *testing.T) {
-	found, err := Inspect(t.Context(), writeHostModule(t, map[string]string{
-		"a_test.go": "package a\nvar _ = Command{}.Key == \"expected\""}), Flags{})
+	found, err := inspectModule(t, map[string]string{"b_test.go": "package a\nvar _ = Command{}.Key == \"expected\""})
 	if err != nil {
 		t.Fatal(err)
 	}
-	plain, err := Inspect(t.Context(), writeHostModule(t, nil), Flags{})
+	plain, err := inspectModule(t, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !reflect.DeepEqual(found.Commands, plain.Commands) {
 		t.Error("a test has changed the shapes")
-	}
-}
-
-func TestInspectAgreesWithBuild(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles hashicorp/raft for Wasm")
-	}
-	for _, dir := range []string{"../../examples/kv", "../../examples/queue"} {
-		host, err := Inspect(t.Context(), dir, Flags{})
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		err = withSettings(t.Context(), dir, Flags{}, func(ctx context.Context) error {
-			s, err := loadProgram(ctx, dir, false)
-			if err != nil {
-				return err
-			}
-			p, _, err := s.analyze()
-			if err != nil {
-				return err
-			}
-
-			kinds := kindNames(s.fsmSource().Branches(s.fsm.Apply))
-			if got := kindNames(host.Kinds); kinds == nil || !reflect.DeepEqual(got, kinds) {
-				t.Errorf("%s has the kinds %v on the host, and %v in a module", dir, got, kinds)
-			}
-			if want := p.commands[metadata.ApplyExport]; want == nil || !reflect.DeepEqual(host.Commands, want) {
-				t.Errorf("%s has the commands %+v on the host, and %+v in a module", dir, host.Commands, want)
-			}
-			return nil
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
 	}
 }

@@ -41,6 +41,9 @@ type source struct {
 
 	oneofs []*types.Named // the cases of the protobuf oneofs in the state and in messages
 
+	// typeErrors has the errors in the source for the host, which is read before it is compiled.
+	typeErrors []types.Error
+
 	settings           *settings
 	refusals, warnings []string
 	leftOut            []string // the warnings about methods that no message can call
@@ -133,13 +136,16 @@ func load(ctx context.Context, dir string) (*source, error) {
 
 	s := &source{Code: gosource.NewCode(all), settings: settingsOf(ctx)}
 	s.ForHost = s.settings.forHost
+	if s.ForHost {
+		s.OnError = s.noteTypeError
+	}
 	s.effects = effects.New(s.Code)
 	s.warnings = slices.Concat(s.settings.warnings, s.settings.patches.warnings)
 	s.warnOfToolchain()
 	if len(s.All) == 0 || !s.All[len(s.All)-1].IsUsers() {
 		return nil, errors.New("it is in no Go module of yours: run `go mod init NAME` there")
 	}
-	if len(s.All[len(s.All)-1].GoFiles) == 0 {
+	if len(s.All[len(s.All)-1].GoFiles) == 0 && !s.ForHost {
 		return nil, errors.New("it has only test files: want the directory of the package with New")
 	}
 	return s, s.check()
@@ -212,7 +218,9 @@ func (s *source) check() error {
 				text = withoutCgoHeader(text, l.Dir)
 			}
 			file, err := parser.ParseFile(s.Fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
-			if err != nil {
+			if s.ForHost && strings.HasSuffix(name, "_test.go") { // the compiler reports its syntax errors
+				emptyTests(file)
+			} else if err != nil {
 				return err
 			}
 			files = append(files, file)

@@ -1,0 +1,167 @@
+package gobuild
+
+import (
+	"context"
+	"fmt"
+	"go/ast"
+	"go/types"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/gosource"
+)
+
+// The test binary of a raft.FSM has edited copies of the user's files. So this file loads the source for the host
+// without compiling the user's packages: they would be compiled twice.
+
+// Toolchain is a go command with changes to its standard library.
+type Toolchain struct {
+	// Go is its path, and Env has further variables for its environment.
+	Go  string
+	Env []string
+	// Files has the contents of the changed files, by their absolute paths.
+	Files map[string][]byte
+}
+
+// withHostSettings returns a context whose go commands follow o, and stay valid as long as o.Scratch.
+func withHostSettings(ctx context.Context, dir string, o InspectOptions) (context.Context, error) {
+	s := *settingsOf(ctx) // the original may be used again, for another toolchain
+	s.forHost = true
+	s.env = slices.Clone(s.env)
+	s.replaced = maps.Collect(maps.All(s.replaced))
+	ctx = context.WithValue(ctx, settingsKey{}, &s)
+
+	// A profile would compile all dependencies again, and -mod=mod may write go.mod.
+	s.args = append(slices.Clone(s.args), "-pgo=off")
+	if mode, _ := parseFlags(s.args).last("mod"); mode == "mod" {
+		s.args = append(s.args, "-mod=readonly")
+	}
+
+	var env struct{ GOROOT, GOMODCACHE, GOVERSION string }
+	if readGoJSON(ctx, dir, &env, "env", "-json", "GOROOT", "GOMODCACHE", "GOVERSION") != nil {
+		return ctx, nil // go list fails too, and explains why
+	}
+	if !isGoCacheWritable(ctx) {
+		s.env = append(s.env, "GOCACHE="+filepath.Join(o.Scratch, "gocache"))
+		s.warnings = append(slices.Clone(s.warnings), temporaryCacheWarning)
+	}
+	if o.Toolchain == nil {
+		return ctx, nil
+	}
+
+	t, err := o.Toolchain(env.GOROOT, env.GOMODCACHE, env.GOVERSION)
+	if err != nil {
+		return nil, err
+	}
+	s.goPath = t.Go
+	s.env = append(s.env, t.Env...)
+
+	list := filepath.Join(o.Scratch, "toolchain.overlay")
+	s.args = append(s.args, "-overlay="+list)
+	if err := overlay(t.Files).write(list, s.replaced); err != nil {
+		return nil, err
+	}
+	return ctx, s.readOverlay(list, dir)
+}
+
+// listWithTests is like list, for the packages of the test binary. Their GoFiles are those that the compiler gets.
+//
+// The go command compiles the package again with its test files, and so each package between it and an external test.
+// It lists such a variant as "PATH [ROOT.test]". A binary has only one of the two, so the variant takes the plain path,
+// and imports need no ImportMap.
+func listWithTests(ctx context.Context, dir string) (all []*gosource.Listed, err error) {
+	listed, err := list(ctx, dir, "-e", "-test", "-export=false")
+	if err != nil {
+		return nil, err
+	}
+
+	hasVariant := map[string]bool{}
+	for _, l := range listed {
+		if path, _, isVariant := strings.Cut(l.ImportPath, " ["); isVariant {
+			hasVariant[path] = true
+		}
+	}
+
+	for _, l := range listed {
+		isTestMain := l.Name == "main" && strings.HasSuffix(l.ImportPath, ".test") && len(hasVariant) > 0
+		if hasVariant[l.ImportPath] || isTestMain {
+			continue
+		}
+		l.ImportPath, _, _ = strings.Cut(l.ImportPath, " [")
+		for i, path := range l.Imports {
+			l.Imports[i], _, _ = strings.Cut(path, " [")
+		}
+		all = append(all, l)
+	}
+	return all, compileLibraries(ctx, dir, all)
+}
+
+// compileLibraries sets the Export of the packages in all that are not the user's. It also compiles those of the user's
+// that have cgo, since only its translation has types.
+func compileLibraries(ctx context.Context, dir string, all []*gosource.Listed) error {
+	args := slices.Concat(listFlags, []string{"-e", "-compiled", "-json=CompiledGoFiles", "-deps", "unsafe"})
+	for _, l := range all {
+		if l.Error == nil && (!l.IsUsers() || len(l.CgoFiles) > 0) {
+			args = append(args, l.ImportPath)
+		}
+	}
+	out, err := goCommand(ctx, dir, "list", args...)
+	if err != nil {
+		return err
+	}
+	compiled, err := decodeListed(out)
+
+	byPath := map[string]*gosource.Listed{}
+	for _, l := range compiled {
+		byPath[l.ImportPath] = l
+	}
+	for _, l := range all {
+		if c := byPath[l.ImportPath]; c != nil {
+			l.Export = c.Export
+			isOriginal := func(name string) bool { return !filepath.IsAbs(name) }
+			l.GoFiles = append(l.GoFiles, slices.DeleteFunc(c.CompiledGoFiles, isOriginal)...)
+		}
+	}
+	return err
+}
+
+// noteTypeError is gosource.Code.OnError. A soft error, such as an import that emptyTests has left unused, leaves the
+// types complete.
+func (s *source) noteTypeError(err error) {
+	if e, ok := err.(types.Error); ok && !e.Soft {
+		s.typeErrors = append(s.typeErrors, e)
+	}
+}
+
+var testFunctionName = regexp.MustCompile(`^(Test|Benchmark|Example|Fuzz)`)
+
+// emptyTests removes the bodies of a file's tests. They are much of a server's source, need not compile, and would
+// show the analysis handlers and types that no replica has.
+func emptyTests(file *ast.File) {
+	for _, decl := range file.Decls {
+		fn, ok := decl.(*ast.FuncDecl)
+		if !ok || fn.Recv != nil || fn.Body == nil || !testFunctionName.MatchString(fn.Name.Name) {
+			continue
+		}
+		if isHelper := fn.Type.Results != nil || fn.Type.Params.NumFields() > 1; !isHelper {
+			fn.Body.List = nil
+		}
+	}
+}
+
+// cgoHeader matches the beginning of cgo's translation of a file, with the path of the original.
+var cgoHeader = regexp.MustCompile(`^// Code generated by cmd/cgo; DO NOT EDIT\.\s+//line (.*):1:1\n`)
+
+// withoutCgoHeader makes the translation of a file in dir count as the user's, and not as generated. It also corrects
+// the path: with -trimpath, the build cache may have the translation of an equal file in another directory.
+func withoutCgoHeader(text []byte, dir string) []byte {
+	header := cgoHeader.FindSubmatch(text)
+	if header == nil {
+		return text
+	}
+	original := filepath.Join(dir, filepath.Base(string(header[1])))
+	return fmt.Appendf(nil, "//line %s:1:1\n%s", original, text[len(header[0]):])
+}
