@@ -1,4 +1,4 @@
-// Package internal embeds the source of package guest, which the builder copies into each module.
+// Package internal embeds the source of the packages that Lockstep copies into the user's builds.
 //
 // The directive go:embed reaches only downwards. In package guest it would link that package's runtime hooks into
 // every program that builds a module.
@@ -10,3 +10,8 @@ import "embed"
 //
 //go:embed guest/*.go guest/*/*.go
 var Guest embed.FS
+
+// Images has the packages with which a native raft.FSM's test binary reads its state, with their tests.
+//
+//go:embed fuzzer/fsmcheck/image/*.go library/*.go
+var Images embed.FS

@@ -29,8 +29,9 @@ func (p *Package) ReadHostFile(path string) ([]byte, error) {
 	return (&settings{replaced: p.source.settings.replaced}).readFile(path)
 }
 
-// NewHostCommand reads the flags of a command that will run in the current directory.
-func (p *Package) NewHostCommand(ctx context.Context, args []string) (*HostCommand, error) {
+// NewHostCommand reads the flags of a command that will run in the current directory, and builds the module in
+// moduleDir.
+func NewHostCommand(ctx context.Context, moduleDir string, args []string) (*HostCommand, error) {
 	dir, err := os.Getwd()
 	if err != nil {
 		return nil, err
@@ -40,7 +41,7 @@ func (p *Package) NewHostCommand(ctx context.Context, args []string) (*HostComma
 		return nil, err
 	}
 
-	h := &HostCommand{args: args, flags: commandFlags(args), goflags: env.GOFLAGS, moduleDir: p.ModuleDir}
+	h := &HostCommand{args: args, flags: commandFlags(args), goflags: env.GOFLAGS, moduleDir: moduleDir}
 	overlayFile, _ := parseFlags(splitQuoted(env.GOFLAGS)).last("overlay")
 	for _, f := range h.flags {
 		switch {
@@ -55,7 +56,7 @@ func (p *Package) NewHostCommand(ctx context.Context, args []string) (*HostComma
 		}
 	}
 
-	h.seenDir = pathFrom(dir, p.ModuleDir)
+	h.seenDir = pathFrom(dir, moduleDir)
 	if overlayFile == "" {
 		return h, nil
 	}
@@ -72,9 +73,12 @@ func pathFrom(dir, target string) string {
 	return target
 }
 
-// seen returns the command's path to a file of the module.
+// seen returns the command's path to a file of the module. That of another module stays as it is.
 func (h *HostCommand) seen(path string) string {
-	return filepath.Join(h.seenDir, strings.TrimPrefix(path, h.moduleDir))
+	if rest, ok := strings.CutPrefix(path, h.moduleDir+string(filepath.Separator)); ok {
+		return filepath.Join(h.seenDir, rest)
+	}
+	return path
 }
 
 // ReadFile returns a file of the module as the command would compile it.

@@ -2,6 +2,7 @@ package native
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,14 +12,19 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
-// maxBytes limits the memory of a process, and each file that it writes.
-const maxBytes = 1 << 30
+// These limit the memory of a process, and each file that it writes.
+const maxBytes, maxServerBytes = 1 << 30, 4 << 30
 
 // Process is one run of a binary in the sandbox, with an empty environment and a folder of its own.
 type Process struct {
 	// Binary is an absolute path. The folder is made beside it.
 	Binary string
 	Args   []string
+	// Env has the variables that it gets all the same.
+	Env []string
+	// ServerDir, unless it is "", is the directory of a server's package. The process then runs there, with more memory,
+	// with PATH and a HOME, and with what sandbox.Command.Server allows.
+	ServerDir string
 	// Timeout is the time after which it is killed.
 	Timeout time.Duration
 	// Output receives what it prints, and may be nil.
@@ -34,6 +40,8 @@ type Exit struct {
 	TimedOut bool
 	// Files has those of Process.Outputs that it has written.
 	Files map[string][]byte
+
+	maxBytes uint64
 }
 
 // Run runs the process. Its failure is no error. If the host has no sandbox, the error wraps sandbox.ErrUnavailable.
@@ -51,8 +59,9 @@ func (p Process) Run(ctx context.Context) (exit Exit, err error) {
 
 	limited, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
-	exit.Result, err = sandbox.Run(limited, sandbox.Command{Path: p.Binary, Args: p.Args, Dir: dir, Output: p.Output,
-		EmptyEnv: true, MaxBytes: maxBytes})
+	command := p.command(dir)
+	exit.maxBytes = command.MaxBytes
+	exit.Result, err = sandbox.Run(limited, command)
 	if ctx.Err() != nil {
 		return exit, context.Cause(ctx)
 	}
@@ -63,6 +72,18 @@ func (p Process) Run(ctx context.Context) (exit Exit, err error) {
 		exit.Files[name] = readStart(filepath.Join(dir, name), limit)
 	}
 	return exit, err
+}
+
+func (p Process) command(dir string) sandbox.Command {
+	c := sandbox.Command{Path: p.Binary, Args: p.Args, Dir: dir, Output: p.Output, EmptyEnv: true, Env: p.Env,
+		MaxBytes: maxBytes}
+	if p.ServerDir != "" {
+		c.WorkDir = p.ServerDir
+		c.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir}, p.Env...)
+		c.MaxBytes = maxServerBytes
+		c.Server, c.SkipSync = true, true
+	}
+	return c
 }
 
 // readStart returns what can be read of a file, up to a limit. The process may have done anything to it.
@@ -82,7 +103,7 @@ func (e Exit) Failure() string {
 	case e.Succeeded:
 		return ""
 	case e.OutOfMemory:
-		return "used over 1 GiB of memory"
+		return fmt.Sprintf("used over %d GiB of memory", max(e.maxBytes, maxBytes)>>30)
 	case e.Denied != "":
 		return "may not " + e.Denied
 	case e.TimedOut:

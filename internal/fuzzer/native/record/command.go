@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -37,7 +38,25 @@ const stopTime = 5 * time.Second
 // Record runs the command, and returns the entries that the raft.FSM of p has applied in all its processes. If ctx
 // ends, it interrupts the command, and returns those so far. scratch is the absolute path of a private folder.
 func (c Command) Record(ctx context.Context, p *gobuild.Package, scratch string) (*CommandResult, error) {
-	host, err := p.NewHostCommand(ctx, c.Args)
+	taps, err := tapsOf(p)
+	if err != nil {
+		return nil, err
+	}
+	applied, err := c.record(ctx, taps, scratch, &entryLogs{})
+	if err != nil {
+		return nil, err
+	}
+	return &CommandResult{Recording: Recording{Logs: entriesOf(applied.Logs), Problems: applied.Problems},
+		Failure: applied.Failure}, nil
+}
+
+// RecordNative is like Record, for the native judge.
+func (c Command) RecordNative(ctx context.Context, taps *Taps, scratch string) (*Applied, error) {
+	return c.record(ctx, taps, scratch, &entryLogs{isNative: true})
+}
+
+func (c Command) record(ctx context.Context, taps *Taps, scratch string, entries *entryLogs) (*Applied, error) {
+	host, err := gobuild.NewHostCommand(ctx, taps.ModuleDir, c.Args)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +68,7 @@ func (c Command) Record(ctx context.Context, p *gobuild.Package, scratch string)
 		return nil, err
 	}
 	setup := fmt.Sprintf(`create = func() (*os.File, error) { return os.CreateTemp(%q, "") }`, logs)
-	files, err := tapMachine(p, setup, host.ReadFile)
+	files, err := taps.files(setup, host.ReadFile)
 	if err != nil {
 		return nil, err
 	}
@@ -58,11 +77,22 @@ func (c Command) Record(ctx context.Context, p *gobuild.Package, scratch string)
 		return nil, err
 	}
 
-	result := &CommandResult{}
-	if result.Failure, err = c.run(cmd); err != nil {
+	failure, err := c.run(cmd)
+	if err != nil {
 		return nil, fmt.Errorf("the command cannot run: %w", err)
 	}
-	return result, result.readLogs(logs)
+	unread, err := entries.addFolder(strings.Join(c.Args, " "), logs)
+	if err != nil {
+		return nil, err
+	}
+
+	applied := taps.choose(entries)
+	applied.Failure = failure
+	if unread > 0 {
+		applied.Problems = append(applied.Problems,
+			fmt.Sprintf("processes were left out after %d MiB of logs (%d)", maxCommandBytes>>20, unread))
+	}
+	return applied, nil
 }
 
 // run runs cmd in a process group of its own, since go run passes no signal on to its program.
@@ -84,29 +114,22 @@ func (c Command) run(cmd *exec.Cmd) (failure, err error) {
 	return failure, nil
 }
 
-// readLogs reads a folder with the log of each process.
-func (r *Recording) readLogs(dir string) error {
+// addFolder adds a folder with the log of each process of a command. It returns the number of those beyond the limit.
+func (e *entryLogs) addFolder(command, dir string) (unread int, _ error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
-		return err
+		return 0, err
 	}
 
-	var entries entryLogs
 	for size := 0; len(files) > 0 && size < maxCommandBytes; files = files[1:] {
 		output, err := os.ReadFile(filepath.Join(dir, files[0].Name()))
 		if err != nil {
-			return err
+			return 0, err
 		}
 		size += len(output)
-		entries.add(output)
+		e.add(command, output)
 	}
-
-	r.Logs, r.Problems = entries.choose()
-	if len(files) > 0 {
-		r.Problems = append(r.Problems,
-			fmt.Sprintf("processes were left out after %d MiB of logs (%d)", maxCommandBytes>>20, len(files)))
-	}
-	return nil
+	return len(files), nil
 }
 
 // maxCommandBytes limits the logs of a command, which are all in memory.

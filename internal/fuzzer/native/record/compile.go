@@ -13,17 +13,22 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 // testSource holds the test files of one package, from which the parts that cannot run are removed.
 type testSource struct {
-	*gobuild.Package
-	// searchArg is Settings.Init.
-	searchArg []byte
-	build     gobuild.TestBuild
+	compiler *gobuild.Compiler
+	build    gobuild.TestBuild
+	// process describes a run of the binary, apart from its path, its arguments and its output.
+	process native.Process
 	// paths are the user's test files. Their contents are in build.Files.
 	paths []string
+	// needed, unless it is nil, matches the declarations without which the binary is useless.
+	needed *regexp.Regexp
+	// startOutput is what the binary has printed if it could not list its tests.
+	startOutput []byte
 }
 
 const (
@@ -38,9 +43,12 @@ const (
 // read loads the test files. It reports whether one of them uses package clustertest.
 func (s *testSource) read() (usesClusters bool) {
 	for _, path := range gobuild.TestFiles(s.build.Dir) {
-		text, err := s.ReadFile(path)
+		text := slices.Clone(s.build.Files[path]) // it may be instrumented
+		if text == nil {
+			text, _ = s.compiler.ReadFile(path)
+		}
 		s.build.Files[path] = text // which hides a file that cannot be read
-		if err == nil {
+		if text != nil {
 			s.paths = append(s.paths, path)
 		}
 	}
@@ -54,16 +62,35 @@ func (s *testSource) read() (usesClusters bool) {
 // compile builds the binary, without the declarations that have errors. It returns the first of those errors, or "".
 func (s *testSource) compile(ctx context.Context) (skipped string, _ error) {
 	_ = os.Remove(s.build.Binary) // an earlier one would stay if no test is left
+	needed := s.countNeeded()
+	var first gobuild.CompileError
 	for round := 0; ; round++ {
-		err := s.CompileTest(ctx, s.build)
+		err := s.compiler.Compile(ctx, s.build)
 		output, failed := errors.AsType[gobuild.CompileError](err)
 		if !failed || round == maxRounds || !s.removeErrors(string(output), round >= declarationRounds) {
 			return skipped, err
 		}
+
+		// The first errors have the cause. Later ones follow from the removals.
 		if skipped == "" {
 			skipped = output.Error()
+			first = output
+		}
+		if s.countNeeded() < needed {
+			return skipped, first
 		}
 	}
+}
+
+// countNeeded counts the lines that match needed. A parser would miss those after a syntax error.
+func (s *testSource) countNeeded() (n int) {
+	if s.needed == nil {
+		return 0
+	}
+	for _, path := range s.paths {
+		n += len(s.needed.FindAllIndex(s.build.Files[path], -1))
+	}
+	return n
 }
 
 var (

@@ -8,6 +8,9 @@
 // A raft.FSM logs only its entries, through package logtap (machine.go, entries.go). It can do so in a command that
 // the user names, too (command.go).
 //
+// For the native judge, a Binary logs entries when it runs a test, and nothing when it serves the machine (server.go).
+// Its likeliest tests run first (order.go).
+//
 // # Invariants
 //
 //   - A test that fails, hangs, crashes or does not compile costs only the calls that it has not made yet.
@@ -16,5 +19,5 @@
 //
 // # Goroutines
 //
-// Tests runs some processes concurrently, and waits for them.
+// Tests and Binary.Record run some processes concurrently, and wait for them.
 package record

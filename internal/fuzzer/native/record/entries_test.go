@@ -109,11 +109,12 @@ func TestCommandRecordsEachMachine(t *testing.T) {
 func TestLongLogsLeaveRoomForShortOnes(t *testing.T) {
 	var e entryLogs
 	for i := range uint64(20) {
-		e.logs = append(e.logs, slices.Repeat([]Entry{{Index: i}}, logtap.MaxEntries))
+		e.logs = append(e.logs, Log{Entries: slices.Repeat([]Entry{{Index: i}}, logtap.MaxEntries)})
 	}
-	e.add([]byte(`{"Index":98}` + "\n" + `{"Index":99}` + "\n" + `{"Cut":true}` + "\n" + `{"Ind`))
+	e.add("", []byte(`{"Index":98}`+"\n"+`{"Index":99}`+"\n"+`{"Cut":true}`+"\n"+`{"Ind`))
 
-	logs, problems := e.choose()
+	chosen, problems := e.choose()
+	logs := entriesOf(chosen)
 	if n := len(slices.Concat(logs...)); n != maxCalls || len(logs[20]) != 2 || len(problems) != 2 {
 		t.Errorf("%d entries were kept, the short log is %v, and the problems are %q", n, logs[20], problems)
 	}

@@ -36,7 +36,11 @@ func newInstrumenter(p *gobuild.Package) *instrumenter {
 // files returns the overlay for the tests.
 func (in *instrumenter) files() (map[string][]byte, error) {
 	if in.FSM != nil {
-		return tapMachine(in.Package, sandboxSetup, in.ReadHostFile)
+		taps, err := tapsOf(in.Package)
+		if err != nil {
+			return nil, err
+		}
+		return taps.files(sandboxSetup, in.ReadHostFile)
 	}
 
 	files, err := native.Instrument(in.Package, tapFolder, in.edit)

@@ -46,7 +46,8 @@ type recorder struct {
 	testingTime time.Duration
 	// logs has the sequences of each test.
 	logs [][][]wire.Call
-	// entries has the logs of a raft.FSM.
+	// entries has the logs of a raft.FSM, if isFSM is set.
+	isFSM   bool
 	entries entryLogs
 }
 
@@ -62,12 +63,13 @@ func Tests(ctx context.Context, p *gobuild.Package, scratch string, search Setti
 		return nil, err
 	}
 
-	r := &recorder{Recording: Recording{Called: map[string]bool{}}}
+	r := &recorder{Recording: Recording{Called: map[string]bool{}}, isFSM: p.FSM != nil}
 	packages := in.testedPackages()
 	r.testingTime = testingTime(search.Duration, len(packages))
 	for i, own := range packages {
-		s := &testSource{Package: p, searchArg: search.Init, build: gobuild.TestBuild{Dir: own.Dir,
-			Files: maps.Clone(files), Binary: filepath.Join(scratch, fmt.Sprint("record-", i, ".test"))}}
+		s := &testSource{compiler: p.Compiler(), process: moduleProcess(p, own.Dir, search.Init),
+			build: gobuild.TestBuild{Dir: own.Dir, Files: maps.Clone(files),
+				Binary: filepath.Join(scratch, fmt.Sprint("record-", i, ".test"))}}
 		if p.FSM == nil {
 			native.AddOneofs(s.build.Files, p, own)
 		}
@@ -87,7 +89,7 @@ func Tests(ctx context.Context, p *gobuild.Package, scratch string, search Setti
 
 	r.choose()
 	logs, missing := r.entries.choose()
-	r.Logs = logs
+	r.Logs = entriesOf(logs)
 	r.Problems = append(missing, r.Problems...)
 	return &r.Recording, nil
 }
@@ -122,6 +124,7 @@ func (r *recorder) prepare(ctx context.Context, s *testSource) ([]string, error)
 		case len(names) > 0:
 			return names, nil
 		case removals == maxRemovals || !s.removeSetup(listed.output):
+			s.startOutput = listed.output
 			if failure := listed.Failure(); failure != "" {
 				r.problem("the start of the tests %s", failure)
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/logtap"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/tap"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 const (
@@ -43,17 +44,23 @@ func (s *testSource) run(ctx context.Context, args ...string) (p process, err er
 		return p, nil
 	}
 
-	logBytes := int64(wire.MaxLogBytes)
-	if s.FSM != nil {
-		logBytes = logtap.MaxLogBytes
-	}
-
 	var output native.TailBuffer
-	p.Exit, err = native.Process{Binary: s.build.Binary, Args: args, Timeout: testTime, Output: &output,
-		Inputs:  map[string][]byte{tap.DirFile: []byte(s.build.Dir), tap.InitFile: s.searchArg},
-		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1, tap.OtherArgsFile: 1}}.Run(ctx)
+	run := s.process
+	run.Binary, run.Args, run.Output = s.build.Binary, args, &output
+	p.Exit, err = run.Run(ctx)
 	p.output = output.Bytes
 	return p, err
+}
+
+// moduleProcess returns testSource.process for the tests in dir, whose calls are for the module of p. searchArg is
+// Settings.Init.
+func moduleProcess(p *gobuild.Package, dir string, searchArg []byte) native.Process {
+	logBytes := int64(wire.MaxLogBytes)
+	if p.FSM != nil {
+		logBytes = logtap.MaxLogBytes
+	}
+	return native.Process{Timeout: testTime, Inputs: map[string][]byte{tap.DirFile: []byte(dir), tap.InitFile: searchArg},
+		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1, tap.OtherArgsFile: 1}}
 }
 
 var (
@@ -112,6 +119,8 @@ type outcome struct {
 	problem string
 	// hasOtherArgs is set if it has given New other arguments than the search does.
 	hasOtherArgs bool
+	// output is the end of what its last process has printed.
+	output []byte
 }
 
 // runAll runs each test in a process of its own, so that none can end another or change its package variables.
@@ -125,6 +134,7 @@ func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) er
 		name, o := names[started], &outcomes[started]
 		group.Go(func() (err error) {
 			*o, err = s.runTest(ctx, name, a)
+			o.output = nil // that of all tests could fill the memory
 			return err
 		})
 	}
@@ -143,7 +153,7 @@ func (r *recorder) runAll(ctx context.Context, s *testSource, names []string) er
 		if o.hasOtherArgs {
 			r.OtherArgs = append(r.OtherArgs, names[i])
 		}
-		if s.FSM != nil {
+		if r.isFSM {
 			r.addEntries(o.logs)
 		} else {
 			r.add(names[i], o.calls()...)
@@ -163,7 +173,7 @@ func (o *outcome) calls() (logs [][]wire.Call) {
 func (r *recorder) addEntries(logs [][]byte) {
 	before := len(r.entries.logs)
 	for _, log := range logs {
-		r.entries.add(log)
+		r.entries.add("", log)
 	}
 	if len(r.entries.logs) > before {
 		r.Tests++
@@ -181,6 +191,7 @@ func (s *testSource) runTest(ctx context.Context, name string, a *allowance) (o 
 		}
 		a.read.Add(int64(len(p.Files[wire.LogFile])))
 		o.logs = append(o.logs, p.Files[wire.LogFile])
+		o.output = p.output
 		o.hasOtherArgs = o.hasOtherArgs || len(p.Files[tap.OtherArgsFile]) > 0
 
 		isCut := len(p.Files[tap.CutFile]) > 0

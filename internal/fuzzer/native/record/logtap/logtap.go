@@ -9,12 +9,14 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"time"
 	"weak"
 )
 
 const (
 	// MaxEntryBytes limits the data of an entry. Tests send huge ones on purpose, which would take all of a search.
-	MaxEntryBytes = 16 << 10
+	// MaxNativeEntryBytes is the limit for the native judge. It is above the size at which servers split a command.
+	MaxEntryBytes, MaxNativeEntryBytes = 16 << 10, 1 << 20
 	// MaxEntries limits the entries of one machine, and MaxLogBytes the log of one process.
 	MaxEntries, MaxLogBytes = 1000, 16 << 20
 )
@@ -25,15 +27,29 @@ type Line struct {
 	Machine int
 	Index   uint64
 	Data    []byte
+	// These are only set for the native judge. Label is the argument of Enter.
+	Label      string    `json:",omitempty"`
+	Term       uint64    `json:",omitempty"`
+	Extensions []byte    `json:",omitempty"`
+	Time       time.Time `json:",omitzero"`
 	// Oversized is set in place of Data. Cut is set in place of an entry, and all later ones of the machine.
 	Oversized, Cut bool `json:",omitempty"`
 }
 
-// create creates the log. A generated file sets it.
+// create creates the log. A generated file sets it, unless the process is to log nothing.
 var create func() (*os.File, error)
 
 // machine is one instance of the raft.FSM.
-type machine struct{ number, entries int }
+type machine struct {
+	label           string
+	number, entries int
+}
+
+// labeled is a key that tells a machine from one that it wraps, although both have one address or one goroutine.
+type labeled[T comparable] struct {
+	label string
+	value T
+}
 
 var (
 	mu      sync.Mutex
@@ -41,9 +57,9 @@ var (
 	written int
 	ended   bool
 	// A weak pointer differs from that to an earlier object at the same address.
-	machines = map[weak.Pointer[byte]]*machine{}
+	machines = map[labeled[weak.Pointer[byte]]]*machine{}
 	// running has the outermost call of each goroutine.
-	running = map[string]call{}
+	running = map[labeled[string]]call{}
 )
 
 // call is a call of Apply or ApplyBatch.
@@ -55,8 +71,13 @@ type call struct {
 
 // Enter logs the argument of Apply or ApplyBatch: a *raft.Log, or a slice of them. It does so at once, since the method
 // may change the entry or end the process. The caller defers leave.
-func Enter(receiver, argument any) (leave func()) {
-	goroutine := goroutineID()
+//
+// label names the type of the machine for the native judge, and is "" for a module.
+func Enter(label string, receiver, argument any) (leave func()) {
+	if create == nil {
+		return func() {}
+	}
+	goroutine := labeled[string]{label, goroutineID()}
 	mu.Lock()
 	defer mu.Unlock()
 
@@ -65,7 +86,7 @@ func Enter(receiver, argument any) (leave func()) {
 		return func() {}
 	}
 
-	c := call{machine: machineOf(reflect.ValueOf(receiver))}
+	c := call{machine: machineOf(label, reflect.ValueOf(receiver))}
 	if v := reflect.ValueOf(argument); v.Kind() == reflect.Slice {
 		for i := range v.Len() {
 			c.batch = append(c.batch, reflect.ValueOf(v.Index(i).Interface()))
@@ -93,10 +114,10 @@ func (m *machine) isInBatch(entry reflect.Value) bool {
 	return false
 }
 
-func machineOf(receiver reflect.Value) *machine {
-	key := weak.Make(addressOf(receiver))
+func machineOf(label string, receiver reflect.Value) *machine {
+	key := labeled[weak.Pointer[byte]]{label, weak.Make(addressOf(receiver))}
 	if machines[key] == nil {
-		machines[key] = &machine{number: len(machines)}
+		machines[key] = &machine{label: label, number: len(machines)}
 	}
 	return machines[key]
 }
@@ -129,26 +150,42 @@ func (m *machine) add(entry reflect.Value) {
 	}
 
 	m.entries++
-	line := Line{Machine: m.number}
-	if index := entry.FieldByName("Index"); index.CanUint() {
-		line.Index = index.Uint()
-	}
+	line, limit := m.lineOf(entry)
 
 	// In JSON, an entry is less than twice as long.
-	ended = written > MaxLogBytes-2*MaxEntryBytes
-	switch data := entry.FieldByName("Data").Bytes(); {
+	ended = written > MaxLogBytes-2*limit
+	switch {
 	case ended || m.entries > MaxEntries:
-		line.Cut = true
-	case len(data) > MaxEntryBytes:
-		line.Oversized = true
-	default:
-		line.Data = data
+		line = Line{Machine: m.number, Index: line.Index, Cut: true}
+	case len(line.Data)+len(line.Extensions) > limit:
+		line = Line{Machine: m.number, Index: line.Index, Oversized: true}
 	}
 
 	if err := write(line); err != nil {
 		ended = true
 		fmt.Fprintln(os.Stderr, "lockstep: further entries are not recorded:", err)
 	}
+}
+
+// lineOf returns the line for an entry, and the most bytes that it may have. Old versions of raft lack Extensions.
+func (m *machine) lineOf(entry reflect.Value) (line Line, limit int) {
+	line = Line{Machine: m.number, Data: entry.FieldByName("Data").Bytes()}
+	if index := entry.FieldByName("Index"); index.CanUint() {
+		line.Index = index.Uint()
+	}
+	if m.label == "" {
+		return line, MaxEntryBytes
+	}
+
+	line.Label = m.label
+	line.Time = time.Now()
+	if term := entry.FieldByName("Term"); term.CanUint() {
+		line.Term = term.Uint()
+	}
+	if extensions := entry.FieldByName("Extensions"); extensions.IsValid() {
+		line.Extensions, _ = extensions.Interface().([]byte)
+	}
+	return line, MaxNativeEntryBytes
 }
 
 func write(line Line) (err error) {

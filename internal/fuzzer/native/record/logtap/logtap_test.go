@@ -41,18 +41,18 @@ func TestEachCommandIsLoggedOnce(t *testing.T) {
 		batch := []*entry{{Index: 1, Data: []byte("a")}, {Index: 2, Type: 5}}
 
 		// ApplyBatch calls Apply itself, and from another goroutine.
-		leave := Enter(first, batch)
-		Enter(first, batch[0])()
+		leave := Enter("", first, batch)
+		Enter("", first, batch[0])()
 		done := make(chan struct{})
 		go func() {
-			Enter(first, batch[0])()
+			Enter("", first, batch[0])()
 			close(done)
 		}()
 		<-done
 		leave()
 
-		Enter(second, batch[0])()
-		Enter(struct{ state *int }{first}, &entry{Index: 3, Data: make([]byte, MaxEntryBytes+1)})()
+		Enter("", second, batch[0])()
+		Enter("", struct{ state *int }{first}, &entry{Index: 3, Data: make([]byte, MaxEntryBytes+1)})()
 	})
 
 	want := []Line{{Index: 1, Data: []byte("a")}, {Machine: 1, Index: 1, Data: []byte("a")}, {Index: 3, Oversized: true}}
@@ -65,7 +65,7 @@ func TestLongLogIsCut(t *testing.T) {
 	got := logOf(t, func() {
 		m := new(int)
 		for range 2 * MaxEntries {
-			Enter(m, &entry{})()
+			Enter("", m, &entry{})()
 		}
 	})
 	if len(got) != MaxEntries+1 || !got[MaxEntries].Cut {

@@ -1,0 +1,246 @@
+package record
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record/logtap"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/wire"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+const (
+	// serverTestTime is testTime for a server, whose tests wait for elections.
+	serverTestTime = 30 * time.Second
+	// recordVariable is the environment variable without which a Binary logs nothing.
+	recordVariable = "LOCKSTEP_RECORD_ENTRIES"
+)
+
+// serverSetup is the setup of package logtap in a Binary. A test's child process must not overwrite the log.
+var serverSetup = fmt.Sprintf(`
+	if log := os.TempDir() + "/" + %q; os.Getenv(%q) != "" {
+		create = func() (*os.File, error) { return os.Create(log) }
+		os.Unsetenv(%[2]q)
+	}
+`, wire.LogFile, recordVariable)
+
+// Applied has the entries that a raft.FSM has applied, for the native judge.
+type Applied struct {
+	// Logs has those of one type of machine, and none is a prefix of another.
+	Logs []Log
+	// Tests counts the test functions that have applied entries.
+	Tests int
+	// Problems are clauses about entries that may be missing.
+	Problems []string
+	// Failure says how a Command has failed, or is nil.
+	Failure error
+}
+
+// choose returns the entries of the first of the tapped machines that has any. Those of the others are mostly the same
+// again, or have another format.
+func (t *Taps) choose(e *entryLogs) *Applied {
+	label := ordered.Find(t.Methods, func(tap Tap) bool {
+		return slices.ContainsFunc(e.logs, func(log Log) bool { return log.Machine == tap.Label })
+	}).Label
+	e.logs = slices.DeleteFunc(e.logs, func(log Log) bool { return log.Machine != label })
+
+	tests := map[string]bool{}
+	for _, log := range e.logs {
+		tests[log.Test] = true
+	}
+
+	applied := &Applied{Tests: len(tests)}
+	applied.Logs, applied.Problems = e.choose()
+	if len(tests) > 0 && label != t.Methods[0].Label {
+		applied.Problems = append(applied.Problems, fmt.Sprintf("the entries are those of %s, since %s got none", label,
+			t.Methods[0].Label))
+	}
+	return applied
+}
+
+// Binary is the test binary of a server's package.
+type Binary struct {
+	// Tests has the names of its tests. A caller may remove those that are not to be recorded.
+	Tests []string
+	// Problems are clauses about the parts of the tests that it lacks.
+	Problems []string
+	// Unavailable wraps sandbox.ErrUnavailable if the binary could not be tried, and is otherwise nil.
+	Unavailable error
+
+	taps   *Taps
+	source *testSource
+}
+
+// Compile builds the tests that b describes, with the taps. It leaves out what does not compile or keeps the binary from
+// starting, and fails if that has a match of needed, which may be nil. Errors of the compiler are a gobuild.CompileError.
+func (t *Taps) Compile(ctx context.Context, c *gobuild.Compiler, b gobuild.TestBuild, needed *regexp.Regexp) (*Binary,
+	error) {
+	tapped, err := t.files(serverSetup, func(path string) ([]byte, error) {
+		if text, isEdited := b.Files[path]; isEdited {
+			return text, nil
+		}
+		return c.ReadFile(path)
+	})
+	if err != nil {
+		return nil, err
+	}
+	b.Files = maps.Collect(maps.All(b.Files))
+	maps.Copy(b.Files, tapped)
+
+	s := &testSource{compiler: c, build: b, needed: needed, process: native.Process{ServerDir: b.Dir,
+		Env: []string{recordVariable + "=1"}, Timeout: serverTestTime,
+		Outputs: map[string]int64{wire.LogFile: logtap.MaxLogBytes}}}
+	var r recorder
+	names, err := r.prepare(ctx, s)
+
+	binary := &Binary{Tests: names, Problems: r.Problems, taps: t, source: s}
+	switch {
+	case errors.Is(err, sandbox.ErrUnavailable):
+		binary.Unavailable = err
+	case err != nil:
+		return nil, err
+	case names == nil && needed != nil:
+		return nil, fmt.Errorf("the tests do not start in the sandbox:\n%s", lastLines(s.startOutput))
+	}
+	return binary, nil
+}
+
+// lastLines returns the end of a process's output.
+func lastLines(output []byte) []byte {
+	const shown = 20
+	lines := slices.Collect(bytes.Lines(output))
+	return bytes.TrimSpace(bytes.Join(lines[max(len(lines)-shown, 0):], nil))
+}
+
+// Options control a recording of a Binary.
+type Options struct {
+	// Jobs is the number of tests that run at a time.
+	Jobs int
+	// Output receives what they print, and Progress is called after each. Both may be nil, and one runs at a time.
+	Output   io.Writer
+	Progress func(done, all int)
+}
+
+// Record runs the tests, each in a process of its own, and begins none after a minute.
+func (b *Binary) Record(ctx context.Context, o Options) (*Applied, error) {
+	if b.Unavailable != nil {
+		return nil, b.Unavailable
+	}
+	r := &serverRun{Binary: b, Options: o, allowance: &allowance{until: time.Now().Add(packageTime)},
+		outcomes: map[string]outcome{}}
+	names := b.likeliestFirst()
+
+	// Tests that listen on one fixed port fail each other, so they get a second run alone.
+	err := r.runAll(ctx, names, max(o.Jobs, 1))
+	if err == nil && o.Jobs > 1 {
+		r.allowance.until = r.allowance.until.Add(serverTestTime)
+		err = r.runAll(ctx, r.collided, 1)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	entries, byProblem := &entryLogs{isNative: true}, map[string][]string{}
+	for _, name := range names {
+		for _, log := range r.outcomes[name].logs {
+			entries.add(name, log)
+		}
+		if problem := r.outcomes[name].problem; problem != "" {
+			byProblem[problem] = append(byProblem[problem], name)
+		}
+	}
+
+	applied := b.taps.choose(entries)
+	if left := len(names) - len(r.outcomes); left > 0 {
+		applied.Problems = append(applied.Problems,
+			fmt.Sprintf("%d of %d tests did not run within the limits", left, len(names)))
+	}
+	applied.Problems = append(applied.Problems, problemClauses(byProblem)...)
+	return applied, nil
+}
+
+// problemClauses returns a clause for each of the commonest problems, given the tests that have it.
+func problemClauses(byProblem map[string][]string) (clauses []string) {
+	const shown = 4
+	problems := slices.Sorted(maps.Keys(byProblem))
+	slices.SortStableFunc(problems, func(a, b string) int { return len(byProblem[b]) - len(byProblem[a]) })
+
+	others := 0
+	for i, problem := range problems {
+		switch tests := byProblem[problem]; {
+		case i >= shown:
+			others += len(tests)
+		case len(tests) == 1:
+			clauses = append(clauses, tests[0]+" "+problem)
+		default:
+			clauses = append(clauses, fmt.Sprintf("%s and %d more %s", tests[0], len(tests)-1, problem))
+		}
+	}
+	if others > 0 {
+		clauses = append(clauses, fmt.Sprintf("further tests had other problems (%d)", others))
+	}
+	return clauses
+}
+
+// serverRun holds the state of one call to Record.
+type serverRun struct {
+	*Binary
+	Options
+	allowance *allowance
+
+	mu       sync.Mutex
+	outcomes map[string]outcome
+	// collided has the tests that have failed after they found a port in use.
+	collided []string
+}
+
+func (r *serverRun) runAll(ctx context.Context, names []string, jobs int) error {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(jobs)
+	for _, name := range names {
+		group.Go(func() error {
+			if r.allowance.isSpent() || ctx.Err() != nil {
+				return context.Cause(ctx)
+			}
+			o, err := r.source.runTest(ctx, name, r.allowance)
+			if err == nil {
+				r.finish(name, o)
+			}
+			return err
+		})
+	}
+	return group.Wait()
+}
+
+func (r *serverRun) finish(name string, o outcome) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if o.problem != "" && bytes.Contains(o.output, []byte(syscall.EADDRINUSE.Error())) {
+		r.collided = ordered.Add(r.collided, name)
+	}
+	if r.Output != nil {
+		_, _ = r.Output.Write(o.output) // it is only for people
+	}
+
+	o.output = nil // that of all tests could fill the memory
+	o.logs = append(o.logs, r.outcomes[name].logs...)
+	r.outcomes[name] = o
+	if r.Progress != nil {
+		r.Progress(len(r.outcomes), len(r.Tests))
+	}
+}
