@@ -2,12 +2,25 @@ package fsmbuild
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
 // Declares reports whether a test file of dir declares lockstepFSM with one parameter. It reads only syntax.
@@ -28,41 +41,150 @@ type Built struct {
 	Warnings, Caveats []string
 	// ID is a hash of the binary.
 	ID string
+
+	scratch  string
+	compiler *gobuild.Compiler
+	files    map[string][]byte
+	taps     *record.Taps
+	binary   *record.Binary
+	// otherDir is the directory of the machine's Apply if that is not Program.Dir, and otherwise "".
+	otherDir string
+	// guess is set if the source does not show the machine's type.
+	guess *guess
+}
+
+// guess is the likeliest type of a machine. All names are as raftfsm.Machine.DynamicName returns them.
+type guess struct {
+	// name is "" if the user's code has no machine. known has all that it has.
+	name  string
+	known []string
 }
 
 // Build builds the tests of the package in dir, which must declare lockstepFSM.
 func Build(ctx context.Context, dir string, o Options) (*Built, error) {
-	return nil, errors.ErrUnsupported
+	if o.Phase == nil {
+		o.Phase = func(string) {}
+	}
+	b, err := build(ctx, dir, o, "")
+	if err == nil && b.guess != nil {
+		b, err = b.confirmGuess(ctx, o)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("build %s: %w", dir, err)
+	}
+	return b, nil
 }
 
-// RecordOptions control a run of the tests.
-type RecordOptions struct {
-	// Jobs is the number of tests that run at a time.
-	Jobs int
-	// Output receives what they print, and Progress is called after each. Both may be nil, and one runs at a time.
-	Output   io.Writer
-	Progress func(done, all int)
+// needed matches the declarations that must not be left out with the tests that do not compile. Without a property, a
+// faulty machine could pass.
+var needed = regexp.MustCompile(`(?m)^func (` + raftfsm.Function + `\b|\(.*?\) *(Invariant|AtRest))`)
+
+// build is Build for a machine with the given dynamic name, which is "" if it is unknown.
+func build(ctx context.Context, dir string, o Options, dynamicName string) (*Built, error) {
+	b := &Built{scratch: o.Scratch}
+	b.Program.Binary = filepath.Join(o.Scratch, "machine.test")
+
+	o.Phase("compiling the dependencies")
+	if err := b.analyze(ctx, dir, dynamicName); err != nil {
+		return nil, err
+	}
+	debug.FreeOSMemory() // the compiler needs as much again
+
+	o.Phase("compiling the tests")
+	var err error
+	tests := gobuild.TestBuild{Dir: b.Program.Dir, Files: b.files, Binary: b.Program.Binary}
+	b.binary, err = b.taps.Compile(ctx, b.compiler, tests, needed)
+	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
+		return nil, fmt.Errorf("its tests do not compile:\n%s", firstLines(string(output)))
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	b.binary.Tests = slices.DeleteFunc(b.binary.Tests, func(name string) bool { return name == protocol.Test })
+	b.Warnings = append(b.Warnings, b.binary.Problems...)
+	b.ID, err = hashFile(b.Program.Binary)
+	return b, err
 }
 
-// Recording has the entries that the user's code has applied.
-type Recording struct {
-	Logs []fsmcheck.Log
-	// Tests counts the tests that have applied entries.
-	Tests int
-	// Problems are clauses about entries that may be missing.
-	Problems []string
-	// Cached is set if no test has run, since an earlier recording was of the same binary.
-	Cached bool
-	// Failure says how a command has failed, or is nil.
-	Failure error
+// analyze sets all that follows from the source.
+func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
+	prepare := func(goroot, gomodcache, version string) (gobuild.Toolchain, error) {
+		t, err := stdlib.Prepare(goroot, gomodcache, version)
+		if err != nil {
+			return gobuild.Toolchain{}, err
+		}
+		b.Program.Uncontrolled = t.Uncontrolled
+		return gobuild.Toolchain{Go: t.Go, Env: t.Env, Files: t.Files}, nil
+	}
+	in, err := gobuild.Inspect(ctx, dir, gobuild.InspectOptions{Scratch: b.scratch, Toolchain: prepare,
+		DynamicName: dynamicName})
+	if err != nil {
+		return err
+	}
+	b.Program.Dir = in.Package.Dir
+	b.compiler = in.Compiler
+
+	o := newOverlay(in)
+	b.findMachine(in)
+	b.findKinds(o)
+	b.findVariables(o)
+	b.findSnapshotFacts(in)
+	if b.files, err = o.finish(); err != nil {
+		return err
+	}
+	b.Warnings = in.Warnings()
+	return ctx.Err()
 }
 
-// RecordTests runs the package's tests in the sandbox. Without one, the error wraps sandbox.ErrUnavailable.
-func (b *Built) RecordTests(ctx context.Context, o RecordOptions) (*Recording, error) {
-	return nil, errors.ErrUnsupported
+// creationTime limits the call of lockstepFSM that shows the machine's type.
+const creationTime = time.Minute
+
+var typeLine = regexp.MustCompile(`(?m)^` + typeVariable + `=\*?([^\s\[]+)`)
+
+// confirmGuess asks the binary for the type of its machine, and builds again if that is another one of the user's.
+func (b *Built) confirmGuess(ctx context.Context, o Options) (*Built, error) {
+	if b.binary.Unavailable != nil {
+		return b, nil
+	}
+	var output native.TailBuffer
+	if _, err := (native.Process{Binary: b.Program.Binary, Args: []string{"-test.run=^" + protocol.Test + "$"},
+		Env: []string{typeVariable + "=1"}, ServerDir: b.Program.Dir, Timeout: creationTime,
+		Output: &output}).Run(ctx); err != nil {
+		return nil, err
+	}
+
+	match := typeLine.FindSubmatch(output.Bytes)
+	if match == nil { // the judge explains why lockstepFSM fails
+		return b, nil
+	}
+	switch name := string(match[1]); {
+	case name == b.guess.name:
+	case slices.Contains(b.guess.known, name):
+		return build(ctx, b.Program.Dir, o, name)
+	case b.guess.name != "":
+		b.Program.PersistMayLock = true
+		b.Warnings = append(b.Warnings, fmt.Sprintf("%s returns a %s, which your packages do not declare. "+
+			"The entries and the kinds of command are taken from %s", raftfsm.Function, name, b.guess.name))
+	}
+	return b, nil
 }
 
-// RecordCommand runs a command of the user's outside the sandbox. If ctx ends, it returns the entries so far.
-func (b *Built) RecordCommand(ctx context.Context, c record.Command) (*Recording, error) {
-	return nil, errors.ErrUnsupported
+// firstLines returns the beginning of the compiler's output, which lists all errors.
+func firstLines(output string) string {
+	const shown = 10
+	lines := slices.Collect(strings.Lines(output))
+	return strings.TrimSpace(strings.Join(lines[:min(shown, len(lines))], ""))
+}
+
+func hashFile(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+
+	hash := sha256.New()
+	_, err = io.Copy(hash, f)
+	return fmt.Sprintf("%x", hash.Sum(nil)), err
 }
