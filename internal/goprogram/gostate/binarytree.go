@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"reflect"
-	"slices"
-	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // treeNode has the offsets of the links in a node of a binary tree, and the type of the rest.
@@ -31,11 +31,11 @@ func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
 		case field.kind == reflect.Array && s.part(field, 2) == 2 && isLink(s.elem(field)):
 			n.left, n.right = f.offset, f.offset+wordSize
 			left, right = true, true
-		case isLink(field) && leftName.MatchString(f.name):
+		case isLink(field) && library.LeftName.MatchString(f.name):
 			n.left, left = f.offset, true
-		case isLink(field) && rightName.MatchString(f.name):
+		case isLink(field) && library.RightName.MatchString(f.name):
 			n.right, right = f.offset, true
-		case isLink(field) && slices.Contains([]string{"p", "parent", "up"}, strings.ToLower(f.name)):
+		case isLink(field) && library.ParentName.MatchString(f.name):
 			n.parent, n.hasParent = f.offset, true
 		case s.isLocal(t, f.name), !t.shape.own && mayBalance(f.name, field):
 			if isNumber(field) {
@@ -57,7 +57,7 @@ func (s *State) treeLinks(t *goType) (n treeNode, ok bool) {
 // In a library's node that is enough to omit it, since nothing can confirm a treap's priority. That errs towards a
 // warning.
 func mayBalance(name string, t *goType) bool {
-	return isNumber(t) && (shapeName.MatchString(name) || levelName.MatchString(name))
+	return isNumber(t) && (library.ShapeName.MatchString(name) || library.LevelName.MatchString(name))
 }
 
 func isNumber(t *goType) bool { return scalarSizes[t.kind] != 0 }

@@ -2,8 +2,9 @@ package gostate
 
 import (
 	"reflect"
-	"regexp"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // In the user's own types a name proves nothing: a priority may be a deadline, and a level a player's. A number there
@@ -22,8 +23,6 @@ func formulasOf(holds ...bool) (set formulas) {
 	}
 	return set
 }
-
-var colorName = regexp.MustCompile(`(?i)^(colou?r|(is)?(red|black))$`)
 
 // integer returns the value of a number or a bool. Any other bits of a float only make a formula fail.
 func (s *State) integer(v value) int64 {
@@ -48,7 +47,7 @@ func (s *State) derivation(v value, f namedValue, r role) formulas {
 	}
 
 	b := balancing{State: s, treeNode: s.shapeOf(v.t).elementOf, field: value{f.t, f.at - v.at}}
-	if colorName.MatchString(f.name) {
+	if library.ColorName.MatchString(f.name) {
 		return formulasOf(b.isColored(v.at, 0), b.isColored(v.at, 1))
 	}
 	return b.formulas(v.at)
@@ -81,7 +80,7 @@ func (s *State) heapIndex(elem value) int64 {
 		elem = s.pointee(elem)
 	}
 	for _, f := range elem.t.fields {
-		if t := s.typeAt(f.typeAt); elem.at != 0 && isNumber(t) && indexName.MatchString(f.name) {
+		if t := s.typeAt(f.typeAt); elem.at != 0 && isNumber(t) && library.IndexName.MatchString(f.name) {
 			return s.integer(value{t, elem.at + f.offset})
 		}
 	}

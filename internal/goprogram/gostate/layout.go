@@ -2,7 +2,6 @@ package gostate
 
 import (
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,23 +12,6 @@ import (
 // rotations follow the order of insertion. This file recognizes such containers by their structure and the usual names
 // of their fields. A wrong guess turns a violation into a warning, so in the user's own types a name only makes a field
 // a candidate, which the structure must confirm (derived.go).
-
-var (
-	towerName = regexp.MustCompile(`(?i)next|forward|fwd|level|tower|link|succ|skip|head|lane`)
-	// These name numbers in a container or its nodes.
-	levelName = regexp.MustCompile(`(?i)^(cur|curr|current|max|top|highest|num|n)?_?(level|height|lvl)s?$`)
-	shapeName = regexp.MustCompile(`(?i)^(heap)?(pri|prio|priority|weight|colou?r|(is)?(red|black)|` +
-		`bal|balance|bf|b|h|rank|depth|size|sz)$`)
-	indexName = regexp.MustCompile(`(?i)^(heap)?_?(i|idx|index|pos|position)$`)
-	hashName  = regexp.MustCompile(`(?i)^(hash|seed)$`)
-	// generatorName names a container's own generator of levels or priorities.
-	generatorName = regexp.MustCompile(`(?i)^(seed|rand|random|rnd|p?rng)_?(state|seed|source|src)?$`)
-	// scratchName names the pointers that a skip list keeps for its next search.
-	scratchName = regexp.MustCompile(`(?i)update|prev|pred|back|cache|path|finger|level`)
-
-	leftName  = regexp.MustCompile(`(?i)^(l|left|lchild|leftchild|leftnode)$`)
-	rightName = regexp.MustCompile(`(?i)^(r|right|rchild|rightchild|rightnode)$`)
-)
 
 // shape is what a type says about its layout.
 type shape struct {
@@ -173,9 +155,9 @@ func (s *State) ownRolesOf(t *goType) map[string]role {
 			roles[f.name] = towerRole
 		case t.shape.elementOf != nil && mayBalance(f.name, field):
 			roles[f.name] = balanceRole
-		case number && inSkipList && levelName.MatchString(f.name):
+		case number && inSkipList && library.LevelName.MatchString(f.name):
 			roles[f.name] = levelRole
-		case number && indexName.MatchString(f.name):
+		case number && library.IndexName.MatchString(f.name):
 			roles[f.name] = indexRole
 		case list && hasSeed && s.mayBeBuckets(field):
 			roles[f.name] = bucketRole
@@ -203,8 +185,8 @@ func (s *State) rolesOf(t *goType) map[string]role {
 	for i, f := range t.fields {
 		field := s.typeAt(f.typeAt)
 		number, list := isNumber(field), field.kind == reflect.Slice || field.kind == reflect.Array
-		bookkeeping := number && levelName.MatchString(f.name) || generatorName.MatchString(f.name)
-		scratch := scratchName.MatchString(f.name) && (list || strings.Contains(f.name, "Level"))
+		bookkeeping := number && library.LevelName.MatchString(f.name) || library.GeneratorName.MatchString(f.name)
+		scratch := library.ScratchName.MatchString(f.name) && (list || strings.Contains(f.name, "Level"))
 
 		switch {
 		case s.isTagged(t, i), (inSkipList || holdsTree) && bookkeeping:
@@ -213,9 +195,9 @@ func (s *State) rolesOf(t *goType) map[string]role {
 			roles[f.name] = towerRole
 		case inSkipList && scratch && s.leadsToTower(field, 2):
 			roles[f.name] = layoutRole
-		case number && indexName.MatchString(f.name):
+		case number && library.IndexName.MatchString(f.name):
 			roles[f.name] = indexRole
-		case number && hashName.MatchString(f.name), list && s.mayBeBuckets(field):
+		case number && library.HashName.MatchString(f.name), list && s.mayBeBuckets(field):
 			roles[f.name] = bucketRole
 		}
 	}

@@ -3,6 +3,8 @@ package gostate
 import (
 	"reflect"
 	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // isTower reports whether a field is a list of links to nodes that have a field of the same type.
@@ -12,7 +14,7 @@ import (
 func (s *State) isTower(name string, t *goType) bool {
 	isList := t.kind == reflect.Slice || t.kind == reflect.Array
 	sameType := func(f structField) bool { return f.typeAt == t.at }
-	return isList && towerName.MatchString(name) && s.anyField(t, 2, sameType)
+	return isList && library.TowerName.MatchString(name) && s.anyField(t, 2, sameType)
 }
 
 // leadsToTower reports whether t has a tower, or a field within the given depth has one.
