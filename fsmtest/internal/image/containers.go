@@ -12,38 +12,54 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/library"
 )
 
-// container returns the image of a third-party container, such as a B-tree, by iterating over its elements through its
-// methods. Its memory layout depends on the insertion order, so walking its fields would show false differences. It
-// returns nil if v is not such a container.
+// containerOf returns a function that reads a third-party container, such as a B-tree, through its methods. Its memory
+// layout depends on the insertion order, so walking its fields would show false differences. It returns nil if the
+// struct t is not such a container.
 //
 // No list of containers is complete, so any struct of another module counts that has a length and an iteration method
 // with a usual name. That errs towards a pass, since its other fields are not compared. A container with other methods,
-// or in the machine's own module, is compared by its layout, which errs towards a failure.
-func (w *walker) container(v reflect.Value) *Image {
-	from := v.Type().PkgPath()
-	if from == w.modulePath || strings.HasPrefix(from, w.modulePath+"/") {
+// or in the machine's own module, is compared by its fields, without the layouts of shape.go.
+func (r *rules) containerOf(t reflect.Type) func(*walker, reflect.Value) *Image {
+	from := t.PkgPath()
+	if from == library.MemDB && t.Name() == "MemDB" {
+		return memDBImage
+	}
+	if r.isInModules(from) || reflect.PointerTo(t).NumMethod() == 0 {
 		return nil
 	}
-	self := v.Addr()
-	if from == library.MemDB && v.Type().Name() == "MemDB" {
-		return w.memdb(self)
-	}
+
+	self := reflect.New(t)
 	radix := strings.Contains(from, "radix")
-	if root := self.MethodByName("Root"); radix && root.IsValid() && root.Type().NumIn() == 0 && root.Type().NumOut() == 1 {
-		return w.visit(root.Call(nil)[0].MethodByName("Walk"), true)
+	root := self.MethodByName("Root")
+	if radix && root.IsValid() && root.Type().NumIn() == 0 && root.Type().NumOut() == 1 {
+		return func(w *walker, v reflect.Value) *Image { return w.visit(radixWalk(v.Addr()), true) }
 	}
-	if !hasLenMethod(self) {
+
+	// A container around a Go map has no layout. Its methods would list a set in map order, lose the order of an
+	// ordered map, and hide the entries of a cache that have expired.
+	isMap := func(f reflect.StructField) bool { return f.PkgPath == from && f.Type.Kind() == reflect.Map }
+	if !hasLenMethod(self) || !iteratorOf(self).IsValid() || r.fuzz && (r.isOwn(from) || anyField(t, 2, isMap)) {
 		return nil
 	}
+	return func(w *walker, v reflect.Value) *Image { return w.visit(iteratorOf(v.Addr()), radix) }
+}
+
+// iteratorOf returns the iteration method of a container, or the zero Value.
+func iteratorOf(self reflect.Value) reflect.Value {
 	for _, each := range []reflect.Value{
 		self.MethodByName("Walk"), self.MethodByName("Ascend"), self.MethodByName("Scan"), self.MethodByName("Range"),
 		self.MethodByName("Each"), self.MethodByName("IterCb"),
 	} {
 		if each.IsValid() && isIterator(each.Type()) {
-			return w.visit(each, radix)
+			return each
 		}
 	}
-	return nil
+	return reflect.Value{}
+}
+
+// radixWalk returns the iteration method of an immutable radix tree, or of a transaction on one.
+func radixWalk(tree reflect.Value) reflect.Value {
+	return tree.MethodByName("Root").Call(nil)[0].MethodByName("Walk")
 }
 
 func hasLenMethod(self reflect.Value) bool {
@@ -72,9 +88,9 @@ func (w *walker) visit(each reflect.Value, stopAt bool) *Image {
 	visitor := each.Type().In(0)
 	each.Call([]reflect.Value{reflect.MakeFunc(visitor, func(args []reflect.Value) []reflect.Value {
 		if len(args) == 1 {
-			parts = append(parts, mapEntry{"", args[0]})
+			parts = append(parts, mapEntry{value: args[0]})
 		} else {
-			parts = append(parts, mapEntry{w.key(args[0]), args[1]})
+			parts = append(parts, w.entry(args[0], args[1]))
 		}
 		if visitor.NumOut() == 0 {
 			return nil
@@ -89,13 +105,6 @@ func (w *walker) visit(each reflect.Value, stopAt bool) *Image {
 		elements[i].Image = w.walkCopy(e.value)
 	}
 	return join(List, elements)
-}
-
-// memdb captures the contents of a go-memdb database, which has a radix tree for each index of each table. It uses a
-// single read transaction.
-func (w *walker) memdb(db reflect.Value) *Image {
-	txn := db.MethodByName("Txn").Call([]reflect.Value{reflect.ValueOf(false)})[0]
-	return w.walk(open(txn.Elem().FieldByName("rootTxn")))
 }
 
 // isHeap reports whether t implements heap.Interface, and so has its elements in an order that follows the insertions.

@@ -7,6 +7,7 @@ package image
 import (
 	"cmp"
 	"fmt"
+	"strings"
 )
 
 // Difference is a path at which two images differ.
@@ -69,7 +70,6 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 
 	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
 	d.inCollection = d.inCollection || !outer.is(single)
-	isNil := func(m *Image) bool { return m != nil && m.Form == Leaf && m.Text == "nil" }
 	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)
 	d.Lone = areScalars && !d.inCollection
 
@@ -82,32 +82,60 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 		d.Field = ""
 		d.isOwnField = false
 	case outer.owner == "":
-		d.Field = name[min(1, len(name)):]
+		d.Field = strings.TrimPrefix(name, ".")
 	default:
 		d.Field = outer.owner + name
 	}
 }
 
+func isNil(m *Image) bool { return m != nil && m.Form == Leaf && m.Text == "nil" }
+
 const maxDifferences = 200
 
 // Differences lists the deepest paths at which a and b differ, at most maxDifferences.
 func Differences(a, b *Image) []Difference {
-	var out []Difference
-	compare(&out, Difference{Before: a, After: b})
-	return out
+	c := comparison{alike: map[[2]*Image]bool{}}
+	c.compare(Difference{Before: a, After: b})
+	return c.list
 }
 
-func compare(out *[]Difference, at Difference) {
+// comparison is a running call of Differences.
+type comparison struct {
+	list  []Difference
+	alike map[[2]*Image]bool
+}
+
+func (c *comparison) compare(at Difference) {
 	a, b := at.Before, at.After
-	if len(*out) >= maxDifferences || haveOneSum(a, b) {
+	if len(c.list) >= maxDifferences || haveOneSum(a, b) {
+		return
+	}
+
+	// Containers whose elements differ are reported by their fields, since patterns of Options.Ignore name those.
+	if a != nil && b != nil && a.contents != nil && b.contents != nil && c.areAlike(a.contents, b.contents) {
 		return
 	}
 	if !haveOneForm(a, b) || a.Form != Record && (len(a.Parts) == 0 || len(b.Parts) == 0) || reordered(a, b) {
-		*out = append(*out, at)
+		c.list = append(c.list, at)
 		return
 	}
 
-	pairParts(a, b, func(name string, before, after *Image) { compare(out, at.Below(name, a.Form, before, after)) })
+	pairParts(a, b, func(name string, before, after *Image) { c.compare(at.Below(name, a.Form, before, after)) })
+}
+
+// areAlike reports whether a and b differ at most in numbers that follow from their containers.
+func (c *comparison) areAlike(a, b *Image) bool {
+	if !haveOneForm(a, b) {
+		return haveOneSum(a, b) || a != nil && b != nil && isSameNumber(a, b)
+	}
+
+	alike, known := c.alike[[2]*Image{a, b}]
+	if !known {
+		alike = true
+		pairParts(a, b, func(_ string, before, after *Image) { alike = alike && c.areAlike(before, after) })
+		c.alike[[2]*Image{a, b}] = alike
+	}
+	return alike
 }
 
 func haveOneSum(a, b *Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }

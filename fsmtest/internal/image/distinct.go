@@ -17,8 +17,8 @@ const (
 //
 // A Kind keeps the names of tables and of top-level buckets. It leaves out the steps from a struct to another of its
 // type, so all nodes of a list or a tree have the same Kinds. The elements of a collection are listed even if it is
-// empty on one side. A difference inside a shared object is listed at its first path, and one in a database that could
-// not be read is not listed.
+// empty on one side. A difference inside a shared object is listed at its first path, and one with a side that is
+// Unread is not listed.
 func Distinct(a, b *Image) []Difference {
 	d := distinction{counts: map[string]int{}, kinds: map[string]string{}, entered: map[visit]bool{}}
 	d.compare(Difference{Before: a, After: b, Stored: a.is(stored) || b.is(stored)})
@@ -120,7 +120,7 @@ func unmatched(a, b *Image) (positions []int) {
 	return positions
 }
 
-// isSameNumber reports whether two numbers, of which one follows from its container, are equal or follow by one formula.
+// isSameNumber reports whether two numbers follow from their containers by one formula, or are equal although one does.
 func isSameNumber(a, b *Image) bool {
 	return a.formulas|b.formulas != 0 && (a.formulas&b.formulas != 0 || a.Text == b.Text)
 }

@@ -19,24 +19,27 @@ type Survey struct {
 	Skipped []string
 	// Local names the other types that the walk does not enter, such as loggers, connections and channels.
 	Local []string
-	// Database reports whether the walk has read the contents of a database.
+	// Database reports whether the walk has read the contents of a database other than go-memdb.
 	Database bool
 	// Store reports whether the walk has skipped a database, or could not read one.
 	Store bool
 	// Files reports whether commands have changed files in the machine's directories, other than database files.
 	Files bool
 
-	// Only Rule.Read sets the other fields.
+	// The other fields are for Rule.Read.
 
 	// Read names the kinds of store that were read, such as "bbolt". SQL reports whether one is an SQL database.
 	Read []string
 	SQL  bool
 	// Layouts has a phrase for each field whose layout was ignored, such as "the order of a heap in fsm.timers".
 	Layouts []string
-	// Marked has the entries of Rule.Local that were met. MarkedSum is a hash of the plain data in those fields, without
-	// that of collaborators. If it differs between two machines, their snapshots may differ for a declared reason.
+	// Marked has the entries of Rule.Local that were met. MarkedSum is a hash of the plain data in those fields, and in
+	// those with the tag lockstep:"-". If it differs, two machines' snapshots may differ for a declared reason.
 	Marked    []string
 	MarkedSum uint64
+
+	// stores has the skipped types of databases' packages, until the walk has ended.
+	stores []reflect.Type
 }
 
 // OnlyDatabase reports whether the walk has read a database, and the machine has no other files or stores.
@@ -44,44 +47,46 @@ func (s *Survey) OnlyDatabase() bool {
 	return s.Database && !s.Files && !s.Store
 }
 
-// recordDatabase records whether the walk could read a database of type t. It does nothing if s is nil.
-func (s *Survey) recordDatabase(t reflect.Type, read bool) {
-	if s != nil && read {
-		s.Database = true
-	} else if s != nil {
-		s.Store = true
+// recordUnread records that the walk could not read a database or a container of type t. It does nothing if s is nil.
+func (s *Survey) recordUnread(t reflect.Type) {
+	if s != nil {
+		s.Store = s.Store || isStore(t.PkgPath()) || t.PkgPath() == library.MemDB
 		s.Skipped = append(s.Skipped, t.String())
 	}
 }
 
 // SurveyOf walks a machine's memory and returns the survey.
 func SurveyOf(machine any, modulePath string) (s Survey) {
-	retryWalk(func(ignoreLocks bool) {
-		s = Survey{}
-		w := walker{modulePath: modulePath, seen: map[place]*Image{}, locks: locks{ignore: ignoreLocks}, survey: &s}
-		defer w.locks.release()
-		w.walkAny(machine)
-	})
-	slices.Sort(s.Skipped)
-	slices.Sort(s.Local)
-	s.Skipped, s.Local = slices.Compact(s.Skipped), slices.Compact(s.Local)
+	rulesOfTests(modulePath).read(&s, func(w *walker) *Image { return w.walkAny(machine) })
 	return s
 }
 
-// recordType is called with the type of each value that the walk visits, and records the parts of it that the walk
-// skips. It does nothing if s is nil.
-func (s *Survey) recordType(t reflect.Type) {
-	if s == nil {
-		return
-	}
-	if layoutOf(t).stateless {
-		s.skip(t, map[reflect.Type]bool{})
-	} else if t.Kind() == reflect.Struct && layoutOf(t).special == nil {
-		for i := range t.NumField() {
-			if f := t.Field(i); isStateless(f.Type) {
-				s.skip(f.Type, map[reflect.Type]bool{})
-			}
+// add adds the types that another survey has skipped.
+func (s *Survey) add(other *Survey) {
+	s.Skipped = append(s.Skipped, other.Skipped...)
+	s.Local = append(s.Local, other.Local...)
+	s.Layouts = append(s.Layouts, other.Layouts...)
+	s.stores = append(s.stores, other.stores...)
+}
+
+// finish sorts the lists at the end of a walk.
+func (s *Survey) finish(r *rules) {
+	s.SQL = slices.Contains(s.Read, library.SQLite)
+
+	// Beside a database that was read, its library's other types are options, statements and transactions.
+	for _, t := range s.stores {
+		isSQL := strings.HasPrefix(t.PkgPath(), "database/sql")
+		if r.fuzz && (isSQL && s.SQL || slices.Contains(s.Read, library.Of(t.PkgPath()).Store)) {
+			s.Local = append(s.Local, t.String())
+		} else {
+			s.recordUnread(t)
 		}
+	}
+	s.stores = nil
+
+	for _, list := range []*[]string{&s.Skipped, &s.Local, &s.Read, &s.Layouts, &s.Marked} {
+		slices.Sort(*list)
+		*list = slices.Compact(*list)
 	}
 }
 
@@ -97,31 +102,36 @@ func isPlumbing(path string) bool {
 	return path == "sync" || strings.HasPrefix(path, "internal/") || strings.HasPrefix(path, "google.golang.org/protobuf/")
 }
 
-// skip records which kinds of values the memory walk misses by not entering the type t. Files, storage engines and
-// functions may hold state, and go in s.skipped. Channels and other process-local types go in s.local. seen holds the
+// skip records in s which kinds of values the memory walk misses by not entering the type t. Files, storage engines and
+// functions may hold state, and go in s.Skipped. Channels and other process-local types go in s.Local. seen holds the
 // types already visited.
-func (s *Survey) skip(t reflect.Type, seen map[reflect.Type]bool) {
+func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
 		if seen[t] {
 			return
 		}
-		seen[t], t = true, t.Elem()
+		seen[t] = true
+		t = t.Elem()
 	}
-	path := t.PkgPath()
+
+	path, isLocal := t.PkgPath(), r.isProcessLocal(t)
 	switch {
 	case t.Kind() == reflect.Func:
 		s.Skipped = append(s.Skipped, "functions")
-	case isProcessLocal(t) && (isStore(path) || path == "os" || path == "io" || path == "bufio"):
-		s.Store = s.Store || isStore(path)
+	case isLocal && isStore(path):
+		s.stores = append(s.stores, t)
+	case isLocal && (path == "os" || path == "io" || path == "bufio" || isOfC(t)):
 		s.Skipped = append(s.Skipped, t.String())
 	case t.Kind() == reflect.Chan:
 		s.Local = append(s.Local, "channels")
-	case isProcessLocal(t) && !isPlumbing(path):
+	case r.fuzz && t.Kind() == reflect.UnsafePointer:
+		s.Skipped = append(s.Skipped, "unsafe.Pointer")
+	case isLocal && !isPlumbing(path):
 		s.Local = append(s.Local, t.String())
-	case t.Kind() == reflect.Struct && !isProcessLocal(t) && !seen[t]:
+	case t.Kind() == reflect.Struct && !isLocal && !seen[t]:
 		seen[t] = true
 		for i := range t.NumField() {
-			s.skip(t.Field(i).Type, seen)
+			r.skip(s, t.Field(i).Type, seen)
 		}
 	}
 }

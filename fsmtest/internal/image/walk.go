@@ -5,10 +5,8 @@
 package image
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,103 +15,135 @@ import (
 // walker builds one image. It follows unexported fields, pointers and cycles, and skips process-local values:
 // functions, channels, locks, loggers and connections.
 type walker struct {
-	modulePath string // the machine's module path; containers from other modules are read through their methods
-	seen       map[place]*Image
-	locks      locks
-	parts      int
-	// survey, if not nil, records the type of each value.
-	survey *Survey
+	*rules
+	// seen has the image of each object. That is nil or a back edge while the walk is inside the object.
+	seen         map[place]*Image
+	locks        *locks
+	parts, depth int
+	inReply      bool
+
+	// survey, if not nil, receives what the walk skips. surveyed has the types that it has received.
+	survey   *Survey
+	surveyed map[*layout]bool
+	// marked walks the values that the user has declared local. It has this walker as outer.
+	marked, outer *walker
+	// files has the image of each SQLite file that was read.
+	files map[string]*Image
+
+	// shaped has the structs that may have a layout, and heaps the elements of each heap in their order.
+	shaped []*Image
+	heaps  [][]Part
+}
+
+func (r *rules) newWalker(l *locks) *walker {
+	return &walker{rules: r, locks: l, seen: map[place]*Image{}, surveyed: map[*layout]bool{}}
 }
 
 // place identifies an object in memory by address and type, since a struct and its first field share an address.
 type place struct {
 	typ     reflect.Type
-	address uintptr
-	length  int // the length, for a slice or map
+	address address
+	length  int // the length, for a slice or map; -1 for a pointer in an interface
 }
 
 const MaxParts = 3_000_000
 
 // TooLarge is the panic value that aborts a walk after MaxParts values: the state machine is too large to compare.
+// Rule also uses it for a chain of over 100,000 pointers.
 type TooLarge struct{}
 
-// Of returns a comparable deep copy of everything that is reachable from value, a state machine or a response. The
-// copy omits process-local values (see walker), and holds only the text of an error. modulePath is the state machine's
-// module path.
-func Of(value any, modulePath string) *Image {
-	if value == nil {
-		return NewLeaf(Leaf, "nil", true)
+// walkRoot is like walkCopy, but also reads a value whose type is marked.
+func (w *walker) walkRoot(v reflect.Value) *Image {
+	switch {
+	case !v.IsValid():
+		return nilImage
+	case v.Kind() != reflect.Pointer || v.IsNil():
+		return w.walkAs(addressable(v), w.layoutOf(v.Type()))
 	}
-	if text := errorImage(reflect.ValueOf(value)); text != nil {
-		return text
-	}
-	var out *Image
-	retryWalk(func(ignoreLocks bool) {
-		w := walker{modulePath: modulePath, seen: map[place]*Image{}, locks: locks{ignore: ignoreLocks}}
-		defer w.locks.release()
-		out = w.walkAny(value)
+	return w.once(place{typ: v.Type(), address: v.UnsafePointer()}, v.Elem(), func(v reflect.Value) *Image {
+		return w.walkAs(v, w.layoutOf(v.Type()))
 	})
-	return out
-}
-
-// errorImage returns the image of an error's text. It returns nil if v is no error, or if its method Error panics, as
-// that of a struct which embeds a nil error does.
-func errorImage(v reflect.Value) *Image {
-	if !v.Type().Implements(reflect.TypeFor[error]()) || v.Kind() == reflect.Pointer && v.IsNil() {
-		return nil
-	}
-	defer func() { _ = recover() }()
-	return NewLeaf(Leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false)
 }
 
 // walk returns the image of v, which must be addressable and free of reflect's read-only flag; see open.
 func (w *walker) walk(v reflect.Value) *Image {
-	if w.parts++; w.parts > MaxParts {
+	how := w.layoutOf(v.Type())
+	if how.mark != "" && w.outer == nil {
+		w.noteMarked(how.mark, v)
+		return nilImage
+	}
+	return w.walkAs(v, how)
+}
+
+func (w *walker) walkAs(v reflect.Value, how *layout) *Image {
+	if w.outer != nil && w.parts >= maxMarkedParts {
+		return skippedImage
+	}
+	w.count()
+	if how.skipped != nil && w.survey != nil && !w.surveyed[how] {
+		w.surveyed[how] = true
+		w.survey.add(how.skipped)
+	}
+
+	var out *Image
+	w.depth++
+	switch {
+	case how.stateless:
+		out = skippedImage
+	case how.special != nil:
+		out = how.special(w, v)
+	case v.Kind() == reflect.Struct:
+		out = w.fields(v, how)
+	default:
+		out = w.value(v)
+	}
+	w.depth--
+	return out
+}
+
+// count counts one more value.
+func (w *walker) count() {
+	if w.parts++; w.parts > MaxParts || w.fuzz && w.depth > maxDepth {
 		panic(TooLarge{})
 	}
-	w.survey.recordType(v.Type())
-	switch how := layoutOf(v.Type()); {
-	case how.stateless:
-		return NewLeaf(Leaf, "", true)
-	case how.special != nil:
-		return how.special(w, v)
-	}
-	if v.Kind() == reflect.Struct {
-		if out := w.container(v); out != nil {
-			return out
-		}
-		return w.fields(v)
-	}
-	return w.value(v)
 }
 
 func (w *walker) value(v reflect.Value) *Image {
 	switch v.Kind() {
 	case reflect.Bool:
-		return NewLeaf(Leaf, strconv.FormatBool(v.Bool()), !v.Bool())
+		if !v.Bool() {
+			return falseImage
+		}
+		return newScalar("true", false)
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		if v.Type() == reflect.TypeFor[time.Duration]() {
-			return NewLeaf(Leaf, time.Duration(v.Int()).String(), v.Int() == 0)
+			return newScalar(time.Duration(v.Int()).String(), v.Int() == 0)
 		}
-		return NewLeaf(Leaf, strconv.FormatInt(v.Int(), 10), v.Int() == 0)
+		return numberImage(strconv.FormatInt(v.Int(), 10))
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return NewLeaf(Leaf, strconv.FormatUint(v.Uint(), 10), v.Uint() == 0)
+		return numberImage(strconv.FormatUint(v.Uint(), 10))
 	case reflect.Float32, reflect.Float64:
-		return NewLeaf(Leaf, strconv.FormatFloat(v.Float(), 'g', -1, 64), v.Float() == 0)
+		return newScalar(strconv.FormatFloat(v.Float(), 'g', -1, 64), v.Float() == 0)
 	case reflect.Complex64, reflect.Complex128:
-		return NewLeaf(Leaf, strconv.FormatComplex(v.Complex(), 'g', -1, 128), v.Complex() == 0)
+		return newScalar(strconv.FormatComplex(v.Complex(), 'g', -1, 128), v.Complex() == 0)
 	case reflect.String:
-		return NewLeaf(Quoted, strings.Clone(v.String()), v.Len() == 0)
+		if v.Len() > 0 && w.isForeign(v) {
+			return foreignImage
+		}
+		return w.text(strings.Clone(v.String()), v.Len() == 0)
 	case reflect.Pointer:
 		return w.walkPointer(v)
 	case reflect.Interface:
 		if v.IsNil() {
-			return NewLeaf(Leaf, "nil", true)
+			return nilImage
 		}
 		return w.walkDynamic(v.Elem())
 	case reflect.Array:
 		return w.elements(v)
 	case reflect.Slice:
+		if v.Len() > 0 && w.isForeign(v) {
+			return foreignImage
+		}
 		return w.acyclic(v, w.elements)
 	case reflect.Map:
 		return w.acyclic(v, w.entries)
@@ -121,130 +151,152 @@ func (w *walker) value(v reflect.Value) *Image {
 	panic(fmt.Sprintf("fsmtest: cannot look into a %s", v.Type()))
 }
 
+// isForeign reports whether the walk leaves out the memory that v refers to, and records that.
+func (w *walker) isForeign(v reflect.Value) bool {
+	if !w.fuzz || !isForeign(v) {
+		return false
+	}
+	if w.survey != nil {
+		w.survey.Skipped = append(w.survey.Skipped, "mapped memory")
+	}
+	return true
+}
+
+// guarded returns a function like read whose image is Unread if read panics, as a method of a library may.
+func guarded(read func(*walker, reflect.Value) *Image) func(*walker, reflect.Value) *Image {
+	return func(w *walker, v reflect.Value) (out *Image) {
+		defer func(depth int) {
+			switch p := recover().(type) {
+			case nil:
+			case TooLarge, lockBusy:
+				panic(p)
+			default:
+				w.depth = depth
+				w.survey.recordUnread(v.Type())
+				out = newUnread(fmt.Sprint("unread: ", p)).with(holdsStore)
+			}
+		}(w.depth)
+		return read(w, v)
+	}
+}
+
 // walkDynamic captures the value in an interface. Errors are compared by text, since they may carry stack traces that
 // snapshots do not restore.
 func (w *walker) walkDynamic(v reflect.Value) *Image {
+	how := w.layoutOf(v.Type())
+	if how.mark != "" {
+		return w.walkCopy(v)
+	}
 	if text := errorImage(v); text != nil {
 		return text
 	}
+
 	in := w.walkCopy(v)
-	if layoutOf(v.Type()).stateless {
+	switch {
+	case how.stateless:
 		return in
+	case v.Kind() != reflect.Pointer || in.is(pending):
+		return withType(in, v.Type().String())
 	}
-	return withType(in, v.Type())
+
+	// Each index of a database has the same rows, which must stay shared.
+	at := place{typ: v.Type(), address: v.UnsafePointer(), length: -1}
+	if w.seen[at] == nil {
+		w.seen[at] = withType(in, v.Type().String())
+	}
+	return w.seen[at]
 }
 
 // walkCopy is like walk, but v need not be addressable: it may be a map element or the contents of an interface.
-func (w *walker) walkCopy(v reflect.Value) *Image {
-	if !v.CanAddr() {
-		there := reflect.New(v.Type()).Elem()
-		there.Set(v)
-		v = there
+func (w *walker) walkCopy(v reflect.Value) *Image { return w.walk(addressable(v)) }
+
+func addressable(v reflect.Value) reflect.Value {
+	if v.CanAddr() {
+		return v
 	}
-	return w.walk(v)
+	there := reflect.New(v.Type()).Elem()
+	there.Set(v)
+	return there
 }
 
-// walkPointer returns the image of a pointer's target, visiting each target once. A pointer that closes a cycle is not
-// followed.
+// walkPointer returns the image of a pointer's target.
 func (w *walker) walkPointer(v reflect.Value) *Image {
-	if v.IsNil() {
-		return NewLeaf(Leaf, "nil", true)
+	switch {
+	case v.IsNil():
+		return nilImage
+	case w.isForeign(v):
+		return foreignImage
+	case w.outer != nil && !w.isPlain(v.Type()):
+		return skippedImage
+	case w.inReply && isMachine(v.Type()):
+		return NewLeaf(Leaf, "(the machine)", false)
 	}
-	at := place{typ: v.Type(), address: v.Pointer()}
+	return w.once(place{typ: v.Type(), address: v.UnsafePointer()}, v.Elem(), w.walk)
+}
+
+// isMachine reports whether t has the methods of raft.FSM.
+func isMachine(t reflect.Type) bool {
+	_, applies := t.MethodByName("Apply")
+	_, saves := t.MethodByName("Snapshot")
+	_, restores := t.MethodByName("Restore")
+	return applies && saves && restores
+}
+
+// once returns look(v), the image of the object at a place, and visits each object once. If the walk is already inside
+// the object, it returns a back edge.
+func (w *walker) once(at place, v reflect.Value, look func(reflect.Value) *Image) *Image {
 	if known, ok := w.seen[at]; ok {
+		if known == nil {
+			known = NewLeaf(Leaf, "(back)", false).with(back | pending)
+			w.seen[at] = known
+		}
 		return known
 	}
-	w.seen[at] = cycleImage
-	out := w.walk(v.Elem())
+
+	w.seen[at] = nil
+	out := look(v)
+	if edge := w.seen[at]; edge != nil && edge != out {
+		edge.link = out
+	}
 	w.seen[at] = out
 	return out
 }
 
-// acyclic returns look(v), the image of the map or slice v. If the walk is already inside v, it returns the cycle
-// placeholder instead. This is needed because a map or slice can contain itself without a pointer.
+// acyclic returns look(v), the image of the map or slice v, which can contain itself without a pointer.
 func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *Image) *Image {
 	switch v.Type().Elem().Kind() {
 	case reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array:
-		at := place{v.Type(), v.Pointer(), v.Len()}
-		if known, ok := w.seen[at]; ok {
-			return known
+		if v.Len() > 0 {
+			at := place{v.Type(), v.UnsafePointer(), v.Len()}
+			defer delete(w.seen, at)
+			return w.once(at, v, look)
 		}
-		w.seen[at] = cycleImage
-		defer delete(w.seen, at)
 	}
 	return look(v)
 }
 
-var cycleImage = NewLeaf(Leaf, "(back)", false)
+func (w *walker) fields(v reflect.Value, how *layout) *Image {
+	for _, f := range how.locks {
+		w.locks.take(open(v.Field(f.index)), f)
+	}
+	for i := range how.marked {
+		f := &how.marked[i]
+		w.noteMarked(f.mark, open(v.Field(f.Index[0])))
+	}
 
-func (w *walker) fields(v reflect.Value) *Image {
-	how := layoutOf(v.Type())
-	for _, i := range how.locks {
-		w.locks.take(open(v.Field(i)))
-	}
-	parts := make([]Part, 0, len(how.fields))
-	for _, f := range how.fields {
-		parts = append(parts, Part{f.name, w.walk(open(v.Field(f.index)))})
-	}
-	return join(Record, parts)
-}
-
-func (w *walker) elements(v reflect.Value) *Image {
-	if v.Type().Elem().Kind() == reflect.Uint8 && v.Type().Elem().PkgPath() == "" {
-		return NewLeaf(Quoted, string(v.Bytes()), v.Len() == 0)
-	}
-	parts := make([]Part, v.Len())
+	parts := make([]Part, len(how.fields))
 	for i := range parts {
-		parts[i].Image = w.walk(open(v.Index(i)))
+		f := &how.fields[i]
+		parts[i] = Part{f.name, w.walk(open(v.Field(f.Index[0])))}
 	}
-	if isHeap(v.Type()) { // the order of a heap's elements depends on the insertion order
-		slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Sum, b.Sum) })
-	}
-	return join(List, parts)
-}
 
-func (w *walker) entries(v reflect.Value) *Image {
-	var parts []mapEntry
-	for entries := v.MapRange(); entries.Next(); {
-		parts = append(parts, mapEntry{w.key(entries.Key()), entries.Value()})
+	out := join(Record, parts)
+	out.how = how
+	out.owner = how.owner
+	out.traits |= how.traits
+	if how.hasLayout || how.inHeap.Load() {
+		out.traits |= pending
+		w.shaped = append(w.shaped, out)
 	}
-	return w.table(parts)
-}
-
-// mapEntry is a map entry whose value has not been walked yet.
-type mapEntry struct {
-	name  string
-	value reflect.Value
-}
-
-// table returns the image of a map with the given entries. It walks them sorted by name, because the image of a cycle
-// depends on where the walk enters it.
-func (w *walker) table(entries []mapEntry) *Image {
-	slices.SortStableFunc(entries, func(a, b mapEntry) int { return strings.Compare(a.name, b.name) })
-	parts := make([]Part, len(entries))
-	for i, e := range entries {
-		if parts[i] = (Part{e.name, w.walkCopy(e.value)}); i > 0 && strings.TrimRight(parts[i-1].Name, "'") == e.name {
-			parts[i].Name = parts[i-1].Name + "'" // distinct keys can have one name, such as pointers to equal values
-		}
-	}
-	return join(Table, parts)
-}
-
-// key returns the name of a map entry in a path.
-func (w *walker) key(v reflect.Value) string {
-	switch v.Kind() {
-	case reflect.String:
-		return "[" + strconv.Quote(v.String()) + "]"
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		return "[" + strconv.FormatInt(v.Int(), 10) + "]"
-	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		return "[" + strconv.FormatUint(v.Uint(), 10) + "]"
-	case reflect.Slice: // a radix tree has bytes as keys, often with a zero at the end
-		return "[" + strconv.Quote(strings.TrimRight(string(v.Bytes()), "\x00")) + "]"
-	}
-	m := w.walkCopy(v)
-	if text := m.format(3); len(text) < 80 && !strings.Contains(text, "...") && !strings.Contains(text, " entries") {
-		return "[" + text + "]"
-	}
-	return fmt.Sprintf("[%s #%x]", v.Type(), m.Sum)
+	return out
 }

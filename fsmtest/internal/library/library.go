@@ -62,6 +62,9 @@ type Library struct {
 	metrics string
 	// OnlyStorage is set for a Database whose other packages have no containers for a program's own use.
 	OnlyStorage bool
+	// Store is set for a Database whose contents a native machine's process reads: through the methods of its type DB,
+	// which a fork shares, or for SQLite through its driver for database/sql.
+	Store string
 
 	// main is the directory of the package that programs call, if that is not Path. The fields below describe only
 	// that package.

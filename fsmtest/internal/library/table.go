@@ -6,9 +6,18 @@ package library
 
 // The paths of the libraries that other packages single out.
 const (
+	Decimal        = "github.com/shopspring/decimal"
 	HashicorpRaft  = "github.com/hashicorp/raft"
 	ImmutableRadix = "github.com/hashicorp/go-immutable-radix"
 	MemDB          = "github.com/hashicorp/go-memdb"
+)
+
+// The values of Library.Store.
+const (
+	Badger = "Badger"
+	Bolt   = "bbolt"
+	Pebble = "pebble"
+	SQLite = "SQLite"
 )
 
 // table has the libraries by kind, the standard ones first. A fork or a former path has a row of its own.
@@ -79,32 +88,32 @@ var table = []Library{
 	{Path: "github.com/akrylysov/pogreb", Kind: Database},
 	{Path: "github.com/armon/gomdb", Kind: Database},
 	{Path: "github.com/bmatsuo/lmdb-go", Kind: Database, main: "lmdb"},
-	{Path: "github.com/boltdb/bolt", Kind: Database},
+	{Path: "github.com/boltdb/bolt", Kind: Database, Store: Bolt},
 	{Path: "github.com/btcsuite/goleveldb", Kind: Database, main: "leveldb"},
-	{Path: "github.com/cockroachdb/pebble", Kind: Database, OnlyStorage: true},
-	{Path: "github.com/coreos/bbolt", Kind: Database},
-	{Path: "github.com/dgraph-io/badger", Kind: Database, OnlyStorage: true},
-	{Path: "github.com/etcd-io/bbolt", Kind: Database},
+	{Path: "github.com/cockroachdb/pebble", Kind: Database, OnlyStorage: true, Store: Pebble},
+	{Path: "github.com/coreos/bbolt", Kind: Database, Store: Bolt},
+	{Path: "github.com/dgraph-io/badger", Kind: Database, OnlyStorage: true, Store: Badger},
+	{Path: "github.com/etcd-io/bbolt", Kind: Database, Store: Bolt},
 	{Path: "github.com/flower-corp/rosedb", Kind: Database},
-	{Path: "github.com/glebarez/go-sqlite", Kind: Database},
-	{Path: "github.com/hashicorp-forge/bbolt", Kind: Database},
+	{Path: "github.com/glebarez/go-sqlite", Kind: Database, Store: SQLite},
+	{Path: "github.com/hashicorp-forge/bbolt", Kind: Database, Store: Bolt},
 	{Path: "github.com/jmhodges/levigo", Kind: Database},
 	{Path: "github.com/linxGnu/grocksdb", Kind: Database},
-	{Path: "github.com/mattn/go-sqlite3", Kind: Database},
-	{Path: "github.com/ncruces/go-sqlite3", Kind: Database},
+	{Path: "github.com/mattn/go-sqlite3", Kind: Database, Store: SQLite},
+	{Path: "github.com/ncruces/go-sqlite3", Kind: Database, Store: SQLite},
 	{Path: "github.com/nutsdb/nutsdb", Kind: Database},
-	{Path: "github.com/outcaste-io/badger", Kind: Database},
+	{Path: "github.com/outcaste-io/badger", Kind: Database, Store: Badger},
 	{Path: "github.com/PowerDNS/lmdb-go", Kind: Database, main: "lmdb"},
 	{Path: "github.com/prologic/bitcask", Kind: Database},
 	{Path: "github.com/rosedblabs/rosedb", Kind: Database},
-	{Path: "github.com/rqlite/go-sqlite3", Kind: Database},
+	{Path: "github.com/rqlite/go-sqlite3", Kind: Database, Store: SQLite},
 	{Path: "github.com/syndtr/goleveldb", Kind: Database, OnlyStorage: true, main: "leveldb"},
 	{Path: "github.com/szferi/gomdb", Kind: Database},
 	{Path: "github.com/tecbot/gorocksdb", Kind: Database},
 	{Path: "github.com/xujiajun/nutsdb", Kind: Database},
-	{Path: "go.etcd.io/bbolt", Kind: Database},
+	{Path: "go.etcd.io/bbolt", Kind: Database, Store: Bolt},
 	{Path: "go.mills.io/bitcask", Kind: Database},
-	{Path: "modernc.org/sqlite", Kind: Database, OnlyStorage: true},
+	{Path: "modernc.org/sqlite", Kind: Database, OnlyStorage: true, Store: SQLite},
 	{Path: "zombiezen.com/go/sqlite", Kind: Database},
 
 	{Path: "github.com/asdine/storm", Kind: Mapper},
@@ -225,7 +234,7 @@ var table = []Library{
 	{Path: "time", Kind: Other, clock: "Now Since Until"},
 	{Path: "github.com/dgraph-io/ristretto/z", Kind: Other, resettable: "allocRef"},
 	{Path: "github.com/dustin/go-humanize", Kind: Other, resettable: "riParseRegex"},
-	{Path: "github.com/shopspring/decimal", Kind: Other, resettable: "factorials"},
+	{Path: Decimal, Kind: Other, resettable: "factorials"},
 	{Path: "golang.org/x/sys", Kind: Other, resettable: everything},
 }
 

@@ -1,54 +1,200 @@
 package image
 
 import (
-	"cmp"
-	"context"
-	"database/sql"
-	"encoding/binary"
-	"errors"
-	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
-	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
+
+// memDBImage captures the contents of a go-memdb database, which has a radix tree for each index of each table. It uses
+// a single read transaction.
+func memDBImage(w *walker, v reflect.Value) *Image {
+	txn := v.Addr().MethodByName("Txn").Call([]reflect.Value{reflect.ValueOf(false)})[0]
+	root := open(txn.Elem().FieldByName("rootTxn"))
+	if !w.fuzz {
+		return w.walk(root)
+	}
+
+	// The keys of the root are "table.index". Each table has the index "id".
+	indexes := map[string][]Part{}
+	var tables []Part
+	eachInRadix(root, func(key string, index any) {
+		dot := strings.LastIndexByte(key, '.')
+		table, name := key[:dot], key[dot+1:]
+		rows := w.memDBIndex(index)
+		if name == "id" {
+			tables = append(tables, Part{"." + table, rows})
+		} else {
+			indexes[table] = append(indexes[table], Part{".index(" + name + ")", rows})
+		}
+	})
+	for i, t := range tables {
+		tables[i].Image = join(Table, append([]Part{{"", t.Image}}, indexes[t.Name[1:]]...)).with(named | indexed)
+	}
+	return w.store("go-memdb", join(Table, tables).with(named))
+}
+
+func (w *walker) memDBIndex(index any) *Image {
+	var rows []Part
+	eachInRadix(reflect.ValueOf(index), func(key string, row any) {
+		rows = append(rows, Part{keyName(strings.TrimSuffix(key, "\x00")), w.walkAny(row)})
+	})
+	return join(Table, rows)
+}
+
+func eachInRadix(tree reflect.Value, visit func(key string, value any)) {
+	each := radixWalk(tree)
+	each.Call([]reflect.Value{reflect.ValueOf(func(key []byte, value any) (stop bool) {
+		visit(string(key), value)
+		return false
+	})})
+}
+
+// store returns the image of a database with the given contents, and records that it was read.
+func (w *walker) store(kind string, contents *Image) *Image {
+	if w.survey != nil {
+		w.survey.Database = w.survey.Database || kind != "go-memdb"
+		w.survey.Read = append(w.survey.Read, kind)
+	}
+	return contents.with(stored | holdsStore)
+}
+
+// closedImage is that of a closed database, which differs from any open one.
+var closedImage = NewLeaf(Leaf, "a closed database", false)
 
 // boltImage captures the contents of a bbolt database's buckets, ignoring page layout. It uses reflection to avoid
 // importing bbolt.
 func boltImage(w *walker, v reflect.Value) *Image {
-	out := NewLeaf(Leaf, "a closed database", false)
-	w.survey.recordDatabase(v.Type(), true)
+	out := closedImage
 	view := v.Addr().MethodByName("View")
-	view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(args []reflect.Value) {
-		out = w.buckets(args[0])
+	view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(tx []reflect.Value) {
+		var buckets []Part
+		each := tx[0].MethodByName("ForEach")
+		each.Call([]reflect.Value{makeCallback(each.Type().In(0), func(args []reflect.Value) {
+			buckets = append(buckets, Part{w.bytesName(args[0].Bytes()), w.bucket(args[1])})
+		})})
+		out = join(Table, buckets).with(named)
 	})})
-	return out
+	return w.store(library.Bolt, out)
 }
 
-// buckets returns the image of a bbolt transaction or bucket, with all nested buckets.
-func (w *walker) buckets(in reflect.Value) *Image {
+// bucket returns the image of a bucket of bbolt, with all nested buckets.
+func (w *walker) bucket(in reflect.Value) *Image {
 	var parts []Part
-	if next := in.MethodByName("Sequence"); next.IsValid() {
-		if n := next.Call(nil)[0].Uint(); n > 0 {
-			parts = append(parts, Part{".Sequence()", w.walkCopy(reflect.ValueOf(n))})
-		}
+	if b, ok := in.Interface().(interface{ Sequence() uint64 }); ok && b.Sequence() > 0 {
+		parts = append(parts, Part{".Sequence()", w.walkCopy(reflect.ValueOf(b.Sequence()))})
 	}
-	each := in.MethodByName("ForEach")
-	each.Call([]reflect.Value{makeCallback(each.Type().In(0), func(args []reflect.Value) {
-		name, value := w.key(args[0]), args[1]
-		switch {
-		case value.Kind() == reflect.Pointer: // Tx.ForEach passes a top-level bucket
-			parts = append(parts, Part{name, w.buckets(value)})
-		case value.IsNil(): // Bucket.ForEach passes a nil value for a nested bucket
-			parts = append(parts, Part{name, w.buckets(in.MethodByName("Bucket").Call(args[:1])[0])})
-		default:
-			parts = append(parts, Part{name, NewLeaf(Quoted, string(value.Bytes()), false)})
+
+	type bucket interface {
+		ForEach(func(key, value []byte) error) error
+	}
+	_ = in.Interface().(bucket).ForEach(func(key, value []byte) error { // it fails only if the callback does
+		if value != nil {
+			parts = append(parts, w.row(key, value))
+			return nil
 		}
-	})})
+		nested := in.MethodByName("Bucket").Call([]reflect.Value{reflect.ValueOf(key)})[0]
+		parts = append(parts, Part{w.bytesName(key), w.bucket(nested)})
+		return nil
+	})
 	return join(Table, parts)
+}
+
+// row returns an entry of a store of keys and values.
+func (w *walker) row(key, value []byte) Part {
+	if w.fuzz {
+		w.count()
+	}
+	return Part{w.bytesName(key), w.text(string(value), false)}
+}
+
+// badgerImage captures the current value of each key in Badger, without its version.
+func badgerImage(w *walker, v reflect.Value) *Image {
+	out := closedImage
+	if db, ok := v.Addr().Interface().(interface{ IsClosed() bool }); ok && db.IsClosed() {
+		return w.store(library.Badger, out)
+	}
+
+	view := v.Addr().MethodByName("View")
+	failure := view.Call([]reflect.Value{makeCallback(view.Type().In(0), func(txn []reflect.Value) {
+		create := txn[0].MethodByName("NewIterator")
+		iterator := create.Call([]reflect.Value{reflect.Zero(create.Type().In(0))})[0]
+		out = w.badgerRows(iterator)
+	})})[0]
+	if !failure.IsNil() {
+		panic(failure.Interface())
+	}
+	return w.store(library.Badger, out)
+}
+
+func (w *walker) badgerRows(iterator reflect.Value) *Image {
+	it := iterator.Interface().(interface {
+		Rewind()
+		Valid() bool
+		Next()
+		Close()
+	})
+	defer it.Close()
+
+	var rows []Part
+	current := iterator.MethodByName("Item")
+	for it.Rewind(); it.Valid(); it.Next() {
+		item := current.Call(nil)[0].Interface().(interface {
+			Key() []byte
+			ValueCopy([]byte) ([]byte, error)
+			UserMeta() byte
+			ExpiresAt() uint64
+		})
+		value, err := item.ValueCopy(nil)
+		if err != nil {
+			panic(err)
+		}
+
+		row := w.row(item.Key(), value)
+		if item.UserMeta() != 0 || item.ExpiresAt() != 0 {
+			row.Image = join(Record, []Part{{".Value", row.Image},
+				{".UserMeta", w.walkAny(item.UserMeta())}, {".ExpiresAt", w.walkAny(item.ExpiresAt())}})
+		}
+		rows = append(rows, row)
+	}
+	return join(Table, rows)
+}
+
+// pebbleImage captures the point keys of pebble.
+func pebbleImage(w *walker, v reflect.Value) (out *Image) {
+	defer func() { // a closed database panics, and has no method that tells
+		p := recover()
+		if err, ok := p.(error); ok && strings.Contains(err.Error(), "pebble: closed") {
+			out = w.store(library.Pebble, closedImage)
+		} else if p != nil {
+			panic(p)
+		}
+	}()
+
+	create := v.Addr().MethodByName("NewIter")
+	results := create.Call([]reflect.Value{reflect.Zero(create.Type().In(0))})
+	if len(results) > 1 && !results[1].IsNil() { // since version 1.1
+		panic(results[1].Interface())
+	}
+	it := results[0].Interface().(interface {
+		First() bool
+		Next() bool
+		Key() []byte
+		Value() []byte
+		Error() error
+		Close() error
+	})
+	defer it.Close()
+
+	var rows []Part
+	for ok := it.First(); ok; ok = it.Next() {
+		rows = append(rows, w.row(it.Key(), it.Value()))
+	}
+	if err := it.Error(); err != nil {
+		panic(err)
+	}
+	return w.store(library.Pebble, join(Table, rows))
 }
 
 // makeCallback returns a function value of type t that passes its arguments to f and returns a nil error.
@@ -57,91 +203,4 @@ func makeCallback(t reflect.Type, f func([]reflect.Value)) reflect.Value {
 		f(args)
 		return []reflect.Value{reflect.Zero(t.Out(0))}
 	})
-}
-
-const queryTime = 2 * time.Second // limit on reading an SQL database; the machine may hold its only connection
-
-// sqlImage captures the schema and rows of an SQLite database. Other databases, and closed ones, are not read.
-func sqlImage(w *walker, v reflect.Value) *Image {
-	ctx, cancel := context.WithTimeout(context.Background(), queryTime)
-	defer cancel()
-	db := v.Addr().Interface().(*sql.DB)
-	schema, err := w.rows(ctx, db, "SELECT name, sql FROM sqlite_master WHERE type = 'table' ORDER BY name")
-	if w.survey.recordDatabase(v.Type(), err == nil); err != nil {
-		return NewLeaf(Leaf, "a database", false)
-	}
-	parts := []Part{{".schema", schema}}
-	slices.SortFunc(schema.Parts, func(a, b Part) int { return strings.Compare(a.Parts[0].Text, b.Parts[0].Text) })
-	for _, row := range schema.Parts {
-		name := row.Parts[0].Text
-		held, err := w.rows(ctx, db, `SELECT * FROM "`+strings.ReplaceAll(name, `"`, `""`)+`"`)
-		if err != nil {
-			held = NewLeaf(Leaf, "error "+err.Error(), false)
-			held.Unread = true
-		}
-		parts = append(parts, Part{"." + name, held})
-	}
-	return join(Table, parts)
-}
-
-func (w *walker) rows(ctx context.Context, db *sql.DB, query string) (out *Image, err error) {
-	rows, err := db.QueryContext(ctx, query)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
-	columns, err := rows.Columns()
-	if err != nil {
-		return nil, err
-	}
-	var all []Part
-	for rows.Next() {
-		values, to := make([]any, len(columns)), make([]any, len(columns))
-		for i := range values {
-			to[i] = &values[i]
-		}
-		if err := rows.Scan(to...); err != nil {
-			return nil, err
-		}
-		row := make([]Part, len(columns))
-		for i, value := range values {
-			row[i] = Part{"." + columns[i], w.walkCopy(reflect.ValueOf(&value).Elem())}
-		}
-		all = append(all, Part{Image: join(Record, row)})
-	}
-	slices.SortFunc(all, func(a, b Part) int { return cmp.Compare(a.Sum, b.Sum) }) // a table has no order
-	return join(List, all), rows.Err()
-}
-
-// PlainFiles returns the sizes of the files in dirs, by path. It leaves out database files and those that it cannot
-// read.
-func PlainFiles(dirs []string) map[string]int64 {
-	sizes := map[string]int64{}
-	for _, dir := range dirs {
-		_ = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-			if err == nil && entry.Type().IsRegular() && !isDatabaseFile(path) {
-				if info, err := entry.Info(); err == nil {
-					sizes[path] = info.Size()
-				}
-			}
-			return nil
-		})
-	}
-	return sizes
-}
-
-// isDatabaseFile recognises a database of bbolt or SQLite by its header, and SQLite's other files by their names.
-func isDatabaseFile(path string) bool {
-	for _, suffix := range []string{"-wal", "-shm", "-journal"} {
-		path = strings.TrimSuffix(path, suffix)
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	var head [20]byte
-	_, _ = io.ReadFull(f, head[:]) // a short file fails both comparisons below
-	const boltMagic = 0xED0CDAED
-	return string(head[:16]) == "SQLite format 3\x00" || binary.NativeEndian.Uint32(head[16:]) == boltMagic
 }

@@ -1,10 +1,15 @@
 // Package image copies the state of a raft.FSM by reflection, and lists the paths at which two copies differ.
 //
-//	a machine or a reply ──walk.go──▶ Image ──Differences──▶ paths, with the value on each side
+//	a machine or a reply ──walk.go──▶ fields ──normalize.go──▶ no layout ──cycles.go──▶ Image
+//	Image ──Encode, Decode──▶ another process ──Distinct──▶ paths, with the value on each side
+//
+// There are two rules. Rule and Distinct are for cluster fuzz, and follow package gostate, which compares twins under
+// WebAssembly. Of and Differences are for fsmtest. They compare less, and keep the fields of containers in their paths.
 //
 // # Invariants
 //
-//   - An image has no addresses, capacities or map order, so equal states have equal images.
+//   - An image has no addresses, capacities or map order, so equal states have equal images, in every process.
+//   - Reading a machine does not change its state.
 //   - The package imports only the standard library and package library. fsmtest has a generated copy, and users'
 //     test binaries get one.
 //

@@ -1,8 +1,9 @@
 package image
 
 import (
+	"cmp"
 	"math/bits"
-	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -12,7 +13,7 @@ import (
 type Image struct {
 	Form Form
 	Zero bool // holds only zero values and empty containers
-	// Unread marks a database or a table that could not be read. Text holds the reason.
+	// Unread marks a database or a table that could not be read, or memory outside Go's heap. Text says which.
 	Unread bool
 	traits traits
 	// formulas has the ways in which a number follows from the container around it.
@@ -21,11 +22,20 @@ type Image struct {
 	Text  string // the value of a leaf, as a report shows it
 	Parts []Part
 	// Sum is a hash of the whole subtree, and the same in every process. Images with equal sums have no differences.
-	// The converse fails only for unread databases, and for numbers that follow from a container's layout.
+	// The converse fails only for unread parts, and for numbers that follow from a container's layout.
 	Sum uint64
 
 	typ   string // the dynamic type of an interface's value; "" elsewhere
 	owner string // the type of a struct, as a directive names it
+
+	// The other fields are not encoded.
+
+	// how describes the fields of a struct.
+	how *layout
+	// link is the target of a back edge, or the value in a box.
+	link *Image
+	// contents is set by Of in and above containers. It is the image without their layout.
+	contents *Image
 }
 
 // traits are the facts about an image that a comparison needs, besides its contents.
@@ -40,6 +50,14 @@ const (
 	named                         // its keys are the names of tables or buckets
 	indexed                       // its first part has rows, and the others have indexes of them
 	unordered                     // a list whose order means nothing
+	heaped                        // such a list that is a heap
+	candidate                     // a number that may follow from its container
+
+	// The others mark what normalize must rewrite.
+
+	pending // it leads to a cycle or to a container with a layout
+	back    // a pointer that closes a cycle
+	boxed   // a pending value in an interface
 )
 
 // formulas is a set of ways in which a number follows from its container. The bits have a meaning only for one field.
@@ -103,7 +121,7 @@ func Join(parts []Part) *Image { return join(Record, parts).with(own | single) }
 func join(f Form, parts []Part) *Image {
 	out := &Image{Form: f, Parts: parts, Zero: f == Record || len(parts) == 0}
 	for i, p := range parts {
-		out.traits |= p.traits & holdsStore
+		out.traits |= p.traits & (holdsStore | pending)
 		if f == Record {
 			out.Zero = out.Zero && p.Zero
 		}
@@ -118,12 +136,44 @@ func join(f Form, parts []Part) *Image {
 
 // withType returns a copy of in that records typ as its dynamic type. It is for the contents of an interface, where the
 // type matters: 5 differs from 5.0.
-func withType(in *Image, typ reflect.Type) *Image {
+func withType(in *Image, typ string) *Image {
 	out := *in
-	out.typ = typ.String()
+	out.typ = typ
 	out.Zero = false
-	out.Sum = Mix(in.Sum, hashOf(out.typ))
+	out.Sum = Mix(in.Sum, hashOf(typ))
+	if in.is(pending) {
+		out.traits = in.traits&^back | boxed
+		out.link = in
+	}
 	return &out
+}
+
+// joinUnordered returns a list of elements whose order means nothing. It sorts them in place.
+func joinUnordered(elements []Part) *Image {
+	slices.SortFunc(elements, compareElements)
+	out := join(List, elements)
+	out.traits |= unordered
+	return out
+}
+
+// compareElements orders structs by their first fields, so that a row keeps its place if a later field differs.
+func compareElements(a, b Part) int {
+	if c := cmp.Or(cmp.Compare(a.Form, b.Form), cmp.Compare(len(a.Parts), len(b.Parts))); c != 0 {
+		return c
+	}
+
+	key := func(field Part) uint64 {
+		if field.is(pending | candidate) {
+			return 0
+		}
+		return field.Sum
+	}
+	for i := 0; i < len(a.Parts) && a.Form == Record; i++ {
+		if c := cmp.Compare(key(a.Parts[i]), key(b.Parts[i])); c != 0 {
+			return c
+		}
+	}
+	return cmp.Compare(a.Sum, b.Sum)
 }
 
 // String returns a summary short enough for one line of a report.

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
@@ -13,81 +13,170 @@ import (
 type layout struct {
 	stateless bool // the type holds nothing to compare, or only process-local values
 	special   func(*walker, reflect.Value) *Image
-	fields    []field
-	locks     []int
+	// mark is the entry of Rule.Local that names the type, or the type that it points to.
+	mark   string
+	isHeap bool
+	// skipped has what the walk misses in a value of the type, or is nil.
+	skipped *Survey
+
+	// fields has one for each part of a struct's image. marked has those that the user has declared local.
+	fields, marked []field
+	locks          []*lockField
+	owner          string
+	traits         traits
+	shape
 }
 
 type field struct {
-	index int
-	name  string
+	reflect.StructField
+	name string // as a path shows it
+	mark string // the entry of Rule.Local; "" for the tag lockstep:"-"
+	role role
+	// isLink is set if the field points to a struct of the type that has it.
+	isLink bool
 }
 
-var layouts sync.Map // caches layoutOf: maps reflect.Type to *layout
-
-func layoutOf(t reflect.Type) *layout {
-	if known, ok := layouts.Load(t); ok {
+func (r *rules) layoutOf(t reflect.Type) *layout {
+	if known, ok := r.layouts.Load(t); ok {
 		return known.(*layout)
 	}
-	how := &layout{special: specialOf(t), stateless: isStateless(t)}
-	if t.Kind() == reflect.Struct && !how.stateless {
-		for i := range t.NumField() {
-			f := t.Field(i)
-			switch {
-			case isLock(f.Type):
-				how.locks = append(how.locks, i)
-			case !isSkippedField(f) && !isStateless(f.Type):
-				how.fields = append(how.fields, field{i, "." + f.Name})
+
+	how := &layout{special: r.specialOf(t), stateless: r.isStateless(t), mark: r.markOf(t), isHeap: isHeap(t)}
+	var skipped Survey
+	switch {
+	case how.stateless:
+		r.skip(&skipped, t, map[reflect.Type]bool{})
+	case t.Kind() == reflect.Struct && how.special == nil:
+		r.describeStruct(how, t, &skipped)
+	}
+	if !reflect.ValueOf(skipped).IsZero() {
+		how.skipped = &skipped
+	}
+
+	known, _ := r.layouts.LoadOrStore(t, how)
+	return known.(*layout)
+}
+
+func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
+	if how.special = r.containerOf(t); how.special != nil && r.fuzz {
+		how.special = guarded(how.special)
+		return
+	}
+	how.owner = r.nameOf(t)
+	how.traits = r.traitsOf(t)
+
+	for i := range t.NumField() {
+		f := field{StructField: t.Field(i)}
+		f.name = "." + f.Name
+		f.isLink = pointsTo(f.Type, t)
+		f.mark = r.markOfField(t, f.StructField)
+
+		switch {
+		case isLock(f.Type):
+			how.locks = append(how.locks, &lockField{index: i})
+		case f.mark != "" || r.fuzz && f.Tag.Get("lockstep") == "-":
+			how.marked = append(how.marked, f)
+		case r.isStateless(f.Type):
+			r.skip(skipped, f.Type, map[reflect.Type]bool{})
+			if r.fuzz && isGenerator(f.Type) {
+				skipped.Layouts = append(skipped.Layouts, "the state of a random number generator in "+how.owner+f.name)
 			}
+		case !r.isSkippedField(t, f.StructField):
+			how.fields = append(how.fields, f)
 		}
 	}
-	layouts.Store(t, how)
-	return how
+	r.findShape(how, t)
+}
+
+// traitsOf returns the traits of the images of the struct t.
+func (r *rules) traitsOf(t reflect.Type) traits {
+	switch {
+	case t.Name() == "" && r.holdsOnlyScalars(t):
+		return single // a directive can name only the field that holds it, which must not hide other data
+	case !r.isOwn(t.PkgPath()):
+		return 0
+	case anyField(t, 0, func(f reflect.StructField) bool { return pointsTo(f.Type, t) }):
+		return own
+	}
+	return own | single
+}
+
+// holdsOnlyScalars reports whether a value of t has no other state than numbers, flags and times.
+func (r *rules) holdsOnlyScalars(t reflect.Type) bool {
+	if isNumber(t) || t == reflect.TypeFor[time.Time]() || r.isStateless(t) {
+		return true
+	}
+	isOther := func(f reflect.StructField) bool { return !r.holdsOnlyScalars(f.Type) }
+	return t.Kind() == reflect.Struct && !anyField(t, 0, isOther)
 }
 
 // HoldsState reports whether an image of a value of type t can have contents.
-func HoldsState(t reflect.Type) bool { return !layoutOf(t).stateless }
+func HoldsState(t reflect.Type) bool { return !rulesOfTests("").isStateless(t) }
 
-func isStateless(t reflect.Type) bool { return !holdsState(t, map[reflect.Type]bool{}) }
+func (r *rules) isStateless(t reflect.Type) bool { return !r.holdsState(t, map[reflect.Type]bool{}) }
 
-// isSkippedField reports whether the walk skips the field f: it is named _, or is bookkeeping in generated code, such
-// as protobuf's size cache.
+// isSkippedField reports whether the walk skips the field f of t: it is named _, or is bookkeeping in generated code,
+// such as protobuf's size cache.
 // Encoding a message fills that cache. Generated code lies in any package, so this goes by names, and errs towards a
 // pass for a user's field with such a name.
-func isSkippedField(f reflect.StructField) bool {
-	return f.Name == "_" || f.Name == "sizeCache" || strings.HasSuffix(f.Name, "_sizecache") || strings.HasSuffix(f.Name, "_NoUnkeyedLiteral")
+func (r *rules) isSkippedField(t reflect.Type, f reflect.StructField) bool {
+	if f.Name == "sizeCache" {
+		return !r.fuzz || isMessage(reflect.PointerTo(t))
+	}
+	return f.Name == "_" || strings.HasSuffix(f.Name, "_sizecache") || strings.HasSuffix(f.Name, "_NoUnkeyedLiteral")
 }
 
-// holdsState reports whether a value of type t can hold replicated state.
+// isMessage reports whether t is a message of protobuf, or an interface for those.
+func isMessage(t reflect.Type) bool {
+	_, isNew := t.MethodByName("ProtoReflect")
+	_, isOld := t.MethodByName("ProtoMessage")
+	return isNew || isOld
+}
+
+// holdsState reports whether a value of type t can hold replicated state. seen has the types that were entered.
 //
 // Functions, channels and addresses cannot be compared between machines, so a type with nothing else holds none. That
-// errs towards a pass: the keys of a map of channels, and the length of a slice of functions, are skipped too.
-func holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
+// errs towards a pass: it skips the length of a slice of functions, and for fsmtest the keys of a map of channels.
+func (r *rules) holdsState(t reflect.Type, seen map[reflect.Type]bool) bool {
 	if seen[t] {
-		return false
+		return r.fuzz // the links of a trie may be all its data
 	}
 	seen[t] = true
-	if specialOf(t) != nil {
+	if r.fuzz {
+		defer delete(seen, t)
+	}
+	if r.specialOf(t) != nil {
 		return true
 	}
-	if isProcessLocal(t) {
+	if r.isProcessLocal(t) {
 		return false
 	}
+
 	switch t.Kind() {
 	case reflect.Func, reflect.Chan, reflect.UnsafePointer, reflect.Uintptr:
 		return false
 	case reflect.Pointer, reflect.Slice, reflect.Array:
-		return holdsState(t.Elem(), seen)
-	case reflect.Map: // a set (values of type struct{}) holds state in its keys alone
-		return t.Elem().Kind() == reflect.Struct && t.Elem().NumField() == 0 || holdsState(t.Elem(), seen)
+		return !(r.fuzz && t.Kind() == reflect.Pointer && isOfC(t.Elem())) && r.holdsState(t.Elem(), seen)
+	case reflect.Map:
+		isSet := t.Elem().Kind() == reflect.Struct && t.Elem().NumField() == 0
+		return isSet || r.holdsState(t.Elem(), seen) || r.fuzz && r.holdsState(t.Key(), seen)
 	case reflect.Struct:
-		for i := range t.NumField() {
-			if f := t.Field(i); !isSkippedField(f) && holdsState(f.Type, seen) {
-				return true
-			}
-		}
-		return false
+		return anyField(t, 0, func(f reflect.StructField) bool {
+			return !r.isSkippedField(t, f) && r.holdsState(f.Type, seen)
+		})
 	}
 	return true
+}
+
+// isOfC reports whether cgo has declared t. The memory behind a pointer to it may have been freed.
+func isOfC(t reflect.Type) bool { return strings.HasPrefix(t.Name(), "_Ctype_") }
+
+// isGenerator reports whether t is a generator of random numbers, or points to one.
+func isGenerator(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t.PkgPath() != "hash/maphash" && library.Of(t.PkgPath()).Kind == library.Random
 }
 
 // localPackages lists the packages with process-local types, besides the libraries that isLocalPackage finds by their
@@ -105,16 +194,34 @@ var localRaftTypes = strings.Fields("Config FileSnapshotStore InmemSnapshotStore
 // isProcessLocal reports whether t is a process-local type, which the memory walk skips: a struct or interface type
 // that is listed in localRaftTypes, comes from a local package, or has a name that ends in "Logger".
 //
-// The name is the only sign of a user's own logger, whose buffers and counters differ between correct machines. The
+// The name is the only sign of an unknown logger, whose buffers and counters differ between correct machines. The
 // rules err towards a pass, since state in such a type is not compared. So the summary lists what they have skipped.
-func isProcessLocal(t reflect.Type) bool {
-	if t.PkgPath() == "" || t.Kind() != reflect.Struct && t.Kind() != reflect.Interface {
+//
+// For cluster fuzz, only a directive makes a type of the user's local, and libraries count as under WebAssembly.
+func (r *rules) isProcessLocal(t reflect.Type) bool {
+	path := t.PkgPath()
+	if path == "" || t.Kind() != reflect.Struct && t.Kind() != reflect.Interface {
 		return false
 	}
-	if t.PkgPath() == library.HashicorpRaft {
+	if path == library.HashicorpRaft {
 		return slices.Contains(localRaftTypes, t.Name())
 	}
-	return strings.HasSuffix(t.Name(), "Logger") || isLocalPackage(t.PkgPath())
+
+	if r.fuzz {
+		switch l := library.Of(path); {
+		case isStore(path):
+			return path != "database/sql" || !strings.HasPrefix(t.Name(), "Null")
+		case isOfC(t):
+			return true
+		case r.isOwn(path), t.Kind() == reflect.Interface && isMessage(t):
+			return false
+		case l.IsLocal(t.Name()), l.Kind == library.Random:
+			return true
+		case l.Is(library.Logger, library.Metrics, library.Tracer): // a plain value, such as a slog.Attr
+			return false
+		}
+	}
+	return strings.HasSuffix(t.Name(), "Logger") || isLocalPackage(path)
 }
 
 // isLocalPackage reports whether the types of a package belong to one process. Those of a database do, since only its

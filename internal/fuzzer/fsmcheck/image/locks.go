@@ -3,15 +3,25 @@ package image
 import (
 	"reflect"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 // locks holds the mutexes that a memory walk has locked. A machine may have background goroutines that write between
 // commands, so the walk must hold their locks to read safely.
 type locks struct {
-	ignore bool
-	held   map[any]bool
-	undo   []func()
+	// ignore is set to take no mutex, and giveUp to take only those that become free.
+	ignore, giveUp bool
+	held           map[any]bool
+	undo           []func()
+}
+
+// lockField is a field of a struct that is a mutex.
+type lockField struct {
+	index int
+	// stuck is set once a walk has given up on it, as for a lock that is held from Snapshot to Release. Later walks
+	// wait only briefly, since a search takes thousands.
+	stuck atomic.Bool
 }
 
 // lockBusy is the panic value that aborts a memory walk when a mutex stays locked. The walk must release its locks and
@@ -19,13 +29,12 @@ type locks struct {
 type lockBusy struct{}
 
 const (
-	lockTries = 20 // attempts at a walk; the last one ignores locks
+	lockTries = 20 // attempts at a walk; the last one does without a mutex that stays locked
 	lockWait  = 50 // attempts at one mutex, 0.2 ms apart
 )
 
-// take locks the mutex v until release is called. It panics with busy if the mutex stays locked, and does nothing if
-// l.ignore is set.
-func (l *locks) take(v reflect.Value) {
+// take locks the mutex v, the value of f, until release is called. It may panic with lockBusy if v stays locked.
+func (l *locks) take(v reflect.Value, f *lockField) {
 	if v.Kind() != reflect.Pointer {
 		v = v.Addr()
 	}
@@ -40,10 +49,15 @@ func (l *locks) take(v reflect.Value) {
 		try, undo = mu.TryRLock, mu.RUnlock
 	}
 	for n := 0; !try(); n++ {
-		if n == lockWait {
+		switch {
+		case n < lockWait:
+			time.Sleep(200 * time.Microsecond)
+		case l.giveUp || f.stuck.Load():
+			f.stuck.Store(true)
+			return
+		default:
 			panic(lockBusy{})
 		}
-		time.Sleep(200 * time.Microsecond)
 	}
 	if l.held == nil {
 		l.held = map[any]bool{}
@@ -59,9 +73,9 @@ func (l *locks) release() {
 	l.undo, l.held = nil, nil
 }
 
-// retryWalk calls walk until it completes without a busy panic. On the last attempt it tells walk to ignore locks,
-// since one may be held forever, for example after a panic.
-func retryWalk(walk func(ignoreLocks bool)) {
+// retryWalk calls walk until it completes without a panic with lockBusy. It tells walk which attempt is the last,
+// since a lock may be held forever, for example after a panic.
+func retryWalk(walk func(isLast bool)) {
 	for n := range lockTries {
 		if !interrupted(func() { walk(n == lockTries-1) }) {
 			return

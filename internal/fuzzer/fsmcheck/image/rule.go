@@ -1,20 +1,125 @@
 package image
 
-// Rule is the rule by which cluster fuzz compares machines. Its methods may be called concurrently.
+import (
+	"fmt"
+	"reflect"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Rule is the rule by which cluster fuzz compares machines: that of twins under WebAssembly, except that connections,
+// files, timers and the like are local. Its methods may be called concurrently.
 type Rule struct {
 	// Modules has the paths of the user's modules.
 	Modules []string
 	// Package is the import path of the package that holds lockstepFSM. Directives name its types without a prefix.
 	Package string
-	// Local has what directives mark: "import/path.Type.field", or "import/path.Type" for all values of a type.
+	// Local has what directives mark: "import/path.Type.field", or "import/path.Type" for all values of a type. Type is
+	// empty for a field of a struct without a name.
 	Local []string
 }
 
-// Read returns the image of a machine, or of the package variable that value points to. It panics with TooLarge as Of
-// does.
+// Read returns the image of a machine, or of the package variable that value points to. That is read even if Local
+// names its type. Read panics with TooLarge as Of does.
 func (r *Rule) Read(value any) (*Image, Survey) {
-	return r.Reply(value), SurveyOf(value, r.Package)
+	var s Survey
+	out := r.rules().read(&s, func(w *walker) *Image { return w.walkRoot(reflect.ValueOf(value)) })
+	return out, s
 }
 
-// Reply returns the image of a result of Apply.
-func (r *Rule) Reply(value any) *Image { return Of(value, r.Package) }
+// Reply returns the image of a result of Apply. A pointer to the machine is not followed.
+func (r *Rule) Reply(value any) *Image {
+	if value == nil {
+		return nilImage
+	}
+	return r.rules().read(nil, func(w *walker) *Image {
+		w.inReply = true
+		return w.walkAny(value)
+	})
+}
+
+// Of returns a comparable deep copy of everything that is reachable from value, a state machine or a response, by the
+// rule of fsmtest. The copy omits process-local values (see walker), and holds only the text of an error. modulePath is
+// the state machine's module path.
+func Of(value any, modulePath string) *Image {
+	return rulesOfTests(modulePath).read(nil, func(w *walker) *Image { return w.walkAny(value) })
+}
+
+// rules is a rule with the layouts of the types that it has met.
+type rules struct {
+	Rule
+	// fuzz is set for the rule of cluster fuzz. That of fsmtest compares less, since its users' tests must pass.
+	fuzz    bool
+	layouts sync.Map // maps reflect.Type to *layout
+	plain   sync.Map // caches isPlain
+}
+
+// knownRules maps a text for each rule to its *rules.
+var knownRules sync.Map
+
+func (r *Rule) rules() *rules { return rulesOf(*r, true) }
+
+func rulesOfTests(modulePath string) *rules {
+	return rulesOf(Rule{Modules: []string{modulePath}}, false)
+}
+
+func rulesOf(r Rule, fuzz bool) *rules {
+	key := fmt.Sprint(fuzz, r)
+	known, ok := knownRules.Load(key)
+	if !ok {
+		known, _ = knownRules.LoadOrStore(key, &rules{Rule: r, fuzz: fuzz})
+	}
+	return known.(*rules)
+}
+
+// read returns the image that root builds, and fills in the survey unless that is nil.
+func (r *rules) read(survey *Survey, root func(*walker) *Image) *Image {
+	if r.fuzz {
+		defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	}
+
+	for {
+		var w *walker
+		var out *Image
+		retryWalk(func(isLast bool) {
+			w = r.newWalker(&locks{ignore: isLast && !r.fuzz, giveUp: isLast})
+			defer w.locks.release()
+			if w.survey = survey; survey != nil {
+				*survey = Survey{}
+			}
+			out = root(w)
+		})
+
+		// The first walk that meets a heap learns which type has an index in it.
+		if out, ok := w.normalize(out); ok {
+			if survey != nil {
+				survey.finish(r)
+			}
+			return out
+		}
+	}
+}
+
+func (r *rules) isInModules(pkg string) bool {
+	return slices.ContainsFunc(r.Modules, func(m string) bool { return pkg == m || strings.HasPrefix(pkg, m+"/") })
+}
+
+// isOwn reports whether a package is the user's.
+func (r *rules) isOwn(pkg string) bool {
+	return pkg != "" && (pkg == r.Package || r.isInModules(pkg) || r.isInModules(strings.TrimSuffix(pkg, "_test")))
+}
+
+// nameOf returns the name of a type in a directive, or "" if it has none.
+func (r *rules) nameOf(t reflect.Type) string {
+	if t.Name() == "" || t.PkgPath() == r.Package {
+		return withoutArguments(t.Name())
+	}
+	return withoutArguments(t.String())
+}
+
+func withoutArguments(typeName string) string {
+	name, _, _ := strings.Cut(typeName, "[")
+	return name
+}

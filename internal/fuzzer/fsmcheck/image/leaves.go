@@ -1,0 +1,63 @@
+package image
+
+import (
+	"fmt"
+	"reflect"
+	"strconv"
+)
+
+// Most fields of a large machine are zero, so they share these.
+var (
+	nilImage     = NewLeaf(Leaf, "nil", true)
+	skippedImage = NewLeaf(Leaf, "", true)
+	falseImage   = newScalar("false", true)
+	zeroImage    = newScalar("0", true)
+	emptyText    = NewLeaf(Quoted, "", true)
+	emptyList    = join(List, nil)
+	emptyTable   = join(Table, nil)
+)
+
+func newScalar(text string, zero bool) *Image {
+	out := NewLeaf(Leaf, text, zero)
+	out.traits = scalar
+	return out
+}
+
+func newUnread(text string) *Image {
+	out := NewLeaf(Leaf, text, false)
+	out.Unread = true
+	return out
+}
+
+// errorImage returns the image of an error's text. It returns nil if v is no error, or if its method Error panics, as
+// that of a struct which embeds a nil error does.
+func errorImage(v reflect.Value) *Image {
+	if !v.Type().Implements(reflect.TypeFor[error]()) || v.Kind() == reflect.Pointer && v.IsNil() {
+		return nil
+	}
+	defer func() { _ = recover() }()
+	return NewLeaf(Leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false)
+}
+
+func numberImage(text string) *Image {
+	if text == "0" {
+		return zeroImage
+	}
+	return newScalar(text, false)
+}
+
+// maxShown is the length from which Rule keeps only a hash of a text or of a list of numbers.
+const maxShown = 1 << 16
+
+// text returns the image of a string or of bytes.
+func (w *walker) text(s string, zero bool) *Image {
+	switch {
+	case s == "" && zero:
+		return emptyText
+	case w.fuzz && len(s) >= maxShown:
+		return NewLeaf(Leaf, fmt.Sprintf("%d bytes with the hash %016x", len(s), hashOf(s)), false)
+	}
+	return NewLeaf(Quoted, s, zero)
+}
+
+var foreignImage = newUnread("(mapped memory)")

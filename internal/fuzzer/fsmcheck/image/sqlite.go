@@ -1,0 +1,179 @@
+package image
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/library"
+)
+
+const (
+	// queryTime is the limit on reading an SQL database. The machine may hold its only connection.
+	queryTime = 2 * time.Second
+	// connectionTime is how long Rule waits for a connection, if the machine holds all that the pool allows.
+	connectionTime = 5 * time.Millisecond
+)
+
+// sqlImage captures the schema and rows of an SQLite database for fsmtest. Other databases, and closed ones, are not
+// read.
+func sqlImage(w *walker, v reflect.Value) *Image {
+	ctx, cancel := context.WithTimeout(context.Background(), queryTime)
+	defer cancel()
+	db := v.Addr().Interface().(*sql.DB)
+	schema, err := w.rows(ctx, db, "SELECT name, sql FROM sqlite_master WHERE type = 'table' ORDER BY name")
+	if err != nil {
+		w.survey.recordUnread(v.Type())
+		return NewLeaf(Leaf, "a database", false)
+	}
+
+	slices.SortFunc(schema.Parts, func(a, b Part) int { return strings.Compare(a.Parts[0].Text, b.Parts[0].Text) })
+	parts := []Part{{".schema", schema}}
+	for _, row := range schema.Parts {
+		parts = append(parts, w.sqlTable(ctx, db, row.Parts[0].Text))
+	}
+	return w.store(library.SQLite, join(Table, parts))
+}
+
+// sqliteImage is sqlImage for Rule, which sends nothing to another driver, and waits for no lock.
+func sqliteImage(w *walker, v reflect.Value) *Image {
+	db := v.Addr().Interface().(*sql.DB)
+	if !isSQLite(reflect.ValueOf(db.Driver()), 2) {
+		panic("its driver is not for SQLite")
+	}
+	return w.sqlite(db)
+}
+
+// isSQLite reports whether v is a driver for SQLite, or wraps one within the given depth.
+func isSQLite(v reflect.Value, depth int) bool {
+	if v.Kind() == reflect.Interface {
+		v = v.Elem()
+	}
+	if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
+		return false
+	}
+
+	found := library.Of(v.Type().PkgPath()).Store == library.SQLite
+	for i := 0; i < v.NumField() && depth > 0 && !found; i++ {
+		found = isSQLite(v.Field(i), depth-1)
+	}
+	return found
+}
+
+// sqlite returns the image of an SQLite database, and leaves its pool as it was. It panics if it cannot read it.
+func (w *walker) sqlite(db *sql.DB) *Image {
+	pool, wait := db.Stats(), queryTime
+	if pool.MaxOpenConnections > 0 && pool.InUse >= pool.MaxOpenConnections {
+		wait = connectionTime
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	timer := time.AfterFunc(wait, cancel) // a deadline would read the machine's clock
+	conn, err := db.Conn(ctx)
+	timer.Stop()
+	switch {
+	case err != nil && err.Error() == "sql: database is closed":
+		return w.store(library.SQLite, closedImage)
+	case err != nil:
+		panic(err)
+	}
+	defer conn.Close()
+
+	// A new connection to ":memory:" has a new database, which the machine must not get from the pool.
+	isNew := pool.Idle == 0 && wait == queryTime
+	if isNew {
+		defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }()
+	}
+
+	out := w.sqliteFile(conn)
+	if isNew && pool.InUse > 0 && len(out.Parts) == 1 {
+		panic("the machine holds its connection")
+	}
+	return out
+}
+
+// sqliteFile returns the image of a connection's main database. Two handles of one file share it.
+func (w *walker) sqliteFile(conn *sql.Conn) *Image {
+	ctx := context.Background() // no statement waits, and the walk counts the rows
+	query := func(text string) *Image {
+		rows, err := w.rows(ctx, conn, text)
+		if err != nil {
+			panic(err)
+		}
+		return rows
+	}
+
+	timeout := query("PRAGMA busy_timeout").Parts[0].Parts[0].Text
+	query("PRAGMA busy_timeout = 0")
+	defer query("PRAGMA busy_timeout = " + timeout)
+
+	file := query("SELECT file FROM pragma_database_list WHERE name = 'main'").Parts[0].Parts[0].Text
+	if known := w.files[file]; known != nil && file != "" {
+		return known
+	}
+
+	// ANALYZE keeps its statistics in the tables sqlite_stat.
+	const schema = "FROM sqlite_master WHERE name NOT LIKE 'sqlite_stat_'"
+	parts := []Part{{".sqlite_master", query("SELECT name, sql " + schema)}}
+	for _, row := range query("SELECT name " + schema + " AND type = 'table'").Parts {
+		table := w.sqlTable(ctx, conn, row.Parts[0].Text)
+		if table.Unread {
+			w.survey.recordUnread(reflect.TypeFor[sql.DB]())
+		}
+		parts = append(parts, table)
+	}
+
+	if w.files == nil {
+		w.files = map[string]*Image{}
+	}
+	w.files[file] = w.store(library.SQLite, join(Table, parts).with(named))
+	return w.files[file]
+}
+
+// querier is an sql.DB or an sql.Conn.
+type querier interface {
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+}
+
+func (w *walker) sqlTable(ctx context.Context, db querier, name string) Part {
+	held, err := w.rows(ctx, db, `SELECT * FROM "`+strings.ReplaceAll(name, `"`, `""`)+`"`)
+	if err != nil {
+		held = newUnread("error " + err.Error())
+	}
+	return Part{"." + name, held}
+}
+
+// rows returns the result of a query. A table has no order.
+func (w *walker) rows(ctx context.Context, db querier, query string) (out *Image, err error) {
+	rows, err := db.QueryContext(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	columns, err := rows.Columns()
+	if err != nil {
+		return nil, err
+	}
+
+	var all []Part
+	for rows.Next() {
+		values, to := make([]any, len(columns)), make([]any, len(columns))
+		for i := range values {
+			to[i] = &values[i]
+		}
+		if err := rows.Scan(to...); err != nil {
+			return nil, err
+		}
+		row := make([]Part, len(columns))
+		for i, value := range values {
+			row[i] = Part{"." + columns[i], w.walkAny(value)}
+		}
+		all = append(all, Part{Image: join(Record, row)})
+	}
+	return joinUnordered(all), rows.Err()
+}
