@@ -27,6 +27,7 @@ var correct = []struct {
 	{"configuration store", newMembers, toyCommand},
 	{"lock from Snapshot to Release", plain[lockingMachine], toyCommand},
 	{"treap", plain[treapMachine], numberCommand},
+	{"search tree that Restore rebuilds", plain[searchTreeMachine], numberCommand},
 }
 
 func numberCommand(r *rand.Rand) []byte { return fmt.Appendf(nil, "%d %d", r.IntN(12), r.IntN(12)) }
