@@ -1,5 +1,5 @@
-// Package stdlib edits Go's standard library in an overlay, so that package sources can control the clock, random
-// numbers and map order in a user's test binary.
+// Package stdlib edits a mirror of Go's standard library, so that package sources can control the clock, random numbers
+// and map order in a user's test binary.
 //
 //	time.Now, Since, Until and Sleep ─────────────────────────────╮
 //	math/rand, os.CreateTemp, sync.Map ───────────────────────────┤
@@ -17,5 +17,5 @@
 //     and os, are never edited.
 //   - A binary behaves as usual unless it is a machine's process, which has protocol.FolderVariable. There the seeds of
 //     hash tables are fixed from the start.
-//   - Either all edits apply, or none.
+//   - Either all edits apply, or none. The user's toolchain is never written.
 package stdlib

@@ -66,8 +66,12 @@ var edits = []edit{
 	{file: "math/rand/rand.go", anchor: "var globalRandGenerator atomic.Pointer[Rand]\n"},
 }
 
-// overlay returns the edited and added files of the standard library in goroot, by absolute path.
-func overlay(goroot string) (map[string][]byte, error) {
+// editedFiles returns the edited and added files of the standard library, by their slash paths in goroot.
+func editedFiles(goroot, version string) (map[string][]byte, error) {
+	if err := checkVersion(version); err != nil {
+		return nil, err
+	}
+
 	files := map[string][]byte{}
 	for _, e := range edits {
 		if err := e.apply(files, goroot); err != nil {
@@ -81,18 +85,18 @@ func overlay(goroot string) (map[string][]byte, error) {
 			return nil, err
 		}
 		text = bytes.ReplaceAll(text, []byte("FOLDER_VARIABLE"), []byte(protocol.FolderVariable))
-		files[filepath.Join(goroot, "src", pkg, addedName)] = text
+		files[path.Join("src", pkg, addedName)] = text
 	}
 	return files, nil
 }
 
 // apply stores the edited file in files, on top of earlier edits.
 func (e edit) apply(files map[string][]byte, goroot string) error {
-	name := filepath.Join(goroot, "src", e.file)
+	name := path.Join("src", e.file)
 	text, edited := files[name]
 	if !edited {
 		var err error
-		if text, err = os.ReadFile(name); err != nil {
+		if text, err = os.ReadFile(filepath.Join(goroot, name)); err != nil {
 			return err
 		}
 	}

@@ -1,10 +1,7 @@
 package stdlib
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
-	goversions "go/version"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/goversion"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
@@ -28,19 +24,19 @@ func TestHooks(t *testing.T) {
 		t.Fatalf("Prepare returns %v, %+v", err, toolchain)
 	}
 
-	dir, overlay := copyApp(t), writeOverlay(t, toolchain.Files)
+	dir := copyApp(t)
 	run := func(t *testing.T, env []string, command ...string) string {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
 		cmd.Dir = dir
-		cmd.Env = slices.Concat(os.Environ(), toolchain.Env, []string{"GOWORK=off"}, env)
+		cmd.Env = slices.Concat(os.Environ(), []string{"GOWORK=off"}, env)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%q: %v\n%s", command, err, out)
 		}
 		return string(out)
 	}
-	run(t, nil, toolchain.Go, "test", "-c", "-vet=off", overlay, "-o=app.test")
+	run(t, toolchain.Env, toolchain.Go, "test", "-c", "-vet=off", "-o=app.test")
 	machine := []string{protocol.FolderVariable + "=" + dir, "GOMAXPROCS=1"}
 
 	t.Run("a machine is controlled", func(t *testing.T) {
@@ -59,27 +55,28 @@ func TestHooks(t *testing.T) {
 
 	// The second half of a build ID is a hash of the compiled package. Go rebuilds its importers if that changes.
 	t.Run("other packages compile to the same bytes", func(t *testing.T) {
-		list := []string{toolchain.Go, "list", "-deps", "-export", "-f={{.ImportPath}} {{.BuildID}}"}
-		packages := []string{"testing", "testing/iotest", "crypto/rand", "hash/maphash", "encoding/json"}
-		usual := run(t, nil, slices.Concat(list, packages)...)
-		for line := range strings.Lines(run(t, nil, slices.Concat(list, []string{overlay}, packages)...)) {
+		list := []string{"go", "list", "-deps", "-export", "-f={{.ImportPath}} {{.BuildID}}",
+			"testing", "crypto/rand", "hash/maphash", "encoding/json"}
+		usual := run(t, nil, list...)
+		list[0] = toolchain.Go
+		for line := range strings.Lines(run(t, toolchain.Env, list...)) {
 			pkg, id, _ := strings.Cut(line, " ")
 			_, contents, _ := strings.Cut(id, "/")
 			if !strings.Contains(usual, contents) && !slices.Contains(editedPackages, pkg) {
-				t.Errorf("the overlay changes package %s", pkg)
+				t.Errorf("the edits change package %s", pkg)
 			}
 		}
 	})
 }
 
-// goEnv describes the Go in PATH, or skips the test if that is too old.
+// goEnv describes the Go in PATH, or skips the test if the edits are not for it.
 func goEnv(t *testing.T) (goroot, gomodcache, version string) {
 	t.Helper()
 	out, err := exec.Command("go", "env", "GOROOT", "GOMODCACHE", "GOVERSION").Output()
 	must(t, err)
 	values := strings.Split(string(out), "\n")
-	if goversions.Compare(goversion.Minor(values[2]), oldestGo) < 0 {
-		t.Skipf("the edits are not for %s", values[2])
+	if err := checkVersion(values[2]); err != nil {
+		t.Skipf("go is %s, and %v", values[2], err)
 	}
 	return values[0], values[1], values[2]
 }
@@ -102,20 +99,6 @@ func copyApp(t *testing.T) string {
 		}
 	}
 	return filepath.Join(root, "app")
-}
-
-// writeOverlay returns the go command's flag for an overlay with the files.
-func writeOverlay(t *testing.T, files map[string][]byte) string {
-	dir, replace := t.TempDir(), map[string]string{}
-	for name, text := range files {
-		replace[name] = filepath.Join(dir, fmt.Sprint(len(replace)))
-		must(t, os.WriteFile(replace[name], text, 0o666))
-	}
-
-	list := filepath.Join(dir, "overlay.json")
-	text, err := json.Marshal(map[string]any{"Replace": replace})
-	must(t, err, os.WriteFile(list, text, 0o666))
-	return "-overlay=" + list
 }
 
 func must(t *testing.T, errs ...error) {

@@ -9,29 +9,28 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
 // fakeRoot returns a GOROOT whose files have only the anchors, each as change returns it.
 func fakeRoot(t *testing.T, change func(anchor string) string) string {
-	files := map[string]string{}
+	files := map[string]string{"bin/go": "the command", "src/runtime/proc.go": "package runtime"}
 	for _, e := range edits {
 		files["src/"+e.file] += change(e.anchor) + "\n"
 	}
 	return testfiles.Write(t, files)
 }
 
-func unchanged(anchor string) string { return anchor }
-
 func TestEditsKeepLineNumbers(t *testing.T) {
-	goroot, _, _ := goEnv(t)
-	files, err := overlay(goroot)
+	goroot, _, version := goEnv(t)
+	files, err := editedFiles(goroot, version)
 	must(t, err)
 	for name, text := range files {
 		if filepath.Base(name) == addedName {
 			continue
 		}
-		before, err := os.ReadFile(name)
+		before, err := os.ReadFile(filepath.Join(goroot, name))
 		must(t, err)
 		if bytes.Equal(text, before) || bytes.Count(text, []byte("\n")) != bytes.Count(before, []byte("\n")) {
 			t.Errorf("%s is not edited, or has another number of lines", name)
@@ -42,8 +41,8 @@ func TestEditsKeepLineNumbers(t *testing.T) {
 func TestUnknownLibraryIsNotEdited(t *testing.T) {
 	const last = "var globalRandGenerator"
 	for _, tc := range []struct{ name, version, lastAnchor, want string }{
-		{name: "an older Go", version: "go1.25.3", lastAnchor: last, want: "go1.25.3, only those of go1.26 to"},
-		{name: "a newer Go", version: "go1.99.0", lastAnchor: last, want: "go1.99.0, only those of"},
+		{name: "an older Go", version: "go1.25.3", lastAnchor: last, want: "go1.25.3: it knows only go1.26 to"},
+		{name: "a newer Go", version: "go1.99.0", lastAnchor: last, want: "go1.99.0: it knows only"},
 		{name: "a missing anchor", version: "go1.27.3", want: "0 times"},
 		{name: "a repeated anchor", version: "go1.26.8 X:boringcrypto", want: "2 times",
 			lastAnchor: edits[len(edits)-1].anchor + last},
@@ -51,37 +50,43 @@ func TestUnknownLibraryIsNotEdited(t *testing.T) {
 		root := fakeRoot(t, func(anchor string) string { return strings.Replace(anchor, last, tc.lastAnchor, 1) })
 		got, err := Prepare(root, "", tc.version)
 		must(t, err)
-		isUnedited := got.Files == nil && got.Go == filepath.Join(root, "bin", "go")
-		if !isUnedited || !strings.Contains(got.Uncontrolled, tc.want) {
-			t.Errorf("%s: got %+v, want no files and %q", tc.name, got, tc.want)
+		if got.Go != filepath.Join(root, "bin", "go") || !strings.Contains(got.Uncontrolled, tc.want) {
+			t.Errorf("%s: got %+v, want the usual go and %q", tc.name, got, tc.want)
 		}
 	}
 }
 
-func TestDownloadedToolchainIsLinked(t *testing.T) {
-	root := fakeRoot(t, unchanged)
+func TestMirrorHasAStablePlace(t *testing.T) {
+	root := fakeRoot(t, func(anchor string) string { return anchor })
 	cache, temporary := filepath.Join(t.TempDir(), "cache"), t.TempDir()
 	t.Setenv("TMPDIR", temporary)
 
-	for _, tc := range []struct{ name, gomodcache, cache, wantBelow string }{
-		{name: "installed", gomodcache: root + "-modules", cache: cache, wantBelow: root},
-		{name: "downloaded", gomodcache: filepath.Dir(root), cache: cache, wantBelow: cache},
-		{name: "no cache", gomodcache: filepath.Dir(root), cache: usercache.Off, wantBelow: temporary},
-		{name: "an unusable cache", gomodcache: filepath.Dir(root), cache: os.DevNull + "/cache", wantBelow: temporary},
+	for _, tc := range []struct{ cache, wantBelow string }{
+		{cache: cache, wantBelow: cache},
+		{cache: usercache.Off, wantBelow: temporary},
+		{cache: os.DevNull + "/cache", wantBelow: temporary},
 	} {
 		t.Setenv(usercache.Variable, tc.cache)
-		first, err := Prepare(root, tc.gomodcache, "go1.27.3")
+		first, err := Prepare(root, "", "go1.27.3")
 		must(t, err)
-		second, err := Prepare(root, tc.gomodcache, "go1.27.3")
+		second, err := Prepare(root, "", "go1.27.3")
 		must(t, err)
 
 		goroot := filepath.Dir(filepath.Dir(first.Go))
-		if !strings.HasPrefix(goroot, tc.wantBelow) || second.Go != first.Go {
-			t.Errorf("%s: go is %s, then %s, want the same below %s", tc.name, first.Go, second.Go, tc.wantBelow)
+		wantEnv := []string{"GOROOT=" + goroot, "GOTOOLCHAIN=local"}
+		if !strings.HasPrefix(goroot, tc.wantBelow) || !slices.Equal(second.Env, wantEnv) {
+			t.Errorf("cache %s: got %+v, then %+v, want the same below %s", tc.cache, first, second, tc.wantBelow)
 		}
-		isEdited := first.Files[filepath.Join(goroot, "src/runtime/rand.go")] != nil
-		if !isEdited || !slices.Equal(first.Env, []string{"GOROOT=" + goroot, "GOTOOLCHAIN=local"}) {
-			t.Errorf("%s: the overlay or %q is not for %s", tc.name, first.Env, goroot)
+
+		for name, want := range map[string]string{
+			"bin/go":                   "the command",
+			"src/runtime/proc.go":      "package runtime",
+			"src/runtime/rand.go":      "lockstepInit",
+			"src/runtime/" + addedName: protocol.FolderVariable,
+		} {
+			if text, err := os.ReadFile(filepath.Join(goroot, name)); !strings.Contains(string(text), want) {
+				t.Errorf("cache %s: %s lacks %q (%v)", tc.cache, name, want, err)
+			}
 		}
 	}
 }
