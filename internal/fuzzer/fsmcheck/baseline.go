@@ -65,7 +65,7 @@ func (rn *runner) learnBaseline() error {
 		for variant := 1; variant <= source.Variants(); variant++ {
 			how := settings{phase: inConstructor, variation: protocol.Variation{Source: source, Variant: variant}}
 			rn.own.learn(first.end, rn.play(script{}, side{settings: how}).end, false)
-			rn.lost.Store(nil) // a certificate may have expired at that time, or the like
+			rn.forgetLoss() // a certificate may have expired at that time, or the like
 		}
 	}
 	return nil
@@ -104,7 +104,7 @@ func (rn *runner) noteChanges(run *result) {
 			}
 		}
 	}
-	if rn.ledger.hasChange() || run.finalSnapshot == nil {
+	if rn.ledger.hasChange() || run.saved() == nil {
 		return
 	}
 
@@ -112,7 +112,38 @@ func (rn *runner) noteChanges(run *result) {
 	const slack = 8
 	a, b := rn.emptySnapshot(), rn.emptySnapshot()
 	isLonger := len(run.finalSnapshot) > len(a.finalSnapshot)+slack
-	if a.failure != nil || isLonger || sameContents(a, b) && !sameContents(a, run.outcome) {
+	differs := isLonger || sameContents(a, b) && !sameContents(a, run.outcome)
+	isNoLongerRefused := a.failure != nil
+	if isNoLongerRefused || a.finalSnapshot != nil && differs {
 		rn.ledger.noteChange()
 	}
+}
+
+// emptySnapshot takes a snapshot of a new machine. Raft never does, so a failure is no finding. After a hang or a
+// crash, it does not try again.
+func (rn *runner) emptySnapshot() *outcome {
+	if rn.unusableEmpty != nil || rn.isOverdue() {
+		return cmp.Or(rn.unusableEmpty, &outcome{})
+	}
+	rn.begin(settings{})
+	h := rn.newHost()
+	r := rn.replica(h, variant{}, 0)
+	saved := r.save()
+	h.close()
+
+	if f := r.outcome.failure; rn.forgetLoss() || f != nil && !f.isError() {
+		rn.unusableEmpty = &outcome{}
+		return rn.unusableEmpty
+	} else if f == nil {
+		r.outcome.finalSnapshot = saved
+	}
+	return r.outcome
+}
+
+// isRefusalOfEmpty reports whether a failure of Snapshot is the error that it returns in a new machine.
+func (rn *runner) isRefusalOfEmpty(f *failure) bool {
+	if rn.refusal == nil {
+		rn.refusal = cmp.Or(rn.emptySnapshot().failure, &failure{})
+	}
+	return f.text == rn.refusal.text && f.text != errNilSnapshot.Error()
 }

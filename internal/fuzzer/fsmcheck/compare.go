@@ -18,6 +18,8 @@ type details struct {
 	area string
 	// base and other are the two runs.
 	base, other *result
+	// denied is an action that the sandbox has denied in a further run that the finding rests on.
+	denied string
 	// beside has the other findings of the class in those runs, and areas the places of the findings of any class.
 	beside []*finding
 	areas  []string
@@ -47,11 +49,13 @@ func (rn *runner) compare(t *trial, s script, base, other *result) (found []*fin
 	switch {
 	case rn.isOverdue():
 		return nil
+	case t == restoringTrial && (base.failure == nil || !base.failure.isProperty()): // restoreTrial reports others
+		return nil
 	case t.isSingle && base.failure != nil:
 		c.addFailure(base.failure)
 	case t.isSingle, !base.isComplete():
 		return nil
-	case other.failure != nil:
+	case other.failure != nil && (base.failure == nil || !other.isComplete()): // else no last snapshot works
 		c.addFailure(other.failure)
 	case other.isComplete():
 		c.compareRuns()

@@ -11,14 +11,18 @@ import (
 // compareSnapshots compares the final snapshots of two runs: by the states that they restore, and by their bytes if the
 // machine has state that cannot be read.
 func (c *comparison) compareSnapshots() {
-	a, b := c.template.base.finalSnapshot, c.template.other.finalSnapshot
+	a, b := c.template.base.saved(), c.template.other.saved()
 	if a == nil || b == nil || bytes.Equal(a, b) {
 		return
 	}
 
 	x, y := c.resaveOnce(a), c.resaveOnce(b)
-	if x.end == nil || y.end == nil { // restoringTrial reports that
-		return
+	for _, run := range []*result{y, x} {
+		if !run.isComplete() {
+			c.addFailure(run.failure)
+			c.found[len(c.found)-1].denied = run.deniedEver
+			return
+		}
 	}
 	if differences := image.Distinct(x.end, y.end); len(differences) > 0 {
 		// Restore may note its own time or the like.
@@ -79,7 +83,7 @@ func (c *comparison) bytesDiffer() bool {
 		}
 
 		again := c.play(s, how)
-		if !again.isComplete() || again.finalSnapshot == nil {
+		if again.saved() == nil {
 			return false
 		}
 		h := histogramOf(again.finalSnapshot)

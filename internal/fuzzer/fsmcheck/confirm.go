@@ -57,6 +57,7 @@ func (rn *runner) pursue(f *finding) {
 // denial returns the action of the sandbox that may have caused the finding, or "". A failure may follow from any
 // denial. A difference needs one in a method of the machine, since both sides have met those of their start.
 func (f *finding) denial() (action string) {
+	action = f.denied
 	for _, run := range []*result{f.base, f.other} {
 		if run != nil && f.failure != nil {
 			action = cmp.Or(action, run.deniedEver)
@@ -152,8 +153,7 @@ func (rn *runner) shrinkWithin(f *finding, limit time.Duration) *finding {
 	// A shorter script may make an entry hang, which must cost neither the log nor the finding.
 	try := func(run func() *finding) *finding {
 		found := run()
-		if l := rn.lost.Load(); l != nil && l.err == nil {
-			rn.lost.Store(nil)
+		if rn.forgetLoss() {
 			return nil
 		}
 		return found

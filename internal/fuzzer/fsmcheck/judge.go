@@ -76,8 +76,7 @@ func (rn *runner) withoutPanics(s script) (script, *result) {
 		rn.examine(plainTrial, s, base)
 
 		// Only the last snapshot has failed. All else can still be compared.
-		if base.failure.entry < 0 {
-			base.failure, base.finalSnapshot = nil, nil
+		if base.isComplete() || base.failure.entry < 0 {
 			return s, base
 		}
 		s = s.without(base.failure.entry, base.failure.entry+1)

@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/process"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 )
 
 // remote is a raft.FSM whose methods run in a machine's process. Where the machine panics, it panics with a *failure.
@@ -149,6 +150,8 @@ func failureOfPanic(method string, at int, p any) *failure {
 }
 
 func (f *failure) isPanic() bool { return strings.HasPrefix(f.text, "panic: ") }
+
+func (f *failure) isProperty() bool { return gonames.Property(f.method) != "" }
 
 // isError reports whether the method has returned.
 func (f *failure) isError() bool {

@@ -43,6 +43,10 @@ type runner struct {
 	changesMemory bool
 	// refusesEmptySnapshot is always set: raft takes no snapshot before the first entry.
 	refusesEmptySnapshot bool
+	// refusal is the error of Snapshot in a new machine, once that is known. unusableEmpty is set if it has crashed
+	// or hung there.
+	refusal       *failure
+	unusableEmpty *outcome
 	// blockedLogs counts the runs in which an open snapshot has blocked Apply.
 	blockedLogs int
 
@@ -131,9 +135,9 @@ func (rn *runner) play(s script, how side) *result {
 	}
 	run.outcome = rn.runScript(s, how.variant)
 
-	// Raft tries again later if Snapshot returns an error. A machine that refuses one while it is new has taken that
-	// way to say that there is nothing to save, so the rest of the run still counts.
-	if f := run.failure; f != nil && f.method == "Snapshot" && f.isError() && rn.emptySnapshot().failure != nil {
+	// Raft tries again later if Snapshot returns an error. If a new machine returns the same one, it says that
+	// there is nothing to save, so the rest of the run still counts.
+	if f := run.failure; f != nil && f.method == "Snapshot" && rn.isRefusalOfEmpty(f) {
 		run.failure, run.finalSnapshot = nil, nil
 		rn.ledger.caveat("Snapshot returned an error in some states, as it does in a new machine")
 	}
@@ -145,8 +149,16 @@ func (rn *runner) begin(how settings) *result {
 	return rn.run
 }
 
-// isComplete reports whether the run has reached the end of its script.
-func (r *result) isComplete() bool { return r.failure == nil && r.end != nil }
+// isComplete reports whether the run has reached the end of its script. Its last snapshot may still have failed.
+func (r *result) isComplete() bool { return r.end != nil }
+
+// saved returns the last snapshot, or nil if there is none.
+func (r *result) saved() []byte {
+	if r.failure != nil {
+		return nil
+	}
+	return r.finalSnapshot
+}
 
 // resave restores a snapshot into a new machine, and returns its state and its own snapshot.
 func (rn *runner) resave(saved []byte, how settings) *result {
@@ -170,17 +182,6 @@ func (rn *runner) resaveOnce(saved []byte) *result {
 	return rn.resaved[string(saved)]
 }
 
-// emptySnapshot takes a snapshot of a new machine. Raft never does, so its failure is no finding.
-func (rn *runner) emptySnapshot() *outcome {
-	rn.begin(settings{})
-	h := rn.newHost()
-	defer h.close()
-
-	r := rn.replica(h, variant{}, 0)
-	r.outcome.finalSnapshot = r.save()
-	return r.outcome
-}
-
 // applyTimeout returns how long a write of a snapshot waits for an entry. The wait is generous until the machine has
 // shown that an open snapshot blocks it.
 func (rn *runner) applyTimeout() time.Duration {
@@ -197,3 +198,9 @@ func (rn *runner) now() time.Time { return time.Now() }
 func (rn *runner) isOverdue() bool { return rn.lost.Load() != nil }
 
 func (rn *runner) lose(l *loss) { rn.lost.CompareAndSwap(nil, l) }
+
+// forgetLoss keeps the log after a loss in a run that it does not need. It reports whether there was one.
+func (rn *runner) forgetLoss() bool {
+	l := rn.lost.Load()
+	return l != nil && l.err == nil && rn.lost.CompareAndSwap(l, nil)
+}

@@ -77,6 +77,10 @@ func TestVerdicts(t *testing.T) {
 		{"restore-exits", "1 of snapshots", "Restore failed: it ended the process"},
 		{"restore-denied", "undecided", "after the sandbox did not let it"},
 		{"remembers-failure", "held", "a snapshot that fails or is given up changes the machine, in note"},
+		{"dirty-buffer", "1 of snapshots", "Restore failed: invalid character"},
+		{"never-saves", "1 of snapshots", "Snapshot failed: cannot encode"},
+		{"refuses-empty", "held", ""},
+		{"refuses-and-fails", "1 of snapshots", "Snapshot failed: cannot encode"},
 		{"live", "1 of snapshots", "holds entries that were applied after Snapshot"},
 		{"live-with-index", "held", "Applying those entries again did no harm"},
 

@@ -170,7 +170,23 @@ func (m *toy) encode() []byte {
 	return data
 }
 
-func (m *toy) Snapshot() (raft.FSMSnapshot, error) { return toySnapshot{m, m.encode()}, nil }
+// leftover returns what a failed Persist has left in a reused buffer.
+func (m *toy) leftover() []byte {
+	if m.trait == "dirty-buffer" && m.note != "" && m.Data.Frozen {
+		return []byte("rest")
+	}
+	return nil
+}
+
+func (m *toy) Snapshot() (raft.FSMSnapshot, error) {
+	switch {
+	case strings.HasPrefix(m.trait, "refuses") && len(m.Data.Values) == 0:
+		return nil, errors.New("nothing to save")
+	case m.trait == "refuses-and-fails" && m.Data.Frozen, m.trait == "never-saves":
+		return nil, fmt.Errorf("cannot encode %d values", len(m.Data.Values))
+	}
+	return toySnapshot{m, append(m.leftover(), m.encode()...)}, nil
+}
 
 func (s toySnapshot) Persist(sink raft.SnapshotSink) error {
 	if strings.HasPrefix(s.m.trait, "live") {
@@ -178,7 +194,7 @@ func (s toySnapshot) Persist(sink raft.SnapshotSink) error {
 	}
 	_, err := sink.Write(s.data)
 	switch {
-	case err != nil && s.m.trait == "remembers-failure":
+	case err != nil && (s.m.trait == "remembers-failure" || s.m.trait == "dirty-buffer"):
 		s.m.note = err.Error()
 	case s.m.trait == "hides-error":
 		_ = sink.Close()

@@ -84,6 +84,8 @@ func (l *ledger) vacuity() (reasons []string) {
 	succeeded := len(l.kinds) - len(l.kindsWithoutSuccess())
 	isReplay := l.mixer.logs == nil // one saved log has few kinds, and may change nothing once its defect is fixed
 	switch {
+	case !l.restored && s.Judged > 0:
+		reasons = append(reasons, "no snapshot was restored")
 	case isReplay:
 	case s.Succeeded == 0:
 		reasons = append(reasons, "no entry succeeded")
@@ -91,8 +93,6 @@ func (l *ledger) vacuity() (reasons []string) {
 		reasons = append(reasons, fmt.Sprintf("only %d of %d kinds of command succeeded", succeeded, len(l.kinds)))
 	case !l.changed:
 		reasons = append(reasons, "the entries changed neither memory nor a database that can be read, nor a snapshot")
-	case !l.restored:
-		reasons = append(reasons, "no snapshot was restored")
 	}
 
 	if l.program.Uncontrolled != "" {
