@@ -56,3 +56,6 @@ func (*runner) applyTimeout() time.Duration { return 20 * time.Millisecond }
 func (t *failure) same(other *failure) bool {
 	return t.method == other.method && t.text == other.text && t.stack == other.stack
 }
+
+// noteBlockedApply is called if an open snapshot has blocked Apply, which raft allows.
+func (*runner) noteBlockedApply() {}

@@ -113,9 +113,11 @@ func (c *comparison) addFailure(failed *failure) {
 	}
 
 	// Raft has applied nothing before this entry that it would not, but the server may never propose it here.
-	inEntry := failed.method == "Apply" || failed.method == "ApplyBatch"
-	if f.trial.isSingle && inEntry && failed.isPanic() && !c.ledger.options.FailOnPanics {
-		f.class = warning
+	// The members of a mix are made up.
+	if f.trial.isSingle && failed.entry >= 0 && failed.isPanic() && !failed.isProperty() {
+		if !c.ledger.options.FailOnPanics || f.script.entries[failed.entry].membership {
+			f.class = warning
+		}
 	}
 	c.found = append(c.found, &f)
 }

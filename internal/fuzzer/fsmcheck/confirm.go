@@ -13,23 +13,30 @@ const (
 	shrinkTime, briefShrinkTime = 30 * time.Second, 2 * time.Second
 )
 
-// examine runs a trial, and reports its new findings. base is a run of the trial's base side, or nil. It returns the
-// run of the other side.
-func (rn *runner) examine(t *trial, s script, base *result) (other *result) {
+// examine runs a trial, and reports its new findings. base is a run of the trial's base side, or nil.
+func (rn *runner) examine(t *trial, s script, base *result) {
 	if base == nil {
 		base = rn.play(s, t.baseSide())
 	}
+	var other *result
 	if !t.isSingle {
 		other = rn.play(s, t.otherSide())
 	}
+	rn.pursueAll(rn.compare(t, s, base, other))
+}
 
-	for _, f := range rn.compare(t, s, base, other) {
+func (rn *runner) pursueAll(findings []*finding) {
+	for _, f := range findings {
 		// The last finding may have included this one.
-		if !rn.isDone() && len(rn.ledger.unknown([]*finding{f})) > 0 {
+		if !rn.isOverdue() && !rn.ledger.isDecided() && len(rn.ledger.unknown([]*finding{f})) > 0 {
 			rn.pursue(f)
 		}
 	}
-	return other
+
+	// One log of a large machine can outlast a whole search.
+	if rn.ledger.isOver(rn.job) {
+		rn.lose(&loss{isCut: true})
+	}
 }
 
 // pursue confirms a finding, shrinks it, and enters it into the ledger.
@@ -104,6 +111,10 @@ func (rn *runner) recur(f *finding) *finding {
 func (rn *runner) repeat(f *finding, s script) *finding {
 	s.other = s.lagging()
 	t := f.trial
+	if !t.fits(s) {
+		return nil
+	}
+
 	base := rn.play(s, t.baseSide())
 	var other *result
 	if !t.isSingle {

@@ -11,19 +11,35 @@ const (
 
 // judgeLog runs all trials on a log, and enters the outcome into the ledger.
 func (rn *runner) judgeLog(j job) error {
-	for {
+	rn.job = j
+	var s script
+	var base *result
+	attempt := func() {
 		rn.lost.Store(nil)
-		rn.job = j
+		rn.acceptsEntries = false
 		clear(rn.resaved)
-		s, base := rn.runTrials(j)
+		s, base = rn.runTrials(j)
+	}
 
+	for attempt(); ; {
 		switch l := rn.lost.Load(); {
 		case l == nil:
 			rn.ledger.finish(j, s, base)
 			return nil
 		case l.err != nil:
 			return l.err
-		case !l.isRetried:
+		case l.isCut:
+			rn.ledger.giveBack(j)
+			return nil
+		case l.isRetried:
+			attempt()
+		case l.needsNewProcesses:
+			crashes := rn.crashes.Load()
+			rn.inNewProcesses(attempt)
+			if rn.crashes.Load() == crashes {
+				rn.isolate("a process with several has crashed")
+			}
+		default:
 			rn.ledger.addLoss(j, l)
 			return nil
 		}
@@ -39,6 +55,7 @@ func (rn *runner) runTrials(j job) (script, *result) {
 	if base == nil || rn.isOverdue() {
 		return s, nil
 	}
+	rn.acceptsEntries = true
 	rn.noteChanges(base)
 	if !rn.isolated && (j.number < firstLogs || j.number%10 == 0) {
 		rn.checkSharing()
@@ -100,7 +117,23 @@ func (rn *runner) judgeDeterminism(j job, s script, base *result) {
 		rn.varySources(inConstructor, s, base)
 	}
 	if rn.facts.IsBatching {
-		rn.examineAll(s, base, batchTrials...)
+		rn.examineAll(s, base, batchTrial)
+		rn.tryRecovery(s, base)
+	}
+}
+
+// tryRecovery calls Apply on a machine that has ApplyBatch. Most servers never call RecoverCluster, so their Apply may
+// do anything, and even a hang only warns.
+func (rn *runner) tryRecovery(s script, base *result) {
+	if rn.isDone() || rn.skipsRecovery {
+		return
+	}
+
+	crashes := rn.crashes.Load()
+	rn.examine(recoveryTrial, s, base)
+	if rn.forgetLoss() || rn.crashes.Load() > crashes {
+		rn.skipsRecovery = true
+		rn.ledger.caveat("Apply hangs or ends the process, so raft.RecoverCluster would too")
 	}
 }
 
@@ -112,11 +145,13 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 		return
 	}
 
-	fromSnapshot := rn.examine(restoreTrial, s, plain)
+	// A Restore that reads the clock differs from the original too, but only a twin names the line.
+	fromSnapshot := rn.play(s, restoreTrial.otherSide())
 	if fromSnapshot.isComplete() {
 		rn.ledger.noteRestore()
 	}
 	rn.varySources(inSnapshots, s, fromSnapshot)
+	rn.pursueAll(rn.compare(restoreTrial, s, plain, fromSnapshot))
 	if rn.hasProperties() {
 		rn.examineAll(s, nil, restoringTrial)
 	}
@@ -132,21 +167,13 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 		if t.base.atCut != nil {
 			base = fromSnapshot
 		}
-		if t == overwriteTrial && len(s.other) == 0 || t == meanwhileTrial && s.cut == len(s.entries) {
-			continue
-		}
-
-		began := rn.now()
 		rn.examineAll(s, base, t)
-		if t == meanwhileTrial && rn.now().Sub(began) > rn.applyTimeout() {
-			rn.blockedLogs++
-		}
 	}
 }
 
 func (rn *runner) examineAll(s script, base *result, trials ...*trial) {
 	for _, t := range trials {
-		if !rn.isDone() {
+		if t.fits(s) && !rn.isDone() {
 			rn.examine(t, s, base)
 		}
 	}

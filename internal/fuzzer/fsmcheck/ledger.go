@@ -26,10 +26,12 @@ type ledger struct {
 	mu    sync.Mutex
 	given []Log
 	mixer mixer
-	// jobs and steps count the logs and commands that were handed out. givenTime is when the last given log was.
+	// jobs and steps count the logs and commands that were handed out. givenTime is when a given log last ran.
 	jobs      int
 	steps     uint64
 	givenTime time.Duration
+	// lostGiven and cutGiven count the given logs that were lost, and that the end of the search has cut short.
+	lostGiven, cutGiven int
 
 	// known has the keys of the findings that need no further report.
 	known                map[string]bool
@@ -232,6 +234,9 @@ func (l *ledger) addLoss(j job, lost *loss) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stats.Lost++
+	if j.isGiven {
+		l.lostGiven++
+	}
 	if !slices.ContainsFunc(l.losses, func(known string) bool { return strings.HasPrefix(known, lost.reason) }) {
 		l.losses = append(l.losses, fmt.Sprintf("%s, in %s", lost.reason, j.name))
 	}

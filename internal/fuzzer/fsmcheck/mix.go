@@ -82,6 +82,8 @@ type mixer struct {
 	logs []Log
 	// avoided has the data of the commands that have hung or ended the process.
 	avoided map[string]bool
+	// avoidsMembers is set if a change of members has.
+	avoidsMembers bool
 	// maxLength limits the commands of a mix.
 	maxLength int
 }
@@ -111,6 +113,7 @@ func (m *mixer) next(random *rand.Rand) (job, bool) {
 		return job{}, false
 	}
 	entries = append(entries, continued(entries, pieces, first.Clock.UTC(), random)...)
+	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.membership && m.avoidsMembers })
 
 	cut := len(entries) - random.IntN(1+len(entries)/2)
 	return job{name: "a mix", clock: first.Clock, scripts: []script{snapshotAt(entries, cut, random)}}, true
@@ -161,9 +164,12 @@ func continued(before []entry, commands []Entry, clock time.Time, random *rand.R
 // the likely cause. A late one may have filled a channel that only the server reads, so mixes become shorter.
 func (m *mixer) avoid(s script, lost *protocol.Entry) {
 	position := slices.IndexFunc(s.entries, func(e entry) bool { return e.index == lost.Index })
-	if position >= longestPiece {
+	switch {
+	case lost.Members != nil: // their names are made up
+		m.avoidsMembers = true
+	case position >= longestPiece:
 		m.maxLength = min(m.maxLength, position*2/3)
-	} else {
+	default:
 		m.avoided[string(lost.Data)] = true
 	}
 }

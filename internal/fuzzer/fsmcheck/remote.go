@@ -121,13 +121,23 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 	return out
 }
 
-// failureOfEnd describes a call that has got no response. A crash while a snapshot is written or restored is the
-// machine's failure. Any other end loses the log: an entry out of its place may be invalid, and a call that hangs may
-// wait for the server.
+// failureOfEnd describes a call that has got no response. A crash is the machine's failure while a snapshot is written
+// or restored, and at an entry that another machine has accepted. Any other end loses the log: an entry out of its
+// place may be invalid, and a call that hangs may wait for the server.
 func (m *remote) failureOfEnd(r protocol.Request, err error) *failure {
 	end, _ := errors.AsType[*process.Ended](err)
 	inSnapshot := phases[r.Op] == inSnapshots || m.isPersisting.Load()
-	if end == nil || !end.Crashed || !inSnapshot {
+	isAccepted := phases[r.Op] == inApply && len(r.Entries) > 0 && m.runner.acceptsEntries
+
+	// The goroutines and the memory of earlier machines may be to blame.
+	if end != nil && !end.Hung {
+		m.runner.crashes.Add(1)
+		if m.runner.created > 1 {
+			m.runner.lose(&loss{needsNewProcesses: true})
+		}
+	}
+
+	if end == nil || !end.Crashed || !inSnapshot && !isAccepted {
 		_, denied := m.process.Denials()
 		l := &loss{reason: fmt.Sprintf("%v %v%s", r.Op, err, deniedClause(denied))}
 		if len(r.Entries) == 1 {

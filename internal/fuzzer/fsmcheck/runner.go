@@ -47,11 +47,17 @@ type runner struct {
 	// or hung there.
 	refusal       *failure
 	unusableEmpty *outcome
+	// skipsRecovery is set once the Apply of a machine with ApplyBatch has crashed or hung.
+	skipsRecovery bool
 	// blockedLogs counts the runs in which an open snapshot has blocked Apply.
 	blockedLogs int
 
 	// job is the current log.
 	job job
+	// acceptsEntries is set once a machine has applied all its entries.
+	acceptsEntries bool
+	// crashes counts the processes that have ended by themselves.
+	crashes atomic.Int64
 	// resaved has the results of resave for the current log.
 	resaved map[string]*result
 	// lost ends the current log. Until it is cleared, all calls fail at once.
@@ -70,6 +76,10 @@ type loss struct {
 	err error
 	// isConstructor is set if lockstepFSM has failed, and isRetried if the log only needs to begin again.
 	isConstructor, isRetried bool
+	// needsNewProcesses is set if a process that has had other machines has crashed.
+	needsNewProcesses bool
+	// isCut is set if the time of the search is over.
+	isCut bool
 	// isDenied is set if the failure of lockstepFSM has followed a denial of the sandbox.
 	isDenied bool
 }
@@ -182,11 +192,20 @@ func (rn *runner) resaveOnce(saved []byte) *result {
 	return rn.resaved[string(saved)]
 }
 
+// blockedEvidence is the number of runs after which a slow Apply counts as blocked.
+const blockedEvidence = 3
+
+func (rn *runner) noteBlockedApply() {
+	rn.blockedLogs++
+	if rn.blockedLogs == blockedEvidence {
+		rn.ledger.caveat("an open snapshot blocks Apply")
+	}
+}
+
 // applyTimeout returns how long a write of a snapshot waits for an entry. The wait is generous until the machine has
 // shown that an open snapshot blocks it.
 func (rn *runner) applyTimeout() time.Duration {
-	const evidence = 3
-	if rn.blockedLogs >= evidence {
+	if rn.blockedLogs >= blockedEvidence {
 		return 20 * time.Millisecond
 	}
 	return 500 * time.Millisecond
@@ -202,5 +221,5 @@ func (rn *runner) lose(l *loss) { rn.lost.CompareAndSwap(nil, l) }
 // forgetLoss keeps the log after a loss in a run that it does not need. It reports whether there was one.
 func (rn *runner) forgetLoss() bool {
 	l := rn.lost.Load()
-	return l != nil && l.err == nil && rn.lost.CompareAndSwap(l, nil)
+	return l != nil && l.err == nil && !l.isCut && !l.isRetried && rn.lost.CompareAndSwap(l, nil)
 }

@@ -42,6 +42,7 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 	}
 
 	err := group.Wait()
+	l.stats.Reached -= l.cutGiven
 	if ctx.Err() != nil {
 		l.undecided("the search was interrupted")
 	} else if err != nil {
@@ -85,22 +86,10 @@ func (l *ledger) nextJob() (j job, ok bool) {
 	o := l.options
 	isGiven := l.stats.Reached < len(l.given)
 
-	// Mixes get a third of the time even if the given logs have used it up.
-	var deadline time.Duration
-	switch {
-	case isGiven && o.FinishRecorded:
-		deadline = o.Duration + overtime
-	case o.FinishRecorded:
-		deadline = max(o.Duration, min(l.givenTime, o.Duration+overtime)+o.Duration/3)
-	default:
-		deadline = o.Duration
-	}
-
 	// If most logs are lost, the search is undecided however long it goes on.
 	const evidence = 12
 	isHopeless := !isGiven && l.stats.Lost >= evidence && l.stats.Lost > l.stats.Judged
-	isLate := o.Duration > 0 && l.jobs > 0 && time.Since(l.began) > deadline
-	if l.isDecidedLocked() || isHopeless || isLate || o.Steps > 0 && l.steps >= o.Steps {
+	if l.isDecidedLocked() || isHopeless || l.isLate(isGiven) || o.Steps > 0 && l.steps >= o.Steps {
 		return j, false
 	}
 
@@ -108,7 +97,6 @@ func (l *ledger) nextJob() (j job, ok bool) {
 	if isGiven {
 		j = givenJob(l.given[l.stats.Reached], random)
 		l.stats.Reached++
-		l.givenTime = time.Since(l.began)
 	} else if j, ok = l.mixer.next(random); !ok {
 		return j, false
 	}
@@ -117,4 +105,37 @@ func (l *ledger) nextJob() (j job, ok bool) {
 	l.jobs++
 	l.steps += uint64(j.scripts[0].commands())
 	return j, true
+}
+
+// isLate reports whether the time for given logs, or for mixes, is over. It lasts until one log has ended.
+func (l *ledger) isLate(isGiven bool) bool {
+	o := l.options
+	deadline := o.Duration
+	switch {
+	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0:
+		return false
+	case o.FinishRecorded && isGiven:
+		deadline += overtime
+	case o.FinishRecorded: // mixes get a third of the time even if the given logs have used it up
+		deadline = max(deadline, l.givenTime+o.Duration/3)
+	}
+	return time.Since(l.began) > deadline
+}
+
+// isOver reports progress between two trials, and whether the job must end.
+func (l *ledger) isOver(j job) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if j.isGiven {
+		l.givenTime = time.Since(l.began)
+	}
+	l.reportProgress()
+	return l.isLate(j.isGiven)
+}
+
+// giveBack notes that a job was cut short.
+func (l *ledger) giveBack(j job) {
+	if j.isGiven {
+		l.update(func() { l.cutGiven++ })
+	}
 }

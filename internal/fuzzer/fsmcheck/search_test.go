@@ -89,6 +89,7 @@ func TestVerdicts(t *testing.T) {
 		{"changes-entry", "1 of nondeterminism", "the machine changed Log.Data"},
 		{"batch-size", "1 of nondeterminism", "how ApplyBatch gets its entries"},
 		{"apply-unused", "held", "RecoverCluster"},
+		{"apply-exits", "held", "RecoverCluster"},
 		{"own-port", "held", "new machines differ there: note"},
 		{"invariant", "1 of invariant", "InvariantShort failed: a is too long"},
 
@@ -100,6 +101,7 @@ func TestVerdicts(t *testing.T) {
 
 		{"panics", "held", "Apply failed: panic: no such key"},
 		{"exits", "held", "could not be judged: Apply ended the process"},
+		{"exits-after-restore", "1 of snapshots", "Apply failed: it ended the process"},
 		{"always-exits", "undecided", "could not be judged: Apply ended the process"},
 		{"does-nothing", "undecided", "the entries changed neither memory"},
 		{"rejects-most", "undecided", "only 1 of 4 kinds of command succeeded"},

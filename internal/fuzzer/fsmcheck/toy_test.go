@@ -52,9 +52,10 @@ type toy struct {
 	mu    sync.Mutex
 	Data  toyData
 	// values is Data.Values, or a package variable.
-	values func() map[string]string
-	reads  int
-	note   string
+	values     func() map[string]string
+	reads      int
+	note       string
+	isRestored func() bool
 }
 
 type toyData struct {
@@ -67,6 +68,7 @@ type toyData struct {
 func newToy(t *testing.T, trait string) raft.FSM {
 	m := &toy{trait: trait, Data: toyData{Values: map[string]string{}, Owners: map[string]string{}}}
 	m.values = func() map[string]string { return m.Data.Values }
+	m.isRestored = func() bool { return false }
 	switch trait {
 	case "variable", "variable-kept":
 		m.values = func() map[string]string { return shared }
@@ -81,7 +83,7 @@ func newToy(t *testing.T, trait string) raft.FSM {
 		t.Fatal("the certificate is missing")
 	case "own-port":
 		m.note = fmt.Sprint(os.Getpid())
-	case "batch-size", "apply-unused":
+	case "batch-size", "apply-unused", "apply-exits":
 		return batchingToy{m}
 	case "invariant":
 		return ruledToy{m}
@@ -142,6 +144,10 @@ func (m *toy) misbehave(op, key string, l *raft.Log) {
 			os.Exit(1)
 		} else if op == "delete" && !exists {
 			panic("no such key")
+		}
+	case "exits-after-restore":
+		if m.isRestored() && op == "freeze" {
+			os.Exit(1)
 		}
 	case "always-exits":
 		os.Exit(1)
@@ -226,13 +232,19 @@ func (m *toy) Restore(r io.ReadCloser) error {
 	if m.trait != "hidden-variable" {
 		maps.Copy(m.values(), saved.Values)
 	}
+	m.isRestored = func() bool { return true }
 	m.Data.Owners, m.Data.Last, m.Data.Frozen = saved.Owners, saved.Last, saved.Frozen
 	return nil
 }
 
 type batchingToy struct{ *toy }
 
-func (m batchingToy) Apply(*raft.Log) any { panic("raft calls only ApplyBatch") }
+func (m batchingToy) Apply(*raft.Log) any {
+	if m.trait == "apply-exits" {
+		os.Exit(1)
+	}
+	panic("raft calls only ApplyBatch")
+}
 
 func (m batchingToy) ApplyBatch(logs []*raft.Log) []any {
 	answers := make([]any, len(logs))

@@ -40,6 +40,15 @@ const (
 func (t *trial) baseSide() side  { return side{t.base, t.baseSettings} }
 func (t *trial) otherSide() side { return side{t.other, t.otherSettings} }
 
+// fits reports whether the trial has something to compare in a script. Without an entry after a restart, it would also
+// take a snapshot that raft does not.
+func (t *trial) fits(s script) bool {
+	if t == overwriteTrial {
+		return len(s.other) > 0
+	}
+	return !t.reapplies || s.cut < len(s.entries)
+}
+
 // plainTrial applies a log and saves the result. restoringTrial also restores a snapshot. Both judge the properties.
 var (
 	plainTrial = &trial{check: &check{name: "plain"}, problem: Snapshots, isSingle: true,
@@ -106,11 +115,10 @@ var failedSnapshotTrial = &trial{
 	headline: "a snapshot that fails or is given up changes the machine",
 }
 
-var batchTrials = []*trial{
-	{check: batchCheck, problem: Nondeterminism, headline: batchCheck.headline},
-	// Most servers never call RecoverCluster.
-	{check: asNote(recoveryCheck), problem: Nondeterminism, headline: recoveryCheck.headline},
-}
+var (
+	batchTrial    = &trial{check: batchCheck, problem: Nondeterminism, headline: batchCheck.headline}
+	recoveryTrial = &trial{check: asNote(recoveryCheck), problem: Nondeterminism, headline: recoveryCheck.headline}
+)
 
 // restartTrials returns the trials that restart a machine on its own disk.
 func (rn *runner) restartTrials() []*trial {

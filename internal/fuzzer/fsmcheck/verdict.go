@@ -76,6 +76,9 @@ func (l *ledger) vacuity() (reasons []string) {
 	case s.Lost >= s.Judged && s.Lost > 0:
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", s.Lost,
 			display.Count(uint64(s.Lost+s.Judged), "log"), l.firstLosses())}
+	case 2*l.lostGiven > s.Reached: // mixes avoid the entries that have ended those
+		return []string{fmt.Sprintf("%d of %s could not be judged: %s", l.lostGiven,
+			display.Count(uint64(s.Reached), "recorded log"), l.firstLosses())}
 	case 2*s.Reached < s.Given:
 		reasons = append(reasons, fmt.Sprintf("the search ended after %d of %s", s.Reached,
 			display.Count(uint64(s.Given), "recorded log")))

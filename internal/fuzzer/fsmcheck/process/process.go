@@ -31,8 +31,8 @@ type Config struct {
 type Ended struct {
 	// Reason is the end of a sentence about the call, such as "did not return within 10s".
 	Reason string
-	// Crashed is set if the process has ended by itself.
-	Crashed bool
+	// Crashed is set if the process has ended by itself, and Hung if a call has reached its time limit.
+	Crashed, Hung bool
 }
 
 func (e *Ended) Error() string { return e.Reason }
@@ -138,7 +138,9 @@ func (p *Process) Call(r protocol.Request, limit time.Duration) (*protocol.Respo
 	p.waiting[r.ID] = response
 	p.mu.Unlock()
 
-	timer := time.AfterFunc(limit, func() { p.kill(&Ended{Reason: fmt.Sprint("did not return within ", limit)}) })
+	timer := time.AfterFunc(limit, func() {
+		p.kill(&Ended{Reason: fmt.Sprint("did not return within ", limit), Hung: true})
+	})
 	defer timer.Stop()
 
 	p.sending.Lock()
