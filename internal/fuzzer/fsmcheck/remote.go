@@ -31,6 +31,8 @@ type remote struct {
 	files map[string]int64
 	// isBroken is set after a panic or the end of the process, and isPersisting during Persist.
 	isBroken, isPersisting atomic.Bool
+	// snapshots counts the calls of Snapshot since the newest entry.
+	snapshots int
 	// hasSnapshot is set from Snapshot to Release.
 	hasSnapshot bool
 }
@@ -103,9 +105,7 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 	if m.runner.isOverdue() {
 		panic(&failure{text: "the log is lost"})
 	}
-	if r.Now.IsZero() {
-		r.Now = m.runner.job.clock
-	}
+	m.setClock(&r)
 
 	out, err := m.send(r, callLimit)
 	switch {
@@ -119,6 +119,34 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 		panic(&failure{method: out.Property, text: out.Panic, stack: out.Stack})
 	}
 	return out
+}
+
+// setClock gives a request that has no entry the time of the newest one. Each call reads another time and other random
+// numbers, since it may name a file after them. Restore does not depend on the entries that a machine has had before.
+func (m *remote) setClock(r *protocol.Request) {
+	run := m.run
+	run.mu.Lock()
+	defer run.mu.Unlock()
+	if !r.Now.IsZero() {
+		if r.Now.After(run.newest) {
+			run.newest = r.Now
+			m.snapshots = 0
+		}
+		return
+	}
+
+	r.Now = cmp.Or(run.newest, m.runner.job.clock)
+	switch r.Op {
+	case protocol.Snapshot:
+		m.snapshots++
+		run.savedAt = r.Now
+	case protocol.Persist, protocol.Release:
+		r.Now = run.savedAt
+	case protocol.Restore:
+		r.Now = cmp.Or(run.savedAt, r.Now)
+	}
+	r.Now = r.Now.Add(time.Duration(16*m.snapshots+int(r.Op)) * time.Microsecond)
+	r.Key = cmp.Or(r.Key, uint64(r.Now.UnixNano()))
 }
 
 // failureOfEnd describes a call that has got no response. A crash is the machine's failure while a snapshot is written
@@ -218,7 +246,7 @@ func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 		m.run.applied[logs[0].Index] = application{kinds: out.Kinds, failed: out.Answers[0].Failed}
 		m.run.mu.Unlock()
 	}
-	m.judgeProperties(protocol.Invariants, r.Now)
+	m.judgeProperties(protocol.Invariants)
 	return answers
 }
 
@@ -234,11 +262,11 @@ func (m *remote) decode(data []byte) *image.Image {
 }
 
 // judgeProperties calls the invariants or the properties at rest, if the run is to.
-func (m *remote) judgeProperties(op protocol.Op, now time.Time) {
+func (m *remote) judgeProperties(op protocol.Op) {
 	if !m.run.settings.judgesProperties {
 		return
 	}
-	if out := m.call(protocol.Request{Op: op, Now: now}); out.Error != "" {
+	if out := m.call(protocol.Request{Op: op}); out.Error != "" {
 		panic(&failure{method: out.Property, text: out.Error})
 	}
 }
@@ -249,7 +277,7 @@ func (m *remote) Restore(reader io.ReadCloser) error {
 	out := m.call(protocol.Request{Op: protocol.Restore, Data: from.left, MaxRead: from.maxRead})
 	from.left = from.left[len(from.left)-min(out.Unread, len(from.left)):]
 	if out.Error == "" {
-		m.judgeProperties(protocol.Invariants, m.runner.job.clock)
+		m.judgeProperties(protocol.Invariants)
 	}
 	return errorOf(out)
 }
@@ -264,7 +292,7 @@ func (r *replica) captureState() (state *image.Image) {
 }
 
 func (m *remote) capture() *image.Image {
-	m.judgeProperties(protocol.AtRest, m.runner.job.clock)
+	m.judgeProperties(protocol.AtRest)
 	state := m.call(protocol.Request{Op: protocol.Capture}).State
 
 	var survey image.Survey

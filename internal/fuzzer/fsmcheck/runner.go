@@ -122,6 +122,8 @@ type result struct {
 
 	mu    sync.Mutex // Apply and Persist overlap
 	sites map[phase][]protocol.Site
+	// newest is the time of the newest entry so far, and savedAt that of the last Snapshot.
+	newest, savedAt time.Time
 	// applied describes each entry, by its index.
 	applied map[uint64]application
 	// marked is a hash of the fields that directives leave out.
