@@ -13,8 +13,12 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 )
 
-// maxViolations ends a search that keeps going.
-const maxViolations = 32
+const (
+	// maxViolations ends a search that keeps going.
+	maxViolations = 32
+	// maxUnconfirmed is how often a difference in one area is pursued in vain. Each time costs several processes.
+	maxUnconfirmed = 5
+)
 
 // ledger is what the jobs of a search share: the logs, the findings so far, and the counts for the verdict.
 type ledger struct {
@@ -34,7 +38,9 @@ type ledger struct {
 	lostGiven, cutGiven int
 
 	// known has the keys of the findings that need no further report.
-	known                map[string]bool
+	known map[string]bool
+	// unconfirmed counts the findings in each area that have not recurred.
+	unconfirmed          map[string]int
 	violations, warnings []*Violation
 	lone                 []*loneValue
 	reasons, caveats     []string
@@ -61,7 +67,7 @@ type loneValue struct {
 
 func newLedger(p *Program, logs []Log, o Options, mixes bool) *ledger {
 	l := &ledger{program: p, options: o, began: time.Now(), given: byNovelty(logs), known: map[string]bool{},
-		output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
+		unconfirmed: map[string]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
 	for i := range l.given {
 		if l.given[i].Clock.IsZero() {
 			l.given[i].Clock = l.began.Round(0)
@@ -155,12 +161,17 @@ func (l *ledger) accountsFor(f *finding) bool {
 	}
 
 	// A batch has one clock, so a field that depends on a source also depends on batches.
-	if f.trial.problem == Nondeterminism && f.trial.site.Source == 0 {
-		for _, source := range protocol.Sources {
+	// Likewise, a Restore that reads a source differs from the original.
+	for _, source := range protocol.Sources {
+		if f.trial == batchTrial || f.trial == recoveryTrial {
 			checks = append(checks, source.String())
+		} else if f.trial.problem == Snapshots {
+			checks = append(checks, restoreTwinName(source))
 		}
 	}
-	return l.known[f.key()] || slices.ContainsFunc(checks, func(name string) bool { return l.known[f.keyIn(name)] })
+
+	isGivenUp := f.failure == nil && f.where != inAnswers && l.unconfirmed[f.keyIn("")] >= maxUnconfirmed
+	return isGivenUp || l.known[f.key()] || slices.ContainsFunc(checks, func(name string) bool { return l.known[f.keyIn(name)] })
 }
 
 // add enters a confirmed finding, with the others that its entries show.
@@ -221,9 +232,11 @@ func (l *ledger) addDenied(f *finding, headline string) {
 func (l *ledger) addUnconfirmed(f *finding, headline string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.unconfirmed[f.keyIn("")]++
 	isStored := slices.ContainsFunc(f.differences, func(d image.Difference) bool { return d.Stored })
 	isShown := f.failure != nil || f.where == inAnswers || f.where == inSnapshot || isStored
-	if f.class == violation && isShown {
+	isFrequent := l.unconfirmed[f.keyIn("")] == maxUnconfirmed // it will not be compared any more
+	if f.class == violation && (isShown || isFrequent) {
 		l.reasons = appendNew(l.reasons, "this was seen, but did not recur: "+headline)
 	} else {
 		l.unstable = appendNew(l.unstable, f.area)

@@ -37,6 +37,7 @@ func twinTrial(in phase, site protocol.Site, variant int) *trial {
 		t.sharesHistory = site.Source != protocol.MapOrder
 	case inSnapshots:
 		subject = "the state after Restore"
+		t.name = restoreTwinName(site.Source)
 		t.base, t.other, t.snapshots = restoreCheck.other, restoreCheck.other, true
 	case inConstructor:
 		subject = "a value from the constructor reaches a reply or a snapshot, and"
@@ -83,7 +84,10 @@ func (rn *runner) varyAll(in phase, sites []protocol.Site, variant int, s script
 	all := twinTrial(in, protocol.Site{Source: sites[0].Source}, variant)
 	twin := rn.play(s, all.otherSide())
 	rn.excuseConstructor(in)
-	if len(rn.ledger.unknown(rn.compare(all, s, base, twin))) == 0 {
+
+	// Another line may have been blamed for the same field.
+	found := rn.compare(all, s, base, twin)
+	if !slices.ContainsFunc(found, isViolation) && len(rn.ledger.unknown(found)) == 0 {
 		return false
 	}
 
@@ -132,3 +136,5 @@ func (rn *runner) excuseConstructor(in phase) {
 func siteKey(site protocol.Site) string {
 	return strings.TrimSpace(site.Source.String() + " " + site.Line)
 }
+
+func restoreTwinName(source protocol.Source) string { return source.String() + " in snapshots" }
