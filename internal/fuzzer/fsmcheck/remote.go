@@ -295,11 +295,16 @@ func (m *remote) capture() *image.Image {
 	m.judgeProperties(protocol.AtRest)
 	state := m.call(protocol.Request{Op: protocol.Capture}).State
 
-	var survey image.Survey
-	_ = json.Unmarshal(state.Survey, &survey) // the same build has written it
-	m.run.marked = survey.MarkedSum
-	survey.Files = m.files != nil && !maps.Equal(m.files, image.PlainFiles([]string{m.runner.folder()}))
-	mergeSurvey(&m.runner.survey, survey)
+	var surveys []image.Survey
+	_ = json.Unmarshal(state.Surveys, &surveys) // the same build has written it
+	m.run.marked = 0
+	for _, survey := range surveys {
+		m.run.marked = image.Mix(m.run.marked, survey.MarkedSum)
+		mergeSurvey(&m.runner.survey, survey)
+	}
+	if m.files != nil && !maps.Equal(m.files, image.PlainFiles([]string{m.runner.folder()})) {
+		m.runner.survey.Files = true
+	}
 
 	// Parts without a name add nothing to a path.
 	variables := m.decode(state.Variables)

@@ -23,7 +23,8 @@ type instance struct {
 
 // create calls lockstepFSM.
 func (s *server) create(r *protocol.Request, out *protocol.Response) error {
-	out.Machine = &protocol.Machine{Variables: s.readVariables().Sum}
+	variables, _ := s.readVariables()
+	out.Machine = &protocol.Machine{Variables: variables.Sum}
 	s.tempDirs.Store(0)
 
 	in := &instance{closing: make(chan struct{}), closed: make(chan struct{})}

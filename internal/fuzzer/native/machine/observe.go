@@ -32,18 +32,20 @@ func settle() {
 
 func (s *server) readState() *protocol.State {
 	memory, survey := s.Rule.Read(s.current.fsm)
-	text, _ := json.Marshal(survey) // its fields always marshal
-	return &protocol.State{Image: image.Encode(memory), Variables: image.Encode(s.readVariables()), Survey: text}
+	variables, surveys := s.readVariables()
+	text, _ := json.Marshal(append(surveys, survey)) // its fields always marshal
+	return &protocol.State{Image: image.Encode(memory), Variables: image.Encode(variables), Surveys: text}
 }
 
-// readVariables returns an image of the package variables.
-func (s *server) readVariables() *image.Image {
+// readVariables returns an image of the package variables, and what the walk has met in each.
+func (s *server) readVariables() (_ *image.Image, surveys []image.Survey) {
 	var parts []image.Part
 	for _, v := range probe.Variables() {
-		value, _ := s.Rule.Read(v.Pointer)
+		value, survey := s.Rule.Read(v.Pointer)
+		surveys = append(surveys, survey)
 		parts = append(parts, image.Part{Name: protocol.VariablePath(v.Name), Image: value})
 	}
-	return image.Join(parts)
+	return image.Join(parts), surveys
 }
 
 // reportUnreadable recovers a panic of the walk through memory. It must be deferred.

@@ -144,8 +144,8 @@ type Answer struct {
 type State struct {
 	// Image and Variables are as package image encodes them. Variables is a record with a part for each variable.
 	Image, Variables []byte
-	// Survey is an image.Survey, as JSON.
-	Survey []byte
+	// Surveys has an image.Survey for the machine and for each variable, as JSON.
+	Surveys []byte
 }
 
 // VariablePath returns the name of a variable's part in State.Variables. No path into a machine begins like it.
