@@ -94,7 +94,10 @@ func Start(ctx context.Context, c Config) (*Process, error) {
 func (p *Process) command(c Config) sandbox.Command {
 	// With one processor, a goroutine that Apply starts cannot run before Apply blocks or returns.
 	env := []string{protocol.FolderVariable + "=" + c.Folder, "GOMAXPROCS=1", "HOME=" + c.Dir, "PATH=" + os.Getenv("PATH")}
-	return sandbox.Command{Path: c.Binary, Args: []string{"-test.run=^" + protocol.Test + "$", "-test.timeout=0"},
+
+	// Without -test.v, a logger that writes to the test would print nothing.
+	args := []string{"-test.run=^" + protocol.Test + "$", "-test.timeout=0", "-test.v"}
+	return sandbox.Command{Path: c.Binary, Args: args,
 		Dir: c.Dir, WorkDir: c.WorkDir, Output: p.output, EmptyEnv: true, Env: env, MaxBytes: maxBytes,
 		Server: true, SkipSync: true, OnDenied: p.noteDenial}
 }

@@ -1,11 +1,13 @@
 package process
 
 import (
+	"bytes"
 	"io"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -21,15 +23,23 @@ type tail struct {
 	kept []byte
 }
 
+// framing matches the lines that package testing prints for each machine.
+var framing = regexp.MustCompile(`(?m)^(=== [A-Z]+|--- PASS:) +` + protocol.Test + `.*\n`)
+
 func (t *tail) Write(p []byte) (int, error) {
+	n := len(p)
+	if bytes.Contains(p, []byte(protocol.Test)) {
+		p = framing.ReplaceAll(p, nil)
+	}
+
 	t.kept = append(t.kept, p...)
 	if len(t.kept) > 2*tailBytes {
 		t.kept = slices.Clone(t.kept[len(t.kept)-tailBytes:])
 	}
-	if t.next != nil {
+	if t.next != nil && len(p) > 0 {
 		_, _ = t.next.Write(p) // a full disk must not stop the machine
 	}
-	return len(p), nil
+	return n, nil
 }
 
 func (t *tail) lastLines() []string {
