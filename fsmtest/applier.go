@@ -95,5 +95,8 @@ func (a *applier) end() *failure {
 	}
 	close(a.stop)
 	<-a.done
+	if a.timedOut {
+		a.replica.runner.noteBlockedApply()
+	}
 	return a.replica.outcome.failure
 }

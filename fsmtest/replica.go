@@ -161,13 +161,15 @@ func (r *replica) save() []byte {
 	return s.data
 }
 
+var errNilSnapshot = errors.New("it returned neither a snapshot nor an error")
+
 // snapshot takes a snapshot, passes it to use, and releases it.
 func (r *replica) snapshot(use func(raft.FSMSnapshot) error) {
 	var taken raft.FSMSnapshot
 	r.callFSM("Snapshot", -1, func() (err error) {
 		taken, err = r.fsm.Snapshot()
 		if err == nil && taken == nil {
-			return fmt.Errorf("it returned neither a snapshot nor an error")
+			return errNilSnapshot
 		}
 		return err
 	})

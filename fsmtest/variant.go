@@ -73,6 +73,10 @@ func restored(r *replica, h *host, _ script) *replica {
 func overwritten(r *replica, h *host, s script) *replica {
 	saved := r.save()
 	next := r.newSuccessor(h)
+	if r.outcome.failure != nil { // there is no new machine
+		return next
+	}
+
 	next.outcome = &outcome{answers: make([]*image.Image, len(s.other))}
 	next.feed(s.other, 0, len(s.other))
 	next.outcome = r.outcome
