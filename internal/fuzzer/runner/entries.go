@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"hash/maphash"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/errorreply"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
@@ -129,21 +129,14 @@ func isFailureReply(reply []byte, parts []candid.Part) bool {
 	}
 	text := value.Contents(value.Text, reply[parts[1].Start:parts[1].End])
 	if !bytes.HasPrefix(text, []byte("{")) {
-		return string(text) == "false" || bytes.HasPrefix(text, []byte(`"`)) && isShortText(reply, parts[1], errorText)
+		return string(text) == "false" || bytes.HasPrefix(text, []byte(`"`)) && isShortText(reply, parts[1], errorreply.Text)
 	}
 
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(text, &fields) // without fields, it is no failure
 	for name, v := range fields {
-		switch strings.ToLower(strings.ReplaceAll(name, "_", "")) {
-		case "err", "error", "errmsg", "errormsg", "errormessage", "errcode", "errorcode":
-			if !slices.Contains([]string{"null", `""`, "0", "false", `"ok"`}, strings.ToLower(string(v))) {
-				return true
-			}
-		case "ok", "success":
-			if string(v) == "false" {
-				return true
-			}
+		if errorreply.IsField(name, string(v)) {
+			return true
 		}
 	}
 	return false

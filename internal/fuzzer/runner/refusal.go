@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/errorreply"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
@@ -12,14 +13,7 @@ import (
 // NotFound, a record with a flag, or a message. Walks must not build on such calls, and a verdict must not count them
 // as successes. The rules in this file are guesses, so no violation depends on them.
 
-const errorWords = `err|error|fail|failed|failure|not|cannot|invalid|unknown|unauthori[sz]ed|forbidden|denied|` +
-	`refused|insufficient|already|too|wrong|bad`
-
 var (
-	// errorName matches a name that begins or ends with a word for errors, in camel case or snake case.
-	errorName = regexp.MustCompile(`^(?i:` + errorWords + `)([^a-z]|$)|^[Nn]o[A-Z_]|(?i:error|not_?found|exceeded)$`)
-	// errorText matches a message with such a word.
-	errorText = regexp.MustCompile(`(?i)\b(` + errorWords + `|must|only|no such)\b`)
 	// phrase matches a text of several words, which is more likely a message than an ID.
 	phrase = regexp.MustCompile(`\pL \pL`)
 	// successFields holds the IDs of the cases and flags that mean success.
@@ -64,7 +58,7 @@ func (r *refusals) addCases(results []*candid.Type) {
 			t = t.Elem.Resolved()
 		}
 		for _, f := range t.Fields {
-			if isError := errorName.MatchString(f.Name); isError || successName.MatchString(f.Name) {
+			if isError := errorreply.Name.MatchString(f.Name); isError || successName.MatchString(f.Name) {
 				r.cases[f.ID] = isError
 			}
 		}
@@ -80,7 +74,7 @@ func (r *refusals) match(center int, reply []byte, parts []candid.Part) bool {
 	case candid.Bool: // alone, or with a message
 		return reply[p.Start] == 0 && (len(parts) == 1 || parts[1].Type.Kind == candid.Text)
 	case candid.Text:
-		return isShortText(reply, p, errorText)
+		return isShortText(reply, p, errorreply.Text)
 	case candid.Record:
 		return hasFalseFlag(reply, parts)
 	case candid.Variant:
@@ -101,7 +95,7 @@ func (r *refusals) matchOption(center int, reply []byte, parts []candid.Part) bo
 		return len(parts) == 1 && !r.errorOptions[center]
 	case elem.Kind == candid.Variant:
 		return r.isErrorCase(elem, int(reply[parts[1].Start]))
-	case isShortText(reply, parts[1], errorText) || isShortText(reply, parts[1], phrase):
+	case isShortText(reply, parts[1], errorreply.Text) || isShortText(reply, parts[1], phrase):
 		r.errorOptions[center] = true
 		return true
 	}
