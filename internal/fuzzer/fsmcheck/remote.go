@@ -16,6 +16,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/process"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/probe"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 )
@@ -238,12 +239,13 @@ func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 		logs[i].Data = nil // replica.afterBatch reports that
 	}
 	for _, a := range out.Answers {
-		answers = append(answers, m.decode(a.Image))
+		answers = append(answers, m.decode(a))
 	}
 
 	if len(logs) == 1 && len(answers) == 1 {
+		failed := slices.Contains(out.Kinds, probe.Rejected) || isRejection(answers[0].(*image.Image))
 		m.run.mu.Lock()
-		m.run.applied[logs[0].Index] = application{kinds: out.Kinds, failed: out.Answers[0].Failed}
+		m.run.applied[logs[0].Index] = application{kinds: out.Kinds, failed: failed}
 		m.run.mu.Unlock()
 	}
 	m.judgeProperties(protocol.Invariants)

@@ -66,8 +66,7 @@ func (s *server) apply(r *protocol.Request, out *protocol.Response) {
 		s.early = s.readState()
 	}
 	for _, answer := range answers {
-		out.Answers = append(out.Answers, protocol.Answer{Image: image.Encode(s.Rule.Reply(answer)),
-			Failed: isRejection(answer)})
+		out.Answers = append(out.Answers, image.Encode(s.Rule.Reply(answer)))
 	}
 	for i, e := range r.Entries {
 		if !bytes.Equal(data[i], e.Data) {

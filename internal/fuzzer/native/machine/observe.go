@@ -3,9 +3,7 @@ package machine
 import (
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"runtime"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/probe"
@@ -57,40 +55,4 @@ func reportUnreadable(out *protocol.Response) {
 	default:
 		out.Unreadable = fmt.Sprint(p)
 	}
-}
-
-// isRejection guesses whether a result of Apply says that the entry has failed: it is an error or false, or a struct
-// with a set error or a false ok. The guess only counts kinds of command. A machine that rejects an entry in silence
-// gets a kind too many, and one whose false is a valid answer a kind too few.
-func isRejection(answer any) bool {
-	v := reflect.Indirect(reflect.ValueOf(answer))
-	switch {
-	case !v.IsValid():
-		return false
-	case isError(answer):
-		return true
-	case v.Kind() == reflect.Bool:
-		return !v.Bool()
-	case v.Kind() != reflect.Struct:
-		return false
-	}
-
-	for i := range v.NumField() {
-		field, name := v.Field(i), strings.ToLower(v.Type().Field(i).Name)
-		isErrorField := field.Type() == reflect.TypeFor[error]() || name == "err" || name == "error"
-		if isErrorField && !field.IsZero() || name == "ok" && field.Kind() == reflect.Bool && !field.Bool() {
-			return true
-		}
-	}
-	return false
-}
-
-// isError reports whether a value is an error. A struct that embeds a nil error is none: its method Error panics.
-func isError(value any) (is bool) {
-	defer func() { _ = recover() }()
-	if err, ok := value.(error); ok {
-		_ = err.Error()
-		return true
-	}
-	return false
 }

@@ -11,6 +11,9 @@ var (
 	variables []Variable
 )
 
+// Rejected is reported like a kind, by code that gives up on an entry.
+const Rejected = -1
+
 // Kind reports that the code for the kind of command number n has begun. It does nothing more than once between two
 // calls of TakeKinds.
 func Kind(n int) {

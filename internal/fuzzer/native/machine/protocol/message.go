@@ -100,7 +100,7 @@ type Response struct {
 	Sites []Site
 
 	Machine *Machine // of New
-	Answers []Answer // of Apply and ApplyBatch
+	Answers [][]byte // of Apply and ApplyBatch, as package image encodes them
 	State   *State   // of Capture
 	// Kinds has the kinds of command whose code has run, as package probe counts them.
 	Kinds []int
@@ -130,14 +130,6 @@ type Machine struct {
 	Invariants, AtRest []string
 	// Variables is a hash of the package variables before the call.
 	Variables uint64
-}
-
-// Answer is the result of one entry.
-type Answer struct {
-	// Image is as package image encodes it.
-	Image []byte
-	// Failed is a guess that the machine has rejected the entry.
-	Failed bool
 }
 
 // State is what the process has read of the machine.
