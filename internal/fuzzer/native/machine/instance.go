@@ -55,9 +55,9 @@ func (s *server) create(r *protocol.Request, out *protocol.Response) error {
 		return errors.New("it has returned no raft.FSM")
 	}
 	in.fsm = fsm
-	in.findProperties(fsm)
+	in.findProperties(fsm, s.Ignored)
 	if s.Also != nil {
-		in.findProperties(s.Also(fsm))
+		in.findProperties(s.Also(fsm), s.Ignored)
 	}
 
 	in.describe(out.Machine)

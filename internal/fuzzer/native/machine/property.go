@@ -1,8 +1,10 @@
 package machine
 
 import (
+	"context"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
@@ -14,35 +16,43 @@ type property struct {
 	check func() error
 }
 
-// findProperties adds the methods of receiver that have a property's name and signature.
-func (in *instance) findProperties(receiver any) {
+// findProperties adds the methods of receiver that have a property's name and signature, unless they are ignored.
+func (in *instance) findProperties(receiver any, ignored []string) {
 	v := reflect.ValueOf(receiver)
 	if !v.IsValid() {
 		return
 	}
 
 	for i := range v.NumMethod() {
-		p := property{name: v.Type().Method(i).Name}
-		switch method := v.Method(i).Interface().(type) {
-		case func() error:
-			p.check = method
-		case func() bool:
-			p.check = func() error {
-				if !method() {
-					return errors.New("it returned false")
-				}
-				return nil
-			}
-		default:
-			continue
-		}
-
-		if strings.HasPrefix(p.name, "Invariant") {
+		p := property{name: v.Type().Method(i).Name, check: checkOf(v.Method(i).Interface())}
+		switch {
+		case p.check == nil, slices.Contains(ignored, p.name):
+		case strings.HasPrefix(p.name, "Invariant"):
 			in.invariants = append(in.invariants, p)
-		} else if strings.HasPrefix(p.name, "AtRest") {
+		case strings.HasPrefix(p.name, "AtRest"):
 			in.atRest = append(in.atRest, p)
 		}
 	}
+}
+
+// checkOf returns a function that calls a method, or nil if that has no property's signature.
+func checkOf(method any) func() error {
+	switch method := method.(type) {
+	case func() error:
+		return method
+	case func(context.Context) error:
+		return func() error { return method(context.Background()) }
+	case func(context.Context) bool:
+		return checkOf(func() bool { return method(context.Background()) })
+	case func() bool:
+		return func() error {
+			if !method() {
+				return errors.New("it returned false")
+			}
+			return nil
+		}
+	}
+	return nil
 }
 
 // judgeProperties calls properties until one fails.

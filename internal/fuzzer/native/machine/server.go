@@ -24,7 +24,9 @@ type Setup struct {
 	// New calls lockstepFSM.
 	New func(t *testing.T) any
 	// Also returns the machine as the type on which its own is defined, whose properties count too. It may be nil.
-	Also    func(fsm any) any
+	Also func(fsm any) any
+	// Ignored names the properties that a directive leaves out.
+	Ignored []string
 	Rule    image.Rule
 	Modules []sources.Module
 }
