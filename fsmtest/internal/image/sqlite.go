@@ -94,15 +94,12 @@ func (w *walker) sqlite(db *sql.DB) *Image {
 		defer func() { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }()
 	}
 
-	out := w.sqliteFile(conn)
-	if isNew && pool.InUse > 0 && len(out.Parts) == 1 {
-		panic("the machine holds its connection")
-	}
-	return out
+	return w.sqliteFile(conn, isNew && pool.InUse > 0)
 }
 
-// sqliteFile returns the image of a connection's main database. Two handles of one file share it.
-func (w *walker) sqliteFile(conn *sql.Conn) *Image {
+// sqliteFile returns the image of a connection's main database. Two handles of one file share it. isSecond is set for a
+// new connection beside one that the machine holds.
+func (w *walker) sqliteFile(conn *sql.Conn, isSecond bool) *Image {
 	ctx := context.Background() // no statement waits, and the walk counts the rows
 	query := func(text string) *Image {
 		rows, err := w.rows(ctx, conn, text)
@@ -124,6 +121,9 @@ func (w *walker) sqliteFile(conn *sql.Conn) *Image {
 	// ANALYZE keeps its statistics in the tables sqlite_stat.
 	const schema = "FROM sqlite_master WHERE name NOT LIKE 'sqlite_stat_'"
 	parts := []Part{{".sqlite_master", query("SELECT name, sql " + schema)}}
+	if isSecond && file == "" && len(parts[0].Parts) == 0 {
+		panic("the machine holds the connection with its database")
+	}
 	for _, row := range query("SELECT name " + schema + " AND type = 'table'").Parts {
 		table := w.sqlTable(ctx, conn, row.Parts[0].Text)
 		if table.Unread {

@@ -14,8 +14,8 @@ type layout struct {
 	stateless bool // the type holds nothing to compare, or only process-local values
 	special   func(*walker, reflect.Value) *Image
 	// mark is the entry of Rule.Local that names the type, or the type that it points to.
-	mark   string
-	isHeap bool
+	mark            string
+	isHeap, isError bool
 	// skipped has what the walk misses in a value of the type, or is nil.
 	skipped *Survey
 
@@ -41,7 +41,8 @@ func (r *rules) layoutOf(t reflect.Type) *layout {
 		return known.(*layout)
 	}
 
-	how := &layout{special: r.specialOf(t), stateless: r.isStateless(t), mark: r.markOf(t), isHeap: isHeap(t)}
+	how := &layout{special: r.specialOf(t), stateless: r.isStateless(t), mark: r.markOf(t), isHeap: isHeap(t),
+		isError: t.Implements(reflect.TypeFor[error]())}
 	var skipped Survey
 	switch {
 	case how.stateless:

@@ -29,10 +29,10 @@ func newUnread(text string) *Image {
 	return out
 }
 
-// errorImage returns the image of an error's text. It returns nil if v is no error, or if its method Error panics, as
-// that of a struct which embeds a nil error does.
+// errorImage returns the image of an error's text. It returns nil if v is a nil pointer, or if its method Error
+// panics, as that of a struct which embeds a nil error does.
 func errorImage(v reflect.Value) *Image {
-	if !v.Type().Implements(reflect.TypeFor[error]()) || v.Kind() == reflect.Pointer && v.IsNil() {
+	if v.Kind() == reflect.Pointer && v.IsNil() {
 		return nil
 	}
 	defer func() { _ = recover() }()

@@ -258,6 +258,14 @@ func (n *normalizer) heap(field *Image) *Image {
 // heapList returns the list of elements in the field of a struct that is a heap.
 func heapList(field *Image) *Image {
 	field = resolve(field)
+	if field.Form == Table { // a library's list, whose iteration method passes an index with each element
+		elements := make([]Part, len(field.Parts))
+		for i, p := range field.Parts {
+			elements[i].Image = p.Image
+		}
+		return join(List, elements)
+	}
+
 	for _, p := range field.Parts {
 		if field.Form == Record && p.Form == List {
 			return p.Image

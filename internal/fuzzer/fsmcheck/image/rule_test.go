@@ -214,6 +214,9 @@ func TestLongLists(t *testing.T) {
 		t.Errorf("found %d differences: %.300s", len(found), kindsOf(found))
 	}
 
+	if testing.Short() {
+		return
+	}
 	defer func() {
 		if p := recover(); p != (TooLarge{}) {
 			t.Errorf("a list that could overflow the stack: got %v", p)

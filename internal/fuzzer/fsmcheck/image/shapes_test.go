@@ -143,12 +143,23 @@ type journal struct {
 }
 
 type listHeap struct {
-	list *struct{ elements []int }
+	list *indexedList
 	less func(a, b int) bool
 }
 
 func newListHeap(elements ...int) *listHeap {
-	return &listHeap{list: &struct{ elements []int }{elements}, less: func(a, b int) bool { return a < b }}
+	return &listHeap{list: &indexedList{elements}, less: func(a, b int) bool { return a < b }}
+}
+
+// indexedList is a library's list that passes an index with each element.
+type indexedList struct{ elements []int }
+
+func (l *indexedList) Size() int { return len(l.elements) }
+
+func (l *indexedList) Each(visit func(index, element int)) {
+	for i, element := range l.elements {
+		visit(i, element)
+	}
 }
 
 type hashTable struct {

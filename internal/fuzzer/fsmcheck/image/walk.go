@@ -183,8 +183,10 @@ func (w *walker) walkDynamic(v reflect.Value) *Image {
 	if how.mark != "" {
 		return w.walkCopy(v)
 	}
-	if text := errorImage(v); text != nil {
-		return text
+	if how.isError {
+		if text := errorImage(v); text != nil {
+			return text
+		}
 	}
 
 	in := w.walkCopy(v)
@@ -283,7 +285,11 @@ func (w *walker) fields(v reflect.Value, how *layout) *Image {
 	parts := make([]Part, len(how.fields))
 	for i := range parts {
 		f := &how.fields[i]
-		parts[i] = Part{f.name, w.walk(open(v.Field(f.Index[0])))}
+		value := v.Field(f.Index[0])
+		if !f.IsExported() {
+			value = open(value)
+		}
+		parts[i] = Part{f.name, w.walk(value)}
 	}
 
 	out := join(Record, parts)
