@@ -1,12 +1,14 @@
 package fsmcmd
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"sync"
 
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -17,10 +19,15 @@ const (
 	logName = "machine.log"
 	// logPart is the size of the beginning and of the end that the file keeps, before control codes are escaped.
 	logPart = 1 << 20
+	// maxFramingBytes is more than a line of package testing has.
+	maxFramingBytes = 4096
 )
 
-// machineLog is the file for what the machines and the unit tests print. It exists only if they print something. The
-// beginning is written at once, so that it can be read during a search, and the end by Close.
+// framing matches the lines that package testing prints for tests that pass. Any other line counts as the user's.
+var framing = regexp.MustCompile(`(?m)^(=== [A-Z]+ .*| *--- PASS: .*|PASS|)\n`)
+
+// machineLog is the file for what the machines and the unit tests print. It stays only if that is more than framing.
+// The beginning is written at once, so that it can be read during a search, and the end by Close.
 type machineLog struct {
 	// path is "" if nothing is kept.
 	path string
@@ -31,6 +38,8 @@ type machineLog struct {
 	size    uint64 // of all output
 	end     []byte
 	err     error
+	// own is the beginning of the output without its framing. Its last line may still turn out to be framing.
+	own []byte
 }
 
 // newMachineLog returns the log in the folder out, which may be "". It removes that of an earlier search.
@@ -50,6 +59,10 @@ func newMachineLog(out string) (*machineLog, error) {
 func (l *machineLog) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
+	if len(l.own) < maxFramingBytes && !bytes.Contains(l.own, []byte("\n")) {
+		l.own = framing.ReplaceAll(append(l.own, p...), nil)
+	}
 
 	room := logPart - min(l.size, logPart)
 	l.size += uint64(len(p))
@@ -80,7 +93,7 @@ func (l *machineLog) write(p []byte) {
 	_, l.err = l.escaped.Write(p)
 }
 
-// Close writes the end of the output, and returns a sentence that names the file, or "" if nothing was printed.
+// Close writes the end of the output, and returns a sentence that names the file, or "" if there is none.
 func (l *machineLog) Close() (note string, _ error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -91,9 +104,11 @@ func (l *machineLog) Close() (note string, _ error) {
 	l.write(l.end[max(len(l.end)-logPart, 0):])
 
 	switch {
+	case l.file != nil && len(l.own) == 0:
+		return "", errors.Join(l.file.Close(), os.Remove(l.path))
 	case l.file != nil:
 		return "The machine's own output is in " + l.path + ".", errors.Join(l.err, l.file.Close())
-	case l.path == "" && l.size > 0:
+	case l.path == "" && len(l.own) > 0:
 		return "To keep the machine's own output, give --out.", nil
 	}
 	return "", l.err

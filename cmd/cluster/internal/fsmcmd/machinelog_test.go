@@ -23,6 +23,11 @@ func TestMachineLogKeepsBothEnds(t *testing.T) {
 		{name: "too much", writes: []string{part("a") + "x", part("x"), part("x") + "b", part("b")[1:]},
 			want: part("a") + "\n… 2,097,153 bytes left out …\n" + part("b")},
 		{name: "no output removes the earlier file"},
+		{name: "only framing", writes: []string{"=== RUN   TestA\n--- PA", "SS: TestA (0.00s)\n",
+			"    --- PASS: TestA/b (0.00s)\nPASS\n"}},
+		{name: "a line within framing", writes: []string{"=== RUN   TestA\n", "PASSWORD\n", "PASS\n"},
+			want: "=== RUN   TestA\nPASSWORD\nPASS\n"},
+		{name: "an unfinished line", writes: []string{"PASS\n", "a"}, want: "PASS\na"},
 	} {
 		l, err := newMachineLog(out)
 		if err != nil {
@@ -36,6 +41,16 @@ func TestMachineLogKeepsBothEnds(t *testing.T) {
 		got, missing := os.ReadFile(path)
 		if err != nil || string(got) != tc.want || strings.Contains(note, path) != (missing == nil) {
 			t.Errorf("%s: got %d bytes, want %d; note %q, error %v", tc.name, len(got), len(tc.want), note, err)
+		}
+	}
+}
+
+func TestOnlyOwnOutputAsksForAFolder(t *testing.T) {
+	for text, asks := range map[string]bool{"PASS\n": false, "applied\nPASS\n": true} {
+		l := &machineLog{}
+		_, _ = io.WriteString(l, text)
+		if note, err := l.Close(); err != nil || strings.Contains(note, "--out") != asks {
+			t.Errorf("%q: got %q, %v", text, note, err)
 		}
 	}
 }
