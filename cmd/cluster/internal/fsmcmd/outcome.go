@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -43,6 +44,19 @@ func (o *Outcome) addCorpus(read int, skipped []error) {
 		o.Caveats = append(o.Caveats,
 			fmt.Sprintf("%d of %d files of the corpus could not be run", len(skipped), o.CorpusFiles.Total))
 		o.notes = append(o.notes, fmt.Sprintf("warning: skipped %v", skipped[0]))
+	}
+}
+
+// addBuild notes what the build has guessed or left out. A warning may mean that less was judged, so the verdict
+// mentions it: JUnit and a merge of shards show nothing else.
+func (o *Outcome) addBuild(b *fsmbuild.Built) {
+	o.Describe = b.Program.Describe
+	o.Caveats = append(o.Caveats, b.Caveats...)
+	if len(b.Warnings) > 0 {
+		o.Caveats = append(o.Caveats, "the build gave "+display.Count(uint64(len(b.Warnings)), "warning"))
+	}
+	for _, warning := range b.Warnings {
+		o.notes = append(o.notes, "warning: "+warning)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -32,6 +33,17 @@ func TestVerdicts(t *testing.T) {
 		if got := string(r.Verdict) + ": " + r.Summary; !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
+	}
+}
+
+func TestTheBuildQualifiesTheVerdict(t *testing.T) {
+	o := Outcome{Result: fsmcheck.Result{Stats: judged}}
+	o.addBuild(&fsmbuild.Built{Caveats: []string{"a was not compared"}, Warnings: []string{"b was left out"}})
+
+	r := o.Report()
+	if !strings.Contains(r.Summary, "but a was not compared, and the build gave 1 warning.") ||
+		fmt.Sprint(r.Notes) != "[warning: b was left out]" {
+		t.Errorf("got %q, %q", r.Summary, r.Notes)
 	}
 }
 

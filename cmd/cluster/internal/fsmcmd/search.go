@@ -45,7 +45,7 @@ type Listener struct {
 	Phase    func(name string)
 	Progress func(seconds float64, line string)
 	Found    func(*runner.Failure)
-	// Built gets the hash of the binary's inputs.
+	// Built gets the hash of the binary.
 	Built func(id string)
 }
 
@@ -164,9 +164,8 @@ func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) (err err
 	}
 	r.Phase("")
 	r.Built(r.built.ID)
-	r.outcome.Describe = r.built.Program.Describe
-	r.outcome.Caveats = append(r.outcome.Caveats, r.built.Caveats...)
-	for _, warning := range r.built.Warnings {
+	r.outcome.addBuild(r.built)
+	for _, warning := range r.built.Warnings { // the verdict may be long in coming, or fail to come
 		cli.Println(r.c.ErrOrStderr(), "warning:", display.OneLine(warning))
 	}
 
