@@ -5,7 +5,6 @@ package sandbox
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -16,11 +15,13 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox/launcher"
 )
 
 // Run runs a program in the sandbox, and kills it when ctx ends. A program that fails or is killed is no error.
 func Run(ctx context.Context, c Command) (Result, error) {
-	version, err := landlockVersion()
+	version, err := launcher.LandlockVersion()
 	if err != nil {
 		return Result{}, fmt.Errorf("%w (Landlock: %w)", ErrUnavailable, err)
 	}
@@ -44,7 +45,7 @@ func Run(ctx context.Context, c Command) (Result, error) {
 	}
 	defer unix.Close(control)
 
-	s := supervisor{dir: dir, movesFiles: version >= landlockRefer, denials: denials{notify: c.OnDenied}}
+	s := supervisor{dir: dir, movesFiles: version >= launcher.LandlockRefer, denials: denials{notify: c.OnDenied}}
 	if c.Server {
 		s.server = true
 		s.maxDisk = diskFactor * c.MaxBytes
@@ -79,11 +80,6 @@ func Run(ctx context.Context, c Command) (Result, error) {
 
 // startLauncher starts this binary as the launcher, and returns a socket on which that reports.
 func startLauncher(ctx context.Context, c Command, dir string) (cmd *exec.Cmd, control int, err error) {
-	settings, err := json.Marshal(profile{Dir: dir, Files: len(c.Files), Server: c.Server, SkipSync: c.SkipSync})
-	if err != nil {
-		return nil, 0, err
-	}
-
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_SEQPACKET|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return nil, 0, os.NewSyscallError("socketpair", err)
@@ -91,8 +87,9 @@ func startLauncher(ctx context.Context, c Command, dir string) (cmd *exec.Cmd, c
 	theirs := os.NewFile(uintptr(pair[1]), "control")
 	defer theirs.Close()
 
+	profile := launcher.Profile{Dir: []byte(dir), Files: len(c.Files), Server: c.Server, SkipSync: c.SkipSync}
 	cmd = exec.CommandContext(ctx, "/proc/self/exe")
-	cmd.Args = append([]string{launcherName, string(settings), c.Path}, c.Args...)
+	cmd.Args = profile.Args(c.Path, c.Args)
 	cmd.Dir = cmp.Or(c.WorkDir, dir)
 	if !c.EmptyEnv {
 		cmd.Env = cmd.Environ()

@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox/launcher"
 )
 
 // supervisor answers the system calls that the filter does not allow by itself.
@@ -69,7 +71,7 @@ func (s *supervisor) answer() error {
 }
 
 func (s *supervisor) decide(r *request) decision {
-	if r.arch != auditArch {
+	if r.arch != launcher.AuditArch {
 		return deny("make a system call of another architecture")
 	}
 	if s.server {

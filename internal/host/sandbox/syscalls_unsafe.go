@@ -10,42 +10,6 @@ import (
 
 // This file has the system calls for which golang.org/x/sys has no function.
 
-func result(value, _ uintptr, errno unix.Errno) (int, error) {
-	if errno != 0 {
-		return 0, errno
-	}
-	return int(value), nil
-}
-
-func landlockVersion() (int, error) {
-	return result(unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION))
-}
-
-// newRuleset returns a ruleset that denies the given kinds of access to files.
-func newRuleset(handled uint64) (int, error) {
-	attr := unix.LandlockRulesetAttr{Handled_access_fs: handled}
-	return result(unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, uintptr(unsafe.Pointer(&attr)), unsafe.Sizeof(attr), 0))
-}
-
-func allowBeneath(ruleset, fd int, access uint64) error {
-	attr := unix.LandlockPathBeneathAttr{Allowed_access: access, Parent_fd: int32(fd)}
-	_, err := result(unix.Syscall6(unix.SYS_LANDLOCK_ADD_RULE, uintptr(ruleset), unix.LANDLOCK_RULE_PATH_BENEATH,
-		uintptr(unsafe.Pointer(&attr)), 0, 0, 0))
-	return err
-}
-
-func restrictSelf(ruleset int) error {
-	_, err := result(unix.Syscall(unix.SYS_LANDLOCK_RESTRICT_SELF, uintptr(ruleset), 0, 0))
-	return err
-}
-
-// installFilter installs a seccomp filter for the calling thread, and returns its listener, which closes on exec.
-func installFilter(filter []unix.SockFilter) (int, error) {
-	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
-	return result(unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER,
-		uintptr(unsafe.Pointer(&program))))
-}
-
 // request is a system call that waits for the supervisor: struct seccomp_notif.
 type request struct {
 	id     uint64
@@ -67,9 +31,7 @@ type response struct {
 
 func receiveRequest(listener int) (*request, error) {
 	r := new(request)
-	_, err := result(unix.Syscall(unix.SYS_IOCTL, uintptr(listener), unix.SECCOMP_IOCTL_NOTIF_RECV,
-		uintptr(unsafe.Pointer(r))))
-	return r, err
+	return r, ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_RECV, unsafe.Pointer(r))
 }
 
 // checkWaiting returns ENOENT if the call of a request has been interrupted.
@@ -95,9 +57,15 @@ func replaceDescriptor(listener int, r *request, ours, flags int) error {
 // operate performs an operation on a request. It repeats one that a signal interrupts, or the call would wait forever.
 func operate(listener int, operation uintptr, arg unsafe.Pointer) error {
 	for {
-		_, err := result(unix.Syscall(unix.SYS_IOCTL, uintptr(listener), operation, uintptr(arg)))
-		if err != unix.EINTR {
+		if err := ioctl(listener, operation, arg); err != unix.EINTR {
 			return err
 		}
 	}
+}
+
+func ioctl(fd int, operation uintptr, arg unsafe.Pointer) error {
+	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), operation, uintptr(arg)); errno != 0 {
+		return errno
+	}
+	return nil
 }

@@ -1,8 +1,9 @@
-package sandbox
+package launcher
 
 import "golang.org/x/sys/unix"
 
-const auditArch = unix.AUDIT_ARCH_AARCH64
+// AuditArch identifies the system calls of this architecture.
+const AuditArch = unix.AUDIT_ARCH_AARCH64
 
 // harmlessArchCalls are the harmless calls that only this architecture has.
 var harmlessArchCalls []uint32
@@ -11,6 +12,3 @@ var harmlessArchCalls []uint32
 var serverArchCalls []uint32
 
 func serverArchRules() []unix.SockFilter { return nil }
-
-// withModernCall returns r, since this architecture has no older forms of calls.
-func withModernCall(r *request) *request { return r }

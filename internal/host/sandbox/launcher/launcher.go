@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package sandbox
+package launcher
 
 import (
 	"encoding/json"
@@ -13,21 +13,27 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// launcherName, as the name of this binary, makes it the launcher. Its arguments are a profile in JSON, and the program
+// launcherName, as the name of this binary, makes it the launcher. Its arguments are a Profile in JSON, and the program
 // with its own arguments.
 const launcherName = "lockstep-sandbox-launcher"
 
-// profile is the part of a Command that the launcher needs.
-type profile struct {
-	Dir      string
+// Profile is the part of a sandbox.Command that the launcher needs.
+type Profile struct {
+	Dir      []byte // JSON would change a string that is not UTF-8
 	Files    int
 	Server   bool
 	SkipSync bool
 }
 
+// Args returns the arguments, from the name on, with which this binary launches a program.
+func (p Profile) Args(path string, args []string) []string {
+	text, _ := json.Marshal(p) // its fields always marshal
+	return append([]string{launcherName, string(text), path}, args...)
+}
+
 // controlSocket returns the launcher's socket, which follows the program's descriptors. A report on it is an errno in
 // one byte and the step that has failed, or a zero with the filter's listener.
-func (p profile) controlSocket() int { return unix.Stderr + p.Files + 1 }
+func (p Profile) controlSocket() int { return unix.Stderr + p.Files + 1 }
 
 // Restrictions cannot be applied between the fork and the exec of package os/exec, so they need a process in between.
 func init() {
@@ -35,7 +41,7 @@ func init() {
 		return
 	}
 
-	var p profile
+	var p Profile
 	if json.Unmarshal([]byte(os.Args[1]), &p) != nil {
 		os.Exit(1)
 	}
@@ -50,7 +56,7 @@ func init() {
 }
 
 // launch restricts this process and replaces it with a program. It returns only if a step fails.
-func launch(p profile, args []string) (step string, err error) {
+func launch(p Profile, args []string) (step string, err error) {
 	// The restrictions apply to one thread, and execve ends all others.
 	runtime.LockOSThread()
 
@@ -122,20 +128,20 @@ func dropNetworkCapabilities() error {
 
 // The versions of Landlock that have added rights.
 const (
-	landlockRefer    = 2 // before it, no file can move to another directory
+	LandlockRefer    = 2 // before it, no file can move to another directory
 	landlockTruncate = 3
 )
 
 // confineWrites lets the calling thread change only the files in the folder, and write to /dev/null.
-func confineWrites(p profile) error {
-	version, err := landlockVersion()
+func confineWrites(p Profile) error {
+	version, err := LandlockVersion()
 	if err != nil {
 		return err
 	}
 
 	allowed := uint64(unix.LANDLOCK_ACCESS_FS_WRITE_FILE | unix.LANDLOCK_ACCESS_FS_MAKE_REG |
 		unix.LANDLOCK_ACCESS_FS_REMOVE_FILE | unix.LANDLOCK_ACCESS_FS_MAKE_DIR | unix.LANDLOCK_ACCESS_FS_REMOVE_DIR)
-	if version >= landlockRefer {
+	if version >= LandlockRefer {
 		allowed |= unix.LANDLOCK_ACCESS_FS_REFER
 	}
 	if version >= landlockTruncate {
@@ -152,7 +158,8 @@ func confineWrites(p profile) error {
 	}
 	defer unix.Close(ruleset)
 
-	for path, access := range map[string]uint64{p.Dir: allowed, os.DevNull: unix.LANDLOCK_ACCESS_FS_WRITE_FILE} {
+	rules := map[string]uint64{string(p.Dir): allowed, os.DevNull: unix.LANDLOCK_ACCESS_FS_WRITE_FILE}
+	for path, access := range rules {
 		fd, err := unix.Open(path, unix.O_PATH|unix.O_CLOEXEC, 0)
 		if err != nil {
 			return err

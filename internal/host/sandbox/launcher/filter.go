@@ -1,6 +1,6 @@
 //go:build linux && (amd64 || arm64)
 
-package sandbox
+package launcher
 
 import (
 	"slices"
@@ -63,9 +63,9 @@ const (
 )
 
 // newFilter returns the filter for the process pid. Calls that it does not allow go to the supervisor.
-func newFilter(p profile, pid uint32) []unix.SockFilter {
+func newFilter(p Profile, pid uint32) []unix.SockFilter {
 	// The calls of another architecture have other numbers. Those of x32 have a high bit set, and match no rule.
-	filter := []unix.SockFilter{load(archOffset), jump(unix.BPF_JEQ, auditArch, 1, 0), ret(supervise), load(callOffset)}
+	filter := []unix.SockFilter{load(archOffset), jump(unix.BPF_JEQ, AuditArch, 1, 0), ret(supervise), load(callOffset)}
 	rule := func(call uint32, body ...unix.SockFilter) { filter = append(filter, when(call, body...)...) }
 
 	// The first rule for a call decides.
