@@ -10,11 +10,14 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
 const (
 	treeSuffix = ".tree"
+	// treeNameBytes is the length of the hash in the name of a tree.
+	treeNameBytes = 12
 	// treeLifetime is the time after which an unused tree is removed. Trees are small, and do not count towards Limit.
 	treeLifetime = 30 * 24 * time.Hour
 )
@@ -29,7 +32,7 @@ type Tree struct {
 // same path.
 func (c *Cache) Place(t Tree) (dir string) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%x %q", t.Files, t.Links)) // fmt sorts the keys
-	name := fmt.Sprintf("%x%s", sum[:12], treeSuffix)
+	name := fmt.Sprintf("%x%s", sum[:treeNameBytes], treeSuffix)
 
 	c.use(func(f folder) {
 		_ = f.Chtimes(name, time.Time{}, time.Now()) // as in touch
@@ -73,7 +76,8 @@ func (f folder) writeTree(root string, t Tree) error {
 }
 
 func (f folder) evictTrees() {
-	names, _ := fs.Glob(f.FS(), "*"+treeSuffix)
+	// The user chooses the folder, and may keep other files with this suffix in it.
+	names, _ := fs.Glob(f.FS(), strings.Repeat("[0-9a-f]", 2*treeNameBytes)+treeSuffix)
 	for _, name := range names {
 		if info, err := f.Lstat(name); err == nil && time.Since(info.ModTime()) > treeLifetime {
 			_ = f.RemoveAll(name) // another command may have been faster

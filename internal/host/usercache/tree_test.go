@@ -35,11 +35,12 @@ func TestUnusedTreeIsRemoved(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(outside, "kept"), nil, 0o600))
 	used, unused := Tree{Links: map[string]string{"used": outside}}, Tree{Links: map[string]string{"unused": outside}}
 
-	dirs := []string{c.Place(used), c.Place(unused)}
+	dirs := []string{c.Place(used), c.Place(unused), filepath.Join(c.dir, "users"+treeSuffix)}
+	must(t, os.Mkdir(dirs[2], 0o700))
 	for _, dir := range dirs {
 		must(t, os.Chtimes(dir, time.Time{}, time.Now().Add(-2*treeLifetime)))
 	}
 	c.Place(used)
-	wantFiles(t, c.dir, filepath.Base(dirs[0]))
+	wantFiles(t, c.dir, filepath.Base(dirs[0]), filepath.Base(dirs[2]))
 	wantFiles(t, outside, "kept")
 }
