@@ -22,8 +22,6 @@ type Toolchain struct {
 	// Go is its path, and Env has further variables for its environment.
 	Go  string
 	Env []string
-	// Files has the contents of the changed files, by their absolute paths.
-	Files map[string][]byte
 }
 
 // withHostSettings returns a context whose go commands follow o, and stay valid as long as o.Scratch.
@@ -40,8 +38,8 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 		s.args = append(s.args, "-mod=readonly")
 	}
 
-	var env struct{ GOROOT, GOMODCACHE, GOVERSION string }
-	if readGoJSON(ctx, dir, &env, "env", "-json", "GOROOT", "GOMODCACHE", "GOVERSION") != nil {
+	var env struct{ GOROOT, GOVERSION string }
+	if readGoJSON(ctx, dir, &env, "env", "-json", "GOROOT", "GOVERSION") != nil {
 		return ctx, nil // go list fails too, and explains why
 	}
 	if !isGoCacheWritable(ctx) {
@@ -52,7 +50,7 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 		return ctx, nil
 	}
 
-	t, err := o.Toolchain(env.GOROOT, env.GOMODCACHE, env.GOVERSION)
+	t, err := o.Toolchain(env.GOROOT, env.GOVERSION)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +59,7 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 
 	list := filepath.Join(o.Scratch, "toolchain.overlay")
 	s.args = append(s.args, "-overlay="+list)
-	if err := overlay(t.Files).write(list, s.replaced); err != nil {
+	if err := (overlay{}).write(list, s.replaced); err != nil {
 		return nil, err
 	}
 	return ctx, s.readOverlay(list, dir)

@@ -23,7 +23,7 @@ type InspectOptions struct {
 	// Scratch is the absolute path of a folder, which must last as long as Inspection.Compiler is used.
 	Scratch string
 	// Toolchain, which may be nil, returns the toolchain to use in place of the one with these values of go env.
-	Toolchain func(goroot, gomodcache, version string) (Toolchain, error)
+	Toolchain func(goroot, version string) (Toolchain, error)
 	// DynamicName is that of the machine that lockstepFSM has returned in an earlier run, or "".
 	DynamicName string
 }

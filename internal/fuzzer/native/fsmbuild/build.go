@@ -109,13 +109,13 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 
 // analyze sets all that follows from the source.
 func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
-	prepare := func(goroot, gomodcache, version string) (gobuild.Toolchain, error) {
-		t, err := stdlib.Prepare(goroot, gomodcache, version)
+	prepare := func(goroot, version string) (gobuild.Toolchain, error) {
+		t, err := stdlib.Prepare(goroot, version)
 		if err != nil {
 			return gobuild.Toolchain{}, err
 		}
 		b.Program.Uncontrolled = t.Uncontrolled
-		return gobuild.Toolchain{Go: t.Go, Env: t.Env, Files: t.Files}, nil
+		return gobuild.Toolchain{Go: t.Go, Env: t.Env}, nil
 	}
 	in, err := gobuild.Inspect(ctx, dir, gobuild.InspectOptions{Scratch: b.scratch, Toolchain: prepare,
 		DynamicName: dynamicName})

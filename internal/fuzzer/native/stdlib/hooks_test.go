@@ -70,15 +70,15 @@ func TestHooks(t *testing.T) {
 }
 
 // goEnv describes the Go in PATH, or skips the test if the edits are not for it.
-func goEnv(t *testing.T) (goroot, gomodcache, version string) {
+func goEnv(t *testing.T) (goroot, version string) {
 	t.Helper()
-	out, err := exec.Command("go", "env", "GOROOT", "GOMODCACHE", "GOVERSION").Output()
+	out, err := exec.Command("go", "env", "GOROOT", "GOVERSION").Output()
 	must(t, err)
 	values := strings.Split(string(out), "\n")
-	if err := checkVersion(values[2]); err != nil {
-		t.Skipf("go is %s, and %v", values[2], err)
+	if err := checkVersion(values[1]); err != nil {
+		t.Skipf("go is %s, and %v", values[1], err)
 	}
-	return values[0], values[1], values[2]
+	return values[0], values[1]
 }
 
 // copyApp copies testdata, adds the packages that a user's binary gets, and returns the folder of the module app.

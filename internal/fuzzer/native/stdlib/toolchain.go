@@ -20,15 +20,12 @@ type Toolchain struct {
 	// Go is the go command to run, and Env has the variables to add to the end of its environment.
 	Go  string
 	Env []string
-	// Files has files for the builder's overlay, by absolute path. It is empty: the GOROOT in Env has all changes.
-	Files map[string][]byte
 	// Uncontrolled says why the hooks are missing, or is "". Go and Env can be used in both cases.
 	Uncontrolled string
 }
 
-// Prepare returns the toolchain for the values that go env prints for GOROOT, GOMODCACHE and GOVERSION in the user's
-// package. An installed and a downloaded toolchain are treated alike, so the second is ignored.
-func Prepare(goroot, _, version string) (*Toolchain, error) {
+// Prepare returns the toolchain for the values that go env prints for GOROOT and GOVERSION in the user's package.
+func Prepare(goroot, version string) (*Toolchain, error) {
 	if !filepath.IsAbs(goroot) {
 		return nil, fmt.Errorf("invalid GOROOT %q: want an absolute path", goroot)
 	}

@@ -23,7 +23,7 @@ func fakeRoot(t *testing.T, change func(anchor string) string) string {
 }
 
 func TestEditsKeepLineNumbers(t *testing.T) {
-	goroot, _, version := goEnv(t)
+	goroot, version := goEnv(t)
 	files, err := editedFiles(goroot, version)
 	must(t, err)
 	for name, text := range files {
@@ -48,7 +48,7 @@ func TestUnknownLibraryIsNotEdited(t *testing.T) {
 			lastAnchor: edits[len(edits)-1].anchor + last},
 	} {
 		root := fakeRoot(t, func(anchor string) string { return strings.Replace(anchor, last, tc.lastAnchor, 1) })
-		got, err := Prepare(root, "", tc.version)
+		got, err := Prepare(root, tc.version)
 		must(t, err)
 		if got.Go != filepath.Join(root, "bin", "go") || !strings.Contains(got.Uncontrolled, tc.want) {
 			t.Errorf("%s: got %+v, want the usual go and %q", tc.name, got, tc.want)
@@ -67,9 +67,9 @@ func TestMirrorHasAStablePlace(t *testing.T) {
 		{cache: os.DevNull + "/cache", wantBelow: temporary},
 	} {
 		t.Setenv(usercache.Variable, tc.cache)
-		first, err := Prepare(root, "", "go1.27.3")
+		first, err := Prepare(root, "go1.27.3")
 		must(t, err)
-		second, err := Prepare(root, "", "go1.27.3")
+		second, err := Prepare(root, "go1.27.3")
 		must(t, err)
 
 		goroot := filepath.Dir(filepath.Dir(first.Go))
