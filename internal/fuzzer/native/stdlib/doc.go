@@ -2,7 +2,7 @@
 // and map order in a user's test binary.
 //
 //	time.Now, Since, Until and Sleep ─────────────────────────────╮
-//	math/rand, os.CreateTemp, sync.Map ───────────────────────────┤
+//	math/rand, os.CreateTemp, sync.Map, hash/maphash ─────────────┤
 //	range, packages maps and reflect ──▶ internal/runtime/maps ───┼──▶ runtime ──▶ package sources
 //	crypto/rand ───────────────────────▶ crypto/internal/sysrand ─╯
 //

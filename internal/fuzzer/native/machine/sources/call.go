@@ -37,7 +37,7 @@ func (c *call) variant(s protocol.Site) int {
 	return 0
 }
 
-// read returns a random number, the clock in nanoseconds since 1970, or the variant of map order.
+// read returns a random number, the clock in nanoseconds since 1970, or the variant of map order or of a seed.
 func (c *call) read(kind int, r *reader, goroutine uint64) uint64 {
 	variant := 0
 	if r.site.Source != 0 {

@@ -10,7 +10,7 @@ import (
 // The kinds of read, as the files that package stdlib adds number them.
 const (
 	readOrder = iota
-	readSyncMapSeed
+	readSeed  // of a sync.Map, or of package maphash
 	readClock
 	readRandom
 	readUnvaried // the name of a temporary file, or the seed of a map on the stack

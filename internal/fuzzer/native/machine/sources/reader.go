@@ -92,11 +92,14 @@ func sourceOf(kind int, via string) protocol.Source {
 		return protocol.Random
 	case readOrder:
 		return protocol.MapOrder
-	case readSyncMapSeed:
-		// Range calls no hook, so the order varies with the seed, which the map's first use chooses. A library's
-		// sync.Map is left alone: most are caches that only the first machine of a process would initialize.
-		if packageOf(via) == "sync" {
+	case readSeed:
+		// A library's seed is left alone, which errs towards a pass. Most are of caches that only the first machine of
+		// a process would initialize, or of tables whose buckets package image would take for data.
+		switch packageOf(via) {
+		case "sync": // Range calls no hook, so the order varies with the seed, which the map's first use chooses
 			return protocol.MapOrder
+		case "hash/maphash":
+			return protocol.Random
 		}
 	}
 	return 0

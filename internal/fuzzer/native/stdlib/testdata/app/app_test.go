@@ -116,7 +116,8 @@ var reads = []struct {
 		return keys
 	}},
 	{"the zone", protocol.TimeZone, func() any { return time.Unix(0, 0).Format(time.RFC3339) }},
-	{"maphash", 0, func() any { return maphash.String(maphash.MakeSeed(), "a") }},
+	{"a seed", protocol.Random, func() any { return maphash.String(maphash.MakeSeed(), "a") }},
+	{"a Hash without a seed", protocol.Random, func() any { return new(maphash.Hash).Sum64() }},
 	{"a logger", 0, func() any {
 		var out strings.Builder
 		log.New(&out, "", log.LstdFlags|log.LUTC).Print()
