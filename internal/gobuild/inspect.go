@@ -79,8 +79,8 @@ func (s *source) inspect(dynamicName string) (*Inspection, error) {
 		return nil, s.refusal(fmt.Sprintf("%s cannot be analyzed (%v)", raftfsm.Function, failure))
 	}
 	if in.Creation == nil {
-		s.refuse(own.Pos(), "want func %s(t testing.TB) raft.FSM. It may take a *testing.T, return the machine's own type "+
-			"or another interface, and return an error too", raftfsm.Function)
+		s.refuse(own.Pos(), "want func %s(t testing.TB) raft.FSM. It may take a *testing.T, return the machine's "+
+			"own type or another interface, and return an error too", raftfsm.Function)
 		return nil, s.refusal(s.refusals...)
 	}
 
@@ -129,7 +129,8 @@ func (in *Inspection) localNames(d directives) (names []string) {
 	for _, t := range d.localTypes {
 		// The machine would be left out too, and every check would pass.
 		if m := in.Result; m != nil && (t == m.Type.Obj() || m.Base != nil && t == m.Base.Obj()) {
-			in.source.refuse(t.Pos(), "//lockstep:local %s names the machine itself: name its fields, as %[1]s.FIELD", t.Name())
+			in.source.refuse(t.Pos(), "//lockstep:local %s names the machine itself: name its fields, as %[1]s.FIELD",
+				t.Name())
 		}
 		add(t.Pkg().Path(), t.Name(), "")
 	}

@@ -5,6 +5,7 @@
 //
 //	record ───────────▶ record/tap                    the calls that the package's unit tests make
 //	       ╰──────────▶ record/logtap                 the entries that a raft.FSM applies
+//	fsmbuild ─────────▶ machine, with package image   serves a raft.FSM to the native judge
 //	search ───────────▶ search/remix, search/probe    recombines those calls, and proposes sequences
 //	gotest                                            turns a failure into a plain Go test
 //	       ╰── wire ──╯                               what the two sides exchange
@@ -13,5 +14,6 @@
 //
 //   - The user's code runs only in the sandbox, apart from a record.Command, which the user has named.
 //   - Nothing is written to the user's module: edited and added files exist only in an overlay.
-//   - The packages on the right, and wire, use the language of Go 1.24 and the standard library of Go 1.25.
+//   - The packages on the right, and wire, use the language of Go 1.24 and the standard library of Go 1.25. Only
+//     machine may use those of Go 1.26.
 package native

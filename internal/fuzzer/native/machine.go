@@ -33,7 +33,8 @@ func MachineFiles(modulePath, raft string) (map[string][]byte, error) {
 
 	renames := []string{`"` + library.HashicorpRaft + `"`, `raft "` + raft + `"`}
 	for _, t := range trees {
-		renames = append(renames, `"`+ownParent+t.parent+t.root, `"`+path.Join(modulePath, MachineFolder, path.Base(t.root)))
+		copied := path.Join(modulePath, MachineFolder, path.Base(t.root))
+		renames = append(renames, `"`+ownParent+t.parent+t.root, `"`+copied)
 	}
 	imports := strings.NewReplacer(renames...)
 

@@ -22,8 +22,8 @@ type Process struct {
 	Args   []string
 	// Env has the variables that it gets all the same.
 	Env []string
-	// ServerDir, unless it is "", is the directory of a server's package. The process then runs there, with more memory,
-	// with PATH and a HOME, and with what sandbox.Command.Server allows.
+	// ServerDir, unless it is "", is the directory of a server's package. The process then runs there, with more
+	// memory, with PATH and a HOME, and with what sandbox.Command.Server allows.
 	ServerDir string
 	// Timeout is the time after which it is killed.
 	Timeout time.Duration

@@ -70,7 +70,8 @@ func lockstepFSM(t *testing.T) (*fsm, error) { return &fsm{keys: map[string]bool
 func (*Store) InvariantOfBase() bool { return true }
 func TestLockstepMachine(t *testing.T) {
 	f, _ := lockstepFSM(t)
-	f.Apply(&raft.Log{Index: 7, Term: 3, Data: []byte(` + "`" + `{"Op":"set","Key":"a"}` + "`" + `), Extensions: []byte("x")})
+	f.Apply(&raft.Log{Index: 7, Term: 3, Data: []byte(` + "`" + `{"Op":"set","Key":"a"}` + "`" + `),
+		Extensions: []byte("x")})
 	f.Apply(&raft.Log{Data: make([]byte, 256<<10)})
 }`,
 	"lockstep_glue0_test.go": `package main
@@ -228,7 +229,8 @@ func TestWorkspace(t *testing.T) {
 	check(t, r.Problems, "some tests do not compile")
 
 	t.Chdir(root)
-	r, err = b.RecordCommand(t.Context(), record.Command{Args: []string{"go", "run", "./store/core/run"}, Output: t.Output()})
+	r, err = b.RecordCommand(t.Context(), record.Command{Args: []string{"go", "run", "./store/core/run"},
+		Output: t.Output()})
 	check(t, logsOf(t, r, err), "[go run ./store/core/run 4 0 1]")
 }
 

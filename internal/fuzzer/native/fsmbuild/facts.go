@@ -126,7 +126,9 @@ func (b *Built) findVariables(o *overlay) {
 func (b *Built) findSnapshotFacts(in *gobuild.Inspection) {
 	b.Program.PersistMayLock = true
 	in.Try("the locks of Persist", func() {
-		b.Program.PersistMayLock = in.Result == nil || slices.ContainsFunc(in.Machines(), (*raftfsm.Machine).PersistLocks)
+		if in.Result != nil {
+			b.Program.PersistMayLock = slices.ContainsFunc(in.Machines(), (*raftfsm.Machine).PersistLocks)
+		}
 	})
 	b.Program.SkipsRestoreOnStart = skipsRestoreOnStart(in)
 

@@ -16,8 +16,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
-// The test that serves the machine is in the external test package, since package machine imports the user's raft, which
-// may import the tested package. It reaches unexported names through the variables of package hook.
+// The test that serves the machine is in the external test package, since package machine imports the user's raft,
+// which may import the tested package. It reaches unexported names through the variables of package hook.
 
 const (
 	hookFolder = "hook"
@@ -138,7 +138,8 @@ func (o *overlay) setupFields() string {
 	}
 
 	fields := fmt.Sprintf("Modules: []lockstep_sources.Module{%s},\n"+
-		"Rule: lockstep_image.Rule{Modules: %#v, Package: %q, Local: %#v}", &modules, paths, o.Package.ImportPath, o.Local)
+		"Rule: lockstep_image.Rule{Modules: %#v, Package: %q, Local: %#v}", &modules, paths, o.Package.ImportPath,
+		o.Local)
 	if names := ignoredProperties(o.Inspection); names != nil {
 		fields += fmt.Sprintf(",\nIgnored: %#v", names)
 	}

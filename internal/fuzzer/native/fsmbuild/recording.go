@@ -76,12 +76,13 @@ func (b *Built) RecordTests(ctx context.Context, o RecordOptions) (*Recording, e
 	return other, nil
 }
 
-// recordOther records the tests in b.otherDir. Their build has the same overlay, and so finds its dependencies compiled.
+// recordOther records the tests in b.otherDir. With the same overlay, their build finds its dependencies compiled.
 func (b *Built) recordOther(ctx context.Context, o RecordOptions) (*Recording, error) {
 	tests := gobuild.TestBuild{Dir: b.otherDir, Files: b.files, Binary: filepath.Join(b.scratch, "other.test")}
 	binary, err := b.taps.Compile(ctx, b.compiler, tests, nil)
 	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
-		return &Recording{Problems: []string{fmt.Sprintf("the tests in %s do not compile (%v)", b.otherDir, output)}}, nil
+		problem := fmt.Sprintf("the tests in %s do not compile (%v)", b.otherDir, output)
+		return &Recording{Problems: []string{problem}}, nil
 	}
 	if err != nil {
 		return nil, err

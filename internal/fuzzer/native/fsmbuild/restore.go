@@ -48,7 +48,7 @@ func skipsRestoreOnStart(in *gobuild.Inspection) (skips bool) {
 		_ = fs.WalkDir(os.DirFS(module.Dir), ".", func(path string, e fs.DirEntry, err error) error { // it returns none
 			switch {
 			case err != nil || path == ".":
-			case e.IsDir() && (e.Name() == "vendor" || e.Name() == "testdata" || strings.ContainsAny(e.Name()[:1], "._")):
+			case e.IsDir() && isOutsideModule(e.Name()):
 				return fs.SkipDir
 			case strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go"):
 				skips = skips || sets(filepath.Join(module.Dir, path))
@@ -57,4 +57,9 @@ func skipsRestoreOnStart(in *gobuild.Inspection) (skips bool) {
 		})
 	}
 	return skips
+}
+
+// isOutsideModule reports whether the pattern ./... leaves out a directory with this name.
+func isOutsideModule(name string) bool {
+	return name == "vendor" || name == "testdata" || name[0] == '.' || name[0] == '_'
 }

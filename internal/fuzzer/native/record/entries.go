@@ -29,7 +29,8 @@ type Log struct {
 }
 
 func compareEntries(a, b Entry) int {
-	return cmp.Or(cmp.Compare(a.Index, b.Index), bytes.Compare(a.Data, b.Data), bytes.Compare(a.Extensions, b.Extensions))
+	return cmp.Or(cmp.Compare(a.Index, b.Index), bytes.Compare(a.Data, b.Data),
+		bytes.Compare(a.Extensions, b.Extensions))
 }
 
 // entryLogs collects the entries of many processes.
@@ -105,7 +106,9 @@ func entriesOf(logs []Log) (entries [][]Entry) {
 // log, and may stop at different entries.
 func withoutPrefixes(logs []Log) (kept []Log) {
 	compare := func(a, b []Entry) int { return slices.CompareFunc(a, b, compareEntries) }
-	slices.SortFunc(logs, func(a, b Log) int { return cmp.Or(compare(a.Entries, b.Entries), cmp.Compare(b.Test, a.Test)) })
+	slices.SortFunc(logs, func(a, b Log) int {
+		return cmp.Or(compare(a.Entries, b.Entries), cmp.Compare(b.Test, a.Test))
+	})
 
 	for i, log := range logs {
 		n := len(log.Entries)

@@ -51,5 +51,6 @@ func (b *Binary) likeliestFirst() []string {
 		}
 		return n
 	}
-	return slices.SortedStableFunc(slices.Values(b.Tests), func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
+	byRank := func(a, b string) int { return cmp.Compare(rank(a), rank(b)) }
+	return slices.SortedStableFunc(slices.Values(b.Tests), byRank)
 }

@@ -59,7 +59,8 @@ func moduleProcess(p *gobuild.Package, dir string, searchArg []byte) native.Proc
 	if p.FSM != nil {
 		logBytes = logtap.MaxLogBytes
 	}
-	return native.Process{Timeout: testTime, Inputs: map[string][]byte{tap.DirFile: []byte(dir), tap.InitFile: searchArg},
+	return native.Process{Timeout: testTime,
+		Inputs:  map[string][]byte{tap.DirFile: []byte(dir), tap.InitFile: searchArg},
 		Outputs: map[string]int64{wire.LogFile: logBytes, tap.CutFile: 1, tap.OtherArgsFile: 1}}
 }
 

@@ -85,10 +85,11 @@ type Binary struct {
 	source *testSource
 }
 
-// Compile builds the tests that b describes, with the taps. It leaves out what does not compile or keeps the binary from
-// starting, and fails if that has a match of needed, which may be nil. Errors of the compiler are a gobuild.CompileError.
-func (t *Taps) Compile(ctx context.Context, c *gobuild.Compiler, b gobuild.TestBuild, needed *regexp.Regexp) (*Binary,
-	error) {
+// Compile builds the tests that b describes, with the taps. It leaves out what does not compile or keeps the binary
+// from starting. If needed is not nil, it fails where it would leave out a match of that, or the binary does not start.
+// Errors of the compiler are a gobuild.CompileError.
+func (t *Taps) Compile(ctx context.Context, c *gobuild.Compiler, b gobuild.TestBuild,
+	needed *regexp.Regexp) (*Binary, error) {
 	tapped, err := t.files(serverSetup, func(path string) ([]byte, error) {
 		if text, isEdited := b.Files[path]; isEdited {
 			return text, nil
