@@ -117,7 +117,7 @@ func (*fsm) Restore(io.ReadCloser) error { return nil }`
 			files: files{"raft/b.go": "//go:build lockstep\n\npackage raft\n//lockstep:local a.Server.hits"}},
 		{name: "no property is local", want: " invariant_x ",
 			files: files{"b.go": tagged + "//lockstep:local fsm.InvariantX\n\nfunc (*fsm) InvariantX() bool { return true }"}},
-		{name: "local struct", files: files{"b.go": tagged + "//lockstep:local Server"}, want: "^apply n skip"},
+		{name: "local struct", files: files{"b.go": tagged + "//lockstep:local Server"}, want: "^apply skip"},
 		{name: "local type without fields", files: files{"b.go": tagged + "//lockstep:local id\ntype id int"},
 			want: "there is no id: want .* the struct TYPE"},
 		{name: "mistyped field", files: files{"b.go": tagged + "//lockstep:local fsm.hit"}, want: "there is no fsm.hit"},
