@@ -111,7 +111,7 @@ func (rn *runner) recur(f *finding) *finding {
 func (rn *runner) repeat(f *finding, s script) *finding {
 	s.other = s.lagging()
 	t := f.trial
-	if !t.fits(s) {
+	if !t.fits(s) || s.commands() == 0 { // a replay needs a command
 		return nil
 	}
 
