@@ -1,12 +1,14 @@
 package fsmbuild
 
 import (
+	"cmp"
 	"fmt"
 	"go/types"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/probe"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
@@ -62,6 +64,7 @@ func (b *Built) findKinds(o *overlay) {
 		b.Program.Kinds = append(b.Program.Kinds, shortName(branch.Name))
 		o.reportKind(branch.Body[0].Pos(), i)
 	}
+	o.Try("the rejections of entries", func() { o.reportRejections(branches) })
 	if branches != nil || !isComplete {
 		return
 	}
@@ -78,6 +81,17 @@ func (b *Built) findKinds(o *overlay) {
 			kind, _ := entries.Read(data)
 			return kind
 		}
+	}
+}
+
+// reportRejections makes the code that gives up on an entry say so. Many machines only log an error, and return nil.
+func (o *overlay) reportRejections(branches []raftfsm.Branch) {
+	if len(o.Appliers) == 0 {
+		return
+	}
+	m := o.Appliers[0]
+	for _, statement := range o.Source.Rejections(cmp.Or(m.ApplyBatch, m.Apply), branches) {
+		o.reportKind(statement.Pos(), probe.Rejected)
 	}
 }
 
