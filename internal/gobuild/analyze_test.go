@@ -165,7 +165,7 @@ func TestNotAProgram(t *testing.T) {
 			"raft/raft.go": "package raft\ntype Log struct{ Data []byte }",
 			"a.go": "package a\nimport \"github.com/hashicorp/raft\"\ntype T int\nfunc New() *T { return nil }\n" +
 				"func (*T) Apply(*raft.Log) any { return nil }\nfunc (*T) Get() {}"}},
-		{"database", `(?s)undefined: mapFile.*cannot run a database on disk.*fsmtest`, withDatabase("", "")},
+		{"database", `(?s)undefined: mapFile.*cannot run a database on disk.*lockstepFSM`, withDatabase("", "")},
 		{"named like a database", `undefined: mapFile$`, map[string]string{"go.mod": mod,
 			"bbolt/db.go": "package bbolt\nvar _ = mapFile", "a.go": "package a\nimport _ \"m/bbolt\""}},
 		{"database and a missing module", `mapFile\nA module is missing.*first$`,

@@ -67,7 +67,7 @@ func blamesDiskStore(text string) bool {
 }
 
 const diskAdvice = "\nA replica has no files, so it cannot run a database on disk. " +
-	"To test a raft.FSM that has one, use the package fsmtest"
+	"To test a raft.FSM that has one, declare func lockstepFSM(t testing.TB) raft.FSM in a test file"
 
 // missingModule matches the go command's errors for a module that it cannot find, fetch or verify. If their wording
 // changes, only the advice is lost.
