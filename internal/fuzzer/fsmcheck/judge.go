@@ -158,7 +158,7 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 
 	trials := snapshotTrials
 	if rn.facts.HasFolder {
-		trials = slices.Concat(trials, rn.restartTrials())
+		trials = slices.Concat(trials, rn.restartTrials(s))
 	}
 
 	// The last trial is the likeliest to make a call hang, which ends the log.

@@ -51,6 +51,7 @@ type ledger struct {
 	kinds []Kind
 	// changed is set once entries have changed something, and restored once a snapshot has been restored.
 	changed, restored bool
+	hasKeptState      bool
 	facts             protocol.Machine
 	survey            image.Survey
 	own               []string
@@ -336,6 +337,7 @@ func (l *ledger) addFacts(rn *runner) {
 		l.facts = rn.facts
 	}
 	mergeSurvey(&l.survey, rn.survey)
+	l.hasKeptState = l.hasKeptState || rn.hasKeptState
 	for _, path := range slices.Concat(rn.own.paths, rn.own.kinds) {
 		l.own = appendNew(l.own, pathText(path))
 	}

@@ -47,6 +47,8 @@ type runner struct {
 	// or hung there.
 	refusal       *failure
 	unusableEmpty *outcome
+	// hasKeptState is set once a machine has had data after a restart, before any entry.
+	hasKeptState bool
 	// skipsRecovery is set once the Apply of a machine with ApplyBatch has crashed or hung.
 	skipsRecovery bool
 	// blockedLogs counts the runs in which an open snapshot has blocked Apply.

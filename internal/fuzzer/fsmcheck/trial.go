@@ -120,38 +120,12 @@ var (
 	recoveryTrial = &trial{check: asNote(recoveryCheck), problem: Nondeterminism, headline: recoveryCheck.headline}
 )
 
-// restartTrials returns the trials that restart a machine on its own disk.
-func (rn *runner) restartTrials() []*trial {
-	withoutSnapshot := &trial{check: restartChecks[0], problem: Snapshots,
-		headline: "a restart on its own disk leaves the machine different from one that kept running"}
-	withSnapshot := &trial{check: restartChecks[1], problem: Snapshots, sameAs: []*check{restoreCheck, overwriteCheck},
-		headline: "Restore at a restart on its own disk does not bring the machine back to its snapshot"}
-
-	// With this option, raft applies the entries after the newest snapshot to what the disk holds.
-	if rn.program.SkipsRestoreOnStart {
-		withSnapshot = &trial{problem: Snapshots, headline: withoutSnapshot.headline, reapplies: true,
-			sameAs: []*check{restartChecks[0]},
-			check: &check{name: skippedRestoreName, other: variant{atCut: restartedWithoutRestore}, snapshots: true,
-				sides: restartChecks[0].sides,
-				reason: "With NoSnapshotRestoreOnStart, raft applies the entries after the newest snapshot again at " +
-					"each start. The disk must hold all earlier ones, and Apply must skip the later ones that it holds."}}
-	}
-	return []*trial{withoutSnapshot, withSnapshot}
-}
-
 const snapshotName, skippedRestoreName = "snapshot", "restart without Restore"
 
 // afterSnapshot is a variant.atCut function. The machine writes a snapshot, and applies the rest of the script.
 func afterSnapshot(r *replica, _ *host, _ script) *replica {
 	r.save()
 	return r
-}
-
-// restartedWithoutRestore is like restartedWithSnapshot, but does not restore the snapshot.
-func restartedWithoutRestore(r *replica, h *host, s script) *replica {
-	r.save()
-	r.feed(s.entries, s.cut, s.late)
-	return r.reopen(h)
 }
 
 func withSides(w *check, base, other string) *check {

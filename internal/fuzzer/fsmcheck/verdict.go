@@ -157,6 +157,9 @@ func (l *ledger) searchCaveats() []string {
 	if len(l.kinds) == 0 {
 		caveats = append(caveats, "the kinds of command could not be counted")
 	}
+	if l.facts.HasFolder && l.program.SkipsRestoreOnStart && !l.hasKeptState {
+		caveats = append(caveats, "the machine seems to start empty on its own disk, so NoSnapshotRestoreOnStart was not tried")
+	}
 	if !l.facts.HasFolder && (l.survey.Database || l.survey.Store || l.survey.Files) {
 		caveats = append(caveats, "no restart was tried, since lockstepFSM does not call t.TempDir")
 	}
