@@ -56,6 +56,8 @@ func (rn *runner) pursue(f *finding) {
 	limit := briefShrinkTime
 	if f.class == violation {
 		limit = shrinkTime
+	} else if f.class == lone && rn.ledger.hasLone() { // only the first has its story told
+		limit = 0
 	}
 	shrunk := rn.shrinkWithin(confirmed, limit)
 	rn.ledger.add(shrunk, rn.describe(shrunk))

@@ -113,6 +113,11 @@ func (l *ledger) hasChange() (has bool) {
 	return has
 }
 
+func (l *ledger) hasLone() (has bool) {
+	l.update(func() { has = len(l.lone) > 0 })
+	return has
+}
+
 func (l *ledger) knows(key string) (is bool) {
 	l.update(func() { is = l.known[key] })
 	return is
@@ -215,7 +220,7 @@ func (l *ledger) addLone(f *finding, example *Violation) {
 		i = len(l.lone)
 		l.lone = append(l.lone, &loneValue{area: f.area, field: f.differences[0].Field, example: example})
 	}
-	l.lone[i].causes = appendNew(l.lone[i].causes, f.trial.headline)
+	l.lone[i].causes = appendNew(l.lone[i].causes, f.trial.effect())
 }
 
 // addDenied enters a finding that may be the sandbox's fault.

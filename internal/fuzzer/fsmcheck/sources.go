@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 func sourcesOf(sites []protocol.Site) []protocol.Source {
@@ -108,7 +107,7 @@ func (rn *runner) varyAll(in phase, sites []protocol.Site, variant int, s script
 		}
 	}
 	if len(lines) > 0 {
-		all.headline += " at several of " + strings.Join(display.Abridged(lines, shownNames), ", ")
+		all.headline += " at several of " + listOf(lines)
 	}
 	rn.examine(all, s, base)
 	return false

@@ -65,7 +65,7 @@ func (rn *runner) headline(f *finding) string {
 		areas = appendNew(areas, other.area)
 	}
 	const shown = 3
-	return f.trial.headline + ", in " + strings.Join(display.Abridged(areas, shown), ", ")
+	return f.trial.headline + ", in " + firstOf(areas, shown, ", ")
 }
 
 // withoutFolder replaces the name of the machine's folder, which means nothing after the search.
@@ -198,4 +198,15 @@ func (rn *runner) advice(f *finding) (advice []string) {
 			"lockstepFSM:", "  //lockstep:local "+strings.Join(names, " "))
 	}
 	return advice
+}
+
+// effect says what the trial has found of a field, as the end of a sentence about that.
+func (t *trial) effect() string {
+	switch {
+	case t.site.Source != 0:
+		return strings.TrimSuffix(fmt.Sprintf("depends on %v at %s", t.site.Source, t.site.Line), " at ")
+	case t == restoreTrial:
+		return "differs after Restore"
+	}
+	return "differs (" + t.headline + ")"
 }

@@ -14,7 +14,15 @@ import (
 // shownNames limits a list of names in a sentence.
 const shownNames = 8
 
-func listOf(names []string) string { return strings.Join(display.Abridged(names, shownNames), ", ") }
+func listOf(names []string) string { return firstOf(names, shownNames, ", ") }
+
+// firstOf joins the first n items, and counts the others.
+func firstOf(items []string, n int, separator string) string {
+	if len(items) <= n {
+		return strings.Join(items, separator)
+	}
+	return fmt.Sprintf("%s%sand %d more", strings.Join(items[:n], separator), separator, len(items)-n)
+}
 
 // result returns the verdict. All jobs have ended.
 func (l *ledger) result() *Result {
@@ -41,7 +49,7 @@ func (l *ledger) loneViolation() *Violation {
 
 		example = cmp.Or(example, value.example)
 		areas = append(areas, value.area)
-		causes = append(causes, fmt.Sprintf("  %s: %s", value.area, strings.Join(value.causes, "; ")))
+		causes = append(causes, fmt.Sprintf("  %s %s", value.area, strings.Join(value.causes, ", and ")))
 		if value.field != "" {
 			fields = appendNew(fields, value.field)
 		}
@@ -55,7 +63,7 @@ func (l *ledger) loneViolation() *Violation {
 	v.Headline = "numbers, flags or times differ between replicas, though no reply or snapshot showed them: " +
 		listOf(areas)
 	if v.Line != "" {
-		v.Headline += ". The first depends on " + v.Line
+		v.Headline += "; the first depends on " + v.Line
 	}
 	v.Advice = append(causes, "If they are state, compute them from the log, save them in Snapshot, and restore them.")
 	if len(fields) > 0 {
@@ -110,7 +118,7 @@ func (l *ledger) kindsWithoutSuccess() []Kind {
 
 func (l *ledger) firstLosses() string {
 	const shown = 3
-	return strings.Join(display.Abridged(l.losses, shown), "; ")
+	return firstOf(l.losses, shown, "; ")
 }
 
 // stateCaveats says which parts of the state were not compared, or only by a guess.
