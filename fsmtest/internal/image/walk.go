@@ -266,15 +266,22 @@ func (w *walker) once(at place, v reflect.Value, look func(reflect.Value) *Image
 
 // acyclic returns look(v), the image of the map or slice v, which can contain itself without a pointer.
 func (w *walker) acyclic(v reflect.Value, look func(reflect.Value) *Image) *Image {
+	mayRecur := false
 	switch v.Type().Elem().Kind() {
 	case reflect.Interface, reflect.Map, reflect.Slice, reflect.Struct, reflect.Array:
-		if v.Len() > 0 {
-			at := place{v.Type(), v.UnsafePointer(), v.Len()}
-			defer delete(w.seen, at)
-			return w.once(at, v, look)
-		}
+		mayRecur = true
+	case reflect.Pointer: // each element may hold the whole collection. The paths of fsmtest lead through it again
+		mayRecur = w.fuzz
 	}
-	return look(v)
+	if !mayRecur || v.Len() == 0 {
+		return look(v)
+	}
+
+	at := place{v.Type(), v.UnsafePointer(), v.Len()}
+	if _, isInside := w.seen[at]; !isInside {
+		defer delete(w.seen, at)
+	}
+	return w.once(at, v, look)
 }
 
 func (w *walker) fields(v reflect.Value, how *layout) *Image {
