@@ -98,6 +98,9 @@ func (w *walker) entry(key, value reflect.Value) mapEntry {
 		if len(text) >= 80 || isCut || w.fuzz && strings.Contains(text, "1 entry") {
 			text = fmt.Sprintf("%s #%x", key.Type(), e.key.Sum)
 		}
+		if w.fuzz && e.key.typ != "string" { // a snapshot may turn the key 5 into 5.0
+			text = typed(e.key, text)
+		}
 		e.name = "[" + text + "]"
 	}
 	return e

@@ -71,6 +71,8 @@ func TestRuleOnValues(t *testing.T) {
 		{name: "big float", a: big.NewFloat(1), b: big.NewFloat(1 + 1e-14), differ: true},
 		{name: "long bytes", a: append(long[:maxShown:maxShown], 1), b: append(long[:maxShown:maxShown], 2), differ: true},
 		{name: "many numbers", a: make([]int, maxShown), b: append(make([]int, maxShown-1), 1), differ: true},
+		{name: "type of a key", a: map[any]int{1: 1}, b: map[any]int{1.0: 1}, differ: true},
+		{name: "type of a key in a sync.Map", a: syncMap(1, 1), b: syncMap(int64(1), 1), differ: true},
 		{name: "equal keys", a: map[*int]int{new(int): 1, new(int): 2}, b: map[*int]int{new(int): 2, new(int): 1}},
 	} {
 		if found := distinct(t, ownRule(), c.a, c.b); (len(found) > 0) != c.differ {
@@ -234,5 +236,23 @@ func TestPointersToThemselves(t *testing.T) {
 		if found := distinct(t, ownRule(), value, value); len(found) > 0 {
 			t.Errorf("found %v", found)
 		}
+	}
+}
+
+func TestCollectionThatItsElementsHoldIsWalkedOnce(t *testing.T) {
+	twice := map[string]any{}
+	twice["a"], twice["b"] = twice, twice
+	if m, _ := ownRule().Read(twice); len(m.Parts) != 2 || len(m.Parts[1].Parts) > 0 {
+		t.Errorf("got %v", m)
+	}
+
+	// A walk of the list for each element would pass MaxParts.
+	type peer struct{ all []*peer }
+	peers := make([]*peer, 2000)
+	for i := range peers {
+		peers[i] = &peer{peers}
+	}
+	if m, _ := ownRule().Read(peers); len(m.Parts) != len(peers) {
+		t.Errorf("got %v", m)
 	}
 }

@@ -137,7 +137,11 @@ func decimalImage(_ *walker, v reflect.Value) *Image {
 func syncMapImage(w *walker, v reflect.Value) *Image {
 	var parts []mapEntry
 	v.Addr().Interface().(*sync.Map).Range(func(key, value any) bool {
-		parts = append(parts, w.entry(reflect.ValueOf(key), reflect.ValueOf(&value).Elem()))
+		k := reflect.ValueOf(key)
+		if _, isText := key.(string); w.fuzz && !isText {
+			k = reflect.ValueOf(&key).Elem() // its type counts
+		}
+		parts = append(parts, w.entry(k, reflect.ValueOf(&value).Elem()))
 		return true
 	})
 	return w.table(parts)
