@@ -18,9 +18,8 @@ func (n *normalizer) gather(entries []Part, m *Image, seen map[*Image]bool) []Pa
 		return append(entries, Part{Image: n.rewrite(m)})
 	}
 	seen[m] = true
-	defer delete(seen, m)
 
-	isCollection := func(p Part) bool { return p.Form == List || p.Form == Table }
+	isCollection := func(p Part) bool { return resolve(p.Image).Form == List || resolve(p.Image).Form == Table }
 	isText := func(p Part) bool { return p.Form == Quoted }
 	isBucket := slices.ContainsFunc(m.Parts, isCollection) && !slices.ContainsFunc(m.Parts, isText)
 	var entry []Part
