@@ -120,7 +120,23 @@ func (c *comparison) compare(at Difference) {
 		return
 	}
 
-	pairParts(a, b, func(name string, before, after *Image) { c.compare(at.Below(name, a.Form, before, after)) })
+	pairParts(a, b, func(name string, before, after *Image) {
+		x, y := numberIn(a.contents, name), numberIn(b.contents, name)
+		if x == nil || y == nil || !isSameNumber(x, y) {
+			c.compare(at.Below(name, a.Form, before, after))
+		}
+	})
+}
+
+// numberIn returns the field of a struct without layout, if it is a number that may follow from its container.
+// Otherwise it returns nil.
+func numberIn(contents *Image, name string) *Image {
+	for i := 0; contents != nil && contents.Form == Record && i < len(contents.Parts); i++ {
+		if p := contents.Parts[i]; p.Name == name && p.is(candidate) {
+			return p.Image
+		}
+	}
+	return nil
 }
 
 // areAlike reports whether a and b differ at most in numbers that follow from their containers.
