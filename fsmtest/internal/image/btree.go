@@ -4,6 +4,8 @@
 
 package image
 
+import "github.com/lockstep-raft/lockstep/fsmtest/internal/library"
+
 // Where a B-tree splits its nodes follows from the order of insertion. An ordinary tree may have the same type of node,
 // so a tree is read by its items only if it keeps the rules of a B-tree in every node. An ordinary tree that happens to
 // keep them errs towards a pass, and a B+ tree, whose separators count as items, towards a violation.
@@ -48,6 +50,9 @@ func (n *normalizer) bTree(m *Image) *Image {
 		case role == itemsRole:
 			p.Image = n.collection(emptyList, t.items[i])
 		case p.is(scalar):
+			if t.others[i]&asInRoot == 0 { // it must not equal a number that all nodes have
+				p.Image = newScalar(p.Text+" in the root", false)
+			}
 			p.Image = derived(p.Image, t.others[i]&^asInRoot)
 		default:
 			p.Image = n.rewrite(p.Image)
@@ -102,7 +107,9 @@ func (t *bTreeReader) read(node, parent *Image, depth int) (total int, ok bool) 
 		}
 		value, inRoot := resolve(node.Parts[i].Image), resolve(t.root.Parts[i].Image)
 		number := integer(value)
-		t.others[i] &= formulasOf(value == inRoot || !value.is(pending) && value.Sum == inRoot.Sum,
+		isConstant := value == inRoot || !value.is(pending) && value.Sum == inRoot.Sum
+		isParent := f.isLink && library.ParentName.MatchString(f.Name) // a Restore may leave them all nil
+		t.others[i] &= formulasOf(isConstant && !isParent,
 			f.isLink && (parent == nil || value == parent),
 			number == n, number == total, number == 1-inner, number == inner)
 		if t.others[i] == 0 {

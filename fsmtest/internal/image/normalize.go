@@ -18,10 +18,13 @@ type normalizer struct {
 	// places has the position of each element of a heap.
 	places    map[*Image]int
 	sentinels map[*Image]bool
+	// graphs has the types that look like the nodes of a binary tree, but whose links form a cycle.
+	graphs map[*layout]bool
 	// field is the innermost field around the current value, and guesses has what was taken for layout.
 	field   fieldOf
 	guesses map[guess]bool
-	// steps is the number of nodes of trees that may still be listed. Versions of a tree may share most of them.
+	// steps is the number of nodes that may still be visited. Versions of a tree may share most of them, and each node
+	// of a graph that looks like a skip list may lead through all others.
 	steps int
 }
 
@@ -38,7 +41,7 @@ func (w *walker) normalize(root *Image) (_ *Image, ok bool) {
 		return root, true
 	}
 	n := normalizer{walker: w, rewritten: map[*Image]*Image{}, elements: map[*Image]*Image{}, places: map[*Image]int{},
-		sentinels: map[*Image]bool{}, guesses: map[guess]bool{}, steps: MaxParts}
+		sentinels: map[*Image]bool{}, graphs: map[*layout]bool{}, guesses: map[guess]bool{}, steps: MaxParts}
 	if !n.prepare() {
 		return nil, false
 	}
@@ -77,8 +80,15 @@ func (n *normalizer) setContents(root *Image) {
 	}
 }
 
-// prepare finds the sentinels of trees and the elements of heaps. It reports false if the walk did not know that the
-// index in such an element may be layout.
+// step counts a visit to a node of a container.
+func (n *normalizer) step() {
+	if n.steps--; n.steps < 0 {
+		panic(TooLarge{})
+	}
+}
+
+// prepare finds the sentinels and cycles of trees, and the elements of heaps. It reports false if the walk did not know
+// that the index in such an element may be layout.
 func (n *normalizer) prepare() (ok bool) {
 	heaps := n.heaps
 	for _, m := range n.shaped {
@@ -87,6 +97,13 @@ func (n *normalizer) prepare() (ok bool) {
 		}
 		if i := m.how.find(heapRole); i >= 0 {
 			heaps = append(heaps, heapList(m.Parts[i].Image).Parts)
+		}
+	}
+
+	isOnPath := map[*Image]bool{}
+	for _, m := range n.shaped {
+		if m.how.isNode {
+			n.findCycle(m, isOnPath)
 		}
 	}
 
@@ -129,7 +146,7 @@ func (n *normalizer) rewrite(m *Image) *Image {
 		return NewLeaf(Leaf, m.Text, false)
 	case m.is(boxed):
 		return n.build(n.rewritten, m, func() *Image { return box(n.rewrite(m.link), m.typ) })
-	case m.how != nil && m.how.isNode:
+	case m.how != nil && m.how.isNode && !n.graphs[m.how]:
 		return n.tree(m)
 	}
 	return n.build(n.rewritten, m, func() *Image {
@@ -215,7 +232,10 @@ func (n *normalizer) record(m *Image) *Image {
 
 		switch m.how.fields[i].role {
 		case leftRole, rightRole, sidesRole, parentRole:
-			continue
+			if !n.graphs[m.how] {
+				continue
+			}
+			p.Image = n.rewrite(p.Image)
 		case layoutRole:
 			n.note("the bookkeeping of a container")
 			continue

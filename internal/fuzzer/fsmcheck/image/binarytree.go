@@ -48,13 +48,30 @@ func (n *normalizer) child(m *Image, side int) *Image {
 	return nil
 }
 
+// findCycle records that the nodes of a type form no trees, if the links below m lead back, as in a doubly linked list
+// or an automaton. That errs towards a violation for a threaded tree. isOnPath has an entry for each node that was met.
+func (n *normalizer) findCycle(m *Image, isOnPath map[*Image]bool) {
+	if isOnPath[m] {
+		n.graphs[m.how] = true
+	}
+	if _, isKnown := isOnPath[m]; isKnown || m == nil {
+		return
+	}
+
+	isOnPath[m] = true
+	n.findCycle(n.child(m, 0), isOnPath)
+	n.findCycle(n.child(m, 1), isOnPath)
+	isOnPath[m] = false
+}
+
 // tree returns the whole tree that the node m belongs to: its elements in order.
 func (n *normalizer) tree(m *Image) *Image {
 	// For fsmtest, a pointer into a tree still has to point to the same element.
 	root := n.rootOf(m)
 	if root != m && !n.fuzz {
-		n.rewritten[m] = n.element(m)
-		return n.rewritten[m]
+		return n.build(n.rewritten, m, func() *Image {
+			return join(List, []Part{{Image: n.element(m)}, {Image: n.tree(root)}})
+		})
 	}
 
 	return n.build(n.rewritten, root, func() *Image {
@@ -64,7 +81,10 @@ func (n *normalizer) tree(m *Image) *Image {
 			parts[i].Image = n.element(node)
 		}
 
-		if len(nodes) > 1 && areAllAlike(nodes) {
+		if slices.ContainsFunc(nodes, n.hasOrphan) {
+			parts = append(parts, Part{Image: NewLeaf(Leaf, "a node that does not point to its parent", false)})
+		}
+		if len(nodes) > 1 && (areAllAlike(nodes) || !n.fuzz && hasRepeatsApart(nodes)) {
 			parts = append(parts, Part{Image: n.text(fmt.Sprint("nodes at the depths ", depths), false)})
 		} else if len(nodes) > 1 {
 			n.note("the shape of a binary tree")
@@ -79,8 +99,7 @@ func (n *normalizer) element(node *Image) *Image {
 
 // rootOf returns the root of the tree that has a node, as far as links to parents show it.
 func (n *normalizer) rootOf(node *Image) *Image {
-	i := node.how.find(parentRole)
-	for steps := 0; i >= 0 && steps < len(n.shaped); steps++ { // the links may form a ring
+	for i := node.how.find(parentRole); i >= 0; {
 		parent := nodeLike(node, node.Parts[i].Image)
 		if parent == nil || n.sentinels[parent] || n.child(parent, 0) != node && n.child(parent, 1) != node {
 			break
@@ -88,6 +107,13 @@ func (n *normalizer) rootOf(node *Image) *Image {
 		node = parent
 	}
 	return node
+}
+
+// hasOrphan reports whether a child of m has another parent, or none. A snapshot easily loses those links.
+func (n *normalizer) hasOrphan(m *Image) bool {
+	i := m.how.find(parentRole)
+	isOrphan := func(child *Image) bool { return child != nil && nodeLike(m, child.Parts[i].Image) != m }
+	return i >= 0 && (isOrphan(n.child(m, 0)) || isOrphan(n.child(m, 1)))
 }
 
 // inOrder returns the nodes below root from left to right, and the depth of each.
@@ -99,9 +125,7 @@ func (n *normalizer) inOrder(root *Image) (nodes []*Image, depths []int) {
 			return
 		}
 		seen[m] = true
-		if n.steps--; n.steps < 0 {
-			panic(TooLarge{})
-		}
+		n.step()
 
 		visit(n.child(m, 0), depth+1)
 		nodes = append(nodes, m)
@@ -125,13 +149,34 @@ func areAllAlike(nodes []*Image) bool {
 	return !slices.ContainsFunc(first.how.marked, func(f field) bool { return isNumber(f.Type) })
 }
 
+// hasRepeatsApart reports whether equal nodes have another between them, as the operators of an expression and the
+// inner nodes of a trie do. A search tree keeps equal keys together. Only fsmtest asks, since it cannot name a guess in
+// its verdict. That errs towards a failure for a tree that holds a sequence.
+func hasRepeatsApart(nodes []*Image) bool {
+	last := map[uint64]int{}
+	for at, m := range nodes {
+		var sum uint64
+		for i, f := range m.how.fields {
+			if f.role == dataRole {
+				sum = Mix(sum, m.Parts[i].Sum)
+			}
+		}
+
+		if before, ok := last[sum]; ok && before < at-1 {
+			return true
+		}
+		last[sum] = at
+	}
+	return false
+}
+
 // balancing is a number in the nodes of a binary tree.
 type balancing struct {
 	*normalizer
 	part int
 }
 
-// maxTreeDepth bounds the paths that formulas follow. No balanced tree is deeper, but links may form a ring.
+// maxTreeDepth bounds the paths that formulas follow. No balanced tree is deeper.
 const maxTreeDepth = 128
 
 // of returns the number in a node, or absent for nil.

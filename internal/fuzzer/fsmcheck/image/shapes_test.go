@@ -50,6 +50,32 @@ func twoColored(root, child string, childIsRed bool) []*colored {
 	return []*colored{top, sentinel}
 }
 
+// orphaned returns a tree of two keys whose leaf has lost its parent.
+func orphaned() []*colored {
+	tree := twoColored("b", "a", true)
+	tree[0].left.parent = nil
+	return tree
+}
+
+// word is the node of an expression or of a list.
+type word struct {
+	text        string
+	left, right *word
+}
+
+func minus(left, right *word) *word { return &word{"-", left, right} }
+
+// phrase returns the nodes of a doubly linked list.
+func phrase(texts ...string) (words []*word) {
+	for i, text := range texts {
+		words = append(words, &word{text: text})
+		if i > 0 {
+			words[i].left, words[i-1].right = words[i-1], words[i]
+		}
+	}
+	return words
+}
+
 type bitTrie struct{ child [2]*bitTrie }
 
 type tower struct {
@@ -83,6 +109,34 @@ func newRoad(cars ...int) *road {
 		r.lanes = append(r.lanes, &lane{r, n})
 	}
 	return r
+}
+
+// site has a list that is named like a tower, and no pointers.
+type site struct{ links []menu }
+
+type menu struct {
+	clicks int
+	items  []menu
+}
+
+type block struct {
+	items    []int
+	children []*block
+	parent   *block
+	isLeaf   bool
+}
+
+// blocks returns a B-tree of two levels.
+func blocks(hasParents, hasFlags bool) *block {
+	root := &block{items: []int{2}}
+	for _, item := range []int{1, 3} {
+		leaf := &block{items: []int{item}, isLeaf: hasFlags}
+		if hasParents {
+			leaf.parent = root
+		}
+		root.children = append(root.children, leaf)
+	}
+	return root
 }
 
 type page struct {
@@ -269,6 +323,8 @@ func TestLayouts(t *testing.T) {
 		{name: "library's priority", pair: chains(70, 80, 9), library: true, onlyRule: true},
 		{name: "red-black", pair: [2]any{twoColored("b", "a", true), twoColored("a", "b", true)}},
 		{name: "painted", pair: [2]any{twoColored("b", "a", true), twoColored("a", "b", false)}, want: "x[*][*].red"},
+		{name: "lost parent", pair: [2]any{twoColored("b", "a", true), orphaned()}, want: "x[*][*]"},
+		{name: "place in a list", pair: [2]any{phrase("a", "b")[0], phrase("a", "b")[1]}, want: "x.left x.right x.text"},
 		{name: "trie", pair: [2]any{&ranked{left: &ranked{}}, &ranked{right: &ranked{}}}, want: "x[*]"},
 
 		{name: "skip list", pair: [2]any{skipList(1, 1, "b"), skipList(2, 2, "b")}},
@@ -277,6 +333,8 @@ func TestLayouts(t *testing.T) {
 		{name: "graph", pair: [2]any{&tower{next: []*tower{{}, {key: "a"}}}, &tower{next: []*tower{{}, {key: "b"}}}},
 			want: "x.key"},
 		{name: "lanes", pair: [2]any{newRoad(1, 2), newRoad(1, 3)}, want: "x.lanes[*].cars"},
+		{name: "menus", pair: [2]any{&site{[]menu{{}, {clicks: 1}}}, &site{[]menu{{}, {clicks: 2}}}},
+			want: "x.links[*].clicks"},
 		{name: "scratch", pair: [2]any{&towers{seed: 1}, &towers{seed: 2}}, want: "x.seed"},
 		{name: "library's scratch", pair: [2]any{&towers{seed: 1}, &towers{head: nil, seed: 2, update: []*tower{{}}}},
 			library: true, onlyRule: true},
@@ -284,6 +342,8 @@ func TestLayouts(t *testing.T) {
 		{name: "B-tree", pair: [2]any{pages(1, 1, 2, 3, 4), pages(2, 1, 2, 3, 4)}},
 		{name: "B-tree and leaf", pair: [2]any{pages(1, 1, 2, 3), &page{3, []int{1, 2, 3}, nil}}},
 		{name: "B-tree's item", pair: [2]any{pages(1, 1, 2, 3, 4), pages(2, 1, 2, 3, 5)}, want: "x.items[*]"},
+		{name: "B-tree's flags", pair: [2]any{blocks(true, true), blocks(true, false)}, want: "x.isLeaf"},
+		{name: "flagged B-tree and leaf", pair: [2]any{blocks(true, true), &block{items: []int{1, 2, 3}, isLeaf: true}}},
 		{name: "no B-tree", pair: [2]any{&page{1, []int{1}, []*page{{1, []int{2}, nil}}},
 			&page{1, []int{2}, []*page{{1, []int{1}, nil}}}}, want: "x.items[*]"},
 
@@ -325,11 +385,58 @@ func TestLayouts(t *testing.T) {
 func TestLinksThatAreData(t *testing.T) {
 	for name, pair := range map[string][2]any{
 		"trie without values": {&bitTrie{[2]*bitTrie{0: {}}}, &bitTrie{[2]*bitTrie{1: {}}}},
+		"lost link back":      {phrase("a", "b")[0], &word{text: "a", right: &word{text: "b"}}},
+		"parents in a B-tree": {blocks(true, true), blocks(false, true)},
 		"wrong parent":        {folders(false, false)[0], folders(false, true)[0]},
 	} {
 		if len(distinct(t, ownRule(), pair[0], pair[1])) == 0 {
 			t.Errorf("%s: no difference", name)
 		}
+	}
+}
+
+func TestOfExcusesOnlyWhatItCompares(t *testing.T) {
+	a, b, c := &word{text: "a"}, &word{text: "b"}, &word{text: "c"}
+	for name, pair := range map[string][2]any{
+		"expression":      {minus(minus(a, b), c), minus(a, minus(b, c))},
+		"above a pointer": {twoColored("b", "a", true)[0].left, twoColored("c", "a", true)[0].left},
+	} {
+		if len(Differences(Of(pair[0], thisPackage), Of(pair[1], thisPackage))) == 0 {
+			t.Errorf("%s: no difference", name)
+		}
+	}
+}
+
+// Options.Ignore may cover the other field, and the level would then be the only finding.
+func TestOfExcusesALevelBesideAnotherDifference(t *testing.T) {
+	type list struct {
+		head            *tower
+		level, searches int
+	}
+	low, high := &list{skipList(1, 1, "b"), 1, 5}, &list{skipList(2, 2, "b"), 2, 0}
+	if got := kindsOf(Differences(Of(low, thisPackage), Of(high, thisPackage))); got != "x.searches" {
+		t.Errorf("found %q", got)
+	}
+}
+
+func TestEntryOfAHashTableIsGatheredOnce(t *testing.T) {
+	type entry struct {
+		key           string
+		next, another *entry
+	}
+	type table struct {
+		seed    maphash.Seed
+		buckets []*entry
+	}
+	const entries = 12
+	var first *entry
+	for range entries {
+		first = &entry{"k", first, first}
+	}
+
+	m, _ := ownRule().Read(&table{maphash.MakeSeed(), []*entry{first}})
+	if got := len(m.Parts[0].Parts); got != entries {
+		t.Errorf("got %d entries", got)
 	}
 }
 

@@ -47,6 +47,7 @@ func (n *normalizer) lowestLink(m, tower *Image) *Image {
 			break
 		}
 		seen[next] = true
+		n.step()
 		delete(ahead, next)
 		links = linksOf(next)
 	}
@@ -64,7 +65,9 @@ func (n *normalizer) lowestLink(m, tower *Image) *Image {
 // lanes that point back to it are none, nor are elements with other data than a link's span.
 func mayBeLink(m, link, holder *Image, level int) bool {
 	if holder == nil {
-		return !slices.ContainsFunc(link.Parts, func(p Part) bool { return !p.Zero && !p.is(scalar) })
+		isEnd := func(p Part) bool { return isNil(p.Image) }
+		isData := func(p Part) bool { return !p.Zero && !p.is(scalar) }
+		return isNil(link) || slices.ContainsFunc(link.Parts, isEnd) && !slices.ContainsFunc(link.Parts, isData)
 	}
 	height := len(linksOf(holder)) // a sentinel at the end may have no links
 	return (height > level || height == 0) && (holder != m || link == m)
