@@ -51,7 +51,9 @@ func (rn *runner) hasUnreadState() bool {
 func (c *comparison) bytesShowState() bool {
 	t := c.template.trial
 	switch {
-	case !c.hasUnreadState(), t.otherSettings.phase != inApply:
+	case !c.hasUnreadState(), t.otherSettings.phase == inConstructor: // a header may name its writer
+		return false
+	case t.otherSettings.phase == inSnapshots && t.site.Source == protocol.MapOrder: // a table may keep that order
 		return false
 	case c.survey.Database && !t.sharesHistory: // a copy of its file has other pages and versions
 		return false

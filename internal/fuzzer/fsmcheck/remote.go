@@ -36,6 +36,7 @@ type remote struct {
 	snapshots int
 	// hasSnapshot is set from Snapshot to Release.
 	hasSnapshot bool
+	isRestored bool
 }
 
 // batchingRemote and configuredRemote add the optional methods. Raft never calls StoreConfiguration on a machine that
@@ -66,7 +67,7 @@ var phases = map[protocol.Op]phase{
 // send makes one request with the run's variation, and adds the sources and denials that it has met to the run.
 func (m *remote) send(r protocol.Request, limit time.Duration) (*protocol.Response, error) {
 	in, varies := phases[r.Op]
-	if varies && in == m.run.settings.phase {
+	if how := m.run.settings; varies && in == how.phase && !(how.endsAtRestore && m.isRestored) {
 		r.Variation = m.run.settings.variation
 	}
 
@@ -277,6 +278,7 @@ func (m *remote) judgeProperties(op protocol.Op) {
 func (m *remote) Restore(reader io.ReadCloser) error {
 	from := reader.(*source)
 	out := m.call(protocol.Request{Op: protocol.Restore, Data: from.left, MaxRead: from.maxRead})
+	m.isRestored = true
 	from.left = from.left[len(from.left)-min(out.Unread, len(from.left)):]
 	if out.Error == "" {
 		m.judgeProperties(protocol.Invariants)

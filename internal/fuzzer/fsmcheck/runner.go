@@ -90,6 +90,8 @@ type loss struct {
 type settings struct {
 	variation protocol.Variation
 	phase     phase
+	// endsAtRestore ends the variation after Restore, so that the last snapshot shows what that has done.
+	endsAtRestore bool
 	// isEager reads the state before the goroutines of the last entry can run.
 	isEager bool
 	// judgesProperties calls the properties.

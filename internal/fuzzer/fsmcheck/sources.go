@@ -31,10 +31,10 @@ func twinTrial(in phase, site protocol.Site, variant int) *trial {
 			variation: protocol.Variation{Source: site.Source, Variant: variant, Line: site.Line}}}
 
 	subject := "Apply"
+	t.sharesHistory = site.Source != protocol.MapOrder
 	switch in {
-	case inApply:
-		t.sharesHistory = site.Source != protocol.MapOrder
 	case inSnapshots:
+		t.otherSettings.endsAtRestore = true
 		subject = "the state after Restore"
 		t.name = restoreTwinName(site.Source)
 		t.base, t.other, t.snapshots = restoreCheck.other, restoreCheck.other, true
