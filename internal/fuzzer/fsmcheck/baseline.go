@@ -13,7 +13,7 @@ import (
 // ownValues are the places in which machines differ before they get an entry, such as a port or the time of the start.
 type ownValues struct {
 	paths []string
-	// kinds has the collections whose keys differ.
+	// kinds has the collections whose keys differ, and the fields that differ in many elements.
 	kinds []string
 }
 
@@ -22,10 +22,17 @@ func (o *ownValues) learn(a, b *image.Image, withKeys bool) {
 	if a == nil || b == nil {
 		return
 	}
+
+	counts := map[string]int{}
 	for _, d := range image.Distinct(a, b) {
-		if d.Before != nil && d.After != nil {
+		counts[d.Kind]++
+		hasOtherKeys := d.Before == nil || d.After == nil
+		if !hasOtherKeys {
 			o.paths = appendNew(o.paths, d.Path)
-		} else if withKeys && !d.Stored {
+		}
+
+		// A full list may lack further places, such as the sixth shard.
+		if !d.Stored && (hasOtherKeys && withKeys || counts[d.Kind] == image.MaxOfKind) {
 			o.kinds = appendNew(o.kinds, d.Kind)
 		}
 	}
@@ -95,6 +102,10 @@ func (rn *runner) checkSharing() {
 
 // noteChanges records whether the entries of a run have changed anything that the judge reads.
 func (rn *runner) noteChanges(run *result) {
+	if !run.isComplete() {
+		return
+	}
+
 	for _, state := range []*image.Image{run.cut, run.end} {
 		for _, d := range image.Distinct(rn.empty, state) {
 			// A machine in files may still count its entries in memory.

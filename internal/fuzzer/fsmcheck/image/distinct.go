@@ -3,8 +3,8 @@ package image
 import "strings"
 
 const (
-	// maxOfOneKind bounds the differences that Distinct lists for a Kind.
-	maxOfOneKind = 5
+	// MaxOfKind bounds the differences that Distinct lists for a Kind.
+	MaxOfKind = 5
 	// shownSteps bounds the steps in a path. One into a linked list has a step for each node.
 	shownSteps = 24
 )
@@ -123,7 +123,7 @@ func isSameNumber(a, b *Image) bool {
 
 func (d *distinction) report(at Difference) {
 	d.found++
-	if d.counts[at.Kind]++; d.counts[at.Kind] > maxOfOneKind {
+	if d.counts[at.Kind]++; d.counts[at.Kind] > MaxOfKind {
 		return
 	}
 

@@ -192,7 +192,7 @@ func TestLockThatStaysHeldIsRemembered(t *testing.T) {
 func TestDistinctBoundsEachKind(t *testing.T) {
 	busy := &machine{queue: make([]int, 1000), buffer: *bytes.NewBufferString("a")}
 	found := distinct(t, ownRule(), &machine{}, busy)
-	if len(found) != maxOfOneKind+1 || kindsOf(found) != "x.buffer x.queue[*]" {
+	if len(found) != MaxOfKind+1 || kindsOf(found) != "x.buffer x.queue[*]" {
 		t.Errorf("found %d: %s", len(found), kindsOf(found))
 	}
 
