@@ -120,9 +120,8 @@ func (rn *runner) noteChanges(run *result) {
 	}
 
 	// A header may differ in each snapshot, but hardly in its length.
-	const slack = 8
 	a, b := rn.emptySnapshot(), rn.emptySnapshot()
-	isLonger := len(run.finalSnapshot) > len(a.finalSnapshot)+slack
+	isLonger := len(run.finalSnapshot) > len(a.finalSnapshot)+lengthSlack
 	differs := isLonger || sameContents(a, b) && !sameContents(a, run.outcome)
 	isNoLongerRefused := a.failure != nil
 	if isNoLongerRefused || a.finalSnapshot != nil && differs {

@@ -8,6 +8,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 )
 
+// lengthSlack is the number of bytes by which a number or a time in a header may change the length of a snapshot.
+const lengthSlack = 8
+
 // compareSnapshots compares the final snapshots of two runs: by the states that they restore, and by their bytes if the
 // machine has state that cannot be read.
 func (c *comparison) compareSnapshots() {
@@ -95,16 +98,16 @@ func (c *comparison) bytesDiffer() bool {
 	}
 
 	// Restore may also change how memory is encoded, as from nil to empty. Then only a clearly other length counts.
-	const slack, share = 8, 20
+	const share = 20
 	h := histogramOf(other.finalSnapshot)
 	d := origin.distance(&h)
 	switch {
 	case c.changesMemory && !t.sharesHistory && t.site.Source != protocol.MapOrder:
-		return d[1] > 2*spread[1]+slack+len(base.finalSnapshot)/share
+		return d[1] > 2*spread[1]+lengthSlack+len(base.finalSnapshot)/share
 	case isCanonical:
 		return true
 	}
-	return d[0] > 2*spread[0] || d[1] > 2*spread[1]+slack
+	return d[0] > 2*spread[0] || d[1] > 2*spread[1]+lengthSlack
 }
 
 // variesAfterRestore reports whether Restore keeps the difference between the snapshots of two equally treated

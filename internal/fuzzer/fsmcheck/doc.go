@@ -16,8 +16,8 @@
 //
 // # Invariants
 //
-//   - A machine gets only calls that hashicorp/raft makes, apart from its properties. The exception is a Snapshot of a
-//     new machine, for comparison, whose failure does not count.
+//   - A machine gets only calls that hashicorp/raft makes, apart from its properties. The exception is a Snapshot before
+//     any entry, for comparison, whose failure does not count.
 //   - Two runs of a trial differ in one respect. All else, such as the clock and the folder's name, is the same.
 //   - A violation has recurred twice with each machine in a new process, and without a denial of the sandbox.
 //   - A log in which a call hangs, or Apply ends the process, is lost. It counts towards no pass.

@@ -36,7 +36,7 @@ type remote struct {
 	snapshots int
 	// hasSnapshot is set from Snapshot to Release.
 	hasSnapshot bool
-	isRestored bool
+	isRestored  bool
 }
 
 // batchingRemote and configuredRemote add the optional methods. Raft never calls StoreConfiguration on a machine that

@@ -33,15 +33,22 @@ func (rn *runner) keepsStateOnDisk(s script) bool {
 		return true
 	}
 
+	var empty []byte
+	if rn.hasUnreadState() {
+		empty = rn.emptySnapshot().finalSnapshot
+	}
+
 	rn.begin(settings{})
 	h := rn.newHost()
 	defer h.close()
 	r := rn.replica(h, variant{}, len(s.entries))
 	r.feed(s.entries, 0, len(s.entries))
-	state := r.reopen(h).captureState()
+	r = r.reopen(h)
 
+	state := r.captureState()
 	isData := func(d image.Difference) bool { return !rn.own.has(d) && !d.Lone }
-	rn.hasKeptState = state != nil && slices.ContainsFunc(image.Distinct(rn.empty, state), isData)
+	rn.hasKeptState = state != nil && slices.ContainsFunc(image.Distinct(rn.empty, state), isData) ||
+		empty != nil && len(r.save()) > len(empty)+lengthSlack
 	return rn.hasKeptState
 }
 

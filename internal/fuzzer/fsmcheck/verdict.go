@@ -168,7 +168,11 @@ func (l *ledger) searchCaveats() []string {
 	if l.facts.HasFolder && l.program.SkipsRestoreOnStart && !l.hasKeptState {
 		caveats = append(caveats, "the machine seems to start empty on its own disk, so NoSnapshotRestoreOnStart was not tried")
 	}
-	if !l.facts.HasFolder && (l.survey.Database || l.survey.Store || l.survey.Files) {
+
+	isOnDisk := l.survey.Database || l.survey.Store || l.survey.Files
+	if isOnDisk && l.program.Uncontrolled != "" {
+		caveats = append(caveats, "no restart was tried with this version of Go")
+	} else if isOnDisk && !l.facts.HasFolder {
 		caveats = append(caveats, "no restart was tried, since lockstepFSM does not call t.TempDir")
 	}
 	return caveats
