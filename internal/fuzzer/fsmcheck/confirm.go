@@ -60,6 +60,7 @@ func (rn *runner) pursue(f *finding) {
 		limit = 0
 	}
 	shrunk := rn.shrinkWithin(confirmed, limit)
+	shrunk.beside = rn.ledger.unknown(shrunk.beside)
 	rn.ledger.add(shrunk, rn.describe(shrunk))
 }
 

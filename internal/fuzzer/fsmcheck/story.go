@@ -186,7 +186,7 @@ func (rn *runner) advice(f *finding) (advice []string) {
 
 	var names []string
 	for _, one := range append([]*finding{f}, f.beside...) {
-		if one.failure != nil || one.where == inAnswers || one.differences[0].Stored {
+		if one.failure != nil || one.where == inAnswers {
 			continue
 		}
 		if name := cmp.Or(variableOf(one.differences[0]), one.differences[0].Field); name != "" {
