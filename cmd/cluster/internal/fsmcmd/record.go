@@ -24,7 +24,7 @@ func (r *run) record(ctx context.Context) (logs []fsmcheck.Log, err error) {
 		return logs, nil
 	}
 
-	r.Phase("recording the unit tests")
+	r.Phase("running the unit tests")
 	show := r.newProgress()
 	progress := func(done, all int) {
 		show(fmt.Sprintf("recorded %d of %s", done, display.Count(uint64(all), "test")))
