@@ -114,9 +114,6 @@ func (s *source) selectFSM(syntax raftfsm.Syntax) error {
 		return &noModule{reason: reason, text: s.add(nil, refusal.Pos, refusal.String())[0]}
 	case m != nil:
 		s.fsm = m
-		if own := s.CheckedOf(m.Type.Obj().Pkg()); s.ForHost && own != nil {
-			s.Root = own // the type may be unexported, or that of an external test
-		}
 		return s.addAdapter()
 	case syntax.Type != "" && syntax.HasCgo: // the build has left out the machine's file
 		return importsC(syntax)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"go/ast"
 	"go/types"
-	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -29,7 +28,6 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 	s := *settingsOf(ctx) // the original may be used again, for another toolchain
 	s.forHost = true
 	s.env = slices.Clone(s.env)
-	s.replaced = maps.Collect(maps.All(s.replaced))
 	ctx = context.WithValue(ctx, settingsKey{}, &s)
 
 	// A profile would compile all dependencies again, and -mod=mod may write go.mod.
@@ -56,13 +54,7 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 	}
 	s.goPath = t.Go
 	s.env = append(s.env, t.Env...)
-
-	list := filepath.Join(o.Scratch, "toolchain.overlay")
-	s.args = append(s.args, "-overlay="+list)
-	if err := (overlay{}).write(list, s.replaced); err != nil {
-		return nil, err
-	}
-	return ctx, s.readOverlay(list, dir)
+	return ctx, nil
 }
 
 // listWithTests is like list, for the packages of the test binary. Their GoFiles are those that the compiler gets.

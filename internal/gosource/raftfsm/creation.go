@@ -72,6 +72,12 @@ func (s *Source) Created(own *types.Func, dynamicName string) *Creation {
 	return c
 }
 
+// takesTest reports whether the only parameter of fn is a testing.TB or a *testing.T.
+func takesTest(fn *types.Func) bool {
+	return fn.Signature().Params().Len() == 1 &&
+		slices.Contains([]string{"testing.TB", "*testing.T"}, types.Unalias(paramOf(fn)).String())
+}
+
 // Machines returns the Appliers and the Result, each once.
 func (c *Creation) Machines() []*Machine {
 	if c.Result == nil {

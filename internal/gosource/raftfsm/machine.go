@@ -27,24 +27,22 @@ type Machine struct {
 	source *Source
 }
 
-// Candidates returns the machines among the types of the root package, without their constructors. It leaves out
-// those of tests, which are mocks unless Function names one.
+// Candidates returns the machines among the types of the root package, without their constructors.
 func (s *Source) Candidates() (machines []*Machine) {
 	for _, n := range gotypes.Objects[*types.TypeName](s.Root.Types) {
-		if m := s.machineOf(n.Type()); m != nil && !n.IsAlias() && !s.IsTest(n.Pos()) {
+		if m := s.machineOf(n.Type()); m != nil && !n.IsAlias() {
 			machines = append(machines, m)
 		}
 	}
 	return machines
 }
 
-// Find returns the machine of the root package, or why it cannot run. It returns neither if there is none. On the
-// host, a disk or cgo is no obstacle, and the machine is found even if only a Function could create it.
+// Find returns the machine of the root package, or why it cannot run. It returns neither if there is none.
 func (s *Source) Find() (*Machine, *Refusal) {
 	if own := s.function(); own != nil {
 		m, refusal := s.createdBy(own)
-		if refusal != nil || s.ForHost {
-			return m, refusal
+		if refusal != nil {
+			return nil, refusal
 		}
 		return m, m.obstacle(own)
 	}
@@ -68,51 +66,31 @@ func (s *Source) Find() (*Machine, *Refusal) {
 	if m.Constructor != nil {
 		constructors = []*types.Func{m.Constructor}
 	}
-	if s.ForHost {
-		if len(constructors) > 0 {
-			m.Constructor = constructors[0] // it may fill the tables of handlers
-		}
-		return m, nil
-	}
 	if obstacle := m.obstacle(constructors...); obstacle != nil {
 		return nil, obstacle
 	}
 	return m, refusal
 }
 
-// function returns the user's Function, or nil. It may be in the external test package, which shares Root's directory.
+// function returns the Function of the root package, or nil.
 func (s *Source) function() *types.Func {
-	for _, p := range s.Users {
-		if own, ok := p.Types.Scope().Lookup(Function).(*types.Func); ok && p.Dir == s.Root.Dir {
-			return own
-		}
-	}
-	return nil
-}
-
-// takesTest reports whether the only parameter of fn is a testing.TB or a *testing.T.
-func takesTest(fn *types.Func) bool {
-	params := fn.Signature().Params()
-	return params.Len() == 1 && slices.Contains([]string{"testing.TB", "*testing.T"}, types.Unalias(paramOf(fn)).String())
+	own, _ := s.Root.Types.Scope().Lookup(Function).(*types.Func)
+	return own
 }
 
 // createdBy returns the machine that the user's Function returns.
 func (s *Source) createdBy(own *types.Func) (*Machine, *Refusal) {
 	results, _ := gotypes.Results(own)
-	isCallable := own.Signature().Params().Len() == 0 || s.ForHost && takesTest(own)
+	isCallable := own.Signature().Params().Len() == 0 && own.Signature().TypeParams() == nil
 	var m *Machine
-	if len(results) == 1 && isCallable && own.Signature().TypeParams() == nil {
+	if len(results) == 1 && isCallable {
 		m = s.machineOf(s.concreteResult(own))
 	}
 
 	switch {
-	case m == nil && s.ForHost:
-		return nil, &Refusal{Pos: own.Pos(), Reason: "want " + NativeSignature + ", whose source shows one type of machine",
-			Advice: "If it does not, add a type assertion, as in return fsm.(*T)"}
 	case m == nil:
 		return nil, &Refusal{Pos: own.Pos(), Reason: fmt.Sprintf("want func %s() *T or (*T, error), where *T has the "+
 			"methods Apply, Snapshot and Restore of a raft.FSM", Function)}
-	case s.ForHost && s.Owns(m.Type.Obj().Pkg()): // the adapter goes into the machine's own package
 	case m.Type.Obj().Pkg() != s.Root.Types && !m.Type.Obj().Exported():
 		return nil, &Refusal{Pos: own.Pos(), Reason: fmt.Sprintf("%s is unexported: move %s to package %s, and test that",
 			m.Name(), Function, m.Type.Obj().Pkg().Name())}
