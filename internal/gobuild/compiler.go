@@ -1,7 +1,6 @@
 package gobuild
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"path/filepath"
@@ -13,7 +12,8 @@ import (
 // Compiler builds test binaries for the host, with the user's flags.
 type Compiler struct {
 	settings *settings
-	// dir is the directory whose go.mod or go.work applies, or "" for that of each package.
+	// dir is the directory whose go.mod or go.work applies, with the toolchain of the settings. If it is "", each
+	// package has its own, and the user's toolchain.
 	dir string
 }
 
@@ -66,10 +66,16 @@ func (c *Compiler) Compile(ctx context.Context, b TestBuild) error {
 		return err
 	}
 
+	dir, pattern := b.Dir, "."
+	if c.dir != "" {
+		ctx = context.WithValue(ctx, settingsKey{}, settings)
+		dir, pattern = c.dir, b.Dir
+	}
+
 	ldflags := "-ldflags=" + strings.Join(append([]string{"-s", "-w"}, settings.variables...), " ")
 	args := slices.Concat([]string{"test", "-c", "-vet=off", "-race=false", "-cover=false", "-gcflags=-e"},
-		settings.args, []string{ldflags, "-overlay", list, "-o", b.Binary, b.Dir})
-	cmd := newGoCommand(context.WithValue(ctx, settingsKey{}, settings), cmp.Or(c.dir, b.Dir), args...)
+		settings.args, []string{ldflags, "-overlay", list, "-o", b.Binary, pattern})
+	cmd := newGoCommand(ctx, dir, args...)
 	cmd.Env = append(cmd.Env, "GOOS=", "GOARCH=")
 	output, err := cmd.CombinedOutput()
 
