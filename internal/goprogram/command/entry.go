@@ -9,6 +9,8 @@ import (
 	"reflect"
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
 )
 
 // Entries reads the commands of a method whose only parameter is a byte slice, such as the data of a raft.FSM's entry.
@@ -35,13 +37,14 @@ func NewEntries(m *Method) *Entries {
 }
 
 // Read returns the position in Forms of a command's form, and the command as in Put{Key: "a"}. It returns -1 and "" for
-// other data. The text lacks the fields that the form lacks, and in gob the values in interfaces.
+// other data, and for gob with a field that is an interface. The text lacks the fields that the form lacks, and in gob
+// the lists and maps of interfaces.
 func (e *Entries) Read(data []byte) (form int, text string) {
 	for _, how := range []match{anyEncoding, anyFormat} {
 		for i, f := range e.Forms {
 			shape := f.Params.Fields[0].Shape
 			if value, ok := shape.fromWire(string(data), how); ok {
-				return i, shape.text(value)
+				return i, shape.text(value, calltext.MostlyText)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
@@ -173,7 +174,8 @@ func (m *Method) Text(message []byte) string {
 	if f == nil {
 		return ""
 	}
-	return "(" + strings.Join(fieldTexts(f.Params.Fields, f.free.decode(typed)[0].([]any)), ", ") + ")"
+	texts := fieldTexts(f.Params.Fields, f.free.decode(typed)[0].([]any), calltext.Bytes)
+	return "(" + strings.Join(texts, ", ") + ")"
 }
 
 // Damaged returns messages that a program should refuse, but that get past its first checks: the smallest command of

@@ -16,8 +16,11 @@ import (
 // maxText is the length in bytes after which a list ends in an ellipsis.
 const maxText = 300
 
+// bytesText formats a string or a byte slice.
+type bytesText func([]byte) string
+
 // text formats a free value of s much like a Go literal. A struct leaves out its zero fields.
-func (s *Shape) text(v any) string {
+func (s *Shape) text(v any, show bytesText) string {
 	switch {
 	case s.Fixed != nil:
 		return s.Fixed.text(s.Kind)
@@ -30,7 +33,7 @@ func (s *Shape) text(v any) string {
 
 	switch s.Kind {
 	case String, Bytes:
-		return calltext.Bytes([]byte(v.(string)))
+		return show([]byte(v.(string)))
 	case Time:
 		return v.(time.Time).Format(time.RFC3339Nano)
 	case Duration:
@@ -41,20 +44,20 @@ func (s *Shape) text(v any) string {
 		if v == nil && !s.Required {
 			return "nil"
 		}
-		return s.Elem.text(v)
+		return s.Elem.text(v, show)
 	case List, Map:
-		return s.listText(v.([]any))
+		return s.listText(v.([]any), show)
 	case Struct:
-		return s.structText(v.([]any))
+		return s.structText(v.([]any), show)
 	case Choice, Either:
 		c := s.chosen(v)
 		f := s.Fields[c.index]
 		if s.Kind == Choice && f.Shape.pointee().Kind != Struct {
-			return calltext.Plain(f.Name) + "(" + f.Shape.text(c.value) + ")"
+			return calltext.Plain(f.Name) + "(" + f.Shape.text(c.value, show) + ")"
 		}
-		return f.Shape.text(c.value)
+		return f.Shape.text(c.value, show)
 	case Encoded:
-		parts := fieldTexts(s.Fields, v.([]any))
+		parts := fieldTexts(s.Fields, v.([]any), show)
 		if len(s.Prefix) > 0 {
 			parts = slices.Insert(parts, 0, calltext.Plain(cmp.Or(s.PrefixName, "0x"+hex.EncodeToString(s.Prefix))))
 		}
@@ -73,18 +76,18 @@ func (c Constant) text(k Kind) string {
 	return fmt.Sprint(c.as(k))
 }
 
-func fieldTexts(fields []Field, values []any) (texts []string) {
+func fieldTexts(fields []Field, values []any, show bytesText) (texts []string) {
 	for i, f := range fields {
-		texts = append(texts, f.Shape.text(values[i]))
+		texts = append(texts, f.Shape.text(values[i], show))
 	}
 	return texts
 }
 
 var zeroTexts = []string{"0", `""`, "false", "nil", "[]", "map[]", "0s", time.Time{}.Format(time.RFC3339Nano)}
 
-func (s *Shape) structText(values []any) string {
+func (s *Shape) structText(values []any, show bytesText) string {
 	var members []string
-	for i, text := range fieldTexts(s.Fields, values) {
+	for i, text := range fieldTexts(s.Fields, values, show) {
 		// A pointer to zero differs from nil.
 		f := s.Fields[i]
 		isSet := f.Shape.Fixed != nil || f.Shape.Kind == Pointer && text != "nil"
@@ -99,7 +102,7 @@ func (s *Shape) structText(values []any) string {
 	return calltext.Plain(s.Name) + "{" + strings.Join(members, ", ") + "}"
 }
 
-func (s *Shape) listText(items []any) string {
+func (s *Shape) listText(items []any, show bytesText) string {
 	var texts []string
 	size := 0
 	for _, item := range items {
@@ -109,9 +112,9 @@ func (s *Shape) listText(items []any) string {
 		}
 
 		if s.Kind == Map {
-			texts = append(texts, strings.Join(fieldTexts(s.Elem.Fields, item.([]any)), ": "))
+			texts = append(texts, strings.Join(fieldTexts(s.Elem.Fields, item.([]any), show), ": "))
 		} else {
-			texts = append(texts, s.Elem.text(item))
+			texts = append(texts, s.Elem.text(item, show))
 		}
 		size += len(texts[len(texts)-1]) + len(", ")
 	}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
 )
 
 func TestTextResemblesGo(t *testing.T) {
@@ -45,7 +47,7 @@ func TestTextResemblesGo(t *testing.T) {
 		{with(encodedAs(JSON, boolShape), func(s *Shape) { s.Prefix, s.PrefixName = []byte{1}, "kindSet" }),
 			[]any{true}, `kindSet + true`},
 	} {
-		if got := c.shape.text(c.value); got != c.want {
+		if got := c.shape.text(c.value, calltext.Bytes); got != c.want {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
