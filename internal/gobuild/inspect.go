@@ -2,6 +2,7 @@ package gobuild
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"go/token"
@@ -167,6 +168,29 @@ func (in *Inspection) findCommands() {
 	p := s.newFSMProgram(in.Function)
 	s.findCommands(p)
 	in.Commands = p.commands[metadata.ApplyExport]
+}
+
+// Digest returns a hash of the source of the test binary, which does not depend on its directory. It covers the user's
+// Go, assembly and embedded files, but of libraries and of Go only the versions.
+func (in *Inspection) Digest() string {
+	settings, hash := in.source.settings, sha256.New()
+	fmt.Fprintln(hash, settings.goVersion, settings.variables)
+
+	for _, l := range in.source.All {
+		if !l.IsUsers() {
+			if l.Module != nil {
+				fmt.Fprintln(hash, l.ImportPath, l.Module.Version, l.Module.Replace)
+			}
+			continue
+		}
+		for _, name := range slices.Concat(l.GoFiles, l.CgoFiles, l.SFiles, l.EmbedFiles) {
+			if !filepath.IsAbs(name) { // cgo's translation has paths
+				text, _ := settings.readFile(filepath.Join(l.Dir, name)) // the compiler reports an error
+				fmt.Fprintf(hash, "%s/%s %d\n%s", l.ImportPath, name, len(text), text)
+			}
+		}
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil))
 }
 
 // Try runs an analysis that a verdict can do without, and turns its panic into a warning about the subject. The

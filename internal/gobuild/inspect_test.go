@@ -190,6 +190,19 @@ func weigh(key string) int {
 	}
 }
 
+func TestDigestDependsOnlyOnTheSource(t *testing.T) {
+	digest := func(test string) string {
+		found, err := inspectModule(t, map[string]string{"b_test.go": "package a\nfunc TestA() { " + test + " }"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return found.Digest()
+	}
+	if first, moved, edited := digest(""), digest(""), digest("return"); first != moved || first == edited {
+		t.Errorf("the digest is %s, in another directory %s, and after an edit %s", first, moved, edited)
+	}
+}
+
 // This package's own tests need a C compiler, for the engine.
 func TestInspectCgo(t *testing.T) {
 	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath")

@@ -136,7 +136,7 @@ func (s *shardFlag) identifyProgram(app *application.App, more ...[]byte) {
 	s.summary.Progress(true)
 }
 
-// identifyMachine is like identifyProgram for a raft.FSM that runs natively. id is the hash of its binary.
+// identifyMachine is like identifyProgram for a raft.FSM that runs natively. id is the hash of its source.
 func (s *shardFlag) identifyMachine(name, id string) {
 	if s.summary != nil {
 		s.summary.Program = fmt.Sprintf("%.100s (sha256 %.16s)", name, id)

@@ -45,7 +45,7 @@ type Listener struct {
 	Phase    func(name string)
 	Progress func(seconds float64, line string)
 	Found    func(*runner.Failure)
-	// Built gets the hash of the binary.
+	// Built gets the hash of the source.
 	Built func(id string)
 }
 

@@ -2,11 +2,8 @@ package fsmbuild
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
@@ -39,7 +36,7 @@ type Built struct {
 	Program fsmcheck.Program
 	// Warnings say what the build has guessed or left out. Caveats are clauses for the verdict.
 	Warnings, Caveats []string
-	// ID is a hash of the binary.
+	// ID is a hash of the source. It is the same in each checkout, unlike the binary, which has paths.
 	ID string
 
 	scratch  string
@@ -92,8 +89,7 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 
 	o.Phase("compiling the tests")
 	var err error
-	tests := gobuild.TestBuild{Dir: b.Program.Dir, Files: b.files, Binary: b.Program.Binary}
-	b.binary, err = b.taps.Compile(ctx, b.compiler, tests, needed)
+	b.binary, err = b.taps.Compile(ctx, b.compiler, b.tests(), needed)
 	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
 		return nil, fmt.Errorf("its tests do not compile:\n%s", firstLines(string(output)))
 	}
@@ -103,8 +99,11 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 
 	b.binary.Tests = slices.DeleteFunc(b.binary.Tests, func(name string) bool { return name == protocol.Test })
 	b.Warnings = append(b.Warnings, b.binary.Problems...)
-	b.ID, err = hashFile(b.Program.Binary)
-	return b, err
+	return b, nil
+}
+
+func (b *Built) tests() gobuild.TestBuild {
+	return gobuild.TestBuild{Dir: b.Program.Dir, Files: b.files, Binary: b.Program.Binary}
 }
 
 // analyze sets all that follows from the source.
@@ -124,6 +123,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	}
 	b.Program.Dir = in.Package.Dir
 	b.compiler = in.Compiler
+	b.ID = in.Digest()
 
 	o := newOverlay(in)
 	b.findMachine(in)
@@ -175,16 +175,4 @@ func firstLines(output string) string {
 	const shown = 10
 	lines := slices.Collect(strings.Lines(output))
 	return strings.TrimSpace(strings.Join(lines[:min(shown, len(lines))], ""))
-}
-
-func hashFile(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-
-	hash := sha256.New()
-	_, err = io.Copy(hash, f)
-	return fmt.Sprintf("%x", hash.Sum(nil)), err
 }

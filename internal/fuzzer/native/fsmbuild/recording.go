@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -62,7 +63,7 @@ func (b *Built) RecordTests(ctx context.Context, o RecordOptions) (*Recording, e
 	if b.taps.Methods == nil {
 		return &Recording{}, nil
 	}
-	own, err := recordCached(ctx, b.binary, cacheKey(b.ID, b.Program.Dir), o)
+	own, err := recordCached(ctx, b.binary, b.tests(), o)
 	if err != nil || own.Logs != nil || b.otherDir == "" || gobuild.TestFiles(b.otherDir) == nil {
 		return own, err
 	}
@@ -91,11 +92,7 @@ func (b *Built) recordOther(ctx context.Context, o RecordOptions) (*Recording, e
 		return &Recording{Problems: binary.Problems}, nil
 	}
 
-	id, err := hashFile(tests.Binary)
-	if err != nil {
-		return nil, err
-	}
-	r, err := recordCached(ctx, binary, cacheKey(id, b.otherDir), o)
+	r, err := recordCached(ctx, binary, tests, o)
 	if err != nil {
 		return nil, err
 	}
@@ -103,9 +100,14 @@ func (b *Built) recordOther(ctx context.Context, o RecordOptions) (*Recording, e
 	return r, nil
 }
 
-// recordCached returns the recording that the user's cache has under key, or else makes it.
-func recordCached(ctx context.Context, binary *record.Binary, key string, o RecordOptions) (*Recording, error) {
-	cache := usercache.Default()
+// recordCached returns the recording of the binary of tests from the user's cache, or else makes it.
+func recordCached(ctx context.Context, binary *record.Binary, tests gobuild.TestBuild,
+	o RecordOptions) (*Recording, error) {
+	id, err := hashFile(tests.Binary)
+	if err != nil {
+		return nil, err
+	}
+	cache, key := usercache.Default(), cacheKey(id, tests.Dir)
 	if r := (&Recording{}); json.Unmarshal(cache.Get(key), r) == nil {
 		r.Cached = true
 		return r, nil
@@ -136,4 +138,16 @@ func cacheKey(binaryID, dir string) string {
 		return nil
 	})
 	return fmt.Sprintf("%x.entries", hash.Sum(nil))
+}
+
+func hashFile(path string) (string, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+
+	hash := sha256.New()
+	_, err = io.Copy(hash, f)
+	return fmt.Sprintf("%x", hash.Sum(nil)), err
 }
