@@ -102,6 +102,7 @@ func (put) Run(any) { total++ }
 func (get) Run(any) { _ = total }
 func decode(data []byte) Command { return []Command{put{}, get{}}[data[0]%2] }
 func (s *small) Apply(l *raft.Log) any { decode(l.Data).Run(s); return nil }
+func (s *small) ApplyBatch(l []*raft.Log) []any { return []any{s.Apply(l[0])} }
 func (m *large) Apply(l *raft.Log) any { return m.small.Apply(l) }
 func Open(isLarge bool) (f raft.FSM) {
 	if f = new(small); isLarge { f = new(large) }

@@ -3,6 +3,7 @@ package fsmbuild
 import (
 	"cmp"
 	"fmt"
+	"go/ast"
 	"go/types"
 	"slices"
 	"strconv"
@@ -20,11 +21,15 @@ import (
 // findMachine chooses the methods that log the entries.
 func (b *Built) findMachine(in *gobuild.Inspection) {
 	b.taps = &record.Taps{ModulePath: in.Package.Module.Path, ModuleDir: in.Package.Module.Dir}
+	isTapped := map[*ast.FuncDecl]bool{}
 	for _, m := range in.Appliers {
 		for _, method := range []*types.Func{m.Apply, m.ApplyBatch} {
-			if in.Source.FuncDecl(method) == nil {
+			// A wrapper may have its own Apply, and the ApplyBatch of the machine that it embeds.
+			decl := in.Source.FuncDecl(method)
+			if decl == nil || isTapped[decl] {
 				continue
 			}
+			isTapped[decl] = true
 			tap := record.NewTap(m.DynamicName(), in.Position(method.Pos()).Filename, method)
 			b.taps.Methods = append(b.taps.Methods, tap)
 		}
