@@ -103,6 +103,10 @@ func TestInspect(t *testing.T) {
 		helper   = "package helper\nimport (a \"m\"; \"m/raft\")\nfunc Open() raft.FSM { f, _ := a.Open(\"\"); return f }"
 		wrong    = `a_test.go:5: want func lockstepFSM\(t testing.TB\) raft.FSM`
 	)
+	router := strings.Replace(hostMachine, "var c Command", "return parts[l.Data[0]].Apply(l.Data[1:]) }\n"+
+		"type part interface{ Apply([]byte) any }\ntype one struct{}\ntype two struct{}\nvar parts []part\n"+
+		"func (one) Apply([]byte) any { return parts }\nfunc (two) Apply([]byte) any { return parts }\n"+
+		"func (s *store) unused(l *raft.Log) any { var c Command", 1)
 	type files = map[string]string
 
 	for _, c := range []struct {
@@ -132,6 +136,7 @@ func TestInspect(t *testing.T) {
 			files: files{"b_test.go": "package a\nfunc (*store) InvariantA(int) bool { return true }"}},
 		{name: "a helper that imports the package", want: wantStore, files: files{"helper/helper.go": helper,
 			"a_test.go": hostTest, "x_test.go": external + "func lockstepFSM(testing.TB) raft.FSM { return helper.Open() }"}},
+		{name: "an interface that fits the adapter", want: `\[one two\]`, files: files{"a.go": router}},
 		{name: "no function", files: files{"a_test.go": hostTest}, want: "no test file declares func lockstepFSM"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

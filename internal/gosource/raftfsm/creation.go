@@ -149,13 +149,17 @@ func (c *Creation) findAppliers(all []*Machine) {
 }
 
 // Kinds returns the branches of the first applier that chooses among kinds of command, or nil. It leaves out the
-// handlers and the types of command that only the tests have.
+// handlers and the types of command that only the tests have, and the adapter, which may fit an interface too.
 func (c *Creation) Kinds() []Branch {
 	s := c.source
 	for _, m := range c.Appliers {
-		isMock := func(b Branch) bool { return s.IsTest(b.Body[0].Pos()) && !s.IsTest(m.Apply.Pos()) }
+		isForeign := func(b Branch) bool {
+			pos := b.Body[0].Pos()
+			isAdapter := !slices.Contains(s.PackageAt(pos).ListedFiles(), s.FileAt(pos))
+			return isAdapter || s.IsTest(pos) && !s.IsTest(m.Apply.Pos())
+		}
 		for _, apply := range []*types.Func{m.ApplyBatch, m.Apply} {
-			if branches := slices.DeleteFunc(s.Branches(apply), isMock); len(branches) >= 2 {
+			if branches := slices.DeleteFunc(s.Branches(apply), isForeign); len(branches) >= 2 {
 				return branches
 			}
 		}
