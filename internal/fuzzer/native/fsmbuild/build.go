@@ -41,9 +41,10 @@ type Built struct {
 
 	scratch  string
 	compiler *gobuild.Compiler
-	files    map[string][]byte
 	taps     *record.Taps
 	binary   *record.Binary
+	// files is the overlay. plainFiles is that without probes, or nil if files has none.
+	files, plainFiles map[string][]byte
 	// otherDir is the directory of the machine's Apply if that is not Program.Dir, and otherwise "".
 	otherDir string
 	// guess is set if the source does not show the machine's type.
@@ -88,8 +89,7 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 	debug.FreeOSMemory() // the compiler needs as much again
 
 	o.Phase("compiling the tests")
-	var err error
-	b.binary, err = b.taps.Compile(ctx, b.compiler, b.tests(), needed)
+	err := b.compile(ctx)
 	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
 		return nil, fmt.Errorf("its tests do not compile:\n%s", firstLines(string(output)))
 	}
@@ -100,6 +100,29 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 	b.binary.Tests = slices.DeleteFunc(b.binary.Tests, func(name string) bool { return name == protocol.Test })
 	b.Warnings = append(b.Warnings, b.binary.Problems...)
 	return b, nil
+}
+
+// compile sets b.binary. An error outside the test files may be that of a probe: a line directive in a file with cgo
+// can misplace it, or its package may be unable to import ours.
+func (b *Built) compile(ctx context.Context) (err error) {
+	b.binary, err = b.taps.Compile(ctx, b.compiler, b.tests(), needed)
+	output, failed := errors.AsType[gobuild.CompileError](err)
+	if failed && b.plainFiles != nil && !strings.Contains(output.Error(), "_test.go:") {
+		b.dropProbes(output)
+		return b.compile(ctx)
+	}
+	return err
+}
+
+// dropProbes makes the build do without probes.
+func (b *Built) dropProbes(cause error) {
+	b.files = b.plainFiles
+	b.plainFiles = nil
+	if b.Program.KindOf == nil {
+		b.Program.Kinds = nil
+	}
+	b.Warnings = append(b.Warnings, fmt.Sprintf("the branches of Apply cannot be instrumented, so kinds of command "+
+		"and rejected entries may not be counted (%v)", cause))
 }
 
 func (b *Built) tests() gobuild.TestBuild {
@@ -134,6 +157,13 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 		return err
 	}
 	b.Warnings = in.Warnings()
+
+	if len(o.probes) > 0 {
+		b.plainFiles = b.files
+		if b.files, err = o.withProbes(); err != nil {
+			b.dropProbes(err)
+		}
+	}
 	return ctx.Err()
 }
 

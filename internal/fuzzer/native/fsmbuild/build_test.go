@@ -247,6 +247,17 @@ func TestAPropertyMustCompile(t *testing.T) {
 	check(t, err, "a_test.go:2:40: undefined: typo")
 }
 
+func TestAProbeNeedNotCompile(t *testing.T) {
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -mod=vendor -tags=own")
+	files := maps.Clone(vendored)
+	delete(files, "lockstep_glue0_test.go")
+	files["main.go"] = strings.Replace(files["main.go"], "hits++", "lockstep_probe := 1; hits += lockstep_probe", 1)
+
+	b, _ := buildIn(t, files, ".")
+	check(t, b.Warnings, "cannot be instrumented")
+	check(t, fmt.Sprint(b.Program.Kinds, serve(t, b, `{"Op":"drop"}`)), "[]main.fsm [InvariantOfBase] [] true")
+}
+
 func TestJSONWithoutForms(t *testing.T) {
 	entries := command.NewEntries(nil)
 	check(t, describe(entries, false, []byte("\x02"+`{"b": [0, {"c": ""}], "a": 1e99, "z": {"y": null}}`)),

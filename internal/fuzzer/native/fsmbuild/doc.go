@@ -2,7 +2,7 @@
 // user's tests apply.
 //
 //	gobuild.Inspect ─▶ facts for the judge (facts.go, describe.go) ─▶ fsmcheck.Program
-//	       ╰─▶ overlay: copies of package machine, glue (glue.go), probes (probes.go), taps ─▶ go test -c ─▶ binary
+//	       ╰─▶ overlay: copies of package machine, glue (glue.go), probes (overlay.go), taps ─▶ go test -c ─▶ binary
 //	                                                    fsmcheck.Log ◀── cache ◀── its tests (recording.go) ◀──╯
 //
 // # Invariants
@@ -11,7 +11,7 @@
 //     the test that serves the machine.
 //   - The overlay depends only on the source, so an unchanged package gives the same binary, from Go's build cache.
 //   - The user's packages are compiled once, unless they have cgo, or the tests cannot be used as they are.
-//   - An analysis that fails costs a warning, and never the verdict.
+//   - An analysis that fails, or a probe that does not compile, costs a warning, and never the verdict.
 //   - A Built keeps no syntax or types, which take gigabytes for a large server.
 //
 // The package starts goroutines only through package record.

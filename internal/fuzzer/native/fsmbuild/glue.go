@@ -68,7 +68,7 @@ func (o *overlay) addGlue() error {
 	for _, p := range o.Source.Users {
 		if own := p.Types.Scope().Lookup(protocol.Test); own != nil && o.Source.IsTest(own.Pos()) {
 			for _, id := range append(slices.Clone(o.Source.References(own)), o.Source.Definition(own)) {
-				o.insert(id.End(), "_")
+				o.renames.add(o.Position(id.End()), "_")
 			}
 		}
 	}

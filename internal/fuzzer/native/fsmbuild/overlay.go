@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"go/token"
 	"go/types"
+	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // overlay collects the changes to the user's source.
@@ -19,10 +21,14 @@ type overlay struct {
 	*gobuild.Inspection
 	// files has the added files by their paths.
 	files map[string][]byte
-	// insertions has those for each of the user's files, and inits the statements for an added file in each package.
-	insertions map[string][]insertion
-	inits      map[*gosource.Checked][]string
+	// The build cannot do without renames, but can without probes.
+	renames, probes insertions
+	// inits has the statements for an added file in each package.
+	inits map[*gosource.Checked][]string
 }
+
+// insertions has those for each of the user's files.
+type insertions map[string][]insertion
 
 // insertion is a text without a newline, and its place.
 type insertion struct {
@@ -31,7 +37,7 @@ type insertion struct {
 }
 
 func newOverlay(in *gobuild.Inspection) *overlay {
-	return &overlay{Inspection: in, files: map[string][]byte{}, insertions: map[string][]insertion{},
+	return &overlay{Inspection: in, files: map[string][]byte{}, renames: insertions{}, probes: insertions{},
 		inits: map[*gosource.Checked][]string{}}
 }
 
@@ -45,17 +51,14 @@ func (o *overlay) importOf(folder string) string {
 	return fmt.Sprintf("import lockstep_%s %q", path.Base(folder), o.importPath(folder))
 }
 
-func (o *overlay) insert(pos token.Pos, text string) {
-	at := o.Position(pos)
-	if edit := (insertion{at, text}); !slices.Contains(o.insertions[at.Filename], edit) {
-		o.insertions[at.Filename] = append(o.insertions[at.Filename], edit)
-	}
+func (all insertions) add(at token.Position, text string) {
+	all[at.Filename] = ordered.Add(all[at.Filename], insertion{at, text})
 }
 
 // reportKind makes the statement at pos report a kind of command.
 func (o *overlay) reportKind(pos token.Pos, kind int) {
-	o.insert(o.Source.FileAt(pos).Name.End(), "; "+o.importOf("machine/probe"))
-	o.insert(pos, fmt.Sprintf("lockstep_probe.Kind(%d); ", kind))
+	o.probes.add(o.Position(o.Source.FileAt(pos).Name.End()), "; "+o.importOf("machine/probe"))
+	o.probes.add(o.Position(pos), fmt.Sprintf("lockstep_probe.Kind(%d); ", kind))
 }
 
 // watch makes a package variable a part of the machine's state.
@@ -94,7 +97,7 @@ func (o *overlay) addFile(dir, text string) {
 	}
 }
 
-// finish adds the glue, and returns all files.
+// finish adds the glue, and returns all files, without the probes.
 func (o *overlay) finish() (map[string][]byte, error) {
 	if err := o.addGlue(); err != nil {
 		return nil, err
@@ -117,31 +120,42 @@ func (o *overlay) finish() (map[string][]byte, error) {
 		o.addFile(p.Dir, header+"\nfunc init() {\n"+body+"\n}\n")
 	}
 
-	for name, insertions := range o.insertions {
-		if err := o.edit(name, insertions); err != nil {
+	var err error
+	for name, renames := range o.renames {
+		if o.files[name], err = o.edited(name, renames); err != nil {
 			return nil, err
 		}
 	}
 	return o.files, nil
 }
 
-// edit adds the copy of a file with insertions. It goes by lines and columns, since the analysis may have read the
-// translation of cgo.
-func (o *overlay) edit(name string, insertions []insertion) error {
+// withProbes returns the files of finish with the probes.
+func (o *overlay) withProbes() (_ map[string][]byte, err error) {
+	files := maps.Clone(o.files)
+	for _, name := range slices.Sorted(maps.Keys(o.probes)) {
+		if files[name], err = o.edited(name, slices.Concat(o.renames[name], o.probes[name])); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
+}
+
+// edited returns the text of a file with insertions. It goes by lines and columns, since the analysis may have read the
+// translation of cgo. Those are wrong if such a file has line directives of its own.
+func (o *overlay) edited(name string, list []insertion) ([]byte, error) {
 	text, err := o.Compiler.ReadFile(name)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	file := token.NewFileSet().AddFile(name, -1, len(text))
 	file.SetLinesForContent(text)
 
 	var all []native.Insertion
-	for _, i := range insertions {
-		if i.at.Line > file.LineCount() {
-			return fmt.Errorf("%s has changed", name)
+	for _, i := range list {
+		if i.at.Line > file.LineCount() || i.at.Column == 0 {
+			return nil, fmt.Errorf("%s has changed, or a line directive names it", name)
 		}
 		all = append(all, native.Insertion{At: file.LineStart(i.at.Line) + token.Pos(i.at.Column-1), Text: i.text})
 	}
-	o.files[name] = native.Insert(file, text, all)
-	return nil
+	return native.Insert(file, text, all), nil
 }
