@@ -61,6 +61,9 @@ func (rn *runner) learnBaseline() error {
 	rn.inNewProcesses(func() {
 		rn.own.learn(first.end, rn.play(script{}, side{}).end, true)
 		rn.own.learn(first.end, rn.play(script{}, side{variant: variant{settle: idleTime}}).end, true)
+		if rn.survey.SQL { // a table of migrations may have their times
+			rn.own.learn(first.end, rn.play(script{}, laterTrial.otherSide()).end, true)
+		}
 	})
 	if l := rn.lost.Load(); l != nil {
 		return cmp.Or(l.err, errors.New(l.reason))

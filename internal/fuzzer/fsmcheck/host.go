@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -80,7 +81,14 @@ func (rn *runner) create(wipe bool) (*remote, error) {
 	}
 
 	rn.ledger.count(func(s *Stats) { s.Machines++ })
-	out, err := m.send(protocol.Request{Op: protocol.New, Now: rn.job.clock, Key: rn.constructorKey()}, limit)
+	// A machine may name a file after the time of each start, or after a random number.
+	r := protocol.Request{Op: protocol.New, Now: rn.job.clock, Key: rn.constructorKey()}
+	if !wipe {
+		r.Now = cmp.Or(m.run.newest, r.Now).Add(time.Microsecond)
+		r.Key++
+	}
+
+	out, err := m.send(r, limit)
 	switch {
 	case err != nil:
 		return m, fmt.Errorf("it %w", err)

@@ -123,6 +123,9 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 	return out
 }
 
+// lastSnapshot is above the number of snapshots that any trial takes between two entries.
+const lastSnapshot = 32
+
 // setClock gives a request that has no entry the time of the newest one. Each call reads another time and other random
 // numbers, since it may name a file after them. Restore does not depend on the entries that a machine has had before.
 func (m *remote) setClock(r *protocol.Request) {
@@ -130,8 +133,8 @@ func (m *remote) setClock(r *protocol.Request) {
 	run.mu.Lock()
 	defer run.mu.Unlock()
 	if !r.Now.IsZero() {
-		if r.Now.After(run.newest) {
-			run.newest = r.Now
+		if last := r.Entries[len(r.Entries)-1].AppendedAt; last.After(run.newest) {
+			run.newest = last
 			m.snapshots = 0
 		}
 		return
@@ -139,6 +142,8 @@ func (m *remote) setClock(r *protocol.Request) {
 
 	r.Now = cmp.Or(run.newest, m.runner.job.clock)
 	switch r.Op {
+	case protocol.Capture: // the last snapshot follows, and may have a time or a nonce that must not differ
+		m.snapshots = lastSnapshot
 	case protocol.Snapshot:
 		m.snapshots++
 		run.savedAt = r.Now
