@@ -155,6 +155,9 @@ func (rn *runner) emptySnapshot() *outcome {
 
 // isRefusalOfEmpty reports whether a failure of Snapshot is the error that it returns in a new machine.
 func (rn *runner) isRefusalOfEmpty(f *failure) bool {
+	if rn.isOverdue() {
+		return false
+	}
 	if rn.refusal == nil {
 		rn.refusal = cmp.Or(rn.emptySnapshot().failure, &failure{})
 	}

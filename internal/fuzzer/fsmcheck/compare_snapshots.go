@@ -49,6 +49,11 @@ func (rn *runner) hasUnreadState() bool {
 	return rn.survey.Files || rn.survey.Store || !rn.changesMemory
 }
 
+// savesMemory reports whether snapshots may hold memory, whose encoding can differ although its image does not.
+func (rn *runner) savesMemory() bool {
+	return rn.changesMemory || !rn.survey.Files && !rn.survey.Store
+}
+
 // bytesShowState reports whether a difference in the bytes of the snapshots can only come from state that no image
 // holds. It errs towards a pass: any other possible cause, such as a local field that snapshots save, rules that out.
 func (c *comparison) bytesShowState() bool {
@@ -60,7 +65,7 @@ func (c *comparison) bytesShowState() bool {
 		return false
 	case c.survey.Database && !t.sharesHistory: // a copy of its file has other pages and versions
 		return false
-	case c.changesMemory && t.otherSettings.variation.Source == protocol.TimeZone: // an offset is no difference
+	case c.savesMemory() && t.otherSettings.variation.Source == protocol.TimeZone: // an offset is no difference
 		return false
 	case c.memoryDiffers, c.template.base.marked != c.template.other.marked:
 		c.ledger.caveat("some snapshots were not compared by their bytes, since local values differed too")
@@ -102,7 +107,7 @@ func (c *comparison) bytesDiffer() bool {
 	h := histogramOf(other.finalSnapshot)
 	d := origin.distance(&h)
 	switch {
-	case c.changesMemory && !t.sharesHistory && t.site.Source != protocol.MapOrder:
+	case c.savesMemory() && !t.sharesHistory && t.site.Source != protocol.MapOrder:
 		return d[1] > 2*spread[1]+lengthSlack+len(base.finalSnapshot)/share
 	case isCanonical:
 		return true
