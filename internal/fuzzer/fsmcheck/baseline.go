@@ -65,7 +65,11 @@ func (rn *runner) learnBaseline() error {
 			rn.own.learn(first.end, rn.play(script{}, laterTrial.otherSide()).end, true)
 		}
 	})
-	if l := rn.lost.Load(); l != nil {
+	if l := rn.lost.Load(); l != nil && l.needsNewProcesses {
+		rn.isolate("a process with several has crashed")
+		rn.lost.Store(nil)
+		return rn.learnBaseline()
+	} else if l != nil {
 		return cmp.Or(l.err, errors.New(l.reason))
 	}
 	rn.isolateUnlessNew(second)

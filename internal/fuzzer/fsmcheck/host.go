@@ -121,12 +121,11 @@ func (rn *runner) prepareProcess(wipe bool) (err error) {
 	}
 
 	// A new process also gets rid of the files that TestMain has left.
-	stale := rn.folder()
-	if rn.process == nil {
-		stale = rn.dir
+	if wipe && rn.process != nil && removeAll(rn.folder()) != nil { // an earlier machine may still write
+		rn.stopProcess()
 	}
-	if wipe {
-		err = removeAll(stale)
+	if wipe && rn.process == nil {
+		err = removeAll(rn.dir)
 	}
 	if err = cmp.Or(err, os.MkdirAll(rn.folder(), 0o700)); err != nil || rn.process != nil {
 		return err
@@ -184,6 +183,7 @@ func (rn *runner) isolate(reason string) {
 		rn.ledger.caveat("each machine had a process of its own, since " + reason)
 	}
 	rn.isolated = true
+	rn.ledger.needsIsolation.Store(true)
 	clear(rn.resaved)
 }
 

@@ -12,6 +12,9 @@ const (
 // judgeLog runs all trials on a log, and enters the outcome into the ledger.
 func (rn *runner) judgeLog(j job) error {
 	rn.job = j
+	rn.logs++
+	rn.isolated = rn.isolated || rn.ledger.needsIsolation.Load()
+
 	var s script
 	var base *result
 	attempt := func() {
@@ -57,7 +60,7 @@ func (rn *runner) runTrials(j job) (script, *result) {
 	}
 	rn.acceptsEntries = true
 	rn.noteChanges(base)
-	if !rn.isolated && (j.number < firstLogs || j.number%10 == 0) {
+	if !rn.isolated && (rn.logs <= firstLogs || rn.logs%10 == 0) {
 		rn.checkSharing()
 		if rn.isolated {
 			rn.lose(&loss{isRetried: true})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
@@ -26,6 +27,8 @@ type ledger struct {
 	options Options
 	output  io.Writer
 	began   time.Time
+	// needsIsolation is set once a job has found that machines cannot share a process.
+	needsIsolation atomic.Bool
 
 	mu    sync.Mutex
 	given []Log

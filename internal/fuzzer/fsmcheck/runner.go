@@ -54,8 +54,9 @@ type runner struct {
 	// blockedLogs counts the runs in which an open snapshot has blocked Apply.
 	blockedLogs int
 
-	// job is the current log.
-	job job
+	// job is the current log, and logs counts those of this runner.
+	job  job
+	logs int
 	// acceptsEntries is set once a machine has applied all its entries.
 	acceptsEntries bool
 	// crashes counts the processes that have ended by themselves.

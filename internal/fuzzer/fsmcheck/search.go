@@ -45,8 +45,10 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 	l.stats.Reached -= l.cutGiven
 	if ctx.Err() != nil {
 		l.undecided("the search was interrupted")
-	} else if err != nil {
+	} else if err != nil && len(l.violations)+len(l.lone) == 0 {
 		return nil, err
+	} else if err != nil {
+		l.caveat("the search has ended early: " + err.Error())
 	}
 	return l.result(), nil
 }
