@@ -32,11 +32,6 @@ func (rn *runner) pursueAll(findings []*finding) {
 			rn.pursue(f)
 		}
 	}
-
-	// One log of a large machine can outlast a whole search.
-	if rn.ledger.isOver(rn.job) {
-		rn.lose(&loss{isCut: true})
-	}
 }
 
 // pursue confirms a finding, shrinks it, and enters it into the ledger.

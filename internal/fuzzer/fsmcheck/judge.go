@@ -52,6 +52,15 @@ func (rn *runner) judgeLog(j job) error {
 // isDone reports whether the current log needs no further trials.
 func (rn *runner) isDone() bool { return rn.isOverdue() || rn.ledger.isDecided() }
 
+// mayBeginTrial is the opposite of isDone, but first ends the log if the time is over. One log of a large machine can
+// outlast a whole search. A trial that has begun is not cut, since it may have seen a difference.
+func (rn *runner) mayBeginTrial() bool {
+	if rn.ledger.isOver(rn.job) {
+		rn.lose(&loss{isCut: true})
+	}
+	return !rn.isDone()
+}
+
 // runTrials returns the script that it has judged, with its plain run. That is nil if no command was left.
 func (rn *runner) runTrials(j job) (script, *result) {
 	s, base := rn.withoutPanics(j.scripts[0])
@@ -176,7 +185,7 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 
 func (rn *runner) examineAll(s script, base *result, trials ...*trial) {
 	for _, t := range trials {
-		if t.fits(s) && !rn.isDone() {
+		if t.fits(s) && rn.mayBeginTrial() {
 			rn.examine(t, s, base)
 		}
 	}

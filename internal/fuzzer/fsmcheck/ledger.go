@@ -42,7 +42,7 @@ type ledger struct {
 
 	// known has the keys of the findings that need no further report.
 	known map[string]bool
-	// unconfirmed counts the findings in each area that have not recurred.
+	// unconfirmed counts the findings of each check and area that have not recurred.
 	unconfirmed          map[string]int
 	violations, warnings []*Violation
 	lone                 []*loneValue
@@ -151,7 +151,7 @@ func (f *finding) key() string {
 // keyIn returns the key that the area of f has in a check. A lone value or a warning must not hide a violation in the
 // same field, so the class is part of it.
 func (f *finding) keyIn(check string) string {
-	return [...]string{violation: "", lone: "lone ", warning: "warning ", lostVariable: "warning "}[f.class] +
+	return [...]string{violation: "", lone: "lone ", warning: "warning ", lostVariable: "lost "}[f.class] +
 		check + ": " + f.area
 }
 
@@ -159,7 +159,10 @@ func (f *finding) keyIn(check string) string {
 func (l *ledger) unknown(findings []*finding) []*finding {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.DeleteFunc(findings, l.accountsFor)
+	return slices.DeleteFunc(findings, func(f *finding) bool {
+		isGivenUp := f.failure == nil && f.where != inAnswers && l.unconfirmed[f.keyIn(f.trial.name)] >= maxUnconfirmed
+		return isGivenUp || l.accountsFor(f)
+	})
 }
 
 func (l *ledger) accountsFor(f *finding) bool {
@@ -179,8 +182,7 @@ func (l *ledger) accountsFor(f *finding) bool {
 		}
 	}
 
-	isGivenUp := f.failure == nil && f.where != inAnswers && l.unconfirmed[f.keyIn("")] >= maxUnconfirmed
-	return isGivenUp || l.known[f.key()] || slices.ContainsFunc(checks, func(name string) bool { return l.known[f.keyIn(name)] })
+	return l.known[f.key()] || slices.ContainsFunc(checks, func(name string) bool { return l.known[f.keyIn(name)] })
 }
 
 // add enters a confirmed finding, with the others that its entries show.
@@ -241,10 +243,10 @@ func (l *ledger) addDenied(f *finding, headline string) {
 func (l *ledger) addUnconfirmed(f *finding, headline string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.unconfirmed[f.keyIn("")]++
+	l.unconfirmed[f.keyIn(f.trial.name)]++
 	isStored := slices.ContainsFunc(f.differences, func(d image.Difference) bool { return d.Stored })
 	isShown := f.failure != nil || f.where == inAnswers || f.where == inSnapshot || isStored
-	isFrequent := l.unconfirmed[f.keyIn("")] == maxUnconfirmed // it will not be compared any more
+	isFrequent := l.unconfirmed[f.keyIn(f.trial.name)] == maxUnconfirmed // it will not be compared any more
 	if f.class == violation && (isShown || isFrequent) {
 		l.reasons = appendNew(l.reasons, "this was seen, but did not recur: "+headline)
 	} else {

@@ -66,7 +66,7 @@ func (rn *runner) varySources(in phase, s script, base *result) {
 			}
 		}
 
-		for variant := 1; variant <= source.Variants() && len(sites) > 0 && !rn.isDone(); variant++ {
+		for variant := 1; variant <= source.Variants() && len(sites) > 0 && rn.mayBeginTrial(); variant++ {
 			// A line that is already blamed would hide the others. Varying each alone is costly, so mixes do less.
 			if !hasKnown {
 				hasKnown = rn.varyAll(in, sites, variant, s, base)
