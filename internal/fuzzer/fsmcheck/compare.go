@@ -49,8 +49,8 @@ func (rn *runner) compare(t *trial, s script, base, other *result) (found []*fin
 	switch {
 	case rn.isOverdue():
 		return nil
-	case t == restoringTrial && (base.failure == nil || !base.failure.isProperty()): // restoreTrial reports others
-		return nil
+	case t.isSingle && t.snapshots && (base.failure == nil || !base.failure.isProperty()):
+		return nil // the trial that compares this side reports other failures
 	case t.isSingle && base.failure != nil:
 		c.addFailure(base.failure)
 	case t.isSingle, !base.isComplete():

@@ -112,6 +112,9 @@ func (rn *runner) repeat(f *finding, s script) *finding {
 	if !t.fits(s) || s.commands() == 0 { // a replay needs a command
 		return nil
 	}
+	if t.name == skippedRestoreName && !rn.restartsWithData(s) { // or a replay would not get to this trial
+		return nil
+	}
 
 	base := rn.play(s, t.baseSide())
 	var other *result

@@ -20,7 +20,8 @@
 //     any entry, for comparison, whose failure does not count.
 //   - Two runs of a trial differ in one respect. All else, such as the clock and the folder's name, is the same.
 //   - A violation has recurred twice with each machine in a new process, and without a denial of the sandbox.
-//   - A log in which a call hangs, or Apply ends the process, is lost. It counts towards no pass.
+//   - A log is lost if a call hangs, or if an entry ends the process in the first run. It counts towards no
+//     pass.
 //
 // # Goroutines
 //

@@ -164,17 +164,21 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 	}
 	rn.varySources(inSnapshots, s, fromSnapshot)
 	rn.pursueAll(rn.compare(restoreTrial, s, plain, fromSnapshot))
-	if rn.hasProperties() {
-		rn.examineAll(s, nil, restoringTrial)
-	}
 
-	trials := snapshotTrials
+	var restarts []*trial
 	if rn.facts.HasFolder {
-		trials = slices.Concat(trials, rn.restartTrials(s))
+		restarts = rn.restartTrials(s)
+	}
+	if rn.hasProperties() {
+		for _, t := range append([]*trial{restoreTrial, overwriteTrial}, restarts...) {
+			if t.fits(s) {
+				rn.examineAll(s, nil, propertyTrial(t))
+			}
+		}
 	}
 
 	// The last trial is the likeliest to make a call hang, which ends the log.
-	for _, t := range slices.Concat(trials, []*trial{failedSnapshotTrial}) {
+	for _, t := range slices.Concat(snapshotTrials, restarts, []*trial{failedSnapshotTrial}) {
 		base := plain
 		if t.base.atCut != nil {
 			base = fromSnapshot

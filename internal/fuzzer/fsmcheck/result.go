@@ -26,7 +26,7 @@ type Kind struct {
 
 // Stats count the work of a search.
 type Stats struct {
-	// Given is the number of recorded or saved logs, and Reached the number of those that the search has begun.
+	// Given is the number of recorded or saved logs, and Reached the number of those for which the search had time.
 	Given, Reached int
 	// Judged counts the logs, given and mixed, that met all checks. Lost counts those that ended in a crash, a hang
 	// or a denial of the sandbox.

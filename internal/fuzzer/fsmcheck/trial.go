@@ -49,13 +49,16 @@ func (t *trial) fits(s script) bool {
 	return !t.reapplies || s.cut < len(s.entries)
 }
 
-// plainTrial applies a log and saves the result. restoringTrial also restores a snapshot. Both judge the properties.
-var (
-	plainTrial = &trial{check: &check{name: "plain"}, problem: Snapshots, isSingle: true,
+// plainTrial applies a log, judges the properties, and saves the result.
+var plainTrial = &trial{check: &check{name: "plain"}, problem: Snapshots, isSingle: true,
+	baseSettings: settings{judgesProperties: true}}
+
+// propertyTrial returns the trial that judges the properties on the other side of t. They may read local fields, which
+// no comparison does.
+func propertyTrial(t *trial) *trial {
+	return &trial{check: &check{name: t.name, base: t.other, snapshots: true}, problem: Snapshots, isSingle: true,
 		baseSettings: settings{judgesProperties: true}}
-	restoringTrial = &trial{check: &check{name: "plain", base: variant{atCut: restored}, snapshots: true},
-		problem: Snapshots, isSingle: true, baseSettings: settings{judgesProperties: true}}
-)
+}
 
 // lateTrial reads the state once before and once after the goroutines of an entry have run.
 var lateTrial = &trial{

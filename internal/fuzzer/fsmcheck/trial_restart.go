@@ -29,10 +29,12 @@ func (rn *runner) restartTrials(s script) []*trial {
 // NoSnapshotRestoreOnStart only when it trusts its disk, and start empty otherwise. That errs towards a pass for one
 // that always sets it and always starts empty, so the verdict says so.
 func (rn *runner) keepsStateOnDisk(s script) bool {
-	if rn.hasKeptState {
-		return true
-	}
+	rn.hasKeptState = rn.hasKeptState || rn.restartsWithData(s)
+	return rn.hasKeptState
+}
 
+// restartsWithData reports whether a machine that has applied a script has data after a restart, before any entry.
+func (rn *runner) restartsWithData(s script) bool {
 	var empty []byte
 	if rn.hasUnreadState() {
 		empty = rn.emptySnapshot().finalSnapshot
@@ -47,9 +49,8 @@ func (rn *runner) keepsStateOnDisk(s script) bool {
 
 	state := r.captureState()
 	isData := func(d image.Difference) bool { return !rn.own.has(d) && !d.Lone }
-	rn.hasKeptState = state != nil && slices.ContainsFunc(image.Distinct(rn.empty, state), isData) ||
+	return state != nil && slices.ContainsFunc(image.Distinct(rn.empty, state), isData) ||
 		empty != nil && len(r.save()) > len(empty)+lengthSlack
-	return rn.hasKeptState
 }
 
 // restartedWithoutRestore is like restartedWithSnapshot, but does not restore the snapshot.
