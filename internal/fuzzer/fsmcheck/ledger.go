@@ -233,7 +233,7 @@ func (l *ledger) addDenied(f *finding, headline string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.known[f.key()] = true
-	if f.class != warning {
+	if f.class != warning || f.failure != nil && !f.trial.note {
 		l.reasons = appendNew(l.reasons, headline+deniedClause(f.denial()))
 	}
 }
@@ -312,8 +312,11 @@ func (l *ledger) finish(j job, s script, run *result) {
 			continue
 		}
 		succeeded := uint64(1)
-		if run.applied[e.index].failed {
+		if a := run.applied[e.index]; a.failed {
 			succeeded = 0
+			if a.denied != "" {
+				l.reasons = appendNew(l.reasons, "an entry failed"+deniedClause(a.denied))
+			}
 		}
 
 		l.stats.Entries++

@@ -240,6 +240,7 @@ func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 		r.Entries = append(r.Entries, e)
 	}
 
+	denials := m.denials()
 	out := m.call(r)
 	for _, i := range out.ChangedData {
 		logs[i].Data = nil // replica.afterBatch reports that
@@ -250,12 +251,24 @@ func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 
 	if len(logs) == 1 && len(answers) == 1 {
 		failed := slices.Contains(out.Kinds, probe.Rejected) || isRejection(answers[0].(*image.Image))
+		applied := application{kinds: out.Kinds, failed: failed}
+		if n, last := m.process.Denials(); n > denials {
+			applied.denied = last
+		}
+
 		m.run.mu.Lock()
-		m.run.applied[logs[0].Index] = application{kinds: out.Kinds, failed: failed}
+		m.run.applied[logs[0].Index] = applied
 		m.run.mu.Unlock()
 	}
 	m.judgeProperties(protocol.Invariants)
 	return answers
+}
+
+func (m *remote) denials() (n int) {
+	if m.process != nil {
+		n, _ = m.process.Denials()
+	}
+	return n
 }
 
 func (rn *runner) imageOfAnswer(answer any) *image.Image { return answer.(*image.Image) }

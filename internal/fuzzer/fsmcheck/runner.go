@@ -141,6 +141,8 @@ type result struct {
 type application struct {
 	kinds  []int
 	failed bool
+	// denied is an action that the sandbox has denied during the call.
+	denied string
 }
 
 // play runs a script on new machines.

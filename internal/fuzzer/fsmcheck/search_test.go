@@ -103,6 +103,8 @@ func TestVerdicts(t *testing.T) {
 		{"exits", "held", "could not be judged: Apply ended the process"},
 		{"exits-after-restore", "1 of snapshots", "Apply failed: it ended the process"},
 		{"always-exits", "undecided", "could not be judged: Apply ended the process"},
+		{"denied-panics", "undecided", "after the sandbox did not let it"},
+		{"denied-fails", "undecided", "an entry failed, after the sandbox did not let it"},
 		{"does-nothing", "undecided", "the entries changed neither memory"},
 		{"rejects-most", "undecided", "only 1 of 4 kinds of command succeeded"},
 	} {

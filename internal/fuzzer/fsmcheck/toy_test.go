@@ -108,6 +108,14 @@ func (m *toy) Apply(l *raft.Log) any {
 		return nil
 	}
 
+	if strings.HasPrefix(m.trait, "denied") && op == "own" {
+		if err := os.WriteFile("outside", nil, 0o600); m.trait == "denied-panics" {
+			panic(err)
+		} else if err != nil {
+			return err
+		}
+	}
+
 	m.Data.Last = l.Index
 	m.misbehave(op, key, l)
 	switch op {
