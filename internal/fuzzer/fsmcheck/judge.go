@@ -129,7 +129,7 @@ func (rn *runner) judgeDeterminism(j job, s script, base *result) {
 		rn.varySources(inConstructor, s, base)
 	}
 	if rn.facts.IsBatching {
-		rn.examineAll(s, base, batchTrial)
+		rn.examineAll(s, base, fullBatchTrial, batchTrial)
 		rn.tryRecovery(s, base)
 	}
 }

@@ -175,7 +175,7 @@ func (l *ledger) accountsFor(f *finding) bool {
 	// A batch has one clock, so a field that depends on a source also depends on batches.
 	// Likewise, a Restore that reads a source differs from the original.
 	for _, source := range protocol.Sources {
-		if f.trial == batchTrial || f.trial == recoveryTrial {
+		if f.trial.name == batchCheck.name || f.trial == recoveryTrial {
 			checks = append(checks, source.String())
 		} else if f.trial.problem == Snapshots {
 			checks = append(checks, restoreTwinName(source))

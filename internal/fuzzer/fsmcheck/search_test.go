@@ -172,3 +172,11 @@ func TestAnInterruptIsUndecided(t *testing.T) {
 		t.Errorf("got %s:\n%s", word, text)
 	}
 }
+
+func TestTheFirstEntriesShareABatch(t *testing.T) {
+	p, o := toyRun(t, "batch-size")
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{logOf("add a", "add b")}, o)
+	if word, text := textOf(check(t, result, err)); word != "1 of nondeterminism" {
+		t.Errorf("got %s, want a violation:\n%s", word, text)
+	}
+}

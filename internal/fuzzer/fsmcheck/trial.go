@@ -119,7 +119,10 @@ var failedSnapshotTrial = &trial{
 }
 
 var (
-	batchTrial    = &trial{check: batchCheck, problem: Nondeterminism, headline: batchCheck.headline}
+	batchTrial = &trial{check: batchCheck, problem: Nondeterminism, headline: batchCheck.headline}
+	// The first batch of batchTrial has one entry.
+	fullBatchTrial = &trial{check: withOther(batchCheck, variant{batch: batchCheck.other.batch, fills: true}),
+		problem: Nondeterminism, headline: batchCheck.headline}
 	recoveryTrial = &trial{check: asNote(recoveryCheck), problem: Nondeterminism, headline: recoveryCheck.headline}
 )
 
@@ -134,6 +137,12 @@ func afterSnapshot(r *replica, _ *host, _ script) *replica {
 func withSides(w *check, base, other string) *check {
 	changed := *w
 	changed.sides = [2]string{base, other}
+	return &changed
+}
+
+func withOther(w *check, other variant) *check {
+	changed := *w
+	changed.other = other
 	return &changed
 }
 
