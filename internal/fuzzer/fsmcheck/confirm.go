@@ -175,12 +175,27 @@ func (rn *runner) shrinkWithin(f *finding, limit time.Duration) *finding {
 	start := *f
 	start.check = &w
 	w.try = func(s script) *finding { return try(func() *finding { return rn.repeat(&start, s) }) }
-	shrunk := rn.shrink(&start, nil, rn.now().Add(limit))
+	until := rn.now().Add(limit)
+	shrunk := rn.withoutPairs(rn.shrink(&start, nil, until), until)
 
 	if len(shrunk.script.entries) < len(f.script.entries) {
 		f = cmp.Or(try(func() *finding { return rn.confirm(shrunk) }), f)
 	}
 	f.generated = start.generated
+	return f
+}
+
+// withoutPairs shrinks a short script further. Some entries can go only together, such as two that cancel out.
+func (rn *runner) withoutPairs(f *finding, until time.Time) *finding {
+	const short = 12
+	n := len(f.script.entries)
+	for j := n - 1; j > 0 && n <= short && f.class == violation; j-- {
+		for i := j - 1; i >= 0 && rn.now().Before(until); i-- {
+			if next := f.check.try(f.script.without(j, j+1).without(i, i+1)); next != nil {
+				return rn.withoutPairs(next, until)
+			}
+		}
+	}
 	return f
 }
 
