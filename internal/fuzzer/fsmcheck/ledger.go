@@ -172,6 +172,11 @@ func (l *ledger) accountsFor(f *finding) bool {
 		checks = append(checks, w.name)
 	}
 
+	// A time from the clock has the local zone too.
+	if f.trial.name == protocol.TimeZone.String() {
+		checks = append(checks, protocol.Clock.String())
+	}
+
 	// A batch has one clock, so a field that depends on a source also depends on batches.
 	// Likewise, a Restore that reads a source differs from the original.
 	for _, source := range protocol.Sources {

@@ -45,6 +45,9 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 	l.stats.Reached -= l.cutGiven
 	if ctx.Err() != nil {
 		l.undecided("the search was interrupted")
+		if l.stats.Judged+l.stats.Lost < l.stats.Given { // the other logs may have any kind
+			l.kinds = nil
+		}
 	} else if err != nil && len(l.violations)+len(l.lone) == 0 {
 		return nil, err
 	} else if err != nil {

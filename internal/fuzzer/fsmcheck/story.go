@@ -1,6 +1,7 @@
 package fsmcheck
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -184,6 +185,10 @@ func (rn *runner) advice(f *finding) (advice []string) {
 		return append(advice, "Memory shows no difference, so the state is in a file or a store that cannot be read.")
 	}
 
+	if !f.mayBeLocal() {
+		return advice
+	}
+
 	var names []string
 	for _, one := range append([]*finding{f}, f.beside...) {
 		if one.failure != nil || one.where == inAnswers {
@@ -209,4 +214,14 @@ func (t *trial) effect() string {
 		return "differs after Restore"
 	}
 	return "differs (" + t.headline + ")"
+}
+
+// mayBeLocal reports whether a directive can be the answer to a finding. It is none for data that snapshots carry, and
+// would only hide the defect.
+func (f *finding) mayBeLocal() bool {
+	if f.other == nil || f.where == inSnapshot {
+		return false
+	}
+	isUnsaved := f.trial == restoreTrial || f.trial.name == snapshotName || f.class != violation
+	return isUnsaved || f.trial.problem == Nondeterminism && bytes.Equal(f.base.saved(), f.other.saved())
 }

@@ -162,7 +162,7 @@ func (l *ledger) searchCaveats() []string {
 	if s.Reached < s.Given && len(l.violations) == 0 {
 		caveats = append(caveats, fmt.Sprintf("%d of the recorded logs were not reached", s.Given-s.Reached))
 	}
-	if len(l.kinds) == 0 {
+	if len(l.program.Kinds) == 0 {
 		caveats = append(caveats, "the kinds of command could not be counted")
 	}
 	if l.facts.HasFolder && l.program.SkipsRestoreOnStart && !l.hasKeptState {
