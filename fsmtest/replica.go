@@ -64,7 +64,9 @@ func (r *replica) callFSM(method string, at int, call func() error) {
 func (r *replica) feed(entries []entry, from, to int) {
 	for from < to {
 		size := 1
-		if r.variant.batch > 1 {
+		if r.variant.fills {
+			size = min(to-from, r.variant.batch)
+		} else if r.variant.batch > 1 {
 			size = min(to-from, 1+(from*7+r.variant.batch)%r.variant.batch)
 		}
 		r.batch(entries[from:from+size], from)

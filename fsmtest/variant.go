@@ -16,6 +16,7 @@ import (
 type variant struct {
 	single     bool          // use Apply even if there is an ApplyBatch, as raft.RecoverCluster does
 	batch      int           // the maximum number of entries per batch
+	fills      bool          // every batch is as large as it may be
 	shift      time.Duration // added to each entry's AppendedAt
 	reuse      bool          // overwrite an entry's bytes once it is applied
 	settle     time.Duration // delay before the machine is inspected
