@@ -61,7 +61,7 @@ func (rn *runner) learnBaseline() error {
 	rn.inNewProcesses(func() {
 		rn.own.learn(first.end, rn.play(script{}, side{}).end, true)
 		rn.own.learn(first.end, rn.play(script{}, side{variant: variant{settle: idleTime}}).end, true)
-		if rn.survey.SQL { // a table of migrations may have their times
+		if hasOwnClock(&rn.survey) { // a table of migrations may have their times
 			rn.own.learn(first.end, rn.play(script{}, laterTrial.otherSide()).end, true)
 		}
 	})

@@ -213,7 +213,7 @@ func (rn *runner) explainUnconfirmed(f *finding) {
 			rn.examine(againTrial, f.script, nil)
 		}
 	}
-	if rn.survey.SQL && f.trial != laterTrial {
+	if hasOwnClock(&rn.survey) && f.trial != laterTrial {
 		rn.examine(laterTrial, f.script, nil)
 	}
 

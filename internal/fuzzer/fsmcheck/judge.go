@@ -119,7 +119,7 @@ func (rn *runner) judgeDeterminism(j job, s script, base *result) {
 		rn.examineAll(s, nil, plainTrial)
 	}
 	rn.examineAll(s, nil, lateTrial)
-	if rn.survey.SQL && (j.number < firstLogs || rn.ledger.hasNewKind(s, base)) {
+	if hasOwnClock(&rn.survey) && (j.number < firstLogs || rn.ledger.hasNewKind(s, base)) {
 		rn.examineAll(s, base, laterTrial)
 	}
 	rn.examineAll(s, base, againTrial)

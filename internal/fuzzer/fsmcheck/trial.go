@@ -1,9 +1,12 @@
 package fsmcheck
 
 import (
+	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // trial is a check with the rule by which its two runs are compared.
@@ -75,10 +78,16 @@ var againTrial = &trial{
 	problem: Nondeterminism, headline: "two machines that applied the same entries differ", sharesHistory: true,
 }
 
-// laterTrial finds a clock that SQL reads, which no variation reaches. CURRENT_TIMESTAMP counts whole seconds.
+// hasOwnClock reports whether a store of the machine may read the clock, as for CURRENT_TIMESTAMP or a time to live.
+func hasOwnClock(s *image.Survey) bool {
+	return s.SQL || s.Store || slices.Contains(s.Read, library.Badger)
+}
+
+// laterTrial finds a clock that a store reads, which no variation reaches. Such a clock often counts whole seconds.
 var laterTrial = &trial{
 	check: &check{name: repeatCheck.name, sides: [2]string{"in one", "in one that started a second later"},
-		reason: "SQL reads the clock or random numbers of its own process. Put such values into the entry."},
+		reason: "The store reads its own clock or random numbers, as for CURRENT_TIMESTAMP or a time to live. " +
+			"Put such values into the entry."},
 	problem: Nondeterminism, headline: againTrial.headline, sharesHistory: true,
 	otherSettings: settings{delay: 1100 * time.Millisecond},
 }

@@ -137,8 +137,8 @@ func (l *ledger) stateCaveats() (caveats []string) {
 	if l.survey.Files && l.survey.Database {
 		caveats = append(caveats, "files beside the database, if they hold state, were compared only for nondeterminism")
 	}
-	if l.survey.SQL {
-		caveats = append(caveats, "the clock of SQL was varied by only a second")
+	if hasOwnClock(&l.survey) {
+		caveats = append(caveats, "the store's own clock was varied by only a second")
 	}
 
 	var marked []string
