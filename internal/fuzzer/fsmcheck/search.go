@@ -20,9 +20,9 @@ func Search(ctx context.Context, p *Program, logs []Log, o Options) (*Result, er
 	return judgeAll(ctx, newLedger(p, logs, o, true))
 }
 
-// Replay is like Search, but judges only the given logs, and all of them.
+// Replay is like Search, but judges only the given logs, without a limit of steps or time.
 func Replay(ctx context.Context, p *Program, logs []Log, o Options) (*Result, error) {
-	o.Steps, o.Duration, o.KeepGoing = 0, 0, true
+	o.Steps, o.Duration = 0, 0
 	return judgeAll(ctx, newLedger(p, logs, o, false))
 }
 

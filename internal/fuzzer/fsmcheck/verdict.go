@@ -159,8 +159,8 @@ func (l *ledger) searchCaveats() []string {
 	if s.Lost > 0 && s.Lost < s.Judged {
 		caveats = append(caveats, display.Count(uint64(s.Lost), "log")+" could not be judged: "+l.firstLosses())
 	}
-	if s.Reached < s.Given && len(l.violations) == 0 {
-		caveats = append(caveats, fmt.Sprintf("%d of the recorded logs were not reached", s.Given-s.Reached))
+	if s.Reached < s.Given && !l.isDecidedLocked() {
+		caveats = append(caveats, fmt.Sprintf("%d of the recorded logs were not judged in time", s.Given-s.Reached))
 	}
 	if len(l.program.Kinds) == 0 {
 		caveats = append(caveats, "the kinds of command could not be counted")
