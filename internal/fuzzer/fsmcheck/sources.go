@@ -71,22 +71,29 @@ func (rn *runner) varySources(in phase, s script, base *result) {
 			if !hasKnown {
 				hasKnown = rn.varyAll(in, sites, variant, s, base)
 			} else if rn.job.isGiven || variant == 1+len(s.entries)%source.Variants() {
-				rn.varyEach(in, sites, variant, s, base)
+				_, _, together := rn.varyTogether(in, source, variant, s, base)
+				rn.varyEach(in, sites, variant, s, together)
 			}
 		}
 	}
 }
 
+// varyTogether varies a source at all sites at once.
+func (rn *runner) varyTogether(in phase, source protocol.Source, variant int, s script, base *result) (
+	all *trial, twin *result, found []*finding) {
+	all = twinTrial(in, protocol.Site{Source: source}, variant)
+	twin = rn.play(s, all.otherSide())
+	rn.excuseConstructor(in)
+	return all, twin, rn.compare(all, s, base, twin)
+}
+
 // varyAll varies the source at all sites at once, and looks for the line to blame if that makes a difference. It
 // reports whether it has blamed one.
 func (rn *runner) varyAll(in phase, sites []protocol.Site, variant int, s script, base *result) bool {
-	all := twinTrial(in, protocol.Site{Source: sites[0].Source}, variant)
-	twin := rn.play(s, all.otherSide())
-	rn.excuseConstructor(in)
+	all, twin, found := rn.varyTogether(in, sites[0].Source, variant, s, base)
 
-	// Another line may have been blamed for the same field.
-	found := rn.compare(all, s, base, twin)
-	if !slices.ContainsFunc(found, isViolation) && len(rn.ledger.unknown(found)) == 0 {
+	// A violation is pursued even in a known field, since another line may have been blamed for that.
+	if !slices.ContainsFunc(found, isViolation) && len(rn.ledger.unknown(slices.Clone(found))) == 0 {
 		return false
 	}
 
@@ -96,7 +103,7 @@ func (rn *runner) varyAll(in phase, sites []protocol.Site, variant int, s script
 			sites = appendNew(sites, site)
 		}
 	}
-	if rn.varyEach(in, sites, variant, s, base) {
+	if rn.varyEach(in, sites, variant, s, found) {
 		return true
 	}
 
@@ -113,14 +120,27 @@ func (rn *runner) varyAll(in phase, sites []protocol.Site, variant int, s script
 	return false
 }
 
-// varyEach varies the source at one site after another. It reports whether that has found a violation.
-func (rn *runner) varyEach(in phase, sites []protocol.Site, variant int, s script, base *result) (blamed bool) {
+// varyEach varies the source at one site after another. together has the findings for all sites at once. It reports
+// whether it has found a violation.
+func (rn *runner) varyEach(in phase, sites []protocol.Site, variant int, s script, together []*finding) (blamed bool) {
+	// Two reads may cancel out, as when a deadline becomes a time to live and then a deadline again. No replica has
+	// only one of them wrong. An earlier violation has ended the comparison, so it rules nothing out.
+	isArtifact := func(f *finding) bool {
+		return !slices.ContainsFunc(together, func(g *finding) bool {
+			return g.area == f.area || isViolation(g) && (g.failure != nil || g.where < f.where)
+		})
+	}
+
 	for _, site := range sites {
-		if site.Line != "" && !rn.isDone() && !rn.ledger.knows(siteKey(site)) {
-			rn.examine(twinTrial(in, site, variant), s, base)
-			rn.excuseConstructor(in)
-			blamed = blamed || rn.ledger.knows(siteKey(site))
+		if len(together) == 0 || site.Line == "" || rn.isDone() || rn.ledger.knows(siteKey(site)) {
+			continue
 		}
+
+		t := twinTrial(in, site, variant)
+		found := rn.compare(t, s, together[0].base, rn.play(s, t.otherSide()))
+		rn.pursueAll(slices.DeleteFunc(found, isArtifact))
+		rn.excuseConstructor(in)
+		blamed = blamed || rn.ledger.knows(siteKey(site))
 	}
 	return blamed
 }

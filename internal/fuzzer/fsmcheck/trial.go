@@ -1,12 +1,10 @@
 package fsmcheck
 
 import (
-	"slices"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
 // trial is a check with the rule by which its two runs are compared.
@@ -80,7 +78,7 @@ var againTrial = &trial{
 
 // hasOwnClock reports whether a store of the machine may read the clock, as for CURRENT_TIMESTAMP or a time to live.
 func hasOwnClock(s *image.Survey) bool {
-	return s.SQL || s.Store || slices.Contains(s.Read, library.Badger)
+	return s.SQL || s.Store
 }
 
 // laterTrial finds a clock that a store reads, which no variation reaches. Such a clock often counts whole seconds.

@@ -69,6 +69,8 @@ func newReader(kind int, frames []runtime.Frame) *reader {
 		// These libraries read the sources for themselves. One that passes a value on to the machine is missed, unless
 		// the value is real and so differs between two originals.
 		switch l := library.Of(pkg); {
+		case l.Store == library.Badger && kind == readClock:
+			// It stores the end of a time to live, which the machine may have computed from its own clock.
 		case l.Is(library.Database, library.Network, library.Raft):
 			isVaried = false
 			r.isReal = kind != readUnvaried // they have deadlines, and share files and peers with other processes
