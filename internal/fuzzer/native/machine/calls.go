@@ -63,7 +63,7 @@ func (s *server) apply(r *protocol.Request, out *protocol.Response) {
 	// From here on, a panic is not the machine's.
 	defer reportUnreadable(out)
 	if r.CaptureAtOnce {
-		s.early = s.readState()
+		s.early = s.readState(r)
 	}
 	for _, answer := range answers {
 		out.Answers = append(out.Answers, image.Encode(s.Rule.Reply(answer)))

@@ -8,16 +8,17 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/probe"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/sources"
 )
 
 // capture returns the state after the last call.
-func (s *server) capture() *protocol.State {
+func (s *server) capture(r *protocol.Request) *protocol.State {
 	if early := s.early; early != nil {
 		s.early = nil
 		return early
 	}
 	settle()
-	return s.readState()
+	return s.readState(r)
 }
 
 // settle lets the machine's other goroutines run, until they are likely to be blocked.
@@ -28,7 +29,11 @@ func settle() {
 	}
 }
 
-func (s *server) readState() *protocol.State {
+func (s *server) readState(r *protocol.Request) *protocol.State {
+	// A store may hide the keys that have expired, which must not depend on real time.
+	leave := sources.Enter(sources.Call{Now: r.Now, Constructor: true})
+	defer leave()
+
 	memory, survey := s.Rule.Read(s.current.fsm)
 	variables, surveys := s.readVariables()
 	text, _ := json.Marshal(append(surveys, survey)) // its fields always marshal

@@ -139,7 +139,7 @@ func (s *server) do(r *protocol.Request, out *protocol.Response) error {
 		return s.restore(r, out)
 	case protocol.Capture:
 		defer reportUnreadable(out)
-		out.State = s.capture()
+		out.State = s.capture(r)
 	case protocol.Invariants:
 		return judgeProperties(r, out, s.current.invariants)
 	case protocol.AtRest:

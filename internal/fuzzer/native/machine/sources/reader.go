@@ -52,7 +52,10 @@ func findReader(kind int) *reader {
 func newReader(kind int, frames []runtime.Frame) *reader {
 	end := slices.IndexFunc(frames, func(f runtime.Frame) bool { return isLockstep(f) || userLine(f) != "" })
 	if end < 0 || isLockstep(frames[end]) {
-		return &reader{isReal: true, isComplete: end >= 0}
+		isForImage := end >= 0 && slices.ContainsFunc(frames[:end], func(f runtime.Frame) bool {
+			return sharesClock(kind, library.Of(packageOf(f.Function)))
+		})
+		return &reader{isReal: !isForImage, isComplete: end >= 0}
 	}
 
 	r := &reader{id: hashOf(userLine(frames[end])), isComplete: true}
@@ -69,8 +72,7 @@ func newReader(kind int, frames []runtime.Frame) *reader {
 		// These libraries read the sources for themselves. One that passes a value on to the machine is missed, unless
 		// the value is real and so differs between two originals.
 		switch l := library.Of(pkg); {
-		case l.Store == library.Badger && kind == readClock:
-			// It stores the end of a time to live, which the machine may have computed from its own clock.
+		case sharesClock(kind, l):
 		case l.Is(library.Database, library.Network, library.Raft):
 			isVaried = false
 			r.isReal = kind != readUnvaried // they have deadlines, and share files and peers with other processes
@@ -83,6 +85,12 @@ func newReader(kind int, frames []runtime.Frame) *reader {
 		r.site = site
 	}
 	return r
+}
+
+// sharesClock reports whether a read in a library gets the machine's clock although it is a database. Badger stores the
+// end of a time to live, which the machine may have computed from its own clock, and hides expired keys from an image.
+func sharesClock(kind int, l library.Library) bool {
+	return kind == readClock && l.Store == library.Badger
 }
 
 // sourceOf returns the source that varies a read through the function via, or 0.
