@@ -8,8 +8,9 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
-// details are the parts of a finding that only a cluster has.
+// details are the parts of a finding that those of cluster fuzz lack.
 type details struct {
+	note     bool     // it fails no test
 	scenario []string // the steps of the cluster scenario, as text; nil without a cluster
 	call     *request // the client operation that got a wrong response
 }
@@ -26,7 +27,8 @@ func (rn *runner) try(w *check, s script, known noise) *finding {
 // finding for the most informative difference, or nil if there is none.
 func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *finding {
 	found := func(at where, d []image.Difference) *finding {
-		return &finding{check: w, where: at, differences: d, script: s, note: w.note || at == inBytes && !rn.SameBytes}
+		return &finding{check: w, where: at, differences: d, script: s,
+			details: details{note: w.note || at == inBytes && !rn.SameBytes}}
 	}
 	if other.failure != nil || base.failure != nil {
 		f := found(inAnswers, nil)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
@@ -59,3 +61,14 @@ func (t *failure) same(other *failure) bool {
 
 // noteBlockedApply is called if an open snapshot has blocked Apply, which raft allows.
 func (*runner) noteBlockedApply() {}
+
+// refusesSnapshot reports whether the machine's Snapshot method returns an error. A panic does not count as a refusal;
+// the checks report it later.
+func refusesSnapshot(machine raft.FSM) bool {
+	defer func() { _ = recover() }()
+	taken, err := machine.Snapshot()
+	if err == nil {
+		taken.Release()
+	}
+	return err != nil
+}

@@ -138,17 +138,6 @@ func (r *replica) afterBatch(entries []entry, logs []*raft.Log, at int) {
 	}
 }
 
-// refusesSnapshot reports whether the machine's Snapshot method returns an error. A panic does not count as a refusal;
-// the checks report it later.
-func refusesSnapshot(machine raft.FSM) bool {
-	defer func() { _ = recover() }()
-	taken, err := machine.Snapshot()
-	if err == nil {
-		taken.Release()
-	}
-	return err != nil
-}
-
 // canSnapshot reports whether a snapshot should succeed after the given entries have been applied. It returns false
 // only if they include no command and the state machine refuses snapshots until its first command. Such a refusal is
 // allowed, since raft tries again later.

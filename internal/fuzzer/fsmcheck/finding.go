@@ -13,7 +13,6 @@ type finding struct {
 	entry       int // index in script of the entry whose responses differ
 	differences []image.Difference
 	failure     *failure
-	note        bool
 	script      script
 	generated   int                // number of commands or steps before shrinking
 	dropped     []image.Difference // differences that disappeared during shrinking

@@ -116,7 +116,7 @@ type site struct{ links []menu }
 
 type menu struct {
 	clicks int
-	items  []menu
+	items  []menu //lint:ignore U1000 only its type matters
 }
 
 type block struct {

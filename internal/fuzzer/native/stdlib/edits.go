@@ -11,8 +11,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 )
 
-// addedFiles has one file for each of editedPackages, named after it. Each function and variable in them needs
-// go:linkname. Without it, the compiler would give it a number, and shift the numbers of types in the export data.
+// addedFiles has one file for each of editedPackages, named after it. Each function and variable in them needs a
+// linkname. Without it, the compiler would give it a number, and shift the numbers of types in the export data.
 //
 //go:embed added/*.txt
 var addedFiles embed.FS
