@@ -17,8 +17,8 @@ type ownValues struct {
 	kinds []string
 }
 
-// learn adds the places in which two images differ. With withKeys, it also adds whole collections whose keys do.
-func (o *ownValues) learn(a, b *image.Image, withKeys bool) {
+// learn adds the places in which two images differ. A collection whose keys differ is added whole.
+func (o *ownValues) learn(a, b *image.Image) {
 	if a == nil || b == nil {
 		return
 	}
@@ -32,7 +32,7 @@ func (o *ownValues) learn(a, b *image.Image, withKeys bool) {
 		}
 
 		// A full list may lack further places, such as the sixth shard.
-		if !d.Stored && (hasOtherKeys && withKeys || counts[d.Kind] == image.MaxOfKind) {
+		if !d.Stored && (hasOtherKeys || counts[d.Kind] == image.MaxOfKind) {
 			o.kinds = appendNew(o.kinds, d.Kind)
 		}
 	}
@@ -59,10 +59,10 @@ func (rn *runner) learnBaseline() error {
 	second := rn.play(script{}, side{})
 	rn.empty = first.end
 	rn.inNewProcesses(func() {
-		rn.own.learn(first.end, rn.play(script{}, side{}).end, true)
-		rn.own.learn(first.end, rn.play(script{}, side{variant: variant{settle: idleTime}}).end, true)
+		rn.own.learn(first.end, rn.play(script{}, side{}).end)
+		rn.own.learn(first.end, rn.play(script{}, side{variant: variant{settle: idleTime}}).end)
 		if hasOwnClock(&rn.survey) { // a table of migrations may have their times
-			rn.own.learn(first.end, rn.play(script{}, laterTrial.otherSide()).end, true)
+			rn.own.learn(first.end, rn.play(script{}, laterTrial.otherSide()).end)
 		}
 	})
 	if l := rn.lost.Load(); l != nil && l.needsNewProcesses {
@@ -78,7 +78,7 @@ func (rn *runner) learnBaseline() error {
 	for _, source := range sourcesOf(first.sites[inConstructor]) {
 		for variant := 1; variant <= source.Variants(); variant++ {
 			how := settings{phase: inConstructor, variation: protocol.Variation{Source: source, Variant: variant}}
-			rn.own.learn(first.end, rn.play(script{}, side{settings: how}).end, false)
+			rn.own.learn(first.end, rn.play(script{}, side{settings: how}).end)
 			rn.forgetLoss() // a certificate may have expired at that time, or the like
 		}
 	}

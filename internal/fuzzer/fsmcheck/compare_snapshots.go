@@ -30,7 +30,7 @@ func (c *comparison) compareSnapshots() {
 	if differences := image.Distinct(x.end, y.end); len(differences) > 0 {
 		// Restore may note its own time or the like.
 		var varies ownValues
-		varies.learn(x.end, c.resave(a, settings{}).end, true)
+		varies.learn(x.end, c.resave(a, settings{}).end)
 		for _, d := range differences {
 			if !varies.has(d) {
 				c.add(inSnapshot, violation, areaOf(d), d)
