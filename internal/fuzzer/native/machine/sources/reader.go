@@ -52,10 +52,11 @@ func findReader(kind int) *reader {
 func newReader(kind int, frames []runtime.Frame) *reader {
 	end := slices.IndexFunc(frames, func(f runtime.Frame) bool { return isLockstep(f) || userLine(f) != "" })
 	if end < 0 || isLockstep(frames[end]) {
-		isForImage := end >= 0 && slices.ContainsFunc(frames[:end], func(f runtime.Frame) bool {
+		// An image reads a database too, and so do the goroutines of its backups.
+		isShared := slices.ContainsFunc(frames, func(f runtime.Frame) bool {
 			return sharesClock(kind, library.Of(packageOf(f.Function)))
 		})
-		return &reader{isReal: !isForImage, isComplete: end >= 0}
+		return &reader{isReal: !isShared, isComplete: end >= 0}
 	}
 
 	r := &reader{id: hashOf(userLine(frames[end])), isComplete: true}

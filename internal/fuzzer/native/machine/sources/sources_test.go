@@ -76,6 +76,7 @@ func TestNewReader(t *testing.T) {
 		{kind: readClock, stack: "time.Now github.com/dgraph-io/badger/v4.WithTTL app.Apply", source: protocol.Clock,
 			via: "github.com/dgraph-io/badger/v4.WithTTL"},
 		{kind: readClock, stack: "time.Now github.com/dgraph-io/badger/v4.isExpired app/_lockstep/image.Read"},
+		{kind: readClock, stack: "time.Now github.com/dgraph-io/badger/v4.(*Stream).produceKVs"},
 		{kind: readRandom, stack: "math/rand.Int63 github.com/hashicorp/raft.NewRaft app.lockstepFSM", isReal: true},
 		{kind: readClock, stack: "time.Now app/_lockstep/machine.Write app.Persist", isReal: true},
 		{kind: readClock, stack: "time.Now example.com/lib.run", isReal: true},
