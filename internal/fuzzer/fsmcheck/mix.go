@@ -177,6 +177,10 @@ func (m *mixer) avoid(s script, lost *protocol.Entry) {
 // byNovelty orders logs so that a search that ends early has met as many kinds of command as it can. The kinds are
 // not known yet, so the shapes of entries stand for them. Logs without a command are left out.
 func byNovelty(logs []Log) (ordered []Log) {
+	// A load test may take all the time.
+	logs = slices.Clone(logs)
+	slices.SortStableFunc(logs, func(a, b Log) int { return len(a.Entries) - len(b.Entries) })
+
 	var later []Log
 	seen := map[string]bool{}
 	for _, log := range logs {
