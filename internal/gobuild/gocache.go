@@ -54,6 +54,11 @@ func isGoCacheWritable(ctx context.Context) bool {
 	if err != nil || !filepath.IsAbs(dir) { // "off" if there is no home directory
 		return false
 	}
+
+	// The go command creates the directory only at its first build.
+	if os.MkdirAll(dir, 0o777) != nil {
+		return false
+	}
 	probe, err := os.MkdirTemp(dir, "lockstep-")
 	return err == nil && os.Remove(probe) == nil
 }

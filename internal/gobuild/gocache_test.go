@@ -30,3 +30,10 @@ func TestUnwritableGoCache(t *testing.T) {
 		})
 	}
 }
+
+func TestACacheThatDoesNotExistYetIsWritable(t *testing.T) {
+	t.Setenv("GOCACHE", filepath.Join(t.TempDir(), "new", "go-build"))
+	if !isGoCacheWritable(t.Context()) {
+		t.Error("a new user's first build would not be cached")
+	}
+}
