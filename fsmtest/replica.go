@@ -145,9 +145,9 @@ func (rn *runner) canSnapshot(applied []entry) bool {
 	return !rn.refusesEmptySnapshot || script{entries: applied}.commands() > 0
 }
 
-// save takes a snapshot and writes it at once.
+// save takes a snapshot and writes it at once. Even an empty one is not nil, which stands for none.
 func (r *replica) save() []byte {
-	s := &sink{capacity: -1}
+	s := &sink{data: []byte{}, capacity: -1}
 	r.snapshot(func(snapshot raft.FSMSnapshot) error { return persist(snapshot, s) })
 	return s.data
 }
