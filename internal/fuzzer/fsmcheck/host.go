@@ -80,7 +80,6 @@ func (rn *runner) create(wipe bool) (*remote, error) {
 		limit = callLimit
 	}
 
-	rn.ledger.count(func(s *Stats) { s.Machines++ })
 	// A machine may name a file after the time of each start, or after a random number.
 	r := protocol.Request{Op: protocol.New, Now: rn.job.clock, Key: rn.constructorKey()}
 	if !wipe {
@@ -132,7 +131,6 @@ func (rn *runner) prepareProcess(wipe bool) (err error) {
 	}
 
 	rn.created = 0
-	rn.ledger.count(func(s *Stats) { s.Processes++ })
 	rn.process, err = process.Start(rn.ctx, process.Config{Binary: rn.program.Binary, WorkDir: rn.program.Dir,
 		Dir: rn.dir, Folder: rn.folder(), Output: rn.ledger.output})
 	return err

@@ -105,11 +105,10 @@ func (l *ledger) update(change func()) {
 	change()
 }
 
-func (l *ledger) count(add func(*Stats)) { l.update(func() { add(&l.stats) }) }
-func (l *ledger) caveat(text string)     { l.update(func() { l.caveats = appendNew(l.caveats, text) }) }
-func (l *ledger) undecided(text string)  { l.update(func() { l.reasons = appendNew(l.reasons, text) }) }
-func (l *ledger) noteChange()            { l.update(func() { l.changed = true }) }
-func (l *ledger) noteRestore()           { l.update(func() { l.restored = true }) }
+func (l *ledger) caveat(text string)    { l.update(func() { l.caveats = appendNew(l.caveats, text) }) }
+func (l *ledger) undecided(text string) { l.update(func() { l.reasons = appendNew(l.reasons, text) }) }
+func (l *ledger) noteChange()           { l.update(func() { l.changed = true }) }
+func (l *ledger) noteRestore()          { l.update(func() { l.restored = true }) }
 
 func (l *ledger) hasChange() (has bool) {
 	l.update(func() { has = l.changed })

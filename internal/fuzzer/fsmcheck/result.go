@@ -33,9 +33,7 @@ type Stats struct {
 	Judged, Lost int
 	// Entries counts the entries of the judged logs, and Succeeded those that the machine seems to have accepted.
 	Entries, Succeeded uint64
-	// Machines and Processes count the calls of lockstepFSM and the starts of the binary.
-	Machines, Processes int
-	Elapsed             time.Duration
+	Elapsed            time.Duration
 }
 
 // Problem is the class of a Violation. The values are the names that --fail-on and the JSON of cluster fuzz use.

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
@@ -35,7 +34,7 @@ func Select(c *cobra.Command, modules, failOn []string) (*Machine, error) {
 		if !gobuild.IsPackage(dir) {
 			continue
 		}
-		declares, err := fsmbuild.Declares(dir)
+		declares, err := gobuild.DeclaresNativeFSM(dir)
 		if err != nil {
 			return nil, fmt.Errorf("--module %s: %w", module, err)
 		}

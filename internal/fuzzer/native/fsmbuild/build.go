@@ -20,9 +20,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
-// Declares reports whether a test file of dir declares lockstepFSM with one parameter. It reads only syntax.
-func Declares(dir string) (bool, error) { return gobuild.DeclaresNativeFSM(dir) }
-
 // Options are the settings of a build.
 type Options struct {
 	// Scratch is the absolute path of a private folder, which must last as long as the result is used.
