@@ -119,10 +119,12 @@ func (rn *runner) prepareProcess(wipe bool) (err error) {
 		rn.stopProcess()
 	}
 
-	// A new process also gets rid of the files that TestMain has left.
-	if wipe && rn.process != nil && removeAll(rn.folder()) != nil { // an earlier machine may still write
+	// If the folder cannot be removed, an earlier machine may still write to it.
+	if wipe && rn.process != nil && removeAll(rn.folder()) != nil {
 		rn.stopProcess()
 	}
+
+	// A new process also gets rid of the files that TestMain has left.
 	if wipe && rn.process == nil {
 		err = removeAll(rn.dir)
 	}

@@ -21,10 +21,11 @@ func (rn *runner) judgeLog(j job) error {
 		rn.lost.Store(nil)
 		rn.acceptsEntries = false
 		clear(rn.resaved)
-		s, base = rn.runTrials(j)
+		s, base = rn.runTrials()
 	}
 
-	for attempt(); ; {
+	attempt()
+	for {
 		switch l := rn.lost.Load(); {
 		case l == nil:
 			rn.ledger.finish(j, s, base)
@@ -62,8 +63,8 @@ func (rn *runner) mayBeginTrial() bool {
 }
 
 // runTrials returns the script that it has judged, with its plain run. That is nil if no command was left.
-func (rn *runner) runTrials(j job) (script, *result) {
-	s, base := rn.withoutPanics(j.scripts[0])
+func (rn *runner) runTrials() (script, *result) {
+	s, base := rn.withoutPanics(rn.job.scripts[0])
 	if base == nil || rn.isOverdue() {
 		return s, nil
 	}
@@ -76,9 +77,9 @@ func (rn *runner) runTrials(j job) (script, *result) {
 		}
 	}
 
-	rn.judgeDeterminism(j, s, base)
+	rn.judgeDeterminism(s, base)
 	rn.judgeSnapshots(s, base)
-	for _, places := range j.scripts[1:] {
+	for _, places := range rn.job.scripts[1:] {
 		s.cut = min(places.cut, len(s.entries))
 		s.late = min(places.late, len(s.entries))
 		s.other = places.other
@@ -104,7 +105,7 @@ func (rn *runner) withoutPanics(s script) (script, *result) {
 		}
 		rn.examine(plainTrial, s, base)
 
-		// Only the last snapshot has failed. All else can still be compared.
+		// No entry is to blame, so all but the last snapshot can still be compared.
 		if base.isComplete() || base.failure.entry < 0 {
 			return s, base
 		}
@@ -114,18 +115,18 @@ func (rn *runner) withoutPanics(s script) (script, *result) {
 	return s, nil
 }
 
-func (rn *runner) judgeDeterminism(j job, s script, base *result) {
+func (rn *runner) judgeDeterminism(s script, base *result) {
 	if rn.hasProperties() {
 		rn.examineAll(s, nil, plainTrial)
 	}
 	rn.examineAll(s, nil, lateTrial)
-	if hasOwnClock(&rn.survey) && (j.number < firstLogs || rn.ledger.hasNewKind(s, base)) {
+	if hasOwnClock(&rn.survey) && (rn.job.number < firstLogs || rn.ledger.hasNewKind(s, base)) {
 		rn.examineAll(s, base, laterTrial)
 	}
 	rn.examineAll(s, base, againTrial)
 
 	rn.varySources(inApply, s, base)
-	if j.isGiven || j.number%4 == 0 { // its reads are the same in each log
+	if rn.job.isGiven || rn.job.number%4 == 0 { // its reads are the same in each log
 		rn.varySources(inConstructor, s, base)
 	}
 	if rn.facts.IsBatching {

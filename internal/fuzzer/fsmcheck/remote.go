@@ -36,7 +36,8 @@ type remote struct {
 	snapshots int
 	// hasSnapshot is set from Snapshot to Release.
 	hasSnapshot bool
-	isRestored  bool
+	// isRestored is set once Restore has returned.
+	isRestored bool
 }
 
 // batchingRemote and configuredRemote add the optional methods. Raft never calls StoreConfiguration on a machine that
@@ -123,8 +124,11 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 	return out
 }
 
-// lastSnapshot is above the number of snapshots that any trial takes between two entries.
-const lastSnapshot = 32
+// maxSnapshots is above the number of snapshots that any trial takes between two entries.
+const maxSnapshots = 32
+
+// ticksPerSnapshot is above the number of operations, so that each call for each snapshot has a microsecond of its own.
+const ticksPerSnapshot = 16
 
 // setClock gives a request that has no entry the time of the newest one. Each call reads another time and other random
 // numbers, since it may name a file after them. Restore does not depend on the entries that a machine has had before.
@@ -143,7 +147,7 @@ func (m *remote) setClock(r *protocol.Request) {
 	r.Now = cmp.Or(run.newest, m.runner.job.clock)
 	switch r.Op {
 	case protocol.Capture: // the last snapshot follows, and may have a time or a nonce that must not differ
-		m.snapshots = lastSnapshot
+		m.snapshots = maxSnapshots
 	case protocol.Snapshot:
 		m.snapshots++
 		run.savedAt = r.Now
@@ -152,7 +156,7 @@ func (m *remote) setClock(r *protocol.Request) {
 	case protocol.Restore:
 		r.Now = cmp.Or(run.savedAt, r.Now)
 	}
-	r.Now = r.Now.Add(time.Duration(16*m.snapshots+int(r.Op)) * time.Microsecond)
+	r.Now = r.Now.Add(time.Duration(ticksPerSnapshot*m.snapshots+int(r.Op)) * time.Microsecond)
 	r.Key = cmp.Or(r.Key, uint64(r.Now.UnixNano()))
 }
 
