@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -18,7 +16,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/process"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/probe"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 )
 
 // remote is a raft.FSM whose methods run in a machine's process. Where the machine panics, it panics with a *failure.
@@ -122,89 +119,6 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 		panic(&failure{method: out.Property, text: out.Panic, stack: out.Stack})
 	}
 	return out
-}
-
-// maxSnapshots is above the number of snapshots that any trial takes between two entries.
-const maxSnapshots = 32
-
-// ticksPerSnapshot is above the number of operations, so that each call for each snapshot has a microsecond of its own.
-const ticksPerSnapshot = 16
-
-// setClock gives a request that has no entry the time of the newest one. Each call reads another time and other random
-// numbers, since it may name a file after them. Restore does not depend on the entries that a machine has had before.
-func (m *remote) setClock(r *protocol.Request) {
-	run := m.run
-	run.mu.Lock()
-	defer run.mu.Unlock()
-	if !r.Now.IsZero() {
-		if last := r.Entries[len(r.Entries)-1].AppendedAt; last.After(run.newest) {
-			run.newest = last
-			m.snapshots = 0
-		}
-		return
-	}
-
-	r.Now = cmp.Or(run.newest, m.runner.job.clock)
-	switch r.Op {
-	case protocol.Capture: // the last snapshot follows, and may have a time or a nonce that must not differ
-		m.snapshots = maxSnapshots
-	case protocol.Snapshot:
-		m.snapshots++
-		run.savedAt = r.Now
-	case protocol.Persist, protocol.Release:
-		r.Now = run.savedAt
-	case protocol.Restore:
-		r.Now = cmp.Or(run.savedAt, r.Now)
-	}
-	r.Now = r.Now.Add(time.Duration(ticksPerSnapshot*m.snapshots+int(r.Op)) * time.Microsecond)
-	r.Key = cmp.Or(r.Key, uint64(r.Now.UnixNano()))
-}
-
-// failureOfEnd describes a call that has got no response. A crash is the machine's failure while a snapshot is written
-// or restored, and at an entry that another machine has accepted. Any other end loses the log: an entry out of its
-// place may be invalid, and a call that hangs may wait for the server.
-func (m *remote) failureOfEnd(r protocol.Request, err error) *failure {
-	end, _ := errors.AsType[*process.Ended](err)
-	inSnapshot := phases[r.Op] == inSnapshots || m.isPersisting.Load()
-	isAccepted := phases[r.Op] == inApply && len(r.Entries) > 0 && m.runner.acceptsEntries
-
-	// The goroutines and the memory of earlier machines may be to blame.
-	if end != nil && !end.Hung {
-		m.runner.crashes.Add(1)
-		if m.runner.created > 1 {
-			m.runner.lose(&loss{needsNewProcesses: true})
-		}
-	}
-
-	if end == nil || !end.Crashed || !inSnapshot && !isAccepted {
-		_, denied := m.process.Denials()
-		l := &loss{reason: fmt.Sprintf("%v %v%s", r.Op, err, deniedClause(denied))}
-		if len(r.Entries) == 1 {
-			l.entry = &r.Entries[0]
-		}
-		m.runner.lose(l)
-	}
-	return &failure{text: endedPrefix + err.Error()}
-}
-
-const endedPrefix = "it "
-
-// failureOfPanic returns the failure with which a remote has panicked in a method, at the entry at.
-func failureOfPanic(method string, at int, p any) *failure {
-	f, ok := p.(*failure)
-	if !ok {
-		panic(p)
-	}
-	return &failure{method: cmp.Or(f.method, method), entry: at, text: f.text, stack: f.stack}
-}
-
-func (f *failure) isPanic() bool { return strings.HasPrefix(f.text, "panic: ") }
-
-func (f *failure) isProperty() bool { return gonames.Property(f.method) != "" }
-
-// isError reports whether the method has returned.
-func (f *failure) isError() bool {
-	return !f.isPanic() && !strings.HasPrefix(f.text, endedPrefix+"ended")
 }
 
 func errorOf(out *protocol.Response) error {
