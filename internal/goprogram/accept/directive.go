@@ -1,0 +1,84 @@
+package accept
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Placeholder stands for the reason in a printed directive.
+const Placeholder = "REASON"
+
+// Directive is a //lockstep:accept in the user's source.
+type Directive struct {
+	Finding
+	Reason string
+	// Place is its file and line.
+	Place string
+}
+
+// Parse reads the text after "//lockstep:accept". It leaves Place empty.
+func Parse(text string) (Directive, error) {
+	name, reason, _ := strings.Cut(text, "//")
+	check, subject, _ := strings.Cut(strings.Join(strings.Fields(name), " "), ":")
+	d := Directive{Finding: Finding{Check: Check(strings.TrimSpace(check)), Subject: strings.TrimSpace(subject)},
+		Reason: strings.TrimSpace(reason)}
+
+	switch {
+	case d.Check == "" || d.Subject == "":
+		return d, errors.New("want //lockstep:accept CHECK: SUBJECT // REASON, as cluster fuzz prints it")
+	case d.Reason == "":
+		return d, fmt.Errorf("//lockstep:accept needs a reason: write it after two slashes, as in %s", d.Line())
+	}
+	return d, nil
+}
+
+// Set is the directives of a machine, and remembers which have matched. A nil Set accepts nothing.
+type Set struct {
+	directives []Directive
+
+	mu   sync.Mutex
+	used []bool
+}
+
+// NewSet returns a Set in which none has matched yet.
+func NewSet(directives []Directive) *Set {
+	return &Set{directives: slices.Clone(directives), used: make([]bool, len(directives))}
+}
+
+// Accepts reports whether a directive covers f. All that do count as used.
+func (s *Set) Accepts(f Finding) (accepted bool) {
+	if s == nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for i, d := range s.directives {
+		if d.Covers(f) {
+			s.used[i] = true
+			accepted = true
+		}
+	}
+	return accepted
+}
+
+// Split returns the directives that have matched a finding, and the others.
+func (s *Set) Split() (used, unused []Directive) {
+	if s == nil {
+		return nil, nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for i, d := range s.directives {
+		if s.used[i] {
+			used = append(used, d)
+		} else {
+			unused = append(unused, d)
+		}
+	}
+	return used, unused
+}

@@ -1,0 +1,93 @@
+package accept
+
+import (
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// Check is the kind of a finding.
+type Check string
+
+// For these checks, the subject is the field that differs, Replies, or the method that fails.
+const (
+	Clock      Check = "clock"
+	Random     Check = "random numbers"
+	MapOrder   Check = "map order"
+	TimeZone   Check = "time zone"
+	AppendedAt Check = "AppendedAt"
+	// Repetition is a difference without a known source.
+	Repetition Check = "repetition"
+	LateWrite  Check = "late write"
+	Batches    Check = "batches"
+	// Snapshot is a change of the machine by a snapshot, and Persist a snapshot that holds later entries.
+	Snapshot Check = "Snapshot"
+	Persist  Check = "Persist"
+	// Restore is a difference or a failure after Restore, on a new machine or one that lags.
+	Restore Check = "Restore"
+	Restart Check = "restart"
+)
+
+// For these checks, the subject is a function of the user's.
+const (
+	// Panic is one in Apply or ApplyBatch.
+	Panic Check = "panic"
+	// Failure is any other error, panic or hang of a method, in whichever check.
+	Failure  Check = "failure"
+	Property Check = "property"
+	// LiveState is a result that later entries change.
+	LiveState Check = "live state"
+)
+
+// Replies is the subject of a difference in the results of Apply.
+const Replies = "replies"
+
+// Finding is the name of a defect.
+type Finding struct {
+	Check   Check
+	Subject string
+}
+
+// In returns the finding of a check at a path such as `.leases["a"].Until`. Its subject is "leases.Until".
+func In(check Check, path string) Finding {
+	var subject strings.Builder
+	for path != "" {
+		before, rest, _ := strings.Cut(path, "[")
+		subject.WriteString(before)
+		path = afterKey(rest)
+	}
+
+	// A directive is one line, and two slashes begin its reason.
+	text := strings.ReplaceAll(subject.String(), "//", "/")
+	words := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) })
+	return Finding{Check: check, Subject: strings.TrimPrefix(strings.Join(words, " "), ".")}
+}
+
+// afterKey returns what follows the bracket that ends the key with which text begins.
+func afterKey(text string) string {
+	for depth := 1; text != "" && depth > 0; text = text[1:] {
+		switch text[0] {
+		case '[':
+			depth++
+		case ']':
+			depth--
+		case '"':
+			if quoted, err := strconv.QuotedPrefix(text); err == nil {
+				text = text[len(quoted)-1:]
+			}
+		}
+	}
+	return text
+}
+
+// String returns the finding as a directive names it.
+func (f Finding) String() string { return string(f.Check) + ": " + f.Subject }
+
+// Line returns the directive that accepts f, with a placeholder for the reason.
+func (f Finding) Line() string { return "//lockstep:accept " + f.String() + " // " + Placeholder }
+
+// Covers reports whether other is f, or lies in a field of f's subject.
+func (f Finding) Covers(other Finding) bool {
+	rest, ok := strings.CutPrefix(other.Subject, f.Subject)
+	return ok && f.Check == other.Check && (rest == "" || rest[0] == '.')
+}
