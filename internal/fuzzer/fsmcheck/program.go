@@ -3,6 +3,8 @@ package fsmcheck
 import (
 	"io"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // Program is a test binary that serves a raft.FSM, with the facts that its source has shown.
@@ -17,6 +19,9 @@ type Program struct {
 	KindOf func(data []byte) int
 	// Describe returns an entry's data as a Go value on one line, or "" if its format is unknown. It may be nil.
 	Describe func(data []byte) string
+	// Renamings returns the ways to make many commands of one, each with another name, key or ID in some of its
+	// fields. Each function gives other data for each n from 0 to 9999, and the same for the same n. It may be nil.
+	Renamings func(data []byte) []func(n int) []byte
 
 	// PersistMayLock is set unless Persist certainly takes no lock.
 	PersistMayLock bool
@@ -35,6 +40,8 @@ type Entry struct {
 	IsConfiguration bool
 	// AppendedAt is zero if the entry has the time of the log's clock.
 	AppendedAt time.Time
+	// IsGenerated is set for a command that neither a test nor the user has given.
+	IsGenerated bool
 }
 
 // Log is the entries of one machine.
@@ -70,6 +77,11 @@ type Options struct {
 	// FailOnPanics makes a panic of Apply a violation, and NeedAllKinds makes the search undecided unless each kind of
 	// command has succeeded.
 	FailOnPanics, NeedAllKinds bool
+	// Accepted has the findings that are not reported. It may be nil.
+	Accepted *accept.Set
+	// Supplements is set if the machine has been judged as a module, and the logs are of that search. A difference in
+	// fields that no snapshot holds is then a warning.
+	Supplements bool
 
 	// Scratch is the absolute path of an empty directory for the machines' folders.
 	Scratch string

@@ -1,6 +1,10 @@
 package fsmcheck
 
-import "time"
+import (
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+)
 
 // Result is the outcome of a search or a replay. It is a violation if it has Violations, otherwise undecided if it has
 // Undecided, and otherwise a pass.
@@ -53,6 +57,10 @@ type Violation struct {
 	Problem Problem
 	// Key is the same for each occurrence of the defect. It has no keys of maps.
 	Key string
+	// Findings has its names, one for each field that differs. Directives for all of them accept it.
+	Findings []accept.Finding
+	// Generated has the numbers of the steps whose entries are generated.
+	Generated []int
 	// Headline is one sentence without a full stop, such as "Apply depends on the clock, which lease.go:12 reads".
 	Headline string
 	// Line is the user's line that reads a source of nondeterminism, or "".

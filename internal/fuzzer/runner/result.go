@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
@@ -114,6 +115,10 @@ type Failure struct {
 	FoundAfter float64 `json:"found_after,omitempty"`
 	// Native is set if the calls came from unit tests or the native search, so that the seed may not repeat them.
 	Native bool `json:"native,omitempty"`
+	// Findings has the names of a raft.FSM's failure, for //lockstep:accept. Generated has the numbers of its steps
+	// whose entries neither a test nor the user has given.
+	Findings  []accept.Finding `json:"-"`
+	Generated []int            `json:"generated,omitempty"`
 	// Confirmed reports that the violation occurred again on a new state machine without coverage instrumentation.
 	// Events describes that run, step by step.
 	Confirmed bool    `json:"confirmed,omitempty"`

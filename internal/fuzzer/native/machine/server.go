@@ -27,6 +27,8 @@ type Setup struct {
 	Also func(fsm any) any
 	// Ignored names the properties that a directive leaves out.
 	Ignored []string
+	// Getters names the methods of the machine, and of the result of Also, that only return replicated state.
+	Getters []string
 	Rule    image.Rule
 	Modules []sources.Module
 }
