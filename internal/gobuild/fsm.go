@@ -85,7 +85,7 @@ var skipToIndex = types.NewFunc(token.NoPos, nil, "SkipToIndex", types.NewSignat
 func (s *source) addFSMMethods(p *program, t *types.Named, receiver string) {
 	for _, m := range s.exportedMethods(p, types.NewPointer(t)) {
 		m.receiver = receiver
-		if m.kind == update && !slices.Contains(p.localGetters, m.fn.Origin()) && s.fsm.IsGetter(m.fn, p.isLocal) {
+		if p.takesForGetter(s.fsm, m) {
 			m.kind = query
 			m.isGuessed = true
 		}
@@ -95,15 +95,46 @@ func (s *source) addFSMMethods(p *program, t *types.Named, receiver string) {
 	}
 }
 
+// takesForGetter reports whether m is a getter of the machine, although no directive says so.
+func (p *program) takesForGetter(machine *raftfsm.Machine, m method) bool {
+	return m.kind == update && !slices.Contains(p.localGetters, m.fn.Origin()) && machine.IsGetter(m.fn, p.isLocal)
+}
+
+// Getters returns the names of the methods that would be the machine's queries in a module.
+//
+// A native call is not undone. So if the effects of the code are unknown, only those under //lockstep:query count.
+func (in *Inspection) Getters() (names []string) {
+	if in.Result == nil {
+		return nil
+	}
+	p := &program{directives: in.source.readDirectives()}
+
+	// A method of the machine hides one of its Base with the same name.
+	seen := map[string]bool{}
+	for _, t := range in.Result.Types() {
+		for _, m := range in.source.exportedMethods(p, types.NewPointer(t)) {
+			isGetter := m.kind == query || p.takesForGetter(in.Result, m) && in.Source.Failure == nil
+			if name := m.fn.Name(); isGetter && !seen[name] {
+				names = append(names, name)
+			}
+			seen[m.fn.Name()] = true
+		}
+	}
+	return names
+}
+
 // isLocal reports whether a field, a package variable or a function may give each replica another value.
 func (p *program) isLocal(o types.Object) bool {
 	switch o := o.(type) {
 	case *types.Func:
 		return isUnavailable(o)
 	case *types.Var:
-		return p.ignored[o] || o.IsField() && slices.ContainsFunc(p.local, func(f metadata.Field) bool {
-			return isField(o, f)
-		})
+		isMarked := func(f metadata.Field) bool { return o.IsField() && isField(o, f) }
+		isOfType := func(n *types.TypeName) bool {
+			return slices.Contains(gotypes.Fields(n.Type()), o) ||
+				o.IsField() && types.Identical(gotypes.WithoutPointer(o.Type()), n.Type())
+		}
+		return p.ignored[o] || slices.ContainsFunc(p.local, isMarked) || slices.ContainsFunc(p.localTypes, isOfType)
 	}
 	return false
 }

@@ -147,6 +147,14 @@ func (m *Machine) Decisive() []ast.Node {
 // Name returns the name of the machine's type.
 func (m *Machine) Name() string { return m.Type.Obj().Name() }
 
+// Types returns Type, and Base if there is one.
+func (m *Machine) Types() []*types.Named {
+	if m.Base == nil {
+		return []*types.Named{m.Type}
+	}
+	return []*types.Named{m.Type, m.Base}
+}
+
 // usesHost matches the functions that read a process's surroundings. It only adds a remark to a verdict, and lists
 // the common ones: no remark does not mean that Apply reads none.
 var usesHost = regexp.MustCompile(`^(os\.(Getenv|LookupEnv|Hostname|Getpid|Stat)|runtime\.NumCPU|net\.(Dial|Lookup)|` +

@@ -143,6 +143,7 @@ func (o *overlay) setupFields() string {
 	if names := ignoredProperties(o.Inspection); names != nil {
 		fields += fmt.Sprintf(",\nIgnored: %#v", names)
 	}
+	o.Try("the getters", func() { fields += fmt.Sprintf(",\nGetters: %#v", o.Getters()) })
 	return fields
 }
 
