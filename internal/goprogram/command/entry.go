@@ -40,15 +40,23 @@ func NewEntries(m *Method) *Entries {
 // other data, and for gob with a field that is an interface. The text lacks the fields that the form lacks, and in gob
 // the lists and maps of interfaces.
 func (e *Entries) Read(data []byte) (form int, text string) {
+	form, value := e.decode(data)
+	if form < 0 {
+		return form, ""
+	}
+	return form, e.Forms[form].Params.Fields[0].Shape.text(value, calltext.MostlyText)
+}
+
+// decode is like Read, but returns the free value.
+func (e *Entries) decode(data []byte) (form int, value any) {
 	for _, how := range []match{anyEncoding, anyFormat} {
 		for i, f := range e.Forms {
-			shape := f.Params.Fields[0].Shape
-			if value, ok := shape.fromWire(string(data), how); ok {
-				return i, shape.text(value, calltext.MostlyText)
+			if value, ok := f.Params.Fields[0].Shape.fromWire(string(data), how); ok {
+				return i, value
 			}
 		}
 	}
-	return -1, ""
+	return -1, nil
 }
 
 // decodeAnyGob is like decodeGob, for the stream of a gob.Encoder. Package gob matches fields by their names, so it can

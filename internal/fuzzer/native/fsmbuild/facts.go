@@ -62,6 +62,7 @@ func (b *Built) findKinds(o *overlay) {
 	o.Try("the format of the commands", func() { entries = command.NewEntries(o.Commands) })
 	isComplete := o.Commands != nil && o.Commands.Unknown == ""
 	b.Program.Describe = func(data []byte) string { return describe(entries, isComplete, data) }
+	b.Program.Renamings = entries.Renamings
 
 	var branches []raftfsm.Branch
 	o.Try("the kinds of command", func() { branches = o.Kinds() })
