@@ -26,11 +26,23 @@ func (rn *runner) examine(t *trial, s script, base *result) {
 }
 
 func (rn *runner) pursueAll(findings []*finding) {
+	// The last finding may have included this one.
+	isOpen := func(f *finding) bool { return !rn.isDone() && len(rn.ledger.unknown([]*finding{f})) > 0 }
 	for _, f := range findings {
-		// The last finding may have included this one.
-		if !rn.isOverdue() && !rn.ledger.isDecided() && len(rn.ledger.unknown([]*finding{f})) > 0 {
+		if isOpen(f) && rn.ledger.hasGenerated(f.script) {
+			rn.examineRecorded(f)
+		}
+		if isOpen(f) {
 			rn.pursue(f)
 		}
+	}
+}
+
+// examineRecorded runs the trial of f without the generated entries, which a finding must not seem to need.
+func (rn *runner) examineRecorded(f *finding) {
+	if s := rn.ledger.withoutGenerated(f.script); s.commands() > 0 && f.trial.fits(s) {
+		rn.examine(f.trial, s, nil)
+		rn.forgetLoss() // an entry may have needed the others
 	}
 }
 

@@ -27,6 +27,10 @@ type ledger struct {
 	options Options
 	output  io.Writer
 	began   time.Time
+	// searches is set unless only the given logs are judged.
+	searches bool
+	// recorded has the data of the commands that are not generated. It never changes.
+	recorded map[string]bool
 	// needsIsolation is set once a job has found that machines cannot share a process.
 	needsIsolation atomic.Bool
 
@@ -69,9 +73,14 @@ type loneValue struct {
 	example *Violation
 }
 
-func newLedger(p *Program, logs []Log, o Options, mixes bool) *ledger {
+func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
 	l := &ledger{program: p, options: o, began: time.Now(), given: byNovelty(logs), known: map[string]bool{},
 		unconfirmed: map[string]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
+	l.searches = searches
+	l.recorded = recordedData(logs)
+	if o.Supplements { // the module's search knows best which logs matter
+		l.given = slices.DeleteFunc(slices.Clone(logs), Log.lacksCommands)
+	}
 	for i := range l.given {
 		if l.given[i].Clock.IsZero() {
 			l.given[i].Clock = l.began.Round(0)
@@ -79,7 +88,7 @@ func newLedger(p *Program, logs []Log, o Options, mixes bool) *ledger {
 	}
 
 	l.stats.Given = len(l.given)
-	if mixes {
+	if searches {
 		l.mixer = mixer{logs: l.given, avoided: map[string]bool{}, maxLength: longestMix}
 	}
 	for _, name := range p.Kinds {
@@ -331,7 +340,7 @@ func (l *ledger) finish(j job, s script, run *result) {
 		}
 	}
 
-	if isNew && !j.isGiven && l.options.Keep != nil {
+	if isNew && !j.isGiven && l.options.Keep != nil && !l.hasGenerated(s) { // a file would pass for recorded
 		log := logOf(s, j.clock)
 		log.Name, log.Places = j.name, nil
 		l.options.Keep(log)

@@ -17,7 +17,9 @@ type job struct {
 	number  int
 	name    string
 	isGiven bool
-	clock   time.Time
+	// generates is set if the script is only the beginning of a log, which the runner continues.
+	generates bool
+	clock     time.Time
 	// scripts have the same entries, and other places for the snapshot.
 	scripts []script
 }
@@ -103,9 +105,8 @@ func (m *mixer) next(random *rand.Rand) (job, bool) {
 	first := m.logs[random.IntN(len(m.logs))]
 	length := min(m.maxLength, []int{6, 12, 24, longestMix}[random.IntN(4)])
 	var entries []entry
-	if all := entriesOf(first); random.IntN(2) == 0 {
-		entries = all[:min(1+random.IntN(len(all)), length/2)]
-		entries = slices.DeleteFunc(entries, func(e entry) bool { return m.avoided[string(e.data)] })
+	if random.IntN(2) == 0 {
+		entries = m.beginning(first, length/2, random)
 	}
 
 	pieces := m.pieces(random, length-len(entries))
@@ -117,6 +118,13 @@ func (m *mixer) next(random *rand.Rand) (job, bool) {
 
 	cut := len(entries) - random.IntN(1+len(entries)/2)
 	return job{name: "a mix", clock: first.Clock, scripts: []script{snapshotAt(entries, cut, random)}}, true
+}
+
+// beginning returns up to n of the first entries of a log.
+func (m *mixer) beginning(log Log, n int, random *rand.Rand) []entry {
+	all := entriesOf(log)
+	entries := all[:min(1+random.IntN(len(all)), n)]
+	return slices.DeleteFunc(entries, func(e entry) bool { return m.avoided[string(e.data)] })
 }
 
 // pieces returns up to n commands, as runs of the given logs. Most runs begin where their log does, since later
@@ -184,7 +192,7 @@ func byNovelty(logs []Log) (ordered []Log) {
 	var later []Log
 	seen := map[string]bool{}
 	for _, log := range logs {
-		if !slices.ContainsFunc(log.Entries, func(e Entry) bool { return !e.IsConfiguration }) {
+		if log.lacksCommands() {
 			continue
 		}
 
@@ -200,6 +208,10 @@ func byNovelty(logs []Log) (ordered []Log) {
 		}
 	}
 	return append(ordered, later...)
+}
+
+func (log Log) lacksCommands() bool {
+	return !slices.ContainsFunc(log.Entries, func(e Entry) bool { return !e.IsConfiguration })
 }
 
 // checkConfigurations returns an error if a change of members in a log, as in an edited file, cannot be decoded.

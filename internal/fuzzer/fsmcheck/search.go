@@ -3,7 +3,6 @@ package fsmcheck
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"time"
 
@@ -81,66 +80,5 @@ func (rn *runner) work() error {
 		if err := rn.judgeLog(j); err != nil {
 			return err
 		}
-	}
-}
-
-// nextJob returns the next log to judge, unless the search is over.
-func (l *ledger) nextJob() (j job, ok bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	o := l.options
-	isGiven := l.stats.Reached < len(l.given)
-
-	// If most logs are lost, the search is undecided however long it goes on.
-	const evidence = 12
-	isHopeless := !isGiven && l.stats.Lost >= evidence && l.stats.Lost > l.stats.Judged
-	if l.isDecidedLocked() || isHopeless || l.isLate(isGiven) || o.Steps > 0 && l.steps >= o.Steps {
-		return j, false
-	}
-
-	random := rand.New(rand.NewPCG(o.Seed, uint64(l.jobs)))
-	if isGiven {
-		j = givenJob(l.given[l.stats.Reached], random)
-		l.stats.Reached++
-	} else if j, ok = l.mixer.next(random); !ok {
-		return j, false
-	}
-
-	j.number = l.jobs
-	l.jobs++
-	l.steps += uint64(j.scripts[0].commands())
-	return j, true
-}
-
-// isLate reports whether the time for given logs, or for mixes, is over. It lasts until one log has ended.
-func (l *ledger) isLate(isGiven bool) bool {
-	o := l.options
-	deadline := o.Duration
-	switch {
-	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0:
-		return false
-	case o.FinishRecorded && isGiven:
-		deadline += overtime
-	case o.FinishRecorded: // mixes get a third of the time even if the given logs have used it up
-		deadline = max(deadline, l.givenTime+o.Duration/3)
-	}
-	return time.Since(l.began) > deadline
-}
-
-// isOver reports progress between two trials, and whether the job must end.
-func (l *ledger) isOver(j job) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if j.isGiven {
-		l.givenTime = time.Since(l.began)
-	}
-	l.reportProgress()
-	return l.isLate(j.isGiven)
-}
-
-// giveBack notes that a job was cut short.
-func (l *ledger) giveBack(j job) {
-	if j.isGiven {
-		l.update(func() { l.cutGiven++ })
 	}
 }

@@ -93,7 +93,7 @@ func (l *ledger) vacuity() (reasons []string) {
 	}
 
 	succeeded := len(l.kinds) - len(l.kindsWithoutSuccess())
-	isReplay := l.mixer.logs == nil // one saved log has few kinds, and may change nothing once its defect is fixed
+	isReplay := !l.searches // one saved log has few kinds, and may change nothing once its defect is fixed
 	switch {
 	case !l.restored && s.Judged > 0:
 		reasons = append(reasons, "no snapshot was restored")

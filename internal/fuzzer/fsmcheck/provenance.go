@@ -1,0 +1,53 @@
+package fsmcheck
+
+import "slices"
+
+// A generated entry may be one that the server never sends. An entry is generated unless a given log has the same data
+// without IsGenerated, so code that generates entries has nothing to note.
+
+// recordedData returns the set of the commands that tests or the user have given.
+func recordedData(logs []Log) map[string]bool {
+	recorded := map[string]bool{}
+	for _, log := range logs {
+		for _, e := range log.Entries {
+			if !e.IsGenerated && !e.IsConfiguration {
+				recorded[string(e.Data)] = true
+			}
+		}
+	}
+	return recorded
+}
+
+func (l *ledger) isGenerated(e entry) bool { return !e.membership && !l.recorded[string(e.data)] }
+
+func (l *ledger) hasGenerated(s script) bool { return slices.ContainsFunc(s.entries, l.isGenerated) }
+
+// generatedSteps returns Violation.Generated.
+func (l *ledger) generatedSteps(s script) (numbers []int) {
+	number := 0
+	for _, e := range s.entries {
+		if !e.membership {
+			number++
+		}
+		if l.isGenerated(e) {
+			numbers = append(numbers, number)
+		}
+	}
+	return numbers
+}
+
+// withoutGenerated returns a script with only the recorded commands of s.
+func (l *ledger) withoutGenerated(s script) script {
+	for end := len(s.entries); end > 0; end-- {
+		start := end
+		for start > 0 && l.isGenerated(s.entries[start-1]) {
+			start--
+		}
+		if start < end {
+			s = s.without(start, end)
+			end = start + 1
+		}
+	}
+	s.other = s.lagging()
+	return s
+}
