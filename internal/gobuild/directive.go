@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/infer"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
@@ -23,6 +24,8 @@ type directives struct {
 	forUpgrades  *upgrade.Directives   // drop, version and migrate
 	// directed has the types of commands that the user has named, by method.
 	directed map[types.Object][]infer.Directive
+	// accepted has the findings about a raft.FSM that are not to be reported.
+	accepted []accept.Directive
 }
 
 // directivePattern also accepts a space after the slashes, and any letter case: ignoring a mistyped directive would
@@ -34,7 +37,7 @@ var directivePattern = regexp.MustCompile(`^//\s*(?i:lockstep):(\S+)\s*(.*)`)
 var spacedPattern = regexp.MustCompile(`(?i)^//\s*lockstep:\s+(` + strings.Join(directiveNames, "|") + `)(\s|$)`)
 
 // directiveNames lists the cases of readDirective, for messages.
-var directiveNames = []string{"query", "command", "ignore", "local", "drop", "migrate", "version"}
+var directiveNames = []string{"query", "command", "ignore", "local", "accept", "drop", "migrate", "version"}
 
 func (s *source) readDirectives() directives {
 	d := directives{queries: map[types.Object]bool{}, ignored: map[types.Object]bool{},
@@ -111,6 +114,8 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 			s.readLocalNames(d, c.Pos(), fields)
 		}
 		d.local = append(d.local, structFields...)
+	case "accept":
+		s.readAccept(d, c.Pos(), match[2])
 	case "version":
 		d.forUpgrades.ReadVersion(c.Pos(), fields)
 	case "migrate":

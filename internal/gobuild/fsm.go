@@ -73,6 +73,7 @@ func (s *source) findFSMProgram() *program {
 
 	s.finishProgram(p)
 	s.omitUnreachedPatches(p)
+	s.warnOfAcceptsInTests()
 	return p
 }
 
@@ -223,6 +224,7 @@ func adapter(state any) user.%[6]s {
 
 func (s *source) describeFSM(p *program) *metadata.FSM {
 	f := &metadata.FSM{Type: s.fsm.Name(), Creation: s.fsm.Creation(), Untested: s.fsm.Untested()}
+	f.Accepted = p.accepted
 	if s.fsm.Constructor != nil {
 		f.Constructor = s.fsm.Constructor.Name()
 	}

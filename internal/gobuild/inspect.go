@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
@@ -42,6 +43,8 @@ type Inspection struct {
 	// package variables and methods that directives leave out.
 	Local   []string
 	Ignored map[types.Object]bool
+	// Accepted has the directives //lockstep:accept.
+	Accepted []accept.Directive
 	// Compiler builds tests against the libraries that the inspection has compiled.
 	Compiler *Compiler
 
@@ -87,6 +90,7 @@ func (s *source) inspect(dynamicName string) (*Inspection, error) {
 
 	p := &program{directives: s.readDirectives()}
 	in.Ignored = p.ignored
+	in.Accepted = p.accepted
 	in.Local = in.localNames(p.directives)
 	in.checkProperties(p)
 	if len(in.Appliers) > 0 {

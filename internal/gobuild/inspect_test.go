@@ -132,6 +132,8 @@ func TestInspect(t *testing.T) {
 			files: files{"b_test.go": "package a\n//lockstep:local store"}},
 		{name: "a wrong directive", want: "a_test.go:5: .*Typo is no type",
 			files: files{"a_test.go": hostTest + "//lockstep:command gob Typo\n" + opens}},
+		{name: "an accepted finding without a reason", want: "b_test.go:2: //lockstep:accept needs a reason",
+			files: files{"b_test.go": "package a\n//lockstep:accept clock: keys"}},
 		{name: "a malformed property", want: "b_test.go:2: the property InvariantA must take no arguments",
 			files: files{"b_test.go": "package a\nfunc (*store) InvariantA(int) bool { return true }"}},
 		{name: "a helper that imports the package", want: wantStore, files: files{"helper/helper.go": helper,
@@ -149,6 +151,19 @@ func TestInspect(t *testing.T) {
 				t.Errorf("got %s\nwant %s", got, c.want)
 			}
 		})
+	}
+}
+
+func TestInspectReadsAcceptedFindings(t *testing.T) {
+	found, err := inspectModule(t, map[string]string{"b_test.go": "package a\n//lockstep:accept clock: keys // REASON"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d := found.Accepted; len(d) != 1 || d[0].String() != "clock: keys" || d[0].Place != "b_test.go:2" {
+		t.Errorf("got the directives %+v, want clock: keys at b_test.go:2", d)
+	}
+	if got := strings.Join(found.Warnings(), "\n"); !strings.Contains(got, "replace the word REASON") {
+		t.Errorf("got the warnings %q, want one about the placeholder", got)
 	}
 }
 

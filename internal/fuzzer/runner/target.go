@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
@@ -48,6 +49,8 @@ type App struct {
 	// FSM is nil unless the module under test is a raft.FSM. twinsByDefault is set if that can have twins.
 	FSM            *metadata.FSM
 	twinsByDefault bool
+	// Accepted has the machine's directives //lockstep:accept. It is nil for any other program.
+	Accepted *accept.Set
 	// recorded has the arguments of UseRecorded.
 	recorded map[string]bool
 	// BrokenGetters has the queries that DropBrokenGetters has dropped.
@@ -117,6 +120,7 @@ func NewTarget(cfg Config) (*Target, error) {
 		}
 		if a.FSM != nil {
 			t.addDispatch(a)
+			a.Accepted = accept.NewSet(a.FSM.Accepted)
 		}
 		t.Apps = append(t.Apps, a)
 		signatures = append(signatures,

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 const (
@@ -41,6 +42,8 @@ type FSM struct {
 	Getters []string `json:",omitempty"`
 	// Untested has a clause for each part of the package that a pass may seem to cover, and that no test exercises.
 	Untested []string `json:",omitempty"`
+	// Accepted has the directives //lockstep:accept.
+	Accepted []accept.Directive `json:",omitempty"`
 }
 
 // Encode returns the contents of FSMSection.

@@ -125,6 +125,7 @@ func (r *run) judge(ctx context.Context, f judgeFunc, logs []fsmcheck.Log, o fsm
 		return nil, err
 	}
 	o.Output = r.log
+	o.Accepted = r.built.Accepted
 	return f(ctx, &r.built.Program, logs, o)
 }
 

@@ -148,6 +148,8 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 		Subject: subject, Reason: reason, Steps: countCommands(v.Log), ShrunkFrom: v.ShrunkFrom, Confirmed: true,
 		FoundAfter: o.foundAfter[v.Key], Native: o.UnitTests != nil, Lines: entryLines(v.Log), File: o.replayed[v]}
 	f.Story = storyOf(v)
+	f.Findings = v.Findings
+	f.Generated = v.Generated
 
 	f.Name = string(v.Problem)
 	if sequence.IsPlainName(o.Name) {

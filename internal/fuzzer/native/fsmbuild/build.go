@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/stdlib"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/gosource/raftfsm"
 )
 
@@ -35,6 +36,8 @@ type Built struct {
 	Warnings, Caveats []string
 	// ID is a hash of the source. It is the same in each checkout, unlike the binary, which has paths.
 	ID string
+	// Accepted has the directives //lockstep:accept, for fsmcheck.Options.
+	Accepted *accept.Set
 
 	scratch  string
 	compiler *gobuild.Compiler
@@ -144,6 +147,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.Program.Dir = in.Package.Dir
 	b.compiler = in.Compiler
 	b.ID = in.Digest()
+	b.Accepted = accept.NewSet(in.Accepted)
 
 	o := newOverlay(in)
 	b.findMachine(in)

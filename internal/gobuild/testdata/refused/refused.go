@@ -29,6 +29,10 @@ func (*T) small() {} // want the query small must be exported
 
 //lockstep:qeury // want unknown directive
 
+//lockstep:accept clock // want CHECK: SUBJECT
+
+//lockstep:accept clock: until // want has no effect here
+
 //lockstep:query // want directly above a method
 
 func (*T) Apart() {}

@@ -1,0 +1,50 @@
+package gobuild
+
+import (
+	"fmt"
+	"go/parser"
+	"go/token"
+	"path/filepath"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+)
+
+// readAccept reads the text after a //lockstep:accept.
+func (s *source) readAccept(d *directives, pos token.Pos, text string) {
+	directive, err := accept.Parse(text)
+	switch {
+	case err != nil:
+		s.refuse(pos, "%v", err)
+		return
+	case s.fsm == nil && !s.ForHost:
+		s.warn(pos, "//lockstep:accept has no effect here: it is for the findings about a raft.FSM")
+	case directive.Reason == accept.Placeholder:
+		s.warn(pos, "//lockstep:accept has no reason yet: replace the word %s", accept.Placeholder)
+	}
+
+	// The place is part of a module, which must not depend on its directory.
+	at := s.Fset.Position(pos)
+	directive.Place = fmt.Sprintf("%s:%d", filepath.Base(at.Filename), at.Line)
+	d.accepted = append(d.accepted, directive)
+}
+
+// warnOfAcceptsInTests warns of each //lockstep:accept in a test file of the root package, which a module lacks.
+func (s *source) warnOfAcceptsInTests() {
+	for _, path := range TestFiles(s.Root.Dir) {
+		text, _ := s.settings.readFile(path) // go test reports an error
+		if !strings.Contains(string(text), "lockstep:accept") {
+			continue
+		}
+
+		file, _ := parser.ParseFile(s.Fset, path, text, parser.ParseComments|parser.SkipObjectResolution)
+		for _, group := range file.Comments {
+			for _, c := range group.List {
+				if match := directivePattern.FindStringSubmatch(c.Text); match != nil && match[1] == "accept" {
+					s.warn(c.Pos(), "//lockstep:accept has no effect in a test file, unless a test declares "+
+						"lockstepFSM(t): move it to another file with //go:build lockstep")
+				}
+			}
+		}
+	}
+}
