@@ -21,8 +21,8 @@ import (
 func (s *source) adapterPath() string { return filepath.Join(s.Root.Dir, metadata.AdapterFile) }
 
 // addAdapter adds the machine's adapter to the root package, so that the analysis follows a command through it.
-func (s *source) addAdapter() error {
-	s.adapter = []byte(languageVersion + s.fsm.Adapter())
+func (s *source) addAdapter(args ...string) error {
+	s.adapter = []byte(languageVersion + s.fsm.Adapter(args...))
 	file, err := parser.ParseFile(s.Fset, s.adapterPath(), s.adapter, parser.SkipObjectResolution)
 	if err == nil {
 		err = s.AddToRoot(file)

@@ -27,6 +27,7 @@ type Toolchain struct {
 func withHostSettings(ctx context.Context, dir string, o InspectOptions) (context.Context, error) {
 	s := *settingsOf(ctx) // the original may be used again, for another toolchain
 	s.forHost = true
+	s.withoutTests = o.Module != nil
 	s.env = slices.Clone(s.env)
 	ctx = context.WithValue(ctx, settingsKey{}, &s)
 
@@ -63,7 +64,7 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 // It lists such a variant as "PATH [ROOT.test]". A binary has only one of the two, so the variant takes the plain path,
 // and imports need no ImportMap.
 func listWithTests(ctx context.Context, dir string) (all []*gosource.Listed, err error) {
-	listed, err := list(ctx, dir, "-e", "-test", "-export=false")
+	listed, err := list(ctx, dir, "-e", "-export=false", fmt.Sprint("-test=", !settingsOf(ctx).withoutTests))
 	if err != nil {
 		return nil, err
 	}

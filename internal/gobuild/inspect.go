@@ -28,9 +28,11 @@ type InspectOptions struct {
 	Toolchain func(goroot, version string) (Toolchain, error)
 	// DynamicName is that of the machine that lockstepFSM has returned in an earlier run, or "".
 	DynamicName string
+	// Module, unless it is nil, selects the machine of a module in place of that of a test. Test files are then not read.
+	Module *ModuleFSM
 }
 
-// Inspection is the raft.FSM that a test's lockstepFSM returns, as the source for the host shows it.
+// Inspection is the raft.FSM of a test's lockstepFSM or of a module, as the source for the host shows it.
 type Inspection struct {
 	*raftfsm.Creation
 	// Source has the package and its tests, without the bodies of the test functions. It may have type errors.
@@ -47,6 +49,8 @@ type Inspection struct {
 	Accepted []accept.Directive
 	// Compiler builds tests against the libraries that the inspection has compiled.
 	Compiler *Compiler
+	// Adapter is the file that declares the Function of a module's machine, and otherwise nil.
+	Adapter []byte
 
 	source *source
 }
@@ -62,30 +66,25 @@ func Inspect(ctx context.Context, dir string, o InspectOptions) (found *Inspecti
 		settingsOf(ctx).addTag(raftfsm.Tag)
 		s, err := load(ctx, dir)
 		if err == nil {
-			found, err = s.inspect(o.DynamicName)
+			found, err = s.inspect(o)
 		}
 		return err
 	})
 	return found, err
 }
 
-func (s *source) inspect(dynamicName string) (*Inspection, error) {
+func (s *source) inspect(o InspectOptions) (*Inspection, error) {
 	// An external test package is checked last, after the package that it tests.
 	s.Root = ordered.Find(s.Users, func(p *gosource.Checked) bool { return p.Dir == s.Root.Dir })
 	in := &Inspection{Source: s.fsmSource(), Package: s.Root, source: s,
 		Compiler: &Compiler{settings: s.settings, dir: s.Root.Dir}}
 
-	own := in.Source.TestFunction()
-	if own == nil {
-		return nil, s.refusal("no test file declares func " + raftfsm.Function + "(t testing.TB) raft.FSM")
+	find := in.findTestsMachine
+	if o.Module != nil {
+		find = in.findModulesMachine
 	}
-	if failure := recovered(func() { in.Creation = in.Source.Created(own, dynamicName) }); failure != nil {
-		return nil, s.refusal(fmt.Sprintf("%s cannot be analyzed (%v)", raftfsm.Function, failure))
-	}
-	if in.Creation == nil {
-		s.refuse(own.Pos(), "want func %s(t testing.TB) raft.FSM. It may take a *testing.T, return the machine's "+
-			"own type or another interface, and return an error too", raftfsm.Function)
-		return nil, s.refusal(s.refusals...)
+	if err := find(o); err != nil {
+		return nil, err
 	}
 
 	p := &program{directives: s.readDirectives()}
@@ -100,6 +99,23 @@ func (s *source) inspect(dynamicName string) (*Inspection, error) {
 		return nil, s.refusal(s.refusals...)
 	}
 	return in, nil
+}
+
+// findTestsMachine sets in.Creation to that of the tests' lockstepFSM.
+func (in *Inspection) findTestsMachine(o InspectOptions) error {
+	s, own := in.source, in.Source.TestFunction()
+	if own == nil {
+		return s.refusal("no test file declares func " + raftfsm.Function + "(t testing.TB) raft.FSM")
+	}
+	if failure := recovered(func() { in.Creation = in.Source.Created(own, o.DynamicName) }); failure != nil {
+		return s.refusal(fmt.Sprintf("%s cannot be analyzed (%v)", raftfsm.Function, failure))
+	}
+	if in.Creation == nil {
+		s.refuse(own.Pos(), "want func %s(t testing.TB) raft.FSM. It may take a *testing.T, return the machine's "+
+			"own type or another interface, and return an error too", raftfsm.Function)
+		return s.refusal(s.refusals...)
+	}
+	return nil
 }
 
 // refusal returns an error with the given lines. It begins with the first errors in the source, which may be the cause.
@@ -165,9 +181,11 @@ func (in *Inspection) checkProperties(p *program) {
 
 func (in *Inspection) findCommands() {
 	s := in.source
-	s.fsm = in.Appliers[0]
-	if err := s.addAdapter(); err != nil {
-		panic(err)
+	if in.Adapter == nil {
+		s.fsm = in.Appliers[0]
+		if err := s.addAdapter(); err != nil {
+			panic(err)
+		}
 	}
 	p := s.newFSMProgram(in.Function)
 	s.findCommands(p)

@@ -34,8 +34,10 @@ type settings struct {
 	// patchesOwn lets them change the main module too. The server around a raft.FSM was not written for the target.
 	patchesOwn bool
 	// forHost makes load read the tests of the package for this machine. Nothing is then compiled for the target.
-	forHost  bool
-	warnings []string
+	forHost bool
+	// withoutTests makes it read only the package.
+	withoutTests bool
+	warnings     []string
 }
 
 type settingsKey struct{}

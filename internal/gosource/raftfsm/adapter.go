@@ -25,13 +25,16 @@ type adapter struct {
 	*Machine
 	strings.Builder
 	imports []string
+	args    []string
 }
 
-// Adapter returns a file for the machine's package, from its package clause on. On the host it lacks AdapterNew:
-// it only shows the analysis how data becomes an entry.
-func (m *Machine) Adapter() string {
-	a := &adapter{Machine: m}
-	if !m.source.ForHost {
+// Adapter returns a file for the machine's package, from its package clause on. For the machine of a test's Function it
+// lacks AdapterNew: it only shows the analysis how data becomes an entry.
+//
+// args replace the defaults of the parameters of AdapterNew. Each is a constant, a list of constants in braces, or "".
+func (m *Machine) Adapter(args ...string) string {
+	a := &adapter{Machine: m, args: args}
+	if m.Constructor == nil || !takesTest(m.Constructor) {
 		a.writeNew()
 	}
 	a.writeType()
@@ -85,6 +88,10 @@ func (a *adapter) writeNew() {
 		if plainValue(param.Type(), a.source.Qualifier) == "" {
 			args = append(args, value)
 			continue
+		}
+
+		if n := len(params); n < len(a.args) && a.args[n] != "" {
+			value = a.args[n]
 		}
 
 		// The interface shows the name, unless it would hide one of the package's.

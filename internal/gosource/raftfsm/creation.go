@@ -11,8 +11,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/library"
 )
 
-// Creation is what the source shows of the machine that a test's Function returns.
+// Creation is what the source shows of the machine that a test's Function returns, or of that of a module.
 type Creation struct {
+	// Function is AdapterNew for the machine of a module.
 	Function *types.Func
 	// Result is the machine. If the source does not show its type, IsGuess is set, and Result is the likeliest machine
 	// of the user's, or nil.
@@ -69,6 +70,36 @@ func (s *Source) Created(own *types.Func, dynamicName string) *Creation {
 		s.Root = root
 	}
 	c.Result.Base = s.baseOf(c.Result.Type)
+	return c
+}
+
+// Named returns the machine that a module has, given the names in its metadata. It returns nil if the source lacks one
+// of them. Find could choose another machine or constructor, since the host compiles other files.
+func (s *Source) Named(typeName, constructor string) *Machine {
+	if constructor == Function && s.function() != nil {
+		m, _ := s.createdBy(s.function())
+		return m
+	}
+
+	m := ordered.Find(s.Candidates(), func(m *Machine) bool { return m.Name() == typeName })
+	if m == nil || constructor == "" {
+		return m
+	}
+	m.Constructor = ordered.Find(m.constructors(), func(fn *types.Func) bool { return fn.Name() == constructor })
+	if m.Constructor == nil {
+		return nil
+	}
+	return m
+}
+
+// Adapted returns the Creation of a machine whose adapter is in the root package.
+func (m *Machine) Adapted() *Creation {
+	s := m.source
+	c := &Creation{Function: s.Root.Types.Scope().Lookup(AdapterNew).(*types.Func), Result: m,
+		Raft: m.log.Obj().Pkg().Path(), source: s, code: s.Reach(m.Constructor)}
+	if s.FuncDecl(m.Apply) != nil {
+		c.Appliers = []*Machine{m}
+	}
 	return c
 }
 

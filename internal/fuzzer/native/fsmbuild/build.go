@@ -27,6 +27,9 @@ type Options struct {
 	Scratch string
 	// Phase, which may be nil, is called when a slow step begins, with a name such as "compiling the tests".
 	Phase func(name string)
+	// Module, unless it is nil, selects the machine of a module. The binary then has none of the user's tests, and
+	// records nothing.
+	Module *gobuild.ModuleFSM
 }
 
 // Built is a test binary that serves the user's machine.
@@ -40,6 +43,7 @@ type Built struct {
 	Accepted *accept.Set
 
 	scratch  string
+	module   *gobuild.ModuleFSM
 	compiler *gobuild.Compiler
 	taps     *record.Taps
 	binary   *record.Binary
@@ -58,7 +62,7 @@ type guess struct {
 	known []string
 }
 
-// Build builds the tests of the package in dir, which must declare lockstepFSM.
+// Build builds the tests of the package in dir, which must declare lockstepFSM unless o.Module is set.
 func Build(ctx context.Context, dir string, o Options) (*Built, error) {
 	if o.Phase == nil {
 		o.Phase = func(string) {}
@@ -79,7 +83,7 @@ var needed = regexp.MustCompile(`(?m)^func (` + raftfsm.Function + `\b|\(.*?\) *
 
 // build is Build for a machine with the given dynamic name, which is "" if it is unknown.
 func build(ctx context.Context, dir string, o Options, dynamicName string) (*Built, error) {
-	b := &Built{scratch: o.Scratch}
+	b := &Built{scratch: o.Scratch, module: o.Module}
 	b.Program.Binary = filepath.Join(o.Scratch, "machine.test")
 
 	o.Phase("compiling the dependencies")
@@ -90,6 +94,9 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 
 	o.Phase("compiling the tests")
 	err := b.compile(ctx)
+	if b.module != nil {
+		return b, err
+	}
 	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
 		return nil, fmt.Errorf("its tests do not compile:\n%s", firstLines(string(output)))
 	}
@@ -105,7 +112,12 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 // compile sets b.binary. An error outside the test files may be that of a probe: a line directive in a file with cgo
 // can misplace it, or its package may be unable to import ours.
 func (b *Built) compile(ctx context.Context) (err error) {
-	b.binary, err = b.taps.Compile(ctx, b.compiler, b.tests(), needed)
+	if b.module != nil {
+		err = b.compiler.Compile(ctx, b.tests())
+	} else {
+		b.binary, err = b.taps.Compile(ctx, b.compiler, b.tests(), needed)
+	}
+
 	output, failed := errors.AsType[gobuild.CompileError](err)
 	if failed && b.plainFiles != nil && !strings.Contains(output.Error(), "_test.go:") {
 		b.dropProbes(output)
@@ -140,7 +152,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 		return gobuild.Toolchain{Go: t.Go, Env: t.Env}, nil
 	}
 	in, err := gobuild.Inspect(ctx, dir, gobuild.InspectOptions{Scratch: b.scratch, Toolchain: prepare,
-		DynamicName: dynamicName})
+		DynamicName: dynamicName, Module: b.module})
 	if err != nil {
 		return err
 	}

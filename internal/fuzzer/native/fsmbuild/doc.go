@@ -5,10 +5,12 @@
 //	       ╰─▶ overlay: copies of package machine, glue (glue.go), probes (overlay.go), taps ─▶ go test -c ─▶ binary
 //	                                                    fsmcheck.Log ◀── cache ◀── its tests (recording.go) ◀──╯
 //
+// For the machine of a module, the module's adapter takes the place of the user's test files, and nothing is recorded.
+//
 // # Invariants
 //
 //   - No file of the user's changes, and no line of one moves. The overlay declares no name in the user's packages but
-//     the test that serves the machine.
+//     the test that serves the machine, and those of that adapter.
 //   - The overlay depends only on the source, so an unchanged package gives the same binary, from Go's build cache.
 //   - The user's packages are compiled once, unless they have cgo, or the tests cannot be used as they are.
 //   - An analysis that fails, or a probe that does not compile, costs a warning, and never the verdict.

@@ -59,6 +59,9 @@ func (o *overlay) addGlue() error {
 		return err
 	}
 
+	if o.Adapter != nil {
+		o.replaceTests()
+	}
 	o.addInit(o.Function.Pkg(), o.newHook())
 	if m := o.Result; m != nil && m.Base != nil && m.Base.TypeArgs() == nil {
 		o.addInit(m.Type.Obj().Pkg(), fmt.Sprintf(alsoTemplate, m.Name(), m.Base.Obj().Name()))
@@ -76,6 +79,14 @@ func (o *overlay) addGlue() error {
 	o.addFile(o.Package.Dir, fmt.Sprintf(testTemplate, o.Package.Name, o.importPath(hookFolder), o.importPath("image"),
 		machine, o.importPath("machine/sources"), protocol.Test, typeVariable, o.setupFields()))
 	return nil
+}
+
+// replaceTests hides the user's test files, which may need a database or fail to compile, and adds the adapter.
+func (o *overlay) replaceTests() {
+	for _, path := range gobuild.TestFiles(o.Package.Dir) {
+		o.files[path] = nil
+	}
+	o.files[filepath.Join(o.Package.Dir, "lockstep_adapter_test.go")] = o.Adapter
 }
 
 // addCopies adds our packages to the user's module, and returns the import path of package machine.
@@ -107,9 +118,14 @@ func (o *overlay) addCopies() (machine string, _ error) {
 // newHook returns the statement that sets hook.New.
 func (o *overlay) newHook() string {
 	results, fails := gotypes.Results(o.Function)
-	call := "m := " + o.Function.Name() + "(t)"
+	args := "t"
+	if o.Adapter != nil { // it has the arguments as its defaults
+		args = strings.Repeat("nil, ", o.Function.Signature().Params().Len())
+	}
+
+	call := "m := " + o.Function.Name() + "(" + args + ")"
 	if fails {
-		call = "m, err := " + o.Function.Name() + "(t)\nif err != nil {\nt.Fatal(err)\n}"
+		call = "m, err := " + o.Function.Name() + "(" + args + ")\nif err != nil {\nt.Fatal(err)\n}"
 	}
 
 	// Some methods of a value may need its address.
