@@ -33,7 +33,8 @@
 // The workers pause for the turns of the native phase, which learns from a Go package's unit tests (native.go). Its
 // judges are further workers, which run only what package proposal gives them (native_judge.go).
 //
-// A raft.FSM has recorded logs instead (recorded.go), which the strategy mixer combines (mix.go).
+// A raft.FSM has recorded logs instead (recorded.go), which the strategy mixer combines (mix.go). The logs of its
+// search are exported for package fsmcheck (export.go).
 //
 // A raft.FSM that runs natively has no module, and so no part in this search. It has its own packages:
 //

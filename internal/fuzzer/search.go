@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
@@ -36,6 +37,9 @@ type Listener struct {
 	Progress func(runner.Progress)
 	// Found is called as soon as a violation is found, before it is shrunk.
 	Found func(*runner.Failure)
+	// Logs is called for each raft.FSM once the workers have ended, with the logs that they have applied. If the search
+	// begins again, so that it is called twice, the later logs count.
+	Logs func(name string, logs []fsmcheck.Log)
 }
 
 // search holds the state of one call to Search.
@@ -150,6 +154,7 @@ func (s *search) run(ctx context.Context) (*runner.Result, error) {
 		}
 	}
 	compared := s.twinTotals()
+	s.exportLogs()
 	if err := s.saveCorpus(); err != nil {
 		result.Notes = append(result.Notes, "The corpus was not saved: "+err.Error())
 	}

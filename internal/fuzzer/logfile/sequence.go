@@ -10,9 +10,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
-// moduleTerm is the term of all entries in a module.
-const moduleTerm = 2
-
 // parseSequence returns the entries of a sequence, with the indexes that a module gives them. A log has no place for
 // the other steps, such as queries and waits, and a reference keeps its saved value.
 func parseSequence(name string, text []byte) (*File, error) {
@@ -66,7 +63,7 @@ func entriesOf(steps []sequence.Step) (entries []fsmcheck.Entry, _ error) {
 			return nil, errTooManyEntries
 		}
 		for range max(s.Times, 1) {
-			entries = append(entries, fsmcheck.Entry{Index: next, Term: moduleTerm, Data: data})
+			entries = append(entries, fsmcheck.Entry{Index: next, Term: metadata.Term, Data: data})
 			last = next
 			next++
 		}

@@ -27,6 +27,9 @@ const (
 // configuration and the leader's no-op precede it.
 const FirstIndex = 3
 
+// Term is the term of all entries.
+const Term = 2
+
 // AdapterFile is the generated file in the machine's package. Output never names it.
 const AdapterFile = "lockstep_main_fsm.go"
 
