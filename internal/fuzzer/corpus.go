@@ -53,6 +53,10 @@ func (s *search) readCorpus() error {
 	}
 
 	for _, path := range paths {
+		if slices.Contains(s.options.JudgedElsewhere, path) {
+			continue
+		}
+
 		saved, err := s.target.ReadFile(path)
 		if _, unreadable := errors.AsType[*fs.PathError](err); unreadable {
 			return err

@@ -22,6 +22,8 @@ type Options struct {
 	Corpus string
 	// CorpusJudged is set if a search of the same target has just written Corpus. Its files are then only seeds.
 	CorpusJudged bool
+	// JudgedElsewhere has the paths of the files in Corpus that the search leaves to its caller.
+	JudgedElsewhere []string
 	// BriefTwins spends about a tenth of the time on twins of Go packages, and notes a dependence that they show.
 	BriefTwins bool
 	// Packages has the directories of the Go packages whose unit tests the search may run, by their canisters' names.

@@ -76,6 +76,8 @@ type Result struct {
 	unknown   []wording.Text // those whose commands have a type that was not found
 	onlyGiven []wording.Text // those that accepted the user's commands, but no generated one
 	fsmGaps   []wording.Text // what was not judged of a raft.FSM
+
+	supplements []Supplement
 }
 
 // CorpusFiles counts the files of a corpus folder, and those that were not judged as a replay judges them.

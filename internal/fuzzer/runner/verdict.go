@@ -368,6 +368,12 @@ func (r *Result) held(failing wording.Text) wording.Text {
 		work = wording.Format("%s. The application was not judged: it has no property", work)
 	}
 
+	for _, s := range r.supplements {
+		if s.Ran {
+			work = wording.Format("%s. %s", work, wording.Verbatim(s.Text))
+		}
+	}
+
 	testsUpgrades := func(c CanisterResult) bool { return c.FSM == nil || c.Upgrades.Calls > 0 }
 	if properties == 0 && !slices.ContainsFunc(r.Canisters, testsUpgrades) {
 		return wording.Format("no check failed in %s", work)

@@ -58,6 +58,11 @@ var snapshotsOption = regexp.MustCompile(`(?mi)^\s*option\s+fail-on\s+\S*\b` + s
 // FailsOnSnapshots is like HasJSONCall for the option that names ProblemSnapshots.
 func FailsOnSnapshots(path string) bool { return anyFileMatches(path, snapshotsOption) }
 
+var logHeader = regexp.MustCompile(`(?mi)^\s*` + LogFormatName + `\s`)
+
+// HasLog is like HasJSONCall for a file of package logfile.
+func HasLog(path string) bool { return anyFileMatches(path, logHeader) }
+
 func anyFileMatches(path string, pattern *regexp.Regexp) bool {
 	files, err := Files(path)
 	if err != nil {

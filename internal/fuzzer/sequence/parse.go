@@ -89,7 +89,7 @@ func (p *parser) header() error {
 	case FormatName:
 	case LogFormatName:
 		return errors.New("this is a log of a raft.FSM that ran natively: only cluster fuzz reads it, and only for " +
-			"a package whose tests declare func lockstepFSM(t testing.TB)")
+			"the package of that machine")
 	default:
 		return fmt.Errorf("this is not a sequence of cluster fuzz: its first line must be %q", FormatName+" 1")
 	}

@@ -70,10 +70,12 @@ applies are saved in --corpus for this and later searches, and may hold secrets.
 
 A package may instead have a raft.FSM (see docs/raft-fsm.md). Its determinism and its snapshots are
 judged without --fail-on, and it is upgraded only on request. The search is undecided unless at
-least half of its kinds of command succeed. If a test file declares
+least half of its kinds of command succeed. Afterwards, unless --no-unit-tests is set, the machine
+runs natively in the sandbox, with the search's entries in batches, new terms and large states. That
+adds a fifth to --duration, or a quarter to --steps. If a test file declares
   func lockstepFSM(t testing.TB) raft.FSM
-the machine runs natively, in the sandbox, so it may use disks and cgo. It gets the entries that the
-tests apply, and prints to machine.log in --out. Flags that need WebAssembly are then refused.
+the machine runs only natively, so it may use disks and cgo, and flags that need WebAssembly are
+refused. A machine that runs natively prints to machine.log in --out.
 
 In other languages, the rules are Boolean queries named invariant_* and at_rest_*. The calls come
 from the simulated users user1, user2, user3, owner (who installs the modules) and anonymous. If a
@@ -279,7 +281,8 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 		cfg.Outcalls = answers.Alternatives
 	}
 	cli.SetStep(c, "reading the application")
-	inFile := slices.ContainsFunc(o.replays, sequence.FailsOnSnapshots) || sequence.FailsOnSnapshots(o.corpus)
+	selectsFSM := func(path string) bool { return sequence.FailsOnSnapshots(path) || sequence.HasLog(path) }
+	inFile := slices.ContainsFunc(o.replays, selectsFSM) || selectsFSM(o.corpus)
 	if records := c.Flags().NArg() > 0; records || inFile || cfg.FailOn.Has(sequence.ProblemSnapshots) {
 		o.own.SelectFSM(c.Context(), cli.SlowSteps(c))
 	}
@@ -307,53 +310,80 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	if _, err := twin.Programs(target, cfg.FailOn); err != nil {
 		return err
 	}
-	sequences, err := o.readReplays(target)
+
+	out := newFuzzOutput(c, o, &cfg)
+	supplement := out.newSupplement(target)
+	sequences, err := o.readReplays(target, supplement)
 	if err != nil {
 		return err
 	}
-	out := newFuzzOutput(c, o, &cfg)
 	if err := out.begin(); err != nil {
 		return err
 	}
 	if err := o.recordCommand(c, target); err != nil {
 		return err
 	}
+
+	// A replay of logs alone has no result of the modules.
+	var result *runner.Result
+	if len(sequences) > 0 || len(o.replays) == 0 {
+		if result, err = out.runModules(app, supplement, sequences); err != nil {
+			return err
+		}
+	}
+	result = supplement.Add(c, result)
+	out.phases.end()
+	return out.end(result)
+}
+
+// runModules replays the sequences, or searches if there are none. It gives the search's logs to the supplement.
+func (f *fuzzOutput) runModules(app *application.App, supplement *fsmcmd.Supplement,
+	sequences []*sequence.Sequence) (result *runner.Result, err error) {
 	if os.Getenv("GOGC") == "" {
 		// Collect garbage less often: the live heap is small, and each step allocates.
 		defer debug.SetGCPercent(debug.SetGCPercent(400))
 	}
-	ctx, forget := cli.CancelledBySignal(c, "ending the search")
+	ctx, forget := cli.CancelledBySignal(f.c, "ending the search")
 	defer forget()
-	var result *runner.Result
+
 	if len(sequences) > 0 {
-		out.phase("compiling and replaying")
-		result, err = twin.Replay(ctx, target, sequences)
+		f.phase("compiling and replaying")
+		result, err = twin.Replay(ctx, supplement.Target, sequences)
 	} else {
 		phase := func(name string) {
-			out.phase(name)
+			f.phase(name)
 			app.SaveCompiled() // now, since the search may be killed
 		}
-		listener := fuzzer.Listener{Phase: phase, Progress: out.progress, Found: out.found}
-		result, err = fuzzer.Search(ctx, target, cfg.Options, listener)
+		options := f.cfg.Options
+		options.JudgedElsewhere = supplement.TakeCorpus(options.Corpus)
+		listener := fuzzer.Listener{Phase: phase, Progress: f.progress, Found: f.found, Logs: supplement.SetLogs}
+		result, err = fuzzer.Search(ctx, supplement.Target, options, listener)
 	}
-	out.phases.end()
+	f.phases.end()
 	if errors.Is(err, context.Canceled) {
-		return &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: there is no verdict")}
+		return nil, &cli.ExitError{Code: cli.ExitUndecided, Err: errors.New("interrupted: there is no verdict")}
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	out.addNativeTests(ctx, result)
-	return out.end(result)
+
+	f.addNativeTests(ctx, result)
+	supplement.Interrupted = ctx.Err() != nil
+	return result, nil
 }
 
-func (o *fuzzOptions) readReplays(t *runner.Target) (sequences []*sequence.Sequence, err error) {
+// readReplays returns the sequences among the files of --replay, and gives the logs to the supplement.
+func (o *fuzzOptions) readReplays(t *runner.Target, supplement *fsmcmd.Supplement) (sequences []*sequence.Sequence,
+	err error) {
 	for _, path := range o.replays {
 		files, err := sequence.ReplayFiles(path)
 		for i := 0; i < len(files) && err == nil; i++ {
-			var s *sequence.Sequence
-			s, err = t.ReadFile(files[i])
-			sequences = append(sequences, s)
+			var isTaken bool
+			if isTaken, err = supplement.TakeReplay(files[i]); !isTaken {
+				var s *sequence.Sequence
+				s, err = t.ReadFile(files[i])
+				sequences = append(sequences, s)
+			}
 		}
 		if err != nil {
 			return nil, fmt.Errorf("--replay: %w", err)

@@ -1,7 +1,9 @@
 package chaoscmd
 
 import (
+	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -36,6 +38,9 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report string) {
 	}
 	if !judgesProperties(r) && !f.cfg.UsesTwins() {
 		s.Notice = whyNotJudged(&f.o.own, f.o.modules)
+	}
+	if notice := r.SupplementNotice(); notice != "" {
+		s.Notice = strings.TrimSpace(fmt.Sprintf("%s In shard %s, %s.", s.Notice, s.Shard, notice))
 	}
 	if r.WithoutModule {
 		fsmcmd.AddToShard(&s.Summary, r)

@@ -9,7 +9,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // runMachine is like runIn for a raft.FSM that runs natively.
@@ -28,15 +30,8 @@ func (o *fuzzOptions) runMachine(c *cobra.Command, cfg fuzzConfig, machine fsmcm
 		FailOnPanics:   cfg.FailOn.Has(sequence.ProblemTrap),
 		NeedAllKinds:   cfg.FailOn.Has(sequence.ProblemNeverSucceeded),
 	}
-	s.Listener = fsmcmd.Listener{
-		Phase: func(name string) {
-			out.shown = 0 // each phase counts its own seconds
-			out.phase(name)
-		},
-		Progress: out.showProgress,
-		Found:    out.found,
-		Built:    func(id string) { o.shard.identifyMachine(machine.Name, id) },
-	}
+	s.Listener = out.machineListener()
+	s.Built = func(id string) { o.shard.identifyMachine(machine.Name, id) }
 	if out.saves() {
 		s.Out = o.out
 	}
@@ -59,6 +54,31 @@ func (o *fuzzOptions) runMachine(c *cobra.Command, cfg fuzzConfig, machine fsmcm
 		return err
 	}
 	return out.end(result)
+}
+
+// machineListener returns the functions that show the progress of a native judge. It leaves out Built.
+func (f *fuzzOutput) machineListener() fsmcmd.Listener {
+	return fsmcmd.Listener{
+		Phase: func(name string) {
+			f.shown = 0 // each phase counts its own seconds
+			f.phase(name)
+		},
+		Progress: f.showProgress,
+		Found:    f.found,
+	}
+}
+
+// newSupplement returns the native judge of the raft.FSMs among the modules.
+func (f *fuzzOutput) newSupplement(t *runner.Target) *fsmcmd.Supplement {
+	cfg := f.cfg
+	s := &fsmcmd.Supplement{Target: t, Listener: f.machineListener(), Dirs: application.PackageDirs(f.o.own.Modules),
+		NoUnitTests: f.o.own.NoUnitTests}
+	s.Options = fsmcheck.Options{Seed: cfg.Seed, Steps: cfg.Steps, Duration: cfg.Duration, Jobs: cfg.Jobs,
+		KeepGoing: cfg.KeepGoing, FailOnPanics: cfg.FailOn.Has(sequence.ProblemTrap)}
+	if f.saves() {
+		s.Out = f.o.out
+	}
+	return s
 }
 
 // machineOutput returns the output for a machine that runs natively, and so has no injected faults.

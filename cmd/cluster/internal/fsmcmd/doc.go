@@ -6,8 +6,13 @@
 //
 // The result has the type of any other search, so package chaoscmd prints and saves it with the same code.
 //
+// Any other raft.FSM is searched as a module first. Supplement then builds it natively, and judges that search's logs:
+//
+//	fuzzer.Search ──▶ logs ──▶ Supplement.Add ──▶ Outcome ──▶ the module's runner.Result (merge.go)
+//
 // # Invariants
 //
+//   - A supplement only adds to a search. If it cannot run, the verdict says so, and stays.
 //   - A flag works or is refused, before anything is built.
 //   - A search without a judged log, or an interrupted one, never holds.
 //   - All text of the user's in a result has its control codes escaped.

@@ -24,10 +24,12 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmc
 		return nil
 	}
 
-	// A saved panic is a violation without --fail-on, as in a replay.
+	// A saved panic is a violation without --fail-on, as in a replay. After a module's search, the limits are too low to
+	// leave any file to chance.
 	r.Phase(fuzzer.PhaseSearching)
 	for _, f := range files {
-		if f.Problem != fsmcheck.Traps || r.Options.FailOnPanics {
+		isSavedPanic := f.Problem == fsmcheck.Traps && !r.Options.FailOnPanics
+		if !isSavedPanic && !r.Options.Supplements {
 			continue
 		}
 		result, err := r.replayTogether(ctx, []*logfile.File{f})
@@ -111,6 +113,7 @@ func (r *run) replay(ctx context.Context, files []*logfile.File) error {
 // replayTogether judges files that have the same problem.
 func (r *run) replayTogether(ctx context.Context, files []*logfile.File) (*fsmcheck.Result, error) {
 	o := fsmcheck.Options{Jobs: min(r.Options.Jobs, len(files)), KeepGoing: len(files) > 1,
+		Supplements:  r.Options.Supplements,
 		FailOnPanics: r.Options.FailOnPanics || files[0].Problem == fsmcheck.Traps}
 	return r.judge(ctx, fsmcheck.Replay, logsOf(files), o)
 }

@@ -62,17 +62,25 @@ type run struct {
 }
 
 // Run builds the machine, gathers its logs, and judges them.
-func (s *Search) Run(c *cobra.Command) (_ *runner.Result, err error) {
+func (s *Search) Run(c *cobra.Command) (*runner.Result, error) {
 	r := &run{Search: s, c: c, outcome: Outcome{Name: s.Name}}
 	files, err := r.readFiles()
+	if err == nil {
+		err = r.inScratch(func(ctx context.Context) error { return r.buildAndJudge(ctx, files) })
+	}
 	if err != nil {
 		return nil, err
 	}
-	if r.log, err = newMachineLog(s.Out); err != nil {
-		return nil, fmt.Errorf("--out: %w", err)
+	return r.outcome.Report(), nil
+}
+
+// inScratch calls work while r has its folder and its log, with a context that a signal ends.
+func (r *run) inScratch(work func(context.Context) error) (err error) {
+	if r.log, err = newMachineLog(r.Out); err != nil {
+		return fmt.Errorf("--out: %w", err)
 	}
 	if r.scratch, err = newScratch(); err != nil {
-		return nil, err
+		return err
 	}
 
 	cleanUp := func() {
@@ -81,23 +89,23 @@ func (s *Search) Run(c *cobra.Command) (_ *runner.Result, err error) {
 		defer r.commandRuns.Unlock()
 		cli.RemoveBusy(r.scratch)
 	}
-	ctx, forget := cli.CancelledBySignalWithUndo(c, "ending the search", cleanUp)
+	ctx, forget := cli.CancelledBySignalWithUndo(r.c, "ending the search", cleanUp)
 	defer forget()
 	defer cleanUp()
 
-	err = r.buildAndJudge(ctx, files)
-	s.Phase("")
+	err = work(ctx)
+	r.Phase("")
 	logNote, logErr := r.log.Close()
 	if logErr != nil {
-		cli.Println(c.ErrOrStderr(), "warning: the machine's own output could not be saved:", logErr)
-	}
-	if err != nil {
-		return nil, explain(ctx, err, logNote)
+		cli.Println(r.c.ErrOrStderr(), "warning: the machine's own output could not be saved:", logErr)
 	}
 
 	r.outcome.Interrupted = ctx.Err() != nil
 	r.outcome.LogNote = logNote
-	return r.outcome.Report(), nil
+	if err != nil {
+		return explain(ctx, err, logNote)
+	}
+	return nil
 }
 
 // newScratch returns the absolute path of a new folder. It has no links, which the sandbox requires.
@@ -150,16 +158,20 @@ func (r *run) readFiles() ([]*logfile.File, error) {
 	return files, nil
 }
 
-func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) (err error) {
+// build sets r.built.
+func (r *run) build(ctx context.Context, o fsmbuild.Options) (err error) {
 	if err := r.checkSandbox(ctx); err != nil {
 		return err
 	}
-
-	scratch, err := os.MkdirTemp(r.scratch, "build-")
-	if err != nil {
+	if o.Scratch, err = os.MkdirTemp(r.scratch, "build-"); err != nil {
 		return err
 	}
-	if r.built, err = fsmbuild.Build(ctx, r.Dir, fsmbuild.Options{Scratch: scratch, Phase: r.Phase}); err != nil {
+	r.built, err = fsmbuild.Build(ctx, r.Dir, o)
+	return err
+}
+
+func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) error {
+	if err := r.build(ctx, fsmbuild.Options{Phase: r.Phase}); err != nil {
 		return err
 	}
 	r.Phase("")

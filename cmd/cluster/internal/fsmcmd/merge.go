@@ -1,0 +1,217 @@
+package fsmcmd
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// merger adds the outcome of one machine's native judge to the result of the modules.
+type merger struct {
+	app *runner.App
+	// result is nil before the first machine of a replay of logs alone.
+	result *runner.Result
+	// files counts the machine's logs in --corpus or --replay.
+	files          int
+	isOneOfSeveral bool
+
+	outcome *Outcome
+	// obstacle says in a few words why the judge has not finished, or is "". cause may have the details.
+	obstacle string
+	cause    error
+}
+
+// onlyInModules has the clauses of raftfsm.Machine.Untested that the native judge makes untrue.
+var onlyInModules = []string{"ApplyBatch got only batches of one entry", "StoreConfiguration was not called"}
+
+// addSearch adds the outcome of a search.
+func (m *merger) addSearch(keepGoing bool) {
+	r, o := m.result, m.outcome
+	violations := m.unreported(o.failures(o.Violations), true)
+	if !keepGoing {
+		violations = violations[:min(len(violations), 1)]
+	}
+	m.addFailures(violations, m.unreported(o.failures(o.Warnings), false))
+
+	r.CorpusFiles.Total += m.files
+	if m.obstacle != "" {
+		r.CorpusFiles.NotRunnable += m.files
+	}
+
+	r.Interrupted = r.Interrupted || o.Interrupted
+	if o.Interrupted && r.Verdict == runner.Held {
+		r.Overrule(runner.Undecided, wording.Format("interrupted after %s without a violation",
+			display.Count(r.Steps, "step")))
+	}
+
+	if reasons := o.whyUndecided(); m.obstacle != "" || len(reasons) > 0 {
+		m.addUntried(reasons)
+		return
+	}
+	tested := slices.DeleteFunc(slices.Clone(m.app.FSM.Untested), func(clause string) bool {
+		return !slices.Contains(onlyInModules, clause)
+	})
+	r.AddSupplement(runner.Supplement{Ran: true, Text: m.sentence(), Tested: tested})
+}
+
+// addUntried says that the judge has no verdict. reasons are its own.
+func (m *merger) addUntried(reasons []string) {
+	why := m.obstacle
+	if why == "" {
+		var hasDetails bool
+		if why, _, hasDetails = strings.Cut(reasons[0], ": "); hasDetails || len(reasons) > 1 {
+			m.addNote(strings.Join(reasons, "; "))
+		}
+	}
+	m.addCause()
+
+	of := ""
+	if m.isOneOfSeveral {
+		of = " for " + m.app.Name
+	}
+	m.result.AddSupplement(runner.Supplement{
+		Text: fmt.Sprintf("batches, new terms, dropped snapshots and large states were not tried%s (%s)", of, why)})
+}
+
+// addCause notes the beginning of m.cause.
+func (m *merger) addCause() {
+	if m.cause != nil {
+		const shown = 2
+		lines := strings.Split(strings.TrimSpace(m.cause.Error()), "\n")
+		m.addNote(strings.Join(lines[:min(shown, len(lines))], " "))
+		m.addLogNote()
+	}
+}
+
+func (m *merger) addNote(text string) {
+	m.result.Notes = append(m.result.Notes, display.OneLine("note: the native run of "+m.app.Name+": "+text))
+}
+
+func (m *merger) addLogNote() {
+	if note := m.outcome.LogNote; note != "" {
+		m.result.Notes = union(m.result.Notes, []string{display.OneLine(note)})
+	}
+}
+
+// minorCaveat matches the judge's caveats that the module's verdict has too, or that only concern its speed. If their
+// wording changes, the verdict only gets longer.
+var minorCaveat = regexp.MustCompile(`^(local by a directive|compared without their layout|the kinds of command|` +
+	`each machine had a process|an open snapshot blocks)|not judged in time$`)
+
+// sentence returns the end of a verdict for which the judge has run.
+func (m *merger) sentence() string {
+	o := m.outcome
+	text := fmt.Sprintf("%s also ran natively, on %s", m.app.Name, display.Count(uint64(o.Stats.Judged), "log"))
+	if caveats := slices.DeleteFunc(slices.Clone(o.Caveats), minorCaveat.MatchString); len(caveats) > 0 {
+		text += ", but " + strings.Join(caveats, ", and ")
+	}
+	return text
+}
+
+// addReplay adds the outcome of a replay, and returns the result. A file that was not judged never counts as a pass.
+func (m *merger) addReplay() *runner.Result {
+	o := m.outcome
+	if m.obstacle != "" {
+		o.Undecided = append(o.Undecided, fmt.Sprintf("%s of %s could not be replayed natively (%s)",
+			display.Count(uint64(m.files), "log"), m.app.Name, m.obstacle))
+	}
+	own := o.Report()
+	m.nameCreation(slices.Concat(own.Violations, own.Warnings))
+
+	if m.result == nil {
+		m.result = own
+		m.addCause()
+		return own
+	}
+
+	r := m.result
+	r.Replays = append(r.Replays, own.Replays...)
+	r.Interrupted = r.Interrupted || own.Interrupted
+	m.addFailures(own.Violations, m.unreported(own.Warnings, false))
+	m.addCause()
+	if own.Verdict == runner.Undecided && r.Verdict == runner.Held {
+		r.Overrule(runner.Undecided, own.Wording())
+	}
+	r.AddSupplement(runner.Supplement{Ran: own.Verdict != runner.Undecided,
+		Text: cmp.Or(strings.Join(o.whyUndecided(), "; "), m.sentence())})
+	return r
+}
+
+// addFailures adds the judge's violations and warnings. A warning of the module gives way to a violation that has it.
+func (m *merger) addFailures(violations, warnings []*runner.Failure) {
+	r := m.result
+	r.Warnings = slices.DeleteFunc(r.Warnings, func(w *runner.Failure) bool { return isAmong(w, violations) })
+	r.Warnings = append(r.Warnings, warnings...)
+	r.Violations = append(r.Violations, violations...)
+
+	added := slices.Concat(violations, warnings)
+	m.nameCreation(added)
+	if len(added) > 0 {
+		m.addLogNote()
+	}
+	if len(violations) > 0 && r.Verdict != runner.Violation {
+		r.Overrule(runner.Violation, violations[0].Wording())
+	}
+}
+
+// nameCreation begins the stories with the machine's constructor, as those of a module begin.
+func (m *merger) nameCreation(failures []*runner.Failure) {
+	for _, f := range failures {
+		f.Story.Start = goterms.NewPrinter(&m.app.Module).Constructor(m.app.Arg)
+	}
+}
+
+// unreported returns the judge's violations, or its warnings, without those that the module's engine has reported.
+func (m *merger) unreported(failures []*runner.Failure, areViolations bool) []*runner.Failure {
+	return slices.DeleteFunc(failures, func(f *runner.Failure) bool { return m.isReported(f, areViolations) })
+}
+
+// isReported reports whether the result has a failure of the judge already. A module only warns of panics, and leaves
+// it to the judge to make violations of them.
+func (m *merger) isReported(f *runner.Failure, isViolation bool) bool {
+	if m.result == nil {
+		return false
+	}
+
+	reported := slices.DeleteFunc(slices.Clone(m.result.Violations), func(v *runner.Failure) bool { return !v.Confirmed })
+	if !isViolation || f.Problem != sequence.ProblemTrap {
+		reported = append(reported, m.result.Warnings...)
+	}
+	return isAmong(f, reported)
+}
+
+// mayRepeatWarning reports whether isReported could leave out a violation for a warning.
+func (m *merger) mayRepeatWarning() bool {
+	return m.result != nil && slices.ContainsFunc(m.result.Warnings, func(w *runner.Failure) bool {
+		return w.Canister == m.app.Name && w.Findings != nil && w.Problem != sequence.ProblemTrap
+	})
+}
+
+// isAmong reports whether others have all findings of f. A panic without findings stands for all of its machine.
+func isAmong(f *runner.Failure, others []*runner.Failure) bool {
+	var known []accept.Finding
+	for _, other := range others {
+		if other.Canister != f.Canister {
+			continue
+		}
+		arePanics := f.Problem == sequence.ProblemTrap && other.Problem == sequence.ProblemTrap
+		if arePanics && (f.Findings == nil || other.Findings == nil) {
+			return true
+		}
+		known = append(known, other.Findings...)
+	}
+
+	isNew := func(a accept.Finding) bool {
+		return !slices.ContainsFunc(known, func(b accept.Finding) bool { return a.Covers(b) || b.Covers(a) })
+	}
+	return len(f.Findings) > 0 && !slices.ContainsFunc(f.Findings, isNew)
+}

@@ -1,0 +1,234 @@
+package fsmcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+// Supplement is the native judge of the raft.FSMs that a command has tested as modules.
+type Supplement struct {
+	Target *runner.Target
+	// Listener needs no Built.
+	Listener
+	// Options has the limits of the modules' search, of which the judge gets a share.
+	Options fsmcheck.Options
+	// Dirs has the directories of the Go packages, by the names of their modules.
+	Dirs        map[string]string
+	NoUnitTests bool
+	// Out is as in Search.
+	Out string
+	// Interrupted is set once a signal has ended a part of the command.
+	Interrupted bool
+
+	// logs and files have those of the search, and those of --corpus or --replay, by the names of the modules.
+	logs     map[string][]fsmcheck.Log
+	files    map[string][]*logfile.File
+	isReplay bool
+}
+
+// machines returns the raft.FSMs of the target.
+func (s *Supplement) machines() []*runner.App {
+	return slices.DeleteFunc(slices.Clone(s.Target.Apps), func(a *runner.App) bool { return a.FSM == nil })
+}
+
+// SetLogs is fuzzer.Listener.Logs.
+func (s *Supplement) SetLogs(name string, logs []fsmcheck.Log) {
+	if s.logs == nil {
+		s.logs = map[string][]fsmcheck.Log{}
+	}
+	s.logs[name] = logs
+}
+
+// TakeReplay reports whether a file of --replay is the log of a machine, and then reads it.
+func (s *Supplement) TakeReplay(path string) (isTaken bool, _ error) {
+	s.isReplay = true
+	return s.take(path)
+}
+
+// TakeCorpus reads the logs in a corpus folder, which may be "", and returns their paths. It leaves the errors to the
+// modules' search, which counts the other files that it cannot run.
+func (s *Supplement) TakeCorpus(dir string) (taken []string) {
+	paths, _ := sequence.Files(dir)
+	for _, path := range paths {
+		if isTaken, err := s.take(path); isTaken && err == nil {
+			taken = append(taken, path)
+		}
+	}
+	return taken
+}
+
+func (s *Supplement) take(path string) (isTaken bool, _ error) {
+	machines := s.machines()
+	if len(machines) == 0 || !sequence.HasLog(path) {
+		return false, nil
+	}
+
+	// A log does not name its machine, but the name of a saved one begins with it.
+	name := ""
+	for _, a := range machines {
+		fits := len(machines) == 1 || strings.HasPrefix(filepath.Base(path), a.Name+"-")
+		if fits && len(a.Name) > len(name) {
+			name = a.Name
+		}
+	}
+	if name == "" {
+		return true, fmt.Errorf("%s is the log of one of several raft.FSMs: begin its name with that of the module, "+
+			"as in %s-log.txt", path, machines[0].Name)
+	}
+
+	f, err := logfile.ReadFile(path)
+	if err != nil {
+		return true, err
+	}
+	if s.files == nil {
+		s.files = map[string][]*logfile.File{}
+	}
+	s.files[name] = append(s.files[name], f)
+	return true, nil
+}
+
+// Add judges the machines, and returns the modules' result with what that adds. The modules' result is nil after a
+// replay of logs alone.
+func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result {
+	for _, a := range s.machines() {
+		if s.isReplay && s.files[a.Name] == nil {
+			continue
+		}
+		if !s.isReplay && result.Verdict == runner.Violation && !s.Options.KeepGoing {
+			break
+		}
+
+		m := &merger{app: a, result: result, files: len(s.files[a.Name]), isOneOfSeveral: len(s.Target.Apps) > 1}
+		s.judge(c, m)
+		if s.isReplay {
+			result = m.addReplay()
+		} else {
+			m.addSearch(s.Options.KeepGoing)
+		}
+	}
+	return result
+}
+
+// judge sets the fields of m that describe a run of the judge.
+func (s *Supplement) judge(c *cobra.Command, m *merger) {
+	a := m.app
+	r := &run{Search: s.searchOf(m), c: c, outcome: Outcome{Name: a.Name}}
+	m.outcome = &r.outcome
+	r.outcome.Interrupted = s.Interrupted
+	if m.obstacle = s.obstacle(a); m.obstacle != "" {
+		return
+	}
+
+	var failure error
+	err := r.inScratch(func(ctx context.Context) error {
+		failure = s.buildAndJudge(ctx, r, a)
+		return nil
+	})
+	s.Interrupted = r.outcome.Interrupted
+
+	switch err = errors.Join(err, failure); {
+	case s.Interrupted:
+		m.obstacle = "interrupted"
+	case errors.Is(err, sandbox.ErrUnavailable):
+		m.obstacle = "this host has no sandbox"
+	case err != nil && r.built == nil:
+		m.obstacle = "the native build failed"
+		m.cause = err
+	case err != nil:
+		m.obstacle = "the native run failed"
+		m.cause = err
+	}
+}
+
+// obstacle returns the reason why the judge cannot begin, or "".
+func (s *Supplement) obstacle(a *runner.App) string {
+	switch {
+	case s.Interrupted:
+		return "interrupted"
+	case s.NoUnitTests:
+		return "--no-unit-tests"
+	case s.Target.Config.Restore != nil:
+		return "--data"
+	case s.Dirs[a.Name] == "":
+		return "a .wasm file has no source"
+	case len(s.logs[a.Name])+len(s.files[a.Name]) == 0:
+		return "the search has no valid entry"
+	}
+	return ""
+}
+
+// The judge gets these shares of the modules' limits, but at least the least.
+const (
+	stepsShare, leastSteps       = 4, 300
+	durationShare, leastDuration = 5, 2 * time.Second
+)
+
+// searchOf returns the settings for the machine of m.
+func (s *Supplement) searchOf(m *merger) *Search {
+	name := m.app.Name
+	search := &Search{Machine: Machine{Name: name, Dir: s.Dirs[name]}, Listener: s.Listener, Options: s.Options,
+		Out: s.Out}
+	if s.Out != "" && len(s.machines()) > 1 {
+		search.Out = filepath.Join(s.Out, name)
+	}
+
+	o := &search.Options
+	o.Supplements = true
+	if o.Steps > 0 {
+		o.Steps = max(o.Steps/stepsShare, leastSteps)
+	}
+	if o.Duration > 0 || o.Steps == 0 {
+		o.Duration = max(o.Duration/durationShare, leastDuration)
+	}
+
+	// A finding that the merger leaves out must not end the search.
+	o.KeepGoing = o.KeepGoing || m.mayRepeatWarning()
+
+	search.Phase = func(phase string) {
+		if phase == fuzzer.PhaseSearching { // the output has announced the search already
+			phase = ""
+		}
+		s.Phase(phase)
+	}
+	search.Found = func(f *runner.Failure) {
+		if !m.isReported(f, true) {
+			s.Found(f)
+		}
+	}
+	return search
+}
+
+func (s *Supplement) buildAndJudge(ctx context.Context, r *run, a *runner.App) error {
+	r.Phase("compiling " + r.Dir + " natively")
+	if err := r.build(ctx, fsmbuild.Options{Module: &gobuild.ModuleFSM{FSM: a.FSM, Arg: a.Arg}}); err != nil {
+		return err
+	}
+
+	// The module's build has given the warnings and the caveats of the source.
+	r.outcome.Describe = r.built.Program.Describe
+	r.built.Accepted = a.Accepted
+	if !a.ChoosesEntries() {
+		r.built.Program.Renamings = nil
+	}
+
+	if s.isReplay {
+		return r.replay(ctx, s.files[a.Name])
+	}
+	return r.search(ctx, s.files[a.Name], s.logs[a.Name])
+}
