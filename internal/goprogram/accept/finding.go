@@ -39,6 +39,9 @@ const (
 	LiveState Check = "live state"
 )
 
+// ChangedEntry is a change to a raft.Log that raft still owns. Its subject is the field.
+const ChangedEntry Check = "changed entry"
+
 // Replies is the subject of a difference in the results of Apply.
 const Replies = "replies"
 
