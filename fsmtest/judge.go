@@ -15,6 +15,9 @@ type details struct {
 	call     *request // the client operation that got a wrong response
 }
 
+// cause is the part of a failure that only cluster fuzz has.
+type cause struct{}
+
 // try runs a script under both variants of the check w, and returns the difference that judge finds, or nil.
 func (rn *runner) try(w *check, s script, known noise) *finding {
 	if w.try != nil {

@@ -38,6 +38,7 @@ type failure struct {
 	entry  int    // index in the script; -1 if no entry was being applied
 	text   string
 	stack  string
+	cause
 }
 
 func (rn *runner) replica(h *host, how variant, entries int) *replica {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
@@ -20,6 +21,9 @@ type details struct {
 	base, other *result
 	// denied is an action that the sandbox has denied in a further run that the finding rests on.
 	denied string
+	// isOvertaken is set for a panic at an entry that would have succeeded after the first succeedsAfter entries.
+	isOvertaken   bool
+	succeedsAfter int
 	// beside has the other findings of the class in those runs, and areas the places of the findings of any class.
 	beside []*finding
 	areas  []string
@@ -51,10 +55,14 @@ func (rn *runner) compare(t *trial, s script, base, other *result) (found []*fin
 		return nil
 	case t.isSingle && t.snapshots && (base.failure == nil || !base.failure.isProperty()):
 		return nil // the trial that compares this side reports other failures
+	case t == lendingTrial && (base.failure == nil || base.failure.changed == nil):
+		return nil // a getter's panic may have broken the machine
 	case t.isSingle && base.failure != nil:
 		c.addFailure(base.failure)
 	case t.isSingle, !base.isComplete():
 		return nil
+	case other.failure != nil && t.otherSettings.dropsSnapshots && rn.waitsForServer(s, other.failure):
+		rn.lose(&loss{reason: other.failure.hangText()})
 	case other.failure != nil && (base.failure == nil || !other.isComplete()): // else no last snapshot works
 		c.addFailure(other.failure)
 	case other.isComplete():
@@ -69,7 +77,12 @@ func (rn *runner) compare(t *trial, s script, base, other *result) (found []*fin
 			f.class = warning
 		}
 	}
-	return c.found
+
+	// A field that only warns in memory is part of the violation that a snapshot has shown in it.
+	violations := slices.DeleteFunc(slices.Clone(c.found), func(f *finding) bool { return !isViolation(f) })
+	return slices.DeleteFunc(c.found, func(f *finding) bool {
+		return f.class == warning && slices.ContainsFunc(violations, func(v *finding) bool { return v.area == f.area })
+	})
 }
 
 // comparison collects the findings of two runs.
@@ -105,29 +118,46 @@ func (c *comparison) compareRuns() {
 
 func isViolation(f *finding) bool { return f.class == violation }
 
-func (c *comparison) addFailure(failed *failure) {
+// addFailure adds the finding for a failure, and returns it.
+func (c *comparison) addFailure(failed *failure) *finding {
 	f := c.template
 	f.failure, f.area = failed, failed.method
 	if failed.isPanic() {
 		f.area += " at " + failed.stack
 	}
 
-	// Raft has applied nothing before this entry that it would not, but the server may never propose it here.
-	// The members of a mix are made up.
-	if f.trial.isSingle && failed.entry >= 0 && failed.isPanic() && !failed.isProperty() {
-		if !c.ledger.options.FailOnPanics || f.script.entries[failed.entry].membership {
-			f.class = warning
-		}
+	// Generated entries may have broken a rule that the server keeps, and on which a loop or Snapshot relies.
+	isSaving := failed.method == "Snapshot" || failed.method == "Persist"
+	mayFollow := isSaving && !failed.isError()
+	if failed.hasHung {
+		mayFollow = !f.trial.otherSettings.dropsSnapshots
 	}
-	c.found = append(c.found, &f)
+	switch {
+	case f.isPanicOfEntry():
+		c.classifyPanic(&f)
+	case f.base.mayBeInvalid && mayFollow:
+		f.class = warning
+	}
+
+	if !c.ledger.accepts(&f) {
+		c.found = append(c.found, &f)
+	}
+	return &f
 }
 
-// add adds a difference to the finding for its area.
+// add adds a difference to the finding for its area, and returns that.
 func (c *comparison) add(at where, kind class, area string, d image.Difference) *finding {
+	if c.template.trial == leaderZoneTrial && isOneInstant(d) { // storing the time is the right thing to do
+		return &finding{}
+	}
+
 	i := slices.IndexFunc(c.found, func(f *finding) bool { return f.area == area && f.class == kind })
 	if i < 0 {
 		f := c.template
 		f.where, f.class, f.area = at, kind, area
+		if c.ledger.accepts(&f) {
+			return &f
+		}
 		i, c.found = len(c.found), append(c.found, &f)
 	}
 
@@ -136,6 +166,12 @@ func (c *comparison) add(at where, kind class, area string, d image.Difference) 
 		f.differences = append(f.differences, d)
 	}
 	return f
+}
+
+func isOneInstant(d image.Difference) bool {
+	before, errBefore := time.Parse(time.RFC3339Nano, d.Before.String())
+	after, errAfter := time.Parse(time.RFC3339Nano, d.After.String())
+	return errBefore == nil && errAfter == nil && before.Equal(after)
 }
 
 // areaOf names the field in which a difference ends, so that a collection and its elements are one area.
@@ -169,7 +205,9 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 			kind = c.classOfVariable(at, d)
 		case t.memory == memoryWarns && !d.Stored:
 			kind = warning
-		case d.Lone:
+		case c.ledger.options.Supplements && !(t.restores && c.isSaved(d, c.template.script)):
+			kind = warning
+		case d.Lone && !c.ledger.options.Supplements:
 			kind = lone
 		}
 		c.add(at, kind, areaOf(d), d)

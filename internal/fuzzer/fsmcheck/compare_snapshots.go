@@ -22,8 +22,7 @@ func (c *comparison) compareSnapshots() {
 	x, y := c.resaveOnce(a), c.resaveOnce(b)
 	for _, run := range []*result{y, x} {
 		if !run.isComplete() {
-			c.addFailure(run.failure)
-			c.found[len(c.found)-1].denied = run.deniedEver
+			c.addFailure(run.failure).denied = run.deniedEver
 			return
 		}
 	}

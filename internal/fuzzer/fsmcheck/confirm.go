@@ -2,6 +2,7 @@ package fsmcheck
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
 	"time"
 )
@@ -48,16 +49,28 @@ func (rn *runner) examineRecorded(f *finding) {
 
 // pursue confirms a finding, shrinks it, and enters it into the ledger.
 func (rn *runner) pursue(f *finding) {
+	if f.failure != nil && f.failure.hasHung {
+		rn.pursueHang(f)
+	} else if shrunk := rn.confirmAndShrink(f); shrunk != nil {
+		rn.ledger.add(shrunk, rn.describe(shrunk))
+	}
+}
+
+// confirmAndShrink returns the shortest form of a finding, or nil if it does not count. The ledger then has the reason.
+func (rn *runner) confirmAndShrink(f *finding) *finding {
+	defer func(before bool) { rn.isRepeating = before }(rn.isRepeating)
+	rn.isRepeating = f.class == violation
+
 	confirmed := rn.confirm(f)
 	switch {
 	case rn.isOverdue():
-		return
+		return nil
 	case confirmed == nil:
 		rn.explainUnconfirmed(f)
-		return
+		return nil
 	case confirmed.denial() != "":
 		rn.ledger.addDenied(confirmed, rn.headline(confirmed))
-		return
+		return nil
 	}
 
 	limit := briefShrinkTime
@@ -68,7 +81,7 @@ func (rn *runner) pursue(f *finding) {
 	}
 	shrunk := rn.shrinkWithin(confirmed, limit)
 	shrunk.beside = rn.ledger.unknown(shrunk.beside)
-	rn.ledger.add(shrunk, rn.describe(shrunk))
+	return shrunk
 }
 
 // denial returns the action of the sandbox that may have caused the finding, or "". A failure may follow from any
@@ -183,17 +196,42 @@ func (rn *runner) shrinkWithin(f *finding, limit time.Duration) *finding {
 		return found
 	}
 
+	generated := f.script.commands()
 	w := *f.check
 	start := *f
 	start.check = &w
 	w.try = func(s script) *finding { return try(func() *finding { return rn.repeat(&start, s) }) }
 	until := rn.now().Add(limit)
-	shrunk := rn.withoutPairs(rn.shrink(&start, nil, until), until)
+	shrunk := &start
+	isGrown := rn.job.seeds != nil || f.script.isLarge()
+	if isGrown {
+		shrunk = rn.withoutBlocks(shrunk, until)
+	}
+	if !isGrown || len(shrunk.script.entries) <= longestMix/3 {
+		shrunk = rn.withoutPairs(rn.shrink(shrunk, nil, until), until)
+	}
 
 	if len(shrunk.script.entries) < len(f.script.entries) {
 		f = cmp.Or(try(func() *finding { return rn.confirm(shrunk) }), f)
 	}
-	f.generated = start.generated
+	f.generated = generated
+	return f
+}
+
+// withoutBlocks shrinks a long script with few runs. It tries blocks of ever smaller sizes, but only before the
+// snapshot and at the end. Most entries of a large state are alike, so that finds the size that a defect needs.
+func (rn *runner) withoutBlocks(f *finding, until time.Time) *finding {
+	for size := 1 << bits.Len(uint(len(f.script.entries)/2)) / 2; size > 0 && rn.now().Before(until); size /= 2 {
+		for _, atSnapshot := range []bool{false, true, true} {
+			end := len(f.script.entries)
+			if atSnapshot {
+				end = f.script.cut
+			}
+			if end > size {
+				f = cmp.Or(f.check.try(f.script.without(end-size, end)), f)
+			}
+		}
+	}
 	return f
 }
 

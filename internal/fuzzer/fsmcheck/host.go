@@ -87,7 +87,7 @@ func (rn *runner) create(wipe bool) (*remote, error) {
 		r.Key++
 	}
 
-	out, err := m.send(r, limit)
+	out, err := m.send(r, process.Limit{Time: limit})
 	switch {
 	case err != nil:
 		return m, fmt.Errorf("it %w", err)
@@ -164,7 +164,7 @@ func (rn *runner) closeMachine() {
 		rn.stopProcess()
 		return
 	}
-	if out, err := m.send(protocol.Request{Op: protocol.Close}, callLimit); err != nil || out.Panic != "" {
+	if out, err := m.send(protocol.Request{Op: protocol.Close}, rn.limit()); err != nil || out.Panic != "" {
 		rn.ledger.caveat("a cleanup of lockstepFSM has crashed or hung")
 		rn.stopProcess()
 	}

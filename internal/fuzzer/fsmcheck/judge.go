@@ -77,6 +77,10 @@ func (rn *runner) runTrials() (script, *result) {
 		}
 	}
 
+	if s.isLarge() {
+		rn.judgeLarge(s, base)
+		return s, base
+	}
 	rn.judgeDeterminism(s, base)
 	rn.judgeSnapshots(s, base)
 	for _, places := range rn.job.scripts[1:] {
@@ -105,6 +109,11 @@ func (rn *runner) withoutPanics(s script) (script, *result) {
 		}
 		rn.examine(plainTrial, s, base)
 
+		// Each further run would hang too.
+		if f := base.failure; f.hasHung {
+			rn.lose(&loss{reason: f.hangText()})
+		}
+
 		// No entry is to blame, so all but the last snapshot can still be compared.
 		if base.isComplete() || base.failure.entry < 0 {
 			return s, base
@@ -119,20 +128,34 @@ func (rn *runner) judgeDeterminism(s script, base *result) {
 	if rn.hasProperties() {
 		rn.examineAll(s, nil, plainTrial)
 	}
-	rn.examineAll(s, nil, lateTrial)
+	// The twins of a module have judged late writes and the constructor, which depend on no term or batch.
+	isFirstJudge := !rn.ledger.options.Supplements
+	if isFirstJudge {
+		rn.examineAll(s, nil, lateTrial)
+	}
 	if hasOwnClock(&rn.survey) && (rn.job.number < firstLogs || rn.ledger.hasNewKind(s, base)) {
 		rn.examineAll(s, base, laterTrial)
 	}
 	rn.examineAll(s, base, againTrial)
 
 	rn.varySources(inApply, s, base)
-	if rn.job.isGiven || rn.job.number%4 == 0 { // its reads are the same in each log
+	if isFirstJudge && (rn.job.isGiven || rn.job.number%4 == 0) { // its reads are the same in each log
 		rn.varySources(inConstructor, s, base)
 	}
+
+	rn.examineAll(s, nil, leaderTrial)
+	if rn.job.isGiven || rn.job.number%4 == 0 {
+		rn.examineAll(s, base, leaderZoneTrial)
+	}
+
 	if rn.facts.IsBatching {
-		rn.examineAll(s, base, fullBatchTrial, batchTrial)
+		rn.examineAll(s, base, batchTrials...)
+		if len(s.entries) > batchCheck.other.batch {
+			rn.examineAll(s, base, largestBatchTrial)
+		}
 		rn.tryRecovery(s, base)
 	}
+	rn.tryLending(s, base)
 }
 
 // tryRecovery calls Apply on a machine that has ApplyBatch. Most servers never call RecoverCluster, so their Apply may
@@ -143,7 +166,9 @@ func (rn *runner) tryRecovery(s script, base *result) {
 	}
 
 	crashes := rn.crashes.Load()
+	rn.acceptsEntries = false // so a hang or a crash is a loss
 	rn.examine(recoveryTrial, s, base)
+	rn.acceptsEntries = true
 	if rn.forgetLoss() || rn.crashes.Load() > crashes {
 		rn.skipsRecovery = true
 		rn.ledger.caveat("Apply hangs or ends the process, so raft.RecoverCluster would too")
@@ -162,6 +187,7 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 	fromSnapshot := rn.play(s, restoreTrial.otherSide())
 	if fromSnapshot.isComplete() {
 		rn.ledger.noteRestore()
+		rn.noteSaved(fromSnapshot)
 	}
 	rn.varySources(inSnapshots, s, fromSnapshot)
 	rn.pursueAll(rn.compare(restoreTrial, s, plain, fromSnapshot))

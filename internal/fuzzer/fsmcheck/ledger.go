@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 const (
@@ -43,6 +44,16 @@ type ledger struct {
 	givenTime time.Duration
 	// lostGiven and cutGiven count the given logs that were lost, and that the end of the search has cut short.
 	lostGiven, cutGiven int
+	// lostGenerated counts the generated logs that were lost. Stats.Lost does not.
+	lostGenerated int
+
+	// seeds are the commands that may grow a large state, with their numbers by kind.
+	seeds       []seed
+	seedsOfKind map[string]int
+	hasGrown    bool
+	// earlierTries counts the runs of earlierSuccess for each place of a panic.
+	earlierTries map[string]int
+	knownLenders []string
 
 	// known has the keys of the findings that need no further report.
 	known map[string]bool
@@ -70,11 +81,13 @@ type loneValue struct {
 	// field is its name for a directive, or "".
 	field   string
 	causes  []string
+	names   []accept.Finding
 	example *Violation
 }
 
 func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
 	l := &ledger{program: p, options: o, began: time.Now(), given: byNovelty(logs), known: map[string]bool{},
+		seedsOfKind: map[string]int{}, earlierTries: map[string]int{},
 		unconfirmed: map[string]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
 	l.searches = searches
 	l.recorded = recordedData(logs)
@@ -185,6 +198,10 @@ func (l *ledger) accountsFor(f *finding) bool {
 		checks = append(checks, protocol.Clock.String())
 	}
 
+	if f.trial == leaderZoneTrial && l.known[leaderTrial.name+": "+f.area] {
+		return true
+	}
+
 	// A batch has one clock, so a field that depends on a source also depends on batches.
 	// Likewise, a Restore that reads a source differs from the original.
 	for _, source := range protocol.Sources {
@@ -212,6 +229,7 @@ func (l *ledger) add(f *finding, v *Violation) {
 		}
 		l.known[one.key()], l.known[one.keyIn(f.trial.name)] = true, true
 	}
+	l.noteLender(f)
 
 	switch f.class {
 	case violation:
@@ -239,6 +257,7 @@ func (l *ledger) addLone(f *finding, example *Violation) {
 		l.lone = append(l.lone, &loneValue{area: f.area, field: f.differences[0].Field, example: example})
 	}
 	l.lone[i].causes = appendNew(l.lone[i].causes, f.trial.effect())
+	l.lone[i].names = appendNew(l.lone[i].names, f.name())
 }
 
 // addDenied enters a finding that may be the sandbox's fault.
@@ -270,6 +289,14 @@ func (l *ledger) addUnconfirmed(f *finding, headline string) {
 func (l *ledger) addLoss(j job, lost *loss) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
+	// The server may never send what has ended a generated log, so that does not make the search undecided.
+	if j.generates && l.stats.Judged > 0 {
+		l.lostGenerated++
+		l.caveats = appendNew(l.caveats, "some generated logs could not be judged: "+lost.reason)
+		return
+	}
+
 	l.stats.Lost++
 	if j.isGiven {
 		l.lostGiven++
@@ -316,6 +343,7 @@ func (l *ledger) finish(j job, s script, run *result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stats.Judged++
+	l.addSeeds(j, s, run)
 	if run.denied != "" {
 		l.caveats = appendNew(l.caveats, "the sandbox did not let the machine "+run.denied)
 	}

@@ -19,7 +19,9 @@ type job struct {
 	isGiven bool
 	// generates is set if the script is only the beginning of a log, which the runner continues.
 	generates bool
-	clock     time.Time
+	// seeds is set, in place of scripts, for the job that grows large states.
+	seeds []seed
+	clock time.Time
 	// scripts have the same entries, and other places for the snapshot.
 	scripts []script
 }
@@ -113,6 +115,9 @@ func (m *mixer) next(random *rand.Rand) (job, bool) {
 	if len(pieces) == 0 {
 		return job{}, false
 	}
+	if random.IntN(3) == 0 {
+		pieces = withRepeats(pieces, entries, random)
+	}
 	entries = append(entries, continued(entries, pieces, first.Clock.UTC(), random)...)
 	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.membership && m.avoidsMembers })
 
@@ -144,6 +149,45 @@ func (m *mixer) pieces(random *rand.Rand, n int) (commands []Entry) {
 	return commands
 }
 
+// withRepeats replaces some commands by earlier ones of the mix, as when a client retries or two race.
+func withRepeats(commands []Entry, before []entry, random *rand.Rand) []Entry {
+	for i := 1; i < len(commands); i++ {
+		switch n := random.IntN(3 * (len(before) + i)); {
+		case n < i:
+			commands[i] = commands[n]
+		case n < i+len(before) && !before[n-i].membership:
+			commands[i] = Entry{Data: before[n-i].data, Extensions: before[n-i].extensions}
+		}
+	}
+	return commands
+}
+
+// withEvents adds leaders, gaps and pauses to half of the mixes, since some code runs only after one.
+func withEvents(entries []entry, random *rand.Rand) []entry {
+	every := []int{0, 0, 3, 10}[random.IntN(4)]
+	var terms, gaps uint64
+	var pauses time.Duration
+	for i := range entries {
+		if every > 0 && random.IntN(every) == 0 {
+			switch random.IntN(4) {
+			case 0: // barriers, or the entries of another Type
+				gaps += 1 + random.Uint64N(3)
+			case 1:
+				pauses += []time.Duration{time.Minute, time.Hour, 25 * time.Hour}[random.IntN(3)]
+			default: // an election may fail, and each leader's first entry reaches no machine
+				terms += 1 + random.Uint64N(2)
+				gaps++
+			}
+		}
+
+		e := &entries[i]
+		e.term += terms
+		e.index += gaps
+		e.appended = e.appended.Add(pauses)
+	}
+	return entries
+}
+
 // continued returns commands as the entries that follow before, with new leaders, barriers and changes of members.
 func continued(before []entry, commands []Entry, clock time.Time, random *rand.Rand) []entry {
 	last := entry{appended: clock}
@@ -155,7 +199,7 @@ func continued(before []entry, commands []Entry, clock time.Time, random *rand.R
 	for i, c := range commands {
 		data[i] = c.Data
 	}
-	entries := newEntries(random, data, last.index)
+	entries := withEvents(newEntries(random, data, last.index), random)
 	for i := range entries {
 		e := &entries[i]
 		e.term += last.term
@@ -198,8 +242,7 @@ func byNovelty(logs []Log) (ordered []Log) {
 
 		known := len(seen)
 		for _, e := range log.Entries {
-			const prefix = 12
-			seen[string(e.Data[:min(prefix, len(e.Data))])] = true
+			seen[shapeOf(e.Data)] = true
 		}
 		if len(seen) > known {
 			ordered = append(ordered, log)
@@ -208,6 +251,12 @@ func byNovelty(logs []Log) (ordered []Log) {
 		}
 	}
 	return append(ordered, later...)
+}
+
+// shapeOf returns the beginning of a command, which stands for its kind where that is unknown.
+func shapeOf(data []byte) string {
+	const prefix = 12
+	return string(data[:min(prefix, len(data))])
 }
 
 func (log Log) lacksCommands() bool {

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -63,7 +62,7 @@ var phases = map[protocol.Op]phase{
 }
 
 // send makes one request with the run's variation, and adds the sources and denials that it has met to the run.
-func (m *remote) send(r protocol.Request, limit time.Duration) (*protocol.Response, error) {
+func (m *remote) send(r protocol.Request, limit process.Limit) (*protocol.Response, error) {
 	in, varies := phases[r.Op]
 	if how := m.run.settings; varies && in == how.phase && !(how.endsAtRestore && m.isRestored) {
 		r.Variation = m.run.settings.variation
@@ -107,7 +106,7 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 	}
 	m.setClock(&r)
 
-	out, err := m.send(r, callLimit)
+	out, err := m.send(r, m.runner.limit())
 	switch {
 	case err != nil:
 		panic(m.failureOfEnd(r, err))
@@ -116,7 +115,10 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 			". //lockstep:local can leave out a field or a type"})
 		panic(&failure{text: out.Unreadable})
 	case out.Panic != "":
-		panic(&failure{method: out.Property, text: out.Panic, stack: out.Stack})
+		panic(&failure{method: out.Property, text: out.Panic, stack: out.Stack,
+			cause: cause{function: out.Function, isRuntimeError: out.IsRuntimeError}})
+	case out.ChangedEntry != 0:
+		panic(failureOfChange(out.ChangedEntry, r.Op == protocol.Capture))
 	}
 	return out
 }
@@ -149,6 +151,7 @@ func membersOf(c raft.Configuration) []byte {
 // same when a shrinker removes others.
 func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 	r := protocol.Request{Op: op, Now: logs[0].AppendedAt, Key: logs[0].Index,
+		View: m.run.settings.view, Lends: m.run.settings.lends,
 		CaptureAtOnce: slices.Contains(m.run.eagerAt, logs[len(logs)-1].Index)}
 	for _, l := range logs {
 		e := protocol.Entry{Index: l.Index, Term: l.Term, Data: l.Data, Extensions: l.Extensions, AppendedAt: l.AppendedAt}
@@ -160,9 +163,6 @@ func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 
 	denials := m.denials()
 	out := m.call(r)
-	for _, i := range out.ChangedData {
-		logs[i].Data = nil // replica.afterBatch reports that
-	}
 	for _, a := range out.Answers {
 		answers = append(answers, m.decode(a))
 	}
@@ -179,6 +179,7 @@ func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 		m.run.mu.Unlock()
 	}
 	m.judgeProperties(protocol.Invariants)
+	m.reviewLoans()
 	return answers
 }
 

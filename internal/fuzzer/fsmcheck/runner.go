@@ -51,6 +51,13 @@ type runner struct {
 	hasKeptState bool
 	// skipsRecovery is set once the Apply of a machine with ApplyBatch has crashed or hung.
 	skipsRecovery bool
+	// skipsLending is set once a getter has.
+	skipsLending bool
+	waiting      waiting
+	// isRepeating is set while a violation is confirmed and shrunk.
+	isRepeating bool
+	// savedFields has the paths, without keys, to which Restore has given a value.
+	savedFields map[string]bool
 	// blockedLogs counts the runs in which an open snapshot has blocked Apply.
 	blockedLogs int
 
@@ -99,6 +106,12 @@ type settings struct {
 	judgesProperties bool
 	// watchesFiles looks for plain files that the entries change.
 	watchesFiles bool
+	// view is that of AppendedAt.
+	view protocol.View
+	// lends calls the getters, and watches the results that have left the machine.
+	lends bool
+	// dropsSnapshots is set if the run differs from a complete one only by snapshots that fail or are not written.
+	dropsSnapshots bool
 	// delay is real time that passes before the run.
 	delay time.Duration
 }
@@ -124,6 +137,8 @@ type result struct {
 	settings settings
 	// eagerAt has the indexes of the entries after which the state is read.
 	eagerAt []uint64
+	// mayBeInvalid is set if the state may be one that no server reaches, and no module's search has judged the machine.
+	mayBeInvalid bool
 
 	mu    sync.Mutex // Apply and Persist overlap
 	sites map[phase][]protocol.Site
@@ -149,6 +164,7 @@ type application struct {
 func (rn *runner) play(s script, how side) *result {
 	time.Sleep(how.delay)
 	run := rn.begin(how.settings)
+	run.mayBeInvalid = !rn.ledger.options.Supplements && rn.ledger.hasGenerated(s)
 	if how.isEager && len(s.entries) > 0 {
 		run.eagerAt = []uint64{s.entries[max(0, s.cut-1)].index, s.entries[len(s.entries)-1].index}
 	}
@@ -156,7 +172,7 @@ func (rn *runner) play(s script, how side) *result {
 
 	// Raft tries again later if Snapshot returns an error. If a new machine returns the same one, it says that
 	// there is nothing to save, so the rest of the run still counts.
-	if f := run.failure; f != nil && f.method == "Snapshot" && rn.isRefusalOfEmpty(f) {
+	if f := run.failure; f != nil && f.method == "Snapshot" && f.isError() && rn.isRefusalOfEmpty(f) {
 		run.failure, run.finalSnapshot = nil, nil
 		rn.ledger.caveat("Snapshot returned an error in some states, as it does in a new machine")
 	}

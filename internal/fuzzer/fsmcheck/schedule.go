@@ -13,6 +13,8 @@ const (
 	firstMixes = 24
 	// generatedSteps is about the number of commands that a generated log adds to its beginning.
 	generatedSteps = 24
+	// maxLostGenerated is the number of lost ones after which they become rare. Each hang may take many seconds.
+	maxLostGenerated = 3
 )
 
 // nextJob returns the next log to judge, unless the search is over.
@@ -25,7 +27,14 @@ func (l *ledger) nextJob() (j job, ok bool) {
 	// If most logs are lost, the search is undecided however long it goes on.
 	const evidence = 12
 	isHopeless := !isGiven && l.stats.Lost >= evidence && l.stats.Lost > l.stats.Judged
-	if l.isDecidedLocked() || isHopeless || l.isLate(isGiven) || o.Steps > 0 && l.steps >= o.Steps {
+	if l.isDecidedLocked() || isHopeless {
+		return j, false
+	}
+	if l.isTimeToGrow() {
+		l.hasGrown = true
+		return job{name: "a grown log", seeds: l.seeds}, true
+	}
+	if l.isLate(job{isGiven: isGiven}) || o.Steps > 0 && l.steps >= o.Steps {
 		return j, false
 	}
 
@@ -60,8 +69,18 @@ func (l *ledger) spent() (share float64) {
 	return min(share, 1)
 }
 
+// isTimeToGrow reports whether half of the search is over, by which time most kinds of command have succeeded.
+func (l *ledger) isTimeToGrow() bool {
+	const enough = 200
+	isReady := l.options.Supplements || l.stats.Reached == len(l.given)
+	return l.searches && !l.hasGrown && l.seeds != nil && isReady && (l.spent() >= 0.5 || l.jobs > enough)
+}
+
 func (l *ledger) isTimeToGenerate() bool {
 	if !l.searches || l.options.Supplements || !l.canGenerate() {
+		return false
+	}
+	if l.lostGenerated > maxLostGenerated+l.stats.Judged/10 {
 		return false
 	}
 	hasMixed := l.jobs >= len(l.given)+firstMixes || l.spent() > 1.0/3
@@ -83,15 +102,17 @@ func (l *ledger) generatingJob(random *rand.Rand) job {
 	return j
 }
 
-// isLate reports whether the time for given logs, or for mixes, is over. It lasts until one log has ended.
-func (l *ledger) isLate(isGiven bool) bool {
+// isLate reports whether the time for such a job is over. It lasts until one log has ended.
+func (l *ledger) isLate(j job) bool {
 	o := l.options
 	deadline := o.Duration
 	switch {
 	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0:
 		return false
-	case o.FinishRecorded && isGiven:
+	case o.FinishRecorded && j.isGiven:
 		deadline += overtime
+	case j.seeds != nil: // it begins late, and has shown nothing until it ends
+		deadline = max(deadline, l.givenTime) + o.Duration/2
 	case o.FinishRecorded: // mixes get a third of the time even if the given logs have used it up
 		deadline = max(deadline, l.givenTime+o.Duration/3)
 	}
@@ -106,7 +127,7 @@ func (l *ledger) isOver(j job) bool {
 		l.givenTime = time.Since(l.began)
 	}
 	l.reportProgress()
-	return l.isLate(j.isGiven)
+	return l.isLate(j)
 }
 
 // giveBack notes that a job was cut short.

@@ -36,7 +36,8 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 	for n := range max(1, l.options.Jobs) {
 		rn := &runner{ctx: jobs, program: l.program, ledger: l, refusesEmptySnapshot: true,
 			job: job{clock: l.began.Round(0)},
-			dir: filepath.Join(l.options.Scratch, fmt.Sprint("job", n+1)), resaved: map[string]*result{}}
+			dir: filepath.Join(l.options.Scratch, fmt.Sprint("job", n+1)), resaved: map[string]*result{},
+			savedFields: map[string]bool{}}
 		group.Go(rn.work)
 	}
 
@@ -77,7 +78,11 @@ func (rn *runner) work() error {
 		if !ok {
 			return nil
 		}
-		if err := rn.judgeLog(j); err != nil {
+		judge := rn.judgeLog
+		if j.seeds != nil {
+			judge = rn.judgeGrowth
+		}
+		if err := judge(j); err != nil {
 			return err
 		}
 	}

@@ -24,7 +24,7 @@ var sourceAdvice = map[protocol.Source]string{
 
 // twinTrial returns the trial that varies the source of a site in a phase.
 func twinTrial(in phase, site protocol.Site, variant int) *trial {
-	t := &trial{problem: Nondeterminism, site: site,
+	t := &trial{problem: Nondeterminism, acceptedAs: sourceChecks[site.Source], site: site,
 		check: &check{name: site.Source.String(), sides: [2]string{"in the original", "in the twin"},
 			reason: sourceAdvice[site.Source]},
 		otherSettings: settings{phase: in,
@@ -74,6 +74,16 @@ func (rn *runner) varySources(in phase, s script, base *result) {
 				_, _, together := rn.varyTogether(in, source, variant, s, base)
 				rn.varyEach(in, sites, variant, s, together)
 			}
+		}
+	}
+}
+
+// varyFirst is like varySources for Apply, but tries only the first variant of each source.
+func (rn *runner) varyFirst(s script, base *result) {
+	for _, source := range sourcesOf(base.sites[inApply]) {
+		isSettled := func(site protocol.Site) bool { return site.Source != source || rn.ledger.knows(siteKey(site)) }
+		if sites := slices.DeleteFunc(slices.Clone(base.sites[inApply]), isSettled); len(sites) > 0 && rn.mayBeginTrial() {
+			rn.varyAll(inApply, sites, 1, s, base)
 		}
 	}
 }

@@ -31,6 +31,13 @@ func (rn *runner) describe(f *finding) *Violation {
 		}
 	}
 
+	for _, one := range all {
+		v.Findings = appendNew(v.Findings, one.name())
+	}
+	if f.failure != nil && f.failure.changed != nil {
+		v.Differences = []string{rn.withoutFolder(changeText(f.failure.changed))}
+	}
+
 	// A lone value that differs beside a violation is likely part of it.
 	v.areas = f.areas
 	return v
@@ -46,18 +53,24 @@ func (f *finding) problem() Problem {
 		return AtRest
 	case f.failure.entry >= 0 && f.failure.isPanic():
 		return Traps
-	case f.failure.entry >= 0:
+	case f.failure.entry >= 0, f.failure.changesEntry:
 		return Nondeterminism
 	}
 	return Snapshots
 }
 
 func (rn *runner) headline(f *finding) string {
+	if f.failure != nil && f.failure.changed != nil {
+		return "the result of " + f.failure.method + " shares memory with the state, and a later entry changes it"
+	}
 	if f.failure != nil {
 		text := fmt.Sprintf("%s failed: %s%s", f.failure.method,
 			display.Shortened(rn.withoutFolder(f.failure.text)), atClause(f.failure.stack))
 		if f.trial.site.Source != 0 {
 			return f.trial.headline + ": in the twin, " + text
+		}
+		if f.failure.hasHung && f.trial.otherSettings.dropsSnapshots {
+			text += ", after a snapshot that failed or was released without Persist"
 		}
 		return text
 	}
@@ -173,8 +186,13 @@ func (rn *runner) entryText(e entry) (text string) {
 func (rn *runner) advice(f *finding) (advice []string) {
 	switch {
 	case f.problem() == Traps:
-		return []string{"Every replica would stop at such an entry, and again at each start. In a mix of recorded " +
-			"logs, it may be one that the server never proposes there."}
+		return []string{"Every replica would stop at such an entry, and again at each start. " + f.panicAdvice()}
+	case f.failure != nil && f.failure.changesEntry:
+		return []string{"Raft still owns the entry: a LogCache or a store in memory sends it to followers that lag. " +
+			"Copy the bytes before you change them."}
+	case f.failure != nil && f.failure.hasHung && f.trial.otherSettings.dropsSnapshots:
+		return []string{"Raft skips Persist while a change of members is under way, or if it cannot create the file. " +
+			"Only Release is always called, so unlock there."}
 	case f.failure != nil && !f.check.alwaysExplain && !f.check.note:
 		return nil
 	case f.trial == meanwhileTrial && f.where == inMemory && f.class == warning:
@@ -204,6 +222,21 @@ func (rn *runner) advice(f *finding) (advice []string) {
 			"lockstepFSM:", "  //lockstep:local "+strings.Join(names, " "))
 	}
 	return advice
+}
+
+func (f *finding) panicAdvice() string {
+	if f.script.entries[f.failure.entry].membership {
+		return "Raft also gives the machine each change of members, whose Type is LogConfiguration."
+	}
+	if !f.isOvertaken {
+		return "The server may never propose it there."
+	}
+
+	place := "as the first entry"
+	if n := (script{entries: f.script.entries[:f.succeedsAfter]}).commands(); n > 0 {
+		place = fmt.Sprintf("after step %d", n)
+	}
+	return "It succeeds " + place + ", so other entries can overtake a check before proposing. Return an error."
 }
 
 // effect says what the trial has found of a field, as the end of a sentence about that.

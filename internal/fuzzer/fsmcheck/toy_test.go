@@ -35,7 +35,8 @@ func TestLockstepMachine(t *testing.T) {
 
 	const module = "github.com/lockstep-raft/lockstep"
 	machine.Serve(t, machine.Setup{New: func(t *testing.T) any { return newToy(t, trait) },
-		Rule: image.Rule{Modules: []string{module}, Package: module + "/internal/fuzzer/fsmcheck_test"}})
+		Getters: []string{"Item", "Count"},
+		Rule:    image.Rule{Modules: []string{module}, Package: module + "/internal/fuzzer/fsmcheck_test"}})
 }
 
 var (
@@ -66,6 +67,10 @@ type toyData struct {
 }
 
 func newToy(t *testing.T, trait string) raft.FSM {
+	if strings.HasPrefix(trait, "shelf-") {
+		return newShelf(trait)
+	}
+
 	m := &toy{trait: trait, Data: toyData{Values: map[string]string{}, Owners: map[string]string{}}}
 	m.values = func() map[string]string { return m.Data.Values }
 	m.isRestored = func() bool { return false }

@@ -4,18 +4,21 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // restartTrials returns the trials that restart a machine on its own disk.
 func (rn *runner) restartTrials(s script) []*trial {
-	withoutSnapshot := &trial{check: restartChecks[0], problem: Snapshots,
+	withoutSnapshot := &trial{check: restartChecks[0], problem: Snapshots, acceptedAs: accept.Restart,
 		headline: "a restart on its own disk leaves the machine different from one that kept running"}
-	withSnapshot := &trial{check: restartChecks[1], problem: Snapshots, sameAs: []*check{restoreCheck, overwriteCheck},
+	withSnapshot := &trial{check: restartChecks[1], problem: Snapshots, acceptedAs: accept.Restart,
+		sameAs:   []*check{restoreCheck, overwriteCheck},
 		headline: "Restore at a restart on its own disk does not bring the machine back to its snapshot"}
 
 	// With this option, raft applies the entries after the newest snapshot to what the disk holds.
 	if rn.program.SkipsRestoreOnStart && rn.keepsStateOnDisk(s) {
-		withSnapshot = &trial{problem: Snapshots, headline: withoutSnapshot.headline, reapplies: true,
+		withSnapshot = &trial{problem: Snapshots, acceptedAs: accept.Restart,
+			headline: withoutSnapshot.headline, reapplies: true,
 			sameAs: []*check{restartChecks[0]},
 			check: &check{name: skippedRestoreName, other: variant{atCut: restartedWithoutRestore}, snapshots: true,
 				sides: restartChecks[0].sides,

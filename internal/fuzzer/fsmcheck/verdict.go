@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -41,6 +42,7 @@ func (l *ledger) result() *Result {
 func (l *ledger) loneViolation() *Violation {
 	var areas, fields, causes []string
 	var example *Violation
+	var names []accept.Finding
 	for _, value := range l.lone {
 		isShown := func(v *Violation) bool { return slices.Contains(v.areas, value.area) }
 		if slices.ContainsFunc(l.violations, isShown) {
@@ -49,6 +51,7 @@ func (l *ledger) loneViolation() *Violation {
 
 		example = cmp.Or(example, value.example)
 		areas = append(areas, value.area)
+		names = appendNew(names, value.names...)
 		causes = append(causes, fmt.Sprintf("  %s %s", value.area, strings.Join(value.causes, ", and ")))
 		if value.field != "" {
 			fields = appendNew(fields, value.field)
@@ -60,6 +63,7 @@ func (l *ledger) loneViolation() *Violation {
 
 	v := *example
 	v.Key = "lone values"
+	v.Findings = names
 	v.Headline = "numbers, flags or times differ between replicas, though no reply or snapshot showed them: " +
 		listOf(areas)
 	if v.Line != "" {
@@ -87,7 +91,7 @@ func (l *ledger) vacuity() (reasons []string) {
 	case 2*l.lostGiven > s.Reached: // mixes avoid the entries that have ended those
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", l.lostGiven,
 			display.Count(uint64(s.Reached), "recorded log"), l.firstLosses())}
-	case 2*s.Reached < s.Given:
+	case 2*s.Reached < s.Given && !l.options.Supplements:
 		reasons = append(reasons, fmt.Sprintf("the search ended after %d of %s", s.Reached,
 			display.Count(uint64(s.Given), "recorded log")))
 	}
@@ -97,7 +101,7 @@ func (l *ledger) vacuity() (reasons []string) {
 	switch {
 	case !l.restored && s.Judged > 0:
 		reasons = append(reasons, "no snapshot was restored")
-	case isReplay:
+	case isReplay, l.options.Supplements: // the module's search has counted the kinds
 	case s.Succeeded == 0:
 		reasons = append(reasons, "no entry succeeded")
 	case 2*succeeded < len(l.kinds), l.options.NeedAllKinds && succeeded < len(l.kinds):
@@ -159,8 +163,11 @@ func (l *ledger) searchCaveats() []string {
 	if s.Lost > 0 && s.Lost < s.Judged {
 		caveats = append(caveats, display.Count(uint64(s.Lost), "log")+" could not be judged: "+l.firstLosses())
 	}
-	if s.Reached < s.Given && !l.isDecidedLocked() {
+	if s.Reached < s.Given && !l.isDecidedLocked() && !l.options.Supplements {
 		caveats = append(caveats, fmt.Sprintf("%d of the recorded logs were not judged in time", s.Given-s.Reached))
+	}
+	if l.searches && !l.hasGrown && !l.isDecidedLocked() {
+		caveats = append(caveats, "no large state was tried")
 	}
 	if len(l.program.Kinds) == 0 {
 		caveats = append(caveats, "the kinds of command could not be counted")

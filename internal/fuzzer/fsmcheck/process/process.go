@@ -33,6 +33,8 @@ type Ended struct {
 	Reason string
 	// Crashed is set if the process has ended by itself, and Hung if a call has reached its time limit.
 	Crashed, Hung bool
+	// Blocked is set for a call that has hung while it waited.
+	Blocked *protocol.Blocked
 }
 
 func (e *Ended) Error() string { return e.Reason }
@@ -132,19 +134,22 @@ func (p *Process) deliver(stream io.Reader) {
 	}
 }
 
-// Call sends a request, and returns its response. If that takes longer than limit, it kills the process.
-func (p *Process) Call(r protocol.Request, limit time.Duration) (*protocol.Response, error) {
+// Call sends a request, and returns its response. If the call hangs, it kills the process.
+func (p *Process) Call(r protocol.Request, limit Limit) (*protocol.Response, error) {
+	answered := make(chan struct{})
+	defer close(answered)
+	timer := time.AfterFunc(min(firstLook, limit.Time), func() { p.watch(limit, answered) })
+	defer timer.Stop()
+	return p.exchange(r)
+}
+
+func (p *Process) exchange(r protocol.Request) (*protocol.Response, error) {
 	response := make(chan *protocol.Response, 1)
 	p.mu.Lock()
 	p.lastID++
 	r.ID = p.lastID
 	p.waiting[r.ID] = response
 	p.mu.Unlock()
-
-	timer := time.AfterFunc(limit, func() {
-		p.kill(&Ended{Reason: fmt.Sprint("did not return within ", limit), Hung: true})
-	})
-	defer timer.Stop()
 
 	p.sending.Lock()
 	_ = p.requests.Encode(&r) // this fails only if the process has ended, which has the better error

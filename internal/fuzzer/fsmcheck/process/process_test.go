@@ -53,7 +53,7 @@ func start(t *testing.T, output io.Writer) *Process {
 	}
 	t.Cleanup(p.Stop)
 
-	out, err := p.Call(protocol.Request{Op: protocol.Capture, Data: []byte("echo")}, time.Hour)
+	out, err := p.Call(protocol.Request{Op: protocol.Capture, Data: []byte("echo")}, Limit{Time: time.Hour})
 	if errors.Is(err, sandbox.ErrUnavailable) {
 		facility.Skip(t, err, facility.Sandbox)
 	}
@@ -65,7 +65,7 @@ func start(t *testing.T, output io.Writer) *Process {
 
 func TestAnExitEndsTheCall(t *testing.T) {
 	var output bytes.Buffer
-	_, err := start(t, &output).Call(protocol.Request{Op: protocol.Close}, time.Hour)
+	_, err := start(t, &output).Call(protocol.Request{Op: protocol.Close}, Limit{Time: time.Hour})
 	if end, ok := errors.AsType[*Ended](err); !ok || !end.Crashed || !strings.Contains(end.Reason, "the disk is gone") {
 		t.Errorf("got %v, want a crash with its last output", err)
 	}
@@ -77,7 +77,7 @@ func TestAnExitEndsTheCall(t *testing.T) {
 func TestAHangEndsTheProcess(t *testing.T) {
 	p := start(t, nil)
 	for _, op := range []protocol.Op{protocol.Apply, protocol.Capture} {
-		_, err := p.Call(protocol.Request{Op: op}, time.Millisecond)
+		_, err := p.Call(protocol.Request{Op: op}, Limit{Time: time.Millisecond})
 		if end, ok := errors.AsType[*Ended](err); !ok || !end.Hung {
 			t.Errorf("%v: got %v, want a hang", op, err)
 		}

@@ -1,11 +1,9 @@
 package machine
 
 import (
-	"bytes"
 	"encoding/json"
 	"io"
 	"os"
-	"reflect"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -24,31 +22,9 @@ type configurationStore interface {
 	StoreConfiguration(index uint64, configuration raft.Configuration)
 }
 
-func logOf(e protocol.Entry) *raft.Log {
-	l := &raft.Log{Index: e.Index, Term: e.Term, Type: raft.LogCommand, Data: bytes.Clone(e.Data)}
-	if e.Members != nil {
-		l.Type = raft.LogConfiguration
-	}
-
-	setIfPresent := func(name string, value any) {
-		if field := reflect.ValueOf(l).Elem().FieldByName(name); field.IsValid() {
-			field.Set(reflect.ValueOf(value))
-		}
-	}
-	setIfPresent("Extensions", e.Extensions)
-	setIfPresent("AppendedAt", e.AppendedAt)
-	return l
-}
-
 // apply calls Apply or ApplyBatch.
 func (s *server) apply(r *protocol.Request, out *protocol.Response) {
-	// The machine may set the field Data to another slice, which changes no bytes.
-	logs, data := make([]*raft.Log, len(r.Entries)), make([][]byte, len(r.Entries))
-	for i, e := range r.Entries {
-		logs[i] = logOf(e)
-		data[i] = logs[i].Data
-	}
-
+	logs := s.current.deliver(r)
 	var answers []any
 	probe.TakeKinds()
 	controlled(r, out, func() {
@@ -67,12 +43,12 @@ func (s *server) apply(r *protocol.Request, out *protocol.Response) {
 	}
 	for _, answer := range answers {
 		out.Answers = append(out.Answers, image.Encode(s.Rule.Reply(answer)))
-	}
-	for i, e := range r.Entries {
-		if !bytes.Equal(data[i], e.Data) {
-			out.ChangedData = append(out.ChangedData, i)
+		if r.Lends {
+			s.lend(r.Op.String(), answer)
 		}
 	}
+	delivered := s.current.delivered
+	out.ChangedEntry = changedEntry(delivered[len(delivered)-len(logs):])
 }
 
 func (s *server) storeConfiguration(r *protocol.Request, out *protocol.Response) error {
@@ -87,6 +63,7 @@ func (s *server) storeConfiguration(r *protocol.Request, out *protocol.Response)
 func (s *server) takeSnapshot(r *protocol.Request, out *protocol.Response) (err error) {
 	controlled(r, out, func() { s.snapshot, err = s.current.fsm.Snapshot() })
 	out.IsNil = s.snapshot == nil
+	s.hasSnapshot.Store(err == nil && !out.IsNil)
 	return err
 }
 

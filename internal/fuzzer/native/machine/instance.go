@@ -17,6 +17,10 @@ import (
 type instance struct {
 	fsm                raft.FSM
 	invariants, atRest []property
+	// receivers has fsm, and the result of Setup.Also.
+	receivers []any
+	delivered []delivery
+	loans     []loan
 	// closing ends the test, and closed is closed once its cleanups have run.
 	closing, closed chan struct{}
 }
@@ -55,9 +59,12 @@ func (s *server) create(r *protocol.Request, out *protocol.Response) error {
 		return errors.New("it has returned no raft.FSM")
 	}
 	in.fsm = fsm
-	in.findProperties(fsm, s.Ignored)
-	if s.Also != nil {
-		in.findProperties(s.Also(fsm), s.Ignored)
+	in.receivers = []any{fsm}
+	if s.Also != nil && s.Also(fsm) != nil {
+		in.receivers = append(in.receivers, s.Also(fsm))
+	}
+	for _, receiver := range in.receivers {
+		in.findProperties(receiver, s.Ignored)
 	}
 
 	in.describe(out.Machine)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -46,6 +47,8 @@ type server struct {
 	current  *instance
 	snapshot raft.FSMSnapshot
 	sink     atomic.Pointer[sink]
+	// hasSnapshot is set from Snapshot to Release.
+	hasSnapshot atomic.Bool
 	// early is the state that an entry has captured at once.
 	early *protocol.State
 
@@ -108,6 +111,8 @@ func (s *server) serve(r *protocol.Request) {
 	defer func() {
 		if p := recover(); p != nil {
 			out.Panic, out.Stack = fmt.Sprint("panic: ", p), sources.UserFrames(0)
+			out.Function = sources.UserFunction()
+			_, out.IsRuntimeError = p.(runtime.Error)
 		} else if !hasReturned {
 			out.Panic = "it has ended its goroutine, as t.Fatal does"
 		}
@@ -137,11 +142,18 @@ func (s *server) do(r *protocol.Request, out *protocol.Response) error {
 		return s.persist(r, out)
 	case protocol.Release:
 		controlled(r, out, s.snapshot.Release)
+		s.hasSnapshot.Store(false)
 	case protocol.Restore:
 		return s.restore(r, out)
 	case protocol.Capture:
 		defer reportUnreadable(out)
 		out.State = s.capture(r)
+		out.ChangedEntry = changedEntry(s.current.delivered)
+	case protocol.Getters:
+		defer reportUnreadable(out)
+		s.reviewLoans(r, out)
+	case protocol.Diagnose:
+		out.Blocked = diagnose(allGoroutines(), s.hasSnapshot.Load())
 	case protocol.Invariants:
 		return judgeProperties(r, out, s.current.invariants)
 	case protocol.AtRest:

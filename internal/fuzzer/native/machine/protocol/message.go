@@ -36,12 +36,28 @@ const (
 	// Invariants and AtRest call the properties with those names.
 	Invariants
 	AtRest
+	// Getters looks for an earlier result that has changed, and then calls the getters.
+	Getters
+	// Diagnose asks why other requests have no response yet.
+	Diagnose
+)
+
+// View says how a machine sees the AppendedAt of its entries. The zero value leaves the times as they are.
+type View int
+
+const (
+	// OfFollower and OfLeader have the same instants, in the local zone. Only the leader's have a monotonic reading.
+	OfFollower View = iota + 1
+	OfLeader
+	// OfLeaderInEast has the given instants in a zone that is far from UTC.
+	OfLeaderInEast
 )
 
 // String returns the name of the user's function that the operation calls.
 func (o Op) String() string {
 	return [...]string{"", "lockstepFSM", "a cleanup of lockstepFSM", "Apply", "ApplyBatch", "StoreConfiguration",
-		"Snapshot", "Persist", "Persist", "Release", "Restore", "reading the state", "a property", "a property"}[o]
+		"Snapshot", "Persist", "Persist", "Release", "Restore", "reading the state", "a property", "a property",
+		"a getter", "reading the goroutines"}[o]
 }
 
 // Entry is a raft.Log.
@@ -64,6 +80,10 @@ type Request struct {
 	Variation Variation
 
 	Entries []Entry
+	View    View
+	// Lends makes Apply and ApplyBatch keep their results for Getters. Skipped has the methods that Getters leaves out.
+	Lends   bool
+	Skipped []string
 	// CaptureAtOnce makes Apply and ApplyBatch take the image that the next Capture returns, before the goroutines
 	// that they have started can run.
 	CaptureAtOnce bool
@@ -92,8 +112,9 @@ type Response struct {
 	ID uint64
 	// Error is the text of an error that the call has returned. It is never empty for an error.
 	Error string
-	// Panic is the value of a panic, and Stack has the user's innermost frames.
-	Panic, Stack string
+	// Panic is the value of a panic. Stack has the user's innermost frames, and Function names the first.
+	Panic, Stack, Function string
+	IsRuntimeError         bool
 	// Unreadable says why a reply or the state could not be read.
 	Unreadable string
 	// Sites has the reads of sources during the call.
@@ -104,8 +125,10 @@ type Response struct {
 	State   *State   // of Capture
 	// Kinds has the kinds of command whose code has run, as package probe counts them.
 	Kinds []int
-	// ChangedData has the positions in Request.Entries of the entries whose Data the machine has changed.
-	ChangedData []int
+	// ChangedEntry is the index of an entry whose Data the machine has changed, or 0. Only Capture looks at old ones.
+	ChangedEntry uint64
+	Changed      *ChangedResult // of Getters
+	Blocked      *Blocked       // of Diagnose
 	// IsNil is set if Snapshot has returned nil.
 	IsNil bool
 	// Unread is the number of bytes that Restore has left.
@@ -118,6 +141,23 @@ type Response struct {
 	Written  []byte
 	SinkCall SinkMethod
 	Data     []byte
+}
+
+// ChangedResult is a result of a method that a later entry has changed at a path.
+type ChangedResult struct {
+	Method, Path  string
+	Before, After string
+}
+
+// Blocked describes calls that all wait for a lock, a channel or the like.
+type Blocked struct {
+	// State is that of a call's goroutine, such as "chan send". OnChannel is set if one waits for a channel.
+	State     string
+	OnChannel bool
+	// IsCertain is set if no goroutine can go on, unless time.AfterFunc starts one.
+	IsCertain bool
+	// IsDeadlock is set if all calls wait for locks, and the machine has no other goroutine.
+	IsDeadlock bool
 }
 
 // Machine describes the result of lockstepFSM.

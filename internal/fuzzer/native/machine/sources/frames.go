@@ -2,7 +2,9 @@ package sources
 
 import (
 	"fmt"
+	"path"
 	"reflect"
+	"regexp"
 	"runtime"
 	"strings"
 )
@@ -35,6 +37,21 @@ func UserFrames(skip int) string {
 	}
 	return strings.Join(lines, ", ")
 }
+
+// UserFunction is like UserFrames, but returns the innermost function without its package, as in "(*Store).put".
+func UserFunction() string {
+	pcs := make([]uintptr, 1024)
+	for _, f := range framesOf(pcs[:runtime.Callers(2, pcs)]) {
+		if userLine(f) != "" {
+			_, name, _ := strings.Cut(path.Base(f.Function), ".")
+			return closureSuffix.ReplaceAllString(name, "")
+		}
+	}
+	return ""
+}
+
+// closureSuffix matches the numbers in the name of a closure, which change with an edit.
+var closureSuffix = regexp.MustCompile(`(\.(func|gowrap|deferwrap)?\d+|-range\d+)+$`)
 
 func framesOf(pcs []uintptr) []runtime.Frame {
 	var all []runtime.Frame

@@ -1,0 +1,181 @@
+package fsmcheck_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// shelf is a correct store of items, apart from one trait. Its traits begin with "shelf-".
+type shelf struct {
+	trait string
+	mu    sync.RWMutex
+	// turn is a lock, and events a channel that only a server would read.
+	turn, events chan struct{}
+	Data         shelfData
+	batches      []int
+	kept         []byte
+}
+
+type shelfData struct {
+	Items    map[string]*item
+	Term     uint64
+	Last     time.Time
+	Interval string
+}
+
+type item struct{ Uses int }
+
+func newShelf(trait string) raft.FSM {
+	s := &shelf{trait: strings.TrimPrefix(trait, "shelf-"), Data: shelfData{Items: map[string]*item{}},
+		turn: make(chan struct{}, 1), events: make(chan struct{}, 120)}
+	if strings.HasPrefix(s.trait, "batch") {
+		return batchingShelf{s}
+	}
+	return s
+}
+
+func (s *shelf) Apply(l *raft.Log) any {
+	s.turn <- struct{}{}
+	s.mu.Lock()
+	defer func() { <-s.turn }()
+	defer s.mu.Unlock()
+
+	s.useEntry(l)
+	switch op, key, _ := strings.Cut(string(l.Data), " "); op {
+	case "put":
+		s.Data.Items[key] = &item{}
+	case "remove":
+		if s.trait != "never-removes" {
+			delete(s.Data.Items, key)
+		}
+	case "use":
+		return s.use(key)
+	}
+	return nil
+}
+
+func (s *shelf) use(key string) any {
+	switch it := s.Data.Items[key]; {
+	case it != nil, s.trait == "overtaken", s.trait == "never-removes":
+		it.Uses++
+		if s.trait == "live-reply" {
+			return it
+		}
+		return *it
+	case s.trait == "panics-on-purpose":
+		panic("no such item")
+	}
+	return errors.New("no such item")
+}
+
+// useEntry has the traits that concern the raft.Log itself.
+func (s *shelf) useEntry(l *raft.Log) {
+	switch s.trait {
+	case "monotonic":
+		s.Data.Interval = l.AppendedAt.Sub(s.Data.Last).String()
+	case "rounded-interval":
+		s.Data.Interval = l.AppendedAt.Sub(s.Data.Last).Truncate(time.Millisecond).String()
+	case "zone":
+		s.Data.Interval = l.AppendedAt.Format(time.RFC3339)
+	case "changes-earlier":
+		if s.kept != nil {
+			s.kept[0] = '#'
+		}
+		s.kept = l.Data
+	case "replaces-data":
+		defer func() { l.Data = l.Data[1:] }()
+	case "new-term":
+		if s.Data.Term > 0 && l.Term > s.Data.Term {
+			s.Data.Interval = fmt.Sprint(time.Now().UnixNano())
+		}
+	case "events":
+		s.events <- struct{}{}
+	}
+	s.Data.Last, s.Data.Term = l.AppendedAt, l.Term
+}
+
+// Item and Count are getters.
+func (s *shelf) Item(key string) *item {
+	if it := s.Data.Items[key]; it != nil && s.trait != "live-getter" {
+		return new(*it)
+	}
+	return s.Data.Items[key]
+}
+
+func (s *shelf) Count() int { return len(s.Data.Items) }
+
+type shelfSnapshot struct {
+	*shelf
+	data []byte
+}
+
+func (s *shelf) Snapshot() (raft.FSMSnapshot, error) {
+	if s.trait == "needs-a-name" && s.Data.Items["odd"] != nil {
+		panic("the server never puts that")
+	}
+	switch s.trait {
+	case "unlocks-in-persist", "unlocks-in-release":
+		s.mu.RLock()
+	case "turn-in-persist":
+		s.turn <- struct{}{}
+	}
+	data, err := json.Marshal(s.Data)
+	return &shelfSnapshot{shelf: s, data: data}, err
+}
+
+func (s *shelfSnapshot) Persist(sink raft.SnapshotSink) error {
+	switch s.trait {
+	case "unlocks-in-persist":
+		defer s.mu.RUnlock()
+	case "turn-in-persist":
+		defer func() { <-s.turn }()
+	}
+	_, err := sink.Write(s.data)
+	return err
+}
+
+func (s *shelfSnapshot) Release() {
+	if s.trait == "unlocks-in-release" {
+		s.mu.RUnlock()
+	}
+}
+
+func (s *shelf) Restore(r io.ReadCloser) error {
+	s.Data, s.kept = shelfData{}, nil
+	err := json.NewDecoder(r).Decode(&s.Data)
+	if s.trait == "small-only" && len(s.Data.Items) > 150 {
+		maps.DeleteFunc(s.Data.Items, func(string, *item) bool { return true })
+	}
+	return err
+}
+
+type batchingShelf struct{ *shelf }
+
+func (s batchingShelf) ApplyBatch(logs []*raft.Log) []any {
+	answers := make([]any, len(logs))
+	for i, l := range logs {
+		if l.Type == raft.LogCommand {
+			answers[i] = s.Apply(l)
+		} else if s.trait == "batch-decodes-members" {
+			panic("invalid command")
+		}
+	}
+
+	switch {
+	case s.trait == "batch-statistics" && len(logs) > 1:
+		s.batches = append(s.batches, len(logs))
+	case s.trait == "batch-of-64" && len(logs) > 64:
+		return answers[:64]
+	case s.trait == "batch-of-two" && len(logs) == 2:
+		s.Data.Interval = "a pair"
+	}
+	return answers
+}
