@@ -13,11 +13,14 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
 )
 
-// Entries reads the commands of a method whose only parameter is a byte slice, such as the data of a raft.FSM's entry.
-// It needs no module, and is safe for concurrent use.
+// Entries reads and writes the commands of a method whose only parameter is a byte slice, such as the data of a
+// raft.FSM's entry. It needs no module, and is safe for concurrent use.
 type Entries struct {
 	// Forms has those for the known kinds of command.
 	Forms []*Form
+
+	// isComplete is set if the types of all commands were found.
+	isComplete bool
 }
 
 // NewEntries prepares the forms of m, which may be nil.
@@ -27,9 +30,11 @@ func NewEntries(m *Method) *Entries {
 		return e
 	}
 
+	e.isComplete = m.Unknown == ""
 	for _, f := range m.Forms {
 		isValid := f.Params.isValid("") && len(f.Params.Fields) == 1 && f.Params.toPlain().Fields[0].Shape.Kind == Bytes
 		if isValid && !f.Other {
+			f.free = freeSignature(f.Params.free())
 			e.Forms = append(e.Forms, f)
 		}
 	}
@@ -45,6 +50,38 @@ func (e *Entries) Read(data []byte) (form int, text string) {
 		return form, ""
 	}
 	return form, e.Forms[form].Params.Fields[0].Shape.text(value, calltext.MostlyText)
+}
+
+// Typed is like Read, but returns the command as an argument of its form's Types.
+func (e *Entries) Typed(data []byte) (form int, typed []byte) {
+	form, value := e.decode(data)
+	if form < 0 {
+		return form, nil
+	}
+	return form, e.Forms[form].free.encode([]any{[]any{value}})
+}
+
+// Data is the inverse of Typed. It returns nil for an argument of other types.
+func (e *Entries) Data(form int, typed []byte) []byte {
+	f := e.Forms[form]
+	values := f.free.decode(typed)
+	if values == nil {
+		return nil
+	}
+	return []byte(f.Params.toWire(values[0]).([]any)[0].(string))
+}
+
+// IsWhole reports whether each argument of a form gives a well-formed command. If the type of some command was not
+// found, any plain bytes in a form may stand for it.
+func (e *Entries) IsWhole(form int) bool { return e.isComplete || !e.Forms[form].Params.hasPlainBytes() }
+
+func (s *Shape) hasPlainBytes() bool {
+	if s == nil {
+		return false
+	}
+	isPlain := s.Kind == Bytes && s.Len == 0 || s.Format == Verbatim && len(s.Fields) > 0
+	return isPlain || s.Elem.hasPlainBytes() ||
+		slices.ContainsFunc(s.Fields, func(f Field) bool { return f.Shape.hasPlainBytes() })
 }
 
 // decode is like Read, but returns the free value.
