@@ -1,6 +1,9 @@
 package fsmcheck
 
-import "slices"
+import (
+	"math/rand/v2"
+	"slices"
+)
 
 const (
 	// maxDropped limits the entries that are taken out of a log because they panic.
@@ -14,6 +17,11 @@ func (rn *runner) judgeLog(j job) error {
 	rn.job = j
 	rn.logs++
 	rn.isolated = rn.isolated || rn.ledger.needsIsolation.Load()
+	if j.generates {
+		// The schedule has used the stream j.number.
+		j.scripts = []script{rn.generate(j, rand.New(rand.NewPCG(rn.ledger.options.Seed, ^uint64(j.number))))}
+		rn.job = j
+	}
 
 	var s script
 	var base *result

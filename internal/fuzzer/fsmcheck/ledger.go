@@ -304,7 +304,7 @@ func (l *ledger) addLoss(j job, lost *loss) {
 	if !slices.ContainsFunc(l.losses, func(known string) bool { return strings.HasPrefix(known, lost.reason) }) {
 		l.losses = append(l.losses, fmt.Sprintf("%s, in %s", lost.reason, j.name))
 	}
-	if lost.entry != nil && l.mixer.avoided != nil {
+	if lost.entry != nil && l.mixer.avoided != nil && !l.isGeneratorsLoss(j, lost.entry) {
 		l.mixer.avoid(j.scripts[0], lost.entry)
 	}
 	l.reportProgress()

@@ -22,6 +22,8 @@ type Program struct {
 	// Renamings returns the ways to make many commands of one, each with another name, key or ID in some of its
 	// fields. Each function gives other data for each n from 0 to 9999, and the same for the same n. It may be nil.
 	Renamings func(data []byte) []func(n int) []byte
+	// NewGenerator returns the generator of one job. It is nil if no kind of command has a usable form.
+	NewGenerator func(recorded []Log) Generator
 
 	// PersistMayLock is set unless Persist certainly takes no lock.
 	PersistMayLock bool

@@ -64,6 +64,8 @@ type runner struct {
 	// job is the current log, and logs counts those of this runner.
 	job  job
 	logs int
+	// generator is nil until the first generated log.
+	generator Generator
 	// acceptsEntries is set once a machine has applied all its entries.
 	acceptsEntries bool
 	// crashes counts the processes that have ended by themselves.

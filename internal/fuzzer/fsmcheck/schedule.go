@@ -89,7 +89,7 @@ func (l *ledger) isTimeToGenerate() bool {
 
 // generatingJob returns a job whose script is only a beginning. Two in three begin as a given log does.
 func (l *ledger) generatingJob(random *rand.Rand) job {
-	j := job{name: "a generated log", generates: true, clock: l.began.Round(0), scripts: []script{{}}}
+	j := job{name: "a generated log", generates: true, clock: epoch, scripts: []script{{}}}
 	if len(l.given) == 0 {
 		return j
 	}

@@ -20,8 +20,11 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmc
 	r.outcome.Jobs = r.Options.Jobs
 	logs := append(logsOf(files), recorded...)
 	if countEntries(logs) == 0 {
-		r.outcome.Undecided = []string{r.noEntries()}
-		return nil
+		if r.built.Program.NewGenerator == nil {
+			r.outcome.Undecided = []string{r.noEntries()}
+			return nil
+		}
+		r.outcome.Caveats = append(r.outcome.Caveats, "no entry was recorded, so all were generated")
 	}
 
 	// A saved panic is a violation without --fail-on, as in a replay. After a module's search, the limits are too low to

@@ -118,6 +118,7 @@ func (r *run) noEntries() string {
 	if r.NoUnitTests {
 		cause = "the unit tests were not run. Remove --no-unit-tests"
 	}
-	return fmt.Sprintf("there is no entry to judge: %s, or record a command that runs the machine: "+
-		"%s --module %s --corpus corpus -- go test ./...", cause, r.c.CommandPath(), cli.QuoteArg(r.Dir))
+	return fmt.Sprintf("there is no entry to judge: the format of the commands is unknown, and %s, or record a "+
+		"command that runs the machine: %s --module %s --corpus corpus -- go test ./...", cause, r.c.CommandPath(),
+		cli.QuoteArg(r.Dir))
 }

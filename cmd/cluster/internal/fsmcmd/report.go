@@ -106,9 +106,9 @@ func (o *Outcome) kindNotes() (notes []string) {
 	}
 
 	if lacking != nil {
-		notes = append(notes, fmt.Sprintf("warning: no entries of %d of %s of command: %s. Apply them in a test, or "+
-			"record a command after --", len(lacking), display.Count(uint64(len(o.Kinds)), "kind"),
-			strings.Join(lacking, ", ")))
+		notes = append(notes, fmt.Sprintf("warning: no entries of %d of %s of command: %s. If a longer search "+
+			"generates none, apply them in a test, or record a command after --", len(lacking),
+			display.Count(uint64(len(o.Kinds)), "kind"), strings.Join(lacking, ", ")))
 	}
 	if failing != nil {
 		notes = append(notes, "warning: never succeeded: "+strings.Join(failing, ", "))

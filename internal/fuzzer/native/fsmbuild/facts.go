@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmgen"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/probe"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -56,13 +57,20 @@ func (b *Built) findMachine(in *gobuild.Inspection) {
 	}
 }
 
-// findKinds sets the kinds of command: the branches of Apply, which report when they run, or else the inferred forms.
-func (b *Built) findKinds(o *overlay) {
+// findFormat sets the functions that read and write commands, and returns their forms.
+func (b *Built) findFormat(o *overlay) (_ *command.Entries, isComplete bool) {
 	entries := &command.Entries{}
 	o.Try("the format of the commands", func() { entries = command.NewEntries(o.Commands) })
-	isComplete := o.Commands != nil && o.Commands.Unknown == ""
+	isComplete = o.Commands != nil && o.Commands.Unknown == ""
 	b.Program.Describe = func(data []byte) string { return describe(entries, isComplete, data) }
 	b.Program.Renamings = entries.Renamings
+	o.Try("the constants", func() { b.Program.NewGenerator = fsmgen.Constructor(entries, o.Hints()) })
+	return entries, isComplete
+}
+
+// findKinds sets the kinds of command: the branches of Apply, which report when they run, or else the inferred forms.
+func (b *Built) findKinds(o *overlay) {
+	entries, isComplete := b.findFormat(o)
 
 	var branches []raftfsm.Branch
 	o.Try("the kinds of command", func() { branches = o.Kinds() })
