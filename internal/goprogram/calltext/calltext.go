@@ -101,20 +101,8 @@ func Bytes(b []byte) string {
 	return p.String()
 }
 
-// MostlyText is like Bytes, and also quotes bytes that are mostly printable ASCII, such as an encoded message with a
-// statement in it. A short binary value may look so by accident, and is then only harder to read.
-func MostlyText(b []byte) string {
-	printable := 0
-	for _, c := range b {
-		if ' ' <= c && c <= '~' {
-			printable++
-		}
-	}
-	if 3*printable < 2*len(b) {
-		return Bytes(b)
-	}
-	return strconv.Quote(cut(string(b), maxText))
-}
+// Quoted formats any bytes in quotes, with escapes.
+func Quoted(b []byte) string { return strconv.Quote(cut(string(b), maxLine)) }
 
 // Error formats a reply that is an error, without an interface. The reply may be cut.
 func Error(reply []byte) string {

@@ -49,7 +49,7 @@ func (e *Entries) Read(data []byte) (form int, text string) {
 	if form < 0 {
 		return form, ""
 	}
-	return form, e.Forms[form].Params.Fields[0].Shape.text(value, calltext.MostlyText)
+	return form, e.Forms[form].Params.Fields[0].Shape.text(value, calltext.Quoted)
 }
 
 // Typed is like Read, but returns the command as an argument of its form's Types.

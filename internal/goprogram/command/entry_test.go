@@ -40,9 +40,9 @@ func TestEntriesOfOtherEncoders(t *testing.T) {
 	}
 }
 
-func TestEntriesQuoteBytesThatAreMostlyText(t *testing.T) {
+func TestEntriesQuoteBytes(t *testing.T) {
 	entries := NewEntries(&Method{Forms: []*Form{formOf(encodedAs(Verbatim, stringShape))}})
-	for data, want := range map[string]string{"\n\x08SELECT 1\x10": `"\n\bSELECT 1\x10"`, "\x00\x01a": "0x000161"} {
+	for data, want := range map[string]string{"\n\x08SELECT 1\x10": `"\n\bSELECT 1\x10"`, "\x00\x01a": `"\x00\x01a"`} {
 		if _, got := entries.Read([]byte(data)); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -169,12 +169,15 @@ func (m *Method) decode(message []byte, how match) (_ *Form, typed []byte) {
 
 // Text returns the arguments in a message with their commands decoded, such as (Put{Key: "a"}). It returns "" if the
 // message has none of the method's forms. m may be nil.
-func (m *Method) Text(message []byte) string {
+func (m *Method) Text(message []byte) string { return m.textWith(message, calltext.Bytes) }
+
+// textWith is like Text, and formats the bytes in a command with the given function.
+func (m *Method) textWith(message []byte, bytesText func([]byte) string) string {
 	f, typed := m.Recognize(message)
 	if f == nil {
 		return ""
 	}
-	texts := fieldTexts(f.Params.Fields, f.free.decode(typed)[0].([]any), calltext.Bytes)
+	texts := fieldTexts(f.Params.Fields, f.free.decode(typed)[0].([]any), bytesText)
 	return "(" + strings.Join(texts, ", ") + ")"
 }
 

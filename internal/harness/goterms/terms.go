@@ -61,7 +61,11 @@ func NewPrinter(m *workload.Module) Printer {
 
 // Call formats a call of an exported method, as in Acquire("L", "alice").
 func (p Printer) Call(method string, arg []byte) string {
-	if decoded := p.commands[method].Text(arg); decoded != "" {
+	text := p.commands[method].Text
+	if p.fsm != nil && method == metadata.ApplyExport {
+		text = p.commands[method].EntryText
+	}
+	if decoded := text(arg); decoded != "" {
 		return calltext.Plain(p.names.Method(method)) + decoded
 	}
 	return p.constants.Call(p.names.Method(method), arg, p.service)

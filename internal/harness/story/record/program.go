@@ -36,6 +36,7 @@ type program struct {
 	packages  []string // outside the standard library
 	commands  command.Methods
 	constants calltext.Names
+	isFSM     bool
 }
 
 // programs reads each module once.
@@ -66,6 +67,7 @@ func readProgram(c *statesource.Canister) *program {
 	sections := gostate.CustomSections(module)
 	names := gonames.Parse(sections[metadata.NamesSection])
 	p.methods = names.Methods
+	p.isFSM = sections[metadata.FSMSection] != nil
 	p.packages = strings.Fields(string(sections[wasmprogram.PublicSection+gobuild.Metadata]))
 	if service, err := candid.Parse(string(sections[wasmprogram.PublicSection+"candid:service"])); err == nil {
 		p.commands = command.Load(sections[command.Section], service)
@@ -86,7 +88,11 @@ func (ps *programs) describe(e *entry) story.Step {
 	if e.Method != "" {
 		method := cmp.Or(p.methods[e.Method], e.Method)
 		step.Text = p.constants.Call(method, e.Arg, p.service)
-		if decoded := p.commands[e.Method].Text(e.Arg); decoded != "" {
+		text := p.commands[e.Method].Text
+		if p.isFSM && e.Method == metadata.ApplyExport {
+			text = p.commands[e.Method].EntryText
+		}
+		if decoded := text(e.Arg); decoded != "" {
 			step.Text = calltext.Plain(method) + decoded
 		}
 		step.Text = ps.withoutDay(step.Text)

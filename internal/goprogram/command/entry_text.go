@@ -1,0 +1,37 @@
+package command
+
+import (
+	"encoding/json"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/calltext"
+)
+
+// EntryText is like Text for the Apply of a raft.FSM. It shows an entry as the native judge does: as a Go value if its
+// format is known, and else as JSON or in quotes. It returns "" for a call in JSON. m may be nil.
+func (m *Method) EntryText(message []byte) string {
+	if text := m.textWith(message, calltext.Quoted); text != "" {
+		return text
+	}
+	values, err := candid.Args(message)
+	if err != nil || len(values) != 1 {
+		return ""
+	}
+	data, err := values[0].Blob()
+	if err != nil {
+		return ""
+	}
+
+	if json.Valid(data) {
+		return "(" + calltext.Plain(strings.TrimSpace(string(data))) + ")"
+	}
+
+	// The program's own encoder may write a command otherwise than the search does.
+	if m != nil && !m.IsNoCommand(message) {
+		if _, text := NewEntries(m).Read(data); text != "" {
+			return "(" + text + ")"
+		}
+	}
+	return "(" + calltext.Quoted(data) + ")"
+}
