@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Change is a difference between two states. A value that was added has no Before, and one that was removed no After.
@@ -107,7 +109,7 @@ func (c *comparison) report(before, after *view) {
 		return
 	}
 
-	if c.isSkipped() {
+	if c.isSkipped() || c.isExcused() {
 		return
 	}
 	if c.twins != nil {
@@ -135,13 +137,26 @@ func (c *comparison) report(before, after *view) {
 	}
 
 	change := Change{Path: c.pathText(), Field: c.fieldText(), Declared: c.scope.declared}
+	limits := c.limitsFor(before, after)
 	if before != nil {
-		change.Before = c.a.inlineView(*before, changeLimits)
+		change.Before = c.a.inlineView(*before, limits)
 	}
 	if after != nil {
-		change.After = c.b.inlineView(*after, changeLimits)
+		change.After = c.b.inlineView(*after, limits)
 	}
 	c.changes.List = append(c.changes.List, change)
+}
+
+// limitsFor returns the limits of the values in a change. Long strings of twins begin shortly before they differ.
+func (c *comparison) limitsFor(before, after *view) inlineLimits {
+	const searched = 1 << 20
+	limits := changeLimits
+	if c.twins != nil && before != nil && after != nil && before.form == stringForm && after.form == stringForm {
+		n := min(before.length, after.length, searched)
+		a, b := string(c.a.bytes(before.data, n)), string(c.b.bytes(after.data, n))
+		limits.from = uint64(display.ExcerptStart(a, b, int(limits.bytes)))
+	}
+	return limits
 }
 
 // isGivenUp reports whether the program has declared that the current value is not kept at all.

@@ -64,6 +64,7 @@ type inlineLimits struct {
 	values int    // in all
 	items  int    // of one list or table
 	bytes  uint64 // of one string
+	from   uint64 // the first byte of a string that is shown
 }
 
 var (
@@ -122,8 +123,11 @@ func (in *inliner) writeValue(w view) {
 		in.out.WriteString(withType(w, w.text))
 		return
 	case stringForm:
-		text, shown := in.stringText(w, 0, in.limits.bytes)
-		if shown < w.length {
+		text, shown := in.stringText(w, in.limits.from, in.limits.bytes)
+		if in.limits.from > 0 {
+			text = "…" + text
+		}
+		if in.limits.from+shown < w.length {
 			text += "… (" + in.summary(w.data, w.length) + ")"
 		}
 		in.out.WriteString(withType(w, text))

@@ -30,6 +30,9 @@ type TwinOptions struct {
 	Ignored []Member
 	// Skipped has fields, as Change.Field names them, whose changes are left out with those of their elements.
 	Skipped []string
+	// Excuses, unless it is nil, reports whether to leave out a change in a field or a package variable, as
+	// Change.Field names it. It is asked only about those that differ.
+	Excuses func(field string) bool
 }
 
 // TwinChanges are the differences between twins.
@@ -155,6 +158,11 @@ func (c *comparison) isSkipped() bool {
 	return slices.Contains(c.twins.Skipped, field)
 }
 
+// isExcused reports whether TwinOptions.Excuses leaves out a change at the current path.
+func (c *comparison) isExcused() bool {
+	return c.twins != nil && c.twins.Excuses != nil && c.twins.Excuses(c.fieldText())
+}
+
 // sameValue reports whether two views are forms of one value, between which an encoding need not distinguish.
 // A program can still tell nil from empty bytes, so this errs towards a warning.
 func (r *twinRules) sameValue(a, b *view) bool {
@@ -257,6 +265,9 @@ func CompareVariables(a, b *State, t TwinOptions, o Options) (changes []Change, 
 	var before, after []namedValue
 	err = catchFailure(func() { before, after = a.variables(), b.variables() })
 
+	excuses := t.Excuses
+	t.Excuses = nil
+
 	rootA, rootB := a.root, b.root
 	defer func() { a.root, b.root = rootA, rootB }()
 	for i := 0; i < min(len(before), len(after)) && err == nil; i++ {
@@ -264,6 +275,9 @@ func CompareVariables(a, b *State, t TwinOptions, o Options) (changes []Change, 
 		var found TwinChanges
 		a.root, b.root = before[i].value, after[i].value
 		if found, err = CompareTwins(a, b, t, o); found.LayoutOnly {
+			continue
+		}
+		if found.Differ() && excuses != nil && excuses(name) {
 			continue
 		}
 		for _, c := range found.List {

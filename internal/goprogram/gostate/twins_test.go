@@ -154,3 +154,18 @@ func TestLoneValues(t *testing.T) {
 		}
 	}
 }
+
+func TestLongTextsOfTwinsShowWhereTheyDiffer(t *testing.T) {
+	k := startKinds(t)
+	var sides [2]*gostate.State
+	for i := range sides {
+		k.call("arrange", "%q, %d", "long text", i)
+		sides[i] = k.state()
+	}
+
+	found, err := gostate.CompareTwins(sides[0], sides[1], gostate.TwinOptions{}, gostate.Options{})
+	k.check(err)
+	if c := found.List[0]; !strings.HasPrefix(c.Before, "…") || !strings.HasSuffix(c.After, `b"`) {
+		t.Errorf("got %v, want the ends of the texts", c)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
@@ -21,6 +22,24 @@ func Truncated(text string, n int) string {
 		return text
 	}
 	return strings.ToValidUTF8(text[:n], "") + "…"
+}
+
+// ExcerptStart returns the position from which n bytes of two texts show their first difference, with some bytes before
+// it. That is 0 if the difference is within the first n.
+func ExcerptStart(a, b string, n int) int {
+	same := 0
+	for same < min(len(a), len(b)) && a[same] == b[same] {
+		same++
+	}
+	if same < n {
+		return 0
+	}
+
+	start := same - max(n/4, 1)
+	for i := 1; i < utf8.UTFMax && start > 0 && !utf8.RuneStart(a[start]); i++ {
+		start--
+	}
+	return start
 }
 
 // OneLine escapes the line breaks and other control codes of a canister's text, which could otherwise

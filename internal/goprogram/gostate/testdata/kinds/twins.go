@@ -162,6 +162,7 @@ func pairs() map[string][2]any {
 		"trie":         {&trie{true, &trie{used: true}, nil}, &trie{true, nil, &trie{used: true}}},
 		"bit trie":     {&bitTrie{[2]*bitTrie{0: {}}}, &bitTrie{[2]*bitTrie{1: {}}}},
 		"parent":       {familyMember("b", true), familyMember("b", false)},
+		"long text":    {string(make([]byte, 99)) + "a", string(make([]byte, 99)) + "b"},
 		"other parent": {familyMember("b", false), familyMember("c", false)},
 
 		"skip list": {skipList(1, 1), skipList(2, 2)},
