@@ -71,6 +71,9 @@ func (s *search) readCorpus() error {
 			return err
 		}
 		generated := filepath.Base(path) == generatedName(text)
+		if !generated {
+			s.target.AddGiven(saved)
+		}
 		recorded := isRecorded(s.target, saved, path)
 		s.files = append(s.files, &corpusFile{path: path, saved: saved, generated: generated, recorded: recorded})
 	}

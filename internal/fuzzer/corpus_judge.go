@@ -170,7 +170,10 @@ func (w *worker) replayFile(ctx context.Context, f *corpusFile) (failure *runner
 		return nil, err
 	}
 	failure, f.unrunnable, err = w.Judge(ctx, w.search.engine, w.sequenceOf(f))
-	return failure, err
+	if failure == nil || err != nil {
+		return nil, err
+	}
+	return w.WithoutInvalidEntries(w.search.engine, failure)
 }
 
 // onTwins returns the corpusCheck for a problem that needs twins. The search or the file must fail on the problem.

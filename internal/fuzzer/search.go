@@ -164,6 +164,7 @@ func (s *search) run(ctx context.Context) (*runner.Result, error) {
 	}
 	s.refusals.addTo(result)
 	s.native.addTo(result)
+	result.Arrange()
 	t.Summarize(result, total, s.coverage.taken, o.saves())
 	compared.Amend(t, result, t.Config.FailOn)
 	for _, w := range s.workers {

@@ -197,8 +197,13 @@ func (w *worker) runSequence(work uint64, run func() error) error {
 
 	err := run()
 	if f, failed := errors.AsType[*runner.Counterexample](err); failed {
-		w.found = append(w.found, finding{f, w.Executed})
-		w.search.found(w, f)
+		if f, err = w.WithoutInvalidEntries(w.search.engine, f); err != nil {
+			return err
+		}
+		if f != nil {
+			w.found = append(w.found, finding{f, w.Executed})
+			w.search.found(w, f)
+		}
 	} else if err != nil && err != runner.ErrCutShort {
 		return err
 	}

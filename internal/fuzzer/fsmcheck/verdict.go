@@ -36,6 +36,9 @@ func (l *ledger) result() *Result {
 		Undecided:  slices.Concat(l.reasons, l.vacuity()), Caveats: slices.Concat(l.stateCaveats(), l.searchCaveats())}
 }
 
+// LoneKey is the Key of the violation for all lone values.
+const LoneKey = "lone values"
+
 // loneViolation returns the one violation for all lone values that no other has shown, or nil. If each counter ended a
 // search, the user would excuse one a run, and see a real loss only after the last. It stays a violation, since a lost
 // flag looks just like a counter.
@@ -62,7 +65,7 @@ func (l *ledger) loneViolation() *Violation {
 	}
 
 	v := *example
-	v.Key = "lone values"
+	v.Key = LoneKey
 	v.Findings = names
 	v.Headline = "numbers, flags or times differ between replicas, though no reply or snapshot showed them: " +
 		listOf(areas)

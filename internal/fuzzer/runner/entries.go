@@ -9,7 +9,6 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/canister/program"
-	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/errorreply"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -147,25 +146,30 @@ const maxAccepted = 1 << 16
 
 var acceptedSeed = maphash.MakeSeed()
 
-// isMadeUp reports whether arg is an entry for a raft.FSM that is probably no command: it has no inferred form, is not
-// the user's, and has never succeeded. Many machines panic on such an entry by design, since it means a corrupt log.
+// isMadeUp reports whether arg is an entry for a raft.FSM that is probably no command: it has no inferred form, and has
+// never succeeded. Many machines panic on such an entry by design, since it means a corrupt log.
 func (r *Runner) isMadeUp(m *Method, arg []byte) bool {
 	if !m.IsInvalid() && !r.App(m.Canister).Last.takesUnknownCommands(m) {
 		return false
 	}
-	same := func(given workload.Message) bool { return bytes.Equal(given.Arg, arg) }
-	return !r.accepted[maphash.Bytes(acceptedSeed, arg)] && !slices.ContainsFunc(r.Config.Messages, same)
+	return !r.accepted[maphash.Bytes(acceptedSeed, arg)]
 }
 
 // maxPanickingKinds limits Runner.panicking.
 const maxPanickingKinds = 2
 
-// excusesPanic reports whether a panic of the update m for arg gives no warning. If many kinds of command only ever
+// excusesPanic reports whether a panic of the update m for arg is not reported. If many kinds of command only ever
 // panic, their inferred forms lack something. A few examples show that, and more would crowd out real warnings.
 func (r *Runner) excusesPanic(m *Method, arg []byte) bool {
+	if m == nil || m.dispatch == nil {
+		return false
+	}
+	if r.Config.IsViolation(sequence.ProblemTrap) {
+		return r.App(m.Canister).isInvalidEntry(arg)
+	}
+
 	// A replay and a shrinker have no Warn, and look for one failure that may be this panic.
-	onlyWarns := r.Warn != nil && !r.Config.IsViolation(sequence.ProblemTrap)
-	if m == nil || m.dispatch == nil || !onlyWarns || r.App(m.Canister).recorded[string(arg)] {
+	if r.Warn == nil || r.App(m.Canister).isGivenEntry(arg) {
 		return false
 	}
 	if m.form == nil || m.form.Other {

@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -34,6 +35,12 @@ type Counterexample struct {
 	Trace           *sequence.Trace
 	// Fuel is the fuel used by the execution that failed. It is 0 for a violated property or a memory leak.
 	Fuel uint64
+	// OfGivenEntries is set if the failure needs no generated entry, though shrinking may have changed the given ones.
+	OfGivenEntries bool
+
+	// findings and cause are as in Failure.
+	findings []accept.Finding
+	cause    string
 }
 
 func (f *Counterexample) canisterName() string { return cmp.Or(f.canister, f.group) }
@@ -237,7 +244,19 @@ func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, er
 		count.Succeeded++
 		return nil, nil
 	}
-	return &Counterexample{Key: k, subject: wording.Method(p.String()), reason: wording.Reason(reason)}, nil
+	return r.propertyFailure(p, k, reason), nil
+}
+
+// propertyFailure returns the failure of the property p, or nil if a directive accepts it.
+func (r *Runner) propertyFailure(p *Method, k Key, reason string) *Counterexample {
+	f := &Counterexample{Key: k, subject: wording.Method(p.String()), reason: wording.Reason(reason)}
+	if a := r.App(p.Canister); a != nil && a.FSM != nil {
+		f.findings = []accept.Finding{accept.In(accept.Property, a.GoMethods[p.Export])}
+		if a.Accepted.Accepts(f.findings[0]) {
+			return nil
+		}
+	}
+	return f
 }
 
 // reportEndless warns about inter-canister calls that never end: calls that are still outstanding after the runner has
@@ -276,6 +295,9 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 		r.Stats.Centers[from.center].excused++
 		return
 	}
+	if o.Status == canister.Trapped && r.acceptsTrap(from.update, from.message, o.Text) {
+		return
+	}
 	if o.Status == canister.Trapped && from.update != nil {
 		r.Stats.Centers[from.center].panicked++
 	}
@@ -283,7 +305,7 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 		at := site{text: place(c.Name, x, from.Canister+"."+from.method),
 			key: place(r.groupOf(c.Name), x, r.groupOf(from.Canister)+"."+from.method)}
 		r.observeEnd(c, at, ending{trapped: o.Status == canister.Trapped, fuel: o.Fuel, text: o.Text,
-			message: from.message})
+			method: from.update, message: from.message})
 	}
 }
 
@@ -327,7 +349,9 @@ type ending struct {
 	trapped bool
 	fuel    uint64
 	text    string
-	message []byte // the argument of a user's call
+	// method and message are those of a user's call.
+	method  *Method
+	message []byte
 }
 
 // observeEnd warns of a trap, or of an execution that has used more than half of its fuel.
@@ -336,8 +360,10 @@ func (r *Runner) observeEnd(c *fsm.ExploredCanister, at site, e ending) {
 		r.report(f)
 	} else if e.trapped {
 		key := Key{sequence.ProblemTrap, r.groupOf(c.Name), at.key + ": " + r.Stats.Masked(e.text)}
-		r.report(&Counterexample{Key: key, canister: c.Name, subject: wording.Titled(at.text),
-			reason: trapReason("traps: ", e.text), Fuel: e.fuel})
+		f := &Counterexample{Key: key, canister: c.Name, subject: wording.Titled(at.text),
+			reason: trapReason("traps: ", e.text), Fuel: e.fuel}
+		r.nameTrap(f, e.method, e.text)
+		r.report(f)
 	}
 	if e.fuel > c.Fuel/2 {
 		f := &Counterexample{Key: Key{sequence.ProblemFuel, r.groupOf(c.Name), at.key}, canister: c.Name,

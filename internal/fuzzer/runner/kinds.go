@@ -146,7 +146,7 @@ func (a *App) addEntryNotes(r *Result, c *CanisterResult) {
 			c.applyTitle(), display.Count(apply.panicked, "call")))
 	}
 	if apply.excused > 0 {
-		r.addNote(wording.Format("%s panicked in %s whose entries were probably invalid. --fail-on traps shows one.",
+		r.addNote(wording.Format("%s panicked in %s whose entries were probably invalid.",
 			c.applyTitle(), display.Count(apply.excused, "call")))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -11,6 +12,16 @@ import (
 
 // A raft.FSM ships behind its own Raft, which neither hides nondeterminism nor upgrades a program in place. So it has
 // other defaults than a program for Lockstep: twins judge it, and it is upgraded only on request.
+
+// addFSM completes a, which is a raft.FSM.
+func (t *Target) addFSM(a *App) {
+	t.addDispatch(a)
+	t.addGivenFlags(a)
+	a.Accepted = accept.NewSet(a.FSM.Accepted)
+	if twins := metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]); twins != nil {
+		a.ownPackages = twins.Own
+	}
+}
 
 // judgesByDefault reports whether k is a raft.FSM that can have twins.
 func (c *Config) judgesByDefault(k *Canister) bool {

@@ -122,6 +122,7 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 	defer engine.Close()
 	result, total := &Result{}, NewStats(t)
 	for _, s := range sequences {
+		t.AddGiven(s)
 		out, err := t.replay(ctx, engine, s, nil)
 		if err != nil {
 			return nil, fmt.Errorf("replay %s: %w", s.Name, err)

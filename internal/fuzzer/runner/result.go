@@ -67,15 +67,18 @@ type Result struct {
 	Terms goterms.Terms `json:"-"`
 	// WithoutModule is set for a raft.FSM that ran natively. Summary and Notes then say all about its kinds of command.
 	WithoutModule bool `json:"-"`
+	// Accepted has the directives //lockstep:accept of each raft.FSM.
+	Accepted []*accept.Set `json:"-"`
 
-	summary   wording.Text   // the parts of Summary
-	notes     wording.Book   // those of Notes
-	onTwins   string         // the end of Summary that AddTwinSummary has added
-	leftOut   []string       // the methods of Go packages that no message can call
-	uncalled  []wording.Text // those for Go values, and Snapshot and Restore unless these were tested
-	unknown   []wording.Text // those whose commands have a type that was not found
-	onlyGiven []wording.Text // those that accepted the user's commands, but no generated one
-	fsmGaps   []wording.Text // what was not judged of a raft.FSM
+	summary    wording.Text   // the parts of Summary
+	notes      wording.Book   // those of Notes
+	onTwins    string         // the end of Summary that AddTwinSummary has added
+	onAccepted string         // and that of CountAccepted
+	leftOut    []string       // the methods of Go packages that no message can call
+	uncalled   []wording.Text // those for Go values, and Snapshot and Restore unless these were tested
+	unknown    []wording.Text // those whose commands have a type that was not found
+	onlyGiven  []wording.Text // those that accepted the user's commands, but no generated one
+	fsmGaps    []wording.Text // what was not judged of a raft.FSM
 
 	supplements []Supplement
 }
@@ -121,6 +124,13 @@ type Failure struct {
 	// whose entries neither a test nor the user has given.
 	Findings  []accept.Finding `json:"-"`
 	Generated []int            `json:"generated,omitempty"`
+	// Accept has the directives for Findings. Result.Arrange sets it.
+	Accept []string `json:"accept,omitempty"`
+	// Cause has the user's lines that read a source or panic, or is "". Suspects has those Findings that probably
+	// cause the others. Lone is set for the one violation of all lone values.
+	Cause    string           `json:"-"`
+	Suspects []accept.Finding `json:"-"`
+	Lone     bool             `json:"-"`
 	// Confirmed reports that the violation occurred again on a new state machine without coverage instrumentation.
 	// Events describes that run, step by step.
 	Confirmed bool    `json:"confirmed,omitempty"`
@@ -290,7 +300,10 @@ func (t *Target) Describe(f *Counterexample) *Failure {
 
 	v := &Failure{Problem: f.Problem, Canister: f.canisterName(), Steps: f.Trace.Size(), Lines: t.Lines(s.Steps),
 		Name: fileName(f), subject: f.subject.Escaped(), reason: f.reason.Edited(reason).Escaped(),
-		goLines: t.goLines(s.Steps)}
+		goLines: t.goLines(s.Steps), Findings: f.findings, Cause: f.cause}
+	if !f.OfGivenEntries {
+		v.Generated = t.generatedSteps(f.Trace.Steps())
+	}
 	v.Subject = v.subject.String()
 	v.Reason = v.reason.String()
 	v.Text = t.Format(s, append([]string{v.Sentence()}, t.commandComments(s.Steps)...))

@@ -86,9 +86,9 @@ func (r *Runner) query(s *sequence.Step, c *fsm.ExploredCanister, m *Method, arg
 		r.noteSuccess(s, m, result.Reply)
 	}
 	// A query has no state to clean up, so a trap is a valid way to pass on the reject of a stopped callee.
-	trapped := result.Status == fsm.StatusTrapped && !r.mayCallStopped(m)
+	trapped := result.Status == fsm.StatusTrapped && !r.mayCallStopped(m) && !r.acceptsTrap(m, arg, result.Text)
 	r.observeEnd(c, site{text: m.String(), key: r.groupOf(c.Name) + "." + m.Export},
-		ending{trapped: trapped, fuel: result.Fuel, text: result.Text, message: arg})
+		ending{trapped: trapped, fuel: result.Fuel, text: result.Text, method: m, message: arg})
 	r.narrator.called(s, &fsm.StepResult{Result: result})
 	return nil
 }

@@ -51,8 +51,10 @@ type App struct {
 	twinsByDefault bool
 	// Accepted has the machine's directives //lockstep:accept. It is nil for any other program.
 	Accepted *accept.Set
-	// recorded has the arguments of UseRecorded.
-	recorded map[string]bool
+	// ownPackages has the import paths of the machine's own packages.
+	ownPackages []string
+	// recorded has the arguments of UseRecorded, and given those of the user's other entries.
+	recorded, given map[string]bool
 	// BrokenGetters has the queries that DropBrokenGetters has dropped.
 	BrokenGetters []string
 }
@@ -119,8 +121,7 @@ func NewTarget(cfg Config) (*Target, error) {
 			a.First.invariants, a.First.atRest = nil, nil
 		}
 		if a.FSM != nil {
-			t.addDispatch(a)
-			a.Accepted = accept.NewSet(a.FSM.Accepted)
+			t.addFSM(a)
 		}
 		t.Apps = append(t.Apps, a)
 		signatures = append(signatures,

@@ -22,6 +22,7 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 			r.leftOut = append(r.leftOut, a.Name+"."+name)
 		}
 		t.addFSMGaps(r, a)
+		r.Accepted = append(r.Accepted, a.Accepted)
 		if r.Replays == nil {
 			a.addUnknownCommands(r, total)
 			t.addUncalledPair(r, a)
@@ -388,7 +389,7 @@ func (r *Result) held(failing wording.Text) wording.Text {
 // before the good news, since the code behind them was not tested.
 func (r *Result) Headline() wording.Text {
 	if failing := r.failingUpdates(); failing != "" && r.Verdict == Held && !r.WithoutModule {
-		return wording.Format("%s%s. Otherwise %s", failing, r.failingAdvice(), r.held(nil))
+		return wording.Format("%s%s. Otherwise %s%s", failing, r.failingAdvice(), r.held(nil), r.onAccepted)
 	}
 	return r.Wording()
 }

@@ -99,6 +99,10 @@ func Minimize(r *runner.Runner, f *runner.Counterexample, work uint64,
 func (s *shrinker) minimize() (_ *runner.Counterexample, complete bool, err error) {
 	s.dropTranslations(func(int) bool { return true })
 
+	// The passes simplify given entries too, so only now it shows whether the failure needs a generated one.
+	given := slices.DeleteFunc(slices.Clone(s.steps), s.target.IsGenerated)
+	ofGiven := len(given) == len(s.steps) || len(given) > 0 && s.try(given)
+
 	// The last step alone is the cheapest candidate. After that, one reduction can enable another, so all are repeated.
 	if n := len(s.steps); n > 2 {
 		s.try(s.steps[n-1:])
@@ -119,6 +123,7 @@ func (s *shrinker) minimize() (_ *runner.Counterexample, complete bool, err erro
 	s.until += s.budget.work / 8
 	s.merge()
 	s.nameTexts()
+	s.best.OfGivenEntries = ofGiven
 	return s.best, complete, s.err
 }
 

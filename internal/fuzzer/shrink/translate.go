@@ -61,8 +61,12 @@ func PreferJSON(ctx context.Context, r *runner.Runner, f *runner.Counterexample,
 	from JSONSources) (_ *runner.Counterexample, note string, err error) {
 	w := cmp.Or(from.Writer, clientjson.NewSmallWriter(1))
 	translated, doubt, err := translate(ctx, r, f, w)
-	if doubt == "" || err != nil {
+	if err != nil {
 		return translated, "", err
+	}
+	if doubt == "" {
+		translated.OfGivenEntries = f.OfGivenEntries
+		return translated, "", nil
 	}
 
 	note = "No counterexample was found that a client of /v2/json can send: " + doubt +

@@ -77,6 +77,8 @@ type difference struct {
 	reply   *fsm.Result
 	omitted []gostate.Change
 	fields  []gostate.Change
+	// paths has the whole names of the fields that differ, without lone values.
+	paths []string
 	// lost names the fields of a raft.FSM that differ after Restore. later has their changes if a call has made them.
 	lost  []string
 	later []gostate.Change
@@ -236,6 +238,9 @@ func (c *Checker) findNew(check func() error) (findings []Finding, err error) {
 }
 
 func (c *Checker) report(d *difference) {
+	if f, failed := c.ofFailure(d); failed && c.app.Accepted.Accepts(f) {
+		return
+	}
 	if d.endsCheck() {
 		c.violations++
 	}

@@ -96,6 +96,7 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 	f := c.counterexample(d, c.place(guilty))
 	v = c.target.Describe(f)
 	v.Confirmed = true
+	c.addFindings(v, d, c.place(guilty))
 
 	calls := d.run.calls[:d.at+1]
 	s := c.story(calls)
@@ -184,7 +185,20 @@ func (c *Checker) replyLines(d *difference, shown, format string) []string {
 	if other == shown && len(d.omitted) > 0 {
 		return fieldLines(d.omitted, format)
 	}
+	if k := &d.run.calls[d.at]; other == shown && len(d.reply.Reply) > 0 { // both are cut before they differ
+		whole := func(r *fsm.Result) string { return c.printer.WholeReply(k.export, r.Reply) }
+		shown, other = excerpts(whole(&k.result), whole(d.reply))
+	}
 	return []string{sides("the reply", shown, other, format)}
+}
+
+// excerpts returns the parts of two long texts around their first difference.
+func excerpts(a, b string) (string, string) {
+	const shown = 80
+	if start := display.ExcerptStart(a, b, shown); start > 0 {
+		a, b = "…"+a[start:], "…"+b[start:]
+	}
+	return display.Truncated(a, shown), display.Truncated(b, shown)
 }
 
 const localAdvice = "If a field may differ between replicas, write //lockstep:local above it"

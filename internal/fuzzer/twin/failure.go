@@ -60,6 +60,9 @@ func (c *Checker) Violation(ctx context.Context, f *runner.Counterexample, plain
 	v.ShrunkFrom = f.Trace.Size()
 	v.ShrinkingCut = !small.complete && v.Steps > 1
 	v.AddNote(small.note)
+	if small.OfGivenEntries {
+		v.Generated = nil
+	}
 	return v, nil
 }
 
@@ -75,7 +78,11 @@ func (c *Checker) Warning(ctx context.Context, f *runner.Counterexample) (*runne
 	if d == nil || err != nil {
 		return c.target.Describe(&small.Counterexample), err
 	}
-	return c.describe(d)
+	v, err := c.describe(d)
+	if err == nil && small.OfGivenEntries {
+		v.Generated = nil
+	}
+	return v, err
 }
 
 // Hint returns the line that a search without --fail-on prints for a violation.

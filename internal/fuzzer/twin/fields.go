@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
@@ -14,11 +15,12 @@ import (
 // snapshots at different indexes.
 func (c *Checker) checkSaver(saved *run, t trial) (reported bool, _ error) {
 	before, after := saved.before(t.save), &saved.calls[t.save].outcome
-	found, err := c.diff(before, after, gostate.TwinOptions{})
+	rules := c.excusing(gostate.TwinOptions{}, accept.Snapshot)
+	found, err := c.diff(before, after, rules)
 	if err != nil {
 		return false, err
 	}
-	lone, err := c.takeLone(&found, before, after, c.original, gostate.TwinOptions{})
+	lone, err := c.takeLone(&found, before, after, c.original, rules)
 
 	d := difference{key: c.snapshotKey("saver"), run: saved, at: t.save, trial: t, failure: changedSaver,
 		fields: loneChanges(lone), lost: loneNames(lone)}
@@ -28,6 +30,7 @@ func (c *Checker) checkSaver(saved *run, t trial) (reported bool, _ error) {
 	}
 
 	d.fields = found.List
+	d.paths = fieldNames(&found, nil)
 	d.lost = topFields(&found)
 	c.report(&d)
 	return true, err
@@ -61,7 +64,7 @@ func (c *Checker) reportLostField(saved *run, side *restored) {
 	for _, name := range side.lostFields {
 		if key := c.snapshotKey("field " + name); c.wanted(key) {
 			c.report(&difference{key: key, run: saved, at: side.save, trial: side.trial, fields: side.withoutLone(),
-				lost: addNames([]string{name}, side.lostFields...)})
+				paths: side.paths, lost: addNames([]string{name}, side.lostFields...)})
 			return
 		}
 	}
@@ -71,11 +74,12 @@ func (c *Checker) reportLostField(saved *run, side *restored) {
 // after Restore, but a call may have read something that is not compared, such as a field that is wrongly local,
 // or a lone value.
 func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) error {
-	found, err := c.compare(&r.calls[i].outcome, o, side.rules())
+	rules := c.excusing(side.rules(), side.laterChecks()...)
+	found, err := c.compare(&r.calls[i].outcome, o, rules)
 	if err != nil {
 		return err
 	}
-	lone, err := c.takeLone(&found, &r.calls[i].outcome, o, c.original, side.rules())
+	lone, err := c.takeLone(&found, &r.calls[i].outcome, o, c.original, rules)
 	lone = slices.DeleteFunc(lone, func(l gostate.Lone) bool { return slices.Contains(loneNames(side.lone), l.Field) })
 	if !found.Differ() && len(lone) == 0 || err != nil {
 		return err
@@ -89,6 +93,7 @@ func (c *Checker) checkLaterFields(r *run, i int, side *restored, o *outcome) er
 	c.reportLone(sequence.ProblemSnapshots, d, lone, c.report)
 	if found.Differ() {
 		d.later = found.List
+		d.paths = fieldNames(&found, nil)
 		d.lost = topFields(&found)
 		d.suspects = side.lone
 		c.report(&d)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -117,6 +118,8 @@ func (c *Checker) judgeReply(r *run, side *restored, o *outcome, reply replyDiff
 	case s == different:
 		c.Counts.addUnstable(c.goName(last.export))
 		goOn = last.query
+	case c.app.Accepted.Accepts(c.inReply(accept.Restore, last)):
+		goOn = true
 	default:
 		c.report(&difference{key: c.snapshotKey("reply"), run: r, at: len(r.calls) - 1, trial: side.trial,
 			reply: &o.result, omitted: reply.omitted, fields: side.fields, restored: &side.outcome,
@@ -172,7 +175,7 @@ func (c *Checker) stabilityUnder(r *run, save int, sources ...hooks.Source) (s l
 				}
 
 				o := &t.outcomes[len(t.outcomes)-1]
-				rules := v.rules()
+				rules := c.excusing(v.rules(), v.check())
 				rules.Skipped = c.knownLone()
 				found, err := c.diff(&last.outcome, o, rules)
 				if found.Differ() {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 )
 
@@ -21,6 +22,8 @@ type loneField struct {
 	// causes are phrases such as "depends on the clock".
 	causes  []string
 	example *runner.Counterexample
+	// findings has its name in each check.
+	findings []accept.Finding
 	// suspected is set if it has differed where a reply or a property has too. That violation names it.
 	suspected bool
 }
@@ -113,6 +116,7 @@ func (c *Checker) noteLone(d *difference) {
 		c.lone = append(c.lone, f)
 	}
 
+	f.findings = accept.Union(f.findings, inField(d.check(), f.Field))
 	switch {
 	case d.key.Problem == sequence.ProblemNondeterminism:
 		f.causes = addNames(f.causes, dependence(d, ""))
@@ -170,6 +174,7 @@ func (c *Checker) learnLone(other *Checker) {
 			c.known[key] = other.known[key]
 		}
 		f.causes = addNames(f.causes, theirs.causes...)
+		f.findings = accept.Union(f.findings, theirs.findings...)
 		f.suspected = f.suspected || theirs.suspected
 	}
 }

@@ -202,6 +202,10 @@ func (j *judge) judge() error {
 		if original.query && reply.likeness == reordered {
 			reply = replyDiff{}
 		}
+		differs := reply.private || reply.likeness != equal
+		if differs && j.app.Accepted.Accepts(j.inReply(t.check(), original)) {
+			reply = replyDiff{}
+		}
 		if reply.private && reply.likeness == equal {
 			d := j.difference(i, gostate.TwinChanges{})
 			d.reply = &o.result
@@ -253,8 +257,7 @@ func (j *judge) catchUp(reply replyDiff) (violated bool, err error) {
 	case !fieldsDiffer:
 		return false, nil
 	}
-	j.report(d)
-	return true, nil
+	return j.violate(d), nil
 }
 
 // compareFields reports a difference between the states after the call with the index at.
@@ -267,17 +270,17 @@ func (j *judge) compareFields(at int, original, other *outcome) (violated bool, 
 		j.warn(j.difference(at, found), layoutWarning)
 		return false, nil
 	}
-	j.report(j.difference(at, found))
-	return true, nil
+	return j.violate(j.difference(at, found)), nil
 }
 
 // compareData compares the states after the call with the index at. It reports the lone values, and returns them apart.
 func (j *judge) compareData(at int, original, other *outcome) (gostate.TwinChanges, []gostate.Lone, error) {
-	found, err := j.compare(original, other, j.twin.rules())
+	rules := j.excusing(j.twin.rules(), j.twin.check())
+	found, err := j.compare(original, other, rules)
 	if err != nil {
 		return found, nil, err
 	}
-	lone, err := j.takeLone(&found, original, other, j.twin.machine, j.twin.rules())
+	lone, err := j.takeLone(&found, original, other, j.twin.machine, rules)
 
 	d := j.difference(at, gostate.TwinChanges{})
 	d.fields = loneChanges(lone)
@@ -293,7 +296,7 @@ func (j *judge) difference(at int, found gostate.TwinChanges) *difference {
 	}
 	key := runner.NewKey(sequence.ProblemNondeterminism, j.Name, fmt.Sprintf("%d %s", t.source, method))
 	return &difference{key: key, run: t.run, at: at, fields: found.List, layoutToo: found.LayoutToo,
-		variation: t.variation}
+		paths: fieldNames(&found, nil), variation: t.variation}
 }
 
 // warn reports d as a warning. Such a difference stays for all later calls, so its key has no method.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
@@ -119,9 +120,9 @@ func (c *Checker) judgeOverlap(saved *run, late, prompt *restored) error {
 	c.Counts.overlaps++
 	rules := late.rules()
 	rules.Skipped = c.knownLone()
-	found, err := c.compare(&saved.calls[late.save].outcome, &o, rules)
+	found, err := c.compare(&saved.calls[late.save].outcome, &o, c.excusing(rules, late.laterChecks()...))
 	if !found.Differ() && err == nil {
-		found, err = c.diff(&prompt.outcome, &late.outcome, rules)
+		found, err = c.diff(&prompt.outcome, &late.outcome, c.excusing(rules, accept.Persist))
 		d.key = c.snapshotKey("live")
 		d.isLive = true
 	}
@@ -130,6 +131,7 @@ func (c *Checker) judgeOverlap(saved *run, late, prompt *restored) error {
 	}
 
 	d.fields = found.List
+	d.paths = fieldNames(&found, nil)
 	d.lost = topFields(&found)
 	if d.isLive && c.PersistLocks {
 		d.warning = liveWarning

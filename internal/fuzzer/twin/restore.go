@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
@@ -42,6 +43,8 @@ type restored struct {
 	lost   []string
 	// lostFields has the fields among them, each as its topField, without package variables.
 	lostFields []string
+	// paths has their whole names.
+	paths []string
 	// variables has the differences in those.
 	variables []gostate.Change
 	// lone has the lone values. They end fields, and are not in lost.
@@ -236,15 +239,16 @@ func (c *Checker) judgeRestored(saved *run, side *restored) (*restored, error) {
 
 // compareRestored finds the fields and package variables in which side differs from the one that has saved.
 func (c *Checker) compareRestored(side *restored, saver *outcome) error {
-	found, err := c.compare(saver, &side.outcome, side.rules())
+	rules := c.excusing(side.rules(), accept.Restore)
+	found, err := c.compare(saver, &side.outcome, rules)
 	if err != nil {
 		return err
 	}
-	if side.lone, err = c.takeLone(&found, saver, &side.outcome, c.original, side.rules()); err != nil {
+	if side.lone, err = c.takeLone(&found, saver, &side.outcome, c.original, rules); err != nil {
 		return err
 	}
 
-	variables, err := c.compareVariables(saver, &side.outcome, side.rules())
+	variables, err := c.compareVariables(saver, &side.outcome, rules)
 	if found.LayoutOnly && len(variables) > 0 {
 		found.List = nil
 	}
@@ -252,6 +256,7 @@ func (c *Checker) compareRestored(side *restored, saver *outcome) error {
 	side.variables = variables
 	side.private = found.Private
 	side.lostFields = topFields(&found)
+	side.paths = fieldNames(&found, nil)
 	side.lost = fieldNames(&found, variables)
 	return err
 }

@@ -52,7 +52,7 @@ func (j *judge) compareVariables() error {
 	}
 	d := after(last, state)
 	d.inVariable = true
-	j.report(d)
+	j.violate(d)
 	return nil
 }
 
@@ -61,7 +61,7 @@ func (j *judge) compareVariables() error {
 func (j *judge) variablesAfter(n int) ([]gostate.Change, error) {
 	t := j.twin
 	original := &t.run.calls[t.first+n].outcome
-	changes, err := j.Checker.compareVariables(original, &t.outcomes[n], t.rules())
+	changes, err := j.Checker.compareVariables(original, &t.outcomes[n], j.excusing(t.rules(), t.check()))
 	if len(changes) == 0 || !t.reinstalled || err != nil {
 		return changes, err
 	}

@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -93,4 +94,14 @@ func (f Finding) Line() string { return "//lockstep:accept " + f.String() + " //
 func (f Finding) Covers(other Finding) bool {
 	rest, ok := strings.CutPrefix(other.Subject, f.Subject)
 	return ok && f.Check == other.Check && (rest == "" || rest[0] == '.')
+}
+
+// Union appends those of more that list lacks. It does not change the array of list.
+func Union(list []Finding, more ...Finding) []Finding {
+	for _, f := range more {
+		if !slices.Contains(list, f) {
+			list = append(slices.Clip(list), f)
+		}
+	}
+	return list
 }

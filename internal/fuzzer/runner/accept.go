@@ -1,0 +1,132 @@
+package runner
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// trapFrame matches a frame that package guest adds to the text of a trap: its place and its function.
+var trapFrame = regexp.MustCompile(`, at ([^\s,]+\.go:\d+) in ([^\s,:]+)`)
+
+// trapFinding returns the name of a trap in the method m of a raft.FSM, and its Failure.Cause.
+func (a *App) trapFinding(m *Method, text string) (_ accept.Finding, cause string) {
+	var function string
+	var lines []string
+	for _, frame := range trapFrame.FindAllStringSubmatch(text, -1) {
+		pkg, name, _ := strings.Cut(frame[2], ".")
+		isNamed := func(own string) bool { return path.Base(own) == strings.ReplaceAll(pkg, "%2e", ".") }
+		if slices.ContainsFunc(a.ownPackages, isNamed) {
+			function = cmp.Or(function, name)
+			lines = append(lines, frame[1])
+		}
+	}
+
+	// The defect of a runtime error is in its line. A call of panic may be in a helper that many checks share.
+	text = strings.TrimPrefix(text, "canister trapped: ")
+	if strings.HasPrefix(text, "panic: runtime error") && lines != nil {
+		lines = lines[:1]
+	}
+	cause = strings.Join(lines, " ")
+
+	method := a.GoMethods[m.Export]
+	if m.Query || !strings.HasPrefix(text, "panic: ") {
+		return accept.In(accept.Failure, method), cause
+	}
+	return accept.In(accept.Panic, cmp.Or(function, method)), cause
+}
+
+// nameTrap names f, which is a trap in m, if that is a method of a raft.FSM. The key then has the place and not the
+// text, which may quote the entry.
+func (r *Runner) nameTrap(f *Counterexample, m *Method, text string) {
+	a := r.App(f.canister)
+	if a == nil || a.FSM == nil || m == nil {
+		return
+	}
+
+	finding, cause := a.trapFinding(m, text)
+	f.findings = []accept.Finding{finding}
+	f.cause = cause
+	if cause != "" {
+		f.detail = finding.String() + " at " + cause
+	}
+}
+
+// acceptsTrap reports whether a directive accepts the trap of a user's call of m, which may be nil, with arg.
+func (r *Runner) acceptsTrap(m *Method, arg []byte, text string) bool {
+	if m == nil {
+		return false
+	}
+	a := r.App(m.Canister)
+	if a == nil || a.FSM == nil || len(a.FSM.Accepted) == 0 {
+		return false
+	}
+
+	// Only a search would warn of an invalid entry. Its repetition on a twin must not make a directive count as used.
+	if r.Warn == nil && !m.Query && a.isInvalidEntry(arg) {
+		return false
+	}
+	f, _ := a.trapFinding(m, text)
+	return a.Accepted.Accepts(f)
+}
+
+// ClosingLines returns the end of the report of a raft.FSM's failure: its generated entries, and how to accept it.
+func (r *Result) ClosingLines(f *Failure) (lines []string) {
+	if note := f.GeneratedNote(); note != "" {
+		lines = append(lines, note)
+	}
+	if len(f.Accept) == 0 {
+		return lines
+	}
+
+	where := "in a file with //go:build lockstep"
+	if r.WithoutModule {
+		where = "beside lockstepFSM"
+	}
+	lines = append(lines, "If it is no defect, accept it "+where+":")
+	for _, line := range f.Accept {
+		lines = append(lines, "  "+line)
+	}
+	return lines
+}
+
+// CountAccepted adds to the verdict how many directives //lockstep:accept have matched a finding, and returns that
+// sentence or "". It names the others if the search is complete, since only then they are likely to be stale. It must
+// be called once, after all judges.
+func (r *Result) CountAccepted(complete bool) string {
+	var used, unused []accept.Directive
+	for _, set := range r.Accepted {
+		matched, others := set.Split()
+		used = append(used, matched...)
+		unused = append(unused, others...)
+	}
+	if len(used)+len(unused) == 0 {
+		return ""
+	}
+
+	text := fmt.Sprintf("//lockstep:accept: %d of %s used", len(used),
+		display.Count(uint64(len(used)+len(unused)), "directive"))
+	if complete && len(unused) > 0 {
+		var names []string
+		for _, d := range unused {
+			names = append(names, fmt.Sprintf("%q (%s)", d.Finding.String(), d.Place))
+		}
+		text += "; nothing matches " + strings.Join(names, ", ")
+	}
+	text = display.OneLine(text)
+
+	// Each violation has a verdict line of its own, which scripts match.
+	if r.Verdict == Violation {
+		r.Notes = append(r.Notes, "note: "+text)
+	} else {
+		r.onAccepted = ". " + text
+		r.Summary += r.onAccepted
+	}
+	return text
+}

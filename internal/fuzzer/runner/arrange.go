@@ -1,0 +1,104 @@
+package runner
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Arrange makes one report of the failures of a raft.FSM, whichever engines have found them. Each defect appears once,
+// with its directives. Failures that need a generated entry follow the others, and lone values come last. Failures of
+// other programs stay as they are. It may be called again after further failures were added.
+func (r *Result) Arrange() {
+	byRank := func(a, b *Failure) int { return cmp.Compare(a.rank(), b.rank()) }
+	before := slices.Clone(r.Violations)
+	if r.Replays == nil { // those keep the order of their files
+		slices.SortStableFunc(r.Violations, byRank)
+	}
+	slices.SortStableFunc(r.Warnings, byRank)
+
+	r.Violations = merged(r.Violations)
+	r.Warnings = slices.DeleteFunc(merged(r.Warnings), func(w *Failure) bool {
+		return slices.ContainsFunc(r.Violations, func(v *Failure) bool { return v.Confirmed && v.explains(w) })
+	})
+	for _, f := range slices.Concat(r.Violations, r.Warnings) {
+		f.Accept = nil
+		for _, finding := range f.Findings {
+			f.Accept = append(f.Accept, finding.Line())
+		}
+	}
+
+	// The summary is that of the first violation.
+	first := slices.IndexFunc(r.Violations, func(f *Failure) bool { return f.Confirmed })
+	if r.Verdict == Violation && first >= 0 && !slices.Equal(before, r.Violations) {
+		r.summary = r.Violations[first].Wording()
+		r.Summary = r.summary.String()
+	}
+}
+
+func (f *Failure) rank() int {
+	switch {
+	case f.Lone:
+		return 2
+	case len(f.Generated) > 0:
+		return 1
+	}
+	return 0
+}
+
+// merged returns the failures that no earlier one explains. That one gets their findings.
+func merged(failures []*Failure) []*Failure {
+	kept := failures[:0]
+	for _, f := range failures {
+		i := slices.IndexFunc(kept, func(k *Failure) bool { return (k.Confirmed || !f.Confirmed) && k.explains(f) })
+		if i < 0 {
+			kept = append(kept, f)
+		} else {
+			kept[i].Findings = accept.Union(kept[i].Findings, f.Findings...)
+		}
+	}
+	return kept
+}
+
+// explains reports whether other is a further sign of the defect of f.
+func (f *Failure) explains(other *Failure) bool {
+	isRelated := f.Problem == other.Problem && f.Canister == other.Canister && f.File == other.File
+	switch {
+	case !isRelated || len(f.Findings) == 0 || len(other.Findings) == 0:
+		return false
+	case f.Key != "" && other.Key != "": // the native judge has told them apart
+		return false
+	case f.Cause != "" && other.Cause != "" && !f.Lone && !other.Lone:
+		return f.Cause == other.Cause
+	}
+
+	// One lost counter may show in a reply, a getter, a property and other fields.
+	signs := other.Suspects
+	if len(signs) == 0 {
+		signs = other.Findings
+	}
+	return !slices.ContainsFunc(signs, func(sign accept.Finding) bool { return !slices.Contains(f.Findings, sign) })
+}
+
+// GeneratedNote returns a sentence about the generated entries that the failure needs, or "".
+func (f *Failure) GeneratedNote() string {
+	const named = 6
+	var numbers []string
+	for _, n := range f.Generated {
+		numbers = append(numbers, strconv.Itoa(n))
+	}
+
+	switch n := len(numbers); {
+	case n == 0:
+		return ""
+	case n == 1:
+		return "The entry of step " + numbers[0] + " is generated, so your server may never send it."
+	case n > named:
+		return display.Count(uint64(n), "entry") + " are generated, so your server may never send them."
+	}
+	return "The entries of steps " + strings.Join(numbers, ", ") + " are generated, so your server may never send them."
+}

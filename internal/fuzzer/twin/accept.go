@@ -1,0 +1,165 @@
+package twin
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
+)
+
+// This file names the differences of a raft.FSM for //lockstep:accept. An accepted field or reply is left out of the
+// comparison itself, so the check goes on, and still finds any other.
+
+// check returns the name of the twin's findings.
+func (v *variation) check() accept.Check {
+	switch v.source {
+	case hooks.MapOrder:
+		return accept.MapOrder
+	case hooks.Random, hooks.HashSeed:
+		return accept.Random
+	case hooks.Clock, hooks.Timer:
+		return accept.Clock
+	case hooks.Zone:
+		return accept.TimeZone
+	}
+	if v.source == hooks.Goroutines && v.variant == hooks.LateGoroutines {
+		return accept.LateWrite
+	}
+	return accept.Repetition
+}
+
+// check returns the name of the findings in the fields and replies of d.
+func (d *difference) check() accept.Check {
+	switch {
+	case d.key.Problem == sequence.ProblemNondeterminism:
+		return d.variation.check()
+	case d.failure == changedSaver:
+		return accept.Snapshot
+	case d.trial.overlap > 0:
+		return accept.Persist
+	}
+	return accept.Restore
+}
+
+// laterChecks returns the checks that may explain a field that differs some calls after the Restore of t. Such calls
+// run in other orders than on the original.
+func (t *trial) laterChecks() []accept.Check {
+	checks := []accept.Check{accept.Restore, accept.MapOrder, accept.Repetition, accept.LateWrite}
+	if t.zone != 0 {
+		checks = append(checks, accept.TimeZone)
+	}
+	if t.overlap > 0 {
+		checks = append(checks, accept.Persist)
+	}
+	return checks
+}
+
+// excusing returns rules that also leave out the fields whose findings in one of the checks are accepted.
+func (p *Program) excusing(rules gostate.TwinOptions, checks ...accept.Check) gostate.TwinOptions {
+	if p.isFSM && len(p.app.FSM.Accepted) > 0 {
+		rules.Excuses = func(field string) bool {
+			return slices.ContainsFunc(checks, func(c accept.Check) bool { return p.app.Accepted.Accepts(inField(c, field)) })
+		}
+	}
+	return rules
+}
+
+// inField is accept.In, also for a machine that is itself a map or a list.
+func inField(check accept.Check, path string) accept.Finding {
+	f := accept.In(check, path)
+	if f.Subject == "" {
+		f.Subject = "state"
+	}
+	return f
+}
+
+// inReply returns the finding of a check in the reply of k.
+func (p *Program) inReply(check accept.Check, k *call) accept.Finding {
+	if k.export == metadata.ApplyExport {
+		return accept.Finding{Check: check, Subject: accept.Replies}
+	}
+	return accept.Finding{Check: check, Subject: p.goName(k.export)}
+}
+
+// ofFailure returns the finding of a method or a property that has failed in d. ok is false if none has.
+func (p *Program) ofFailure(d *difference) (_ accept.Finding, ok bool) {
+	method := d.failure
+	switch {
+	case d.property != "":
+		return accept.Finding{Check: accept.Property, Subject: p.goName(d.property)}, true
+	case method == "" || method == changedSaver:
+		return accept.Finding{}, false
+	case method == failedBeforePersist || method == failedAfterRestore:
+		method = "Apply"
+	case method == "Snapshot" && persistFailure.MatchString(d.reply.Text):
+		method = "Persist"
+	}
+	return accept.Finding{Check: accept.Failure, Subject: method}, true
+}
+
+// persistFailure matches the errors of package guest about Persist, and a frame of that method in a panic. One message
+// calls both Snapshot and Persist.
+var persistFailure = regexp.MustCompile(`^(in|its) Persist\b|, at \S+ in \S+\.Persist\b`)
+
+// findings returns the names of d. Those of fields come first, since a reply often only shows a field.
+func (c *Checker) findings(d *difference) []accept.Finding {
+	var others []accept.Finding
+	paths := slices.Concat(d.paths, loneNames(d.suspects))
+	if f, failed := c.ofFailure(d); failed {
+		others = append(others, f)
+	} else if d.reply != nil {
+		others = append(others, c.inReply(d.check(), &d.run.calls[d.at]))
+	} else if len(d.paths) == 0 { // package variables, or layout
+		paths = fieldNames(&gostate.TwinChanges{}, d.fields)
+	}
+	return accept.Union(d.inFields(paths), others...)
+}
+
+func (d *difference) inFields(paths []string) (findings []accept.Finding) {
+	for _, path := range paths {
+		findings = accept.Union(findings, inField(d.check(), path))
+	}
+	return findings
+}
+
+// addFindings gives v the names of d, if the program is a raft.FSM. place is the line that has read the source, or "".
+func (c *Checker) addFindings(v *runner.Failure, d *difference, place string) {
+	if !c.isFSM {
+		return
+	}
+	v.Cause = place
+	if d.lone == nil {
+		v.Findings = c.findings(d)
+		v.Suspects = d.inFields(loneNames(d.suspects))
+		return
+	}
+
+	v.Lone = true
+	for _, f := range c.unshownLone() {
+		v.Findings = accept.Union(v.Findings, f.findings...)
+	}
+}
+
+// violate reports a violation of a twin, and returns whether that ends the twin. That of a raft.FSM has a key for each
+// field and reply, and its twin goes on past those that are known. One source may be read in several commands.
+func (j *judge) violate(d *difference) bool {
+	if !j.isFSM {
+		j.report(d)
+		return true
+	}
+
+	for _, f := range j.findings(d) {
+		d.key = runner.NewKey(sequence.ProblemNondeterminism, j.Name, fmt.Sprintf("%d in %s", j.twin.source, f.Subject))
+		if j.wanted(d.key) {
+			j.report(d)
+			return true
+		}
+	}
+	return false
+}
