@@ -41,6 +41,7 @@ func sayTwins(b *batch, r *runner.Result) error {
 		}
 	}
 	if r.Verdict == runner.Held {
+		r.CountAccepted(false) // this search is short
 		b.out.say("the search: " + r.Terms.Render(r.Wording()))
 	}
 	return nil

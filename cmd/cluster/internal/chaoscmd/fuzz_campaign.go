@@ -15,7 +15,8 @@ import (
 )
 
 // recordSearch puts the result of a search into the shard's summary, if it has one. report is the search's page, or "".
-func (f *fuzzOutput) recordSearch(r *runner.Result, report string) {
+// accepted is the result of CountAccepted.
+func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 	s := f.o.shard.summary
 	if s == nil {
 		return
@@ -44,6 +45,9 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report string) {
 	}
 	if r.WithoutModule {
 		fsmcmd.AddToShard(&s.Summary, r)
+	}
+	if !strings.Contains(s.Notice, accepted) {
+		s.Notice = strings.TrimSpace(fmt.Sprintf("%s In shard %s, %s.", s.Notice, s.Shard, accepted))
 	}
 	search := campaign.Example{Seed: r.Seed, Again: searchCommand(f.c, r)}
 	if report != "" {

@@ -165,8 +165,12 @@ func stepLines(r *runner.Result, v *runner.Failure) []string {
 // end saves and prints the result, and returns the exit code as an error. It prints even if saving fails.
 func (f *fuzzOutput) end(r *runner.Result) error {
 	cli.SetStep(f.c, "")
+	r.Arrange()
+	endedEarly := r.Interrupted || len(r.Violations) > 0 && !f.cfg.KeepGoing
+	accepted := r.CountAccepted(len(f.o.replays) == 0 && !endedEarly)
+
 	report, saveErr := f.save(r)
-	f.recordSearch(r, report)
+	f.recordSearch(r, report, accepted)
 	for _, c := range f.junitCases(r) {
 		f.o.junit.Add(c)
 	}
@@ -195,8 +199,9 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 		whole.Name, whole.Again = "replay", givenCommand(f.c)
 	}
 	for _, v := range r.Violations {
+		details := slices.Concat(stepLines(r, v), r.ClosingLines(v))
 		c := junit.Case{Name: violationName(v).String(), Status: junit.Violation,
-			Message: r.Terms.Render(v.Wording()), Details: strings.Join(stepLines(r, v), "\n"), Again: v.Again}
+			Message: r.Terms.Render(v.Wording()), Details: strings.Join(details, "\n"), Again: v.Again}
 		if !v.Confirmed {
 			c.Status, c.Message = junit.Undecided, c.Message+", but that did not repeat"
 		}
@@ -287,6 +292,9 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 		if w.Story != nil {
 			for _, step := range w.Story.Tail(shownPanicLines).Lines() {
 				line("  %s", step)
+			}
+			if note := w.GeneratedNote(); note != "" {
+				line("  %s", note)
 			}
 			continue
 		}
@@ -397,6 +405,9 @@ func violationText(out io.Writer, r *runner.Result, v *runner.Failure) string {
 		for _, line := range stepLines(r, v) {
 			fmt.Fprintf(&b, "  %s\n", line)
 		}
+	}
+	for _, line := range r.ClosingLines(v) {
+		b.WriteString(line + "\n")
 	}
 	if v.ShrinkingCut {
 		b.WriteString("note   shrinking ended early, so a shorter sequence may exist\n")

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -29,6 +30,7 @@ type Outcome struct {
 	LogNote string
 
 	notes      []string
+	accepted   *accept.Set
 	foundAfter map[string]float64 // seconds, by key
 	isReplay   bool
 	replays    []runner.Replay
@@ -51,6 +53,7 @@ func (o *Outcome) addCorpus(read int, skipped []error) {
 // mentions it: JUnit and a merge of shards show nothing else.
 func (o *Outcome) addBuild(b *fsmbuild.Built) {
 	o.Describe = b.Program.Describe
+	o.accepted = b.Accepted
 	o.Caveats = append(o.Caveats, b.Caveats...)
 	if len(b.Warnings) > 0 {
 		o.Caveats = append(o.Caveats, "the build gave "+display.Count(uint64(len(b.Warnings)), "warning"))

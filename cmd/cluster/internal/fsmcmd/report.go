@@ -12,6 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
@@ -24,7 +25,7 @@ func (o *Outcome) Report() *runner.Result {
 		Steps: o.Stats.Entries, Seconds: o.Stats.Elapsed.Seconds(), Replays: o.replays,
 		Violations: o.failures(o.Violations), Warnings: o.failures(o.Warnings),
 		Canisters: []runner.CanisterResult{o.counts()}, Faults: map[sequence.Fault]uint64{},
-		Corpus: o.Corpus, CorpusFiles: o.CorpusFiles, UnitTests: o.UnitTests}
+		Corpus: o.Corpus, CorpusFiles: o.CorpusFiles, UnitTests: o.UnitTests, Accepted: []*accept.Set{o.accepted}}
 
 	// With terms, the output says how to state a property. That is no help while nothing is judged.
 	if o.Stats.Judged > 0 || len(o.Violations) > 0 {
@@ -150,6 +151,8 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	f.Story = storyOf(v)
 	f.Findings = v.Findings
 	f.Generated = v.Generated
+	f.Cause = v.Line
+	f.Lone = v.Key == fsmcheck.LoneKey
 
 	f.Name = string(v.Problem)
 	if sequence.IsPlainName(o.Name) {
