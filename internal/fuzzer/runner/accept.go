@@ -86,7 +86,7 @@ func (r *Result) ClosingLines(f *Failure) (lines []string) {
 	}
 
 	where := "in a file with //go:build lockstep"
-	if r.WithoutModule {
+	if r.IsOfTest {
 		where = "beside lockstepFSM"
 	}
 	lines = append(lines, "If it is no defect, accept it "+where+":")

@@ -74,7 +74,7 @@ func (p *Program) excusing(rules gostate.TwinOptions, checks ...accept.Check) go
 func inField(check accept.Check, path string) accept.Finding {
 	f := accept.In(check, path)
 	if f.Subject == "" {
-		f.Subject = "state"
+		f.Subject = "the state"
 	}
 	return f
 }

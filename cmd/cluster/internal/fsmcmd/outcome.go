@@ -34,6 +34,8 @@ type Outcome struct {
 	foundAfter map[string]float64 // seconds, by key
 	isReplay   bool
 	replays    []runner.Replay
+	// isOfTest is as in runner.Result.
+	isOfTest bool
 	// replayed has the file in which a replay has found a violation.
 	replayed map[*fsmcheck.Violation]string
 }
@@ -54,6 +56,7 @@ func (o *Outcome) addCorpus(read int, skipped []error) {
 func (o *Outcome) addBuild(b *fsmbuild.Built) {
 	o.Describe = b.Program.Describe
 	o.accepted = b.Accepted
+	o.isOfTest = true
 	o.Caveats = append(o.Caveats, b.Caveats...)
 	if len(b.Warnings) > 0 {
 		o.Caveats = append(o.Caveats, "the build gave "+display.Count(uint64(len(b.Warnings)), "warning"))

@@ -25,7 +25,8 @@ func (o *Outcome) Report() *runner.Result {
 		Steps: o.Stats.Entries, Seconds: o.Stats.Elapsed.Seconds(), Replays: o.replays,
 		Violations: o.failures(o.Violations), Warnings: o.failures(o.Warnings),
 		Canisters: []runner.CanisterResult{o.counts()}, Faults: map[sequence.Fault]uint64{},
-		Corpus: o.Corpus, CorpusFiles: o.CorpusFiles, UnitTests: o.UnitTests, Accepted: []*accept.Set{o.accepted}}
+		Corpus: o.Corpus, CorpusFiles: o.CorpusFiles, UnitTests: o.UnitTests, Accepted: []*accept.Set{o.accepted},
+		IsOfTest: o.isOfTest}
 
 	// With terms, the output says how to state a property. That is no help while nothing is judged.
 	if o.Stats.Judged > 0 || len(o.Violations) > 0 {

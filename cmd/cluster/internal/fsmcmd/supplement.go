@@ -223,6 +223,7 @@ func (s *Supplement) buildAndJudge(ctx context.Context, r *run, a *runner.App) e
 	// The module's build has given the warnings and the caveats of the source.
 	r.outcome.Describe = r.built.Program.Describe
 	r.built.Accepted = a.Accepted
+	r.outcome.accepted = a.Accepted
 	if !a.ChoosesEntries() {
 		r.built.Program.Renamings = nil
 	}
