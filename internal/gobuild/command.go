@@ -50,14 +50,18 @@ func (s *source) inferCommands(program *infer.Program, m method) *command.Method
 		return nil
 	}
 	found := program.Method(m.fn, gotypes.Params(m.fn))
-
-	// A walk may lose an entry in the list of ApplyBatch. Apply takes the same commands.
-	isBatch := s.fsm != nil && s.fsm.ApplyBatch != nil && m.kind == update
-	if isBatch && (found == nil || found.Forms == nil) {
-		alone := s.adapterMethod("ApplyAlone")
-		return program.Method(alone, gotypes.Params(alone))
+	if s.fsm == nil || s.fsm.ApplyBatch == nil || m.kind != update {
+		return found
 	}
-	return found
+
+	// Apply takes the same commands as ApplyBatch, and a walk through it loses less. But Raft never calls it, so it may
+	// be a stub.
+	apply := s.adapterMethod("ApplyAlone")
+	alone := program.Method(apply, gotypes.Params(apply))
+	if alone == nil || found != nil && len(found.Forms) > len(alone.Forms) {
+		return found
+	}
+	return alone
 }
 
 // tokenName matches the names of values that a program has issued itself, and that are opaque to its clients. Its

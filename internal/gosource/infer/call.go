@@ -47,6 +47,8 @@ func (w *walk) builtin(e *ast.CallExpr) value {
 		if in, ok := w.eval(e.Args[0]).(input); ok {
 			w.touch(in.at)
 		}
+	case "append":
+		return w.appended(e)
 	default:
 		w.read(e.Args...)
 	}
@@ -192,7 +194,7 @@ func (w *walk) declareAll(frame *frame, list *ast.FieldList, values tuple) (cell
 	for _, field := range list.List {
 		if _, isVariadic := field.Type.(*ast.Ellipsis); isVariadic {
 			w.escape(values)
-			break
+			values = tuple{w.variadic(field, values)}
 		}
 		for i := range max(len(field.Names), 1) {
 			var v value
@@ -209,8 +211,21 @@ func (w *walk) declareAll(frame *frame, list *ast.FieldList, values tuple) (cell
 	return cells
 }
 
-// merge returns the result of a function, given the operands of its return statements. The last known value counts,
-// since the earlier ones mostly come with an error. The others escape.
+// variadic returns the value of a variadic parameter, given the remaining arguments. One of them may be a whole list.
+func (w *walk) variadic(param *ast.Field, args tuple) value {
+	t := types.NewSlice(w.Info.TypeOf(param.Type.(*ast.Ellipsis).Elt))
+	if len(args) != 1 || !isFollowedList(t) {
+		return nil
+	}
+
+	_, isList := args[0].(*list)
+	if given := dynamicType(args[0]); isList || given != nil && types.Identical(given.Underlying(), t) {
+		return args[0]
+	}
+	return listOf(t, args[0])
+}
+
+// merge returns the result of a function, given the operands of its return statements.
 func (w *walk) merge(returned []tuple) value {
 	var results tuple
 	for _, operands := range returned {
@@ -218,17 +233,7 @@ func (w *walk) merge(returned []tuple) value {
 			if i == len(results) {
 				results = append(results, nil)
 			}
-
-			// A zero struct beside an error must not replace a decoded value.
-			_, isLiteral := v.(*record)
-			switch {
-			case !isKnown(v) || v == results[i]:
-			case isLiteral && results[i] != nil:
-				w.escape(v)
-			default:
-				w.escape(results[i])
-				results[i] = v
-			}
+			results[i] = w.either(results[i], v)
 		}
 	}
 

@@ -1,7 +1,8 @@
 // Package infer finds the commands that a Go method decodes from its arguments, by reading the source.
 //
-// A walk follows the arguments through the user's functions, closures and tables of handlers. It notes which bytes are
-// decoded into which type, which values are compared with constants, and which fields are read:
+// A walk follows the arguments through the user's functions, closures and tables of handlers, and through the structs
+// and lists that the program builds (composite.go). It notes which bytes are decoded into which type, which values are
+// compared with constants, and which fields are read:
 //
 //	walk (statement.go, expression.go, call.go, decoder.go) ─▶ facts
 //	  ▲                                                          │ a value that selects the kind of command?

@@ -86,6 +86,10 @@ func (w *walk) address(e ast.Expr) value {
 		}
 	}
 
+	if part := w.unknownPart(e); part != nil {
+		return part
+	}
+
 	v := w.eval(e)
 	if in, ok := v.(input); ok {
 		return in
@@ -150,7 +154,7 @@ func (w *walk) fieldAt(v value, t types.Type, path []int) value {
 func (w *walk) field(v value, f *types.Var) value {
 	switch s := contents(contents(v)).(type) {
 	case *record:
-		return s.fields[f.Origin()]
+		return s.get(f)
 	case input:
 		// The field of a generic struct has its concrete type only in the input's own struct.
 		if own := fieldNamed(s.at.typ, f.Name()); own != nil {
@@ -167,10 +171,14 @@ func fieldNamed(t types.Type, name string) *types.Var {
 }
 
 // element returns any element of a list.
-func (w *walk) element(list value) value {
-	in, ok := contents(list).(input)
+func (w *walk) element(v value) value {
+	if l, ok := contents(v).(*list); ok {
+		return l.item.value
+	}
+
+	in, ok := contents(v).(input)
 	if !ok || elemOf(pointee(in.at.typ)) == nil || isByte(elemOf(pointee(in.at.typ))) {
-		w.escape(list)
+		w.escape(v)
 		return nil
 	}
 	w.touch(in.at)
@@ -275,65 +283,4 @@ func noteFlags(v value, mask constant, keeps bool) {
 func isSingleBit(c constant) bool {
 	n, _ := goconstant.Uint64Val(c.value)
 	return n&(n-1) == 0
-}
-
-func (w *walk) literal(e *ast.CompositeLit) value {
-	t := w.typeOf(e)
-	if s, ok := pointee(t).Underlying().(*types.Struct); ok {
-		return w.structLiteral(e, pointee(t), s)
-	}
-
-	position := 0
-	for _, item := range e.Elts {
-		var key value = integerConstant(int64(position), "")
-		if pair, ok := item.(*ast.KeyValueExpr); ok {
-			key, item = w.eval(pair.Key), pair.Value
-		}
-		position, _ = offsetOf(key)
-		position++
-
-		if c, ok := key.(constant); ok && isTable(t) {
-			w.addEntry(t, entry{c, w.eval(item)})
-		} else {
-			w.escape(key)
-			w.read(item)
-		}
-	}
-	return nil
-}
-
-func (w *walk) structLiteral(e *ast.CompositeLit, t types.Type, s *types.Struct) value {
-	r := &record{typ: t, fields: map[*types.Var]value{}}
-	for i, item := range e.Elts {
-		// Since Go 1.27, a key may name a promoted field. So there may be more elements than fields.
-		path := []int{i}
-		if pair, ok := item.(*ast.KeyValueExpr); ok {
-			key := w.Info.Uses[pair.Key.(*ast.Ident)]
-			_, path, _ = types.LookupFieldOrMethod(s, false, key.Pkg(), key.Name())
-			item = pair.Value
-		}
-
-		// Assignments to fields are not followed, so the value may change unseen.
-		v := w.eval(item)
-		if _, isConstant := v.(constant); !isConstant {
-			r.set(s, path, v)
-		}
-	}
-	return r
-}
-
-// set sets the field that a path of indices leads to from s, the type of r. It creates the embedded records on the way.
-func (r *record) set(s *types.Struct, path []int, v value) {
-	f := s.Field(path[0])
-	if len(path) == 1 {
-		r.fields[f.Origin()] = v
-		return
-	}
-
-	embedded, ok := r.fields[f.Origin()].(*record)
-	if !ok {
-		embedded = &record{typ: f.Type(), fields: map[*types.Var]value{}}
-		r.fields[f.Origin()] = embedded
-	}
-	embedded.set(pointee(f.Type()).Underlying().(*types.Struct), path[1:], v)
 }

@@ -291,6 +291,9 @@ func (w *walk) store(target ast.Expr, v value) {
 		w.escape(pointer)
 	default:
 		w.read(target)
+		if isKnown(v) {
+			variable = w.unknownPart(target)
+		}
 	}
 	if variable == nil {
 		return

@@ -27,11 +27,14 @@ type cell struct {
 	escaped bool
 }
 
-// record is a struct literal.
+// record is a struct that the program has built. A field without a cell is unknown.
 type record struct {
 	typ    types.Type
-	fields map[*types.Var]value
+	fields map[*types.Var]*cell
 }
+
+// list is a slice or an array that the program has built. One item stands for all its elements.
+type list struct{ item *cell }
 
 // stream is a reader of an input. A decoder also has a format, and counts its values.
 type stream struct {

@@ -66,8 +66,10 @@ func (w *walk) escape(v value) {
 		w.escape(v.value)
 	case *record:
 		for field := range v.typ.Underlying().(*types.Struct).Fields() {
-			w.escape(v.fields[field.Origin()])
+			w.escape(v.get(field))
 		}
+	case *list:
+		w.escape(v.item.value)
 	case *function:
 		if w.escape(v.receiver); v.literal != nil {
 			w.escape(w.invoke(v, nil))
