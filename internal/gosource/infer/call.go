@@ -122,22 +122,37 @@ const maxImplementations = 4
 
 // dispatch walks through a call of an interface's method.
 func (w *walk) dispatch(abstract *types.Func, receiver value, args tuple) value {
-	if t := dynamicType(receiver); t != nil {
-		o, path, _ := types.LookupFieldOrMethod(t, true, abstract.Pkg(), abstract.Name())
-		if fn, ok := o.(*types.Func); ok && !gotypes.IsAbstract(fn) {
-			return w.invoke(&function{declared: fn, receiver: w.fieldAt(receiver, t, path[:len(path)-1]), bound: true}, args)
-		}
+	if result, found := w.callMethod(abstract, receiver, args); found {
+		return result
 	}
 
 	// A codec in a field of the state, say, is one of the user's types. It may also be a library's.
 	w.escape(append(tuple{receiver}, args...))
 	var results []tuple
+	if at := decodedInterface(receiver); at != nil {
+		results = w.dispatchToCases(at, abstract, args)
+	}
 	for _, fn := range w.Implementations(abstract) {
 		if len(results) < maxImplementations && slices.ContainsFunc(args, isKnown) {
 			results = append(results, asTuple(w.invoke(&function{declared: fn, bound: true}, args)))
 		}
 	}
 	return w.merge(results)
+}
+
+// callMethod is dispatch for a receiver whose type is known. It reports whether that type has the method.
+func (w *walk) callMethod(abstract *types.Func, receiver value, args tuple) (result value, found bool) {
+	t := dynamicType(receiver)
+	if t == nil {
+		return nil, false
+	}
+
+	o, path, _ := types.LookupFieldOrMethod(t, true, abstract.Pkg(), abstract.Name())
+	fn, ok := o.(*types.Func)
+	if !ok || gotypes.IsAbstract(fn) {
+		return nil, false
+	}
+	return w.invoke(&function{declared: fn, receiver: w.fieldAt(receiver, t, path[:len(path)-1]), bound: true}, args), true
 }
 
 // dynamicType returns the type of the value in an interface, or of the one that it points to, or nil.

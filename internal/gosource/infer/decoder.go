@@ -154,6 +154,11 @@ func (w *walk) callGenerated(f *function, args tuple) (result value, known bool)
 	if field := fieldNamed(receiver.Type(), strings.TrimPrefix(name, "Get")); field != nil && len(args) == 0 {
 		return w.field(f.receiver, field), true
 	}
+	if field, isGetter := strings.CutPrefix(name, "Get"); isGetter && len(args) == 0 {
+		if v := w.oneofField(f.receiver, receiver.Type(), field); v != nil {
+			return v, true
+		}
+	}
 	if isDecoder := (name == "Unmarshal" || name == "UnmarshalVT") && len(args) == 1; isDecoder {
 		if source := streamOf(args[0]); source != nil {
 			w.decode(&stream{input: source.input, format: command.Protobuf}, f.receiver, receiver.Type())

@@ -33,7 +33,7 @@ func (w *walk) eval(e ast.Expr) value {
 	case *ast.StarExpr:
 		return contents(w.eval(e.X))
 	case *ast.TypeAssertExpr:
-		return w.assertion(e)
+		return w.asserted(w.eval(e.X), w.typeOf(e.Type))
 	case *ast.IndexExpr:
 		return w.index(e)
 	case *ast.IndexListExpr:
@@ -101,15 +101,6 @@ func (w *walk) address(e ast.Expr) value {
 }
 
 func (w *walk) typeOf(e ast.Expr) types.Type { return w.frame.concrete(w.Info.TypeOf(e)) }
-
-func (w *walk) assertion(e *ast.TypeAssertExpr) value {
-	v := w.eval(e.X)
-	if in, isInput := v.(input); e.Type == nil || isInput && types.IsInterface(in.at.typ) {
-		w.escape(v) // the cases of an interface have no places
-		return nil
-	}
-	return v
-}
 
 func (w *walk) selector(e *ast.SelectorExpr) value {
 	selection := w.Info.Selections[e]

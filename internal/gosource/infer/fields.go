@@ -111,8 +111,21 @@ func (b builder) oneof(t types.Type, at *place) *command.Shape {
 	choice := &command.Shape{Kind: command.Choice}
 	for _, wrapper := range b.OneofCases(t) {
 		s := wrapper.Underlying().(*types.Struct)
-		if field, ok := b.protobufField(s.Field(0), reflect.StructTag(s.Tag(0)), at.field(s.Field(0))); ok {
+
+		// The kinds within a case differ only in their shapes.
+		var field command.Field
+		shape := b.caseShape(at.caseOf(wrapper), func(b builder, p *place) *command.Shape {
+			kind, ok := b.protobufField(s.Field(0), reflect.StructTag(s.Tag(0)), p.field(s.Field(0)))
+			if !ok {
+				return nil
+			}
+			field = kind
 			field.Shape.Required = field.Shape.Kind == command.Pointer
+			return field.Shape
+		})
+
+		if shape != nil {
+			field.Shape = shape
 			choice.Fields = append(choice.Fields, field)
 		}
 	}

@@ -15,7 +15,7 @@ type place struct {
 	parent   *place
 	typ      types.Type
 	children map[string]*place
-	// element is the nearest element of a list at or above this place, or nil.
+	// element is the nearest element of a list, or case of an interface, at or above this place, or nil.
 	element *place
 	// A value that is decoded from the parent's bytes has a decoding, and a number at their start has a header.
 	decoding *decoding

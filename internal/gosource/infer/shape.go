@@ -211,7 +211,7 @@ func (b builder) interfaceShape(t types.Type, p *place) *command.Shape {
 		if !types.Implements(r.typ, methods) {
 			continue
 		}
-		if s := b.value(p.child(r.name, pointee(r.typ))); s != nil {
+		if s := b.caseShape(p.caseOf(r.typ), builder.value); s != nil {
 			choice.Fields = append(choice.Fields, command.Field{Name: typeName(r.typ), Wire: r.name, Shape: s})
 		}
 	}

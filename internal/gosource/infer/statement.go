@@ -22,6 +22,8 @@ func (w *walk) statement(s ast.Stmt) (ends bool) {
 		return w.ifStatement(s)
 	case *ast.SwitchStmt:
 		return w.switchStatement(s)
+	case *ast.TypeSwitchStmt:
+		w.typeSwitch(s)
 	case *ast.ReturnStmt:
 		w.returnStatement(s)
 		return true
@@ -42,7 +44,7 @@ func (w *walk) statement(s ast.Stmt) (ends bool) {
 	case *ast.IncDecStmt:
 		w.store(s.X, nil)
 	case nil:
-	default: // for, select, send, type switch
+	default: // for, select, send
 		w.visitParts(s)
 	}
 	return false
