@@ -204,6 +204,12 @@ func (v *Generator) composite(out []byte, t *candid.Type, depth int) []byte {
 	full := depth >= MaxDepth || v.Room <= 0
 	switch t.Kind {
 	case candid.Opt:
+		if v.IsNilableList(t) {
+			if full || v.WithProbability(nilListPercent) {
+				return append(out, 0)
+			}
+			return v.AppendValue(append(out, 1), t.Elem, depth)
+		}
 		if full || v.sizes.Of(t.Elem) == value.NoValue || v.WithProbability(v.nullPercent(depth)) {
 			return append(out, 0)
 		}
@@ -229,6 +235,14 @@ func (v *Generator) composite(out []byte, t *candid.Type, depth int) []byte {
 		return v.AppendValue(binary.AppendUvarint(out, uint64(i)), t.Fields[i].Type, depth+1)
 	}
 	return out
+}
+
+const nilListPercent = 15
+
+// IsNilableList reports whether t is an optional vector of a Go package, as a slice or a map in a command is. The option
+// only tells nil from empty, so it is seldom null, and is no level of nesting.
+func (v *Generator) IsNilableList(t *candid.Type) bool {
+	return v.IsGoPackage() && t.Kind == candid.Opt && t.Elem.Resolved().Kind == candid.Vec
 }
 
 // nullPercent returns the percentage of optional values that are null. It is higher in a sequence without boundary

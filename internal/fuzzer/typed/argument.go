@@ -85,7 +85,11 @@ func (b *builder) appendValue(out []byte, t *candid.Type, p *place, depth int) [
 	}
 	b.values.Room--
 
-	inner := func(id uint32, t *candid.Type) { out = b.appendValue(out, t, b.enter(p, id), depth+1) }
+	innerDepth := depth + 1
+	if b.values.IsNilableList(t) {
+		innerDepth = depth
+	}
+	inner := func(id uint32, t *candid.Type) { out = b.appendValue(out, t, b.enter(p, id), innerDepth) }
 	switch {
 	case p.class != value.None && p.class != value.Principal || t.Kind == candid.Float32 || t.Kind == candid.Float64:
 		return b.appendScalar(out, p)

@@ -66,7 +66,8 @@ func (list *choices) addStructure(p *place, depth int, values *generate.Generato
 	case t.Kind == candid.Bool:
 		list.add(groupUsual, 1.5, nil)
 		list.add(groupUsual, 1, nil)
-	case t.Kind == candid.Opt && values.Fits(t.Elem) && depth == 0: // mostly a whole request
+	case t.Kind == candid.Opt && values.Fits(t.Elem) && depth == 0, // mostly a whole request
+		values.IsNilableList(t):
 		list.add(groupUsual, 0.1, nil)
 		list.add(groupUsual, 1, nil)
 	case t.Kind == candid.Opt && values.Fits(t.Elem):

@@ -111,6 +111,32 @@ func TestEmptyFieldsStayNil(t *testing.T) {
 	}
 }
 
+// Package infer describes a slice or a map as a pointer to one. Earlier releases sent no empty ones, and the bytes that
+// they have saved must stay commands.
+func TestAPointerTellsEmptyFromAbsent(t *testing.T) {
+	type fields struct {
+		List []bool
+		Map  map[string]bool
+	}
+	list, table := listOf(boolShape), mapOf(stringShape, boolShape)
+	earlier := structOf("", field("List", list), field("Map", table))
+	shape := structOf("", field("List", pointerTo(list)), field("Map", pointerTo(table)))
+
+	for format := range libraries {
+		want := fields{List: []bool{}, Map: map[string]bool{}}
+		if format == Gob {
+			want.List = nil
+		}
+		expectDecoded(t, format, encode(t, encodedAs(format, shape), []any{[]any{}, []any{}}), want)
+		expectDecoded(t, format, encode(t, encodedAs(format, shape), []any{nil, nil}), fields{})
+
+		saved := encode(t, encodedAs(format, earlier), []any{[]any{true}, []any{}})
+		if f, _ := applyMethod(t, encodedAs(format, shape)).Decode(applyMessage(string(saved))); f == nil {
+			t.Errorf("%s: %q is no longer a command", format, saved)
+		}
+	}
+}
+
 func TestAStreamHasSeveralValues(t *testing.T) {
 	for format := range libraries {
 		command := encodedAs(format, intOf(8), intOf(8), pointShape)

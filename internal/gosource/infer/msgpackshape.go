@@ -90,7 +90,7 @@ func (b builder) msgpackFields(s *types.Struct, p *place) (fields []command.Fiel
 		}
 
 		f := m.field()
-		if shape := inner.valueAs(f.Type(), at, f); shape != nil {
+		if shape := b.nilable(inner.valueAs(f.Type(), at, f)); shape != nil {
 			fields = append(fields, command.Field{Name: f.Name(), Wire: m.key, Number: i + 1, Shape: shape})
 		}
 	}

@@ -15,7 +15,7 @@ func TestShapesInJSON(t *testing.T) {
 		source: `
 			type Command struct{ A *bool; B []*bool; C [2]bool; D map[int8]*bool; E any; F json.Number }
 			func (f *FSM) Apply(data []byte) { json.Unmarshal(data, new(Command)) }`,
-		want: `json(Command{A *bool, B []&bool, C [2]bool, D map[int8]&bool, E string, F int64})`,
+		want: `json(Command{A *bool, B *[]&bool, C [2]bool, D *map[int8]&bool, E string, F int64})`,
 	}, {
 		name: "fields that JSON cannot carry",
 		source: `
@@ -32,7 +32,7 @@ func TestShapesInJSON(t *testing.T) {
 				D bool   "json:\"-\""
 			}
 			func (f *FSM) Apply(data []byte) { json.Unmarshal(data, new(Command)) }`,
-		want: `json(Command{A:a bool, B quoted int64, C []bool})`,
+		want: `json(Command{A:a bool, B quoted int64, C *[]bool})`,
 	}, {
 		name: "embedded structs",
 		source: `
@@ -127,6 +127,19 @@ func TestShapesInOtherFormats(t *testing.T) {
 				d.Decode(new(Command))
 			}`,
 		want: `gob(uint8, Command{Key string, V choice(string string)})`,
+	}, {
+		name: "gob has empty maps, but no empty slices",
+		source: `
+			type Command struct{ L []bool; M map[string]bool }
+			func (f *FSM) Apply(data []byte) { gob.NewDecoder(bytes.NewReader(data)).Decode(new(Command)) }`,
+		want: `gob(Command{L []bool, M *map[string]bool})`,
+	}, {
+		name: "MessagePack has both",
+		source: `
+			import "github.com/vmihailenco/msgpack/v5"
+			type Command struct{ L []bool; M map[string]bool }
+			func (f *FSM) Apply(data []byte) { msgpack.Unmarshal(data, new(Command)) }`,
+		want: `msgpack(Command{L#1 *[]bool, M#2 *map[string]bool})`,
 	}, {
 		name: "gob with registered types",
 		source: `
