@@ -137,6 +137,15 @@ func (a *App) addEntryNotes(r *Result, c *CanisterResult) {
 	}
 
 	m := a.Last.ByName[metadata.ApplyExport]
+	switch {
+	case m.recorded:
+		r.fsmGaps = append(r.fsmGaps,
+			wording.Format("%s got only recorded entries, since the type of its commands was not found", c.applyTitle()))
+	case a.Last.Commands[m.Name] == nil && len(m.Args) == 0: // addUnknownCommands names those with a known reason
+		r.fsmGaps = append(r.fsmGaps,
+			wording.Format("%s got random bytes, since the type of its commands was not found", c.applyTitle()))
+	}
+
 	allInferred := m.kinds != nil && a.Last.Commands[m.Name].Unknown == "" && !apply.decoded
 	if !allInferred && !apply.byBranch {
 		r.fsmGaps = append(r.fsmGaps, wording.Format("the kinds of command of %s could not be counted", c.applyTitle()))
