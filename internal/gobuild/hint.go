@@ -12,6 +12,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
+	"github.com/lockstep-raft/lockstep/internal/gosource/infer"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
 )
 
@@ -24,13 +25,16 @@ type hinter struct {
 	section hints.Section
 	// compared has the constants with which the code compares each field or parameter.
 	compared map[types.Object]*Constants
+	// conversions has the fields and parameters that become enumerations.
+	conversions infer.Conversions
 	// seen has the defined types that were entered. The interface has each of them once.
 	seen map[string]bool
 }
 
 // hints returns the contents of the section hints.Metadata.
 func (s *source) hints(p *program) string {
-	h := &hinter{source: s, compared: map[types.Object]*Constants{}, seen: map[string]bool{}}
+	h := &hinter{source: s, compared: map[types.Object]*Constants{}, seen: map[string]bool{},
+		conversions: infer.FindConversions(s.Code)}
 	h.section.Params = map[string][]string{}
 	h.section.Enums = s.enums()
 	for _, file := range s.Files {
@@ -187,6 +191,9 @@ func (h *hinter) add(at hints.Place, t types.Type, holder types.Object) {
 		if h.section.Enums[gotypes.QualifiedName(named)] != nil {
 			at.Enum = gotypes.QualifiedName(named)
 		}
+	}
+	if converted := h.conversions[holder]; isBasic && !isDefined && converted != nil {
+		at.Declared = h.declared(converted)
 	}
 	if c := h.compared[holder]; isBasic && c != nil {
 		at.Compared = *c

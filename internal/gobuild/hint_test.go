@@ -18,7 +18,7 @@ type Size string
 const (Small Size = "small"; Large Size = "large")
 func (*Size) UnmarshalJSON([]byte) error { return nil }
 type Key [4]byte
-type Item struct { Sizes map[Key]*Size; Mode string; Day time.Weekday; Next *Item; File, Key string }
+type Item struct { Sizes map[Key]*Size; Mode string; Day time.Weekday; Next *Item; File, Key, Fit string }
 
 var code = regexp.MustCompile("^[a-z]+$")
 
@@ -29,7 +29,7 @@ func (*T) Put(item *Item, maxCount int) (int, Size, error) {
 	if !strings.HasSuffix(strings.ToLower(item.File), ".pdf") && path.Ext(item.File) != ".c" { return 0, "", nil }
 	switch { case strings.HasPrefix(item.Key, "k%"), strings.TrimSpace(item.Key) == "root": }
 	if 7 < maxCount || code.MatchString(item.Mode) { return 0, "", nil }
-	return 1, Small, nil
+	return 1, Size(item.Fit), nil
 }
 `}))
 	if err != nil {
@@ -63,6 +63,7 @@ func (*T) Put(item *Item, maxCount int) (int, Size, error) {
 		"{time.Weekday time.Weekday 0 {[5 1 6 0 4 2 3] []} {[] []} false}": field(item, "day"),
 		"{  0 {[] []} {[] [a.pdf b.pdf a.c b.c]} false}":                   field(item, "file"),
 		"{  0 {[] []} {[] [k%a k%b root]} false}":                          field(item, "key"),
+		"{  0 {[] [large small]} {[] []} false}":                           field(item, "fit"),
 		"{  0 {[] []} {[7] []} false}":                                     put.Args[1],
 	} {
 		if got := fmt.Sprint(*h.Of(of)); got != want {

@@ -34,6 +34,8 @@ type Program struct {
 	registered []registration
 	// compared has the constants that a field is compared with anywhere, such as after it was stored.
 	compared map[*types.Var]*comparison
+	// conversions has the fields that become enumerations.
+	conversions Conversions
 	// handle has the options that the program sets on a codec.MsgpackHandle.
 	handle dialect
 }
@@ -52,7 +54,7 @@ type registration struct {
 // New reads the declarations of a program, and walks through its initialization.
 func New(s Source) *Program {
 	p := &Program{Source: s, globals: newFrame(nil), tables: map[string][]entry{},
-		compared: map[*types.Var]*comparison{}}
+		compared: map[*types.Var]*comparison{}, conversions: FindConversions(s.Code)}
 	p.findComparisons()
 	p.findHandleOptions()
 

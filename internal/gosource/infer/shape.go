@@ -261,14 +261,18 @@ func (b builder) scalar(t types.Type, p *place, field *types.Var) *command.Shape
 	return &s
 }
 
-// usualValues returns the constants of an enumeration, or else those that the program compares a value with.
+// usualValues returns the constants of an enumeration, or else those that the program compares a value with, and those
+// of the enumeration that it converts the value to.
 func (b builder) usualValues(t types.Type, p *place, field *types.Var) []constant {
 	if declared := enumeration(t); declared != nil {
 		return declared
 	}
 
-	var all *comparison
-	for _, c := range []*comparison{b.facts.compared[p], b.compared[field]} {
+	var all, converted *comparison
+	if to := b.conversions[field]; to != nil {
+		converted = &comparison{constants: enumeration(to), dispatches: true}
+	}
+	for _, c := range []*comparison{b.facts.compared[p], b.compared[field], converted} {
 		for i := 0; c != nil && i < len(c.constants); i++ {
 			if k := c.constants[i]; k.text() != "" && fits(k, t) {
 				all = all.with(k, c.dispatches)

@@ -65,6 +65,24 @@ func TestShapesInJSON(t *testing.T) {
 			func (f *FSM) Apply(data []byte) { json.Unmarshal(data, new(Command)) }`,
 		want: `json(Command{Role string(admin)})`,
 	}, {
+		name: "constants of the type that a field is converted to",
+		source: `
+			type Mode string
+			type Level int8
+			type Name string
+			const (Shared Mode = "s"; Alone Mode = "a"; Low Level = 1; High Level = 2; Root Name = "root")
+			type Command struct{ Direct, Parsed, Copied, Name string; Level int8 }
+			type request struct{ mode string }
+			func parse(text string) Mode { return Mode(strings.ToLower(text)) }
+			func run(c Command) {
+				r := request{mode: c.Copied}
+				copied := r.mode
+				store.Use(Mode(c.Direct), parse(c.Parsed), Mode(copied), Name(c.Name), Level(c.Level))
+			}
+			func (f *FSM) Apply(data []byte) { json.Unmarshal(data, new(Command)) }`,
+		want: `json(Command{Direct string(Shared|Alone), Parsed string(Shared|Alone), Copied string(Shared|Alone), ` +
+			`Name string, Level int8(Low|High)})`,
+	}, {
 		name: "types that parse themselves",
 		source: `
 			type Text int
