@@ -158,7 +158,7 @@ func serve(t *testing.T, b *Built, data string) string {
 	}
 	defer p.Stop()
 	call := func(r protocol.Request) *protocol.Response {
-		response, err := p.Call(r, time.Minute)
+		response, err := p.Call(r, process.Limit{Time: time.Minute})
 		if err != nil || response.Error+response.Panic != "" {
 			t.Fatalf("%s: %v %+v", r.Op, err, response)
 		}

@@ -1,0 +1,80 @@
+package fsmbuild
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+)
+
+// withoutFunction has no lockstepFSM(t), and tests that do not compile. The host sees a constructor with a shorter name.
+var withoutFunction = map[string]string{
+	"go.mod":       "module m\n\ngo 1.22\n",
+	"raft/raft.go": ownRaft,
+	"main.go": `package main
+import ("fmt"; "io"; "time"; "m/raft")
+type Store struct{}
+type fsm Store
+type zero struct{ fsm }
+func NewStore(name string, kept int, wait time.Duration, peers []string, share float32, on bool) *Store {
+	if got := fmt.Sprintln(name, kept, wait, peers, share, on); got != "a\" 4 -5ns [b c] 0.1 true\n" { panic(got) }
+	return &Store{}
+}
+func (*Store) InvariantOfBase() bool { return true }
+func (*fsm) Apply(*raft.Log) any { return nil }
+func main() {}` + snapshots("fsm"),
+	"server.go":    "//go:build !wasip1\n\npackage main\nfunc New() *Store { panic(0) }",
+	"tagged.go":    "//go:build lockstep\n\npackage main\nfunc lockstepFSM() zero { return zero{} }",
+	"main_test.go": "package main\nfunc TestMain() { typo() }",
+}
+
+func TestMachineOfAModule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("links test binaries")
+	}
+	dir := testfiles.Write(t, withoutFunction)
+	arg, err := candid.Encode(`(opt "a\"", null, opt (-5 : int64), opt vec {"b"; "c"}, opt (0.1 : float32), opt true)`, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, c := range []struct {
+		name    string
+		machine metadata.FSM
+		arg     []byte
+		want    string
+	}{
+		{name: "constructor", arg: arg, want: "main.fsm [InvariantOfBase]", machine: metadata.FSM{Type: "fsm",
+			Constructor: "NewStore", Creation: `(*fsm)(NewStore("node1", 4, time.Minute, nil, 4, false))`}},
+		{name: "zero value", want: "main.zero []", machine: metadata.FSM{Type: "zero", Creation: "new(zero)"}},
+		{name: "function", want: "main.zero []",
+			machine: metadata.FSM{Type: "zero", Constructor: "lockstepFSM", Creation: "lockstepFSM()"}},
+		{name: "only for wasip1", want: "do not create the machine as newForWasm()",
+			machine: metadata.FSM{Type: "fsm", Constructor: "newForWasm", Creation: "newForWasm()"}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			scratch := t.TempDir()
+			_, err := sandbox.Run(t.Context(), sandbox.Command{Path: scratch + "/absent", Dir: scratch, Server: true})
+			if errors.Is(err, sandbox.ErrUnavailable) {
+				t.Skip(err)
+			}
+
+			module := &gobuild.ModuleFSM{FSM: &c.machine, Arg: c.arg}
+			b, err := Build(t.Context(), dir, Options{Scratch: scratch, Module: module})
+			var got string
+			if err != nil {
+				got = err.Error()
+			} else {
+				got = serve(t, b, "")
+			}
+			if !strings.Contains(got, c.want) {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
