@@ -323,6 +323,10 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	if err := o.recordCommand(c, target); err != nil {
 		return err
 	}
+	if os.Getenv("GOGC") == "" {
+		// Collect garbage less often: the live heap is small, and each step allocates.
+		defer debug.SetGCPercent(debug.SetGCPercent(400))
+	}
 
 	// A replay of logs alone has no result of the modules.
 	var result *runner.Result
@@ -339,10 +343,6 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 // runModules replays the sequences, or searches if there are none. It gives the search's logs to the supplement.
 func (f *fuzzOutput) runModules(app *application.App, supplement *fsmcmd.Supplement,
 	sequences []*sequence.Sequence) (result *runner.Result, err error) {
-	if os.Getenv("GOGC") == "" {
-		// Collect garbage less often: the live heap is small, and each step allocates.
-		defer debug.SetGCPercent(debug.SetGCPercent(400))
-	}
 	ctx, forget := cli.CancelledBySignal(f.c, "ending the search")
 	defer forget()
 

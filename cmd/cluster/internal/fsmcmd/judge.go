@@ -27,12 +27,10 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmc
 		r.outcome.Caveats = append(r.outcome.Caveats, "no entry was recorded, so all were generated")
 	}
 
-	// A saved panic is a violation without --fail-on, as in a replay. After a module's search, the limits are too low to
-	// leave any file to chance.
+	// A saved panic is a violation without --fail-on, as in a replay.
 	r.Phase(fuzzer.PhaseSearching)
 	for _, f := range files {
-		isSavedPanic := f.Problem == fsmcheck.Traps && !r.Options.FailOnPanics
-		if !isSavedPanic && !r.Options.Supplements {
+		if f.Problem != fsmcheck.Traps || r.Options.FailOnPanics {
 			continue
 		}
 		result, err := r.replayTogether(ctx, []*logfile.File{f})

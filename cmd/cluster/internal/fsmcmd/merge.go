@@ -43,8 +43,8 @@ func (m *merger) addSearch(keepGoing bool) {
 	m.addFailures(violations, m.unreported(o.failures(o.Warnings), false))
 
 	r.CorpusFiles.Total += m.files
-	if m.obstacle != "" {
-		r.CorpusFiles.NotRunnable += m.files
+	if r.Verdict != runner.Violation { // which may have ended the replays
+		r.CorpusFiles.NotRunnable += m.files - o.Corpus
 	}
 
 	r.Interrupted = r.Interrupted || o.Interrupted
@@ -105,7 +105,7 @@ func (m *merger) addLogNote() {
 // minorCaveat matches the judge's caveats that the module's verdict has too, or that only concern its speed. If their
 // wording changes, the verdict only gets longer.
 var minorCaveat = regexp.MustCompile(`^(local by a directive|compared without their layout|the kinds of command|` +
-	`each machine had a process|an open snapshot blocks)|not judged in time$`)
+	`each machine had a process|an open snapshot blocks)`)
 
 // sentence returns the end of a verdict for which the judge has run.
 func (m *merger) sentence() string {

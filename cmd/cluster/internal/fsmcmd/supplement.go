@@ -110,7 +110,7 @@ func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result
 		if s.isReplay && s.files[a.Name] == nil {
 			continue
 		}
-		if !s.isReplay && result.Verdict == runner.Violation && !s.Options.KeepGoing {
+		if !s.isReplay && (result.Interrupted || result.Verdict == runner.Violation && !s.Options.KeepGoing) {
 			break
 		}
 
@@ -156,6 +156,8 @@ func (s *Supplement) judge(c *cobra.Command, m *merger) {
 	}
 }
 
+const noValidEntry = "the search has no valid entry"
+
 // obstacle returns the reason why the judge cannot begin, or "".
 func (s *Supplement) obstacle(a *runner.App) string {
 	switch {
@@ -168,7 +170,7 @@ func (s *Supplement) obstacle(a *runner.App) string {
 	case s.Dirs[a.Name] == "":
 		return "a .wasm file has no source"
 	case len(s.logs[a.Name])+len(s.files[a.Name]) == 0:
-		return "the search has no valid entry"
+		return noValidEntry
 	}
 	return ""
 }
@@ -231,5 +233,36 @@ func (s *Supplement) buildAndJudge(ctx context.Context, r *run, a *runner.App) e
 	if s.isReplay {
 		return r.replay(ctx, s.files[a.Name])
 	}
-	return r.search(ctx, s.files[a.Name], s.logs[a.Name])
+	return r.supplementSearch(ctx, s.files[a.Name], s.logs[a.Name])
+}
+
+// supplementSearch is like search. It replays each file of the corpus first, since its limits would not reach them all.
+func (r *run) supplementSearch(ctx context.Context, files []*logfile.File, logs []fsmcheck.Log) error {
+	o := &r.outcome
+	for _, f := range files {
+		r.Phase("replaying the logs of the corpus")
+		result, err := r.replayTogether(ctx, []*logfile.File{f})
+		if err != nil || ctx.Err() != nil {
+			return err
+		}
+
+		o.Violations = addDistinct(o.Violations, result.Violations)
+		o.Warnings = addDistinct(o.Warnings, result.Warnings)
+		if len(o.Violations) > 0 && !r.Options.KeepGoing {
+			return nil
+		}
+		if len(result.Violations) > 0 || len(result.Undecided) == 0 {
+			o.Corpus++
+		}
+
+		// The entries of a saved violation may be generated, and would pass for recorded.
+		if f.Problem == "" {
+			logs = append(logs, f.Log)
+		}
+	}
+	if len(logs) == 0 {
+		o.Undecided = []string{noValidEntry}
+		return nil
+	}
+	return r.search(ctx, nil, logs)
 }

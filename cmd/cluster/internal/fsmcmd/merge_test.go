@@ -1,0 +1,87 @@
+package fsmcmd
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+)
+
+func newMerger(result *runner.Result, o Outcome) *merger {
+	o.Name = "kv"
+	app := &runner.App{Canister: &runner.Canister{Module: workload.Module{Name: "kv"}}, FSM: &metadata.FSM{}}
+	return &merger{app: app, result: result, outcome: &o}
+}
+
+func TestSupplementOnlyAdds(t *testing.T) {
+	names := func(check accept.Check, subject string) []accept.Finding {
+		return []accept.Finding{{Check: check, Subject: subject}}
+	}
+	clock := []*fsmcheck.Violation{{Headline: "Apply reads the clock", Findings: names(accept.Clock, "a.b")}}
+	panics := []*fsmcheck.Violation{{Headline: "Apply panics", Problem: fsmcheck.Traps,
+		Findings: names(accept.Panic, "Apply")}}
+	clockOfModule := []*runner.Failure{{Canister: "kv", Confirmed: true, Findings: names(accept.Clock, "a")}}
+	panicOfModule := func() []*runner.Failure { return []*runner.Failure{{Canister: "kv", Problem: sequence.ProblemTrap}} }
+
+	for _, c := range []struct {
+		name     string
+		module   runner.Result
+		native   Outcome
+		obstacle string
+		// want has the numbers of violations and warnings, and the verdict. text is in the summary.
+		want, text string
+	}{
+		{name: "both hold", module: runner.Result{Verdict: runner.Held},
+			native: Outcome{Result: fsmcheck.Result{Caveats: []string{"local by a directive: a", "no large state"}}},
+			want:   "0 0 held", text: ". kv also ran natively, on 2 logs, but no large state"},
+		{name: "no build", module: runner.Result{Verdict: runner.Held}, obstacle: "the native build failed",
+			want: "0 0 held", text: "large states were not tried (the native build failed)"},
+		{name: "undecided judge", module: runner.Result{Verdict: runner.Held},
+			native: Outcome{Result: fsmcheck.Result{Undecided: []string{"most logs were lost: Apply hangs"}}},
+			want:   "0 0 held", text: "were not tried (most logs were lost)"},
+		{name: "interrupt", module: runner.Result{Verdict: runner.Held}, native: Outcome{Interrupted: true},
+			obstacle: "interrupted", want: "0 0 undecided", text: "interrupted after"},
+		{name: "violation over undecided", module: runner.Result{Verdict: runner.Undecided},
+			native: Outcome{Result: fsmcheck.Result{Violations: clock}},
+			want:   "1 0 violation", text: "Apply reads the clock"},
+		{name: "known violation", module: runner.Result{Verdict: runner.Violation, Violations: clockOfModule},
+			native: Outcome{Result: fsmcheck.Result{Violations: clock}}, want: "1 0 violation"},
+		{name: "known panic", module: runner.Result{Verdict: runner.Held, Warnings: panicOfModule()},
+			native: Outcome{Result: fsmcheck.Result{Warnings: panics}}, want: "0 1 held"},
+		{name: "panic as a violation", module: runner.Result{Verdict: runner.Held, Warnings: panicOfModule()},
+			native: Outcome{Result: fsmcheck.Result{Violations: panics}}, want: "1 0 violation", text: "Apply panics"},
+	} {
+		c.native.Stats = judged
+		r := &c.module
+		m := newMerger(r, c.native)
+		m.obstacle = c.obstacle
+		m.addSearch(true)
+
+		got := fmt.Sprint(len(r.Violations), len(r.Warnings), " ", r.Verdict)
+		if got != c.want || !strings.Contains(r.Headline().String(), c.text) {
+			t.Errorf("%s: got %s: %s, want %s: %s", c.name, got, r.Headline(), c.want, c.text)
+		}
+	}
+}
+
+func TestLogThatWasNotReplayedIsNoPass(t *testing.T) {
+	for _, before := range []*runner.Result{nil, {Verdict: runner.Held}} {
+		m := newMerger(before, Outcome{})
+		m.files = 1
+		m.obstacle = "the native build failed"
+		m.cause = errors.New("undefined: raft.FSM")
+
+		r := m.addReplay()
+		if r.Verdict != runner.Undecided || !strings.Contains(r.Summary, "1 log of kv could not be replayed") ||
+			!strings.Contains(fmt.Sprint(r.Notes), "undefined: raft.FSM") {
+			t.Errorf("got %s: %s, %q", r.Verdict, r.Summary, r.Notes)
+		}
+	}
+}
