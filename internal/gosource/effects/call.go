@@ -17,10 +17,7 @@ func (f *flow) call(call ssa.CallInstruction) {
 	}
 
 	f.at.inCall = true
-	args := common.Args
-	if common.IsInvoke() {
-		args = append([]ssa.Value{common.Value}, args...)
-	}
+	args := operandsOf(call)
 
 	callees := f.calleesOf(call)
 	for _, c := range callees {
@@ -142,10 +139,8 @@ func (f *flow) callUnknown(value ssa.Value, args []ssa.Value, result *ssa.Call) 
 // fieldName returns the name of the field from which v was loaded, or "".
 func fieldName(v ssa.Value) string {
 	if load, ok := v.(*ssa.UnOp); ok {
-		if field, ok := load.X.(*ssa.FieldAddr); ok {
-			if s, ok := gotypes.WithoutPointer(field.X.Type()).Underlying().(*types.Struct); ok {
-				return s.Field(field.Field).Name()
-			}
+		if field := selectedField(load.X); field != nil {
+			return field.Name()
 		}
 	}
 	return ""

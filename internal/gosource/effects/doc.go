@@ -9,6 +9,10 @@
 //	call.go     the same for a call
 //	outside.go  Locks, Files, Clock and Randomness, from the code that is reached
 //	library.go  functions without a body: the table of libraries, then conventions
+//	path.go     finds the fields through which a function reaches a value
+//	field.go    WrittenFields: the fields of its receiver that a method writes
+//	argument.go Tracker: where a constructor keeps an argument, and what a method does with it
+//	value.go    follows such a value through one function
 //
 // # Answers
 //

@@ -44,6 +44,8 @@ type Graph struct {
 	summaries map[*ssa.Function]*summary
 	// stale has the functions that have used a summary which has grown since.
 	stale []*ssa.Function
+	// returned caches resultHolders.
+	returned map[*ssa.Function][]holder
 }
 
 // Whole returns the graph of all the user's code.
@@ -63,7 +65,7 @@ func (p *Program) Whole() *Graph {
 func (p *Program) Within(scope []ast.Node) *Graph {
 	g := &Graph{Program: p, scope: scope, inScope: map[ast.Node]bool{}, byFile: map[*token.File][]*ssa.Function{},
 		dynamic: map[ssa.CallInstruction][]*ssa.Function{}, summaries: map[*ssa.Function]*summary{},
-		implementations: map[*types.Func][]*types.Func{}}
+		implementations: map[*types.Func][]*types.Func{}, returned: map[*ssa.Function][]holder{}}
 	for _, decl := range scope {
 		g.inScope[decl] = true
 	}

@@ -35,6 +35,8 @@ var (
 	arithmeticName = firstWord(`And|Mul|Or|Sub`)
 	decodingName   = firstWord(`[dD]ecode|[uU]nmarshal`)
 	readingName    = firstWord(`Check|Contains|Find|Get|Has|Is|Len|Load|Lookup|Must|New|Now|Parse|String|Valid(ate)?`)
+	// handleName matches the commands that change only a handle, such as a cursor or a transaction, and not its data.
+	handleName = firstWord(`Close|Commit|Snapshot|Start|Stop|Wait|WriteTo`)
 	// reportingName also matches the methods that end a transaction or a lock after a failure.
 	reportingName = firstWord(`(?i:debug|err(or)?|info|log(ger)?|msg|f?print|trace|warn(ing)?|wrap)(f|ln|w)?|Str|With|` +
 		`Abort|Rollback|R?(Unl|L)ock`)

@@ -37,9 +37,8 @@ type summary struct {
 	users []*ssa.Function
 }
 
-// writesIn returns the sites of Writes, Reports and Keeps in n.
-func (g *Graph) writesIn(n ast.Node) (sites []Site) {
-	functions := g.functionsIn(n)
+// complete computes the summaries of functions, and of all that they call.
+func (g *Graph) complete(functions []*ssa.Function) {
 	for _, fn := range functions {
 		g.summaryOf(fn)
 	}
@@ -48,6 +47,12 @@ func (g *Graph) writesIn(n ast.Node) (sites []Site) {
 		g.stale = g.stale[1:]
 		g.summarize(fn)
 	}
+}
+
+// writesIn returns the sites of Writes, Reports and Keeps in n.
+func (g *Graph) writesIn(n ast.Node) (sites []Site) {
+	functions := g.functionsIn(n)
+	g.complete(functions)
 
 	for _, fn := range functions {
 		// What a literal does to captured variables stands where it is created, if they outlive that function.
