@@ -124,6 +124,31 @@ func (in *Inspection) Getters() (names []string) {
 	return names
 }
 
+// Risks returns the clauses of raftfsm.Risks for the machine of a test. A module has its own in metadata.FSM.Untested.
+func (in *Inspection) Risks() []string {
+	if !in.Source.IsTest(in.Function.Pos()) {
+		return nil
+	}
+	return in.source.risks(&program{directives: in.source.readDirectives()}, in.Appliers...)
+}
+
+// risks returns the clauses of raftfsm.Risks, without the methods and fields that directives excuse.
+func (s *source) risks(p *program, machines ...*raftfsm.Machine) []string {
+	var risks raftfsm.Risks
+	for _, machine := range machines {
+		var methods []*types.Func
+		for _, t := range machine.Types() {
+			for _, m := range s.exportedMethods(p, types.NewPointer(t)) {
+				if m.kind != property && !slices.Contains(p.localGetters, m.fn.Origin()) {
+					methods = append(methods, m.fn)
+				}
+			}
+		}
+		risks.Add(machine, methods, p.isLocal)
+	}
+	return risks.Clauses()
+}
+
 // isLocal reports whether a field, a package variable or a function may give each replica another value.
 func (p *program) isLocal(o types.Object) bool {
 	switch o := o.(type) {
@@ -248,6 +273,10 @@ func (s *source) describeFSM(p *program) *metadata.FSM {
 	isDisplaced := func(m method) bool { return m.kind == property && !p.discards(m.fn.Origin()) }
 	if other, _ := s.ordinaryProgram(); other != nil && slices.ContainsFunc(other.methods, isDisplaced) {
 		f.Untested = append(f.Untested, "the properties of "+other.stateType().Name()+" were not judged")
+	}
+
+	if failure := recovered(func() { f.Untested = append(f.Untested, s.risks(p, s.fsm)...) }); failure != nil {
+		s.warn(s.fsm.Type.Obj().Pos(), "the analysis of the replicated fields has failed (%v)", failure)
 	}
 	return f
 }

@@ -37,3 +37,27 @@ func (b *Base) SetSize() int { return 0 }
 		t.Errorf("without effects: got %s, want %s", got, want)
 	}
 }
+
+func TestRisksOnTheHost(t *testing.T) {
+	machine := strings.NewReplacer("keys map[string]int }", "keys map[string]int; node int }", "dir string",
+		"dir string, node int", "int{}}", "int{}, node: node}", "weigh(c.Key)", "s.node").Replace(hostMachine)
+	found, err := inspectModule(t, map[string]string{
+		"a.go": machine,
+		"a_test.go": hostTest + strings.Replace(opens, "TempDir()", "TempDir(), 1", 1) +
+			"func (s *store) Fill() { s.keys[``] = 1 }",
+		"b.go": `package a
+func (s *store) Expire() { clear(s.keys) }
+func (s *store) Excused() { clear(s.keys) }
+//lockstep:ignore
+func (s *store) Ignored() { clear(s.keys) }
+//lockstep:local store.Excused`})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	want := "Expire writes replicated fields outside Apply; " +
+		"Apply stores the constructor's argument node, which must be the same on all replicas"
+	if got := strings.Join(found.Risks(), "; "); got != want {
+		t.Errorf("got %s\nwant %s", got, want)
+	}
+}

@@ -123,6 +123,8 @@ func (*fsm) Restore(io.ReadCloser) error { return nil }`
 		{name: "mistyped field", files: files{"b.go": tagged + "//lockstep:local fsm.hit"}, want: "there is no fsm.hit"},
 		{name: "local method and variable", want: `^apply n skip.*compared \(calls\)`, files: files{"b.go": tagged +
 			"//lockstep:local Server.Hits, calls\nvar calls int\nfunc (*fsm) Calls() int { return calls }"}},
+		{name: "a write outside Apply", want: "skip_to_index Reset writes replicated fields outside Apply$",
+			files: files{"b.go": "package a\nfunc (s *Server) Reset() { s.n = 0 }\nfunc (s *Server) Hit() { s.hits++ }"}},
 		{name: "the server is not linted, and need not compile", want: asFSM, files: files{"b.go": `package a
 import ("os"; "syscall")
 func serve() { os.Open("x"); syscall.Flock(1, syscall.LOCK_EX) }`}},

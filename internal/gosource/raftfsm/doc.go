@@ -4,6 +4,9 @@
 //	Scan (syntax only) ─▶ go list ─▶ Find ─▶ type (machine.go) ─▶ constructor (constructor.go) ─▶ Adapter
 //	                                           └─▶ state on disk, or cgo? (obstacle.go) ─▶ a test's outline (outline.go)
 //
+// Risks (risk.go) names what tests cannot show: methods that write the replicated fields (replicated.go) outside the
+// log (writer.go), and arguments of the constructor that entries depend on (identity.go).
+//
 // # Invariants
 //
 //   - A machine is recognized by the shape of its methods, since some programs have their own copy of raft.

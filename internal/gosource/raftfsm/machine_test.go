@@ -17,7 +17,10 @@ var libraries = map[string]string{
 	"encoding/json":       "func Marshal(any)",
 	"example.com/catalog": "func List()",
 	"io":                  "type Writer interface{}; type ReadCloser interface{ Close() error }; var Discard Writer",
-	"log":                 "type Logger struct{}; func New(any, string, int) *Logger",
+	"log":                 "type Logger struct{}; func New(any, string, int) *Logger; func (*Logger) Print(...any)",
+	"fmt":                 "func Sprint(...any) string; func Errorf(string, ...any) error",
+	"expvar":              "type Map struct{ m *int }; func (*Map) Add(string, int)",
+	"container/heap":      "type Interface interface{ Push(any) }; func Push(Interface, any)",
 	"os":                  "func ReadFile(string); func WriteFile(string)",
 	"sync":                "type Mutex struct{}; func (*Mutex) Lock()",
 	"time":                "type Duration int64; const Minute Duration = 60e9",
@@ -25,10 +28,12 @@ var libraries = map[string]string{
 	"testing":             "type TB interface{ TempDir() string; Fatal(...any); Cleanup(func()) }",
 	"example.com/zstd":    "func Compress()",
 	"go.etcd.io/bbolt": `type DB struct{}; func (*DB) Update(); func (*DB) Close() error
-		func Open(path string, options *int) (*DB, error)`,
+		func Open(path string, options *int) (*DB, error)
+		type Tx struct{ db *DB }; func (*DB) Batch(func(*Tx)); func (*DB) Begin() *Tx; func (*Tx) Commit()
+		func (*Tx) Bucket(string) *Tx; func (*Tx) Put(k, v []byte); func (*Tx) Get([]byte) []byte`,
 	"example.com/raft": `type Log struct{ Index uint64; Data []byte }; type Sink interface{ ID() string }
 		type Snapshot interface{ Persist(Sink) error; Release() }; type FSM interface{ Apply(*Log) any }
-		type Raft struct{}; func NewRaft(); func (*Raft) State() int`,
+		type Raft struct{}; func NewRaft(); func (*Raft) State() int; func (*Raft) Apply([]byte)`,
 }
 
 // sourceOf returns a package with code, which declares the type T and may omit its methods.
