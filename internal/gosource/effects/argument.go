@@ -67,18 +67,21 @@ func (t *Tracker) Kept(constructor *ast.FuncDecl, a Argument) (places [][]*types
 	return places
 }
 
-// UseOf returns what a method does with the value at a place of Kept in its receiver.
-func (t *Tracker) UseOf(method *ast.FuncDecl, place []*types.Var) (use Use) {
+// UseOf returns what a method does with the value at a place of Kept in its receiver. A store counts if the fields
+// on its way are state, and the last of them is visible.
+func (t *Tracker) UseOf(method *ast.FuncDecl, place []*types.Var, isVisible State) (use Use) {
 	start, _ := pathThrough(place)
 	for _, fn := range t.instancesOf(method) {
 		for _, out := range t.follow(fact{value: fn.Params[0], path: start}) {
+			fields := out.path.fields()
+			isState := t.state.has(fields) && isVisible.has(fields[max(len(fields)-1, 0):])
 			switch {
 			case out.form == branch:
 				use = max(use, Decides)
 			case out.form != copied:
 			case out.value == nil:
 				use = max(use, Returns)
-			case out.value == fn.Params[0] && out.path != start && t.state.has(out.path.fields()):
+			case out.value == fn.Params[0] && out.path != start && isState:
 				use = Stores
 			}
 		}

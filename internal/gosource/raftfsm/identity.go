@@ -48,9 +48,11 @@ func (r *replicated) useOf(tracker *effects.Tracker, place []*types.Var) (use ef
 		return effects.Unused
 	}
 
+	// A field that no snapshot can hold, such as the path of an item's file, may rightly differ between replicas.
+	isVisible := func(f *types.Var) bool { return r.saved[f] || f.Exported() }
 	for _, method := range []*types.Func{r.Apply, r.ApplyBatch} {
 		if decl := r.source.FuncDecl(method); decl != nil {
-			use = max(use, tracker.UseOf(decl, place))
+			use = max(use, tracker.UseOf(decl, place, isVisible))
 		}
 	}
 

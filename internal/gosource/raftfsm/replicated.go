@@ -62,7 +62,7 @@ func (m *Machine) mayReplicate(t types.Type) bool {
 	})
 }
 
-// savedFields returns the fields that Snapshot and Persist mention, and those that a library may encode for them.
+// savedFields returns the fields that Snapshot and Persist mention, and those that a codec may encode for them.
 func (m *Machine) savedFields() (fields []*types.Var) {
 	s := m.source
 	code := s.reachWith(s.Reach(m.Constructor), m.Snapshot, gotypes.Method(resultOf(m.Snapshot), "Persist"))
@@ -73,8 +73,9 @@ func (m *Machine) savedFields() (fields []*types.Var) {
 	}
 
 	var encoded []types.Type
+	takesAny := func(param *types.Var) bool { return types.IsInterface(param.Type()) }
 	for call := range gosource.Nodes[*ast.CallExpr](code...) {
-		if fn := s.Callee(call); fn != nil && !s.Owns(fn.Pkg()) {
+		if fn := s.Callee(call); fn != nil && slices.ContainsFunc(gotypes.Params(fn), takesAny) {
 			for _, arg := range call.Args {
 				encoded = append(encoded, s.Info.TypeOf(arg))
 			}

@@ -52,7 +52,8 @@ const busyMachine = `type item struct{ n int }; type counter struct{ n int }; fu
 		t.dispatch()
 		return nil
 	}
-	func (t *T) Snapshot() (raft.Snapshot, error) { t.r.State(); t.db.Begin(); json.Marshal(t.state); return nil, nil }
+	func (t *T) Snapshot() (raft.Snapshot, error) { t.r.State(); t.db.Begin(); encode(t.state); return nil, nil }
+	func encode(v any) { json.Marshal(v) }
 	func (t *T) locked(f func()) { t.mu.Lock(); f() }
 	func (t *T) find(id int) *item { return t.items[id] }
 	`
@@ -106,7 +107,7 @@ func TestWriters(t *testing.T) {
 
 // configuredMachine keeps all arguments of its constructor. It ends within Apply.
 const configuredMachine = `type node struct{ ID string }; type Config struct{ Self node; Zone string; Size int }
-	type command struct{ From node; Owner string }; type item struct{ owner string; t *T }
+	type command struct{ From node; Owner string }; type item struct{ owner, file string; t *T }
 	type T struct {
 		id string; limit, n int; config *Config; self, leader node; local string
 		items map[string]*item; list []string; waiters map[string]chan int
@@ -123,7 +124,10 @@ const configuredMachine = `type node struct{ ID string }; type Config struct{ Se
 	func (t *T) find(key string) *item { return t.items[key] }
 	func (t *T) names(c command) (string, string) { return t.id, c.Owner }
 	func label(s string) string { return "<" + s + ">" }
-	func (t *T) Snapshot() (raft.Snapshot, error) { json.Marshal(t.items); return nil, nil }
+	func (t *T) Snapshot() (raft.Snapshot, error) {
+		_, _, _, _, _ = t.items[""].owner, t.list, t.n, t.leader, t.db
+		return nil, nil
+	}
 	var c command
 	func (t *T) Apply(*raft.Log) (reply any) {
 	`
@@ -153,6 +157,7 @@ func TestDependences(t *testing.T) {
 		{"a capacity", "t.list = make([]string, t.limit)[:t.config.Size]; t.n = (t.n + 1) % t.limit", ""},
 		{"a first value", "t.n++; reply = t.n", ""},
 		{"a mode", "if t.config.Zone == `strict` { t.n++ }", ""},
+		{"a field that is not saved", "t.items[c.Owner] = &item{file: t.id}", ""},
 		{"a local field", "t.local = t.id", ""},
 		{"the proposer's waiter", "if t.owns(c) { delete(t.waiters, ``); t.logger.Print() }; t.n++", ""},
 		{"the same type in a command", "t.leader = c.From; reply = c.From.ID", ""},
@@ -174,10 +179,10 @@ func TestDependences(t *testing.T) {
 // The paths through such a tree are too many to follow, and the value is found before the limit.
 func TestDependencesInRecursiveData(t *testing.T) {
 	fields := strings.Split("abcdefghijklmnop", "")
-	code := "type tree struct{ id string; " + strings.Join(fields, ", ") + ` *tree }
+	code := "type tree struct{ ID string; " + strings.Join(fields, ", ") + ` *tree }
 		type T struct{ id string; root *tree }
 		func New(id string) *T { return &T{id: id} }
-		func (t *T) Apply(*raft.Log) any { t.root.id = t.id; grow(t.root); return nil }
+		func (t *T) Apply(*raft.Log) any { t.root.ID = t.id; grow(t.root); return nil }
 		func grow(n *tree) { grow(n.a); n.` + strings.Join(fields, " = n; n.") + " = n }"
 	if got := risksIn(t, code); !strings.Contains(got, "stores the constructor's argument id") {
 		t.Errorf("got %q", got)
