@@ -2,7 +2,6 @@ package fuzzer
 
 import (
 	"hash/maphash"
-	"math"
 	"slices"
 	"time"
 
@@ -13,10 +12,10 @@ import (
 )
 
 const (
-	// maxExportedEntries limits a generated log, after the entries of the workload. maxPanicEntries limits one that
-	// needs its end.
+	// maxExportedEntries limits a generated log, after the entries of the workload. maxWholeEntries limits one that
+	// needs its end: a given one, or that of a panic.
 	maxExportedEntries = 200
-	maxPanicEntries    = 2000
+	maxWholeEntries    = 2000
 	// maxExportedLogs limits the logs from the corpus, and longLogs counts those that are chosen for their length.
 	maxExportedLogs = 256
 	longLogs        = 4
@@ -27,8 +26,6 @@ type exporter struct {
 	*search
 	app  *runner.App
 	logs []fsmcheck.Log
-	// given has the data of the entries that a test or the user has given.
-	given map[string]bool
 	// prefixes has a hash of each beginning of each log.
 	prefixes map[uint64]bool
 	hash     maphash.Hash
@@ -41,7 +38,7 @@ func (s *search) exportLogs() {
 			continue
 		}
 
-		x := &exporter{search: s, app: a, given: map[string]bool{}, prefixes: map[uint64]bool{}}
+		x := &exporter{search: s, app: a, prefixes: map[uint64]bool{}}
 		x.addGiven()
 		x.addPanics()
 		x.addCorpus()
@@ -49,26 +46,15 @@ func (s *search) exportLogs() {
 	}
 }
 
-// addGiven adds the recorded logs and the workload, and fills x.given.
+// addGiven adds the recorded logs, the user's own sequences, and the workload.
 func (x *exporter) addGiven() {
 	w := x.workers[0]
-	give := func(steps []sequence.Step) []runner.Entry {
-		entries := w.Entries(x.app, steps, math.MaxInt)
-		for _, e := range entries {
-			x.given[string(e.Data)] = true
-		}
-		return entries
-	}
-
-	for _, c := range x.target.Config.Calls {
-		give([]sequence.Step{{Action: sequence.Call, Canister: c.Canister, Method: c.Method, Arg: c.Arg}})
-	}
 	for _, f := range slices.Concat(x.testLogs(), x.files) {
-		if f.recorded {
-			x.add(f.path, give(f.saved.Steps))
+		if f.saved != nil && !f.generated {
+			x.add(f.path, w.Entries(x.app, f.saved.Steps, maxWholeEntries))
 		}
 	}
-	x.add("the workload", give(messageSteps(x.target)))
+	x.add("the workload", w.Entries(x.app, messageSteps(x.target), maxWholeEntries))
 }
 
 // addPanics adds the sequences of the warnings about panics.
@@ -76,7 +62,7 @@ func (x *exporter) addPanics() {
 	for _, w := range x.workers {
 		for _, f := range w.warnings {
 			if f.Problem == sequence.ProblemTrap {
-				x.add(generatedLog, w.Entries(x.app, f.Trace.Steps(), maxPanicEntries))
+				x.add(generatedLog, w.Entries(x.app, f.Trace.Steps(), maxWholeEntries))
 			}
 		}
 	}
@@ -131,14 +117,13 @@ func (x *exporter) add(name string, entries []runner.Entry) {
 
 	for i, e := range entries {
 		// An entry that was undone would take the index of the next one.
-		isGiven := x.given[string(e.Data)]
-		if !isGiven && !e.IsCommand || e.IsUndone && i < len(entries)-1 {
+		if e.IsGenerated && !e.IsCommand || e.IsUndone && i < len(entries)-1 {
 			continue
 		}
 
 		last = last.Add(max(e.At.Sub(last), time.Millisecond))
 		log.Entries = append(log.Entries, fsmcheck.Entry{Index: e.Index, Term: metadata.Term, Data: e.Data,
-			AppendedAt: last, IsGenerated: !isGiven})
+			AppendedAt: last, IsGenerated: e.IsGenerated})
 
 		maphash.WriteComparable(&x.hash, [2]uint64{e.Index, uint64(len(e.Data))})
 		x.hash.Write(e.Data)

@@ -10,15 +10,14 @@ import (
 )
 
 func TestExportedLogsHaveOnlyValidEntries(t *testing.T) {
-	x := &exporter{search: &search{target: &runner.Target{}}, given: map[string]bool{"given": true},
-		prefixes: map[uint64]bool{}}
+	x := &exporter{search: &search{target: &runner.Target{}}, prefixes: map[uint64]bool{}}
 	start := x.target.StartTime()
 	entries := []runner.Entry{
 		{Index: 3, Data: []byte("given"), At: start},
-		{Index: 4, Data: []byte("damaged"), At: start},
-		{Index: 5, Data: []byte("undone"), At: start, IsCommand: true, IsUndone: true},
-		{Index: 5, Data: []byte("put"), At: start, IsCommand: true},
-		{Index: 9, Data: []byte("panics"), At: start.Add(time.Hour), IsCommand: true, IsUndone: true},
+		{Index: 4, Data: []byte("damaged"), At: start, IsGenerated: true},
+		{Index: 5, Data: []byte("undone"), At: start, IsGenerated: true, IsCommand: true, IsUndone: true},
+		{Index: 5, Data: []byte("put"), At: start, IsGenerated: true, IsCommand: true},
+		{Index: 9, Data: []byte("panics"), At: start.Add(time.Hour), IsGenerated: true, IsCommand: true, IsUndone: true},
 	}
 	x.add("whole", entries)
 	x.add("prefix", entries[:4])

@@ -17,6 +17,8 @@ type Entry struct {
 	Data  []byte
 	// At is the time of the virtual clock, apart from the time that timers have taken.
 	At time.Time
+	// IsGenerated is as in Target.IsGenerated.
+	IsGenerated bool
 	// IsCommand is set if it has an inferred form of a known kind, or if the forms are unknown and it has succeeded.
 	IsCommand bool
 	// IsUndone is set if it has panicked. The next entry then has the same index.
@@ -47,11 +49,12 @@ func (r *Runner) Entries(a *App, steps []sequence.Step, limit int) (entries []En
 		}
 
 		data, isKnown := m.entryData(s.Arg)
-		isCommand := m.IsCommand() && !m.IsInvalid() || a.Last.takesUnknownCommands(m) && !r.isMadeUp(m, s.Arg)
+		e := Entry{Data: data, At: now, IsGenerated: r.IsGenerated(s), IsUndone: s.Inert}
+		e.IsCommand = m.IsCommand() && !m.IsInvalid() || a.Last.takesUnknownCommands(m) && !r.isMadeUp(m, s.Arg)
 		for range min(max(s.Times, 1), limit-len(entries)) {
+			e.Index = index.Next()
 			if isKnown {
-				entries = append(entries,
-					Entry{Index: index.Next(), Data: data, At: now, IsCommand: isCommand, IsUndone: s.Inert})
+				entries = append(entries, e)
 			}
 			if !s.Inert {
 				index = index.Advanced()
