@@ -41,7 +41,8 @@ func (b *Base) SetSize() int { return 0 }
 func TestRisksOnTheHost(t *testing.T) {
 	machine := strings.NewReplacer("keys map[string]int }", "keys map[string]int; node int }", "dir string",
 		"dir string, node int", "int{}}", "int{}, node: node}", "weigh(c.Key)", "s.node",
-		"(*store) Snapshot", "(s *store) Snapshot", "return nil, nil", "json.Marshal(s.keys); return nil, nil").Replace(hostMachine)
+		"(*store) Snapshot", "(s *store) Snapshot",
+		"return nil, nil", "json.Marshal(s.keys); return nil, nil").Replace(hostMachine)
 	found, err := inspectModule(t, map[string]string{
 		"a.go": machine,
 		"a_test.go": hostTest + strings.Replace(opens, "TempDir()", "TempDir(), 1", 1) +

@@ -14,7 +14,7 @@ import (
 // maxDepth limits the fields of a path. Deeper data is not followed.
 const maxDepth = 6
 
-// fieldPath has the fields that lead from a value to some of its data, and then nils. It omits pointers, keys and indexes.
+// fieldPath has the fields that lead from a value to some of its data, and then nils. It omits pointers and keys.
 type fieldPath [maxDepth]*types.Var
 
 // pathThrough returns the path with these fields, unless they are too many.

@@ -17,7 +17,7 @@ import (
 // that is at least effects.Likely, and find nothing if the effects are unknown.
 type replicated struct {
 	*Machine
-	// written has the fields that entries or Restore write, and saved those that snapshots read. Neither has a local one.
+	// written has the fields that entries or Restore write, and saved those that snapshots read. None is local.
 	written, saved map[*types.Var]bool
 	// isState reports whether a field is replicated if an entry writes it.
 	isState effects.State
