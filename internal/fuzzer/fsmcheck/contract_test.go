@@ -31,9 +31,9 @@ func TestRaftsContract(t *testing.T) {
 		{"monotonic", "1 of nondeterminism", "the leader and a follower differ by AppendedAt"},
 		{"rounded-interval", "held", ""},
 		{"zone", "held", "Apply depends on the zone of AppendedAt"},
-		{"new-term", "1 of nondeterminism", "two machines that applied the same entries differ"},
+		{"new-term", "1 of nondeterminism", "{0 a new leader, from index"},
 
-		{"changes-earlier", "1 of nondeterminism", "after its Apply had returned"},
+		{"changes-earlier", "1 of nondeterminism", "Log.Data of an earlier entry"},
 		{"replaces-data", "1 of nondeterminism", "the machine changed Log.Data"},
 
 		{"unlocks-in-persist", "1 of snapshots", "blocked in sync.RWMutex.Lock, after a snapshot that failed"},

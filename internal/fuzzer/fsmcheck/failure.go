@@ -59,11 +59,11 @@ func (m *remote) failureOfEnd(r protocol.Request, err error) *failure {
 	return f
 }
 
-// failureOfChange describes a change to the Data of the entry with an index.
-func failureOfChange(index uint64, isEarlier bool) *failure {
+// failureOfChange describes a change to the Data of an entry.
+func failureOfChange(isEarlier bool) *failure {
 	text := "the machine changed Log.Data"
 	if isEarlier {
-		text += fmt.Sprintf(" of the entry with index %d after its Apply had returned", index)
+		text += " of an earlier entry"
 	}
 	return &failure{method: "Apply", text: text, cause: cause{changesEntry: true}}
 }

@@ -117,8 +117,8 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 	case out.Panic != "":
 		panic(&failure{method: out.Property, text: out.Panic, stack: out.Stack,
 			cause: cause{function: out.Function, isRuntimeError: out.IsRuntimeError}})
-	case out.ChangedEntry != 0:
-		panic(failureOfChange(out.ChangedEntry, r.Op == protocol.Capture))
+	case out.ChangesEntry:
+		panic(failureOfChange(r.Op == protocol.Capture))
 	}
 	return out
 }

@@ -113,6 +113,12 @@ func (rn *runner) steps(f *finding) (steps []Step) {
 
 	number := 0
 	for i, e := range f.script.entries {
+		if before := f.script.entries[max(0, i-1)]; e.term > before.term {
+			steps = append(steps, Step{Text: fmt.Sprintf("a new leader, from index %d in term %d", e.index, e.term)})
+		} else if e.index > before.index+1 {
+			steps = append(steps, Step{Text: fmt.Sprintf("a gap from index %d to %d", before.index, e.index)})
+		}
+
 		if e.membership {
 			steps = append(steps, Step{Text: "a change of the cluster's members"})
 		} else {
@@ -204,7 +210,9 @@ func (rn *runner) advice(f *finding) (advice []string) {
 		return append(advice, "Memory shows no difference, so the state is in a file or a store that cannot be read.")
 	}
 
-	if !f.mayBeLocal() {
+	// Snapshots hold a field that only a large state loses, and any that the second judge fails.
+	isSaved := f.class == violation && (rn.job.seeds != nil || rn.ledger.options.Supplements)
+	if isSaved || !f.mayBeLocal() {
 		return advice
 	}
 
@@ -218,8 +226,8 @@ func (rn *runner) advice(f *finding) (advice []string) {
 		}
 	}
 	if len(names) > 0 {
-		advice = append(advice, "If it is no replicated state, but a cache or a part of the server, write beside "+
-			"lockstepFSM:", "  //lockstep:local "+strings.Join(names, " "))
+		advice = append(advice, "If it is no replicated state, but a cache or a part of the server, write "+
+			rn.ledger.placeOfDirectives()+":", "  //lockstep:local "+strings.Join(names, " "))
 	}
 	return advice
 }
@@ -237,6 +245,13 @@ func (f *finding) panicAdvice() string {
 		place = fmt.Sprintf("after step %d", n)
 	}
 	return "It succeeds " + place + ", so other entries can overtake a check before proposing. Return an error."
+}
+
+func (l *ledger) placeOfDirectives() string {
+	if l.options.Supplements {
+		return "in a file with //go:build lockstep"
+	}
+	return "beside lockstepFSM"
 }
 
 // effect says what the trial has found of a field, as the end of a sentence about that.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"io"
 	"os"
+	"slices"
 	"sync"
 
 	"github.com/hashicorp/raft"
@@ -48,7 +49,7 @@ func (s *server) apply(r *protocol.Request, out *protocol.Response) {
 		}
 	}
 	delivered := s.current.delivered
-	out.ChangedEntry = changedEntry(delivered[len(delivered)-len(logs):])
+	out.ChangesEntry = slices.ContainsFunc(delivered[len(delivered)-len(logs):], delivery.isChanged)
 }
 
 func (s *server) storeConfiguration(r *protocol.Request, out *protocol.Response) error {

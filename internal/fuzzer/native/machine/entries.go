@@ -16,7 +16,6 @@ type delivery struct {
 	log *raft.Log
 	// data is the first log.Data, and original a copy that the machine has never seen.
 	data, original []byte
-	index          uint64
 }
 
 // deliver returns the entries of a request as raft.Logs, and remembers them.
@@ -25,7 +24,7 @@ func (in *instance) deliver(r *protocol.Request) (logs []*raft.Log) {
 		e.AppendedAt = appendedAt(e.AppendedAt, r.View, len(in.delivered))
 		l := logOf(e)
 		logs = append(logs, l)
-		in.delivered = append(in.delivered, delivery{log: l, data: l.Data, original: e.Data, index: e.Index})
+		in.delivered = append(in.delivered, delivery{log: l, data: l.Data, original: e.Data})
 	}
 	return logs
 }
@@ -64,13 +63,8 @@ func appendedAt(t time.Time, view protocol.View, n int) time.Time {
 	return t
 }
 
-// changedEntry returns the index of the first entry whose Data the machine has changed, or 0. Another slice in the
-// field counts too: the leader's machine gets the same *raft.Log as its log store.
-func changedEntry(entries []delivery) uint64 {
-	for _, d := range entries {
-		if !bytes.Equal(d.data, d.original) || !bytes.Equal(d.log.Data, d.original) {
-			return d.index
-		}
-	}
-	return 0
+// isChanged reports whether the machine has changed the entry's Data. Another slice in the field counts too: the
+// leader's machine gets the same *raft.Log as its log store.
+func (d delivery) isChanged() bool {
+	return !bytes.Equal(d.data, d.original) || !bytes.Equal(d.log.Data, d.original)
 }

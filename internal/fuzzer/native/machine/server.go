@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -148,7 +149,7 @@ func (s *server) do(r *protocol.Request, out *protocol.Response) error {
 	case protocol.Capture:
 		defer reportUnreadable(out)
 		out.State = s.capture(r)
-		out.ChangedEntry = changedEntry(s.current.delivered)
+		out.ChangesEntry = slices.ContainsFunc(s.current.delivered, delivery.isChanged)
 	case protocol.Getters:
 		defer reportUnreadable(out)
 		s.reviewLoans(r, out)

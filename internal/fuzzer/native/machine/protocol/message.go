@@ -125,8 +125,8 @@ type Response struct {
 	State   *State   // of Capture
 	// Kinds has the kinds of command whose code has run, as package probe counts them.
 	Kinds []int
-	// ChangedEntry is the index of an entry whose Data the machine has changed, or 0. Only Capture looks at old ones.
-	ChangedEntry uint64
+	// ChangesEntry is set if the machine has changed the Data of an entry. Only Capture looks at earlier ones.
+	ChangesEntry bool
 	Changed      *ChangedResult // of Getters
 	Blocked      *Blocked       // of Diagnose
 	// IsNil is set if Snapshot has returned nil.
