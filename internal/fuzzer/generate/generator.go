@@ -224,6 +224,9 @@ func (v *Generator) composite(out []byte, t *candid.Type, depth int) []byte {
 			out = v.AppendValue(out, t.Elem, depth+1)
 		}
 	case candid.Record:
+		if varied := v.Varied(t); varied != nil {
+			return append(out, varied...)
+		}
 		for _, f := range t.Fields {
 			out = v.AppendValue(out, f.Type, depth+1)
 		}

@@ -94,6 +94,9 @@ func (b *builder) appendValue(out []byte, t *candid.Type, p *place, depth int) [
 	case p.class != value.None && p.class != value.Principal || t.Kind == candid.Float32 || t.Kind == candid.Float64:
 		return b.appendScalar(out, p)
 	case t.Kind == candid.Record:
+		if varied := b.values.Varied(t); varied != nil {
+			return append(out, varied...)
+		}
 		for _, f := range t.Fields {
 			inner(f.ID, f.Type)
 		}
