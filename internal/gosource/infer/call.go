@@ -152,7 +152,8 @@ func (w *walk) callMethod(abstract *types.Func, receiver value, args tuple) (res
 	if !ok || gotypes.IsAbstract(fn) {
 		return nil, false
 	}
-	return w.invoke(&function{declared: fn, receiver: w.fieldAt(receiver, t, path[:len(path)-1]), bound: true}, args), true
+	receiver = w.fieldAt(receiver, t, path[:len(path)-1])
+	return w.invoke(&function{declared: fn, receiver: receiver, bound: true}, args), true
 }
 
 // dynamicType returns the type of the value in an interface, or of the one that it points to, or nil.

@@ -61,7 +61,8 @@ func TestEncodingsWithinACaseOfAOneof(t *testing.T) {
 		`2 &Put{Type#1varint =2, Body#2bytes json(string)}))})`
 
 	expectInferences(t, []inference{
-		{name: "type switch", source: program + "\nswitch op := c.Op.(type) { case *Command_Put: put(op.Put) } }", want: want},
+		{name: "type switch", source: program + "\nswitch op := c.Op.(type) { case *Command_Put: put(op.Put) } }",
+			want: want},
 		{name: "getter", source: program + "\nput(c.GetPut()) }", want: want},
 	})
 }

@@ -41,7 +41,8 @@ func TestKindsInAStructOfTheProgram(t *testing.T) {
 			json.Unmarshal(data[1:], &e.body)
 			return e, true }`},
 	} {
-		cases = append(cases, inference{name: c.name, source: program + "\nfunc decode(data []byte) " + c.decode, want: `
+		source := program + "\nfunc decode(data []byte) " + c.decode
+		cases = append(cases, inference{name: c.name, source: source, want: `
 			1: 01+json(body{Key string})
 			2: 02+json(body{Key string})
 			(other): 00+json(body{Key string})`})
@@ -75,7 +76,8 @@ func TestEntriesInAList(t *testing.T) {
 			for i, l := range logs { c := new(Command); json.Unmarshal(l.Data, c); commands[i] = c }
 			for _, c := range commands { run(*c) }`},
 	} {
-		cases = append(cases, inference{name: c.name, source: program + "\nfunc batch(logs []*Log) {" + c.body + "}", want: `
+		source := program + "\nfunc batch(logs []*Log) {" + c.body + "}"
+		cases = append(cases, inference{name: c.name, source: source, want: `
 			put: json(Command{Op =put})
 			get: json(Command{Op =get})
 			(other): json(Command{Op string(put|get)})`})

@@ -1,7 +1,6 @@
 package infer
 
 import (
-	goconstant "go/constant"
 	"go/types"
 	"slices"
 	"strings"
@@ -282,32 +281,6 @@ func (b builder) usualValues(t types.Type, p *place, field *types.Var) []constan
 
 	// A number that is only tested with == is mostly an amount or an ID.
 	if all == nil || !all.dispatches && !gotypes.IsBasicWith(t, types.IsString) {
-		return nil
-	}
-	return all.constants
-}
-
-// enumeration returns the constants that are declared with the type t, in the order of the source. It returns nil
-// unless there are several, and for integers two in a row: a type for amounts may have a minimum and a maximum.
-func enumeration(t types.Type) []constant {
-	named, ok := t.(*types.Named)
-	if !ok || named.Obj().Pkg() == nil {
-		return nil
-	}
-
-	declared := gotypes.Constants(named.Obj().Pkg(), t)
-	slices.SortStableFunc(declared, func(a, b *types.Const) int { return int(a.Pos() - b.Pos()) })
-
-	var all *comparison
-	counts := false
-	for _, c := range declared {
-		k := constant{c.Val(), c.Name()}
-		if n, _ := goconstant.Int64Val(goconstant.ToInt(k.value)); all != nil {
-			counts = counts || k.isString() || slices.ContainsFunc(all.constants, integerConstant(n-1, "").equals)
-		}
-		all = all.with(k, false)
-	}
-	if !counts {
 		return nil
 	}
 	return all.constants

@@ -2,10 +2,12 @@ package infer
 
 import (
 	"go/ast"
+	goconstant "go/constant"
 	"go/types"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource"
+	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
 
 // Conversions has the fields and variables whose values a program converts to an enumeration, as in Mode(r.Mode), each
@@ -97,4 +99,30 @@ func (f conversionFinder) mark(e ast.Expr, t *types.Named) {
 	for _, source := range f.sources[holder] {
 		f.mark(source, t)
 	}
+}
+
+// enumeration returns the constants that are declared with the type t, in the order of the source. It returns nil
+// unless there are several, and for integers two in a row: a type for amounts may have a minimum and a maximum.
+func enumeration(t types.Type) []constant {
+	named, ok := t.(*types.Named)
+	if !ok || named.Obj().Pkg() == nil {
+		return nil
+	}
+
+	declared := gotypes.Constants(named.Obj().Pkg(), t)
+	slices.SortStableFunc(declared, func(a, b *types.Const) int { return int(a.Pos() - b.Pos()) })
+
+	var all *comparison
+	counts := false
+	for _, c := range declared {
+		k := constant{c.Val(), c.Name()}
+		if n, _ := goconstant.Int64Val(goconstant.ToInt(k.value)); all != nil {
+			counts = counts || k.isString() || slices.ContainsFunc(all.constants, integerConstant(n-1, "").equals)
+		}
+		all = all.with(k, false)
+	}
+	if !counts {
+		return nil
+	}
+	return all.constants
 }
