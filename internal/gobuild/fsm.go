@@ -249,6 +249,7 @@ func adapter(state any) user.%[6]s {
 
 func (s *source) describeFSM(p *program) *metadata.FSM {
 	f := &metadata.FSM{Type: s.fsm.Name(), Creation: s.fsm.Creation(), Untested: s.fsm.Untested()}
+	f.Package = s.Root.Name
 	f.Accepted = p.accepted
 	if s.fsm.Constructor != nil {
 		f.Constructor = s.fsm.Constructor.Name()

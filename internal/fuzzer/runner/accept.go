@@ -15,6 +15,9 @@ import (
 // trapFrame matches a frame that package guest adds to the text of a trap: its place and its function.
 var trapFrame = regexp.MustCompile(`, at ([^\s,]+\.go:\d+) in ([^\s,:]+)`)
 
+// closureSuffix matches the numbers in the name of a closure, which the native judge leaves out too.
+var closureSuffix = regexp.MustCompile(`(\.(func|gowrap|deferwrap)?\d+|-range\d+)+$`)
+
 // trapFinding returns the name of a trap in the method m of a raft.FSM, and its Failure.Cause.
 func (a *App) trapFinding(m *Method, text string) (_ accept.Finding, cause string) {
 	var function string
@@ -23,7 +26,7 @@ func (a *App) trapFinding(m *Method, text string) (_ accept.Finding, cause strin
 		pkg, name, _ := strings.Cut(frame[2], ".")
 		isNamed := func(own string) bool { return path.Base(own) == strings.ReplaceAll(pkg, "%2e", ".") }
 		if slices.ContainsFunc(a.ownPackages, isNamed) {
-			function = cmp.Or(function, name)
+			function = cmp.Or(function, closureSuffix.ReplaceAllString(name, ""))
 			lines = append(lines, frame[1])
 		}
 	}
@@ -35,7 +38,7 @@ func (a *App) trapFinding(m *Method, text string) (_ accept.Finding, cause strin
 	}
 	cause = strings.Join(lines, " ")
 
-	method := a.GoMethods[m.Export]
+	method := a.names.Method(m.Export)
 	if m.Query || !strings.HasPrefix(text, "panic: ") {
 		return accept.In(accept.Failure, method), cause
 	}

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 )
 
 func TestArrange(t *testing.T) {
@@ -66,9 +66,9 @@ func TestOnlyACompleteSearchNamesStaleDirectives(t *testing.T) {
 }
 
 func TestAPanicIsNamedAfterTheUsersInnermostFunction(t *testing.T) {
-	a := &App{Canister: &Canister{Module: workload.Module{GoMethods: map[string]string{"apply": "Apply"}}},
+	a := &App{names: gonames.Names{Methods: map[string]string{"apply": "Apply"}},
 		ownPackages: []string{"example.com/app"}}
-	const frames = ", at list.go:9 in list.(*List).Pop, at a.go:7 in app.park, at a.go:3 in app.(*Fleet).Apply"
+	const frames = ", at list.go:9 in list.(*List).Pop, at a.go:7 in app.park.func1, at a.go:3 in app.(*Fleet).Apply"
 
 	for text, want := range map[string]string{
 		"canister trapped: panic: runtime error: index out of range" + frames: "panic: park at a.go:7",

@@ -47,7 +47,7 @@ func (t *Target) entryOf(s sequence.Step) (_ *App, arg []byte) {
 	return a, s.Arg
 }
 
-func (a *App) isGivenEntry(arg []byte) bool { return a.given[string(arg)] || a.recorded[string(arg)] }
+func (a *App) isGivenEntry(arg []byte) bool { return a.given[string(arg)] }
 
 // IsGenerated reports whether a step gives a raft.FSM a generated entry.
 func (t *Target) IsGenerated(s sequence.Step) bool {

@@ -251,7 +251,7 @@ func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, er
 func (r *Runner) propertyFailure(p *Method, k Key, reason string) *Counterexample {
 	f := &Counterexample{Key: k, subject: wording.Method(p.String()), reason: wording.Reason(reason)}
 	if a := r.App(p.Canister); a != nil && a.FSM != nil {
-		f.findings = []accept.Finding{accept.In(accept.Property, a.GoMethods[p.Export])}
+		f.findings = []accept.Finding{accept.In(accept.Property, a.names.Method(p.Export))}
 		if a.Accepted.Accepts(f.findings[0]) {
 			return nil
 		}

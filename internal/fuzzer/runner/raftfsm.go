@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -18,7 +19,10 @@ func (t *Target) addFSM(a *App) {
 	t.addDispatch(a)
 	t.addGivenFlags(a)
 	a.Accepted = accept.NewSet(a.FSM.Accepted)
-	if twins := metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]); twins != nil {
+
+	sections := gostate.CustomSections(a.Wasm)
+	a.names = gonames.Parse(sections[metadata.NamesSection])
+	if twins := metadata.ParseTwins(sections[metadata.TwinsSection]); twins != nil {
 		a.ownPackages = twins.Own
 	}
 }

@@ -15,9 +15,8 @@ func (a *App) ChoosesEntries() bool {
 // UseRecorded makes a search draw the arguments of Apply from args, if the format of its commands is unknown. Random
 // bytes would only test its decoder. It must be called before the target has runners.
 func (a *App) UseRecorded(args [][]byte) {
-	a.recorded = map[string]bool{}
 	for _, arg := range args {
-		a.recorded[string(arg)] = true
+		a.given[string(arg)] = true
 	}
 
 	for _, r := range []*Release{a.First, a.Last} {

@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
@@ -53,8 +54,10 @@ type App struct {
 	Accepted *accept.Set
 	// ownPackages has the import paths of the machine's own packages.
 	ownPackages []string
-	// recorded has the arguments of UseRecorded, and given those of the user's other entries.
-	recorded, given map[string]bool
+	// names has those of its methods and properties in the source.
+	names gonames.Names
+	// given has the arguments of the given entries (given.go). The copies of an App share it.
+	given map[string]bool
 	// BrokenGetters has the queries that DropBrokenGetters has dropped.
 	BrokenGetters []string
 }

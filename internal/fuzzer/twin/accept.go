@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
@@ -79,6 +80,11 @@ func inField(check accept.Check, path string) accept.Finding {
 	return f
 }
 
+// variableSubject returns the name of a package variable in a finding. It has its package only if that is another.
+func (p *Program) variableSubject(name string) string {
+	return strings.TrimPrefix(name, p.app.FSM.Package+".")
+}
+
 // inReply returns the finding of a check in the reply of k.
 func (p *Program) inReply(check accept.Check, k *call) accept.Finding {
 	if k.export == metadata.ApplyExport {
@@ -115,8 +121,12 @@ func (c *Checker) findings(d *difference) []accept.Finding {
 		others = append(others, f)
 	} else if d.reply != nil {
 		others = append(others, c.inReply(d.check(), &d.run.calls[d.at]))
-	} else if len(d.paths) == 0 { // package variables, or layout
+	} else if d.warning == layoutWarning {
 		paths = fieldNames(&gostate.TwinChanges{}, d.fields)
+	} else if len(d.paths) == 0 {
+		for _, change := range d.fields {
+			paths = append(paths, c.variableSubject(change.Field))
+		}
 	}
 	return accept.Union(d.inFields(paths), others...)
 }

@@ -30,7 +30,7 @@ func TestAcceptedFindingsHideNoOthers(t *testing.T) {
 		rounds           []string
 	}{
 		{name: "a field, a reply and a variable", calls: entries("Ca Ra Ua"), problem: sources,
-			rounds: []string{"[clock: cache]", "[clock: replies]", "[clock: Main.users]"}},
+			rounds: []string{"[clock: cache]", "[clock: replies]", "[clock: users]"}},
 		{name: "another check of one field", calls: entries("+c +b +a * &a"), problem: sources,
 			rounds: []string{"[map order: counts]", "[late write: counts]"}},
 		{name: "a getter", bug: "empty", calls: entries("+a") + `; count ("a")`, problem: snapshots,
@@ -111,5 +111,16 @@ func TestABinaryEntryIsQuoted(t *testing.T) {
 	text := replayMachine(t, machineChecker(t, ""), entries(`C\00\01`), sequence.ProblemNondeterminism)
 	if !strings.Contains(text, `Apply("C\x00\x01")`) {
 		t.Errorf("the entry is not quoted in:\n%s", text)
+	}
+}
+
+// A search records its tests after twins have copied the target.
+func TestRecordedEntriesAreGivenOnTwins(t *testing.T) {
+	target := targetOf(t, machineModule, `(opt "")`)
+	c := checkerOf(t, target)
+	step := traceOf(t, c, entries("+a")).Step
+	target.Apps[0].UseRecorded([][]byte{step.Arg})
+	if c.target.IsGenerated(step) {
+		t.Error("a recorded entry counts as generated")
 	}
 }

@@ -299,6 +299,10 @@ func (c *Checker) compareVariables(a, b *outcome, rules gostate.TwinOptions) (ch
 	}
 	rules.Local = c.Local
 	rules.NoSignals = c.isFSM
+	if excuses := rules.Excuses; excuses != nil {
+		rules.Excuses = func(name string) bool { return excuses(c.variableSubject(name)) }
+	}
+
 	err = c.open(a.memory, b.memory, func(x, y *gostate.State) (err error) {
 		changes, err = gostate.CompareVariables(x, y, rules, compareOptions)
 		return err

@@ -45,6 +45,8 @@ type FSM struct {
 	Getters []string `json:",omitempty"`
 	// Untested has a clause for each part of the package that a pass may seem to cover, and that no test exercises.
 	Untested []string `json:",omitempty"`
+	// Package is the name of the package that was built.
+	Package string `json:",omitempty"`
 	// Accepted has the directives //lockstep:accept.
 	Accepted []accept.Directive `json:",omitempty"`
 }
