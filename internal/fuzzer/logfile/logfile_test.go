@@ -132,7 +132,7 @@ option fail-on traps,snapshots
 
 func TestAModuleRefusesALog(t *testing.T) {
 	_, err := sequence.NewCodec(nil, nil).ReadFile(storedPath)
-	if err == nil || !strings.Contains(err.Error(), "func lockstepFSM(t testing.TB)") {
+	if err == nil || !strings.Contains(err.Error(), "only cluster fuzz reads it") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -182,7 +182,8 @@ func (m *merger) isReported(f *runner.Failure, isViolation bool) bool {
 		return false
 	}
 
-	reported := slices.DeleteFunc(slices.Clone(m.result.Violations), func(v *runner.Failure) bool { return !v.Confirmed })
+	isUnconfirmed := func(v *runner.Failure) bool { return !v.Confirmed }
+	reported := slices.DeleteFunc(slices.Clone(m.result.Violations), isUnconfirmed)
 	if !isViolation || f.Problem != sequence.ProblemTrap {
 		reported = append(reported, m.result.Warnings...)
 	}

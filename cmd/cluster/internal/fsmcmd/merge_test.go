@@ -28,7 +28,9 @@ func TestSupplementOnlyAdds(t *testing.T) {
 	panics := []*fsmcheck.Violation{{Headline: "Apply panics", Problem: fsmcheck.Traps,
 		Findings: names(accept.Panic, "Apply")}}
 	clockOfModule := []*runner.Failure{{Canister: "kv", Confirmed: true, Findings: names(accept.Clock, "a")}}
-	panicOfModule := func() []*runner.Failure { return []*runner.Failure{{Canister: "kv", Problem: sequence.ProblemTrap}} }
+	panicOfModule := func() []*runner.Failure {
+		return []*runner.Failure{{Canister: "kv", Problem: sequence.ProblemTrap}}
+	}
 
 	for _, c := range []struct {
 		name     string

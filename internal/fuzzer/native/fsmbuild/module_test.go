@@ -12,7 +12,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
-// withoutFunction has no lockstepFSM(t), and tests that do not compile. The host sees a constructor with a shorter name.
+// withoutFunction has no lockstepFSM(t), and tests that do not compile. Only the host sees New.
 var withoutFunction = map[string]string{
 	"go.mod":       "module m\n\ngo 1.22\n",
 	"raft/raft.go": ownRaft,
@@ -38,7 +38,8 @@ func TestMachineOfAModule(t *testing.T) {
 		t.Skip("links test binaries")
 	}
 	dir := testfiles.Write(t, withoutFunction)
-	arg, err := candid.Encode(`(opt "a\"", null, opt (-5 : int64), opt vec {"b"; "c"}, opt (0.1 : float32), opt true)`, nil)
+	const init = `(opt "a\"", null, opt (-5 : int64), opt vec {"b"; "c"}, opt (0.1 : float32), opt true)`
+	arg, err := candid.Encode(init, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
