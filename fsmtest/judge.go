@@ -18,6 +18,9 @@ type details struct {
 // cause is the part of a failure that only cluster fuzz has.
 type cause struct{}
 
+// expect does nothing: only a machine in another process gains from knowing its next entries.
+func (*runner) expect(*replica, []entry) {}
+
 // try runs a script under both variants of the check w, and returns the difference that judge finds, or nil.
 func (rn *runner) try(w *check, s script, known noise) *finding {
 	if w.try != nil {

@@ -34,6 +34,9 @@ type remote struct {
 	hasSnapshot bool
 	// isRestored is set once Restore has returned.
 	isRestored bool
+	// upcoming has the entries that may be sent early, and ahead the responses to those that were.
+	upcoming []entry
+	ahead    []*protocol.Response
 }
 
 // batchingRemote and configuredRemote add the optional methods. Raft never calls StoreConfiguration on a machine that
@@ -85,7 +88,9 @@ func (m *remote) send(r protocol.Request, limit process.Limit) (*protocol.Respon
 		m.run.denied = denied
 	}
 	if err == nil && varies {
-		m.run.sites[in] = appendNew(m.run.sites[in], out.Sites...)
+		for _, one := range append([]*protocol.Response{out}, out.Following...) {
+			m.run.sites[in] = appendNew(m.run.sites[in], one.Sites...)
+		}
 	}
 	return out, err
 }
@@ -106,7 +111,7 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 	}
 	m.setClock(&r)
 
-	out, err := m.send(r, m.runner.limit())
+	out, err := m.exchange(r)
 	switch {
 	case err != nil:
 		panic(m.failureOfEnd(r, err))
@@ -115,6 +120,7 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 			". //lockstep:local can leave out a field or a type"})
 		panic(&failure{text: out.Unreadable})
 	case out.Panic != "":
+		m.isBroken.Store(true)
 		panic(&failure{method: out.Property, text: out.Panic, stack: out.Stack,
 			cause: cause{function: out.Function, isRuntimeError: out.IsRuntimeError}})
 	case out.ChangesEntry:
@@ -142,6 +148,14 @@ func (m configuredRemote) StoreConfiguration(index uint64, members raft.Configur
 		Entries: []protocol.Entry{{Index: index, Members: membersOf(members)}}})
 }
 
+func protocolEntry(l *raft.Log) protocol.Entry {
+	e := protocol.Entry{Index: l.Index, Term: l.Term, Data: l.Data, Extensions: l.Extensions, AppendedAt: l.AppendedAt}
+	if l.Type == raft.LogConfiguration {
+		e.Members = membersOf(raft.DecodeConfiguration(l.Data))
+	}
+	return e
+}
+
 func membersOf(c raft.Configuration) []byte {
 	text, _ := json.Marshal(c) // its fields always marshal
 	return text
@@ -154,11 +168,7 @@ func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 		View: m.run.settings.view, Lends: m.run.settings.lends,
 		CaptureAtOnce: slices.Contains(m.run.eagerAt, logs[len(logs)-1].Index)}
 	for _, l := range logs {
-		e := protocol.Entry{Index: l.Index, Term: l.Term, Data: l.Data, Extensions: l.Extensions, AppendedAt: l.AppendedAt}
-		if l.Type == raft.LogConfiguration {
-			e.Members = membersOf(raft.DecodeConfiguration(l.Data))
-		}
-		r.Entries = append(r.Entries, e)
+		r.Entries = append(r.Entries, protocolEntry(l))
 	}
 
 	denials := m.denials()

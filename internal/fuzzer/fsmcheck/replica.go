@@ -59,6 +59,7 @@ func (r *replica) callFSM(method string, at int, call func() error) {
 
 // feed applies the entries in the range [from, to).
 func (r *replica) feed(entries []entry, from, to int) {
+	r.runner.expect(r, entries[from:max(from, to)])
 	for from < to {
 		size := 1
 		if r.variant.fills {

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -105,9 +106,33 @@ func (s *server) tempDir() string {
 	return dir
 }
 
+// followingTime ends a series of entries, so that their sum is never taken for a hang.
+const followingTime = 50 * time.Millisecond
+
 // serve carries out a request, and responds however that ends.
 func (s *server) serve(r *protocol.Request) {
 	out := &protocol.Response{ID: r.ID}
+	defer s.respond(out)
+	began := time.Now()
+	s.attempt(r, out)
+
+	last := out
+	for _, e := range r.Following {
+		if last.Panic != "" || last.Unreadable != "" || last.ChangesEntry || time.Since(began) > followingTime {
+			break
+		}
+		runtime.Gosched() // as between two requests
+
+		next := *r
+		next.Entries, next.Now, next.Key = []protocol.Entry{e}, e.AppendedAt, e.Index
+		last = &protocol.Response{}
+		out.Following = append(out.Following, last)
+		s.attempt(&next, last)
+	}
+}
+
+// attempt makes one call, and notes in out how it has ended.
+func (s *server) attempt(r *protocol.Request, out *protocol.Response) {
 	hasReturned := false
 	defer func() {
 		if p := recover(); p != nil {
@@ -117,7 +142,6 @@ func (s *server) serve(r *protocol.Request) {
 		} else if !hasReturned {
 			out.Panic = "it has ended its goroutine, as t.Fatal does"
 		}
-		s.respond(out)
 	}()
 
 	if err := s.do(r, out); err != nil {

@@ -80,7 +80,9 @@ type Request struct {
 	Variation Variation
 
 	Entries []Entry
-	View    View
+	// Following has further entries, each for a call of its own. The process may leave out the last ones.
+	Following []Entry
+	View      View
 	// Lends makes Apply and ApplyBatch keep their results for Getters. Skipped has the methods that Getters leaves out.
 	Lends   bool
 	Skipped []string
@@ -119,6 +121,9 @@ type Response struct {
 	Unreadable string
 	// Sites has the reads of sources during the call.
 	Sites []Site
+
+	// Following has the responses for the first of Request.Following.
+	Following []*Response
 
 	Machine *Machine // of New
 	Answers [][]byte // of Apply and ApplyBatch, as package image encodes them
