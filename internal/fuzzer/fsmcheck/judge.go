@@ -89,7 +89,14 @@ func (rn *runner) runTrials() (script, *result) {
 		rn.judgeLarge(s, base)
 		return s, base
 	}
+	if rn.job.wasJudged {
+		rn.judgeDelivery(s, base)
+		rn.examineAll(s, base, failedSnapshotTrial)
+		return s, base
+	}
+
 	rn.judgeDeterminism(s, base)
+	rn.judgeDelivery(s, base)
 	rn.judgeSnapshots(s, base)
 	for _, places := range rn.job.scripts[1:] {
 		s.cut = min(places.cut, len(s.entries))
@@ -150,7 +157,10 @@ func (rn *runner) judgeDeterminism(s script, base *result) {
 	if isFirstJudge && (rn.job.isGiven || rn.job.number%4 == 0) { // its reads are the same in each log
 		rn.varySources(inConstructor, s, base)
 	}
+}
 
+// judgeDelivery runs the trials in which raft hands over the same entries in other ways.
+func (rn *runner) judgeDelivery(s script, base *result) {
 	rn.examineAll(s, nil, leaderTrial)
 	if rn.job.isGiven || rn.job.number%4 == 0 {
 		rn.examineAll(s, base, leaderZoneTrial)

@@ -17,6 +17,8 @@ type job struct {
 	number  int
 	name    string
 	isGiven bool
+	// wasJudged is set for a log of a module's search, whose twins have varied its sources and restored its snapshots.
+	wasJudged bool
 	// generates is set if the script is only the beginning of a log, which the runner continues.
 	generates bool
 	// seeds is set, in place of scripts, for the job that grows large states.

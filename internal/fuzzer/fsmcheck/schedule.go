@@ -43,6 +43,10 @@ func (l *ledger) nextJob() (j job, ok bool) {
 	case isGiven:
 		j = givenJob(l.given[l.stats.Reached], random)
 		l.stats.Reached++
+		j.wasJudged = o.Supplements && l.searches
+		if j.wasJudged {
+			j.scripts = j.scripts[len(j.scripts)-1:] // its snapshot has entries after it
+		}
 	case l.isTimeToGenerate():
 		j = l.generatingJob(random)
 		l.steps += generatedSteps
@@ -54,8 +58,18 @@ func (l *ledger) nextJob() (j job, ok bool) {
 
 	j.number = l.jobs
 	l.jobs++
-	l.steps += uint64(j.scripts[0].commands())
+	l.steps += j.cost()
 	return j, true
+}
+
+// cost returns the number of steps that a job counts as.
+func (j job) cost() uint64 {
+	const share = 4
+	commands := uint64(j.scripts[0].commands())
+	if j.wasJudged { // it meets few trials
+		return 1 + commands/share
+	}
+	return commands
 }
 
 // spent returns the share of the search that is over, from 0 to 1. It is 0 for a search without a limit.
