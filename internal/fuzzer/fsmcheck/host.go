@@ -160,7 +160,7 @@ func (rn *runner) closeMachine() {
 	}
 
 	// After a failed call, the machine may hold a lock for which a cleanup would wait.
-	if m.isBroken.Load() || m.hasSnapshot || rn.isOverdue() {
+	if m.isBroken.Load() || m.hasSnapshot.Load() || rn.isOverdue() {
 		rn.stopProcess()
 		return
 	}

@@ -31,7 +31,7 @@ type remote struct {
 	// snapshots counts the calls of Snapshot since the newest entry.
 	snapshots int
 	// hasSnapshot is set from Snapshot to Release.
-	hasSnapshot bool
+	hasSnapshot atomic.Bool
 	// isRestored is set once Restore has returned.
 	isRestored bool
 	// upcoming has the entries that may be sent early, and ahead the responses to those that were.

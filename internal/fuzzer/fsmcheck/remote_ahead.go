@@ -15,7 +15,7 @@ const maxAhead = 256
 // expect tells the machine that it gets these entries next, with nothing in between.
 func (rn *runner) expect(r *replica, entries []entry) {
 	m := rn.current
-	if m == nil || m.isPersisting.Load() || m.hasSnapshot {
+	if m == nil || m.hasSnapshot.Load() {
 		return
 	}
 

@@ -20,7 +20,7 @@ func (m *remote) Snapshot() (raft.FSMSnapshot, error) {
 	if out.IsNil || out.Error != "" {
 		return nil, errorOf(out)
 	}
-	m.hasSnapshot = true
+	m.hasSnapshot.Store(true)
 	return remoteSnapshot{m}, nil
 }
 
@@ -70,5 +70,5 @@ func roomIn(s *sink, calls int) int {
 // Release implements raft.FSMSnapshot.
 func (s remoteSnapshot) Release() {
 	s.machine.call(protocol.Request{Op: protocol.Release})
-	s.machine.hasSnapshot = false
+	s.machine.hasSnapshot.Store(false)
 }

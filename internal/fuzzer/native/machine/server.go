@@ -61,6 +61,9 @@ type server struct {
 // maxStack ends an endless recursion before it reaches the limit of memory.
 const maxStack = 256 << 20
 
+// Images are garbage as soon as they are sent. So the collector runs seldom, until half of the process's memory is used.
+const gcPercent, softLimit = 800, 2 << 30
+
 // Serve answers the judge's requests until it closes the stream. In a run without a judge, it skips the test.
 func Serve(t *testing.T, setup Setup) {
 	folder := os.Getenv(protocol.FolderVariable)
@@ -68,6 +71,8 @@ func Serve(t *testing.T, setup Setup) {
 		t.Skip("only cluster fuzz runs this test")
 	}
 	debug.SetMaxStack(maxStack)
+	debug.SetGCPercent(gcPercent)
+	debug.SetMemoryLimit(softLimit)
 	sources.Configure(setup.Modules)
 
 	// The judge empties the folder between machines. What TestMain has created lies outside of it, and stays.
