@@ -222,12 +222,13 @@ func (w *walk) either(earlier, later value) value {
 // combined returns a record with the known fields of two others. later is the second, or a pointer to it, and so is the
 // result.
 func (w *walk) combined(first, second *record, later value) value {
-	if w.escaping[second] { // it refers to itself
+	w.steps++
+	if w.visiting[second] || w.steps > maxSteps {
 		w.escape(first)
 		return later
 	}
-	w.escaping[second] = true
-	defer delete(w.escaping, second)
+	w.visiting[second] = true
+	defer delete(w.visiting, second)
 
 	r := newRecord(second.typ)
 	for _, f := range gotypes.Fields(r.typ) {

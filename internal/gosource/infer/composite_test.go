@@ -1,6 +1,9 @@
 package infer
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // The kind and the body of a command reach the switch in a struct of the program.
 func TestKindsInAStructOfTheProgram(t *testing.T) {
@@ -112,4 +115,26 @@ func TestStructsThatChangeOrReferToThemselves(t *testing.T) {
 			func (f *FSM) Apply(data []byte) { json.Unmarshal(one(data).next.data, new(bool)) }`,
 		want: `json(bool)`,
 	}})
+}
+
+// Each step doubles the paths from a node to the first one.
+func TestStructsThatShareTheirParts(t *testing.T) {
+	program := `
+		type node struct{ left, right *node; data []byte }
+		func chain(data []byte) *node {
+			n := &node{data: data}` + strings.Repeat("\nn = &node{left: n, right: n, data: data}", 60) + `
+			return n
+		}
+		func one(data []byte) *node {
+			if len(data) > 9 {
+				return chain(data)
+			}
+			return chain(data)
+		}
+		func (f *FSM) Apply(data []byte) `
+
+	expectInferences(t, []inference{
+		{name: "escaping", source: program + `{ json.Unmarshal(chain(data).data, new(bool)) }`, want: `json(bool)`},
+		{name: "combined", source: program + `{ json.Unmarshal(one(data).data, new(bool)) }`, want: `json(bool)`},
+	})
 }

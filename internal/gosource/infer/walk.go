@@ -23,8 +23,8 @@ type walk struct {
 	// calls has the bodies that are being walked.
 	calls []*ast.BlockStmt
 	steps int
-	// escaping has the values that escape is visiting, since they may refer to themselves.
-	escaping map[value]bool
+	// visiting has the closures that are escaping and the records that are being combined. Both may refer to themselves.
+	visiting map[value]bool
 
 	// initializing is set during the walk of the program's initialization, which has no input.
 	initializing bool
@@ -33,11 +33,14 @@ type walk struct {
 }
 
 func (p *Program) newWalk(b bindings) *walk {
-	return &walk{Program: p, facts: newFacts(), bindings: b, frame: newFrame(p.globals), escaping: map[value]bool{}}
+	return &walk{Program: p, facts: newFacts(), bindings: b, frame: newFrame(p.globals), visiting: map[value]bool{}}
 }
 
 // escape notes that v reaches code that the walk does not follow, which may read all of it, or call it.
-func (w *walk) escape(v value) {
+func (w *walk) escape(v value) { w.escapeUnseen(v, map[value]bool{}) }
+
+// escapeUnseen visits each value once. The paths through structs that refer to each other are too many.
+func (w *walk) escapeUnseen(v value, seen map[value]bool) {
 	switch v := v.(type) {
 	case input:
 		w.use(v.at)
@@ -47,32 +50,34 @@ func (w *walk) escape(v value) {
 		return
 	case tuple:
 		for _, item := range v {
-			w.escape(item)
+			w.escapeUnseen(item, seen)
 		}
 		return
 	case nil, constant, converted:
 		return
 	}
 
-	if w.escaping[v] {
+	if seen[v] {
 		return
 	}
-	w.escaping[v] = true
-	defer delete(w.escaping, v)
+	seen[v] = true
 
 	switch v := v.(type) {
 	case *cell:
 		v.escaped = true
-		w.escape(v.value)
+		w.escapeUnseen(v.value, seen)
 	case *record:
 		for field := range v.typ.Underlying().(*types.Struct).Fields() {
-			w.escape(v.get(field))
+			w.escapeUnseen(v.get(field), seen)
 		}
 	case *list:
-		w.escape(v.item.value)
+		w.escapeUnseen(v.item.value, seen)
 	case *function:
-		if w.escape(v.receiver); v.literal != nil {
+		w.escapeUnseen(v.receiver, seen)
+		if v.literal != nil && !w.visiting[v] {
+			w.visiting[v] = true
 			w.escape(w.invoke(v, nil))
+			delete(w.visiting, v)
 		}
 	}
 }
