@@ -129,7 +129,7 @@ func (w *walk) dispatch(abstract *types.Func, receiver value, args tuple) value 
 	// A codec in a field of the state, say, is one of the user's types. It may also be a library's.
 	w.escape(append(tuple{receiver}, args...))
 	var results []tuple
-	if at := decodedInterface(receiver); at != nil {
+	if at := inputInterface(receiver); at != nil {
 		results = w.dispatchToCases(at, abstract, args)
 	}
 	for _, fn := range w.Implementations(abstract) {

@@ -21,23 +21,43 @@ func (p *place) caseOf(t types.Type) *place {
 	return c
 }
 
-// decodedInterface returns the place of v, or nil unless that is an interface in the input.
-func decodedInterface(v value) *place {
+// inputInterface returns the place of v, or nil unless that is an interface in the input.
+func inputInterface(v value) *place {
 	if in, ok := contents(v).(input); ok && types.IsInterface(in.at.typ) {
 		return in.at
 	}
 	return nil
 }
 
+// hasCases reports whether a form has the cases of the interface at p. It has none for a parameter of the method, or
+// in a format that does not name them.
+func (p *place) hasCases() bool {
+	root := p.decodedRoot()
+	return root != nil && (root.decoding.format == command.Gob || root.decoding.format == command.Protobuf)
+}
+
+// isNested reports whether the interface at p is within a case of the same interface.
+func (p *place) isNested() bool {
+	for above := p.parent; above != nil; above = above.parent {
+		if types.Identical(above.typ, p.typ) {
+			return true
+		}
+	}
+	return false
+}
+
 // asserted returns the result of an assertion that v has the type t.
 func (w *walk) asserted(v value, t types.Type) value {
-	at := decodedInterface(v)
+	at := inputInterface(v)
 	if at == nil {
 		return v
 	}
 
 	w.use(at)
-	if types.IsInterface(t) {
+	switch {
+	case !at.hasCases():
+		return nil
+	case types.IsInterface(t):
 		return v
 	}
 	return input{at: at.caseOf(t)}
@@ -75,6 +95,11 @@ func mayHaveType(v value, t types.Type) bool {
 
 // dispatchToCases walks through a method of each registered type that the interface at p may hold.
 func (w *walk) dispatchToCases(p *place, abstract *types.Func, args tuple) (results []tuple) {
+	// The paths through a tree of expressions, say, would take all the steps of the walk.
+	if !p.hasCases() || p.isNested() {
+		return nil
+	}
+
 	for _, r := range w.registered {
 		if types.Implements(r.typ, p.typ.Underlying().(*types.Interface)) {
 			if result, found := w.callMethod(abstract, input{at: p.caseOf(r.typ)}, args); found {

@@ -1,6 +1,9 @@
 package infer
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestEncodingsWithinACaseOfGob(t *testing.T) {
 	const program = `
@@ -95,4 +98,50 @@ func TestEncodingAfterATypeSwitchOnAVariable(t *testing.T) {
 			2: 02+json(Drop{Document string})
 			(other): 00+verbatim(string)`,
 	}})
+}
+
+// A form has no cases for these interfaces, so a walk must find no command in them.
+func TestInterfacesAmongTheParameters(t *testing.T) {
+	expectInferences(t, []inference{{
+		name: "a oneof",
+		source: `
+			type Request struct{ Head []byte; Op isOp }
+			type isOp interface{ isOp() }
+			type Put struct{ Body []byte }
+			func (*Put) isOp() {}
+			func (f *FSM) Apply(r Request) {
+				json.Unmarshal(r.Head, new(bool))
+				json.Unmarshal(r.Op.(*Put).Body, new(bool))
+			}`,
+		want: `Request{Head:head json(bool), Op:op declared}`,
+	}, {
+		name:   "any value",
+		source: `func (f *FSM) Apply(v any) { store.Use(v.([]byte)[0]) }`,
+		want:   `no commands`,
+	}})
+}
+
+func TestATreeOfCasesLeavesStepsForTheRest(t *testing.T) {
+	source := `
+		type Condition interface{ holds() bool }
+		type Command struct{ If Condition; Body []byte }
+		func run(body []byte) { json.Unmarshal(body, new(bool)) }
+		func (f *FSM) Apply(data []byte) {
+			var c Command
+			gob.NewDecoder(bytes.NewReader(data)).Decode(&c)
+			if c.If.holds() {
+				run(c.Body)
+			}
+		}`
+	for _, name := range []string{"And", "Or", "Xor", "Nor"} {
+		source += strings.ReplaceAll(`
+			type NODE struct{ L, R Condition }
+			func (n NODE) holds() bool { return n.L.holds() && n.R.holds() }
+			func init() { gob.Register(NODE{}) }`, "NODE", name)
+	}
+
+	p := newTestProgram(t, source)
+	if got := describe(p.Method(p.apply, p.params)); !strings.Contains(got, "Body json(bool)") {
+		t.Errorf("the body is not decoded in\n%s", got)
+	}
 }
