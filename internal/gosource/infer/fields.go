@@ -68,24 +68,25 @@ func (b builder) field(f *types.Var, tag reflect.StructTag, at *place) (_ comman
 		return b.protobufField(f, tag, at)
 	}
 
-	field := command.Field{Name: f.Name(), Wire: f.Name(), Shape: b.nilable(b.valueAs(f.Type(), at, f))}
+	field := command.Field{Name: f.Name(), Wire: f.Name(), Shape: b.valueAs(f.Type(), at, f)}
+	omitsEmpty := b.format == command.Gob && elemOf(f.Type()) != nil // but it sends an empty map
 	if b.format == command.JSON {
 		options := strings.Split(tag.Get("json"), ",")
+		omitsEmpty = slices.Contains(options[1:], "omitempty")
 		field.Wire = cmp.Or(options[0], f.Name())
 		field.Quoted = slices.Contains(options[1:], "string") && gotypes.IsBasicWith(pointee(f.Type()), ^0)
 	}
+	field.Shape = nilable(field.Shape, omitsEmpty)
 	return field, field.Shape != nil && (b.format != command.JSON || tag.Get("json") != "-")
 }
 
 // nilable returns the shape of a field whose type has the shape s, which may be nil. A program can tell an empty slice
-// or map from an absent one, so it gets a pointer if the format can too. Gob never sends an empty slice.
-func (b builder) nilable(s *command.Shape) *command.Shape {
-	if s == nil {
-		return nil
+// or map from an absent one, so it gets a pointer, unless the server's encoder omits empty ones.
+func nilable(s *command.Shape, omitsEmpty bool) *command.Shape {
+	if s == nil || omitsEmpty {
+		return s
 	}
-
-	isSlice := s.Kind == command.List && s.Len == 0
-	if s.Kind == command.Map || isSlice && b.format != command.Gob {
+	if s.Kind == command.Map || s.Kind == command.List && s.Len == 0 {
 		return &command.Shape{Kind: command.Pointer, Elem: s}
 	}
 	return s

@@ -90,7 +90,7 @@ func (b builder) msgpackFields(s *types.Struct, p *place) (fields []command.Fiel
 		}
 
 		f := m.field()
-		if shape := b.nilable(inner.valueAs(f.Type(), at, f)); shape != nil {
+		if shape := nilable(inner.valueAs(f.Type(), at, f), m.omitsEmpty); shape != nil {
 			fields = append(fields, command.Field{Name: f.Name(), Wire: m.key, Number: i + 1, Shape: shape})
 		}
 	}
@@ -104,6 +104,8 @@ type member struct {
 	path []*types.Var
 	// hidden is set if the library writes the field, but cannot set it by its key.
 	hidden bool
+	// omitsEmpty is the option omitempty of its tag.
+	omitsEmpty bool
 }
 
 func (m member) field() *types.Var { return m.path[len(m.path)-1] }
@@ -116,7 +118,8 @@ func (d dialect) members(s *types.Struct, path []*types.Var) (list []member) {
 			continue
 		}
 
-		m := member{key: cmp.Or(tag[0], f.Name()), path: append(slices.Clip(path), f), hidden: !f.Exported()}
+		m := member{key: cmp.Or(tag[0], f.Name()), path: append(slices.Clip(path), f), hidden: !f.Exported(),
+			omitsEmpty: slices.Contains(tag[1:], "omitempty")}
 		added := []member{m}
 		if d.mayInline(f, tag) {
 			inner := d.members(pointee(f.Type()).Underlying().(*types.Struct), m.path)
