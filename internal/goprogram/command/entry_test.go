@@ -48,3 +48,20 @@ func TestEntriesQuoteBytes(t *testing.T) {
 		}
 	}
 }
+
+// Goroutines share the method of a module.
+func TestEntryTextChangesNoForm(t *testing.T) {
+	m := applyMethod(t, encodedAs(Gob, structOf("put", field("Key", stringShape))))
+	before := m.Forms[0].free
+
+	var data bytes.Buffer
+	if err := gob.NewEncoder(&data).Encode(struct{ Key string }{"a"}); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := m.EntryText(applyMessage(data.Bytes())), `(put{Key: "a"})`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if m.Forms[0].free != before {
+		t.Error("the form was prepared again")
+	}
+}

@@ -29,9 +29,20 @@ func (m *Method) EntryText(message []byte) string {
 
 	// The program's own encoder may write a command otherwise than the search does.
 	if m != nil && !m.IsNoCommand(message) {
-		if _, text := NewEntries(m).Read(data); text != "" {
+		if _, text := m.entries().Read(data); text != "" {
 			return "(" + text + ")"
 		}
 	}
 	return "(" + calltext.Quoted(data) + ")"
+}
+
+// entries is like NewEntries for a method that Load has prepared. It changes no form, since goroutines share them.
+func (m *Method) entries() *Entries {
+	e := &Entries{}
+	for _, f := range m.Forms {
+		if !f.Other && len(f.Params.Fields) == 1 && f.Params.Fields[0].Shape.Kind != Declared {
+			e.Forms = append(e.Forms, f)
+		}
+	}
+	return e
 }
