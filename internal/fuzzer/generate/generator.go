@@ -242,8 +242,8 @@ func (v *Generator) composite(out []byte, t *candid.Type, depth int) []byte {
 
 const nilListPercent = 15
 
-// IsNilableList reports whether t is an optional vector of a Go package, as a slice or a map in a command is. The option
-// only tells nil from empty, so it is seldom null, and is no level of nesting.
+// IsNilableList reports whether t is an optional vector of a Go package, as a slice or a map in a command is. The
+// option only tells nil from empty, so it is seldom null, and is no level of nesting.
 func (v *Generator) IsNilableList(t *candid.Type) bool {
 	return v.IsGoPackage() && t.Kind == candid.Opt && t.Elem.Resolved().Kind == candid.Vec
 }

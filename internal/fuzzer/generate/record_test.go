@@ -51,3 +51,13 @@ func TestOptionalListsAreNoLevelOfNesting(t *testing.T) {
 		t.Error("the list within a list of structs is always empty")
 	}
 }
+
+func TestListsAreAbsentEmptyAndFilled(t *testing.T) {
+	// The header ends with the type null, the number of arguments, and the index of the first one's type.
+	const params, earlier, header = "opt vec null", "(null)", "\x7f\x01\x00"
+	for name, list := range map[string]string{"absent": "\x00", "empty": "\x01\x00", "filled": "\x01\x02"} {
+		if countArguments(t, params, earlier, header+list) == 0 {
+			t.Errorf("no list is %s", name)
+		}
+	}
+}
