@@ -73,7 +73,9 @@ func (e *Entries) Data(form int, typed []byte) []byte {
 
 // IsWhole reports whether each argument of a form gives a well-formed command. If the type of some command was not
 // found, any plain bytes in a form may stand for it.
-func (e *Entries) IsWhole(form int) bool { return e.isComplete || !e.Forms[form].Params.hasPlainBytes() }
+func (e *Entries) IsWhole(form int) bool {
+	return e.isComplete || !e.Forms[form].Params.hasPlainBytes()
+}
 
 func (s *Shape) hasPlainBytes() bool {
 	if s == nil {
