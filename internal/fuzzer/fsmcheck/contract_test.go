@@ -46,7 +46,9 @@ func TestRaftsContract(t *testing.T) {
 		{"batch-decodes-members", "1 of traps", "each change of members"},
 		{"batch-statistics", "held", "how ApplyBatch gets its entries, in shelf.batches"},
 
-		{"small-only", "1 of snapshots", "{151 Apply("},
+		{"small-only", "1 of snapshots", "{41 Apply("},
+		{"small-or-exit", "1 of snapshots", "Restore failed: it ended the process"},
+		{"small-by-rule", "1 of invariant", "InvariantFits failed"},
 
 		{"overtaken", "1 of traps", "It succeeds after step 1"},
 		{"never-removes", "held", "nil pointer dereference"},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"strings"
 	"sync"
 	"time"
@@ -112,6 +113,8 @@ func (s *shelf) Item(key string) *item {
 
 func (s *shelf) Count() int { return len(s.Data.Items) }
 
+func (s *shelf) InvariantFits() bool { return s.trait != "small-by-rule" || len(s.Data.Items) <= 40 }
+
 type shelfSnapshot struct {
 	*shelf
 	data []byte
@@ -151,7 +154,10 @@ func (s *shelfSnapshot) Release() {
 func (s *shelf) Restore(r io.ReadCloser) error {
 	s.Data, s.kept = shelfData{}, nil
 	err := json.NewDecoder(r).Decode(&s.Data)
-	if s.trait == "small-only" && len(s.Data.Items) > 150 {
+	if s.trait == "small-or-exit" && len(s.Data.Items) > 40 {
+		os.Exit(1)
+	}
+	if s.trait == "small-only" && len(s.Data.Items) > 40 {
 		maps.DeleteFunc(s.Data.Items, func(string, *item) bool { return true })
 	}
 	return err

@@ -103,16 +103,22 @@ func (rn *runner) judgeGrowth(j job) error {
 			size /= growthStep
 		}
 		rn.job.clock = g.clock
-		rn.grow(g, size)
-		if rn.forgetLoss(); rn.isDone() {
+
+		// In a process of its own, a crash is the machine's.
+		rn.inNewProcesses(func() { rn.grow(g, size) })
+		if l := rn.lost.Load(); rn.forgetLoss() {
+			rn.ledger.caveat("a large state could not be judged: " + l.reason)
+		}
+		if rn.isDone() {
 			break
 		}
 	}
 
-	if l := rn.lost.Load(); l != nil {
-		return l.err
+	l := cmp.Or(rn.lost.Load(), &loss{})
+	if l.isCut {
+		rn.ledger.caveat("the time ended before all large states were judged")
 	}
-	return nil
+	return l.err
 }
 
 // findGrowers returns commands that grow different collections. Those that grow the most come first.
@@ -216,17 +222,21 @@ func (rn *runner) grow(g *grower, size int) {
 	if base != nil {
 		rn.acceptsEntries = true
 		rn.judgeLarge(s, base)
-		rn.ledger.update(func() { rn.ledger.stats.Grown = max(rn.ledger.stats.Grown, reached) })
 	}
 }
 
-// isLarge reports whether a script is longer than any recording, and too long for all trials.
-func (s script) isLarge() bool { return len(s.entries) > 1000+longestMix }
+// largePropertyTrial is like plainTrial, but judges the invariants only at the snapshot and at the end. After each entry,
+// their time would grow with the square.
+var largePropertyTrial = &trial{check: plainTrial.check, problem: plainTrial.problem, isSingle: true,
+	baseSettings: settings{judgesCaptures: true}}
 
 // judgeLarge runs the trials that the size of a state can matter to.
 func (rn *runner) judgeLarge(s script, base *result) {
 	if !rn.mayBeginTrial() {
 		return
+	}
+	if rn.hasProperties() {
+		rn.examineAll(s, nil, largePropertyTrial)
 	}
 	rn.varyFirst(s, base)
 	if rn.facts.IsBatching {

@@ -85,10 +85,6 @@ func (rn *runner) runTrials() (script, *result) {
 		}
 	}
 
-	if s.isLarge() {
-		rn.judgeLarge(s, base)
-		return s, base
-	}
 	if rn.job.wasJudged {
 		rn.judgeDelivery(s, base)
 		rn.examineAll(s, base, failedSnapshotTrial)

@@ -213,9 +213,12 @@ func (m *remote) decode(data []byte) *image.Image {
 
 // judgeProperties calls the invariants or the properties at rest, if the run is to.
 func (m *remote) judgeProperties(op protocol.Op) {
-	if !m.run.settings.judgesProperties {
-		return
+	if m.run.settings.judgesProperties {
+		m.callProperties(op)
 	}
+}
+
+func (m *remote) callProperties(op protocol.Op) {
 	if out := m.call(protocol.Request{Op: op}); out.Error != "" {
 		panic(&failure{method: out.Property, text: out.Error})
 	}
@@ -244,6 +247,10 @@ func (r *replica) captureState() (state *image.Image) {
 
 func (m *remote) capture() *image.Image {
 	m.judgeProperties(protocol.AtRest)
+	if m.run.settings.judgesCaptures {
+		m.callProperties(protocol.Invariants)
+		m.callProperties(protocol.AtRest)
+	}
 	state := m.call(protocol.Request{Op: protocol.Capture}).State
 
 	var surveys []image.Survey

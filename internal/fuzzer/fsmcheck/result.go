@@ -37,9 +37,7 @@ type Stats struct {
 	Judged, Lost int
 	// Entries counts the entries of the judged logs, and Succeeded those that the machine seems to have accepted.
 	Entries, Succeeded uint64
-	// Grown is the largest number of entries that have grown a state. Entries does not count them.
-	Grown   int
-	Elapsed time.Duration
+	Elapsed            time.Duration
 }
 
 // Problem is the class of a Violation. The values are the names that --fail-on and the JSON of cluster fuzz use.

@@ -104,8 +104,8 @@ type settings struct {
 	endsAtRestore bool
 	// isEager reads the state before the goroutines of the last entry can run.
 	isEager bool
-	// judgesProperties calls the properties.
-	judgesProperties bool
+	// judgesProperties calls the properties. judgesCaptures does so only where the state is read.
+	judgesProperties, judgesCaptures bool
 	// watchesFiles looks for plain files that the entries change.
 	watchesFiles bool
 	// view is that of AppendedAt.

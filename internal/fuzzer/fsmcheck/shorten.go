@@ -25,7 +25,7 @@ func (rn *runner) shrinkWithin(f *finding, limit time.Duration) *finding {
 	w.try = func(s script) *finding { return try(func() *finding { return rn.repeat(&start, s) }) }
 	until := rn.now().Add(limit)
 	shrunk := &start
-	isGrown := rn.job.seeds != nil || f.script.isLarge()
+	isGrown := rn.job.seeds != nil || !rn.ledger.searches && len(f.script.entries) > longestMix // or it may be
 	if isGrown {
 		shrunk = rn.withoutBlocks(shrunk, until)
 	}
