@@ -57,8 +57,8 @@ func (rn *runner) pursue(f *finding) {
 
 // confirmAndShrink returns the shortest form of a finding, or nil if it does not count. The ledger then has the reason.
 func (rn *runner) confirmAndShrink(f *finding) *finding {
-	defer func(before bool) { rn.isRepeating = before }(rn.isRepeating)
-	rn.isRepeating = f.class == violation
+	defer func(before *finding) { rn.repeated = before }(rn.repeated)
+	rn.repeated = f
 
 	confirmed := rn.confirm(f)
 	switch {

@@ -11,7 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
-var shelfLogs = []fsmcheck.Log{logOf("put a", "use a", "use a", "put b", "remove a"), logOf("use c", "put c")}
+var shelfLogs = []fsmcheck.Log{logOf("put a", "use a", "use a", "remove a", "put b"), logOf("use c", "put c")}
 
 // shelfRun is like toyRun, for a shelf that a module's search has judged.
 func shelfRun(t *testing.T, trait string) (*fsmcheck.Program, fsmcheck.Options) {
@@ -39,6 +39,7 @@ func TestRaftsContract(t *testing.T) {
 		{"unlocks-in-persist", "1 of snapshots", "blocked in sync.RWMutex.Lock, after a snapshot that failed"},
 		{"turn-in-persist", "1 of snapshots", "blocked in chan send"},
 		{"unlocks-in-release", "held", ""},
+		{"keeps-the-lock", "1 of traps", "Apply failed: it blocked in sync.Mutex.Lock"},
 		{"events", "held", "a large state had only 33 entries (Apply blocked in chan send)"},
 
 		{"batch-of-two", "1 of nondeterminism", "how ApplyBatch gets its entries"},

@@ -47,6 +47,9 @@ func (s *shelf) Apply(l *raft.Log) any {
 	s.turn <- struct{}{}
 	s.mu.Lock()
 	defer func() { <-s.turn }()
+	if s.trait == "keeps-the-lock" && string(l.Data) == "remove a" {
+		return errors.New("it is in use")
+	}
 	defer s.mu.Unlock()
 
 	s.useEntry(l)

@@ -41,12 +41,14 @@ func (rn *runner) whileWaiting(how waiting, f func()) {
 func (m *remote) isFinding(op protocol.Op, b *protocol.Blocked) bool {
 	in, isMethod := phases[op]
 	switch {
-	case op == protocol.Release:
-		return b != nil && b.IsDeadlock
-	case !isMethod, in == inConstructor:
+	case !isMethod && op != protocol.Release, in == inConstructor:
 		return false
-	case b != nil && b.IsDeadlock && (in == inSnapshots || m.runner.acceptsEntries):
+	case m.run.settings.lends: // a getter may have panicked under a lock
+		return false
+	case b != nil && b.IsDeadlock:
 		return true
+	case op == protocol.Release:
+		return false
 	case b != nil && m.run.settings.dropsSnapshots: // a Persist that fails may tell the server
 		return !b.OnChannel || !m.isPersisting.Load()
 	}

@@ -10,8 +10,9 @@ import (
 // A panic in Apply stops every replica, and again at each start. But many machines panic on purpose at an entry that
 // their server never proposes. So it is a violation only if no check before proposing can prevent it.
 
-// maxEarlierTries limits the runs that look for an earlier success of the entries that panic at one place.
-const maxEarlierTries = 48
+// These limit the runs that look for an earlier success of the entries that panic at one place: at first, and for each
+// further log.
+const firstEarlierTries, earlierTriesPerLog = 48, 6
 
 // classifyPanic sets the class of a panic at an entry of a first run.
 func (rn *runner) classifyPanic(f *finding) {
@@ -39,7 +40,7 @@ func (rn *runner) panicsWithoutMembers(f *finding) bool {
 
 	again := rn.play(s, side{}).failure
 	return !rn.forgetLoss() && again != nil && again.entry == at && again.stack == f.failure.stack &&
-		rn.facts.IsBatching
+		again.text == f.failure.text
 }
 
 // earlierSuccess returns a number of entries after which the one that has panicked would have succeeded. A server that
@@ -53,8 +54,13 @@ func (rn *runner) earlierSuccess(f *finding) (after int, ok bool) {
 		}
 	}
 
+	// A warning stays one while it is shrunk.
+	if rn.repeated != nil && rn.repeated.class != violation {
+		return 0, false
+	}
+
 	for _, n := range earlierPlaces(at) {
-		if !rn.isRepeating && !rn.ledger.mayTryEarlier(f.area) {
+		if rn.repeated == nil && !rn.ledger.mayTryEarlier(f.area) {
 			break
 		}
 
@@ -82,7 +88,7 @@ func earlierPlaces(n int) (places []int) {
 func (l *ledger) mayTryEarlier(area string) (may bool) {
 	l.update(func() {
 		l.earlierTries[area]++
-		may = !l.searches || l.earlierTries[area] <= maxEarlierTries
+		may = !l.searches || l.earlierTries[area] <= firstEarlierTries+earlierTriesPerLog*l.stats.Judged
 	})
 	return may
 }

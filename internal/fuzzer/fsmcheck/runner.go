@@ -54,8 +54,8 @@ type runner struct {
 	// skipsLending is set once a getter has.
 	skipsLending bool
 	waiting      waiting
-	// isRepeating is set while a violation is confirmed and shrunk.
-	isRepeating bool
+	// repeated is the finding that is being confirmed and shrunk, or nil.
+	repeated *finding
 	// savedFields has the paths, without keys, to which Restore has given a value.
 	savedFields map[string]bool
 	// blockedLogs counts the runs in which an open snapshot has blocked Apply.

@@ -51,7 +51,7 @@ func (f *finding) problem() Problem {
 		return Invariant
 	case strings.HasPrefix(f.failure.method, "AtRest"):
 		return AtRest
-	case f.failure.entry >= 0 && f.failure.isPanic():
+	case f.failure.entry >= 0 && (f.failure.isPanic() || f.failure.hasHung):
 		return Traps
 	case f.failure.entry >= 0, f.failure.changesEntry:
 		return Nondeterminism
@@ -191,6 +191,8 @@ func (rn *runner) entryText(e entry) (text string) {
 
 func (rn *runner) advice(f *finding) (advice []string) {
 	switch {
+	case f.problem() == Traps && f.failure.hasHung:
+		return []string{"Every replica would stop at such an entry. An earlier call may have returned with a lock held."}
 	case f.problem() == Traps:
 		return []string{"Every replica would stop at such an entry, and again at each start. " + f.panicAdvice()}
 	case f.failure != nil && f.failure.changesEntry:
