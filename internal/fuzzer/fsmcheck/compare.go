@@ -92,6 +92,8 @@ type comparison struct {
 	found    []*finding
 	// memoryDiffers is set for any difference in memory, also one that does not count.
 	memoryDiffers bool
+	// restorals has the runs of isSaved.
+	restorals []restoral
 }
 
 func (c *comparison) compareRuns() {
@@ -205,7 +207,7 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 			kind = c.classOfVariable(at, d)
 		case t.memory == memoryWarns && !d.Stored:
 			kind = warning
-		case c.ledger.options.Supplements && !(t.restores && c.isSaved(d, c.template.script)):
+		case c.ledger.options.Supplements && !(t.restores && c.isSaved(d)):
 			kind = warning
 		case d.Lone && !c.ledger.options.Supplements:
 			kind = lone

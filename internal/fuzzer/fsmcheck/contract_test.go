@@ -47,6 +47,7 @@ func TestRaftsContract(t *testing.T) {
 		{"batch-decodes-members", "1 of traps", "each change of members"},
 		{"batch-statistics", "held", "how ApplyBatch gets its entries, in shelf.batches"},
 
+		{"counts-restores", "held", "//lockstep:local shelf.restores"},
 		{"small-only", "1 of snapshots", "{41 Apply("},
 		{"small-or-exit", "1 of snapshots", "Restore failed: it ended the process"},
 		{"small-by-rule", "1 of invariant", "InvariantFits failed"},

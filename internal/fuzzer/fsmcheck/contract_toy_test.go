@@ -22,6 +22,7 @@ type shelf struct {
 	turn, events chan struct{}
 	Data         shelfData
 	batches      []int
+	restores     int
 	kept         []byte
 }
 
@@ -157,6 +158,9 @@ func (s *shelfSnapshot) Release() {
 func (s *shelf) Restore(r io.ReadCloser) error {
 	s.Data, s.kept = shelfData{}, nil
 	err := json.NewDecoder(r).Decode(&s.Data)
+	if s.trait == "counts-restores" {
+		s.restores++
+	}
 	if s.trait == "small-or-exit" && len(s.Data.Items) > 40 {
 		os.Exit(1)
 	}

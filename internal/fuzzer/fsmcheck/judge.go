@@ -201,7 +201,6 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 	fromSnapshot := rn.play(s, restoreTrial.otherSide())
 	if fromSnapshot.isComplete() {
 		rn.ledger.noteRestore()
-		rn.noteSaved(fromSnapshot)
 	}
 	rn.varySources(inSnapshots, s, fromSnapshot)
 	rn.pursueAll(rn.compare(restoreTrial, s, plain, fromSnapshot))

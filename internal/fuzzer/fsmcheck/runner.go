@@ -56,8 +56,6 @@ type runner struct {
 	waiting      waiting
 	// repeated is the finding that is being confirmed and shrunk, or nil.
 	repeated *finding
-	// savedFields has the paths, without keys, to which Restore has given a value.
-	savedFields map[string]bool
 	// blockedLogs counts the runs in which an open snapshot has blocked Apply.
 	blockedLogs int
 

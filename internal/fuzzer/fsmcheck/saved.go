@@ -9,28 +9,47 @@ import (
 // After a module's search, the judge only adds: a difference in fields that no snapshot holds is a warning. The
 // comparison of the last snapshots covers the fields that they hold, except where Restore itself loses some of one.
 
-// isSaved reports whether snapshots hold the field of a difference: Restore has given it a value in some run. If none
-// has yet, it tries the beginnings of the script, since the defect may lose all of a larger state.
-func (rn *runner) isSaved(d image.Difference, s script) bool {
-	field := withoutKeys(d.Kind)
-	for n := 1; !rn.savedFields[field] && n < 2*s.cut && n <= longestMix; n *= 2 {
-		beginning := placed(s.entries[:min(n, s.cut)], Places{Snapshot: n})
-		rn.noteSaved(rn.play(beginning, restoreTrial.otherSide()))
+// isSaved reports whether snapshots hold the field of a difference: Restore has brought back a value of it that a new
+// machine lacks. The defect may lose all of a larger state, so the beginnings of the script count too. Other logs do
+// not, since a replay lacks them.
+func (c *comparison) isSaved(d image.Difference) bool {
+	if d.Stored {
+		return true
 	}
-	return rn.savedFields[field]
+
+	if s := c.template.script; c.restorals == nil {
+		for n := 1; n < 2*s.cut && n <= longestMix; n *= 2 {
+			beginning := placed(s.entries[:min(n, s.cut)], Places{Snapshot: n})
+			c.restorals = append(c.restorals, restoral{original: c.play(beginning, side{}).cut,
+				restored: c.play(beginning, restoreTrial.otherSide()).cut})
+		}
+	}
+
+	field := withoutKeys(d.Kind)
+	initial := valuesAt(c.empty, field)
+	for _, r := range c.restorals {
+		restored := valuesAt(r.restored, field)
+		for sum := range valuesAt(r.original, field) {
+			if restored[sum] && !initial[sum] {
+				return true
+			}
+		}
+	}
+	return false
 }
 
-// noteSaved adds the fields in which a restored machine differs from a new one.
-func (rn *runner) noteSaved(restored *result) {
-	if !rn.ledger.options.Supplements || restored.cut == nil {
-		return
-	}
-	for _, d := range image.Distinct(rn.empty, restored.cut) {
-		rn.savedFields[withoutKeys(d.Kind)] = true
-		eachPart(d.After, withoutKeys(d.Kind), func(field string, m *image.Image) {
-			rn.savedFields[field] = rn.savedFields[field] || !m.Zero
-		})
-	}
+// restoral is a state before and after a snapshot. Either is nil after a failure.
+type restoral struct{ original, restored *image.Image }
+
+// valuesAt returns the hashes of the values of a field, and of its elements, that are not zero.
+func valuesAt(state *image.Image, field string) map[uint64]bool {
+	sums := map[uint64]bool{}
+	eachPart(state, "", func(path string, m *image.Image) {
+		if path == field && !m.Zero {
+			sums[m.Sum] = true
+		}
+	})
+	return sums
 }
 
 func withoutKeys(kind string) string { return strings.ReplaceAll(kind, "[*]", "") }

@@ -36,8 +36,7 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 	for n := range max(1, l.options.Jobs) {
 		rn := &runner{ctx: jobs, program: l.program, ledger: l, refusesEmptySnapshot: true,
 			job: job{clock: l.began.Round(0)},
-			dir: filepath.Join(l.options.Scratch, fmt.Sprint("job", n+1)), resaved: map[string]*result{},
-			savedFields: map[string]bool{}}
+			dir: filepath.Join(l.options.Scratch, fmt.Sprint("job", n+1)), resaved: map[string]*result{}}
 		group.Go(rn.work)
 	}
 
