@@ -3,6 +3,7 @@ package fsmcheck
 import (
 	"cmp"
 	"regexp"
+	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -24,21 +25,42 @@ func (f *finding) name() accept.Finding {
 	case failed.changed != nil:
 		return accept.In(accept.LiveState, failed.method)
 	case failed.changesEntry:
-		return accept.In(accept.ChangedEntry, "Data")
+		return changedEntry
 	case failed.isProperty():
 		return accept.In(accept.Property, failed.method)
+	case f.isOvertaken:
+		return accept.In(accept.Overtaken, cmp.Or(failed.function, failed.method))
 	case f.isPanicOfEntry():
 		return accept.In(accept.Panic, cmp.Or(failed.function, failed.method))
 	}
 	return accept.In(accept.Failure, f.failure.method)
 }
 
-// accepts reports whether the owner has accepted f. It then accounts for its consequences in other checks, as a
-// reported finding does.
+// causes returns the other checks whose defect in a field also makes that differ in t.
+func (t *trial) causes() []accept.Check {
+	causes := []accept.Check{accept.Repetition, accept.LateWrite}
+	switch t.acceptedAs {
+	case accept.TimeZone: // a time from the clock has the local zone
+		return append(causes, accept.Clock)
+	case accept.Batches: // a batch has one clock, and one stream of random numbers
+		return append(causes, accept.Clock, accept.Random, accept.MapOrder)
+	case accept.Restart:
+		return append(causes, accept.Restore)
+	}
+	return causes
+}
+
+// accepts reports whether the owner has accepted f or its cause. A comparison goes on after such a difference.
 func (l *ledger) accepts(f *finding) bool {
-	if !l.options.Accepted.Accepts(f.name()) {
+	name := f.name()
+	isCause := func(c accept.Check) bool {
+		return l.options.Accepted.Accepts(accept.Finding{Check: c, Subject: name.Subject})
+	}
+	if !isCause(name.Check) && (f.failure != nil || !slices.ContainsFunc(f.trial.causes(), isCause)) {
 		return false
 	}
+
+	// A Restore that reads an accepted source differs from the original too.
 	l.update(func() {
 		if f.failure == nil {
 			l.known[f.keyIn(f.trial.name)] = true
@@ -47,3 +69,5 @@ func (l *ledger) accepts(f *finding) bool {
 	})
 	return true
 }
+
+var changedEntry = accept.In(accept.ChangedEntry, "Data")

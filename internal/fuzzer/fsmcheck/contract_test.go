@@ -120,3 +120,22 @@ func TestAPanicOfSnapshotAfterAGeneratedEntryWarns(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAcceptedFindingHidesNoOther(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	for trait, accepted := range map[string]accept.Finding{
+		"batch-reversed-with-stamp": accept.In(accept.Repetition, "shelf.Data.Interval"),
+		"changes-and-loses":         accept.In(accept.ChangedEntry, "Data"),
+		"overtaken":                 accept.In(accept.Panic, "Apply"),
+	} {
+		p, o := shelfRun(t, trait)
+		o.Accepted = accept.NewSet([]accept.Directive{{Finding: accepted}})
+		result, err := fsmcheck.Search(t.Context(), p, shelfLogs, o)
+		if _, text := textOf(check(t, result, err)); len(result.Violations) != 1 ||
+			slices.Contains(result.Violations[0].Findings, accepted) {
+			t.Errorf("%s: want one other violation:\n%s", trait, text)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -90,7 +91,9 @@ func (s *shelf) useEntry(l *raft.Log) {
 		s.Data.Interval = l.AppendedAt.Sub(s.Data.Last).Truncate(time.Millisecond).String()
 	case "zone":
 		s.Data.Interval = l.AppendedAt.Format(time.RFC3339)
-	case "changes-earlier":
+	case "batch-reversed-with-stamp":
+		s.Data.Interval = fmt.Sprint(time.Now().UnixNano())
+	case "changes-earlier", "changes-and-loses":
 		if s.kept != nil {
 			s.kept[0] = '#'
 		}
@@ -158,6 +161,9 @@ func (s *shelfSnapshot) Release() {
 func (s *shelf) Restore(r io.ReadCloser) error {
 	s.Data, s.kept = shelfData{}, nil
 	err := json.NewDecoder(r).Decode(&s.Data)
+	if s.trait == "changes-and-loses" {
+		delete(s.Data.Items, "b")
+	}
 	if s.trait == "counts-restores" {
 		s.restores++
 	}
@@ -187,6 +193,8 @@ func (s batchingShelf) ApplyBatch(logs []*raft.Log) []any {
 		s.batches = append(s.batches, len(logs))
 	case s.trait == "batch-of-64" && len(logs) > 64:
 		return answers[:64]
+	case s.trait == "batch-reversed-with-stamp":
+		slices.Reverse(answers)
 	case s.trait == "batch-of-two" && len(logs) == 2:
 		s.Data.Interval = "a pair"
 	}

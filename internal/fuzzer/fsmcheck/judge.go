@@ -86,6 +86,9 @@ func (rn *runner) runTrials() (script, *result) {
 	}
 
 	if rn.job.wasJudged {
+		if rn.facts.IsBatching { // or a source would be blamed on batches
+			rn.varyFirst(s, base)
+		}
 		rn.judgeDelivery(s, base)
 		rn.examineAll(s, base, failedSnapshotTrial)
 		return s, base

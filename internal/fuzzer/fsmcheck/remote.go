@@ -123,7 +123,7 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 		m.isBroken.Store(true)
 		panic(&failure{method: out.Property, text: out.Panic, stack: out.Stack,
 			cause: cause{function: out.Function, isRuntimeError: out.IsRuntimeError}})
-	case out.ChangesEntry:
+	case out.ChangesEntry && !m.runner.ledger.options.Accepted.Accepts(changedEntry): // else the run goes on
 		panic(failureOfChange(r.Op == protocol.Capture))
 	}
 	return out

@@ -169,7 +169,7 @@ var leaderZoneTrial = &trial{
 	check: &check{name: leaderTrial.name, sides: leaderTrial.sides, note: true,
 		reason: "With MsgpackUseNewTimeFormat, a follower gets AppendedAt in UTC, and the leader in its own zone. " +
 			"Call UTC on it first."},
-	problem: Nondeterminism, acceptedAs: accept.AppendedAt, headline: "Apply depends on the zone of AppendedAt",
+	problem: Nondeterminism, acceptedAs: accept.TimeZone, headline: "Apply depends on the zone of AppendedAt",
 	otherSettings: settings{view: protocol.OfLeaderInEast},
 }
 

@@ -33,6 +33,8 @@ const (
 const (
 	// Panic is one in Apply or ApplyBatch.
 	Panic Check = "panic"
+	// Overtaken is a runtime error at an entry that would have succeeded earlier. A harmless Panic does not cover it.
+	Overtaken Check = "overtaken entry"
 	// Failure is any other error, panic or hang of a method, in whichever check.
 	Failure  Check = "failure"
 	Property Check = "property"

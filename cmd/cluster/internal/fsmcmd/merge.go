@@ -209,6 +209,13 @@ func isAmong(f *runner.Failure, others []*runner.Failure) bool {
 			return true
 		}
 		known = append(known, other.Findings...)
+		for _, name := range other.Findings {
+			if name.Check == accept.Overtaken { // a module calls it a panic
+				known = append(known, accept.Finding{Check: accept.Panic, Subject: name.Subject})
+			} else if name.Check == accept.Panic {
+				known = append(known, accept.Finding{Check: accept.Overtaken, Subject: name.Subject})
+			}
+		}
 	}
 
 	isNew := func(a accept.Finding) bool {
