@@ -109,10 +109,10 @@ func (rn *runner) runTrials() (script, *result) {
 	return s, base
 }
 
-// withoutPanics runs a script, and takes out each entry at which the machine fails. It reports those failures. The run
-// is nil if too many entries fail.
+// withoutPanics runs a script, and takes out each entry at which the machine fails. It reports those failures. If
+// too many fail, it takes out the rest. The run is nil if no command is left.
 func (rn *runner) withoutPanics(s script) (script, *result) {
-	for range maxDropped {
+	for dropped := range maxDropped + 1 {
 		if s.commands() == 0 || rn.isDone() {
 			break
 		}
@@ -132,7 +132,11 @@ func (rn *runner) withoutPanics(s script) (script, *result) {
 		if base.isComplete() || base.failure.entry < 0 {
 			return s, base
 		}
-		s = s.without(base.failure.entry, base.failure.entry+1)
+		end := base.failure.entry + 1
+		if dropped == maxDropped-1 {
+			end = len(s.entries)
+		}
+		s = s.without(base.failure.entry, end)
 		s.other = s.lagging()
 	}
 	return s, nil

@@ -69,10 +69,12 @@ type ledger struct {
 	kinds []Kind
 	// changed is set once entries have changed something, and restored once a snapshot has been restored.
 	changed, restored bool
-	hasKeptState      bool
-	facts             protocol.Machine
-	survey            image.Survey
-	own               []string
+	// hasMixed is set once a log with new terms, gaps and changes of members has been judged.
+	hasMixed     bool
+	hasKeptState bool
+	facts        protocol.Machine
+	survey       image.Survey
+	own          []string
 }
 
 // loneValue is a number, a flag or a time that has differed.
@@ -343,6 +345,7 @@ func (l *ledger) finish(j job, s script, run *result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stats.Judged++
+	l.hasMixed = l.hasMixed || !j.isGiven
 	l.addSeeds(j, s, run)
 	if run.denied != "" {
 		l.caveats = appendNew(l.caveats, "the sandbox did not let the machine "+run.denied)

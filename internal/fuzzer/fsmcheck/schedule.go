@@ -62,12 +62,12 @@ func (l *ledger) nextJob() (j job, ok bool) {
 	return j, true
 }
 
-// cost returns the number of steps that a job counts as.
+// cost returns the number of steps that a job counts as. A module's log meets few trials, and must leave steps for mixes.
 func (j job) cost() uint64 {
-	const share = 4
+	const share, most = 4, 25
 	commands := uint64(j.scripts[0].commands())
-	if j.wasJudged { // it meets few trials
-		return 1 + commands/share
+	if j.wasJudged {
+		return min(1+commands/share, most)
 	}
 	return commands
 }
@@ -97,8 +97,8 @@ func (l *ledger) isTimeToGenerate() bool {
 	if l.lostGenerated > maxLostGenerated+l.stats.Judged/10 {
 		return false
 	}
-	hasMixed := l.jobs >= len(l.given)+firstMixes || l.spent() > 1.0/3
-	return len(l.given) == 0 || hasMixed && l.jobs%3 != 0
+	hasMixedEnough := l.jobs >= len(l.given)+firstMixes || l.spent() > 1.0/3
+	return len(l.given) == 0 || hasMixedEnough && l.jobs%3 != 0
 }
 
 // generatingJob returns a job whose script is only a beginning. Two in three begin as a given log does.
@@ -123,6 +123,8 @@ func (l *ledger) isLate(j job) bool {
 	switch {
 	case o.Duration == 0, l.stats.Judged+l.stats.Lost == 0:
 		return false
+	case o.Supplements && !l.hasMixed: // its time is short, and a busy host must not make it useless
+		deadline += callLimit
 	case o.FinishRecorded && j.isGiven:
 		deadline += overtime
 	case j.seeds != nil: // it begins late, and has shown nothing until it ends

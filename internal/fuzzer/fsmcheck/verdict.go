@@ -94,6 +94,8 @@ func (l *ledger) vacuity() (reasons []string) {
 	case 2*l.lostGiven > s.Reached: // mixes avoid the entries that have ended those
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", l.lostGiven,
 			display.Count(uint64(s.Reached), "recorded log"), l.firstLosses())}
+	case l.options.Supplements && l.searches && !l.hasMixed:
+		return []string{"the time ended before the first mix"}
 	case 2*s.Reached < s.Given && !l.options.Supplements:
 		reasons = append(reasons, fmt.Sprintf("the search ended after %d of %s", s.Reached,
 			display.Count(uint64(s.Given), "recorded log")))
@@ -168,6 +170,9 @@ func (l *ledger) searchCaveats() []string {
 	}
 	if s.Reached < s.Given && !l.isDecidedLocked() && !l.options.Supplements {
 		caveats = append(caveats, fmt.Sprintf("%d of the recorded logs were not judged in time", s.Given-s.Reached))
+	}
+	if l.searches && !l.hasMixed && !l.isDecidedLocked() {
+		caveats = append(caveats, "no new terms, gaps or changes of members were tried")
 	}
 	if l.searches && !l.hasGrown && !l.isDecidedLocked() {
 		caveats = append(caveats, "no large state was tried")
