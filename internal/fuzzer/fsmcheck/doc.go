@@ -1,11 +1,14 @@
 // Package fsmcheck judges a raft.FSM that runs natively, in the user's test binary. It gives one log to several
 // machines, in each of the ways that hashicorp/raft may, and compares their replies, memory, databases and snapshots.
 //
-//	recorded logs ─▶ mix.go ─▶ a script ─▶ trials (trial.go, sources.go): two runs each ─▶ compare.go ─▶ findings
+//	given logs ─▶ schedule.go ─▶ script ─▶ trials (trial.go, sources.go): two runs each ─▶ compare.go ─▶ findings
 //	                                          │                                                             │
 //	             the user's test binary ◀── remote.go, in a process (runner.go)         confirm.go, shrink.go
 //	                                                                                                        │
 //	                                     Result ◀── verdict.go ◀── ledger.go ◀── story.go ◀─────────────────╯
+//
+// A script is a given log, a mix (mix.go), a generated log (generate.go) or a large state (growth.go). hang.go and
+// panic.go say when a call that does not return is a finding, and saved.go what counts after a module's search.
 //
 // # The checks that fsmtest shares
 //
@@ -16,12 +19,13 @@
 //
 // # Invariants
 //
-//   - A machine gets only calls that hashicorp/raft makes, apart from its properties. The exception is a Snapshot before
-//     any entry, for comparison, whose failure does not count.
+//   - A machine gets only calls that hashicorp/raft makes, apart from properties and getters. The exception is a Snapshot
+//     before any entry, for comparison, whose failure does not count.
 //   - Two runs of a trial differ in one respect. All else, such as the clock and the folder's name, is the same.
 //   - A violation has recurred twice with each machine in a new process, and without a denial of the sandbox.
-//   - A log is lost if a call hangs, or if an entry ends the process in the first run. It counts towards no
-//     pass.
+//   - A log is lost if a call may wait for the server, or if an entry ends the process in the first run. It counts
+//     towards no pass.
+//   - A finding depends only on its own log, so a replay repeats it.
 //
 // # Goroutines
 //

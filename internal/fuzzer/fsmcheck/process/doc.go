@@ -8,5 +8,6 @@
 //
 // # Goroutines
 //
-// A Process has one goroutine for the sandbox's supervisor, and one that reads responses. Calls may overlap.
+// A Process has one goroutine for the sandbox's supervisor, and one that reads responses. Calls may overlap. A slow
+// one gets a further goroutine, which asks the process why it waits.
 package process
