@@ -175,8 +175,7 @@ func (m *merger) unreported(failures []*runner.Failure, areViolations bool) []*r
 	return slices.DeleteFunc(failures, func(f *runner.Failure) bool { return m.isReported(f, areViolations) })
 }
 
-// isReported reports whether the result has a failure of the judge already. A module only warns of panics, and leaves
-// it to the judge to make violations of them.
+// isReported reports whether the result has a failure of the judge already. A warning never stands for a violation.
 func (m *merger) isReported(f *runner.Failure, isViolation bool) bool {
 	if m.result == nil {
 		return false
@@ -184,17 +183,10 @@ func (m *merger) isReported(f *runner.Failure, isViolation bool) bool {
 
 	isUnconfirmed := func(v *runner.Failure) bool { return !v.Confirmed }
 	reported := slices.DeleteFunc(slices.Clone(m.result.Violations), isUnconfirmed)
-	if !isViolation || f.Problem != sequence.ProblemTrap {
+	if !isViolation {
 		reported = append(reported, m.result.Warnings...)
 	}
 	return isAmong(f, reported)
-}
-
-// mayRepeatWarning reports whether isReported could leave out a violation for a warning.
-func (m *merger) mayRepeatWarning() bool {
-	return m.result != nil && slices.ContainsFunc(m.result.Warnings, func(w *runner.Failure) bool {
-		return w.Canister == m.app.Name && w.Findings != nil && w.Problem != sequence.ProblemTrap
-	})
 }
 
 // isAmong reports whether others have all findings of f. A panic without findings stands for all of its machine.

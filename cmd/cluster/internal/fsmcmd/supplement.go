@@ -199,9 +199,6 @@ func (s *Supplement) searchOf(m *merger) *Search {
 		o.Duration = max(o.Duration/durationShare, leastDuration)
 	}
 
-	// A finding that the merger leaves out must not end the search.
-	o.KeepGoing = o.KeepGoing || m.mayRepeatWarning()
-
 	search.Phase = func(phase string) {
 		if phase == fuzzer.PhaseSearching { // the output has announced the search already
 			phase = ""
