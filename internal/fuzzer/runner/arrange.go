@@ -2,6 +2,7 @@ package runner
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,9 +22,11 @@ func (r *Result) Arrange() {
 	}
 	slices.SortStableFunc(r.Warnings, byRank)
 
-	r.Violations = merged(r.Violations)
-	r.Warnings = slices.DeleteFunc(merged(r.Warnings), func(w *Failure) bool {
-		return slices.ContainsFunc(r.Violations, func(v *Failure) bool { return v.Confirmed && v.explains(w) })
+	// A violation that did not repeat hides none that did. A module does not repeat the panics of which it warns.
+	hides := func(k, f *Failure) bool { return (k.Confirmed || !f.Confirmed) && k.Explains(f) }
+	r.Violations = merged(r.Violations, hides)
+	r.Warnings = slices.DeleteFunc(merged(r.Warnings, (*Failure).Explains), func(w *Failure) bool {
+		return slices.ContainsFunc(r.Violations, func(v *Failure) bool { return v.Confirmed && v.Explains(w) })
 	})
 	for _, f := range slices.Concat(r.Violations, r.Warnings) {
 		f.Accept = nil
@@ -51,28 +54,37 @@ func (f *Failure) rank() int {
 }
 
 // merged returns the failures that no earlier one explains. That one gets their findings.
-func merged(failures []*Failure) []*Failure {
+func merged(failures []*Failure, explains func(earlier, f *Failure) bool) []*Failure {
 	kept := failures[:0]
 	for _, f := range failures {
-		i := slices.IndexFunc(kept, func(k *Failure) bool { return (k.Confirmed || !f.Confirmed) && k.explains(f) })
+		i := slices.IndexFunc(kept, func(k *Failure) bool { return explains(k, f) })
 		if i < 0 {
 			kept = append(kept, f)
-		} else {
-			kept[i].Findings = accept.Union(kept[i].Findings, f.Findings...)
+			continue
+		}
+		for _, finding := range f.Findings {
+			if !slices.ContainsFunc(kept[i].Findings, func(k accept.Finding) bool { return k.Covers(finding) }) {
+				kept[i].Findings = accept.Union(kept[i].Findings, finding)
+			}
 		}
 	}
 	return kept
 }
 
-// explains reports whether other is a further sign of the defect of f.
-func (f *Failure) explains(other *Failure) bool {
+// Explains reports whether other is a further sign of the defect of f.
+func (f *Failure) Explains(other *Failure) bool {
+	// Only the native judge sets Key. Each replayed file keeps its own violation.
+	crossesEngines := (f.Key == "") != (other.Key == "")
 	isRelated := f.Problem == other.Problem && f.Canister == other.Canister && f.File == other.File
+	hasCauses := f.Cause != "" && other.Cause != "" && !f.Lone && !other.Lone
 	switch {
 	case !isRelated || len(f.Findings) == 0 || len(other.Findings) == 0:
 		return false
 	case f.Key != "" && other.Key != "": // the native judge has told them apart
 		return false
-	case f.Cause != "" && other.Cause != "" && !f.Lone && !other.Lone:
+	case hasCauses && crossesEngines:
+		return beginAlike(strings.Fields(f.Cause), strings.Fields(other.Cause))
+	case hasCauses:
 		return f.Cause == other.Cause
 	}
 
@@ -81,7 +93,30 @@ func (f *Failure) explains(other *Failure) bool {
 	if len(signs) == 0 {
 		signs = other.Findings
 	}
-	return !slices.ContainsFunc(signs, func(sign accept.Finding) bool { return !slices.Contains(f.Findings, sign) })
+	isNew := func(sign accept.Finding) bool {
+		return !slices.ContainsFunc(f.Findings, func(own accept.Finding) bool {
+			return own == sign || crossesEngines && overlap(own, sign)
+		})
+	}
+	return !slices.ContainsFunc(signs, isNew)
+}
+
+// beginAlike reports whether two engines' lists of lines may be those of one stack. The engines keep different numbers
+// of frames, and different parts of a file's path.
+func beginAlike(a, b []string) bool {
+	n := min(len(a), len(b))
+	return slices.EqualFunc(a[:n], b[:n], func(x, y string) bool { return path.Base(x) == path.Base(y) })
+}
+
+// overlap reports whether two engines' findings may name one defect. They name fields to different depths, and a module
+// calls an overtaken entry a panic.
+func overlap(a, b accept.Finding) bool {
+	for _, f := range []*accept.Finding{&a, &b} {
+		if f.Check == accept.Overtaken {
+			f.Check = accept.Panic
+		}
+	}
+	return a.Covers(b) || b.Covers(a)
 }
 
 // GeneratedNote returns a sentence about the generated entries that the failure needs, or "".

@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -36,11 +34,11 @@ var onlyInModules = []string{"ApplyBatch got only batches of one entry", "StoreC
 // addSearch adds the outcome of a search.
 func (m *merger) addSearch(keepGoing bool) {
 	r, o := m.result, m.outcome
-	violations := m.unreported(o.failures(o.Violations), true)
+	violations := o.failures(o.Violations)
 	if !keepGoing {
 		violations = violations[:min(len(violations), 1)]
 	}
-	m.addFailures(violations, m.unreported(o.failures(o.Warnings), false))
+	m.addFailures(violations, o.failures(o.Warnings))
 
 	r.CorpusFiles.Total += m.files
 	if r.Verdict != runner.Violation { // which may have ended the replays
@@ -136,7 +134,7 @@ func (m *merger) addReplay() *runner.Result {
 	r := m.result
 	r.Replays = append(r.Replays, own.Replays...)
 	r.Interrupted = r.Interrupted || own.Interrupted
-	m.addFailures(own.Violations, m.unreported(own.Warnings, false))
+	m.addFailures(own.Violations, own.Warnings)
 	m.addCause()
 	if own.Verdict == runner.Undecided && r.Verdict == runner.Held {
 		r.Overrule(runner.Undecided, own.Wording())
@@ -146,18 +144,17 @@ func (m *merger) addReplay() *runner.Result {
 	return r
 }
 
-// addFailures adds the judge's violations and warnings. A warning of the module gives way to a violation that has it.
+// addFailures adds the judge's violations and warnings. Result.Arrange merges those that the module has too.
 func (m *merger) addFailures(violations, warnings []*runner.Failure) {
-	r := m.result
-	r.Warnings = slices.DeleteFunc(r.Warnings, func(w *runner.Failure) bool { return isAmong(w, violations) })
-	r.Warnings = append(r.Warnings, warnings...)
-	r.Violations = append(r.Violations, violations...)
-
-	added := slices.Concat(violations, warnings)
-	m.nameCreation(added)
-	if len(added) > 0 {
+	isNew := func(w *runner.Failure) bool { return !m.isReported(w, false) }
+	if len(violations) > 0 || slices.ContainsFunc(warnings, isNew) {
 		m.addLogNote()
 	}
+
+	r := m.result
+	m.nameCreation(slices.Concat(violations, warnings))
+	r.Warnings = append(r.Warnings, warnings...)
+	r.Violations = append(r.Violations, violations...)
 	if len(violations) > 0 && r.Verdict != runner.Violation {
 		r.Overrule(runner.Violation, violations[0].Wording())
 	}
@@ -170,48 +167,13 @@ func (m *merger) nameCreation(failures []*runner.Failure) {
 	}
 }
 
-// unreported returns the judge's violations, or its warnings, without those that the module's engine has reported.
-func (m *merger) unreported(failures []*runner.Failure, areViolations bool) []*runner.Failure {
-	return slices.DeleteFunc(failures, func(f *runner.Failure) bool { return m.isReported(f, areViolations) })
-}
-
 // isReported reports whether the result has a failure of the judge already. A warning never stands for a violation.
 func (m *merger) isReported(f *runner.Failure, isViolation bool) bool {
 	if m.result == nil {
 		return false
 	}
-
-	isUnconfirmed := func(v *runner.Failure) bool { return !v.Confirmed }
-	reported := slices.DeleteFunc(slices.Clone(m.result.Violations), isUnconfirmed)
-	if !isViolation {
-		reported = append(reported, m.result.Warnings...)
-	}
-	return isAmong(f, reported)
-}
-
-// isAmong reports whether others have all findings of f. A panic without findings stands for all of its machine.
-func isAmong(f *runner.Failure, others []*runner.Failure) bool {
-	var known []accept.Finding
-	for _, other := range others {
-		if other.Canister != f.Canister {
-			continue
-		}
-		arePanics := f.Problem == sequence.ProblemTrap && other.Problem == sequence.ProblemTrap
-		if arePanics && (f.Findings == nil || other.Findings == nil) {
-			return true
-		}
-		known = append(known, other.Findings...)
-		for _, name := range other.Findings {
-			if name.Check == accept.Overtaken { // a module calls it a panic
-				known = append(known, accept.Finding{Check: accept.Panic, Subject: name.Subject})
-			} else if name.Check == accept.Panic {
-				known = append(known, accept.Finding{Check: accept.Overtaken, Subject: name.Subject})
-			}
-		}
-	}
-
-	isNew := func(a accept.Finding) bool {
-		return !slices.ContainsFunc(known, func(b accept.Finding) bool { return a.Covers(b) || b.Covers(a) })
-	}
-	return len(f.Findings) > 0 && !slices.ContainsFunc(f.Findings, isNew)
+	explains := func(known *runner.Failure) bool { return known.Explains(f) }
+	confirms := func(v *runner.Failure) bool { return v.Confirmed && explains(v) }
+	return slices.ContainsFunc(m.result.Violations, confirms) ||
+		!isViolation && slices.ContainsFunc(m.result.Warnings, explains)
 }

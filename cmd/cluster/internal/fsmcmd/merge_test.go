@@ -24,12 +24,17 @@ func TestSupplementOnlyAdds(t *testing.T) {
 	names := func(check accept.Check, subject string) []accept.Finding {
 		return []accept.Finding{{Check: check, Subject: subject}}
 	}
-	clock := []*fsmcheck.Violation{{Headline: "Apply reads the clock", Findings: names(accept.Clock, "a.b")}}
-	panics := []*fsmcheck.Violation{{Headline: "Apply panics", Problem: fsmcheck.Traps,
-		Findings: names(accept.Panic, "Apply")}}
+	clock := []*fsmcheck.Violation{{Headline: "Apply reads the clock", Key: "clock",
+		Findings: names(accept.Clock, "a.b")}}
+	panicAt := func(check accept.Check, stack string) []*fsmcheck.Violation {
+		return []*fsmcheck.Violation{{Headline: "Apply panics", Problem: fsmcheck.Traps,
+			Key: "failure: Apply at " + stack, Findings: names(check, "Apply")}}
+	}
+	panics := panicAt(accept.Panic, "kv/a.go:7, kv/a.go:3")
 	clockOfModule := []*runner.Failure{{Canister: "kv", Confirmed: true, Findings: names(accept.Clock, "a")}}
 	panicOfModule := func() []*runner.Failure {
-		return []*runner.Failure{{Canister: "kv", Problem: sequence.ProblemTrap}}
+		return []*runner.Failure{{Canister: "kv", Problem: sequence.ProblemTrap, Cause: "a.go:7",
+			Findings: names(accept.Panic, "Apply")}}
 	}
 
 	for _, c := range []struct {
@@ -60,6 +65,10 @@ func TestSupplementOnlyAdds(t *testing.T) {
 			native: Outcome{Result: fsmcheck.Result{Violations: clock}}, want: "1 0 violation", text: "reads the clock"},
 		{name: "known panic", module: runner.Result{Verdict: runner.Held, Warnings: panicOfModule()},
 			native: Outcome{Result: fsmcheck.Result{Warnings: panics}}, want: "0 1 held"},
+		{name: "second panic in a function", module: runner.Result{Verdict: runner.Held, Warnings: panicOfModule()},
+			native: Outcome{Result: fsmcheck.Result{Warnings: panicAt(accept.Panic, "kv/a.go:9")}}, want: "0 2 held"},
+		{name: "overtaken entry", module: runner.Result{Verdict: runner.Held, Warnings: panicOfModule()},
+			native: Outcome{Result: fsmcheck.Result{Violations: panicAt(accept.Overtaken, "")}}, want: "1 0 violation"},
 		{name: "panic as a violation", module: runner.Result{Verdict: runner.Held, Warnings: panicOfModule()},
 			native: Outcome{Result: fsmcheck.Result{Violations: panics}}, want: "1 0 violation", text: "Apply panics"},
 	} {
@@ -68,6 +77,7 @@ func TestSupplementOnlyAdds(t *testing.T) {
 		m := newMerger(r, c.native)
 		m.obstacle = c.obstacle
 		m.addSearch(true)
+		r.Arrange()
 
 		got := fmt.Sprint(len(r.Violations), len(r.Warnings), " ", r.Verdict)
 		if got != c.want || !strings.Contains(r.Headline().String(), c.text) {

@@ -3,6 +3,7 @@ package fsmcmd
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -152,7 +153,7 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	f.Story = storyOf(v)
 	f.Findings = v.Findings
 	f.Generated = v.Generated
-	f.Cause = v.Line
+	f.Cause = causeOf(v)
 	f.Lone = v.Key == fsmcheck.LoneKey
 
 	f.Name = string(v.Problem)
@@ -162,6 +163,16 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	file := logfile.File{Log: v.Log, Problem: v.Problem}
 	f.Text = file.Format(f.Sentence(), o.Describe)
 	return f
+}
+
+var sourceLine = regexp.MustCompile(`[^\s,]+\.go:\d+`)
+
+// causeOf returns the runner.Failure.Cause of v. The key of a panic has the user's frames, and not the panic's text.
+func causeOf(v *fsmcheck.Violation) string {
+	if v.Problem != fsmcheck.Traps {
+		return v.Line
+	}
+	return strings.Join(sourceLine.FindAllString(v.Key, -1), " ")
 }
 
 // shownCommands is the number of commands that a story shows at each of its ends.
