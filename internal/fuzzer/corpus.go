@@ -1,9 +1,7 @@
 package fuzzer
 
 import (
-	"crypto/sha256"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -33,12 +31,6 @@ type corpusFile struct {
 	unreached  bool
 }
 
-// generatedName returns the name under which a search saves a sequence in the corpus folder.
-func generatedName(text []byte) string {
-	sum := sha256.Sum256(text)
-	return fmt.Sprintf("%x.txt", sum[:8])
-}
-
 // readCorpus reads the corpus folder, if there is one, into s.files.
 func (s *search) readCorpus() error {
 	if s.options.Corpus == "" {
@@ -66,16 +58,9 @@ func (s *search) readCorpus() error {
 			continue
 		}
 
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		generated := filepath.Base(path) == generatedName(text)
-		if !generated {
-			s.target.AddGiven(saved)
-		}
+		s.target.AddGiven(saved)
 		recorded := isRecorded(s.target, saved, path)
-		s.files = append(s.files, &corpusFile{path: path, saved: saved, generated: generated, recorded: recorded})
+		s.files = append(s.files, &corpusFile{path: path, saved: saved, generated: saved.Generated, recorded: recorded})
 	}
 	return nil
 }
@@ -111,7 +96,7 @@ func (s *search) saveCorpus() error {
 				written[part] = true
 			}
 			text := t.Format(&sequence.Sequence{Steps: sequence.Renumbered(e.trace.Steps())}, nil)
-			path := filepath.Join(s.options.Corpus, generatedName(text))
+			path := filepath.Join(s.options.Corpus, sequence.GeneratedName(text))
 			if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 				s.added = append(s.added, path)
 			}

@@ -31,7 +31,7 @@ const (
 // SaveRecorded writes a recorded log to a corpus folder, and reports whether it is new there.
 func SaveRecorded(t *runner.Target, corpus string, log *sequence.Sequence) (isNew bool, _ error) {
 	text := t.Format(log, []string{"Recorded entries, which may hold secrets."})
-	path := filepath.Join(corpus, recordedPrefix+generatedName(text))
+	path := filepath.Join(corpus, recordedPrefix+sequence.GeneratedName(text))
 	_, missing := os.Stat(path)
 	return missing != nil, fsutil.WriteFile(path, text, privateMode)
 }

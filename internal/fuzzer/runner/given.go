@@ -26,8 +26,12 @@ func (t *Target) addGivenFlags(a *App) {
 	}
 }
 
-// AddGiven notes the entries in a saved sequence of the user's. No runner of t may be in use.
+// AddGiven notes the entries in a saved sequence of the user's, and ignores one that a search has saved for its
+// coverage. No runner of t may be in use.
 func (t *Target) AddGiven(s *sequence.Sequence) {
+	if s.Generated {
+		return
+	}
 	for _, step := range s.Steps {
 		if a, arg := t.entryOf(step); a != nil {
 			a.given[string(arg)] = true

@@ -120,9 +120,14 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 		return nil, err
 	}
 	defer engine.Close()
-	result, total := &Result{}, NewStats(t)
+
+	// A generated file may repeat the entries of a later one.
 	for _, s := range sequences {
 		t.AddGiven(s)
+	}
+
+	result, total := &Result{}, NewStats(t)
+	for _, s := range sequences {
 		out, err := t.replay(ctx, engine, s, nil)
 		if err != nil {
 			return nil, fmt.Errorf("replay %s: %w", s.Name, err)

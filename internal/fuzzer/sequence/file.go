@@ -1,6 +1,7 @@
 package sequence
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -42,7 +43,18 @@ func (c *Codec) ReadFile(path string) (*Sequence, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c.Parse(path, text)
+
+	s, err := c.Parse(path, text)
+	if err == nil {
+		s.Generated = filepath.Base(path) == GeneratedName(text)
+	}
+	return s, err
+}
+
+// GeneratedName returns the name under which a search saves a sequence in the corpus folder.
+func GeneratedName(text []byte) string {
+	sum := sha256.Sum256(text)
+	return fmt.Sprintf("%x.txt", sum[:8])
 }
 
 // jsonCall matches a call whose argument begins with a bracket. Only a # at the start of a line begins a comment: the

@@ -2,6 +2,8 @@ package twin
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -122,5 +124,24 @@ func TestRecordedEntriesAreGivenOnTwins(t *testing.T) {
 	target.Apps[0].UseRecorded([][]byte{step.Arg})
 	if c.target.IsGenerated(step) {
 		t.Error("a recorded entry counts as generated")
+	}
+}
+
+// --fail-on traps must not blame the invalid entries in a corpus, even in a replay.
+func TestEntriesOfAGeneratedFileAreNotGiven(t *testing.T) {
+	c := machineChecker(t, "")
+	step := traceOf(t, c, entries("+a")).Step
+	text := c.target.Format(&sequence.Sequence{Steps: []sequence.Step{step}}, nil)
+
+	for _, name := range []string{sequence.GeneratedName(text), "renamed.txt"} {
+		path := filepath.Join(t.TempDir(), name)
+		must(t, os.WriteFile(path, text, 0o666))
+		saved, err := c.target.ReadFile(path)
+		must(t, err)
+
+		c.target.AddGiven(saved)
+		if got := c.target.IsGenerated(step); got == (name == "renamed.txt") {
+			t.Errorf("the entry of %s is generated: %t", name, got)
+		}
 	}
 }
