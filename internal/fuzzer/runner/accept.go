@@ -100,8 +100,8 @@ func (r *Result) ClosingLines(f *Failure) (lines []string) {
 }
 
 // CountAccepted adds to the verdict how many directives //lockstep:accept have matched a finding, and returns that
-// sentence or "". It names the others if the search is complete, since only then they are likely to be stale. It must
-// be called once, after all judges.
+// sentence or "". It names the others if the search is complete, since only then they are likely to be stale. It is not
+// complete if the native judge has no verdict. It must be called once, after all judges.
 func (r *Result) CountAccepted(complete bool) string {
 	var used, unused []accept.Directive
 	for _, set := range r.Accepted {
@@ -115,7 +115,8 @@ func (r *Result) CountAccepted(complete bool) string {
 
 	text := fmt.Sprintf("//lockstep:accept: %d of %s used", len(used),
 		display.Count(uint64(len(used)+len(unused)), "directive"))
-	if complete && len(unused) > 0 {
+	lacksJudge := slices.ContainsFunc(r.supplements, func(s Supplement) bool { return !s.Ran })
+	if complete && !lacksJudge && len(unused) > 0 {
 		var names []string
 		for _, d := range unused {
 			names = append(names, fmt.Sprintf("%q (%s)", d.Finding.String(), d.Place))

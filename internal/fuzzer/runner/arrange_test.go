@@ -63,6 +63,12 @@ func TestOnlyACompleteSearchNamesStaleDirectives(t *testing.T) {
 			t.Errorf("got %s, want %s", r.Headline(), want)
 		}
 	}
+
+	r := &Result{Verdict: Held, Accepted: []*accept.Set{set}}
+	r.AddSupplement(Supplement{Text: "batches were not tried"})
+	if got := r.CountAccepted(true); strings.Contains(got, "nothing matches") {
+		t.Errorf("without the native judge: %s", got)
+	}
 }
 
 func TestAPanicIsNamedAfterTheUsersInnermostFunction(t *testing.T) {
