@@ -13,6 +13,8 @@ type Supplement struct {
 	// that says what was not tried.
 	Ran  bool
 	Text string
+	// Caveat is a clause about what a judge that has run has left out, or "". Text includes it.
+	Caveat string
 	// Tested has the clauses of metadata.FSM.Untested that are no longer true.
 	Tested []string
 }
@@ -50,6 +52,8 @@ func (r *Result) SupplementNotice() string {
 	for _, s := range r.supplements {
 		if !s.Ran {
 			clauses = append(clauses, wording.Verbatim(s.Text))
+		} else if s.Caveat != "" {
+			clauses = append(clauses, wording.Verbatim(display.OneLine(s.Caveat)))
 		}
 	}
 	return wording.Join(clauses, ", and ").String()

@@ -219,5 +219,31 @@ func (r *Result) conclude() {
 		r.Sentence += fmt.Sprintf("%s. Searches: %d held, %d with a violation, %d undecided.",
 			display.Count(r.Steps, "step"), r.Runs[check.Agreed], r.Runs[check.Violated], r.Runs[check.Undecided])
 	}
-	r.Sentence = strings.TrimSpace(r.Sentence + " " + r.first.Notice)
+	r.Sentence = strings.TrimSpace(r.Sentence + " " + r.notices())
+}
+
+// notices joins the notices of the shards. Those that differ only in the name of their shard appear once.
+func (r *Result) notices() string {
+	const anyShard = "In shard I/N,"
+	var texts []string
+	shards := map[string][]string{}
+	for _, f := range r.folders {
+		text := strings.ReplaceAll(f.Notice, "In shard "+f.Shard.String()+",", anyShard)
+		if text != "" && shards[text] == nil {
+			texts = append(texts, text)
+		}
+		shards[text] = append(shards[text], f.Shard.String())
+	}
+
+	for i, text := range texts {
+		where := "In shard "
+		if len(shards[text]) > 1 {
+			where = "In shards "
+		}
+		texts[i] = strings.ReplaceAll(text, anyShard, where+list(shards[text])+",")
+	}
+	if more := len(texts) - maxListed; more > 0 {
+		texts = append(texts[:maxListed], fmt.Sprintf("The shards' own output has %d more such notices.", more))
+	}
+	return strings.Join(texts, " ")
 }

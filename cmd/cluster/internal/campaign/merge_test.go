@@ -65,6 +65,11 @@ func TestMergePassesOnlyOnEvidence(t *testing.T) {
 		says   string
 	}{
 		{"complete", func(a, b *Summary) {}, check.Agreed, "AGREED: 2 of 2 shards, 6 runs"},
+		{"notice of a later shard", func(a, b *Summary) { b.Notice = "In shard 2/2, no batch." }, check.Agreed,
+			"In shard 2/2, no batch."},
+		{"same notice", func(a, b *Summary) {
+			a.Notice, b.Notice = "In shard 1/2, no batch.", "In shard 2/2, no batch."
+		}, check.Agreed, "In shards 1/2, 2/2, no batch."},
 		{"duplicate", func(a, b *Summary) { *b = *a }, check.Undecided, "shard 1/2 is there 2 times"},
 		{"missing", func(a, b *Summary) { a.Shard.Count, b.Shard.Count, a.Runs[0], b.Runs[0] = 3, 3, 2, 2 },
 			check.Undecided, "doubt      shard 3/3 is missing\nnext       --seeds 3-6"},

@@ -65,7 +65,7 @@ type Summary struct {
 	Error   string        `json:"error,omitempty"`
 	// Next is the shard's lowest seed that has not run to its end, or 0 if there is none.
 	Next uint64 `json:"next,omitempty"`
-	// Notice says why the user's properties were not checked, if that is so.
+	// Notice has sentences about what was not checked, such as the user's properties, or is "".
 	Notice string `json:"notice,omitempty"`
 	// Terms word the merged text and page for a user with Go packages.
 	Terms goterms.Terms `json:"go_names,omitempty"`

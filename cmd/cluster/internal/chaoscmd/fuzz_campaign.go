@@ -67,6 +67,12 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 	}
 }
 
+// isWholeSearch reports whether r has all findings: it is no replay, no shard among others, and has not ended early.
+func (f *fuzzOutput) isWholeSearch(r *runner.Result) bool {
+	endedEarly := r.Interrupted || len(r.Violations) > 0 && !f.cfg.KeepGoing
+	return len(f.o.replays) == 0 && f.o.shard.Count <= 1 && !endedEarly
+}
+
 // violationName is the same for all sequences that break the same rule.
 func violationName(v *runner.Failure) wording.Text {
 	if v.Key != "" {

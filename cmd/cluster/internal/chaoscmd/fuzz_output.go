@@ -166,8 +166,7 @@ func stepLines(r *runner.Result, v *runner.Failure) []string {
 func (f *fuzzOutput) end(r *runner.Result) error {
 	cli.SetStep(f.c, "")
 	r.Arrange()
-	endedEarly := r.Interrupted || len(r.Violations) > 0 && !f.cfg.KeepGoing
-	accepted := r.CountAccepted(len(f.o.replays) == 0 && !endedEarly)
+	accepted := r.CountAccepted(f.isWholeSearch(r))
 
 	report, saveErr := f.save(r)
 	f.recordSearch(r, report, accepted)

@@ -50,3 +50,14 @@ func TestFuzzTextSaysHowToStateAProperty(t *testing.T) {
 		}
 	}
 }
+
+// Another shard may use a directive that matches nothing in this one.
+func TestAShardAmongOthersIsNoWholeSearch(t *testing.T) {
+	for count, want := range map[uint64]bool{1: true, 2: false} {
+		f := &fuzzOutput{o: &fuzzOptions{}, cfg: &fuzzConfig{}}
+		f.o.shard.Count = count
+		if got := f.isWholeSearch(&runner.Result{}); got != want {
+			t.Errorf("one of %d shards is whole: %t", count, got)
+		}
+	}
+}

@@ -58,7 +58,11 @@ func (m *merger) addSearch(keepGoing bool) {
 	tested := slices.DeleteFunc(slices.Clone(m.app.FSM.Untested), func(clause string) bool {
 		return !slices.Contains(onlyInModules, clause)
 	})
-	r.AddSupplement(runner.Supplement{Ran: true, Text: m.sentence(), Tested: tested})
+	s := runner.Supplement{Ran: true, Text: m.sentence(), Tested: tested}
+	if but := m.caveats(); but != "" {
+		s.Caveat = m.app.Name + " also ran natively" + but
+	}
+	r.AddSupplement(s)
 }
 
 // addUntried says that the judge has no verdict. reasons are its own.
@@ -107,12 +111,17 @@ var minorCaveat = regexp.MustCompile(`^(local by a directive|compared without th
 
 // sentence returns the end of a verdict for which the judge has run.
 func (m *merger) sentence() string {
-	o := m.outcome
-	text := fmt.Sprintf("%s also ran natively, on %s", m.app.Name, display.Count(uint64(o.Stats.Judged), "log"))
-	if caveats := slices.DeleteFunc(slices.Clone(o.Caveats), minorCaveat.MatchString); len(caveats) > 0 {
-		text += ", but " + strings.Join(caveats, ", and ")
+	logs := display.Count(uint64(m.outcome.Stats.Judged), "log")
+	return fmt.Sprintf("%s also ran natively, on %s%s", m.app.Name, logs, m.caveats())
+}
+
+// caveats returns the end of that sentence, from ", but" on, or "".
+func (m *merger) caveats() string {
+	caveats := slices.DeleteFunc(slices.Clone(m.outcome.Caveats), minorCaveat.MatchString)
+	if len(caveats) == 0 {
+		return ""
 	}
-	return text
+	return ", but " + strings.Join(caveats, ", and ")
 }
 
 // addReplay adds the outcome of a replay, and returns the result. A file that was not judged never counts as a pass.

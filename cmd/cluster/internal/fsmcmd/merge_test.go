@@ -100,3 +100,11 @@ func TestLogThatWasNotReplayedIsNoPass(t *testing.T) {
 		}
 	}
 }
+
+func TestShardsNoticeHasTheCaveats(t *testing.T) {
+	r := &runner.Result{Verdict: runner.Held}
+	newMerger(r, Outcome{Result: fsmcheck.Result{Stats: judged, Caveats: []string{"no large state"}}}).addSearch(false)
+	if got := r.SupplementNotice(); got != "kv also ran natively, but no large state" {
+		t.Errorf("got %q", got)
+	}
+}
