@@ -122,6 +122,14 @@ func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result
 			m.addSearch(s.Options.KeepGoing)
 		}
 	}
+
+	// The modules' result has the directives of all machines, but that of a judge only its own.
+	if result.WithoutModule {
+		result.Accepted = nil
+		for _, a := range s.machines() {
+			result.Accepted = append(result.Accepted, a.Accepted)
+		}
+	}
 	return result
 }
 
@@ -222,7 +230,6 @@ func (s *Supplement) buildAndJudge(ctx context.Context, r *run, a *runner.App) e
 	// The module's build has given the warnings and the caveats of the source.
 	r.outcome.Describe = r.built.Program.Describe
 	r.built.Accepted = a.Accepted
-	r.outcome.accepted = a.Accepted
 	if !a.ChoosesEntries() {
 		r.built.Program.Renamings = nil
 	}
