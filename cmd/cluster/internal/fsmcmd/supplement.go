@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
 // Supplement is the native judge of the raft.FSMs that a command has tested as modules.
@@ -40,6 +41,8 @@ type Supplement struct {
 	logs     map[string][]fsmcheck.Log
 	files    map[string][]*logfile.File
 	isReplay bool
+	// skipped has an error for each log of --corpus that cannot be used.
+	skipped []error
 }
 
 // machines returns the raft.FSMs of the target.
@@ -61,13 +64,17 @@ func (s *Supplement) TakeReplay(path string) (isTaken bool, _ error) {
 	return s.take(path)
 }
 
-// TakeCorpus reads the logs in a corpus folder, which may be "", and returns their paths. It leaves the errors to the
-// modules' search, which counts the other files that it cannot run.
+// TakeCorpus reads the logs in a corpus folder, which may be "", and returns their paths. Add reports the broken ones.
+// An unreadable folder is left to the modules' search.
 func (s *Supplement) TakeCorpus(dir string) (taken []string) {
 	paths, _ := sequence.Files(dir)
 	for _, path := range paths {
-		if isTaken, err := s.take(path); isTaken && err == nil {
+		isTaken, err := s.take(path)
+		if isTaken {
 			taken = append(taken, path)
+		}
+		if err != nil {
+			s.skipped = append(s.skipped, err)
 		}
 	}
 	return taken
@@ -106,6 +113,12 @@ func (s *Supplement) take(path string) (isTaken bool, _ error) {
 // Add judges the machines, and returns the modules' result with what that adds. The modules' result is nil after a
 // replay of logs alone.
 func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result {
+	if n := len(s.skipped); n > 0 {
+		result.CorpusFiles.Total += n
+		result.CorpusFiles.NotRunnable += n
+		result.Notes = append(result.Notes, display.OneLine(fmt.Sprintf("warning: skipped %v", s.skipped[0])))
+	}
+
 	for _, a := range s.machines() {
 		if s.isReplay && s.files[a.Name] == nil {
 			continue

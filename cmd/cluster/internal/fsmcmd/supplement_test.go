@@ -5,8 +5,10 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
@@ -28,5 +30,19 @@ func TestReplayOfLogsCountsTheDirectivesOfAllMachines(t *testing.T) {
 	s.files = map[string][]*logfile.File{"a": {{}}, "b": {{}}}
 	if got := s.Add(nil, nil).CountAccepted(false); !strings.Contains(got, "0 of 2 directives") {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestBrokenLogInACorpusIsReportedWithItsLine(t *testing.T) {
+	dir := testfiles.Write(t, map[string]string{"log.txt": sequence.LogFormatName + " 1\nnonsense\n"})
+	s := newSupplement("kv")
+	if taken := s.TakeCorpus(dir); len(taken) != 1 {
+		t.Fatalf("took %q", taken)
+	}
+
+	r := s.Add(nil, &runner.Result{Verdict: runner.Held})
+	if !strings.Contains(r.Summary, "1 of 1 files of the corpus could not be run") ||
+		!strings.Contains(strings.Join(r.Notes, "\n"), "log.txt:2") {
+		t.Errorf("got %q, %q", r.Summary, r.Notes)
 	}
 }
