@@ -39,6 +39,7 @@ func (m *merger) addSearch(keepGoing bool) {
 		violations = violations[:min(len(violations), 1)]
 	}
 	m.addFailures(violations, o.failures(o.Warnings))
+	m.addBuildNotes()
 
 	r.CorpusFiles.Total += m.files
 	if r.Verdict != runner.Violation { // which may have ended the replays
@@ -98,6 +99,13 @@ func (m *merger) addNote(text string) {
 	m.result.Notes = append(m.result.Notes, display.OneLine("note: the native run of "+m.app.Name+": "+text))
 }
 
+// addBuildNotes adds the warnings of the native build, which the verdict only counts.
+func (m *merger) addBuildNotes() {
+	for _, note := range m.outcome.notes {
+		m.addNote(strings.TrimPrefix(note, "warning: "))
+	}
+}
+
 func (m *merger) addLogNote() {
 	if note := m.outcome.LogNote; note != "" {
 		m.result.Notes = union(m.result.Notes, []string{display.OneLine(note)})
@@ -144,6 +152,7 @@ func (m *merger) addReplay() *runner.Result {
 	r.Replays = append(r.Replays, own.Replays...)
 	r.Interrupted = r.Interrupted || own.Interrupted
 	m.addFailures(own.Violations, own.Warnings)
+	m.addBuildNotes()
 	m.addCause()
 	if own.Verdict == runner.Undecided && r.Verdict == runner.Held {
 		r.Overrule(runner.Undecided, own.Wording())

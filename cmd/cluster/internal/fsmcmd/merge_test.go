@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -106,5 +107,17 @@ func TestShardsNoticeHasTheCaveats(t *testing.T) {
 	newMerger(r, Outcome{Result: fsmcheck.Result{Stats: judged, Caveats: []string{"no large state"}}}).addSearch(false)
 	if got := r.SupplementNotice(); got != "kv also ran natively, but no large state" {
 		t.Errorf("got %q", got)
+	}
+}
+
+func TestVerdictHasWhatTheNativeBuildLeftOut(t *testing.T) {
+	o := Outcome{Result: fsmcheck.Result{Stats: judged}}
+	o.addBuild(&fsmbuild.Built{Warnings: []string{"no getters"}, Caveats: []string{"no variables"}})
+	r := &runner.Result{Verdict: runner.Held}
+	newMerger(r, o).addSearch(false)
+
+	if !strings.Contains(r.Summary, "but no variables, and the build gave 1 warning") ||
+		!strings.Contains(fmt.Sprint(r.Notes), "the native run of kv: no getters") {
+		t.Errorf("got %q, %q", r.Summary, r.Notes)
 	}
 }

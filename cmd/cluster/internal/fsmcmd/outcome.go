@@ -56,7 +56,6 @@ func (o *Outcome) addCorpus(read int, skipped []error) {
 func (o *Outcome) addBuild(b *fsmbuild.Built) {
 	o.Describe = b.Program.Describe
 	o.accepted = b.Accepted
-	o.isOfTest = true
 	o.Caveats = append(o.Caveats, b.Caveats...)
 	if len(b.Warnings) > 0 {
 		o.Caveats = append(o.Caveats, "the build gave "+display.Count(uint64(len(b.Warnings)), "warning"))

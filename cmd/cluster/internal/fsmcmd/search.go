@@ -177,6 +177,7 @@ func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) error {
 	r.Phase("")
 	r.Built(r.built.ID)
 	r.outcome.addBuild(r.built)
+	r.outcome.isOfTest = true
 	for _, warning := range r.built.Warnings { // the verdict may be long in coming, or fail to come
 		cli.Println(r.c.ErrOrStderr(), "warning:", display.OneLine(warning))
 	}

@@ -240,9 +240,8 @@ func (s *Supplement) buildAndJudge(ctx context.Context, r *run, a *runner.App) e
 		return err
 	}
 
-	// The module's build has given the warnings and the caveats of the source.
-	r.outcome.Describe = r.built.Program.Describe
 	r.built.Accepted = a.Accepted
+	r.outcome.addBuild(r.built)
 	if !a.ChoosesEntries() {
 		r.built.Program.Renamings = nil
 	}

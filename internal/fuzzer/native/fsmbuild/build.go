@@ -35,7 +35,8 @@ type Options struct {
 // Built is a test binary that serves the user's machine.
 type Built struct {
 	Program fsmcheck.Program
-	// Warnings say what the build has guessed or left out. Caveats are clauses for the verdict.
+	// Warnings say what the build has guessed or left out. Caveats are clauses for the verdict. With
+	// Options.Module, both leave out what the module's build says too.
 	Warnings, Caveats []string
 	// ID is a hash of the source. It is the same in each checkout, unlike the binary, which has paths.
 	ID string
@@ -161,6 +162,12 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.ID = in.Digest()
 	b.Accepted = accept.NewSet(in.Accepted)
 
+	// A module's build has given the warnings about the toolchain and the directives.
+	repeated := 0
+	if b.module != nil {
+		repeated = len(in.Warnings())
+	}
+
 	o := newOverlay(in)
 	b.findMachine(in)
 	b.findKinds(o)
@@ -170,7 +177,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	if b.files, err = o.finish(); err != nil {
 		return err
 	}
-	b.Warnings = in.Warnings()
+	b.Warnings = in.Warnings()[repeated:]
 
 	if len(o.probes) > 0 {
 		b.plainFiles = b.files

@@ -42,6 +42,9 @@ func (b *Built) findMachine(in *gobuild.Inspection) {
 			b.guess.name = in.Result.DynamicName()
 		}
 	}
+	if b.module != nil { // it records nothing, and has no test files
+		return
+	}
 	if in.Appliers == nil {
 		in.Warn(in.Function.Pos(), "no entries can be recorded, since the machine's Apply is in none of your modules: "+
 			"give a type of yours a method Apply that calls it")
@@ -145,7 +148,7 @@ func (b *Built) findVariables(o *overlay) {
 			o.watch(v)
 		}
 	}
-	if excused != nil {
+	if excused != nil && b.module == nil { // a module's verdict names them
 		b.Caveats = append(b.Caveats, "package variables were not compared ("+strings.Join(excused, ", ")+")")
 	}
 }

@@ -29,6 +29,7 @@ func (*Store) InvariantOfBase() bool { return true }
 func (*fsm) Apply(*raft.Log) any { return nil }
 func main() {}` + snapshots("fsm"),
 	"server.go":    "//go:build !wasip1\n\npackage main\nfunc New() *Store { panic(0) }",
+	"warning.go":   "package main\n//lockstep:accept clock: a // REASON\n",
 	"tagged.go":    "//go:build lockstep\n\npackage main\nfunc lockstepFSM() zero { return zero{} }",
 	"main_test.go": "package main\nfunc TestMain() { typo() }",
 }
@@ -72,6 +73,9 @@ func TestMachineOfAModule(t *testing.T) {
 				got = err.Error()
 			} else {
 				got = serve(t, b, "")
+				if len(b.Warnings)+len(b.Caveats) > 0 {
+					t.Errorf("the module's build has said %q and %q already", b.Warnings, b.Caveats)
+				}
 			}
 			if !strings.Contains(got, c.want) {
 				t.Errorf("got %q, want %q", got, c.want)
