@@ -205,6 +205,10 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 		switch _, _, isVariable := protocol.CutVariable(d.Path); {
 		case isVariable:
 			kind = c.classOfVariable(at, d)
+		case t.memory == memoryWarnsUnlessSaved:
+			if !c.isSaved(d) {
+				kind = warning
+			}
 		case t.memory == memoryWarns && !d.Stored:
 			kind = warning
 		case c.ledger.options.Supplements && !(t.restores && c.isSaved(d)):

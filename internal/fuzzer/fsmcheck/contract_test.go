@@ -39,6 +39,10 @@ func TestRaftsContract(t *testing.T) {
 		{"unlocks-in-persist", "1 of snapshots", "blocked in sync.RWMutex.Lock, after a snapshot that failed"},
 		{"turn-in-persist", "1 of snapshots", "blocked in chan send"},
 		{"unlocks-in-release", "held", ""},
+		{"pool-in-persist", "1 of snapshots", "Snapshot failed: it blocked in chan send"},
+		{"pool-in-release", "held", ""},
+		{"drops-close", "held", "Close failed: Persist returned nil"},
+		{"thaws-in-release", "1 of snapshots", "Restore between Snapshot and Release"},
 		{"keeps-the-lock", "1 of traps", "Apply failed: it blocked in sync.Mutex.Lock"},
 		{"events", "held", "a large state had only 33 entries (Apply blocked in chan send)"},
 

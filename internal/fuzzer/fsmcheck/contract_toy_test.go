@@ -19,12 +19,12 @@ import (
 type shelf struct {
 	trait string
 	mu    sync.RWMutex
-	// turn is a lock, and events a channel that only a server would read.
-	turn, events chan struct{}
-	Data         shelfData
-	batches      []int
-	restores     int
-	kept         []byte
+	// turn is a lock, pool counts the open snapshots, and events is a channel that only a server would read.
+	turn, pool, events chan struct{}
+	Data               shelfData
+	batches            []int
+	restores           int
+	kept               []byte
 }
 
 type shelfData struct {
@@ -38,7 +38,7 @@ type item struct{ Uses int }
 
 func newShelf(trait string) raft.FSM {
 	s := &shelf{trait: strings.TrimPrefix(trait, "shelf-"), Data: shelfData{Items: map[string]*item{}},
-		turn: make(chan struct{}, 1), events: make(chan struct{}, 120)}
+		turn: make(chan struct{}, 1), pool: make(chan struct{}, 4), events: make(chan struct{}, 120)}
 	if strings.HasPrefix(s.trait, "batch") {
 		return batchingShelf{s}
 	}
@@ -124,7 +124,8 @@ func (s *shelf) InvariantFits() bool { return s.trait != "small-by-rule" || len(
 
 type shelfSnapshot struct {
 	*shelf
-	data []byte
+	data   []byte
+	frozen map[string]*item
 }
 
 func (s *shelf) Snapshot() (raft.FSMSnapshot, error) {
@@ -136,9 +137,11 @@ func (s *shelf) Snapshot() (raft.FSMSnapshot, error) {
 		s.mu.RLock()
 	case "turn-in-persist":
 		s.turn <- struct{}{}
+	case "pool-in-persist", "pool-in-release":
+		s.pool <- struct{}{}
 	}
 	data, err := json.Marshal(s.Data)
-	return &shelfSnapshot{shelf: s, data: data}, err
+	return &shelfSnapshot{shelf: s, data: data, frozen: s.Data.Items}, err
 }
 
 func (s *shelfSnapshot) Persist(sink raft.SnapshotSink) error {
@@ -147,18 +150,33 @@ func (s *shelfSnapshot) Persist(sink raft.SnapshotSink) error {
 		defer s.mu.RUnlock()
 	case "turn-in-persist":
 		defer func() { <-s.turn }()
+	case "pool-in-persist":
+		defer func() { <-s.pool }()
+	case "drops-close":
+		defer sink.Close()
 	}
 	_, err := sink.Write(s.data)
 	return err
 }
 
 func (s *shelfSnapshot) Release() {
-	if s.trait == "unlocks-in-release" {
+	switch s.trait {
+	case "unlocks-in-release":
 		s.mu.RUnlock()
+	case "pool-in-release":
+		<-s.pool
+	case "thaws-in-release":
+		s.Data.Items = s.frozen
 	}
 }
 
 func (s *shelf) Restore(r io.ReadCloser) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.pool) > 0 && s.trait == "pool-in-release" {
+		return errors.New("a snapshot is being written")
+	}
+
 	s.Data, s.kept = shelfData{}, nil
 	err := json.NewDecoder(r).Decode(&s.Data)
 	if s.trait == "changes-and-loses" {

@@ -75,19 +75,10 @@ func (rn *runner) waitsForServer(s script, hang *failure) (waits bool) {
 	}
 
 	rn.whileWaiting(untilBlocked, func() {
-		control := rn.play(s, side{variant: variant{atCut: afterSeveralSnapshots}})
+		control := rn.play(s, side{variant: variant{atCut: afterManySnapshots}})
 		waits = rn.forgetLoss() || control.failure != nil && control.failure.hasHung
 	})
 	return waits
-}
-
-// afterSeveralSnapshots is like afterFailedSnapshots, but all of them succeed.
-func afterSeveralSnapshots(r *replica, _ *host, _ script) *replica {
-	const asMany = 5
-	for range asMany {
-		r.save()
-	}
-	return r
 }
 
 // pursueHang is like pursue. Each full wait takes many seconds, so only the shortest log gets one.

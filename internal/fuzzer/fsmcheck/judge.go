@@ -90,7 +90,7 @@ func (rn *runner) runTrials() (script, *result) {
 			rn.varyFirst(s, base)
 		}
 		rn.judgeDelivery(s, base)
-		rn.examineAll(s, base, failedSnapshotTrial)
+		rn.examineAll(s, base, rn.failedSnapshotTrials()...)
 		return s, base
 	}
 
@@ -224,14 +224,22 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 		}
 	}
 
-	// The last trial is the likeliest to make a call hang, which ends the log.
-	for _, t := range slices.Concat(snapshotTrials, restarts, []*trial{failedSnapshotTrial}) {
+	// The last trials are the likeliest to make a call hang, which ends the log.
+	for _, t := range slices.Concat(snapshotTrials, restarts, rn.failedSnapshotTrials()) {
 		base := plain
 		if t.base.atCut != nil {
 			base = fromSnapshot
 		}
 		rn.examineAll(s, base, t)
 	}
+}
+
+// failedSnapshotTrials returns those for the current log. Most do not depend on the state.
+func (rn *runner) failedSnapshotTrials() []*trial {
+	if rn.logs > firstLogs && rn.ledger.searches {
+		return []*trial{failedSnapshotTrial}
+	}
+	return []*trial{failedCloseTrial, failedSnapshotTrial, manyDropsTrial}
 }
 
 func (rn *runner) examineAll(s script, base *result, trials ...*trial) {

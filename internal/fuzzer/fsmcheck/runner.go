@@ -223,7 +223,7 @@ const blockedEvidence = 3
 func (rn *runner) noteBlockedApply() {
 	rn.blockedLogs++
 	if rn.blockedLogs == blockedEvidence {
-		rn.ledger.caveat("an open snapshot blocks Apply")
+		rn.ledger.caveat("an open snapshot blocks Apply or Restore")
 	}
 }
 

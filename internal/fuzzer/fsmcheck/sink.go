@@ -21,9 +21,11 @@ type sink struct {
 	data     []byte
 	capacity int    // the number of bytes that can be written; -1 for no limit
 	onWrite  func() // called before each write
-	failed   bool
-	closed   bool
-	canceled bool
+	// failsAtClose fails the first Close, as when the buffer of a file cannot be flushed.
+	failsAtClose bool
+	failed       bool
+	closed       bool
+	canceled     bool
 }
 
 func (s *sink) ID() string { return "fsmtest" }
@@ -50,6 +52,7 @@ func (s *sink) Close() error {
 		return nil
 	}
 	s.closed = true
+	s.failed = s.failed || s.failsAtClose
 	if s.failed {
 		return errFull
 	}

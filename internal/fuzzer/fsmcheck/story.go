@@ -155,6 +155,11 @@ func (f *finding) snapshotSteps() []string {
 		return []string{snapshot, "Persist(…) while the next steps are applied", "Restore(…), and the next steps again"}
 	case failedSnapshotCheck.name:
 		return []string{"Snapshot() several times: writes fail, or Release follows without Persist"}
+	case failedCloseTrial.name:
+		return []string{snapshot, "Persist(…) to a sink whose Close fails"}
+	case installTrial.name:
+		return []string{snapshot, fmt.Sprintf("on an instance that has applied up to step %d: Snapshot(), Restore(…) "+
+			"of the first snapshot, Persist(…), Release()", upTo(len(s.lagging())))}
 	case snapshotName:
 		return []string{snapshot}
 	case restartChecks[0].name:

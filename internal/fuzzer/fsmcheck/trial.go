@@ -38,6 +38,7 @@ type memoryRule int
 const (
 	memoryCounts memoryRule = iota
 	memoryWarns
+	memoryWarnsUnlessSaved
 	memoryIsIgnored
 )
 
@@ -47,8 +48,11 @@ func (t *trial) otherSide() side { return side{t.other, t.otherSettings} }
 // fits reports whether the trial has something to compare in a script. Without an entry after a restart, it would also
 // take a snapshot that raft does not.
 func (t *trial) fits(s script) bool {
-	if t == overwriteTrial {
+	switch t {
+	case overwriteTrial:
 		return len(s.other) > 0
+	case installTrial: // raft takes no snapshot before the first command
+		return script{entries: s.other}.commands() > 0
 	}
 	return !t.reapplies || s.cut < len(s.entries)
 }
@@ -122,6 +126,7 @@ var snapshotTrials = []*trial{
 	{check: smallReadsCheck, problem: Snapshots, acceptedAs: accept.Restore,
 		headline: smallReadsCheck.headline},
 	meanwhileTrial,
+	installTrial,
 	{
 		check: &check{name: snapshotName, other: variant{atCut: afterSnapshot}, snapshots: true,
 			sides: [2]string{"without a snapshot", "after one"}, reason: failedSnapshotCheck.reason},

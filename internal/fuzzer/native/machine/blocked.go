@@ -57,8 +57,10 @@ func diagnose(all []goroutine, hasSnapshot bool) *protocol.Blocked {
 		}
 	}
 
-	// Until Release, Apply may wait for the snapshot.
-	isSnapshotCall := func(g goroutine) bool { return !g.runs("machine.(*server).apply", "storeConfiguration") }
+	// Until Release, Apply and Restore may wait for the snapshot.
+	isSnapshotCall := func(g goroutine) bool {
+		return !g.runs("machine.(*server).apply", "machine.(*server).storeConfiguration", "machine.(*server).restore")
+	}
 	if len(calls) == 0 || hasSnapshot && !slices.ContainsFunc(calls, isSnapshotCall) {
 		return nil
 	}
