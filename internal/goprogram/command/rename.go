@@ -46,7 +46,7 @@ var (
 
 // Renamings returns functions that make many commands of one. The first renames all its strings, and each further one
 // changes a single string or integer, the likeliest keys first. None changes the kind of the command. Each gives other
-// data for each n from 0 to 9999. The result is nil unless the command has a form or is JSON.
+// data for each n from 0 to 9999. The result is nil unless the command has a form, or is JSON or words.
 func (e *Entries) Renamings(data []byte) (renamings []func(n int) []byte) {
 	form, rewrite := e.rewriterOf(data)
 	if rewrite == nil {
@@ -135,11 +135,16 @@ func isHex(text string) bool { return strings.Trim(text, "0123456789abcdefABCDEF
 func (e *Entries) rewriterOf(data []byte) (form int, _ rewriter) {
 	form, value := e.decode(data)
 	inJSON := jsonRewriter(data)
-	if form < 0 {
+	if form < 0 && inJSON == nil {
+		return form, wordRewriter(data)
+	} else if form < 0 {
 		return form, inJSON
 	}
 
 	shape := e.Forms[form].Params.Fields[0].Shape
+	if shape.Format == Verbatim && inJSON == nil && wordRewriter(data) != nil {
+		return form, wordRewriter(data)
+	}
 	inForm := func(replace func(leaf) any) []byte {
 		return []byte(shape.toWire(shape.rewritten("", value, replace)).(string))
 	}
@@ -153,6 +158,26 @@ func (e *Entries) rewriterOf(data []byte) (form int, _ rewriter) {
 		return form, inPlace(data, inForm)
 	}
 	return form, inForm
+}
+
+var (
+	plainText = regexp.MustCompile(`^[[:print:]\s]+$`)
+	word      = regexp.MustCompile(`[^\s,;:=|]+`)
+)
+
+// wordRewriter returns the rewriter of a text such as "set a 1", or nil. Its first word is taken for the kind.
+func wordRewriter(data []byte) rewriter {
+	if !plainText.Match(data) || len(word.FindAll(data, 2)) < 2 {
+		return nil
+	}
+	return func(replace func(leaf) any) []byte {
+		name := "op"
+		return word.ReplaceAllFunc(data, func(text []byte) []byte {
+			l := leaf{name: name, value: string(text)}
+			name = "word"
+			return []byte(replace(l).(string))
+		})
+	}
 }
 
 // inPlace returns a rewriter that overwrites strings in the bytes of another encoder, and so keeps all else. It leaves

@@ -37,6 +37,7 @@ func TestRenamings(t *testing.T) {
 		{name: "protobuf", forms: inProtobuf, data: "\n\x01a", want: []string{"\n\x05a0007"}},
 		{name: "protobuf with an unknown field", forms: inProtobuf, data: "\n\x05alpha\x10\x01",
 			want: []string{"\n\x05a0007\x10\x01"}},
+		{name: "words", data: "set a=1", want: []string{"set a0007=10007", "set a0007=1", "set a=10007"}},
 		{name: "only a kind", data: `{"op":"clear"}`},
 		{name: "an unknown format", data: "\x01\x02"},
 	} {
