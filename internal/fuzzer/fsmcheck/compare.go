@@ -137,7 +137,7 @@ func (c *comparison) addFailure(failed *failure) *finding {
 	switch {
 	case f.isPanicOfEntry():
 		c.classifyPanic(&f)
-	case f.base.mayBeInvalid && mayFollow:
+	case f.base.mayBeInvalid && mayFollow, failed.method == closeMethod:
 		f.class = warning
 	}
 

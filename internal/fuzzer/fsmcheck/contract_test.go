@@ -39,6 +39,7 @@ func TestRaftsContract(t *testing.T) {
 		{"unlocks-in-persist", "1 of snapshots", "blocked in sync.RWMutex.Lock, after a snapshot that failed"},
 		{"turn-in-persist", "1 of snapshots", "blocked in chan send"},
 		{"unlocks-in-release", "held", ""},
+		{"locks-in-persist", "1 of snapshots", "Release failed: it ended the process"},
 		{"pool-in-persist", "1 of snapshots", "Snapshot failed: it blocked in chan send"},
 		{"pool-in-release", "held", ""},
 		{"drops-close", "held", "Close failed: Persist returned nil"},

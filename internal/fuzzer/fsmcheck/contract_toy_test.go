@@ -152,6 +152,8 @@ func (s *shelfSnapshot) Persist(sink raft.SnapshotSink) error {
 		defer func() { <-s.turn }()
 	case "pool-in-persist":
 		defer func() { <-s.pool }()
+	case "locks-in-persist":
+		s.mu.RLock()
 	case "drops-close":
 		defer sink.Close()
 	}
@@ -161,7 +163,7 @@ func (s *shelfSnapshot) Persist(sink raft.SnapshotSink) error {
 
 func (s *shelfSnapshot) Release() {
 	switch s.trait {
-	case "unlocks-in-release":
+	case "unlocks-in-release", "locks-in-persist":
 		s.mu.RUnlock()
 	case "pool-in-release":
 		<-s.pool
@@ -202,7 +204,7 @@ func (s batchingShelf) ApplyBatch(logs []*raft.Log) []any {
 		if l.Type == raft.LogCommand {
 			answers[i] = s.Apply(l)
 		} else if s.trait == "batch-decodes-members" {
-			panic("invalid command")
+			panic(fmt.Sprintf("invalid command %q", l.Data))
 		}
 	}
 

@@ -29,7 +29,7 @@ type cause struct {
 // entry out of its place may be invalid.
 func (m *remote) failureOfEnd(r protocol.Request, err error) *failure {
 	end, _ := errors.AsType[*process.Ended](err)
-	inSnapshot := phases[r.Op] == inSnapshots || m.isPersisting.Load()
+	inSnapshot := phases[r.Op] == inSnapshots || r.Op == protocol.Release || m.isPersisting.Load()
 	isAccepted := phases[r.Op] == inApply && len(r.Entries) > 0 && m.runner.acceptsEntries
 
 	// The goroutines and the memory of earlier machines may be to blame.

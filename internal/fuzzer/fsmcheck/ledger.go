@@ -200,6 +200,9 @@ func (l *ledger) accountsFor(f *finding) bool {
 		checks = append(checks, protocol.Clock.String())
 	}
 
+	if f.trial == failedCloseTrial || f.trial == failedSnapshotTrial {
+		checks = append(checks, failedCloseTrial.name, failedSnapshotTrial.name)
+	}
 	if f.trial == leaderZoneTrial && l.known[leaderTrial.name+": "+f.area] {
 		return true
 	}

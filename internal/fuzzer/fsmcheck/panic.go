@@ -39,8 +39,12 @@ func (rn *runner) panicsWithoutMembers(f *finding) bool {
 	s.entries[at].data = raft.EncodeConfiguration(raft.Configuration{})
 
 	again := rn.play(s, side{}).failure
-	return !rn.forgetLoss() && again != nil && again.entry == at && again.stack == f.failure.stack &&
-		again.text == f.failure.text
+	if rn.forgetLoss() || again == nil || again.entry != at || again.stack != f.failure.stack {
+		return false
+	}
+
+	// ApplyBatch may quote the bytes that it has taken for a command. One line may also both find and parse a member.
+	return rn.facts.IsBatching || again.text == f.failure.text
 }
 
 // earlierSuccess returns a number of entries after which the one that has panicked would have succeeded. A server that

@@ -39,6 +39,10 @@ func (m *remote) setClock(r *protocol.Request) {
 	case protocol.Restore:
 		r.Now = cmp.Or(run.savedAt, r.Now)
 	}
-	r.Now = r.Now.Add(time.Duration(ticksPerSnapshot*m.snapshots+int(r.Op)) * time.Microsecond)
+	ticks := int(r.Op)
+	if r.Op != protocol.Restore {
+		ticks += ticksPerSnapshot * m.snapshots
+	}
+	r.Now = r.Now.Add(time.Duration(ticks) * time.Microsecond)
 	r.Key = cmp.Or(r.Key, uint64(r.Now.UnixNano()))
 }

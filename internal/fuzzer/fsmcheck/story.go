@@ -203,9 +203,12 @@ func (rn *runner) advice(f *finding) (advice []string) {
 	case f.failure != nil && f.failure.changesEntry:
 		return []string{"Raft still owns the entry: a LogCache or a store in memory sends it to followers that lag. " +
 			"Copy the bytes before you change them."}
+	case f.failure != nil && f.failure.method == closeMethod:
+		return []string{"The file is flushed and synced in its first Close, and raft's own Close then returns nil. " +
+			"Return that error, or leave the closing to raft."}
 	case f.failure != nil && f.failure.hasHung && f.trial.otherSettings.dropsSnapshots:
 		return []string{"Raft skips Persist while a change of members is under way, or if it cannot create the file. " +
-			"Only Release is always called, so unlock there."}
+			"Persist may fail too. Only Release is always called, so unlock there."}
 	case f.failure != nil && !f.check.alwaysExplain && !f.check.note:
 		return nil
 	case f.trial == meanwhileTrial && f.where == inMemory && f.class == warning:

@@ -1,6 +1,7 @@
 package fsmcheck
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -36,15 +37,17 @@ func afterManySnapshots(r *replica, _ *host, _ script) *replica {
 	return r
 }
 
-// failedCloseTrial only warns, since raft's documentation does not ask for that error, and its own mock drops it.
+// failedCloseTrial only warns if Persist drops the error: raft's documentation does not ask for it, and raft's own mock
+// drops it.
 var failedCloseTrial = &trial{
-	check: &check{name: "failed Close", other: variant{atCut: afterFailedClose}, snapshots: true, note: true,
-		sides: failedSnapshotCheck.sides,
-		reason: "The file is flushed and synced in its first Close, and raft's own Close then returns nil. Return that " +
-			"error, or leave the closing to raft."},
-	problem: Snapshots, acceptedAs: accept.Snapshot, headline: failedSnapshotTrial.headline, memory: memoryIsIgnored,
-	otherSettings: failedSnapshotTrial.otherSettings,
+	check: &check{name: "failed Close", other: variant{atCut: afterFailedClose}, snapshots: true,
+		sides: failedSnapshotCheck.sides, reason: failedSnapshotCheck.reason},
+	problem: Snapshots, acceptedAs: accept.Snapshot, headline: failedSnapshotTrial.headline, memory: memoryWarns,
+	sameAs: failedSnapshotTrial.sameAs, otherSettings: failedSnapshotTrial.otherSettings,
 }
+
+// closeMethod is the method of the failure for that error.
+const closeMethod = "Close"
 
 func afterFailedClose(r *replica, _ *host, _ script) *replica {
 	var isLost bool
@@ -54,7 +57,7 @@ func afterFailedClose(r *replica, _ *host, _ script) *replica {
 	})
 
 	if isLost {
-		r.callFSM("Close", -1, func() error {
+		r.callFSM(closeMethod, -1, func() error {
 			return errors.New("Persist returned nil, so raft drops the log behind a snapshot that does not exist")
 		})
 	}
@@ -77,7 +80,8 @@ func overwrittenMeanwhile(r *replica, h *host, s script) *replica {
 	saved := r.save()
 	next := r.laggingSuccessor(h, s)
 
-	// Restore may wait for Release, so it has a goroutine and an outcome of its own.
+	// Restore may wait for Release, so it has a goroutine, and Release follows even if Persist panics.
+	persister := &replica{outcome: &outcome{}}
 	restorer := &replica{runner: r.runner, fsm: next.fsm, outcome: &outcome{}}
 	var restored chan struct{}
 	next.snapshot(func(snapshot raft.FSMSnapshot) error {
@@ -92,7 +96,10 @@ func overwrittenMeanwhile(r *replica, h *host, s script) *replica {
 			r.runner.noteBlockedApply()
 		}
 
-		_ = persist(snapshot, &sink{capacity: -1}) // it is out of date, so it may fail
+		persister.callFSM("Persist", -1, func() error {
+			_ = persist(snapshot, &sink{capacity: -1}) // it is out of date, so it may fail
+			return nil
+		})
 		return nil
 	})
 	if restored == nil {
@@ -101,6 +108,7 @@ func overwrittenMeanwhile(r *replica, h *host, s script) *replica {
 
 	// After an error, the leader sends its snapshot again.
 	<-restored
+	next.outcome.failure = cmp.Or(persister.outcome.failure, next.outcome.failure)
 	if f := restorer.outcome.failure; f != nil && f.isError() {
 		next.restore(saved)
 	} else if f != nil && next.outcome.failure == nil {

@@ -74,7 +74,10 @@ func diagnose(all []goroutine, hasSnapshot bool) *protocol.Blocked {
 			b.State = g.state
 			b.OnChannel = true
 		}
-		b.IsDeadlock = b.IsDeadlock && g.waitsForLock()
+		
+		// A single call may wait for the server with a sync.Cond, but two that overlap wait for each other.
+		waitsForCall := len(calls) > 1 && strings.HasPrefix(g.state, "sync.")
+		b.IsDeadlock = b.IsDeadlock && (g.waitsForLock() || waitsForCall)
 	}
 	for _, g := range slices.Concat(calls, others) {
 		b.IsCertain = b.IsCertain && g.waitsForGoroutine()

@@ -161,7 +161,7 @@ type Blocked struct {
 	OnChannel bool
 	// IsCertain is set if no goroutine can go on, unless time.AfterFunc starts one.
 	IsCertain bool
-	// IsDeadlock is set if all calls wait for locks, and the machine has no other goroutine.
+	// IsDeadlock is set if all calls wait for locks or for each other, and the machine has no other goroutine.
 	IsDeadlock bool
 }
 
