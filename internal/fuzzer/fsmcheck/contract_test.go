@@ -41,6 +41,7 @@ func TestRaftsContract(t *testing.T) {
 		{"unlocks-in-release", "held", ""},
 		{"locks-in-persist", "1 of snapshots", "Release failed: it ended the process"},
 		{"pool-in-persist", "1 of snapshots", "Snapshot failed: it blocked in chan send"},
+		{"announces-snapshots", "held", "many dropped snapshots in a row could not be tried"},
 		{"pool-in-release", "held", ""},
 		{"drops-close", "held", "Close failed: Persist returned nil"},
 		{"thaws-in-release", "1 of snapshots", "Restore between Snapshot and Release"},

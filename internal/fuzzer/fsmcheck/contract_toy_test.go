@@ -85,6 +85,8 @@ func (s *shelf) use(key string) any {
 // useEntry has the traits that concern the raft.Log itself.
 func (s *shelf) useEntry(l *raft.Log) {
 	switch s.trait {
+	case "counts-restores":
+		s.restores++
 	case "monotonic":
 		s.Data.Interval = l.AppendedAt.Sub(s.Data.Last).String()
 	case "rounded-interval":
@@ -137,6 +139,10 @@ func (s *shelf) Snapshot() (raft.FSMSnapshot, error) {
 		s.mu.RLock()
 	case "turn-in-persist":
 		s.turn <- struct{}{}
+	case "announces-snapshots":
+		for range cap(s.events) / 16 {
+			s.events <- struct{}{}
+		}
 	case "pool-in-persist", "pool-in-release":
 		s.pool <- struct{}{}
 	}

@@ -91,6 +91,7 @@ func (rn *runner) runTrials() (script, *result) {
 		}
 		rn.judgeDelivery(s, base)
 		rn.examineAll(s, base, rn.failedSnapshotTrials()...)
+		rn.tryManyDrops(s, base)
 		return s, base
 	}
 
@@ -232,14 +233,30 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 		}
 		rn.examineAll(s, base, t)
 	}
+	rn.tryManyDrops(s, plain)
 }
 
 // failedSnapshotTrials returns those for the current log. Most do not depend on the state.
 func (rn *runner) failedSnapshotTrials() []*trial {
-	if rn.logs > firstLogs && rn.ledger.searches {
+	if !rn.isEarly() {
 		return []*trial{failedSnapshotTrial}
 	}
-	return []*trial{failedCloseTrial, failedSnapshotTrial, manyDropsTrial}
+	return []*trial{failedCloseTrial, failedSnapshotTrial}
+}
+
+func (rn *runner) isEarly() bool { return rn.logs <= firstLogs || !rn.ledger.searches }
+
+// tryManyDrops keeps the log after a hang, since each snapshot may tell the server through a channel.
+func (rn *runner) tryManyDrops(s script, base *result) {
+	if !rn.isEarly() || rn.skipsManyDrops || rn.isDone() || !rn.canSnapshot(s.entries[:s.cut]) {
+		return
+	}
+
+	rn.examineAll(s, base, manyDropsTrial)
+	if l := rn.lost.Load(); l != nil && !l.needsNewProcesses && rn.forgetLoss() {
+		rn.skipsManyDrops = true
+		rn.ledger.caveat("many dropped snapshots in a row could not be tried: " + l.reason)
+	}
 }
 
 func (rn *runner) examineAll(s script, base *result, trials ...*trial) {

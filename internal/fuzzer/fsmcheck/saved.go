@@ -1,6 +1,7 @@
 package fsmcheck
 
 import (
+	"maps"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
@@ -20,22 +21,24 @@ func (c *comparison) isSaved(d image.Difference) bool {
 	if s := c.template.script; c.restorals == nil {
 		for n := 1; n < 2*s.cut && n <= longestMix; n *= 2 {
 			beginning := placed(s.entries[:min(n, s.cut)], Places{Snapshot: n})
-			c.restorals = append(c.restorals, restoral{original: c.play(beginning, side{}).cut,
-				restored: c.play(beginning, restoreTrial.otherSide()).cut})
+			if beginning.commands() > 0 { // or it has no snapshot
+				c.restorals = append(c.restorals, restoral{original: c.play(beginning, side{}).cut,
+					restored: c.play(beginning, restoreTrial.otherSide()).cut})
+			}
 		}
 	}
 
 	field := withoutKeys(d.Kind)
 	initial := valuesAt(c.empty, field)
+	matches := 0
 	for _, r := range c.restorals {
-		restored := valuesAt(r.restored, field)
-		for sum := range valuesAt(r.original, field) {
-			if restored[sum] && !initial[sum] {
-				return true
-			}
-		}
+		original, restored := valuesAt(r.original, field), valuesAt(r.restored, field)
+		maps.DeleteFunc(original, func(sum uint64, _ bool) bool { return !restored[sum] || initial[sum] })
+		matches += min(len(original), 1)
 	}
-	return false
+
+	// A number that both Apply and Restore count up matches once.
+	return matches > 1 || matches == 1 && !d.Lone
 }
 
 // restoral is a state before and after a snapshot. Either is nil after a failure.
