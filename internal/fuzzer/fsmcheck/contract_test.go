@@ -145,3 +145,11 @@ func TestAnAcceptedFindingHidesNoOther(t *testing.T) {
 		}
 	}
 }
+
+func TestTheCommandsOfOneTestCanOvertakeEachOther(t *testing.T) {
+	p, o := shelfRun(t, "overtaken")
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{logOf("put a", "use a", "remove a")}, o)
+	if word, text := textOf(check(t, result, err)); word != "1 of traps" || result.Violations[0].NeedsFailOn {
+		t.Errorf("got %s, want a violation without a flag:\n%s", word, text)
+	}
+}

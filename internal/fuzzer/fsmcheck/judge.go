@@ -178,6 +178,7 @@ func (rn *runner) judgeDelivery(s script, base *result) {
 		rn.tryRecovery(s, base)
 	}
 	rn.tryLending(s, base)
+	rn.tryRetries(s, base)
 }
 
 // tryRecovery calls Apply on a machine that has ApplyBatch. Most servers never call RecoverCluster, so their Apply may

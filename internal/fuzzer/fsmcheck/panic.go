@@ -3,6 +3,7 @@ package fsmcheck
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -13,6 +14,32 @@ import (
 // These limit the runs that look for an earlier success of the entries that panic at one place: at first, and for each
 // further log.
 const firstEarlierTries, earlierTriesPerLog = 48, 6
+
+// tryRetries applies the commands that have succeeded in a log again at its end, the last one first. So each meets a
+// state that later ones have made, as when it has waited in a queue. Only a runtime error counts.
+func (rn *runner) tryRetries(s script, base *result) {
+	const most = 32
+	if rn.isDone() || rn.skipsRetries {
+		return
+	}
+
+	entries := slices.Clone(s.entries)
+	for _, e := range slices.Backward(s.entries[max(0, len(s.entries)-most):]) {
+		if a, isApplied := base.applied[e.index]; isApplied && !a.failed && !e.membership {
+			last := entries[len(entries)-1]
+			e.index, e.term, e.appended = last.index+1, last.term, last.appended.Add(time.Millisecond)
+			entries = append(entries, e)
+		}
+	}
+	retried := placed(entries, Places{Snapshot: len(entries)})
+
+	rn.acceptsEntries = false
+	if run := rn.play(retried, side{}); run.failure != nil && run.failure.isRuntimeError && run.failure.entry >= 0 {
+		rn.examine(plainTrial, retried, run)
+	}
+	rn.acceptsEntries = true
+	rn.skipsRetries = rn.forgetLoss() // a hang is costly
+}
 
 // classifyPanic sets the class of a panic at an entry of a first run.
 func (rn *runner) classifyPanic(f *finding) {

@@ -59,6 +59,8 @@ type Violation struct {
 	Key string
 	// Findings has its names, one for each field that differs. Directives for all of them accept it.
 	Findings []accept.Finding
+	// NeedsFailOn is set for a panic that is a violation only by Options.FailOnPanics.
+	NeedsFailOn bool
 	// Generated has the numbers of the steps whose entries are generated.
 	Generated []int
 	// Headline is one sentence without a full stop, such as "Apply depends on the clock, which lease.go:12 reads".

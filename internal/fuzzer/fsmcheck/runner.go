@@ -51,9 +51,9 @@ type runner struct {
 	hasKeptState bool
 	// skipsRecovery is set once the Apply of a machine with ApplyBatch has crashed or hung.
 	skipsRecovery bool
-	// skipsLending is set once a getter has, and skipsManyDrops once that trial has.
-	skipsLending, skipsManyDrops bool
-	waiting                      waiting
+	// skipsLending is set once a getter has, and the others once their trials have.
+	skipsLending, skipsManyDrops, skipsRetries bool
+	waiting                                    waiting
 	// repeated is the finding that is being confirmed and shrunk, or nil.
 	repeated *finding
 	// blockedLogs counts the runs in which an open snapshot has blocked Apply.

@@ -146,7 +146,8 @@ func TestAPanicFailsOnRequest(t *testing.T) {
 	p, o := toyRun(t, "panics")
 	o.FailOnPanics = true
 	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{logOf("add a", "delete b")}, o)
-	if word, text := textOf(check(t, result, err)); word != "1 of traps" || len(result.Violations[0].Log.Entries) != 1 {
+	if word, text := textOf(check(t, result, err)); word != "1 of traps" ||
+		len(result.Violations[0].Log.Entries) != 1 || !result.Violations[0].NeedsFailOn {
 		t.Errorf("got %s, want one entry that traps:\n%s", word, text)
 	}
 }

@@ -19,6 +19,7 @@ func (rn *runner) describe(f *finding) *Violation {
 	v := &Violation{Problem: f.problem(), Key: f.key(), Headline: rn.headline(f), Line: f.trial.site.Line,
 		Steps: rn.steps(f), Advice: rn.advice(f), Log: logOf(f.script, rn.job.clock), ShrunkFrom: f.generated}
 	v.Log.Name = rn.job.name
+	v.NeedsFailOn = f.failure != nil && f.isPanicOfEntry() && rn.ledger.options.FailOnPanics
 	v.Generated = rn.ledger.generatedSteps(f.script)
 
 	// Each area gets a line before any gets its second.

@@ -160,7 +160,12 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	if sequence.IsPlainName(o.Name) {
 		f.Name = strings.TrimLeft(o.Name+"-"+f.Name, "-")
 	}
+
+	// In a file, traps makes any panic a violation. A replay must judge this one by the rule that has found it.
 	file := logfile.File{Log: v.Log, Problem: v.Problem}
+	if v.Problem == fsmcheck.Traps && !v.NeedsFailOn {
+		file.Problem = ""
+	}
 	f.Text = file.Format(f.Sentence(), o.Describe)
 	return f
 }
