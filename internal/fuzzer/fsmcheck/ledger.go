@@ -217,7 +217,22 @@ func (l *ledger) accountsFor(f *finding) bool {
 		}
 	}
 
+	if f.trial.name == batchCheck.name && l.knowsCollectionOf(f) {
+		return true
+	}
 	return l.known[f.key()] || slices.ContainsFunc(checks, func(name string) bool { return l.known[f.keyIn(name)] })
+}
+
+// knowsCollectionOf reports whether the check of f has found a collection in which its area lies, or a part of its
+// area. One wrong batch may lose an element in one log, and only change it in another.
+func (l *ledger) knowsCollectionOf(f *finding) bool {
+	own := f.keyIn(f.trial.name)
+	for key := range l.known {
+		if strings.HasPrefix(key, own+"[*]") || strings.HasPrefix(own, key+"[*]") {
+			return true
+		}
+	}
+	return false
 }
 
 // add enters a confirmed finding, with the others that its entries show.
