@@ -45,7 +45,8 @@ func TestAPrintedLineAcceptsOnlyItsFinding(t *testing.T) {
 }
 
 func TestADirectiveNeedsAllItsParts(t *testing.T) {
-	for _, text := range []string{"", "clock", "clock: // why", ": x // why", "clock: x", "clock: x //  "} {
+	for _, text := range []string{"", "clock", "clock: // why", ": x // why", "clock: x", "clock: x //  ",
+		"clok: x // why", `clock: x["a"] // why`} {
 		if _, err := Parse(text); err == nil {
 			t.Errorf("Parse(%q) has no error", text)
 		}

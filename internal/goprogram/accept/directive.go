@@ -29,6 +29,10 @@ func Parse(text string) (Directive, error) {
 	switch {
 	case d.Check == "" || d.Subject == "":
 		return d, errors.New("want //lockstep:accept CHECK: SUBJECT // REASON, as cluster fuzz prints it")
+	case !slices.Contains(checks, d.Check):
+		return d, fmt.Errorf("//lockstep:accept has the unknown check %q: want one of %q", d.Check, checks)
+	case In(d.Check, d.Subject) != d.Finding:
+		return d, fmt.Errorf("//lockstep:accept takes no keys: write %s", In(d.Check, d.Subject))
 	case d.Reason == "":
 		return d, fmt.Errorf("//lockstep:accept needs a reason: write it after two slashes, as in %s", d.Line())
 	}

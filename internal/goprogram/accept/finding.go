@@ -45,6 +45,9 @@ const (
 // ChangedEntry is a change to a raft.Log that raft still owns. Its subject is the field.
 const ChangedEntry Check = "changed entry"
 
+var checks = []Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetition, LateWrite, Batches, Snapshot, Persist,
+	Restore, Restart, Panic, Overtaken, Failure, Property, LiveState, ChangedEntry}
+
 // Replies is the subject of a difference in the results of Apply.
 const Replies = "replies"
 
