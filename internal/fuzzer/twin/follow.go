@@ -59,6 +59,11 @@ func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
 		if err != nil {
 			return agreed, err
 		}
+
+		// The original may have filled a channel that only the server reads. That of a restored side is empty.
+		if c.isFSM && original.isBlocked() && !o.isBlocked() {
+			break
+		}
 		c.noteZone(&o)
 		c.Counts.callsAfterRestore++
 

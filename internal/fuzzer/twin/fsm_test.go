@@ -58,6 +58,7 @@ func TestFSMSnapshotsThatPass(t *testing.T) {
 			calls: entries("=a @b") + "; wait 1h; skip_to_index (9 : nat64); " + entries("@c =d ?") + `; count ("d")`},
 		{name: "map order is not the snapshot's fault", calls: entries("+c +b +a * +a"), gap: "Server.applied"},
 		{name: "the snapshot holds a lock", bug: "locked", calls: entries("+a +a"), gap: "blocks Apply"},
+		{name: "only the server reads a channel", bug: "few events", calls: entries("+a +b +c"), gap: "channels"},
 		{name: "Persist takes a lock", bug: "live", calls: entries("=a =b"), gap: "that Raft applies again"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

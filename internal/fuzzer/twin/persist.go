@@ -2,7 +2,6 @@ package twin
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -75,7 +74,7 @@ func (c *Checker) beginSnapshot(r *run, t trial) (ok bool, err error) {
 	switch {
 	case err != nil || o.result.Status == fsm.StatusReplied:
 		return err == nil, err
-	case strings.HasPrefix(failureText(&o.result), "blocked:"): // the snapshot holds a lock, and Raft would wait
+	case o.isBlocked(): // the snapshot holds a lock, and Raft would wait
 		c.Counts.blocksApply = true
 		return false, nil
 	}

@@ -2,6 +2,7 @@ package twin
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -25,6 +26,11 @@ type call struct {
 
 // maxFuel returns the limit for a twin. It leaves room for a cycle of the collector, and for tracing.
 func (c *call) maxFuel() uint64 { return 4*c.result.Fuel + 500_000_000 }
+
+// isBlocked reports whether the call has waited for ever.
+func (o *outcome) isBlocked() bool {
+	return o.result.Status != fsm.StatusReplied && strings.HasPrefix(failureText(&o.result), "blocked:")
+}
 
 // run is a sequence on the original.
 type run struct {

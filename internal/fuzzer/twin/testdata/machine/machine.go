@@ -41,7 +41,11 @@ type stats struct {
 }
 
 func newServer(bug string) *Server {
-	return &Server{bug: bug, counts: map[string]int64{}, events: make(chan string, 1000)}
+	room := 1000
+	if bug == "few events" {
+		room = 2
+	}
+	return &Server{bug: bug, counts: map[string]int64{}, events: make(chan string, room)}
 }
 
 func (s *Server) Count(key string) int64 { return s.counts[key] }
