@@ -74,7 +74,7 @@ func diagnose(all []goroutine, hasSnapshot bool) *protocol.Blocked {
 			b.State = g.state
 			b.OnChannel = true
 		}
-		
+
 		// A single call may wait for the server with a sync.Cond, but two that overlap wait for each other.
 		waitsForCall := len(calls) > 1 && strings.HasPrefix(g.state, "sync.")
 		b.IsDeadlock = b.IsDeadlock && (g.waitsForLock() || waitsForCall)
