@@ -201,12 +201,12 @@ func (rn *runner) grow(g *grower, size int) {
 
 		began, next := time.Now(), g.script(n, longestTail)
 		rn.acceptsEntries = false
-		run := rn.play(next, side{})
+		run := rn.play(next, largePlainTrial.baseSide())
 		if run.failure != nil && !rn.isOverdue() {
-			rn.examine(plainTrial, next, run)
+			rn.examine(largePlainTrial, next, run)
 		}
 		if l := rn.lost.Load(); rn.forgetLoss() || !run.isComplete() {
-			obstacle = cmp.Or(l, &loss{reason: "Apply failed in a larger one"}).reason
+			obstacle = cmp.Or(l, &loss{reason: "a call failed in a larger one"}).reason
 			break
 		}
 
@@ -225,18 +225,15 @@ func (rn *runner) grow(g *grower, size int) {
 	}
 }
 
-// largePropertyTrial is like plainTrial, but judges the invariants only at the snapshot and at the end. After each entry,
+// largePlainTrial is like plainTrial, but judges the invariants only at the snapshot and at the end. After each entry,
 // their time would grow with the square.
-var largePropertyTrial = &trial{check: plainTrial.check, problem: plainTrial.problem, isSingle: true,
+var largePlainTrial = &trial{check: plainTrial.check, problem: plainTrial.problem, isSingle: true,
 	baseSettings: settings{judgesCaptures: true}}
 
 // judgeLarge runs the trials that the size of a state can matter to.
 func (rn *runner) judgeLarge(s script, base *result) {
 	if !rn.mayBeginTrial() {
 		return
-	}
-	if rn.hasProperties() {
-		rn.examineAll(s, nil, largePropertyTrial)
 	}
 	rn.varyFirst(s, base)
 	if rn.facts.IsBatching {

@@ -211,7 +211,9 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 	if fromSnapshot.isComplete() {
 		rn.ledger.noteRestore()
 	}
-	rn.varySources(inSnapshots, s, fromSnapshot)
+	if !rn.ledger.options.Supplements || rn.isEarly() || rn.logs%3 == 0 { // twins have done that in many states
+		rn.varySources(inSnapshots, s, fromSnapshot)
+	}
 	rn.pursueAll(rn.compare(restoreTrial, s, plain, fromSnapshot))
 
 	var restarts []*trial

@@ -196,10 +196,11 @@ func (s *Supplement) obstacle(a *runner.App) string {
 	return ""
 }
 
-// The judge gets these shares of the modules' limits, but at least the least.
+// The judge gets this share of the modules' limits, but at least the least.
 const (
-	stepsShare, leastSteps       = 4, 300
-	durationShare, leastDuration = 5, 2 * time.Second
+	share         = 5
+	leastSteps    = 300
+	leastDuration = 2 * time.Second
 )
 
 // searchOf returns the settings for the machine of m.
@@ -214,10 +215,10 @@ func (s *Supplement) searchOf(m *merger) *Search {
 	o := &search.Options
 	o.Supplements = true
 	if o.Steps > 0 {
-		o.Steps = max(o.Steps/stepsShare, leastSteps)
+		o.Steps = max(o.Steps/share, leastSteps)
 	}
 	if o.Duration > 0 || o.Steps == 0 {
-		o.Duration = max(o.Duration/durationShare, leastDuration)
+		o.Duration = max(o.Duration/share, leastDuration)
 	}
 
 	search.Phase = func(phase string) {
