@@ -46,7 +46,7 @@ func TestRaftsContract(t *testing.T) {
 		{"drops-close", "held", "Close failed: Persist returned nil"},
 		{"thaws-in-release", "1 of snapshots", "Restore between Snapshot and Release"},
 		{"keeps-the-lock", "1 of traps", "Apply failed: it blocked in sync.Mutex.Lock"},
-		{"events", "held", "a large state had only 33 entries (Apply blocked in chan send)"},
+		{"events", "held", "a large state had only 41 entries (Apply blocked in chan send)"},
 
 		{"batch-of-two", "1 of nondeterminism", "how ApplyBatch gets its entries"},
 		{"batch-of-64", "1 of nondeterminism", "65 entries were answered with 64 results"},

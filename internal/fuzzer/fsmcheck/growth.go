@@ -15,7 +15,7 @@ import (
 
 const (
 	// largestGrowth is above the usual sizes of chunks, up to 4096. A search of few steps grows less.
-	largestGrowth, growthPerStep = 4200, 9
+	largestGrowth, growthPerStep = 4200, 11
 	// growthStep is the factor between the sizes that are tried, and quickRun the time up to which the next one is.
 	growthStep = 4
 	quickRun   = 500 * time.Millisecond
@@ -201,9 +201,9 @@ func (rn *runner) grow(g *grower, size int) {
 
 		began, next := time.Now(), g.script(n, longestTail)
 		rn.acceptsEntries = false
-		run := rn.play(next, largePlainTrial.baseSide())
+		run := rn.play(next, side{})
 		if run.failure != nil && !rn.isOverdue() {
-			rn.examine(largePlainTrial, next, run)
+			rn.examine(plainTrial, next, run)
 		}
 		if l := rn.lost.Load(); rn.forgetLoss() || !run.isComplete() {
 			obstacle = cmp.Or(l, &loss{reason: "a call failed in a larger one"}).reason
@@ -225,15 +225,18 @@ func (rn *runner) grow(g *grower, size int) {
 	}
 }
 
-// largePlainTrial is like plainTrial, but judges the invariants only at the snapshot and at the end. After each entry,
+// largePropertyTrial is like plainTrial, but judges the invariants only at the snapshot and at the end. After each entry,
 // their time would grow with the square.
-var largePlainTrial = &trial{check: plainTrial.check, problem: plainTrial.problem, isSingle: true,
+var largePropertyTrial = &trial{check: plainTrial.check, problem: plainTrial.problem, isSingle: true,
 	baseSettings: settings{judgesCaptures: true}}
 
 // judgeLarge runs the trials that the size of a state can matter to.
 func (rn *runner) judgeLarge(s script, base *result) {
 	if !rn.mayBeginTrial() {
 		return
+	}
+	if rn.hasProperties() { // in a run of their own, since they may write
+		rn.examineAll(s, nil, largePropertyTrial)
 	}
 	rn.varyFirst(s, base)
 	if rn.facts.IsBatching {

@@ -211,10 +211,12 @@ func (rn *runner) judgeSnapshots(s script, plain *result) {
 	if fromSnapshot.isComplete() {
 		rn.ledger.noteRestore()
 	}
-	if !rn.ledger.options.Supplements || rn.isEarly() || rn.logs%3 == 0 { // twins have done that in many states
+	found := rn.compare(restoreTrial, s, plain, fromSnapshot)
+	mayRelyOnTwins := rn.ledger.options.Supplements && !rn.isEarly() && rn.logs%3 != 0 // those of the module
+	if len(found) > 0 || !mayRelyOnTwins {
 		rn.varySources(inSnapshots, s, fromSnapshot)
 	}
-	rn.pursueAll(rn.compare(restoreTrial, s, plain, fromSnapshot))
+	rn.pursueAll(found)
 
 	var restarts []*trial
 	if rn.facts.HasFolder {

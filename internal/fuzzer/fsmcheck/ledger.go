@@ -223,16 +223,13 @@ func (l *ledger) accountsFor(f *finding) bool {
 	return l.known[f.key()] || slices.ContainsFunc(checks, func(name string) bool { return l.known[f.keyIn(name)] })
 }
 
-// knowsCollectionOf reports whether the check of f has found a collection in which its area lies, or a part of its
+// knowsCollectionOf reports whether the check of f has reported a collection in which its area lies, or a part of its
 // area. One wrong batch may lose an element in one log, and only change it in another.
 func (l *ledger) knowsCollectionOf(f *finding) bool {
 	own := f.keyIn(f.trial.name)
-	for key := range l.known {
-		if strings.HasPrefix(key, own+"[*]") || strings.HasPrefix(own, key+"[*]") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Concat(l.violations, l.warnings), func(v *Violation) bool {
+		return strings.HasPrefix(v.Key, own+"[*]") || strings.HasPrefix(own, v.Key+"[*]")
+	})
 }
 
 // add enters a confirmed finding, with the others that its entries show.
@@ -285,7 +282,7 @@ func (l *ledger) addDenied(f *finding, headline string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.known[f.key()] = true
-	if f.class != warning || f.failure != nil && !f.trial.note {
+	if f.class != warning || f.failure != nil && !f.trial.note && f.failure.method != closeMethod {
 		l.reasons = appendNew(l.reasons, headline+deniedClause(f.denial()))
 	}
 }

@@ -30,15 +30,16 @@ func (c *comparison) isSaved(d image.Difference) bool {
 
 	field := withoutKeys(d.Kind)
 	initial := valuesAt(c.empty, field)
-	matches := 0
+	matches := map[uint64]bool{}
 	for _, r := range c.restorals {
 		original, restored := valuesAt(r.original, field), valuesAt(r.restored, field)
 		maps.DeleteFunc(original, func(sum uint64, _ bool) bool { return !restored[sum] || initial[sum] })
-		matches += min(len(original), 1)
+		maps.Copy(matches, original)
 	}
 
-	// A number that both Apply and Restore count up matches once.
-	return matches > 1 || matches == 1 && !d.Lone
+	// A number that both Apply and Restore count up matches in one value.
+	isCounter := d.Lone && d.Before.String() != "true" && d.Before.String() != "false"
+	return len(matches) > 1 || len(matches) == 1 && !isCounter
 }
 
 // restoral is a state before and after a snapshot. Either is nil after a failure.
