@@ -62,7 +62,12 @@ func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
 
 		// The original may have filled a channel that only the server reads. That of a restored side is empty.
 		if c.isFSM && original.isBlocked() && !o.isBlocked() {
-			break
+			if blocks, err := c.blocksWithoutSnapshot(r.prefix(i+1), side.save); blocks || err != nil {
+				return agreed, err
+			}
+			if err := m.Restore(o.state); err != nil {
+				return agreed, err
+			}
 		}
 		c.noteZone(&o)
 		c.Counts.callsAfterRestore++
@@ -95,6 +100,23 @@ func (c *Checker) follow(r *run, side *restored) (agreed []call, _ error) {
 		return agreed, c.checkLaterFields(r, lastUpdate, side, &updated)
 	}
 	return agreed, nil
+}
+
+// blocksWithoutSnapshot reports whether the last call of r also blocks if the one at index save is left out.
+func (c *Checker) blocksWithoutSnapshot(r *run, save int) (_ bool, err error) {
+	m := c.original
+	if err := m.Restore(r.before(save).state); err != nil {
+		return false, err
+	}
+
+	var o outcome
+	for _, k := range r.calls[save+1:] {
+		m.waitUntil(k.time)
+		if o, err = m.send(&k, k.settings); err != nil {
+			return false, err
+		}
+	}
+	return o.isBlocked(), nil
 }
 
 // judgeReply reports that the last call of r has another outcome on a restored side, unless it would on any replica.

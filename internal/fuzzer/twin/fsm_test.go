@@ -39,6 +39,7 @@ func TestFSMSnapshotViolations(t *testing.T) {
 		{"a local field is replicated", "", "+a #b", []string{"changes what a later Apply stores in counts",
 			"applied: 1 in the original, 0 after Restore (local)"}},
 		{"Snapshot writes", "purges", "+a", []string{"app.Snapshot changes counts", "1 before, absent after"}},
+		{"Snapshot keeps a token", "keeps tokens", "+a +b", []string{"blocked"}},
 		{"no snapshot", "nil", "+a", []string{"neither a snapshot nor an error"}},
 		{"a canceled sink", "cancels", "+a", []string{"canceled the sink"}},
 	} {

@@ -210,6 +210,10 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	switch m.bug {
 	case "counts":
 		m.stats.snapshots++
+	case "keeps tokens":
+		for len(m.events) < cap(m.events) {
+			m.events <- ""
+		}
 	case "nil":
 		return nil, nil
 	case "empty":
