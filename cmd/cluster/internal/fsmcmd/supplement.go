@@ -273,7 +273,7 @@ func (r *run) supplementSearch(ctx context.Context, files []*logfile.File, logs 
 		}
 
 		// The entries of a saved violation may be generated, and would pass for recorded.
-		if f.Problem == "" {
+		if f.Problem == "" && f.Places == nil {
 			logs = append(logs, f.Log)
 		}
 	}
