@@ -1,6 +1,7 @@
 package fsmcheck
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/process"
@@ -68,7 +69,7 @@ func (rn *runner) waitsForServer(s script, hang *failure) (waits bool) {
 	if hang.entry >= 0 {
 		repeated = s.entries[hang.entry]
 	}
-	s.entries = s.entries[:len(s.entries):len(s.entries)]
+	s.entries = slices.Clip(s.entries)
 	for i := range uint64(further) {
 		repeated.index, repeated.term, repeated.appended = last.index+1+i, last.term, last.appended
 		s.entries = append(s.entries, repeated)

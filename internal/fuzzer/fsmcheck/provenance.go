@@ -3,7 +3,7 @@ package fsmcheck
 import "slices"
 
 // A generated entry may be one that the server never sends. An entry is generated unless a given log has the same data
-// without IsGenerated, so code that generates entries has nothing to note.
+// without IsGenerated.
 
 // recordedData returns the set of the commands that tests or the user have given.
 func recordedData(logs []Log) map[string]bool {

@@ -51,7 +51,7 @@ type runner struct {
 	hasKeptState bool
 	// skipsRecovery is set once the Apply of a machine with ApplyBatch has crashed or hung.
 	skipsRecovery bool
-	// skipsLending is set once a getter has, and the others once their trials have.
+	// These are set once a run of that trial has hung or crashed, since each further one would cost as much.
 	skipsLending, skipsManyDrops, skipsRetries bool
 	waiting                                    waiting
 	// repeated is the finding that is being confirmed and shrunk, or nil.
