@@ -22,6 +22,7 @@ type directives struct {
 	localTypes   []*types.TypeName     // the types whose values may, as a whole
 	localGetters []*types.Func         // the methods of a raft.FSM that are not to be taken for getters
 	forUpgrades  *upgrade.Directives   // drop, version and migrate
+	dropped      []string              // the names after drop, as they are written
 	// directed has the types of commands that the user has named, by method.
 	directed map[types.Object][]infer.Directive
 	// accepted has the findings about a raft.FSM that are not to be reported.
@@ -127,6 +128,7 @@ func (s *source) readDirective(d *directives, c *ast.Comment, objects []types.Ob
 		d.forUpgrades.ReadMigration(c.Pos(), objects[0].(*types.Func), fields)
 	case "drop":
 		d.forUpgrades.ReadDrop(c.Pos(), fields)
+		d.dropped = append(d.dropped, fields...)
 	default:
 		last := len(directiveNames) - 1
 		s.refuse(c.Pos(), "unknown directive //lockstep:%s: want %s or %s", match[1],

@@ -38,14 +38,19 @@ func isNative(d raftfsm.Declaration) bool { return d.InTest() && d.Params == 1 }
 func (s *settings) declarations(dir string) declarations {
 	all, _ := raftfsm.Declarations(dir) // go list reports a directory that cannot be read
 
-	host := buildcontext.Default
-	host.GOOS, host.GOARCH = runtime.GOOS, runtime.GOARCH
-	host.BuildTags = append(s.tags(), raftfsm.Tag, goversion.Minor(s.goVersion)) // it may be newer than our own Go
-
+	host := s.buildContext(runtime.GOOS, runtime.GOARCH)
 	return slices.DeleteFunc(all, func(d raftfsm.Declaration) bool {
 		matches, err := host.MatchFile(filepath.Split(d.Path))
 		return !matches && err == nil // the compiler reports an error in the file's header
 	})
+}
+
+// buildContext returns the context that selects the files of a machine's build for a platform.
+func (s *settings) buildContext(goos, goarch string) *buildcontext.Context {
+	c := buildcontext.Default
+	c.GOOS, c.GOARCH = goos, goarch
+	c.BuildTags = append(s.tags(), raftfsm.Tag, goversion.Minor(s.goVersion)) // it may be newer than our own Go
+	return &c
 }
 
 // misplaced returns a message for a function that no build calls, as "FILE:LINE: text", or "". It is only a warning if

@@ -27,7 +27,7 @@ type Toolchain struct {
 func withHostSettings(ctx context.Context, dir string, o InspectOptions) (context.Context, error) {
 	s := *settingsOf(ctx) // the original may be used again, for another toolchain
 	s.forHost = true
-	s.withoutTests = o.Module != nil
+	s.withoutTests = o.Module != nil || o.Discover && !s.declarations(dir).hasNative()
 	s.env = slices.Clone(s.env)
 	ctx = context.WithValue(ctx, settingsKey{}, &s)
 

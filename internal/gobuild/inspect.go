@@ -30,6 +30,8 @@ type InspectOptions struct {
 	DynamicName string
 	// Module, unless it is nil, selects the machine of a module in place of that of a test. Test files are then not read.
 	Module *ModuleFSM
+	// Discover selects the machine that a module would have, unless Module is set or a test declares lockstepFSM(t).
+	Discover bool
 }
 
 // Inspection is the raft.FSM of a test's lockstepFSM or of a module, as the source for the host shows it.
@@ -47,9 +49,11 @@ type Inspection struct {
 	Ignored map[types.Object]bool
 	// Accepted has the directives //lockstep:accept.
 	Accepted []accept.Directive
+	// Dropped has the names in the directives //lockstep:drop, as they are written.
+	Dropped []string
 	// Compiler builds tests against the libraries that the inspection has compiled.
 	Compiler *Compiler
-	// Adapter is the file that declares the Function of a module's machine, and otherwise nil.
+	// Adapter is the file that declares the Function of a module's or a discovered machine, and otherwise nil.
 	Adapter []byte
 
 	source *source
@@ -82,6 +86,8 @@ func (s *source) inspect(o InspectOptions) (*Inspection, error) {
 	find := in.findTestsMachine
 	if o.Module != nil {
 		find = in.findModulesMachine
+	} else if s.settings.withoutTests {
+		find = in.discoverMachine
 	}
 	if err := find(o); err != nil {
 		return nil, err
@@ -90,6 +96,7 @@ func (s *source) inspect(o InspectOptions) (*Inspection, error) {
 	p := &program{directives: s.readDirectives()}
 	in.Ignored = p.ignored
 	in.Accepted = p.accepted
+	in.Dropped = p.dropped
 	in.Local = in.localNames(p.directives)
 	in.checkProperties(p)
 	if len(in.Appliers) > 0 {

@@ -33,6 +33,12 @@ func (in *Inspection) findModulesMachine(o InspectOptions) error {
 	if s.fsm == nil || s.fsm.Name() != m.Type || s.fsm.Creation() != m.Creation {
 		return s.refusal("the files for this host do not create the machine as " + m.Creation)
 	}
+	return in.adapt(args...)
+}
+
+// adapt sets in.Creation and in.Adapter to those of the source's machine.
+func (in *Inspection) adapt(args ...string) error {
+	s := in.source
 	if err := s.addAdapter(args...); err != nil {
 		return err
 	}

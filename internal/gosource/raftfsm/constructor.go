@@ -29,7 +29,7 @@ func (m *Machine) constructors() []*types.Func {
 // constructorsOf returns the functions of pkg that create a wanted, in that order.
 func (s *Source) constructorsOf(wanted *types.Named, pkg *types.Package) (all []*types.Func) {
 	for _, fn := range gotypes.Objects[*types.Func](pkg) {
-		if !constructorName.MatchString(fn.Name()) || fn.Signature().Results().Len() == 0 {
+		if !constructorName.MatchString(fn.Name()) || fn.Signature().Results().Len() == 0 || s.hides(fn) {
 			continue
 		}
 		t, ok := gotypes.WithoutPointer(s.concreteResult(fn)).(*types.Named)

@@ -30,11 +30,15 @@ type Machine struct {
 // Candidates returns the machines among the types of the root package, without their constructors.
 func (s *Source) Candidates() (machines []*Machine) {
 	for _, n := range gotypes.Objects[*types.TypeName](s.Root.Types) {
-		if m := s.machineOf(n.Type()); m != nil && !n.IsAlias() {
+		if m := s.machineOf(n.Type()); m != nil && !n.IsAlias() && !s.hides(n) {
 			machines = append(machines, m)
 		}
 	}
 	return machines
+}
+
+func (s *Source) hides(o types.Object) bool {
+	return s.Hides != nil && o.Pkg() == s.Root.Types && s.Hides(o)
 }
 
 // Find returns the machine of the root package, or why it cannot run. It returns neither if there is none.

@@ -13,6 +13,8 @@ type Source struct {
 	*effects.Program
 	// NeedsCgo has the import paths of the dependencies that work only with cgo.
 	NeedsCgo []string
+	// Hides, which may be nil, reports whether Find is to overlook a type or a constructor of the root package.
+	Hides func(types.Object) bool
 }
 
 // baseOf returns Machine.Base. A type does not show what it was defined as, but its declaration does.

@@ -27,9 +27,14 @@ type Options struct {
 	Scratch string
 	// Phase, which may be nil, is called when a slow step begins, with a name such as "compiling the tests".
 	Phase func(name string)
-	// Module, unless it is nil, selects the machine of a module. The binary then has none of the user's tests, and
-	// records nothing.
+	// Module, unless it is nil, selects the machine of a module. The binary then has none of the user's tests.
 	Module *gobuild.ModuleFSM
+	// Discover finds and creates the machine as the build of a module would, with default arguments, unless Module is
+	// set or a test declares lockstepFSM(t). That binary has none of the user's tests either.
+	Discover bool
+	// KeepTests lets Built.RecordTests record the tests that the binary lacks. They get a binary of their own, so that
+	// their setup cannot change the machine. If they do not compile, that is one of Recording.Problems.
+	KeepTests bool
 }
 
 // Built is a test binary that serves the user's machine.
@@ -42,12 +47,15 @@ type Built struct {
 	ID string
 	// Accepted has the directives //lockstep:accept, for fsmcheck.Options.
 	Accepted *accept.Set
+	// Creation is the expression that creates the machine, such as `NewStore("node1")` or "lockstepFSM(t)".
+	Creation string
 
-	scratch  string
-	module   *gobuild.ModuleFSM
+	options  Options
 	compiler *gobuild.Compiler
 	taps     *record.Taps
-	binary   *record.Binary
+	// isAdapted is set if an adapter creates the machine, in place of a test file. binary is then nil.
+	isAdapted bool
+	binary    *record.Binary
 	// files is the overlay. plainFiles is that without probes, or nil if files has none.
 	files, plainFiles map[string][]byte
 	// otherDir is the directory of the machine's Apply if that is not Program.Dir, and otherwise "".
@@ -63,7 +71,7 @@ type guess struct {
 	known []string
 }
 
-// Build builds the tests of the package in dir, which must declare lockstepFSM unless o.Module is set.
+// Build builds the tests of the package in dir, which must declare lockstepFSM unless o.Module or o.Discover is set.
 func Build(ctx context.Context, dir string, o Options) (*Built, error) {
 	if o.Phase == nil {
 		o.Phase = func(string) {}
@@ -84,7 +92,7 @@ var needed = regexp.MustCompile(`(?m)^func (` + raftfsm.Function + `\b|\(.*?\) *
 
 // build is Build for a machine with the given dynamic name, which is "" if it is unknown.
 func build(ctx context.Context, dir string, o Options, dynamicName string) (*Built, error) {
-	b := &Built{scratch: o.Scratch, module: o.Module}
+	b := &Built{options: o}
 	b.Program.Binary = filepath.Join(o.Scratch, "machine.test")
 
 	o.Phase("compiling the dependencies")
@@ -95,7 +103,7 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 
 	o.Phase("compiling the tests")
 	err := b.compile(ctx)
-	if b.module != nil {
+	if b.isAdapted {
 		return b, err
 	}
 	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
@@ -113,7 +121,7 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 // compile sets b.binary. An error outside the test files may be that of a probe: a line directive in a file with cgo
 // can misplace it, or its package may be unable to import ours.
 func (b *Built) compile(ctx context.Context) (err error) {
-	if b.module != nil {
+	if b.isAdapted {
 		err = b.compiler.Compile(ctx, b.tests())
 	} else {
 		b.binary, err = b.taps.Compile(ctx, b.compiler, b.tests(), needed)
@@ -152,19 +160,24 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 		b.Program.Uncontrolled = t.Uncontrolled
 		return gobuild.Toolchain{Go: t.Go, Env: t.Env}, nil
 	}
-	in, err := gobuild.Inspect(ctx, dir, gobuild.InspectOptions{Scratch: b.scratch, Toolchain: prepare,
-		DynamicName: dynamicName, Module: b.module})
+	in, err := gobuild.Inspect(ctx, dir, gobuild.InspectOptions{Scratch: b.options.Scratch, Toolchain: prepare,
+		DynamicName: dynamicName, Module: b.options.Module, Discover: b.options.Discover})
 	if err != nil {
 		return err
 	}
 	b.Program.Dir = in.Package.Dir
 	b.compiler = in.Compiler
+	b.isAdapted = in.Adapter != nil
+	b.Creation = raftfsm.Function + "(t)"
+	if b.isAdapted {
+		b.Creation = in.Result.Creation()
+	}
 	b.ID = in.Digest()
 	b.Accepted = accept.NewSet(in.Accepted)
 
 	// A module's build has given the warnings about the toolchain and the directives.
 	repeated := 0
-	if b.module != nil {
+	if b.options.Module != nil {
 		repeated = len(in.Warnings())
 	}
 

@@ -5,7 +5,8 @@
 //	       ╰─▶ overlay: copies of package machine, glue (glue.go), probes (overlay.go), taps ─▶ go test -c ─▶ binary
 //	                                                    fsmcheck.Log ◀── cache ◀── its tests (recording.go) ◀──╯
 //
-// For the machine of a module, the module's adapter takes the place of the user's test files, and nothing is recorded.
+// For the machine of a module, or a discovered one, the module's adapter takes the place of the user's test files. They
+// are then recorded in a second binary, if at all.
 //
 // # Invariants
 //

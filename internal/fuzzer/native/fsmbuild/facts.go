@@ -42,7 +42,7 @@ func (b *Built) findMachine(in *gobuild.Inspection) {
 			b.guess.name = in.Result.DynamicName()
 		}
 	}
-	if b.module != nil { // it records nothing, and has no test files
+	if !b.recordsTests() {
 		return
 	}
 	if in.Appliers == nil {
@@ -148,7 +148,7 @@ func (b *Built) findVariables(o *overlay) {
 			o.watch(v)
 		}
 	}
-	if excused != nil && b.module == nil { // a module's verdict names them
+	if excused != nil && b.options.Module == nil { // a module's verdict names them
 		b.Caveats = append(b.Caveats, "package variables were not compared ("+strings.Join(excused, ", ")+")")
 	}
 }

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/record"
@@ -49,7 +51,7 @@ func newRecording(applied *record.Applied) *Recording {
 
 // RecordCommand runs a command of the user's outside the sandbox. If ctx ends, it returns the entries so far.
 func (b *Built) RecordCommand(ctx context.Context, c record.Command) (*Recording, error) {
-	applied, err := c.RecordNative(ctx, b.taps, b.scratch)
+	applied, err := c.RecordNative(ctx, b.taps, b.options.Scratch)
 	if err != nil {
 		return nil, err
 	}
@@ -60,35 +62,52 @@ func (b *Built) RecordCommand(ctx context.Context, c record.Command) (*Recording
 // RecordTests runs the package's tests in the sandbox. If they apply no entries, it runs those of the package with the
 // machine's Apply. Without a sandbox, the error wraps sandbox.ErrUnavailable.
 func (b *Built) RecordTests(ctx context.Context, o RecordOptions) (*Recording, error) {
-	if b.taps.Methods == nil {
+	if b.taps.Methods == nil || !b.recordsTests() {
 		return &Recording{}, nil
 	}
-	own, err := recordCached(ctx, b.binary, b.tests(), o)
+	own, err := b.recordOwn(ctx, o)
 	if err != nil || own.Logs != nil || b.otherDir == "" || gobuild.TestFiles(b.otherDir) == nil {
 		return own, err
 	}
 
-	other, err := b.recordOther(ctx, o)
+	other, err := b.recordApart(ctx, b.otherDir, o)
 	if err != nil {
 		return nil, err
 	}
 	other.Problems = append(own.Problems, other.Problems...)
-	other.Cached = other.Cached && (own.Cached || len(b.binary.Tests) == 0)
+	other.Cached = other.Cached && (own.Cached || b.binary != nil && len(b.binary.Tests) == 0)
 	return other, nil
 }
 
-// recordOther records the tests in b.otherDir. With the same overlay, their build finds its dependencies compiled.
-func (b *Built) recordOther(ctx context.Context, o RecordOptions) (*Recording, error) {
-	tests := gobuild.TestBuild{Dir: b.otherDir, Files: b.files, Binary: filepath.Join(b.scratch, "other.test")}
+func (b *Built) recordsTests() bool { return !b.isAdapted || b.options.KeepTests }
+
+// recordOwn records the tests of the built package.
+func (b *Built) recordOwn(ctx context.Context, o RecordOptions) (*Recording, error) {
+	switch {
+	case !b.isAdapted:
+		return recordCached(ctx, b.binary, b.tests(), o)
+	case gobuild.TestFiles(b.Program.Dir) == nil:
+		return &Recording{}, nil
+	}
+	return b.recordApart(ctx, b.Program.Dir, o)
+}
+
+// recordApart records the tests in dir, which the machine's binary lacks.
+func (b *Built) recordApart(ctx context.Context, dir string, o RecordOptions) (*Recording, error) {
+	// With the same overlay for all other files, the build finds its dependencies compiled.
+	files := maps.Clone(b.files)
+	maps.DeleteFunc(files, func(path string, _ []byte) bool { return strings.HasSuffix(path, "_test.go") })
+
+	tests := gobuild.TestBuild{Dir: dir, Files: files, Binary: filepath.Join(b.options.Scratch, "other.test")}
 	binary, err := b.taps.Compile(ctx, b.compiler, tests, nil)
 	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
-		problem := fmt.Sprintf("the tests in %s do not compile (%v)", b.otherDir, output)
+		problem := fmt.Sprintf("the tests in %s do not compile (%v)", dir, output)
 		return &Recording{Problems: []string{problem}}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if binary.Tests == nil {
+	if binary.Tests == nil && binary.Unavailable == nil {
 		return &Recording{Problems: binary.Problems}, nil
 	}
 
