@@ -7,7 +7,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/host/gitrev"
 )
 
 // goFailure is the error of a go command that ran and failed.
@@ -20,7 +23,7 @@ type goCacheKey struct{}
 func newGoCommand(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, cmp.Or(settingsOf(ctx).goPath, "go"), args...)
 	cmd.Dir = dir
-	cmd.Env = append(cmd.Environ(), settingsOf(ctx).env...)
+	cmd.Env = slices.Concat(cmd.Environ(), gitrev.Env(dir), settingsOf(ctx).env)
 	if cache, ok := ctx.Value(goCacheKey{}).(string); ok {
 		cmd.Env = append(cmd.Env, "GOCACHE="+cache)
 	}
