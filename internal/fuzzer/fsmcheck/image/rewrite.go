@@ -1,0 +1,112 @@
+package image
+
+import (
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Rewrite returns m with each value replaced by the result of change, from the root down. field is as in Difference if
+// the value is that of a field, and otherwise "". If change returns nil for a part, the part is left out.
+func Rewrite(m *Image, change func(field string, value *Image) *Image) *Image {
+	done := map[*Image]*Image{}
+
+	var rewrite func(field string, m *Image) *Image
+	rewrite = func(field string, m *Image) *Image {
+		if m = change(field, m); m == nil || len(m.Parts) == 0 {
+			return m
+		}
+		if known := done[m]; known != nil {
+			return known
+		}
+
+		var parts []Part
+		for _, p := range m.Parts {
+			name := ""
+			if m.Form == Record {
+				name = m.owner + p.Name
+			}
+			if p.Image = rewrite(name, p.Image); p.Image != nil {
+				parts = append(parts, p)
+			}
+		}
+		done[m] = m.withParts(parts)
+		return done[m]
+	}
+	return rewrite("", m)
+}
+
+// withParts returns m, or a copy if its parts are others.
+func (m *Image) withParts(parts []Part) *Image {
+	if slices.Equal(parts, m.Parts) {
+		return m
+	}
+	if m.is(unordered) {
+		slices.SortFunc(parts, compareElements)
+	}
+
+	out := *m
+	out.Parts = parts
+	out.contents = nil
+	out.Sum = join(m.Form, parts).Sum
+	if m.typ != "" {
+		out.Sum = Mix(out.Sum, hashOf(m.typ))
+	}
+	return &out
+}
+
+// JSONOwner begins the Field of a member of a JSON object, in place of a struct's name.
+const JSONOwner = "(JSON)"
+
+// OfJSON returns the image of a JSON object or array, or nil if text is neither. It leaves out the members that are
+// zero, since a struct decodes alike without them. Only the outermost objects are taken for structs: others may be maps,
+// whose keys must not get into a Kind.
+func OfJSON(text string) *Image {
+	if text == "" || text[0] != '{' && text[0] != '[' || !json.Valid([]byte(text)) {
+		return nil
+	}
+
+	d := json.NewDecoder(strings.NewReader(text))
+	d.UseNumber()
+	var value any
+	_ = d.Decode(&value) // it is valid
+	return jsonImage(value, Record)
+}
+
+// jsonImage returns the image of a decoded value. An object gets the given form.
+func jsonImage(value any, object Form) *Image {
+	var parts []Part
+	switch value := value.(type) {
+	case string:
+		return NewLeaf(Quoted, value, value == "" || value == "0001-01-01T00:00:00Z")
+	case json.Number:
+		return numberImage(value.String())
+	case bool:
+		return newScalar(strconv.FormatBool(value), !value)
+	case []any:
+		for _, element := range value {
+			parts = append(parts, Part{Image: jsonImage(element, object)})
+		}
+		return join(List, parts)
+	case map[string]any:
+		for name, member := range value {
+			p := Part{keyName(name), jsonImage(member, Table)}
+			if object == Record {
+				p.Name = "." + name
+			}
+			if !p.Zero {
+				parts = append(parts, p)
+			}
+		}
+		slices.SortFunc(parts, func(a, b Part) int { return strings.Compare(a.Name, b.Name) })
+
+		out := join(object, parts)
+		if object == Record {
+			out.owner = JSONOwner
+			out.traits |= own
+		}
+		return out
+	}
+	return nilImage
+}

@@ -1,0 +1,73 @@
+package image
+
+import (
+	"strconv"
+	"strings"
+)
+
+// EachValue calls visit for each string, number, flag and time in a, and for each key that is a string. The value is in
+// Before. After is the value that b has at that path, whatever its type, or nil. So a and b may be of two programs, and
+// b may be nil. A shared object is visited at its first path.
+func EachValue(a, b *Image, visit func(Difference)) {
+	seen := map[*Image]bool{}
+
+	var walk func(at Difference)
+	walk = func(at Difference) {
+		m := at.Before
+		if m.Unread || seen[m] {
+			return
+		}
+		if m.Form <= Quoted {
+			visit(at)
+			return
+		}
+		seen[m] = true
+
+		counterpart := partFinder(at.After)
+		for i, p := range m.Parts {
+			if m.is(indexed) && i > 0 { // the indexes repeat the rows
+				break
+			}
+			name := p.Name
+			if m.Form == List {
+				name = indexName(i)
+			}
+
+			below := at
+			below.Path += name
+			below.descend(name, m.Form == Record || m.is(named), p.Image, counterpart(i, p.Name))
+			if m.Form == Table && !m.is(named) {
+				visitKey(below, name, visit)
+			}
+			walk(below)
+		}
+	}
+	walk(Difference{Before: a, After: b})
+}
+
+// partFinder returns a function that returns the part of m with a position or a name, or nil. m may be nil.
+func partFinder(m *Image) func(i int, name string) *Image {
+	if m != nil && m.Form == List {
+		return func(i int, _ string) *Image { return partAt(m.Parts, i) }
+	}
+
+	byName := map[string]*Image{}
+	for i := 0; m != nil && i < len(m.Parts); i++ {
+		byName[m.Parts[i].Name] = m.Parts[i].Image
+	}
+	return func(_ int, name string) *Image { return byName[name] }
+}
+
+// visitKey visits the key of an element, if that is a string. A key in JSON may be the name of a field, and is left out.
+func visitKey(element Difference, name string, visit func(Difference)) {
+	key, err := strconv.Unquote(strings.TrimSuffix(strings.TrimPrefix(name, "["), "]"))
+	if err != nil || strings.HasPrefix(element.Field, JSONOwner) {
+		return
+	}
+
+	element.Before = NewLeaf(Quoted, key, key == "")
+	if element.After != nil {
+		element.After = element.Before
+	}
+	visit(element)
+}
