@@ -45,8 +45,33 @@ const (
 // ChangedEntry is a change to a raft.Log that raft still owns. Its subject is the field.
 const ChangedEntry Check = "changed entry"
 
-var checks = []Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetition, LateWrite, Batches, Snapshot, Persist,
-	Restore, Restart, Panic, Overtaken, Failure, Property, LiveState, ChangedEntry}
+// These checks compare two versions. A warning has its own, so that its directive hides no violation.
+const (
+	// Upgrade is a field or Replies that differ after an old snapshot. NewState is a field that the old version lacks.
+	Upgrade  Check = "upgrade"
+	NewState Check = "new state"
+	// LostData is a string of the old state that the new one lacks. LostValue is any value that may have been converted.
+	LostData  Check = "lost data"
+	LostValue Check = "lost value"
+	// OldData is a function that fails after an old log or snapshot.
+	OldData Check = "old data"
+	// Outcome is a kind of command that only one version refuses. UnusualEntry is such a kind, a field or a function
+	// whose change needs an entry that no old server may have sent.
+	Outcome      Check = "outcome"
+	UnusualEntry Check = "unusual entry"
+	// ChangedReply is a change in Replies between the versions.
+	ChangedReply Check = "changed reply"
+	// Rollback is a field that differs, or a method that fails, when the old version restores a new snapshot.
+	Rollback Check = "rollback"
+)
+
+var upgradeChecks = []Check{Upgrade, NewState, LostData, LostValue, OldData, Outcome, UnusualEntry, ChangedReply, Rollback}
+
+var checks = append([]Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetition, LateWrite, Batches, Snapshot,
+	Persist, Restore, Restart, Panic, Overtaken, Failure, Property, LiveState, ChangedEntry}, upgradeChecks...)
+
+// NeedsUpgrade reports whether only a comparison of two versions has findings of the check.
+func (c Check) NeedsUpgrade() bool { return slices.Contains(upgradeChecks, c) }
 
 // Replies is the subject of a difference in the results of Apply.
 const Replies = "replies"
