@@ -15,13 +15,16 @@ var sourceChecks = map[protocol.Source]accept.Check{protocol.Clock: accept.Clock
 // tableName matches the name of a table or a bucket in an area. Unlike a key, it belongs to the name of a finding.
 var tableName = regexp.MustCompile(`\["([^"]*)"\]`)
 
+// subjectOf returns an area as the path for accept.In.
+func subjectOf(area string) string { return tableName.ReplaceAllString(area, ".$1") }
+
 // name returns the name by which a directive accepts f.
 func (f *finding) name() accept.Finding {
 	switch failed := f.failure; {
 	case failed == nil && f.area == answersArea:
 		return accept.In(f.trial.acceptedAs, accept.Replies)
 	case failed == nil:
-		return accept.In(f.trial.acceptedAs, tableName.ReplaceAllString(f.area, ".$1"))
+		return accept.In(f.trial.acceptedAs, subjectOf(f.area))
 	case failed.changed != nil:
 		return accept.In(accept.LiveState, failed.method)
 	case failed.changesEntry:

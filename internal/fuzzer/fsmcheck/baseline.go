@@ -113,7 +113,7 @@ func (rn *runner) noteChanges(run *result) {
 		return
 	}
 
-	for _, state := range []*image.Image{run.cut, run.end} {
+	for _, state := range []*image.Image{cmp.Or(run.cut, run.end), run.end} {
 		for _, d := range image.Distinct(rn.empty, state) {
 			// A machine in files may still count its entries in memory.
 			rn.changesMemory = rn.changesMemory || !rn.own.has(d) && !d.Lone

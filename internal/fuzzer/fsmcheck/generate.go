@@ -54,9 +54,6 @@ func (l *ledger) isGeneratorsLoss(j job, lost *protocol.Entry) bool {
 // A draft takes one run, and its trials take dozens. So while some kind of command has not succeeded, drafts without a
 // new kind only teach the generator.
 func (rn *runner) generate(j job, random *rand.Rand) script {
-	if rn.generator == nil {
-		rn.generator = rn.program.NewGenerator(rn.ledger.given)
-	}
 	var lacksKinds bool
 	rn.ledger.update(func() { lacksKinds = len(rn.ledger.kindsWithoutSuccess()) > 0 })
 
@@ -72,6 +69,9 @@ func (rn *runner) generate(j job, random *rand.Rand) script {
 // draft applies the beginning of a job and further commands to a new machine. If the machine has failed, the last of
 // the entries is the cause.
 func (rn *runner) draft(j job, random *rand.Rand) (entries []entry, hasFailed bool) {
+	if rn.generator == nil {
+		rn.generator = rn.program.NewGenerator(rn.ledger.given)
+	}
 	planned, isOpen := rn.ledger.plan(j, random)
 	rn.generator.Begin(random.Uint64())
 	rn.lost.Store(nil)

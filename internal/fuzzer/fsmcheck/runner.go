@@ -169,14 +169,17 @@ func (rn *runner) play(s script, how side) *result {
 		run.eagerAt = []uint64{s.entries[max(0, s.cut-1)].index, s.entries[len(s.entries)-1].index}
 	}
 	run.outcome = rn.runScript(s, how.variant)
+	rn.excuseEmptyState(run)
+	return run
+}
 
-	// Raft tries again later if Snapshot returns an error. If a new machine returns the same one, it says that
-	// there is nothing to save, so the rest of the run still counts.
+// excuseEmptyState removes an error of Snapshot from a run if a new machine returns the same one. That says that there
+// is nothing to save, and raft tries again later.
+func (rn *runner) excuseEmptyState(run *result) {
 	if f := run.failure; f != nil && f.method == "Snapshot" && f.isError() && rn.isRefusalOfEmpty(f) {
 		run.failure, run.finalSnapshot = nil, nil
 		rn.ledger.caveat("Snapshot returned an error in some states, as it does in a new machine")
 	}
-	return run
 }
 
 func (rn *runner) begin(how settings) *result {

@@ -34,13 +34,22 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 
 	group, jobs := errgroup.WithContext(ctx)
 	for n := range max(1, l.options.Jobs) {
-		rn := &runner{ctx: jobs, program: l.program, ledger: l, refusesEmptySnapshot: true,
-			job: job{clock: l.began.Round(0)},
-			dir: filepath.Join(l.options.Scratch, fmt.Sprint("job", n+1)), resaved: map[string]*result{}}
-		group.Go(rn.work)
+		group.Go(l.newRunner(jobs, filepath.Join(l.options.Scratch, fmt.Sprint("job", n+1))).work)
 	}
 
-	err := group.Wait()
+	if err := l.end(ctx, group.Wait()); err != nil {
+		return nil, err
+	}
+	return l.result(), nil
+}
+
+func (l *ledger) newRunner(ctx context.Context, dir string) *runner {
+	return &runner{ctx: ctx, program: l.program, ledger: l, refusesEmptySnapshot: true,
+		job: job{clock: l.began.Round(0)}, dir: dir, resaved: map[string]*result{}}
+}
+
+// end enters the error of the jobs, which may be nil. It returns that error if there is no result.
+func (l *ledger) end(ctx context.Context, err error) error {
 	l.stats.Reached -= l.cutGiven
 	if ctx.Err() != nil {
 		l.undecided("the search was interrupted")
@@ -48,20 +57,22 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 			l.kinds = nil
 		}
 	} else if err != nil && len(l.violations)+len(l.lone) == 0 {
-		return nil, err
+		return err
 	} else if err != nil {
 		l.caveat("the search has ended early: " + err.Error())
 	}
-	return l.result(), nil
+	return nil
+}
+
+func (rn *runner) close() {
+	rn.stopProcess()
+	_ = removeAll(rn.dir) // the caller removes the scratch directory
+	rn.ledger.addFacts(rn)
 }
 
 // work judges logs until the ledger has no more.
 func (rn *runner) work() error {
-	defer func() {
-		rn.stopProcess()
-		_ = removeAll(rn.dir) // the caller removes the scratch directory
-		rn.ledger.addFacts(rn)
-	}()
+	defer rn.close()
 
 	if err := rn.learnBaseline(); err != nil {
 		// What the sandbox has denied may work outside of it.

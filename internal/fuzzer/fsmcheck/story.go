@@ -65,8 +65,7 @@ func (rn *runner) headline(f *finding) string {
 		return "the result of " + f.failure.method + " shares memory with the state, and a later entry changes it"
 	}
 	if f.failure != nil {
-		text := fmt.Sprintf("%s failed: %s%s", f.failure.method,
-			display.Shortened(rn.withoutFolder(f.failure.text)), atClause(f.failure.stack))
+		text := rn.failureText(f.failure)
 		if f.trial.site.Source != 0 {
 			return f.trial.headline + ": in the twin, " + text
 		}
@@ -84,6 +83,10 @@ func (rn *runner) headline(f *finding) string {
 	return f.trial.headline + ", in " + firstOf(areas, shown, ", ")
 }
 
+func (rn *runner) failureText(f *failure) string {
+	return fmt.Sprintf("%s failed: %s%s", f.method, display.Shortened(rn.withoutFolder(f.text)), atClause(f.stack))
+}
+
 // withoutFolder replaces the name of the machine's folder, which means nothing after the search.
 func (rn *runner) withoutFolder(text string) string {
 	return strings.ReplaceAll(text, rn.folder(), "FOLDER")
@@ -93,10 +96,7 @@ func (rn *runner) differenceText(f *finding, d image.Difference) string {
 	place := pathText(d.Path)
 	switch f.where {
 	case inAnswers:
-		place = fmt.Sprintf("the reply to step %d", script{entries: f.script.entries[:f.entry+1]}.commands())
-		if d.Path != "" {
-			place = pathText(d.Path) + " in " + place
-		}
+		place = f.script.replyPlace(f.entry, d.Path)
 	case inSnapshot:
 		place += ", restored from the last snapshot"
 	}
@@ -105,32 +105,42 @@ func (rn *runner) differenceText(f *finding, d image.Difference) string {
 	return rn.withoutFolder(fmt.Sprintf("%s: %s %s, %s %s", place, before, f.check.sides[0], after, f.check.sides[1]))
 }
 
-// steps tells the script of a finding, with the replies of the base.
-func (rn *runner) steps(f *finding) (steps []Step) {
+// replyPlace names a path in the reply to the entry at a position.
+func (s script) replyPlace(at int, path string) string {
+	place := fmt.Sprintf("the reply to step %d", script{entries: s.entries[:at+1]}.commands())
+	if path != "" {
+		return pathText(path) + " in " + place
+	}
+	return place
+}
+
+// entrySteps tells the entry at a position, and the events before it. answer may be nil.
+func (rn *runner) entrySteps(s script, at int, answer *image.Image) (steps []Step) {
+	e := s.entries[at]
+	if before := s.entries[max(0, at-1)]; e.term > before.term {
+		steps = append(steps, Step{Text: fmt.Sprintf("a new leader, from index %d in term %d", e.index, e.term)})
+	} else if e.index > before.index+1 {
+		steps = append(steps, Step{Text: fmt.Sprintf("a gap from index %d to %d", before.index, e.index)})
+	}
+	if e.membership {
+		return append(steps, Step{Text: "a change of the cluster's members"})
+	}
+
 	method := "Apply"
 	if rn.facts.IsBatching {
 		method = "ApplyBatch"
 	}
+	text := fmt.Sprintf("%s(%s)", method, rn.entryText(e))
+	if answer != nil {
+		text += " → " + rn.withoutFolder(answer.String())
+	}
+	return append(steps, Step{Number: script{entries: s.entries[:at+1]}.commands(), Text: text})
+}
 
-	number := 0
-	for i, e := range f.script.entries {
-		if before := f.script.entries[max(0, i-1)]; e.term > before.term {
-			steps = append(steps, Step{Text: fmt.Sprintf("a new leader, from index %d in term %d", e.index, e.term)})
-		} else if e.index > before.index+1 {
-			steps = append(steps, Step{Text: fmt.Sprintf("a gap from index %d to %d", before.index, e.index)})
-		}
-
-		if e.membership {
-			steps = append(steps, Step{Text: "a change of the cluster's members"})
-		} else {
-			number++
-			text := fmt.Sprintf("%s(%s)", method, rn.entryText(e))
-			if answer := f.base.answers[i]; answer != nil {
-				text += " → " + rn.withoutFolder(answer.String())
-			}
-			steps = append(steps, Step{Number: number, Text: text})
-		}
-
+// steps tells the script of a finding, with the replies of the base.
+func (rn *runner) steps(f *finding) (steps []Step) {
+	for i := range f.script.entries {
+		steps = append(steps, rn.entrySteps(f.script, i, f.base.answers[i])...)
 		if i+1 == f.script.cut && f.check.snapshots {
 			for _, text := range f.snapshotSteps() {
 				steps = append(steps, Step{Text: text})
