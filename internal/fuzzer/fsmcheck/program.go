@@ -25,6 +25,9 @@ type Program struct {
 	// NewGenerator returns the generator of one job. It is nil if no kind of command has a usable form.
 	NewGenerator func(recorded []Log) Generator
 
+	// Dropped has the names in //lockstep:drop. An upgrade to this program may lose those fields.
+	Dropped []string
+
 	// PersistMayLock is set unless Persist certainly takes no lock.
 	PersistMayLock bool
 	// SkipsRestoreOnStart is set if the user's code sets raft's NoSnapshotRestoreOnStart.

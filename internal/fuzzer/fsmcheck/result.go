@@ -16,7 +16,9 @@ type Result struct {
 	Warnings []*Violation
 	// Undecided has the reasons, and Caveats what was skipped or guessed. Both are clauses without a full stop.
 	Undecided, Caveats []string
-	Kinds              []Kind
+	// Notes are such clauses too, about facts that need no report.
+	Notes []string
+	Kinds []Kind
 	// Properties names the properties that were judged.
 	Properties []string
 	Stats      Stats
@@ -49,6 +51,8 @@ const (
 	Invariant      Problem = "invariant"
 	AtRest         Problem = "at-rest"
 	Traps          Problem = "traps"
+	Upgrades       Problem = "upgrade"
+	Rollbacks      Problem = "rollback"
 )
 
 // Violation is one defect, with the shortest log that was found to show it. Its texts may have any bytes of the

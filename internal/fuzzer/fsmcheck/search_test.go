@@ -58,7 +58,7 @@ func textOf(r *fsmcheck.Result) (word, text string) {
 		word = "undecided"
 	}
 
-	lines := slices.Concat(r.Undecided, r.Caveats)
+	lines := slices.Concat(r.Undecided, r.Caveats, r.Notes)
 	for _, v := range slices.Concat(r.Violations, r.Warnings) {
 		lines = slices.Concat(lines, []string{v.Headline, fmt.Sprint(v.Steps)}, v.Differences, v.Advice)
 	}

@@ -70,6 +70,9 @@ func newToy(t *testing.T, trait string) raft.FSM {
 	if strings.HasPrefix(trait, "shelf-") {
 		return newShelf(trait)
 	}
+	if version, ok := strings.CutPrefix(trait, "library-"); ok {
+		return newLibraryVersion(version)
+	}
 
 	m := &toy{trait: trait, Data: toyData{Values: map[string]string{}, Owners: map[string]string{}}}
 	m.values = func() map[string]string { return m.Data.Values }

@@ -1,0 +1,239 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// Upgrade is the older version of a machine. It exchanges only logs and snapshots with the newer one.
+type Upgrade struct {
+	Old *Program
+	// OldLogs are those of the old version's tests.
+	OldLogs []Log
+	// FailOnRollback makes it a violation if the old version cannot go on from a snapshot of the new one.
+	FailOnRollback bool
+}
+
+// Search is like the function Search, but runs only the checks between the versions. newLogs has entries that may
+// follow the upgrade. The Kinds and Stats of the result are those of the old version's logs.
+func (u *Upgrade) Search(ctx context.Context, newer *Program, newLogs []Log, o Options) (*Result, error) {
+	return u.newLedger(newer, newLogs, o, true).judgeAll(ctx)
+}
+
+// Replay judges the logs of violations again. The upgrade is at their Places.Snapshot.
+func (u *Upgrade) Replay(ctx context.Context, newer *Program, saved []Log, o Options) (*Result, error) {
+	o.Steps, o.Duration = 0, 0
+	replay := *u
+	replay.OldLogs = saved
+	return replay.newLedger(newer, nil, o, false).judgeAll(ctx)
+}
+
+// upgradeLedger is what the jobs of an Upgrade share. The old version's ledger hands out the logs, and has the findings.
+// Its lock guards the other fields too.
+type upgradeLedger struct {
+	*ledger
+	newer          *ledger
+	failOnRollback bool
+
+	// valid has the data of the commands that the old version has accepted at least once.
+	valid map[string]bool
+	// usedNewLogs counts the given logs of the new version that have followed an upgrade.
+	usedNewLogs int
+	// refusedByOld has the kinds of the new entries that only the old version has refused.
+	refusedByOld []string
+	// dropped has the names in //lockstep:drop that have matched, and noisy the places in which one version has
+	// differed from itself.
+	dropped, noisy []string
+}
+
+func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches bool) *upgradeLedger {
+	o.Supplements = false
+	o.Keep = nil // a corpus is of the new version
+	l := &upgradeLedger{ledger: newLedger(u.Old, u.OldLogs, o, searches), failOnRollback: u.FailOnRollback,
+		newer: newLedger(newer, newLogs, Options{Accepted: o.Accepted}, searches), valid: map[string]bool{}}
+	l.newer.output = l.output
+	l.hasGrown = true // so no job grows a large state
+	return l
+}
+
+func (l *upgradeLedger) judgeAll(ctx context.Context) (*Result, error) {
+	for _, log := range slices.Concat(l.given, l.newer.given) {
+		if err := checkConfigurations(log); err != nil {
+			return nil, err
+		}
+	}
+
+	group, jobs := errgroup.WithContext(ctx)
+	for n := range max(1, l.options.Jobs) {
+		// The last element of the folder selects the constructor's random numbers, which both versions share.
+		versionOf := func(name string, own *ledger) *version {
+			rn := own.newRunner(jobs, filepath.Join(l.options.Scratch, name, fmt.Sprint("job", n+1)))
+			rn.job.clock = l.began.Round(0)
+			return &version{runner: rn, name: name}
+		}
+		p := &pair{ledger: l, old: versionOf("old", l.ledger), new: versionOf("new", l.newer)}
+		group.Go(p.work)
+	}
+
+	if err := l.end(ctx, group.Wait()); err != nil {
+		return nil, err
+	}
+	return l.result(), nil
+}
+
+// result returns the verdict. All jobs have ended.
+func (l *upgradeLedger) result() *Result {
+	l.stats.Elapsed = time.Since(l.began)
+	r := &Result{Machine: l.newer.facts.Type, Violations: l.violations, Kinds: l.kinds, Stats: l.stats,
+		Undecided: slices.Concat(l.reasons, l.vacuity()), Caveats: l.allCaveats()}
+
+	// A warning may have come before the violation that has the same cause.
+	r.Warnings = slices.DeleteFunc(l.warnings, func(w *Violation) bool { return l.violationOf(w.areas[0]) != nil })
+	if len(l.refusedByOld) > 0 {
+		r.Notes = []string{"the old version refuses or fails at some entries of the new one (" + listOf(l.refusedByOld) +
+			"): propose them only once all nodes are upgraded"}
+	}
+	return r
+}
+
+// vacuity returns the reasons for which a pass would say too little.
+func (l *upgradeLedger) vacuity() []string {
+	reason := ""
+	switch s := l.stats; {
+	case len(l.violations) > 0, len(l.reasons) > 0 && s.Judged == 0:
+		return nil
+	case s.Given == 0 && !(l.searches && l.canGenerate()):
+		reason = "the old version has no entries: its tests apply none, and the format of its commands is unknown"
+	case s.Lost > 0 && (s.Lost >= s.Judged || 2*l.lostGiven > s.Reached):
+		reason = fmt.Sprintf("%d of %s could not be judged: %s", s.Lost,
+			display.Count(uint64(s.Lost+s.Judged), "old log"), l.firstLosses())
+	case 2*s.Reached < s.Given:
+		reason = fmt.Sprintf("the search ended after %d of the old version's %s", s.Reached,
+			display.Count(uint64(s.Given), "recorded log"))
+	case !l.searches: // a saved log may change nothing once its defect is fixed or accepted
+		return nil
+	case len(l.valid) == 0:
+		reason = "no entry succeeded on the old version"
+	case s.Succeeded == 0:
+		reason = "no entry succeeded on both versions"
+	case !l.restored:
+		reason = "no old snapshot was restored"
+	case !l.changed:
+		reason = "the entries changed nothing that can be read in the old version"
+	default:
+		return nil
+	}
+	return []string{reason}
+}
+
+// allCaveats says what was skipped or guessed.
+func (l *upgradeLedger) allCaveats() []string {
+	caveats := appendNew(slices.Clone(l.caveats), slices.Concat(l.newer.caveats, l.newer.stateCaveats())...)
+	add := func(applies bool, text string) {
+		if applies {
+			caveats = append(caveats, text)
+		}
+	}
+
+	s := l.stats
+	add(s.Lost > 0 && s.Lost < s.Judged, display.Count(uint64(s.Lost), "old log")+" could not be judged: "+l.firstLosses())
+	add(l.dropped != nil, "dropped by a directive: "+listOf(l.dropped))
+	add(l.noisy != nil, "not always compared between the versions, since one differs from itself there: "+listOf(l.noisy))
+	add(l.facts.HasFolder, "the new version did not start on the old one's disk")
+	if why := cmp.Or(l.program.Uncontrolled, l.newer.program.Uncontrolled); why != "" {
+		caveats = append(caveats, "the versions had different clocks and random numbers: "+why)
+	}
+	if !l.searches || l.isDecidedLocked() || s.Judged == 0 {
+		return caveats
+	}
+
+	var lacking []string
+	for _, k := range l.kindsWithoutSuccess() {
+		lacking = append(lacking, k.Name)
+	}
+	unused := s.Given - s.Reached + len(l.newer.given) - l.usedNewLogs
+	add(lacking != nil, "no old snapshot followed a successful "+listOf(lacking))
+	add(s.Given == 0, "all old entries were generated")
+	add(unused > 0, fmt.Sprintf("%d of the recorded logs met no upgrade in time", unused))
+	add(len(l.newer.given) == 0 && !l.newer.canGenerate(), "no entry of the new version followed the upgrade")
+	return caveats
+}
+
+// isValid reports whether an old server is likely to propose a command. Tests also apply examples of invalid ones. A
+// saved log does not say which are valid, but shrinking has left only those that its violation needs.
+func (l *upgradeLedger) isValid(e entry) (is bool) {
+	l.update(func() { is = l.valid[string(e.data)] || !l.searches })
+	return is
+}
+
+// learnValid enters the commands that have succeeded in a run of the old version.
+func (l *upgradeLedger) learnValid(entries []entry, run *result) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, e := range entries {
+		if a, isApplied := run.applied[e.index]; isApplied && !a.failed && !e.membership {
+			l.valid[string(e.data)] = true
+		}
+	}
+}
+
+// violationOf returns the reported violation with a cause, or nil. The caller holds the lock.
+func (l *upgradeLedger) violationOf(cause string) *Violation {
+	i := slices.IndexFunc(l.violations, func(v *Violation) bool { return slices.Contains(v.areas, cause) })
+	if i < 0 {
+		return nil
+	}
+	return l.violations[i]
+}
+
+// isOpen reports whether a mismatch still needs a report.
+func (l *upgradeLedger) isOpen(m *mismatch) (is bool) {
+	l.update(func() { is = l.isOpenLocked(m) })
+	return is
+}
+
+func (l *upgradeLedger) isOpenLocked(m *mismatch) bool {
+	// A rollback that fails the test must not hide a defect of the upgrade in the same field.
+	v := cmp.Or(l.violationOf(m.cause), l.violationOf(m.alias))
+	isExplained := v != nil && (v.Problem == Upgrades || !m.failsUpgrade())
+	return !l.isDecidedLocked() && !l.known[m.key()] && !isExplained
+}
+
+// add enters a confirmed mismatch, with the others that its report shows.
+func (l *upgradeLedger) add(all []*mismatch, v *Violation) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.isOpenLocked(all[0]) { // another job was faster
+		return
+	}
+
+	for _, m := range all {
+		l.known[m.key()] = true
+	}
+	if all[0].isViolation {
+		l.addViolation(v)
+	} else {
+		l.warnings = append(l.warnings, v)
+	}
+}
+
+// giveUp enters a mismatch that cannot be reported. A possible violation makes the search undecided.
+func (l *upgradeLedger) giveUp(m *mismatch, reason string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unconfirmed[m.key()]++
+	if l.unconfirmed[m.key()] == 1 && m.isViolation {
+		l.reasons = appendNew(l.reasons, reason)
+	}
+	if l.unconfirmed[m.key()] == maxUnconfirmed {
+		l.known[m.key()] = true
+	}
+}

@@ -1,0 +1,93 @@
+package fsmcheck
+
+import "github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+
+// upgradeRule is one way in which two versions can disagree.
+type upgradeRule struct {
+	check accept.Check
+	stage upgradeStage
+	// onlyWarns is set unless it is a violation. Upgrade.FailOnRollback overrules it.
+	onlyWarns bool
+	// headline says what is wrong. The place or the failure follows it.
+	headline string
+	// sides follow the two values of a difference.
+	sides  [2]string
+	advice string
+}
+
+// upgradeStage is the part of an exchange in which a mismatch shows.
+type upgradeStage int
+
+const (
+	inOldLog upgradeStage = iota
+	atUpgrade
+	afterUpgrade
+	inRollback
+)
+
+var (
+	versionSides  = [2]string{"in the old version", "in the new one"}
+	snapshotSides = [2]string{"from the old snapshot", "from the log"}
+)
+
+const (
+	divergenceAdvice = "A node that restores the old snapshot then differs from a node that replays the log. " +
+		"Migrate old snapshots in Restore, and let old entries keep their effect."
+	unusualAdvice = "This needs an entry that the old version's tests lack, or that it has always refused. " +
+		"If your server proposes such an entry, the versions diverge."
+	rollbackAdvice = "A node cannot return to the old version once it has such a snapshot, " +
+		"and an old follower cannot catch up from a new leader."
+)
+
+// The violations.
+var (
+	outcomeChanges = &upgradeRule{check: accept.Outcome, stage: inOldLog, sides: versionSides,
+		headline: "only one of the versions refuses an old entry",
+		advice: "Nodes diverge in a rolling upgrade, and when a restart replays the log. " +
+			"Let a new field or kind of command ask for the new rule."}
+	oldLogFails = &upgradeRule{check: accept.OldData, stage: inOldLog,
+		headline: "the new version fails on an old log",
+		advice:   "An upgraded node replays the entries after its last snapshot."}
+	oldSnapshotFails = &upgradeRule{check: accept.OldData, stage: atUpgrade,
+		headline: "the new version cannot restore an old snapshot",
+		advice:   "An upgraded node would not start. Keep reading the old format in Restore."}
+	stateDiffers = &upgradeRule{check: accept.Upgrade, stage: atUpgrade, sides: snapshotSides,
+		headline: "the new version gets different states from an old snapshot and from its log", advice: divergenceAdvice}
+	dataIsLost = &upgradeRule{check: accept.LostData, stage: atUpgrade, sides: versionSides,
+		headline: "the new version loses data of an old snapshot",
+		advice:   "The text is nowhere in the new state. Look for a removed field, or a changed name or tag."}
+	upgradedFails = &upgradeRule{check: accept.OldData, stage: afterUpgrade,
+		headline: "the new version fails only after an old snapshot",
+		advice:   "Restore must also set up what old snapshots lack, such as a new map or index."}
+	repliesDiffer = &upgradeRule{check: accept.Upgrade, stage: afterUpgrade, sides: snapshotSides,
+		headline: "upgraded nodes differ after an old snapshot", advice: divergenceAdvice}
+	statesDrift = &upgradeRule{check: accept.Upgrade, stage: afterUpgrade, sides: snapshotSides,
+		headline: "upgraded nodes drift apart after an old snapshot", advice: divergenceAdvice}
+)
+
+// The warnings.
+var (
+	replyChanges = &upgradeRule{check: accept.ChangedReply, stage: inOldLog, onlyWarns: true, sides: versionSides,
+		headline: "the versions differ on an old entry",
+		advice:   "During a rolling upgrade, a client may get either reply."}
+	newStateDiffers = &upgradeRule{check: accept.NewState, stage: atUpgrade, onlyWarns: true, sides: snapshotSides,
+		headline: "state that only the new version has differs after an old snapshot",
+		advice:   "Nodes differ there, by the index of their last old snapshot. No command or reader may rely on it."}
+	stampDiffers = &upgradeRule{check: accept.NewState, stage: atUpgrade, onlyWarns: true, sides: snapshotSides,
+		headline: "a value that no entry has written differs after an old snapshot",
+		advice:   "That is harmless for the number of a format, but not for a changed default."}
+	encodingDiffers = &upgradeRule{check: accept.NewState, stage: atUpgrade, onlyWarns: true, sides: snapshotSides,
+		headline: "bytes of an unknown format differ after an old snapshot",
+		advice:   "Check that the new version decodes both to the same value."}
+	valueIsLost = &upgradeRule{check: accept.LostValue, stage: atUpgrade, onlyWarns: true, sides: versionSides,
+		headline: "the new version may lose a value of an old snapshot",
+		advice:   "It may also have moved or converted the value."}
+	newIsStricter = &upgradeRule{check: accept.UnusualEntry, stage: afterUpgrade, onlyWarns: true, sides: versionSides,
+		headline: "the old version accepts a new entry that the new one refuses",
+		advice:   "If a leader proposes it during a rolling upgrade, the nodes diverge."}
+	rollbackFails = &upgradeRule{check: accept.Rollback, stage: inRollback, onlyWarns: true,
+		headline: "a rollback fails, since the old version cannot restore a new snapshot", advice: rollbackAdvice}
+	rollbackDiffers = &upgradeRule{check: accept.Rollback, stage: inRollback, onlyWarns: true,
+		sides:    [2]string{"before the upgrade", "after the rollback"},
+		headline: "a rollback changes the old version's state", advice: rollbackAdvice}
+)
