@@ -26,6 +26,26 @@ func TestFiles(dir string) []string {
 	return paths
 }
 
+// TestFiles is like the function, and adds the borrowed files.
+func (c *Compiler) TestFiles(dir string) []string {
+	paths := TestFiles(dir)
+	for path := range c.settings.replaced {
+		if c.settings.borrowed.has(path) && filepath.Dir(path) == dir && strings.HasSuffix(path, "_test.go") {
+			paths = append(paths, path)
+		}
+	}
+	slices.Sort(paths)
+	return slices.Compact(paths)
+}
+
+// WithOwnTests returns a compiler that sees the package's test files, and no borrowed ones.
+func (c *Compiler) WithOwnTests() *Compiler {
+	if b := c.settings.borrowed; b != nil {
+		return &Compiler{settings: b.older.settings, dir: c.dir}
+	}
+	return c
+}
+
 // TestBuild describes a test binary for the host.
 type TestBuild struct {
 	// Dir is the directory of the package.
@@ -84,7 +104,8 @@ func (c *Compiler) Compile(ctx context.Context, b TestBuild) error {
 		return context.Cause(ctx)
 	case err != nil:
 		// The compiler names the copy of a file, whose name ends in the original's.
-		copies := regexp.MustCompile(`(?m)^(\s*).*?` + regexp.QuoteMeta(filepath.Base(list)) + `\.\d+\.`)
+		lists := regexp.QuoteMeta(filepath.Base(list)) + "|" + regexp.QuoteMeta(borrowedOverlay)
+		copies := regexp.MustCompile(`(?m)^(\s*).*?(?:` + lists + `)\.\d+\.`)
 		return CompileError(copies.ReplaceAll(output, []byte("$1")))
 	}
 	return nil

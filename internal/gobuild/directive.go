@@ -45,11 +45,17 @@ func (s *source) readDirectives() directives {
 		forUpgrades: upgrade.NewDirectives(s.upgradeSource()), directed: map[types.Object][]infer.Directive{}}
 	for _, p := range s.Users {
 		for _, file := range p.Files {
+			refusals, warnings := s.refusals, s.warnings
 			documented, fields := s.documented(file), documentedFields(p.ImportPath, file)
 			for _, group := range file.Comments {
 				for _, c := range group.List {
 					s.readDirective(&d, c, documented[group], fields[group])
 				}
+			}
+
+			// A newer version's directives may name what this one lacks. Its own build checks them.
+			if s.ForHost && s.settings.borrowed.has(s.Fset.File(file.FileStart).Name()) {
+				s.refusals, s.warnings = refusals, warnings
 			}
 		}
 	}
@@ -60,23 +66,35 @@ func (s *source) readDirectives() directives {
 func (s *source) documented(file *ast.File) map[*ast.CommentGroup][]types.Object {
 	objects := map[*ast.CommentGroup][]types.Object{}
 	for _, decl := range file.Decls {
-		switch decl := decl.(type) {
-		case *ast.FuncDecl:
-			if decl.Recv != nil || decl.Name.Name == raftfsm.Function {
-				objects[decl.Doc] = append(objects[decl.Doc], s.Info.Defs[decl.Name])
-			}
-		case *ast.GenDecl:
-			for _, spec := range decl.Specs {
-				spec, isValue := spec.(*ast.ValueSpec)
-				for i := 0; isValue && i < len(spec.Names); i++ {
-					for _, group := range []*ast.CommentGroup{decl.Doc, spec.Doc, spec.Comment} {
-						objects[group] = append(objects[group], s.Info.Defs[spec.Names[i]])
-					}
+		if fn, ok := decl.(*ast.FuncDecl); ok && (fn.Recv != nil || fn.Name.Name == raftfsm.Function) {
+			objects[fn.Doc] = append(objects[fn.Doc], s.Info.Defs[fn.Name])
+		}
+	}
+	for group, names := range documentedValues(file) {
+		for _, name := range names {
+			objects[group] = append(objects[group], s.Info.Defs[name])
+		}
+	}
+	return objects
+}
+
+// documentedValues maps the comments of a file's package variables and constants to their names.
+func documentedValues(file *ast.File) map[*ast.CommentGroup][]*ast.Ident {
+	names := map[*ast.CommentGroup][]*ast.Ident{}
+	for _, decl := range file.Decls {
+		decl, ok := decl.(*ast.GenDecl)
+		if !ok {
+			continue
+		}
+		for _, spec := range decl.Specs {
+			if spec, isValue := spec.(*ast.ValueSpec); isValue {
+				for _, group := range []*ast.CommentGroup{decl.Doc, spec.Doc, spec.Comment} {
+					names[group] = append(names[group], spec.Names...)
 				}
 			}
 		}
 	}
-	return objects
+	return names
 }
 
 // readDirective reads the comment c, which documents the given objects or fields of a struct.

@@ -27,6 +27,15 @@ func DeclaresNativeFSM(dir string) (bool, error) {
 	return s.declarations(dir).hasNative(), nil
 }
 
+// DeclaresFSM is like DeclaresNativeFSM, for a lockstepFSM in any file and with any parameters.
+func DeclaresFSM(ctx context.Context, dir string) (bool, error) {
+	if found, err := raftfsm.Declarations(dir); len(found) == 0 {
+		return false, err
+	}
+	s, err := resolveSettings(ctx, dir, Flags{})
+	return err == nil && len(s.declarations(dir)) > 0, err
+}
+
 // declarations are the functions with the name lockstepFSM in one directory.
 type declarations []raftfsm.Declaration
 

@@ -27,7 +27,8 @@ type Toolchain struct {
 func withHostSettings(ctx context.Context, dir string, o InspectOptions) (context.Context, error) {
 	s := *settingsOf(ctx) // the original may be used again, for another toolchain
 	s.forHost = true
-	s.withoutTests = o.Module != nil || o.Discover && !s.declarations(dir).hasNative()
+	discovers := o.Discover && o.Borrow == NoBorrowing && !s.declarations(dir).hasNative()
+	s.withoutTests = o.Module != nil || discovers
 	s.env = slices.Clone(s.env)
 	ctx = context.WithValue(ctx, settingsKey{}, &s)
 
@@ -59,11 +60,20 @@ func withHostSettings(ctx context.Context, dir string, o InspectOptions) (contex
 }
 
 // listWithTests is like list, for the packages of the test binary. Their GoFiles are those that the compiler gets.
+func listWithTests(ctx context.Context, dir string) ([]*gosource.Listed, error) {
+	all, err := listVariants(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	return all, compileLibraries(ctx, dir, all)
+}
+
+// listVariants lists those packages, and compiles none.
 //
 // The go command compiles the package again with its test files, and so each package between it and an external test.
 // It lists such a variant as "PATH [ROOT.test]". A binary has only one of the two, so the variant takes the plain path,
 // and imports need no ImportMap.
-func listWithTests(ctx context.Context, dir string) (all []*gosource.Listed, err error) {
+func listVariants(ctx context.Context, dir string) (all []*gosource.Listed, err error) {
 	listed, err := list(ctx, dir, "-e", "-export=false", fmt.Sprint("-test=", !settingsOf(ctx).withoutTests))
 	if err != nil {
 		return nil, err
@@ -87,7 +97,7 @@ func listWithTests(ctx context.Context, dir string) (all []*gosource.Listed, err
 		}
 		all = append(all, l)
 	}
-	return all, compileLibraries(ctx, dir, all)
+	return all, nil
 }
 
 // compileLibraries sets the Export of the packages in all that are not the user's. It also compiles those of the user's

@@ -32,6 +32,10 @@ type InspectOptions struct {
 	Module *ModuleFSM
 	// Discover selects the machine that a module would have, unless Module is set or a test declares lockstepFSM(t).
 	Discover bool
+	// Newer, unless it is "", is the directory of a newer version. What is local there is local here, if it exists.
+	Newer string
+	// Borrow needs Newer, and excludes Module.
+	Borrow Borrowing
 }
 
 // Inspection is the raft.FSM of a test's lockstepFSM or of a module, as the source for the host shows it.
@@ -55,6 +59,8 @@ type Inspection struct {
 	Compiler *Compiler
 	// Adapter is the file that declares the Function of a module's or a discovered machine, and otherwise nil.
 	Adapter []byte
+	// OlderHelpers names the declarations that WithOlderHelpers has preferred.
+	OlderHelpers []string
 
 	source *source
 }
@@ -62,22 +68,35 @@ type Inspection struct {
 // Inspect analyzes the package in dir as go test compiles it with the tag lockstep. It compiles only libraries, and
 // those for the host, so the machine may use cgo or a disk.
 func Inspect(ctx context.Context, dir string, o InspectOptions) (found *Inspection, err error) {
+	var newer *listing
+	if o.Newer != "" {
+		if newer, err = listNewer(ctx, o); err != nil {
+			return nil, err
+		}
+	}
+
 	err = withSettings(ctx, dir, Flags{}, func(ctx context.Context) error {
 		ctx, err := withHostSettings(ctx, dir, o)
 		if err != nil {
 			return err
 		}
 		settingsOf(ctx).addTag(raftfsm.Tag)
+		if o.Borrow != NoBorrowing {
+			if ctx, err = withBorrowed(ctx, dir, newer, o); err != nil {
+				return err
+			}
+		}
+
 		s, err := load(ctx, dir)
 		if err == nil {
-			found, err = s.inspect(o)
+			found, err = s.inspect(o, newer)
 		}
 		return err
 	})
 	return found, err
 }
 
-func (s *source) inspect(o InspectOptions) (*Inspection, error) {
+func (s *source) inspect(o InspectOptions, newer *listing) (*Inspection, error) {
 	// An external test package is checked last, after the package that it tests.
 	s.Root = ordered.Find(s.Users, func(p *gosource.Checked) bool { return p.Dir == s.Root.Dir })
 	in := &Inspection{Source: s.fsmSource(), Package: s.Root, source: s,
@@ -92,8 +111,16 @@ func (s *source) inspect(o InspectOptions) (*Inspection, error) {
 	if err := find(o); err != nil {
 		return nil, err
 	}
+	if o.Borrow != NoBorrowing {
+		if err := in.checkBorrowed(newer); err != nil {
+			return nil, err
+		}
+	}
 
 	p := &program{directives: s.readDirectives()}
+	if newer != nil {
+		s.addNewerLocals(&p.directives, newer, in.Package)
+	}
 	in.Ignored = p.ignored
 	in.Accepted = p.accepted
 	in.Dropped = p.dropped

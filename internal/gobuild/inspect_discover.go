@@ -57,6 +57,14 @@ func (s *settings) isForTarget(path string) bool {
 	return matches
 }
 
+// GuessedSettings returns a CreationError if the adapter makes up a setting of the machine, and otherwise nil.
+func (in *Inspection) GuessedSettings() error {
+	if in.Adapter == nil || !in.Result.GuessesSettings() {
+		return nil
+	}
+	return in.askForTestFunction("the arguments of " + in.Result.Creation() + " would be guesses")
+}
+
 // askForTestFunction returns an error that ends with the outline of lockstepFSM(t).
 func (in *Inspection) askForTestFunction(reason string) error {
 	advice := raftfsm.NativeAdviceFor("machine")

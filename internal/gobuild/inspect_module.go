@@ -18,6 +18,12 @@ type ModuleFSM struct {
 	Arg []byte
 }
 
+// HasArguments reports whether m.Arg replaces a default argument of the constructor, or cannot be read.
+func (m *ModuleFSM) HasArguments() bool {
+	args, err := constantsOf(m.Arg)
+	return err != nil || strings.Join(args, "") != ""
+}
+
 // findModulesMachine sets in.Creation and in.Adapter, which creates the machine as the module does.
 func (in *Inspection) findModulesMachine(o InspectOptions) error {
 	s, m := in.source, o.Module

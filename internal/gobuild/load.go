@@ -122,7 +122,7 @@ func goCommand(ctx context.Context, dir, verb string, args ...string) ([]byte, e
 
 // load compiles the package in dir, and reads the user's part of it.
 func load(ctx context.Context, dir string) (*source, error) {
-	if files, _ := filepath.Glob(filepath.Join(globEscaper.Replace(dir), "*.go")); len(files) == 0 {
+	if !hasGoFiles(dir) {
 		return nil, errors.New("it is a directory without Go files: want a Go package, or a .wasm or .wat file")
 	}
 	listAll := listPatched
@@ -149,6 +149,11 @@ func load(ctx context.Context, dir string) (*source, error) {
 		return nil, errors.New("it has only test files: want the directory of the package with New")
 	}
 	return s, s.check()
+}
+
+func hasGoFiles(dir string) bool {
+	files, _ := filepath.Glob(filepath.Join(globEscaper.Replace(dir), "*.go")) // the pattern is valid
+	return len(files) > 0
 }
 
 // list compiles the package in dir with the patches so far, and returns it after its dependencies.

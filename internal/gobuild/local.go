@@ -61,23 +61,28 @@ func (s *source) readLocalNames(d *directives, pos token.Pos, names []string) {
 
 	for _, name := range names {
 		name = strings.TrimSuffix(name, ",")
-		own := s.PackageAt(pos)
-		found := s.markLocal(d, own.Types, name)
-
-		// An external test need not name the package that it tests.
-		if tested := s.testedBy(own); !found && tested != nil {
-			found = s.markLocal(d, tested.Types, name)
-		}
-		if qualifier, rest, _ := strings.Cut(name, "."); !found {
-			for _, pkg := range s.packagesNamed(qualifier) {
-				found = s.markLocal(d, pkg, rest) || found
-			}
-		}
+		found := s.markLocalName(d, s.PackageAt(pos), name)
 		if !found {
 			s.refuse(pos, "//lockstep:local: there is no %s: want TYPE.FIELD, where the struct TYPE declares FIELD, "+
 				"the struct TYPE, TYPE.METHOD or VARIABLE. For another package, begin with its name", name)
 		}
 	}
+}
+
+// markLocalName marks what a name in a directive of the package own stands for, and reports whether that exists.
+func (s *source) markLocalName(d *directives, own *gosource.Checked, name string) bool {
+	found := s.markLocal(d, own.Types, name)
+
+	// An external test need not name the package that it tests.
+	if tested := s.testedBy(own); !found && tested != nil {
+		found = s.markLocal(d, tested.Types, name)
+	}
+	if qualifier, rest, _ := strings.Cut(name, "."); !found {
+		for _, pkg := range s.packagesNamed(qualifier) {
+			found = s.markLocal(d, pkg, rest) || found
+		}
+	}
+	return found
 }
 
 // testedBy returns the package of which p is the external test, or nil.

@@ -37,7 +37,9 @@ type settings struct {
 	forHost bool
 	// withoutTests makes it read only the package.
 	withoutTests bool
-	warnings     []string
+	// borrowed is set if replaced has files of a newer version.
+	borrowed *borrowed
+	warnings []string
 }
 
 type settingsKey struct{}

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"go/types"
+	"regexp"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
@@ -73,6 +74,12 @@ func plainValue(t types.Type, q types.Qualifier) string {
 	}
 	return ""
 }
+
+// guessedSetting matches the plainValue of a number, a flag or a duration as an argument or in a literal.
+var guessedSetting = regexp.MustCompile(`[( ](4|false|time\.Minute)[,)}]`)
+
+// GuessesSettings reports whether Creation has such a value. A string does not count: it mostly names the replica.
+func (m *Machine) GuessesSettings() bool { return guessedSetting.MatchString(m.Creation()) }
 
 // defaultsOf returns the function DefaultT of a type T, or nil.
 func defaultsOf(t *types.Named) *types.Func {

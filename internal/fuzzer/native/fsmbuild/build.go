@@ -35,6 +35,10 @@ type Options struct {
 	// KeepTests lets Built.RecordTests record the tests that the binary lacks. They get a binary of their own, so that
 	// their setup cannot change the machine. If they do not compile, that is one of Recording.Problems.
 	KeepTests bool
+
+	// BuildOld sets these, which are as in gobuild.InspectOptions.
+	newer  string
+	borrow gobuild.Borrowing
 }
 
 // Built is a test binary that serves the user's machine.
@@ -47,7 +51,8 @@ type Built struct {
 	ID string
 	// Accepted has the directives //lockstep:accept, for fsmcheck.Options.
 	Accepted *accept.Set
-	// Creation is the expression that creates the machine, such as `NewStore("node1")` or "lockstepFSM(t)".
+	// Creation is the expression that creates the machine, such as `NewStore("node1")` or "lockstepFSM(t)". After
+	// BuildOld, it is a phrase that can follow "created by".
 	Creation string
 
 	options  Options
@@ -62,6 +67,9 @@ type Built struct {
 	otherDir string
 	// guess is set if the source does not show the machine's type.
 	guess *guess
+	// These are as in gobuild.Inspection, for BuildOld.
+	olderHelpers    []string
+	guessedSettings error
 }
 
 // guess is the likeliest type of a machine. All names are as raftfsm.Machine.DynamicName returns them.
@@ -73,22 +81,31 @@ type guess struct {
 
 // Build builds the tests of the package in dir, which must declare lockstepFSM unless o.Module or o.Discover is set.
 func Build(ctx context.Context, dir string, o Options) (*Built, error) {
-	if o.Phase == nil {
-		o.Phase = func(string) {}
-	}
-	b, err := build(ctx, dir, o, "")
-	if err == nil && b.guess != nil {
-		b, err = b.confirmGuess(ctx, o)
-	}
+	b, err := buildConfirmed(ctx, dir, o)
 	if err != nil {
 		return nil, fmt.Errorf("build %s: %w", dir, err)
 	}
 	return b, nil
 }
 
+// buildConfirmed is Build without the directory in its errors.
+func buildConfirmed(ctx context.Context, dir string, o Options) (*Built, error) {
+	if o.Phase == nil {
+		o.Phase = func(string) {}
+	}
+	b, err := build(ctx, dir, o, "")
+	if err == nil && b.guess != nil {
+		return b.confirmGuess(ctx, o)
+	}
+	return b, err
+}
+
 // needed matches the declarations that must not be left out with the tests that do not compile. Without a property, a
 // faulty machine could pass.
 var needed = regexp.MustCompile(`(?m)^func (` + raftfsm.Function + `\b|\(.*?\) *(Invariant|AtRest))`)
+
+// packageHeading matches the line before the compiler's errors.
+var packageHeading = regexp.MustCompile(`(?m)^# .*\n`)
 
 // build is Build for a machine with the given dynamic name, which is "" if it is unknown.
 func build(ctx context.Context, dir string, o Options, dynamicName string) (*Built, error) {
@@ -107,6 +124,9 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 		return b, err
 	}
 	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
+		if o.borrow != gobuild.NoBorrowing { // it is not about the package's tests
+			return nil, errors.New(firstLines(packageHeading.ReplaceAllString(string(output), "")))
+		}
 		return nil, fmt.Errorf("its tests do not compile:\n%s", firstLines(string(output)))
 	}
 	if err != nil {
@@ -114,7 +134,12 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 	}
 
 	b.binary.Tests = slices.DeleteFunc(b.binary.Tests, func(name string) bool { return name == protocol.Test })
-	b.Warnings = append(b.Warnings, b.binary.Problems...)
+	for _, problem := range b.binary.Problems {
+		if o.borrow != gobuild.NoBorrowing {
+			problem = "the old machine lacks a part of the new tests' setup: " + problem
+		}
+		b.Warnings = append(b.Warnings, problem)
+	}
 	return b, nil
 }
 
@@ -161,7 +186,8 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 		return gobuild.Toolchain{Go: t.Go, Env: t.Env}, nil
 	}
 	in, err := gobuild.Inspect(ctx, dir, gobuild.InspectOptions{Scratch: b.options.Scratch, Toolchain: prepare,
-		DynamicName: dynamicName, Module: b.options.Module, Discover: b.options.Discover})
+		DynamicName: dynamicName, Module: b.options.Module, Discover: b.options.Discover, Newer: b.options.newer,
+		Borrow: b.options.borrow})
 	if err != nil {
 		return err
 	}
@@ -171,6 +197,10 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.Creation = raftfsm.Function + "(t)"
 	if b.isAdapted {
 		b.Creation = in.Result.Creation()
+	}
+	if b.options.newer != "" {
+		b.olderHelpers = in.OlderHelpers
+		b.guessedSettings = in.GuessedSettings()
 	}
 	b.ID = in.Digest()
 	b.Accepted = accept.NewSet(in.Accepted)
@@ -206,23 +236,30 @@ const creationTime = time.Minute
 
 var typeLine = regexp.MustCompile(`(?m)^` + typeVariable + `=\*?([^\s\[]+)`)
 
+// create creates a machine. It returns its dynamic name, or else "" and the output of the process.
+func (b *Built) create(ctx context.Context) (name, output string, err error) {
+	var tail native.TailBuffer
+	_, err = native.Process{Binary: b.Program.Binary, Args: []string{"-test.run=^" + protocol.Test + "$"},
+		Env: []string{typeVariable + "=1"}, ServerDir: b.Program.Dir, Timeout: creationTime, Output: &tail}.Run(ctx)
+
+	if match := typeLine.FindSubmatch(tail.Bytes); match != nil {
+		return string(match[1]), "", err
+	}
+	return "", string(tail.Bytes), err
+}
+
 // confirmGuess asks the binary for the type of its machine, and builds again if that is another one of the user's.
 func (b *Built) confirmGuess(ctx context.Context, o Options) (*Built, error) {
 	if b.binary.Unavailable != nil {
 		return b, nil
 	}
-	var output native.TailBuffer
-	if _, err := (native.Process{Binary: b.Program.Binary, Args: []string{"-test.run=^" + protocol.Test + "$"},
-		Env: []string{typeVariable + "=1"}, ServerDir: b.Program.Dir, Timeout: creationTime,
-		Output: &output}).Run(ctx); err != nil {
+	name, _, err := b.create(ctx)
+	if err != nil {
 		return nil, err
 	}
 
-	match := typeLine.FindSubmatch(output.Bytes)
-	if match == nil { // the judge explains why lockstepFSM fails
-		return b, nil
-	}
-	switch name := string(match[1]); {
+	switch {
+	case name == "": // the judge explains why lockstepFSM fails
 	case name == b.guess.name:
 	case slices.Contains(b.guess.known, name):
 		return build(ctx, b.Program.Dir, o, name)

@@ -128,14 +128,7 @@ func buildIn(t *testing.T, files map[string]string, pkg string) (_ *Built, root 
 		t.Skip("links test binaries")
 	}
 	root = testfiles.Write(t, files)
-	t.Cleanup(func() {
-		_ = fs.WalkDir(os.DirFS(root), ".", func(name string, e fs.DirEntry, _ error) error {
-			if text, _ := os.ReadFile(filepath.Join(root, name)); !e.IsDir() && string(text) != files[name] {
-				t.Errorf("%s has changed", name)
-			}
-			return nil
-		})
-	})
+	t.Cleanup(func() { checkUnchanged(t, root, files) })
 
 	b, err := Build(t.Context(), filepath.Join(root, pkg), Options{Scratch: t.TempDir()})
 	if err != nil {
@@ -145,6 +138,15 @@ func buildIn(t *testing.T, files map[string]string, pkg string) (_ *Built, root 
 		t.Skip(b.binary.Unavailable)
 	}
 	return b, root
+}
+
+func checkUnchanged(t *testing.T, root string, files map[string]string) {
+	_ = fs.WalkDir(os.DirFS(root), ".", func(name string, e fs.DirEntry, _ error) error {
+		if text, _ := os.ReadFile(filepath.Join(root, name)); !e.IsDir() && string(text) != files[name] {
+			t.Errorf("%s has changed", name)
+		}
+		return nil
+	})
 }
 
 // serve creates a machine, and applies an entry. It returns the machine, the entry's kinds, and whether it has changed

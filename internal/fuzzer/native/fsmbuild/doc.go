@@ -6,12 +6,13 @@
 //	                                                    fsmcheck.Log ◀── cache ◀── its tests (recording.go) ◀──╯
 //
 // For the machine of a module, or a discovered one, the module's adapter takes the place of the user's test files. They
-// are then recorded in a second binary, if at all.
+// are then recorded in a second binary, if at all. The same holds for an old version that borrows the lockstepFSM of
+// the new one (old.go).
 //
 // # Invariants
 //
 //   - No file of the user's changes, and no line of one moves. The overlay declares no name in the user's packages but
-//     the test that serves the machine, and those of that adapter.
+//     the test that serves the machine, those of that adapter, and borrowed ones.
 //   - The overlay depends only on the source, so an unchanged package gives the same binary, from Go's build cache.
 //   - The user's packages are compiled once, unless they have cgo, or the tests cannot be used as they are.
 //   - An analysis that fails, or a probe that does not compile, costs a warning, and never the verdict.

@@ -46,7 +46,7 @@ func %[6]s(t *lockstep_testing.T) {
 
 	if lockstep_os.Getenv(%[7]q) != "" {
 		lockstep_fmt.Printf("\n%[7]s=%%T\n", setup.New(t))
-		return
+		lockstep_os.Exit(0) // a cleanup may block, or print so much that the line is lost
 	}
 	lockstep_machine.Serve(t, setup)
 }

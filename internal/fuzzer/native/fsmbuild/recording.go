@@ -84,7 +84,7 @@ func (b *Built) recordsTests() bool { return !b.isAdapted || b.options.KeepTests
 // recordOwn records the tests of the built package.
 func (b *Built) recordOwn(ctx context.Context, o RecordOptions) (*Recording, error) {
 	switch {
-	case !b.isAdapted:
+	case !b.isAdapted && b.options.borrow == gobuild.NoBorrowing:
 		return recordCached(ctx, b.binary, b.tests(), o)
 	case gobuild.TestFiles(b.Program.Dir) == nil:
 		return &Recording{}, nil
@@ -99,7 +99,7 @@ func (b *Built) recordApart(ctx context.Context, dir string, o RecordOptions) (*
 	maps.DeleteFunc(files, func(path string, _ []byte) bool { return strings.HasSuffix(path, "_test.go") })
 
 	tests := gobuild.TestBuild{Dir: dir, Files: files, Binary: filepath.Join(b.options.Scratch, "other.test")}
-	binary, err := b.taps.Compile(ctx, b.compiler, tests, nil)
+	binary, err := b.taps.Compile(ctx, b.compiler.WithOwnTests(), tests, nil)
 	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
 		problem := fmt.Sprintf("the tests in %s do not compile (%v)", dir, output)
 		return &Recording{Problems: []string{problem}}, nil

@@ -42,7 +42,7 @@ const (
 
 // read loads the test files. It reports whether one of them uses package clustertest.
 func (s *testSource) read() (usesClusters bool) {
-	for _, path := range gobuild.TestFiles(s.build.Dir) {
+	for _, path := range s.compiler.TestFiles(s.build.Dir) {
 		text := slices.Clone(s.build.Files[path]) // it may be instrumented
 		if text == nil {
 			text, _ = s.compiler.ReadFile(path)

@@ -1,0 +1,12 @@
+// Package borrow cuts a function out of one version of a package, with the helpers that it needs, and makes test files
+// of them for an older version.
+//
+// # Invariants
+//
+//   - Apart from the function itself, no production code is borrowed: it would hide a difference between the versions.
+//   - The setup of the tests is borrowed too, since it may configure what the function creates.
+//   - Names are matched without the types of other packages, so it errs towards borrowing too much. The compiler decides
+//     whether the result fits.
+//
+// The package reads no files, and starts no goroutines.
+package borrow
