@@ -29,7 +29,7 @@ const (
 	WithOlderHelpers
 )
 
-// ErrNothingToBorrow means that the newer version has no lockstepFSM, or that no older helper can replace one of its own.
+// ErrNothingToBorrow means that the newer version has no lockstepFSM, or that there is no older helper to use.
 var ErrNothingToBorrow = errors.New("there is no " + raftfsm.Function + " to borrow")
 
 // borrowed describes the files that an overlay has taken from a newer version.
@@ -133,8 +133,8 @@ func (l *listing) version(older *gosource.Listed) borrow.Version {
 // has reports whether the overlay has a file. b may be nil.
 func (b *borrowed) has(path string) bool { return b != nil && b.files[path] != nil }
 
-// checkBorrowed returns an error if the borrowed function creates a machine of the newer version. That would be compared
-// with itself, and always pass.
+// checkBorrowed returns an error if the borrowed function creates a machine of the newer version. That would be
+// compared with itself, and always pass.
 func (in *Inspection) checkBorrowed(newer *listing) error {
 	b := in.source.settings.borrowed
 	for _, m := range in.Appliers {

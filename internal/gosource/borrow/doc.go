@@ -5,8 +5,8 @@
 //
 //   - Apart from the function itself, no production code is borrowed: it would hide a difference between the versions.
 //   - The setup of the tests is borrowed too, since it may configure what the function creates.
-//   - Names are matched without the types of other packages, so it errs towards borrowing too much. The compiler decides
-//     whether the result fits.
+//   - Names are matched without the types of other packages, so it errs towards borrowing too much. The compiler
+//     decides whether the result fits.
 //
 // The package reads no files, and starts no goroutines.
 package borrow

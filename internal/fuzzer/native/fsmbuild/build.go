@@ -192,6 +192,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 		return err
 	}
 	b.Program.Dir = in.Package.Dir
+	b.Program.Dropped = in.Dropped
 	b.compiler = in.Compiler
 	b.isAdapted = in.Adapter != nil
 	b.Creation = raftfsm.Function + "(t)"

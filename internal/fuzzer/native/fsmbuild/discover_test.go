@@ -63,6 +63,7 @@ func TestDiscover(t *testing.T) {
 	}
 	check(t, fmt.Sprint(b.Creation, b.Program.Kinds, b.Program.NewGenerator != nil), "NewFSM(4)[set delete] true")
 	check(t, b.Program.Describe([]byte(`{"Op":"set"}`)), `command{Op: "set"}`)
+	check(t, b.Program.Dropped, "[FSM.gone app.seen]")
 	check(t, serve(t, b, `{"Op":"delete","Limit":4}`), "app.FSM [] [1]")
 
 	setCache(t)

@@ -14,11 +14,11 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/textfile"
 )
 
-// BuildOld builds the machine in oldDir, which is an older version of that in newDir. The directives of both say what is
+// BuildOld builds the machine in oldDir, an older version of that in newDir. The directives of both say what is
 // local. The first of Built.Caveats says how the machine is created, unless its own lockstepFSM does that.
 //
 // It takes the first that builds and creates a machine: the old version's lockstepFSM, the new version's, and the old
-// version's constructor. That comes last because both machines must have the same settings, or they differ for no fault.
+// version's constructor. That comes last because machines with other settings differ for no fault.
 //
 // o.Module may be the module of either version. o.Discover and o.KeepTests are implied.
 func BuildOld(ctx context.Context, oldDir, newDir string, o Options) (*Built, error) {
