@@ -1,11 +1,13 @@
 package fuzzer
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 )
@@ -65,5 +67,37 @@ func TestRefusedUpgrade(t *testing.T) {
 	target := newTestTarget(t, testConfig{}, runner.Canister{Module: refusal})
 	if r := replayedText(t, target, "upgrade app"); r.Verdict != runner.Violation {
 		t.Errorf("a sequence that ends in the upgrade is %s: %s", r.Verdict, r.Summary)
+	}
+}
+
+func TestRefusalOfAnOptionalOldRelease(t *testing.T) {
+	const refusal = "the state cannot be kept: T.f"
+	older := refusing(t, "another version")
+	k := runner.Canister{Module: refusing(t, refusal), Old: &older, OldIsOptional: true}
+
+	target := newTestTarget(t, testConfig{Steps: 300, KeepGoing: true}, k)
+	_, err := target.Search(t.Context(), Listener{})
+	if e, ok := errors.AsType[*OldReleaseError](err); !ok || e.Canister != "app" || e.Refusal != refusal {
+		t.Fatalf("the search returns %v", err)
+	}
+	if r := replayedText(t, target, "upgrade app"); r.Verdict != runner.Violation {
+		t.Errorf("a replay is %s: %s", r.Verdict, r.Summary)
+	}
+
+	if target.Target, err = target.WithoutOld("app"); err != nil {
+		t.Fatal(err)
+	}
+	if r, err := target.Search(t.Context(), Listener{}); err != nil || r.Verdict != runner.Held {
+		t.Errorf("without the old release: %+v, %v", r, err)
+	}
+
+	corpus := testfiles.Write(t, map[string]string{"saved.txt": "lockstep-fuzz 1\nupgrade app\n"})
+	if r := searched(t, testConfig{Steps: 300, Corpus: corpus}, k); r.Verdict != runner.Violation {
+		t.Errorf("a saved sequence in the corpus is %s: %s", r.Verdict, r.Summary)
+	}
+
+	k.Module = refusing(t, "a marshaler has failed: T.f")
+	if r := searched(t, testConfig{Steps: 300}, k); r.Verdict != runner.Violation {
+		t.Errorf("a trap that is no refusal is %s: %s", r.Verdict, r.Summary)
 	}
 }

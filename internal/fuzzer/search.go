@@ -68,9 +68,12 @@ type search struct {
 	// limit is the number of steps at which every worker ends.
 	limit atomic.Uint64
 
-	mu       sync.Mutex // guards the listener, seen, and changes of began
+	mu       sync.Mutex // guards the listener, seen, oldRefused, needsOld, and changes of began
 	seen     map[runner.Key]*runner.Failure
 	timeline []runner.Progress
+	// oldRefused is nil or an OldReleaseError. needsOld rules that out, once a saved sequence with an upgrade has failed.
+	oldRefused error
+	needsOld   bool
 }
 
 func newSearch(t *runner.Target, o Options, l Listener) *search {
@@ -84,7 +87,7 @@ func newSearch(t *runner.Target, o Options, l Listener) *search {
 
 // Search searches until it finds a violation, Options.Steps or Options.Duration is reached, or ctx ends. It then
 // shrinks and confirms what it has found. An error means that the application cannot be installed, or the host has
-// failed.
+// failed, or it is an OldReleaseError.
 func Search(ctx context.Context, t *runner.Target, o Options, l Listener) (_ *runner.Result, err error) {
 	s := newSearch(t, o, l)
 	if s.programs, err = twin.Programs(t, t.Config.FailOn); err != nil {
@@ -126,6 +129,9 @@ func (s *search) run(ctx context.Context) (*runner.Result, error) {
 	if err := s.judgeCorpus(ctx); err != nil {
 		return nil, err
 	}
+	if err := s.tryOptionalUpgrades(ctx); err != nil {
+		return nil, err
+	}
 	s.countFiles(result)
 	for _, r := range s.recordings {
 		r.addTo(result)
@@ -134,6 +140,9 @@ func (s *search) run(ctx context.Context) (*runner.Result, error) {
 	s.phase(PhaseSearching)
 	if err := s.runWorkers(ctx, s.seeds()); err != nil {
 		return nil, err
+	}
+	if s.oldRefused != nil {
+		return nil, s.oldRefused
 	}
 
 	// Take the counts and save the corpus before shrinking, which reuses the first worker and drops its corpus.
@@ -341,6 +350,10 @@ func (s *search) hasViolation() bool {
 func (s *search) found(w *worker, f *runner.Counterexample) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.abandonsOld(f, w.failedFiles[f]) {
+		return
+	}
+
 	if cfg := &s.options; !cfg.KeepGoing {
 		limit := uint64(0)
 		if cfg.Steps > 0 && !w.isJudge() {

@@ -38,6 +38,15 @@ func storedText(t testing.TB) string {
 	return string(text)
 }
 
+func TestStoredLogsOfVersionsParse(t *testing.T) {
+	for _, problem := range []fsmcheck.Problem{fsmcheck.Upgrades, fsmcheck.Rollbacks} {
+		f, err := ReadFile("testdata/version1-" + string(problem) + ".txt")
+		if err != nil || f.Problem != problem || f.Places.Snapshot != 1 || len(f.Entries) != 2 {
+			t.Errorf("%s: got %+v, %v", problem, f, err)
+		}
+	}
+}
+
 func TestStoredLogsParse(t *testing.T) {
 	if got, err := ReadFile(storedPath); err != nil || !reflect.DeepEqual(got, stored) {
 		t.Errorf("got %+v, %v", got, err)

@@ -31,7 +31,7 @@ var errTooManyEntries = fmt.Errorf("the log has more than %d entries", maxEntrie
 var defaultClock = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 var problems = sequence.Set[fsmcheck.Problem]{fsmcheck.Nondeterminism, fsmcheck.Snapshots, fsmcheck.Invariant,
-	fsmcheck.AtRest, fsmcheck.Traps}
+	fsmcheck.AtRest, fsmcheck.Traps, fsmcheck.Upgrades, fsmcheck.Rollbacks}
 
 // ReadFile reads and parses a file.
 func ReadFile(path string) (*File, error) {

@@ -109,6 +109,12 @@ func (r *Result) CountAccepted(complete bool) string {
 		used = append(used, matched...)
 		unused = append(unused, others...)
 	}
+
+	// A directive for an upgrade is not stale in a search without one.
+	isUntried := func(u FSMUpgrade) bool { return u.Verdict == NotTried || u.Verdict == Undecided }
+	if len(r.FSMUpgrades) == 0 || slices.ContainsFunc(r.FSMUpgrades, isUntried) {
+		unused = slices.DeleteFunc(unused, func(d accept.Directive) bool { return d.Finding.Check.NeedsUpgrade() })
+	}
 	if len(used)+len(unused) == 0 {
 		return ""
 	}

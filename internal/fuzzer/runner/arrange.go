@@ -12,8 +12,8 @@ import (
 )
 
 // Arrange makes one report of the failures of a raft.FSM, whichever engines have found them. Each defect appears once,
-// with its directives. Failures that need a generated entry follow the others, and lone values come last. Failures of
-// other programs stay as they are. It may be called again after further failures were added.
+// with its directives. Those of an upgrade come first, those that need a generated entry follow the others, and lone
+// values come last. Failures of other programs stay as they are. It may be called again after more were added.
 func (r *Result) Arrange() {
 	byRank := func(a, b *Failure) int { return cmp.Compare(a.rank(), b.rank()) }
 	before := slices.Clone(r.Violations)
@@ -45,6 +45,8 @@ func (r *Result) Arrange() {
 
 func (f *Failure) rank() int {
 	switch {
+	case f.CrossesVersions:
+		return -1
 	case f.Lone:
 		return 2
 	case len(f.Generated) > 0:

@@ -52,6 +52,9 @@ type Canister struct {
 	// Old, if not nil, is an older version that is installed first, and later upgraded to Module. If Restored is set,
 	// it is the module that the restored state already has.
 	Old *workload.Module
+	// OldIsOptional is set if a refusal of the upgrade from Old is no violation in a search: a raft.FSM behind its own
+	// Raft never meets that upgrade.
+	OldIsOptional bool
 	// Restored reports whether the canister is in the state that Config.Restore loads, and so need not be installed.
 	Restored bool
 	// UpgradeArg is the argument of upgrades; nil means the module's Arg.

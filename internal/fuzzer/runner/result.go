@@ -45,6 +45,8 @@ type Result struct {
 	Violations []*Failure `json:"violations"`
 	Warnings   []*Failure `json:"warnings"`
 	Replays    []Replay   `json:"replays,omitempty"`
+	// FSMUpgrades has an entry for each raft.FSM with an old version. Their failures are among the others.
+	FSMUpgrades []FSMUpgrade `json:"fsm_upgrades,omitempty"`
 	// Notes are sentences about what the search has left out.
 	Notes []string `json:"notes,omitempty"`
 
@@ -133,6 +135,8 @@ type Failure struct {
 	Cause    string           `json:"-"`
 	Suspects []accept.Finding `json:"-"`
 	Lone     bool             `json:"-"`
+	// CrossesVersions is set for a failure of an FSMUpgrade.
+	CrossesVersions bool `json:"-"`
 	// Confirmed reports that the violation occurred again on a new state machine without coverage instrumentation.
 	// Events describes that run, step by step.
 	Confirmed bool    `json:"confirmed,omitempty"`

@@ -46,9 +46,12 @@ func (r *Result) AddSupplement(s Supplement) {
 	}
 }
 
-// SupplementNotice returns the clauses about what the native judge has not tried, or "".
+// SupplementNotice returns the clauses about upgrades, and about what the native judge has not tried, or "".
 func (r *Result) SupplementNotice() string {
 	var clauses []wording.Text
+	for _, u := range r.FSMUpgrades {
+		clauses = append(clauses, wording.Verbatim(u.Summary))
+	}
 	for _, s := range r.supplements {
 		if !s.Ran {
 			clauses = append(clauses, wording.Verbatim(s.Text))

@@ -363,6 +363,7 @@ func (r *Result) held(failing wording.Text) wording.Text {
 		work = wording.Format("%s%s", display.Count(uint64(len(r.Replays)), "replayed sequence"),
 			r.replayReservations())
 	}
+	work = wording.Format("%s%s", work, wording.Verbatim(r.upgradeSentences()))
 	if r.onTwins != "" {
 		work = wording.Format("%s. %s", work, wording.Verbatim(r.onTwins))
 	} else if properties == 0 {

@@ -108,10 +108,10 @@ func problemsWhere(keep func(problemRow) bool) (list []Problem) {
 	return slices.Clip(list)
 }
 
-// ParseFailOn returns the value of Config.FailOn that words name.
-func ParseFailOn(words []string) (Set[Problem], error) {
+// ParseFailOn returns the value of Config.FailOn that words name. more has further names that the caller knows.
+func ParseFailOn(words []string, more ...Problem) (Set[Problem], error) {
 	others := problemsWhere(func(r problemRow) bool { return r.canFailOn() && !r.inAll })
-	return ParseSet(words, FailOnAll, others...)
+	return ParseSet(words, FailOnAll, append(others, more...)...)
 }
 
 // class returns the class of p, or 0 if p has no row.

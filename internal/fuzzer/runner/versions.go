@@ -1,0 +1,94 @@
+package runner
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// NotTried is the verdict of an FSMUpgrade that the native judge could not test. It does not change that of the result.
+const NotTried Verdict = "not-tried"
+
+// FSMUpgrade is the native judge's verdict on the upgrade of a raft.FSM through its own snapshots and logs.
+type FSMUpgrade struct {
+	Canister string `json:"canister"`
+	// From names the old version.
+	From    string  `json:"from"`
+	Verdict Verdict `json:"verdict"`
+	// Summary is a clause that names both, and gives the reason for the verdict.
+	Summary string `json:"summary"`
+	Steps   uint64 `json:"steps"`
+}
+
+// AddFSMUpgrades puts the verdicts on upgrades into the summary of r, or else at the head of its notes. It must be
+// called once, after all judges have added their failures.
+func (r *Result) AddFSMUpgrades(upgrades []FSMUpgrade) {
+	r.FSMUpgrades = upgrades
+	var open []wording.Text
+	for i := range upgrades {
+		u := &upgrades[i]
+		u.Summary = display.OneLine(u.Summary)
+		if u.Verdict == Undecided {
+			open = append(open, wording.Verbatim(u.Summary))
+		}
+	}
+
+	// A violation outranks an undecided upgrade.
+	if open != nil && r.Verdict != Violation {
+		if r.Verdict == Undecided {
+			open = append(open, r.Wording())
+		} else {
+			r.addNote(wording.Format("note: apart from the upgrade, %s", r.Wording()))
+		}
+		r.Overrule(Undecided, wording.Join(open, "; "))
+	}
+
+	var notes []string
+	for _, u := range upgrades {
+		if r.Verdict != Held && u.Verdict != r.Verdict {
+			notes = append(notes, "note: "+u.Summary)
+		}
+	}
+	r.Notes = append(notes, r.Notes...)
+
+	switch {
+	case r.Verdict != Held || len(upgrades) == 0:
+	case r.WithoutModule:
+		r.Summary += r.upgradeSentences()
+	default:
+		r.summary = r.heldSummary()
+		r.Summary = r.summary.String()
+	}
+}
+
+// upgradeSentences returns the part of a summary that is about FSMUpgrades. Each sentence begins with ". ".
+func (r *Result) upgradeSentences() (text string) {
+	for _, u := range r.FSMUpgrades {
+		text += ". " + strings.ToUpper(u.Summary[:1]) + u.Summary[1:]
+	}
+	return text
+}
+
+// WithoutOld returns a new target in which the named canister has no old release.
+func (t *Target) WithoutOld(name string) (*Target, error) {
+	cfg := t.Config
+	cfg.Canisters = slices.Clone(cfg.Canisters)
+	for i := range cfg.Canisters {
+		if k := &cfg.Canisters[i]; k.Name == name {
+			k.DropOld()
+		}
+	}
+	return NewTarget(cfg)
+}
+
+// DropOld makes k begin with the version under test, which gets the argument that its upgrade would have had.
+func (k *Canister) DropOld() {
+	if k.UpgradeArg != nil {
+		k.Arg = k.UpgradeArg
+	}
+	k.UpgradeArg = nil
+	k.Old = nil
+	k.OldIsOptional = false
+}
