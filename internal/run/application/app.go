@@ -37,6 +37,8 @@ type App struct {
 	PlanUpgrades bool
 	// ReplaysJSON makes OpenFuzz build modules that take calls in JSON even if the search would generate none.
 	ReplaysJSON bool
+	// Olds is the result of Spec.OpenOldVersions. Without it, the values of Spec.UpgradeFrom are paths.
+	Olds OldVersions
 
 	// Modules are those of Spec.Modules, or those in the state of Spec.Data.
 	Modules []workload.Module
@@ -220,7 +222,7 @@ func (a *App) slow(step string) (done func()) {
 	if a.Slow == nil {
 		return func() {}
 	}
-	return a.Slow(step)
+	return a.Slow(a.Olds.reword(step))
 }
 
 // Compiling announces that a cluster is about to compile m, if that can take long. The caller then calls done.

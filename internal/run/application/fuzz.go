@@ -158,9 +158,42 @@ func (t *fuzzTarget) describeCanisters(ctx context.Context) error {
 	olds, oldsErr := appproperty.ByModule(t.unnamed(t.Spec.UpgradeFrom), names)
 	inits, initsErr := appproperty.Inits(unnamedInits(t.Spec.Inits, t.Modules), names, t.principals)
 	args, argsErr := appproperty.Inits(t.unnamed(t.Spec.UpgradeArgs), names, t.principals)
-	setOld := func(k *runner.Canister, path string) error { return t.setOld(ctx, k, path) }
-	return errors.Join(t.apply("--upgrade-from", olds, oldsErr, setOld), t.apply("--init", inits, initsErr, t.setInit),
+	setOld := func(k *runner.Canister, path string) error { return t.setOldOfSearch(ctx, k, path) }
+	err := errors.Join(t.apply("--upgrade-from", olds, oldsErr, setOld), t.apply("--init", inits, initsErr, t.setInit),
 		t.apply("--upgrade-arg", args, argsErr, setUpgradeArg))
+
+	for i, name := range names {
+		if v := t.Olds[name]; v != nil && v.Unbuilt != nil {
+			t.cfg.Canisters[i].DropOld()
+		}
+	}
+	return err
+}
+
+// setOldOfSearch is like setOld. The upgrade of a raft.FSM is judged natively if both versions have their source, so
+// the search can then do without the old module.
+func (t *fuzzTarget) setOldOfSearch(ctx context.Context, k *runner.Canister, path string) error {
+	err := t.setOld(ctx, k, path)
+
+	v := t.Olds[k.Name]
+	hasSources := v != nil && gobuild.IsPackage(v.Path) && PackageDirs(t.Spec.Modules)[k.Name] != ""
+	if !hasSources || !IsFSM(k.Module) || t.cfg.FailOn.Has(sequence.ProblemState) {
+		return err
+	}
+	if err == nil {
+		k.OldIsOptional = IsFSM(*k.Old)
+		return nil
+	}
+
+	runsNatively := !t.Spec.NoUnitTests && t.Spec.Data == ""
+	if !runsNatively || ctx.Err() != nil {
+		return err
+	}
+	v.Unbuilt = err
+	reason, _, _ := strings.Cut(err.Error(), "\n")
+	t.Warn(fmt.Sprintf("the old version of %s cannot be built as a module, so its upgrade is tried only natively (%s)",
+		k.Name, strings.TrimPrefix(reason, "--upgrade-from: ")))
+	return nil
 }
 
 // apply calls set with each canister that has a value of the flag. err is the error of assigning the values.
@@ -181,8 +214,18 @@ func (a *App) setOld(ctx context.Context, k *runner.Canister, path string) error
 	if k.Restored {
 		return wording.Errorf("canister %s begins with its module in --data", k.Name)
 	}
+	if v := a.Olds[k.Name]; v != nil {
+		path = v.Path
+		for _, warning := range v.Warnings() {
+			a.Warn(v.Given + ": " + warning)
+		}
+	}
+
 	old, err := a.readModule(ctx, "--upgrade-from", k.Name+"="+path)
 	if err != nil {
+		if text := a.Olds.reword(err.Error()); text != err.Error() && ctx.Err() == nil {
+			return errors.New(text)
+		}
 		return err
 	}
 	if k.Old, old.Variables = &old, k.Variables; old.Interface == nil && k.Interface != nil {

@@ -51,7 +51,7 @@ func (a *App) ReadModule(ctx context.Context, path string) (*gobuild.Module, err
 		return nil, err
 	}
 	for _, warning := range m.Warnings {
-		a.Warn(warning)
+		a.Warn(a.Olds.reword(warning))
 	}
 	return m, nil
 }
