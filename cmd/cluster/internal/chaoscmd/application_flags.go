@@ -39,7 +39,7 @@ var applicationUsage = map[string]string{
 	"no-unit-tests": "do not run a Go package's unit tests to learn valid calls for the search, and do not search " +
 		"natively",
 	"upgrade-from": "older Go package or .wasm file to install first, to test the upgrade from it to --module; " +
-		"with several programs, NAME=PATH (repeatable)",
+		"git:REVISION is that package at a revision of its repository; with several programs, NAME=PATH (repeatable)",
 	"upgrade-arg": "argument for upgrades, as ARG, or as NAME=ARG if there are several programs (repeatable; " +
 		"default: the install argument). The install argument of a program from --data is unknown: if it takes " +
 		"one, it is upgraded only if you set this flag",

@@ -210,7 +210,8 @@ everything could be checked), 3 usage error or the run could not be executed.`,
 		append(moduleFlags, "workload", "corpus", "upgrade-from", "upgrade-arg", "tracker", "module-cache", "data",
 			"no-properties", "no-unit-tests")...)
 	cli.SetUsage(c, "upgrade-from", "older Go package or .wasm file to install first; each run upgrades it to "+
-		"--module during the faults. With several programs, NAME=PATH (repeatable)")
+		"--module during the faults. git:REVISION is that package at a revision of its repository. With several "+
+		"programs, NAME=PATH (repeatable)")
 	cli.SetUsage(c, "upgrade-arg", "argument for upgrades, as ARG, or as NAME=ARG if there are several programs "+
 		"(repeatable; default: the install argument)")
 	o.outcalls.Register(c)

@@ -83,10 +83,16 @@ func (o *chaosCommand) execute(c *cobra.Command, b *batch) (err error) {
 	}
 	defer closeCommand()
 	out.step("reading the application")
+	olds, err := o.own.OpenOldVersions(ctx)
+	if err != nil {
+		return err
+	}
+	defer olds.Close()
 	if err := o.selectFSM(ctx, c); err != nil {
 		return cli.UsageError(c, err)
 	}
 	o.app = cli.NewApp(c, o.own)
+	o.app.Olds = olds
 	o.app.MayUpgrade = o.command.args == nil // a command may install other versions itself
 	o.app.PlanUpgrades = p != nil && p.Workload.Upgrades != ""
 	defer o.app.Close()

@@ -30,6 +30,7 @@ import (
 // fuzzOptions are the flags of cluster fuzz.
 type fuzzOptions struct {
 	modules []workload.Module // of the application, once it is open
+	olds    application.OldVersions
 
 	own                  application.Spec
 	outcalls             cli.Outcalls
@@ -77,6 +78,10 @@ adds a fifth to --duration, or a quarter to --steps. If a test file declares
 the machine runs only natively, so it may use disks and cgo, and flags that need WebAssembly are
 refused. A machine that runs natively prints to machine.log in --out.
 
+With --upgrade-from, both versions of a raft.FSM run natively. The new one must restore the old
+one's snapshots and replay its logs (see docs/reference/fsm-upgrades.md). That takes half of
+--duration or --steps with lockstepFSM(t), and otherwise adds a half.
+
 In other languages, the rules are Boolean queries named invariant_* and at_rest_*. The calls come
 from the simulated users user1, user2, user3, owner (who installs the modules) and anonymous. If a
 module has canister_inspect_message, a canister named outsider calls too, since that hook does not
@@ -90,6 +95,7 @@ run.`,
   cluster fuzz --module ./locks --replay fuzz/
   cluster fuzz --module ./fsm --corpus corpus -- go test ./...
   cluster fuzz --module locks=./new --upgrade-from locks=./old
+  cluster fuzz --module ./fsm --upgrade-from git:v1.4.0 --fail-on rollback
   cluster fuzz --module bank.wasm --module shop.wasm --init 'shop=(principal "${bank}")'`,
 		Args: commandArguments,
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
@@ -109,7 +115,8 @@ run.`,
 			"With \"never-succeeded\", a search is undecided unless every update succeeded once. "+
 			"For a Go package that is to run behind your own Raft: \"nondeterminism\" (a call depends on map order, "+
 			"random numbers or the clock), \"snapshots\" (its own Snapshot and Restore lose something). "+
-			"Both are always on for a raft.FSM")
+			"Both are always on for a raft.FSM. With --upgrade-from, that also has \"rollback\" (the old version "+
+			"cannot continue from a snapshot of the new one)")
 	f.BoolVar(&o.keepGoing, "keep-going", false,
 		"keep searching after a violation; each parallel search (see --jobs) stops after 32 distinct violations")
 	f.Uint64Var(&o.seed, "seed", 0,
@@ -179,6 +186,7 @@ func (o *fuzzOptions) replayCommand(file string) string {
 type fuzzConfig struct {
 	runner.Config
 	fuzzer.Options
+	failOnRollback bool
 }
 
 // config validates the flags that control the search and converts them to a fuzzConfig. runIn
@@ -226,8 +234,8 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 	if cfg.Off, err = sequence.ParseSet(o.off, sequence.Faults); err != nil {
 		return cfg, fmt.Errorf("--no: %w", err)
 	}
-	if cfg.FailOn, err = sequence.ParseFailOn(o.failOn); err != nil {
-		return cfg, fmt.Errorf("--fail-on: %w", err)
+	if err := o.parseFailOn(&cfg); err != nil {
+		return cfg, err
 	}
 	techniques := []fuzzer.Technique{fuzzer.TechniqueGuidance, fuzzer.TechniqueStates, fuzzer.TechniqueBursts}
 	if cfg.Without, err = sequence.ParseSet(o.without, techniques); err != nil {
@@ -251,6 +259,12 @@ func (o *fuzzOptions) run(c *cobra.Command) error {
 	}
 
 	search := func() error {
+		err := o.openOldVersions(c, cfg, machine)
+		defer o.olds.Close()
+		if err != nil {
+			return err
+		}
+
 		if machine != nil {
 			return o.runMachine(c, cfg, *machine)
 		}
@@ -288,6 +302,7 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	}
 	app := cli.NewApp(c, o.own)
 	defer app.Close()
+	app.Olds = o.olds
 	app.Warn = func(note string) { o.notes = append(o.notes, note) }
 	app.ReplaysJSON = slices.ContainsFunc(o.replays, sequence.HasJSONCall) || sequence.HasJSONCall(o.corpus)
 	o.shard.watch(app)
@@ -313,6 +328,9 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 
 	out := newFuzzOutput(c, o, &cfg)
 	supplement := out.newSupplement(target)
+	if err := supplement.SetUpgrades(o.olds, cfg.failOnRollback); err != nil {
+		return cli.UsageError(c, err)
+	}
 	sequences, err := o.readReplays(target, supplement)
 	if err != nil {
 		return err
@@ -337,6 +355,15 @@ func (o *fuzzOptions) runIn(c *cobra.Command, cfg fuzzConfig, scratch string) er
 	}
 	result = supplement.Add(c, result)
 	out.phases.end()
+	if err := supplement.UnusableOld(); err != nil && result.Verdict != runner.Violation {
+		return err
+	}
+
+	// An old version without a module is known only by its native build.
+	if ids := supplement.UnbuiltIDs(); ids != nil {
+		o.shard.identifyProgram(app, append(inputs, ids...)...)
+	}
+	result.Notes = append(result.Notes, out.notes...)
 	return out.end(result)
 }
 
@@ -347,6 +374,9 @@ func (f *fuzzOutput) runModules(app *application.App, supplement *fsmcmd.Supplem
 	defer forget()
 
 	if len(sequences) > 0 {
+		if err := f.fitToReplays(supplement, sequences); err != nil {
+			return nil, err
+		}
 		f.phase("compiling and replaying")
 		result, err = twin.Replay(ctx, supplement.Target, sequences)
 	} else {
@@ -357,7 +387,7 @@ func (f *fuzzOutput) runModules(app *application.App, supplement *fsmcmd.Supplem
 		options := f.cfg.Options
 		options.JudgedElsewhere = supplement.TakeCorpus(options.Corpus)
 		listener := fuzzer.Listener{Phase: phase, Progress: f.progress, Found: f.found, Logs: supplement.SetLogs}
-		result, err = fuzzer.Search(ctx, supplement.Target, options, listener)
+		result, err = f.searchModules(ctx, supplement, options, listener)
 	}
 	f.phases.end()
 	if errors.Is(err, context.Canceled) {

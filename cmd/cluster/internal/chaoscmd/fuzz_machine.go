@@ -35,6 +35,9 @@ func (o *fuzzOptions) runMachine(c *cobra.Command, cfg fuzzConfig, machine fsmcm
 	if out.saves() {
 		s.Out = o.out
 	}
+	if old := o.olds[machine.Name]; old != nil {
+		s.Upgrade = &fsmcmd.Upgrade{From: old, FailOnRollback: cfg.failOnRollback}
+	}
 	if c.Flags().NArg() > 0 {
 		s.Command = new(commandToRecord(c))
 	}

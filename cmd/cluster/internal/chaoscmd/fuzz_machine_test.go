@@ -49,8 +49,12 @@ func TestFlagsOfANativeMachineWorkOrAreRefused(t *testing.T) {
 		"--init 1 --no all --seed 1":     "not as WebAssembly: remove --init, --no, which",
 		"--fail-on all,Fuel,traps,state": "remove --fail-on Fuel, --fail-on state, which",
 		"--module other.wasm":            "must be the only --module",
+		"--fail-on rollback":             "--fail-on rollback needs --upgrade-from",
+		"--upgrade-from bad.txt":         "must be a directory or git:REVISION",
+		"--upgrade-from absent":          "--upgrade-from absent: no such file",
 
 		"--fail-on all,snapshots,never-succeeded --no-unit-tests --json --replay bad.txt": "--replay: bad.txt:2: unknown",
+		"--fail-on rollback --upgrade-from . --replay bad.txt":                            "--replay: bad.txt:2: unknown",
 	} {
 		c := NewFuzzCommand()
 		c.SetArgs(strings.Fields("--module . " + args))

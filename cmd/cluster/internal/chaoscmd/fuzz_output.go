@@ -39,6 +39,8 @@ type fuzzOutput struct {
 	// shown is when the last progress line was printed, in seconds of the search. It is used only if standard error is
 	// not a terminal.
 	shown float64
+	// notes are for the result, and say which old modules were left out.
+	notes []string
 }
 
 // pipeProgressSeconds is the least time between progress lines if standard error is no terminal. The time then
@@ -214,7 +216,7 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 	if cases == nil {
 		return []junit.Case{whole}
 	}
-	return cases
+	return append(upgradeCases(r, whole), cases...)
 }
 
 // save writes the failing sequences, the cover profile and the report. It returns the report's path, or "" if it wrote
@@ -411,7 +413,7 @@ func violationText(out io.Writer, r *runner.Result, v *runner.Failure) string {
 	if v.ShrinkingCut {
 		b.WriteString("note   shrinking ended early, so a shorter sequence may exist\n")
 	}
-	if v.Problem == sequence.ProblemUpgrade && v.Steps == 1 {
+	if v.Problem == sequence.ProblemUpgrade && v.Steps == 1 && !v.CrossesVersions {
 		b.WriteString("note   if upgrades take another argument than the installation, give it with --upgrade-arg\n")
 	}
 	if v.File != "" {

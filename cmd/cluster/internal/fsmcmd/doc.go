@@ -10,9 +10,14 @@
 //
 //	fuzzer.Search ──▶ logs ──▶ Supplement.Add ──▶ Outcome ──▶ the module's runner.Result (merge.go)
 //
+// With --upgrade-from, both ways also build the old version, and judge the upgrade before their other native checks:
+//
+//	fsmbuild.BuildOld ──▶ its tests' logs ──▶ fsmcheck.Upgrade ──▶ a second Outcome ──▶ addUpgrades
+//
 // # Invariants
 //
 //   - A supplement only adds to a search. If it cannot run, the verdict says so, and stays.
+//   - An upgrade has a verdict of its own, whatever the other checks find.
 //   - A flag works or is refused, before anything is built.
 //   - A search without a judged log, or an interrupted one, never holds.
 //   - All text of the user's in a result has its control codes escaped.

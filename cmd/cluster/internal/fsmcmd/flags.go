@@ -20,11 +20,11 @@ type Machine struct{ Name, Dir string }
 
 // workingFlags are those that work for a machine. All others are refused, so a new flag is never ignored.
 var workingFlags = []string{"module", "no-unit-tests", "fail-on", "keep-going", "seed", "shard", "steps", "duration",
-	"jobs", "corpus", "replay", "out", "json", "junit"}
+	"jobs", "corpus", "replay", "out", "json", "junit", "upgrade-from"}
 
 // workingFailOn are the values of --fail-on that work, besides "all".
 var workingFailOn = sequence.Set[sequence.Problem]{sequence.ProblemTrap, sequence.ProblemNeverSucceeded,
-	sequence.ProblemNondeterminism, sequence.ProblemSnapshots}
+	sequence.ProblemNondeterminism, sequence.ProblemSnapshots, ProblemRollback}
 
 // Select returns the machine among the values of --module, or nil if there is none. It returns a usage error if the
 // other flags of c do not work for it. failOn has the words of --fail-on.

@@ -50,10 +50,8 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmc
 	return err
 }
 
-// searchOptions returns the options with the functions that follow a search.
-func (r *run) searchOptions() fsmcheck.Options {
-	o := r.Options
-
+// followed returns o with the functions that show the progress and the violations of a search.
+func (r *run) followed(o fsmcheck.Options, outcome *Outcome) fsmcheck.Options {
 	show := r.newProgress()
 	o.Progress = func(s fsmcheck.Stats) {
 		show(fmt.Sprintf("%s  %s judged  %d of %d given logs", display.Count(s.Entries, "step"),
@@ -61,12 +59,17 @@ func (r *run) searchOptions() fsmcheck.Options {
 	}
 
 	began := time.Now()
-	r.outcome.foundAfter = map[string]float64{}
+	outcome.foundAfter = map[string]float64{}
 	o.Found = func(v *fsmcheck.Violation) {
-		r.outcome.foundAfter[v.Key] = time.Since(began).Seconds()
-		r.Found(r.outcome.failure(v))
+		outcome.foundAfter[v.Key] = time.Since(began).Seconds()
+		r.Found(outcome.failure(v))
 	}
+	return o
+}
 
+// searchOptions returns the options with the functions that follow a search.
+func (r *run) searchOptions() fsmcheck.Options {
+	o := r.followed(r.Options, &r.outcome)
 	if r.Corpus != "" {
 		o.Keep = func(log fsmcheck.Log) {
 			isNew, err := saveInCorpus(r.Corpus, "", log, r.outcome.Describe)
@@ -113,13 +116,17 @@ func (r *run) replay(ctx context.Context, files []*logfile.File) error {
 
 // replayTogether judges files that have the same problem.
 func (r *run) replayTogether(ctx context.Context, files []*logfile.File) (*fsmcheck.Result, error) {
+	if crossesVersions(files[0].Problem) { // a saved violation is judged alone
+		return r.replayUpgrade(ctx, files[0])
+	}
+
 	o := fsmcheck.Options{Jobs: min(r.Options.Jobs, len(files)), KeepGoing: len(files) > 1,
 		Supplements:  r.Options.Supplements,
 		FailOnPanics: r.Options.FailOnPanics || files[0].Problem == fsmcheck.Traps}
 	return r.judge(ctx, fsmcheck.Replay, logsOf(files), o)
 }
 
-// judgeFunc is fsmcheck.Search or fsmcheck.Replay.
+// judgeFunc is Search or Replay, of package fsmcheck or of its Upgrade.
 type judgeFunc func(context.Context, *fsmcheck.Program, []fsmcheck.Log, fsmcheck.Options) (*fsmcheck.Result, error)
 
 // judge calls f with a new folder.
@@ -138,6 +145,12 @@ func logsOf(files []*logfile.File) (logs []fsmcheck.Log) {
 		logs = append(logs, f.Log)
 	}
 	return logs
+}
+
+// plainLogs is logsOf without saved violations. Their entries may be generated, and would pass for recorded.
+func plainLogs(files []*logfile.File) []fsmcheck.Log {
+	isViolation := func(f *logfile.File) bool { return f.Problem != "" || f.Places != nil }
+	return logsOf(slices.DeleteFunc(slices.Clone(files), isViolation))
 }
 
 // addDistinct appends the findings of more whose keys are not in list.

@@ -21,6 +21,8 @@ type merger struct {
 	// files counts the machine's logs in --corpus or --replay.
 	files          int
 	isOneOfSeveral bool
+	// onlyUpgrade is set if the search of the modules has ended the other checks.
+	onlyUpgrade bool
 
 	outcome *Outcome
 	// obstacle says in a few words why the judge has not finished, or is "". cause may have the details.
@@ -34,6 +36,12 @@ var onlyInModules = []string{"ApplyBatch got only batches of one entry", "StoreC
 // addSearch adds the outcome of a search.
 func (m *merger) addSearch(keepGoing bool) {
 	r, o := m.result, m.outcome
+	if m.onlyUpgrade {
+		m.addBuildNotes()
+		m.addCause()
+		return
+	}
+
 	violations := o.failures(o.Violations)
 	if !keepGoing {
 		violations = violations[:min(len(violations), 1)]
@@ -102,7 +110,9 @@ func (m *merger) addNote(text string) {
 // addBuildNotes adds the warnings of the native build, which the verdict only counts.
 func (m *merger) addBuildNotes() {
 	for _, note := range m.outcome.notes {
-		m.addNote(strings.TrimPrefix(note, "warning: "))
+		if warning, ok := strings.CutPrefix(note, "warning: "); ok {
+			m.addNote(warning)
+		}
 	}
 }
 
@@ -181,6 +191,9 @@ func (m *merger) addFailures(violations, warnings []*runner.Failure) {
 // nameCreation begins the stories with the machine's constructor, as those of a module begin.
 func (m *merger) nameCreation(failures []*runner.Failure) {
 	for _, f := range failures {
+		if f.CrossesVersions { // it begins with the old version
+			continue
+		}
 		f.Story.Start = goterms.NewPrinter(&m.app.Module).Constructor(m.app.Arg)
 	}
 }

@@ -73,6 +73,9 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.Undecided = union(o.Undecided, r.Undecided)
 	o.Caveats = union(o.Caveats, r.Caveats)
 	o.Properties = union(o.Properties, r.Properties)
+	for _, note := range r.Notes {
+		o.notes = union(o.notes, []string{"note: " + note})
+	}
 
 	for _, kind := range r.Kinds {
 		i := slices.IndexFunc(o.Kinds, func(k fsmcheck.Kind) bool { return k.Name == kind.Name })
@@ -85,6 +88,7 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	}
 
 	o.Stats.Judged += r.Stats.Judged
+	o.Stats.Lost += r.Stats.Lost
 	o.Stats.Entries += r.Stats.Entries
 	o.Stats.Succeeded += r.Stats.Succeeded
 	o.Stats.Elapsed += r.Stats.Elapsed

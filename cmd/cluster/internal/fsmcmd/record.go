@@ -24,20 +24,28 @@ func (r *run) record(ctx context.Context) (logs []fsmcheck.Log, err error) {
 		return logs, nil
 	}
 
-	r.Phase("running the unit tests")
-	show := r.newProgress()
-	progress := func(done, all int) {
-		show(fmt.Sprintf("recorded %d of %s", done, display.Count(uint64(all), "test")))
-	}
-	tests, err := r.built.RecordTests(ctx,
-		fsmbuild.RecordOptions{Jobs: r.Options.Jobs, Output: r.log, Progress: progress})
+	tests, err := r.recordTests(ctx, r.built, "the unit tests")
 	if err != nil {
-		return nil, fmt.Errorf("record the unit tests: %w", err)
+		return nil, err
 	}
 
 	r.outcome.Caveats = append(r.outcome.Caveats, tests.Problems...)
 	r.outcome.UnitTests = []runner.UnitTests{{Canister: r.Name, Tests: tests.Tests, Calls: countEntries(tests.Logs)}}
 	return append(logs, tests.Logs...), ctx.Err()
+}
+
+// recordTests runs the unit tests of a build, which name describes.
+func (r *run) recordTests(ctx context.Context, b *fsmbuild.Built, name string) (*fsmbuild.Recording, error) {
+	r.Phase("running " + name)
+	show := r.newProgress()
+	progress := func(done, all int) {
+		show(fmt.Sprintf("recorded %d of %s", done, display.Count(uint64(all), "test")))
+	}
+	tests, err := b.RecordTests(ctx, fsmbuild.RecordOptions{Jobs: r.Options.Jobs, Output: r.log, Progress: progress})
+	if err != nil {
+		return nil, fmt.Errorf("record %s: %w", name, err)
+	}
+	return tests, nil
 }
 
 // recordCommand runs the user's command, saves its logs in the corpus, and returns those that are new there.

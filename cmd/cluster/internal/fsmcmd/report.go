@@ -155,6 +155,7 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	f.Generated = v.Generated
 	f.Cause = causeOf(v)
 	f.Lone = v.Key == fsmcheck.LoneKey
+	f.CrossesVersions = crossesVersions(v.Problem)
 
 	f.Name = string(v.Problem)
 	if sequence.IsPlainName(o.Name) {
@@ -240,5 +241,7 @@ func AddToShard(s *campaign.Summary, r *runner.Result) {
 	s.Notice = ""
 	if r.Verdict == runner.Held {
 		s.Notice = fmt.Sprintf("In shard %s, %s.", s.Shard, r.Summary)
+	} else if notice := r.SupplementNotice(); notice != "" {
+		s.Notice = fmt.Sprintf("In shard %s, %s.", s.Shard, notice)
 	}
 }

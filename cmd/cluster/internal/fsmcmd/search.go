@@ -2,6 +2,7 @@ package fsmcmd
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -37,6 +38,8 @@ type Search struct {
 	Again   string
 	// Out is the folder for the machine's own output, or "".
 	Out string
+	// Upgrade is nil without --upgrade-from.
+	Upgrade *Upgrade
 }
 
 // Listener receives the events of a search. No function may be nil.
@@ -45,7 +48,7 @@ type Listener struct {
 	Phase    func(name string)
 	Progress func(seconds float64, line string)
 	Found    func(*runner.Failure)
-	// Built gets the hash of the source.
+	// Built gets the hash of the source, and then again that of both versions if there are two.
 	Built func(id string)
 }
 
@@ -57,13 +60,15 @@ type run struct {
 	log     *machineLog
 	built   *fsmbuild.Built
 	outcome Outcome
+	// upgrade is nil without --upgrade-from.
+	upgrade *upgradeRun
 	// commandRuns is locked while the user's command runs.
 	commandRuns sync.Mutex
 }
 
 // Run builds the machine, gathers its logs, and judges them.
 func (s *Search) Run(c *cobra.Command) (*runner.Result, error) {
-	r := &run{Search: s, c: c, outcome: Outcome{Name: s.Name}}
+	r := &run{Search: s, c: c, outcome: Outcome{Name: s.Name}, upgrade: newUpgradeRun(s.Name, s.Upgrade, s.Options)}
 	files, err := r.readFiles()
 	if err == nil {
 		err = r.inScratch(func(ctx context.Context) error { return r.buildAndJudge(ctx, files) })
@@ -71,7 +76,13 @@ func (s *Search) Run(c *cobra.Command) (*runner.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.outcome.Report(), nil
+
+	result := r.outcome.Report()
+	if u := r.upgrade; u != nil {
+		u.outcome.LogNote = r.outcome.LogNote
+		addUpgrades(result, len(s.Replays) > 0, u)
+	}
+	return result, nil
 }
 
 // inScratch calls work while r has its folder and its log, with a context that a signal ends.
@@ -148,6 +159,11 @@ func (r *run) readFiles() ([]*logfile.File, error) {
 		if files, skipped, err = readCorpus(r.Corpus); err != nil {
 			return nil, fmt.Errorf("--corpus: %w", err)
 		}
+		if r.upgrade == nil {
+			var upgrades []error
+			files, upgrades = skipUpgrades(files)
+			skipped = append(upgrades, skipped...)
+		}
 		r.outcome.addCorpus(len(files), skipped)
 	}
 
@@ -185,11 +201,39 @@ func (r *run) buildAndJudge(ctx context.Context, files []*logfile.File) error {
 	if len(r.Replays) > 0 {
 		return r.replay(ctx, files)
 	}
+	if r.upgrade != nil {
+		return r.searchBoth(ctx, files)
+	}
 	recorded, err := r.record(ctx)
 	if err != nil {
 		return err
 	}
 	return r.search(ctx, files, recorded)
+}
+
+// searchBoth judges the upgrade and then the new version by itself, each with half of the limits.
+func (r *run) searchBoth(ctx context.Context, files []*logfile.File) error {
+	if err := r.prepareOld(ctx, !r.NoUnitTests); err != nil {
+		return err
+	}
+	r.Built(fmt.Sprintf("%x", sha256.Sum256([]byte(r.built.ID+r.upgrade.id))))
+	recorded, err := r.record(ctx)
+	if err != nil {
+		return err
+	}
+
+	saved, others := splitUpgrades(files)
+	if err := r.searchUpgrade(ctx, saved, append(plainLogs(others), recorded...)); err != nil {
+		return err
+	}
+
+	r.Options = halved(r.Options)
+	err = r.search(ctx, others, recorded)
+	if err != nil && len(r.upgrade.outcome.Violations) > 0 { // which an error would hide
+		r.outcome.Undecided = append(r.outcome.Undecided, err.Error())
+		return nil
+	}
+	return err
 }
 
 // checkSandbox returns an error if the host has no sandbox. It runs a program that does not exist, which fails only

@@ -17,7 +17,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -43,6 +42,8 @@ type Supplement struct {
 	isReplay bool
 	// skipped has an error for each log of --corpus that cannot be used.
 	skipped []error
+	// upgrades has those of SetUpgrades, by the names of the modules.
+	upgrades map[string]*upgradeRun
 }
 
 // machines returns the raft.FSMs of the target.
@@ -75,6 +76,14 @@ func (s *Supplement) TakeCorpus(dir string) (taken []string) {
 		}
 		if err != nil {
 			s.skipped = append(s.skipped, err)
+		}
+	}
+
+	for _, a := range s.machines() {
+		if files := s.files[a.Name]; files != nil && !s.searchesUpgrade(a) {
+			var upgrades []error
+			s.files[a.Name], upgrades = skipUpgrades(files)
+			s.skipped = append(upgrades, s.skipped...)
 		}
 	}
 	return taken
@@ -123,18 +132,22 @@ func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result
 		if s.isReplay && s.files[a.Name] == nil {
 			continue
 		}
-		if !s.isReplay && (result.Interrupted || result.Verdict == runner.Violation && !s.Options.KeepGoing) {
-			break
+		hasEnded := !s.isReplay && (result.Interrupted || result.Verdict == runner.Violation && !s.Options.KeepGoing)
+		if hasEnded && s.upgrades[a.Name] == nil {
+			continue
 		}
 
-		m := &merger{app: a, result: result, files: len(s.files[a.Name]), isOneOfSeveral: len(s.Target.Apps) > 1}
+		m := &merger{app: a, result: result, files: len(s.files[a.Name]), isOneOfSeveral: len(s.Target.Apps) > 1,
+			onlyUpgrade: hasEnded}
 		s.judge(c, m)
+		s.endUpgrade(m)
 		if s.isReplay {
 			result = m.addReplay()
 		} else {
 			m.addSearch(s.Options.KeepGoing)
 		}
 	}
+	s.addUpgrades(result)
 
 	// The modules' result has the directives of all machines, but that of a judge only its own.
 	if result.WithoutModule {
@@ -149,16 +162,16 @@ func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result
 // judge sets the fields of m that describe a run of the judge.
 func (s *Supplement) judge(c *cobra.Command, m *merger) {
 	a := m.app
-	r := &run{Search: s.searchOf(m), c: c, outcome: Outcome{Name: a.Name}}
+	r := &run{Search: s.searchOf(m), c: c, outcome: Outcome{Name: a.Name}, upgrade: s.upgrades[a.Name]}
 	m.outcome = &r.outcome
 	r.outcome.Interrupted = s.Interrupted
-	if m.obstacle = s.obstacle(a); m.obstacle != "" {
+	if m.obstacle = s.obstacle(a); m.obstacle != "" || m.onlyUpgrade && !s.searchesUpgrade(a) {
 		return
 	}
 
 	var failure error
 	err := r.inScratch(func(ctx context.Context) error {
-		failure = s.buildAndJudge(ctx, r, a)
+		failure = s.buildAndJudge(ctx, r, m)
 		return nil
 	})
 	s.Interrupted = r.outcome.Interrupted
@@ -177,7 +190,10 @@ func (s *Supplement) judge(c *cobra.Command, m *merger) {
 	}
 }
 
-const noValidEntry = "the search has no valid entry"
+const (
+	noValidEntry = "the search has no valid entry"
+	noSource     = "a .wasm file has no source"
+)
 
 // obstacle returns the reason why the judge cannot begin, or "".
 func (s *Supplement) obstacle(a *runner.App) string {
@@ -189,8 +205,8 @@ func (s *Supplement) obstacle(a *runner.App) string {
 	case s.Target.Config.Restore != nil:
 		return "--data"
 	case s.Dirs[a.Name] == "":
-		return "a .wasm file has no source"
-	case len(s.logs[a.Name])+len(s.files[a.Name]) == 0:
+		return noSource
+	case len(s.logs[a.Name])+len(s.files[a.Name]) == 0 && !s.searchesUpgrade(a):
 		return noValidEntry
 	}
 	return ""
@@ -235,9 +251,10 @@ func (s *Supplement) searchOf(m *merger) *Search {
 	return search
 }
 
-func (s *Supplement) buildAndJudge(ctx context.Context, r *run, a *runner.App) error {
+func (s *Supplement) buildAndJudge(ctx context.Context, r *run, m *merger) error {
+	a := m.app
 	r.Phase("compiling " + r.Dir + " natively")
-	if err := r.build(ctx, fsmbuild.Options{Module: &gobuild.ModuleFSM{FSM: a.FSM, Arg: a.Arg}}); err != nil {
+	if err := r.build(ctx, fsmbuild.Options{Module: newModule(a), KeepTests: s.searchesUpgrade(a)}); err != nil {
 		return err
 	}
 
@@ -250,7 +267,14 @@ func (s *Supplement) buildAndJudge(ctx context.Context, r *run, a *runner.App) e
 	if s.isReplay {
 		return r.replay(ctx, s.files[a.Name])
 	}
-	return r.supplementSearch(ctx, s.files[a.Name], s.logs[a.Name])
+	if s.searchesUpgrade(a) {
+		s.judgeUpgrade(ctx, r, a)
+	}
+	if m.onlyUpgrade || ctx.Err() != nil {
+		return nil
+	}
+	_, others := splitUpgrades(s.files[a.Name])
+	return r.supplementSearch(ctx, others, s.logs[a.Name])
 }
 
 // supplementSearch is like search. It replays each file of the corpus first, since its limits would not reach them all.
@@ -271,12 +295,9 @@ func (r *run) supplementSearch(ctx context.Context, files []*logfile.File, logs 
 		if len(result.Violations) > 0 || len(result.Undecided) == 0 {
 			o.Corpus++
 		}
-
-		// The entries of a saved violation may be generated, and would pass for recorded.
-		if f.Problem == "" && f.Places == nil {
-			logs = append(logs, f.Log)
-		}
 	}
+
+	logs = append(logs, plainLogs(files)...)
 	if len(logs) == 0 {
 		o.Undecided = []string{noValidEntry}
 		return nil

@@ -1,0 +1,204 @@
+package fsmcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// ProblemRollback is the word of --fail-on that makes a failed rollback a violation. No sequence can name it.
+const ProblemRollback = sequence.Problem(fsmcheck.Rollbacks)
+
+// Upgrade is the --upgrade-from of a machine.
+type Upgrade struct {
+	From           *application.OldVersion
+	FailOnRollback bool
+	// Module says how the old version creates its machine. If it is nil, the build finds that out.
+	Module *gobuild.ModuleFSM
+}
+
+// upgradeRun is the state of the checks across versions.
+type upgradeRun struct {
+	*Upgrade
+	// limits are the options of its search.
+	limits fsmcheck.Options
+	// checks is nil until the old version is built and recorded. id is the hash of its source.
+	checks *fsmcheck.Upgrade
+	id     string
+
+	outcome Outcome
+	// isJudged is set once the judge has returned. Otherwise obstacle says in a few words why not, and cause may have
+	// the details.
+	isJudged bool
+	obstacle string
+	cause    error
+}
+
+// unlimitedUpgrade is the time of the upgrade in a search without limits, whose other part must begin too.
+const unlimitedUpgrade = 5 * time.Minute
+
+// newUpgradeRun returns the state for u, with half of the limits in o. It returns nil if u is nil.
+func newUpgradeRun(name string, u *Upgrade, o fsmcheck.Options) *upgradeRun {
+	if u == nil {
+		return nil
+	}
+
+	o = halved(o)
+	o.NeedAllKinds = false // the old version lacks the new ones
+	if o.Steps == 0 && o.Duration == 0 {
+		o.Duration = unlimitedUpgrade
+	}
+	return &upgradeRun{Upgrade: u, limits: o, outcome: Outcome{Name: name}, obstacle: "no file is the log of an upgrade"}
+}
+
+// halved rounds up, since 0 means no limit.
+func halved(o fsmcheck.Options) fsmcheck.Options {
+	o.Steps -= o.Steps / 2
+	o.Duration -= o.Duration / 2
+	return o
+}
+
+func crossesVersions(p fsmcheck.Problem) bool {
+	return p == fsmcheck.Upgrades || p == fsmcheck.Rollbacks
+}
+
+// splitUpgrades separates the saved violations of upgrades and rollbacks from the other files.
+func splitUpgrades(files []*logfile.File) (upgrades, others []*logfile.File) {
+	for _, f := range files {
+		if crossesVersions(f.Problem) {
+			upgrades = append(upgrades, f)
+		} else {
+			others = append(others, f)
+		}
+	}
+	return upgrades, others
+}
+
+const needsOldVersion = "the log of an upgrade or a rollback needs --upgrade-from"
+
+// skipUpgrades returns the files of a corpus that can run without an old version, and an error for each other.
+func skipUpgrades(files []*logfile.File) (others []*logfile.File, skipped []error) {
+	upgrades, others := splitUpgrades(files)
+	for _, f := range upgrades {
+		skipped = append(skipped, fmt.Errorf("%s: %s", f.Name, needsOldVersion))
+	}
+	return others, skipped
+}
+
+// prepareOld builds the old version and may record its tests, unless that is done. The new version must be built.
+func (r *run) prepareOld(ctx context.Context, withTests bool) error {
+	u := r.upgrade
+	if u.checks != nil {
+		return nil
+	}
+	scratch, err := os.MkdirTemp(r.scratch, "old-")
+	if err != nil {
+		return err
+	}
+
+	r.Phase("compiling " + u.From.Given + " natively")
+	old, err := fsmbuild.BuildOld(ctx, u.From.Path, r.Dir, fsmbuild.Options{Scratch: scratch, Module: u.Module})
+	if err != nil {
+		return errors.New("--upgrade-from: " + u.From.Reword(err.Error()))
+	}
+	u.id = old.ID
+	u.outcome.Describe = r.outcome.Describe
+	u.addOldWarnings(slices.Concat(u.From.Warnings(), old.Warnings))
+	if old.Creation != r.built.Creation { // other settings may explain a difference
+		u.outcome.Caveats = append(u.outcome.Caveats, "the old machine was created by "+old.Creation)
+	}
+
+	checks := &fsmcheck.Upgrade{Old: &old.Program, FailOnRollback: u.FailOnRollback}
+	if withTests {
+		tests, err := r.recordTests(ctx, old, "the unit tests of "+u.From.Given)
+		if err != nil {
+			return err
+		}
+		checks.OldLogs = tests.Logs
+		for _, problem := range tests.Problems {
+			u.outcome.Caveats = append(u.outcome.Caveats, "in the old version, "+u.From.Reword(problem))
+		}
+	}
+	u.checks = checks
+	return nil
+}
+
+// addOldWarnings is like Outcome.addBuild for the old version.
+func (u *upgradeRun) addOldWarnings(warnings []string) {
+	o := &u.outcome
+	if len(warnings) > 0 {
+		o.Caveats = append(o.Caveats, "the old version's build gave "+display.Count(uint64(len(warnings)), "warning"))
+	}
+	for _, warning := range warnings {
+		o.notes = append(o.notes, "warning: in the old version: "+u.From.Reword(warning))
+	}
+}
+
+// searchUpgrade replays the saved violations of a corpus, and then searches. logs are those of the new version.
+func (r *run) searchUpgrade(ctx context.Context, saved []*logfile.File, logs []fsmcheck.Log) error {
+	u := r.upgrade
+	o := &u.outcome
+	r.Phase("trying the upgrade from " + u.From.Given)
+
+	for _, f := range saved {
+		if _, err := r.replayUpgrade(ctx, f); err != nil {
+			return err
+		}
+		if ctx.Err() != nil || len(o.Violations) > 0 && !u.limits.KeepGoing {
+			return nil
+		}
+	}
+
+	u.isJudged = false
+	result, err := r.judge(ctx, u.checks.Search, logs, r.followed(u.limits, o))
+	if err != nil {
+		return fmt.Errorf("the upgrade from %s: %w", u.From.Given, err)
+	}
+	o.add(result)
+	o.Interrupted = ctx.Err() != nil
+	u.isJudged = true
+	return nil
+}
+
+// replayUpgrade judges the saved violation of an upgrade or a rollback, and adds the result to that of the upgrade.
+func (r *run) replayUpgrade(ctx context.Context, f *logfile.File) (*fsmcheck.Result, error) {
+	u := r.upgrade
+	if u == nil {
+		return &fsmcheck.Result{Undecided: []string{needsOldVersion}}, nil
+	}
+	if err := r.prepareOld(ctx, false); err != nil {
+		return nil, err
+	}
+
+	// A saved rollback is a violation without --fail-on, like a saved panic.
+	checks := *u.checks
+	checks.FailOnRollback = checks.FailOnRollback || f.Problem == fsmcheck.Rollbacks
+	result, err := r.judge(ctx, checks.Replay, []fsmcheck.Log{f.Log},
+		fsmcheck.Options{Jobs: 1, FailOnPanics: u.limits.FailOnPanics})
+	if err != nil {
+		return nil, fmt.Errorf("replay %s: %w", f.Name, err)
+	}
+
+	// The caveats of one log, such as the kinds that it lacks, are not true of the whole upgrade.
+	part := *result
+	part.Caveats = nil
+	part.Undecided = nil
+	for _, reason := range result.Undecided {
+		part.Undecided = append(part.Undecided, display.Shortened(f.Name)+": "+reason)
+	}
+	u.outcome.add(&part)
+	u.outcome.Interrupted = ctx.Err() != nil
+	u.isJudged = true
+	return result, nil
+}

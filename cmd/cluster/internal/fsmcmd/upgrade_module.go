@@ -1,0 +1,199 @@
+package fsmcmd
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
+)
+
+// SetUpgrades makes Add judge the upgrades of the machines that have an old version. The target must still have their
+// old modules. It returns an error if there is no such machine for failOnRollback.
+func (s *Supplement) SetUpgrades(olds application.OldVersions, failOnRollback bool) error {
+	s.upgrades = map[string]*upgradeRun{}
+	for _, a := range s.machines() {
+		// With --data, the old version is a stored module.
+		from := olds[a.Name]
+		if from == nil && a.Old != nil {
+			from = &application.OldVersion{Given: "--data"}
+		}
+		if from == nil {
+			continue
+		}
+
+		u := newUpgradeRun(a.Name, &Upgrade{From: from, FailOnRollback: failOnRollback, Module: oldModule(a)}, s.Options)
+		u.limits.FinishRecorded = true // the limits were chosen for the module's search
+		if u.limits.Steps > 0 {
+			u.limits.Steps = max(u.limits.Steps, leastSteps)
+		}
+		if u.limits.Duration > 0 {
+			u.limits.Duration = max(u.limits.Duration, leastDuration)
+		}
+		s.upgrades[a.Name] = u
+	}
+
+	if failOnRollback && len(s.upgrades) == 0 {
+		return errors.New("--fail-on rollback is for a raft.FSM, and --upgrade-from names another program")
+	}
+	return nil
+}
+
+// oldModule returns Upgrade.Module for a.
+func oldModule(a *runner.App) *gobuild.ModuleFSM {
+	if a.Old != nil && application.IsFSM(*a.Old) {
+		return &gobuild.ModuleFSM{FSM: gostate.FSMOf(a.Old.Wasm), Arg: a.Old.Arg}
+	}
+	if a.Arg != nil { // with other arguments than those of --init, the versions would differ
+		return &gobuild.ModuleFSM{FSM: a.FSM, Arg: a.Arg}
+	}
+	return nil
+}
+
+// newModule returns the creation of the version under test.
+func newModule(a *runner.App) *gobuild.ModuleFSM {
+	if a.Old != nil && a.UpgradeArg != nil {
+		return &gobuild.ModuleFSM{FSM: a.FSM, Arg: a.UpgradeArg}
+	}
+	return &gobuild.ModuleFSM{FSM: a.FSM, Arg: a.Arg}
+}
+
+// searchesUpgrade reports whether the judge is to search the upgrade of a, if it can run.
+func (s *Supplement) searchesUpgrade(a *runner.App) bool {
+	u := s.upgrades[a.Name]
+	return u != nil && !s.isReplay && gobuild.IsPackage(u.From.Path)
+}
+
+// judgeUpgrade searches the upgrade of a. A failure leaves the other checks to run.
+func (s *Supplement) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
+	u := r.upgrade
+	u.obstacle = "the native build of the old version failed"
+	if u.cause = r.prepareOld(ctx, true); u.cause != nil {
+		return
+	}
+
+	u.obstacle = "the native run failed"
+	tests, err := r.recordTests(ctx, r.built, "the unit tests")
+	if err != nil {
+		u.cause = err
+		return
+	}
+	u.outcome.Caveats = append(u.outcome.Caveats, tests.Problems...)
+
+	saved, others := splitUpgrades(s.files[a.Name])
+	canGenerate := r.built.Program.NewGenerator != nil
+	logs := withSearched(append(plainLogs(others), tests.Logs...), s.logs[a.Name], canGenerate)
+	u.lendLogs(logs)
+	if u.cause = r.searchUpgrade(ctx, saved, logs); u.cause == nil {
+		r.outcome.Corpus += len(saved)
+	}
+}
+
+// lendLogs gives the new version's logs to an old one that has no entries, as the search of the modules does. They
+// count as generated, since no old server may have sent them.
+func (u *upgradeRun) lendLogs(logs []fsmcheck.Log) {
+	if countEntries(u.checks.OldLogs) > 0 || u.checks.Old.NewGenerator != nil || len(logs) == 0 {
+		return
+	}
+
+	// The judge is undecided unless it reaches most of them.
+	const mostLogs = 8
+	for _, log := range logs[:min(len(logs), mostLogs)] {
+		log.Entries = slices.Clone(log.Entries[:min(len(log.Entries), leastSteps/mostLogs)])
+		for i := range log.Entries {
+			log.Entries[i].IsGenerated = true
+		}
+		u.checks.OldLogs = append(u.checks.OldLogs, log)
+	}
+	u.outcome.Caveats = append(u.outcome.Caveats, "the old version had only some entries of the new one")
+}
+
+// withSearched appends to logs those of the module's search that have a further entry, as from --call or a recording.
+// Generated entries count only if the judge cannot generate its own.
+func withSearched(logs, searched []fsmcheck.Log, canGenerate bool) []fsmcheck.Log {
+	known := map[string]bool{}
+	learn := func(log fsmcheck.Log) {
+		for _, e := range log.Entries {
+			known[string(e.Data)] = true
+		}
+	}
+	for _, log := range logs {
+		learn(log)
+	}
+
+	isNew := func(e fsmcheck.Entry) bool { return !known[string(e.Data)] && !(e.IsGenerated && canGenerate) }
+	for _, log := range searched {
+		if slices.ContainsFunc(log.Entries, isNew) {
+			learn(log)
+			logs = append(logs, log)
+		}
+	}
+	return logs
+}
+
+// endUpgrade gives the upgrade of the machine of m, if it has one, what the whole native run has shown.
+func (s *Supplement) endUpgrade(m *merger) {
+	u := s.upgrades[m.app.Name]
+	if u == nil {
+		return
+	}
+
+	u.outcome.LogNote = m.outcome.LogNote
+
+	// The judge is undecided about any machine that cannot run in the sandbox. That must not fail its module's search.
+	cannotRun := !s.isReplay && !s.Interrupted && !m.onlyUpgrade && m.outcome.cannotRun()
+	switch {
+	case u.isJudged && cannotRun && len(u.outcome.Undecided) > 0:
+		u.isJudged = false
+		u.obstacle = "the machine does not run natively"
+		u.cause = errors.New(strings.Join(u.outcome.Undecided, "; "))
+	case u.isJudged && !s.isReplay:
+	case u.From.Path != "" && !gobuild.IsPackage(u.From.Path):
+		u.obstacle = noSource
+	case s.Interrupted || m.obstacle != "" && u.cause == nil:
+		u.obstacle = m.obstacle
+		u.cause = nil // the merger notes it
+	}
+}
+
+// cannotRun reports whether the judge has lost at least half of its logs to crashes, hangs or the sandbox.
+func (o *Outcome) cannotRun() bool {
+	return len(o.Violations) == 0 && len(o.Undecided) > 0 && o.Stats.Lost >= o.Stats.Judged
+}
+
+// addUpgrades adds the upgrades of all machines to the result.
+func (s *Supplement) addUpgrades(result *runner.Result) {
+	var upgrades []*upgradeRun
+	for _, a := range s.machines() {
+		if u := s.upgrades[a.Name]; u != nil {
+			u.outcome.isReplay = s.isReplay
+			upgrades = append(upgrades, u)
+		}
+	}
+	addUpgrades(result, s.isReplay, upgrades...)
+}
+
+// UnusableOld returns the error of an old version that Add could not build natively, and that has no module either.
+func (s *Supplement) UnusableOld() error {
+	for _, a := range s.machines() {
+		if u := s.upgrades[a.Name]; u != nil && u.From.Unbuilt != nil && u.checks == nil && u.cause != nil {
+			return u.cause
+		}
+	}
+	return nil
+}
+
+// UnbuiltIDs returns the hashes of the old versions that Add has built natively, and that have no module.
+func (s *Supplement) UnbuiltIDs() (ids [][]byte) {
+	for _, a := range s.machines() {
+		if u := s.upgrades[a.Name]; u != nil && u.From.Unbuilt != nil && u.id != "" {
+			ids = append(ids, []byte(u.id))
+		}
+	}
+	return ids
+}

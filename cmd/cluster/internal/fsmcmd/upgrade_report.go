@@ -1,0 +1,108 @@
+package fsmcmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// addUpgrades adds the outcomes of upgrades to the result of all other checks.
+func addUpgrades(r *runner.Result, isReplay bool, upgrades ...*upgradeRun) {
+	var verdicts []runner.FSMUpgrade
+	for _, u := range upgrades {
+		verdicts = append(verdicts, u.verdict())
+		if !isReplay { // which reports the failures of each file
+			u.addFailures(r)
+		}
+		r.Notes = union(escaped(u.notes()), r.Notes)
+	}
+	r.AddFSMUpgrades(verdicts)
+}
+
+func (u *upgradeRun) addFailures(r *runner.Result) {
+	o := &u.outcome
+	violations := o.failures(o.Violations)
+	r.Violations = append(violations, r.Violations...)
+	r.Warnings = append(o.failures(o.Warnings), r.Warnings...)
+	r.Seconds += o.Stats.Elapsed.Seconds()
+	r.Interrupted = r.Interrupted || o.Interrupted
+	if len(violations) == 0 {
+		return
+	}
+
+	if r.Verdict == runner.Undecided {
+		r.Notes = append(r.Notes, "note: apart from the upgrade, "+r.Terms.Render(r.Wording()))
+	}
+	r.Overrule(runner.Violation, violations[0].Wording())
+}
+
+func (u *upgradeRun) verdict() runner.FSMUpgrade {
+	o := &u.outcome
+	v := runner.FSMUpgrade{Canister: o.Name, From: u.From.String(), Steps: o.Stats.Entries}
+	subject := fmt.Sprintf("the upgrade of %s from %s", o.Name, u.From)
+
+	switch reasons := o.whyUndecided(); {
+	case len(o.Violations) > 0:
+		v.Verdict = runner.Violation
+		v.Summary = subject + " has " + display.Count(uint64(len(o.Violations)), "violation")
+	case !u.isJudged:
+		v.Verdict = runner.NotTried
+		v.Summary = fmt.Sprintf("no old snapshot was tried in %s (%s)", subject, u.obstacle)
+		if u.FailOnRollback {
+			v.Verdict = runner.Undecided
+			v.Summary += ", so --fail-on rollback judged nothing"
+		} else if u.From.Unbuilt != nil && !o.isReplay {
+			v.Verdict = runner.Undecided
+			v.Summary += ", and the old version cannot run as a module"
+		}
+	case len(reasons) > 0:
+		v.Verdict = runner.Undecided
+		v.Summary = subject + " is undecided: " + strings.Join(reasons, "; ")
+	default:
+		v.Verdict = runner.Held
+		v.Summary = fmt.Sprintf("%s held with old snapshots and logs, in %s%s", subject,
+			display.Count(o.Stats.Entries, "step"), u.reservations())
+	}
+	return v
+}
+
+// reservations returns the end of the summary of an upgrade that held, from ", but" on, or "".
+func (u *upgradeRun) reservations() string {
+	clauses := slices.Clone(u.outcome.Caveats)
+	if n := len(u.outcome.Warnings); n > 0 {
+		clauses = slices.Insert(clauses, 0, "it has "+display.Count(uint64(n), "warning"))
+	}
+	if len(clauses) == 0 {
+		return ""
+	}
+	return ", but " + strings.Join(clauses, ", and ")
+}
+
+// notes returns the lines for what the verdict on the upgrade leaves out.
+func (u *upgradeRun) notes() []string {
+	o := &u.outcome
+	notes := slices.Clone(o.notes)
+	verdict := u.verdict().Verdict
+
+	var clauses []string
+	if u.cause != nil {
+		clauses = append(clauses, strings.Join(strings.Fields(u.cause.Error()), " "))
+	}
+	if verdict == runner.Violation {
+		clauses = append(clauses, o.Undecided...)
+	}
+	if verdict != runner.Held {
+		clauses = append(clauses, o.Caveats...)
+	}
+	for _, clause := range clauses {
+		notes = append(notes, "note: the upgrade of "+o.Name+": "+clause)
+	}
+
+	if o.LogNote != "" && (verdict != runner.Held || len(o.Warnings) > 0) {
+		notes = append(notes, o.LogNote)
+	}
+	return notes
+}

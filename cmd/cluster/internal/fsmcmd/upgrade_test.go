@@ -1,0 +1,151 @@
+package fsmcmd
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
+)
+
+func TestUpgradeHasItsOwnVerdict(t *testing.T) {
+	lost := fsmcheck.Result{Violations: []*fsmcheck.Violation{
+		{Problem: fsmcheck.Upgrades, Key: "lost", Headline: "values are lost", Generated: []int{1}}}}
+	clock := fsmcheck.Result{Violations: []*fsmcheck.Violation{{Key: "clock", Headline: "Apply reads the clock"}}}
+	open := fsmcheck.Result{Undecided: []string{"no entry succeeded"}}
+
+	for _, c := range []struct {
+		name            string
+		upgrade, others fsmcheck.Result
+		want            runner.Verdict
+		summary, note   string
+	}{
+		{name: "both hold", upgrade: fsmcheck.Result{Notes: []string{"old nodes refuse \x1b"}}, want: runner.Held,
+			summary: ". The upgrade of kv from ./old held with old snapshots", note: `note: old nodes refuse \x1b`},
+		{name: "caveat", upgrade: fsmcheck.Result{Caveats: []string{"no tests"}}, want: runner.Held,
+			summary: "steps, but no tests"},
+		{name: "undecided", upgrade: open, want: runner.Undecided, summary: "./old is undecided: no entry succeeded",
+			note: "apart from the upgrade, no check failed"},
+		{name: "others undecided", others: open, want: runner.Undecided, note: "from ./old held"},
+		{name: "other violation", others: clock, want: runner.Violation, summary: "clock", note: "from ./old held"},
+		{name: "undecided and other violation", upgrade: open, others: clock, want: runner.Violation,
+			note: "./old is undecided"},
+		{name: "violation", upgrade: lost, want: runner.Violation, summary: "values are lost"},
+		{name: "both fail", upgrade: lost, others: clock, want: runner.Violation, summary: "values are lost"},
+	} {
+		c.upgrade.Stats = judged
+		c.others.Stats = judged
+		u := newUpgradeRun("kv", &Upgrade{From: &application.OldVersion{Given: "./old"}}, fsmcheck.Options{})
+		u.outcome.add(&c.upgrade)
+		u.isJudged = true
+
+		r := (&Outcome{Name: "kv", Result: c.others}).Report()
+		addUpgrades(r, false, u)
+		r.Arrange()
+		notes := strings.Join(r.Notes, "\n")
+		if r.Verdict != c.want || !strings.Contains(r.Summary, c.summary) || !strings.Contains(notes, c.note) {
+			t.Errorf("%s: got %s: %s\n%s", c.name, r.Verdict, r.Summary, notes)
+		}
+	}
+}
+
+func TestUpgradeThatCannotRunNatively(t *testing.T) {
+	for _, c := range []struct {
+		name           string
+		old            application.OldVersion
+		failOnRollback bool
+		want           runner.Verdict
+		why            string
+	}{
+		{name: "flag", old: application.OldVersion{Path: "."}, want: runner.Held, why: "(--no-unit-tests)"},
+		{name: "file", old: application.OldVersion{Path: "old.wasm"}, want: runner.Held, why: noSource},
+		{name: "rollback", old: application.OldVersion{Path: "."}, failOnRollback: true, want: runner.Undecided},
+		{name: "no module either", old: application.OldVersion{Path: ".", Unbuilt: errors.New("cgo")},
+			want: runner.Undecided},
+	} {
+		s := newSupplement("kv")
+		if err := s.SetUpgrades(application.OldVersions{"kv": &c.old}, c.failOnRollback); err != nil {
+			t.Fatal(err)
+		}
+
+		r := s.Add(nil, &runner.Result{Verdict: runner.Held})
+		_, rest, says := strings.Cut(strings.ToLower(r.Summary), "no old snapshot was tried")
+		if r.Verdict != c.want || !says || !strings.Contains(rest, c.why) {
+			t.Errorf("%s: got %s: %s", c.name, r.Verdict, r.Summary)
+		}
+	}
+
+	if err := newSupplement("kv").SetUpgrades(application.OldVersions{"other": {}}, true); err == nil {
+		t.Error("--fail-on rollback is accepted without the old version of a machine")
+	}
+}
+
+func TestUndecidedUpgradeOfAModule(t *testing.T) {
+	for want, others := range map[runner.Verdict]fsmcheck.Result{
+		runner.Undecided: {Stats: judged},
+		runner.NotTried:  {Undecided: []string{"Apply hangs"}, Stats: fsmcheck.Stats{Lost: 3}},
+	} {
+		s := newSupplement("kv")
+		if err := s.SetUpgrades(application.OldVersions{"kv": {Path: "."}}, false); err != nil {
+			t.Fatal(err)
+		}
+		u := s.upgrades["kv"]
+		u.isJudged = true
+		u.outcome.Undecided = []string{"no entry succeeded"}
+
+		s.endUpgrade(newMerger(nil, Outcome{Result: others}))
+		if got := u.verdict(); got.Verdict != want {
+			t.Errorf("got %+v, want %s", got, want)
+		}
+	}
+}
+
+func TestDirectiveOfAnUpgradeIsStaleOnlyAfterOne(t *testing.T) {
+	set := accept.NewSet([]accept.Directive{{Finding: accept.Finding{Check: accept.Upgrade, Subject: "values"}}})
+	r := &runner.Result{Accepted: []*accept.Set{set}}
+	if got := r.CountAccepted(true); got != "" {
+		t.Errorf("without an upgrade: %q", got)
+	}
+
+	r.FSMUpgrades = []runner.FSMUpgrade{{Verdict: runner.Held}}
+	if got := r.CountAccepted(true); !strings.Contains(got, "nothing matches") {
+		t.Errorf("with an upgrade: %q", got)
+	}
+}
+
+func TestCorpusSkipsAnUpgradeWithoutTheOldVersion(t *testing.T) {
+	dir := testfiles.Write(t, map[string]string{"log.txt": "lockstep-log 1\nproblem rollback\ncommand\n"})
+
+	s := newSupplement("kv")
+	s.TakeCorpus(dir)
+	native := &run{Search: &Search{Corpus: dir}}
+	if files, err := native.readFiles(); files != nil || err != nil {
+		t.Errorf("read %v, %v", files, err)
+	}
+
+	for _, r := range []*runner.Result{s.Add(nil, &runner.Result{Verdict: runner.Held}), native.outcome.Report()} {
+		if r.CorpusFiles.NotRunnable != 1 || !strings.Contains(strings.Join(r.Notes, "\n"), needsOldVersion) {
+			t.Errorf("got %+v, %q", r.CorpusFiles, r.Notes)
+		}
+	}
+}
+
+func TestUpgradeGetsTheSearchsFurtherEntries(t *testing.T) {
+	tests := []fsmcheck.Log{{Name: "test", Entries: []fsmcheck.Entry{{Data: []byte("a")}}}}
+	searched := []fsmcheck.Log{tests[0], {Name: "call", Entries: []fsmcheck.Entry{{Data: []byte("b")}}},
+		{Name: "generated", Entries: []fsmcheck.Entry{{Data: []byte("c"), IsGenerated: true}}}}
+
+	for canGenerate, want := range map[bool]string{true: "test call ", false: "test call generated "} {
+		got := ""
+		for _, log := range withSearched(tests, searched, canGenerate) {
+			got += log.Name + " "
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
