@@ -1,7 +1,6 @@
 package fsmcheck
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -19,7 +18,7 @@ func (p *pair) pursueAll(found []*mismatch) {
 
 		// A finding must not seem to need generated entries.
 		if s := p.withoutGenerated(m.script); len(s.entries) < len(m.script.entries) {
-			x := p.exchange(s, settings{})
+			x := p.exchange(s)
 			p.forgetLoss()
 			p.pursueAll(x.found)
 		}
@@ -38,29 +37,35 @@ func (p *pair) withoutGenerated(s script) script {
 	return s
 }
 
-// pursue confirms a mismatch, shrinks it, and enters it into the ledger.
+// pursue shrinks a mismatch, confirms it, and enters it into the ledger.
 func (p *pair) pursue(m *mismatch) {
-	confirmed, isNoise := p.confirm(m)
-	headline := headlineOf([]*mismatch{m})
-	switch {
-	case isNoise, p.loss() != nil:
-		return
-	case confirmed == nil:
-		p.ledger.giveUp(m, "this was seen, but did not recur: "+headline)
-		return
-	case confirmed.denial() != "":
-		p.ledger.giveUp(m, headline+deniedClause(confirmed.denial()))
+	if p.isOnlyNoise(m) {
 		return
 	}
 
-	if shrunk := p.shrink(confirmed); shrunk != confirmed {
-		shrunk, _ = p.confirm(shrunk)
-		confirmed = cmp.Or(shrunk, confirmed)
+	// New processes are slow, so the whole log gets them only if the shortest does not recur.
+	var confirmed *mismatch
+	if shrunk := p.shrink(m); shrunk != m && !p.isOnlyNoise(shrunk) {
+		confirmed = p.confirm(shrunk)
+	} else if shrunk != m && p.isOnlyNoise(m) {
+		return
 	}
-	all := confirmed.withOthers()
-	v := p.describe(all)
-	v.ShrunkFrom = m.script.commands()
-	p.ledger.add(all, v)
+	if confirmed == nil {
+		confirmed = p.confirm(m)
+	}
+
+	switch headline := headlineOf([]*mismatch{m}); {
+	case p.loss() != nil:
+	case confirmed == nil:
+		p.ledger.giveUp(m, "this was seen, but did not recur: "+headline)
+	case confirmed.denial() != "":
+		p.ledger.giveUp(m, headline+deniedClause(confirmed.denial()))
+	default:
+		all := confirmed.withOthers()
+		v := p.describe(all)
+		v.ShrunkFrom = m.script.commands()
+		p.ledger.add(all, v)
+	}
 }
 
 // denial is like finding.denial.
@@ -73,7 +78,7 @@ func (m *mismatch) denial() string {
 
 // repeat judges a script, and returns the mismatch that is like m, or nil.
 func (p *pair) repeat(m *mismatch, s script) *mismatch {
-	x := p.exchange(s, settings{})
+	x := p.exchangeUntil(m.rule.stage, s, settings{})
 	p.forgetLoss()
 
 	i := slices.IndexFunc(x.found, func(other *mismatch) bool { return other.rule == m.rule && other.key() == m.key() })
@@ -83,13 +88,8 @@ func (p *pair) repeat(m *mismatch, s script) *mismatch {
 	return x.found[i]
 }
 
-// confirm returns m as it appears again, or nil. A violation must do so with each machine in a new process. isNoise is
-// set if m is gone after a version has been found to differ from itself.
-func (p *pair) confirm(m *mismatch) (confirmed *mismatch, isNoise bool) {
-	if m.failure == "" {
-		p.learnNoise(m.script)
-	}
-
+// confirm returns m as it appears again, or nil. A violation must do so with each machine in a new process.
+func (p *pair) confirm(m *mismatch) (confirmed *mismatch) {
 	recur := func() {
 		confirmed = m
 		for n := 0; n < recurrences && confirmed != nil; n++ {
@@ -101,7 +101,7 @@ func (p *pair) confirm(m *mismatch) (confirmed *mismatch, isNoise bool) {
 	} else {
 		recur()
 	}
-	return confirmed, confirmed == nil && m.failure == "" && len(p.noise) > 0
+	return confirmed
 }
 
 // shrink returns m with fewer entries, or m.

@@ -34,13 +34,21 @@ type exchange struct {
 }
 
 // exchange judges a script. Each stage runs only if no mismatch of an earlier one would make it fail too.
-func (p *pair) exchange(s script, how settings) *exchange {
+func (p *pair) exchange(s script) *exchange { return p.exchangeUntil(inRollback, s, settings{}) }
+
+// exchangeUntil is like exchange, but may leave out the stages after the given one.
+func (p *pair) exchangeUntil(last upgradeStage, s script, how settings) *exchange {
 	x := p.newExchange(s, how)
-	if !x.replayOldLog() {
+	if !x.replayOldLog() || last == inOldLog {
 		return x
 	}
-	if states := x.restoreSnapshots(); states != nil {
-		x.compareStates(states)
+	states := x.restoreSnapshots()
+	if states == nil {
+		return x
+	}
+
+	x.compareStates(states)
+	if last != atUpgrade {
 		x.goOn(states)
 	}
 	return x

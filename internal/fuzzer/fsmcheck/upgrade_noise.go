@@ -55,16 +55,25 @@ func (x *exchange) noteReads(run *result) {
 	}
 }
 
-// learnNoise finds the places in which a version differs from itself on a script. That is no fault of the upgrade.
-func (p *pair) learnNoise(s script) {
-	base := p.exchange(s, settings{})
+// isOnlyNoise reports whether m lies where a version differs from itself. That is no fault of the upgrade.
+func (p *pair) isOnlyNoise(m *mismatch) bool {
+	if m.failure != "" {
+		return false
+	}
+	p.learnNoise(m)
+	return len(p.noise) > 0 && p.repeat(m, m.script) == nil
+}
+
+// learnNoise adds the places that differ if the script of m runs in other processes, or with a varied source.
+func (p *pair) learnNoise(m *mismatch) {
+	base := p.exchangeUntil(m.rule.stage, m.script, settings{})
 	p.old.stopProcess()
 	p.new.stopProcess()
 
 	var found []noisyPlace
 	for _, how := range append([]settings{{}}, base.reads...) {
 		p.forgetLoss()
-		for at, other := range p.exchange(s, how).observed {
+		for at, other := range p.exchangeUntil(m.rule.stage, m.script, how).observed {
 			for _, d := range image.Distinct(cmp.Or(base.observed[at], other), other) {
 				found = append(found, noisyPlace{at.group, d.Kind})
 			}

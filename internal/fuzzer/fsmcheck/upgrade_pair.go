@@ -108,9 +108,9 @@ func (p *pair) judgeLog(j job) error {
 // judgeScript runs the exchange of a script, and reports its mismatches.
 func (p *pair) judgeScript(s script) *exchange {
 	p.noise = map[noisyPlace]bool{}
-	x := p.exchange(s, settings{})
+	x := p.exchange(s)
 	if p.loss() == nil && p.isolateIfShared() {
-		x = p.exchange(s, settings{})
+		x = p.exchange(s)
 	}
 
 	// What was found before a loss still counts.
