@@ -30,6 +30,8 @@ func Rewrite(m *Image, change func(field string, value *Image) *Image) *Image {
 			name := ""
 			if m.Form == Record {
 				name = m.owner + p.Name
+			} else if strings.HasPrefix(field, JSONOwner) { // an inner object may be a struct too
+				name = JSONOwner + "." + strings.Trim(p.Name, `["]`)
 			}
 			if p.Image = rewrite(name, p.Image); p.Image != nil {
 				parts = append(parts, p)
@@ -99,7 +101,8 @@ func jsonImage(value any, object Form) *Image {
 			if object == Record {
 				p.Name = "." + name
 			}
-			if !p.Zero {
+			inner, isObject := member.(map[string]any)
+			if mayBeInSet := object == Table && isObject && len(inner) == 0; mayBeInSet || !p.Zero {
 				parts = append(parts, p)
 			}
 		}

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// EachValue calls visit for each string, number, flag and time in a, and for each key that is a string. The value is in
+// EachValue calls visit for each string, number, flag and time in a, and for each key of a map. The value is in
 // Before. After is the value that b has at that path, whatever its type, or nil. So a and b may be of two programs, and
 // b may be nil. A shared object is visited at its first path.
 func EachValue(a, b *Image, visit func(Difference)) {
@@ -58,14 +58,17 @@ func partFinder(m *Image) func(i int, name string) *Image {
 	return func(_ int, name string) *Image { return byName[name] }
 }
 
-// visitKey visits the key of an element, if that is a string. A key in JSON may be the name of a field, and is left out.
+// visitKey visits the key of an element. A key in JSON may be the name of a field, and is left out.
 func visitKey(element Difference, name string, visit func(Difference)) {
-	key, err := strconv.Unquote(strings.TrimSuffix(strings.TrimPrefix(name, "["), "]"))
-	if err != nil || strings.HasPrefix(element.Field, JSONOwner) {
+	text, isKey := strings.CutPrefix(strings.TrimSuffix(name, "]"), "[")
+	if !isKey || strings.HasPrefix(element.Field, JSONOwner) {
 		return
 	}
 
-	element.Before = NewLeaf(Quoted, key, key == "")
+	element.Before = NewLeaf(Leaf, text, false)
+	if key, err := strconv.Unquote(text); err == nil {
+		element.Before = NewLeaf(Quoted, key, key == "")
+	}
 	if element.After != nil {
 		element.After = element.Before
 	}
