@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -44,7 +45,8 @@ type upgradeLedger struct {
 	failOnRollback bool
 
 	// valid has the data of the commands that the old version has accepted at least once.
-	valid map[string]bool
+	valid       map[string]bool
+	learnsValid sync.Once
 	// usedNewLogs counts the given logs of the new version that have followed an upgrade.
 	usedNewLogs int
 	// refusedByOld has the kinds of the new entries that only the old version has refused.
@@ -155,12 +157,18 @@ func (l *upgradeLedger) allCaveats() []string {
 		return caveats
 	}
 
-	var lacking []string
+	var lacking, lackingLater []string
 	for _, k := range l.kindsWithoutSuccess() {
 		lacking = append(lacking, k.Name)
 	}
+	for _, k := range l.newer.kindsWithoutSuccess() {
+		if !slices.Contains(lacking, k.Name) {
+			lackingLater = append(lackingLater, k.Name)
+		}
+	}
 	unused := s.Given - s.Reached + len(l.newer.given) - l.usedNewLogs
-	add(lacking != nil, "no old snapshot followed a successful "+listOf(lacking))
+	add(lacking != nil, "never succeeded before the upgrade: "+listOf(lacking))
+	add(lackingLater != nil, "never succeeded after the upgrade: "+listOf(lackingLater))
 	add(s.Given == 0, "all old entries were generated")
 	add(unused > 0, fmt.Sprintf("%d of the recorded logs met no upgrade in time", unused))
 	add(len(l.newer.given) == 0 && !l.newer.canGenerate(), "no entry of the new version followed the upgrade")
@@ -181,6 +189,19 @@ func (l *upgradeLedger) learnValid(entries []entry, run *result) {
 	for _, e := range entries {
 		if a, isApplied := run.applied[e.index]; isApplied && !a.failed && !e.membership {
 			l.valid[string(e.data)] = true
+		}
+	}
+}
+
+// countLater enters the kinds of command that have succeeded in a run after the upgrade.
+func (l *upgradeLedger) countLater(entries []entry, run *result) {
+	l.newer.mu.Lock()
+	defer l.newer.mu.Unlock()
+	for _, e := range entries {
+		for _, k := range l.newer.kindsOf(e, run) {
+			if !run.applied[e.index].failed {
+				l.newer.kinds[k].Succeeded++
+			}
 		}
 	}
 }

@@ -63,7 +63,7 @@ func (p *pair) newExchange(s script, how settings) *exchange {
 func (x *exchange) oldLog() script { return x.script.upTo(x.script.cut) }
 
 // upTo returns the script of the first n entries.
-func (s script) upTo(n int) script { return s.without(n, len(s.entries)) }
+func (s script) upTo(n int) script { return script{entries: s.entries[:n:n], cut: min(s.cut, n)} }
 
 // runFrom restores a snapshot into a new machine unless it is nil, and applies the entries of the script in the range
 // [from, to). It then reads the state, and takes a snapshot.
@@ -135,7 +135,7 @@ func (l *ledger) avoid(s script, e *protocol.Entry) {
 
 // loseTo ends the log at a failure that the other version has no part in.
 func (x *exchange) loseTo(v *version, f *failure) {
-	v.lose(&loss{reason: fmt.Sprintf("in the %s version alone, %s", v.name, v.failureText(f))})
+	v.lose(&loss{reason: fmt.Sprintf("in the %s version, %s", v.name, v.failureText(f))})
 }
 
 // replayOldLog applies the old log on both versions. It removes the entries whose outcomes differ, and reports whether
@@ -177,9 +177,12 @@ func (x *exchange) replayOldLog() bool {
 // isAtEntry reports whether the application of an entry has failed. f may be nil.
 func (f *failure) isAtEntry() bool { return f != nil && f.entry >= 0 }
 
+// mayWaitForServer reports whether a call has hung on a channel. f may be nil.
+func (f *failure) mayWaitForServer() bool { return f != nil && f.blocked != nil && f.blocked.OnChannel }
+
 // blameOldEntry adds the failure of the new version at an entry that the old one has applied.
 func (x *exchange) blameOldEntry(f *failure) {
-	if f.blocked != nil && f.blocked.OnChannel { // it may wait for the server
+	if f.mayWaitForServer() {
 		return
 	}
 
@@ -198,9 +201,12 @@ func (x *exchange) haveBothSaved() bool {
 	x.old.noteChanges(x.original)
 	x.new.noteChanges(x.replayed)
 
-	if f := x.original.failure; f != nil {
-		x.loseTo(x.old, f)
-	} else if f := x.replayed.failure; f != nil {
+	switch f := x.replayed.failure; {
+	case x.original.failure != nil:
+		x.loseTo(x.old, x.original.failure)
+	case f.mayWaitForServer():
+		x.loseTo(x.new, f)
+	case f != nil:
 		x.add(x.failureOf(x.new, oldLogFails, f).unusualIf(x.hasUntested(x.script)))
 	}
 	return x.original.saved() != nil && x.replayed.saved() != nil
@@ -229,6 +235,8 @@ func (x *exchange) restoreSnapshots() *states {
 	case x.loss() != nil:
 	case s.fromOld.state == nil && s.own.state == nil:
 		x.loseTo(x.old, s.own.failure)
+	case s.fromOld.failure.mayWaitForServer():
+		x.loseTo(x.new, s.fromOld.failure)
 	case s.fromOld.state == nil:
 		x.add(x.failureOf(x.new, oldSnapshotFails, s.fromOld.failure))
 	case s.fromNew.state == nil:

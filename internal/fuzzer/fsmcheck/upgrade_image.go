@@ -122,21 +122,29 @@ func (p *pair) learnStamps() {
 	p.forgetLoss()
 }
 
-// isStamp reports whether the same two values differ without any entry. A row that one side lacks is data.
+// isStamp reports whether the same two values differ without any entry.
 func (v *version) isStamp(d image.Difference) bool {
-	hasBoth := func(d image.Difference) bool { return d.Before != nil && d.After != nil }
-	return hasBoth(d) && slices.ContainsFunc(v.stamps, func(stamp image.Difference) bool {
-		return hasBoth(stamp) && stamp.Path == d.Path && stamp.Before.Sum == d.Before.Sum && stamp.After.Sum == d.After.Sum
+	isSame := func(a, b *image.Image) bool { return a == b || a != nil && b != nil && a.Sum == b.Sum }
+	return slices.ContainsFunc(v.stamps, func(stamp image.Difference) bool {
+		return stamp.Path == d.Path && isSame(stamp.Before, d.Before) && isSame(stamp.After, d.After)
 	})
 }
 
-// isReencoded guesses whether two binary strings may hold one value. A new field makes a row longer in most formats.
-func isReencoded(d image.Difference) bool {
-	const longestNumber = 8
-	isRow := func(m *image.Image) bool {
-		return m != nil && m.Form == image.Quoted && len(m.Text) > longestNumber && !isPlainText(m.Text)
+// isReencoded guesses whether two rows hold one value in different bytes, which the verdict then mentions. A new field
+// makes a row longer in most binary formats.
+func (p *pair) isReencoded(d image.Difference) bool {
+	hasOtherLength := isBinaryRow(d.Before) && isBinaryRow(d.After) && len(d.Before.Text) != len(d.After.Text)
+	isJSON := func(m *image.Image) bool { return d.Stored && m != nil && m.Form == image.Record }
+	hasOtherFormat := isJSON(d.Before) && isBinaryRow(d.After) || isBinaryRow(d.Before) && isJSON(d.After)
+	if hasOtherLength || hasOtherFormat {
+		p.ledger.caveat("some binary rows or replies were not compared, since the versions seem to encode them differently")
 	}
-	return isRow(d.Before) && isRow(d.After) && len(d.Before.Text) != len(d.After.Text)
+	return hasOtherLength || hasOtherFormat
+}
+
+func isBinaryRow(m *image.Image) bool {
+	const longestNumber = 8
+	return m != nil && m.Form == image.Quoted && len(m.Text) > longestNumber && !isPlainText(m.Text)
 }
 
 func isPlainText(text string) bool {
@@ -162,13 +170,14 @@ func isUnknownName(d image.Difference, ownTexts func() string) bool {
 	return !strings.HasSuffix(d.Path, "]") && !strings.Contains(ownTexts(), `"`+member+`":`)
 }
 
-// textsOf returns the values in an image that are not zero. m may be nil.
+// textsOf returns the values in an image that are not zero, and the names of their buckets. m may be nil.
 func textsOf(m *image.Image) (texts []string) {
 	if m != nil {
 		image.EachValue(m, nil, func(d image.Difference) {
 			if !d.Before.Zero {
 				texts = append(texts, d.Before.Text)
 			}
+			texts = append(texts, tableName.FindAllString(d.Kind, -1)...)
 		})
 	}
 	return texts

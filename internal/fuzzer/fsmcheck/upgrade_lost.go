@@ -50,8 +50,7 @@ func (x *exchange) findLostValues(s *states) {
 		return
 	}
 
-	returns := map[string]bool{}
-	image.EachValue(s.own.state, s.roundTrip.state, func(d image.Difference) { returns[d.Path] = isKept(d) })
+	returns := keptPaths(s.own, s.roundTrip)
 	texts := slices.Concat(textsOf(s.fromOld.raw), textsOf(s.fromOld.state), textsOf(s.roundTrip.state))
 	if x.new.hasUnreadState() {
 		texts = append(texts, string(s.fromOld.saved))
@@ -59,19 +58,36 @@ func (x *exchange) findLostValues(s *states) {
 	kept, sent := vocabularyOf(texts...), x.logVocabulary()
 
 	// Restore may make up values of its own, which learnNoise finds.
-	x.observe(x.old.name, "own", s.own.state, s.own.state)
+	x.observe(x.old.name, ownRole, s.own.state)
+
+	type place struct {
+		rule *upgradeRule
+		kind string
+	}
+	counts := map[place]int{}
 	image.EachValue(s.own.state, s.fromOld.state, func(d image.Difference) {
 		isData := !d.Before.Zero && !x.constants[d.Before.Text] && !x.old.own.has(d) && isPlainText(d.Before.Text)
-		if !isData || isKept(d) || returns[d.Path] {
+		if !isData || isKept(d) || returns[d.Path] || counts[place{dataIsLost, d.Kind}] == image.MaxOfKind {
 			return
 		}
-		if r := ruleOfLoss(d, kept, sent); r != nil && !x.isNoise(x.old.name, d) {
+		r := ruleOfLoss(d, kept, sent)
+		if r != nil && counts[place{r, d.Kind}] < image.MaxOfKind && !x.isNoise(x.old.name, d) {
+			counts[place{r, d.Kind}]++
 			x.add(x.differenceOf(r, d))
 		}
 	})
 }
 
 func isKept(d image.Difference) bool { return d.After != nil && d.After.Text == d.Before.Text }
+
+// keptPaths returns the set of the paths at which b has the value of a.
+func keptPaths(a, b *restoration) map[string]bool {
+	paths := map[string]bool{}
+	if a.state != nil {
+		image.EachValue(a.state, b.state, func(d image.Difference) { paths[d.Path] = isKept(d) })
+	}
+	return paths
+}
 
 // ruleOfLoss judges a value that is not at its old place. It returns nil if the value seems to have moved.
 func ruleOfLoss(d image.Difference, kept, sent vocabulary) *upgradeRule {
@@ -104,20 +120,38 @@ func (x *exchange) compareUnread(s *states) {
 	d := image.Difference{Path: bytesArea, Kind: bytesArea,
 		Before: image.NewLeaf(image.Quoted, string(a), false), After: image.NewLeaf(image.Quoted, string(b), false)}
 
-	// Compressed bytes have short words by chance.
-	const shortest = 4
-	isText := isPlainText(string(b))
-	sent, old, kept := x.logVocabulary(), vocabularyOf(string(x.original.saved())), vocabularyOf(string(a))
-	for _, word := range wordsOf(string(b)) {
-		if (isText || len(word) >= shortest) && sent.words[word] && old.words[word] && !kept.contains(word) {
-			m := x.differenceOf(stateDiffers, d)
-			m.lines = append(m.lines, fmt.Sprintf("%q is in the old snapshot, and is lost", word))
-			x.add(m)
-			s.hasDiverged = true
-			return
-		}
+	if word := x.lostWord(d, string(x.original.saved())); word != "" {
+		m := x.differenceOf(stateDiffers, d)
+		m.lines = append(m.lines, fmt.Sprintf("%q is in the old snapshot, and is lost", word))
+		x.add(m)
+		s.hasDiverged = true
+		return
 	}
 
 	x.ledger.caveat("snapshots differed after the upgrade, in state that cannot be read")
 	x.add(x.differenceOf(encodingDiffers, d))
+}
+
+// lostWord returns a word of the commands and of the old bytes that only d.After has, or "". It shows a loss in bytes of
+// an unknown format.
+func (x *exchange) lostWord(d image.Difference, old string) string {
+	// Binary data has short words by chance.
+	const shortest = 4
+	isText := isPlainText(d.After.Text)
+	sent, had, kept := x.logVocabulary(), vocabularyOf(old), vocabularyOf(d.Before.Text)
+	for _, word := range wordsOf(d.After.Text) {
+		if (isText || len(word) >= shortest) && sent.words[word] && had.words[word] && !kept.contains(word) {
+			return word
+		}
+	}
+	return ""
+}
+
+// isMigratedWithLoss reports whether the new version has rewritten a binary row of an old snapshot, and lost a word.
+func (x *exchange) isMigratedWithLoss(s *states, d image.Difference) bool {
+	if !isBinaryRow(d.Before) || !isBinaryRow(d.After) {
+		return false
+	}
+	old := textsOf(s.own.raw)
+	return !slices.Contains(old, d.Before.Text) && x.lostWord(d, strings.Join(old, "\n")) != ""
 }

@@ -24,6 +24,8 @@ type mismatch struct {
 	// failure describes a call that has failed, and lines the values that differ.
 	failure string
 	lines   []string
+	// hint is further advice, or "".
+	hint string
 
 	// script shows it, and answers has the old version's replies before the upgrade.
 	script  script
@@ -111,6 +113,8 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	}
 	if m.isUnusual {
 		v.Advice = []string{unusualAdvice}
+	} else if m.hint != "" {
+		v.Advice = append(v.Advice, m.hint)
 	}
 
 	// Each field gets a line before any gets its second.

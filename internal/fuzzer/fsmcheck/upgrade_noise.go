@@ -1,7 +1,6 @@
 package fsmcheck
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
@@ -14,8 +13,29 @@ type observation struct {
 	side        int
 }
 
-// noisyPlace is a Kind in the images of a group.
-type noisyPlace struct{ group, kind string }
+// The roles of the comparisons in an exchange.
+const (
+	ownRole, upgradeRole, laterRole = "own", "upgrade", "later"
+	rollbackRole, roundTripRole     = "rollback", "round trip"
+)
+
+// isMigrated reports whether the image follows from the new version's Restore of an old snapshot.
+func (o observation) isMigrated() bool {
+	if o.side == 0 {
+		return o.role == upgradeRole || o.role == laterRole
+	}
+	return o.role == roundTripRole
+}
+
+// noisyPlace is a Kind in the images of a group. Rows whose values vary can still be missed, so that is another place.
+type noisyPlace struct {
+	group, kind string
+	isAbsent    bool
+}
+
+func placeOf(group string, d image.Difference) noisyPlace {
+	return noisyPlace{group: group, kind: d.Kind, isAbsent: (d.Before == nil) != (d.After == nil)}
+}
 
 func (x *exchange) observe(group, role string, sides ...*image.Image) {
 	for i, m := range sides {
@@ -31,7 +51,7 @@ func (x *exchange) differences(group, role string, a, b *image.Image) []image.Di
 
 // isNoise reports whether a version differs from itself at the place of d. The verdict then names that.
 func (p *pair) isNoise(group string, d image.Difference) bool {
-	if !p.noise[noisyPlace{group, d.Kind}] {
+	if !p.noise[placeOf(group, d)] {
 		return false
 	}
 
@@ -73,15 +93,33 @@ func (p *pair) learnNoise(m *mismatch) {
 	var found []noisyPlace
 	for _, how := range append([]settings{{}}, base.reads...) {
 		p.forgetLoss()
-		for at, other := range p.exchangeUntil(m.rule.stage, m.script, how).observed {
-			for _, d := range image.Distinct(cmp.Or(base.observed[at], other), other) {
-				found = append(found, noisyPlace{at.group, d.Kind})
-			}
-		}
+		found = append(found, base.variesIn(p.exchangeUntil(m.rule.stage, m.script, how))...)
 	}
 	p.forgetLoss()
 
 	for _, place := range found {
 		p.noise[place] = true
 	}
+}
+
+// variesIn returns the places in which another run of the same script differs.
+func (x *exchange) variesIn(twin *exchange) (places []noisyPlace) {
+	varies := func(at observation) []image.Difference {
+		if x.observed[at] == nil || twin.observed[at] == nil {
+			return nil
+		}
+		return image.Distinct(x.observed[at], twin.observed[at])
+	}
+
+	// A migration that varies although the old state does not is a defect, which no other search would meet.
+	isOldStable := len(slices.DeleteFunc(varies(observation{group: x.old.name, role: ownRole}), x.old.own.has)) == 0
+	for at := range x.observed {
+		if at.isMigrated() && isOldStable {
+			continue
+		}
+		for _, d := range varies(at) {
+			places = append(places, placeOf(at.group, d))
+		}
+	}
+	return places
 }

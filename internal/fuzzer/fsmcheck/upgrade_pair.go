@@ -46,6 +46,7 @@ func (p *pair) work() error {
 		}
 	}
 	p.learnStamps()
+	p.ledger.learnsValid.Do(p.learnValid)
 
 	for {
 		j, ok := p.ledger.nextJob()
@@ -113,14 +114,36 @@ func (p *pair) judgeScript(s script) *exchange {
 		x = p.exchange(s)
 	}
 
-	// What was found before a loss still counts.
-	lost := p.loss()
-	p.forgetLoss()
-	p.pursueAll(x.found)
-	if lost != nil {
-		p.old.lose(lost)
+	for {
+		// What was found before a loss still counts.
+		lost, noise := p.loss(), len(p.noise)
+		p.forgetLoss()
+		p.pursueAll(x.found)
+		if lost != nil {
+			p.old.lose(lost)
+		}
+
+		// A mismatch that was only noise may have ended the exchange early.
+		if len(p.noise) == noise || p.loss() != nil || p.ledger.isDecided() {
+			return x
+		}
+		x = p.exchange(s)
 	}
-	return x
+}
+
+// learnValid applies the given logs on the old version. One test may show the refusal of a command, and another its
+// success. A slow machine has no time for all, and learns of the others as they are judged.
+func (p *pair) learnValid() {
+	const share = 0.2
+	for _, log := range p.ledger.given {
+		if !p.ledger.searches || p.ledger.spent() > share {
+			return
+		}
+		s := script{entries: entriesOf(log)}
+		p.old.job.clock = log.Clock
+		p.ledger.learnValid(s.entries, p.old.play(s, side{}))
+		p.forgetLoss()
+	}
 }
 
 // isolateIfShared reports whether it has found that the machines of a version cannot share a process.

@@ -100,8 +100,8 @@ func (x *exchange) compareLaterReplies(upgraded, control *result) bool {
 
 		m := &mismatch{rule: repliesDiffer, subject: accept.Replies, cause: accept.Replies}
 		a, b := x.portable(upgraded.answers[i]), x.portable(control.answers[i])
-		for _, d := range x.differences(replyGroup(e), "", a, b) {
-			if !isReencoded(d) {
+		for _, d := range x.differences(replyGroup(e), laterRole, a, b) {
+			if !x.isReencoded(d) {
 				m.lines = append(m.lines, x.differenceText(m.rule, x.script.replyPlace(i, d.Path), d))
 			}
 		}

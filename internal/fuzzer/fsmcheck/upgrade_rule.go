@@ -59,6 +59,9 @@ var (
 	upgradedFails = &upgradeRule{check: accept.OldData, stage: afterUpgrade,
 		headline: "the new version fails only after an old snapshot",
 		advice:   "Restore must also set up what old snapshots lack, such as a new map or index."}
+	oldDataIsInvalid = &upgradeRule{check: accept.OldData, stage: afterUpgrade,
+		headline: "a property of the new version does not hold after an old log",
+		advice:   "Old entries and snapshots may lack a field that new ones have."}
 	repliesDiffer = &upgradeRule{check: accept.Upgrade, stage: afterUpgrade, sides: snapshotSides,
 		headline: "upgraded nodes differ after an old snapshot", advice: divergenceAdvice}
 	statesDrift = &upgradeRule{check: accept.Upgrade, stage: afterUpgrade, sides: snapshotSides,
@@ -85,6 +88,9 @@ var (
 	newIsStricter = &upgradeRule{check: accept.UnusualEntry, stage: afterUpgrade, onlyWarns: true, sides: versionSides,
 		headline: "the old version accepts a new entry that the new one refuses",
 		advice:   "If a leader proposes it during a rolling upgrade, the nodes diverge."}
+	newEntryFails = &upgradeRule{check: accept.UnusualEntry, stage: afterUpgrade, onlyWarns: true,
+		headline: "a new entry fails after old ones",
+		advice:   "It does not without them. Their rows may lack a field that new entries set."}
 	rollbackFails = &upgradeRule{check: accept.Rollback, stage: inRollback, onlyWarns: true,
 		headline: "a rollback fails, since the old version cannot restore a new snapshot", advice: rollbackAdvice}
 	rollbackDiffers = &upgradeRule{check: accept.Rollback, stage: inRollback, onlyWarns: true,

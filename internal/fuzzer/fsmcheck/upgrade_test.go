@@ -70,6 +70,8 @@ var upgradeCases = []upgradeCase{
 		text: "that it has always refused"},
 	{name: "a nil map", new: "lends+nil-map", word: oneViolation, text: "assignment to entry in nil map"},
 	{name: "an invariant", new: "lends+nil-map+has-invariant", word: oneViolation, text: "InvariantLoans failed"},
+	{name: "a new rule for old data", new: "one-book", word: oneViolation, text: "does not hold after an old log"},
+	{name: "a panic at old rows", new: "lends+lends-badly", text: "a new entry fails after old ones"},
 	{name: "new state in a reply", new: "lends+counts-loans", word: oneViolation, text: "the reply to step 2: 0 from"},
 	{name: "new state in old data", new: "lends+adds-loans", word: oneViolation, text: "drift apart"},
 
@@ -87,6 +89,8 @@ var upgradeCases = []upgradeCase{
 		word: oneViolation, text: "refuses an old entry"},
 
 	{name: "nondeterminism", old: "noisy", new: "noisy", text: "differs from itself there: Data.Stamp"},
+	{name: "a defect behind noise", old: "noisy", new: "noisy+lends+nil-map", word: oneViolation, text: "nil map"},
+	{name: "a migration that varies", new: "header+stamps-old", word: oneViolation, text: "Data.Stamp"},
 	{name: "no success", old: "refuses-all", word: "undecided", text: "no entry succeeded on the old version"},
 	{name: "no entries", oldLogs: []fsmcheck.Log{}, word: "undecided", text: "the old version has no entries"},
 }

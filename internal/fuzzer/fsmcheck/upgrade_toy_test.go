@@ -139,6 +139,9 @@ func (m *library[B]) Apply(l *raft.Log) any {
 			m.Data.Total += len(m.Data.Books) - len(m.loans)
 		}
 	case "lend":
+		if _, exists := m.Data.Books[key]; exists && m.has("lends-badly") {
+			m.loans = nil
+		}
 		m.loans[key]++
 	}
 	return nil
@@ -179,6 +182,8 @@ func (m *library[B]) put(key, row string, index uint64) error {
 
 func (m *library[B]) InvariantLoans() bool { return !m.has("has-invariant") || m.loans != nil }
 
+func (m *library[B]) InvariantOneBook() bool { return !m.has("one-book") || len(m.Data.Books) < 2 }
+
 type librarySnapshot []byte
 
 func (s librarySnapshot) Persist(sink raft.SnapshotSink) error {
@@ -211,6 +216,9 @@ func (m *library[B]) Restore(r io.ReadCloser) error {
 	}
 	if !hasHeader && m.has("forgets-total") {
 		saved.Total = 0
+	}
+	if !hasHeader && m.has("stamps-old") && len(saved.Books) > 0 {
+		saved.Stamp = fmt.Sprint(os.Getpid())
 	}
 	m.Data = saved.libraryData
 	if m.has("lends") && (saved.Loans != nil || m.has("nil-map")) {
