@@ -80,7 +80,7 @@ func (s *Set) Split() (used, unused []Directive) {
 	for i, d := range s.directives {
 		if s.used[i] {
 			used = append(used, d)
-		} else {
+		} else if d.Check != Divergence { // no search can match it
 			unused = append(unused, d)
 		}
 	}

@@ -45,6 +45,9 @@ const (
 // ChangedEntry is a change to a raft.Log that raft still owns. Its subject is the field.
 const ChangedEntry Check = "changed entry"
 
+// Divergence is a field in which the folders of real nodes differ. Only cluster drill raft finds it.
+const Divergence Check = "divergence"
+
 // These checks compare two versions. A warning has its own, so that its directive hides no violation.
 const (
 	// Upgrade is a field or Replies that differ after an old snapshot. NewState is a field that the old version lacks.
@@ -68,7 +71,7 @@ const (
 var upgradeChecks = []Check{Upgrade, NewState, LostData, LostValue, OldData, Outcome, UnusualEntry, ChangedReply, Rollback}
 
 var checks = append([]Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetition, LateWrite, Batches, Snapshot,
-	Persist, Restore, Restart, Panic, Overtaken, Failure, Property, LiveState, ChangedEntry}, upgradeChecks...)
+	Persist, Restore, Restart, Panic, Overtaken, Failure, Property, LiveState, ChangedEntry, Divergence}, upgradeChecks...)
 
 // NeedsUpgrade reports whether only a comparison of two versions has findings of the check.
 func (c Check) NeedsUpgrade() bool { return slices.Contains(upgradeChecks, c) }
