@@ -1,0 +1,127 @@
+package raftfolder
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Cluster is the folders of some nodes of one Raft group.
+type Cluster struct {
+	Nodes []*Node
+	// History has the entries of all nodes that lead to a snapshot, or to the end of the most recent log.
+	History History
+}
+
+// Node is the contents of one folder.
+type Node struct {
+	// Name is the shortest end of the folder's path that no other node has.
+	Name, Dir string
+	// Snapshots has the valid snapshots, oldest first.
+	Snapshots []*Snapshot
+	// Log is nil if the folder has no valid log with entries.
+	Log *Log
+	// Tail has the entries that follow the newest snapshot without a gap. Superseded counts the further ones, which
+	// another leader has replaced.
+	Tail       History
+	Superseded uint64
+
+	// Corruptions has a sentence for each damaged file. Unread names the other stores and files that were left out.
+	Corruptions, Unread []string
+}
+
+// Newest returns the snapshot from which the node would start, or nil.
+func (n *Node) Newest() *Snapshot {
+	if len(n.Snapshots) == 0 {
+		return nil
+	}
+	return n.Snapshots[len(n.Snapshots)-1]
+}
+
+// Open reads and verifies the folders of nodes. Corruption is no error: the node lists it. progress gets each step.
+func Open(ctx context.Context, dirs []string, progress func(step string)) (_ *Cluster, err error) {
+	c := &Cluster{}
+	defer func() {
+		if err != nil {
+			c.Close()
+		}
+	}()
+
+	for i, name := range namesOf(dirs) {
+		n := &Node{Name: name, Dir: dirs[i]}
+		c.Nodes = append(c.Nodes, n)
+		if err := n.read(ctx, progress); err != nil {
+			return nil, err
+		}
+	}
+
+	for i, b := range c.Nodes {
+		for _, a := range c.Nodes[:i] {
+			if sharesFiles(a, b) {
+				return nil, fmt.Errorf("%s and %s are the same node: name each node once", a.Dir, b.Dir)
+			}
+			progress(fmt.Sprintf("comparing the logs of %s and %s", a.Name, b.Name))
+			if err := checkIdentity(ctx, a, b); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return c, c.merge()
+}
+
+// Close releases the locks of the logs.
+func (c *Cluster) Close() {
+	for _, n := range c.Nodes {
+		n.Log.close()
+	}
+}
+
+// Snapshots returns the valid snapshots of all nodes, oldest first.
+func (c *Cluster) Snapshots() (all []*Snapshot) {
+	for _, n := range c.Nodes {
+		all = append(all, n.Snapshots...)
+	}
+	slices.SortStableFunc(all, compareSnapshots)
+	return all
+}
+
+func namesOf(dirs []string) []string {
+	const maxDepth = 8
+	for depth := 1; depth <= maxDepth; depth++ {
+		var names []string
+		for _, dir := range dirs {
+			if absolute, err := filepath.Abs(dir); err == nil {
+				dir = absolute
+			}
+			parts := strings.Split(dir, string(filepath.Separator))
+			if name := filepath.Join(parts[max(0, len(parts)-depth):]...); !slices.Contains(names, name) {
+				names = append(names, name)
+			}
+		}
+		if len(names) == len(dirs) {
+			return names
+		}
+	}
+	return dirs
+}
+
+// sharesFiles reports whether two folders lead to one store. A node would always agree with itself.
+func sharesFiles(a, b *Node) bool {
+	isSame := func(x, y string) bool {
+		first, errFirst := os.Stat(x)
+		second, errSecond := os.Stat(y)
+		return errFirst == nil && errSecond == nil && os.SameFile(first, second)
+	}
+	if a.Log != nil && b.Log != nil {
+		return isSame(a.Log.Path, b.Log.Path)
+	}
+	return a.Newest() != nil && b.Newest() != nil && isSame(a.Newest().Dir, b.Newest().Dir)
+}
+
+// corruption is the error for a damaged file.
+type corruption struct{ path, reason string }
+
+func (c *corruption) Error() string { return c.path + " is damaged: " + c.reason }

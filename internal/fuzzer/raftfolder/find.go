@@ -1,0 +1,221 @@
+package raftfolder
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// inventory lists the stores below a folder.
+type inventory struct {
+	snapshots, databases []string
+	// others names the kinds of store that cannot be read. Their paths are left out: a machine may name its own files
+	// after keys.
+	others []string
+	// denied is the error of the first file that could not be read.
+	denied  error
+	visited map[string]bool
+}
+
+// snapshotName matches the folder of a snapshot: its term, its index, and its time in milliseconds.
+var snapshotName = regexp.MustCompile(`^(\d+)-(\d+)-(\d+)$`)
+
+// walk adds the stores in dir. It follows links, since a log often has a disk of its own.
+func (in *inventory) walk(ctx context.Context, dir string) error {
+	resolved, err := filepath.EvalSymlinks(dir)
+	if err != nil || in.visited[resolved] {
+		return err
+	}
+	in.visited[resolved] = true
+
+	if isSnapshot(dir) {
+		in.snapshots = append(in.snapshots, dir)
+		return nil
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		info, err := os.Stat(path)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil:
+		case strings.HasSuffix(path, ".tmp"), e.Name() == "lost+found": // raft ignores an unfinished snapshot too
+		case info.IsDir():
+			err = in.walk(ctx, path)
+		case info.Mode().IsRegular():
+			err = in.addFile(path)
+		}
+		if in.denied == nil && !errors.Is(err, fs.ErrNotExist) {
+			in.denied = err
+		}
+	}
+	return ctx.Err()
+}
+
+func isSnapshot(dir string) bool {
+	has := func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
+	}
+	if snapshotName.MatchString(filepath.Base(dir)) {
+		return filepath.Base(filepath.Dir(dir)) == "snapshots" || has(metaFile)
+	}
+	return has(metaFile) && has(stateFile)
+}
+
+// addFile recognizes a store by the beginning of a file, or by its name.
+func (in *inventory) addFile(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+
+	// Each of bolt's first two pages has the magic number, and one valid page is enough.
+	const boltMagic, magicOffset, usualPage = 0xED0CDAED, 16, 4096
+	var head [usualPage + magicOffset + 4]byte
+	if _, err := file.ReadAt(head[:], 0); err != nil && err != io.EOF {
+		return err
+	}
+	hasMagic := func(page int) bool { return binary.NativeEndian.Uint32(head[page+magicOffset:]) == boltMagic }
+
+	switch name := filepath.Base(path); {
+	case name == "wal-meta.db":
+		in.addOther("a raft-wal store")
+	case bytes.HasPrefix(head[:], []byte("SQLite format 3\x00")):
+		in.addOther("an SQLite database")
+	case hasMagic(0), hasMagic(usualPage), name == "raft.db":
+		resolved, err := filepath.EvalSymlinks(path)
+		if err != nil || in.visited[resolved] {
+			return err
+		}
+		in.visited[resolved] = true
+		in.databases = append(in.databases, path)
+	case strings.HasSuffix(name, ".wal"):
+		in.addOther("a write-ahead log (*.wal)")
+	case strings.HasSuffix(name, ".vlog"), name == "KEYREGISTRY":
+		in.addOther("a Badger store")
+	case strings.HasPrefix(name, "MANIFEST-"):
+		in.addOther("a pebble, LevelDB or RocksDB store")
+	case name == "data.mdb":
+		in.addOther("an LMDB store")
+	}
+	return nil
+}
+
+func (in *inventory) addOther(kind string) {
+	if !slices.Contains(in.others, kind) {
+		in.others = append(in.others, kind)
+	}
+}
+
+// read finds and verifies the node's stores.
+func (n *Node) read(ctx context.Context, progress func(string)) error {
+	if info, err := os.Stat(n.Dir); err != nil {
+		return err
+	} else if !info.IsDir() {
+		return fmt.Errorf("%s is a file: name the folder of a node", n.Dir)
+	}
+	in := &inventory{visited: map[string]bool{}}
+	if err := in.walk(ctx, n.Dir); err != nil {
+		return err
+	}
+
+	// The log comes first, since its lock shows a running node.
+	progress("reading the log of " + n.Name)
+	if err := n.readLog(ctx, in); err != nil {
+		return err
+	}
+	progress("verifying the snapshots of " + n.Name)
+	if err := n.readSnapshots(ctx, in); err != nil {
+		return err
+	}
+
+	// With both stores at hand, a file without the right to read is something else, such as a private key.
+	if in.denied != nil && (n.Log == nil || n.Snapshots == nil) {
+		return in.denied
+	} else if in.denied != nil {
+		in.addOther("files that cannot be opened")
+	}
+
+	n.Unread = in.others
+	if len(in.snapshots)+len(in.databases)+len(in.others) == 0 {
+		return fmt.Errorf("%s has no snapshot of FileSnapshotStore and no log of raft-boltdb", n.Dir)
+	}
+	return nil
+}
+
+// logName matches the names that programs give to the files of raft-boltdb.
+var logName = regexp.MustCompile(`(?i)raft|log|stable`)
+
+func (n *Node) readLog(ctx context.Context, in *inventory) error {
+	var damaged []*corruption
+	for _, path := range in.databases {
+		log, err := openLog(ctx, path)
+		c, isDamaged := errors.AsType[*corruption](err)
+		switch {
+		case isDamaged:
+			damaged = append(damaged, c)
+		case errors.Is(err, errOtherStore):
+			in.addOther("a bolt database that is not raft-boltdb's")
+		case err != nil:
+			return err
+		case log != nil && n.Log != nil:
+			log.close()
+			return n.ambiguous("logs", n.Log.Path, path)
+		case log != nil:
+			n.Log = log
+		}
+	}
+
+	for _, c := range damaged {
+		if n.Log == nil || logName.MatchString(filepath.Base(c.path)) {
+			n.Corruptions = append(n.Corruptions, c.Error())
+		} else {
+			in.addOther("a damaged bolt database besides the log")
+		}
+	}
+	return nil
+}
+
+func (n *Node) readSnapshots(ctx context.Context, in *inventory) error {
+	for _, dir := range in.snapshots {
+		s, err := readSnapshot(ctx, dir)
+		switch {
+		case errors.As(err, new(*corruption)):
+			n.Corruptions = append(n.Corruptions, "the snapshot "+err.Error())
+		case errors.Is(err, errOtherStore):
+			in.addOther("snapshots of another store than FileSnapshotStore")
+		case err != nil:
+			return err
+		case n.Snapshots != nil && filepath.Dir(n.Newest().Dir) != filepath.Dir(dir):
+			return n.ambiguous("snapshot stores", filepath.Dir(n.Newest().Dir), filepath.Dir(dir))
+		default:
+			s.Node = n
+			n.Snapshots = append(n.Snapshots, s)
+		}
+	}
+	slices.SortFunc(n.Snapshots, compareSnapshots)
+	return nil
+}
+
+var errOtherStore = errors.New("the format is that of another store")
+
+func (n *Node) ambiguous(stores, first, second string) error {
+	return fmt.Errorf("%s has two %s, %s and %s: name the folder of each node on its own, for one Raft group",
+		n.Dir, stores, first, second)
+}

@@ -1,0 +1,122 @@
+package raftfolder
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc64"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+const (
+	metaFile, stateFile = "meta.json", "state.bin"
+	maxMetaBytes        = 16 << 20
+)
+
+// Snapshot is a snapshot whose checksum is right.
+type Snapshot struct {
+	raft.SnapshotMeta
+	CRC []byte
+
+	Node *Node  `json:"-"`
+	Dir  string `json:"-"`
+	// Taken is the time in its ID, or zero.
+	Taken time.Time `json:"-"`
+}
+
+// Open opens the bytes that Persist has written.
+func (s *Snapshot) Open() (*os.File, error) { return openRegular(s.Dir, stateFile) }
+
+func compareSnapshots(a, b *Snapshot) int {
+	return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index), a.Taken.Compare(b.Taken))
+}
+
+// openRegular opens a file of a snapshot. Opening a pipe would block.
+func openRegular(dir, name string) (*os.File, error) {
+	path := filepath.Join(dir, name)
+	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
+		return nil, &corruption{dir, name + " is missing"}
+	}
+	return os.Open(path)
+}
+
+func readSnapshot(ctx context.Context, dir string) (*Snapshot, error) {
+	meta, err := openRegular(dir, metaFile)
+	if err != nil {
+		return nil, cmp.Or(otherLayout(dir), err)
+	}
+	defer meta.Close()
+
+	s := &Snapshot{Dir: dir}
+	if json.NewDecoder(io.LimitReader(meta, maxMetaBytes)).Decode(s) != nil || s.Index == 0 {
+		return nil, cmp.Or[error](otherLayout(dir), &corruption{dir, metaFile + " is invalid"})
+	}
+	if _, err := os.Stat(filepath.Join(dir, stateFile)); err != nil && s.CRC == nil {
+		return nil, errOtherStore
+	}
+	if s.Version < raft.SnapshotVersionMin || s.Version > raft.SnapshotVersionMax {
+		return nil, &corruption{dir, fmt.Sprintf("raft does not know its version %d", s.Version)}
+	}
+
+	// No checksum covers meta.json, but the ID repeats the term and the index.
+	if id := snapshotName.FindStringSubmatch(s.ID); id != nil {
+		if id[1] != fmt.Sprint(s.Term) || id[2] != fmt.Sprint(s.Index) {
+			return nil, &corruption{dir, "the term and index in " + metaFile + " are not those of its ID"}
+		}
+		if milliseconds, err := strconv.ParseInt(id[3], 10, 64); err == nil {
+			s.Taken = time.UnixMilli(milliseconds).UTC()
+		}
+	}
+	return s, s.verify(ctx)
+}
+
+// otherLayout returns errOtherStore if a snapshot has other files in place of state.bin.
+func otherLayout(dir string) (err error) {
+	entries, _ := os.ReadDir(dir) // the caller has an error of its own
+	for _, e := range entries {
+		if e.Name() == stateFile {
+			return nil
+		} else if e.Name() != metaFile {
+			err = errOtherStore
+		}
+	}
+	return err
+}
+
+func (s *Snapshot) verify(ctx context.Context) error {
+	state, err := s.Open()
+	if err != nil {
+		return err
+	}
+	defer state.Close()
+
+	const piece = 16 << 20
+	sum := crc64.New(crc64.MakeTable(crc64.ECMA))
+	var size int64
+	for err == nil {
+		var n int64
+		n, err = io.CopyN(sum, state, piece)
+		size += n
+		err = cmp.Or(ctx.Err(), err)
+	}
+
+	switch {
+	case err != io.EOF:
+		return err
+	case size != s.Size:
+		return &corruption{s.Dir, fmt.Sprintf("%s has %d bytes, and should have %d", stateFile, size, s.Size)}
+	case !bytes.Equal(sum.Sum(nil), s.CRC):
+		return &corruption{s.Dir, "the checksum (CRC) of " + stateFile + " is wrong"}
+	}
+	return nil
+}
