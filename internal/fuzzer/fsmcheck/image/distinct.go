@@ -1,6 +1,10 @@
 package image
 
-import "strings"
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
 
 const (
 	// MaxOfKind bounds the differences that Distinct lists for a Kind.
@@ -32,6 +36,13 @@ type distinction struct {
 	// kinds has the Kind of the outermost struct of each type on the path.
 	kinds   map[string]string
 	entered map[visit]bool
+
+	// each, unless it is nil, gets the differences in place of list. element is set inside an element that was not paired
+	// by its position.
+	each    func(Difference, Place)
+	element *Place
+	// store and table are as in Place.
+	store, table string
 }
 
 // visit is a pair of objects in a context. A row that is also in a queue must be reported as a row too.
@@ -72,10 +83,20 @@ func (d *distinction) compare(at Difference) {
 func (d *distinction) compareParts(at *Difference) {
 	a, b := at.Before, at.After
 	found := d.found
+	isByName := a.Form != List || !a.is(unordered) && len(a.Parts) == len(b.Parts)
 	visit := func(name string, before, after *Image) {
 		if a.is(indexed) && d.found > found { // the indexes would repeat the difference of the rows
 			return
 		}
+		if d.each != nil && d.element == nil && !isByName {
+			d.element = &Place{Steps: slices.Clone(d.steps), Element: cmp.Or(before, after).Sum}
+			defer func() { d.element = nil }()
+		}
+		if a.is(named) && !a.is(indexed) && d.table == "" {
+			d.store, d.table = at.Kind, name
+			defer func() { d.store, d.table = "", "" }()
+		}
+
 		below := *at
 		below.descend(name, a.Form == Record || a.is(named), before, after)
 		d.steps = append(d.steps, name)
@@ -83,7 +104,7 @@ func (d *distinction) compareParts(at *Difference) {
 		d.steps = d.steps[:len(d.steps)-1]
 	}
 
-	if a.Form != List || !a.is(unordered) && len(a.Parts) == len(b.Parts) {
+	if isByName {
 		pairParts(a, b, visit)
 		return
 	}
@@ -123,14 +144,24 @@ func isSameNumber(a, b *Image) bool {
 
 func (d *distinction) report(at Difference) {
 	d.found++
+	if d.each != nil {
+		at.Path = d.path()
+		place := *cmp.Or(d.element, &Place{Steps: slices.Clone(d.steps)})
+		place.Store, place.Table = d.store, d.table
+		d.each(at, place)
+		return
+	}
 	if d.counts[at.Kind]++; d.counts[at.Kind] > MaxOfKind {
 		return
 	}
 
-	if n := len(d.steps); n > shownSteps {
-		at.Path = strings.Join(d.steps[:shownSteps/2], "") + " ... " + strings.Join(d.steps[n-shownSteps/2:], "")
-	} else {
-		at.Path = strings.Join(d.steps, "")
-	}
+	at.Path = d.path()
 	d.list = append(d.list, at)
+}
+
+func (d *distinction) path() string {
+	if n := len(d.steps); n > shownSteps {
+		return strings.Join(d.steps[:shownSteps/2], "") + " ... " + strings.Join(d.steps[n-shownSteps/2:], "")
+	}
+	return strings.Join(d.steps, "")
 }

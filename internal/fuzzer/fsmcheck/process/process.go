@@ -15,8 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
-// maxBytes limits the resident memory of a process.
-const maxBytes = 4 << 30
+// DefaultMaxBytes limits the resident memory of a process.
+const DefaultMaxBytes = 4 << 30
 
 // Config describes a process.
 type Config struct {
@@ -25,6 +25,10 @@ type Config struct {
 	// Dir is the only directory in which it may write. Folder is the part of that for the machine.
 	Dir, Folder string
 	Output      io.Writer
+	// MaxBytes, unless it is 0, replaces DefaultMaxBytes. The limit of disk follows it.
+	MaxBytes uint64
+	// Files become the descriptors from protocol.RestoreFD on. They must stay open until Stop.
+	Files []*os.File
 }
 
 // Ended is the error of a call that has got no response.
@@ -73,7 +77,7 @@ func Start(ctx context.Context, c Config) (*Process, error) {
 	p := &Process{kill: kill, output: &tail{next: c.Output}, exited: make(chan struct{}),
 		requests: gob.NewEncoder(requests), waiting: map[uint64]chan *protocol.Response{}}
 	command := p.command(c)
-	command.Files = []*os.File{theirRequests, theirResponses}
+	command.Files = append([]*os.File{theirRequests, theirResponses}, c.Files...)
 
 	delivered := make(chan struct{})
 	go func() {
@@ -88,7 +92,7 @@ func Start(ctx context.Context, c Config) (*Process, error) {
 		_ = errors.Join(theirRequests.Close(), theirResponses.Close(), requests.Close())
 		<-delivered
 		_ = responses.Close()
-		p.err = cmp.Or(context.Cause(ctx), err, p.explain(result))
+		p.err = cmp.Or(context.Cause(ctx), err, p.explain(result, command.MaxBytes))
 	}()
 	return p, nil
 }
@@ -100,12 +104,12 @@ func (p *Process) command(c Config) sandbox.Command {
 	// Without -test.v, a logger that writes to the test would print nothing.
 	args := []string{"-test.run=^" + protocol.Test + "$", "-test.timeout=0", "-test.v"}
 	return sandbox.Command{Path: c.Binary, Args: args,
-		Dir: c.Dir, WorkDir: c.WorkDir, Output: p.output, EmptyEnv: true, Env: env, MaxBytes: maxBytes,
-		Server: true, SkipSync: true, OnDenied: p.noteDenial}
+		Dir: c.Dir, WorkDir: c.WorkDir, Output: p.output, EmptyEnv: true, Env: env,
+		MaxBytes: cmp.Or(c.MaxBytes, DefaultMaxBytes), Server: true, SkipSync: true, OnDenied: p.noteDenial}
 }
 
 // explain returns the error for a process that has ended without being killed by the judge.
-func (p *Process) explain(result sandbox.Result) error {
+func (p *Process) explain(result sandbox.Result, maxBytes uint64) error {
 	if result.OutOfMemory {
 		return &Ended{Reason: fmt.Sprintf("used over %d GiB of memory", maxBytes>>30)}
 	}

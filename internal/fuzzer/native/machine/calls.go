@@ -49,7 +49,7 @@ func (s *server) apply(r *protocol.Request, out *protocol.Response) {
 		}
 	}
 	delivered := s.current.delivered
-	out.ChangesEntry = slices.ContainsFunc(delivered[len(delivered)-len(logs):], delivery.isChanged)
+	out.ChangesEntry = !r.IsReal && slices.ContainsFunc(delivered[len(delivered)-len(logs):], delivery.isChanged)
 }
 
 func (s *server) storeConfiguration(r *protocol.Request, out *protocol.Response) error {

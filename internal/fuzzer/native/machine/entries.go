@@ -24,7 +24,9 @@ func (in *instance) deliver(r *protocol.Request) (logs []*raft.Log) {
 		e.AppendedAt = appendedAt(e.AppendedAt, r.View, len(in.delivered))
 		l := logOf(e)
 		logs = append(logs, l)
-		in.delivered = append(in.delivered, delivery{log: l, data: l.Data, original: e.Data})
+		if !r.IsReal {
+			in.delivered = append(in.delivered, delivery{log: l, data: l.Data, original: e.Data})
+		}
 	}
 	return logs
 }

@@ -56,6 +56,7 @@ func reportUnreadable(out *protocol.Response) {
 	switch p := recover(); p.(type) {
 	case nil:
 	case image.TooLarge:
+		out.IsTooLarge = true
 		out.Unreadable = fmt.Sprintf("it reaches more than %d values", image.MaxParts)
 	default:
 		out.Unreadable = fmt.Sprint(p)

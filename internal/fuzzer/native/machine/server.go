@@ -64,6 +64,9 @@ const maxStack = 256 << 20
 // Images are garbage as soon as they are sent. So the collector runs seldom, until half of the process's memory is used.
 const gcPercent, softLimit = 800, 2 << 30
 
+// largeGCPercent is Go's default. A real state may fill much of the host's memory.
+const largeGCPercent = 100
+
 // Serve answers the judge's requests until it closes the stream. In a run without a judge, it skips the test.
 func Serve(t *testing.T, setup Setup) {
 	folder := os.Getenv(protocol.FolderVariable)
@@ -130,6 +133,9 @@ func (s *server) serve(r *protocol.Request) {
 
 		next := *r
 		next.Entries, next.Now, next.Key = []protocol.Entry{e}, e.AppendedAt, e.Index
+		if r.IsReal && e.AppendedAt.IsZero() { // an old raft has written it
+			next.Now = r.Now
+		}
 		last = &protocol.Response{}
 		out.Following = append(out.Following, last)
 		s.attempt(&next, last)
@@ -158,6 +164,10 @@ func (s *server) attempt(r *protocol.Request, out *protocol.Response) {
 func (s *server) do(r *protocol.Request, out *protocol.Response) error {
 	switch r.Op {
 	case protocol.New:
+		if r.MaxBytes > 0 {
+			debug.SetGCPercent(largeGCPercent)
+			debug.SetMemoryLimit(r.MaxBytes / 4 * 3)
+		}
 		return s.create(r, out)
 	case protocol.Close:
 		s.current.close()
@@ -169,11 +179,17 @@ func (s *server) do(r *protocol.Request, out *protocol.Response) error {
 	case protocol.Snapshot:
 		return s.takeSnapshot(r, out)
 	case protocol.Persist:
+		if r.IsReal {
+			return s.persistFile(r, out)
+		}
 		return s.persist(r, out)
 	case protocol.Release:
 		controlled(r, out, s.snapshot.Release)
 		s.hasSnapshot.Store(false)
 	case protocol.Restore:
+		if r.IsReal {
+			return s.restoreFile(r, out)
+		}
 		return s.restore(r, out)
 	case protocol.Capture:
 		defer reportUnreadable(out)

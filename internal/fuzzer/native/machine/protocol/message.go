@@ -12,6 +12,8 @@ const (
 	FolderVariable = "LOCKSTEP_MACHINE_FOLDER"
 	// RequestFD and ResponseFD are the descriptors of the two streams in the machine's process.
 	RequestFD, ResponseFD = 3, 4
+	// RestoreFD and PersistFD are the files of requests with IsReal. Each serves one request.
+	RestoreFD, PersistFD = 5, 6
 )
 
 // Op is an operation on the machine.
@@ -79,6 +81,11 @@ type Request struct {
 	Key       uint64
 	Variation Variation
 
+	// IsReal is set for the data of a real node, which may be of any size. Restore and Persist then use files, and no
+	// entry is kept. MaxBytes, unless it is 0, tells New the process's limit of memory.
+	IsReal   bool
+	MaxBytes int64
+
 	Entries []Entry
 	// Following has further entries, each for a call of its own. The process may leave out the last ones.
 	Following []Entry
@@ -117,8 +124,9 @@ type Response struct {
 	// Panic is the value of a panic. Stack has the user's innermost frames, and Function names the first.
 	Panic, Stack, Function string
 	IsRuntimeError         bool
-	// Unreadable says why a reply or the state could not be read.
+	// Unreadable says why a reply or the state could not be read. IsTooLarge is set if its size is the reason.
 	Unreadable string
+	IsTooLarge bool
 	// Sites has the reads of sources during the call.
 	Sites []Site
 
