@@ -43,6 +43,7 @@ func TestGoPackages(t *testing.T) {
 
 	params.Cmds["poll"] = scriptPoll
 	params.Cmds["plainwords"] = scriptPlainWords
+	params.Cmds["raftfolder"] = scriptRaftFolder(t)
 	params.Cmds["verbatim"] = scriptVerbatim
 	params.Cmds["terminal"] = scriptTerminal(t)
 	testscript.Run(t, params)

@@ -60,7 +60,8 @@ default they call every exported method. Your properties are checked: methods na
 always hold, and those named AtRest… at the end (in other languages, invariant_* and at_rest_*).
 
 The command ends with a summary and a verdict. A failed drill keeps its directory and prints the
-path. "cluster drill restore" checks and times the restore of a backup.
+path. "cluster drill restore" checks and times the restore of a backup. "cluster drill raft" checks
+the folders of your own hashicorp/raft nodes.
 
 Exit codes: 0 all passed or were skipped with a reason, 1 a root differed or a property is false, 2
 undecided (the disaster could not be caused, the outcome was not observed, or your program did
@@ -74,7 +75,7 @@ nothing), 3 usage error or a drill could not run.`,
 		Args: cli.Arguments(0, 100),
 		RunE: func(c *cobra.Command, args []string) error { return o.run(c, args) },
 	}
-	c.AddCommand(newDrillRestoreCommand())
+	c.AddCommand(newDrillRestoreCommand(), newDrillRaftCommand())
 	f := c.Flags()
 	f.SortFlags = false
 	f.BoolVar(&o.list, "list", false, "list the drills and what each one does")
@@ -147,6 +148,7 @@ func (o *drillOptions) check(c *cobra.Command, args []string) error {
 	wrong(set("data") && o.own.Data == "", "--data is empty: name a backup file or a directory")
 	wrong(set("out") && o.out.Dir == "", "--out is empty: name a directory")
 	wrong(slices.Contains(args, "restore"), "the restore drill runs alone: cluster drill restore --data FILE")
+	wrong(slices.Contains(args, "raft"), "the raft drill runs alone: cluster drill raft --module DIR --data FOLDER")
 	if err := errors.Join(append(errs, o.checkApplicable(c), o.own.ValidateOutside(o.out.Dir))...); err != nil {
 		return cli.UsageError(c, err)
 	}

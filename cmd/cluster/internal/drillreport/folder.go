@@ -12,10 +12,11 @@ import (
 	"github.com/lockstep-raft/lockstep/chaos/report"
 )
 
-// The names of the JSON files of `cluster drill` and `cluster drill restore`.
+// The names of the JSON files of `cluster drill` and its subcommands.
 const (
 	DrillsJSON  = "drills.json"
 	RestoreJSON = "restore.json"
+	RaftJSON    = "raft.json"
 )
 
 // Folder is the directory of --out. If Dir is empty, its methods do nothing.

@@ -1,0 +1,224 @@
+package drillreport
+
+import (
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"html/template"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/chaos/drill"
+	"github.com/lockstep-raft/lockstep/chaos/report"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/raftdrill"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/textfile"
+)
+
+// Raft is the result of `cluster drill raft`.
+type Raft struct {
+	Module     string        `json:"module"`
+	ShowsState bool          `json:"shows_state"`
+	Started    time.Time     `json:"started"`
+	Elapsed    time.Duration `json:"elapsed_ns"`
+	*raftdrill.Result
+}
+
+// Verdict returns the most severe verdict for which the result has a reason.
+func (r *Raft) Verdict() drill.Verdict {
+	switch {
+	case len(r.Violations) > 0:
+		return drill.Violation
+	case len(r.Undecided) > 0:
+		return drill.Undecided
+	}
+	return drill.Passed
+}
+
+// Sentence explains the verdict, and says how far each node was compared.
+func (r *Raft) Sentence() string {
+	var text string
+	switch r.Verdict() {
+	case drill.Violation:
+		const named = 3
+		var summaries []string
+		for _, f := range r.Violations[:min(named, len(r.Violations))] {
+			summaries = append(summaries, f.Summary)
+		}
+		text = strings.Join(summaries, ". Also, ")
+		if len(r.Violations) > named {
+			text += fmt.Sprintf(". There are %d violations in all", len(r.Violations))
+		}
+	case drill.Undecided:
+		text = strings.Join(r.Undecided, ". Also, ")
+	default:
+		text = r.achieved()
+	}
+
+	text += ". " + r.extent()
+	if r.Verdict() == drill.Passed && len(r.Caveats) > 0 {
+		text += " Limits: " + strings.Join(r.Caveats, "; ") + "."
+	}
+	if len(r.Warnings) > 0 {
+		text += " See the warnings."
+	}
+	return display.OneLine(text)
+}
+
+func (r *Raft) achieved() string {
+	var snapshots, commands uint64
+	for _, n := range r.Nodes {
+		snapshots += uint64(len(n.Snapshots))
+		commands += n.Replayed
+	}
+
+	text := fmt.Sprintf("%s restored %s and replayed %s", r.Machine, display.Count(snapshots, "snapshot"),
+		display.Count(commands, "command"))
+	if len(r.Nodes) > 1 {
+		text += fmt.Sprintf(", and the %d nodes agree", len(r.Nodes))
+	}
+	return text
+}
+
+func (r *Raft) extent() string {
+	var compared []string
+	for _, n := range r.Nodes {
+		if n.ComparedTo > 0 {
+			compared = append(compared, fmt.Sprintf("%s up to index %d", n.Name, n.ComparedTo))
+		}
+	}
+
+	switch {
+	case compared == nil && len(r.Nodes) > 1:
+		return "No two nodes were compared."
+	case compared == nil:
+		return "No snapshot was compared with a replay or another node."
+	case len(r.Nodes) == 1:
+		return "Compared with its own log only: " + compared[0] + "; a folder holds no later state."
+	}
+	return "Compared: " + strings.Join(compared, ", ") + "; a folder holds no later state."
+}
+
+// MarshalJSON adds the name, the verdict and its sentence to the fields.
+func (r *Raft) MarshalJSON() ([]byte, error) {
+	type fields Raft
+	return json.Marshal(struct {
+		Name     string        `json:"name"`
+		Verdict  drill.Verdict `json:"verdict"`
+		Sentence string        `json:"sentence"`
+		*fields
+	}{"raft", r.Verdict(), r.Sentence(), (*fields)(r)})
+}
+
+// sections returns the account of the drill: each node, each finding, and the remarks.
+func (r *Raft) sections() (all [][]row) {
+	for _, n := range r.Nodes {
+		all = append(all, nodeRows(n))
+	}
+	all = append(all, labelled("agreed", r.Agreed...))
+	for _, f := range r.Warnings {
+		all = append(all, findingRows("warning", f))
+	}
+	for _, f := range r.Violations {
+		all = append(all, findingRows("violation", f))
+	}
+
+	// The sentence has the caveats of a pass, and the reasons of an undecided drill.
+	var notes []string
+	switch r.Verdict() {
+	case drill.Violation:
+		notes = slices.Concat(r.Undecided, r.Caveats)
+	case drill.Undecided:
+		notes = slices.Clone(r.Caveats)
+	}
+	hasData := func(f *raftdrill.Finding) bool { return f.Problem != raftdrill.Corruption }
+	if !r.ShowsState && slices.ContainsFunc(slices.Concat(r.Violations, r.Warnings), hasData) {
+		notes = append(notes, "keys, values, entries and the machine's errors may be private: --show state shows them")
+	}
+	all = append(all, labelled("note", notes...))
+	return slices.DeleteFunc(all, func(rows []row) bool { return rows == nil })
+}
+
+func labelled(label string, texts ...string) (rows []row) {
+	for _, text := range texts {
+		rows = append(rows, row{Label: label, Text: display.OneLine(text)})
+	}
+	return rows
+}
+
+func nodeRows(n *raftdrill.Node) []row {
+	rows := labelled("node", n.Name+", in "+n.Folder)
+	for _, s := range n.Snapshots {
+		outcome := "not restored"
+		if s.Restored {
+			outcome = "restored in " + drill.Span(s.RestoreTime)
+		}
+		rows = append(rows, row{Label: "snapshot",
+			Text: fmt.Sprintf("index %d, %s, %s", s.Index, cli.BytesText(uint64(s.Bytes)), outcome)})
+	}
+
+	if n.LastIndex > 0 {
+		text := fmt.Sprintf("entries %d to %d", n.FirstIndex, n.LastIndex)
+		if n.Replayed > 0 {
+			text += fmt.Sprintf("; a restart replayed %s in %s, and refused %d", display.Count(n.Replayed, "command"),
+				drill.Span(n.ReplayTime), n.Refused)
+		}
+		rows = append(rows, row{Label: "log", Text: text})
+	}
+	return rows
+}
+
+func findingRows(label string, f *raftdrill.Finding) []row {
+	rows := append(labelled(label, f.Summary), labelled("", f.Details...)...)
+	if f.Accept != "" {
+		rows = append(rows, row{Label: "to accept", Text: display.OneLine(f.Accept), Verbatim: true})
+	}
+	return rows
+}
+
+func (r *Raft) printSections(w io.Writer) {
+	for _, rows := range r.sections() {
+		for _, row := range rows {
+			if label := fmt.Sprintf("%-9s  ", row.Label); row.Verbatim {
+				fmt.Fprintln(w, label+row.Text)
+			} else {
+				PrintProse(w, label, row.Text)
+			}
+		}
+		fmt.Fprintln(w)
+	}
+}
+
+// Print prints the result. page is the path of the report, or "".
+func (r *Raft) Print(w io.Writer, page string) error {
+	r.printSections(w)
+	if page != "" {
+		fmt.Fprintf(w, "report  %s\n", page)
+	}
+	return PrintVerdict(w, r.Verdict(), r.Sentence())
+}
+
+// Case describes the drill for --junit. again is the command that repeats it.
+func (r *Raft) Case(again string) junit.Case {
+	var details strings.Builder
+	r.printSections(&details)
+	return junit.Case{Name: "raft", Status: junit.Status(r.Verdict().Judgement()), Took: r.Elapsed,
+		Message: r.Sentence(), Details: details.String(), Again: again}
+}
+
+//go:embed raft.html
+var raftHTML string
+
+// WritePage writes the result as one HTML page that needs no other file.
+func (r *Raft) WritePage(w io.Writer) error {
+	page, err := template.New("").Funcs(template.FuncMap{"upper": strings.ToUpper}).Parse(raftHTML)
+	if err != nil {
+		return err
+	}
+	return page.Execute(&textfile.Writer{Raw: w},
+		map[string]any{"R": r, "Sections": r.sections(), "Style": template.CSS(report.Style())})
+}
