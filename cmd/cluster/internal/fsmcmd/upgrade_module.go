@@ -28,7 +28,6 @@ func (s *Supplement) SetUpgrades(olds application.OldVersions, failOnRollback bo
 		}
 
 		u := newUpgradeRun(a.Name, &Upgrade{From: from, FailOnRollback: failOnRollback, Module: oldModule(a)}, s.Options)
-		u.limits.FinishRecorded = true // the limits were chosen for the module's search
 		if u.limits.Steps > 0 {
 			u.limits.Steps = max(u.limits.Steps, leastSteps)
 		}
@@ -89,6 +88,12 @@ func (s *Supplement) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 	canGenerate := r.built.Program.NewGenerator != nil
 	logs := withSearched(append(plainLogs(others), tests.Logs...), s.logs[a.Name], canGenerate)
 	u.lendLogs(logs)
+
+	// The limits may have been chosen for the module's search, and must not leave the upgrade undecided.
+	u.limits.FinishRecorded = true
+	if u.limits.Steps > 0 {
+		u.limits.Steps = max(u.limits.Steps, uint64(countEntries(u.checks.OldLogs)))
+	}
 	if u.cause = r.searchUpgrade(ctx, saved, logs); u.cause == nil {
 		r.outcome.Corpus += len(saved)
 	}
@@ -101,16 +106,16 @@ func (u *upgradeRun) lendLogs(logs []fsmcheck.Log) {
 		return
 	}
 
-	// The judge is undecided unless it reaches most of them.
-	const mostLogs = 8
+	// The given logs come first. Those of the search may be hundreds.
+	const mostLogs = 16
 	for _, log := range logs[:min(len(logs), mostLogs)] {
-		log.Entries = slices.Clone(log.Entries[:min(len(log.Entries), leastSteps/mostLogs)])
+		log.Entries = slices.Clone(log.Entries)
 		for i := range log.Entries {
 			log.Entries[i].IsGenerated = true
 		}
 		u.checks.OldLogs = append(u.checks.OldLogs, log)
 	}
-	u.outcome.Caveats = append(u.outcome.Caveats, "the old version had only some entries of the new one")
+	u.outcome.Caveats = append(u.outcome.Caveats, "the old version had only entries of the new one")
 }
 
 // withSearched appends to logs those of the module's search that have a further entry, as from --call or a recording.
