@@ -98,7 +98,14 @@ func (m *mismatch) withOthers() []*mismatch {
 			all = append(all, other)
 		}
 	}
-	return all
+
+	// A lost row needs no line for each of its fields.
+	return slices.DeleteFunc(slices.Clone(all), func(part *mismatch) bool {
+		name := part.name()
+		return part != m && slices.ContainsFunc(all, func(whole *mismatch) bool {
+			return whole.cause == part.cause && whole.name() != name && whole.name().Covers(name)
+		})
+	})
 }
 
 // describe tells mismatches with one cause to the user.
@@ -113,7 +120,7 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	}
 	if m.isUnusual {
 		v.Advice = []string{unusualAdvice}
-	} else if m.hint != "" {
+	} else if m.hint != "" && !m.exchange.has(dataIsLost) {
 		v.Advice = append(v.Advice, m.hint)
 	}
 
