@@ -10,6 +10,11 @@
 // A script is a given log, a mix (mix.go), a generated log (generate.go) or a large state (growth.go). hang.go and
 // panic.go say when a call that does not return is a finding, and saved.go what counts after a module's search.
 //
+// # Two versions
+//
+// An Upgrade uses the same schedule, runners and shrinker. In place of trials, each script meets one exchange
+// (upgrade_exchange.go), whose mismatches follow the rules in upgrade_rule.go.
+//
 // # The checks that fsmtest shares
 //
 // The checks, the ways to deliver a log, and the shrinker are those of fsmtest, which gets a generated copy of their
