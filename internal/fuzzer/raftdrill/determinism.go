@@ -3,6 +3,7 @@ package raftdrill
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
@@ -158,7 +159,9 @@ func (d *drill) varyRestore(s *raftfolder.Snapshot) error {
 	}
 
 	for _, r.inSnapshots = range variations {
-		if r.inSnapshots.Source == protocol.Clock { // at another time, a whole table may have expired
+		// The clock stays, since at another time a whole table may have expired.
+		source := r.inSnapshots.Source
+		if source == protocol.Clock || source != 0 && !slices.Contains(d.snapshotSources, source) {
 			continue
 		}
 		other, err := d.travel(r)

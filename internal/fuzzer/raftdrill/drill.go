@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/process"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/raftfolder"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/host/hostlimit"
@@ -62,6 +63,8 @@ type drill struct {
 	// varied has the routes on which the sources were varied, and unsteady the fields that depend on one.
 	varied   map[route]bool
 	unsteady map[fieldKey]bool
+	// snapshotSources has the sources that calls without an entry have read.
+	snapshotSources []protocol.Source
 
 	// These gather the findings that have one cause.
 	divergences []*divergence

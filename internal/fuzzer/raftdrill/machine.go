@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/process"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/raftfolder"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // machine is a raft.FSM in a process of its own. It can restore one snapshot, and write one.
@@ -135,6 +136,9 @@ func (m *machine) call(r protocol.Request) (*protocol.Response, error) {
 	out, err := m.send(r)
 	if err != nil {
 		return nil, err
+	}
+	for _, site := range out.Sites {
+		m.snapshotSources = ordered.Add(m.snapshotSources, site.Source)
 	}
 	return out, m.failureIn(r.Op, out)
 }
