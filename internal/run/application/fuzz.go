@@ -192,7 +192,7 @@ func (t *fuzzTarget) setOldOfSearch(ctx context.Context, k *runner.Canister, pat
 	v.Unbuilt = err
 	reason, _, _ := strings.Cut(err.Error(), "\n")
 	t.Warn(fmt.Sprintf("the old version of %s cannot be built as a module, so its upgrade is tried only natively (%s)",
-		k.Name, strings.TrimPrefix(reason, "--upgrade-from: ")))
+		k.Name, strings.TrimRight(strings.TrimPrefix(reason, "--upgrade-from: "), ".:")))
 	return nil
 }
 
