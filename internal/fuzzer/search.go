@@ -71,7 +71,7 @@ type search struct {
 	mu       sync.Mutex // guards the listener, seen, oldRefused, needsOld, and changes of began
 	seen     map[runner.Key]*runner.Failure
 	timeline []runner.Progress
-	// oldRefused is nil or an OldReleaseError. needsOld rules that out, once a saved sequence with an upgrade has failed.
+	// oldRefused is nil or an OldReleaseError. needsOld rules that out: a saved sequence with an upgrade has failed.
 	oldRefused error
 	needsOld   bool
 }

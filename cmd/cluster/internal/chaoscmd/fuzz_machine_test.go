@@ -54,7 +54,8 @@ func TestFlagsOfANativeMachineWorkOrAreRefused(t *testing.T) {
 		"--upgrade-from absent":          "--upgrade-from absent: no such file",
 
 		"--fail-on all,snapshots,never-succeeded --no-unit-tests --json --replay bad.txt": "--replay: bad.txt:2: unknown",
-		"--fail-on rollback --upgrade-from . --replay bad.txt":                            "--replay: bad.txt:2: unknown",
+
+		"--fail-on rollback --upgrade-from . --replay bad.txt": "--replay: bad.txt:2: unknown",
 	} {
 		c := NewFuzzCommand()
 		c.SetArgs(strings.Fields("--module . " + args))

@@ -59,7 +59,8 @@ func newUpgradeRun(name string, u *Upgrade, o fsmcheck.Options) *upgradeRun {
 	if o.Steps == 0 && o.Duration == 0 {
 		o.Duration = unlimitedUpgrade
 	}
-	return &upgradeRun{Upgrade: u, limits: o, outcome: Outcome{Name: name}, obstacle: "no file is the log of an upgrade"}
+	return &upgradeRun{Upgrade: u, limits: o, outcome: Outcome{Name: name},
+		obstacle: "no file is the log of an upgrade"}
 }
 
 // halved rounds up, since 0 means no limit.

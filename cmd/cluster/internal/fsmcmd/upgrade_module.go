@@ -27,7 +27,8 @@ func (s *Supplement) SetUpgrades(olds application.OldVersions, failOnRollback bo
 			continue
 		}
 
-		u := newUpgradeRun(a.Name, &Upgrade{From: from, FailOnRollback: failOnRollback, Module: oldModule(a)}, s.Options)
+		upgrade := &Upgrade{From: from, FailOnRollback: failOnRollback, Module: oldModule(a)}
+		u := newUpgradeRun(a.Name, upgrade, s.Options)
 		if u.limits.Steps > 0 {
 			u.limits.Steps = max(u.limits.Steps, leastSteps)
 		}
