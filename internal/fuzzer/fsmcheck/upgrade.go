@@ -149,7 +149,7 @@ func (l *upgradeLedger) allCaveats() []string {
 	add(s.Lost > 0 && s.Lost < s.Judged, display.Count(uint64(s.Lost), "old log")+" could not be judged: "+l.firstLosses())
 	add(l.dropped != nil, "dropped by a directive: "+listOf(l.dropped))
 	add(l.noisy != nil, "not always compared between the versions, since one differs from itself there: "+listOf(l.noisy))
-	add(l.facts.HasFolder, "the new version did not start on the old one's disk")
+	add(l.facts.HasFolder, "no start of the new version on the old one's disk was tried")
 	if why := cmp.Or(l.program.Uncontrolled, l.newer.program.Uncontrolled); why != "" {
 		caveats = append(caveats, "the versions had different clocks and random numbers: "+why)
 	}

@@ -39,7 +39,7 @@ func Extract(ctx context.Context, dir, revision string) (*Tree, error) {
 	}
 	t, err := extract(ctx, dir, revision)
 	if err != nil {
-		return nil, fmt.Errorf("%s%s: %w", Prefix, revision, cmp.Or(context.Cause(ctx), err))
+		return nil, cmp.Or(context.Cause(ctx), err)
 	}
 	return t, nil
 }

@@ -152,7 +152,7 @@ func TestErrors(t *testing.T) {
 		{dir: "repo", revision: "^v1", want: "no such commit"},
 		{dir: "repo", revision: "v1..v2", want: "no such commit"},
 		{dir: "repo", revision: "v1:app", want: "no such commit"},
-		{dir: "repo/young", revision: "v1", want: `git:v1: that revision has no directory "young"`},
+		{dir: "repo/young", revision: "v1", want: `that revision has no directory "young"`},
 		{dir: "clone", revision: "release", want: "use git:origin/release"},
 		{dir: ".", revision: "v1", want: "is in no git repository"},
 	} {

@@ -122,7 +122,7 @@ func openOldVersion(ctx context.Context, given, newer string) (*OldVersion, erro
 func (all OldVersions) Close() {
 	for _, v := range all {
 		if v.tree != nil {
-			_ = v.tree.Close() // a later command removes any leftovers
+			_ = v.tree.Close() // the verdict does not depend on it
 		}
 	}
 }
