@@ -116,6 +116,9 @@ func (s *source) inspect(o InspectOptions, newer *listing) (*Inspection, error) 
 			return nil, err
 		}
 	}
+	if err := in.checkIsOlder(newer); err != nil {
+		return nil, err
+	}
 
 	p := &program{directives: s.readDirectives()}
 	if newer != nil {

@@ -139,3 +139,15 @@ func readLocals(d *directives, pkg string, file *ast.File) (names []string) {
 	}
 	return names
 }
+
+// checkIsOlder returns an error if the machine is that of the newer version, which may be nil. The external tests in a
+// copy of a package still import the original.
+func (in *Inspection) checkIsOlder(newer *listing) error {
+	if newer == nil || in.Result == nil || isSameFile(in.Package.Dir, newer.root.Dir) {
+		return nil
+	}
+	if own := in.Source.CheckedOf(in.Result.Type.Obj().Pkg()); own != nil && isSameFile(own.Dir, newer.root.Dir) {
+		return in.source.refusal(fmt.Sprintf("it creates a %s of the new version", in.Result.DynamicName()))
+	}
+	return nil
+}

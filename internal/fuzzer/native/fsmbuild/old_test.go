@@ -59,6 +59,9 @@ func lockstepFSM(testing.TB) raft.FSM { return app.Open() }`,
 func TestCreationOfTheOldMachine(t *testing.T) {
 	const function = testHeader + "func lockstepFSM(testing.TB) *FSM { return open() }\n"
 	const unfit = function + "func open() *FSM { return NewFSM(9, true) }"
+	const external = `package app_test
+import ("testing"; "m/app")
+func lockstepFSM(testing.TB) *app.FSM { return app.NewFSM(9) }`
 	for _, c := range []struct {
 		name          string
 		files         map[string]string
@@ -72,6 +75,10 @@ func TestCreationOfTheOldMachine(t *testing.T) {
 		files: map[string]string{"old/a.go": "package app\nfunc lockstepFSM() *FSM { panic(0) }", "app/app.go": limited,
 			"app/a.go": "//go:build lockstep\n\npackage app\nconst n = 9\nfunc lockstepFSM() *FSM { return NewFSM(n) }"},
 		want: "its own lockstepFSM cannot be used",
+	}, {
+		name:  "a copy that imports the new version",
+		files: map[string]string{"app/app.go": limited, "app/a_test.go": external, "old/a_test.go": external},
+		want:  "app.FSM of the new version",
 	}, {
 		name: "its own helper",
 		files: map[string]string{"old/a_test.go": "package app\nfunc open() *FSM { return NewFSM(9) }",
