@@ -53,6 +53,11 @@ func (s *search) abandonsOld(f *runner.Counterexample, file *corpusFile) bool {
 		return false
 	}
 
+	// A new search might not find the earlier violations again.
+	if s.oldRefused == nil && len(s.seen) > 0 {
+		return false
+	}
+
 	refusal := strings.TrimPrefix(s.target.Describe(f).Reason, "traps: ")
 	s.oldRefused = &OldReleaseError{Canister: a.Name, Refusal: strings.TrimPrefix(refusal, "canister trapped: ")}
 	s.limit.Store(0)

@@ -65,7 +65,7 @@ func (f *fuzzOutput) searchModules(ctx context.Context, s *fsmcmd.Supplement, o 
 		reason, _, _ := strings.Cut(refused.Refusal, ". ")
 		f.addNote("the upgrade of %s that copies fields is refused, which matters only on Lockstep's replicas "+
 			"(--fail-on state fails on it): %s", refused.Canister, reason)
-		if s.Target, err = s.Target.WithoutOld(refused.Canister); err != nil {
+		if err := s.DropOld(refused.Canister); err != nil {
 			return nil, err
 		}
 	}
@@ -82,6 +82,10 @@ func (f *fuzzOutput) fitToReplays(s *fsmcmd.Supplement, sequences []*sequence.Se
 		case slices.ContainsFunc(sequences, upgrades):
 			if old != nil && old.Unbuilt != nil {
 				return old.Unbuilt
+			}
+			if others := slices.DeleteFunc(slices.Clone(sequences), upgrades); a.OldIsOptional && len(others) > 0 {
+				f.addNote("%s without an upgrade ran only on the old version of %s. To judge the new one, replay "+
+					"without --upgrade-from", display.Count(uint64(len(others)), "sequence"), a.Name)
 			}
 		case a.OldIsOptional:
 			f.addNote("no sequence upgrades %s, so all ran on its new version", a.Name)

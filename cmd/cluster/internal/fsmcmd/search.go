@@ -228,6 +228,10 @@ func (r *run) searchBoth(ctx context.Context, files []*logfile.File) error {
 	}
 
 	r.Options = halved(r.Options)
+	isEndless := r.Options.Steps == 0 && r.Options.Duration == 0
+	if isEndless && len(r.upgrade.outcome.Violations) > 0 && !r.Options.KeepGoing {
+		return nil
+	}
 	err = r.search(ctx, others, recorded)
 	if err != nil && len(r.upgrade.outcome.Violations) > 0 { // which an error would hide
 		r.outcome.Undecided = append(r.outcome.Undecided, err.Error())

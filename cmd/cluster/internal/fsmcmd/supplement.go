@@ -254,7 +254,7 @@ func (s *Supplement) searchOf(m *merger) *Search {
 func (s *Supplement) buildAndJudge(ctx context.Context, r *run, m *merger) error {
 	a := m.app
 	r.Phase("compiling " + r.Dir + " natively")
-	if err := r.build(ctx, fsmbuild.Options{Module: newModule(a), KeepTests: s.searchesUpgrade(a)}); err != nil {
+	if err := r.build(ctx, fsmbuild.Options{Module: s.newModule(a), KeepTests: s.searchesUpgrade(a)}); err != nil {
 		return err
 	}
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
@@ -36,6 +37,9 @@ type upgradeRun struct {
 	// checks is nil until the old version is built and recorded. id is the hash of its source.
 	checks *fsmcheck.Upgrade
 	id     string
+
+	// isCopyRefused is set if the module has refused the upgrade that copies fields.
+	isCopyRefused bool
 
 	outcome Outcome
 	// isJudged is set once the judge has returned. Otherwise obstacle says in a few words why not, and cause may have
@@ -119,6 +123,14 @@ func (r *run) prepareOld(ctx context.Context, withTests bool) error {
 	if old.Creation != r.built.Creation { // other settings may explain a difference
 		u.outcome.Caveats = append(u.outcome.Caveats, "the old machine was created by "+old.Creation)
 	}
+	if old.ID == r.built.ID {
+		u.outcome.Caveats = append(u.outcome.Caveats, "both versions have the same source")
+	}
+	for _, caveat := range old.Caveats {
+		if !slices.Contains(r.built.Caveats, caveat) && !strings.HasSuffix(caveat, " by "+old.Creation) {
+			u.outcome.Caveats = append(u.outcome.Caveats, "in the old version, "+u.From.Reword(caveat))
+		}
+	}
 
 	checks := &fsmcheck.Upgrade{Old: &old.Program, FailOnRollback: u.FailOnRollback}
 	if withTests {
@@ -154,6 +166,7 @@ func (r *run) searchUpgrade(ctx context.Context, saved []*logfile.File, logs []f
 
 	for _, f := range saved {
 		if _, err := r.replayUpgrade(ctx, f); err != nil {
+			u.isJudged = false
 			return err
 		}
 		if ctx.Err() != nil || len(o.Violations) > 0 && !u.limits.KeepGoing {

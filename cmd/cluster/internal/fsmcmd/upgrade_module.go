@@ -44,6 +44,13 @@ func (s *Supplement) SetUpgrades(olds application.OldVersions, failOnRollback bo
 	return nil
 }
 
+// DropOld leaves the old module of a machine out of the target, after it has refused the upgrade that copies fields.
+func (s *Supplement) DropOld(name string) (err error) {
+	s.upgrades[name].isCopyRefused = true
+	s.Target, err = s.Target.WithoutOld(name)
+	return err
+}
+
 // oldModule returns Upgrade.Module for a.
 func oldModule(a *runner.App) *gobuild.ModuleFSM {
 	if a.Old != nil && application.IsFSM(*a.Old) {
@@ -56,7 +63,11 @@ func oldModule(a *runner.App) *gobuild.ModuleFSM {
 }
 
 // newModule returns the creation of the version under test.
-func newModule(a *runner.App) *gobuild.ModuleFSM {
+func (s *Supplement) newModule(a *runner.App) *gobuild.ModuleFSM {
+	// Under two limits, even the same code would differ. So --upgrade-arg counts only for another constructor.
+	if u := s.upgrades[a.Name]; u != nil && u.Module != nil && u.Module.Creation == a.FSM.Creation {
+		return &gobuild.ModuleFSM{FSM: a.FSM, Arg: u.Module.Arg}
+	}
 	if a.Old != nil && a.UpgradeArg != nil {
 		return &gobuild.ModuleFSM{FSM: a.FSM, Arg: a.UpgradeArg}
 	}
@@ -88,15 +99,32 @@ func (s *Supplement) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 	saved, others := splitUpgrades(s.files[a.Name])
 	canGenerate := r.built.Program.NewGenerator != nil
 	logs := withSearched(append(plainLogs(others), tests.Logs...), s.logs[a.Name], canGenerate)
+	caveats := slices.Clone(u.outcome.Caveats)
 	u.lendLogs(logs)
+	u.widenLimits()
+	if u.cause = r.searchUpgrade(ctx, saved, logs); u.cause == nil {
+		r.outcome.Corpus += len(saved)
+	}
 
-	// The limits may have been chosen for the module's search, and must not leave the upgrade undecided.
+	// Valid entries may need a token or a checksum, which only those of --call or of a recording have.
+	o := &u.outcome
+	hasNoSuccess := u.cause == nil && len(o.Violations) == 0 && o.Stats.Succeeded == 0
+	if hasNoSuccess && countEntries(u.checks.OldLogs) == 0 && len(logs) > 0 && ctx.Err() == nil {
+		o.Undecided = nil
+		o.Caveats = caveats
+		u.checks.Old.NewGenerator = nil
+		u.lendLogs(logs)
+		u.widenLimits()
+		u.cause = r.searchUpgrade(ctx, nil, logs)
+	}
+}
+
+// widenLimits makes room for all old logs. The limits may have been chosen for the module's search, and must not leave
+// the upgrade undecided.
+func (u *upgradeRun) widenLimits() {
 	u.limits.FinishRecorded = true
 	if u.limits.Steps > 0 {
 		u.limits.Steps = max(u.limits.Steps, uint64(countEntries(u.checks.OldLogs)))
-	}
-	if u.cause = r.searchUpgrade(ctx, saved, logs); u.cause == nil {
-		r.outcome.Corpus += len(saved)
 	}
 }
 
@@ -169,7 +197,8 @@ func (s *Supplement) endUpgrade(m *merger) {
 
 // cannotRun reports whether the judge has lost at least half of its logs to crashes, hangs or the sandbox.
 func (o *Outcome) cannotRun() bool {
-	return len(o.Violations) == 0 && len(o.Undecided) > 0 && o.Stats.Lost >= o.Stats.Judged
+	return len(o.Violations) == 0 && len(o.Undecided) > 0 && o.Stats.Lost >= o.Stats.Judged &&
+		!slices.Contains(o.Undecided, noValidEntry)
 }
 
 // addUpgrades adds the upgrades of all machines to the result.

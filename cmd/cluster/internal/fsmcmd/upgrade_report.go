@@ -57,6 +57,9 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 		} else if u.From.Unbuilt != nil && !o.isReplay {
 			v.Verdict = runner.Undecided
 			v.Summary += ", and the old version cannot run as a module"
+		} else if u.isCopyRefused {
+			v.Verdict = runner.Undecided
+			v.Summary += ", and the upgrade that copies fields is refused"
 		}
 	case len(reasons) > 0:
 		v.Verdict = runner.Undecided

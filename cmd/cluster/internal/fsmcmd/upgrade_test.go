@@ -58,12 +58,14 @@ func TestUpgradeThatCannotRunNatively(t *testing.T) {
 		name           string
 		old            application.OldVersion
 		failOnRollback bool
+		isCopyRefused  bool
 		want           runner.Verdict
 		why            string
 	}{
 		{name: "flag", old: application.OldVersion{Path: "."}, want: runner.Held, why: "(--no-unit-tests)"},
 		{name: "file", old: application.OldVersion{Path: "old.wasm"}, want: runner.Held, why: noSource},
 		{name: "rollback", old: application.OldVersion{Path: "."}, failOnRollback: true, want: runner.Undecided},
+		{name: "no copy either", old: application.OldVersion{Path: "."}, isCopyRefused: true, want: runner.Undecided},
 		{name: "no module either", old: application.OldVersion{Path: ".", Unbuilt: errors.New("cgo")},
 			want: runner.Undecided},
 	} {
@@ -71,6 +73,7 @@ func TestUpgradeThatCannotRunNatively(t *testing.T) {
 		if err := s.SetUpgrades(application.OldVersions{"kv": &c.old}, c.failOnRollback); err != nil {
 			t.Fatal(err)
 		}
+		s.upgrades["kv"].isCopyRefused = c.isCopyRefused
 
 		r := s.Add(nil, &runner.Result{Verdict: runner.Held})
 		_, rest, says := strings.Cut(strings.ToLower(r.Summary), "no old snapshot was tried")
