@@ -95,7 +95,8 @@ func (l *upgradeLedger) judgeAll(ctx context.Context) (*Result, error) {
 func (l *upgradeLedger) result() *Result {
 	l.stats.Elapsed = time.Since(l.began)
 	r := &Result{Machine: l.newer.facts.Type, Violations: l.violations, Kinds: l.kinds, Stats: l.stats,
-		Undecided: slices.Concat(l.reasons, l.vacuity()), Caveats: l.allCaveats()}
+		Properties: slices.Concat(l.newer.facts.Invariants, l.newer.facts.AtRest),
+		Undecided:  slices.Concat(l.reasons, l.vacuity()), Caveats: l.allCaveats()}
 
 	// A warning may have come before the violation that has the same cause.
 	r.Warnings = slices.DeleteFunc(l.warnings, func(w *Violation) bool { return l.violationOf(w.areas[0]) != nil })
