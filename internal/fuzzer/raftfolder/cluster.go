@@ -31,6 +31,8 @@ type Node struct {
 
 	// Corruptions has a sentence for each damaged file. Unread names the other stores and files that were left out.
 	Corruptions, Unread []string
+	// Doubts has a clause for each file that may be a destroyed log.
+	Doubts []string
 }
 
 // Newest returns the snapshot from which the node would start, or nil.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -70,7 +71,8 @@ func TestHistory(t *testing.T) {
 			tailOfA: "1122"},
 		"stale entries stay before an installed snapshot": {a: "11333", b: "11223", snapshotOfB: "...3",
 			history: "11333", tailOfA: "11333"},
-		"a snapshot overrules a tail": {a: "11222", snapshotOfB: "...3", tailOfA: "112"},
+		"the installed snapshot is reaped": {a: "..333", b: "112233", snapshotOfB: ".....3", history: "..3333"},
+		"a snapshot overrules a tail":      {a: "11222", snapshotOfB: "...3", tailOfA: "112"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Chdir(t.TempDir())
@@ -117,6 +119,19 @@ func TestEachFaultHasItsMessage(t *testing.T) {
 		{"unread [snapshots of another store", func() error {
 			return cmp.Or(os.Rename(snapshot+"/state.bin", snapshot+"/data"), replaceIn(snapshot+"/meta.json", "CRC", "x"))
 		}},
+		{"damaged [] unread [snapshots of", func() error { return replaceIn(snapshot+"/meta.json", "CRC", "x") }},
+		{"raft.db is a destroyed log, or of another", func() error { return os.WriteFile(log, []byte("*3"), 0o600) }},
+		{"logs.dat is a destroyed", func() error { return cmp.Or(os.Truncate(log, 0), os.Rename(log, "a/logs.dat")) }},
+		{"a bolt database below a is damaged", func() error {
+			return cmp.Or(os.Truncate(log, 100), os.Rename(log, "a/secret-blog.db"))
+		}},
+		{"a file or folder below b", func() error { return os.Symlink("secret", "b/secret") }},
+		{"entry 6 has other bytes", func() error {
+			for _, dir := range []string{"a/raft", "b"} {
+				raftfiles.Append(t, dir, &raft.Log{Index: 6, Term: 3, Data: []byte(dir), AppendedAt: time.Unix(9, 9)})
+			}
+			return nil
+		}},
 		{"checksum", func() error { return replaceIn(snapshot+"/state.bin", "state", "stale") }},
 		{"has 3 bytes, and should have 12", func() error { return os.Truncate(snapshot+"/state.bin", 3) }},
 		{"state.bin is missing", func() error { return os.Remove(snapshot + "/state.bin") }},
@@ -150,7 +165,8 @@ func TestEachFaultHasItsMessage(t *testing.T) {
 		cluster, err := open(t, "b", "a")
 		got := fmt.Sprint(err)
 		if err == nil {
-			got = fmt.Sprint("damaged ", cluster.Nodes[1].Corruptions, " unread ", cluster.Nodes[1].Unread)
+			a := cluster.Nodes[1]
+			got = fmt.Sprint("damaged ", a.Corruptions, " unread ", a.Unread, a.Doubts)
 		}
 		if !strings.Contains(got, c.want) || strings.Contains(got, "secret") {
 			t.Errorf("got %q, want %q", got, c.want)

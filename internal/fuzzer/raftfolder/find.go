@@ -2,6 +2,7 @@ package raftfolder
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -17,11 +18,14 @@ import (
 
 // inventory lists the stores below a folder.
 type inventory struct {
+	root                 string
 	snapshots, databases []string
 	// others names the kinds of store that cannot be read. Their paths are left out: a machine may name its own files
 	// after keys.
 	others []string
-	// denied is the error of the first file that could not be read.
+	// headless has the files with the name of a log and no known header.
+	headless []string
+	// denied is the error of the first file that could not be read, and may be a store.
 	denied  error
 	visited map[string]bool
 }
@@ -59,11 +63,29 @@ func (in *inventory) walk(ctx context.Context, dir string) error {
 		case info.Mode().IsRegular():
 			err = in.addFile(path)
 		}
-		if in.denied == nil && !errors.Is(err, fs.ErrNotExist) {
-			in.denied = err
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			in.addDenied(e, err)
 		}
 	}
 	return ctx.Err()
+}
+
+// addDenied records a file or folder that cannot be read. Its name may be private.
+func (in *inventory) addDenied(e fs.DirEntry, err error) {
+	in.addOther("files that cannot be opened")
+	if logName.MatchString(e.Name()) || e.Name() == "snapshots" {
+		in.denied = err
+		return
+	}
+
+	mayBeStore := !e.Type().IsRegular() || hasBoltExtension(e.Name())
+	if in.denied == nil && mayBeStore {
+		in.denied = fmt.Errorf("open a file or folder below %s: %w", in.root, cmp.Or(errors.Unwrap(err), err))
+	}
+}
+
+func hasBoltExtension(name string) bool {
+	return slices.Contains([]string{".db", ".dat", ".bolt"}, filepath.Ext(name))
 }
 
 func isSnapshot(dir string) bool {
@@ -92,13 +114,14 @@ func (in *inventory) addFile(path string) error {
 		return err
 	}
 	hasMagic := func(page int) bool { return binary.NativeEndian.Uint32(head[page+magicOffset:]) == boltMagic }
+	isBlank := head == [len(head)]byte{}
 
 	switch name := filepath.Base(path); {
 	case name == "wal-meta.db":
 		in.addOther("a raft-wal store")
 	case bytes.HasPrefix(head[:], []byte("SQLite format 3\x00")):
 		in.addOther("an SQLite database")
-	case hasMagic(0), hasMagic(usualPage), name == "raft.db":
+	case hasMagic(0), hasMagic(usualPage), name == "raft.db" && isBlank:
 		resolved, err := filepath.EvalSymlinks(path)
 		if err != nil || in.visited[resolved] {
 			return err
@@ -113,6 +136,9 @@ func (in *inventory) addFile(path string) error {
 		in.addOther("a pebble, LevelDB or RocksDB store")
 	case name == "data.mdb":
 		in.addOther("an LMDB store")
+	case name == "raft.db", isBlank && logName.MatchString(name) && hasBoltExtension(name):
+		in.headless = append(in.headless, path)
+		in.addOther("a file of an unknown format")
 	}
 	return nil
 }
@@ -130,7 +156,7 @@ func (n *Node) read(ctx context.Context, progress func(string)) error {
 	} else if !info.IsDir() {
 		return fmt.Errorf("%s is a file: name the folder of a node", n.Dir)
 	}
-	in := &inventory{visited: map[string]bool{}}
+	in := &inventory{root: n.Dir, visited: map[string]bool{}}
 	if err := in.walk(ctx, n.Dir); err != nil {
 		return err
 	}
@@ -148,8 +174,11 @@ func (n *Node) read(ctx context.Context, progress func(string)) error {
 	// With both stores at hand, a file without the right to read is something else, such as a private key.
 	if in.denied != nil && (n.Log == nil || n.Snapshots == nil) {
 		return in.denied
-	} else if in.denied != nil {
-		in.addOther("files that cannot be opened")
+	}
+	if n.Log == nil {
+		for _, path := range in.headless {
+			n.Doubts = append(n.Doubts, path+" is a destroyed log, or of another store than raft-boltdb")
+		}
 	}
 
 	n.Unread = in.others
@@ -160,7 +189,7 @@ func (n *Node) read(ctx context.Context, progress func(string)) error {
 }
 
 // logName matches the names that programs give to the files of raft-boltdb.
-var logName = regexp.MustCompile(`(?i)raft|log|stable`)
+var logName = regexp.MustCompile(`(?i)^(raft|logs?|stable)([-_.]?(logs?|stable|store|data?|db|bolt|\d+))*$`)
 
 func (n *Node) readLog(ctx context.Context, in *inventory) error {
 	var damaged []*corruption
@@ -183,9 +212,13 @@ func (n *Node) readLog(ctx context.Context, in *inventory) error {
 	}
 
 	for _, c := range damaged {
-		if n.Log == nil || logName.MatchString(filepath.Base(c.path)) {
+		switch {
+		case logName.MatchString(filepath.Base(c.path)):
 			n.Corruptions = append(n.Corruptions, c.Error())
-		} else {
+		case n.Log == nil: // it may be the log, or have a private name
+			c.path = "a bolt database below " + n.Dir
+			n.Corruptions = append(n.Corruptions, c.Error())
+		default:
 			in.addOther("a damaged bolt database besides the log")
 		}
 	}

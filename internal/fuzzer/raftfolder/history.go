@@ -152,7 +152,7 @@ func (c *Cluster) termEnds() map[uint64]uint64 {
 		for _, l := range c.logs() {
 			for i := len(l.History) - 1; i > 0; i-- {
 				before, s := l.History[i-1], l.History[i]
-				vouches := s.first <= ends[s.term] && before.last+1 == s.first
+				vouches := s.first <= ends[s.term] && before.last+1 == s.first && !c.followsInstall(s)
 
 				// An installed snapshot leaves the node's stale entries in place.
 				if vouches && before.last > ends[before.term] && !isOverruled(before, snapshots) {

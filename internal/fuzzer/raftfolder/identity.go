@@ -76,12 +76,15 @@ func compareEntries(ctx context.Context, a, b *Node, s span) error {
 			isEqual := x.Type == y.Type && bytes.Equal(x.Data, y.Data) && bytes.Equal(x.Extensions, y.Extensions)
 			haveTimes := !x.AppendedAt.IsZero() && !y.AppendedAt.IsZero() // an old raft drops them
 
+			// Two leaders may append in the same second, but not in the same nanosecond.
+			isPrecise := x.AppendedAt.Nanosecond() != 0
+
 			switch {
 			case x.Type == raft.LogCommand && haveTimes && !x.AppendedAt.Equal(y.AppendedAt):
 				return twoClusters(a.Dir, b.Dir, fmt.Sprintf("entry %d of term %d has two times", x.Index, x.Term))
 			case isEqual:
 			case x.Index == 1 && x.Type != raft.LogCommand: // each node may write its own bootstrap entry
-			case haveTimes && x.AppendedAt.Equal(y.AppendedAt) && isIsolated(ours, theirs):
+			case haveTimes && x.AppendedAt.Equal(y.AppendedAt) && (isPrecise || isIsolated(ours, theirs)):
 				b.Corruptions = append(b.Corruptions, fmt.Sprintf("entry %d has other bytes in %s than in %s, with "+
 					"one term and time: a file is damaged, or Apply changes Log.Data", x.Index, b.Log.Path, a.Log.Path))
 				return nil

@@ -35,12 +35,14 @@ type Log struct {
 
 	// members has the servers of all its configurations.
 	members []raft.Server
+	// midTerm has the first indexes of the spans that begin with a command. A leader begins its term with a no-op.
+	midTerm map[uint64]bool
 	lock    *bolt.DB
 }
 
 // openLog reads a whole log once. It returns nil for one without entries, such as a stable store.
 func openLog(ctx context.Context, path string) (_ *Log, err error) {
-	l := &Log{Path: path}
+	l := &Log{Path: path, midTerm: map[uint64]bool{}}
 	if l.lock, err = l.open(); err != nil {
 		return nil, err
 	}
@@ -96,6 +98,9 @@ func (l *Log) scan(ctx context.Context) error {
 		for _, e := range entries {
 			l.Bytes += int64(len(e.Data))
 			l.add(span{first: e.Index, last: e.Index, term: e.Term, log: l})
+			if e.Type == raft.LogCommand && l.History[len(l.History)-1].first == e.Index {
+				l.midTerm[e.Index] = true
+			}
 			if e.Type != raft.LogConfiguration {
 				continue
 			}

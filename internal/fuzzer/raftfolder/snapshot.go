@@ -61,7 +61,7 @@ func readSnapshot(ctx context.Context, dir string) (*Snapshot, error) {
 	if json.NewDecoder(io.LimitReader(meta, maxMetaBytes)).Decode(s) != nil || s.Index == 0 {
 		return nil, cmp.Or[error](otherLayout(dir), &corruption{dir, metaFile + " is invalid"})
 	}
-	if _, err := os.Stat(filepath.Join(dir, stateFile)); err != nil && s.CRC == nil {
+	if s.CRC == nil {
 		return nil, errOtherStore
 	}
 	if s.Version < raft.SnapshotVersionMin || s.Version > raft.SnapshotVersionMax {

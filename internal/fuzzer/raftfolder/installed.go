@@ -1,0 +1,49 @@
+package raftfolder
+
+import (
+	"bytes"
+	"slices"
+)
+
+// IsInLog reports whether the node's own log has the snapshot's last entry.
+func (s *Snapshot) IsInLog() bool {
+	if s.Node.Log == nil {
+		return false
+	}
+	spans := s.Node.Log.overlapping(span{first: s.Index, last: s.Index})
+	return len(spans) > 0 && spans[0].term == s.Term
+}
+
+// IsInstalled reports whether the log of a snapshot's node shows that its machine did not write that snapshot.
+func (c *Cluster) IsInstalled(s *Snapshot) bool {
+	log := s.Node.Log
+	if log == nil || s.IsInLog() {
+		return false
+	}
+
+	// Compaction removes only the beginning of a log.
+	if log.First() <= s.Index {
+		return true
+	}
+
+	// A new member's log begins after the copy. Compaction would have left TrailingLogs entries, and the original's
+	// node shows a lower bound for that setting.
+	return log.First() == s.Index+1 && slices.ContainsFunc(c.Originals(s), func(t *Snapshot) bool {
+		return t.IsInLog() && log.Last()-log.First() < t.Node.Newest().Index-t.Node.Log.First()
+	})
+}
+
+// Originals returns the other nodes' snapshots of which s may be a copy. Nodes that agree may save equal bytes too.
+func (c *Cluster) Originals(s *Snapshot) []*Snapshot {
+	return slices.DeleteFunc(c.Snapshots(), func(t *Snapshot) bool {
+		return t.Node == s.Node || t.Index != s.Index || !bytes.Equal(t.CRC, s.CRC) || t.Taken.After(s.Taken)
+	})
+}
+
+// followsInstall reports whether a span was appended after an installed snapshot, which a newer one may have replaced.
+// The entries before it may then be stale.
+func (c *Cluster) followsInstall(s span) bool {
+	return s.log.midTerm[s.first] && slices.ContainsFunc(c.Nodes, func(n *Node) bool {
+		return n.Log == s.log && n.Newest() != nil && n.Newest().Index+1 >= s.first
+	})
+}
