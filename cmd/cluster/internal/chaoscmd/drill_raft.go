@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/drillreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 )
@@ -67,6 +68,15 @@ folders are of two clusters, or the drill could not run.`,
 	f.BoolVar(&o.asJSON, "json", false, "print one JSON object")
 	o.junit.register(c)
 	markRefusals(c, &o.junit, nil)
+
+	// Not even a refusal may be written to a node's folder.
+	marked := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if isInsideAny(o.junit.path, slices.Concat(o.folders, args)) {
+			return o.run(c, args)
+		}
+		return marked(c, args)
+	}
 	return c
 }
 
@@ -88,13 +98,28 @@ func (o *raftOptions) check(c *cobra.Command, folders []string) error {
 		errs = append(errs, errors.New("--out is empty: name a directory"))
 	}
 
-	for _, written := range [][2]string{{"--out", o.out.Dir}, {"--junit", o.junit.path}, {"TMPDIR", os.TempDir()}} {
-		holds := func(folder string) bool { return folder != "" && isInside(written[1], folder) }
-		if written[1] != "" && slices.ContainsFunc(folders, holds) {
+	for _, written := range o.writtenPaths() {
+		if isInsideAny(written[1], folders) {
 			errs = append(errs, fmt.Errorf("%s %s is inside --data, which is only read", written[0], written[1]))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// writtenPaths returns the paths that the drill and its build write, each after the flag or variable that moves it. The
+// caches are below the home folder, which for a service's user is often its data.
+func (o *raftOptions) writtenPaths() [][2]string {
+	paths := [][2]string{{"--out", o.out.Dir}, {"--junit", o.junit.path}, {"TMPDIR", os.TempDir()}}
+	for _, name := range []string{"HOME", "XDG_CACHE_HOME", usercache.Variable, "GOCACHE", "GOMODCACHE", "GOPATH"} {
+		if path := os.Getenv(name); path != usercache.Off {
+			paths = append(paths, [2]string{name, path})
+		}
+	}
+	return paths
+}
+
+func isInsideAny(path string, folders []string) bool {
+	return path != "" && slices.ContainsFunc(folders, func(folder string) bool { return isInside(path, folder) })
 }
 
 // isInside reports whether a path, which need not exist, lies in a folder, as it is written or through a link.
