@@ -17,48 +17,77 @@ import (
 type comparison struct {
 	*drill
 	from, target *raftfolder.Snapshot
+	// zonedPaths and zonedKinds have the places in which the replay depends on the local time zone.
+	zonedPaths, zonedKinds map[string]bool
 }
 
 // compare judges whether a snapshot plus the log has the state of the target.
 func (d *drill) compare(from, target *raftfolder.Snapshot) error {
-	c := comparison{drill: d, from: from, target: target}
+	c := comparison{drill: d, from: from, target: target, zonedPaths: map[string]bool{}, zonedKinds: map[string]bool{}}
 	replayed := route{from: from, to: target.Index}
-	fields, err := c.differencesAt(target.Index)
+	a, b, err := c.sidesAt(target.Index)
 	if err != nil {
 		return err
 	}
+	d.compared[from], d.compared[target] = true, true
 
 	// A field that differs between any two runs is reported once, with its cause.
-	if len(fields) > 0 {
-		if err := cmp.Or(d.varyRestore(target), d.varyReplay(replayed)); err != nil {
+	if len(c.unexplained(a, b)) > 0 {
+		if err := cmp.Or(d.varyRestore(route{from: target, to: target.Index}), d.varyReplay(replayed)); err != nil {
 			return err
 		}
-		fields = slices.DeleteFunc(fields, d.isExplained)
-	}
-	if len(fields) > 0 {
-		return c.pursue(fields)
+		if err := c.varyZone(a, b); err != nil {
+			return err
+		}
+		if fields := c.unexplained(a, b); len(fields) > 0 {
+			return c.pursue(fields)
+		}
 	}
 
-	d.Agreed = append(d.Agreed, fmt.Sprintf("%s, and %s", replayed, nameOf(target)))
+	agrees, err := c.compareBytes(a, b)
+	if err != nil {
+		return err
+	}
+	if agrees && len(c.zonedPaths) == 0 {
+		d.Agreed = append(d.Agreed, fmt.Sprintf("%s, and %s", replayed, nameOf(target)))
+	}
 	return c.confirmMachine()
 }
 
-// differencesAt brings both sides to an index, and returns the differences that are not yet explained.
-func (c comparison) differencesAt(index uint64) ([]*field, error) {
-	a, err := c.stateAt(route{from: c.from, to: index})
-	if err != nil {
-		return nil, err
+// sidesAt brings both sides to an index.
+func (c comparison) sidesAt(index uint64) (a, b *state, err error) {
+	if a, err = c.stateAt(route{from: c.from, to: index}); err != nil {
+		return nil, nil, err
 	}
-	b, err := c.stateAt(route{from: c.target, to: index})
-	if err != nil {
-		return nil, err
+	if b, err = c.stateAt(route{from: c.target, to: index}); err != nil {
+		return nil, nil, err
 	}
 
 	if (a.isPartial || b.isPartial) && a.saved != b.saved {
 		c.undecided("the machine has files or a store that cannot be read, and saves other bytes at index %d from %s "+
 			"than from %s", index, nameOf(c.from), nameOf(c.target))
 	}
-	return slices.DeleteFunc(c.differences(a, b), c.isExplained), nil
+	return a, b, nil
+}
+
+// unexplained returns the differences whose cause is not yet known.
+func (c comparison) unexplained(a, b *state) []*field {
+	return slices.DeleteFunc(c.differencesExcept(a, b, c.zonedPaths), c.isExplained)
+}
+
+// differencesAt returns the unexplained differences at an index after the target's.
+func (c comparison) differencesAt(index uint64) ([]*field, error) {
+	a, b, err := c.sidesAt(index)
+	if err != nil || len(c.unexplained(a, b)) == 0 {
+		return nil, err
+	}
+
+	// Later entries may add rows that differ between any two restores.
+	r := route{from: c.target, to: index}
+	if err := cmp.Or(c.varyReplay(r), c.varyRestore(r)); err != nil {
+		return nil, err
+	}
+	return c.unexplained(a, b), nil
 }
 
 // acceptedCauses are the checks whose defects make the values of real nodes differ.
@@ -155,7 +184,7 @@ func (c comparison) earliestSighting(last *field, atTarget []*field, end uint64)
 }
 
 func (c comparison) sighting(f *field, index uint64) *sighting {
-	return &sighting{field: f, from: c.from, target: c.target, index: index}
+	return &sighting{field: f, from: c.from, target: c.target, index: index, isZoned: c.zonedKinds[f.kind]}
 }
 
 // excuseFor returns the reason why a lasting difference is only a warning, or "".

@@ -8,7 +8,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/raftfolder"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -51,9 +50,13 @@ func (d *drill) judgeDeterminism() error {
 		}
 	}
 
+	doubts := len(d.Undecided)
 	err := d.varyReplay(longest)
-	if err == nil && len(d.unsteady) == 0 {
+	if err == nil && len(d.unsteady) == 0 && len(d.Undecided) == doubts {
 		d.Agreed = append(d.Agreed, "repeated replays of "+longest.String())
+	}
+	if err == nil && !d.comparesMemory {
+		err = d.noteLosses(longest)
 	}
 	return d.absorb(err)
 }
@@ -77,6 +80,13 @@ func (d *drill) varyReplay(r route) error {
 		other, err := d.travel(r)
 		if err != nil {
 			return err
+		}
+
+		// Each replay ends with a Restore, whose own differences are not those of the entries.
+		if r.inApply.Source == 0 && len(d.differences(base, other)) > 0 {
+			if err := d.varyNewestRestore(); err != nil {
+				return err
+			}
 		}
 
 		for _, f := range d.differences(base, other) {
@@ -147,12 +157,11 @@ func (d *drill) reportUnsteady(f *field, c cause, detail string) {
 
 // varyRestore finds the fields that differ when one snapshot is restored and saved twice, such as a list in the order
 // of a map. They say nothing about the nodes.
-func (d *drill) varyRestore(s *raftfolder.Snapshot) error {
-	r := route{from: s, to: s.Index}
-	if d.varied[r] {
+func (d *drill) varyRestore(r route) error {
+	if d.restoresVaried[r] {
 		return nil
 	}
-	d.varied[r] = true
+	d.restoresVaried[r] = true
 	base, err := d.stateAt(r)
 	if err != nil {
 		return err
@@ -169,9 +178,37 @@ func (d *drill) varyRestore(s *raftfolder.Snapshot) error {
 			return err
 		}
 		for _, f := range d.differences(base, other) {
-			d.unsteady[f.fieldKey] = true
-			d.caveat("%s differs when one snapshot is restored twice, and was not compared", f.name)
+			d.leaveOut(f)
 		}
 	}
 	return nil
+}
+
+func (d *drill) varyNewestRestore() error {
+	for _, s := range slices.Backward(d.cluster.Snapshots()) {
+		if d.restored[s] {
+			return d.varyRestore(route{from: s, to: s.Index})
+		}
+	}
+	return nil
+}
+
+// leaveOut exempts the places in which two restores differ. All rows of a bucket are one field, so one random row must
+// not exempt the others.
+func (d *drill) leaveOut(f *field) {
+	switch {
+	case d.unsteady[f.fieldKey]:
+		return
+	case f.inList || f.places > maxPaths:
+		d.unsteady[f.fieldKey] = true
+		d.caveat("%s differs when one snapshot is restored twice, and was not compared", f.name)
+		return
+	case f.isMissing:
+		d.ownKeys[f.kind] = f.places
+	default:
+		for _, path := range f.paths {
+			d.own[path] = true
+		}
+	}
+	d.caveat("%s differs when one snapshot is restored twice, and those places were not compared", f.name)
 }

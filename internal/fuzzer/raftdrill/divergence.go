@@ -21,6 +21,8 @@ type sighting struct {
 	writer, searched *Range
 	// ahead is a later index whose state the target has, or 0.
 	ahead uint64
+	// isZoned is set if the field depends on the local time zone, though not provably in these places.
+	isZoned bool
 }
 
 // excuse is the reason why a difference is only a warning.
@@ -41,7 +43,8 @@ type divergence struct {
 	pairs            [][]string
 	writer, searched *Range
 	// live names a snapshot that seems to hold later entries.
-	live string
+	live    string
+	isZoned bool
 }
 
 // addSighting keeps only the text of s, since its examples hold on to whole states.
@@ -56,6 +59,7 @@ func (d *drill) addSighting(s *sighting, why excuse) {
 	v := d.divergences[i]
 	v.details = slices.Concat(v.details, []string{s.String()}, d.values(s.field))
 	v.pairs = append(v.pairs, ordered.Add([]string{cmp.Or(s.from, s.target).Node.Name}, s.target.Node.Name))
+	v.isZoned = v.isZoned || s.isZoned
 	v.writer = cmp.Or(v.writer, s.writer)
 	v.searched = cmp.Or(v.searched, s.searched)
 	if s.ahead != 0 && v.live == "" {
@@ -121,6 +125,10 @@ func (d *drill) explain(f *Finding, v *divergence) {
 		f.Summary += fmt.Sprintf("; no entry from %d to %d was seen to write it", v.searched.First, v.searched.Last)
 	default:
 		f.Summary += "; no log shows which entry wrote it"
+	}
+
+	if v.isZoned {
+		f.Summary += "; the cause may be that it depends on the local time zone, and the replay ran in UTC"
 	}
 
 	if w := f.Writer; d.ShowState && w != nil && w.First == w.Last {

@@ -2,6 +2,7 @@ package raftdrill
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -46,9 +47,13 @@ type drill struct {
 	maxBytes int64
 	callTime time.Duration
 
-	// empty is the state of a new machine, and own the places in which two new machines differ.
+	// empty is the state of a new machine, and own the places in which two new machines or two restores differ.
 	empty *state
 	own   map[string]bool
+	// ownKeys counts, by kind, the keys that only one of two new machines, or of two restores of a snapshot, has.
+	ownKeys map[string]uint64
+	// compared has the snapshots that were in a comparison.
+	compared map[*raftfolder.Snapshot]bool
 	// restored has the snapshots that Restore has accepted.
 	restored map[*raftfolder.Snapshot]bool
 	// comparesMemory is set if neither the nodes nor the machine have snapshots.
@@ -63,6 +68,8 @@ type drill struct {
 	// varied has the routes on which the sources were varied, and unsteady the fields that depend on one.
 	varied   map[route]bool
 	unsteady map[fieldKey]bool
+	// restoresVaried has the routes on which they were varied for Restore, Snapshot and Persist.
+	restoresVaried map[route]bool
 	// snapshotSources has the sources that calls without an entry have read.
 	snapshotSources []protocol.Source
 
@@ -75,7 +82,8 @@ type drill struct {
 func Run(ctx context.Context, program *fsmcheck.Program, cluster *raftfolder.Cluster, o Options) (*Result, error) {
 	d := &drill{Options: o, ctx: ctx, program: program, cluster: cluster, nodes: map[*raftfolder.Node]*Node{},
 		own: map[string]bool{}, restored: map[*raftfolder.Snapshot]bool{}, states: map[route]*state{},
-		varied: map[route]bool{}, unsteady: map[fieldKey]bool{}, failures: map[string]*Finding{}}
+		varied: map[route]bool{}, unsteady: map[fieldKey]bool{}, failures: map[string]*Finding{},
+		ownKeys: map[string]uint64{}, compared: map[*raftfolder.Snapshot]bool{}, restoresVaried: map[route]bool{}}
 	d.describeFolders()
 
 	if err := d.judge(); ctx.Err() != nil {
@@ -96,7 +104,10 @@ func Run(ctx context.Context, program *fsmcheck.Program, cluster *raftfolder.Clu
 func (d *drill) judge() error {
 	for _, step := range []func() error{d.setLimits, d.learnBaseline, d.restartNodes, d.judgeDeterminism,
 		d.compareWithinNodes, d.compareNodes} {
-		if err := step(); err != nil {
+		if err := step(); errors.Is(err, errTooLarge) {
+			d.undecided("a new machine cannot be read: %s", d.tooLarge)
+			return nil
+		} else if err != nil {
 			return err
 		}
 	}
@@ -122,6 +133,9 @@ func (d *drill) describeFolders() {
 			d.Violations = append(d.Violations, &Finding{Problem: Corruption, Summary: text, Nodes: []string{n.Name}})
 		}
 
+		for _, doubt := range n.Doubts {
+			d.undecided("%s. To judge the snapshots alone, name their folder", doubt)
+		}
 		if n.Unread != nil {
 			d.caveat("not read in %s: %s", n.Name, strings.Join(n.Unread, ", "))
 		}

@@ -41,7 +41,7 @@ func entryAt(index uint64) *raft.Log {
 	switch index {
 	case 1, 13:
 		l.Type, l.Data = raft.LogConfiguration, raft.EncodeConfiguration(raftfiles.Members)
-	case 2:
+	case 2, 36:
 		l.Type, l.Data = raft.LogNoop, nil
 	case 14:
 		l.Type, l.Data = raft.LogBarrier, nil
@@ -56,6 +56,8 @@ type node struct {
 	snapshots []uint64
 	// compacted is the last entry that the log has lost.
 	compacted uint64
+	// The log lacks one later entry.
+	missed uint64
 	// The machine skips one entry, and applies one twice. Its snapshots hold so many later entries.
 	skips, repeats, ahead uint64
 	hasStaleTail          bool
@@ -84,7 +86,7 @@ func (n node) write(t *testing.T, dir, trait string) {
 		if n.hasStaleTail && l.Term > 2 {
 			l = raftfiles.Command(index, 2, "uncommitted")
 		}
-		if index > n.compacted {
+		if index > n.compacted && index != n.missed {
 			log = append(log, l)
 		}
 	}
@@ -193,15 +195,20 @@ func TestVerdicts(t *testing.T) {
 		"snapshots name their writer": {trait: "names-writer", nodes: two, verdict: "warned"},
 		"a tail is uncommitted": {nodes: []node{{snapshots: at(20), hasStaleTail: true}, {snapshots: at(38)}},
 			verdict: "passed", text: "5 uncommitted entries"},
-		"a snapshot is installed": {nodes: []node{late, late, {snapshots: at(30), compacted: 30}}, verdict: "passed",
-			text: "c's snapshot 30 may be a copy"},
+		"a new member has a copy": {nodes: []node{late, late, {snapshots: at(30), compacted: 30}}, verdict: "undecided",
+			text: "c was not compared"},
+		"a lagging node has a copy": {nodes: []node{early, {snapshots: at(30), missed: 30}}, verdict: "undecided",
+			text: "b was not compared"},
+		"equal bytes prove no copy": {nodes: []node{late, late, bare}, verdict: "passed", text: "30 may be a copy"},
+		"only old snapshots connect": {nodes: []node{bare, {snapshots: at(30, 38), compacted: logLength}},
+			verdict: "undecided", text: "38, its newest"},
 		"a stretch is gone": {nodes: []node{{snapshots: at(10, 30), compacted: 25}}, verdict: "passed",
 			text: "entry 11 is gone"},
 
 		"snapshots alone":        {nodes: []node{bare, bare}, verdict: "passed"},
 		"no log between them":    {nodes: []node{{snapshots: at(20), compacted: logLength}, bare}, verdict: "undecided"},
 		"a node has no snapshot": {nodes: []node{late, late, {}}, verdict: "undecided", text: "no snapshot of c"},
-		"a log alone":            {nodes: []node{{}}, verdict: "passed", text: `"replayed":36`},
+		"a log alone":            {nodes: []node{{}}, verdict: "passed", text: `"replayed":35`},
 		"it lacks its start":     {nodes: []node{{compacted: 5}}, verdict: "undecided", text: "lacks entry 1"},
 		"Snapshot is unused":     {trait: "no-snapshots", nodes: []node{{}}, verdict: "passed", text: "by their memory"},
 		"a huge node":            {nodes: one, isHuge: true, verdict: "passed", text: "only restore and replay"},
@@ -210,6 +217,13 @@ func TestVerdicts(t *testing.T) {
 		"replays differ": {trait: "pid", nodes: one, verdict: "1 nondeterminism"},
 		"an accepted value hides no lost key": {trait: "pid", accept: "repetition: Data.Counts", nodes: []node{lacking},
 			verdict: "1 divergence", text: "1 only in the former"},
+
+		"a row is random":      {judged: "own-row", nodes: one, verdict: "passed", text: "restored twice"},
+		"it hides no other":    {judged: "own-row", nodes: []node{diverged}, verdict: "1 divergence"},
+		"a key is random":      {trait: "own-key", nodes: one, verdict: "passed"},
+		"it hides no lost key": {trait: "own-key", nodes: []node{lacking}, verdict: "1 divergence"},
+		"Restore forgets":      {trait: "forgets", nodes: one, verdict: "warned", text: "changes Data.NextID"},
+		"memory is skipped":    {trait: "raw-memory", nodes: one, verdict: "undecided", text: "other bytes"},
 
 		"databases agree":  {trait: "bolt", nodes: one, verdict: "passed"},
 		"databases differ": {trait: "bolt", nodes: []node{diverged}, verdict: "1 divergence", text: "entry 17 last"},
@@ -223,10 +237,12 @@ func TestVerdicts(t *testing.T) {
 
 		"another program":        {judged: "other-program", nodes: one, verdict: "undecided", text: "wrong module"},
 		"all is ignored":         {judged: "ignores", nodes: []node{{}}, verdict: "undecided", text: "changes nothing"},
-		"all is refused":         {judged: "refuses", nodes: one, verdict: "undecided", text: "refuses 36 of 36"},
+		"all is refused":         {judged: "refuses", nodes: one, verdict: "undecided", text: "refuses 35 of 35"},
 		"the server refused too": {trait: "refuses-most", nodes: one, verdict: "passed"},
 		"a part is dropped":      {judged: "drops", nodes: []node{diverged}, verdict: "undecided", text: "saves only"},
 		"a huge one is ignored":  {judged: "reads-nothing", nodes: one, isHuge: true, verdict: "undecided"},
+		"a denial is ignored":    {judged: "denied-quietly", nodes: one, verdict: "undecided", text: "sandbox denied"},
+		"creation is denied":     {judged: "denied-at-start", nodes: one, verdict: "undecided", text: "constructor"},
 		"the sandbox denies":     {judged: "denied", nodes: one, verdict: "undecided", text: "sandbox denied"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -237,6 +253,9 @@ func TestVerdicts(t *testing.T) {
 
 			if got := verdictOf(result); got != s.verdict || !bytes.Contains(text, []byte(s.text)) {
 				t.Errorf("got %s, want %s with %q:\n%s", got, s.verdict, s.text, text)
+			}
+			if s.text == "other bytes" && strings.Contains(fmt.Sprint(result.Agreed), "snapshot 30") {
+				t.Errorf("sides that differ have agreed: %q", result.Agreed)
 			}
 			if bytes.Contains(text, []byte("secret")) != s.shows {
 				t.Errorf("the state must show only on request:\n%s", text)

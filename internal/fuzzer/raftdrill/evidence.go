@@ -18,6 +18,8 @@ type evidence struct {
 	hasChanged bool
 	// isConfirmed is set once a replay has changed a state into that of a real snapshot.
 	isConfirmed bool
+	// lacksWrite is set if Restore or an entry could not write a file. Both sides of a comparison then lack its data.
+	lacksWrite bool
 	// These are clauses, or "".
 	shrinks, denied string
 }
@@ -62,7 +64,7 @@ func (d *drill) weighEvidence() {
 
 	reason := ""
 	switch doubt := d.doubt(); {
-	case denied != "" && (doubt != "" || slices.ContainsFunc(d.Violations, isOfMachine)):
+	case d.evidence.lacksWrite, denied != "" && (doubt != "" || slices.ContainsFunc(d.Violations, isOfMachine)):
 		reason = denied + ". In lockstepFSM, keep files in t.TempDir(), and replace other hosts and programs"
 	case doubt != "":
 		reason = doubt + ". This may be the wrong module: name the server's package, or complete the machine in " +

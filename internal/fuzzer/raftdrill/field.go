@@ -2,6 +2,7 @@ package raftdrill
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +13,12 @@ import (
 
 // maxExamples limits the places of a field that are shown, and whose writers are looked for.
 const maxExamples = 3
+
+// maxPaths limits the places of a field that are left out one by one. If more are unsteady, any may be.
+const maxPaths = 8
+
+// listStep matches the step of a path into a list, or into a map with integer keys.
+var listStep = regexp.MustCompile(`\[\d+\]`)
 
 // fieldKey identifies a kind of difference. Rows whose values depend on the clock must not hide rows that are missing.
 type fieldKey struct {
@@ -29,6 +36,9 @@ type field struct {
 	examples          []example
 	// kinds has the kinds with their private names.
 	kinds map[string]bool
+	// paths has the first maxPaths places, and inList is set if one may lie in a list, where positions move.
+	paths  []string
+	inList bool
 }
 
 type example struct {
@@ -37,11 +47,14 @@ type example struct {
 }
 
 // differences compares two states, apart from the places in which new machines differ.
-func (d *drill) differences(a, b *state) (fields []*field) {
+func (d *drill) differences(a, b *state) []*field { return d.differencesExcept(a, b, nil) }
+
+// differencesExcept is like differences, but also leaves out some paths.
+func (d *drill) differencesExcept(a, b *state, paths map[string]bool) (fields []*field) {
 	byKey := map[fieldKey]*field{}
 	image.Each(a.image, b.image, func(x image.Difference, place image.Place) {
 		// The zone of a time follows the node, and the format of its log.
-		if d.own[ownKey(x)] || fsmcheck.IsOneInstant(x) {
+		if d.own[x.Path] || paths[x.Path] || fsmcheck.IsOneInstant(x) {
 			return
 		}
 
@@ -58,11 +71,15 @@ func (d *drill) differences(a, b *state) (fields []*field) {
 		if x.Before == nil {
 			f.onlyAfter++
 		}
+		if len(f.paths) < maxPaths {
+			f.paths = append(f.paths, x.Path)
+			f.inList = f.inList || place.Element != 0 || listStep.MatchString(x.Path)
+		}
 		if len(f.examples) < maxExamples {
 			f.examples = append(f.examples, example{Difference: x, place: place})
 		}
 	})
-	return fields
+	return slices.DeleteFunc(fields, func(f *field) bool { return f.isMissing && f.places <= d.ownKeys[f.kind] })
 }
 
 // publicKind returns the kind of a difference without private names. A kind has the names of buckets and tables, but a
@@ -83,14 +100,6 @@ func (d *drill) publicKind(x image.Difference, place image.Place) string {
 	return x.Kind
 }
 
-// ownKey returns the key of a difference in drill.own. A collection in memory whose keys differ is left out whole.
-func ownKey(x image.Difference) string {
-	if !x.Stored && (x.Before == nil || x.After == nil) {
-		return x.Kind
-	}
-	return x.Path
-}
-
 // learnBaseline finds the places in which machines differ before they get any data, such as the time of their start.
 func (d *drill) learnBaseline() error {
 	d.Progress("creating the machine")
@@ -107,7 +116,11 @@ func (d *drill) learnBaseline() error {
 
 	d.empty = states[0]
 	image.Each(states[0].image, states[1].image, func(x image.Difference, _ image.Place) {
-		d.own[ownKey(x)] = true
+		if !x.Stored && (x.Before == nil || x.After == nil) {
+			d.ownKeys[x.Kind]++
+		} else {
+			d.own[x.Path] = true
+		}
 		d.caveat("%s differs between two new machines, and was not compared", fsmcheck.PathText(x.Kind))
 	})
 	return nil

@@ -92,6 +92,9 @@ func (m *machine) create(seed uint64) error {
 		return errors.New(strings.Join(append([]string{out.Error}, m.process.LastOutput()...), "\n"))
 	}
 
+	if n, action := m.process.Denials(); n > 0 && m.evidence.denied == "" {
+		m.evidence.denied = "the sandbox denied an action of the constructor: " + action
+	}
 	m.facts = *out.Machine
 	m.files = image.PlainFiles([]string{m.machineFolder()})
 	return nil
@@ -161,8 +164,10 @@ func (m *machine) send(r protocol.Request) (*protocol.Response, error) {
 	waitsForServer := func(b *protocol.Blocked) bool { return b.IsCertain && b.OnChannel }
 	before, _ := m.process.Denials()
 	out, err := m.process.Call(r, process.Limit{Time: m.callTime, Suffices: waitsForServer})
-	if after, action := m.process.Denials(); after > before {
+	if after, action := m.process.Denials(); after > before && !m.evidence.lacksWrite {
 		m.evidence.denied = fmt.Sprintf("the sandbox denied an action of %s%s", r.Op, m.private(action))
+		isWrite := strings.HasPrefix(action, "write ") || strings.HasPrefix(action, "create /")
+		m.evidence.lacksWrite = isWrite && (r.Op == protocol.Restore || r.Entries != nil)
 	}
 
 	if ended, ok := errors.AsType[*process.Ended](err); ok {

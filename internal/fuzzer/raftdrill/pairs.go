@@ -1,7 +1,6 @@
 package raftdrill
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 
@@ -11,6 +10,10 @@ import (
 // compareWithinNodes compares each snapshot with the node's previous one plus the log.
 func (d *drill) compareWithinNodes() error {
 	for _, n := range d.cluster.Nodes {
+		if s := n.Newest(); s != nil && d.cluster.IsInstalled(s) {
+			d.caveat("%s is a copy that the leader installed, which shows nothing of that node's memory", nameOf(s))
+		}
+
 		var previous *raftfolder.Snapshot
 		for _, s := range n.Snapshots {
 			if !d.restored[s] || d.tooLarge != "" {
@@ -55,8 +58,8 @@ func (d *drill) compareNodes() error {
 				continue
 			}
 
-			d.noteCompared(s, t)
-			d.noteCompared(t, s)
+			d.noteCompared(s)
+			d.noteCompared(t)
 			merged := groups[i]
 			for k := range j {
 				if groups[k] == merged {
@@ -80,7 +83,8 @@ func (d *drill) newestPair(a, b *raftfolder.Node) (s, t *raftfolder.Snapshot) {
 			if from.Index > to.Index {
 				from, to = to, from
 			}
-			if d.restored[to] && d.reaches(from, to.Index) && from.Index >= indexOf(s) {
+			hasCopy := d.cluster.IsInstalled(x) || d.cluster.IsInstalled(y)
+			if !hasCopy && d.restored[to] && d.reaches(from, to.Index) && from.Index >= indexOf(s) {
 				s, t = from, to
 			}
 		}
@@ -89,16 +93,12 @@ func (d *drill) newestPair(a, b *raftfolder.Node) (s, t *raftfolder.Snapshot) {
 }
 
 // noteCompared records that s was compared with a snapshot of another node.
-func (d *drill) noteCompared(s, other *raftfolder.Snapshot) {
+func (d *drill) noteCompared(s *raftfolder.Snapshot) {
 	node := d.nodes[s.Node]
 	node.ComparedTo = max(node.ComparedTo, s.Index)
 
 	// A node that has taken a snapshot itself has had its last entry, and usually keeps it.
-	hasEntry := s.Node.Log != nil && s.Node.Log.Reach(s.Index-1) >= s.Index
-	isCopy := func(t *raftfolder.Snapshot) bool {
-		return t.Index == s.Index && bytes.Equal(t.CRC, s.CRC) && !t.Taken.After(s.Taken)
-	}
-	if !hasEntry && slices.ContainsFunc(other.Node.Snapshots, isCopy) {
+	if !s.IsInLog() && (s.Node.Log != nil || len(d.cluster.Originals(s)) > 0) {
 		d.caveat("%s may be a copy that the leader installed, which shows nothing of that node's memory", nameOf(s))
 	}
 }
@@ -106,13 +106,22 @@ func (d *drill) noteCompared(s, other *raftfolder.Snapshot) {
 func (d *drill) reportUncompared(groups []int) {
 	const advice = "take a snapshot on each node just before it stops"
 	var alone []string
-	for _, n := range d.Nodes {
-		if n.ComparedTo == 0 {
+	for _, n := range d.cluster.Nodes {
+		s := n.Newest()
+		isCopy := s != nil && d.cluster.IsInstalled(s)
+		switch isAlone := d.nodes[n].ComparedTo == 0; {
+		case isAlone && isCopy:
+			d.undecided("%s was not compared, since the leader installed its snapshot %d: %s", n.Name, s.Index, advice)
+		case isAlone:
 			alone = append(alone, n.Name)
+		case !isCopy && !d.compared[s]:
+			d.undecided("%s, its newest, cannot be compared with any other: %s", nameOf(s), advice)
 		}
 	}
 	if alone != nil {
 		d.undecided("no snapshot of %s can be compared with another node's: %s", strings.Join(alone, " or "), advice)
+	}
+	if slices.ContainsFunc(d.Nodes, func(n *Node) bool { return n.ComparedTo == 0 }) {
 		return
 	}
 

@@ -43,6 +43,8 @@ type state struct {
 	size int
 	// isPartial is set if the machine has files or stores that the image lacks.
 	isPartial bool
+	// These are set if it has a database that was read, fields that are marked as local, or memory that was skipped.
+	hasDatabase, hasLocal, hasRawMemory bool
 	// saved is a hash of the snapshot that it was restored from.
 	saved [sha256.Size]byte
 	replay
@@ -150,6 +152,7 @@ func (m *machine) capture() (*state, error) {
 	switch {
 	case failed && f.isLimit:
 		m.tooLarge = "reading the state " + f.what
+		m.undecided("%s", m.tooLarge)
 		return nil, errTooLarge
 	case err != nil:
 		return nil, err
@@ -170,30 +173,31 @@ func (m *machine) capture() (*state, error) {
 	// Parts without a name add nothing to a path.
 	s := &state{image: image.Join(append([]image.Part{{Image: memory}}, variables.Parts...)),
 		size: len(out.State.Image) + len(out.State.Variables)}
-	s.isPartial = m.noteSurveys(surveys)
+	m.noteSurveys(s, surveys)
 	if m.empty != nil && !m.evidence.hasChanged {
 		m.evidence.hasChanged = s.isPartial || len(m.differences(m.empty, s)) > 0
 	}
 	return s, nil
 }
 
-// noteSurveys names what an image leaves out, and reports whether that is a store or files.
-func (m *machine) noteSurveys(surveys []image.Survey) (isPartial bool) {
-	hasDatabase := false
+// noteSurveys names what an image leaves out, and records its kinds in s.
+func (m *machine) noteSurveys(s *state, surveys []image.Survey) {
 	for _, survey := range surveys {
-		isPartial = isPartial || survey.Store
-		hasDatabase = hasDatabase || survey.Database
+		s.isPartial = s.isPartial || survey.Store
+		s.hasDatabase = s.hasDatabase || survey.Database
+		s.hasLocal = s.hasLocal || len(survey.Marked) > 0
+		s.hasRawMemory = s.hasRawMemory || slices.ContainsFunc(survey.Skipped, isRawMemory)
 		if left := slices.Concat(survey.Skipped, survey.Marked); left != nil {
 			m.caveat("not compared in the machine: %s", strings.Join(left, ", "))
 		}
 	}
 
 	hasFiles := !maps.Equal(m.files, image.PlainFiles([]string{m.machineFolder()}))
-	if hasFiles && hasDatabase { // they are likely the database's
+	if hasFiles && s.hasDatabase { // they are likely the database's
 		m.caveat("of the machine's files, only its database was compared")
 	}
-	if hasFiles || hasDatabase || isPartial {
+	if hasFiles || s.hasDatabase || s.isPartial {
 		m.caveat("the machine began with an empty folder, so its own files on the nodes were not compared")
 	}
-	return isPartial || hasFiles && !hasDatabase
+	s.isPartial = s.isPartial || hasFiles && !s.hasDatabase
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"testing"
 	"time"
 
@@ -36,6 +37,8 @@ type toy struct {
 	applied, pid int
 	db           *bolt.DB
 	file         string
+	// hidden holds a pointer that no image follows.
+	hidden any
 }
 
 type toyData struct {
@@ -44,6 +47,7 @@ type toyData struct {
 	Writer  string
 	Last    time.Time
 	Members uint64
+	NextID  int
 }
 
 func newToy(t *testing.T, trait, name string) raft.FSM {
@@ -51,6 +55,14 @@ func newToy(t *testing.T, trait, name string) raft.FSM {
 	switch trait {
 	case "names-writer":
 		m.Data.Writer = name
+	case "own-key":
+		m.Data.Counts[fmt.Sprint(m.pid)] = 1
+	case "raw-memory":
+		m.hidden = reflect.ValueOf(new(int)).UnsafePointer()
+	case "denied-at-start":
+		if os.WriteFile("settings", nil, 0o600) != nil {
+			m.trait = "panics"
+		}
 	case "batching":
 		return batchingToy{m}
 	case "members":
@@ -78,6 +90,12 @@ func (m *toy) Apply(l *raft.Log) any {
 	case m.trait == "exits" && l.Index == 33:
 		fmt.Println(key)
 		os.Exit(1)
+	case m.trait == "denied-quietly":
+		_ = os.WriteFile(key, nil, 0o600)
+	case m.trait == "forgets", m.trait == "raw-memory":
+		m.Data.NextID++
+		m.Data.Counts[key] = 1
+		return nil
 	case m.trait == "denied":
 		check(os.WriteFile(key, nil, 0o600))
 	}
@@ -87,6 +105,8 @@ func (m *toy) Apply(l *raft.Log) any {
 	m.applied++
 	m.Data.Last = l.AppendedAt
 	switch m.trait {
+	case "own-key":
+		m.Data.Counts[fmt.Sprint(l.Index)] = 1
 	case "idempotent":
 		m.Data.Counts[key] = int(l.Index)
 	case "pid":
@@ -162,6 +182,12 @@ func (m *toy) Restore(r io.ReadCloser) error {
 		return fmt.Errorf("invalid %s", data)
 	case "ignores":
 		return nil
+	case "forgets", "raw-memory":
+		defer func() { m.Data.NextID = 0 }()
+	case "own-row":
+		defer func() { m.Data.Counts["instance"] = m.pid }()
+	case "own-key":
+		clear(m.Data.Counts)
 	case "drops":
 		defer clear(m.Data.Counts)
 	}

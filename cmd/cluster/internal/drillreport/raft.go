@@ -80,13 +80,20 @@ func (r *Raft) achieved() string {
 		display.Count(commands, "command"))
 	if len(r.Nodes) > 1 {
 		text += fmt.Sprintf(", and the %d nodes agree", len(r.Nodes))
+		if len(r.Warnings) > 0 {
+			text += " apart from the warnings"
+		}
 	}
 	return text
 }
 
 func (r *Raft) extent() string {
 	var compared []string
+	end := "; a folder holds no later state."
 	for _, n := range r.Nodes {
+		if slices.ContainsFunc(n.Snapshots, func(s raftdrill.Snapshot) bool { return s.Index > n.ComparedTo }) {
+			end = "; that leaves out a node's newest snapshot."
+		}
 		if n.ComparedTo > 0 {
 			compared = append(compared, fmt.Sprintf("%s up to index %d", n.Name, n.ComparedTo))
 		}
@@ -98,9 +105,9 @@ func (r *Raft) extent() string {
 	case compared == nil:
 		return "No snapshot was compared with a replay or another node."
 	case len(r.Nodes) == 1:
-		return "Compared with its own log only: " + compared[0] + "; a folder holds no later state."
+		return "Compared with its own log only: " + compared[0] + end
 	}
-	return "Compared: " + strings.Join(compared, ", ") + "; a folder holds no later state."
+	return "Compared: " + strings.Join(compared, ", ") + end
 }
 
 // MarshalJSON adds the name, the verdict and its sentence to the fields.
