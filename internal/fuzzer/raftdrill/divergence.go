@@ -72,10 +72,18 @@ func (s *sighting) String() string {
 	if s.isMissing {
 		places = fmt.Sprintf("%d only in the former, %d only in the latter", s.places-s.onlyAfter, s.onlyAfter)
 	}
+
+	// One field may have diverged for another reason on each node.
+	if s.writer != nil && s.ahead == 0 {
+		places += fmt.Sprintf(", last written by %s", s.writer)
+	} else if s.writer == nil && s.searched != nil {
+		places += ", with no entry seen to write there"
+	}
 	return fmt.Sprintf("%s, against %s: %s", route{from: s.from, to: s.index}, route{from: s.target, to: s.index}, places)
 }
 
-// nodes returns the nodes that are in all comparisons that differ, or else those that are in any.
+// nodes returns the nodes that are in all comparisons that differ. If there are none, it returns those that differ
+// from their own replay, and both of each pair that those do not account for.
 func (v *divergence) nodes() []string {
 	all := slices.Concat(v.pairs...)
 	slices.Sort(all)
@@ -87,7 +95,16 @@ func (v *divergence) nodes() []string {
 	if len(common) > 0 {
 		return common
 	}
-	return all
+
+	differsAlone := func(name string) bool {
+		return slices.ContainsFunc(v.pairs, func(pair []string) bool { return len(pair) == 1 && pair[0] == name })
+	}
+	return slices.DeleteFunc(all, func(name string) bool {
+		isOpen := func(pair []string) bool {
+			return slices.Contains(pair, name) && !slices.ContainsFunc(pair, differsAlone)
+		}
+		return !differsAlone(name) && !slices.ContainsFunc(v.pairs, isOpen)
+	})
 }
 
 func (d *drill) reportDivergences() {

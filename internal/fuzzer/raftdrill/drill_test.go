@@ -182,6 +182,7 @@ func TestVerdicts(t *testing.T) {
 		"StoreConfiguration": {trait: "members", nodes: one, verdict: "passed"},
 		"one node has diverged": {nodes: []node{early, diverged, late}, verdict: "1 divergence",
 			text: "Data.Counts[*] differs on b; entry 17 last wrote it"},
+		"two have":           {nodes: []node{early, diverged, lacking}, verdict: "1 divergence", text: "differs on b, c;"},
 		"the state is shown": {nodes: []node{diverged}, shows: true, verdict: "1 divergence", text: "1 against 2"},
 		"it is accepted":     {nodes: []node{diverged}, accept: "divergence: Data.Counts", verdict: "passed"},
 		"a list lacks an element": {trait: "queue", nodes: []node{lacking}, verdict: "1 divergence",

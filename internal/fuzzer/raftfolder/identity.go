@@ -81,7 +81,8 @@ func compareEntries(ctx context.Context, a, b *Node, s span) error {
 
 			switch {
 			case x.Type == raft.LogCommand && haveTimes && !x.AppendedAt.Equal(y.AppendedAt):
-				return twoClusters(a.Dir, b.Dir, fmt.Sprintf("entry %d of term %d has two times", x.Index, x.Term))
+				return twoClusters(a.Dir, b.Dir,
+					fmt.Sprintf("their entries %d of term %d were appended at different times", x.Index, x.Term))
 			case isEqual:
 			case x.Index == 1 && x.Type != raft.LogCommand: // each node may write its own bootstrap entry
 			case haveTimes && x.AppendedAt.Equal(y.AppendedAt) && (isPrecise || isIsolated(ours, theirs)):
