@@ -110,6 +110,9 @@ func TestRejections(t *testing.T) {
 	case "tolerates":
 		err := m.probe()
 		if err != nil { m.put() }
+	case "tolerates one error":
+		if err := save(); err != nil { if err != ErrMissing { return err } }
+		m.put()
 	case "reads":
 		if n, ok := m.keys[c.Key]; ok { return n }
 		return reply{ErrMissing} // rejects

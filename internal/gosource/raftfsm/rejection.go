@@ -100,10 +100,19 @@ func (r *rejectionFinder) rejects(test *ast.IfStmt, worked bool) bool {
 	if c, ok := test.Cond.(*ast.BinaryExpr); ok && r.hasErrorType(c.X) {
 		// An error that is only logged after the work is that of a side effect, such as a notification.
 		isSideEffect := worked && test.Init != nil && !returns
-		return c.Op == token.NEQ && r.Info.Types[c.Y].IsNil() && !isSideEffect
+
+		// A body that returns only for some errors goes on after the others, such as that of an absent key.
+		toleratesSome := !returns && slices.ContainsFunc(body, returnsSometimes)
+		return c.Op == token.NEQ && r.Info.Types[c.Y].IsNil() && !isSideEffect && !toleratesSome
 	}
 	isResult := func(e ast.Expr) bool { return !r.Info.Types[e].IsNil() && kindName(e) != "false" }
 	return returns && !worked && !slices.ContainsFunc(exit.Results, isResult)
+}
+
+// returnsSometimes reports whether a statement is an if without else that has a return.
+func returnsSometimes(statement ast.Stmt) bool {
+	test, isIf := statement.(*ast.IfStmt)
+	return isIf && test.Else == nil && gosource.First(test.Body, func(*ast.ReturnStmt) bool { return true }) != nil
 }
 
 // endsInRefusal reports whether code only returns the result of a function that builds a refusal, as in
