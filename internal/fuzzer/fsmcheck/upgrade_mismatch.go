@@ -60,6 +60,9 @@ func (x *exchange) differenceOf(r *upgradeRule, d image.Difference) *mismatch {
 
 func (p *pair) differenceText(r *upgradeRule, place string, d image.Difference) string {
 	before, after := d.Sides()
+	if isKey := d.After == nil && strings.HasSuffix(d.Path, "["+before+"]"); isKey {
+		before = "present"
+	}
 	return p.withoutFolders(fmt.Sprintf("%s: %s %s, %s %s", place, before, r.sides[0], after, r.sides[1]))
 }
 

@@ -42,7 +42,7 @@ const (
 // The violations.
 var (
 	outcomeChanges = &upgradeRule{check: accept.Outcome, stage: inOldLog, sides: versionSides,
-		headline: "only one of the versions refuses an old entry",
+		headline: "Apply refuses an old entry in only one of the versions",
 		advice: "Nodes diverge in a rolling upgrade, and when a restart replays the log. " +
 			"Let a new field or kind of command ask for the new rule."}
 	oldLogFails = &upgradeRule{check: accept.OldData, stage: inOldLog,
@@ -57,10 +57,10 @@ var (
 		headline: "the new version loses data of an old snapshot",
 		advice:   "The text is nowhere in the new state. Look for a removed field, or a changed name or tag."}
 	upgradedFails = &upgradeRule{check: accept.OldData, stage: afterUpgrade,
-		headline: "the new version fails only after an old snapshot",
+		headline: "an old snapshot makes the new version fail",
 		advice:   "Restore must also set up what old snapshots lack, such as a new map or index."}
 	oldDataIsInvalid = &upgradeRule{check: accept.OldData, stage: afterUpgrade,
-		headline: "a property of the new version does not hold after an old log",
+		headline: "a property of the new version does not hold for old data",
 		advice:   "Old entries and snapshots may lack a field that new ones have."}
 	repliesDiffer = &upgradeRule{check: accept.Upgrade, stage: afterUpgrade, sides: snapshotSides,
 		headline: "upgraded nodes differ after an old snapshot", advice: divergenceAdvice}
@@ -89,7 +89,7 @@ var (
 		headline: "the old version accepts a new entry that the new one refuses",
 		advice:   "If a leader proposes it during a rolling upgrade, the nodes diverge."}
 	newEntryFails = &upgradeRule{check: accept.UnusualEntry, stage: afterUpgrade, onlyWarns: true,
-		headline: "a new entry fails after old ones",
+		headline: "old entries make a new one fail",
 		advice:   "It does not without them. Their rows may lack a field that new entries set."}
 	rollbackFails = &upgradeRule{check: accept.Rollback, stage: inRollback, onlyWarns: true,
 		headline: "a rollback fails, since the old version cannot restore a new snapshot", advice: rollbackAdvice}
