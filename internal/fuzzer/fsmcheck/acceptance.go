@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
@@ -12,11 +13,19 @@ import (
 var sourceChecks = map[protocol.Source]accept.Check{protocol.Clock: accept.Clock, protocol.Random: accept.Random,
 	protocol.MapOrder: accept.MapOrder, protocol.TimeZone: accept.TimeZone}
 
+// CheckOf returns the check that varies a source.
+func CheckOf(source protocol.Source) accept.Check { return sourceChecks[source] }
+
 // tableName matches the name of a table or a bucket in an area. Unlike a key, it belongs to the name of a finding.
 var tableName = regexp.MustCompile(`\["([^"]*)"\]`)
 
 // subjectOf returns an area as the path for accept.In.
 func subjectOf(area string) string { return tableName.ReplaceAllString(area, ".$1") }
+
+// NameOf returns the name by which a directive accepts a difference.
+func NameOf(check accept.Check, d image.Difference) accept.Finding {
+	return accept.In(check, subjectOf(areaOf(d)))
+}
 
 // name returns the name by which a directive accepts f.
 func (f *finding) name() accept.Finding {

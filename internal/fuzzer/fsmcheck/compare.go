@@ -149,7 +149,7 @@ func (c *comparison) addFailure(failed *failure) *finding {
 
 // add adds a difference to the finding for its area, and returns that.
 func (c *comparison) add(at where, kind class, area string, d image.Difference) *finding {
-	if c.template.trial == leaderZoneTrial && isOneInstant(d) { // storing the time is the right thing to do
+	if c.template.trial == leaderZoneTrial && IsOneInstant(d) { // storing the time is the right thing to do
 		return &finding{}
 	}
 
@@ -170,7 +170,8 @@ func (c *comparison) add(at where, kind class, area string, d image.Difference) 
 	return f
 }
 
-func isOneInstant(d image.Difference) bool {
+// IsOneInstant reports whether a difference is only in the zone of a time.
+func IsOneInstant(d image.Difference) bool {
 	before, errBefore := time.Parse(time.RFC3339Nano, d.Before.String())
 	after, errAfter := time.Parse(time.RFC3339Nano, d.After.String())
 	return errBefore == nil && errAfter == nil && before.Equal(after)
@@ -182,11 +183,11 @@ func areaOf(d image.Difference) string {
 	for strings.HasSuffix(kind, "[*]") {
 		kind = strings.TrimSuffix(kind, "[*]")
 	}
-	return pathText(kind)
+	return PathText(kind)
 }
 
-// pathText returns a path as a user reads it.
-func pathText(path string) string {
+// PathText returns a path as a user reads it.
+func PathText(path string) string {
 	if name, rest, isVariable := protocol.CutVariable(path); isVariable {
 		return name + rest
 	}

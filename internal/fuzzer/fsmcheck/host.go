@@ -120,13 +120,13 @@ func (rn *runner) prepareProcess(wipe bool) (err error) {
 	}
 
 	// If the folder cannot be removed, an earlier machine may still write to it.
-	if wipe && rn.process != nil && removeAll(rn.folder()) != nil {
+	if wipe && rn.process != nil && RemoveAll(rn.folder()) != nil {
 		rn.stopProcess()
 	}
 
 	// A new process also gets rid of the files that TestMain has left.
 	if wipe && rn.process == nil {
-		err = removeAll(rn.dir)
+		err = RemoveAll(rn.dir)
 	}
 	if err = cmp.Or(err, os.MkdirAll(rn.folder(), 0o700)); err != nil || rn.process != nil {
 		return err
@@ -138,8 +138,8 @@ func (rn *runner) prepareProcess(wipe bool) (err error) {
 	return err
 }
 
-// removeAll removes a tree, even if the machine has made directories in it read-only.
-func removeAll(dir string) error {
+// RemoveAll removes a tree, even if the machine has made directories in it read-only.
+func RemoveAll(dir string) error {
 	if os.RemoveAll(dir) == nil {
 		return nil
 	}

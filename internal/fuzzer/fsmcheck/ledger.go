@@ -411,6 +411,6 @@ func (l *ledger) addFacts(rn *runner) {
 	mergeSurvey(&l.survey, rn.survey)
 	l.hasKeptState = l.hasKeptState || rn.hasKeptState
 	for _, path := range slices.Concat(rn.own.paths, rn.own.kinds) {
-		l.own = appendNew(l.own, pathText(path))
+		l.own = appendNew(l.own, PathText(path))
 	}
 }

@@ -59,7 +59,7 @@ func (l *ledger) noteLender(f *finding) {
 func changeText(c *protocol.ChangedResult) string {
 	place := "the result"
 	if c.Path != "" {
-		place = pathText(c.Path) + " in the result"
+		place = PathText(c.Path) + " in the result"
 	}
 	return fmt.Sprintf("%s: %s when %s returned, %s after this step", place, c.Before, c.Method, c.After)
 }

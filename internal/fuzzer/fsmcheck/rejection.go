@@ -11,10 +11,10 @@ import (
 // shortText limits the texts that may be the message of an error. A longer one is likely data.
 const shortText = 120
 
-// isRejection guesses whether a reply says that its entry has failed: it is an error, false or the text of an error, or
-// a struct that reports one. The guess only counts kinds of command. It errs towards an undecided search for a machine
+// IsRejection guesses whether a reply says that its entry has failed: it is an error, false or the text of an error, or
+// a struct that reports one. The guess counts successes. It errs towards an undecided search for a machine
 // whose false is a valid answer.
-func isRejection(reply *image.Image) bool {
+func IsRejection(reply *image.Image) bool {
 	switch reply.Form {
 	case image.Leaf:
 		return isError(reply) || reply.Text == "false"

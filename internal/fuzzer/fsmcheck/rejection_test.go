@@ -21,8 +21,8 @@ func TestIsRejection(t *testing.T) {
 		false: {nil, true, 0, "done", &response{rows: 1}, status{OK: true}, []string{"not"}},
 	} {
 		for _, reply := range replies {
-			if got := isRejection(rule.Reply(reply)); got != want {
-				t.Errorf("isRejection(%#v) = %v, want %v", reply, got, want)
+			if got := IsRejection(rule.Reply(reply)); got != want {
+				t.Errorf("IsRejection(%#v) = %v, want %v", reply, got, want)
 			}
 		}
 	}

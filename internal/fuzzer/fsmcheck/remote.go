@@ -148,7 +148,8 @@ func (m configuredRemote) StoreConfiguration(index uint64, members raft.Configur
 		Entries: []protocol.Entry{{Index: index, Members: membersOf(members)}}})
 }
 
-func protocolEntry(l *raft.Log) protocol.Entry {
+// ProtocolEntry returns an entry as a machine's process takes it. A configuration must be valid.
+func ProtocolEntry(l *raft.Log) protocol.Entry {
 	e := protocol.Entry{Index: l.Index, Term: l.Term, Data: l.Data, Extensions: l.Extensions, AppendedAt: l.AppendedAt}
 	if l.Type == raft.LogConfiguration {
 		e.Members = membersOf(raft.DecodeConfiguration(l.Data))
@@ -168,7 +169,7 @@ func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 		View: m.run.settings.view, Lends: m.run.settings.lends,
 		CaptureAtOnce: slices.Contains(m.run.eagerAt, logs[len(logs)-1].Index)}
 	for _, l := range logs {
-		r.Entries = append(r.Entries, protocolEntry(l))
+		r.Entries = append(r.Entries, ProtocolEntry(l))
 	}
 
 	denials := m.denials()
@@ -178,7 +179,7 @@ func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 	}
 
 	if len(logs) == 1 && len(answers) == 1 {
-		failed := slices.Contains(out.Kinds, probe.Rejected) || isRejection(answers[0].(*image.Image))
+		failed := slices.Contains(out.Kinds, probe.Rejected) || IsRejection(answers[0].(*image.Image))
 		applied := application{kinds: out.Kinds, failed: failed}
 		if n, last := m.process.Denials(); n > denials {
 			applied.denied = last

@@ -45,7 +45,7 @@ func (m *remote) exchange(r protocol.Request) (out *protocol.Response, err error
 			if e.membership {
 				break
 			}
-			r.Following = append(r.Following, protocolEntry(e.log()))
+			r.Following = append(r.Following, ProtocolEntry(e.log()))
 		}
 	}
 

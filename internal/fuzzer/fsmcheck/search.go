@@ -66,7 +66,7 @@ func (l *ledger) end(ctx context.Context, err error) error {
 
 func (rn *runner) close() {
 	rn.stopProcess()
-	_ = removeAll(rn.dir) // the caller removes the scratch directory
+	_ = RemoveAll(rn.dir) // the caller removes the scratch directory
 	rn.ledger.addFacts(rn)
 }
 

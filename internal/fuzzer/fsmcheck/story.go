@@ -93,7 +93,7 @@ func (rn *runner) withoutFolder(text string) string {
 }
 
 func (rn *runner) differenceText(f *finding, d image.Difference) string {
-	place := pathText(d.Path)
+	place := PathText(d.Path)
 	switch f.where {
 	case inAnswers:
 		place = f.script.replyPlace(f.entry, d.Path)
@@ -109,7 +109,7 @@ func (rn *runner) differenceText(f *finding, d image.Difference) string {
 func (s script) replyPlace(at int, path string) string {
 	place := fmt.Sprintf("the reply to step %d", script{entries: s.entries[:at+1]}.commands())
 	if path != "" {
-		return pathText(path) + " in " + place
+		return PathText(path) + " in " + place
 	}
 	return place
 }

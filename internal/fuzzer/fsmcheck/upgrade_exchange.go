@@ -121,7 +121,7 @@ func (x *exchange) removeFailed(v *version, f *failure, times int) {
 	if f.hasHung {
 		times = maxDropped
 		x.ledger.caveat(fmt.Sprintf("some logs ended early, since %s of the %s version hung", f.method, v.name))
-		e := protocolEntry(x.script.entries[f.entry].log())
+		e := ProtocolEntry(x.script.entries[f.entry].log())
 		v.ledger.avoid(x.script, &e)
 	}
 	x.remove(f.entry, times)

@@ -55,7 +55,7 @@ func (m *mismatch) key() string { return string(m.name().Check) + ": " + m.cause
 func (x *exchange) differenceOf(r *upgradeRule, d image.Difference) *mismatch {
 	table, _, _ := strings.Cut(areaOf(d), "[*]")
 	return &mismatch{rule: r, subject: areaOf(d), cause: table, script: x.oldLog(),
-		lines: []string{x.differenceText(r, pathText(d.Path), d)}}
+		lines: []string{x.differenceText(r, PathText(d.Path), d)}}
 }
 
 func (p *pair) differenceText(r *upgradeRule, place string, d image.Difference) string {
