@@ -125,7 +125,9 @@ func (s *selection) keep(d *declaration) {
 
 	names, members := d.references()
 	for _, name := range names {
-		s.keep(s.chosen[key{isExternal: own.isExternal, name: name}])
+		needed, isDeclared := s.chosen[key{isExternal: own.isExternal, name: name}]
+		d.usesDot = d.usesDot || !isDeclared && ast.IsExported(name) && name != own.name
+		s.keep(needed)
 	}
 
 	for _, other := range s.all {

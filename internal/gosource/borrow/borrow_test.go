@@ -50,6 +50,12 @@ func TestCut(t *testing.T) {
 			"b_test.go": "package app; var Open = open; var Other = other"},
 		want: `package old_test import app "m/old" func F(T) { app.Open() } package old var Open = open`,
 	}, {
+		name: "dot imports",
+		newer: files{"a_test.go": `package app; import . "match"; func F(int) { New(); open() }; func TestA() { Expect() }`,
+			"b_test.go": `package app; import . "match"; func open() { Expect() }`},
+		older: files{"a.go": "package old; func New() {}"},
+		want:  `package old func F(int) { New(); open() } package old import . "match" func open() { Expect() }`,
+	}, {
 		name:  "no production code",
 		newer: files{"a.go": "package app; func F() { New() }; func New() {}; func init() {}"},
 		want:  `package old; import lockstep_testing "testing" func F(lockstep_testing.TB) { New() }`,

@@ -38,6 +38,8 @@ type declaration struct {
 	keys []key
 	// isSetup is set if it runs without being named, and replaces if it is preferred to one of the newer version.
 	isSetup, replaces, isKept bool
+	// usesDot is set if it is kept, and has an exported name that its package lacks, which a dot import may declare.
+	usesDot bool
 }
 
 // parse returns the files of a version. It leaves out those with syntax errors.

@@ -78,7 +78,7 @@ func (w *writer) writeAt(pos token.Pos, text string) {
 
 // writeImports writes the imports that the declarations use, and the blank ones, which may register a driver.
 func (w *writer) writeImports(kept []*declaration) {
-	isUsed := map[string]bool{"_": true, ".": len(kept) > 0}
+	isUsed := map[string]bool{"_": true, ".": slices.ContainsFunc(kept, func(d *declaration) bool { return d.usesDot })}
 	for _, d := range kept {
 		for selector := range gosource.Nodes[*ast.SelectorExpr](d.node) {
 			if id, ok := selector.X.(*ast.Ident); ok && !w.isLocal(id) {
