@@ -120,6 +120,9 @@ func TestEachFaultHasItsMessage(t *testing.T) {
 			return cmp.Or(os.Rename(snapshot+"/state.bin", snapshot+"/data"), replaceIn(snapshot+"/meta.json", "CRC", "x"))
 		}},
 		{"damaged [] unread [snapshots of", func() error { return replaceIn(snapshot+"/meta.json", "CRC", "x") }},
+		{"has no checksum", func() error {
+			return cmp.Or(os.CopyFS(snapshot+"0", os.DirFS(snapshot)), replaceIn(snapshot+"/meta.json", "CRC", "x"))
+		}},
 		{"raft.db is a destroyed log, or of another", func() error { return os.WriteFile(log, []byte("*3"), 0o600) }},
 		{"logs.dat is a destroyed", func() error { return cmp.Or(os.Truncate(log, 0), os.Rename(log, "a/logs.dat")) }},
 		{"a bolt database below a is damaged", func() error {

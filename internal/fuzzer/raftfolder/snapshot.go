@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -61,6 +62,9 @@ func readSnapshot(ctx context.Context, dir string) (*Snapshot, error) {
 	if json.NewDecoder(io.LimitReader(meta, maxMetaBytes)).Decode(s) != nil || s.Index == 0 {
 		return nil, cmp.Or[error](otherLayout(dir), &corruption{dir, metaFile + " is invalid"})
 	}
+	if s.CRC == nil && anyHasCRC(filepath.Dir(dir)) {
+		return nil, cmp.Or[error](otherLayout(dir), &corruption{dir, metaFile + " has no checksum"})
+	}
 	if s.CRC == nil {
 		return nil, errOtherStore
 	}
@@ -78,6 +82,21 @@ func readSnapshot(ctx context.Context, dir string) (*Snapshot, error) {
 		}
 	}
 	return s, s.verify(ctx)
+}
+
+// anyHasCRC reports whether a snapshot in a store's folder has a checksum, as all of FileSnapshotStore have.
+func anyHasCRC(store string) bool {
+	entries, _ := os.ReadDir(store) // the search for snapshots has read it
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		meta, err := openRegular(filepath.Join(store, e.Name()), metaFile)
+		if err != nil {
+			return false
+		}
+		defer meta.Close()
+
+		var s Snapshot
+		return json.NewDecoder(io.LimitReader(meta, maxMetaBytes)).Decode(&s) == nil && s.CRC != nil
+	})
 }
 
 // otherLayout returns errOtherStore if a snapshot has other files in place of state.bin.
