@@ -19,6 +19,7 @@ func (d *drill) noteLosses(r route) error {
 	}
 
 	var names []string
+	reasons := slices.Clone(d.Undecided)
 	err = d.watch(r.from, []uint64{r.to}, func(_ uint64, memory *image.Image) {
 		for _, f := range d.differences(&state{image: memory}, restored) {
 			if !d.unsteady[f.fieldKey] {
@@ -34,6 +35,7 @@ func (d *drill) noteLosses(r route) error {
 	if d.tooLarge != "" {
 		d.caveat("fields that Restore forgets were not looked for: %s", d.tooLarge)
 		d.tooLarge = ""
+		d.Undecided = reasons
 	}
 	return err
 }
