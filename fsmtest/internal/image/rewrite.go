@@ -33,8 +33,15 @@ func Rewrite(m *Image, change func(field string, value *Image) *Image) *Image {
 			} else if strings.HasPrefix(field, JSONOwner) { // an inner object may be a struct too
 				name = JSONOwner + "." + strings.Trim(p.Name, `["]`)
 			}
-			if p.Image = rewrite(name, p.Image); p.Image != nil {
-				parts = append(parts, p)
+			value := rewrite(name, p.Image)
+			if value == nil {
+				continue
+			}
+
+			// OfJSON leaves out an object without members too.
+			isEmptied := value.Form == Table && len(value.Parts) == 0 && len(p.Parts) > 0
+			if !isEmptied || m.Form == List {
+				parts = append(parts, Part{p.Name, value})
 			}
 		}
 		done[m] = m.withParts(parts)
@@ -96,13 +103,13 @@ func jsonImage(value any, object Form) *Image {
 		}
 		return join(List, parts)
 	case map[string]any:
+		keepsAll := object == Table && isSet(value)
 		for name, member := range value {
 			p := Part{keyName(name), jsonImage(member, Table)}
 			if object == Record {
 				p.Name = "." + name
 			}
-			inner, isObject := member.(map[string]any)
-			if mayBeInSet := object == Table && isObject && len(inner) == 0; mayBeInSet || !p.Zero {
+			if keepsAll || !p.Zero {
 				parts = append(parts, p)
 			}
 		}
@@ -116,4 +123,14 @@ func jsonImage(value any, object Form) *Image {
 		return out
 	}
 	return nilImage
+}
+
+// isSet reports whether an object may be a map with values of the type struct{}.
+func isSet(object map[string]any) bool {
+	for _, member := range object {
+		if inner, isObject := member.(map[string]any); !isObject || len(inner) > 0 {
+			return false
+		}
+	}
+	return true
 }

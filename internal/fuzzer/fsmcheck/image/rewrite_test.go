@@ -15,6 +15,7 @@ func TestOfJSON(t *testing.T) {
 		{name: "zero members", a: `{"a":1}`, b: `{"a":1,"b":0,"c":null,"d":{"e":""},"f":"0001-01-01T00:00:00Z"}`},
 		{name: "large numbers", a: `{"a":9007199254740993}`, b: `{"a":9007199254740992}`, kinds: []string{".a"}},
 		{name: "inner keys", a: `{"a":{"key":1}}`, b: `{"a":{"key":2}}`, kinds: []string{".a[*]"}},
+		{name: "an empty map", a: `{"a":{"n":1,"m":null}}`, b: `{"a":{"n":1,"m":{}}}`},
 		{name: "a set", a: `{"a":{"key":{}}}`, b: `{"a":{}}`, kinds: []string{".a"}},
 		{name: "zero elements", a: `[1]`, b: `[1,0]`, kinds: []string{"[*]"}},
 	} {
@@ -35,14 +36,14 @@ func TestOfJSON(t *testing.T) {
 }
 
 func TestRewriteLeavesOutAField(t *testing.T) {
-	original := OfJSON(`[{"a":[{"b":3,"c":4}],"b":2}]`)
+	original := OfJSON(`[{"a":[{"b":3,"c":4}],"b":2,"d":{"b":1}}]`)
 	got := Rewrite(original, func(field string, value *Image) *Image {
 		if field == JSONOwner+".b" {
 			return nil
 		}
 		return value
 	})
-	if got.Sum != OfJSON(`[{"a":[{"c":4}]}]`).Sum || len(original.Parts[0].Parts) != 2 {
+	if got.Sum != OfJSON(`[{"a":[{"c":4}]}]`).Sum || len(original.Parts[0].Parts) != 3 {
 		t.Errorf("got %v from %v, want a copy without b", got, original)
 	}
 }
