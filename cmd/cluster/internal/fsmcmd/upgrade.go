@@ -42,6 +42,8 @@ type upgradeRun struct {
 	isCopyRefused bool
 
 	outcome Outcome
+	// searched is the result of the search alone, without those of saved logs, or nil.
+	searched *fsmcheck.Result
 	// isJudged is set once the judge has returned. Otherwise obstacle says in a few words why not, and cause may have
 	// the details.
 	isJudged bool
@@ -179,6 +181,7 @@ func (r *run) searchUpgrade(ctx context.Context, saved []*logfile.File, logs []f
 	if err != nil {
 		return fmt.Errorf("the upgrade from %s: %w", u.From.Given, err)
 	}
+	u.searched = result
 	o.add(result)
 	o.Interrupted = ctx.Err() != nil
 	u.isJudged = true

@@ -36,6 +36,9 @@ func (s *Supplement) SetUpgrades(olds application.OldVersions, failOnRollback bo
 			u.limits.Duration = max(u.limits.Duration, leastDuration)
 		}
 		s.upgrades[a.Name] = u
+		if a.UpgradeArg != nil && !slices.Equal(s.newModule(a).Arg, a.UpgradeArg) {
+			u.outcome.Caveats = append(u.outcome.Caveats, "both versions ran natively without --upgrade-arg")
+		}
 	}
 
 	if failOnRollback && len(s.upgrades) == 0 {
@@ -108,9 +111,9 @@ func (s *Supplement) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 
 	// Valid entries may need a token or a checksum, which only those of --call or of a recording have.
 	o := &u.outcome
-	hasNoSuccess := u.cause == nil && len(o.Violations) == 0 && o.Stats.Succeeded == 0
+	hasNoSuccess := u.cause == nil && len(o.Violations) == 0 && u.searched != nil && u.searched.Stats.Succeeded == 0
 	if hasNoSuccess && countEntries(u.checks.OldLogs) == 0 && len(logs) > 0 && ctx.Err() == nil {
-		o.Undecided = nil
+		o.Undecided = slices.DeleteFunc(o.Undecided, func(r string) bool { return slices.Contains(u.searched.Undecided, r) })
 		o.Caveats = caveats
 		u.checks.Old.NewGenerator = nil
 		u.lendLogs(logs)
