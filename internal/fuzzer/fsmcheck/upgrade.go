@@ -114,7 +114,8 @@ func (l *upgradeLedger) vacuity() []string {
 	case len(l.violations) > 0, len(l.reasons) > 0 && s.Judged == 0:
 		return nil
 	case s.Given == 0 && !(l.searches && l.canGenerate()):
-		reason = "the old version has no entries: its tests apply none, and the format of its commands is unknown"
+		reason = "the old version has no entries: its tests apply none, and the format of its commands is unknown. " +
+			"Add such a test to a checkout of it, and give that directory to --upgrade-from"
 	case s.Lost > 0 && (s.Lost >= s.Judged || 2*l.lostGiven > s.Reached):
 		reason = fmt.Sprintf("%d of %s could not be judged: %s", s.Lost,
 			display.Count(uint64(s.Lost+s.Judged), "old log"), l.firstLosses())
@@ -128,7 +129,7 @@ func (l *upgradeLedger) vacuity() []string {
 	case s.Succeeded == 0:
 		reason = "no entry succeeded on both versions"
 	case !l.restored:
-		reason = "no old snapshot was restored"
+		reason = "the new version restored no data from any old snapshot"
 	case !l.changed:
 		reason = "the entries changed nothing that can be read in the old version"
 	default:

@@ -242,7 +242,10 @@ func (x *exchange) restoreSnapshots() *states {
 	case s.fromNew.state == nil:
 		x.loseTo(x.new, s.fromNew.failure)
 	default:
-		x.ledger.noteRestore()
+		// Two machines that have restored nothing would always agree.
+		if x.new.mayHaveData(s.fromOld) || x.new.mayHaveData(s.fromNew) && x.old.mayHaveData(s.own) {
+			x.ledger.noteRestore()
+		}
 		s.back = x.restore(x.old, newSnapshot, cut)
 		s.roundTrip = x.restore(x.old, s.fromOld.saved, cut)
 		return s

@@ -42,6 +42,11 @@ func (x *exchange) restore(v *version, saved []byte, entries int) *restoration {
 	return x.restorations[key]
 }
 
+// mayHaveData reports whether a machine of this version may differ from a new one.
+func (v *version) mayHaveData(r *restoration) bool {
+	return r.raw != nil && (v.hasUnreadState() || len(slices.DeleteFunc(image.Distinct(v.empty, r.raw), v.own.has)) > 0)
+}
+
 // portable returns an image without the differences that any two versions may have: the machine's folder, the fields
 // that //lockstep:drop names, and the spelling of JSON. A database keeps its old rows as they were written.
 func (p *pair) portable(m *image.Image) *image.Image {

@@ -92,6 +92,7 @@ var upgradeCases = []upgradeCase{
 	{name: "a defect behind noise", old: "noisy", new: "noisy+lends+nil-map", word: oneViolation, text: "nil map"},
 	{name: "a migration that varies", new: "header+stamps-old", word: oneViolation, text: "Data.Stamp"},
 	{name: "no success", old: "refuses-all", word: "undecided", text: "no entry succeeded on the old version"},
+	{name: "no data", old: "ignores-snapshots", new: "ignores-snapshots", word: "undecided", text: "restored no data"},
 	{name: "no entries", oldLogs: []fsmcheck.Log{}, word: "undecided", text: "the old version has no entries"},
 }
 

@@ -205,6 +205,9 @@ func (m *library[B]) Snapshot() (raft.FSMSnapshot, error) {
 
 func (m *library[B]) Restore(r io.ReadCloser) error {
 	data, _ := io.ReadAll(r)
+	if m.has("ignores-snapshots") {
+		return nil
+	}
 	data, hasHeader := bytes.CutPrefix(data, []byte(libraryHeader))
 	if hasHeader && !m.has("header") || !hasHeader && m.has("needs-header") {
 		return errors.New("unknown format")
