@@ -113,7 +113,8 @@ func (s *Supplement) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 	o := &u.outcome
 	hasNoSuccess := u.cause == nil && len(o.Violations) == 0 && u.searched != nil && u.searched.Stats.Succeeded == 0
 	if hasNoSuccess && countEntries(u.checks.OldLogs) == 0 && len(logs) > 0 && ctx.Err() == nil {
-		o.Undecided = slices.DeleteFunc(o.Undecided, func(r string) bool { return slices.Contains(u.searched.Undecided, r) })
+		isOfSearch := func(reason string) bool { return slices.Contains(u.searched.Undecided, reason) }
+		o.Undecided = slices.DeleteFunc(o.Undecided, isOfSearch)
 		o.Caveats = caveats
 		u.checks.Old.NewGenerator = nil
 		u.lendLogs(logs)
