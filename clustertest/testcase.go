@@ -30,7 +30,8 @@ type testCase struct {
 	Format int `json:"format"`
 	// Failure is the first line of the failure for which the case was saved. It is only for readers.
 	Failure string `json:"failure,omitempty"`
-	Seed    uint64 `json:"seed"`
+	// Seed seeds Client.Rand outside loops, and the generated steps.
+	Seed uint64 `json:"seed"`
 	// Start delays the test's function, so that a short test meets a fault.
 	Start time.Duration `json:"start_ns,omitempty"`
 	// Calm is step.Calm for generated steps, and for the calls outside loops.
