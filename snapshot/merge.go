@@ -16,13 +16,15 @@ const (
 )
 
 // Default merge thresholds. Overlays are merged when together they reach overlayPercent of the base, or when there are
-// too many files. docs/internals/decisions.md explains the values.
+// too many files.
 const (
 	// overlayPercent is the total size of a memory's overlays, in percent of its base, above which all layers are
 	// merged into a new base. The old base, the overlays and the new base are on disk together during that merge. This
-	// value keeps them, with their indexes, within 2.5 times the size of the state.
+	// value keeps them, with their indexes, within 2.5 times the size of the state: they take 2.47 times, and
+	// would take 2.52 times with a value of 50.
 	overlayPercent = 45
-	// MaxOverlays is the number of overlays of a memory at which some are merged.
+	// MaxOverlays is the number of overlays of a memory at which some are merged. Fewer would double the bytes that
+	// merges write when few pages change.
 	MaxOverlays = 56
 	// mergeRun is the minimum number of overlays, taken from the newest, that are merged into one when a memory reaches
 	// MaxOverlays. A lower Config.MergeOverlays lowers it in proportion.
