@@ -7,5 +7,18 @@ for file in *.md docs/*.* docs/*/*.* examples/*/*.* examples/leases/*/*.go cmd/e
 	packaging/monitoring/alerts.yml packaging/monitoring/grafana.json packaging/monitoring/prometheus.yml; do
 	install -Dm644 "$file" "$out/$file"
 done
-# In a clone, the Go example is part of Lockstep's module.
-printf 'module example.com/leases\n\ngo 1.24\n' >"$out/examples/leases/go.mod"
+
+# In a clone, the Go examples are part of Lockstep's module. Here each is a module of its own, so that it can be copied.
+# It requires the versions that Lockstep's tests use, and the oldest Go that those allow.
+for example in $(find examples -name '*.go' ! -name '*_test.go' | cut -d/ -f2 | sort -u); do
+	modules=$(go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{.GoVersion}}{{end}}{{end}}' \
+		"./examples/$example/...")
+	go_version=$({ echo 1.24 && echo "$modules" | cut -d' ' -f3; } | sort -V | tail -n 1)
+
+	folder=$out/examples/$example
+	printf 'module example.com/%s\n\ngo %s\n' "$example" "$go_version" >"$folder/go.mod"
+	if [ -n "$modules" ]; then
+		printf '\nrequire (\n%s\n)\n' "$(echo "$modules" | sort -u | awk '{ print "\t" $1, $2 }')" >>"$folder/go.mod"
+		install -m644 go.sum "$folder"
+	fi
+done
