@@ -62,7 +62,9 @@ func (q *Queue) Apply(entry *raft.Log) any {
 		q.jobs[entry.Index] = job{ID: entry.Index, Task: c.Task}
 		return q.jobs[entry.Index]
 	case "claim":
-		return q.claim(c.Worker, entry.AppendedAt) // the leader's time, which is the same on every replica
+		// AppendedAt is the leader's clock, and the same on every replica. It may jump when the leader changes, which
+		// only ends a claim early or late. If correctness depends on the time, put that into the command.
+		return q.claim(c.Worker, entry.AppendedAt)
 	case "finish":
 		return q.finish(c.Worker, c.ID)
 	}
