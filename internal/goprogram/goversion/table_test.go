@@ -48,6 +48,7 @@ func TestCopiesFollowTheTable(t *testing.T) {
 		{file: "packaging/Dockerfile", pattern: `golang:[\d.]+`, want: "golang:" + strings.TrimPrefix(newest, "go")},
 		{file: "Makefile", pattern: `ENABLED=0 GOEXPERIMENT=\w*`, want: "ENABLED=0 GOEXPERIMENT=" + Newest().OldCollector},
 		{file: "docs/install.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
+		{file: "docs/raft-fsm.md", pattern: `go-version: [\d.]+`, want: "go-version: " + strings.TrimPrefix(newest, "go")},
 		{file: "docs/tutorial.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
 		{file: "docs/reference/go-packages.md", pattern: `Go [\d.]+ to [\d.]*\d`, want: Range()},
 	} {
