@@ -51,26 +51,50 @@ func anchors(t *testing.T, page string) (names []string) {
 // A document must not link to a file or a heading that isn't there.
 func TestDocumentsLinkToWhatExists(t *testing.T) { checkLinks(t, ".") }
 
-// The package has every document and all that they link to, and its Go example builds outside the clone.
-func TestPackagedDocumentsLinkToWhatExists(t *testing.T) {
+// packagedManual returns a folder with the manual and the examples, as the package installs them.
+func packagedManual(t *testing.T) string {
+	t.Helper()
 	root := t.TempDir()
 	if out, err := exec.Command("packaging/manual.sh", root).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	checkLinks(t, root)
-	build := exec.Command("go", "build", "./...")
-	build.Dir = filepath.Join(root, "examples", "leases")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Errorf("the packaged example: %v\n%s", err, out)
+	return root
+}
+
+// The package has every document and all that they link to.
+func TestPackagedDocumentsLinkToWhatExists(t *testing.T) { checkLinks(t, packagedManual(t)) }
+
+// Each Go program among the package's examples builds outside the clone.
+func TestPackagedExamplesBuild(t *testing.T) {
+	watchRepository(t)
+	root := packagedManual(t)
+	programs, err := exec.Command("go", "list", "-f", "{{if .GoFiles}}{{.ImportPath}}{{end}}", "./examples/...").Output()
+	if err != nil || len(programs) == 0 {
+		t.Fatalf("no examples were listed: %v", err)
+	}
+
+	for program := range strings.FieldsSeq(string(programs)) {
+		_, name, _ := strings.Cut(program, "/examples/")
+		compile := exec.Command("go", "list", "-C", filepath.Join(root, "examples", name), "-export")
+		if out, err := compile.CombinedOutput(); err != nil {
+			t.Errorf("the packaged example %s: %v\n%s", name, err, out)
+		}
 	}
 }
 
-// Every page of the manual is linked from another document.
-func TestDocumentsLeadToEveryPage(t *testing.T) {
-	linked := checkLinks(t, ".")
-	for _, name := range documents(t) {
-		if strings.HasPrefix(name, "docs/") && !linked[name] {
-			t.Errorf("no document links to %s", name)
+const indexPage = "docs/README.md"
+
+func TestIndexListsEveryPage(t *testing.T) {
+	pages := documents(t)
+	index, err := os.ReadFile(indexPage)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, name := range pages {
+		link, inDocs := strings.CutPrefix(name, "docs/")
+		if inDocs && name != indexPage && !strings.Contains(string(index), "]("+link+")") {
+			t.Errorf("%s has no link to %s", indexPage, link)
 		}
 	}
 }
@@ -80,7 +104,7 @@ func TestGuidesStayShort(t *testing.T) {
 	const maxPages, maxWords = 12, 1100 // a page's words include its code and output
 	pages := 0
 	for _, name := range documents(t) {
-		if filepath.Dir(name) != "docs" {
+		if filepath.Dir(name) != "docs" || name == indexPage {
 			continue
 		}
 		text, err := os.ReadFile(name)
@@ -97,10 +121,9 @@ func TestGuidesStayShort(t *testing.T) {
 	}
 }
 
-// checkLinks checks the links of the documents below root, and returns the files that another document links to.
-func checkLinks(t *testing.T, root string) map[string]bool {
+// checkLinks checks the links of the documents below root.
+func checkLinks(t *testing.T, root string) {
 	t.Helper()
-	linked := map[string]bool{}
 	for _, name := range documents(t) {
 		name = filepath.Join(root, name)
 		text, err := os.ReadFile(name)
@@ -112,7 +135,6 @@ func checkLinks(t *testing.T, root string) map[string]bool {
 				continue
 			}
 			target := filepath.Join(filepath.Dir(name), cmp.Or(link[1], filepath.Base(name)))
-			linked[target] = linked[target] || target != name
 			if _, err := os.Stat(target); err != nil {
 				t.Errorf("%s links to %s: %v", name, link[1], err)
 			} else if link[2] != "" && !slices.Contains(anchors(t, target), link[2]) {
@@ -120,7 +142,6 @@ func checkLinks(t *testing.T, root string) map[string]bool {
 			}
 		}
 	}
-	return linked
 }
 
 // Every path of this module that a document names must exist.
