@@ -247,7 +247,8 @@ func (rn *runner) advice(f *finding) (advice []string) {
 		}
 	}
 	if len(names) > 0 {
-		advice = append(advice, "If it is no replicated state, but a cache or a part of the server, write "+
+		// Being a cache is no excuse: Restore may have left it stale.
+		advice = append(advice, "If it may differ between replicas, and no client can tell, write "+
 			rn.ledger.placeOfDirectives()+":", "  //lockstep:local "+strings.Join(names, " "))
 	}
 	return advice

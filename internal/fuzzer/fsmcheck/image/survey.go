@@ -113,7 +113,7 @@ func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
 	path, isLocal := t.PkgPath(), r.isProcessLocal(t)
 	switch {
 	case t.Kind() == reflect.Func:
-		s.Skipped = append(s.Skipped, "functions")
+		s.Skipped = append(s.Skipped, "functions' captured variables")
 	case isLocal && isStore(path):
 		s.stores = append(s.stores, t)
 	case isLocal && (path == "os" || path == "io" || path == "bufio" || isOfC(t)):
