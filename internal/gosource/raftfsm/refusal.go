@@ -31,12 +31,12 @@ const NativeSignature = "func " + Function + "(t testing.TB) raft.FSM"
 
 // OnDisk returns the reason for a machine of the named type that keeps its state on disk, as evidence shows.
 func OnDisk(name, evidence string) string {
-	return fmt.Sprintf("%s is a raft.FSM that keeps its state on disk (%s), and a replica has no files", name, evidence)
+	return fmt.Sprintf("%s is a raft.FSM that keeps its state on disk (%s), and WebAssembly has no files", name, evidence)
 }
 
 // NeedsCgo is like OnDisk, for a machine that needs cgo.
 func NeedsCgo(name, evidence string) string {
-	return fmt.Sprintf("%s is a raft.FSM that needs cgo (%s), and a replica runs WebAssembly", name, evidence)
+	return fmt.Sprintf("%s is a raft.FSM that needs cgo (%s), and WebAssembly has none", name, evidence)
 }
 
 // askForFunction returns the refusal of a machine that only the user can create, for the given reason.
