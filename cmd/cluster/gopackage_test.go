@@ -32,8 +32,7 @@ func TestGoPackages(t *testing.T) {
 		env.Setenv(levelVariable, goReplicaLevel)
 		return setup(env)
 	}
-	_, err := sandbox.Run(t.Context(), sandbox.Command{Path: "/bin/true", Dir: t.TempDir()})
-	hasSandbox := facility.Available(t, err, facility.Sandbox)
+	hasSandbox := sandboxAvailable(t)
 	params.Condition = func(name string) (bool, error) {
 		if name == "sandbox" {
 			return hasSandbox, nil
@@ -47,6 +46,11 @@ func TestGoPackages(t *testing.T) {
 	params.Cmds["verbatim"] = scriptVerbatim
 	params.Cmds["terminal"] = scriptTerminal(t)
 	testscript.Run(t, params)
+}
+
+func sandboxAvailable(t *testing.T) bool {
+	_, err := sandbox.Run(t.Context(), sandbox.Command{Path: "/bin/true", Dir: t.TempDir()})
+	return facility.Available(t, err, facility.Sandbox)
 }
 
 // goEnvironment returns the variables with which a script's go command shares this test's caches.

@@ -68,13 +68,7 @@ func TestGuides(t *testing.T) {
 			t.Parallel()
 
 			r := newReader(t)
-			archive, err := txtar.ParseFile("testdata/guides.txtar")
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := txtar.Write(archive, r.dir); err != nil {
-				t.Fatal(err)
-			}
+			r.extract("testdata/guides.txtar")
 			r.follow(pageStep{code: "cluster init bank\n" + context.setup})
 
 			for _, step := range steps {
@@ -143,6 +137,17 @@ func newReader(t *testing.T) *reader {
 		endLeftOver(filepath.Join(home, "lockstep", ctl.LocalName))
 	})
 	return r
+}
+
+// extract writes the files of a txtar archive into the reader's folder.
+func (r *reader) extract(path string) {
+	archive, err := txtar.ParseFile(path)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	if err := txtar.Write(archive, r.dir); err != nil {
+		r.t.Fatal(err)
+	}
 }
 
 var (
