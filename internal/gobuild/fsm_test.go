@@ -123,6 +123,18 @@ func (*fsm) Restore(io.ReadCloser) error { return nil }`
 		{name: "mistyped field", files: files{"b.go": tagged + "//lockstep:local fsm.hit"}, want: "there is no fsm.hit"},
 		{name: "local method and variable", want: `^apply n skip.*compared \(calls\)`, files: files{"b.go": tagged +
 			"//lockstep:local Server.Hits, calls\nvar calls int\nfunc (*fsm) Calls() int { return calls }"}},
+		{name: "a getter may return a single any", want: "^apply get hits n skip_to_index $",
+			files: files{"b.go": "package a\nfunc (s *Server) Get() any { return s.n }"}},
+		{name: "a getter that needs JSON is named",
+			files: files{"b.go": "package a\nfunc (s *Server) Get() (any, bool) { return s.n, true }"},
+			want:  `^apply hits n skip_to_index \S*b.go:2: the getter Get is not a query: .*type any.*//lockstep:query`},
+		{name: "and can be asked for", want: "^apply get hits n skip_to_index $",
+			files: files{"b.go": "package a\n//lockstep:query\nfunc (s *Server) Get() (any, bool) { return s.n, true }"}},
+		{name: "or ignored", want: asFSM,
+			files: files{"b.go": "package a\n//lockstep:ignore\nfunc (s *Server) Get() (any, bool) { return s.n, true }"}},
+		{name: "a getter that no message can call is named",
+			files: files{"b.go": "package a\nfunc (s *Server) Count(func()) int { return s.n }"},
+			want:  `the getter Count is not a query: a message cannot carry func\(\)\. If that is intended`},
 		{name: "a write outside Apply", want: "skip_to_index Reset writes replicated fields outside Apply$",
 			files: files{"b.go": "package a\nfunc (s *Server) Reset() { s.n = 0 }\nfunc (s *Server) Hit() { s.hits++ }"}},
 		{name: "the server is not linted, and need not compile", want: asFSM, files: files{"b.go": `package a

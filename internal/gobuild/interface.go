@@ -37,6 +37,7 @@ func (s *source) describe(p *program) string {
 	for _, m := range p.methods {
 		obstacle := s.obstacleOf(m)
 		if obstacle != "" && m.isGuessed {
+			s.leaveOutGetter(m, obstacle)
 			continue
 		}
 		if obstacle != "" {
@@ -84,6 +85,26 @@ func (s *source) leaveOut(m method, obstacle string) {
 	}
 	s.warn(m.fn.Pos(), format, m.fn.Name(), obstacle)
 	s.leftOut = append(s.leftOut, s.warnings[len(s.warnings)-1])
+}
+
+// leaveOutGetter warns of a getter that is no query because of its types. The verdict does not name it, as it does the
+// methods of leaveOut: the user has not asked for it, and the fields that it reads are compared anyway.
+func (s *source) leaveOutGetter(m method, obstacle string) {
+	asked := m
+	asked.isGuessed = false
+
+	var advice string
+	if remaining := s.obstacleOf(asked); remaining != "" {
+		obstacle = remaining
+		advice = ". If that is intended, write //lockstep:ignore above it"
+	} else {
+		obstacle += ", except as JSON"
+		advice = ". Write //lockstep:query above it to allow that, or else //lockstep:ignore"
+	}
+	if !s.IsEditable(m.fn) {
+		advice = ""
+	}
+	s.warn(m.fn.Pos(), "the getter %s is not a query: %s%s", m.fn.Name(), obstacle, advice)
 }
 
 // constructor returns the parameters of New, without its options.

@@ -157,7 +157,11 @@ func (o *obstacleFinder) inStruct(t types.Type, s *types.Struct) string {
 }
 
 func (o *obstacleFinder) cannotCarry(t types.Type, clause string) string {
-	return "a message cannot carry " + o.TypeName(t) + clause
+	name := o.TypeName(t)
+	if name == "any" || name == "interface{}" {
+		name = "the type any"
+	}
+	return "a message cannot carry " + name + clause
 }
 
 // isScalar reports whether Candid has t as a number, a bool, a text or a time.
