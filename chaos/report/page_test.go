@@ -181,3 +181,22 @@ func TestThePageEscapesControlAndDirectionCodes(t *testing.T) {
 		t.Error("the timeline does not show the codes as escapes")
 	}
 }
+
+func TestThePageDoesNotRepeatItsHeadline(t *testing.T) {
+	v := check.Verdict{Judgement: check.Violated, Leading: "apply-order"}
+	for _, checker := range []string{"apply-order", "root-agreement"} {
+		broken := &check.Violation{Checker: checker, Sentence: checker + " went wrong"}
+		v.Findings = append(v.Findings,
+			check.Finding{Checker: checker, State: check.Broken, Reason: broken.Sentence, Violation: broken})
+	}
+	v.Sentence = fmt.Sprintf("VIOLATION: %s.", v.Findings[0].Violation)
+
+	page := render(t, Page{Log: &history.Log{Header: history.Header{Replicas: 1}}, Verdict: v})
+	visible, _, _ := strings.Cut(page, "<script>")
+	if n := strings.Count(visible, "apply-order went wrong"); n != 1 {
+		t.Errorf("the leading violation is there %d times", n)
+	}
+	if !strings.Contains(visible, `class="message">root-agreement went wrong`) {
+		t.Error("the other violation has no sentence")
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"io"
 	"path/filepath"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -45,6 +46,11 @@ type renderer struct {
 // Recorded renders the verdict's sentence, or that of a violation, or the reason of a finding.
 func (r renderer) Recorded(stored string) string {
 	return r.terms.Render(wording.Of(r.verdict, stored))
+}
+
+// InHeadline reports whether the verdict's sentence has that of v, which may be nil.
+func (r renderer) InHeadline(v *check.Violation) bool {
+	return v != nil && strings.Contains(r.verdict.Sentence, v.String())
 }
 
 // Event renders an event with its time.

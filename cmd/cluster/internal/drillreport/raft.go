@@ -40,11 +40,13 @@ func (r *Raft) Verdict() drill.Verdict {
 }
 
 // Sentence explains the verdict, and says how far each node was compared.
-func (r *Raft) Sentence() string {
+func (r *Raft) Sentence() string { return r.sentence(3) }
+
+// sentence is Sentence with the summaries of at most named violations.
+func (r *Raft) sentence(named int) string {
 	var text string
 	switch r.Verdict() {
 	case drill.Violation:
-		const named = 3
 		var summaries []string
 		for _, f := range r.Violations[:min(named, len(r.Violations))] {
 			summaries = append(summaries, f.Summary)
@@ -226,6 +228,12 @@ func (r *Raft) WritePage(w io.Writer) error {
 	if err != nil {
 		return err
 	}
+
+	// The headline has the first violation's summary, and each other summary heads its own section.
+	sections := r.sections()
+	if i := slices.IndexFunc(sections, func(rows []row) bool { return rows[0].Label == "violation" }); i >= 0 {
+		sections[i][0].Text = "the one at the top of this page"
+	}
 	return page.Execute(&textfile.Writer{Raw: w},
-		map[string]any{"R": r, "Sections": r.sections(), "Style": template.CSS(report.Style())})
+		map[string]any{"R": r, "Headline": r.sentence(1), "Sections": sections, "Style": template.CSS(report.Style())})
 }

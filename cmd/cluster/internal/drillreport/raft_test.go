@@ -20,3 +20,23 @@ func TestRaftSentenceClaimsOnlyWhatWasCompared(t *testing.T) {
 		t.Errorf("a partial comparison: %s", got)
 	}
 }
+
+func TestRaftPageNamesEachViolationOnce(t *testing.T) {
+	r := &Raft{Result: &raftdrill.Result{}}
+	for _, node := range []string{"a", "b", "c", "d"} {
+		r.Violations = append(r.Violations,
+			&raftdrill.Finding{Summary: node + " has diverged", Details: []string{node + " lacks a key"}})
+
+		var page strings.Builder
+		if err := r.WritePage(&page); err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range r.Violations {
+			for _, text := range []string{f.Summary, f.Details[0]} {
+				if n := strings.Count(page.String(), text); n != 1 {
+					t.Errorf("with %d violations, the page has %q %d times", len(r.Violations), text, n)
+				}
+			}
+		}
+	}
+}

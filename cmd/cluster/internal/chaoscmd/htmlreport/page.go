@@ -51,11 +51,14 @@ func Write(w io.Writer, r *runner.Result) error {
 	if r.Verdict == runner.Held {
 		class = "agreed" // the CSS class of a passing verdict, shared with the report of chaos runs
 	}
+	headlineHasFirst := len(r.Violations) > 0 && strings.Contains(r.Summary, r.Violations[0].Sentence())
+
 	return page.Execute(&textfile.Writer{Raw: w}, struct {
 		*runner.Result
-		Class string
-		Style template.CSS
-	}{r, class, template.CSS(report.Style() + pageCSS)})
+		Class            string
+		Style            template.CSS
+		HeadlineHasFirst bool
+	}{r, class, template.CSS(report.Style() + pageCSS), headlineHasFirst})
 }
 
 // diagram is a sequence diagram: a lifeline for each user and canister, and a row for each event.

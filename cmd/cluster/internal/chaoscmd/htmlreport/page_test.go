@@ -53,3 +53,20 @@ func TestPageShowsEverythingAsText(t *testing.T) {
 		}
 	}
 }
+
+func TestPageNamesEachViolationOnce(t *testing.T) {
+	first := &runner.Failure{Subject: "Apply", Reason: "depends on the clock"}
+	second := &runner.Failure{Subject: "Restore", Reason: "loses keys"}
+	for _, summary := range []string{first.Sentence(), first.Sentence() + ", but only once", "interrupted"} {
+		var page strings.Builder
+		r := &runner.Result{Summary: summary, Violations: []*runner.Failure{first, second}}
+		if err := Write(&page, r); err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range r.Violations {
+			if n := strings.Count(page.String(), f.Sentence()); n != 1 {
+				t.Errorf("with the summary %q, the page has %q %d times", summary, f.Sentence(), n)
+			}
+		}
+	}
+}
