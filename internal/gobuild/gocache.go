@@ -66,6 +66,34 @@ func isGoCacheWritable(ctx context.Context) bool {
 	return err == nil && os.Remove(probe) == nil
 }
 
+// IsCacheCold reports whether Build of the package in dir would compile the standard library. On an error, which is
+// left to the build, it reports false.
+func IsCacheCold(ctx context.Context, dir string) (cold bool) {
+	_ = withSettings(ctx, dir, Flags{}, func(ctx context.Context) error {
+		cold = isStale(newTargetCommand(ctx, dir, staleQuery(buildFlags)...))
+		return nil
+	})
+	return cold
+}
+
+// IsHostCacheCold is like IsCacheCold, for Package.CompileTest.
+func IsHostCacheCold(ctx context.Context, dir string) bool {
+	return isStale(newHostCommand(ctx, dir, staleQuery(hostFlags)...))
+}
+
+// staleQuery returns the arguments of a go command that compiles nothing, and prints "stale" if Go's build cache lacks
+// a package that every program needs. A small one stands for all, since the command hashes its source. It is a
+// dependency of the listed package, to which alone a -gcflags in GOFLAGS applies.
+func staleQuery(flags []string) []string {
+	const format = "-f={{if and .DepOnly .Stale}}stale{{end}}"
+	return slices.Concat([]string{"list"}, flags, []string{"-deps", format, "internal/abi"})
+}
+
+func isStale(query *exec.Cmd) bool {
+	out, err := query.Output()
+	return err == nil && strings.Contains(string(out), "stale")
+}
+
 // withScratch calls work with the absolute path of a temporary directory, since the go command runs in another one.
 func withScratch(prefix string, work func(dir string) error) error {
 	dir, err := os.MkdirTemp("", prefix)

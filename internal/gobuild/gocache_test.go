@@ -1,6 +1,7 @@
 package gobuild
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -35,5 +36,34 @@ func TestACacheThatDoesNotExistYetIsWritable(t *testing.T) {
 	t.Setenv("GOCACHE", filepath.Join(t.TempDir(), "new", "go-build"))
 	if !isGoCacheWritable(t.Context()) {
 		t.Error("a new user's first build would not be cached")
+	}
+}
+
+func TestEachPlatformsCacheIsColdUntilItsFirstBuild(t *testing.T) {
+	t.Setenv("GOCACHE", t.TempDir())
+	t.Setenv("GOFLAGS", "-gcflags=-e")
+	dir := testfiles.Write(t, map[string]string{"go.mod": "module m\ngo 1.24\n", "a.go": "package a"})
+
+	for _, forHost := range []bool{false, true} {
+		isCold := IsCacheCold
+		if forHost {
+			isCold = IsHostCacheCold
+		}
+		if !isCold(t.Context(), dir) {
+			t.Errorf("forHost=%v: warm before a build", forHost)
+		}
+
+		// A whole program would take a minute.
+		err := withSettings(t.Context(), dir, Flags{}, func(ctx context.Context) error {
+			settingsOf(ctx).forHost = forHost
+			_, err := goCommand(ctx, dir, "build", "internal/abi")
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if isCold(t.Context(), dir) {
+			t.Errorf("forHost=%v: cold after a build", forHost)
+		}
 	}
 }

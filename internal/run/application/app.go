@@ -209,15 +209,6 @@ func (a *App) Adapt(p *plan.Plan) *plan.Plan {
 	return p
 }
 
-// FirstBuildNote ends the name of a step that runs the Go compiler. With an empty build cache, the standard library
-// takes most of such a step's time, once for WebAssembly and once for the host.
-const FirstBuildNote = " (slow the first time: compiles the standard library)"
-
-// buildStep returns the name of the step that compiles the Go package in dir.
-func buildStep(dir string) string {
-	return "building package " + dir + " for WebAssembly" + FirstBuildNote
-}
-
 func (a *App) slow(step string) (done func()) {
 	if a.Slow == nil {
 		return func() {}

@@ -40,7 +40,7 @@ func (a *App) ReadModule(ctx context.Context, path string) (*gobuild.Module, err
 		file, err := a.Read(path, workload.MaxModuleBytes)
 		return &gobuild.Module{Wasm: file}, err
 	}
-	done := a.slow(buildStep(path))
+	done := announceBuild(ctx, path, a.slow)
 	forSearch := a.sources != nil
 	options := gobuild.Options{Cache: usercache.Default(), Cover: forSearch, Twins: forSearch}
 	options.NoJSON = forSearch && !a.ReplaysJSON

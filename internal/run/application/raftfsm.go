@@ -59,7 +59,7 @@ func (s *Spec) SelectFSM(ctx context.Context, slow func(step string) (done func(
 	var ordinary []string
 	hasPair := false
 	for _, dir := range PackageDirs(s.Modules) {
-		done := slow(buildStep(dir))
+		done := announceBuild(ctx, dir, slow)
 		if gobuild.IsRefusedEarly(ctx, dir, gobuild.Options{Cache: usercache.Default()}) {
 			done()
 			continue

@@ -25,6 +25,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -48,8 +49,9 @@ type fuzzOutput struct {
 const pipeProgressSeconds = 10
 
 func newFuzzOutput(c *cobra.Command, o *fuzzOptions, cfg *fuzzConfig) *fuzzOutput {
+	buildNote := func() string { return application.HostBuildNote(c.Context(), o.own.Modules) }
 	return &fuzzOutput{c: c, o: o, cfg: cfg, screen: cli.NewScreen(c.ErrOrStderr()),
-		phases: searchPhases{slow: cli.SlowSteps(c)}}
+		phases: searchPhases{slow: cli.SlowSteps(c), buildNote: buildNote}}
 }
 
 // saves reports whether the command writes files. A replay does so only with --out.

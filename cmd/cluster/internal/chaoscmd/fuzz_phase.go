@@ -4,13 +4,12 @@ import (
 	"cmp"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
-	"github.com/lockstep-raft/lockstep/internal/run/application"
 )
 
 // phaseSteps explains the phases of a search that spend their time in a compiler.
 var phaseSteps = map[string]string{
 	fuzzer.PhaseCompiling:  "compiling the WebAssembly to machine code",
-	fuzzer.PhaseRecording:  "building and recording the unit tests" + application.FirstBuildNote,
+	fuzzer.PhaseRecording:  "building and recording the unit tests",
 	fuzzer.PhaseConfirming: "compiling without coverage, and confirming the failure",
 }
 
@@ -20,6 +19,8 @@ type searchPhases struct {
 	slow func(step string) (done func())
 	// searching is the step of the search itself, or "" if that prints its own progress.
 	searching string
+	// buildNote is application.HostBuildNote for the modules.
+	buildNote func() string
 
 	step string // the current one, or ""
 	done func()
@@ -37,10 +38,15 @@ func (p *searchPhases) begin(name string) {
 		return
 	}
 	p.end()
-	if step != "" {
-		p.step = step
-		p.done = p.slow(step)
+	if step == "" {
+		return
 	}
+
+	p.step = step
+	if name == fuzzer.PhaseRecording {
+		step += p.buildNote()
+	}
+	p.done = p.slow(step)
 }
 
 // end ends the current phase, if there is one.

@@ -25,7 +25,7 @@ func TestAPipeGetsEachSlowPhaseOfASearch(t *testing.T) {
 	for took, want := range map[time.Duration]string{
 		time.Millisecond: searching,
 		time.Minute: "compiling the WebAssembly to machine code …\n" + searching +
-			"building and recording the unit tests (slow the first time: compiles the standard library) …\n" +
+			"building and recording the unit tests (cold) …\n" +
 			"shrinking the examples of warnings …\n" +
 			"shrinking 9 steps …\n" +
 			"compiling without coverage, and confirming the failure …\n",
@@ -33,6 +33,7 @@ func TestAPipeGetsEachSlowPhaseOfASearch(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c, stderr := pipedCommand(t)
 			out := newFuzzOutput(c, &fuzzOptions{}, &fuzzConfig{})
+			out.phases.buildNote = func() string { return " (cold)" }
 			for _, name := range []string{"compiling", "searching", "recording the unit tests", "",
 				"shrinking the examples of warnings", "shrinking the examples of warnings", "shrinking 9 steps",
 				"confirming without probes"} {
@@ -50,6 +51,7 @@ func TestAPipeGetsEachSlowPhaseOfASearch(t *testing.T) {
 }
 
 func TestANativeTestIsASlowStep(t *testing.T) {
+	t.Setenv("GOCACHE", t.TempDir())
 	var steps []string
 	tests := nativeTests{modules: []string{"bank=" + t.TempDir()}, slow: func(step string) func() {
 		return func() { steps = append(steps, step) }

@@ -51,7 +51,7 @@ func (n *nativeTests) add(ctx context.Context, canister string, a *runner.Accoun
 		err = fmt.Errorf("a command writes only %d", maxNativeTests)
 	default:
 		n.written++
-		done := n.slow("building and checking a native test" + application.FirstBuildNote)
+		done := n.slow("building and checking a native test" + application.HostBuildNote(ctx, n.modules))
 		a.Story.Test, err = writeNativeTest(ctx, dir, a.Scenario, out)
 		done()
 	}
