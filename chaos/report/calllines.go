@@ -103,7 +103,7 @@ func (c *call) text(types interfaces, withCanister bool) string {
 	d := types.byName[canister]
 	text := types.callText(canister, method, []byte(c.invoked.Data.Bytes))
 	if !isMethod {
-		d, text = nil, calltext.Call(method, []byte(c.invoked.Data.Bytes), nil)
+		d, text = nil, types.style(canister).Call(method, []byte(c.invoked.Data.Bytes), nil)
 	}
 	if size := c.invoked.Data.Size; size != 0 {
 		text = fmt.Sprintf("%s(<%d bytes>)", calltext.Plain(method), size)
@@ -127,7 +127,7 @@ func (c *call) text(types interfaces, withCanister bool) string {
 		case v.Bytes == "":
 			return "<empty>"
 		}
-		return calltext.Reply(method, []byte(v.Bytes), d)
+		return types.style(canister).Reply(method, []byte(v.Bytes), d)
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 )
 
 func violated(v *check.Violation) check.Verdict {
@@ -179,6 +180,25 @@ func TestCallsOfGoProgramsShowTheirValues(t *testing.T) {
 	for arg, want := range map[string]string{string(encoded): `Apply(kindPut + "a")`, `[ "YQ==" ]`: `Apply("YQ==")`} {
 		if got := readInterfaces(dir).callText("app", "Apply", []byte(arg)); got != want {
 			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestOnlyGoProgramsHaveMaps(t *testing.T) {
+	pairs, _ := candid.Encode(`(vec { record { "a"; true } })`, nil)
+	dir := withHistory(t, fmt.Sprintf(`"invoked","class":"update","op":1,"text":"app.swap","hex":"%x"
+"returned","outcome":"ok","op":1,"round":1,"text":"replied","hex":"%[1]x"`, pairs))
+
+	for terms, want := range map[string]string{
+		`{"app":{}}`:   `swap(map["a": true]) → map["a": true]`,
+		`{"other":{}}`: `swap([("a", true)]) → [("a", true)]`,
+	} {
+		if err := os.WriteFile(filepath.Join(dir, goterms.File), []byte(terms), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		got := callsBefore(t, dir, check.Violation{Checker: check.Properties, At: time.Second, Round: 1})
+		if len(got) != 1 || !strings.HasSuffix(got[0], want) {
+			t.Errorf("got %q, want %s", got, want)
 		}
 	}
 }

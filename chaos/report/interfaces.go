@@ -126,7 +126,11 @@ func (all interfaces) callText(canister, method string, arg []byte) string {
 		list := compact.String()
 		return calltext.Plain(method + "(" + list[1:len(list)-1] + ")")
 	}
-	return calltext.Call(method, arg, all.byName[canister])
+	return all.style(canister).Call(method, arg, all.byName[canister])
+}
+
+func (all interfaces) style(canister string) calltext.Style {
+	return calltext.Style{Go: all.terms.IsGo(canister)}
 }
 
 // interfaceText returns a .did file for d's methods. A Description does not offer the names of its types, so they are

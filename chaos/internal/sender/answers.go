@@ -128,8 +128,9 @@ func (u *Upgrader) compareAnswers(k *upgraded, before answers, round fsm.RoundNu
 }
 
 func (u *Upgrader) warnOfChange(k *upgraded, q fsm.Query, before, after []byte) {
-	arguments := strings.TrimPrefix(calltext.Call(q.Method, q.Arg, k.Interface), q.Method)
-	was, is := calltext.Reply(q.Method, before, k.Interface), calltext.Reply(q.Method, after, k.Interface)
+	style := calltext.Style{Go: k.IsGoPackage()}
+	arguments := strings.TrimPrefix(style.Call(q.Method, q.Arg, k.Interface), q.Method)
+	was, is := style.Reply(q.Method, before, k.Interface), style.Reply(q.Method, after, k.Interface)
 	change := fmt.Sprintf(" from %s to %s", was, is)
 	if was == is { // both are shortened
 		change = ""

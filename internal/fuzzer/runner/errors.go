@@ -88,7 +88,7 @@ func errorResultText(m *Method, d *candid.Description, r *fsm.Result) string {
 		if callresult.Of(r.Status.String(), r.Reply, nil) == callresult.ErrorReply {
 			text = "Err: "
 		}
-		text += calltext.Reply(m.Export, r.Reply, d)
+		text += calltext.Style{Go: m.goPackage}.Reply(m.Export, r.Reply, d)
 	}
 	return display.OneLine(display.Shortened(text))
 }

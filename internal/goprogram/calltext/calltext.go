@@ -22,19 +22,25 @@ const (
 
 // Call formats a call of a method. d is the canister's interface, and may be nil.
 func Call(method string, arg []byte, d *candid.Description) string {
-	return Names(nil).Call(method, arg, d)
+	return Style{}.Call(method, arg, d)
 }
 
-// Names returns the name of the constant of type t that has a value, which is in decimal, or "". It may be nil.
-type Names func(t *candid.Type, value string) string
+// Style adapts values to the program's source. The zero Style suits any language.
+type Style struct {
+	// Go shows a vector of pairs as a map. In a Go package it is always one, since a struct's fields have names.
+	Go bool
+	// ConstantName returns the name of the constant of type t that has a value, which is in decimal, or "". It may be
+	// nil.
+	ConstantName func(t *candid.Type, value string) string
+}
 
-// Call is like the function Call, but shows integers by their names.
-func (names Names) Call(method string, arg []byte, d *candid.Description) string {
+// Call is like the function Call, in the style s.
+func (s Style) Call(method string, arg []byte, d *candid.Description) string {
 	if args, ok := jsonArguments(arg); ok && d != nil {
 		return Plain(method) + args
 	}
 
-	p := printer{names: names}
+	p := printer{style: s}
 	if values, types, ok := decode(arg, signature(method, d).Args); ok {
 		p.list("()", len(values), func(i int) { p.value(values[i], types[i]) })
 	} else if len(arg) > 0 {
@@ -50,11 +56,11 @@ func (names Names) Call(method string, arg []byte, d *candid.Description) string
 
 // Reply formats a method's reply. d is the canister's interface, and may be nil.
 func Reply(method string, reply []byte, d *candid.Description) string {
-	return Names(nil).Reply(method, reply, d)
+	return Style{}.Reply(method, reply, d)
 }
 
-// Reply is like the function Reply, but shows integers by their names.
-func (names Names) Reply(method string, reply []byte, d *candid.Description) string {
+// Reply is like the function Reply, in the style s.
+func (s Style) Reply(method string, reply []byte, d *candid.Description) string {
 	if r, ok := codec.ParseJSONReply(reply); ok && !r.Failed {
 		return jsonResult(r.Text)
 	}
@@ -64,7 +70,7 @@ func (names Names) Reply(method string, reply []byte, d *candid.Description) str
 		return jsonResult(text)
 	}
 
-	p := printer{names: names}
+	p := printer{style: s}
 	switch values, types, ok := decode(reply, signature(method, d).Results); {
 	case !ok && IsText(reply):
 		return Plain(string(reply))
@@ -83,9 +89,9 @@ func (names Names) Reply(method string, reply []byte, d *candid.Description) str
 	return p.String()
 }
 
-// Value formats the only value in a message, which has the type t.
+// Value formats the only value in a message to a Go package, which has the type t.
 func Value(message []byte, t *candid.Type) string {
-	var p printer
+	p := printer{style: Style{Go: true}}
 	if values, types, ok := decode(message, []*candid.Type{t}); ok && len(values) == 1 {
 		if p.value(values[0], types[0]); !p.failed {
 			return p.String()

@@ -87,13 +87,37 @@ func TestReply(t *testing.T) {
 	}
 }
 
+func TestGoMaps(t *testing.T) {
+	for _, c := range []struct{ typ, value, want string }{
+		{`record { text; opt int64 }`, `record { "a"; null }; record { "b"; opt 1 }`, `map["a": null, "b": 1]`},
+		{`record { text; bool }`, ``, `map[]`},
+		{`record { bool; vec record { int8; record {} } }`, `record { true; vec { record { 1; record {} } } }`,
+			`map[true: map[1: {}]]`},
+		{`record { k : text; v : bool }`, `record { k = "a"; v = true }`, `[{k: "a", v: true}]`},
+		{`vec text`, `vec { "a"; "b" }`, `[["a", "b"]]`},
+	} {
+		d, err := candid.Parse("type E = " + c.typ + "; service : { f : (vec E) -> (vec E) }")
+		if err != nil {
+			t.Fatal(err)
+		}
+		types := d.Methods["f"].Args
+		message := encode(t, "(vec {"+c.value+"})", types)
+
+		style := Style{Go: true}
+		call, reply, value := style.Call("f", message, d), style.Reply("f", message, d), Value(message, types[0])
+		if call != "f("+c.want+")" || reply != c.want || value != c.want {
+			t.Errorf("got %s, %s and %s, want %s", call, reply, value, c.want)
+		}
+	}
+}
+
 func FuzzOutputIsOneShortLine(f *testing.F) {
 	d := parse(f)
 	f.Add("acquire", []byte("DIDL\x00\x02\x71\x71\x01\x1b\x00"))
 	f.Add("list", []byte("DIDL\x01\x6d\x7f\x01\x00\xff\xff\x03"))
 	f.Add("\xff\n", []byte("DIDL\x01\x6e\x00\x01\x00\x01\x01\x00"))
 	f.Fuzz(func(t *testing.T, method string, data []byte) {
-		for _, got := range []string{Call(method, data, d), Reply(method, data, d)} {
+		for _, got := range []string{Call(method, data, d), Reply(method, data, d), Style{Go: true}.Call(method, data, d)} {
 			if !utf8.ValidString(got) || strings.ContainsFunc(got, unicode.IsControl) || len(got) > 10*maxLine {
 				t.Errorf("got %q", got)
 			}

@@ -21,7 +21,7 @@ type printer struct {
 	strings.Builder
 	// failed is set if a value does not have its type. The output is then useless.
 	failed bool
-	names  Names
+	style  Style
 }
 
 // must returns the value of a Raw's accessor, and notes its error in p.
@@ -91,6 +91,8 @@ func (p *printer) value(r candid.Raw, t *candid.Type) {
 		p.WriteString("nil")
 	case t.Kind == candid.Vec && t.Elem.Resolved().Kind == candid.Nat8:
 		p.bytes(must(p, r.Blob))
+	case t.Kind == candid.Vec && p.style.Go && isPair(t.Elem.Resolved()):
+		p.goMap(r, t.Elem.Resolved())
 	case t.Kind == candid.Vec:
 		items := must(p, func() ([]candid.Raw, error) { return r.Vec(maxItems) })
 		p.list("[]", len(items), func(i int) { p.value(items[i], t.Elem) })
@@ -110,6 +112,24 @@ func (p *printer) value(r candid.Raw, t *candid.Type) {
 	default:
 		p.scalar(r, t)
 	}
+}
+
+func isPair(t *candid.Type) bool { return clientjson.IsTuple(t) && len(t.Fields) == 2 }
+
+// goMap prints a vector of pairs as package command prints a map.
+func (p *printer) goMap(r candid.Raw, pair *candid.Type) {
+	entries := must(p, func() ([]candid.Raw, error) { return r.Vec(maxItems) })
+	p.WriteString("map")
+	p.list("[]", len(entries), func(i int) {
+		p.field(entries[i], pair.Fields[0])
+		p.WriteString(": ")
+		p.field(entries[i], pair.Fields[1])
+	})
+}
+
+// field prints the value of a field of the record r.
+func (p *printer) field(r candid.Raw, f candid.Field) {
+	p.value(must(p, func() (candid.Raw, error) { return r.Item(f.ID) }), f.Type)
 }
 
 func (p *printer) bytes(b []byte) {
@@ -133,11 +153,8 @@ func (p *printer) variantCase(r candid.Raw, t *candid.Type) (candid.Field, candi
 
 // record prints a tuple in parentheses, and any other record in braces, with its fields sorted by name.
 func (p *printer) record(r candid.Raw, t *candid.Type) {
-	field := func(f candid.Field) {
-		p.value(must(p, func() (candid.Raw, error) { return r.Item(f.ID) }), f.Type)
-	}
 	if n := len(t.Fields); n > 0 && t.Fields[n-1].ID == uint32(n-1) {
-		p.list("()", n, func(i int) { field(t.Fields[i]) })
+		p.list("()", n, func(i int) { p.field(r, t.Fields[i]) })
 		return
 	}
 
@@ -152,7 +169,7 @@ func (p *printer) record(r candid.Raw, t *candid.Type) {
 	})
 	p.list("{}", len(fields), func(i int) {
 		p.WriteString(Plain(fields[i].String()) + ": ")
-		field(fields[i])
+		p.field(r, fields[i])
 	})
 }
 
@@ -171,8 +188,8 @@ func (p *printer) scalar(r candid.Raw, t *candid.Type) {
 	if t.Kind == candid.Principal || t.Kind == candid.Record {
 		text = strings.Trim(strings.TrimPrefix(text, "principal "), `"`)
 	}
-	if t.Kind.IsInteger() && p.names != nil {
-		text = cmp.Or(p.names(t, text), text)
+	if t.Kind.IsInteger() && p.style.ConstantName != nil {
+		text = cmp.Or(p.style.ConstantName(t, text), text)
 	}
 	p.WriteString(Plain(text))
 }

@@ -37,22 +37,23 @@ func (t Terms) IsGo(name string) bool {
 
 // Printer formats the calls of one Go program.
 type Printer struct {
-	names     gonames.Names
-	service   *candid.Description // with the names in the source, or nil
-	commands  command.Methods
-	constants calltext.Names
-	fsm       *metadata.FSM // nil unless the program is a raft.FSM
+	names    gonames.Names
+	service  *candid.Description // with the names in the source, or nil
+	commands command.Methods
+	style    calltext.Style
+	fsm      *metadata.FSM // nil unless the program is a raft.FSM
 }
 
 // NewPrinter returns the Printer of a module that was built from a Go package.
 func NewPrinter(m *workload.Module) Printer {
 	sections := gostate.CustomSections(m.Wasm)
 	p := Printer{names: gonames.Parse(sections[metadata.NamesSection]), fsm: gostate.FSMOf(m.Wasm)}
+	p.style.Go = true
 
 	// Renaming changes a description, and m.Interface is shared.
 	if service, err := candid.Parse(string(sections[program.PublicSection+"candid:service"])); err == nil {
 		p.commands = command.Of(m.Wasm, m.Interface)
-		p.constants = new(hints.InSections(sections, service)).ConstantName
+		p.style.ConstantName = new(hints.InSections(sections, service)).ConstantName
 		p.names.Rename(service)
 		p.service = service
 	}
@@ -68,12 +69,12 @@ func (p Printer) Call(method string, arg []byte) string {
 	if decoded := text(arg); decoded != "" {
 		return calltext.Plain(p.names.Method(method)) + decoded
 	}
-	return p.constants.Call(p.names.Method(method), arg, p.service)
+	return p.style.Call(p.names.Method(method), arg, p.service)
 }
 
 // Reply formats a reply of an exported method.
 func (p Printer) Reply(method string, reply []byte) string {
-	return p.constants.Reply(p.names.Method(method), reply, p.service)
+	return p.style.Reply(p.names.Method(method), reply, p.service)
 }
 
 // WholeReply formats a reply as the JSON of `cluster call`. Unlike Reply it cuts nothing, so replies can be compared.
@@ -103,5 +104,5 @@ func (p Printer) Constructor(arg []byte) string {
 		return ""
 	}
 	methods := map[string]*candid.Method{name: {Args: p.service.Init}}
-	return calltext.Call(name, arg, &candid.Description{Methods: methods})
+	return calltext.Style{Go: true}.Call(name, arg, &candid.Description{Methods: methods})
 }

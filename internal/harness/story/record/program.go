@@ -31,12 +31,12 @@ type program struct {
 	err    error
 
 	// service is the Candid interface with Go's names, or nil. methods maps the module's names to those.
-	service   *candid.Description
-	methods   map[string]string
-	packages  []string // outside the standard library
-	commands  command.Methods
-	constants calltext.Names
-	isFSM     bool
+	service  *candid.Description
+	methods  map[string]string
+	packages []string // outside the standard library
+	commands command.Methods
+	style    calltext.Style
+	isFSM    bool
 }
 
 // programs reads each module once.
@@ -63,6 +63,7 @@ func readProgram(c *statesource.Canister) *program {
 	}
 	p := new(program)
 	p.layout, p.err = gostate.ReadProgram(module)
+	p.style.Go = p.isGo()
 
 	sections := gostate.CustomSections(module)
 	names := gonames.Parse(sections[metadata.NamesSection])
@@ -71,7 +72,7 @@ func readProgram(c *statesource.Canister) *program {
 	p.packages = strings.Fields(string(sections[wasmprogram.PublicSection+gobuild.Metadata]))
 	if service, err := candid.Parse(string(sections[wasmprogram.PublicSection+"candid:service"])); err == nil {
 		p.commands = command.Load(sections[command.Section], service)
-		p.constants = new(hints.InSections(sections, service)).ConstantName
+		p.style.ConstantName = new(hints.InSections(sections, service)).ConstantName
 		names.Rename(service)
 		p.service = service
 	}
@@ -87,7 +88,7 @@ func (ps *programs) describe(e *entry) story.Step {
 
 	if e.Method != "" {
 		method := cmp.Or(p.methods[e.Method], e.Method)
-		step.Text = p.constants.Call(method, e.Arg, p.service)
+		step.Text = p.style.Call(method, e.Arg, p.service)
 		text := p.commands[e.Method].Text
 		if p.isFSM && e.Method == metadata.ApplyExport {
 			text = p.commands[e.Method].EntryText
@@ -129,7 +130,7 @@ func (ps *programs) resultText(p *program, method string, e *entry) string {
 	case callresult.Of(r.Status.String(), r.Reply, nil) == callresult.ErrorReply:
 		return "error: " + calltext.Reply(method, r.Reply, p.service)
 	}
-	return ps.withoutDay(p.constants.Reply(method, r.Reply, p.service))
+	return ps.withoutDay(p.style.Reply(method, r.Reply, p.service))
 }
 
 // stringOrTime matches a quoted string, or a time with its day and its clock as groups.
