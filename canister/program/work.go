@@ -28,6 +28,16 @@ package program
 //	all values together             visits/4 + carried + 4 × merged + merged²/5000
 //
 // A main loop of 110 KB with 222 locals is 3 700 000 units by the first count and 200 000 by the second. It compiles in 0.8 s.
+//
+// The estimate misses some code. This module of 14 KB is accepted, and takes 16 s of CPU time and 1.4 GiB on a 2 GHz
+// Xeon (cluster install on cluster up --nodes 1; the replica's CPU time and VmHWM from /proc):
+//
+//	echo '(module (global $g (mut i64) (i64.const 1)) (func (export "canister_update f") (local i64) global.get $g'
+//	yes 'i64.popcnt i64.clz' | head -1250; echo 'local.set 0'
+//	yes '(if (i64.eqz (global.get $g)) (then (global.set $g (local.get 0))))' | head -1000; echo '))'
+//
+// Cranelift has fixed limits for a function, such as 2^29 virtual registers and a frame of 1 GiB. By extrapolation, a
+// larger module of this kind could reach the first after using hundreds of GiB.
 const (
 	maxFunctionWork = 500_000
 

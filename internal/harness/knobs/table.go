@@ -27,31 +27,45 @@ type knob struct {
 	trackers []string
 }
 
+// table lists the knobs. Each comment names the paths that the knob lets a short run reach.
 var table = []knob{
+	// Shortened messages, evictions.
 	{name: "append-bytes", least: 1, most: 8 << 20, values: []int{1, 400, 2000},
 		set: of(func(c *raftguard.Config, n int) { c.AppendBytes = n })},
+	// Checkpoints and compaction by size.
 	{name: "log-bytes", least: 1, most: 1 << 30, values: []int{8 << 10, 32 << 10},
 		set: of(func(c *node.Config, n int) { c.LogBytes, c.CheckpointByBytes = uint64(n), true })},
+	// Partial merges.
 	{name: "overlays", least: 2, most: snapshot.MaxOverlays, values: []int{2, 3, 4},
 		set: of(func(c *snapshot.Config, n int) { c.MergeOverlays = n })},
+	// Frequent full merges, or many layers.
 	{name: "merge-percent", least: 1, most: 100_000, values: []int{5, 1000, 1000, 1000},
 		set: of(func(c *snapshot.Config, n int) { c.MergePercent = n })},
+	// Syncs in the background, compacted transfers.
 	{name: "file-batch", least: 1, most: 128, values: []int{1, 2},
 		set: of(func(c *snapshot.Config, n int) { c.BatchFiles = n })},
+	// Pages that are freed and reused at once.
 	{name: "states", least: 0, most: 64, values: []int{0, 0, 2}, builtinOnly: true,
 		set: of(func(c *fsm.Config, n int) { c.StatesKept = cmp.Or(n, none) })},
+	// A ring that wraps around.
 	{name: "roots", least: 1, most: 1 << 16, values: []int{16, 50}, simOnly: true,
 		set: of(func(c *fsm.Config, n int) { c.RootsKept = n })},
+	// Split and parallel commits, merges by union, the image of the tracker cow.
 	{name: "page-batch", least: 1, most: 1024, values: []int{2, 3, 8},
 		set: of(func(c *fsm.Config, n int) { c.Store.BatchPages = n })},
+	// Restores that copy instead.
 	{name: "extents", least: 1, most: 2048, values: []int{1, 2},
 		set: of(func(c *fsm.Config, n int) { c.Store.Extents = n })},
+	// Slabs that are returned to the kernel and reused.
 	{name: "spare-slabs", least: 0, most: 256, values: []int{0, 0, 1},
 		set: of(func(c *fsm.Config, n int) { c.Store.SpareSlabs = cmp.Or(n, none) })},
+	// Copy-in for small memories.
 	{name: "copy-in-least", least: 1, most: 1 << 30, values: []int{1},
 		set: of(func(c *fsm.Config, n int) { c.Store.CopyIn.LeastBytes = uint64(n) })},
+	// An exhausted budget.
 	{name: "copy-in-most", least: 1, most: 1 << 30, values: []int{32 << 10, 512 << 10},
 		set: of(func(c *fsm.Config, n int) { c.Store.CopyIn.MemoryBytes = uint64(n) })},
+	// Prefaulting, sampled faults, hot pages and dense chunks in small memories, also in a simulation.
 	{name: "tracker-pages", least: 4, most: 512, values: []int{4, 8, 32}, builtinOnly: true,
 		trackers: []string{"adaptive", "protect"},
 		set:      of(func(c *fsm.Config, n int) { c.Store.TrackerPages = n })},
