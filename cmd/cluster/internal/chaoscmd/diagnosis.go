@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/chaos/check"
 	"github.com/lockstep-raft/lockstep/chaos/real"
@@ -21,6 +22,14 @@ const maxDiagnoses = 3
 
 // privateData begins the note of a story about --data.
 const privateData = "Fields and log lines are left out, since --data may be private. "
+
+// checkShowState validates --show for a command whose only choice is "state".
+func checkShowState(show []string) error {
+	if slices.ContainsFunc(show, func(what string) bool { return what != chaosrun.ShowState }) {
+		return fmt.Errorf("invalid --show %q: want %s", strings.Join(show, ","), chaosrun.ShowState)
+	}
+	return nil
+}
 
 // privateNote returns the note of a story that must not show the state, or "" if it may. data and show are the flags.
 func privateNote(data string, show []string) string {

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,7 +17,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
-	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 )
 
 // raftOptions are the flags of `cluster drill raft`.
@@ -91,9 +89,7 @@ func (o *raftOptions) check(c *cobra.Command, folders []string) error {
 	if o.folders == nil || slices.Contains(folders, "") {
 		errs = append(errs, errors.New("--data is missing or empty: name the folder of each node"))
 	}
-	if slices.ContainsFunc(o.show, func(what string) bool { return what != chaosrun.ShowState }) {
-		errs = append(errs, fmt.Errorf("invalid --show %q: want %s", strings.Join(o.show, ","), chaosrun.ShowState))
-	}
+	errs = append(errs, checkShowState(o.show))
 	if c.Flags().Changed("out") && o.out.Dir == "" {
 		errs = append(errs, errors.New("--out is empty: name a directory"))
 	}

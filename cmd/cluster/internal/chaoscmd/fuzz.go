@@ -9,7 +9,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +23,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/twin"
 	"github.com/lockstep-raft/lockstep/internal/replica/outcall"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
-	"github.com/lockstep-raft/lockstep/internal/run/chaosrun"
 )
 
 // fuzzOptions are the flags of cluster fuzz.
@@ -214,8 +212,9 @@ func (o *fuzzOptions) config(c *cobra.Command) (cfg fuzzConfig, err error) {
 		return cfg, fmt.Errorf("invalid --jobs %d: want 1 to %d", o.jobs, maxFuzzJobs)
 	case o.out == "":
 		return cfg, errors.New("invalid --out: want a directory")
-	case slices.ContainsFunc(o.show, func(what string) bool { return what != chaosrun.ShowState }):
-		return cfg, fmt.Errorf("invalid --show %q: want %s", strings.Join(o.show, ","), chaosrun.ShowState)
+	}
+	if err := checkShowState(o.show); err != nil {
+		return cfg, err
 	}
 	cfg.Private = privateNote(o.own.Data, o.show)
 	if !changed("seed") {
