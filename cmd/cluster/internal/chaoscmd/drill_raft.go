@@ -53,8 +53,9 @@ folders are of two clusters, or the drill could not run.`,
 		Example: `  cluster drill raft --module ./store --data /var/lib/app
   cluster drill raft --module ./store --data copies/node1 copies/node2 copies/node3
   cluster drill raft --module ./store --data copies/* --show state --out ./drill`,
-		Args: cobra.ArbitraryArgs,
-		RunE: func(c *cobra.Command, args []string) error { return o.run(c, args) },
+		Annotations: map[string]string{argumentsAreData: ""},
+		Args:        cobra.ArbitraryArgs,
+		RunE:        func(c *cobra.Command, args []string) error { return o.run(c, args) },
 	}
 
 	f := c.Flags()
@@ -66,15 +67,6 @@ folders are of two clusters, or the drill could not run.`,
 	f.BoolVar(&o.asJSON, "json", false, "print one JSON object")
 	o.junit.register(c)
 	markRefusals(c, &o.junit, nil)
-
-	// Not even a refusal may be written to a node's folder.
-	marked := c.RunE
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if isInsideAny(o.junit.path, slices.Concat(o.folders, args)) {
-			return o.run(c, args)
-		}
-		return marked(c, args)
-	}
 	return c
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -13,6 +14,9 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 )
 
+// argumentsAreData is the annotation of a command whose arguments are further folders of --data.
+const argumentsAreData = "arguments-are-data"
+
 // markRefusals makes c invalidate an earlier command's results in --junit and a shard's --out, if it fails before it
 // has claimed them. Otherwise a mistyped flag would leave yesterday's pass in place. s is nil without the flag --shard.
 func markRefusals(c *cobra.Command, j *junitFlag, s *shardFlag) {
@@ -21,7 +25,7 @@ func markRefusals(c *cobra.Command, j *junitFlag, s *shardFlag) {
 			return nil
 		}
 		var failed error
-		report, shardDir := resultPaths(os.Args[1:])
+		report, shardDir := resultPaths(c, os.Args[1:])
 		if j.File == nil && junit.IsReport(report) {
 			failed = writeRefusal(c, report, err)
 		}
@@ -46,9 +50,9 @@ func markRefusals(c *cobra.Command, j *junitFlag, s *shardFlag) {
 	})
 }
 
-// resultPaths returns --junit, and --out if there is a --shard. It parses args anew, because a command stops parsing at
-// its first invalid flag.
-func resultPaths(args []string) (report, shardDir string) {
+// resultPaths returns --junit, and --out if there is a --shard. It leaves out a path inside --data, which is only read.
+// It parses args anew, because a command stops parsing at its first invalid flag.
+func resultPaths(c *cobra.Command, args []string) (report, shardDir string) {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.ParseErrorsAllowlist.UnknownFlags = true
@@ -56,10 +60,40 @@ func resultPaths(args []string) (report, shardDir string) {
 	flags.StringVar(&shardDir, "out", "", "")
 	flags.String("shard", "", "")
 	_ = flags.Parse(args) // the command reports the error
-	if !flags.Changed("shard") {
+
+	data := dataPaths(c, args)
+	if isInsideAny(report, data) {
+		report = ""
+	}
+	if !flags.Changed("shard") || isInsideAny(shardDir, data) {
 		shardDir = ""
 	}
 	return report, shardDir
+}
+
+// dataPaths returns the paths that args, a command line of c that may be invalid, gives as --data. With
+// argumentsAreData, the word after an unknown flag may be one too.
+func dataPaths(c *cobra.Command, args []string) (paths []string) {
+	_, takesFolders := c.Annotations[argumentsAreData]
+	_, args, _ = c.Root().Find(args) // drops the command's name, which a folder may have too
+
+	previous := ""
+	for _, word := range args {
+		option, value := previous, word
+		if strings.HasPrefix(word, "-") {
+			option, value, _ = strings.Cut(word, "=")
+		}
+		previous = word
+
+		name, isOption := strings.CutPrefix(option, "--")
+		flag := c.Flags().Lookup(name)
+		isFlagValue := isOption && flag != nil && flag.NoOptDefVal == ""
+		mayBeFolder := takesFolders && !isFlagValue
+		if option == "--data" || mayBeFolder {
+			paths = append(paths, value)
+		}
+	}
+	return paths
 }
 
 func writeRefusal(c *cobra.Command, path string, refusal error) error {
