@@ -93,7 +93,7 @@ func TestDashboardInABrowser(t *testing.T) {
 	c.installModule(client, "talker", []byte(talker))
 	page := inBrowser(t, "http://"+c.nodes[0].HTTPAddr()+"/", "--virtual-time-budget=3000")
 	for _, part := range []string{"The one replica runs.", `<td>leader</td><td class="number">`,
-		`<th class="number">term`, "<td>talker</td>",
+		`<th class="number">term`, "<td>talker</td>", "program=talker principal=",
 		"<b>talker</b> &lt;b&gt;markup&lt;/b&gt;"} {
 		if !strings.Contains(page, part) {
 			t.Errorf("%q is not in the page:\n%s", part, page)

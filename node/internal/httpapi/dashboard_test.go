@@ -71,7 +71,7 @@ func TestDashboardSaysProgram(t *testing.T) {
 	}
 }
 
-func TestDashboardRewordsOnlyTheReplicasWords(t *testing.T) {
+func TestDashboardEventText(t *testing.T) {
 	if _, err := exec.LookPath("node"); err != nil {
 		t.Skip("needs Node.js")
 	}
@@ -80,13 +80,49 @@ func TestDashboardRewordsOnlyTheReplicasWords(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	const (
-		line = `canisters run slower canister=canister err="my \" canister x" path=/canister round=3`
-		want = `programs run slower program=canister err="my \" canister x" path=/canister round=3`
-	)
-	function := regexp.MustCompile(`(?ms)^function inPageWords.*?^}`).Find(script)
-	got, err := exec.Command("node", "-p", string(function)+"inPageWords(process.argv[1])", line).CombinedOutput()
-	if err != nil || string(got) != want+"\n" {
-		t.Errorf("got %q, %v; want %q", got, err, want)
+	functions := regexp.MustCompile(`(?ms)^function (in\w+Words|eventText).*?^}`).FindAllString(string(script), -1)
+	program := strings.Join(functions, "\n") + `
+		const otherModules = new Set(["0c"]), otherPrograms = new Set([2]);
+		eventText({text: process.argv[1], canister: Number(process.argv[2])})`
+
+	for _, test := range []struct{ name, canister, line, want string }{
+		{
+			name: "values stay",
+			line: `canisters run slower canister=canister err="my \" canister x" path=/canister round=3`,
+			want: `programs run slower program=canister err="my \" canister x" path=/canister round=3`,
+		},
+		{
+			name: "Go package",
+			line: "module installed canister=bank principal=rrkah-cai module=60 round=3",
+			want: "module installed program=bank module=60 round=3",
+		},
+		{
+			name: "other module",
+			line: "module installed canister=token principal=rrkah-cai module=0c round=3",
+			want: "module installed program=token principal=rrkah-cai module=0c round=3",
+		},
+		{
+			name:     "a program's own output",
+			canister: "1",
+			line:     "module installed canister=a principal=b module=60",
+			want:     "module installed canister=a principal=b module=60",
+		},
+		{
+			name:     "panic of a Go package",
+			canister: "1",
+			line:     "trapped in canister_update_put: canister trapped: no canister\nat f\nat canister_update_put",
+			want:     "trapped in put: no canister\nat f",
+		},
+		{
+			name:     "trap of another module",
+			canister: "2",
+			line:     "trapped in canister_init: canister trapped: no",
+			want:     "trapped in canister_init: canister trapped: no",
+		},
+	} {
+		got, err := exec.Command("node", "-p", program, test.line, test.canister).CombinedOutput()
+		if err != nil || string(got) != test.want+"\n" {
+			t.Errorf("%s: got %q, %v; want %q", test.name, got, err, test.want)
+		}
 	}
 }

@@ -5,6 +5,9 @@ const at = id => document.getElementById(id);
 const history = []; // {time, counts} for each look
 let nextLine = 1;
 let listedModules = ""; // the canisters whose methods are shown
+const otherModules = new Set(); // the short hashes of the modules that are known not to be Go packages
+const otherPrograms = new Set(); // the IDs of the programs that have such a module
+const eventLines = new WeakMap(); // the log line of each item in the list of events
 
 // plain escapes the control codes other than line feed and tab, and the codes that reorder text.
 function plain(text) {
@@ -113,11 +116,12 @@ async function listPrograms() {
 
 // showMethods lists the methods of Go programs. It redraws them only after a module has changed, so that a selection stays.
 async function showMethods(canisters) {
-  const modules = JSON.stringify(canisters.map(c => [c.name, c.module]));
+  const modules = JSON.stringify(canisters.map(c => [c.id, c.name, c.module]));
   if (modules === listedModules) return;
   const programs = await listPrograms().catch(() => null); // a replica that is not serving has no list
   if (!programs) return;
   listedModules = modules;
+  noteOtherModules(canisters.filter(c => !programs.some(p => p.name === c.name)));
 
   at("methods").replaceChildren();
   for (const p of programs) {
@@ -161,6 +165,30 @@ function inPageWords(text) {
     (found, space) => found[0] === '"' ? found : space + "program");
 }
 
+// inGoWords removes the word "canister" from the log line of a trap. The program's own message stays as it is.
+function inGoWords(text) {
+  const start = /^(trapped|out of fuel) in canister_(?:update_|query_)?(\S+: (?:growth was refused [^:]*: )?)(?:canister trapped: )?/;
+  return start.test(text) ? text.replace(start, "$1 in $2").replace(/\nat canister_\S+$/, "") : text;
+}
+
+// eventText returns the text of a log line. It has the Internet Computer's terms only if its program is known not to be
+// a Go package: the program may be gone, or not listed yet.
+function eventText(line) {
+  if (line.canister) return otherPrograms.has(line.canister) ? line.text : inGoWords(line.text);
+  return inPageWords(line.text.replace(/^(module installed .*) principal=\S+(?= module=(\w+))/,
+    (found, before, module) => otherModules.has(module) ? found : before));
+}
+
+// noteOtherModules records programs that are not Go packages, and updates the events that were listed before.
+function noteOtherModules(canisters) {
+  otherPrograms.clear();
+  for (const c of canisters) {
+    otherModules.add(c.module.slice(0, 12));
+    otherPrograms.add(c.id);
+  }
+  for (const item of at("events").children) item.lastChild.textContent = plain(eventText(eventLines.get(item)));
+}
+
 function showEvents(report) {
   nextLine = report.next;
   at("teller").textContent = report.node;
@@ -170,7 +198,8 @@ function showEvents(report) {
     time.textContent = new Date(l.time).toLocaleTimeString("en-GB");
     who.textContent = l.canister ? l.name || `program ${l.canister}` : "";
     if (l.level !== "INFO") item.className = l.level === "ERROR" ? "bad" : "open";
-    item.append(time, " ", who, l.canister ? " " : "", plain(l.canister ? l.text : inPageWords(l.text)));
+    item.append(time, " ", who, l.canister ? " " : "", plain(eventText(l)));
+    eventLines.set(item, l);
     list.prepend(item);
   }
   while (list.childElementCount > eventsKept) list.lastElementChild.remove();
