@@ -3,14 +3,19 @@ package main
 import (
 	"flag"
 	"fmt"
+	"io"
 	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 )
 
 var update = flag.Bool("update", false, "rewrite docs/reference/commands.md")
@@ -34,11 +39,21 @@ func helpOf(t *testing.T, c *cobra.Command) string {
 
 func helpOutput(t *testing.T, args ...string) string {
 	t.Helper()
+	out := rootOutput(t, args...)
+	if !strings.Contains(out, "Usage:") {
+		t.Fatalf("%s printed no help:\n%s", args, out)
+	}
+	return out
+}
+
+func rootOutput(t *testing.T, args ...string) string {
+	t.Helper()
 	var out strings.Builder
 	root := newRootCommand()
 	root.SetOut(&out)
+	root.SetErr(io.Discard)
 	root.SetArgs(args)
-	if err := root.Execute(); err != nil || !strings.Contains(out.String(), "Usage:") {
+	if err := root.Execute(); err != nil {
 		t.Fatalf("%s: %v\n%s", args, err, &out)
 	}
 	return out.String()
@@ -48,8 +63,8 @@ func TestHelpWidth(t *testing.T) {
 	for _, c := range visibleCommands(newRootCommand()) {
 		short := helpOutput(t, append(strings.Fields(c.CommandPath())[1:], "--help")...)
 		for line := range strings.SplitSeq(helpOf(t, c)+short, "\n") {
-			if n := utf8.RuneCountInString(line); n > helpWidth {
-				t.Errorf("%s: %d columns, want at most %d: %s", c.CommandPath(), n, helpWidth, line)
+			if n := utf8.RuneCountInString(line); n > cli.HelpWidth {
+				t.Errorf("%s: %d columns, want at most %d: %s", c.CommandPath(), n, cli.HelpWidth, line)
 			}
 		}
 	}
@@ -65,13 +80,83 @@ func TestHelpBeginsWithTheThreeUses(t *testing.T) {
 	}
 }
 
-// chaos --help is short and names only flags that exist. The complete help has them all.
+// A user of a Go package meets the Internet Computer only in the last section of a help text.
+func TestHelpPutsGoFirst(t *testing.T) {
+	term := regexp.MustCompile(`(?i).*(canister|principal|\bcycles|candid|\.did|internet.computer|\bicp\b|outcall|` +
+		`stable\s+memory|other\s+languages|invariant_|\w\.wasm|'\().*`)
+	// Released names, which a Go user types or sees too.
+	released := map[string][]string{
+		"cluster bench checkpoint": {"- canisters:", "--canisters", `"canisters"`, "canisters, restore"},
+		"cluster build":            {"locks-v1.wasm"},
+		"cluster chaos":            {"canister=NAME"},
+		"cluster limits":           {"--canister"},
+		"cluster list":             {"PRINCIPAL"},
+	}
+
+	for _, c := range visibleCommands(newRootCommand()) {
+		short := helpOutput(t, append(strings.Fields(c.CommandPath())[1:], "--help")...)
+		for _, help := range []string{short, helpOf(t, c)} {
+			forGo, rest, _ := strings.Cut(help, cli.OtherLanguagesTitle)
+			for _, name := range released[c.CommandPath()] {
+				forGo = strings.ReplaceAll(forGo, name, "")
+			}
+			for _, line := range term.FindAllString(forGo, -1) {
+				t.Errorf("%s: before the section on other languages: %s", c.CommandPath(), line)
+			}
+			if strings.Contains(rest, "\nFlags") {
+				t.Errorf("%s: the section on other languages is not the last", c.CommandPath())
+			}
+		}
+	}
+}
+
+func TestFuzzHelpGroupsFlags(t *testing.T) {
+	order := regexp.MustCompile(`(?s)\nFlags:.*  --module .*  --upgrade-from .*refused with lockstepFSM.*` +
+		`  --limits .*` + cli.OtherLanguagesTitle + `.*  --did `)
+	if help := helpOutput(t, "fuzz", "--help"); !order.MatchString(help) {
+		t.Errorf("the help does not match %s:\n%s", order, help)
+	}
+}
+
+// Whatever its group, a flag is in the help once, in the manual page, and among the completions.
+func TestHelpHasAllFlags(t *testing.T) {
+	pages := t.TempDir()
+	rootOutput(t, "manual", pages)
+
+	for _, c := range visibleCommands(newRootCommand()) {
+		path := strings.Fields(c.CommandPath())
+		page, err := os.ReadFile(filepath.Join(pages, strings.Join(path, "-")+".1"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		help := helpOf(t, c)
+		completions := rootOutput(t, slices.Concat([]string{cobra.ShellCompRequestCmd}, path[1:], []string{"--"})...)
+
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			if f.Hidden {
+				return
+			}
+			entry := regexp.MustCompile(`(?m)^  (-\w,|   ) --` + f.Name + `( \S+)?   `)
+			if n := len(entry.FindAllString(help, -1)); n != 1 {
+				t.Errorf("%s: the help lists --%s %d times", path, f.Name, n)
+			}
+			if !strings.Contains(string(page), `\fB--`+f.Name+`\fP`) {
+				t.Errorf("%s: the manual page lacks --%s", path, f.Name)
+			}
+			if !strings.Contains(completions, "--"+f.Name+"\t") {
+				t.Errorf("%s: the completions lack --%s", path, f.Name)
+			}
+		})
+	}
+}
+
+// chaos --help is short and names only flags that exist.
 func TestChaosHelp(t *testing.T) {
 	chaos, _, err := newRootCommand().Find([]string{"chaos"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	short, full := helpOutput(t, "chaos", "--help"), helpOf(t, chaos)
+	short := helpOutput(t, "chaos", "--help")
 	if n := strings.Count(short, "\n"); n > 42 || !strings.Contains(short, "cluster help chaos") {
 		t.Errorf("%d lines, want about 40 that lead to the rest:\n%s", n, short)
 	}
@@ -80,11 +165,6 @@ func TestChaosHelp(t *testing.T) {
 			t.Errorf("the short help names %s", name[0])
 		}
 	}
-	chaos.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden && !strings.Contains(full, "      --"+f.Name+" ") {
-			t.Errorf("the complete help lacks --%s", f.Name)
-		}
-	})
 	if got := helpOutput(t, "chaos", "explain", "--help"); got == short {
 		t.Error("chaos explain has the help of chaos")
 	}

@@ -21,6 +21,7 @@ func newManualCommand() *cobra.Command {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
 			}
+			cli.InlineOtherLanguages(c.Root())
 			undated := time.Unix(0, 0).UTC() // keeps the pages reproducible
 			return doc.GenManTree(c.Root(),
 				&doc.GenManHeader{Section: "1", Source: "Lockstep", Manual: "Lockstep", Date: &undated}, args[0])

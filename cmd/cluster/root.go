@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/benchcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/certs"
@@ -18,21 +17,19 @@ import "github.com/spf13/cobra"
 
 //go:generate go test -run TestCommandReference -update .
 
-// helpWidth is the maximum width of help, in columns. Flag descriptions are wrapped to it; other texts are written to
-// fit.
-const helpWidth = 100
-
 // The root command's help has its list of commands between these two texts.
 const (
 	introduction = `Lockstep is a deterministic state-machine-replication testbed. It replicates your program, a Go
 package or a WebAssembly module, with Raft, and checks that all replicas have the same state.
 
-Start here:   cluster run`
+Start here:   cluster run                  a demo on three replicas
+              cluster fuzz --module DIR    test your raft.FSM, or another Go package`
 	terms = `A round is a batch of calls in the Raft log, and its root is the hash of the whole state after it.
 Fuel counts the instructions that a call executes. A Go package takes its arguments as JSON.
 
-For modules in other languages: a canister is an installed program, a principal is the ID of a
-caller or a canister, and Candid is the format of arguments, whose types a .did file declares.`
+` + cli.OtherLanguagesTitle + `
+A canister is an installed program, a principal is the ID of a caller or a canister, and Candid is
+the format of arguments, whose types a .did file declares.`
 )
 
 // newRootCommand returns the root command with all its subcommands.
@@ -59,8 +56,7 @@ func newRootCommand() *cobra.Command {
 		}
 		fmt.Fprintf(c.OutOrStdout(), "%s\n\n%s\n%s\n", introduction, c.UsageString(), terms)
 	})
-	wrapped := fmt.Sprintf(".FlagUsagesWrapped %d", helpWidth)
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", wrapped))
+	cli.GroupHelp(root)
 	root.SetVersionTemplate("{{.Version}}")
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.PersistentPreRun = cli.FirstStep

@@ -48,7 +48,7 @@ func newBenchCheckpointCommand() *cobra.Command {
   - speed: writing and verifying a full state, compared with plain files and plain hashing
   - transfer, compression: bytes sent to followers, and the possible gain from compression
   - rounds: round latency while a checkpoint is being written
-  - canisters: checkpoints of many modified canisters
+  - canisters: checkpoints of many modified programs
   - restore: restoring states of several sizes in a separate process, also after scattered writes
 
 It takes up to four minutes, 3 GiB of disk and 2 GiB of memory.
@@ -68,7 +68,7 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 	c.Flags().IntSliceVar(&b.config.Restore, "restore", []int{64, 1024},
 		"state sizes to restore, in `MiB`, at most 4096 (which adds a minute and 10 GiB of disk)")
 	c.Flags().IntVar(&b.config.Canisters, "canisters", 10_000,
-		"number of canisters that the part \"canisters\" modifies before each checkpoint")
+		"number of programs that the part \"canisters\" modifies before each checkpoint")
 	return c
 }
 

@@ -54,13 +54,12 @@ func newBenchMemoryCommand() *cobra.Command {
 		Short: "Compare the trackers, the mechanisms that find the pages a message has written",
 		Long: `A tracker is the mechanism that finds the memory pages that a message has written.
 
-The part "guests" measures what tracking, commit and hashing cost real programs: maps in Motoko,
-Rust and Go, or your own --module. It fills each map with 200 MB of values and then overwrites
-random keys, garbage collections included. A replica's state machine applies the messages in rounds.
-The same Wasm repeats them on resident memory without tracking, and both must end with the same
-root. The ratios include hashing. The machine should be idle. With --module, the first pass through
-the workload is the fill, and only its updates are sent. Both sides commit stable memory, so the
-ratios of a module that has any are too low.
+The part "guests" measures what tracking, commit and hashing cost real programs: maps in Go, Rust
+and Motoko, or your own --module. It fills each map with 200 MB of values and then overwrites random
+keys, garbage collections included. A replica's state machine applies the messages in rounds. The
+same Wasm repeats them on resident memory without tracking, and both must end with the same root.
+The ratios include hashing. The machine should be idle. With --module, the first pass through the
+workload is the fill, and only its updates are sent.
 
 The other parts run synthetic messages under every tracker, interleaved in one process, and print
 the cost per message. They measure a mixed workload and the project's performance targets, and then
@@ -73,12 +72,17 @@ is skipped. The other parts take up to three minutes. If interrupted, it prints 
 
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: `  cluster bench memory
-  cluster bench memory --only guests --guests rust --round-sizes 256,16,1
+  cluster bench memory --only guests --guests go --round-sizes 256,16,1
   cluster bench memory --only guests --guests go --state-mb 12 --tracker adaptive,protect,cow
-  cluster bench memory --only guests --module my.wasm --workload my.jsonl
+  cluster bench memory --only guests --module ./locks --workload my.jsonl
   cluster bench memory --only mixed
   cluster bench memory --json > result.json
   cluster bench memory --svg picture.svg`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: chaoscmd.OtherLanguagesInit + `
+Both sides of the part "guests" commit stable memory, so the ratios of a module that has any are too
+low.`,
+		},
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return b.run(c) },
 	}

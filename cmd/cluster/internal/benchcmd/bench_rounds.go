@@ -64,12 +64,14 @@ each result is the median of several time slices. It takes about three minutes a
 raft.FSM, and etcd, by default with 1 and 64 clients. It also reports memory, and prints a Markdown
 table. It needs the go command, and takes about two minutes for each size.
 
---signed instead compares Lockstep's own HTTP API (/v1) with signed requests to its Internet
-Computer HTTP API (/api), on one cluster, by default with 16 clients. It takes half a minute.
-
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: "  cluster bench rounds\n  cluster bench rounds --clients 16 --slices 3 --log-store wal --json\n" +
 			"  cluster bench rounds --package-mb 12,120",
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: "" +
+				`--signed instead compares Lockstep's own HTTP API (/v1) with signed requests to its Internet
+Computer HTTP API (/api), on one cluster, by default with 16 clients. It takes half a minute.`,
+		},
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return b.run(c) },
 	}

@@ -14,12 +14,11 @@ import (
 var applicationUsage = map[string]string{
 	"module": "run your program instead of the built-in ones: [NAME=]PATH, where PATH is the directory of a Go " +
 		"package, or a .wasm or .wat file (repeatable)",
-	"did": "for other languages: Candid interface (.did) file to use instead of the module's own; with several " +
+	"did": "Candid interface (.did) file to use instead of the module's own; with several " +
 		"modules, NAME=FILE (repeatable)",
 	"init": "install argument of the --module, as ARG, or as NAME=ARG if there are several modules (repeatable; " +
-		"alias: --arg). For a Go package, ARG is a JSON array of the arguments of New. In ARG, ${OTHER} stands for " +
-		"the ID of the module named OTHER. By default, the argument is generated, or is empty for a raft.FSM or " +
-		"if its types are unknown",
+		"alias: --arg). For a Go package, ARG is a JSON array of the arguments of New. By default, the argument " +
+		"is generated, or is empty for a raft.FSM or if its types are unknown",
 	"caller": "caller ID (a principal) that installs and calls your programs (default: 2vxsx-fae, anonymous)",
 	"limits": "resource limits (see cluster limits) to set on your programs after they are installed, such as " +
 		"Fuel=20000000,MemoryBytes=1GiB",
@@ -33,9 +32,9 @@ var applicationUsage = map[string]string{
 		"--help lists the choices (default: the plan chooses for each replica)",
 	"module-cache": "cache compiled modules in this `directory`, which must be writable only by you (default: " +
 		"lockstep in your cache directory, or $LOCKSTEP_CACHE)",
-	"data": "start from a copy of the state in this backup file, or in this data directory of a replica or cluster",
-	"no-properties": "do not check the application's properties: its methods Invariant… and AtRest… (in other " +
-		"languages, invariant_* and at_rest_*)",
+	"data": "start from a copy of the state in this backup file, or in this data directory of a replica " +
+		"or cluster",
+	"no-properties": "do not check the application's properties: its methods Invariant… and AtRest…",
 	"no-unit-tests": "do not run a Go package's unit tests to learn valid calls for the search, and do not search " +
 		"natively",
 	"upgrade-from": "older Go package or .wasm file to install first, to test the upgrade from it to --module; " +
@@ -44,6 +43,12 @@ var applicationUsage = map[string]string{
 		"default: the install argument). The install argument of a program from --data is unknown: if it takes " +
 		"one, it is upgraded only if you set this flag",
 }
+
+// Sentences on other languages, for the help of the commands that check properties or take --init.
+const (
+	otherLanguagesProperties = "Properties are Boolean queries named invariant_* and at_rest_*."
+	OtherLanguagesInit       = "In the ARG of --init, ${OTHER} stands for the principal of the module named OTHER."
+)
 
 // moduleFlags are the flags that name modules, and say how they are installed and called.
 var moduleFlags = []string{"module", "did", "init", "caller", "limits", "call", "query"}
@@ -97,7 +102,7 @@ func addDataFlags(c *cobra.Command, s *application.Spec, source string) {
 		"its relative frequency, NAME its program (repeatable)")
 	cli.SetUsage(c, "query", "query to send, in the syntax of --call (repeatable)")
 	cli.SetUsage(c, "caller", "caller ID (a principal) that calls your programs (default: 2vxsx-fae, anonymous)")
-	cli.SetUsage(c, "did", "for other languages: Candid interface (.did) file to use for a program of "+source+
+	cli.SetUsage(c, "did", "Candid interface (.did) file to use for a program of "+source+
 		"; with several programs, NAME=FILE")
 }
 

@@ -49,8 +49,11 @@ also measures simulated runs of that module.
 Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		Example: `  cluster bench chaos
   cluster bench chaos --only speed,drawn
-  cluster bench chaos --only module --module my.wasm --seeds 10
+  cluster bench chaos --only module --module ./locks --seeds 10
   cluster bench chaos --json > result.json`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: OtherLanguagesInit,
+		},
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return b.run(c) },
 	}
@@ -65,7 +68,7 @@ Exit code 0 if the benchmark ran, whatever its results; 3 if it could not run.`,
 		"number of generated plans that the part \"real\" runs (default 6)")
 	addApplicationFlags(c, &b.own, append(moduleFlags, "workload", "tracker", "module-cache")...)
 	cli.SetUsage(c, "module",
-		"[NAME=]PATH of a Go package or module to measure in the part \"module\"; the others use built-in canisters "+
+		"[NAME=]PATH of a Go package or module to measure in the part \"module\"; the others use built-in programs "+
 			"(repeatable)")
 	return c
 }

@@ -84,10 +84,11 @@ of runs that agreed.
 A run in which no fault had an effect is undecided. With --runs and --seeds, such runs do not stop
 the others, and make the result undecided only if no run agreed.
 
---module runs your own modules. Clients send the --call and --query calls in proportion to their
-weights, or follow a --workload file. By default they call every exported method. They also send
-extra queries to the same query methods, at the rate that the plan sets. ARG has the same syntax as
-in "cluster call". Without ARG, arguments are generated, or are empty if their types are unknown.
+--module runs your own Go packages or modules. Clients send the --call and --query calls in
+proportion to their weights, or follow a --workload file. By default they call every exported
+method. They also send extra queries to the same query methods, at the rate that the plan sets. ARG
+has the same syntax as in "cluster call". Without ARG, arguments are generated, or are empty if
+their types are unknown.
 
 --corpus makes the clients play the call sequences that "cluster fuzz --corpus" has saved. A
 simulation skips their waits by moving the clock. With --seeds or --budget, and no calls of yours, a
@@ -99,8 +100,7 @@ hooks. With --upgrade-from, all do.
 
 To have your application checked too, give it properties: methods without arguments that return
 error or bool. Those named Invariant… must hold throughout the run. Those named AtRest… must hold at
-the end, when no call is outstanding and timers have run. In other languages, properties are Boolean
-queries named invariant_* and at_rest_*.
+the end, when no call is outstanding and timers have run.
 
 --data starts every run from a copy of your own state: a backup file, or the data directory of a
 replica or cluster, written by any release of Lockstep. Flags such as --call, --query and --limits
@@ -109,11 +109,10 @@ of state.
 
 A COMMAND after "--", such as your test suite, runs against a real cluster, and the plan repeats
 until the command exits. $LOCKSTEP_URL and $LOCKSTEP_NODES give it the address of a proxy that stays
-up during faults. The proxy listens on --listen. By default, it uses the address of the network with
-"mode: connected" in ./icp.yaml (the project file of the icp tool), or a free port if there is none.
-If the command fails, that is a violation. If it passes without calling a program, before any fault
-took effect, or with most of its calls unanswered, the run is undecided. The run's own clients call
-your programs only if you give --call, --query or --workload.
+up during faults. The proxy listens on --listen, by default on a free port. If the command fails,
+that is a violation. If it passes without calling a program, before any fault took effect, or with
+most of its calls unanswered, the run is undecided. The run's own clients call your programs only if
+you give --call, --query or --workload.
 
 A single run prints a one-screen summary, and in a pipe also the evidence for violations. With
 --verbose, it prints the whole plan, the outcomes of calls and that evidence.
@@ -127,6 +126,7 @@ interrupted simulation is not checked. If runs are left unfinished, the result i
 Exit codes: 0 all required checks passed, 1 a violation, 2 undecided (nothing failed, but not
 everything could be checked), 3 usage error or the run could not be executed.`,
 		Example: `  cluster chaos
+  cluster chaos --module ./locks --seeds 1-100
   cluster chaos --real --seed 42 --duration 1m --out ./report
   cluster chaos --real --exact --seed 42
   cluster chaos --sim --seeds 1-500 --jobs 2
@@ -134,11 +134,18 @@ everything could be checked), 3 usage error or the run could not be executed.`,
   cluster chaos --plan failing.plan --shrink
   cluster chaos --seed 42 --until 12.5s --out ./moment
   cluster chaos --rejudge ./report
-  cluster chaos --real --module my.wasm
-  cluster chaos --real -- npm test
-  cluster chaos --seeds 1-20 --data monday.backup --call 'kv.put a=1'
-  cluster chaos --seeds 1-50 --module my.wasm \
+  cluster chaos --real --module ./locks
+  cluster chaos --real -- go test ./e2e
+  cluster chaos --seeds 1-20 --data monday.backup --call 'bank.Deposit ["alice", 10]'`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: otherLanguagesProperties + "\n" + OtherLanguagesInit + `
+
+If ./icp.yaml (the project file of the icp tool) has a network with "mode: connected", its address
+is the default of --listen.`,
+			cli.OtherLanguagesExample: "" +
+				`  cluster chaos --seeds 1-50 --module my.wasm \
     --call '3 inc ()' --call 'put ("k", 5)' --query 'get ()'`,
+		},
 		Args: commandArguments,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 {

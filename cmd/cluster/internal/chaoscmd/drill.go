@@ -42,9 +42,11 @@ func NewDrillCommand() *cobra.Command {
 		Use:     "drill [NAME…]",
 		Short:   "Rehearse disaster recovery on a temporary cluster and verify the result",
 		GroupID: cli.GroupRestore,
-		Long: `Each drill starts a local cluster, runs a workload, causes a disaster, and repairs it as an operator
-would. It reports what was destroyed, how the cluster recovered and how long that took. A drill
-passes only if:
+		Long: `If you have a raft.FSM, "cluster drill raft" checks the folders of your own hashicorp/raft nodes.
+
+Each named drill starts a local cluster, runs a workload, causes a disaster, and repairs it as an
+operator would. It reports what was destroyed, how the cluster recovered and how long that took. A
+drill passes only if:
 
   - the disaster was observed to happen;
   - all replicas end at the same round with the same root, and no earlier reported round is lost;
@@ -57,11 +59,10 @@ succeeds before the disaster. With --data, each drill starts from a copy of your
 file, or the data directory of a replica or cluster, written by any release of Lockstep. Clients
 send the --call and --query calls in proportion to their weights, or follow a --workload file. By
 default they call every exported method. Your properties are checked: methods named Invariant… must
-always hold, and those named AtRest… at the end (in other languages, invariant_* and at_rest_*).
+always hold, and those named AtRest… at the end.
 
 The command ends with a summary and a verdict. A failed drill keeps its directory and prints the
-path. "cluster drill restore" checks and times the restore of a backup. "cluster drill raft" checks
-the folders of your own hashicorp/raft nodes.
+path. "cluster drill restore" checks and times the restore of a backup.
 
 Exit codes: 0 all passed or were skipped with a reason, 1 a root differed or a property is false, 2
 undecided (the disaster could not be caused, the outcome was not observed, or your program did
@@ -69,9 +70,12 @@ nothing), 3 usage error or a drill could not run.`,
 		Example: `  cluster drill --list
   cluster drill wipe corrupt-leader
   cluster drill --all --module examples/leases/fixed --out ./drills
-  cluster drill --all --data monday.backup --call 'kv.put a=1'
+  cluster drill --all --data monday.backup --call 'bank.Deposit ["alice", 10]'
   cluster drill restore --data monday.backup
   cluster drill --quick --count 60 --size 16`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: otherLanguagesProperties + "\n" + OtherLanguagesInit,
+		},
 		Args: cli.Arguments(0, 100),
 		RunE: func(c *cobra.Command, args []string) error { return o.run(c, args) },
 	}

@@ -49,11 +49,14 @@ By default each query method is called once, and any outcome is accepted. Each -
 flags name must reply at least once.
 
 Exit codes: 0 the backup restores; 1 it is corrupt, a root differs, a named method does not reply, a
-property (invariant_*, at_rest_*) is false, or --max-age or --max-time is exceeded; 2 undecided,
+property (Invariant…, AtRest…) is false, or --max-age or --max-time is exceeded; 2 undecided,
 also if there are no programs; 3 usage error, the file is missing, or the drill could not run.`,
 		Example: `  cluster drill restore --data monday.backup
-  cluster drill restore --data monday.backup --query 'kv.get a' \
+  cluster drill restore --data monday.backup --query 'bank.Balance ["alice"]' \
     --max-age 26h --max-time 10m --out ./restore-report --json`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: otherLanguagesProperties,
+		},
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}

@@ -54,47 +54,13 @@ func NewFuzzCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:     "fuzz --module [NAME=]PATH... [-- COMMAND]",
 		GroupID: cli.GroupTest,
-		Short:   "Search for calls, delivery orders and faults that break an application",
-		Long: `Searches for a sequence of calls, delivery orders and faults that breaks an application, shrinks it,
-and saves it as a text file. It runs the state machine in this process, without Raft.
-
-The application states its rules as methods without arguments that return error or bool:
-  Invariant…   must hold after every step
-  AtRest…      must hold when no call is outstanding and timers have run
-An upgrade that panics, traps or runs out of fuel is a violation too.
-
-The search learns valid calls from a Go package's unit tests, which it runs in a sandbox. For a
-raft.FSM, a COMMAND such as go test ./... runs first, outside the sandbox. The entries that it
-applies are saved in --corpus for this and later searches, and may hold secrets.
-
-A package may instead have a raft.FSM (see docs/raft-fsm.md). Its determinism and its snapshots are
-judged without --fail-on, and it is upgraded only on request. The search is undecided unless at
-least half of its kinds of command succeed. Afterwards, unless --no-unit-tests is set, the machine
-runs natively in the sandbox, with the search's entries in batches, new terms and large states. That
-adds a fifth to --duration, or a quarter to --steps. If a test file declares
-  func lockstepFSM(t testing.TB) raft.FSM
-the machine runs only natively, so it may use disks and cgo, and flags that need WebAssembly are
-refused. A machine that runs natively prints to machine.log in --out.
-
-With --upgrade-from, both versions of a raft.FSM run natively. The new one must restore the old
-one's snapshots and replay its logs (see docs/reference/fsm-upgrades.md). That takes half of
---duration or --steps with lockstepFSM(t), and otherwise adds a half.
-
-In other languages, the rules are Boolean queries named invariant_* and at_rest_*. The calls come
-from the simulated users user1, user2, user3, owner (who installs the modules) and anonymous. If a
-module has canister_inspect_message, a canister named outsider calls too, since that hook does not
-see calls from canisters. In the arguments of --init, --upgrade-arg, --call and --query, ${NAME}
-stands for the principal (the ID) of that user or module.
-
-Exit codes: 0 no violation was found, 1 a violation, 2 undecided (for example, there was nothing to
-check, no update succeeded, or the search was interrupted), 3 usage error or the search could not
-run.`,
-		Example: `  cluster fuzz --module ./locks
-  cluster fuzz --module ./locks --replay fuzz/
-  cluster fuzz --module ./fsm --corpus corpus -- go test ./...
-  cluster fuzz --module locks=./new --upgrade-from locks=./old
-  cluster fuzz --module ./fsm --upgrade-from git:v1.4.0 --fail-on rollback
-  cluster fuzz --module bank.wasm --module shop.wasm --init 'shop=(principal "${bank}")'`,
+		Short:   "Search for calls and faults that break a raft.FSM or program",
+		Long:    fuzzHelp,
+		Example: fuzzExample,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong:    fuzzOtherLanguages,
+			cli.OtherLanguagesExample: fuzzOtherLanguagesExample,
+		},
 		Args: commandArguments,
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}
@@ -105,16 +71,7 @@ run.`,
 		"do not inject these `faults` (see docs/reference/fuzzing.md): "+
 			"all, or some of "+sequence.Set[sequence.Fault](sequence.Faults).String())
 	f.BoolVar(&o.selfCalls, "self-calls", false, "also inject faults into a program's calls to itself")
-	f.StringSliceVar(&o.failOn, "fail-on", nil,
-		"treat these `warnings` as violations: a list of \"traps\" (a method traps), \"fuel\" (a method uses over "+
-			"half its fuel limit), \"memory\" (repeated calls keep growing the memory), \"calls\" (calls between "+
-			"programs never finish), \"all\" (these four), \"state\" (an upgrade to the same module changes the "+
-			"answer of a query, or a field of a Go package). "+
-			"With \"never-succeeded\", a search is undecided unless every update succeeded once. "+
-			"For a Go package that is to run behind your own Raft: \"nondeterminism\" (a call depends on map order, "+
-			"random numbers or the clock), \"snapshots\" (its own Snapshot and Restore lose something). "+
-			"Both are always on for a raft.FSM. With --upgrade-from, that also has \"rollback\" (the old version "+
-			"cannot continue from a snapshot of the new one)")
+	f.StringSliceVar(&o.failOn, "fail-on", nil, fuzzFailOnUsage)
 	f.BoolVar(&o.keepGoing, "keep-going", false,
 		"keep searching after a violation; each parallel search (see --jobs) stops after 32 distinct violations")
 	f.Uint64Var(&o.seed, "seed", 0,
@@ -142,6 +99,7 @@ run.`,
 		"turn off these `parts` of the fuzzer, to measure their benefit: guidance (coverage feedback), states "+
 			"(resuming from saved states), bursts (many calls of a Go package in one transaction)")
 	hideSelfTestFlags(c, "without")
+	fsmcmd.GroupRefusedFlags(c)
 	return c
 }
 
@@ -150,21 +108,22 @@ func addFuzzApplicationFlags(c *cobra.Command, s *application.Spec) {
 		"no-unit-tests")...)
 	cli.SetUsage(c, "module", "a program to test: [NAME=]PATH, where PATH is the directory of a Go package, or a "+
 		".wasm or .wat file (repeatable)")
-	cli.SetUsage(c, "did", "for other languages: Candid interface (.did) file to use for a module; with "+
+	cli.SetUsage(c, "did", "Candid interface (.did) file to use for a module; with "+
 		"several programs, NAME=FILE (repeatable)")
 	cli.SetUsage(c, "init",
 		"install argument of the --module, as ARG, or as NAME=ARG if there are several programs (repeatable; alias: "+
-			"--arg). By default, the argument is generated, or is empty for a raft.FSM or if its types are unknown")
+			"--arg). For a Go package, ARG is a JSON array of the constructor's arguments. By default, the argument "+
+			"is generated, or is empty for a raft.FSM or if its types are unknown")
 	cli.SetUsage(c, "data", "start from the state in this backup file or data directory. If a --module has the name "+
 		"of a program in that state, the search tests upgrading the program to that module")
 	cli.SetUsage(c, "caller", "caller ID (a principal) of the user \"owner\", who installs the modules")
 	cli.SetUsage(c, "limits", "resource limits (see cluster limits) to set on every program of --module and --data, "+
 		"such as Fuel=20000000,InstallFuel=1000000000")
 	cli.SetUsage(c, "call",
-		"update for the users to call: '[WEIGHT] [NAME.]METHOD [ARG]'; WEIGHT is its relative frequency, NAME its "+
-			"program; without ARG, arguments are generated. With --call or --query, the users call only the methods "+
+		"update to call: '[WEIGHT] [NAME.]METHOD [ARG]'; WEIGHT is its relative frequency, NAME its "+
+			"program; without ARG, arguments are generated. With --call or --query, the search calls only the methods "+
 			"that these flags name (repeatable)")
-	cli.SetUsage(c, "query", "query for the users to call, in the syntax of --call (repeatable)")
+	cli.SetUsage(c, "query", "query to call, in the syntax of --call (repeatable)")
 	cli.SetUsage(c, "workload", "JSON Lines file of messages; the search runs the first 1000 once, and uses them as "+
 		"its starting point (format: docs/reference/workloads.md)")
 }

@@ -90,7 +90,7 @@ func givenCommand(c *cobra.Command, except ...string) string {
 	return c.CommandPath() + givenFlags(c, except...) + commandLine(args...)
 }
 
-// givenFlags returns the flags of givenCommand, in the order of the help and with a leading space.
+// givenFlags returns the flags of givenCommand, in the order of c.Flags and with a leading space.
 func givenFlags(c *cobra.Command, except ...string) (text string) {
 	except = append(except, "out", "junit", "json", "time") // --time sets --duration
 	c.Flags().VisitAll(func(f *pflag.Flag) {

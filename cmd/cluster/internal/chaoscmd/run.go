@@ -66,8 +66,7 @@ with small random arguments. A --workload file may call the built-in example pro
 
 To have your application checked too, give it properties: methods without arguments that return
 error or bool. Those named Invariant… must hold throughout the run. Those named AtRest… must hold at
-the end, when no call is outstanding and timers have run. In other languages, properties are Boolean
-queries named invariant_* and at_rest_*.
+the end, when no call is outstanding and timers have run.
 
 Exit codes: 0 all replicas had the same root after every round, 1 they disagreed or a property is
 false, 2 undecided (a replica was lost or stalled, no update succeeded, no round completed for 30 s
@@ -75,10 +74,15 @@ with --rounds, some rounds could not be compared, or a property got no answer), 
 run could not be executed.`,
 		Example: `  cluster run
   cluster run --nodes 5 --duration 1m --data ./demo
-  cluster run --module ./game.wasm
-  cluster run --module ./token.wasm --init '(record { name = "T" })' \
-    --call '3 mint (5)' --query 'total ()'
-  cluster run --module game=./build/out.wasm --workload ./game.jsonl --rounds 5000`,
+  cluster run --module ./bank
+  cluster run --module ./bank --call '3 Deposit ["alice", 10]' --query 'Balance ["alice"]'
+  cluster run --module game=./server --workload ./game.jsonl --rounds 5000`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: otherLanguagesProperties + "\n" + OtherLanguagesInit,
+			cli.OtherLanguagesExample: "" +
+				`  cluster run --module ./token.wasm --init '(record { name = "T" })' \
+    --call '3 mint (5)' --query 'total ()'`,
+		},
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error { return o.run(c) },
 	}

@@ -43,10 +43,8 @@ func (o *argOptions) register(c *cobra.Command) {
 	f.BoolVar(&o.hex, "hex", false, "read ARG as hexadecimal; print the reply as text or hex, not as Candid")
 	f.BoolVar(&o.base64, "base64", false, "read ARG as base64; print the reply as text or hex, not as Candid")
 	f.BoolVar(&o.candid, "candid", false, "read ARG as Candid text, even if the method's types are unknown")
-	f.StringVar(&o.file, "file", "",
-		"read the argument from a file (- for standard input) as raw bytes, and do not decode the reply as "+
-			"Candid; with --candid, the file is Candid text; for a Go package, it may be JSON, like ARG")
-	f.StringVar(&o.did, "did", "", "for other languages: Candid interface (.did) to use instead of the module's own")
+	f.StringVar(&o.file, "file", "", "read the argument from a file (- for standard input)")
+	f.StringVar(&o.did, "did", "", "Candid interface (.did) to use instead of the module's own")
 	for _, other := range []string{"candid", "file", "did"} {
 		c.MarkFlagsMutuallyExclusive("text", "hex", "base64", other)
 	}

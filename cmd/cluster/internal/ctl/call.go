@@ -21,15 +21,19 @@ const callArguments = `
 For a Go package, ARG is a JSON array of the method's arguments, such as '[5, "text"]' or '[]', and
 the reply is printed as JSON. --file takes the same text, for arguments that are too long for ARG.
 The Apply of a raft.FSM takes a JSON object as the entry itself, or any entry as '["BASE64"]'.
+`
 
-Modules in other languages (canisters) use Candid, the Internet Computer's format for typed values;
+const callOtherLanguages = "" +
+	`Modules in other languages (canisters) use Candid, the Internet Computer's format for typed values;
 a Go package accepts it too. If the module embeds its interface (candid:service metadata) or --did
 supplies it, ARG and the reply are Candid text, such as '(5, record { name = "x" })'. ARG defaults
 to (). Without an interface, ARG is sent as Candid if it is in parentheses and parses as Candid, and
 as plain text if not. Integers then have type int unless annotated, as in (5 : nat), and without ARG
 the argument is empty. The reply is printed as Candid, as text or in hexadecimal, whichever fits
 first. The flags --text, --hex and --candid override this detection.
-`
+
+For these modules, --file is sent as raw bytes, and the reply is not decoded as Candid. With
+--candid, the file is Candid text.`
 
 func callArgs(c *cobra.Command, args []string) error { return cli.Arguments(2, 3)(c, splitTitle(args)) }
 
@@ -59,10 +63,16 @@ func NewCallCommand() *cobra.Command {
 even if it is retried.
 ` + callArguments + callExits,
 		Example: `  cluster call locks Acquire '["door", "alice"]'
-  cluster call --node 127.0.0.1:8001 kv put colour=green
+  cluster call store Apply '{"Op": "set", "Key": "a", "Value": "b"}'
+  cluster call --node 127.0.0.1:8001 bank Deposit --file arguments.json`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: callOtherLanguages,
+			cli.OtherLanguagesExample: "" +
+				`  cluster call --node 127.0.0.1:8001 kv put colour=green
   cluster call --node 127.0.0.1:8001 --hex kv put 6b3d76
   cluster call --node 127.0.0.1:8001 store set '("k", 5)'
   cluster call --node 127.0.0.1:8001 aaaaa-aa create_canister '(record {})'`,
+		},
 		Args: callArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			args = splitTitle(args)
@@ -108,8 +118,12 @@ func NewQueryCommand() *cobra.Command {
 reflects every write acknowledged before it. With --stale, it reads the local state of the first
 replica that responds.
 ` + callArguments + callExits,
-		Example: `  cluster query bank Balance '["alice"]'
-  cluster query --node 127.0.0.1:8001 kv get colour`,
+		Example: `  cluster query bank Balance '["alice"]'`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: callOtherLanguages,
+			cli.OtherLanguagesExample: "" +
+				`  cluster query --node 127.0.0.1:8001 kv get colour`,
+		},
 		Args: callArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			args = splitTitle(args)

@@ -37,8 +37,15 @@ compiles it before installing it, while other programs keep running.
 --mode upgrade is the same as "cluster upgrade".
 ` + callExits,
 		Example: `  cluster install locks ./locks
-  cluster install --node 127.0.0.1:8001 game ./game.wasm --arg "board 8x8"
+  cluster install --node 127.0.0.1:8001 game ./game --arg '[8, 8]'`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: "" +
+				`--arg is the argument of canister_init or canister_post_upgrade: Candid text such as '(5)', or plain
+text.`,
+			cli.OtherLanguagesExample: "" +
+				`  cluster install --node 127.0.0.1:8001 game ./game.wasm --arg "board 8x8"
   cluster install --node 127.0.0.1:8001 token ./token.wasm --arg '(record { name = "T" })'`,
+		},
 		Args: cli.Arguments(2, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			modes := map[string]fsm.Kind{"install": fsm.KindInstall, "reinstall": fsm.KindReinstall,
@@ -72,13 +79,6 @@ fields, also over new values from New or --arg. The upgrade fails if it finds on
 lost. It cannot know whether the new code gives a value the same meaning. If any step fails, the
 program is unchanged. A program with outstanding calls cannot be upgraded: stop it first.
 
-For a module in another language, the upgrade runs canister_pre_upgrade of the old module and
-canister_post_upgrade of the new. Stable memory, the second memory for data that outlasts upgrades,
-is kept. The heap (the Wasm linear memory) is discarded, unless you pass --wasm-memory keep or both
-modules ask to keep it, as Motoko's enhanced orthogonal persistence does. Globals are always reset.
-A module without these hooks loses the state in its heap and globals. The upgrade still succeeds,
-and then prints a warning.
-
 --dry-run changes nothing. It upgrades a copy of the cluster's state on this machine, and lists the
 fields and the answers of queries that would change, the settings that would have no effect, the
 reasons for a refusal, and the properties that would become false. It needs the rights of a backup.
@@ -86,9 +86,21 @@ It exits with 0 if the upgrade would succeed, 1 for a refusal or a newly false p
 could not rehearse or compare all fields, or if an added field may cause a new panic.
 ` + callExits,
 		Example: `  cluster upgrade locks ./locks
-  cluster upgrade locks ./locks --dry-run
-  cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm
+  cluster upgrade locks ./locks --dry-run`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: "" +
+				`For a module in another language, the upgrade runs canister_pre_upgrade of the old module and
+canister_post_upgrade of the new. Stable memory, the second memory for data that outlasts upgrades,
+is kept. The heap (the Wasm linear memory) is discarded, unless you pass --wasm-memory keep or both
+modules ask to keep it, as Motoko's enhanced orthogonal persistence does. Globals are always reset.
+A module without these hooks loses the state in its heap and globals. The upgrade still succeeds,
+and then prints a warning.
+
+--arg is the argument of canister_post_upgrade: Candid text such as '(5)', or plain text.`,
+			cli.OtherLanguagesExample: "" +
+				`  cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm
   cluster upgrade --node 127.0.0.1:8001 game ./game-2.wasm --skip-pre-upgrade --wasm-memory replace`,
+		},
 		Args: cli.Arguments(2, 2),
 		RunE: func(c *cobra.Command, args []string) error {
 			persistence, err := canister.ParseMemoryPersistence(memory)
@@ -108,9 +120,7 @@ could not rehearse or compare all fields, or if an added field may cause a new p
 		"\"keep\" or \"replace\" the program's heap (its Wasm linear memory). By default, it is kept only if both "+
 			"the old and the new module ask for that")
 	o.register(c)
-	cli.SetUsage(c, "arg",
-		"argument of the upgrade: a JSON array for a Go package; for another module's canister_post_upgrade, "+
-			"Candid text such as '(5)', or plain text; alias: --init")
+	cli.SetUsage(c, "arg", "argument of the upgrade: a JSON array for a Go package (alias: --init)")
 	return c
 }
 
@@ -125,9 +135,7 @@ type moduleOptions struct {
 }
 
 func (o *moduleOptions) register(c *cobra.Command) {
-	c.Flags().StringVar(&o.arg, "arg", "",
-		"arguments of a Go package's New, as a JSON array; for another module's canister_init or "+
-			"canister_post_upgrade, Candid text such as '(5)', or plain text; alias: --init")
+	c.Flags().StringVar(&o.arg, "arg", "", "arguments of a Go package's New, as a JSON array (alias: --init)")
 	cli.Alias(c, "init", "arg")
 	o.registerCaller(c)
 	timeout := c.Flags().Lookup("timeout")

@@ -26,7 +26,7 @@ ID that the call printed, such as 7.1: the client's session number and the messa
 number. Times come from each replica's own clock and are relative to the first line.
 
 Exit codes: 0 shown, 3 no replica logged the message or usage error.`,
-		Example: `  cluster call --trace kv put colour=green
+		Example: `  cluster call --trace locks Acquire '["door", "alice"]'
   cluster trace 7.1`,
 		Args: cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {

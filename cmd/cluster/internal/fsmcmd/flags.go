@@ -26,6 +26,15 @@ var workingFlags = []string{"module", "no-unit-tests", "fail-on", "keep-going", 
 var workingFailOn = sequence.Set[sequence.Problem]{sequence.ProblemTrap, sequence.ProblemNeverSucceeded,
 	sequence.ProblemNondeterminism, sequence.ProblemSnapshots, ProblemRollback}
 
+// GroupRefusedFlags gives the flags of c that do not work for a machine their own heading in the help.
+func GroupRefusedFlags(c *cobra.Command) {
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		if !slices.Contains(workingFlags, f.Name) {
+			cli.GroupFlag(c, f.Name, "Flags that need WebAssembly, and are refused with lockstepFSM(t):")
+		}
+	})
+}
+
 // Select returns the machine among the values of --module, or nil if there is none. It returns a usage error if the
 // other flags of c do not work for it. failOn has the words of --fail-on.
 func Select(c *cobra.Command, modules, failOn []string) (*Machine, error) {

@@ -29,21 +29,25 @@ func NewInitCommand() *cobra.Command {
 		needs += fmt.Sprintf("  %-16s%s\n", l.Name, l.Needs)
 	}
 	c := &cobra.Command{
-		Use:     "init [--lang " + strings.Join(names, "|") + "] DIR",
+		Use:     "init DIR",
 		Short:   "Create a small Go package, or a program in another language, to start from",
 		GroupID: cli.GroupRun,
 		Long: `Writes an ordinary Go package to DIR: a bank with a property and a unit test. Every command that
 takes a module takes its directory. DIR is created if needed, and gets a go.mod unless it is inside
 a Go module. Existing files are never overwritten.
 
-With --lang, it writes a counter that uses the system API directly, and its build.sh. The counter
+Exit codes: 0 written, 3 nothing was written.`,
+		Example: "  cluster init bank && cluster run --module ./bank",
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: "" +
+				`With --lang, it writes a counter that uses the system API directly, and its build.sh. The counter
 shows how to read an argument, reply, print, trap, keep state across an upgrade, and state a
 property that "cluster fuzz", "run" and "chaos" check. build.sh needs:
 
-` + needs + `
-Exit codes: 0 written, 3 nothing was written.`,
-		Example: "  cluster init bank && cluster run --module ./bank\n" +
-			"  cluster init --lang c hello && hello/build.sh && cluster run --module hello/counter.wasm",
+` + strings.TrimSuffix(needs, "\n"),
+			cli.OtherLanguagesExample: "" +
+				`  cluster init --lang c hello && hello/build.sh && cluster run --module hello/counter.wasm`,
+		},
 		Args: cli.Arguments(1, 1),
 		RunE: func(c *cobra.Command, args []string) error {
 			i := slices.Index(names, strings.ToLower(lang))

@@ -37,7 +37,7 @@ func NewDiffCommand() *cobra.Command {
 		Short:   "Compare two rounds, replicas or backups: fields of Go programs, pages, bytes",
 		GroupID: cli.GroupDisk,
 		Long: `Compares the states in two checkpoints or backups. Hashes decide whether they differ. For a Go
-program it then lists the fields that differ. For other canisters, or if no field differs, it shows
+program it then lists the fields that differ. For other programs, or if no field differs, it shows
 the differing bytes, as --bytes always does. If a directory holds several checkpoints, as a
 replica's does, the newest is used. The two states need not be of the same round.
 
@@ -56,6 +56,9 @@ could not be read.`,
   cluster diff monday.backup tuesday.backup --path leases
   cluster diff 127.0.0.1:8001 127.0.0.1:8002
   cluster diff n1 n2    # replicas of cluster up`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: "--pages applies to a canister's heap, and again to its stable memory.",
+		},
 		Args: func(c *cobra.Command, args []string) error {
 			if len(o.rounds) == 2 {
 				return cli.Arguments(1, 2)(c, args)
@@ -73,7 +76,7 @@ could not be read.`,
 	f.StringVar(&o.path, "path", "", "list only the differences in this part of a Go program's state, such as leases")
 	f.BoolVar(&o.inBytes, "bytes", false, "show differing bytes, also for Go programs")
 	f.IntVar(&o.pages, "pages", 16,
-		"number of differing pages to show for each canister's heap, and for its stable memory")
+		"number of differing pages to show for each memory of a program")
 	f.BoolVar(&o.across, "across-rounds", false,
 		"if two live replicas retain no round in common, compare their newest states anyway")
 	f.BoolVar(&o.asJSON, "json", false, "print JSON")

@@ -40,7 +40,7 @@ func NewReplayCommand() *cobra.Command {
 		Long: `Executes the Raft log in a replica's data directory again, on a fresh state machine. After every
 round, it compares the root with the one that the cluster recorded, in a later log entry or in a
 checkpoint. For a cluster's directory, it replays each replica's log in turn. The roots must not
-depend on --tracker, --opt-level or --workers. A mismatch is traced to its round, message, canister,
+depend on --tracker, --opt-level or --workers. A mismatch is traced to its round, message, program,
 page and bytes. The directory is not modified, and is refused if it is in use.
 
 The last rounds of the log have no recorded root yet, and may be uncommitted. They are replayed too.
@@ -72,7 +72,7 @@ or the log ends before --to, 3 the replay could not run.`,
 		"mechanism that finds dirty pages (auto picks the fastest available): "+cli.Trackers())
 	f.StringVar(&o.optLevel, "opt-level", "",
 		"optimisation level of the WebAssembly compiler (default: tiered): "+cli.OptLevels())
-	f.IntVar(&o.workers, "workers", 0, "number of canisters executed in parallel within a round (0: one per CPU)")
+	f.IntVar(&o.workers, "workers", 0, "number of programs executed in parallel within a round (0: one per CPU)")
 	f.StringVar(&o.scratch, "scratch", "",
 		"directory for states written while locating a mismatch (default: the system's temporary directory)")
 	f.BoolVar(&o.asJSON, "json", false, "print one JSON object for each replica")

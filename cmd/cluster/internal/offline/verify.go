@@ -24,10 +24,10 @@ func NewVerifyCommand() *cobra.Command {
 		Short:   "Verify the checkpoints and logs in a directory",
 		GroupID: cli.GroupDisk,
 		Long: `Verifies every byte of each checkpoint: its metadata, every page against its hash, and the root hash
-of every canister memory. The argument is a checkpoint, a directory of checkpoints, a replica's or a
-cluster's data directory, or a backup file. The first error in each checkpoint is reported with its
-file and offset. Checkpoints that a replica has already quarantined as corrupt are listed but not
-verified.
+of every program's memory. The argument is a checkpoint, a directory of checkpoints, a replica's or
+a cluster's data directory, or a backup file. The first error in each checkpoint is reported with
+its file and offset. Checkpoints that a replica has already quarantined as corrupt are listed but
+not verified.
 
 The log of each stopped replica is verified too: every entry, the term and the vote. The log of a
 running replica is skipped.

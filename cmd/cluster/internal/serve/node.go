@@ -63,15 +63,19 @@ fails keeps running, so that "cluster status" can show why.
 A client port that is reachable from other machines needs both flags, or --expose to leave it
 unprotected. A reachable Raft port without TLS only causes a warning.
 
-The client port rejects cross-origin browser requests and unknown host names. Clients must use an IP
-address, localhost, or a host named in --http, --raft, --peer, --allow-host or the replica's
-certificate. The Internet Computer's HTTP API is an exception: it accepts cross-origin requests from
-web pages that a canister serves, and from the origins given with --allow-origin.
+The client port rejects unknown host names and, with one exception below, cross-origin browser
+requests. Clients must use an IP address, localhost, or a host named in --http, --raft, --peer,
+--allow-host or the replica's certificate.
 
 Exit codes: 0 stopped, 1 the replica's root diverged or its live memory did not match its state, 2 a
 disk or other system failure, 3 it could not start.`,
 		Example: `  cluster node --id n1 --cluster-id demo --data ./n1 --raft 127.0.0.1:7001 --http 127.0.0.1:8001 \
     --peer n2=127.0.0.1:7002,127.0.0.1:8002 --peer n3=127.0.0.1:7003,127.0.0.1:8003`,
+		Annotations: map[string]string{
+			cli.OtherLanguagesLong: "" +
+				`The Internet Computer's HTTP API accepts cross-origin requests from web pages that a canister
+serves, and from the origins given with --allow-origin.`,
+		},
 		Args: cli.Arguments(0, 0),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := cli.MissingFlags(c, "id", "cluster-id", "data", "raft", "http"); err != nil {
