@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -50,8 +49,8 @@ func markRefusals(c *cobra.Command, j *junitFlag, s *shardFlag) {
 	})
 }
 
-// resultPaths returns --junit, and --out if there is a --shard. It leaves out a path inside --data, which is only read.
-// It parses args anew, because a command stops parsing at its first invalid flag.
+// resultPaths returns --junit, and --out if there is a --shard. It parses args anew, because a command stops parsing at
+// its first invalid flag.
 func resultPaths(c *cobra.Command, args []string) (report, shardDir string) {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
@@ -59,41 +58,23 @@ func resultPaths(c *cobra.Command, args []string) (report, shardDir string) {
 	flags.StringVar(&report, "junit", "", "")
 	flags.StringVar(&shardDir, "out", "", "")
 	flags.String("shard", "", "")
-	_ = flags.Parse(args) // the command reports the error
+	flags.Bool("json", false, "") // an unknown flag would take the next word for its value
+	data := flags.StringArray("data", nil, "")
 
-	data := dataPaths(c, args)
-	if isInsideAny(report, data) {
+	_, args, _ = c.Root().Find(args) // drops the command's name, which a folder may have too
+	_ = flags.Parse(args)            // the command reports the error
+	if _, ok := c.Annotations[argumentsAreData]; ok {
+		*data = append(*data, flags.Args()...)
+	}
+
+	// No command writes a report inside --data, so a report there is the user's data. But fuzz may put a shard there.
+	if isInsideAny(report, *data) {
 		report = ""
 	}
-	if !flags.Changed("shard") || isInsideAny(shardDir, data) {
+	if !flags.Changed("shard") {
 		shardDir = ""
 	}
 	return report, shardDir
-}
-
-// dataPaths returns the paths that args, a command line of c that may be invalid, gives as --data. With
-// argumentsAreData, the word after an unknown flag may be one too.
-func dataPaths(c *cobra.Command, args []string) (paths []string) {
-	_, takesFolders := c.Annotations[argumentsAreData]
-	_, args, _ = c.Root().Find(args) // drops the command's name, which a folder may have too
-
-	previous := ""
-	for _, word := range args {
-		option, value := previous, word
-		if strings.HasPrefix(word, "-") {
-			option, value, _ = strings.Cut(word, "=")
-		}
-		previous = word
-
-		name, isOption := strings.CutPrefix(option, "--")
-		flag := c.Flags().Lookup(name)
-		isFlagValue := isOption && flag != nil && flag.NoOptDefVal == ""
-		mayBeFolder := takesFolders && !isFlagValue
-		if option == "--data" || mayBeFolder {
-			paths = append(paths, value)
-		}
-	}
-	return paths
 }
 
 func writeRefusal(c *cobra.Command, path string, refusal error) error {
