@@ -20,11 +20,6 @@ const (
 	maxBinary = 24
 )
 
-// Call formats a call of a method. d is the canister's interface, and may be nil.
-func Call(method string, arg []byte, d *candid.Description) string {
-	return Style{}.Call(method, arg, d)
-}
-
 // Style adapts values to the program's source. The zero Style suits any language.
 type Style struct {
 	// Go shows a vector of pairs as a map. In a Go package it is always one, since a struct's fields have names.
@@ -34,7 +29,7 @@ type Style struct {
 	ConstantName func(t *candid.Type, value string) string
 }
 
-// Call is like the function Call, in the style s.
+// Call formats a call of a method. d is the canister's interface, and may be nil.
 func (s Style) Call(method string, arg []byte, d *candid.Description) string {
 	if args, ok := jsonArguments(arg); ok && d != nil {
 		return Plain(method) + args
@@ -55,11 +50,6 @@ func (s Style) Call(method string, arg []byte, d *candid.Description) string {
 }
 
 // Reply formats a method's reply. d is the canister's interface, and may be nil.
-func Reply(method string, reply []byte, d *candid.Description) string {
-	return Style{}.Reply(method, reply, d)
-}
-
-// Reply is like the function Reply, in the style s.
 func (s Style) Reply(method string, reply []byte, d *candid.Description) string {
 	if r, ok := codec.ParseJSONReply(reply); ok && !r.Failed {
 		return jsonResult(r.Text)
@@ -115,7 +105,7 @@ func Error(reply []byte) string {
 	parts, err := candid.Parts(nil, reply)
 	switch {
 	case err == nil:
-		return Reply("", reply, nil)
+		return Style{}.Reply("", reply, nil)
 	case len(parts) < 2 || parts[1].Type.Kind != candid.Text:
 		return "error"
 	}

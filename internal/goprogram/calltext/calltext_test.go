@@ -9,6 +9,8 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 )
 
+var neutral Style
+
 const did = `
 type Lease = record { owner : text; token : nat64; ttl : record { "time.Duration" : int64 } };
 service : {
@@ -53,11 +55,11 @@ func TestCall(t *testing.T) {
 		{"raw", `L alice`, `raw("L alice")`},
 		{"raw", strings.Repeat("\x01", 25), `raw(0x` + strings.Repeat("01", 24) + `…)`},
 	} {
-		if got := Call(c.method, encode(t, c.arg, signature(c.method, d).Args), d); got != c.want {
+		if got := neutral.Call(c.method, encode(t, c.arg, signature(c.method, d).Args), d); got != c.want {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
-	if got := Call("acquire", encode(t, `(1, true)`, nil), d); got != "acquire(1, true)" {
+	if got := neutral.Call("acquire", encode(t, `(1, true)`, nil), d); got != "acquire(1, true)" {
 		t.Errorf("arguments of other types than the declared ones: got %s", got)
 	}
 }
@@ -81,7 +83,7 @@ func TestReply(t *testing.T) {
 		{"raw", ``, `""`},
 		{"raw", "\x1b[2J", `0x1b5b324a`},
 	} {
-		if got := Reply(c.method, encode(t, c.reply, signature(c.method, d).Results), d); got != c.want {
+		if got := neutral.Reply(c.method, encode(t, c.reply, signature(c.method, d).Results), d); got != c.want {
 			t.Errorf("got %s, want %s", got, c.want)
 		}
 	}
@@ -117,7 +119,8 @@ func FuzzOutputIsOneShortLine(f *testing.F) {
 	f.Add("list", []byte("DIDL\x01\x6d\x7f\x01\x00\xff\xff\x03"))
 	f.Add("\xff\n", []byte("DIDL\x01\x6e\x00\x01\x00\x01\x01\x00"))
 	f.Fuzz(func(t *testing.T, method string, data []byte) {
-		for _, got := range []string{Call(method, data, d), Reply(method, data, d), Style{Go: true}.Call(method, data, d)} {
+		inGo := Style{Go: true}.Call(method, data, d)
+		for _, got := range []string{neutral.Call(method, data, d), neutral.Reply(method, data, d), inGo} {
 			if !utf8.ValidString(got) || strings.ContainsFunc(got, unicode.IsControl) || len(got) > 10*maxLine {
 				t.Errorf("got %q", got)
 			}

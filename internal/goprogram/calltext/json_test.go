@@ -9,10 +9,10 @@ import (
 
 func TestCallsInJSON(t *testing.T) {
 	arg, d := []byte("[ {\"a\": [1,\n2]}, \"\u202e\x7f\" ]"), &candid.Description{}
-	reply := func(r codec.JSONReply) string { return Reply("Put", r.Append(nil), d) }
+	reply := func(r codec.JSONReply) string { return neutral.Reply("Put", r.Append(nil), d) }
 	for _, c := range []struct{ got, want string }{
-		{got: Call("Put", arg, d), want: `Put({"a":[1,2]}, "\u202e\u007f")`},
-		{got: Call("put", []byte("[1]"), nil), want: `put("[1]")`}, // bytes for a module without an interface
+		{got: neutral.Call("Put", arg, d), want: `Put({"a":[1,2]}, "\u202e\u007f")`},
+		{got: neutral.Call("put", []byte("[1]"), nil), want: `put("[1]")`}, // bytes for a module without an interface
 		{got: reply(codec.JSONReply{Text: []byte(`{"id":"a"}`)}), want: `{"id":"a"}`},
 		{got: reply(codec.JSONReply{Text: []byte("null")}), want: "ok"},
 		{got: reply(codec.JSONReply{Text: []byte("busy"), Failed: true}), want: "busy"},

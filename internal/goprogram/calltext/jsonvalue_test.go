@@ -14,7 +14,7 @@ func TestJSONValuesAreShownAsJSON(t *testing.T) {
 	}
 
 	arg := append(candid.Header(d.Methods["m"].Args), "\x00"+"\x06[1, 2]"+"\x00"+"\x04word"...)
-	if got, want := Call("m", arg, d), `m({b: [1,2]}, null, "word")`; got != want {
+	if got, want := neutral.Call("m", arg, d), `m({b: [1,2]}, null, "word")`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -128,7 +128,7 @@ func (ps *programs) resultText(p *program, method string, e *entry) string {
 	case r.Status != fsm.StatusReplied:
 		return strings.TrimSuffix(r.Status.String()+": "+shortened(r.Text), ": ")
 	case callresult.Of(r.Status.String(), r.Reply, nil) == callresult.ErrorReply:
-		return "error: " + calltext.Reply(method, r.Reply, p.service)
+		return "error: " + p.style.Reply(method, r.Reply, p.service)
 	}
 	return ps.withoutDay(p.style.Reply(method, r.Reply, p.service))
 }
