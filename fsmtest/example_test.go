@@ -23,7 +23,7 @@ func ExampleRun_report() {
 	// commands that show it (1 of 20 were enough):
 	//      1  delete k3
 	//      2  (snapshot, restore)
-	// Snapshot does not write this field, or Restore computes it anew.
+	// Snapshot does not write this field, or Restore does not rebuild it as it was.
 	// If replicas need not agree on it: Options{Ignore: []string{"deleted"}}.
 	// to repeat it: go test -run '^TestFSM$' -fsmtest.seed=1
 }

@@ -57,7 +57,7 @@ var restoreCheck = &check{
 	other:     variant{atCut: restored},
 	headline:  "after Restore, the machine differs from the one that was saved",
 	sides:     [2]string{"before", "after"},
-	reason:    "Snapshot does not write this field, or Restore computes it anew.",
+	reason:    "Snapshot does not write this field, or Restore does not rebuild it as it was.",
 	restores:  true,
 	snapshots: true,
 }

@@ -142,7 +142,7 @@ func (l *ledger) stateCaveats() (caveats []string) {
 	if l.survey.Files && !l.survey.Database {
 		unread = append(slices.Clip(unread), "plain files")
 	}
-	list("seen only through replies and snapshots: ", unread)
+	list("some state was seen only through replies and snapshots: ", unread)
 	if l.survey.Files && l.survey.Database {
 		caveats = append(caveats, "files beside the database, if they hold state, were compared only for nondeterminism")
 	}
