@@ -95,8 +95,8 @@ func (s *source) staysOrdinary(preferFSM bool) bool {
 	}
 	for _, m := range machines {
 		s.warn(m.Type.Obj().Pos(), "%s is a raft.FSM, but the program is the result of New, with its methods as calls. "+
-			"To test the raft.FSM instead, declare func %s() *%[1]s%[3]s: see docs/raft-fsm.md", m.Name(),
-			raftfsm.Function, orFlag)
+			"To test the raft.FSM instead, declare func %s() *%[1]s%[3]s. If it is on disk, declare %s in a test "+
+			"file: see docs/raft-fsm.md", m.Name(), raftfsm.Function, orFlag, raftfsm.NativeSignature)
 	}
 	return true
 }

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -51,13 +52,18 @@ func (t *Target) SkipsUpgrades(a *App) bool {
 	return t.Config.Off.Has(sequence.FaultUpgrades) || a.FSM != nil && !asked
 }
 
+// otherFSMs returns the names of the machines in a's package, if the program is the result of New instead.
+func (a *App) otherFSMs() []string {
+	if twins := metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]); twins != nil {
+		return twins.OtherFSMs
+	}
+	return nil
+}
+
 // addFSMGaps notes the parts of Raft's contract that were not judged, if a is a raft.FSM or its package has one.
 func (t *Target) addFSMGaps(r *Result, a *App) {
-	if twins := metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]); twins != nil {
-		for _, name := range twins.OtherFSMs {
-			r.fsmGaps = append(r.fsmGaps,
-				wording.Format("the raft.FSM %s was not tested (func lockstepFSM selects it)", name))
-		}
+	for _, name := range a.otherFSMs() {
+		r.fsmGaps = append(r.fsmGaps, wording.Format("the raft.FSM %s was not tested (func lockstepFSM selects it)", name))
 	}
 	if a.FSM == nil {
 		return
@@ -94,6 +100,33 @@ func (t *Target) unjudgedFSM(r *Result) wording.Text {
 	for i, c := range r.Canisters {
 		if gap := t.whyNoTwins(t.Apps[i]); gap != nil && len(c.Properties) == 0 && c.Upgrades.Succeeded == 0 {
 			return wording.Format("%s, and it has no property", gap)
+		}
+	}
+	return nil
+}
+
+// mistakenServer returns a reason if a search without properties has called the server around a raft.FSM in place of
+// the machine. Such a server lacks its Raft and its disk, so most of its methods can only panic on nil. The rule errs
+// towards a pass: a program that merely refuses most calls may be the one that the user has meant.
+func (t *Target) mistakenServer(r *Result) wording.Text {
+	isNilPanic := func(e errorTally) bool { return strings.Contains(e.kind, "nil pointer dereference") }
+
+	for i, c := range r.Canisters {
+		updates, unusable := 0, 0
+		for _, m := range c.Methods {
+			if m.Query {
+				continue
+			}
+			updates++
+			if m.Passed() == 0 && slices.ContainsFunc(m.errors, isNilPanic) {
+				unusable++
+			}
+		}
+
+		if machines := t.Apps[i].otherFSMs(); 2*unusable > updates && len(machines) > 0 {
+			return wording.Format("the raft.FSM %s was not tested. The search called the result of New instead, and "+
+				"%d of its %d updates panic on nil. Create the machine in a test file, in "+
+				"func lockstepFSM(t testing.TB) raft.FSM", machines[0], unusable, updates)
 		}
 	}
 	return nil

@@ -432,6 +432,8 @@ func (t *Target) undecided(r *Result) wording.Text {
 		return wording.Format("interrupted after %s without a violation", steps)
 	case r.tooFewKinds() != nil:
 		return r.tooFewKinds()
+	case r.Replays == nil && properties == 0 && t.mistakenServer(r) != nil:
+		return t.mistakenServer(r)
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
 		return wording.Format("no update succeeded in %s%s", steps, r.gateAdvice())
 	case onlyInvalid && len(r.unknown) > 0 && r.failingCommands() == "":
