@@ -63,6 +63,10 @@ func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
 		how.special = guarded(how.special)
 		return
 	}
+	if engine := r.engineOf(t); engine != nil {
+		how.special = engine
+		return
+	}
 	how.owner = r.nameOf(t)
 	how.traits = r.traitsOf(t)
 

@@ -46,7 +46,8 @@ func (s *Survey) OnlyDatabase() bool {
 // recordUnread records that the walk could not read a database or a container of type t. It does nothing if s is nil.
 func (s *Survey) recordUnread(t reflect.Type) {
 	if s != nil {
-		s.Store = s.Store || isStore(t.PkgPath()) || t.PkgPath() == library.MemDB
+		isKnown := isStore(t.PkgPath()) || t.PkgPath() == library.MemDB
+		s.Store = s.Store || isKnown || isForkOfBolt(t) || resemblesEngine(t)
 		s.Skipped = append(s.Skipped, t.String())
 	}
 }
