@@ -320,7 +320,8 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 			line("%s: %.1f%% of statements reached (%d of %d)", c.Name, s.Percent, s.Reached, s.Total)
 		}
 	}
-	for _, note := range r.Notes {
+	notes, upgrades := splitUpgradeVerdicts(r)
+	for _, note := range notes {
 		line("%s", r.Terms.Render(r.NoteWording(note)))
 	}
 	if r.Verdict != runner.Violation {
@@ -334,10 +335,28 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 	for _, v := range r.Violations {
 		b.WriteString(violationText(out, r, v))
 	}
+	if upgrades != "" {
+		line("%s", upgrades)
+	}
 	if report != "" {
 		line("report %s", report)
 	}
 	return b.String()
+}
+
+// splitUpgradeVerdicts returns a paragraph for the verdict on each upgrade if r is a violation, and the notes that do
+// not repeat one. No paragraph begins with the word of a verdict, since scripts count those.
+func splitUpgradeVerdicts(r *runner.Result) (notes []string, paragraphs string) {
+	if r.Verdict != runner.Violation {
+		return r.Notes, ""
+	}
+
+	notes = slices.Clone(r.Notes)
+	for _, u := range r.FSMUpgrades {
+		notes = slices.DeleteFunc(notes, func(note string) bool { return note == "note: "+u.Summary })
+		paragraphs += "\nupgrade: " + u.Summary + "\n"
+	}
+	return notes, paragraphs
 }
 
 // propertyHint says how to state a property, if the application has a Go package and no property. Otherwise it returns

@@ -61,3 +61,14 @@ func TestAShardAmongOthersIsNoWholeSearch(t *testing.T) {
 		}
 	}
 }
+
+func TestFuzzTextEndsWithTheUpgradeAfterViolations(t *testing.T) {
+	const summary = "the upgrade of kv held"
+	r := &runner.Result{Verdict: runner.Violation, Violations: []*runner.Failure{{Confirmed: true}}}
+	r.AddFSMUpgrades([]runner.FSMUpgrade{{Verdict: runner.Held, Summary: summary}})
+
+	got := fuzzText(io.Discard, r, "r.html")
+	if !strings.HasSuffix(got, "\n\nupgrade: "+summary+"\n\nreport r.html\n") || strings.Count(got, summary) != 1 {
+		t.Errorf("want the upgrade once, in the last paragraph:\n%s", got)
+	}
+}
