@@ -65,6 +65,8 @@ type Violation struct {
 	Findings []accept.Finding
 	// NeedsFailOn is set for a panic that is a violation only by Options.FailOnPanics.
 	NeedsFailOn bool
+	// IsCrash is set for a panic, an exit or a hang that an Upgrade has found.
+	IsCrash bool
 	// Generated has the numbers of the steps whose entries are generated.
 	Generated []int
 	// Headline is one sentence without a full stop, such as "Apply depends on the clock, which lease.go:12 reads".

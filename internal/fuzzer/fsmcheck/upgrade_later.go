@@ -51,7 +51,7 @@ func (x *exchange) applyLaterEntries() (upgraded, control *result) {
 	}
 }
 
-// suspectOldLog warns of a bug at a new entry if that needs the old log, whose rows may lack a new field. It is no
+// suspectOldLog warns of a bug at a new entry if that needs the old log, or the Restore after it. It is no
 // violation, since new entries may lead to the same state.
 func (x *exchange) suspectOldLog(f *failure) {
 	if !f.isRuntimeError && !f.isProperty() || x.ledger.isValid(x.script.entries[f.entry]) {

@@ -24,6 +24,8 @@ type mismatch struct {
 	// failure describes a call that has failed, and lines the values that differ.
 	failure string
 	lines   []string
+	// isCrash is set if that call has not returned.
+	isCrash bool
 	// hint is further advice, or "".
 	hint string
 
@@ -69,7 +71,7 @@ func (p *pair) differenceText(r *upgradeRule, place string, d image.Difference) 
 // failureOf returns the mismatch for a failure of a version after the old log.
 func (x *exchange) failureOf(v *version, r *upgradeRule, f *failure) *mismatch {
 	return &mismatch{rule: r, subject: cmp.Or(f.function, f.method), cause: v.name + " " + f.method + atClause(f.stack),
-		failure: v.failureText(f), script: x.oldLog()}
+		failure: v.failureText(f), isCrash: !f.isError(), script: x.oldLog()}
 }
 
 // add adds a mismatch, and reports whether it counts.
@@ -115,7 +117,7 @@ func (m *mismatch) withOthers() []*mismatch {
 func (p *pair) describe(all []*mismatch) *Violation {
 	m := all[0]
 	v := &Violation{Problem: Upgrades, Key: m.key(), Headline: headlineOf(all), Steps: p.steps(m),
-		Advice: []string{m.rule.advice}, Log: logOf(m.script, p.old.job.clock)}
+		Advice: []string{m.rule.advice}, Log: logOf(m.script, p.old.job.clock), IsCrash: m.isCrash}
 	v.Log.Name = p.old.job.name
 	v.Log.Places = &Places{Snapshot: m.script.cut, Persist: m.script.cut}
 	if m.rule.stage == inRollback {

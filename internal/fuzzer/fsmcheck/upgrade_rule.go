@@ -90,7 +90,8 @@ var (
 		advice:   "If a leader proposes it during a rolling upgrade, the nodes diverge."}
 	newEntryFails = &upgradeRule{check: accept.UnusualEntry, stage: afterUpgrade, onlyWarns: true,
 		headline: "old entries make a new one fail",
-		advice:   "It does not without them. Their rows may lack a field that new entries set."}
+		advice: "It does not fail on a machine that starts empty. After the old entries and a Restore, " +
+			"the state may lack something that it needs, such as a field, a map or a bucket."}
 	rollbackFails = &upgradeRule{check: accept.Rollback, stage: inRollback, onlyWarns: true,
 		headline: "a rollback fails, since the old version cannot restore a new snapshot", advice: rollbackAdvice}
 	rollbackDiffers = &upgradeRule{check: accept.Rollback, stage: inRollback, onlyWarns: true,

@@ -129,6 +129,11 @@ func TestUpgrades(t *testing.T) {
 				t.Fatalf("got %s, want %s with %q:\n%s", word, want, c.text, text)
 			}
 
+			for _, w := range result.Warnings {
+				if w.IsCrash != strings.Contains(w.Headline, "panic: ") {
+					t.Errorf("IsCrash is %t for %q", w.IsCrash, w.Headline)
+				}
+			}
 			for _, v := range result.Violations {
 				recurs := func(directives []accept.Directive) bool {
 					o.Accepted = accept.NewSet(directives)

@@ -69,14 +69,38 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 		v.Summary = fmt.Sprintf("%s held with old snapshots and logs, in %s%s", subject,
 			display.Count(o.Stats.Entries, "step"), u.reservations())
 	}
+
+	if v.Verdict != runner.Held && len(o.Warnings) > 0 {
+		v.Summary += "; it also has " + u.warningSummary()
+	}
 	return v
+}
+
+// warningSummary counts the warnings and names a few, crashes first. Beside a violation, only the report lists them.
+func (u *upgradeRun) warningSummary() string {
+	var crashes, others []string
+	for _, w := range u.outcome.Warnings {
+		if w.IsCrash {
+			crashes = append(crashes, w.Headline)
+		} else {
+			others = append(others, w.Headline)
+		}
+	}
+
+	const shown = 3
+	headlines := slices.Concat(crashes, others)
+	n := len(headlines)
+	if n > shown {
+		headlines = append(headlines[:shown], fmt.Sprintf("and %d more", n-shown))
+	}
+	return fmt.Sprintf("%s (%s)", display.Count(uint64(n), "warning"), strings.Join(headlines, "; "))
 }
 
 // reservations returns the end of the summary of an upgrade that held, from ", but" on, or "".
 func (u *upgradeRun) reservations() string {
 	clauses := slices.Clone(u.outcome.Caveats)
-	if n := len(u.outcome.Warnings); n > 0 {
-		clauses = slices.Insert(clauses, 0, "it has "+display.Count(uint64(n), "warning"))
+	if len(u.outcome.Warnings) > 0 {
+		clauses = slices.Insert(clauses, 0, "it has "+u.warningSummary())
 	}
 	if len(clauses) == 0 {
 		return ""

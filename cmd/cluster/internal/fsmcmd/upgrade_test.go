@@ -17,6 +17,8 @@ func TestUpgradeHasItsOwnVerdict(t *testing.T) {
 		{Problem: fsmcheck.Upgrades, Key: "lost", Headline: "values are lost", Generated: []int{1}}}}
 	clock := fsmcheck.Result{Violations: []*fsmcheck.Violation{{Key: "clock", Headline: "Apply reads the clock"}}}
 	open := fsmcheck.Result{Undecided: []string{"no entry succeeded"}}
+	warnings := []*fsmcheck.Violation{{Key: "a", Headline: "a"}, {Key: "b", Headline: "b"}, {Key: "c", Headline: "c"},
+		{Key: "d", Headline: "a panic", IsCrash: true}}
 
 	for _, c := range []struct {
 		name            string
@@ -28,6 +30,10 @@ func TestUpgradeHasItsOwnVerdict(t *testing.T) {
 			summary: ". The upgrade of kv from ./old held with old snapshots", note: `note: old nodes refuse \x1b`},
 		{name: "caveat", upgrade: fsmcheck.Result{Caveats: []string{"no tests"}}, want: runner.Held,
 			summary: "steps, but no tests"},
+		{name: "warnings", upgrade: fsmcheck.Result{Warnings: warnings}, want: runner.Held,
+			summary: "but it has 4 warnings (a panic; a; b; and 1 more)"},
+		{name: "undecided with a warning", upgrade: fsmcheck.Result{Undecided: open.Undecided, Warnings: warnings[3:]},
+			want: runner.Undecided, summary: "; it also has 1 warning (a panic)"},
 		{name: "undecided", upgrade: open, want: runner.Undecided, summary: "./old is undecided: no entry succeeded",
 			note: "apart from the upgrade, no check failed"},
 		{name: "others undecided", others: open, want: runner.Undecided, note: "from ./old held"},
