@@ -37,6 +37,8 @@ type upgradeRun struct {
 	// checks is nil until the old version is built and recorded. id is the hash of its source.
 	checks *fsmcheck.Upgrade
 	id     string
+	// creationAdvice is that of the old version's fsmbuild.Built.
+	creationAdvice string
 
 	// isCopyRefused is set if the module has refused the upgrade that copies fields.
 	isCopyRefused bool
@@ -120,6 +122,7 @@ func (r *run) prepareOld(ctx context.Context, withTests bool) error {
 		return errors.New("--upgrade-from: " + u.From.Reword(err.Error()))
 	}
 	u.id = old.ID
+	u.creationAdvice = u.From.Reword(old.CreationAdvice)
 	u.outcome.Describe = r.outcome.Describe
 	u.addOldWarnings(slices.Concat(u.From.Warnings(), old.Warnings))
 	if old.Creation != r.built.Creation { // other settings may explain a difference

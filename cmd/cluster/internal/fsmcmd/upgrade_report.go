@@ -73,6 +73,9 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 	if v.Verdict != runner.Held && len(o.Warnings) > 0 {
 		v.Summary += "; it also has " + u.warningSummary()
 	}
+	if v.Verdict == runner.Undecided && u.creationAdvice != "" && !o.Interrupted {
+		v.Summary += ". The old machine may lack the setup of the new one. " + u.creationAdvice
+	}
 	return v
 }
 

@@ -158,3 +158,18 @@ func TestUpgradeGetsTheSearchsFurtherEntries(t *testing.T) {
 		}
 	}
 }
+
+func TestUndecidedUpgradeSaysHowToCreateTheOldMachine(t *testing.T) {
+	for want, result := range map[bool]fsmcheck.Result{
+		true:  {Undecided: []string{"no entry succeeded"}},
+		false: {Stats: judged},
+	} {
+		u := newUpgradeRun("kv", &Upgrade{From: &application.OldVersion{Given: "./old"}}, fsmcheck.Options{})
+		u.creationAdvice = "Put a lockstepFSM into ./old"
+		u.outcome.add(&result)
+		u.isJudged = true
+		if got := u.verdict().Summary; strings.HasSuffix(got, u.creationAdvice) != want {
+			t.Errorf("got %q, want advice: %t", got, want)
+		}
+	}
+}

@@ -54,6 +54,9 @@ type Built struct {
 	// Creation is the expression that creates the machine, such as `NewStore("node1")` or "lockstepFSM(t)". After
 	// BuildOld, it is a phrase that can follow "created by".
 	Creation string
+	// CreationAdvice is set if BuildOld could not give the machine the settings of the new one. It is a sentence
+	// without a full stop.
+	CreationAdvice string
 
 	options  Options
 	compiler *gobuild.Compiler

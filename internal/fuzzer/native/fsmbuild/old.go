@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
@@ -139,7 +140,9 @@ func (old oldBuild) construct(ctx context.Context, borrowErr error) (*Built, err
 	if borrowErr != nil {
 		cause = fmt.Sprintf("the new version's %s does not fit it (%s)", raftfsm.Function, brief(borrowErr))
 	}
-	b.Warnings = append(b.Warnings, "the old machine may have other settings than the new one, since "+cause)
+	b.CreationAdvice = old.advice()
+	b.Warnings = append(b.Warnings,
+		"the old machine may have other settings than the new one, since "+cause+". "+b.CreationAdvice)
 	return b.createdBy(b.Creation + ", perhaps with other settings than the new one"), nil
 }
 
@@ -160,13 +163,16 @@ func (old oldBuild) explain(ownErr, borrowErr error) error {
 	if borrowErr != nil {
 		text += fmt.Sprintf("The new version's %s does not fit it: %s\n", raftfsm.Function, reason(borrowErr))
 	}
+	return fmt.Errorf("%s%s. Give the machine the settings of the new one.\n%s", text, old.advice(), own.Advice)
+}
+
+// advice says how to give the old version its own lockstepFSM.
+func (old oldBuild) advice() string {
 	if isRevision := gitrev.Env(old.dir) != nil; isRevision {
-		text += fmt.Sprintf("Check the revision out with `git worktree add ../old REVISION`, put a %s into the "+
-			"package there, and give its directory to --upgrade-from.", raftfsm.Function)
-	} else {
-		text += fmt.Sprintf("Put a %s into %s.", raftfsm.Function, old.dir)
+		return fmt.Sprintf("Check the revision out with `git worktree add ../old REVISION`, put a %s into the "+
+			"package there, and give its directory to --upgrade-from", raftfsm.Function)
 	}
-	return fmt.Errorf("%s Give the machine the settings of the new one.\n%s", text, own.Advice)
+	return fmt.Sprintf("Put a %s into %s", raftfsm.Function, old.dir)
 }
 
 // reason returns the text of an error without an outline.
@@ -177,9 +183,21 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// brief returns the beginning of that on one line, without a stack.
+// compilerError matches one error of the compiler, with its indented lines.
+var compilerError = regexp.MustCompile(`(?m)^\S+\.go:\d+:\d+: .*(\n\t.*)*`)
+
+// brief returns the beginning of reason(err) on one line, without a stack. The compiler's first error stays whole.
 func brief(err error) string {
 	const shown = 200
 	text, _, _ := strings.Cut(reason(err), "\ngoroutine ")
-	return display.Truncated(strings.Join(strings.Fields(text), " "), shown)
+	found := compilerError.FindAllStringIndex(text, 2)
+	if len(found) > 1 {
+		text = text[:found[0][1]] + "; more errors follow"
+	}
+
+	text = strings.Join(strings.Fields(text), " ")
+	if found == nil {
+		return display.Truncated(text, shown)
+	}
+	return text
 }

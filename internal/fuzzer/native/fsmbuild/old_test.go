@@ -1,6 +1,7 @@
 package fsmbuild
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -111,8 +112,17 @@ func lockstepFSM(testing.TB) *app.FSM { return app.NewFSM(9) }`
 				t.Fatal(err)
 			default:
 				check(t, fmt.Sprint(b.Caveats, b.Warnings), c.want)
+				if strings.Contains(c.want, "other settings") {
+					check(t, b.Warnings, "). Put a lockstepFSM into ")
+				}
 				check(t, serve(t, b, `{"Op":"set","Limit":9}`), "app.FSM [] [0]")
 			}
 		})
 	}
+}
+
+func TestBriefKeepsTheFirstCompilerError(t *testing.T) {
+	first := "a_test.go:1:2: too many arguments in call to " + strings.Repeat("N", 300)
+	err := errors.New(first + "\n\thave (number)\n\twant ()\na_test.go:3:4: undefined: Default")
+	check(t, brief(err), first+" have (number) want (); more errors follow")
 }
