@@ -152,6 +152,15 @@ func TestAPanicFailsOnRequest(t *testing.T) {
 	}
 }
 
+func TestAStepSaysWhichInstanceFails(t *testing.T) {
+	p, o := toyRun(t, "exits-after-restore")
+	result, err := fsmcheck.Search(t.Context(), p, recorded, o)
+	const want = `Apply("freeze") → 0 in the original, but a failure after Restore`
+	if _, text := textOf(check(t, result, err)); !strings.Contains(text, want) {
+		t.Errorf("want %s:\n%s", want, text)
+	}
+}
+
 func TestExtensionsReachTheMachine(t *testing.T) {
 	p, o := toyRun(t, "invariant")
 	log := logOf("add a")

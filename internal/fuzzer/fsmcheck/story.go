@@ -141,6 +141,9 @@ func (rn *runner) entrySteps(s script, at int, answer *image.Image) (steps []Ste
 func (rn *runner) steps(f *finding) (steps []Step) {
 	for i := range f.script.entries {
 		steps = append(steps, rn.entrySteps(f.script, i, f.base.answers[i])...)
+		if f.onlyOtherFailsAt(i) {
+			steps[len(steps)-1].Text += f.failureContrast()
+		}
 		if i+1 == f.script.cut && f.check.snapshots {
 			for _, text := range f.snapshotSteps() {
 				steps = append(steps, Step{Text: text})
@@ -148,6 +151,23 @@ func (rn *runner) steps(f *finding) (steps []Step) {
 		}
 	}
 	return steps
+}
+
+// onlyOtherFailsAt reports whether the other side has failed at a command to which the base has replied. The failure
+// of a batch does not show which of its entries is the cause.
+func (f *finding) onlyOtherFailsAt(at int) bool {
+	isOfOther := f.failure != nil && f.other != nil && f.failure == f.other.failure
+	hasReply := f.base.answers[at] != nil && !f.script.entries[at].membership
+	return isOfOther && hasReply && f.failure.entry == at && f.check.other.batch <= 1
+}
+
+// failureContrast returns the text that follows the base's reply to such a command.
+func (f *finding) failureContrast() string {
+	outcome := "a failure"
+	if f.failure.isPanic() {
+		outcome = "a panic"
+	}
+	return fmt.Sprintf(" %s, but %s %s", f.check.sides[0], outcome, f.check.sides[1])
 }
 
 // snapshotSteps returns the steps that the trial takes at the place of the snapshot.
