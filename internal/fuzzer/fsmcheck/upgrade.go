@@ -169,8 +169,9 @@ func (l *upgradeLedger) allCaveats() []string {
 		}
 	}
 	unused := s.Given - s.Reached + len(l.newer.given) - l.usedNewLogs
-	add(lacking != nil, "never succeeded before the upgrade: "+listOf(lacking))
-	add(lackingLater != nil, "never succeeded after the upgrade: "+listOf(lackingLater))
+	mostWereJudged := s.Lost < s.Judged // successes in the other logs are not counted
+	add(mostWereJudged && lacking != nil, "never succeeded before the upgrade: "+listOf(lacking))
+	add(mostWereJudged && lackingLater != nil, "never succeeded after the upgrade: "+listOf(lackingLater))
 	add(s.Given == 0, "all old entries were generated")
 	add(unused > 0, fmt.Sprintf("%d of the recorded logs met no upgrade in time", unused))
 	add(len(l.newer.given) == 0 && !l.newer.canGenerate(), "no entry of the new version followed the upgrade")

@@ -152,6 +152,17 @@ func TestUpgrades(t *testing.T) {
 	}
 }
 
+func TestLostLogsDoNotCountAgainstTheirCommands(t *testing.T) {
+	// No snapshot can be restored, so only the log whose entry is left out counts as judged.
+	u, newer, o := upgradeCase{old: "needs-header+exits-at-unknown", new: "needs-header",
+		oldLogs: []fsmcheck.Log{logOf("burn a"), logOf(putKim), logOf(putEmma)}}.setUp(t)
+	result, err := u.Search(t.Context(), newer, newLogs, o)
+	word, text := textOf(check(t, result, err))
+	if word != "undecided" || result.Stats.Judged == 0 || strings.Contains(text, "never succeeded") {
+		t.Errorf("got %s with %+v:\n%s", word, result.Stats, text)
+	}
+}
+
 // directivesOf returns the directives of a violation, as the user pastes them.
 func directivesOf(t *testing.T, v *fsmcheck.Violation) (directives []accept.Directive) {
 	for _, f := range v.Findings {
