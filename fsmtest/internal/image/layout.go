@@ -67,8 +67,8 @@ func (r *rules) describeStruct(how *layout, t reflect.Type, skipped *Survey) {
 		how.special = guarded(how.special)
 		return
 	}
-	if engine := r.engineOf(t); engine != nil {
-		how.special = engine
+	if r.readsAsBolt(t) {
+		how.special = guarded(boltImage)
 		return
 	}
 	how.owner = r.nameOf(t)

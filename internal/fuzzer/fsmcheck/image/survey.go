@@ -47,7 +47,7 @@ func (s *Survey) OnlyDatabase() bool {
 func (s *Survey) recordUnread(t reflect.Type) {
 	if s != nil {
 		isKnown := isStore(t.PkgPath()) || t.PkgPath() == library.MemDB
-		s.Store = s.Store || isKnown || isForkOfBolt(t) || resemblesEngine(t)
+		s.Store = s.Store || isKnown || isForkOfBolt(t)
 		s.Skipped = append(s.Skipped, t.String())
 	}
 }
