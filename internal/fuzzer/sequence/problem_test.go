@@ -72,13 +72,13 @@ func TestFailOnKeepsItsWords(t *testing.T) {
 
 // The help and the manual describe each problem in a sentence of their own, which the table cannot generate.
 func TestEachWarningIsDescribed(t *testing.T) {
-	const command, page = "cmd/cluster/internal/chaoscmd/fuzz.go", "docs/reference/fuzzing.md"
+	const command, page = "cmd/cluster/internal/chaoscmd/fuzz_help.go", "docs/reference/fuzzing.md"
 	help := readText(t, "../../../"+command)
 	manual := readText(t, "../../../"+page)
 
 	for _, r := range problemTable {
 		name := string(r.problem)
-		if r.canFailOn() && !strings.Contains(help, `\"`+name+`\"`) {
+		if r.canFailOn() && !strings.Contains(help, `"`+name+`": `) {
 			t.Errorf("describe %q in the help of --fail-on, in %s", name, command)
 		}
 		inManual := strings.Contains(manual, "`"+name+"`") || strings.Contains(manual, "`--fail-on "+name+"`")
