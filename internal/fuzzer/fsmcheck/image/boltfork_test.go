@@ -26,7 +26,6 @@ type boltWrapper struct {
 type journaled struct {
 	file     *os.File
 	freelist []int
-	n        int
 }
 
 // boltFork can be read if V has the View of Bolt.
@@ -41,7 +40,7 @@ func (db *boltFork[V]) View(f func(*bbolt.Tx) error) error { return any(db.rows)
 
 func TestWhatResemblesBoltIsCompared(t *testing.T) {
 	for name, pair := range map[string][2]any{
-		"container with a file": {&journaled{}, &journaled{n: 1}},
+		"container with a file": {&journaled{file: os.Stdin}, &journaled{freelist: []int{1}}},
 		"machine":               {&forkMachine{}, &forkMachine{rows: 1}},
 		"wrapper":               {&boltWrapper{}, &boltWrapper{n: 1}},
 	} {
@@ -52,7 +51,8 @@ func TestWhatResemblesBoltIsCompared(t *testing.T) {
 }
 
 func TestUnreadableForkOfBoltIsNamed(t *testing.T) {
-	a, b := &boltFork[int]{}, &boltFork[int]{rows: 1}
+	a := &boltFork[int]{file: os.Stdin, meta0: new(1)}
+	b := &boltFork[int]{file: os.Stdin, meta1: new(2)}
 	if found := distinct(t, usersOfToken, a, b); len(found) > 0 {
 		t.Errorf("found %v", found)
 	}
