@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
 
@@ -63,7 +64,8 @@ func (a *App) otherFSMs() []string {
 // addFSMGaps notes the parts of Raft's contract that were not judged, if a is a raft.FSM or its package has one.
 func (t *Target) addFSMGaps(r *Result, a *App) {
 	for _, name := range a.otherFSMs() {
-		r.fsmGaps = append(r.fsmGaps, wording.Format("the raft.FSM %s was not tested (func lockstepFSM selects it)", name))
+		r.fsmGaps = append(r.fsmGaps,
+			wording.Format("the raft.FSM %s was not tested (func lockstepFSM selects it)", display.OneLine(name)))
 	}
 	if a.FSM == nil {
 		return
@@ -109,8 +111,6 @@ func (t *Target) unjudgedFSM(r *Result) wording.Text {
 // the machine. Such a server lacks its Raft and its disk, so most of its methods can only panic on nil. The rule errs
 // towards a pass: a program that merely refuses most calls may be the one that the user has meant.
 func (t *Target) mistakenServer(r *Result) wording.Text {
-	isNilPanic := func(e errorTally) bool { return strings.Contains(e.kind, "nil pointer dereference") }
-
 	for i, c := range r.Canisters {
 		updates, unusable := 0, 0
 		for _, m := range c.Methods {
@@ -118,7 +118,7 @@ func (t *Target) mistakenServer(r *Result) wording.Text {
 				continue
 			}
 			updates++
-			if m.Passed() == 0 && slices.ContainsFunc(m.errors, isNilPanic) {
+			if m.Passed() == 0 && m.mostlyPanicsOnNil() {
 				unusable++
 			}
 		}
@@ -126,8 +126,19 @@ func (t *Target) mistakenServer(r *Result) wording.Text {
 		if machines := t.Apps[i].otherFSMs(); 2*unusable > updates && len(machines) > 0 {
 			return wording.Format("the raft.FSM %s was not tested. The search called the result of New instead, and "+
 				"%d of its %d updates panic on nil. Create the machine in a test file, in "+
-				"func lockstepFSM(t testing.TB) raft.FSM", machines[0], unusable, updates)
+				"func lockstepFSM(t testing.TB) raft.FSM", display.OneLine(machines[0]), unusable, updates)
 		}
 	}
 	return nil
+}
+
+// mostlyPanicsOnNil reports whether nine in ten calls did. Fewer may be those that got nil as an argument.
+func (c *Counts) mostlyPanicsOnNil() bool {
+	var panics uint64
+	for _, e := range c.errors {
+		if strings.Contains(e.kind, "nil pointer dereference") {
+			panics += e.calls
+		}
+	}
+	return panics > 0 && 10*panics >= 9*c.Calls
 }
