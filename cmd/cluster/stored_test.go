@@ -32,6 +32,7 @@ func TestStoredDataOpens(t *testing.T) {
 		t.Skip("starts a cluster of processes")
 	}
 	goEnv := goEnvironment(t)
+	hasSandbox := sandboxAvailable(t)
 	for _, archive := range storedArchives(t) {
 		t.Run(filepath.Base(filepath.Dir(archive)), func(t *testing.T) {
 			script := filepath.Join(filepath.Dir(archive), "check.txtar")
@@ -39,7 +40,12 @@ func TestStoredDataOpens(t *testing.T) {
 				script = filepath.Join(storedDir, "check.txtar")
 			}
 			testscript.Run(t, testscript.Params{Files: []string{script}, Cmds: storedCommands(), RequireExplicitExec: true,
-				Condition: func(condition string) (bool, error) { return expects(archive, condition) },
+				Condition: func(condition string) (bool, error) {
+					if condition == "sandbox" {
+						return hasSandbox, nil
+					}
+					return expects(archive, condition)
+				},
 				Setup: func(env *testscript.Env) error {
 					env.Vars = append(env.Vars, goEnv...)
 					if filepath.Ext(archive) == ".zst" { // it has a Go program
