@@ -38,6 +38,9 @@ ifndef IN_JOBS
 .NOTPARALLEL:
 endif
 
+# PROFILED runs a command, and then prints the ten packages and scripts that took the most CPU time.
+PROFILED = $(GO) build -trimpath -o dist/ ./internal/dev/cpuprofile && dist/cpuprofile dist/$@.profile
+
 # Long jobs come first, so that none runs alone at the end.
 SHORT_JOBS := short-main short-fsmtest
 LONG_JOBS := long-cluster long-chaos long-rest long-fsmtest
@@ -79,13 +82,13 @@ canisters: ## build the C canisters of the tests again; needs clang and lld
 
 ##@ Tests
 
-test: compile ## the quick tests: unit tests, simulated clusters and one real cluster
-	@$(RUN_JOBS) $(SHORT_JOBS)
+test: ## the quick tests: unit tests, simulated clusters and one real cluster
+	@$(PROFILED) $(MAKE) --no-print-directory test-short
 
 # The tests are compiled once, with the newest Go: a binary can read what an older Go compiles, but not the reverse.
 check other-go: export GOTOOLCHAIN := $(NEWEST_GO)
 check: ## what CI runs; RUN_ALL=1 skips no job that has passed before
-	@.ci/tracked $(MAKE) --no-print-directory check-here
+	@$(PROFILED) .ci/tracked $(MAKE) --no-print-directory check-here
 
 test-long: ## the tests that test skips or shortens
 	@$(RUN_JOBS) $(LONG_JOBS)
@@ -112,6 +115,9 @@ link: ## link the test binaries that are out of date
 ifdef IN_JOBS
 $(CHECK_JOBS): link
 endif
+
+test-short: compile ## test, without the profile
+	@$(RUN_JOBS) $(SHORT_JOBS)
 
 # The main module is most of this tier, so it runs two binaries at a time.
 short-main: ## the quick tests of the main module

@@ -76,8 +76,12 @@ func scriptParams(t *testing.T, folder string) testscript.Params {
 	}
 }
 
-// inheritSettings passes on the variables that the Makefile and TestMain set to save CPU time.
+// scriptVariable names the variable by which internal/dev/cpuprofile charges a command to its test.
+const scriptVariable = "LOCKSTEP_SCRIPT"
+
+// inheritSettings passes on the variables that the Makefile and TestMain set to save CPU time, and names the script.
 func inheritSettings(env *testscript.Env) {
+	env.Setenv(scriptVariable, env.T().(testing.TB).Name())
 	for _, name := range []string{"GOGC", "GODEBUG", usercache.Variable} {
 		env.Setenv(name, os.Getenv(name))
 	}

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"time"
+)
+
+// noTest is the entry of the processes that no test has started.
+const noTest = "(builds, linters and the go command)"
+
+// profile sums the CPU time of a process and its descendants by entry.
+type profile struct {
+	// root is the ID of that process.
+	root int
+	// live has the processes of the last sample, by their IDs.
+	live map[int]*process
+	// ended has the time of all earlier ones.
+	ended map[string]time.Duration
+}
+
+// process is the last sample of a process.
+type process struct {
+	stat
+	entry string
+	// parentEntry is the entry of the current parent, whose time will include that of this process once it has ended.
+	parentEntry string
+}
+
+func newProfile(root int) *profile {
+	return &profile{root: root, live: map[int]*process{}, ended: map[string]time.Duration{}}
+}
+
+// sample reads the processes in proc.
+func (p *profile) sample(proc fs.FS) {
+	stats := readStats(proc)
+	for pid, old := range p.live {
+		if stats[pid].started != old.started {
+			p.ended[old.entry] += old.cpu
+			p.ended[old.parentEntry] -= old.cpu
+			delete(p.live, pid)
+		}
+	}
+
+	children := map[int][]int{}
+	for pid, s := range stats {
+		children[s.parent] = append(children[s.parent], pid)
+	}
+
+	var visit func(pid int, parentEntry string)
+	visit = func(pid int, parentEntry string) {
+		now := &process{stat: stats[pid], parentEntry: parentEntry}
+
+		// An orphan keeps its entry. A process outside the tests is read again, since it may exec a test binary.
+		if old := p.live[pid]; old != nil && old.entry != noTest {
+			now.entry = old.entry
+		} else {
+			now.entry = entryOf(proc, pid, parentEntry)
+		}
+
+		p.live[pid] = now
+		for _, child := range children[pid] {
+			visit(child, now.entry)
+		}
+	}
+	visit(p.root, noTest)
+}
+
+// report returns the total, and a line for each entry, the costliest first.
+func (p *profile) report() (total time.Duration, lines []string) {
+	times := maps.Clone(p.ended)
+	for _, live := range p.live {
+		times[live.entry] += live.cpu
+	}
+
+	byCost := func(a, b string) int { return cmp.Or(cmp.Compare(times[b], times[a]), cmp.Compare(a, b)) }
+	for _, entry := range slices.SortedFunc(maps.Keys(times), byCost) {
+		total += times[entry]
+		lines = append(lines, fmt.Sprintf("%8.1f s  %s\n", times[entry].Seconds(), entry))
+	}
+	return total, lines
+}
