@@ -17,6 +17,10 @@ import (
 // unused is how long a cache directory is kept after its last use, and compiled code after it was written.
 const unused = 48 * time.Hour
 
+// The tests build more programs than a user's cache holds. They do so in the same order each time, so that cache would
+// evict every entry before its next use.
+func init() { usercache.Limit = 4 << 30 }
+
 // Modules returns the folder for compiled modules, below lockstep-tests in the user's cache folder. It returns "" if
 // that folder cannot be created.
 func Modules() string { return current().modules }

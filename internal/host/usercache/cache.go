@@ -19,14 +19,15 @@ const (
 	Variable = "LOCKSTEP_CACHE"
 	// Off is the value of Variable that disables the cache.
 	Off = "off"
-	// Limit is the size of the cache, in bytes.
-	Limit = 1 << 30
 
 	entrySuffix     = ".cached"
 	temporarySuffix = ".caching"
 	// abandoned is the age from which a temporary file is taken to be left by a killed command.
 	abandoned = time.Hour
 )
+
+// Limit is the size of a cache, in bytes. A program may change it only before its first use of this package.
+var Limit int64 = 1 << 30
 
 // Cache is a folder of cached files. It is safe for concurrent use. A nil Cache has no files and stores none.
 type Cache struct {
