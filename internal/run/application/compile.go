@@ -14,9 +14,11 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
+	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/harness/precompile"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/snapshot"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
 
@@ -102,18 +104,33 @@ func (c *Compiler) compileOne(wasm []byte, level canister.OptLevel) string {
 // RestoreCompiled copies the modules' compiled code from the user's cache into dir, a command's own cache. The result
 // saves the code that is compiled there later.
 func RestoreCompiled(dir string, modules []workload.Module) *usercache.Mirror {
-	if len(modules) == 0 || os.MkdirAll(dir, 0o755) != nil { // the engine reports the error
-		return nil
-	}
-	var hashes [][sha256.Size]byte
+	var hashes []canister.ModuleHash
 	for _, m := range modules {
 		hashes = append(hashes, sha256.Sum256(m.Wasm))
 	}
+	return restoreCompiled(dir, hashes)
+}
+
+func restoreCompiled(dir string, hashes []canister.ModuleHash) *usercache.Mirror {
+	if len(hashes) == 0 || os.MkdirAll(dir, 0o755) != nil { // the engine reports the error
+		return nil
+	}
 	kept := usercache.Default().Mirror(dir, func(name string) bool {
-		return slices.ContainsFunc(hashes, func(h [sha256.Size]byte) bool { return layout.IsCompiledOf(name, h) })
+		return slices.ContainsFunc(hashes, func(h canister.ModuleHash) bool { return layout.IsCompiledOf(name, h) })
 	})
 	kept.Restore()
 	return kept
+}
+
+// RestoreUpgrade is like RestoreCompiled for the modules of a checkpoint, and for the new version of one of them.
+func RestoreUpgrade(dir string, from *snapshot.Checkpoint, to *workload.Module) *usercache.Mirror {
+	hashes := []canister.ModuleHash{to.Hash}
+	if contents, err := fsm.ReadContents(from); err == nil { // restoring the checkpoint reports the error
+		for _, c := range contents.Canisters {
+			hashes = append(hashes, c.Module)
+		}
+	}
+	return restoreCompiled(dir, hashes)
 }
 
 // RestoreBuiltin is like RestoreCompiled for the modules of the built-in workloads. It leaves out those in WebAssembly

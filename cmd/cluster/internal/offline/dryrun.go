@@ -17,6 +17,8 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
+	"github.com/lockstep-raft/lockstep/internal/layout"
+	"github.com/lockstep-raft/lockstep/internal/run/application"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/node"
@@ -39,8 +41,10 @@ func RehearseUpgrade(c *cobra.Command, o *ctl.ClientOptions, m *workload.Module,
 		defer checkpoint.Close()
 
 		cli.SetStep(c, "upgrading the copy")
+		cache := filepath.Join(scratch, layout.ModulesDir)
+		defer application.RestoreUpgrade(cache, checkpoint, m).Save()
 		report, err = dryrun.Run(dryrun.Config{Checkpoint: checkpoint, Module: m, Upgrade: upgrade, Now: time.Now(),
-			Familiar: !o.JSON})
+			Cache: cache, Familiar: !o.JSON})
 		return err
 	})
 	if err != nil {
