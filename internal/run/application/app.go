@@ -16,6 +16,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/appproperty"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/harness/storedstate"
+	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -54,6 +55,7 @@ type App struct {
 	noQueries bool    // the workload has no queries
 	corpus    *corpus // nil without Spec.Corpus
 	compiler  Compiler
+	twinsKept *usercache.Mirror // like compiler.Kept, for the modules of UseTwinModules
 	temporary []*tempdir.Dir
 	// sources has the source of each built Go package. If it is nil, packages are built without line coverage.
 	sources map[canister.ModuleHash][]gobuild.File

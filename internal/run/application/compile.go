@@ -188,4 +188,7 @@ func (a *App) Compile(ctx context.Context, defaultLevel canister.OptLevel, repli
 }
 
 // SaveCompiled copies the code that was compiled so far into the user's cache, unless Spec.Cache was given.
-func (a *App) SaveCompiled() { a.compiler.Kept.Save() }
+func (a *App) SaveCompiled() {
+	a.compiler.Kept.Save()
+	a.twinsKept.Save()
+}

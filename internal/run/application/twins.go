@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/host/usercache"
@@ -13,6 +14,7 @@ import (
 // them. App.Modules stay those that replicas run.
 func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 	cfg.PreferFSM = a.Spec.PreferFSM
+	var modules []workload.Module
 	for _, text := range a.Spec.Modules {
 		name, path := SplitModule(text)
 		i := slices.IndexFunc(cfg.Canisters, func(k runner.Canister) bool { return k.Name == name })
@@ -42,6 +44,11 @@ func (a *App) UseTwinModules(ctx context.Context, cfg *runner.Config) error {
 		cfg.Canisters[i].Wasm, cfg.Canisters[i].Hash = twins.Wasm, twins.Hash
 		cfg.Canisters[i].Source = built.Source
 		cfg.Canisters[i].ModuleFlags = a.Spec.moduleFlags(name)
+		modules = append(modules, twins)
+	}
+
+	if a.compiler.Kept != nil && a.twinsKept == nil {
+		a.twinsKept = RestoreCompiled(a.compiler.Cache, modules)
 	}
 	return nil
 }
