@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/serve"
 	"github.com/lockstep-raft/lockstep/internal/dev/sweep"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/memstore"
 )
 
@@ -19,11 +20,36 @@ const levelVariable = "REPLICA_OPT_LEVEL"
 // optimizing a module that gets a few calls. TestTutorial keeps that default.
 var goReplicaLevel = sweep.Size("baseline", "")
 
-// mainOrPlanted is the command in scripts. With PLANT=blind-tracker, the trackers of its replicas report no pages.
-func mainOrPlanted() {
-	if level := os.Getenv(levelVariable); level != "" && len(os.Args) > 1 && os.Args[1] == "node" {
+// cacheVariable names the variable with which a test sets --module-cache for those replicas.
+const cacheVariable = "REPLICA_MODULE_CACHE"
+
+// goReplicaSettings returns the variables that spare replicas the compilation of Go programs.
+func goReplicaSettings() []string {
+	return []string{levelVariable + "=" + goReplicaLevel, cacheVariable + "=" + testcache.Modules()}
+}
+
+// applyReplicaSettings turns those variables into the flags of cluster node.
+func applyReplicaSettings() {
+	// These commands compile for their replicas beforehand, through the user's cache.
+	if slices.Contains(os.Args, "--module") || slices.Contains(os.Args, "drill") {
+		os.Unsetenv(cacheVariable)
+	}
+	if len(os.Args) < 2 || os.Args[1] != "node" {
+		return
+	}
+
+	// Of two flags, the later counts. A script's own level wins, and the folder of a local cluster does not.
+	if level := os.Getenv(levelVariable); level != "" {
 		os.Args = slices.Insert(os.Args, 2, "--opt-level", level)
 	}
+	if cache := os.Getenv(cacheVariable); cache != "" {
+		os.Args = append(os.Args, "--module-cache", cache)
+	}
+}
+
+// mainOrPlanted is the command in scripts. With PLANT=blind-tracker, the trackers of its replicas report no pages.
+func mainOrPlanted() {
+	applyReplicaSettings()
 	if os.Getenv("PLANT") != "blind-tracker" || os.Args[1] != "node" {
 		main()
 	}

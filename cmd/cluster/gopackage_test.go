@@ -29,7 +29,7 @@ func TestGoPackages(t *testing.T) {
 			return err
 		}
 		env.Setenv("EXAMPLES", examples)
-		env.Setenv(levelVariable, goReplicaLevel)
+		env.Vars = append(env.Vars, goReplicaSettings()...)
 		return setup(env)
 	}
 	hasSandbox := sandboxAvailable(t)

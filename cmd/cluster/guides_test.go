@@ -68,6 +68,7 @@ func TestGuides(t *testing.T) {
 			t.Parallel()
 
 			r := newReader(t)
+			r.env = append(r.env, goReplicaSettings()...)
 			r.extract("testdata/guides.txtar")
 			r.follow(pageStep{code: "cluster init bank\n" + context.setup})
 

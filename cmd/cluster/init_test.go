@@ -44,7 +44,7 @@ func TestStarters(t *testing.T) {
 			testscript.Run(t, testscript.Params{Files: []string{"testdata/starter.txtar"}, Setup: func(env *testscript.Env) error {
 				inheritSettings(env)
 				if l.Name == "go" {
-					env.Setenv(levelVariable, goReplicaLevel)
+					env.Vars = append(env.Vars, goReplicaSettings()...)
 				}
 				env.Setenv("MODULE", filepath.Join(dir, initcmd.Module))
 				env.Setenv("FIVE", strings.Trim(l.Five, "'"))

@@ -49,7 +49,7 @@ func TestStoredDataOpens(t *testing.T) {
 				Setup: func(env *testscript.Env) error {
 					env.Vars = append(env.Vars, goEnv...)
 					if filepath.Ext(archive) == ".zst" { // it has a Go program
-						env.Setenv(levelVariable, goReplicaLevel)
+						env.Vars = append(env.Vars, goReplicaSettings()...)
 					}
 					return unpackStored(env, archive)
 				}})
