@@ -26,6 +26,7 @@
 //
 //   - A machine gets only calls that hashicorp/raft makes, apart from properties and getters. The exception is a Snapshot
 //     before any entry, for comparison, whose failure does not count.
+//   - No machine is compared after a property has run on it, since that may write (property.go).
 //   - Two runs of a trial differ in one respect. All else, such as the clock and the folder's name, is the same.
 //   - A violation has recurred twice with each machine in a new process, and without a denial of the sandbox.
 //   - A log is lost if a call may wait for the server, or if an entry ends the process in the first run. It counts

@@ -212,19 +212,6 @@ func (m *remote) decode(data []byte) *image.Image {
 	return decoded
 }
 
-// judgeProperties calls the invariants or the properties at rest, if the run is to.
-func (m *remote) judgeProperties(op protocol.Op) {
-	if m.run.settings.judgesProperties {
-		m.callProperties(op)
-	}
-}
-
-func (m *remote) callProperties(op protocol.Op) {
-	if out := m.call(protocol.Request{Op: op}); out.Error != "" {
-		panic(&failure{method: out.Property, text: out.Error})
-	}
-}
-
 // Restore implements raft.FSM.
 func (m *remote) Restore(reader io.ReadCloser) error {
 	from := reader.(*source)

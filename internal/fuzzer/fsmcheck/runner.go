@@ -104,6 +104,8 @@ type settings struct {
 	isEager bool
 	// judgesProperties calls the properties. judgesCaptures does so only where the state is read.
 	judgesProperties, judgesCaptures bool
+	// onlyProperty, unless it is nil, is the one call of a property that the run makes. The run ends there.
+	onlyProperty *propertyCall
 	// watchesFiles looks for plain files that the entries change.
 	watchesFiles bool
 	// view is that of AppendedAt.
@@ -139,6 +141,8 @@ type result struct {
 	eagerAt []uint64
 	// mayBeInvalid is set if the state may be one that no server reaches, and no module's search has judged the machine.
 	mayBeInvalid bool
+	// occasions has the kind of the properties that were due, for each time that some were.
+	occasions []protocol.Op
 
 	mu    sync.Mutex // Apply and Persist overlap
 	sites map[phase][]protocol.Site
@@ -162,6 +166,12 @@ type application struct {
 
 // play runs a script on new machines.
 func (rn *runner) play(s script, how side) *result {
+	return rn.withoutPropertyWrites(how.settings, func(with settings) *result {
+		return rn.playOnce(s, side{how.variant, with})
+	})
+}
+
+func (rn *runner) playOnce(s script, how side) *result {
 	time.Sleep(how.delay)
 	run := rn.begin(how.settings)
 	run.mayBeInvalid = !rn.ledger.options.Supplements && rn.ledger.hasGenerated(s)

@@ -95,6 +95,10 @@ func newToy(t *testing.T, trait string) raft.FSM {
 		return batchingToy{m}
 	case "invariant":
 		return ruledToy{m}
+	case "drains", "drains-and-fails":
+		return drainingToy{m}
+	case "drains-file", "drains-file-and-fails":
+		return filedToy{m, filepath.Join(t.TempDir(), "lock")}
 	}
 	return m
 }

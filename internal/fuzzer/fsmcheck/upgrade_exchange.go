@@ -68,10 +68,12 @@ func (s script) upTo(n int) script { return script{entries: s.entries[:n:n], cut
 // runFrom restores a snapshot into a new machine unless it is nil, and applies the entries of the script in the range
 // [from, to). It then reads the state, and takes a snapshot.
 func (x *exchange) runFrom(v *version, saved []byte, from, to int) *result {
-	run := v.attempt(func() *result {
-		run := v.begin(x.settings)
-		run.settings.watchesFiles = saved == nil
-		run.settings.judgesProperties = x.settings.judgesProperties && v.hasProperties()
+	how := x.settings
+	how.watchesFiles = saved == nil
+	how.judgesProperties = how.judgesProperties && v.hasProperties()
+
+	play := func(with settings) *result {
+		run := v.begin(with)
 		run.newest = x.timeAfter(from)
 		h := v.newHost()
 		defer h.close()
@@ -85,6 +87,9 @@ func (x *exchange) runFrom(v *version, saved []byte, from, to int) *result {
 		r.outcome.finalSnapshot = r.save()
 		run.outcome = r.outcome
 		return run
+	}
+	run := v.withoutPropertyWrites(how, func(with settings) *result {
+		return v.attempt(func() *result { return play(with) })
 	})
 	v.excuseEmptyState(run)
 

@@ -123,11 +123,7 @@ func TestUpgrades(t *testing.T) {
 			}
 			u, newer, o := c.setUp(t)
 			result, err := u.Search(t.Context(), newer, newLogs, o)
-			word, text := textOf(check(t, result, err))
-			isNoisy := c.text == "" && len(result.Warnings) > 0
-			if want := cmp.Or(c.word, "held"); word != want || !strings.Contains(text, c.text) || isNoisy {
-				t.Fatalf("got %s, want %s with %q:\n%s", word, want, c.text, text)
-			}
+			c.checkResult(t, check(t, result, err))
 
 			for _, w := range result.Warnings {
 				if w.IsCrash != strings.Contains(w.Headline, "panic: ") {
@@ -149,6 +145,36 @@ func TestUpgrades(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// checkOnce judges one upgrade, after two entries. That is much cheaper than a search.
+func (c upgradeCase) checkOnce(t *testing.T) {
+	u, newer, o := c.setUp(t)
+	log := logOf(putEmma, putKim, "count")
+	log.Places = &fsmcheck.Places{Snapshot: 2, Persist: 2}
+	result, err := u.Replay(t.Context(), newer, []fsmcheck.Log{log}, o)
+	c.checkResult(t, check(t, result, err))
+}
+
+func (c upgradeCase) checkResult(t *testing.T, result *fsmcheck.Result) {
+	t.Helper()
+	word, text := textOf(result)
+	isNoisy := c.text == "" && len(result.Warnings) > 0
+	if want := cmp.Or(c.word, "held"); word != want || !strings.Contains(text, c.text) || isNoisy {
+		t.Fatalf("got %s, want %s with %q:\n%s", word, want, c.text, text)
+	}
+}
+
+func TestSingleUpgrades(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	for _, c := range []upgradeCase{
+		{name: "a property writes", new: "drains"},
+		{name: "that hides nothing", new: "drains+one-book", word: oneViolation, text: "InvariantOneBook failed"},
+	} {
+		t.Run(c.name, c.checkOnce)
 	}
 }
 

@@ -180,6 +180,17 @@ func (m *library[B]) put(key, row string, index uint64) error {
 	return nil
 }
 
+// InvariantDrains runs before the others.
+func (m *library[B]) InvariantDrains() bool {
+	if !m.has("drains") {
+		return true
+	}
+	wasDrained := m.Data.Stamp == "drained"
+	m.Data.Stamp = "drained"
+	clear(m.Data.Books)
+	return !wasDrained
+}
+
 func (m *library[B]) InvariantLoans() bool { return !m.has("has-invariant") || m.loans != nil }
 
 func (m *library[B]) InvariantOneBook() bool { return !m.has("one-book") || len(m.Data.Books) < 2 }

@@ -58,6 +58,9 @@ func checkOf(method any) func() error {
 // judgeProperties calls properties until one fails.
 func judgeProperties(r *protocol.Request, out *protocol.Response, properties []property) (err error) {
 	for _, p := range properties {
+		if r.Property != "" && r.Property != p.name {
+			continue
+		}
 		out.Property = p.name // before the call, which may panic
 		if controlled(r, out, func() { err = p.check() }); err != nil {
 			return err

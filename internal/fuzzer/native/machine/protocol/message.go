@@ -97,6 +97,9 @@ type Request struct {
 	// that they have started can run.
 	CaptureAtOnce bool
 
+	// Property, unless it is "", names the only one that Invariants and AtRest call.
+	Property string
+
 	// Data is the snapshot for Restore, and MaxRead the most bytes that one Read returns.
 	Data    []byte
 	MaxRead int

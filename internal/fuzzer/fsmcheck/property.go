@@ -1,0 +1,158 @@
+package fsmcheck
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+)
+
+// A property may write, since a module discards its changes. A native machine cannot undo them, least of all on disk.
+// So a run that has called properties is never compared, and a property must fail as the only one of its run.
+
+// propertyCall is the call of one property at a position in result.occasions. The zero value is no call.
+type propertyCall struct {
+	occasion int
+	name     string
+}
+
+// maxOccasions limits the states of a run in which each property gets a machine of its own. Each costs a replay.
+const maxOccasions = 24
+
+// withoutPropertyWrites returns the result that play would have if the writes of properties were discarded.
+func (rn *runner) withoutPropertyWrites(how settings, play func(settings) *result) *result {
+	if callsProperties := how.judgesProperties || how.judgesCaptures; !callsProperties || !rn.hasProperties() {
+		return play(how)
+	}
+	playOnly := func(call propertyCall) *result {
+		with := how
+		with.onlyProperty = &call
+		return play(with)
+	}
+
+	clean := playOnly(propertyCall{})
+	if rn.isOverdue() {
+		return clean
+	}
+
+	// Most properties only read, so one machine can serve all their calls.
+	shared := play(how)
+	last := len(shared.occasions) - 1
+	switch {
+	case rn.forgetLoss(): // unless a write has caused it, it recurs below
+	case rn.isOverdue():
+		return clean
+	case shared.failsProperty():
+		if alone := playOnly(propertyCall{last, shared.failure.method}); alone.failsProperty() {
+			return alone
+		}
+		if !play(how).failsProperty() { // the cause is chance, not a write, and the confirmation deals with that
+			return shared
+		}
+	default:
+		changes := rn.changesBetween(clean, shared)
+		if changes == nil || containsAll(rn.changesBetween(clean, playOnly(propertyCall{})), changes) {
+			return clean
+		}
+	}
+
+	for _, call := range rn.separateCalls(clean.occasions, last) {
+		if alone := playOnly(call); alone.failsProperty() || alone.hasEnded() {
+			return alone
+		}
+		if rn.isOverdue() {
+			return clean
+		}
+	}
+	rn.ledger.caveat(fmt.Sprintf("a property seems to write, so each ran alone, in at most %d states of a log",
+		maxOccasions))
+	return clean
+}
+
+func (r *result) failsProperty() bool { return r.failure != nil && r.failure.isProperty() }
+
+// hasEnded reports whether a call has crashed or hung.
+func (r *result) hasEnded() bool { return r.failure != nil && r.failure.hasEnded }
+
+func containsAll(list, items []string) bool {
+	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
+}
+
+// changesBetween names the respects in which two runs of one script differ. Local fields count too.
+func (rn *runner) changesBetween(a, b *result) (changes []string) {
+	add := func(differs bool, respect string) {
+		if differs {
+			changes = appendNew(changes, respect)
+		}
+	}
+	add(len(a.occasions) != len(b.occasions) || (a.failure == nil) != (b.failure == nil), "its failure")
+	add(a.marked != b.marked, "its local fields")
+	add(!sameContents(a.outcome, b.outcome), bytesArea)
+
+	for i := range a.answers {
+		add(a.answers[i] != nil && b.answers[i] != nil && a.answers[i].Sum != b.answers[i].Sum, answersArea)
+	}
+	for _, states := range [][2]*image.Image{{a.cut, b.cut}, {a.end, b.end}} {
+		if states[0] == nil || states[1] == nil {
+			continue
+		}
+		for _, d := range image.Distinct(states[0], states[1]) {
+			add(!rn.own.has(d), d.Kind)
+		}
+	}
+	return changes
+}
+
+// separateCalls returns the calls that get a machine each. Of too many occasions, it takes evenly spaced ones, the last
+// of each kind, and the suspect.
+func (rn *runner) separateCalls(occasions []protocol.Op, suspect int) (calls []propertyCall) {
+	const reserved = 4 // the suspect, the last of the invariants, and the two at rest
+	stride := 1 + (len(occasions)-1)/(maxOccasions-reserved)
+
+	for i, op := range occasions {
+		isReserved := i == suspect || op == protocol.AtRest || !slices.Contains(occasions[i+1:], op)
+		if !isReserved && i%stride != 0 {
+			continue
+		}
+		for _, name := range rn.propertiesOf(op) {
+			calls = append(calls, propertyCall{i, name})
+		}
+	}
+	return calls
+}
+
+func (rn *runner) propertiesOf(op protocol.Op) []string {
+	if op == protocol.AtRest {
+		return rn.facts.AtRest
+	}
+	return rn.facts.Invariants
+}
+
+// judgeProperties calls the invariants or the properties at rest, if the run is to.
+func (m *remote) judgeProperties(op protocol.Op) {
+	if m.run.settings.judgesProperties {
+		m.callProperties(op)
+	}
+}
+
+func (m *remote) callProperties(op protocol.Op) {
+	occasion := len(m.run.occasions)
+	m.run.occasions = append(m.run.occasions, op)
+
+	r := protocol.Request{Op: op}
+	only := m.run.settings.onlyProperty
+	if only != nil {
+		if only.name == "" || only.occasion != occasion {
+			return
+		}
+		r.Property = only.name
+	}
+
+	if out := m.call(r); out.Error != "" {
+		panic(&failure{method: out.Property, text: out.Error})
+	}
+	if only != nil {
+		panic(&failure{text: "the run ends after its property"})
+	}
+}

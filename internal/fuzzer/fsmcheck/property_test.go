@@ -1,0 +1,66 @@
+package fsmcheck_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+)
+
+// drainingToy has properties that destroy what they check.
+type drainingToy struct{ *toy }
+
+func (m drainingToy) InvariantDrains() bool {
+	defer clear(m.Data.Values)
+	return m.trait == "drains-and-fails" || len(m.Data.Values) > 0
+}
+
+func (m drainingToy) InvariantShort() bool {
+	return m.trait == "drains" || len(m.Data.Values["a"]) != 2
+}
+
+func (m drainingToy) AtRestDrains() bool { return m.InvariantDrains() }
+
+// filedToy has a property that leaves a file behind. That fails its next call, or ends the process.
+type filedToy struct {
+	*toy
+	path string
+}
+
+func (m filedToy) Apply(l *raft.Log) any {
+	if _, err := os.Stat(m.path); err == nil && m.trait == "drains-file-and-fails" {
+		os.Exit(1)
+	}
+	return m.toy.Apply(l)
+}
+
+func (m filedToy) InvariantShort() bool {
+	isShort := m.trait == "drains-file" || len(m.Data.Values["a"]) != 2
+	return os.Mkdir(m.path, 0o700) == nil && isShort
+}
+
+// The writes of a property neither cause a violation nor hide one, even one that a later entry ends.
+func TestPropertiesThatWrite(t *testing.T) {
+	for _, c := range []struct{ trait, word, text string }{
+		{"drains", "held", "a property seems to write"},
+		{"drains-and-fails", "1 of invariant", "InvariantShort failed"},
+		{"drains-file", "held", "a property seems to write"},
+		{"drains-file-and-fails", "1 of invariant", "InvariantShort failed"},
+	} {
+		t.Run(c.trait, func(t *testing.T) {
+			if testing.Short() && c.trait != "drains" {
+				t.Skip("starts many processes")
+			}
+			p, o := toyRun(t, c.trait)
+			log := logOf("add a", "add a", "add a")
+			log.Places = &fsmcheck.Places{Snapshot: 1, Persist: 1}
+			result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{log}, o)
+			if word, text := textOf(check(t, result, err)); word != c.word || !strings.Contains(text, c.text) {
+				t.Errorf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
+			}
+		})
+	}
+}
