@@ -44,7 +44,8 @@ func (d *drill) restartNodes() error {
 // restart restores one of a node's snapshots. After the newest, it replays the log.
 func (d *drill) restart(n *raftfolder.Node, s *raftfolder.Snapshot) error {
 	node := d.nodes[n]
-	return d.withSnapshot(s, protocol.Variation{}, func(m *machine) error {
+	var unjudged []string
+	err := d.withSnapshot(s, protocol.Variation{}, func(m *machine) error {
 		m.node = n.Name
 		if s != nil {
 			d.restored[s] = true
@@ -64,13 +65,39 @@ func (d *drill) restart(n *raftfolder.Node, s *raftfolder.Snapshot) error {
 		node.ReplayTime = time.Since(began)
 		node.Replayed, node.Refused = m.commands, m.refused
 		d.evidence.addReplay(m.replay)
-		if err != nil {
+		if err != nil || len(m.facts.Invariants) == 0 {
 			return err
 		}
 
-		_, err = m.call(protocol.Request{Op: protocol.Invariants})
-		return err
+		unjudged = m.facts.Invariants[1:]
+		return m.judgeInvariant(m.facts.Invariants[0])
 	})
+	if err != nil {
+		return err
+	}
+	return d.judgeSeparately(n, unjudged)
+}
+
+// judgeSeparately restarts a node once for each of the named invariants, since one may change what the next reads.
+func (d *drill) judgeSeparately(n *raftfolder.Node, invariants []string) error {
+	for _, name := range invariants {
+		if err := d.withSnapshot(n.Newest(), protocol.Variation{}, func(m *machine) error {
+			m.node = n.Name
+			if err := m.advance(n.Tail, n.Tail.Last()); err != nil {
+				return err
+			}
+			return m.judgeInvariant(name)
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// judgeInvariant must be the machine's last call, since the invariant may write.
+func (m *machine) judgeInvariant(name string) error {
+	_, err := m.call(protocol.Request{Op: protocol.Invariants, Property: name})
+	return err
 }
 
 // checkInputRead notes a Restore that has ignored much of its snapshot. Of a large state, nothing else would show that.

@@ -65,6 +65,8 @@ func newToy(t *testing.T, trait, name string) raft.FSM {
 		}
 	case "batching":
 		return batchingToy{m}
+	case "drains", "drains-and-fails":
+		return drainingToy{m}
 	case "members":
 		return configuredToy{m}
 	case "file":
@@ -200,6 +202,19 @@ func (m *toy) InvariantSmall() error {
 		return fmt.Errorf("too large: %v", m.Data.Counts)
 	}
 	return nil
+}
+
+// drainingToy has an invariant that destroys what the next one checks.
+type drainingToy struct{ *toy }
+
+func (m drainingToy) InvariantDrains() bool {
+	clear(m.Data.Counts)
+	return true
+}
+
+func (m drainingToy) InvariantSmall() bool {
+	wantsNone := m.trait == "drains-and-fails"
+	return wantsNone == (len(m.Data.Counts) == 0)
 }
 
 type toySnapshot []byte
