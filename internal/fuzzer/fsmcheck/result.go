@@ -22,6 +22,8 @@ type Result struct {
 	// Properties names the properties that were judged.
 	Properties []string
 	Stats      Stats
+	// HasOnlyOldLogs is set after an upgrade from a version that writes no snapshots.
+	HasOnlyOldLogs bool
 }
 
 // Kind counts the entries of one kind of command in the judged logs.

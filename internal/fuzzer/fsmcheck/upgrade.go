@@ -54,6 +54,10 @@ type upgradeLedger struct {
 	// dropped has the names in //lockstep:drop that have matched, and noisy the places in which one version has
 	// differed from itself.
 	dropped, noisy []string
+	// oldDeclines is set once the old version has declined a snapshot, and oldSaves once it has tried to write one.
+	oldDeclines, oldSaves bool
+	// changedEffects has the fields of the warnings by effectDiffers.
+	changedEffects []string
 }
 
 func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches bool) *upgradeLedger {
@@ -96,7 +100,7 @@ func (l *upgradeLedger) result() *Result {
 	l.stats.Elapsed = time.Since(l.began)
 	r := &Result{Machine: l.newer.facts.Type, Violations: l.violations, Kinds: l.kinds, Stats: l.stats,
 		Properties: slices.Concat(l.newer.facts.Invariants, l.newer.facts.AtRest),
-		Undecided:  slices.Concat(l.reasons, l.vacuity()), Caveats: l.allCaveats()}
+		Undecided:  slices.Concat(l.reasons, l.vacuity()), Caveats: l.allCaveats(), HasOnlyOldLogs: l.hasOnlyLogs()}
 
 	// A warning may have come before the violation that has the same cause.
 	r.Warnings = slices.DeleteFunc(l.warnings, func(w *Violation) bool { return l.violationOf(w.areas[0]) != nil })
@@ -122,13 +126,18 @@ func (l *upgradeLedger) vacuity() []string {
 	case 2*s.Reached < s.Given:
 		reason = fmt.Sprintf("the search ended after %d of the old version's %s", s.Reached,
 			display.Count(uint64(s.Given), "recorded log"))
+	case l.hasOnlyLogs() && l.changedEffects != nil:
+		reason = "old entries leave other values in " + listOf(l.changedEffects) +
+			", and no old snapshot shows whether they mean the same"
+	case l.hasOnlyLogs() && l.failOnRollback:
+		reason = "the old version writes no snapshots, so --fail-on rollback judged nothing"
 	case !l.searches: // a saved log may change nothing once its defect is fixed or accepted
 		return nil
 	case len(l.valid) == 0:
 		reason = "no entry succeeded on the old version"
 	case s.Succeeded == 0:
 		reason = "no entry succeeded on both versions"
-	case !l.restored:
+	case !l.restored && !l.hasOnlyLogs():
 		reason = "the new version restored no data from any old snapshot"
 	case !l.changed:
 		reason = "the entries changed nothing that can be read in the old version"
@@ -149,6 +158,8 @@ func (l *upgradeLedger) allCaveats() []string {
 
 	s := l.stats
 	add(s.Lost > 0 && s.Lost < s.Judged, display.Count(uint64(s.Lost), "old log")+" could not be judged: "+l.firstLosses())
+	add(l.hasOnlyLogs(), "the old version writes no snapshots, so only the fields that both versions have were "+
+		"compared, and no rollback was tried")
 	add(l.dropped != nil, "dropped by a directive: "+listOf(l.dropped))
 	add(l.noisy != nil, "not always compared between the versions, since one differs from itself there: "+listOf(l.noisy))
 	add(l.facts.HasFolder, "no start of the new version on the old one's disk was tried")
@@ -241,6 +252,9 @@ func (l *upgradeLedger) add(all []*mismatch, v *Violation) {
 
 	for _, m := range all {
 		l.known[m.key()] = true
+		if m.rule == effectDiffers && !m.isUnusual {
+			l.changedEffects = appendNew(l.changedEffects, m.subject)
+		}
 	}
 	if all[0].isViolation {
 		l.addViolation(v)

@@ -25,6 +25,8 @@ type exchange struct {
 	original, replayed *result
 	restorations       map[restorationKey]*restoration
 	found              []*mismatch
+	// hasOnlyLog is set if both versions have applied the old log, and the old one writes no snapshot of it.
+	hasOnlyLog bool
 
 	// observed has all that was compared, and reads has the sources that the machines have read. Both are for learnNoise.
 	observed map[observation]*image.Image
@@ -39,7 +41,11 @@ func (p *pair) exchange(s script) *exchange { return p.exchangeUntil(inRollback,
 // exchangeUntil is like exchange, but may leave out the stages after the given one.
 func (p *pair) exchangeUntil(last upgradeStage, s script, how settings) *exchange {
 	x := p.newExchange(s, how)
-	if !x.replayOldLog() || last == inOldLog {
+	haveSaved := x.replayOldLog()
+	if x.hasOnlyLog {
+		x.judgeByLog(last)
+	}
+	if !haveSaved || last == inOldLog {
 		return x
 	}
 	states := x.restoreSnapshots()
@@ -206,9 +212,13 @@ func (x *exchange) haveBothSaved() bool {
 	x.old.noteChanges(x.original)
 	x.new.noteChanges(x.replayed)
 
+	x.hasOnlyLog = x.declinesSnapshot(x.old, x.original)
+	x.ledger.noteOldSnapshot(x.hasOnlyLog)
+
 	switch f := x.replayed.failure; {
-	case x.original.failure != nil:
+	case x.original.failure != nil && !x.hasOnlyLog:
 		x.loseTo(x.old, x.original.failure)
+	case x.hasOnlyLog && x.declinesSnapshot(x.new, x.replayed):
 	case f.mayWaitForServer():
 		x.loseTo(x.new, f)
 	case f != nil:

@@ -68,12 +68,16 @@ func (x *exchange) blameOldSnapshot(upgraded, control *result) {
 	switch {
 	case own == nil || own.method != f.method || own.entry != f.entry:
 		x.add(x.laterFailureOf(upgradedFails, f))
-	case f.isProperty() && x.ledger.options.Accepted.Accepts(accept.In(accept.Property, f.method)):
+	case f.isProperty() && x.acceptsProperty(f):
 	case f.isProperty() && len(control.applied) == 0:
 		x.add(x.failureOf(x.new, oldDataIsInvalid, f).unusualIf(x.hasUntested(x.script)))
 	default:
 		x.loseTo(x.new, own)
 	}
+}
+
+func (x *exchange) acceptsProperty(f *failure) bool {
+	return x.ledger.options.Accepted.Accepts(accept.In(accept.Property, f.method))
 }
 
 // laterFailureOf returns the mismatch for a failure of the new version after the upgrade.

@@ -178,11 +178,15 @@ func (p *pair) steps(m *mismatch) (steps []Step) {
 	for i := range s.cut {
 		steps = append(steps, p.old.entrySteps(s, i, m.answers[i])...)
 	}
+	upgrade := Step{Text: "the new version replays these entries of the old one"}
 	if m.rule.stage == inOldLog {
-		return append(steps, Step{Text: "the new version replays these entries of the old one"})
+		return append(steps, upgrade)
 	}
 
-	steps = append(steps, Step{Text: "Snapshot() in the old version, and Restore(…) in the new one"})
+	if !m.exchange.hasOnlyLog {
+		upgrade.Text = "Snapshot() in the old version, and Restore(…) in the new one"
+	}
+	steps = append(steps, upgrade)
 	for i := s.cut; i < len(s.entries); i++ {
 		steps = append(steps, p.new.entrySteps(s, i, nil)...)
 	}

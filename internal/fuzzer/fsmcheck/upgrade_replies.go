@@ -119,7 +119,11 @@ func (x *exchange) tryOnOld(upgraded *result) {
 	if x.skipsNewEntries {
 		return
 	}
-	old := x.runFrom(x.old, x.original.saved(), x.script.cut, len(x.script.entries))
+	from := x.script.cut
+	if x.hasOnlyLog {
+		from = 0
+	}
+	old := x.runFrom(x.old, x.original.saved(), from, len(x.script.entries))
 	if f := old.failure; f != nil && f.hasHung {
 		x.skipsNewEntries = true
 		x.ledger.caveat("the old version got no further entries after the upgrade, since it hung")

@@ -73,6 +73,10 @@ var (
 	replyChanges = &upgradeRule{check: accept.ChangedReply, stage: inOldLog, onlyWarns: true, sides: versionSides,
 		headline: "the versions differ on an old entry",
 		advice:   "During a rolling upgrade, a client may get either reply."}
+	// Only a snapshot could show whether the two values mean the same. So this one leaves the upgrade undecided.
+	effectDiffers = &upgradeRule{check: accept.Upgrade, stage: inOldLog, onlyWarns: true, sides: versionSides,
+		headline: "the versions get different states from an old log",
+		advice:   "Nodes diverge in a rolling upgrade, unless the new version only stores the same data in another way."}
 	newStateDiffers = &upgradeRule{check: accept.NewState, stage: atUpgrade, onlyWarns: true, sides: snapshotSides,
 		headline: "state that only the new version has differs after an old snapshot",
 		advice:   "Nodes differ there, by the index of their last old snapshot. No command or reader may rely on it."}

@@ -93,6 +93,9 @@ var upgradeCases = []upgradeCase{
 	{name: "a migration that varies", new: "header+stamps-old", word: oneViolation, text: "Data.Stamp"},
 	{name: "no success", old: "refuses-all", word: "undecided", text: "no entry succeeded on the old version"},
 	{name: "no data", old: "ignores-snapshots", new: "ignores-snapshots", word: "undecided", text: "restored no data"},
+	{name: "no old snapshots", old: "no-snapshots", new: "indexed+format+lends", text: "writes no snapshots"},
+	{name: "no snapshots at all", old: "nil-snapshots", new: "renamed+nil-snapshots", text: "writes no snapshots"},
+	{name: "no new snapshots", new: "no-snapshots", word: "undecided", text: "restored no data"},
 	{name: "no entries", oldLogs: []fsmcheck.Log{}, word: "undecided", text: "the old version has no entries"},
 }
 
@@ -173,6 +176,12 @@ func TestSingleUpgrades(t *testing.T) {
 	for _, c := range []upgradeCase{
 		{name: "a property writes", new: "drains"},
 		{name: "that hides nothing", new: "drains+one-book", word: oneViolation, text: "InvariantOneBook failed"},
+
+		{name: "a log is refused", old: "no-snapshots", new: "refuses-all", word: oneViolation, text: "refuses an old"},
+		{name: "a log breaks a rule", old: "no-snapshots", new: "one-book", word: oneViolation, text: "OneBook"},
+		{name: "a log has another effect", old: "no-snapshots", new: "doubles", word: "undecided", text: "Data.Total"},
+		{name: "a log has a noisy effect", old: "no-snapshots+noisy", new: "noisy"},
+		{name: "no rollback", old: "no-snapshots", failOnRollback: true, word: "undecided", text: "rollback"},
 	} {
 		t.Run(c.name, c.checkOnce)
 	}

@@ -207,6 +207,13 @@ func (librarySnapshot) Release() {}
 const libraryHeader = "v2"
 
 func (m *library[B]) Snapshot() (raft.FSMSnapshot, error) {
+	switch {
+	case m.has("no-snapshots"):
+		return nil, errors.New("snapshots are off")
+	case m.has("nil-snapshots"):
+		return nil, nil
+	}
+
 	data, err := json.Marshal(savedLibrary[B]{m.Data, m.loans})
 	if m.has("header") {
 		data = append([]byte(libraryHeader), data...)

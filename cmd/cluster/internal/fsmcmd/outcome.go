@@ -73,6 +73,7 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.Undecided = union(o.Undecided, r.Undecided)
 	o.Caveats = union(o.Caveats, r.Caveats)
 	o.Properties = union(o.Properties, r.Properties)
+	o.HasOnlyOldLogs = o.HasOnlyOldLogs || r.HasOnlyOldLogs
 	for _, note := range r.Notes {
 		o.notes = union(o.notes, []string{"note: " + note})
 	}

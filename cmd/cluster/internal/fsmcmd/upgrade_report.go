@@ -66,7 +66,11 @@ func (u *upgradeRun) verdict() runner.FSMUpgrade {
 		v.Summary = subject + " is undecided: " + strings.Join(reasons, "; ")
 	default:
 		v.Verdict = runner.Held
-		v.Summary = fmt.Sprintf("%s held with old snapshots and logs, in %s%s", subject,
+		data := "snapshots and logs"
+		if o.HasOnlyOldLogs {
+			data = "logs"
+		}
+		v.Summary = fmt.Sprintf("%s held with old %s, in %s%s", subject, data,
 			display.Count(o.Stats.Entries, "step"), u.reservations())
 	}
 

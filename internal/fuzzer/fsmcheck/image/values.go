@@ -45,6 +45,45 @@ func EachValue(a, b *Image, visit func(Difference)) {
 	walk(Difference{Before: a, After: b})
 }
 
+// SharedDifferences returns the differences between the states of two programs, in the fields that both have with one
+// name and one form. A shared object is compared at its first path.
+func SharedDifferences(a, b *Image) (found []Difference) {
+	seen := map[[2]*Image]bool{}
+	isEmpty := func(m *Image) bool { return m.Zero || m.Form > Quoted && len(m.Parts) == 0 }
+
+	var walk func(at Difference)
+	walk = func(at Difference) {
+		a, b := at.Before, at.After
+		switch {
+		case a == nil || b == nil:
+			found = append(found, at)
+		case a.Unread || b.Unread || seen[[2]*Image{a, b}]:
+		case a.Form != b.Form:
+			if isEmpty(a) != isEmpty(b) {
+				found = append(found, at)
+			}
+		case a.Form <= Quoted:
+			if a.Text != b.Text {
+				found = append(found, at)
+			}
+		default:
+			seen[[2]*Image{a, b}] = true
+			pairParts(a, b, func(name string, before, after *Image) {
+				hasFields := a.Form == Record || a.is(named)
+				if hasFields && (before == nil || after == nil) {
+					return
+				}
+				below := at
+				below.Path += name
+				below.descend(name, hasFields, before, after)
+				walk(below)
+			})
+		}
+	}
+	walk(Difference{Before: a, After: b})
+	return found
+}
+
 // partFinder returns a function that returns the part of m with a position or a name, or nil. m may be nil.
 func partFinder(m *Image) func(i int, name string) *Image {
 	if m != nil && m.Form == List {

@@ -1,0 +1,98 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+)
+
+// An old version that writes no snapshots keeps its whole log, and that is all that the new version can meet.
+
+// declinesSnapshot reports whether the last snapshot of a run has failed on purpose, as that of a new machine does.
+// An empty snapshot does not count: raft would drop the log for it.
+func (x *exchange) declinesSnapshot(v *version, run *result) bool {
+	f := run.failure
+	switch {
+	case !run.isComplete() || run.saved() != nil || run.deniedEver != "":
+		return false
+	case f == nil: // excuseEmptyState has compared it
+		return true
+	case f.isRuntimeError || f.hasEnded || f.method == "Release":
+		return false
+	}
+
+	if v.emptyFailure == nil {
+		v.emptyFailure = cmp.Or(x.runFrom(v, nil, 0, 0).failure, &failure{})
+	}
+	return f.method == v.emptyFailure.method && f.text == v.emptyFailure.text
+}
+
+// judgeByLog replaces the stages of an exchange that need an old snapshot.
+func (x *exchange) judgeByLog(last upgradeStage) {
+	if x.loss() != nil || !x.replayed.isComplete() {
+		return
+	}
+	if x.ledger.hasOnlyLogs() { // else the other logs have snapshots, which decide this better
+		x.compareLiveStates()
+	}
+
+	if x.new.hasProperties() {
+		if run := x.replayWithProperties(x.script.cut); run.failsProperty() {
+			if !x.acceptsProperty(run.failure) {
+				x.add(x.failureOf(x.new, oldLogFails, run.failure).unusualIf(x.hasUntested(x.script)))
+			}
+			return
+		}
+	}
+	if last == inOldLog {
+		return
+	}
+
+	upgraded := x.replayWithProperties(len(x.script.entries))
+	for times := 1; upgraded.failure.isAtEntry() && upgraded.failure.entry >= x.script.cut && x.loss() == nil; times++ {
+		x.suspectOldLog(upgraded.failure)
+		x.removeFailed(x.new, upgraded.failure, times)
+		upgraded = x.replayWithProperties(len(x.script.entries))
+	}
+	if upgraded.isComplete() {
+		x.ledger.countLater(x.script.entries[x.script.cut:], upgraded)
+		x.tryOnOld(upgraded)
+	}
+}
+
+// replayWithProperties applies the first n entries on the new version.
+func (x *exchange) replayWithProperties(n int) *result {
+	x.settings.judgesProperties = true
+	defer func() { x.settings.judgesProperties = false }()
+	return x.runFrom(x.new, nil, 0, n)
+}
+
+// compareLiveStates looks for an old entry whose effect has changed, though no reply shows that.
+func (x *exchange) compareLiveStates() {
+	before, after := x.portable(x.original.end), x.portable(x.replayed.end)
+	x.observe(x.old.name, ownRole, before)
+	x.observe(x.new.name, ownRole, after)
+
+	initial := image.SharedDifferences(x.portable(x.old.empty), x.portable(x.new.empty))
+	for _, d := range image.SharedDifferences(before, after) {
+		isInitial := slices.ContainsFunc(initial, func(other image.Difference) bool { return other.Path == d.Path })
+		varies := slices.ContainsFunc(x.both(), func(v *version) bool { return v.own.has(d) || x.isNoise(v.name, d) })
+		if !isInitial && !varies && !x.isReencoded(d) {
+			x.add(x.differenceOf(effectDiffers, d).unusualIf(x.hasUntested(x.script)))
+		}
+	}
+}
+
+func (l *upgradeLedger) noteOldSnapshot(isDeclined bool) {
+	l.update(func() {
+		l.oldDeclines = l.oldDeclines || isDeclined
+		l.oldSaves = l.oldSaves || !isDeclined
+	})
+}
+
+// hasOnlyLogs reports whether the old version has declined each snapshot so far.
+func (l *upgradeLedger) hasOnlyLogs() (has bool) {
+	l.update(func() { has = l.oldDeclines && !l.oldSaves })
+	return has
+}
