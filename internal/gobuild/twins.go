@@ -111,9 +111,7 @@ func (s *source) finishTwins(wasm []byte, p *program) []byte {
 		t.Pair, t.Streams = true, true
 		t.PersistLocks = s.fsm.PersistLocks()
 	} else {
-		for _, m := range s.fsmSource().Candidates() {
-			t.OtherFSMs = append(t.OtherFSMs, m.Name())
-		}
+		s.describeOtherFSMs(&t, p)
 	}
 	if fn := p.pair.mismatch; fn != nil {
 		t.Mismatch = fn.Name() + strings.TrimPrefix(types.TypeString(fn.Type(), (*types.Package).Name), "func")
@@ -126,6 +124,24 @@ func (s *source) finishTwins(wasm []byte, p *program) []byte {
 
 	wasm, t.Hidden = redirect(wasm)
 	return appendSection(wasm, metadata.TwinsSection, t.Encode())
+}
+
+// describeOtherFSMs adds the machines in the package of an ordinary program, which may be only their server.
+func (s *source) describeOtherFSMs(t *metadata.Twins, p *program) {
+	machines := s.fsmSource().Candidates()
+	if machines == nil {
+		return
+	}
+	for _, m := range machines {
+		t.OtherFSMs = append(t.OtherFSMs, m.Name())
+	}
+
+	t.Outline = machines[0].NativeAdvice()
+	for _, m := range p.methods {
+		if m.kind == update && machines[0].IsProposer(m.fn) {
+			t.Proposers = append(t.Proposers, m.name)
+		}
+	}
 }
 
 // appendPair adds the section that keeps generated calls away from the program's own snapshots, if it has any.

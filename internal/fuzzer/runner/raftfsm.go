@@ -1,8 +1,8 @@
 package runner
 
 import (
+	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -53,17 +53,14 @@ func (t *Target) SkipsUpgrades(a *App) bool {
 	return t.Config.Off.Has(sequence.FaultUpgrades) || a.FSM != nil && !asked
 }
 
-// otherFSMs returns the names of the machines in a's package, if the program is the result of New instead.
-func (a *App) otherFSMs() []string {
-	if twins := metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]); twins != nil {
-		return twins.OtherFSMs
-	}
-	return nil
+// twins returns the description of a module that was built for twins. It is empty for any other.
+func (a *App) twins() *metadata.Twins {
+	return cmp.Or(metadata.ParseTwins(gostate.CustomSections(a.Wasm)[metadata.TwinsSection]), &metadata.Twins{})
 }
 
 // addFSMGaps notes the parts of Raft's contract that were not judged, if a is a raft.FSM or its package has one.
 func (t *Target) addFSMGaps(r *Result, a *App) {
-	for _, name := range a.otherFSMs() {
+	for _, name := range a.twins().OtherFSMs {
 		r.fsmGaps = append(r.fsmGaps,
 			wording.Format("the raft.FSM %s was not tested (func lockstepFSM selects it)", display.OneLine(name)))
 	}
@@ -105,40 +102,4 @@ func (t *Target) unjudgedFSM(r *Result) wording.Text {
 		}
 	}
 	return nil
-}
-
-// mistakenServer returns a reason if a search without properties has called the server around a raft.FSM in place of
-// the machine. Such a server lacks its Raft and its disk, so most of its methods can only panic on nil. The rule errs
-// towards a pass: a program that merely refuses most calls may be the one that the user has meant.
-func (t *Target) mistakenServer(r *Result) wording.Text {
-	for i, c := range r.Canisters {
-		updates, unusable := 0, 0
-		for _, m := range c.Methods {
-			if m.Query {
-				continue
-			}
-			updates++
-			if m.Passed() == 0 && m.mostlyPanicsOnNil() {
-				unusable++
-			}
-		}
-
-		if machines := t.Apps[i].otherFSMs(); 2*unusable > updates && len(machines) > 0 {
-			return wording.Format("the raft.FSM %s was not tested. The search called the result of New instead, and "+
-				"%d of its %d updates panic on nil. Create the machine in a test file, in "+
-				"func lockstepFSM(t testing.TB) raft.FSM", display.OneLine(machines[0]), unusable, updates)
-		}
-	}
-	return nil
-}
-
-// mostlyPanicsOnNil reports whether nine in ten calls did. Fewer may be those that got nil as an argument.
-func (c *Counts) mostlyPanicsOnNil() bool {
-	var panics uint64
-	for _, e := range c.errors {
-		if strings.Contains(e.kind, "nil pointer dereference") {
-			panics += e.calls
-		}
-	}
-	return panics > 0 && 10*panics >= 9*c.Calls
 }

@@ -85,6 +85,10 @@ type Result struct {
 	fsmGaps    []wording.Text // what was not judged of a raft.FSM
 
 	supplements []Supplement
+
+	// Outline is the advice for a lockstepFSM, if the search has called only the server around a machine. Its lines come
+	// from the module, and need escaping.
+	Outline string `json:"-"`
 }
 
 // CorpusFiles counts the files of a corpus folder, and those that were not judged as a replay judges them.

@@ -41,6 +41,9 @@ func (t *Target) Summarize(r *Result, total *Stats, coverage Coverage, guided bo
 	}
 	t.addNotes(r, guided)
 	t.Decide(r)
+	if !r.Interrupted {
+		_, r.Outline = t.mistakenServer(r, updatesPanic, t.proposalsFail)
+	}
 	if total.missing != "" && r.Verdict != Violation {
 		r.Verdict, r.Summary = Undecided, total.missing
 	}
@@ -427,13 +430,15 @@ func (t *Target) undecided(r *Result) wording.Text {
 	ticks := slices.ContainsFunc(t.Apps, func(a *App) bool { return a.Ticks })
 	steps := display.Count(r.Steps, "step")
 	onlyInvalid := r.Replays == nil && succeeded > 0 && succeeded == invalid // a program may skip what it does not know
+	panickingServer, _ := t.mistakenServer(r, updatesPanic)
+	refusingServer, _ := t.mistakenServer(r, t.proposalsFail)
 	switch {
 	case r.Interrupted:
 		return wording.Format("interrupted after %s without a violation", steps)
 	case r.tooFewKinds() != nil:
 		return r.tooFewKinds()
-	case r.Replays == nil && properties == 0 && t.mistakenServer(r) != nil:
-		return t.mistakenServer(r)
+	case panickingServer != nil:
+		return panickingServer
 	case r.Replays == nil && succeeded == 0 && (updates > 0 || !ticks):
 		return wording.Format("no update succeeded in %s%s", steps, r.gateAdvice())
 	case onlyInvalid && len(r.unknown) > 0 && r.failingCommands() == "":
@@ -458,6 +463,8 @@ func (t *Target) undecided(r *Result) wording.Text {
 			"same module")
 	case t.Config.FailOn.Has(sequence.ProblemNeverSucceeded) && r.failingUpdates() != "":
 		return wording.Format("%s in %s%s", r.failingUpdates(), steps, r.gateAdvice())
+	case refusingServer != nil:
+		return refusingServer
 	}
 	return t.unjudgedState(r)
 }

@@ -50,6 +50,10 @@ type Twins struct {
 	PersistLocks bool `json:",omitempty"`
 	// OtherFSMs names the types of the package that are a raft.FSM, if the program is an ordinary one.
 	OtherFSMs []string `json:",omitempty"`
+	// Proposers has the methods that may propose an entry to the Raft of the first of those, and Outline is the advice
+	// for its lockstepFSM.
+	Proposers []string `json:",omitempty"`
+	Outline   string   `json:",omitempty"`
 	// Mismatch names the method with such a name that has another signature, or is "".
 	Mismatch string `json:",omitempty"`
 }

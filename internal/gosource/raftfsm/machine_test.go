@@ -33,6 +33,7 @@ var libraries = map[string]string{
 		func (*Tx) Bucket(string) *Tx; func (*Tx) Put(k, v []byte); func (*Tx) Get([]byte) []byte`,
 	"example.com/raft": `type Log struct{ Index uint64; Data []byte }; type Sink interface{ ID() string }
 		type Snapshot interface{ Persist(Sink) error; Release() }; type FSM interface{ Apply(*Log) any }
+		type ApplyFuture interface{ Error() error }
 		type Raft struct{}; func NewRaft(); func (*Raft) State() int; func (*Raft) Apply([]byte)`,
 }
 

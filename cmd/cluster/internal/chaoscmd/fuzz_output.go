@@ -326,6 +326,11 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 	}
 	if r.Verdict != runner.Violation {
 		b.WriteString(propertyHint(r))
+		if r.Outline != "" {
+			for text := range strings.SplitSeq("\nThe raft.FSM was not tested, but "+r.Outline, "\n") {
+				line("%s", display.OneLine(text))
+			}
+		}
 		summary := r.Wording()
 		if cli.NewScreen(out).Terminal {
 			summary = r.Headline()

@@ -1,0 +1,85 @@
+package runner
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+	"github.com/lockstep-raft/lockstep/internal/text/wording"
+)
+
+// If New returns the server around a raft.FSM, a search calls that in place of the machine. The server lacks its Raft
+// and its disk, so a search without properties has then judged nothing that the user has meant.
+
+// serverSign returns a clause if the counts of a program show it to be such a server, and otherwise "".
+type serverSign func(*App, *CanisterResult) string
+
+// mistakenServer returns the reason against a pass if a sign shows such a server, and the outline of its lockstepFSM.
+func (t *Target) mistakenServer(r *Result, signs ...serverSign) (reason wording.Text, outline string) {
+	hasProperty := func(c CanisterResult) bool { return len(c.Properties) > 0 }
+	if r.Replays != nil || slices.ContainsFunc(r.Canisters, hasProperty) {
+		return nil, ""
+	}
+
+	for i := range r.Canisters {
+		twins := t.Apps[i].twins()
+		if len(twins.OtherFSMs) == 0 {
+			continue
+		}
+		for _, sign := range signs {
+			if clause := sign(t.Apps[i], &r.Canisters[i]); clause != "" {
+				return wording.Format("the raft.FSM %s was not tested. The search called the result of New instead, "+
+					"and %s. Create the machine in a test file, in func lockstepFSM(t testing.TB) raft.FSM",
+					display.OneLine(twins.OtherFSMs[0]), clause), twins.Outline
+			}
+		}
+	}
+	return nil, ""
+}
+
+// updatesPanic is a serverSign. It errs towards a pass: a program that merely refuses most calls may be the one that
+// the user has meant.
+func updatesPanic(_ *App, c *CanisterResult) string {
+	updates, unusable := 0, 0
+	for _, m := range c.Methods {
+		if m.Query {
+			continue
+		}
+		updates++
+		if m.Passed() == 0 && m.mostlyPanicsOnNil() {
+			unusable++
+		}
+	}
+
+	if 2*unusable <= updates {
+		return ""
+	}
+	return fmt.Sprintf("%d of its %d updates panic on nil", unusable, updates)
+}
+
+// mostlyPanicsOnNil reports whether nine in ten calls did. Fewer may be those that got nil as an argument.
+func (c *Counts) mostlyPanicsOnNil() bool {
+	var panics uint64
+	for _, e := range c.errors {
+		if strings.Contains(e.kind, "nil pointer dereference") {
+			panics += e.calls
+		}
+	}
+	return panics > 0 && 10*panics >= 9*c.Calls
+}
+
+// proposalsFail is a serverSign. A user who names calls, checks or an upgrade has meant this program.
+func (t *Target) proposalsFail(a *App, c *CanisterResult) string {
+	isUpgraded := func(k Canister) bool { return k.Old != nil && !k.Restored }
+	if len(t.Config.Calls)+len(t.Config.FailOn) > 0 || slices.ContainsFunc(t.Config.Canisters, isUpgraded) {
+		return ""
+	}
+
+	proposers := a.twins().Proposers
+	hasProposed := func(m NamedCounts) bool { return slices.Contains(proposers, m.Name) && m.Succeeded+m.Served > 0 }
+	if len(proposers) == 0 || slices.ContainsFunc(c.Methods, hasProposed) {
+		return ""
+	}
+	return "no update that proposes to Raft succeeded"
+}
