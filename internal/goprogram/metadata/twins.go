@@ -48,6 +48,8 @@ type Twins struct {
 	Pair, Streams bool `json:",omitempty"`
 	// PersistLocks is set if the Persist of a raft.FSM may synchronize with its Apply.
 	PersistLocks bool `json:",omitempty"`
+	// ServerFields is empty unless the creation of a raft.FSM was guessed.
+	ServerFields []ServerField `json:",omitempty"`
 	// OtherFSMs names the types of the package that are a raft.FSM, if the program is an ordinary one.
 	OtherFSMs []string `json:",omitempty"`
 	// Proposers has the methods that may propose an entry to the Raft of the first of those, and Outline is the advice
