@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // details are the parts of a finding that fsmtest's lacks.
@@ -135,6 +136,9 @@ func (c *comparison) addFailure(failed *failure) *finding {
 		mayFollow = !f.trial.otherSettings.dropsSnapshots
 	}
 	switch {
+	case failed.unsetField != "" && !(f.isPanicOfEntry() && c.ledger.options.FailOnPanics):
+		f.class = warning
+		c.ledger.caveat(metadata.UnsetCaveat(failed.unsetField))
 	case f.isPanicOfEntry():
 		c.classifyPanic(&f)
 	case f.base.mayBeInvalid && mayFollow, failed.method == closeMethod:

@@ -16,6 +16,8 @@ type cause struct {
 	// function is the user's innermost one at a panic.
 	function       string
 	isRuntimeError bool
+	// unsetField is the result of Program.UnsetField.
+	unsetField string
 	// hasEnded is set if the call has got no response. blocked may describe one that has hung.
 	hasEnded, hasHung bool
 	blocked           *protocol.Blocked

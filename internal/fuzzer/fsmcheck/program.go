@@ -2,9 +2,13 @@ package fsmcheck
 
 import (
 	"io"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // Program is a test binary that serves a raft.FSM, with the facts that its source has shown.
@@ -28,12 +32,26 @@ type Program struct {
 	// Dropped has the names in //lockstep:drop. An upgrade to this program may lose those fields.
 	Dropped []string
 
+	// ServerFields is empty unless the machine's creation was guessed.
+	ServerFields []metadata.ServerField
+
 	// PersistMayLock is set unless Persist certainly takes no lock.
 	PersistMayLock bool
 	// SkipsRestoreOnStart is set if the user's code sets raft's NoSnapshotRestoreOnStart.
 	SkipsRestoreOnStart bool
 	// Uncontrolled says why the binary cannot control the sources of nondeterminism, or is "" if it can.
 	Uncontrolled string
+}
+
+// UnsetField returns the path of the field that has caused the panic in a response, if that is nil only because the
+// machine's creation was guessed. Otherwise it returns "".
+func (p *Program) UnsetField(out *protocol.Response) string {
+	for _, f := range p.ServerFields {
+		if slices.Contains(out.Unset, f.Path) && f.Explains(out.Panic, strings.Split(out.Stack, ", ")) {
+			return f.Path
+		}
+	}
+	return ""
 }
 
 // Entry is a log entry that reaches a machine.

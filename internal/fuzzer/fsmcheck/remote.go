@@ -122,7 +122,8 @@ func (m *remote) call(r protocol.Request) *protocol.Response {
 	case out.Panic != "":
 		m.isBroken.Store(true)
 		panic(&failure{method: out.Property, text: out.Panic, stack: out.Stack,
-			cause: cause{function: out.Function, isRuntimeError: out.IsRuntimeError}})
+			cause: cause{function: out.Function, isRuntimeError: out.IsRuntimeError,
+				unsetField: m.runner.program.UnsetField(out)}})
 	case out.ChangesEntry && !m.runner.ledger.options.Accepted.Accepts(changedEntry): // else the run goes on
 		panic(failureOfChange(r.Op == protocol.Capture))
 	}

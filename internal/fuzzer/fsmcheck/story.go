@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -227,6 +228,8 @@ func (rn *runner) entryText(e entry) (text string) {
 
 func (rn *runner) advice(f *finding) (advice []string) {
 	switch {
+	case f.failure != nil && f.failure.unsetField != "":
+		return []string{metadata.UnsetAdvice(f.failure.unsetField)}
 	case f.problem() == Traps && f.failure.hasHung:
 		return []string{"Every replica would stop at such an entry. An earlier call may have returned with a lock held."}
 	case f.problem() == Traps:

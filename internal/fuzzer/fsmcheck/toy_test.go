@@ -35,6 +35,7 @@ func TestLockstepMachine(t *testing.T) {
 
 	const module = "github.com/lockstep-raft/lockstep"
 	machine.Serve(t, machine.Setup{New: func(t *testing.T) any { return newToy(t, trait) },
+		ServerFields: []string{"hook"}, Modules: hookedModules(trait),
 		Getters: []string{"Item", "Count"},
 		Rule:    image.Rule{Modules: []string{module}, Package: module + "/internal/fuzzer/fsmcheck_test"}})
 }
@@ -95,6 +96,10 @@ func newToy(t *testing.T, trait string) raft.FSM {
 		return batchingToy{m}
 	case "invariant":
 		return ruledToy{m}
+	case "hook-unset":
+		return &hookedToy{toy: m}
+	case "hook-lost":
+		return &hookedToy{toy: m, hook: func() {}}
 	case "drains", "drains-and-fails":
 		return drainingToy{m}
 	case "drains-file", "drains-file-and-fails":

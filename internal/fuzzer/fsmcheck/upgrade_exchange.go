@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // exchange is one upgrade. The entries before the script's cut are the old log, and the others follow the upgrade.
@@ -98,6 +99,9 @@ func (x *exchange) runFrom(v *version, saved []byte, from, to int) *result {
 		return v.attempt(func() *result { return play(with) })
 	})
 	v.excuseEmptyState(run)
+	if f := run.failure; f != nil && f.unsetField != "" {
+		x.ledger.caveat(metadata.UnsetCaveat(f.unsetField))
+	}
 
 	x.denied = cmp.Or(x.denied, run.denied)
 	x.deniedEver = cmp.Or(x.deniedEver, run.deniedEver)

@@ -18,7 +18,7 @@ func (x *exchange) declinesSnapshot(v *version, run *result) bool {
 		return false
 	case f == nil: // excuseEmptyState has compared it
 		return true
-	case f.isRuntimeError || f.hasEnded || f.method == "Release":
+	case f.isRuntimeError, f.hasEnded, f.unsetField != "", f.method == "Release":
 		return false
 	}
 

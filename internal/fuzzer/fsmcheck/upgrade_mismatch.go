@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 // mismatch is a finding about two versions.
@@ -26,6 +27,8 @@ type mismatch struct {
 	lines   []string
 	// isCrash is set if that call has not returned.
 	isCrash bool
+	// unsetField is that of the failure. Unless it is "", the mismatch only warns.
+	unsetField string
 	// hint is further advice, or "".
 	hint string
 
@@ -71,7 +74,7 @@ func (p *pair) differenceText(r *upgradeRule, place string, d image.Difference) 
 // failureOf returns the mismatch for a failure of a version after the old log.
 func (x *exchange) failureOf(v *version, r *upgradeRule, f *failure) *mismatch {
 	return &mismatch{rule: r, subject: cmp.Or(f.function, f.method), cause: v.name + " " + f.method + atClause(f.stack),
-		failure: v.failureText(f), isCrash: !f.isError(), script: x.oldLog()}
+		failure: v.failureText(f), isCrash: !f.isError(), unsetField: f.unsetField, script: x.oldLog()}
 }
 
 // add adds a mismatch, and reports whether it counts.
@@ -83,6 +86,12 @@ func (x *exchange) add(m *mismatch) bool {
 	}
 
 	m.isViolation = !m.rule.onlyWarns && !m.isUnusual || m.rule.stage == inRollback && x.ledger.failOnRollback
+	if m.unsetField != "" && m.isViolation {
+		m.isViolation = false
+		if m.rule.stage == inRollback {
+			x.ledger.undecided("in a rollback, " + metadata.UnsetCaveat(m.unsetField))
+		}
+	}
 	m.answers = x.original.answers
 	m.exchange = x
 	x.found = append(x.found, m)
@@ -123,7 +132,9 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	if m.rule.stage == inRollback {
 		v.Problem = Rollbacks
 	}
-	if m.isUnusual {
+	if m.unsetField != "" {
+		v.Advice = []string{metadata.UnsetAdvice(m.unsetField)}
+	} else if m.isUnusual {
 		v.Advice = []string{unusualAdvice}
 	} else if m.hint != "" && !m.exchange.has(dataIsLost) {
 		v.Advice = append(v.Advice, m.hint)

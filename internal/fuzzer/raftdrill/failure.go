@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/raftfolder"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
@@ -27,6 +28,8 @@ type failure struct {
 	data []byte
 	// isLimit is set if the call has hung or has reached a limit, which a real server may not.
 	isLimit bool
+	// unsetField is the result of fsmcheck.Program.UnsetField.
+	unsetField string
 }
 
 func (f *failure) Error() string {
@@ -55,7 +58,8 @@ func (m *machine) failureIn(op protocol.Op, out *protocol.Response) error {
 		return nil
 	}
 	return &failure{op: op, what: what, text: cmp.Or(out.Panic, out.Error), stack: out.Stack,
-		function: cmp.Or(out.Property, out.Function), origin: m.origin, node: m.node}
+		function: cmp.Or(out.Property, out.Function), origin: m.origin, node: m.node,
+		unsetField: m.program.UnsetField(out)}
 }
 
 func (m *machine) failureOfEnd(op protocol.Op, ended *process.Ended) *failure {
@@ -96,6 +100,8 @@ func (d *drill) absorb(err error) error {
 	switch {
 	case f.isLimit || f.op == protocol.Capture:
 		d.undecided("%v%s", f, d.private(f.text))
+	case f.unsetField != "":
+		d.undecided("%v: %s", f, metadata.UnsetCaveat(f.unsetField))
 	case !d.Accepted.Accepts(f.name()):
 		d.reportFailure(f)
 	case f.op != protocol.Invariants:

@@ -220,6 +220,7 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.findKinds(o)
 	b.findVariables(o)
 	b.findSnapshotFacts(in)
+	b.findServerFields(o)
 	in.Try("the replicated fields", func() { b.Caveats = append(b.Caveats, in.Risks()...) })
 	if b.files, err = o.finish(); err != nil {
 		return err

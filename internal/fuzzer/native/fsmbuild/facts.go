@@ -169,6 +169,17 @@ func (b *Built) findSnapshotFacts(in *gobuild.Inspection) {
 	}
 }
 
+// findServerFields has the binary watch the fields that an adapter may leave nil.
+func (b *Built) findServerFields(o *overlay) {
+	if !b.isAdapted {
+		return
+	}
+	o.Try("the server's fields", func() { b.Program.ServerFields = o.Result.ServerFields() })
+	for _, f := range b.Program.ServerFields {
+		o.serverFields = append(o.serverFields, f.Path)
+	}
+}
+
 // ignoredProperties returns the names of the machine's methods that directives leave out.
 func ignoredProperties(in *gobuild.Inspection) (names []string) {
 	if in.Result == nil {

@@ -159,6 +159,9 @@ func (o *overlay) setupFields() string {
 	if names := ignoredProperties(o.Inspection); names != nil {
 		fields += fmt.Sprintf(",\nIgnored: %#v", names)
 	}
+	if o.serverFields != nil {
+		fields += fmt.Sprintf(",\nServerFields: %#v", o.serverFields)
+	}
 	o.Try("the getters", func() { fields += fmt.Sprintf(",\nGetters: %#v", o.Getters()) })
 	return fields
 }

@@ -19,6 +19,8 @@ import (
 // overlay collects the changes to the user's source.
 type overlay struct {
 	*gobuild.Inspection
+	// serverFields is as in machine.Setup.
+	serverFields []string
 	// files has the added files by their paths.
 	files map[string][]byte
 	// The build cannot do without renames, but can without probes.

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -23,6 +25,10 @@ type instance struct {
 	loans     []loan
 	// closing ends the test, and closed is closed once its cleanups have run.
 	closing, closed chan struct{}
+
+	mu sync.Mutex // Apply and Persist overlap
+	// unset is the last result of unsetFields.
+	unset []string
 }
 
 // create calls lockstepFSM.
@@ -59,6 +65,7 @@ func (s *server) create(r *protocol.Request, out *protocol.Response) error {
 		return errors.New("it has returned no raft.FSM")
 	}
 	in.fsm = fsm
+	in.unset = slices.Clone(s.ServerFields)
 	in.receivers = []any{fsm}
 	if s.Also != nil && s.Also(fsm) != nil {
 		in.receivers = append(in.receivers, s.Also(fsm))

@@ -32,8 +32,10 @@ type Setup struct {
 	Ignored []string
 	// Getters names the methods of the machine, and of the result of Also, that only return replicated state.
 	Getters []string
-	Rule    image.Rule
-	Modules []sources.Module
+	// ServerFields has the paths of the fields that a guessed creation may leave nil.
+	ServerFields []string
+	Rule         image.Rule
+	Modules      []sources.Module
 }
 
 // server holds the state of a machine's process.
@@ -146,7 +148,13 @@ func (s *server) serve(r *protocol.Request) {
 func (s *server) attempt(r *protocol.Request, out *protocol.Response) {
 	hasReturned := false
 	defer func() {
+		var unset []string
+		if r.Op != protocol.Diagnose { // it runs concurrently with any call
+			unset = s.current.unsetFields()
+		}
+
 		if p := recover(); p != nil {
+			out.Unset = unset
 			out.Panic, out.Stack = fmt.Sprint("panic: ", p), sources.UserFrames(0)
 			out.Function = sources.UserFunction()
 			_, out.IsRuntimeError = p.(runtime.Error)

@@ -127,6 +127,8 @@ type Response struct {
 	// Panic is the value of a panic. Stack has the user's innermost frames, and Function names the first.
 	Panic, Stack, Function string
 	IsRuntimeError         bool
+	// Unset has, at a panic, the paths of the server's fields that have been nil since the machine was created.
+	Unset []string
 	// Unreadable says why a reply or the state could not be read. IsTooLarge is set if its size is the reason.
 	Unreadable string
 	IsTooLarge bool
