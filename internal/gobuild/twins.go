@@ -110,6 +110,9 @@ func (s *source) finishTwins(wasm []byte, p *program) []byte {
 	if s.fsm != nil {
 		t.Pair, t.Streams = true, true
 		t.PersistLocks = s.fsm.PersistLocks()
+		if failure := recovered(func() { t.ServerFields = s.fsm.ServerFields() }); failure != nil {
+			s.warn(s.fsm.Apply.Pos(), "the analysis of the server's fields has failed (%v)", failure)
+		}
 	} else {
 		s.describeOtherFSMs(&t, p)
 	}

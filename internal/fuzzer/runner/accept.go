@@ -18,10 +18,8 @@ var trapFrame = regexp.MustCompile(`, at ([^\s,]+\.go:\d+) in ([^\s,:]+)`)
 // closureSuffix matches the numbers in the name of a closure, which the native judge leaves out too.
 var closureSuffix = regexp.MustCompile(`(\.(func|gowrap|deferwrap)?\d+|-range\d+)+$`)
 
-// trapFinding returns the name of a trap in the method m of a raft.FSM, and its Failure.Cause.
-func (a *App) trapFinding(m *Method, text string) (_ accept.Finding, cause string) {
-	var function string
-	var lines []string
+// ownFrames returns the user's innermost function in the text of a trap, and all the user's lines.
+func (a *App) ownFrames(text string) (function string, lines []string) {
 	for _, frame := range trapFrame.FindAllStringSubmatch(text, -1) {
 		pkg, name, _ := strings.Cut(frame[2], ".")
 		isNamed := func(own string) bool { return path.Base(own) == strings.ReplaceAll(pkg, "%2e", ".") }
@@ -30,6 +28,12 @@ func (a *App) trapFinding(m *Method, text string) (_ accept.Finding, cause strin
 			lines = append(lines, frame[1])
 		}
 	}
+	return function, lines
+}
+
+// trapFinding returns the name of a trap in the method m of a raft.FSM, and its Failure.Cause.
+func (a *App) trapFinding(m *Method, text string) (_ accept.Finding, cause string) {
+	function, lines := a.ownFrames(text)
 
 	// The defect of a runtime error is in its line. A call of panic may be in a helper that many checks share.
 	text = strings.TrimPrefix(text, "canister trapped: ")

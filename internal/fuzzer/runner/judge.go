@@ -233,6 +233,11 @@ func (r *Runner) check(p *Method, problem sequence.Problem) (*Counterexample, er
 		return nil, nil
 	}
 
+	if field := r.UnsetField(p.Canister, &result); field != "" {
+		verdict = appproperty.Unknown
+		count.unsetField = field
+	}
+
 	r.narrator.checked(p, verdict, reason)
 	count.unanswered = verdict == appproperty.Unknown
 	if count.unanswered {

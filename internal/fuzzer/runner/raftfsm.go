@@ -26,6 +26,7 @@ func (t *Target) addFSM(a *App) {
 	a.names = gonames.Parse(sections[metadata.NamesSection])
 	if twins := metadata.ParseTwins(sections[metadata.TwinsSection]); twins != nil {
 		a.ownPackages = twins.Own
+		a.serverFields = twins.ServerFields
 	}
 }
 

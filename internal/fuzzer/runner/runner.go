@@ -111,6 +111,9 @@ type Runner struct {
 	Watch    Watch
 	Stats    *Stats
 	narrator *narrator // nil unless the steps are to be described
+
+	// creations has the machines whose creation may have left a field nil, by their names.
+	creations map[string]*creation
 }
 
 // MaxSavedPages is the limit that users of a runner keep for the memory pages of their saved states: 256 MiB.
@@ -149,6 +152,7 @@ func (t *Target) NewRunner(cfg fsm.Config) (*Runner, error) {
 		return nil, errors.Join(err, m.Close())
 	}
 	r.First, r.Executed = r.Save(), 0
+	r.keepCreations()
 	return r, nil
 }
 

@@ -32,6 +32,7 @@ type Counts struct {
 	attempts   attempts
 	bypassed   uint64 // the part of Unknown that one runner has left out after slow states
 	unanswered bool   // the last check of a property got no answer
+	unsetField string // a result of Runner.UnsetField for a property
 	slow       bool   // a check of the property ran out of fuel or was cut short
 	outOfTime  bool   // the clock ended before the timers could make the property true
 	decoded    bool   // bytes that Lockstep has not encoded were a command (see decoded.go)
@@ -55,6 +56,7 @@ func (c *Counts) add(other *Counts) {
 	c.Served, c.Unknown, c.declined = c.Served+other.Served, c.Unknown+other.Unknown, c.declined+other.declined
 	c.slow, c.compared = c.slow || other.slow, c.compared || other.compared
 	c.outOfTime = c.outOfTime || other.outOfTime
+	c.unsetField = cmp.Or(c.unsetField, other.unsetField)
 	c.decoded = c.decoded || other.decoded
 	c.observed = c.observed || other.observed
 	c.inferred = c.inferred || other.inferred

@@ -54,6 +54,8 @@ type App struct {
 	Accepted *accept.Set
 	// ownPackages has the import paths of the machine's own packages.
 	ownPackages []string
+	// serverFields is as in metadata.Twins.
+	serverFields []metadata.ServerField
 	// names has those of its methods and properties in the source.
 	names gonames.Names
 	// given has the arguments of the given entries (given.go). The copies of an App share it.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 )
@@ -421,6 +422,10 @@ func (t *Target) undecided(r *Result) wording.Text {
 			}
 		}
 		for _, p := range c.Properties {
+			if p.unsetField != "" {
+				return wording.Format("%s panics: %s", wording.Method(c.Name+"."+p.Name).Escaped(),
+					display.OneLine(metadata.UnsetCaveat(p.unsetField)))
+			}
 			if p.Calls == 0 || p.Unknown > p.Calls {
 				unanswered = append(unanswered, wording.Method(c.Name+"."+p.Name).Escaped())
 				slow = slow || p.slow

@@ -100,6 +100,8 @@ type difference struct {
 	trial     trial
 	// failure is "Snapshot" or "Restore" if that has failed, or says how the property has.
 	failure, property string
+	// unsetField is the field of an unsetWarning.
+	unsetField string
 	// layoutToo is set if the layout of a container differs, besides fields.
 	layoutToo bool
 	// listing is set if the order in the reply differs between any two replicas.
@@ -117,6 +119,7 @@ const (
 	privateWarning // in a reply
 	fieldWarning   // after a Restore
 	liveWarning
+	unsetWarning // a panic on a field that the server sets
 )
 
 // Finding is a difference that a Checker has found in a sequence.

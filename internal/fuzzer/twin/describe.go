@@ -122,6 +122,9 @@ func (c *Checker) describe(d *difference) (v *runner.Failure, err error) {
 		s.Notes = append(s.Notes, d.otherFieldsNote()...)
 	}
 	s.Notes = append(s.Notes, c.getterAdvice(d)...)
+	if d.warning == unsetWarning {
+		s.Notes = append(s.Notes, metadata.UnsetAdvice(d.unsetField))
+	}
 
 	waits := 0
 	for _, step := range f.Trace.Steps() {

@@ -40,6 +40,7 @@ func TestFSMSnapshotViolations(t *testing.T) {
 			"applied: 1 in the original, 0 after Restore (local)"}},
 		{"Snapshot writes", "purges", "+a", []string{"app.Snapshot changes counts", "1 before, absent after"}},
 		{"Snapshot keeps a token", "keeps tokens", "+a +b", []string{"blocked"}},
+		{"a field that was set is nil", "loses its peer", "Ja", []string{"nil pointer"}},
 		{"no snapshot", "nil", "+a", []string{"neither a snapshot nor an error"}},
 		{"a canceled sink", "cancels", "+a", []string{"canceled the sink"}},
 	} {
@@ -60,6 +61,7 @@ func TestFSMSnapshotsThatPass(t *testing.T) {
 		{name: "map order is not the snapshot's fault", calls: entries("+c +b +a * +a"), gap: "Server.applied"},
 		{name: "the snapshot holds a lock", bug: "locked", calls: entries("+a +a"), gap: "blocks Apply"},
 		{name: "only the server reads a channel", bug: "few events", calls: entries("+a +b +c"), gap: "channels"},
+		{name: "the server sets a field", bug: "needs a peer", calls: entries("+a"), gap: "calls that need Peer"},
 		{name: "Persist takes a lock", bug: "live", calls: entries("=a =b"), gap: "that Raft applies again"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -122,8 +122,7 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 	}
 	saved.calls = append(saved.calls, snapshot)
 	if o.result.Status != fsm.StatusReplied {
-		c.report(&difference{key: c.snapshotKey("Snapshot"), run: saved, at: t.save, trial: t, failure: "Snapshot",
-			reply: &o.result})
+		c.reportFailure("Snapshot", saved, t, &o.result)
 		return nil, nil
 	}
 	if c.isFSM && t.overlap == 0 {
@@ -132,6 +131,18 @@ func (c *Checker) save(r *run, t trial) (*run, error) {
 		}
 	}
 	return saved, nil
+}
+
+// reportFailure reports the last call of the original machine, which is one of Snapshot or Restore.
+func (c *Checker) reportFailure(method string, saved *run, t trial, reply *fsm.Result) {
+	d := &difference{key: c.snapshotKey(method), run: saved, at: t.save, trial: t, failure: method, reply: reply,
+		unsetField: c.original.UnsetField(c.Name, reply)}
+	if d.unsetField != "" {
+		d.warning = unsetWarning
+		d.key = c.snapshotKey(method + " without " + d.unsetField)
+		c.Counts.unset = addNames(c.Counts.unset, d.unsetField)
+	}
+	c.report(d)
 }
 
 // isNoise reports whether k gives a raft.FSM whose commands are all known an entry that is none of them. The machine
@@ -195,8 +206,7 @@ func (c *Checker) restore(saved *run, t trial) (*restored, error) {
 		return nil, err
 	}
 	if o.result.Status != fsm.StatusReplied {
-		c.report(&difference{key: c.snapshotKey("Restore"), run: saved, at: t.save, trial: t, failure: "Restore",
-			reply: &o.result})
+		c.reportFailure("Restore", saved, t, &o.result)
 		return nil, nil
 	}
 

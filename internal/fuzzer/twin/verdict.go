@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -52,6 +53,8 @@ type Counts struct {
 	telemetry []string
 	// guesses has the differences that were taken for layout.
 	guesses []string
+	// unset has the fields of the unsetWarnings.
+	unset []string
 }
 
 // maxCounted limits the lists in Counts, and maxNamed the part of one that a verdict shows.
@@ -139,6 +142,7 @@ func (t Totals) Add(c *Checker) {
 	n.private = addNames(n.private, other.private...)
 	n.otherOffsets = addNames(n.otherOffsets, other.otherOffsets...)
 	n.localTimes = addNames(n.localTimes, other.localTimes...)
+	n.unset = addNames(n.unset, other.unset...)
 	n.guesses = addNames(n.guesses, other.guesses...)
 	n.telemetry = addNames(n.telemetry, other.telemetry...)
 }
@@ -294,6 +298,9 @@ func (v programVerdict) whyNoRestores() string {
 
 // gaps returns clauses about what was not compared.
 func (v programVerdict) gaps() (clauses []string) {
+	for _, field := range v.unset {
+		clauses = append(clauses, metadata.UnsetCaveat(field))
+	}
 	if len(v.Local) > 0 {
 		var names []string
 		for _, f := range v.Local {

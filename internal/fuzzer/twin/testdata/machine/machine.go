@@ -32,6 +32,7 @@ type Server struct {
 	pending sync.WaitGroup
 	once    sync.Once
 	message struct{ XXX_sizecache int32 }
+	Peer    *int
 }
 
 // Only a machine with the bug "counts" sets these, and no snapshot has them.
@@ -45,8 +46,14 @@ func newServer(bug string) *Server {
 	if bug == "few events" {
 		room = 2
 	}
-	return &Server{bug: bug, counts: map[string]int64{}, events: make(chan string, room)}
+	s := &Server{bug: bug, counts: map[string]int64{}, events: make(chan string, room)}
+	if bug == "loses its peer" {
+		s.Peer = new(int)
+	}
+	return s
 }
+
+func Connect(s *Server, peer *int) { s.Peer = peer }
 
 func (s *Server) Count(key string) int64 { return s.counts[key] }
 func (s *Server) Applied() int64         { return s.applied }
@@ -173,6 +180,8 @@ func (m *machine) Apply(entry *raft.Log) any {
 			Key string
 			at  time.Time
 		}{key, time.Now()}
+	case 'J':
+		return json.Unmarshal([]byte(`{"Peer":null}`), m)
 	case '?':
 		return fmt.Sprint(entry.Index, entry.Term, entry.AppendedAt.Unix())
 	}
@@ -214,6 +223,8 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 		for len(m.events) < cap(m.events) {
 			m.events <- ""
 		}
+	case "needs a peer", "loses its peer":
+		m.serial = int64(*m.Peer)
 	case "nil":
 		return nil, nil
 	case "empty":
