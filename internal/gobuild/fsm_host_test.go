@@ -15,6 +15,8 @@ type stats struct{ hits int }
 type Base struct{ keys map[string]int; stats *stats }
 func (s *store) Len() int { return len(s.keys) }
 func (s *store) Take() int { delete(s.keys, ""); return 0 }
+func (s *store) Cached() int { return fill(s) }
+func fill(s *store) int { s.keys[""] = 1; return 0 }
 func (b *Base) Take() int { return 0 }
 func (b *Base) Get(key string) int { return b.keys[key] }
 func (b *Base) Hits() int { return b.stats.hits }

@@ -148,11 +148,11 @@ func (s *source) describeOtherFSMs(t *metadata.Twins, p *program) {
 }
 
 // appendPair adds the section that keeps generated calls away from the program's own snapshots, if it has any.
-// For a raft.FSM, it keeps them from skipping indexes.
+// For a raft.FSM, it keeps them from skipping indexes, and from the doubtful getters.
 func (s *source) appendPair(wasm []byte, p *program) []byte {
 	names := p.withheld(p.pair.has)
 	if s.fsm != nil {
-		names = []string{metadata.SkipExport}
+		names = p.withheld(func(m method) bool { return m.fn == skipToIndex || m.isDoubtful })
 	}
 	if names != nil {
 		return appendSection(wasm, wasmprogram.PrivateSection+metadata.PairMetadata, strings.Join(names, "\n"))

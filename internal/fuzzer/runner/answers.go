@@ -145,7 +145,7 @@ func (r *Release) comparedQueries() []*Method {
 		return queries
 	}
 	for _, name := range r.Module.AllQueries() {
-		if m := r.ByName[name]; !isToolchains(name) && !m.broken && !slices.Contains(r.properties(), m) {
+		if m := r.ByName[name]; !isToolchains(name) && !m.withheld && !slices.Contains(r.properties(), m) {
 			queries = append(queries, m)
 		}
 	}

@@ -94,7 +94,7 @@ type Method struct {
 	kinds     []*Method
 	form      *command.Form // of a kind
 	dispatch  *dispatch     // of the Apply of a raft.FSM under test, and of its kinds
-	broken    bool          // see DropBrokenGetters
+	withheld  bool          // a getter that is broken or doubtful (getters.go)
 	// JSON is nil unless a call in JSON can differ from one in Candid.
 	JSON *clientjson.Method
 	// Weight is the relative frequency with which the method is called. It comes from Config.Calls, as do the
@@ -178,6 +178,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 			f.Described, f.Types = true, append([]*candid.Type{}, m.Interface.Methods[export].Args...)
 			f.Header = candid.Header(f.Types)
 		}
+		f.withheld = isDoubtfulGetter(m, export)
 		r.ByName[export] = f
 		switch {
 		case slices.Contains(set.Invariants, export):

@@ -274,6 +274,7 @@ func (t *Target) addNotes(r *Result, guided bool) {
 		if clause := a.BrokenGettersNote(); clause != "" {
 			note("%s.", clause)
 		}
+		t.noteDoubtfulGetters(r, a)
 		for _, name := range a.Last.uncallable {
 			note("%s was not called: no argument of its types can be generated.",
 				wording.Method(sequence.MethodText(c.Name, name)))

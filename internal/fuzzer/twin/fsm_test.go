@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -133,4 +134,20 @@ func TestKnownLossIsNotBlamedOnAnOverlap(t *testing.T) {
 			t.Fatalf("want %d findings, got %v", want, findings)
 		}
 	}
+}
+
+func TestGetterThatWrites(t *testing.T) {
+	calls := entries("+a") + "; visits; visits"
+	c := machineChecker(t, "")
+	if m := c.app.Last.ByName["visits"]; m == nil || !m.Query || slices.Contains(c.app.Last.Methods, m) {
+		t.Fatalf("got %v, want a query that gets no generated calls", m)
+	}
+	for _, problem := range []sequence.Problem{sequence.ProblemNondeterminism, sequence.ProblemSnapshots} {
+		if text := replayMachine(t, c, calls, problem); text != "" {
+			t.Errorf("a correct machine fails:\n%s", text)
+		}
+	}
+
+	// The user's own call is judged like that of any query.
+	wantAll(t, replayMachine(t, machineChecker(t, "counts"), calls, sequence.ProblemSnapshots), "the reply of Visits")
 }

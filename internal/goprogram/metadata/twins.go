@@ -8,7 +8,7 @@ import (
 )
 
 // PairMetadata names the metadata that lists the methods Snapshot and Restore of a module, as far as clients can call
-// them. Generated calls leave them out.
+// them. Generated calls leave them out. For a raft.FSM it lists SkipExport, and the getters that may write.
 const PairMetadata = program.GoMetadata + ":snapshot-pair"
 
 // TwinsSection is the custom section of a module for twins. It has Twins, in JSON.

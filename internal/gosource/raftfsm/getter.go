@@ -19,6 +19,25 @@ import (
 // SnapshotState need not be equal on two replicas. But an unknown write does not count: most libraries' containers
 // would cause one, and a query's changes are discarded anyway.
 func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) bool {
+	if !m.returnsReplicated(method, readRule{isLocal: isLocal, readsMetric: readsMetric, parts: gotypes.Parts}) {
+		return false
+	}
+	s := m.source
+	return !slices.ContainsFunc(s.Whole().Sites(effects.Changes, s.FuncDecl(method)), func(site effects.Site) bool {
+		return site.Answer >= effects.Likely && site.IsThroughReceiver()
+	})
+}
+
+// readRule says which data belongs to one replica.
+type readRule struct {
+	isLocal     func(types.Object) bool
+	readsMetric func(*types.Func) bool
+	// parts returns the types within a result's type that are searched for local fields.
+	parts func(types.Type) []types.Type
+}
+
+// returnsReplicated reports whether a method is a getter, apart from its writes.
+func (m *Machine) returnsReplicated(method *types.Func, rule readRule) bool {
 	s := m.source
 	results, _ := gotypes.Results(method)
 	isForDisplay := slices.Contains([]string{"String", "GoString", "Error"}, method.Name()) // it may print addresses
@@ -27,28 +46,26 @@ func (m *Machine) IsGetter(method *types.Func, isLocal func(types.Object) bool) 
 	}
 
 	for _, o := range s.Uses(s.reachWith(s.Reach(m.Constructor), method)...) {
-		if m.describesReplica(o) || isLocal(o) {
+		if m.describesReplica(o, rule) || rule.isLocal(o) {
 			return false
 		}
 	}
-	for _, t := range ordered.Closure(gotypes.Parts, results...) {
-		if slices.ContainsFunc(gotypes.Fields(t), func(f *types.Var) bool { return isLocal(f) }) {
+	for _, t := range ordered.Closure(rule.parts, results...) {
+		if slices.ContainsFunc(gotypes.Fields(t), func(f *types.Var) bool { return rule.isLocal(f) }) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(s.Whole().Sites(effects.Changes, s.FuncDecl(method)), func(site effects.Site) bool {
-		return site.Answer >= effects.Likely && site.IsThroughReceiver()
-	})
+	return true
 }
 
 // describesReplica reports whether o is local without a directive: a channel, or a function of raft or for metrics.
-func (m *Machine) describesReplica(o types.Object) bool {
+func (m *Machine) describesReplica(o types.Object, rule readRule) bool {
 	switch o := o.(type) {
 	case *types.Var:
 		return gotypes.Is[*types.Chan](o.Type()) && o.IsField()
 	case *types.Func:
 		isImported := o.Pkg() != nil && o.Pkg() != m.source.Root.Types
-		return isImported && (o.Pkg() == m.log.Obj().Pkg() || readsMetric(o))
+		return isImported && (o.Pkg() == m.log.Obj().Pkg() || rule.readsMetric(o))
 	}
 	return false
 }

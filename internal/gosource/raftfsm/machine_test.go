@@ -35,6 +35,7 @@ var libraries = map[string]string{
 		type Snapshot interface{ Persist(Sink) error; Release() }; type FSM interface{ Apply(*Log) any }
 		type ApplyFuture interface{ Error() error }
 		type Raft struct{}; func NewRaft(); func (*Raft) State() int; func (*Raft) Apply([]byte)`,
+	"github.com/prometheus/client_golang/prometheus": "type Timer struct{}; func (*Timer) ObserveDuration() int64",
 }
 
 // sourceOf returns a package with code, which declares the type T and may omit its methods.
@@ -159,6 +160,35 @@ func TestGetters(t *testing.T) {
 		got := m.IsGetter(method, func(o types.Object) bool { return o.Name() == "local" })
 		if got != strings.HasPrefix(method.Name(), "Get") {
 			t.Errorf("IsGetter(%s) = %t", method.Name(), got)
+		}
+	}
+}
+
+// Release 0.7.0 offers the methods Get…, and no other.
+func TestMethodsThatOnlyLookLikeGetters(t *testing.T) {
+	m, _ := findIn(t, `type key struct{ local int }
+		type T struct{ names []string; reads, local int; stats *expvar.Map }
+		func fill(t *T) []string { t.names = []string{""}; return t.names }
+		func count(n *int) int { *n++; return *n }
+		func (t *T) GetCached() []string { return fill(t) }
+		func (t *T) GetCounted() int { return count(&t.reads) }
+		func (t *T) GetThroughAlias() int { var n = &t.reads; *n++; return 0 }
+		func (t *T) GetTimed() int { new(prometheus.Timer).ObserveDuration(); return 0 }
+		func (t *T) GetKeys() map[key]int { return nil }
+		func (t *T) Values() map[int]key { return nil }
+		func (t *T) Next() int { t.reads++; return t.reads }
+		func (t *T) Take() int { return t.Next() }
+		func (t *T) Empty() int { names := t.names; clear(names); return 0 }
+		func (t *T) Hit() int { t.stats.Add("", 1); return 0 }
+		func (t *T) SetNames() []string { return fill(t) }
+		func (t *T) Local() int { return count(&t.local) }`)
+	isLocal := func(o types.Object) bool { return o.Name() == "local" }
+	for method := range m.Type.Methods() {
+		if got := m.LooksLikeGetter(method, isLocal); got != strings.HasPrefix(method.Name(), "Get") {
+			t.Errorf("LooksLikeGetter(%s) = %t", method.Name(), got)
+		}
+		if m.IsGetter(method, isLocal) {
+			t.Errorf("tests would call %s", method.Name())
 		}
 	}
 }

@@ -283,3 +283,11 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	}
 	return err
 }
+
+// Visits is a getter that writes.
+func (s *Server) Visits() int64 { return increment(&s.stats.applies) }
+
+func increment(n *int64) int64 {
+	*n++
+	return *n
+}
