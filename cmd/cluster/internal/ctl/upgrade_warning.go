@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/dryrun"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/node"
@@ -23,8 +24,8 @@ const (
 	pagesPerRead   = 64 // the limit of node.HeldState.Pages
 )
 
-// upgrade sends an upgrade and, if it succeeds, warns about state that it discarded. The warning is computed by the
-// client from the states before and after the upgrade; it affects neither the outcome nor the exit code.
+// upgrade sends an upgrade and, if it succeeds, warns about removed methods and discarded state. The client computes
+// that from the states before and after the upgrade; it affects neither the outcome nor the exit code.
 func (o *ClientOptions) upgrade(c *cobra.Command, name string, m fsm.Message) error {
 	before, inspectErr := o.inspectCanister(c, name, node.NewestRound, true)
 	log := o.markUpgradeLog(c, m.Module)
@@ -34,37 +35,51 @@ func (o *ClientOptions) upgrade(c *cobra.Command, name string, m fsm.Message) er
 	}
 	log.printWarnings(c, name, round)
 
-	var warning string
+	var warnings []string
 	if inspectErr == nil {
-		warning, inspectErr = upgradeWarning(before, m, func() (*inspectedCanister, error) {
+		warnings, inspectErr = upgradeWarnings(before, m, func() (*inspectedCanister, error) {
 			return o.inspectCanister(c, name, round, false)
 		})
 	}
 	if inspectErr != nil {
-		warning = "could not check whether the upgrade discarded unsaved state: " + cli.Escape(inspectErr.Error(), "")
+		warnings = append(warnings,
+			"could not check whether the upgrade discarded unsaved state or removed methods: "+inspectErr.Error())
 	}
-	if warning != "" {
-		cli.Printf(c.ErrOrStderr(), "warning: %s: %s\n", name, warning)
+	for _, warning := range warnings {
+		cli.Printf(c.ErrOrStderr(), "warning: %s: %s\n", name, cli.Escape(warning, ""))
 	}
 	return nil
 }
 
-// upgradeWarning describes the state that the upgrade m discarded, or returns "". It calls inspectAfter only if the
-// modules and options leave room for a loss.
-func upgradeWarning(before *inspectedCanister, m fsm.Message,
-	inspectAfter func() (*inspectedCanister, error)) (string, error) {
+// upgradeWarnings describes the methods that the upgrade m removed, and the state that it discarded. With an error, it
+// returns the warnings so far.
+func upgradeWarnings(before *inspectedCanister, m fsm.Message,
+	inspectAfter func() (*inspectedCanister, error)) ([]string, error) {
 	old, err := prepareInstalled(before.module, before.Rules)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
+	next, err := prepareInstalled(m.Module, fsm.NewestRules)
+	if err != nil {
+		return nil, err
+	}
+	warnings := dryrun.RemovalWarnings(old, next)
+
+	if m.Memory == canister.MemoryByModules && old.KeepMemory && next.KeepMemory {
+		m.Memory = canister.MemoryKeep
+	}
+	loss, err := stateWarning(before, old, m, inspectAfter)
+	if loss != "" {
+		warnings = append(warnings, loss)
+	}
+	return warnings, err
+}
+
+// stateWarning describes the state that the upgrade m discarded, or returns "". m.Memory is MemoryKeep if the heap was
+// kept. It calls inspectAfter only if the old module and the options leave room for a loss.
+func stateWarning(before *inspectedCanister, old *program.Program, m fsm.Message,
+	inspectAfter func() (*inspectedCanister, error)) (string, error) {
 	keepsHeap := m.Memory == canister.MemoryKeep
-	if m.Memory == canister.MemoryByModules && old.KeepMemory {
-		next, err := prepareInstalled(m.Module, fsm.NewestRules)
-		if err != nil {
-			return "", err
-		}
-		keepsHeap = next.KeepMemory
-	}
 	cause := unsavedCause(old, m.SkipPreUpgrade, keepsHeap)
 	if cause == noHook && old.Has(program.PostUpgradeExport) && before.stableUsed {
 		cause = "" // written for upgrades: its state is in stable memory all the time

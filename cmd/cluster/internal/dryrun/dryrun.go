@@ -109,6 +109,7 @@ func (r *rehearsal) run() error {
 	}
 
 	r.old = r.currentVersion()
+	oldModule := r.canister().Module
 	result, err := r.upgrade(0)
 	if err != nil {
 		return err
@@ -119,6 +120,7 @@ func (r *rehearsal) run() error {
 		return nil
 	}
 	r.next = r.currentVersion()
+	r.report.Warnings = RemovalWarnings(oldModule.Program, r.canister().Module.Program)
 
 	if err := r.compareFields(); err != nil {
 		return err

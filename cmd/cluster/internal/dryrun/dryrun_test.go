@@ -152,6 +152,10 @@ func TestEditedUpgrade(t *testing.T) {
 			"1 added store.edits", "1 added store.unused", "1 removed lastID", "1 added limit"})
 	})
 
+	t.Run("removed methods", func(t *testing.T) {
+		expect(t, "warnings", report.Warnings, []string{"the upgrade removes the method Old, so calls of it fail"})
+	})
+
 	t.Run("settings", func(t *testing.T) {
 		expect(t, "overridden", report.Overridden, []Setting{
 			{Path: "timeout", New: "30000", Kept: "30"},

@@ -34,7 +34,7 @@ func (o *output) log(_ fsm.CanisterID, line string) {
 
 // addTo completes a report. An abridged refusal refers to the program's log, which a rehearsal does not keep.
 func (o *output) addTo(r *Report) {
-	r.Warnings = o.warnings
+	r.Warnings = slices.Concat(o.warnings, r.Warnings)
 
 	status, _, isRefusal := strings.Cut(r.Refusal, refusalStart)
 	if isRefusal && o.refusal != "" {
