@@ -21,17 +21,13 @@ import (
 // The valid commands of a raft.FSM come from recorded logs: files of the corpus folder, or else those of its unit tests.
 // Both are judged with the corpus (corpus_judge.go), and then mixed (mix.go).
 
-const (
-	// recordedPrefix begins the name of a recorded log in the corpus folder.
-	recordedPrefix = "recorded-"
-	// privateMode is that of a file with recorded entries, which may hold secrets.
-	privateMode fs.FileMode = 0o600
-)
+// privateMode is that of a file with recorded entries, which may hold secrets.
+const privateMode fs.FileMode = 0o600
 
 // SaveRecorded writes a recorded log to a corpus folder, and reports whether it is new there.
 func SaveRecorded(t *runner.Target, corpus string, log *sequence.Sequence) (isNew bool, _ error) {
 	text := t.Format(log, []string{"Recorded entries, which may hold secrets."})
-	path := filepath.Join(corpus, recordedPrefix+sequence.GeneratedName(text))
+	path := filepath.Join(corpus, sequence.RecordedPrefix+sequence.GeneratedName(text))
 	_, missing := os.Stat(path)
 	return missing != nil, fsutil.WriteFile(path, text, privateMode)
 }
@@ -40,7 +36,7 @@ func SaveRecorded(t *runner.Target, corpus string, log *sequence.Sequence) (isNe
 // of a user's file has no meaning.
 func isRecorded(t *runner.Target, saved *sequence.Sequence, path string) bool {
 	callsFSM := func(s sequence.Step) bool { return t.App(s.Canister) != nil && t.App(s.Canister).FSM != nil }
-	return strings.HasPrefix(filepath.Base(path), recordedPrefix) && slices.ContainsFunc(saved.Steps, callsFSM)
+	return strings.HasPrefix(filepath.Base(path), sequence.RecordedPrefix) && slices.ContainsFunc(saved.Steps, callsFSM)
 }
 
 // recording holds the logs of one raft.FSM.

@@ -46,21 +46,30 @@ func (t *Target) newNarratedRunner(engine *canister.Engine) (*Runner, error) {
 // key.
 func (t *Target) replay(ctx context.Context, engine *canister.Engine, s *sequence.Sequence,
 	only *Key) (_ replayed, err error) {
-	var out replayed
 	r, err := t.newNarratedRunner(engine)
 	if err != nil {
-		return out, err
+		return replayed{}, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	n := r.narrator
-	r.only, r.selfCalls = only, r.selfCalls || s.SelfCalls
-	r.Ended = func() bool { return ctx.Err() != nil }
+
 	r.Wanted = func(f *Counterexample) bool {
 		if only != nil {
 			return f.Key == *only
 		}
-		return t.Config.IsViolation(f.Problem) || s.FailOn.Has(f.Problem)
+		return t.failsReplay(s, f.Problem)
 	}
+	return t.replayOn(ctx, r, s, only)
+}
+
+func (t *Target) failsReplay(s *sequence.Sequence, p sequence.Problem) bool {
+	return t.Config.IsViolation(p) || s.FailOn.Has(p)
+}
+
+// replayOn is replay on a new narrated runner whose Wanted is set.
+func (t *Target) replayOn(ctx context.Context, r *Runner, s *sequence.Sequence, only *Key) (out replayed, err error) {
+	n := r.narrator
+	r.only, r.selfCalls = only, r.selfCalls || s.SelfCalls
+	r.Ended = func() bool { return ctx.Err() != nil }
 	err = r.Begin()
 	steps, lines := append(slices.Clip(s.Steps), sequence.Step{Action: sequence.Rest}), t.Lines(s.Steps)
 	for i := 0; i < len(steps) && err == nil; i++ {
@@ -139,14 +148,19 @@ func (t *Target) Replay(ctx context.Context, sequences []*sequence.Sequence) (*R
 			Unanswered: t.unanswered(&out), Unresolved: out.unresolved, OutOfTime: out.outOfTime,
 			Refused: out.refused, firstRefusal: out.firstRefusal, GoLines: t.goLines(s.Steps)})
 		if out.failure != nil {
-			f := t.Describe(out.failure)
-			f.File, f.Events, f.Account, f.Confirmed = s.Name, out.events, out.account, true
-			result.Violations = append(result.Violations, f)
+			result.Violations = append(result.Violations, t.violationOf(s, &out))
 		}
 	}
 	result.Seconds = time.Since(began).Seconds()
 	t.Summarize(result, total, nil, false)
 	return result, nil
+}
+
+// violationOf describes the failure of a replay of s.
+func (t *Target) violationOf(s *sequence.Sequence, out *replayed) *Failure {
+	f := t.Describe(out.failure)
+	f.File, f.Events, f.Account, f.Confirmed = s.Name, out.events, out.account, true
+	return f
 }
 
 // Judge replays one sequence on a new machine of engine, and returns its violation. Without one, gap names the sequence

@@ -182,6 +182,8 @@ type Replay struct {
 	Events     []Event `json:"events"`
 	// GoLines are the steps in the terms of Go packages, or nil if there is none.
 	GoLines []string `json:"-"`
+	// Orders is the number of further map orders in which the sequence has held.
+	Orders int `json:"-"`
 
 	firstRefusal wording.Text // the method and the result of Refused[0]
 }

@@ -1,8 +1,11 @@
 package runner
 
 import (
+	"context"
+	"errors"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/harness/story"
@@ -74,6 +77,41 @@ func (t *Target) NewRunnerWith(cfg fsm.Config, canisters []string, v fsm.Variabl
 		r.Target = t
 	}
 	return r, err
+}
+
+// Hooks describes a replay in which the hooks of some modules are on.
+type Hooks struct {
+	// Canisters are installed with Variable.
+	Canisters []string
+	Variable  fsm.Variable
+	// TakeLine gets each line that a module prints, and reports whether it is a hook's.
+	TakeLine func(string) bool
+	// Judged has the problems that may fail the replay, if they would fail a plain one.
+	Judged sequence.Set[sequence.Problem]
+}
+
+// ReplayWith replays one sequence on a new machine of engine, and returns its violation or nil.
+func (t *Target) ReplayWith(ctx context.Context, engine *canister.Engine, s *sequence.Sequence,
+	h Hooks) (_ *Failure, err error) {
+	n := &narrator{failed: map[string]Event{}}
+	log := func(id fsm.CanisterID, line string) {
+		if !h.TakeLine(line) {
+			n.print(id, line)
+		}
+	}
+	r, err := t.NewRunnerWith(fsm.Config{Engine: engine, CanisterLog: log}, h.Canisters, h.Variable)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	n.r, r.narrator = r, n
+
+	r.Wanted = func(f *Counterexample) bool { return h.Judged.Has(f.Problem) && t.failsReplay(s, f.Problem) }
+	out, err := t.replayOn(ctx, r, s, nil)
+	if err != nil || out.failure == nil {
+		return nil, err
+	}
+	return t.violationOf(s, &out), nil
 }
 
 func (t *Target) withApps(change func(*App)) *Target {

@@ -47,9 +47,13 @@ func (c *Codec) ReadFile(path string) (*Sequence, error) {
 	s, err := c.Parse(path, text)
 	if err == nil {
 		s.Generated = filepath.Base(path) == GeneratedName(text)
+		s.Recorded = filepath.Base(path) == RecordedPrefix+GeneratedName(text)
 	}
 	return s, err
 }
+
+// RecordedPrefix begins the name of a recorded log in a corpus.
+const RecordedPrefix = "recorded-"
 
 // GeneratedName returns the name under which a search saves a sequence in the corpus folder.
 func GeneratedName(text []byte) string {

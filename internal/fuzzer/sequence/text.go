@@ -42,6 +42,8 @@ type Sequence struct {
 	FailOn    Set[Problem]
 	// Generated is set by ReadFile if a search has saved the file for its coverage, and it was not edited or renamed.
 	Generated bool
+	// Recorded is the same for a log that was recorded from a command.
+	Recorded bool
 }
 
 // versionOf returns the oldest version of the format that can express steps. Version 2 added cycles, the choice of an

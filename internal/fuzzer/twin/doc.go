@@ -15,6 +15,8 @@
 // A raft.FSM also gets calls between Snapshot and Persist (persist.go), and its fields are judged (fields.go). Its
 // counters become one violation, the last (lone.go). Probes tell them, and package variables, from state (probe.go).
 //
+// The same hooks let a replay look for a saved failure in further map orders (orders.go).
+//
 // # Invariants
 //
 //   - A twin receives the bytes that the original has received, as a replica would.

@@ -337,6 +337,9 @@ func (f *fuzzOutput) runModules(app *application.App, supplement *fsmcmd.Supplem
 		}
 		f.phase("compiling and replaying")
 		result, err = twin.Replay(ctx, supplement.Target, sequences)
+		if err == nil {
+			err = twin.TryOrders(ctx, supplement.Target, sequences, result)
+		}
 	} else {
 		phase := func(name string) {
 			f.phase(name)

@@ -415,6 +415,9 @@ func replayText(p *runner.Replay) string {
 	if p.Unfinished {
 		text += "; the application's calls did not end"
 	}
+	if p.Orders > 0 {
+		text += fmt.Sprintf("; nothing failed in %d further map orders", p.Orders)
+	}
 	return text
 }
 

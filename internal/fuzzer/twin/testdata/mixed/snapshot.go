@@ -94,7 +94,7 @@ func (s *State) InvariantIndexed() bool {
 			return false
 		}
 	}
-	return true
+	return len(s.log) == 0 || s.bug != "begins with "+s.log[0]
 }
 
 // Join adds to a local list, and Enqueue to a replicated one.
