@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/harness/argcheck"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
 	"github.com/lockstep-raft/lockstep/testdata"
 )
@@ -37,6 +38,7 @@ type Module struct {
 	commands         command.Methods               // what a Go package's methods decode; only generating calls needs them
 	hints            hints.Hints                   // likewise
 	jsonMethods      map[string]*clientjson.Method // likewise
+	checker          *argcheck.Checker             // likewise; nil if the module cannot be asked about values
 	// Ticks is set if the module exports a timer or a heartbeat handler, which can create rounds without any client
 	// message.
 	Ticks bool `json:"-"`
@@ -142,6 +144,9 @@ func prepareModule(name string, wasm []byte, config canister.Config) (Module, er
 			m.hints = hints.InSections(p.Sections, d)
 			m.jsonMethods = clientjson.Load(p.Sections[clientjson.Section])
 		}
+	}
+	if m.jsonMethods != nil && slices.Contains(p.Queries, metadata.InspectExport) {
+		m.checker = argcheck.New(wasm)
 	}
 	m.readGoMethods(p)
 	return m, nil

@@ -3,11 +3,14 @@ package workload
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/harness/argcheck"
 )
 
 // madeUp generates a valid Candid argument of the given types, or an empty tuple if that fails.
@@ -19,12 +22,42 @@ func madeUp(types []*candid.Type, r *rand.Rand) []byte {
 	return arg
 }
 
-// generatedArg generates an argument for a method of the module's interface.
+// maxRefused is the number of refused arguments after which a call is sent in JSON.
+const maxRefused = 8
+
+// generatedArg generates an argument for a method of the module's interface. It gives the method of a Go package no
+// value that its type's unmarshaler refuses.
 func (m *Module) generatedArg(method string, r *rand.Rand) []byte {
-	return m.jsonMethods[method].Repair(m.candidArg(method, r))
+	inJSON := m.jsonMethods[method]
+	var arg []byte
+	verdict := argcheck.Refused
+	for tries := 0; tries < maxRefused && verdict == argcheck.Refused; tries++ {
+		arg = inJSON.Repair(m.candidArg(method, r))
+		verdict = m.checkArg(method, arg)
+	}
+	if verdict == argcheck.Accepted {
+		return arg
+	}
+
+	// In JSON the unmarshalers run, so at worst the call is refused. That is only the last resort, since their input
+	// must be guessed.
+	w := clientjson.NewSmallWriter(r.Uint64())
+	if r.IntN(2) == 0 {
+		return w.Translate(inJSON, arg).JSON
+	}
+	return w.Vary(inJSON, arg).JSON
 }
 
-// candidArg is like generatedArg, but a json.RawMessage or json.Number in the result may be invalid.
+// checkArg asks the module about a Candid argument, if that bypasses an unmarshaler.
+func (m *Module) checkArg(method string, arg []byte) argcheck.Verdict {
+	if len(m.jsonMethods[method].Unchecked(arg)) == 0 {
+		return argcheck.Accepted
+	}
+	names := slices.Sorted(maps.Keys(m.Interface.Methods))
+	return m.checker.Check(m.Arg, slices.Index(names, method), arg)
+}
+
+// candidArg is like generatedArg, but may return a refused value, or an invalid json.RawMessage or json.Number.
 func (m *Module) candidArg(method string, r *rand.Rand) []byte {
 	// Many a raft.FSM panics on an invalid entry by design.
 	if arg := generatedCommand(m.commands[method], m.raftFSM, r); arg != nil {

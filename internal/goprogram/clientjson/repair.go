@@ -21,7 +21,8 @@ func (m *Method) Repair(message []byte) []byte {
 
 	var out []byte
 	copied := 0
-	for i, s := range m.shapesOf(parts) {
+	shapes, _ := m.shapesOf(parts)
+	for i, s := range shapes {
 		p := parts[i]
 		isVerbatim := s.Kind == Raw && IsBlob(p.Type) || s.Kind == Number && p.Type.Kind == candid.Text
 		if !isVerbatim || isValidVerbatim(s.Kind, contents(message[p.Start:p.End])) {
@@ -49,8 +50,9 @@ func replacement(k Kind, invalid []byte) string {
 	return w.free(freeDepth)
 }
 
-// shapesOf returns the shape of each part of an argument, or the zero Shape if it has none.
-func (m *Method) shapesOf(parts []candid.Part) []Shape {
+// shapesOf returns the shape of each part of an argument, or the zero Shape if it has none. unchecked has the parts
+// that reach the method without passing through their type's unmarshaler.
+func (m *Method) shapesOf(parts []candid.Part) (shapes []Shape, unchecked []candid.Part) {
 	shapes, children := make([]Shape, len(parts)), make([]int, len(parts)+1)
 	for i, p := range parts {
 		position := children[p.Parent+1]
@@ -63,12 +65,16 @@ func (m *Method) shapesOf(parts []candid.Part) []Shape {
 			shapes[i] = m.table.Shapes[m.Params[position]]
 		}
 
+		if m.table.isBypassed(&shapes[i], p.Type) {
+			unchecked = append(unchecked, p)
+		}
+
 		// Candid bypasses an unmarshaler.
 		if own := shapes[i].Underlying; own != nil {
 			shapes[i] = m.table.Shapes[*own]
 		}
 	}
-	return shapes
+	return shapes, unchecked
 }
 
 // child returns the shape at a position within a value of the shape s and the Candid type outer.

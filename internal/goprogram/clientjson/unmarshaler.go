@@ -39,8 +39,7 @@ func (w *Writer) Learn(accepted bool) {
 // unmarshaled is value for a type with UnmarshalJSON or UnmarshalText. v may be absent.
 func (w *Writer) unmarshaled(s *Shape, v candid.Raw) string {
 	// Candid's decoder calls UnmarshalText too, except for a string type.
-	isString := s.Underlying != nil && w.table.Shapes[*s.Underlying].Kind == String
-	if text, err := v.Text(); err == nil && s.Kind == Text && !isString && w.within == nil {
+	if text, err := v.Text(); err == nil && s.Kind == Text && !w.table.isString(s) && w.within == nil {
 		return Literal(w.withOtherNumbers(text))
 	}
 

@@ -242,18 +242,14 @@ func (p *Player) Client(generated func() workload.Message) *Client {
 // Next returns the next message. In a simulation it may sleep for a moment, while the clock moves.
 func (c *Client) Next() workload.Message {
 	c.Answered(fsm.Result{})
-	for {
-		t, m, delay := c.player.take()
-		if delay > 0 {
-			time.Sleep(delay)
-		}
-		if c.track = t; t != nil {
-			return m
-		}
-		if m = c.generated(); !c.player.script.hasCheckedArguments(m) {
-			return m
-		}
+	t, m, delay := c.player.take()
+	if delay > 0 {
+		time.Sleep(delay)
 	}
+	if c.track = t; t == nil {
+		return c.generated()
+	}
+	return m
 }
 
 // Answered reports the result of the last message, which lets its sequence go on. The status is 0 if it has none.

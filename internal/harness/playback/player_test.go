@@ -9,7 +9,6 @@ import (
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/value"
 )
 
@@ -121,33 +120,6 @@ func TestWaitsAreBounded(t *testing.T) {
 		func(string, string) string { return "ok" })
 	if skipped := clock.now.Sub(rehearsed); skipped > maxSkipped || skipped < maxSkipped/2 {
 		t.Errorf("skipped %v", skipped)
-	}
-}
-
-func TestNoCallIsGeneratedForAMethodWithAnUnmarshaler(t *testing.T) {
-	encoded, err := Script{{step("set", `(1)`, `()`, 0), step("plain", `(1)`, `()`, 0)}}.Encode(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := NewPlayer(encoded, 1, nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.script[0][0].inJSON = clientjson.Load([]byte(`{"shapes":[{"kind":"custom"}],"methods":{"set":{"params":[0]}}}`))["set"]
-
-	methods, next := []string{"set", "plain", "absent"}, 0
-	client := p.Client(func() workload.Message {
-		next++
-		return workload.Message{Canister: "app", Method: methods[next%len(methods)], Arg: []byte("generated")}
-	})
-	generated := map[string]int{}
-	for range 500 {
-		if m := client.Next(); string(m.Arg) == "generated" {
-			generated[m.Method]++
-		}
-	}
-	if generated["set"] > 0 || generated["plain"] == 0 || generated["absent"] == 0 {
-		t.Errorf("generated %v, want calls of plain and absent only", generated)
 	}
 }
 

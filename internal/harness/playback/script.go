@@ -64,20 +64,6 @@ func (s Script) decodeCommands(modules []workload.Module) {
 	}
 }
 
-// hasCheckedArguments reports whether the script calls the method of m, and that takes a type with an unmarshaler. A
-// generated call could then have a value that the unmarshaler refuses, and accuse a correct program. Only a search asks
-// the module about each value, so the script's calls must do. That errs towards fewer arguments for such a method.
-func (s Script) hasCheckedArguments(m workload.Message) bool {
-	for _, sequence := range s {
-		for i := range sequence {
-			if step := &sequence[i]; step.Canister == m.Canister && step.Method == m.Method {
-				return step.inJSON != nil && step.inJSON.HasUnmarshaler()
-			}
-		}
-	}
-	return false
-}
-
 // message returns the bytes to send for arg, which is an adapted copy of s.Arg.
 func (s *Step) message(arg []byte) []byte {
 	switch {
