@@ -9,7 +9,7 @@
 //   - A value that an earlier reply of the sequence held is replaced by the one that the cluster replied in its place.
 //   - A time keeps its distance from the present.
 //   - If a call fails that succeeded alone, it is tried again with other replies' values, or with a new name or number,
-//     which the rest of the sequence then uses too.
+//     which the rest of the sequence then uses too. A number stays if its type has an unmarshaler.
 //
 // values.go finds such values in Candid, and in the JSON or protobuf within its texts and blobs. A command that
 // package command knows is decoded first, so its kind stays as it is.
