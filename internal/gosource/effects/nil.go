@@ -28,17 +28,20 @@ const (
 )
 
 // NilUses returns the operations that would panic if a field were nil. It follows the value through variables, calls,
-// results, closures and other fields, but not through collections and channels.
+// results, closures and other fields, but not through collections and channels. A test for nil protects the
+// uses in its own function.
 func (f *Fields) NilUses(field *types.Var) []NilUse {
-	w := &nilWalk{Fields: f, seen: map[nilVisit]bool{}}
+	w := &nilWalk{Fields: f, isInterface: types.IsInterface(field.Type()), seen: map[nilVisit]bool{}}
 	w.followField(field)
 	return w.uses
 }
 
 type nilWalk struct {
 	*Fields
-	seen map[nilVisit]bool
-	uses []NilUse
+	// isInterface is set if the field is one. Any other nil makes an interface that is not nil.
+	isInterface bool
+	seen        map[nilVisit]bool
+	uses        []NilUse
 }
 
 // callChain has the innermost calls that have passed a value on. A helper's other callers may pass another nil.
@@ -95,6 +98,9 @@ func capturedAs(closure *ssa.MakeClosure, v ssa.Value) ssa.Value {
 
 func (w *nilWalk) follow(v ssa.Value, chain callChain) {
 	for _, user := range w.usersOf(v, chain) {
+		if w.isGuarded(user, v) {
+			continue
+		}
 		if text := panicAtNil(user, v); text != "" {
 			w.add(w.positions[user], chain, text)
 		}
@@ -124,6 +130,71 @@ func (w *nilWalk) follow(v ssa.Value, chain callChain) {
 	}
 }
 
+// isGuarded reports whether an instruction gets v only after a test has shown that it is not nil.
+func (w *nilWalk) isGuarded(user ssa.Instruction, v ssa.Value) bool {
+	if types.IsInterface(v.Type()) && !w.isInterface {
+		return false
+	}
+	phi, isPhi := user.(*ssa.Phi)
+	if !isPhi {
+		return blockExcludesNil(user.Block(), v)
+	}
+
+	for i, from := range phi.Block().Preds {
+		if phi.Edges[i] == v && !edgeExcludesNil(from, phi.Block(), v) && !blockExcludesNil(from, v) {
+			return false
+		}
+	}
+	return true
+}
+
+func blockExcludesNil(b *ssa.BasicBlock, v ssa.Value) bool {
+	for ; b.Idom() != nil; b = b.Idom() {
+		bypasses := func(from *ssa.BasicBlock) bool { return !b.Dominates(from) && !edgeExcludesNil(from, b, v) }
+		if !slices.ContainsFunc(b.Preds, bypasses) {
+			return true
+		}
+	}
+	return false
+}
+
+// edgeExcludesNil reports whether a jump needs v, or another read of its field or variable, not to be nil.
+func edgeExcludesNil(from, to *ssa.BasicBlock, v ssa.Value) bool {
+	tested, ifNil := nilTestOf(from)
+	return tested != nil && to != ifNil && readFrom(tested) == readFrom(v)
+}
+
+// nilTestOf returns the value that the end of a block compares with nil, if any, and the successor for nil.
+func nilTestOf(b *ssa.BasicBlock) (tested ssa.Value, ifNil *ssa.BasicBlock) {
+	branch, ok := b.Instrs[len(b.Instrs)-1].(*ssa.If)
+	if !ok {
+		return nil, nil
+	}
+	test, ok := branch.Cond.(*ssa.BinOp)
+	if !ok {
+		return nil, nil
+	}
+	if other, ok := test.Y.(*ssa.Const); !ok || !other.IsNil() {
+		return nil, nil
+	}
+
+	if test.Op == token.NEQ {
+		return test.X, b.Succs[1]
+	}
+	return test.X, b.Succs[0]
+}
+
+// readFrom returns the field or the address from which v was read, or else v.
+func readFrom(v ssa.Value) any {
+	if load, ok := v.(*ssa.UnOp); ok {
+		v = load.X
+	}
+	if field := selectedBy(v); field != nil {
+		return field
+	}
+	return v
+}
+
 // panicAtNil returns NilUse.Panic if an instruction other than a call fails for a nil v, and otherwise "".
 func panicAtNil(instr ssa.Instruction, v ssa.Value) string {
 	if operands := instr.Operands(nil); *operands[0] != v {
@@ -149,16 +220,10 @@ func panicAtNil(instr ssa.Instruction, v ssa.Value) string {
 
 // addAssertion adds the panic in `if v == nil { panic(…) }`.
 func (w *nilWalk) addAssertion(test *ssa.BinOp, chain callChain) {
-	if other, ok := test.Y.(*ssa.Const); !ok || !other.IsNil() {
-		return
-	}
 	for _, user := range *test.Referrers() {
-		if _, isBranch := user.(*ssa.If); !isBranch {
+		tested, ifNil := nilTestOf(user.Block())
+		if tested != test.X {
 			continue
-		}
-		ifNil := user.Block().Succs[0]
-		if test.Op == token.NEQ {
-			ifNil = user.Block().Succs[1]
 		}
 		if exit, ok := ifNil.Instrs[len(ifNil.Instrs)-1].(*ssa.Panic); ok {
 			w.add(exit.Pos(), chain, "")
