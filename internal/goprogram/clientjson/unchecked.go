@@ -5,6 +5,32 @@ import "github.com/lockstep-raft/lockstep/canister/candid"
 // Unchecked returns the joined encodings of the values in a Candid argument that reach the method without passing
 // through their type's unmarshaler, which may refuse them. m may be nil.
 func (m *Method) Unchecked(message []byte) (values []byte) {
+	for _, p := range m.uncheckedParts(message) {
+		values = append(values, message[p.Start:p.End]...)
+	}
+	return values
+}
+
+// RevertUnchecked returns edited, a copy of original with other scalars, with the Unchecked values of original.
+func (m *Method) RevertUnchecked(edited, original []byte) (reverted []byte) {
+	parts, originals := m.uncheckedParts(edited), m.uncheckedParts(original)
+	if len(parts) != len(originals) {
+		return original
+	}
+
+	copied := 0
+	for i, p := range parts {
+		if p.Start < copied { // it lies within the previous one
+			continue
+		}
+		reverted = append(reverted, edited[copied:p.Start]...)
+		reverted = append(reverted, original[originals[i].Start:originals[i].End]...)
+		copied = p.End
+	}
+	return append(reverted, edited[copied:]...)
+}
+
+func (m *Method) uncheckedParts(message []byte) []candid.Part {
 	if m == nil || !m.HasUnmarshaler() {
 		return nil
 	}
@@ -12,12 +38,8 @@ func (m *Method) Unchecked(message []byte) (values []byte) {
 	if err != nil {
 		return nil
 	}
-
 	_, unchecked := m.shapesOf(parts)
-	for _, p := range unchecked {
-		values = append(values, message[p.Start:p.End]...)
-	}
-	return values
+	return unchecked
 }
 
 // isBypassed reports whether s has an unmarshaler that Candid's decoder does not call for a value of the type sent. It

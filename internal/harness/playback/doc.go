@@ -9,7 +9,7 @@
 //   - A value that an earlier reply of the sequence held is replaced by the one that the cluster replied in its place.
 //   - A time keeps its distance from the present.
 //   - If a call fails that succeeded alone, it is tried again with other replies' values, or with a new name or number,
-//     which the rest of the sequence then uses too. A number stays if its type has an unmarshaler.
+//     which the rest of the sequence then uses too.
 //
 // values.go finds such values in Candid, and in the JSON or protobuf within its texts and blobs. A command that
 // package command knows is decoded first, so its kind stays as it is.
@@ -18,6 +18,7 @@
 //
 //   - A sequence has one call in flight, so its calls keep their order whichever clients send them.
 //   - The adaptations are guesses. They only choose calls, and no verdict depends on them.
+//   - No adapted value bypasses the unmarshaler of its type.
 //   - A Player's choices depend only on the script, the seed, the clock and the order of its clients' calls.
 //
 // The package starts no goroutines. A Player is safe for concurrent use, and a Client is not.

@@ -66,13 +66,27 @@ func (s Script) decodeCommands(modules []workload.Module) {
 
 // message returns the bytes to send for arg, which is an adapted copy of s.Arg.
 func (s *Step) message(arg []byte) []byte {
-	switch {
-	case s.form != nil:
-		return s.form.Encode(arg)
-	case bytes.Equal(arg, s.Arg):
+	rehearsed := s.Arg
+	if s.form != nil {
+		rehearsed, arg = s.form.Encode(rehearsed), s.form.Encode(arg)
+	}
+	if bytes.Equal(arg, rehearsed) {
 		return arg
 	}
-	return s.inJSON.Repair(arg) // a new name may have spoiled a json.RawMessage
+
+	arg = s.inJSON.Repair(arg) // a new name may have spoiled a json.RawMessage
+	safe := s.inJSON.RevertUnchecked(arg, rehearsed)
+	if bytes.Equal(safe, arg) {
+		return arg
+	}
+
+	// An unmarshaler may refuse an adapted value, and runs only for JSON. Asking the module, as the generator does,
+	// would compile it inside each simulation.
+	translated := clientjson.NewSmallWriter(0).Translate(s.inJSON, arg)
+	if translated.JSON != nil && !translated.Altered {
+		return translated.JSON
+	}
+	return safe
 }
 
 // Limits on the sequences that one run gets, beyond those that make each update succeed.

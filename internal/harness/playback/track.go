@@ -1,7 +1,6 @@
 package playback
 
 import (
-	"bytes"
 	"maps"
 	"math/big"
 	"math/rand/v2"
@@ -58,9 +57,7 @@ func (t *track) argument(now time.Time, random *rand.Rand) []byte {
 			novel = texts // a number is more often an amount
 		}
 		s := novel[random.IntN(len(novel))]
-		if other := fresh(s, random); !isNumber(s) || !step.bypassesUnmarshaler(s, other) {
-			t.sent[s] = other
-		}
+		t.sent[s] = fresh(s, random)
 	}
 
 	return rewrite(step.Arg, func(_ string, s scalar) scalar {
@@ -73,17 +70,6 @@ func (t *track) argument(now time.Time, random *rand.Rand) []byte {
 		t.sent[s] = t.adapted(s, now, random)
 		return t.sent[s]
 	})
-}
-
-// bypassesUnmarshaler reports whether replacing old changes a value of a type whose unmarshaler would not see it.
-func (s *Step) bypassesUnmarshaler(old, replacement scalar) bool {
-	changed := rewrite(s.Arg, func(_ string, found scalar) scalar {
-		if found == old {
-			return replacement
-		}
-		return found
-	})
-	return !bytes.Equal(s.inJSON.Unchecked(s.Arg), s.inJSON.Unchecked(changed))
 }
 
 // novel returns the scalars that the first step brings into the sequence, other than times.

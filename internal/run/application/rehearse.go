@@ -107,6 +107,12 @@ func rehearseRepaired(r *runner.Runner, s sequence.Step, earlier playback.Sequen
 
 	for _, arg := range earlier.Repairs(s.Arg, r.App(s.Canister).Last.Commands[s.Method]) {
 		s.Arg, s.References = arg, nil
+		if refusal, err := r.RefusedValue(s); err != nil {
+			return call, err
+		} else if refusal != nil {
+			continue
+		}
+
 		if repaired, err := rehearseCall(r, s); err != nil || repaired.Succeeded {
 			return repaired, err
 		}
