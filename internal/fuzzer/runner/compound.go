@@ -157,7 +157,7 @@ func (r *Runner) upgrade(s *sequence.Step) error {
 		f := &Counterexample{Key: Key{sequence.ProblemUpgrade, a.Name, ""}, subject: a.upgradeSubject(),
 			reason: trapReason("traps: ", result.Text), Fuel: result.Fuel}
 		if result.Status == fsm.StatusOutOfFuel {
-			f.reason = wording.Verbatim("runs out of fuel: " + result.Text)
+			f.reason = wording.Verbatim(outOfFuelReason + result.Text)
 		}
 		if r.refusesUnasked(a, again, &result) {
 			f.Key = Key{sequence.ProblemState, a.Name, refusedUpgrade}
@@ -175,6 +175,9 @@ func (r *Runner) upgrade(s *sequence.Step) error {
 }
 
 func (a *App) upgradeSubject() wording.Text { return wording.Verbatim("the upgrade of " + a.Name) }
+
+// outOfFuelReason begins the reason of an upgrade that has run out of fuel.
+const outOfFuelReason = "runs out of fuel: "
 
 // A refused upgrade has this method in its key, and this beginning of its reason.
 const (

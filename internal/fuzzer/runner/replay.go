@@ -172,19 +172,25 @@ func (t *Target) Judge(ctx context.Context, engine *canister.Engine, s *sequence
 		return out.failure, "", err
 	}
 
-	switch unanswered := t.unanswered(&out); {
-	case out.outOfTime:
-		gap = "it " + outOfTime
-	case out.stats.missing != "":
-		gap = out.stats.missing
-	case out.skipped > 0 && out.skipped == len(s.Steps):
-		gap = "no step applied"
-	case len(unanswered) > 0:
-		gap = unanswered[0] + " had no answer at its end"
-	default:
-		return nil, "", nil
+	if gap = t.gapOf(s, &out); gap != "" {
+		gap = s.Name + ": " + gap
 	}
-	return nil, s.Name + ": " + gap, nil
+	return nil, gap, nil
+}
+
+// gapOf returns the reason why a replay of s without a failure was not judged to its end, or "".
+func (t *Target) gapOf(s *sequence.Sequence, out *replayed) string {
+	switch unanswered := t.unanswered(out); {
+	case out.outOfTime:
+		return "it " + outOfTime
+	case out.stats.missing != "":
+		return out.stats.missing
+	case out.skipped > 0 && out.skipped == len(s.Steps):
+		return "no step applied"
+	case len(unanswered) > 0:
+		return unanswered[0] + " had no answer at its end"
+	}
+	return ""
 }
 
 // Reproduce replays the saved text of v on a new machine. It sets v.Confirmed if the failure with the key k occurs,

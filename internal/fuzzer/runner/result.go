@@ -182,10 +182,17 @@ type Replay struct {
 	Events     []Event `json:"events"`
 	// GoLines are the steps in the terms of Go packages, or nil if there is none.
 	GoLines []string `json:"-"`
-	// Orders is the number of further map orders in which the sequence has held.
-	Orders int `json:"-"`
+	Orders  Orders   `json:"-"`
 
 	firstRefusal wording.Text // the method and the result of Refused[0]
+}
+
+// Orders describes the runs of a replay in further map orders.
+type Orders struct {
+	// Held counts those that were judged to their end without a failure.
+	Tried, Held int
+	// Unjudged has the problems that fail the replay, but that these runs do not look for.
+	Unjudged sequence.Set[sequence.Problem]
 }
 
 // CanisterResult describes how well one canister was tested.

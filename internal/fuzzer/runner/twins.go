@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
@@ -90,9 +91,10 @@ type Hooks struct {
 	Judged sequence.Set[sequence.Problem]
 }
 
-// ReplayWith replays one sequence on a new machine of engine, and returns its violation or nil.
+// ReplayWith replays one sequence on a new machine of engine, and returns its violation or nil. held is set if it
+// has none, and was judged to its end.
 func (t *Target) ReplayWith(ctx context.Context, engine *canister.Engine, s *sequence.Sequence,
-	h Hooks) (_ *Failure, err error) {
+	h Hooks) (_ *Failure, held bool, err error) {
 	n := &narrator{failed: map[string]Event{}}
 	log := func(id fsm.CanisterID, line string) {
 		if !h.TakeLine(line) {
@@ -101,17 +103,25 @@ func (t *Target) ReplayWith(ctx context.Context, engine *canister.Engine, s *seq
 	}
 	r, err := t.NewRunnerWith(fsm.Config{Engine: engine, CanisterLog: log}, h.Canisters, h.Variable)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
 	n.r, r.narrator = r, n
 
 	r.Wanted = func(f *Counterexample) bool { return h.Judged.Has(f.Problem) && t.failsReplay(s, f.Problem) }
 	out, err := t.replayOn(ctx, r, s, nil)
-	if err != nil || out.failure == nil {
-		return nil, err
+	if err != nil {
+		return nil, false, err
 	}
-	return t.violationOf(s, &out), nil
+	if out.failure == nil {
+		return nil, t.gapOf(s, &out) == "", nil
+	}
+
+	v := t.violationOf(s, &out)
+	if v.Problem == sequence.ProblemUpgrade && strings.HasPrefix(v.Reason, outOfFuelReason) { // the hooks use fuel
+		return nil, false, nil
+	}
+	return v, false, nil
 }
 
 func (t *Target) withApps(change func(*App)) *Target {

@@ -25,6 +25,8 @@ type Checker struct {
 
 	engine   *canister.Engine
 	original *machine
+	// order has the original's settings up to a snapshot. It is zero except in a further map order (orders.go).
+	order hooks.Settings
 	// reinstalled has the machines of twins whose initialization differs.
 	reinstalled map[hooks.Settings]*machine
 	// first is the original's initial state. If it is nil, fields cannot be read.
@@ -130,11 +132,15 @@ type Finding struct {
 }
 
 // NewChecker returns a checker whose machines run on engine. The caller must close it.
-func (p *Program) NewChecker(engine *canister.Engine) (_ *Checker, err error) {
-	c := &Checker{Program: p, engine: engine, reinstalled: map[hooks.Settings]*machine{},
+func (p *Program) NewChecker(engine *canister.Engine) (*Checker, error) {
+	return p.newCheckerIn(engine, hooks.Settings{})
+}
+
+func (p *Program) newCheckerIn(engine *canister.Engine, order hooks.Settings) (_ *Checker, err error) {
+	c := &Checker{Program: p, engine: engine, order: order, reinstalled: map[hooks.Settings]*machine{},
 		known: map[runner.Key]*trial{}, listing: map[string]bool{}, differed: map[string]int{},
 		probes: map[string]int{}}
-	if c.original, err = p.install(engine, hooks.Settings{}); err != nil {
+	if c.original, err = p.install(engine, order); err != nil {
 		return nil, err
 	}
 

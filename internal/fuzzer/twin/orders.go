@@ -2,6 +2,7 @@ package twin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -19,8 +20,8 @@ import (
 // entry. In the others, each range begins at a place of its own.
 const furtherOrders = 32
 
-// judgedInOrders has the problems that count there. The hooks use fuel and memory. ProblemState compares two answers
-// of a query, and would blame the upgrade for one that only follows map order.
+// judgedInOrders has the problems that count in all of them. The hooks use fuel and memory. ProblemState compares two
+// answers of a query, and would blame the upgrade for one that only follows map order.
 var judgedInOrders = sequence.Set[sequence.Problem]{sequence.ProblemInvariant, sequence.ProblemAtRest,
 	sequence.ProblemUpgrade, sequence.ProblemTrap, sequence.ProblemCalls}
 
@@ -31,27 +32,84 @@ type orderTrial struct {
 	programs []*Program
 }
 
-// run replays s, which has held, until it fails. It returns that violation or nil, and the number of orders in which s
-// has held. That is 0 if s reads no order.
-func (o *orderTrial) run(ctx context.Context, s *sequence.Sequence) (_ *runner.Failure, held int, _ error) {
+// run replays s, which has held, until it fails, and returns that violation or nil. It tries no order if s reads none.
+func (o *orderTrial) run(ctx context.Context, s *sequence.Sequence) (_ *runner.Failure, orders runner.Orders, _ error) {
 	if reads, err := o.readsOrder(ctx, s); !reads || err != nil {
-		return nil, 0, err
+		return nil, orders, err
 	}
 
+	orders.Unjudged = o.unjudged(s)
 	for i := range furtherOrders {
-		h := o.hooksFor(hooks.Settings{Source: hooks.MapOrder, Variant: uint8(i)}, func(hooks.Read) {})
-		h.Judged = judgedInOrders
-		v, err := o.target.ReplayWith(ctx, o.engine, s, h)
+		v, held, err := o.runIn(ctx, s, hooks.Settings{Source: hooks.MapOrder, Variant: uint8(i)})
 		if err != nil {
-			return nil, i, fmt.Errorf("in another map order: %w", err)
+			return nil, orders, fmt.Errorf("in another map order: %w", err)
+		}
+
+		orders.Tried++
+		if held {
+			orders.Held++
 		}
 		if v != nil {
+			v.File = s.Name
 			v.AddNote(fmt.Sprintf("The failure depends on map order. It occurred in number %d of the %d further "+
 				"orders that a replay tries.", i+1, furtherOrders))
-			return v, i, nil
+			return v, orders, nil
 		}
 	}
-	return nil, furtherOrders, nil
+	return nil, orders, nil
+}
+
+// judgesSnapshots reports whether each order checks the snapshots of s. That takes cubic time, so it is only for a
+// saved failure of that check, which is shrunk.
+func judgesSnapshots(s *sequence.Sequence) bool { return s.FailOn.Has(sequence.ProblemSnapshots) }
+
+// unjudged returns the problems that fail a plain replay of s, but none in a further order.
+func (o *orderTrial) unjudged(s *sequence.Sequence) (problems sequence.Set[sequence.Problem]) {
+	for _, problem := range sequence.Warnings {
+		fails := func(p *Program) bool { return s.FailOn.Has(problem) || o.target.FailsOn(p.Name, problem) }
+		isJudged := judgedInOrders.Has(problem) || problem == sequence.ProblemSnapshots && judgesSnapshots(s)
+		if !isJudged && slices.ContainsFunc(o.programs, fails) {
+			problems = append(problems, problem)
+		}
+	}
+	return problems
+}
+
+// runIn replays s in one order. Its results are those of Target.ReplayWith.
+func (o *orderTrial) runIn(ctx context.Context, s *sequence.Sequence, order hooks.Settings) (v *runner.Failure,
+	held bool, err error) {
+	h := o.hooksFor(order, func(hooks.Read) {})
+	h.Judged = judgedInOrders
+	v, held, err = o.target.ReplayWith(ctx, o.engine, s, h)
+
+	for _, p := range o.programs {
+		if held && p.Pair && judgesSnapshots(s) {
+			v, held, err = o.checkSnapshots(ctx, p, s, order)
+		}
+	}
+	return v, held, err
+}
+
+// checkSnapshots is like runIn, for the snapshots of one program.
+func (o *orderTrial) checkSnapshots(ctx context.Context, p *Program, s *sequence.Sequence,
+	order hooks.Settings) (_ *runner.Failure, held bool, _ error) {
+	if !p.CanRestore() {
+		return nil, false, nil
+	}
+	c, err := p.newCheckerIn(o.engine, order)
+	if err != nil {
+		return nil, false, err
+	}
+	c.Ended = func() bool { return ctx.Err() != nil }
+
+	v, err := c.replay(s.Steps, sequence.ProblemSnapshots)
+	if v == nil && err == nil {
+		v, err = c.replayLone(s.Steps)
+	}
+	if err := errors.Join(err, ctx.Err(), c.Close()); v != nil || err != nil {
+		return v, false, err
+	}
+	return nil, c.Counts.tooSlow == 0 && c.Counts.unreadable == "", nil
 }
 
 // readsOrder reports whether a program or its libraries range over a map of several entries in a replay of s.
@@ -59,7 +117,7 @@ func (o *orderTrial) readsOrder(ctx context.Context, s *sequence.Sequence) (read
 	h := o.hooksFor(hooks.Settings{Mode: hooks.Sizes | hooks.Trace}, func(r hooks.Read) {
 		reads = reads || slices.ContainsFunc(o.programs, func(p *Program) bool { return p.place(r) != "" })
 	})
-	_, err = o.target.ReplayWith(ctx, o.engine, s, h)
+	_, _, err = o.target.ReplayWith(ctx, o.engine, s, h)
 	return reads, err
 }
 
@@ -105,7 +163,9 @@ func TryOrders(ctx context.Context, t *runner.Target, sequences []*sequence.Sequ
 		}
 		if v != nil {
 			replay.Failed = true
-			replay.Events = v.Events
+			if !v.Problem.NeedsTwins() {
+				replay.Events = v.Events
+			}
 			result.Violations = append(result.Violations, v)
 			t.Decide(result)
 		}

@@ -79,7 +79,7 @@ func (r *run) changesState() bool {
 // record runs steps from the initial state.
 func (c *Checker) record(steps []sequence.Step) (*run, error) {
 	r := &run{initial: &c.original.initial}
-	return r, c.extend(r, hooks.Settings{}, slices.Values(steps))
+	return r, c.extend(r, c.order, slices.Values(steps))
 }
 
 // extend adds steps to r. Each step is asked for in the state after the one before it.

@@ -415,8 +415,19 @@ func replayText(p *runner.Replay) string {
 	if p.Unfinished {
 		text += "; the application's calls did not end"
 	}
-	if p.Orders > 0 {
-		text += fmt.Sprintf("; nothing failed in %d further map orders", p.Orders)
+	if p.Orders.Tried > 0 {
+		text += "; " + ordersText(p.Orders)
+	}
+	return text
+}
+
+func ordersText(o runner.Orders) string {
+	text := fmt.Sprintf("nothing failed in %d further map orders", o.Tried)
+	if o.Held < o.Tried {
+		text = fmt.Sprintf("%d of %d further map orders could not be judged to the end", o.Tried-o.Held, o.Tried)
+	}
+	if len(o.Unjudged) > 0 {
+		text += fmt.Sprintf(" (not checked in them: %s)", o.Unjudged)
 	}
 	return text
 }

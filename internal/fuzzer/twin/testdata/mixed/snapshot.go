@@ -23,6 +23,9 @@ func (s *State) Snapshot(w io.Writer) error {
 	if s.bug == "refuses" && len(s.values) > 0 {
 		return errors.New("too much")
 	}
+	if len(s.log) > 0 && s.bug == "cannot save "+s.log[0] {
+		return errors.New("an odd key")
+	}
 	if s.bug == "not yet" && s.count == 0 {
 		return errors.New("nothing to save")
 	}
