@@ -166,7 +166,6 @@ func (m *Module) Describe(d *candid.Description) {
 	}
 	m.goInterface = ""
 	m.commands = nil
-	m.jsonMethods = nil
 	m.hints = hints.Hints{}
 	m.findProperties()
 }

@@ -3,13 +3,13 @@ package workload
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/argcheck"
 )
 
@@ -53,7 +53,7 @@ func (m *Module) checkArg(method string, arg []byte) argcheck.Verdict {
 	if len(m.jsonMethods[method].Unchecked(arg)) == 0 {
 		return argcheck.Accepted
 	}
-	names := slices.Sorted(maps.Keys(m.Interface.Methods))
+	names := metadata.OwnMethods(m.Updates, m.Queries)
 	return m.checker.Check(m.Arg, slices.Index(names, method), arg)
 }
 

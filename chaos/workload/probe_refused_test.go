@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/guest/codec"
@@ -22,18 +23,29 @@ func percentModule(t *testing.T, refuses string) *Module {
 			(import "ic0" "msg_reply" (func $reply))
 			(memory 1)
 			(func (export "canister_query %s") (local $n i32)
+				(call $copy (i32.const 0) (i32.const 0) (i32.const 2))
+				(if (i32.ne (i32.load16_u (i32.const 0)) (i32.const 1)) (then unreachable)) ;; the index of set
 				(call $copy (i32.const 0) (i32.sub (call $size) (i32.const 1)) (i32.const 1))
 				(local.set $n (i32.load8_u (i32.const 0)))
 				(if %s (then (call $reject (i32.const 0) (i32.const 0))) (else (call $reply))))`,
 			metadata.InspectExport, refuses)
 	}
-	return &moduleWith(t, text, "nat8", "set")[0]
+	return &moduleWith(t, text, "nat8", "set", "add", "take")[0]
 }
 
 func TestGeneratedCallsHaveOnlyAcceptedValues(t *testing.T) {
 	// The second unmarshaler is faulty, so its numbers above 100 must still reach the method.
+	// Its module also gets an interface of the user's, which must not change the answers.
 	for _, limit := range []byte{100, 200} {
 		m := percentModule(t, fmt.Sprintf("(i32.gt_u (local.get $n) (i32.const %d))", limit))
+		if limit == 200 {
+			partial, err := candid.Parse("service : { set : (nat8) -> () }")
+			if err != nil {
+				t.Fatal(err)
+			}
+			m.Describe(partial)
+		}
+
 		random := rand.New(rand.NewPCG(1, 1))
 		var largest byte
 		for range generatedMessages {

@@ -2,7 +2,6 @@ package runner
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
@@ -26,7 +25,7 @@ func (r *Runner) refusedValue(release *Release, m *Method, message []byte) (stri
 
 	// The query gets the canister's own fuel limit. It may try every guess on each value of a long list, and under a
 	// lower limit a refused value would pass for a valid one.
-	names := slices.Sorted(maps.Keys(release.Module.Interface.Methods))
+	names := metadata.OwnMethods(release.Module.Updates, release.Module.Queries)
 	request := codec.Inspection{Method: slices.Index(names, m.Export), Unmarshalers: true, Arg: message}
 	q := fsm.Query{Canister: m.Canister, Method: metadata.InspectExport, Arg: request.Encode()}
 	result, err := r.Explorer.Query(q, 0)

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
@@ -22,3 +23,14 @@ const ExamplesExport = "__lockstep_examples"
 
 // InspectExport is another such query. Its argument is a codec.Inspection. Releases up to 0.7 lack it.
 const InspectExport = "__lockstep_inspect"
+
+// isReserved reports whether the build has added an export for Lockstep's own use.
+func isReserved(export string) bool { return strings.HasPrefix(export, "__lockstep_") }
+
+// OwnMethods returns a module's exports without the reserved ones, sorted. A codec.Inspection has an index of this
+// list. The interface cannot stand in for it, since the user may give a partial one.
+func OwnMethods(exports ...[]string) []string {
+	all := slices.DeleteFunc(slices.Concat(exports...), isReserved)
+	slices.Sort(all)
+	return all
+}

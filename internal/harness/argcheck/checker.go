@@ -56,7 +56,7 @@ func New(wasm []byte) *Checker {
 	return c
 }
 
-// Check judges an argument of a method, given by its index among the sorted names of the interface. installArg is the
+// Check judges an argument of a method, given by its index in metadata.OwnMethods. installArg is the
 // argument of the constructor, which may configure the unmarshalers. A nil Checker returns Unknown.
 func (c *Checker) Check(installArg []byte, method int, arg []byte) Verdict {
 	if c == nil {

@@ -2,7 +2,6 @@ package dryrun
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/canister/program"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gonames"
@@ -23,7 +22,5 @@ func RemovalWarnings(old, next *program.Program) (warnings []string) {
 
 // methodsOf returns the sorted methods of p, without those that the build of a Go package adds for Lockstep.
 func methodsOf(p *program.Program) []string {
-	all := slices.Concat(p.Updates, p.Queries, p.CompositeQueries)
-	slices.Sort(all)
-	return slices.DeleteFunc(all, func(export string) bool { return strings.HasPrefix(export, "__lockstep_") })
+	return metadata.OwnMethods(p.Updates, p.Queries, p.CompositeQueries)
 }
