@@ -53,8 +53,12 @@ func (m *Module) checkArg(method string, arg []byte) argcheck.Verdict {
 	if len(m.jsonMethods[method].Unchecked(arg)) == 0 {
 		return argcheck.Accepted
 	}
+	if m.Installed && len(m.Interface.Init) > 0 { // m.Arg is not the argument that its constructor got
+		return argcheck.Unknown
+	}
+
 	names := metadata.OwnMethods(m.Updates, m.Queries)
-	return m.checker.Check(m.Arg, slices.Index(names, method), arg)
+	return m.checker.Check(argcheck.Setup{Arg: m.Arg, Variables: m.Variables}, slices.Index(names, method), arg)
 }
 
 // candidArg is like generatedArg, but may return a refused value, or an invalid json.RawMessage or json.Number.

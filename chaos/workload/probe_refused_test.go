@@ -72,3 +72,12 @@ func TestCallsWithoutAnAcceptedValueAreInJSON(t *testing.T) {
 		}
 	}
 }
+
+func TestCallsAfterAnUnknownConstructionAreInJSON(t *testing.T) {
+	m := percentModule(t, "(i32.const 0)")
+	m.Installed = true
+	m.Interface.Init = m.Interface.Methods["set"].Args
+	if arg := m.generatedArg("set", rand.New(rand.NewPCG(1, 1))); !codec.IsJSON(arg) {
+		t.Errorf("got %q, want JSON", arg)
+	}
+}

@@ -3,6 +3,7 @@ package argcheck
 import (
 	"bytes"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -30,6 +31,16 @@ const (
 
 var installTime = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
+// Setup has the inputs of an installation, which may configure the unmarshalers.
+type Setup struct {
+	Arg       []byte
+	Variables []fsm.Variable
+}
+
+func (s Setup) equal(other Setup) bool {
+	return bytes.Equal(s.Arg, other.Arg) && slices.Equal(s.Variables, other.Variables)
+}
+
 // Checker asks one module. It compiles the module at the first question. It has no Close, since the copies of a
 // workload.Module share it: the garbage collector frees its machine.
 type Checker struct {
@@ -40,9 +51,9 @@ type Checker struct {
 // installation holds the resources of a Checker.
 type installation struct {
 	wasm []byte
-	// tried is set after an attempt to install the module with arg.
+	// tried is set after an attempt to install the module with setup.
 	tried bool
-	arg   []byte
+	setup Setup
 
 	engine   *canister.Engine
 	machine  *fsm.Machine
@@ -56,18 +67,17 @@ func New(wasm []byte) *Checker {
 	return c
 }
 
-// Check judges an argument of a method, given by its index in metadata.OwnMethods. installArg is the
-// argument of the constructor, which may configure the unmarshalers. A nil Checker returns Unknown.
-func (c *Checker) Check(installArg []byte, method int, arg []byte) Verdict {
+// Check judges an argument of a method, given by its index in metadata.OwnMethods. A nil Checker returns Unknown.
+func (c *Checker) Check(setup Setup, method int, arg []byte) Verdict {
 	if c == nil {
 		return Unknown
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if !c.tried || !bytes.Equal(c.arg, installArg) {
+	if !c.tried || !c.setup.equal(setup) {
 		c.tried = true
-		c.arg = installArg
+		c.setup = setup
 		c.explorer, _ = c.install() // the run itself reports a host that cannot run the module
 	}
 	if c.explorer == nil {
@@ -102,7 +112,8 @@ func (in *installation) install() (_ *fsm.Explorer, err error) {
 	for i, m := range []fsm.Message{
 		fsm.Charter{Cluster: fsm.ClusterIdentity{1}, Rules: fsm.NewestRules}.Message().WithSecret([32]byte{1}),
 		{Kind: fsm.KindLimits, Arg: []byte(limits)},
-		{Kind: fsm.KindInstall, Canister: name, Module: in.wasm, Arg: in.arg},
+		{Kind: fsm.KindInstall, Canister: name, Module: in.wasm, Arg: in.setup.Arg,
+			Extra: &fsm.MessageExtra{Variables: in.setup.Variables}},
 	} {
 		round := &fsm.Round{Time: installTime.UnixNano(), Messages: []fsm.Message{m}}
 		if _, err := in.machine.ApplyRound(uint64(i+1), round); err != nil {

@@ -3,8 +3,8 @@
 //
 //	Candid argument ─▶ the query metadata.InspectExport, on a private installation ─▶ Verdict
 //
-// A search sends the same query, so both agree on which values count.
+// A search sends the same query, but in its current state and with more fuel. A Checker asks in the initial state.
 //
-// Unless the host fails, a Verdict depends only on the module, its install argument and the question. A Checker is
-// safe for concurrent use.
+// Unless the host fails, a Verdict depends only on the module, its Setup and the question. A simulation's process has
+// no Checker: it receives generated calls. A Checker is safe for concurrent use.
 package argcheck

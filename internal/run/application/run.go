@@ -118,11 +118,16 @@ func goPackagesOf(ctx context.Context, addresses, names []string) (packages []wo
 	return packages, nil
 }
 
+// tryArguments gives a.Modules their install arguments, which generating calls needs, and reports whether it could. In
+// a resumed cluster, --init may refer to canisters that are not known yet. runArguments reports other errors.
+func (a *App) tryArguments() bool {
+	principals := appproperty.Principals(slices.Sorted(slices.Values(namesOf(a.Modules))))
+	return a.giveArguments(a.Modules, principals) == nil
+}
+
 // probe makes the clients call every exported method with generated arguments.
 func (a *App) probe(c *chaos.RunConfig) error {
-	// In a resumed cluster, --init may refer to canisters that are not known yet. runArguments reports other errors.
-	principals := appproperty.Principals(slices.Sorted(slices.Values(namesOf(a.Modules))))
-	if slices.ContainsFunc(a.Modules, IsFSM) && a.giveArguments(a.Modules, principals) == nil {
+	if a.tryArguments() {
 		if err := a.dropBrokenGetters(); err != nil {
 			return err
 		}
@@ -168,6 +173,7 @@ func (a *App) playCorpus(ctx context.Context, c *chaos.RunConfig) error {
 // c.Needed.
 func (a *App) runWorkload(c *chaos.RunConfig) (w *workload.Workload, err error) {
 	if a.Calls != nil {
+		a.tryArguments()
 		load, err := workload.Draw("calls", a.Modules, a.Calls, c.Seed)
 		if err == nil {
 			w, c.Modules, err = load.Open("")
