@@ -85,6 +85,7 @@ func (m *Module) candidArg(method string, r *rand.Rand) []byte {
 type probe struct {
 	updates, queries []probed
 	random           *rand.Rand
+	seed             uint64
 }
 
 // probed is a method to call.
@@ -99,7 +100,7 @@ var ErrNothingToCall = errors.New("no method to call")
 // Probe returns a client's messages, generated from the modules' exports. They depend only on the modules, the seed and
 // the client. It returns ErrNothingToCall if the modules export no method.
 func Probe(modules []Module, seed uint64, client int) (Messages, error) {
-	p := &probe{random: rand.New(rand.NewPCG(seed, uint64(client)))}
+	p := &probe{random: rand.New(rand.NewPCG(seed, uint64(client))), seed: seed}
 	for _, m := range modules {
 		p.updates = append(p.updates, m.probed(m.Updates, false)...)
 		p.queries = append(p.queries, m.probed(m.Queries, true)...)
@@ -139,11 +140,25 @@ func (p *probe) Next() Message {
 	call := from[p.random.IntN(len(from))]
 	m := call.message
 	if call.module != nil {
-		m.Arg = call.module.generatedArg(m.Method, p.random)
+		m.Arg = p.typedArgument(call.module, m.Method)
 	} else {
 		m.Arg = p.argument()
 	}
 	return m
+}
+
+// checkedArgs is the number of a method's arguments, for all clients of a seed, about which the module is asked.
+const checkedArgs = 1024
+
+// typedArgument is like Module.generatedArg. The arguments that need a verdict recur, so that the checker soon
+// remembers them all, and does not limit a run's throughput.
+func (p *probe) typedArgument(m *Module, method string) []byte {
+	inJSON := m.jsonMethods[method]
+	arg := inJSON.Repair(m.candidArg(method, p.random))
+	if len(inJSON.Unchecked(arg)) == 0 {
+		return arg
+	}
+	return m.generatedArg(method, rand.New(rand.NewPCG(p.seed, p.random.Uint64N(checkedArgs))))
 }
 
 // argument returns up to 32 bytes: nothing, a number, a key=value pair or random bytes.

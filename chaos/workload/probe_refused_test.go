@@ -3,6 +3,7 @@ package workload
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/canister/candid"
@@ -79,5 +80,20 @@ func TestCallsAfterAnUnknownConstructionAreInJSON(t *testing.T) {
 	m.Interface.Init = m.Interface.Methods["set"].Args
 	if arg := m.generatedArg("set", rand.New(rand.NewPCG(1, 1))); !codec.IsJSON(arg) {
 		t.Errorf("got %q, want JSON", arg)
+	}
+}
+
+func TestClientsShareTheirCheckedArguments(t *testing.T) {
+	m := percentModule(t, "(i32.const 0)")
+	set := m.Interface.Methods["set"]
+	set.Args = slices.Repeat(set.Args, 8) // so that few arguments are equal by chance
+
+	distinct := map[string]bool{}
+	for client := range 2 * checkedArgs {
+		p := probe{random: rand.New(rand.NewPCG(1, uint64(client))), seed: 1}
+		distinct[string(p.typedArgument(m, "set"))] = true
+	}
+	if n := len(distinct); n < checkedArgs/2 || n > checkedArgs {
+		t.Errorf("got %d distinct arguments, want most of %d", n, checkedArgs)
 	}
 }

@@ -27,6 +27,8 @@ const (
 	name = "app"
 	// limits bound a constructor that gets a generated argument, and an unmarshaler that is slow for some texts.
 	limits = "InstallFuel=5000000000 Fuel=50000000"
+	// maxRemembered bounds the bytes of the questions whose verdicts are kept.
+	maxRemembered = 4 << 20
 )
 
 var installTime = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
@@ -46,6 +48,9 @@ func (s Setup) equal(other Setup) bool {
 type Checker struct {
 	mu sync.Mutex
 	*installation
+	// verdicts has those for the current setup, by their encoded questions. remembered is the size of these.
+	verdicts   map[string]Verdict
+	remembered int
 }
 
 // installation holds the resources of a Checker.
@@ -78,14 +83,31 @@ func (c *Checker) Check(setup Setup, method int, arg []byte) Verdict {
 	if !c.tried || !c.setup.equal(setup) {
 		c.tried = true
 		c.setup = setup
+		c.verdicts = map[string]Verdict{}
+		c.remembered = 0
 		c.explorer, _ = c.install() // the run itself reports a host that cannot run the module
 	}
+
+	request := codec.Inspection{Method: method, Unmarshalers: true, Arg: arg}
+	question := request.Encode()
+	if verdict, ok := c.verdicts[string(question)]; ok {
+		return verdict
+	}
+
+	verdict := c.ask(question)
+	if c.remembered+len(question) <= maxRemembered {
+		c.verdicts[string(question)] = verdict
+		c.remembered += len(question)
+	}
+	return verdict
+}
+
+func (c *Checker) ask(question []byte) Verdict {
 	if c.explorer == nil {
 		return Unknown
 	}
 
-	request := codec.Inspection{Method: method, Unmarshalers: true, Arg: arg}
-	result, err := c.explorer.Query(fsm.Query{Canister: name, Method: metadata.InspectExport, Arg: request.Encode()}, 0)
+	result, err := c.explorer.Query(fsm.Query{Canister: name, Method: metadata.InspectExport, Arg: question}, 0)
 	switch {
 	case err != nil:
 		c.explorer = nil

@@ -56,3 +56,15 @@ func TestVerdicts(t *testing.T) {
 		}
 	}
 }
+
+func TestVerdictsAreRememberedUpToABound(t *testing.T) {
+	c, setup := limitChecker(t), Setup{Arg: []byte{5}}
+	c.Check(setup, 0, []byte{1})
+	c.remembered = maxRemembered
+	c.Check(setup, 0, []byte{2})
+
+	c.explorer = nil
+	if c.Check(setup, 0, []byte{1}) != Accepted || c.Check(setup, 0, []byte{2}) != Unknown {
+		t.Errorf("got %v, want only the first verdict", c.verdicts)
+	}
+}

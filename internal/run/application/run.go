@@ -143,7 +143,9 @@ func (a *App) probe(c *chaos.RunConfig) error {
 		p, _ := workload.Probe(modules, seed, client) // it has succeeded for client 0
 		return p
 	}
-	_, err = workload.Probe(modules, seed, 0)
+
+	// The first calls may compile a module, to ask it about their values. That must precede the timed run.
+	_, err = workload.Draw("calls", modules, nil, seed)
 	return err
 }
 
