@@ -47,7 +47,8 @@ type Module struct {
 	// LeftOut has the methods of a Go package that the module does not offer, since no message can carry their types.
 	LeftOut []string `json:",omitempty"`
 	// SnapshotPair has the methods by which a Go package saves and restores its state. Generated calls leave them out,
-	// since Restore may trust its bytes.
+	// since Restore may trust its bytes. For a raft.FSM it has other methods that they leave out: the one that skips
+	// indexes, and getters that may write or that fail from the start.
 	SnapshotPair []string `json:",omitempty"`
 	// NeedGoValues has the methods of a Go package that expect its own types in an interface. JSON cannot make those,
 	// so generated calls leave them out too.

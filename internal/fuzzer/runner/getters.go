@@ -8,7 +8,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/canister/candid"
-	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
@@ -94,23 +93,13 @@ func (a *App) BrokenGettersNote() string {
 	return a.Name + " has getters that panic or block from the start, and are not called: " + strings.Join(names, ", ")
 }
 
-// isDoubtfulGetter reports whether a method is a getter that clients can call, but that generated calls leave out. It
-// writes or uses local data, so its reply may differ between correct replicas.
-func isDoubtfulGetter(m *workload.Module, export string) bool {
-	if !slices.Contains(m.SnapshotPair, export) {
-		return false
-	}
-	machine := gostate.FSMOf(m.Wasm)
-	return machine != nil && slices.Contains(machine.Getters, export)
-}
-
 // noteDoubtfulGetters names the doubtful getters of a, if a search has left them out.
 func (t *Target) noteDoubtfulGetters(r *Result, a *App) {
 	if r.Replays != nil || len(t.Config.Calls) > 0 {
 		return
 	}
-	for _, export := range a.SnapshotPair {
-		if isDoubtfulGetter(&a.Module, export) && !slices.Contains(a.BrokenGetters, export) {
+	for _, export := range gostate.DoubtfulGetters(a.Wasm) {
+		if !slices.Contains(a.BrokenGetters, export) {
 			r.addNote(wording.Format("%s gets no generated calls, since it writes or uses local data. To test it, "+
 				"name the calls with --call and --query.", wording.Method(sequence.MethodText(a.Name, export))))
 		}

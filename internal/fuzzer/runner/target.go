@@ -168,6 +168,7 @@ func (t *Target) newRelease(name string, m *workload.Module) *Release {
 func (t *Target) releaseWithCenters(name string, m *workload.Module, center func(export string) int) *Release {
 	set := m.Properties
 	r := &Release{Module: m, ByName: map[string]*Method{}, ignored: set.Ignored}
+	doubtful := gostate.DoubtfulGetters(m.Wasm)
 	for _, export := range slices.Concat(m.Updates, m.AllQueries(), set.Invariants, set.AtRest) {
 		if r.ByName[export] != nil {
 			continue
@@ -178,7 +179,7 @@ func (t *Target) releaseWithCenters(name string, m *workload.Module, center func
 			f.Described, f.Types = true, append([]*candid.Type{}, m.Interface.Methods[export].Args...)
 			f.Header = candid.Header(f.Types)
 		}
-		f.withheld = isDoubtfulGetter(m, export)
+		f.withheld = slices.Contains(doubtful, export)
 		r.ByName[export] = f
 		switch {
 		case slices.Contains(set.Invariants, export):

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/maphash"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -102,6 +103,18 @@ func CustomSections(module []byte) map[string][]byte {
 // FSMOf describes the raft.FSM from which a module was built. It returns nil for any other module.
 func FSMOf(module []byte) *metadata.FSM {
 	return metadata.ParseFSM(CustomSections(module)[metadata.FSMSection])
+}
+
+// DoubtfulGetters returns the getters of a raft.FSM that clients can call, but that generated calls leave out. They
+// write or use local data, so their replies may differ between correct replicas.
+func DoubtfulGetters(module []byte) []string {
+	sections := CustomSections(module)
+	machine := metadata.ParseFSM(sections[metadata.FSMSection])
+	if machine == nil {
+		return nil
+	}
+	withheld := strings.Fields(string(sections[program.PrivateSection+metadata.PairMetadata]))
+	return slices.DeleteFunc(withheld, func(export string) bool { return !slices.Contains(machine.Getters, export) })
 }
 
 // cutSized splits off the bytes that follow a length.

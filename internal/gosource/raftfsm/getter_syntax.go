@@ -82,6 +82,7 @@ func (w *writeFinder) changes(n ast.Node) bool {
 }
 
 func (w *writeFinder) callChanges(call *ast.CallExpr) bool {
+	// Release 0.7.0 does not resolve these two forms of a callee, so it offers a method that writes through them.
 	if _, isParenthesized := call.Fun.(*ast.ParenExpr); isParenthesized {
 		return false
 	}

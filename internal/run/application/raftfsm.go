@@ -1,6 +1,7 @@
 package application
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -14,10 +15,27 @@ import (
 // IsFSM reports whether m was built from a raft.FSM.
 func IsFSM(m workload.Module) bool { return gostate.FSMOf(m.Wasm) != nil }
 
+// warnOfDoubtfulGetters names the getters that generated calls leave out. A search has a note for them instead.
+func (a *App) warnOfDoubtfulGetters() {
+	if forSearch := a.sources != nil; forSearch {
+		return
+	}
+	for _, m := range a.Modules {
+		for _, export := range gostate.DoubtfulGetters(m.Wasm) {
+			a.Warn(m.Name + "." + cmp.Or(m.GoMethods[export], export) + " gets no generated calls, since it writes " +
+				"or uses local data: to test it, name the calls with --call and --query")
+		}
+	}
+}
+
 // dropBrokenGetters keeps generated calls away from the getters of a raft.FSM that panic or block in the initial state.
 func (a *App) dropBrokenGetters() error {
 	hasGetters := func(m workload.Module) bool { return IsFSM(m) && len(gostate.FSMOf(m.Wasm).Getters) > 0 }
 	generates := a.Spec.Workload == "" && len(a.Calls) == 0
+	if generates {
+		a.warnOfDoubtfulGetters()
+	}
+
 	canStart := a.state == nil || a.Stored != nil
 	if !generates || !canStart || !slices.ContainsFunc(a.Modules, hasGetters) {
 		return nil

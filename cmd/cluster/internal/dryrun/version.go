@@ -72,9 +72,8 @@ func (v *version) signature(method string) *candid.Method {
 // forClients returns those of the methods that are neither properties nor for snapshots.
 func (v *version) forClients(methods []string) []string {
 	others := slices.Concat(v.module.Properties.Invariants, v.module.Properties.AtRest, v.module.SnapshotPair)
-	if machine := gostate.FSMOf(v.module.Wasm); machine != nil { // its SnapshotPair has the getters that write
-		others = slices.DeleteFunc(others, func(name string) bool { return slices.Contains(machine.Getters, name) })
-	}
+	getters := gostate.DoubtfulGetters(v.module.Wasm)
+	others = slices.DeleteFunc(others, func(name string) bool { return slices.Contains(getters, name) })
 	return slices.DeleteFunc(slices.Clone(methods), func(name string) bool {
 		return v.signature(name) == nil || slices.Contains(others, name)
 	})
