@@ -202,9 +202,9 @@ func isField(v *types.Var, f metadata.Field) bool {
 	return declared == v.Origin()
 }
 
-// readers returns the queries and the properties.
-func (p *program) readers() (methods []*types.Func) {
-	for _, m := range p.methods {
+// readers returns the queries and the properties among all.
+func readers(all []method) (methods []*types.Func) {
+	for _, m := range all {
 		if m.kind != update {
 			methods = append(methods, m.fn)
 		}
@@ -214,7 +214,7 @@ func (p *program) readers() (methods []*types.Func) {
 
 // reachOfFSM returns the declarations that the machine may run, in the order of the source.
 func (s *source) reachOfFSM(p *program) []ast.Node {
-	code := s.fsmSource().Reach(append(s.fsm.Code(), p.readers()...)...)
+	code := s.fsmSource().Reach(append(s.fsm.Code(), readers(p.methods)...)...)
 	slices.SortFunc(code, func(a, b ast.Node) int { return cmp.Compare(a.Pos(), b.Pos()) })
 	return code
 }

@@ -36,8 +36,9 @@ func (s *source) appendDispatch(wasm []byte, covered []File) []byte {
 // coverableByFSM returns the part of covered that the constructor and the calls reach. A search cannot run the
 // server around a machine, and does not count the snapshots of twins.
 func (s *source) coverableByFSM(p *program, covered []File) (part []File) {
+	called := readers(slices.DeleteFunc(slices.Clone(p.methods), func(m method) bool { return m.isDoubtful }))
 	spans := map[string][]Block{}
-	for _, decl := range s.fsmSource().Reach(append(p.readers(), s.fsm.Constructor, s.fsm.Apply, s.fsm.ApplyBatch)...) {
+	for _, decl := range s.fsmSource().Reach(append(called, s.fsm.Constructor, s.fsm.Apply, s.fsm.ApplyBatch)...) {
 		name, start := s.coveredPlace(decl.Pos())
 		spans[name] = append(spans[name], Block{Start: start, End: start + int(decl.End()-decl.Pos())})
 	}

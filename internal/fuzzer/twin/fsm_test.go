@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 )
 
 var machineModule = moduleOf("testdata/machine")
@@ -150,4 +152,17 @@ func TestGetterThatWrites(t *testing.T) {
 
 	// The user's own call is judged like that of any query.
 	wantAll(t, replayMachine(t, machineChecker(t, "counts"), calls, sequence.ProblemSnapshots), "the reply of Visits")
+}
+
+func TestGetterThatWritesIsNotCoverable(t *testing.T) {
+	options := gobuild.Options{Cache: testcache.Builds(), Twins: true, Cover: true} // those of machineModule
+	built, err := gobuild.Build(t.Context(), "testdata/machine", options)
+	must(t, err)
+	for _, f := range built.Source {
+		for _, b := range f.Blocks {
+			if text := string(f.Text[b.Start:b.End]); strings.Contains(text, "increment(") {
+				t.Errorf("no generated call reaches %q", text)
+			}
+		}
+	}
 }
