@@ -44,6 +44,10 @@ func (w *Writer) unmarshaled(s *Shape, v candid.Raw) string {
 	}
 
 	w.doubt("a value of " + s.Name + " that its unmarshaler may refuse or change")
+	if text, ok := w.digits(s, v); ok {
+		return text
+	}
+
 	outer := w.within
 	w.within = s
 	defer func() { w.within = outer }()
@@ -70,6 +74,22 @@ func (w *Writer) unmarshaled(s *Shape, v candid.Raw) string {
 		w.result.Altered = true
 	}
 	return f.write(v)
+}
+
+// digits implements style.digits. They get quotes unless the unmarshaler may read a number.
+func (w *Writer) digits(s *Shape, v candid.Raw) (text string, ok bool) {
+	isInteger := func(r Ref) bool { return w.table.Shapes[r].Kind == Integer }
+	isName := func(constant string) bool { return !IsNumber(constant) }
+	isID := s.Underlying != nil && isInteger(*s.Underlying) && !slices.ContainsFunc(s.Constants, isName)
+	if t, _ := v.Encoded(); !w.style.digits || !isID || t == nil {
+		return "", false
+	}
+
+	text, ok = w.scalar(&w.table.Shapes[*s.Underlying], v)
+	if !slices.ContainsFunc(s.Inputs, isInteger) {
+		text = Literal(text)
+	}
+	return text, ok
 }
 
 func (w *Writer) pickForm(s *Shape, keepFactor float64) (chosen *form) {

@@ -53,6 +53,8 @@ type style struct {
 	omitsEmpty, zones bool
 	// likeliest gives each unmarshaler the form that it most likely accepts.
 	likeliest bool
+	// digits gives the unmarshaler of an integer without names its decimal digits.
+	digits bool
 	// freshPercent is the share of the free inputs that are generated anew.
 	freshPercent int
 }
@@ -66,6 +68,11 @@ const (
 // Translate returns the same values in JSON, as far as that has them.
 func (w *Writer) Translate(m *Method, message []byte) Argument {
 	return w.write(m, message, style{likeliest: true})
+}
+
+// TranslateIDs is like Translate, but takes an integer whose unmarshaler knows no names for an ID in decimal.
+func (w *Writer) TranslateIDs(m *Method, message []byte) Argument {
+	return w.write(m, message, style{likeliest: true, digits: true})
 }
 
 // Vary is like Translate, but mostly changes what only JSON can express.

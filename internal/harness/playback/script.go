@@ -82,7 +82,7 @@ func (s *Step) message(arg []byte) []byte {
 
 	// An unmarshaler may refuse an adapted value, and runs only for JSON. Asking the module, as the generator does,
 	// would compile it inside each simulation.
-	translated := clientjson.NewSmallWriter(0).Translate(s.inJSON, arg)
+	translated := clientjson.NewSmallWriter(0).TranslateIDs(s.inJSON, arg)
 	if translated.JSON != nil && !translated.Altered {
 		return translated.JSON
 	}
