@@ -35,6 +35,8 @@ type Program struct {
 	// ServerFields is empty unless the machine's creation was guessed.
 	ServerFields []metadata.ServerField
 
+	// NeverSnapshots is set if Snapshot or Persist certainly fails in every state.
+	NeverSnapshots bool
 	// PersistMayLock is set unless Persist certainly takes no lock.
 	PersistMayLock bool
 	// SkipsRestoreOnStart is set if the user's code sets raft's NoSnapshotRestoreOnStart.

@@ -54,8 +54,6 @@ type upgradeLedger struct {
 	// dropped has the names in //lockstep:drop that have matched, and noisy the places in which one version has
 	// differed from itself.
 	dropped, noisy []string
-	// oldDeclines is set once the old version has declined a snapshot, and oldSaves once it has tried to write one.
-	oldDeclines, oldSaves bool
 	// changedEffects has the fields of the warnings by effectDiffers.
 	changedEffects []string
 }
@@ -126,7 +124,7 @@ func (l *upgradeLedger) vacuity() []string {
 	case 2*s.Reached < s.Given:
 		reason = fmt.Sprintf("the search ended after %d of the old version's %s", s.Reached,
 			display.Count(uint64(s.Given), "recorded log"))
-	case l.hasOnlyLogs() && l.changedEffects != nil:
+	case l.changedEffects != nil:
 		reason = "old entries leave other values in " + listOf(l.changedEffects) +
 			", and no old snapshot shows whether they mean the same"
 	case l.hasOnlyLogs() && l.failOnRollback:

@@ -216,13 +216,12 @@ func (x *exchange) haveBothSaved() bool {
 	x.old.noteChanges(x.original)
 	x.new.noteChanges(x.replayed)
 
-	x.hasOnlyLog = x.declinesSnapshot(x.old, x.original)
-	x.ledger.noteOldSnapshot(x.hasOnlyLog)
+	x.hasOnlyLog = x.ledger.hasOnlyLogs() && x.original.isComplete() && x.original.saved() == nil
 
 	switch f := x.replayed.failure; {
 	case x.original.failure != nil && !x.hasOnlyLog:
 		x.loseTo(x.old, x.original.failure)
-	case x.hasOnlyLog && x.declinesSnapshot(x.new, x.replayed):
+	case x.hasOnlyLog && x.new.program.NeverSnapshots && x.replayed.isComplete():
 	case f.mayWaitForServer():
 		x.loseTo(x.new, f)
 	case f != nil:

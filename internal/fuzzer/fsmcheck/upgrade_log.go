@@ -1,7 +1,6 @@
 package fsmcheck
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
@@ -9,33 +8,16 @@ import (
 
 // An old version that writes no snapshots keeps its whole log, and that is all that the new version can meet.
 
-// declinesSnapshot reports whether the last snapshot of a run has failed on purpose, as that of a new machine does.
-// An empty snapshot does not count: raft would drop the log for it.
-func (x *exchange) declinesSnapshot(v *version, run *result) bool {
-	f := run.failure
-	switch {
-	case !run.isComplete() || run.saved() != nil || run.deniedEver != "":
-		return false
-	case f == nil: // excuseEmptyState has compared it
-		return true
-	case f.isRuntimeError, f.hasEnded, f.unsetField != "", f.method == "Release":
-		return false
-	}
-
-	if v.emptyFailure == nil {
-		v.emptyFailure = cmp.Or(x.runFrom(v, nil, 0, 0).failure, &failure{})
-	}
-	return f.method == v.emptyFailure.method && f.text == v.emptyFailure.text
-}
+// hasOnlyLogs reports whether the old version writes no snapshots. Only its source can show that: one that declines
+// them in every test may be waiting for a larger state, or for its server.
+func (l *upgradeLedger) hasOnlyLogs() bool { return l.program.NeverSnapshots }
 
 // judgeByLog replaces the stages of an exchange that need an old snapshot.
 func (x *exchange) judgeByLog(last upgradeStage) {
 	if x.loss() != nil || !x.replayed.isComplete() {
 		return
 	}
-	if x.ledger.hasOnlyLogs() { // else the other logs have snapshots, which decide this better
-		x.compareLiveStates()
-	}
+	x.compareLiveStates()
 
 	if x.new.hasProperties() {
 		if run := x.replayWithProperties(x.script.cut); run.failsProperty() {
@@ -82,17 +64,4 @@ func (x *exchange) compareLiveStates() {
 			x.add(x.differenceOf(effectDiffers, d).unusualIf(x.hasUntested(x.script)))
 		}
 	}
-}
-
-func (l *upgradeLedger) noteOldSnapshot(isDeclined bool) {
-	l.update(func() {
-		l.oldDeclines = l.oldDeclines || isDeclined
-		l.oldSaves = l.oldSaves || !isDeclined
-	})
-}
-
-// hasOnlyLogs reports whether the old version has declined each snapshot so far.
-func (l *upgradeLedger) hasOnlyLogs() (has bool) {
-	l.update(func() { has = l.oldDeclines && !l.oldSaves })
-	return has
 }

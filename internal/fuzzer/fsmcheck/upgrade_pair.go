@@ -28,8 +28,6 @@ type version struct {
 	name string
 	// stamps has the differences that it sees between the two versions' snapshots without any entry.
 	stamps []image.Difference
-	// emptyFailure is that of the snapshot of a new machine, once that is known.
-	emptyFailure *failure
 }
 
 func (p *pair) both() []*version { return []*version{p.old, p.new} }

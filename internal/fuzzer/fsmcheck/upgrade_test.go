@@ -95,14 +95,20 @@ var upgradeCases = []upgradeCase{
 	{name: "no data", old: "ignores-snapshots", new: "ignores-snapshots", word: "undecided", text: "restored no data"},
 	{name: "no old snapshots", old: "no-snapshots", new: "indexed+format+lends", text: "writes no snapshots"},
 	{name: "no snapshots at all", old: "nil-snapshots", new: "renamed+nil-snapshots", text: "writes no snapshots"},
+	{name: "late snapshots", old: "saves-late", new: "header+needs-header", word: "undecided", text: "restored no"},
 	{name: "no new snapshots", new: "no-snapshots", word: "undecided", text: "restored no data"},
 	{name: "no entries", oldLogs: []fsmcheck.Log{}, word: "undecided", text: "the old version has no entries"},
+}
+
+func neverSnapshots(traits string) bool {
+	return strings.Contains(traits, "no-snapshots") || strings.Contains(traits, "nil-snapshots")
 }
 
 func (c upgradeCase) setUp(t *testing.T) (*fsmcheck.Upgrade, *fsmcheck.Program, fsmcheck.Options) {
 	old, _ := toyRun(t, "library-"+c.old)
 	newer, o := toyRun(t, "library-"+c.new)
 	old.Kinds, newer.Kinds = libraryKinds[:3], libraryKinds
+	old.NeverSnapshots, newer.NeverSnapshots = neverSnapshots(c.old), neverSnapshots(c.new)
 	newer.Dropped = c.dropped
 	o.KeepGoing = true
 	o.Steps = 10
@@ -185,6 +191,20 @@ func TestSingleUpgrades(t *testing.T) {
 	} {
 		t.Run(c.name, c.checkOnce)
 	}
+}
+
+func TestADeclinedSnapshotHidesNoViolation(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	c := upgradeCase{old: "saves-books", new: "doubles", word: oneViolation, text: "Data.Total"}
+	u, newer, o := c.setUp(t)
+	declined, saved := logOf(putEmma), logOf(putEmma, putKim)
+	declined.Places = &fsmcheck.Places{Snapshot: 1, Persist: 1}
+	saved.Places = &fsmcheck.Places{Snapshot: 2, Persist: 2}
+
+	result, err := u.Replay(t.Context(), newer, []fsmcheck.Log{declined, saved}, o)
+	c.checkResult(t, check(t, result, err))
 }
 
 func TestLostLogsDoNotCountAgainstTheirCommands(t *testing.T) {

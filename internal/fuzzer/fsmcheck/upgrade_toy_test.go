@@ -208,7 +208,8 @@ const libraryHeader = "v2"
 
 func (m *library[B]) Snapshot() (raft.FSMSnapshot, error) {
 	switch {
-	case m.has("no-snapshots"):
+	case m.has("no-snapshots"), m.has("saves-late") && m.Data.Total < 10000,
+		m.has("saves-books") && len(m.Data.Books) < 2:
 		return nil, errors.New("snapshots are off")
 	case m.has("nil-snapshots"):
 		return nil, nil

@@ -7,6 +7,7 @@
 // Risks (risk.go) names what tests cannot show: methods that write the replicated fields (replicated.go) outside the
 // log (writer.go), and arguments of the constructor that entries depend on (identity.go).
 // ServerFields (serverfield.go) finds the fields that a guessed creation may lack.
+// NeverSnapshots (snapshot.go) finds a machine that keeps its whole log.
 //
 // # Invariants
 //

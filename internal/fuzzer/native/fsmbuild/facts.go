@@ -161,6 +161,9 @@ func (b *Built) findSnapshotFacts(in *gobuild.Inspection) {
 			b.Program.PersistMayLock = slices.ContainsFunc(in.Machines(), (*raftfsm.Machine).PersistLocks)
 		}
 	})
+	in.Try("the results of Snapshot", func() {
+		b.Program.NeverSnapshots = in.Result != nil && in.Result.NeverSnapshots()
+	})
 	b.Program.SkipsRestoreOnStart = skipsRestoreOnStart(in)
 
 	if failure := in.Source.Failure; failure != nil {
