@@ -156,8 +156,7 @@ func (l *upgradeLedger) allCaveats() []string {
 
 	s := l.stats
 	add(s.Lost > 0 && s.Lost < s.Judged, display.Count(uint64(s.Lost), "old log")+" could not be judged: "+l.firstLosses())
-	add(l.hasOnlyLogs(), "the old version writes no snapshots, so only the fields that both versions have were "+
-		"compared, and no rollback was tried")
+	add(l.hasOnlyLogs(), "the old version writes no snapshots, so no rollback was tried")
 	add(l.dropped != nil, "dropped by a directive: "+listOf(l.dropped))
 	add(l.noisy != nil, "not always compared between the versions, since one differs from itself there: "+listOf(l.noisy))
 	add(l.facts.HasFolder, "no start of the new version on the old one's disk was tried")
@@ -250,7 +249,7 @@ func (l *upgradeLedger) add(all []*mismatch, v *Violation) {
 
 	for _, m := range all {
 		l.known[m.key()] = true
-		if m.rule == effectDiffers && !m.isUnusual {
+		if m.changesEffect() {
 			l.changedEffects = appendNew(l.changedEffects, m.subject)
 		}
 	}
@@ -266,7 +265,7 @@ func (l *upgradeLedger) giveUp(m *mismatch, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unconfirmed[m.key()]++
-	if l.unconfirmed[m.key()] == 1 && m.isViolation {
+	if l.unconfirmed[m.key()] == 1 && (m.isViolation || m.changesEffect()) {
 		l.reasons = appendNew(l.reasons, reason)
 	}
 	if l.unconfirmed[m.key()] == maxUnconfirmed {

@@ -58,7 +58,9 @@ func (x *exchange) compareLiveStates() {
 
 	initial := image.SharedDifferences(x.portable(x.old.empty), x.portable(x.new.empty))
 	for _, d := range image.SharedDifferences(before, after) {
-		isInitial := slices.ContainsFunc(initial, func(other image.Difference) bool { return other.Path == d.Path })
+		isInitial := slices.ContainsFunc(initial, func(other image.Difference) bool {
+			return other.Path == d.Path && len(image.Distinct(other.Before, d.Before)) == 0
+		})
 		varies := slices.ContainsFunc(x.both(), func(v *version) bool { return v.own.has(d) || x.isNoise(v.name, d) })
 		if !isInitial && !varies && !x.isReencoded(d) {
 			x.add(x.differenceOf(effectDiffers, d).unusualIf(x.hasUntested(x.script)))

@@ -46,6 +46,9 @@ func (m *mismatch) unusualIf(is bool) *mismatch {
 
 func (m *mismatch) failsUpgrade() bool { return m.isViolation && m.rule.stage != inRollback }
 
+// changesEffect reports whether m is a warning that leaves the upgrade undecided.
+func (m *mismatch) changesEffect() bool { return m.rule == effectDiffers && !m.isUnusual }
+
 // name returns the name by which a directive accepts m.
 func (m *mismatch) name() accept.Finding {
 	if m.isUnusual {

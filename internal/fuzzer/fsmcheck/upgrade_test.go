@@ -186,6 +186,9 @@ func TestSingleUpgrades(t *testing.T) {
 		{name: "a log is refused", old: "no-snapshots", new: "refuses-all", word: oneViolation, text: "refuses an old"},
 		{name: "a log breaks a rule", old: "no-snapshots", new: "one-book", word: oneViolation, text: "OneBook"},
 		{name: "a log has another effect", old: "no-snapshots", new: "doubles", word: "undecided", text: "Data.Total"},
+		{name: "in a renamed field", old: "no-snapshots", new: "renamed+shouts", word: "undecided", text: "Title"},
+		{name: "after a denial", old: "no-snapshots", new: "doubles+denied", word: "undecided", text: "sandbox"},
+		{name: "a dropped field", old: "no-snapshots", new: "untitled", dropped: []string{"book.Title"}},
 		{name: "a log has a noisy effect", old: "no-snapshots+noisy", new: "noisy"},
 		{name: "no rollback", old: "no-snapshots", failOnRollback: true, word: "undecided", text: "rollback"},
 	} {

@@ -162,6 +162,13 @@ func (m *library[B]) put(key, row string, index uint64) error {
 		m.loans[key] = 0
 	}
 
+	if m.has("shouts") {
+		row = strings.ToUpper(row)
+	}
+	if m.has("denied") {
+		_ = os.WriteFile("outside", nil, 0o600)
+	}
+
 	var b B
 	if err := json.Unmarshal([]byte(row), &b); err != nil {
 		return err

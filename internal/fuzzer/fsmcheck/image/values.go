@@ -1,6 +1,7 @@
 package image
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -45,8 +46,8 @@ func EachValue(a, b *Image, visit func(Difference)) {
 	walk(Difference{Before: a, After: b})
 }
 
-// SharedDifferences returns the differences between the states of two programs, in the fields that both have with one
-// name and one form. A shared object is compared at its first path.
+// SharedDifferences returns the differences between the states of two programs. It leaves out the fields that only b
+// has, and those that only a has if they are empty or renamed. A shared object is compared at its first path.
 func SharedDifferences(a, b *Image) (found []Difference) {
 	seen := map[[2]*Image]bool{}
 	isEmpty := func(m *Image) bool { return m.Zero || m.Form > Quoted && len(m.Parts) == 0 }
@@ -58,19 +59,18 @@ func SharedDifferences(a, b *Image) (found []Difference) {
 		case a == nil || b == nil:
 			found = append(found, at)
 		case a.Unread || b.Unread || seen[[2]*Image{a, b}]:
-		case a.Form != b.Form:
-			if isEmpty(a) != isEmpty(b) {
-				found = append(found, at)
-			}
-		case a.Form <= Quoted:
+		case a.Form != b.Form && isEmpty(a) && isEmpty(b):
+		case a.Form <= Quoted && b.Form <= Quoted:
 			if a.Text != b.Text {
 				found = append(found, at)
 			}
+		case a.Form != b.Form:
+			found = append(found, at)
 		default:
 			seen[[2]*Image{a, b}] = true
 			pairParts(a, b, func(name string, before, after *Image) {
 				hasFields := a.Form == Record || a.is(named)
-				if hasFields && (before == nil || after == nil) {
+				if hasFields && (before == nil || after == nil && (isEmpty(before) || isInNewField(before, a, b))) {
 					return
 				}
 				below := at
@@ -82,6 +82,15 @@ func SharedDifferences(a, b *Image) (found []Difference) {
 	}
 	walk(Difference{Before: a, After: b})
 	return found
+}
+
+// isInNewField reports whether b has a value in a field that a lacks, or in a field of a struct there.
+func isInNewField(value, a, b *Image) bool {
+	inOld := partFinder(a)
+	isValue := func(p Part) bool { return p.Sum == value.Sum }
+	return slices.ContainsFunc(b.Parts, func(p Part) bool {
+		return inOld(0, p.Name) == nil && (isValue(p) || p.Form == Record && slices.ContainsFunc(p.Parts, isValue))
+	})
 }
 
 // partFinder returns a function that returns the part of m with a position or a name, or nil. m may be nil.
