@@ -22,7 +22,8 @@ const maxOccasions = 24
 
 // withoutPropertyWrites returns the result that play would have if the writes of properties were discarded.
 func (rn *runner) withoutPropertyWrites(how settings, play func(settings) *result) *result {
-	if callsProperties := how.judgesProperties || how.judgesCaptures; !callsProperties || !rn.hasProperties() {
+	callsProperties := (how.judgesProperties || how.judgesCaptures) && rn.hasProperties()
+	if !callsProperties || rn.isOverdue() {
 		return play(how)
 	}
 	playOnly := func(call propertyCall) *result {
@@ -31,26 +32,26 @@ func (rn *runner) withoutPropertyWrites(how settings, play func(settings) *resul
 		return play(with)
 	}
 
-	clean := playOnly(propertyCall{})
-	if rn.isOverdue() {
-		return clean
-	}
-
-	// Most properties only read, so one machine can serve all their calls.
+	// Most properties only read, so one machine can serve all their calls. This run is first, since it stops at a
+	// broken state on which a later call may hang.
 	shared := play(how)
+	wasLost := rn.forgetLoss() // unless a write has caused it, it recurs below
 	last := len(shared.occasions) - 1
-	switch {
-	case rn.forgetLoss(): // unless a write has caused it, it recurs below
-	case rn.isOverdue():
-		return clean
-	case shared.failsProperty():
-		if alone := playOnly(propertyCall{last, shared.failure.method}); alone.failsProperty() {
+	if !wasLost && shared.failsProperty() {
+		failed := propertyCall{last, shared.failure.method}
+		if alone := playOnly(failed); alone.failsProperty() {
 			return alone
 		}
 		if !play(how).failsProperty() { // the cause is chance, not a write, and the confirmation deals with that
 			return shared
 		}
-	default:
+	}
+
+	clean := playOnly(propertyCall{})
+	if rn.isOverdue() {
+		return clean
+	}
+	if !wasLost && !shared.failsProperty() {
 		changes := rn.changesBetween(clean, shared)
 		if changes == nil || containsAll(rn.changesBetween(clean, playOnly(propertyCall{})), changes) {
 			return clean

@@ -1,6 +1,7 @@
 package fsmcheck_test
 
 import (
+	"io"
 	"os"
 	"strings"
 	"testing"
@@ -40,6 +41,39 @@ func (m filedToy) Apply(l *raft.Log) any {
 func (m filedToy) InvariantShort() bool {
 	isShort := m.trait == "drains-file" || len(m.Data.Values["a"]) != 2
 	return os.Mkdir(m.path, 0o700) == nil && isShort
+}
+
+// staleToy is broken by a Restore after entries, and then hangs.
+type staleToy struct {
+	*toy
+	isStale bool
+}
+
+func (m *staleToy) Restore(r io.ReadCloser) error {
+	m.isStale = m.Data.Last > 0
+	return m.toy.Restore(r)
+}
+
+func (m *staleToy) Apply(l *raft.Log) any {
+	if m.isStale {
+		<-make(chan bool)
+	}
+	return m.toy.Apply(l)
+}
+
+func (m *staleToy) InvariantFresh() bool { return !m.isStale }
+
+func TestALaterHangHidesNoProperty(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	p, o := toyRun(t, "stale")
+	log := logOf("add a", "add a", "add a")
+	log.Places = &fsmcheck.Places{Snapshot: 2, Persist: 2, Lagging: 1}
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{log}, o)
+	if word, text := textOf(check(t, result, err)); word != "1 of invariant" {
+		t.Errorf("got %s:\n%s", word, text)
+	}
 }
 
 // The writes of a property neither cause a violation nor hide one, even one that a later entry ends.

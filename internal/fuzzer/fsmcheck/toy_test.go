@@ -96,6 +96,8 @@ func newToy(t *testing.T, trait string) raft.FSM {
 		return batchingToy{m}
 	case "invariant":
 		return ruledToy{m}
+	case "stale":
+		return &staleToy{toy: m}
 	case "hook-unset":
 		return &hookedToy{toy: m}
 	case "hook-lost":
