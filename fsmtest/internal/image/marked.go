@@ -38,7 +38,7 @@ func (r *rules) markOfField(t reflect.Type, f reflect.StructField) string {
 const maxMarkedParts = 100_000
 
 // noteMarked records in the survey that the walk has left out v, for an entry of Rule.Local or for its tag.
-func (w *walker) noteMarked(mark string, v reflect.Value) {
+func (w *walker) noteMarked(mark, fieldName string, v reflect.Value) {
 	if w.survey == nil && w.outer == nil {
 		return
 	}
@@ -52,8 +52,15 @@ func (w *walker) noteMarked(mark string, v reflect.Value) {
 		main.marked = w.newWalker(w.locks)
 		main.marked.outer = main
 	}
-	sum := main.marked.walkAs(v, w.layoutOf(v.Type())).Sum
-	main.survey.MarkedSum += Mix(hashOf(mark), sum)
+	value := main.marked.walkAs(v, w.layoutOf(v.Type()))
+	main.survey.MarkedSum += Mix(hashOf(mark), value.Sum)
+
+	if main.survey.MarkedSums == nil {
+		main.survey.MarkedSums = map[string]uint64{}
+	}
+	if !value.Zero {
+		main.survey.MarkedSums[mark+" "+fieldName] += value.Sum
+	}
 }
 
 // isPlain reports whether t is plain data: it leads to no function, channel, connection, database, or interface with

@@ -69,7 +69,7 @@ func (w *walker) walkRoot(v reflect.Value) *Image {
 func (w *walker) walk(v reflect.Value) *Image {
 	how := w.layoutOf(v.Type())
 	if how.mark != "" && w.outer == nil {
-		w.noteMarked(how.mark, v)
+		w.noteMarked(how.mark, "", v)
 		return nilImage
 	}
 	return w.walkAs(v, how)
@@ -290,7 +290,7 @@ func (w *walker) fields(v reflect.Value, how *layout) *Image {
 	}
 	for i := range how.marked {
 		f := &how.marked[i]
-		w.noteMarked(f.mark, open(v.Field(f.Index[0])))
+		w.noteMarked(f.mark, f.Name, open(v.Field(f.Index[0])))
 	}
 
 	parts := make([]Part, len(how.fields))

@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 )
 
 // A property may write, since a module discards its changes. A native machine cannot undo them, least of all on disk.
-// So a run that has called properties is never compared, and a property must fail as the only one of its run.
+// So a run that has called properties is never compared, and a property must fail as the only one of its run,
+// unless it only remembers values (property_memory.go).
 
 // propertyCall is the call of one property at a position in result.occasions. The zero value is no call.
 type propertyCall struct {
@@ -45,6 +45,10 @@ func (rn *runner) withoutPropertyWrites(how settings, play func(settings) *resul
 		if !play(how).failsProperty() { // the cause is chance, not a write, and the confirmation deals with that
 			return shared
 		}
+		if rn.failsByMemory(failed, how, play) {
+			return shared
+		}
+		rn.noteExcused(shared.failure)
 	}
 
 	clean := playOnly(propertyCall{})
@@ -80,7 +84,8 @@ func containsAll(list, items []string) bool {
 	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
 }
 
-// changesBetween names the respects in which two runs of one script differ. Local fields count too.
+// changesBetween names the respects in which a run differs from the run a, which has called no property. Local fields
+// and those that entries leave alone do not count: a property may keep counts or earlier values there.
 func (rn *runner) changesBetween(a, b *result) (changes []string) {
 	add := func(differs bool, respect string) {
 		if differs {
@@ -88,19 +93,18 @@ func (rn *runner) changesBetween(a, b *result) (changes []string) {
 		}
 	}
 	add(len(a.occasions) != len(b.occasions) || (a.failure == nil) != (b.failure == nil), "its failure")
-	add(a.marked != b.marked, "its local fields")
-	add(!sameContents(a.outcome, b.outcome), bytesArea)
-
 	for i := range a.answers {
 		add(a.answers[i] != nil && b.answers[i] != nil && a.answers[i].Sum != b.answers[i].Sum, answersArea)
 	}
-	for _, states := range [][2]*image.Image{{a.cut, b.cut}, {a.end, b.end}} {
-		if states[0] == nil || states[1] == nil {
-			continue
-		}
-		for _, d := range image.Distinct(states[0], states[1]) {
-			add(!rn.own.has(d), d.Kind)
-		}
+
+	places := appendNew(rn.changedPlaces(a.cut, b.cut), rn.changedPlaces(a.end, b.end)...)
+	if places == nil {
+		add(!sameContents(a.outcome, b.outcome), bytesArea)
+		return changes
+	}
+	ofEntries := appendNew(rn.changedPlaces(rn.empty, a.cut), rn.changedPlaces(rn.empty, a.end)...)
+	for _, place := range places {
+		add(overlaps(ofEntries, place), place)
 	}
 	return changes
 }
@@ -141,19 +145,24 @@ func (m *remote) callProperties(op protocol.Op) {
 	occasion := len(m.run.occasions)
 	m.run.occasions = append(m.run.occasions, op)
 
-	r := protocol.Request{Op: op}
-	only := m.run.settings.onlyProperty
-	if only != nil {
-		if only.name == "" || only.occasion != occasion {
-			return
-		}
-		r.Property = only.name
+	if w := m.run.settings.watch; w != nil {
+		w.visit(m, op, occasion)
+		return
 	}
 
-	if out := m.call(r); out.Error != "" {
-		panic(&failure{method: out.Property, text: out.Error})
-	}
-	if only != nil {
-		panic(&failure{text: "the run ends after its property"})
+	if only := m.run.settings.onlyProperty; only == nil {
+		m.callProperty(op, "")
+	} else if only.name != "" && only.occasion == occasion {
+		m.callProperty(op, only.name)
+		endRun()
 	}
 }
+
+// callProperty calls the property with a name, or all of a kind for "".
+func (m *remote) callProperty(op protocol.Op, name string) {
+	if out := m.call(protocol.Request{Op: op, Property: name}); out.Error != "" {
+		panic(&failure{method: out.Property, text: out.Error})
+	}
+}
+
+func endRun() { panic(&failure{text: "the run ends after its property"}) }

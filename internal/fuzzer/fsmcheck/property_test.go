@@ -43,6 +43,37 @@ func (m filedToy) InvariantShort() bool {
 	return os.Mkdir(m.path, 0o700) == nil && isShort
 }
 
+// rememberingToy has a property that writes beside the replicated state. Entries write there too.
+type rememberingToy struct {
+	*toy
+	last    int `lockstep:"-"`
+	applied int `lockstep:"-"`
+}
+
+func (m *rememberingToy) Apply(l *raft.Log) any {
+	m.applied++
+	return m.toy.Apply(l)
+}
+
+func (m *rememberingToy) Restore(r io.ReadCloser) error {
+	err := m.toy.Restore(r)
+	m.last, m.applied = len(m.Data.Values["a"]), len(m.Data.Values["a"])
+	return err
+}
+
+func (m *rememberingToy) InvariantSteps() bool {
+	before, now := m.last, len(m.Data.Values["a"])
+	m.last = now
+	switch m.trait {
+	case "remembers-and-fails":
+		return before != 2 || now != 3
+	case "drains-local": // it can be repeated
+		defer func() { m.applied = 0 }()
+		return m.applied == 0 || m.applied == now
+	}
+	return now-before <= 1 // it needs its earlier calls
+}
+
 // staleToy is broken by a Restore after entries, and then hangs.
 type staleToy struct {
 	*toy
@@ -81,6 +112,9 @@ func TestPropertiesThatWrite(t *testing.T) {
 	for _, c := range []struct{ trait, word, text string }{
 		{"drains", "held", "a property seems to write"},
 		{"drains-and-fails", "1 of invariant", "InvariantShort failed"},
+		{"drains-local", "held", "only after earlier calls of properties, InvariantSteps failed"},
+		{"remembers", "held", ""},
+		{"remembers-and-fails", "1 of invariant", "InvariantSteps failed"},
 		{"drains-file", "held", "a property seems to write"},
 		{"drains-file-and-fails", "1 of invariant", "InvariantShort failed"},
 	} {

@@ -240,13 +240,21 @@ func (m *remote) capture() *image.Image {
 		m.callProperties(protocol.Invariants)
 		m.callProperties(protocol.AtRest)
 	}
+	return m.readState()
+}
+
+func (m *remote) readState() *image.Image {
 	state := m.call(protocol.Request{Op: protocol.Capture}).State
 
 	var surveys []image.Survey
 	_ = json.Unmarshal(state.Surveys, &surveys) // the same build has written it
 	m.run.marked = 0
+	m.run.local = map[string]uint64{}
 	for _, survey := range surveys {
 		m.run.marked = image.Mix(m.run.marked, survey.MarkedSum)
+		for name, sum := range survey.MarkedSums {
+			m.run.local[name] += sum
+		}
 		mergeSurvey(&m.runner.survey, survey)
 	}
 	if m.files != nil && !maps.Equal(m.files, image.PlainFiles([]string{m.runner.folder()})) {

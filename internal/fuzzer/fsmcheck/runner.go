@@ -37,6 +37,8 @@ type runner struct {
 	facts protocol.Machine
 	empty *image.Image
 	own   ownValues
+	// emptyLocal is the result.local of that state.
+	emptyLocal map[string]uint64
 	// survey sums up the machines so far. Its field Files is set once entries have changed a plain file.
 	survey image.Survey
 	// changesMemory is set once entries have changed memory or a database.
@@ -106,6 +108,8 @@ type settings struct {
 	judgesProperties, judgesCaptures bool
 	// onlyProperty, unless it is nil, is the one call of a property that the run makes. The run ends there.
 	onlyProperty *propertyCall
+	// watch, unless it is nil, decides which properties are called.
+	watch *writeWatch
 	// watchesFiles looks for plain files that the entries change.
 	watchesFiles bool
 	// view is that of AppendedAt.
@@ -150,8 +154,9 @@ type result struct {
 	newest, savedAt time.Time
 	// applied describes each entry, by its index.
 	applied map[uint64]application
-	// marked is a hash of the fields that directives leave out.
+	// marked is a hash of the fields that directives leave out, and local has one for each of them.
 	marked uint64
+	local  map[string]uint64
 	// denied is an action that the sandbox has denied during a method of the machine, and deniedEver one at any time.
 	denied, deniedEver string
 }

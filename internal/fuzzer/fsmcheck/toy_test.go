@@ -96,6 +96,8 @@ func newToy(t *testing.T, trait string) raft.FSM {
 		return batchingToy{m}
 	case "invariant":
 		return ruledToy{m}
+	case "remembers", "remembers-and-fails", "drains-local":
+		return &rememberingToy{toy: m}
 	case "stale":
 		return &staleToy{toy: m}
 	case "hook-unset":

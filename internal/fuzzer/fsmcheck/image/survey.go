@@ -33,6 +33,8 @@ type Survey struct {
 	// those with the tag lockstep:"-". If it differs, two machines' snapshots may differ for a declared reason.
 	Marked    []string
 	MarkedSum uint64
+	// MarkedSums has such a hash for each of those fields and types that is not zero.
+	MarkedSums map[string]uint64
 
 	// stores has the skipped types of databases' packages, until the walk has ended.
 	stores []reflect.Type
