@@ -234,6 +234,7 @@ func TestVerdicts(t *testing.T) {
 		"Restore fails":      {judged: "cannot-restore", nodes: one, verdict: "1 failure", text: "for a's snapshot 30"},
 		"Apply panics":       {judged: "panics", nodes: two, verdict: "1 failure", text: "panics at entry 33"},
 		"Apply exits":        {judged: "exits", nodes: []node{early}, verdict: "1 failure", text: "process at entry 33"},
+		"one replay for all": {judged: "only-reads", nodes: one, verdict: "passed"},
 		"a property writes":  {judged: "drains", nodes: one, verdict: "passed"},
 		"that hides nothing": {judged: "drains-and-fails", nodes: one, verdict: "1 failure", text: "InvariantSmall"},
 		"an invariant fails": {judged: "invariant", nodes: one, verdict: "1 failure", text: "InvariantSmall"},

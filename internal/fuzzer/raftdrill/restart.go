@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/raftfolder"
 )
@@ -69,13 +70,49 @@ func (d *drill) restart(n *raftfolder.Node, s *raftfolder.Snapshot) error {
 			return err
 		}
 
-		unjudged = m.facts.Invariants[1:]
-		return m.judgeInvariant(m.facts.Invariants[0])
+		if len(m.facts.Invariants) == 1 {
+			return m.judgeInvariant(m.facts.Invariants[0])
+		}
+		if !m.invariantsHoldTogether() {
+			unjudged = m.facts.Invariants
+		}
+		return nil
 	})
 	if err != nil {
 		return err
 	}
 	return d.judgeSeparately(n, unjudged)
+}
+
+// invariantsHoldTogether calls all invariants, and reports whether they hold without a change that can be read.
+func (m *machine) invariantsHoldTogether() bool {
+	before, err := m.stateSum()
+	if err != nil {
+		return false
+	}
+	if _, err := m.call(protocol.Request{Op: protocol.Invariants}); err != nil {
+		return false
+	}
+	after, err := m.stateSum()
+	return err == nil && after == before
+}
+
+// stateSum returns a hash of the state, or 0 if that cannot be read. Unlike capture, it adds nothing to the result.
+func (m *machine) stateSum() (uint64, error) {
+	if m.tooLarge != "" {
+		return 0, nil
+	}
+	out, err := m.call(protocol.Request{Op: protocol.Capture})
+	if err != nil || out.State == nil {
+		return 0, err
+	}
+
+	memory, errMemory := image.Decode(out.State.Image)
+	variables, errVariables := image.Decode(out.State.Variables)
+	if err := cmp.Or(errMemory, errVariables); err != nil {
+		return 0, err
+	}
+	return image.Mix(memory.Sum, variables.Sum), nil
 }
 
 // judgeSeparately restarts a node once for each of the named invariants, since one may change what the next reads.

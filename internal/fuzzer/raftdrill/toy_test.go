@@ -67,6 +67,8 @@ func newToy(t *testing.T, trait, name string) raft.FSM {
 		return batchingToy{m}
 	case "drains", "drains-and-fails":
 		return drainingToy{m}
+	case "only-reads":
+		return readingToy{m}
 	case "members":
 		return configuredToy{m}
 	case "file":
@@ -216,6 +218,18 @@ func (m drainingToy) InvariantSmall() bool {
 	wantsNone := m.trait == "drains-and-fails"
 	return wantsNone == (len(m.Data.Counts) == 0)
 }
+
+// readingToy has invariants that leave the state alone, and hold only if they share a process.
+type readingToy struct{ *toy }
+
+var hasCalledFirst bool
+
+func (readingToy) InvariantFirst() bool {
+	hasCalledFirst = true
+	return true
+}
+
+func (readingToy) InvariantSecond() bool { return hasCalledFirst }
 
 type toySnapshot []byte
 
