@@ -139,11 +139,15 @@ func (s *source) describeOtherFSMs(t *metadata.Twins, p *program) {
 		t.OtherFSMs = append(t.OtherFSMs, m.Name())
 	}
 
-	t.Outline = machines[0].NativeAdvice()
-	for _, m := range p.methods {
-		if m.kind == update && machines[0].IsProposer(m.fn) {
-			t.Proposers = append(t.Proposers, m.name)
+	if failure := recovered(func() {
+		for _, m := range p.methods {
+			if m.kind == update && machines[0].IsProposer(m.fn) {
+				t.Proposers = append(t.Proposers, m.name)
+			}
 		}
+		t.Outline = machines[0].NativeAdvice()
+	}); failure != nil {
+		s.warn(machines[0].Type.Obj().Pos(), "the analysis of the machine's server has failed (%v)", failure)
 	}
 }
 
