@@ -12,9 +12,9 @@
 //	path.go     finds the fields through which a function reaches a value
 //	field.go    WrittenFields: the fields of its receiver that a method writes
 //	argument.go Tracker: where a constructor keeps an argument, and what a method does with it
+//	value.go    follows such a value through one function
 //	stores.go   Fields: where a field gets its values
 //	nil.go      NilUses: where the value of a field panics if it is nil
-//	value.go    follows such a value through one function
 //
 // # Answers
 //

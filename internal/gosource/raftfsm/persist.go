@@ -22,8 +22,8 @@ func (m *Machine) PersistLocks() bool {
 
 	for _, lock := range s.Within(slices.Concat(creation, code)).Sites(effects.Locks, code...) {
 		endsEarly := func(decl ast.Node) bool { return gosource.Has(decl, lock.Pos) && s.leaksUnlocked(decl) }
-		isRafts := lock.Callee != nil && lock.Callee.Pkg() == m.log.Obj().Pkg() // it has no lock of the machine's
-		if !isRafts && !slices.ContainsFunc(code, endsEarly) {
+		isOfRaft := lock.Callee != nil && lock.Callee.Pkg() == m.log.Obj().Pkg() // it has no lock of the machine's
+		if !isOfRaft && !slices.ContainsFunc(code, endsEarly) {
 			return true
 		}
 	}

@@ -29,8 +29,8 @@ func (m *Machine) proposes(o types.Object) bool {
 	raft := m.log.Obj().Pkg()
 	if fn, ok := o.(*types.Func); ok && !gotypes.IsAbstract(fn) {
 		receiver := fn.Signature().Recv()
-		isRafts := receiver != nil && gotypes.IsNamed(gotypes.WithoutPointer(receiver.Type()), raft.Path(), "Raft")
-		return isRafts && (fn.Name() == "Apply" || fn.Name() == "ApplyLog")
+		isOfRaft := receiver != nil && gotypes.IsNamed(gotypes.WithoutPointer(receiver.Type()), raft.Path(), "Raft")
+		return isOfRaft && (fn.Name() == "Apply" || fn.Name() == "ApplyLog")
 	}
 
 	signature, ok := o.Type().Underlying().(*types.Signature)

@@ -35,7 +35,7 @@ func (m *Machine) ServerFields() (found []metadata.ServerField) {
 				continue
 			}
 			path := append(slices.Clip(outer), f)
-			if w.isServers(path) {
+			if w.isServerField(path) {
 				found = append(found, w.describe(path))
 			}
 			if len(path) < maxFieldDepth {
@@ -120,8 +120,8 @@ func (m *Machine) isLikeGetter(fn *types.Func) bool {
 	return len(others) == 0 && !isHandle
 }
 
-// isServers reports whether the last field of a path belongs into ServerFields.
-func (w *wiring) isServers(path []*types.Var) bool {
+// isServerField reports whether the last field of a path belongs into ServerFields.
+func (w *wiring) isServerField(path []*types.Var) bool {
 	field := path[len(path)-1]
 	switch field.Type().Underlying().(type) {
 	case *types.Basic, *types.Struct, *types.Array:
@@ -152,8 +152,8 @@ func (w *wiring) serverSets(field *types.Var, copies ...*types.Var) bool {
 
 	// No source shows what an importer sets. Only a hook or a library's object is taken for its part.
 	named, _ := gotypes.WithoutPointer(field.Type()).(*types.Named)
-	isLibrarys := gotypes.IsPointer(field.Type()) && named != nil && !w.source.Owns(named.Obj().Pkg())
-	isHook := gotypes.Is[*types.Signature](field.Type()) || types.IsInterface(field.Type()) || isLibrarys
+	isFromLibrary := gotypes.IsPointer(field.Type()) && named != nil && !w.source.Owns(named.Obj().Pkg())
+	isHook := gotypes.Is[*types.Signature](field.Type()) || types.IsInterface(field.Type()) || isFromLibrary
 	isOpen := field.Exported() && (w.hasUnseenServer || copies != nil)
 	if isHook && isOpen && w.assignmentsIn(slices.Concat(w.methods...), field) == nil {
 		return true
