@@ -57,15 +57,17 @@ func TestAFieldThatTheServerSets(t *testing.T) {
 
 	for _, c := range []struct {
 		name, trait, word, text string
-		upgrades                bool
+		upgrades, failOnPanics  bool
 	}{
 		{name: "left nil", trait: "hook-unset", word: "held", text: "guessed, and left hook nil"},
 		{name: "in an upgrade", trait: "hook-unset", upgrades: true, word: "held", text: "guessed, and left hook nil"},
+		{name: "--fail-on traps", trait: "hook-unset", failOnPanics: true, word: "1 of traps", text: "left hook nil"},
 		{name: "made nil", trait: "hook-lost", word: "1 of snapshots", text: "StoreConfiguration failed"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p, o := toyRun(t, c.trait)
 			p.ServerFields = []metadata.ServerField{{Path: "hook", Uses: []metadata.NilUse{use}}}
+			o.FailOnPanics = c.failOnPanics
 			replay := fsmcheck.Replay
 			log.Places = &fsmcheck.Places{Snapshot: 1, Persist: 1}
 			if c.upgrades {
