@@ -28,8 +28,8 @@ const (
 )
 
 // NilUses returns the operations that would panic if a field were nil. It follows the value through variables, calls,
-// results, closures and other fields, but not through collections and channels. A test for nil protects the
-// uses in its own function.
+// results, closures, other fields and local slices, but not through other collections and channels. A test for nil
+// protects the uses in its own function.
 func (f *Fields) NilUses(field *types.Var) []NilUse {
 	w := &nilWalk{Fields: f, isInterface: types.IsInterface(field.Type()), seen: map[nilVisit]bool{}}
 	w.followField(field)
@@ -80,12 +80,14 @@ func (w *nilWalk) followField(field *types.Var) {
 	}
 }
 
-// followVariable follows the values that are read from an address.
+// followVariable follows the values that are read from an address, or from the elements of a slice.
 func (w *nilWalk) followVariable(address ssa.Value, chain callChain) {
 	for _, user := range w.usersOf(address, chain) {
 		switch user := user.(type) {
 		case *ssa.UnOp:
 			w.follow(user, chain)
+		case *ssa.Slice, *ssa.IndexAddr:
+			w.followVariable(user.(ssa.Value), chain)
 		case *ssa.MakeClosure:
 			w.followVariable(capturedAs(user, address), callChain{})
 		}
@@ -117,6 +119,8 @@ func (w *nilWalk) follow(v ssa.Value, chain callChain) {
 		case *ssa.Store:
 			if field := selectedBy(user.Addr); user.Val == v && field != nil {
 				w.followField(field)
+			} else if element, ok := user.Addr.(*ssa.IndexAddr); ok && user.Val == v {
+				w.followVariable(element.X, chain)
 			} else if user.Val == v {
 				w.followVariable(user.Addr, chain)
 			}

@@ -41,6 +41,7 @@ func TestServerFields(t *testing.T) {
 		{name: "a result", apply: "t.get()() /*1*/", more: "func (t *T) get() func() { return t.hook }", excused: true},
 		{name: "a receiver", apply: "t.peer.add() /*2*/", more: "func (p *peer) add() { p.n++ /*1*/ }", excused: true},
 		{name: "another struct", apply: "j := &struct{ f func() }{t.hook}\nj.f() /*1*/", excused: true},
+		{name: "a slice", apply: "for _, f := range []func(){t.hook} {\nf() /*1*/ }", excused: true},
 		{name: "a library", apply: "t.log.Print() /*1*/", excused: true},
 		{name: "defer", apply: "defer t.hook()\nreturn 1 /*1*/", excused: true},
 		{name: "a map", apply: "t.seen[0]++ /*1*/", panic: "assignment to entry in nil map", excused: true},
