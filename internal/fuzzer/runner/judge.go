@@ -304,7 +304,11 @@ func (r *Runner) observe(x *fsm.Execution, from *Flight) {
 		return
 	}
 	if o.Status == canister.Trapped && from.update != nil {
-		r.Stats.Centers[from.center].panicked++
+		count := &r.Stats.Centers[from.center]
+		count.panicked++
+		if count.unsetField == "" {
+			count.unsetField = r.UnsetField(c.Name, &fsm.Result{Status: fsm.StatusTrapped, Text: o.Text})
+		}
 	}
 	if o.Status == canister.Trapped || o.Fuel > c.Fuel/2 {
 		at := site{text: place(c.Name, x, from.Canister+"."+from.method),

@@ -125,7 +125,11 @@ func (n *NamedCounts) countsKinds() bool { return n.byBranch || !n.decoded }
 
 // recordingAdvice does not end in the command, since a period may follow.
 func (c *CanisterResult) recordingAdvice() string {
-	return "Run `cluster fuzz --module " + cmp.Or(c.moduleFlags, "DIR") +
+	unset := ""
+	if apply := c.applyCounts(); apply != nil && apply.unsetField != "" {
+		unset = display.OneLine(metadata.UnsetAdvice(apply.unsetField)) + " "
+	}
+	return unset + "Run `cluster fuzz --module " + cmp.Or(c.moduleFlags, "DIR") +
 		" --corpus corpus -- go test ./...` to record valid entries"
 }
 
@@ -153,6 +157,9 @@ func (a *App) addEntryNotes(r *Result, c *CanisterResult) {
 	if apply.panicked > 0 {
 		r.fsmGaps = append(r.fsmGaps, wording.Format("%s panicked or blocked in %s, which would stop your replicas",
 			c.applyTitle(), display.Count(apply.panicked, "call")))
+	}
+	if apply.unsetField != "" {
+		r.fsmGaps = append(r.fsmGaps, wording.Verbatim(metadata.UnsetCaveat(apply.unsetField)).Escaped())
 	}
 	if apply.excused > 0 {
 		r.addNote(wording.Format("%s panicked in %s whose entries were probably invalid.",

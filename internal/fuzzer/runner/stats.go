@@ -32,7 +32,7 @@ type Counts struct {
 	attempts   attempts
 	bypassed   uint64 // the part of Unknown that one runner has left out after slow states
 	unanswered bool   // the last check of a property got no answer
-	unsetField string // a result of Runner.UnsetField for a property
+	unsetField string // a result of Runner.UnsetField
 	slow       bool   // a check of the property ran out of fuel or was cut short
 	outOfTime  bool   // the clock ended before the timers could make the property true
 	decoded    bool   // bytes that Lockstep has not encoded were a command (see decoded.go)

@@ -286,7 +286,7 @@ func (v programVerdict) whyNoRestores() string {
 	case v.isFSM && v.unreadable != "":
 		return fmt.Sprintf("%s compared only the replies of %s: %s", flag, v.Name, v.unreadable)
 	case v.replay && v.tooSlow == 0:
-	case v.restores == 0:
+	case v.restores == 0, v.unset != nil && !v.retention.changed && !v.retention.kept:
 		return fmt.Sprintf("%s judged nothing: no snapshot of %s was restored after an update", flag, v.Name)
 	case v.callsAfterRestore == 0:
 		return fmt.Sprintf("%s judged nothing: no call of %s ran after a Restore", flag, v.Name)
