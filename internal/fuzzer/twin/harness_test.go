@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	hooks "github.com/lockstep-raft/lockstep/internal/guest/twin"
 )
 
 const mixedDir = "testdata/mixed"
@@ -71,7 +72,26 @@ func checkerOf(t testing.TB, target *runner.Target) *Checker {
 	c, err := programs[0].NewChecker(engine)
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Close()) })
+	reuseTwins(t, c)
 	return c
+}
+
+// idleTwins has the reinstalled machines of checkers that have ended, by module and argument.
+var idleTwins sync.Map
+
+// reuseTwins gives c the reinstalled machines of an earlier checker of its program, as if it went on with the same
+// search. Installing them takes longer than most tests. Each use of a twin begins by restoring its initial state.
+func reuseTwins(t testing.TB, c *Checker) {
+	key := fmt.Sprint(c.app.Hash, c.app.Arg, c.app.Limits)
+	if idle, ok := idleTwins.LoadAndDelete(key); ok {
+		c.reinstalled = idle.(map[hooks.Settings]*machine)
+	}
+
+	t.Cleanup(func() {
+		if _, hasOthers := idleTwins.LoadOrStore(key, c.reinstalled); !hasOthers {
+			c.reinstalled = nil
+		}
+	})
 }
 
 // traceOf parses steps such as `put ("a"); wait 1h; range`.
