@@ -54,7 +54,7 @@ func TestRaftsContract(t *testing.T) {
 		{"batch-statistics", "held", "how ApplyBatch gets its entries, in shelf.batches"},
 
 		{"counts-restores", "held", "//lockstep:local shelf.restores"},
-		{"small-only", "1 of snapshots", "{41 Apply("},
+		{"small-only", "1 of snapshots", "{13 Apply("},
 		{"small-or-exit", "1 of snapshots", "Restore failed: it ended the process"},
 		{"small-by-rule", "1 of invariant", "InvariantFits failed"},
 

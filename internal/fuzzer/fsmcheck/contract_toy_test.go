@@ -122,7 +122,12 @@ func (s *shelf) Item(key string) *item {
 
 func (s *shelf) Count() int { return len(s.Data.Items) }
 
-func (s *shelf) InvariantFits() bool { return s.trait != "small-by-rule" || len(s.Data.Items) <= 40 }
+// smallShelf is more items than the logs have keys, so only a grown log exceeds it.
+const smallShelf = 12
+
+func (s *shelf) InvariantFits() bool {
+	return s.trait != "small-by-rule" || len(s.Data.Items) <= smallShelf
+}
 
 type shelfSnapshot struct {
 	*shelf
@@ -193,10 +198,10 @@ func (s *shelf) Restore(r io.ReadCloser) error {
 	if s.trait == "counts-restores" {
 		s.restores++
 	}
-	if s.trait == "small-or-exit" && len(s.Data.Items) > 40 {
+	if s.trait == "small-or-exit" && len(s.Data.Items) > smallShelf {
 		os.Exit(1)
 	}
-	if s.trait == "small-only" && len(s.Data.Items) > 40 {
+	if s.trait == "small-only" && len(s.Data.Items) > smallShelf {
 		maps.DeleteFunc(s.Data.Items, func(string, *item) bool { return true })
 	}
 	return err

@@ -26,6 +26,12 @@ func logOf(commands ...string) fsmcheck.Log {
 
 var recorded = []fsmcheck.Log{logOf("add a", "add b", "delete a", "own b"), logOf("add a", "add a", "freeze")}
 
+// recordedSteps ends a search after those logs, which meet every trial.
+const recordedSteps = 7
+
+// mixedTraits are those whose search goes on with mixes: a pass, a violation, a warning, and what needs other logs.
+var mixedTraits = []string{"correct", "loses-field", "live-with-index", "panics", "exits", "invariant"}
+
 // toyRun returns the arguments for judging the toy with a trait.
 func toyRun(t *testing.T, trait string) (*fsmcheck.Program, fsmcheck.Options) {
 	t.Helper()
@@ -114,6 +120,9 @@ func TestVerdicts(t *testing.T) {
 			}
 			p, o := toyRun(t, c.trait)
 			o.KeepGoing = true
+			if !slices.Contains(mixedTraits, c.trait) {
+				o.Steps = recordedSteps
+			}
 			result, err := fsmcheck.Search(t.Context(), p, recorded, o)
 			word, text := textOf(check(t, result, err))
 			if word != c.word || !strings.Contains(text, c.text) {

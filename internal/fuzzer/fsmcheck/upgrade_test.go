@@ -111,7 +111,10 @@ func (c upgradeCase) setUp(t *testing.T) (*fsmcheck.Upgrade, *fsmcheck.Program, 
 	old.NeverSnapshots, newer.NeverSnapshots = neverSnapshots(c.old), neverSnapshots(c.new)
 	newer.Dropped = c.dropped
 	o.KeepGoing = true
-	o.Steps = 10
+	o.Steps = 5 // the usual old log
+	if c.generates || c.word == "" {
+		o.Steps = 10
+	}
 
 	u := &fsmcheck.Upgrade{Old: old, OldLogs: oldLogs, FailOnRollback: c.failOnRollback}
 	if c.oldLogs != nil {
