@@ -26,6 +26,8 @@ type checkRow struct {
 	methods []string
 
 	want string
+	// isEndless is set if its calls never end. Only then does the search need endlessSteps.
+	isEndless bool
 }
 
 // checkRows are the three programs that each check must tell apart.
@@ -36,6 +38,10 @@ type checkRows struct {
 }
 
 func wat(want string, parts ...string) checkRow { return checkRow{wat: parts, want: want} }
+
+func endlessWat(want string, parts ...string) checkRow {
+	return checkRow{wat: append([]string{callsForever}, parts...), want: want, isEndless: true}
+}
 
 func updateWith(body string) string {
 	return `(func (export "canister_update f") ` + body + ` (call $ok))`
@@ -61,9 +67,9 @@ var checkTable = map[sequence.Problem]checkRows{
 		broken:  wat("invariant_zero is false", increment, xIsZero),
 		empty:   wat("never answered", increment, `(func (export "canister_query invariant_p") `+endless+`)`),
 		correct: wat("1 property held", pong, xIsZero)},
-	sequence.ProblemAtRest: {steps: endlessSteps,
+	sequence.ProblemAtRest: {steps: 1000,
 		broken:  wat("at_rest_zero is false", increment, xIsZeroAtRest),
-		empty:   wat("the properties at rest could not be judged", callsForever, xIsZeroAtRest),
+		empty:   endlessWat("the properties at rest could not be judged", xIsZeroAtRest),
 		correct: wat("1 property held", callsOnce, xIsZeroAtRest)},
 	sequence.ProblemUpgrade: {steps: 1000,
 		broken:  wat("upgrade", increment, `(func (export "canister_pre_upgrade") unreachable)`),
@@ -81,8 +87,8 @@ var checkTable = map[sequence.Problem]checkRows{
 		broken:  wat("memory", updateWith("(drop (memory.grow (i32.const 1)))")),
 		empty:   wat("no update succeeded", refusesAll),
 		correct: wat("5,000 steps", increment)},
-	sequence.ProblemCalls: {steps: endlessSteps,
-		broken:  wat("do not end", callsForever),
+	sequence.ProblemCalls: {steps: 1000,
+		broken:  endlessWat("do not end"),
 		empty:   wat("no update succeeded", refusesAll),
 		correct: wat("steps", callsOnce)},
 	sequence.ProblemState: {steps: 1000,
@@ -142,6 +148,9 @@ func (row checkRow) search(t *testing.T, problem sequence.Problem, steps uint64)
 		t.Fatal("a row is missing")
 	}
 	cfg := testConfig{Steps: steps}
+	if row.isEndless {
+		cfg.Steps = endlessSteps
+	}
 	if slices.Contains(sequence.Warnings, problem) || problem == sequence.ProblemNeverSucceeded {
 		cfg.FailOn = sequence.Set[sequence.Problem]{problem}
 	}
