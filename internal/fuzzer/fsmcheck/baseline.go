@@ -57,7 +57,7 @@ func (rn *runner) learnBaseline() error {
 
 	first := rn.play(script{}, side{})
 	second := rn.play(script{}, side{})
-	rn.empty, rn.emptyLocal = first.end, first.local
+	rn.empty, rn.emptyLocal = first.end, first.lastLocal()
 	rn.inNewProcesses(func() {
 		rn.own.learn(first.end, rn.play(script{}, side{}).end)
 		rn.own.learn(first.end, rn.play(script{}, side{variant: variant{settle: idleTime}}).end)

@@ -84,8 +84,8 @@ func containsAll(list, items []string) bool {
 	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
 }
 
-// changesBetween names the respects in which a run differs from the run a, which has called no property. Local fields
-// and those that entries leave alone do not count: a property may keep counts or earlier values there.
+// changesBetween names the respects in which a run differs from the run a, which has called no property. Fields that
+// entries leave alone do not count: a property may keep counts or earlier values there.
 func (rn *runner) changesBetween(a, b *result) (changes []string) {
 	add := func(differs bool, respect string) {
 		if differs {
@@ -95,6 +95,11 @@ func (rn *runner) changesBetween(a, b *result) (changes []string) {
 	add(len(a.occasions) != len(b.occasions) || (a.failure == nil) != (b.failure == nil), "its failure")
 	for i := range a.answers {
 		add(a.answers[i] != nil && b.answers[i] != nil && a.answers[i].Sum != b.answers[i].Sum, answersArea)
+	}
+	for i := range min(len(a.locals), len(b.locals)) {
+		for _, place := range changedLocal(a.locals[i], b.locals[i]) {
+			add(slices.Contains(rn.appliedLocal, place), place)
+		}
 	}
 
 	places := appendNew(rn.changedPlaces(a.cut, b.cut), rn.changedPlaces(a.end, b.end)...)
@@ -160,6 +165,7 @@ func (m *remote) callProperties(op protocol.Op) {
 
 // callProperty calls the property with a name, or all of a kind for "".
 func (m *remote) callProperty(op protocol.Op, name string) {
+	m.hasCalledProperty = true
 	if out := m.call(protocol.Request{Op: op, Property: name}); out.Error != "" {
 		panic(&failure{method: out.Property, text: out.Error})
 	}

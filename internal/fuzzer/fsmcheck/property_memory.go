@@ -1,11 +1,8 @@
 package fsmcheck
 
 import (
-	"maps"
 	"slices"
-	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 )
 
@@ -55,47 +52,16 @@ func (w *writeWatch) visit(m *remote, op protocol.Op, occasion int) {
 	isLast := occasion == w.last.occasion
 	switch {
 	case !w.callsProperties:
-		w.addChanges(m, m.runner.empty, m.runner.emptyLocal)
+		w.places = appendNew(w.places, m.changesSince(m.runner.empty, m.runner.emptyLocal)...)
 	case isLast:
 		m.callProperty(op, w.last.name)
 	default:
 		before := m.readState()
 		m.callProperty(op, "")
-		w.addChanges(m, before, m.run.local)
+		w.places = appendNew(w.places, m.changesSince(before, m.run.lastLocal())...)
 		m.callProperty(op, "") // no entry is to blame if this fails
 	}
 	if isLast {
 		endRun()
 	}
-}
-
-// addChanges adds the places in which the machine differs from an earlier state and its result.local.
-func (w *writeWatch) addChanges(m *remote, before *image.Image, local map[string]uint64) {
-	w.places = appendNew(w.places, m.runner.changedPlaces(before, m.readState())...)
-	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(local)), maps.Keys(m.run.local)) {
-		if local[name] != m.run.local[name] {
-			w.places = appendNew(w.places, "local "+name)
-		}
-	}
-}
-
-// changedPlaces returns the paths without keys at which two states differ, unless one is nil.
-func (rn *runner) changedPlaces(a, b *image.Image) (places []string) {
-	if a == nil || b == nil {
-		return nil
-	}
-	for _, d := range image.Distinct(a, b) {
-		if !rn.own.has(d) {
-			places = appendNew(places, d.Kind)
-		}
-	}
-	return places
-}
-
-// overlaps reports whether a place is one of some others, lies in one, or holds one.
-func overlaps(others []string, place string) bool {
-	liesIn := func(inner, outer string) bool {
-		return strings.HasPrefix(inner+".", outer+".") || strings.HasPrefix(inner, outer+"[")
-	}
-	return slices.ContainsFunc(others, func(other string) bool { return liesIn(place, other) || liesIn(other, place) })
 }

@@ -3,6 +3,7 @@ package fsmcheck_test
 import (
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,6 +75,25 @@ func (m *rememberingToy) InvariantSteps() bool {
 	return now-before <= 1 // it needs its earlier calls
 }
 
+// queueToy has a property that drains a local queue. A faulty queue needs two elements to show it.
+type queueToy struct {
+	*toy
+	queue []uint64 `lockstep:"-"`
+}
+
+func (m *queueToy) Apply(l *raft.Log) any {
+	m.queue = append(m.queue, l.Index)
+	if m.trait == "drains-queue-and-fails" {
+		slices.Reverse(m.queue)
+	}
+	return m.toy.Apply(l)
+}
+
+func (m *queueToy) InvariantSorted() bool {
+	defer func() { m.queue = m.queue[:0] }()
+	return slices.IsSorted(m.queue)
+}
+
 // staleToy is broken by a Restore after entries, and then hangs.
 type staleToy struct {
 	*toy
@@ -113,6 +133,8 @@ func TestPropertiesThatWrite(t *testing.T) {
 		{"drains", "held", "a property seems to write"},
 		{"drains-and-fails", "1 of invariant", "InvariantShort failed"},
 		{"drains-local", "held", "only after earlier calls of properties, InvariantSteps failed"},
+		{"drains-queue", "held", "a property seems to write"},
+		{"drains-queue-and-fails", "1 of invariant", "InvariantSorted failed"},
 		{"remembers", "held", ""},
 		{"remembers-and-fails", "1 of invariant", "InvariantSteps failed"},
 		{"drains-file", "held", "a property seems to write"},

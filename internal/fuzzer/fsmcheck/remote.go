@@ -34,6 +34,8 @@ type remote struct {
 	hasSnapshot atomic.Bool
 	// isRestored is set once Restore has returned.
 	isRestored bool
+	// hasCalledProperty is set once a property may have written.
+	hasCalledProperty bool
 	// upcoming has the entries that may be sent early, and ahead the responses to those that were.
 	upcoming []entry
 	ahead    []*protocol.Response
@@ -249,14 +251,15 @@ func (m *remote) readState() *image.Image {
 	var surveys []image.Survey
 	_ = json.Unmarshal(state.Surveys, &surveys) // the same build has written it
 	m.run.marked = 0
-	m.run.local = map[string]uint64{}
+	local := localSums{}
 	for _, survey := range surveys {
 		m.run.marked = image.Mix(m.run.marked, survey.MarkedSum)
 		for name, sum := range survey.MarkedSums {
-			m.run.local[name] += sum
+			local[name] += sum
 		}
 		mergeSurvey(&m.runner.survey, survey)
 	}
+	m.noteLocal(local)
 	if m.files != nil && !maps.Equal(m.files, image.PlainFiles([]string{m.runner.folder()})) {
 		m.runner.survey.Files = true
 	}

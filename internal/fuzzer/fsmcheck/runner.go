@@ -37,8 +37,9 @@ type runner struct {
 	facts protocol.Machine
 	empty *image.Image
 	own   ownValues
-	// emptyLocal is the result.local of that state.
-	emptyLocal map[string]uint64
+	// emptyLocal has the local fields of that state, and appliedLocal names those that entries have changed in any run.
+	emptyLocal   localSums
+	appliedLocal []string
 	// survey sums up the machines so far. Its field Files is set once entries have changed a plain file.
 	survey image.Survey
 	// changesMemory is set once entries have changed memory or a database.
@@ -154,9 +155,10 @@ type result struct {
 	newest, savedAt time.Time
 	// applied describes each entry, by its index.
 	applied map[uint64]application
-	// marked is a hash of the fields that directives leave out, and local has one for each of them.
+	// marked is a hash of the fields that directives leave out.
 	marked uint64
-	local  map[string]uint64
+	// locals has those fields for each time that the state was read.
+	locals []localSums
 	// denied is an action that the sandbox has denied during a method of the machine, and deniedEver one at any time.
 	denied, deniedEver string
 }

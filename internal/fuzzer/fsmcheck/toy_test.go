@@ -98,6 +98,8 @@ func newToy(t *testing.T, trait string) raft.FSM {
 		return ruledToy{m}
 	case "remembers", "remembers-and-fails", "drains-local":
 		return &rememberingToy{toy: m}
+	case "drains-queue", "drains-queue-and-fails":
+		return &queueToy{toy: m}
 	case "stale":
 		return &staleToy{toy: m}
 	case "hook-unset":
