@@ -32,6 +32,9 @@ type Program struct {
 	// Dropped has the names in //lockstep:drop. An upgrade to this program may lose those fields.
 	Dropped []string
 
+	// IsAdapted is set if the machine is created as its module is, and not by lockstepFSM. Its properties may then rely
+	// on their writes being discarded.
+	IsAdapted bool
 	// ServerFields is empty unless the machine's creation was guessed.
 	ServerFields []metadata.ServerField
 

@@ -12,6 +12,10 @@ import (
 // failsByMemory reports whether a call fails although the earlier ones can be repeated, and write no place that the
 // machine itself does.
 func (rn *runner) failsByMemory(failed propertyCall, how settings, play func(settings) *result) bool {
+	if rn.program.IsAdapted { // in a module, no property can remember
+		return false
+	}
+
 	properties := &writeWatch{last: failed, callsProperties: true}
 	how.watch = properties
 	run := play(how)

@@ -94,6 +94,19 @@ func (m *queueToy) InvariantSorted() bool {
 	return slices.IsSorted(m.queue)
 }
 
+// scratchToy has a property that never clears its scratch map.
+type scratchToy struct {
+	*toy
+	seen map[string]bool
+}
+
+func (m scratchToy) InvariantDistinct() bool {
+	for _, v := range m.Data.Values {
+		m.seen[v] = true
+	}
+	return len(m.seen) == len(m.Data.Values)
+}
+
 // staleToy is broken by a Restore after entries, and then hangs.
 type staleToy struct {
 	*toy
@@ -152,5 +165,20 @@ func TestPropertiesThatWrite(t *testing.T) {
 				t.Errorf("got %s, want %s with %q:\n%s", word, c.word, c.text, text)
 			}
 		})
+	}
+}
+
+// A module discards the writes of a property, so a failure that needs them is no defect.
+func TestNoPropertyRemembersBesideAModule(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	p, o := toyRun(t, "scratch")
+	p.IsAdapted = true
+	log := logOf("add a", "add a", "add a")
+	log.Places = &fsmcheck.Places{Snapshot: 1, Persist: 1}
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{log}, o)
+	if word, text := textOf(check(t, result, err)); word != "held" || !strings.Contains(text, "only after earlier") {
+		t.Errorf("got %s:\n%s", word, text)
 	}
 }

@@ -100,6 +100,8 @@ func newToy(t *testing.T, trait string) raft.FSM {
 		return &rememberingToy{toy: m}
 	case "drains-queue", "drains-queue-and-fails":
 		return &queueToy{toy: m}
+	case "scratch":
+		return scratchToy{m, map[string]bool{}}
 	case "stale":
 		return &staleToy{toy: m}
 	case "hook-unset":

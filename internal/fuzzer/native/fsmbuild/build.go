@@ -61,9 +61,8 @@ type Built struct {
 	options  Options
 	compiler *gobuild.Compiler
 	taps     *record.Taps
-	// isAdapted is set if an adapter creates the machine, in place of a test file. binary is then nil.
-	isAdapted bool
-	binary    *record.Binary
+	// binary is nil if Program.IsAdapted is set.
+	binary *record.Binary
 	// files is the overlay. plainFiles is that without probes, or nil if files has none.
 	files, plainFiles map[string][]byte
 	// otherDir is the directory of the machine's Apply if that is not Program.Dir, and otherwise "".
@@ -123,7 +122,7 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 
 	o.Phase("compiling the tests")
 	err := b.compile(ctx)
-	if b.isAdapted {
+	if b.Program.IsAdapted {
 		return b, err
 	}
 	if output, failed := errors.AsType[gobuild.CompileError](err); failed {
@@ -149,7 +148,7 @@ func build(ctx context.Context, dir string, o Options, dynamicName string) (*Bui
 // compile sets b.binary. An error outside the test files may be that of a probe: a line directive in a file with cgo
 // can misplace it, or its package may be unable to import ours.
 func (b *Built) compile(ctx context.Context) (err error) {
-	if b.isAdapted {
+	if b.Program.IsAdapted {
 		err = b.compiler.Compile(ctx, b.tests())
 	} else {
 		b.binary, err = b.taps.Compile(ctx, b.compiler, b.tests(), needed)
@@ -197,9 +196,9 @@ func (b *Built) analyze(ctx context.Context, dir, dynamicName string) error {
 	b.Program.Dir = in.Package.Dir
 	b.Program.Dropped = in.Dropped
 	b.compiler = in.Compiler
-	b.isAdapted = in.Adapter != nil
+	b.Program.IsAdapted = in.Adapter != nil
 	b.Creation = raftfsm.Function + "(t)"
-	if b.isAdapted {
+	if b.Program.IsAdapted {
 		b.Creation = in.Result.Creation()
 	}
 	if b.options.newer != "" {

@@ -174,7 +174,7 @@ func (b *Built) findSnapshotFacts(in *gobuild.Inspection) {
 
 // findServerFields has the binary watch the fields that an adapter may leave nil.
 func (b *Built) findServerFields(o *overlay) {
-	if !b.isAdapted {
+	if !b.Program.IsAdapted {
 		return
 	}
 	o.Try("the server's fields", func() { b.Program.ServerFields = o.Result.ServerFields() })

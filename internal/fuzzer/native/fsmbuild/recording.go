@@ -79,12 +79,12 @@ func (b *Built) RecordTests(ctx context.Context, o RecordOptions) (*Recording, e
 	return other, nil
 }
 
-func (b *Built) recordsTests() bool { return !b.isAdapted || b.options.KeepTests }
+func (b *Built) recordsTests() bool { return !b.Program.IsAdapted || b.options.KeepTests }
 
 // recordOwn records the tests of the built package.
 func (b *Built) recordOwn(ctx context.Context, o RecordOptions) (*Recording, error) {
 	switch {
-	case !b.isAdapted && b.options.borrow == gobuild.NoBorrowing:
+	case !b.Program.IsAdapted && b.options.borrow == gobuild.NoBorrowing:
 		return recordCached(ctx, b.binary, b.tests(), o)
 	case gobuild.TestFiles(b.Program.Dir) == nil:
 		return &Recording{}, nil
