@@ -45,10 +45,14 @@ func (rn *runner) withoutPropertyWrites(how settings, play func(settings) *resul
 		if !play(how).failsProperty() { // the cause is chance, not a write, and the confirmation deals with that
 			return shared
 		}
-		if rn.failsByMemory(failed, how, play) {
+		switch rn.writesBefore(failed, how, play) {
+		case memory:
 			return shared
+		case damageOrMemory:
+			rn.noteUnclear(shared.failure)
+		case damage:
+			rn.noteExcused(shared.failure)
 		}
-		rn.noteExcused(shared.failure)
 	}
 
 	clean := playOnly(propertyCall{})

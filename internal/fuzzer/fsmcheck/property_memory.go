@@ -1,35 +1,60 @@
 package fsmcheck
 
 import (
-	"slices"
-
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // A property that fails only after earlier calls has either damaged the state, as by draining a heap, or remembered a
 // value, as to check that a revision never falls. Only the latter has found a defect.
 
-// failsByMemory reports whether a call fails although the earlier ones can be repeated, and write no place that the
-// machine itself does.
-func (rn *runner) failsByMemory(failed propertyCall, how settings, play func(settings) *result) bool {
-	if rn.program.IsAdapted { // in a module, no property can remember
-		return false
+// writeKind says what the earlier calls of properties have done to make one fail.
+type writeKind int
+
+const (
+	// damage cannot be repeated, only empties the machine's state, or would be discarded by its module.
+	damage writeKind = iota
+	// memory lies in places that the machine itself does not write.
+	memory
+	// damageOrMemory is any other write.
+	damageOrMemory
+)
+
+// writesBefore classifies the writes that a call needs in order to fail.
+func (rn *runner) writesBefore(failed propertyCall, how settings, play func(settings) *result) writeKind {
+	if rn.program.IsAdapted {
+		return damage
 	}
 
 	properties := &writeWatch{last: failed, callsProperties: true}
 	how.watch = properties
 	run := play(how)
-	if rn.forgetLoss() || !run.failsProperty() || len(run.occasions) != failed.occasion+1 {
-		return false
+	isRepeatable := run.failsProperty() && len(run.occasions) == failed.occasion+1
+	if rn.forgetLoss() || !isRepeatable {
+		return damage
 	}
-	if properties.places == nil { // they have written what no image has
-		return !rn.survey.Store && !rn.survey.Files
+	if properties.places == nil && (rn.survey.Store || rn.survey.Files) { // they have written what no image has
+		return damageOrMemory
 	}
 
 	entries := &writeWatch{last: failed}
 	how.watch = entries
 	play(how)
-	return !slices.ContainsFunc(properties.places, func(place string) bool { return overlaps(entries.places, place) })
+	switch {
+	case !anyOverlaps(entries.places, properties.places):
+		return memory
+	case properties.leavesValues:
+		return damageOrMemory
+	}
+	return damage
+}
+
+// noteUnclear makes the search undecided for a failure after damageOrMemory, unless that is accepted.
+func (rn *runner) noteUnclear(f *failure) {
+	if !rn.ledger.options.Accepted.Accepts(accept.In(accept.Property, f.method)) {
+		rn.ledger.undecided(f.method + " fails only after earlier calls of properties, which may have damaged the " +
+			"state: let them write only fields that Apply and Restore leave alone")
+	}
 }
 
 // noteExcused shows the first failure of each property that is put down to the writes of properties.
@@ -49,6 +74,8 @@ type writeWatch struct {
 	last            propertyCall
 	callsProperties bool
 	places          []string
+	// leavesValues is set if properties have left a written place unlike that of a new machine. A drain does not.
+	leavesValues bool
 }
 
 // visit replaces the calls of properties at an occasion.
@@ -62,7 +89,9 @@ func (w *writeWatch) visit(m *remote, op protocol.Op, occasion int) {
 	default:
 		before := m.readState()
 		m.callProperty(op, "")
-		w.places = appendNew(w.places, m.changesSince(before, m.run.lastLocal())...)
+		written := m.changesSince(before, m.run.lastLocal())
+		w.places = appendNew(w.places, written...)
+		w.leavesValues = w.leavesValues || anyOverlaps(written, m.changesSince(m.runner.empty, m.runner.emptyLocal))
 		m.callProperty(op, "") // no entry is to blame if this fails
 	}
 	if isLast {

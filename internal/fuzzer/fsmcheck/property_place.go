@@ -65,3 +65,7 @@ func overlaps(others []string, place string) bool {
 	}
 	return slices.ContainsFunc(others, func(other string) bool { return liesIn(place, other) || liesIn(other, place) })
 }
+
+func anyOverlaps(a, b []string) bool {
+	return slices.ContainsFunc(a, func(place string) bool { return overlaps(b, place) })
+}

@@ -64,10 +64,15 @@ func (m *rememberingToy) Restore(r io.ReadCloser) error {
 
 func (m *rememberingToy) InvariantSteps() bool {
 	before, now := m.last, len(m.Data.Values["a"])
-	m.last = now
+	if m.trait != "drains-local" {
+		m.last = now
+	}
 	switch m.trait {
 	case "remembers-and-fails":
 		return before != 2 || now != 3
+	case "remembers-in-state":
+		defer func() { m.Data.Values["seen"] = m.Data.Values["a"] }()
+		return len(m.Data.Values["seen"]) != 2 || now != 3
 	case "drains-local": // it can be repeated
 		defer func() { m.applied = 0 }()
 		return m.applied == 0 || m.applied == now
@@ -150,6 +155,7 @@ func TestPropertiesThatWrite(t *testing.T) {
 		{"drains-queue-and-fails", "1 of invariant", "InvariantSorted failed"},
 		{"remembers", "held", ""},
 		{"remembers-and-fails", "1 of invariant", "InvariantSteps failed"},
+		{"remembers-in-state", "undecided", "InvariantSteps fails only after earlier calls"},
 		{"drains-file", "held", "a property seems to write"},
 		{"drains-file-and-fails", "1 of invariant", "InvariantShort failed"},
 	} {

@@ -96,7 +96,7 @@ func newToy(t *testing.T, trait string) raft.FSM {
 		return batchingToy{m}
 	case "invariant":
 		return ruledToy{m}
-	case "remembers", "remembers-and-fails", "drains-local":
+	case "remembers", "remembers-and-fails", "remembers-in-state", "drains-local":
 		return &rememberingToy{toy: m}
 	case "drains-queue", "drains-queue-and-fails":
 		return &queueToy{toy: m}

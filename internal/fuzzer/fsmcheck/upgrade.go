@@ -98,7 +98,8 @@ func (l *upgradeLedger) result() *Result {
 	l.stats.Elapsed = time.Since(l.began)
 	r := &Result{Machine: l.newer.facts.Type, Violations: l.violations, Kinds: l.kinds, Stats: l.stats,
 		Properties: slices.Concat(l.newer.facts.Invariants, l.newer.facts.AtRest),
-		Undecided:  slices.Concat(l.reasons, l.vacuity()), Caveats: l.allCaveats(), HasOnlyOldLogs: l.hasOnlyLogs()}
+		Undecided:  slices.Concat(l.reasons, l.newer.reasons, l.vacuity()), Caveats: l.allCaveats(),
+		HasOnlyOldLogs: l.hasOnlyLogs()}
 
 	// A warning may have come before the violation that has the same cause.
 	r.Warnings = slices.DeleteFunc(l.warnings, func(w *Violation) bool { return l.violationOf(w.areas[0]) != nil })

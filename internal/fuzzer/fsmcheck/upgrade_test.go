@@ -185,6 +185,7 @@ func TestSingleUpgrades(t *testing.T) {
 	for _, c := range []upgradeCase{
 		{name: "a property writes", new: "drains"},
 		{name: "that hides nothing", new: "drains+one-book", word: oneViolation, text: "InvariantOneBook failed"},
+		{name: "it remembers", old: "no-snapshots+rows", new: "rows+remembers", word: "undecided", text: "Remembers"},
 
 		{name: "a log is refused", old: "no-snapshots", new: "refuses-all", word: oneViolation, text: "refuses an old"},
 		{name: "a log breaks a rule", old: "no-snapshots", new: "one-book", word: oneViolation, text: "OneBook"},

@@ -198,6 +198,16 @@ func (m *library[B]) InvariantDrains() bool {
 	return !wasDrained
 }
 
+// InvariantRemembers keeps a value among the rows that entries write.
+func (m *library[B]) InvariantRemembers() bool {
+	if !m.has("remembers") {
+		return true
+	}
+	before := m.Data.Rows["total"]
+	m.Data.Rows["total"] = fmt.Sprint(m.Data.Total)
+	return before != "1" || m.Data.Total != 2
+}
+
 func (m *library[B]) InvariantLoans() bool { return !m.has("has-invariant") || m.loans != nil }
 
 func (m *library[B]) InvariantOneBook() bool { return !m.has("one-book") || len(m.Data.Books) < 2 }
