@@ -237,6 +237,8 @@ func TestVerdicts(t *testing.T) {
 		"one replay for all": {judged: "only-reads", nodes: one, verdict: "passed"},
 		"a property writes":  {judged: "drains", nodes: one, verdict: "passed"},
 		"that hides nothing": {judged: "drains-and-fails", nodes: one, verdict: "1 failure", text: "InvariantSmall"},
+		"nor in a huge one":  {judged: "drains-and-fails", nodes: one, isHuge: true, verdict: "1 failure"},
+		"nor in local state": {judged: "drains-local", nodes: one, verdict: "1 failure", text: "InvariantSmall"},
 		"an invariant fails": {judged: "invariant", nodes: one, verdict: "1 failure", text: "InvariantSmall"},
 
 		"another program":        {judged: "other-program", nodes: one, verdict: "undecided", text: "wrong module"},

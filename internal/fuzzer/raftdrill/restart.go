@@ -2,6 +2,7 @@ package raftdrill
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -84,35 +85,45 @@ func (d *drill) restart(n *raftfolder.Node, s *raftfolder.Snapshot) error {
 	return d.judgeSeparately(n, unjudged)
 }
 
-// invariantsHoldTogether calls all invariants, and reports whether they hold without a change that can be read.
+// invariantsHoldTogether reports whether all invariants hold, and are seen to leave the state alone.
 func (m *machine) invariantsHoldTogether() bool {
-	before, err := m.stateSum()
-	if err != nil {
+	before, ok := m.stateSum()
+	if !ok {
 		return false
 	}
 	if _, err := m.call(protocol.Request{Op: protocol.Invariants}); err != nil {
 		return false
 	}
-	after, err := m.stateSum()
-	return err == nil && after == before
+	after, ok := m.stateSum()
+	return ok && after == before
 }
 
-// stateSum returns a hash of the state, or 0 if that cannot be read. Unlike capture, it adds nothing to the result.
-func (m *machine) stateSum() (uint64, error) {
+// stateSum returns a hash of the state with its local fields, if that can be read. Unlike capture, it adds nothing to
+// the result.
+func (m *machine) stateSum() (sum uint64, ok bool) {
 	if m.tooLarge != "" {
-		return 0, nil
+		return 0, false
 	}
 	out, err := m.call(protocol.Request{Op: protocol.Capture})
 	if err != nil || out.State == nil {
-		return 0, err
+		return 0, false
 	}
 
 	memory, errMemory := image.Decode(out.State.Image)
 	variables, errVariables := image.Decode(out.State.Variables)
-	if err := cmp.Or(errMemory, errVariables); err != nil {
-		return 0, err
+	var surveys []image.Survey
+	if cmp.Or(errMemory, errVariables, json.Unmarshal(out.State.Surveys, &surveys)) != nil {
+		return 0, false
 	}
-	return image.Mix(memory.Sum, variables.Sum), nil
+
+	sum = image.Mix(memory.Sum, variables.Sum)
+	for _, survey := range surveys {
+		if survey.Store { // the image lacks its contents
+			return 0, false
+		}
+		sum = image.Mix(sum, survey.MarkedSum)
+	}
+	return sum, true
 }
 
 // judgeSeparately restarts a node once for each of the named invariants, since one may change what the next reads.

@@ -67,6 +67,8 @@ func newToy(t *testing.T, trait, name string) raft.FSM {
 		return batchingToy{m}
 	case "drains", "drains-and-fails":
 		return drainingToy{m}
+	case "drains-local":
+		return &queueToy{toy: m, queue: []int{1}}
 	case "only-reads":
 		return readingToy{m}
 	case "members":
@@ -218,6 +220,19 @@ func (m drainingToy) InvariantSmall() bool {
 	wantsNone := m.trait == "drains-and-fails"
 	return wantsNone == (len(m.Data.Counts) == 0)
 }
+
+// queueToy has an invariant that hides the failure of the next one, in a local field.
+type queueToy struct {
+	*toy
+	queue []int `lockstep:"-"`
+}
+
+func (m *queueToy) InvariantDrains() bool {
+	m.queue = nil
+	return true
+}
+
+func (m *queueToy) InvariantSmall() bool { return len(m.queue) == 0 }
 
 // readingToy has invariants that leave the state alone, and hold only if they share a process.
 type readingToy struct{ *toy }
