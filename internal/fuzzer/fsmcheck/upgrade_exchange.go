@@ -195,6 +195,11 @@ func (f *failure) isAtEntry() bool { return f != nil && f.entry >= 0 }
 // mayWaitForServer reports whether a call has hung on a channel. f may be nil.
 func (f *failure) mayWaitForServer() bool { return f != nil && f.blocked != nil && f.blocked.OnChannel }
 
+// mayDeclinePersist reports whether f is the error that Persist returns in a new machine too. f may be nil.
+func (v *version) mayDeclinePersist(f *failure) bool {
+	return f != nil && f.method == "Persist" && f.isError() && v.isRefusalOfEmpty(f)
+}
+
 // blameOldEntry adds the failure of the new version at an entry that the old one has applied.
 func (x *exchange) blameOldEntry(f *failure) {
 	if f.mayWaitForServer() {
@@ -222,7 +227,7 @@ func (x *exchange) haveBothSaved() bool {
 	case x.original.failure != nil && !x.hasOnlyLog:
 		x.loseTo(x.old, x.original.failure)
 	case x.hasOnlyLog && x.new.program.NeverSnapshots && x.replayed.isComplete():
-	case f.mayWaitForServer():
+	case f.mayWaitForServer(), x.hasOnlyLog && x.new.mayDeclinePersist(f):
 		x.loseTo(x.new, f)
 	case f != nil:
 		x.add(x.failureOf(x.new, oldLogFails, f).unusualIf(x.hasUntested(x.script)))

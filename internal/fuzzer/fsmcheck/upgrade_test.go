@@ -194,6 +194,8 @@ func TestSingleUpgrades(t *testing.T) {
 		{name: "after a denial", old: "no-snapshots", new: "doubles+denied", word: "undecided", text: "sandbox"},
 		{name: "a dropped field", old: "no-snapshots", new: "untitled", dropped: []string{"book.Title"}},
 		{name: "a log has a noisy effect", old: "no-snapshots+noisy", new: "noisy"},
+		{name: "Persist declines", old: "no-snapshots", new: "not-ready", word: "undecided", text: "not ready"},
+		{name: "Persist fails", old: "no-snapshots", new: "persists-no-books", word: oneViolation, text: "not ready"},
 		{name: "no rollback", old: "no-snapshots", failOnRollback: true, word: "undecided", text: "rollback"},
 	} {
 		t.Run(c.name, c.checkOnce)

@@ -215,6 +215,9 @@ func (m *library[B]) InvariantOneBook() bool { return !m.has("one-book") || len(
 type librarySnapshot []byte
 
 func (s librarySnapshot) Persist(sink raft.SnapshotSink) error {
+	if s == nil {
+		return errors.New("not ready")
+	}
 	_, err := sink.Write(s)
 	return err
 }
@@ -228,6 +231,8 @@ func (m *library[B]) Snapshot() (raft.FSMSnapshot, error) {
 	case m.has("no-snapshots"), m.has("saves-late") && m.Data.Total < 10000,
 		m.has("saves-books") && len(m.Data.Books) < 2:
 		return nil, errors.New("snapshots are off")
+	case m.has("not-ready"), m.has("persists-no-books") && len(m.Data.Books) > 0:
+		return librarySnapshot(nil), nil
 	case m.has("nil-snapshots"):
 		return nil, nil
 	}
