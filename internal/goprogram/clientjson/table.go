@@ -171,3 +171,10 @@ func (m *Method) HasFreeInput() bool { return m.kinds[Custom] || m.kinds[Any] ||
 
 // HasUnmarshaler reports whether the method takes a type with UnmarshalJSON or UnmarshalText.
 func (m *Method) HasUnmarshaler() bool { return m.kinds[Custom] || m.kinds[Text] }
+
+// UnmarshalsInteger reports whether the method takes a type whose UnmarshalJSON decodes its input as an integer.
+func (m *Method) UnmarshalsInteger() (found bool) {
+	isInteger := func(r Ref) bool { return m.table.Shapes[r].Kind == Integer }
+	m.table.walk(m.Params, map[Ref]bool{}, func(s *Shape) { found = found || slices.ContainsFunc(s.Inputs, isInteger) })
+	return found
+}

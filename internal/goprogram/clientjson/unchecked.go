@@ -12,7 +12,8 @@ func (m *Method) Unchecked(message []byte) (values []byte) {
 }
 
 // RevertUnchecked returns edited, a copy of original with other scalars, with the Unchecked values of original.
-func (m *Method) RevertUnchecked(edited, original []byte) (reverted []byte) {
+// It leaves the parts of edited that keep selects.
+func (m *Method) RevertUnchecked(edited, original []byte, keep func(candid.Part) bool) (reverted []byte) {
 	parts, originals := m.uncheckedParts(edited), m.uncheckedParts(original)
 	if len(parts) != len(originals) {
 		return original
@@ -20,7 +21,8 @@ func (m *Method) RevertUnchecked(edited, original []byte) (reverted []byte) {
 
 	copied := 0
 	for i, p := range parts {
-		if p.Start < copied { // it lies within the previous one
+		isInPrevious := p.Start < copied
+		if isInPrevious || keep(p) {
 			continue
 		}
 		reverted = append(reverted, edited[copied:p.Start]...)

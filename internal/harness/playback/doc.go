@@ -18,7 +18,7 @@
 //
 //   - A sequence has one call in flight, so its calls keep their order whichever clients send them.
 //   - The adaptations are guesses. They only choose calls, and no verdict depends on them.
-//   - No adapted value bypasses the unmarshaler of its type.
+//   - No adapted value bypasses the unmarshaler of its type, unless the program has replied it as that type.
 //   - A Player's choices depend only on the script, the seed, the clock and the order of its clients' calls.
 //
 // The package starts no goroutines. A Player is safe for concurrent use, and a Client is not.

@@ -206,7 +206,7 @@ func (p *Player) take() (t *track, m workload.Message, delay time.Duration) {
 
 	t.busy = true
 	return t, workload.Message{Canister: step.Canister, Method: step.Method, Query: step.Query, Caller: step.Caller,
-		Arg: step.message(t.argument(p.now().Add(delay), p.random))}, delay
+		Arg: step.message(t.argument(p.now().Add(delay), p.random), t.issued)}, delay
 }
 
 // release ends the call of a track.

@@ -40,7 +40,7 @@ func (s Sequence) Repairs(arg []byte, commands *command.Method) (repairs [][]byt
 				return id
 			}
 			return old
-		})))
+		}), nil))
 	}
 	return repairs
 }

@@ -8,10 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/canister/candid"
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/clientjson"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/command"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/gostate"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/hints"
 )
 
 // Script is a rehearsed corpus.
@@ -36,6 +38,9 @@ type Step struct {
 	form *command.Form
 	// inJSON describes the JSON within the argument, or is nil.
 	inJSON *clientjson.Method
+	// signature has the method's types, for which hints has the Go types. It is zero if those are unknown.
+	signature candid.Method
+	hints     *hints.Hints
 }
 
 // MaxReplyBytes bounds the replies from which later calls take values.
@@ -44,28 +49,36 @@ const MaxReplyBytes = 4096
 func (s *Step) title() string { return strings.TrimSpace(s.Canister + "." + s.Method + " " + s.Kind) }
 
 // decodeCommands replaces the commands in the steps by their typed arguments, in which a track finds the values.
-// It also sets their inJSON.
+// It also sets the fields that describe their methods.
 func (s Script) decodeCommands(modules []workload.Module) {
-	methods := map[string]command.Methods{}
-	inJSON := map[string]map[string]*clientjson.Method{}
 	for _, m := range modules {
-		methods[m.Name] = command.Of(m.Wasm, m.Interface)
-		inJSON[m.Name] = clientjson.Load(gostate.CustomSections(m.Wasm)[clientjson.Section])
-	}
+		methods := command.Of(m.Wasm, m.Interface)
+		sections := gostate.CustomSections(m.Wasm)
+		inJSON := clientjson.Load(sections[clientjson.Section])
+		goTypes := hints.InSections(sections, m.Interface)
 
-	for _, sequence := range s {
-		for i := range sequence {
-			step := &sequence[i]
-			step.inJSON = inJSON[step.Canister][step.Method]
-			if form, typed := methods[step.Canister][step.Method].Decode(step.Arg); form != nil {
-				step.form, step.Arg = form, typed
+		for _, sequence := range s {
+			for i := range sequence {
+				step := &sequence[i]
+				if step.Canister != m.Name {
+					continue
+				}
+
+				step.inJSON = inJSON[step.Method]
+				if goTypes.HasTypes() && m.Interface.Methods[step.Method] != nil {
+					step.signature = *m.Interface.Methods[step.Method]
+					step.hints = &goTypes
+				}
+				if form, typed := methods[step.Method].Decode(step.Arg); form != nil {
+					step.form, step.Arg = form, typed
+				}
 			}
 		}
 	}
 }
 
-// message returns the bytes to send for arg, which is an adapted copy of s.Arg.
-func (s *Step) message(arg []byte) []byte {
+// message returns the bytes to send for arg, which is an adapted copy of s.Arg. issued has the IDs of earlier replies.
+func (s *Step) message(arg []byte, issued map[typedID]bool) []byte {
 	rehearsed := s.Arg
 	if s.form != nil {
 		rehearsed, arg = s.form.Encode(rehearsed), s.form.Encode(arg)
@@ -75,8 +88,16 @@ func (s *Step) message(arg []byte) []byte {
 	}
 
 	arg = s.inJSON.Repair(arg) // a new name may have spoiled a json.RawMessage
-	safe := s.inJSON.RevertUnchecked(arg, rehearsed)
-	if bytes.Equal(safe, arg) {
+	if bytes.Equal(s.inJSON.Unchecked(arg), s.inJSON.Unchecked(rehearsed)) {
+		return arg
+	}
+
+	ids := s.idsIn(arg, s.signature.Args)
+	safe := s.inJSON.RevertUnchecked(arg, rehearsed, func(p candid.Part) bool {
+		return issued[ids[p.Start]] && p.Type.Kind != candid.Record // a record starts where its first field does
+	})
+	// A replied integer may be a sum above the limit for arguments, so JSON is better if its form is known.
+	if bytes.Equal(safe, arg) && !s.inJSON.UnmarshalsInteger() {
 		return arg
 	}
 

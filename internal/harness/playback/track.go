@@ -32,13 +32,16 @@ type track struct {
 
 	// replied holds what the cluster replied in place of a scalar, the newest last.
 	replied map[scalar][]scalar
+	// issued has the IDs in those replies.
+	issued map[typedID]bool
 	// used holds the scalars of successful calls, with the names, numbers and times that were sent for them. sent has
 	// the same for the call in flight.
 	used, sent map[scalar]scalar
 }
 
 func newTrack(steps Sequence, now time.Time) *track {
-	return &track{steps: steps, lead: now.Sub(steps[0].At), replied: map[scalar][]scalar{}, used: map[scalar]scalar{}}
+	return &track{steps: steps, lead: now.Sub(steps[0].At), replied: map[scalar][]scalar{}, used: map[scalar]scalar{},
+		issued: map[typedID]bool{}}
 }
 
 // wait returns the time that must still pass before the first step. Other tracks' waits count towards it.
@@ -174,6 +177,10 @@ func (t *track) learn(reply []byte) {
 	maps.Copy(t.used, t.sent)
 	if len(reply) > MaxReplyBytes || t.steps[0].Reply == nil {
 		return
+	}
+
+	for _, id := range t.steps[0].idsIn(reply, t.steps[0].signature.Results) {
+		t.issued[id] = true
 	}
 
 	got := map[string]scalar{}

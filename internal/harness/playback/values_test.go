@@ -35,7 +35,7 @@ func TestAnAdaptedNumberStaysValid(t *testing.T) {
 	const header = "DIDL\x00\x01\x71"
 	methods := clientjson.Load([]byte(`{"shapes":[{"kind":"number"}],"methods":{"m":{"params":[0]}}}`))
 	s := Step{Arg: []byte(header + "\x010"), inJSON: methods["m"]}
-	if invalid := header + "\x0207"; string(s.message([]byte(invalid))) == invalid {
+	if invalid := header + "\x0207"; string(s.message([]byte(invalid), nil)) == invalid {
 		t.Error("07 is sent as a json.Number")
 	}
 }
