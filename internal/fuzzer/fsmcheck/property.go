@@ -1,6 +1,7 @@
 package fsmcheck
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -20,63 +21,90 @@ type propertyCall struct {
 // maxOccasions limits the states of a run in which each property gets a machine of its own. Each costs a replay.
 const maxOccasions = 24
 
+// rerun repeats one run with different calls of properties.
+type rerun struct {
+	how  settings
+	play func(settings) *result
+}
+
+func (r rerun) withAll() *result  { return r.play(r.how) }
+func (r rerun) withNone() *result { return r.withOnly(propertyCall{}) }
+
+func (r rerun) withOnly(call propertyCall) *result {
+	r.how.onlyProperty = &call
+	return r.play(r.how)
+}
+
+func (r rerun) withWatch(w *writeWatch) *result {
+	r.how.watch = w
+	return r.play(r.how)
+}
+
 // withoutPropertyWrites returns the result that play would have if the writes of properties were discarded.
 func (rn *runner) withoutPropertyWrites(how settings, play func(settings) *result) *result {
 	callsProperties := (how.judgesProperties || how.judgesCaptures) && rn.hasProperties()
 	if !callsProperties || rn.isOverdue() {
 		return play(how)
 	}
-	playOnly := func(call propertyCall) *result {
-		with := how
-		with.onlyProperty = &call
-		return play(with)
-	}
+	runs := rerun{how, play}
 
 	// Most properties only read, so one machine can serve all their calls. This run is first, since it stops at a
 	// broken state on which a later call may hang.
-	shared := play(how)
+	shared := runs.withAll()
 	wasLost := rn.forgetLoss() // unless a write has caused it, it recurs below
-	last := len(shared.occasions) - 1
 	if !wasLost && shared.failsProperty() {
-		failed := propertyCall{last, shared.failure.method}
-		if alone := playOnly(failed); alone.failsProperty() {
-			return alone
-		}
-		if !play(how).failsProperty() { // the cause is chance, not a write, and the confirmation deals with that
-			return shared
-		}
-		switch rn.writesBefore(failed, how, play) {
-		case memory:
-			return shared
-		case damageOrMemory:
-			rn.noteUnclear(shared.failure)
-		case damage:
-			rn.noteExcused(shared.failure)
+		if failed := rn.verifyPropertyFailure(runs, shared); failed != nil {
+			return failed
 		}
 	}
 
-	clean := playOnly(propertyCall{})
+	clean := runs.withNone()
 	if rn.isOverdue() {
 		return clean
 	}
 	if !wasLost && !shared.failsProperty() {
 		changes := rn.changesBetween(clean, shared)
-		if changes == nil || containsAll(rn.changesBetween(clean, playOnly(propertyCall{})), changes) {
+		if changes == nil || containsAll(rn.changesBetween(clean, runs.withNone()), changes) {
 			return clean
 		}
 	}
+	return cmp.Or(rn.failureAlone(runs, rn.separateCalls(clean.occasions, len(shared.occasions)-1)), clean)
+}
 
-	for _, call := range rn.separateCalls(clean.occasions, last) {
-		if alone := playOnly(call); alone.failsProperty() || alone.hasEnded() {
+// verifyPropertyFailure returns the run to report for a failure in shared, or nil if properties may have caused that.
+func (rn *runner) verifyPropertyFailure(runs rerun, shared *result) *result {
+	failed := propertyCall{len(shared.occasions) - 1, shared.failure.method}
+	if alone := runs.withOnly(failed); alone.failsProperty() {
+		return alone
+	}
+	if !runs.withAll().failsProperty() { // the cause is chance, not a write, and the confirmation deals with that
+		return shared
+	}
+
+	switch rn.writesBefore(runs, failed) {
+	case memory:
+		return shared
+	case damageOrMemory:
+		rn.noteUnclear(shared.failure)
+	case damage:
+		rn.noteExcused(shared.failure)
+	}
+	return nil
+}
+
+// failureAlone gives each call a machine of its own, and returns the first run that fails, or nil.
+func (rn *runner) failureAlone(runs rerun, calls []propertyCall) *result {
+	for _, call := range calls {
+		if alone := runs.withOnly(call); alone.failsProperty() || alone.hasEnded() {
 			return alone
 		}
 		if rn.isOverdue() {
-			return clean
+			return nil
 		}
 	}
 	rn.ledger.caveat(fmt.Sprintf("a property seems to write, so each ran alone, in at most %d states of a log",
 		maxOccasions))
-	return clean
+	return nil
 }
 
 func (r *result) failsProperty() bool { return r.failure != nil && r.failure.isProperty() }

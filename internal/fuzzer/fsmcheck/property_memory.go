@@ -21,14 +21,13 @@ const (
 )
 
 // writesBefore classifies the writes that a call needs in order to fail.
-func (rn *runner) writesBefore(failed propertyCall, how settings, play func(settings) *result) writeKind {
+func (rn *runner) writesBefore(runs rerun, failed propertyCall) writeKind {
 	if rn.program.IsAdapted {
 		return damage
 	}
 
 	properties := &writeWatch{last: failed, callsProperties: true}
-	how.watch = properties
-	run := play(how)
+	run := runs.withWatch(properties)
 	isRepeatable := run.failsProperty() && len(run.occasions) == failed.occasion+1
 	if rn.forgetLoss() || !isRepeatable {
 		return damage
@@ -38,8 +37,7 @@ func (rn *runner) writesBefore(failed propertyCall, how settings, play func(sett
 	}
 
 	entries := &writeWatch{last: failed}
-	how.watch = entries
-	play(how)
+	runs.withWatch(entries)
 	switch {
 	case !anyOverlaps(entries.places, properties.places):
 		return memory
