@@ -36,6 +36,14 @@ func output(t *testing.T, name string, seed uint64) string {
 	return out.String()
 }
 
+// repetitions returns n, or 1 with -short. Three jobs run the short tests, and one more runs them in full.
+func repetitions(n uint64) uint64 {
+	if testing.Short() {
+		return 1
+	}
+	return n
+}
+
 // TestSameSeedSameRun: whatever is chance in a program comes from the seed alone.
 func TestSameSeedSameRun(t *testing.T) {
 	needTracing(t)
@@ -58,10 +66,13 @@ func TestSameSeedSameRun(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			first := output(t, c.name, 1)
-			for range 3 {
+			for range repetitions(3) {
 				if again := output(t, c.name, 1); again != first {
 					t.Fatalf("seed 1 gave two outputs:\n%s\n%s", first, again)
 				}
+			}
+			if testing.Short() && !c.differs {
+				return
 			}
 			if second := output(t, c.name, 2); c.differs && second == first {
 				t.Errorf("seeds 1 and 2 gave:\n%s\n%s", first, second)
@@ -111,7 +122,7 @@ func TestLooksAtTheClockAreQuick(t *testing.T) {
 // TestClockNeverGoesBack: the turns of Go's monitor take no time for others, also if one of them goes on in between.
 func TestClockNeverGoesBack(t *testing.T) {
 	needTracing(t)
-	for seed := range uint64(8) {
+	for seed := range repetitions(8) {
 		var out bytes.Buffer
 		command := exec.Command(os.Args[0], "subject", "onward")
 		command.Stdout = &out

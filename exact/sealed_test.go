@@ -148,6 +148,9 @@ func TestSealedRunsRepeat(t *testing.T) {
 // A thread that reaps a child shows as sleeping in /proc, although it runs. If the scheduler takes it for blocked, the
 // run differs or hangs.
 func TestSealedWaitForExitedChild(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts 800 processes")
+	}
 	needTracing(t)
 	first := sealed(t, "reaps")
 	if again := sealed(t, "reaps"); again != first || !strings.HasSuffix(first, "<nil> []\n") {

@@ -46,6 +46,9 @@ func TestEveryRepetitionHasVirtualTime(t *testing.T) {
 }
 
 func TestPrintedCommandRepeatsTheFailure(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts the test binary again")
+	}
 	out := failing(t, "-test.run=^TestFailing$")
 	words := regexp.MustCompile(`to repeat it: go test -run '([^']*)' (\S+)`).FindStringSubmatch(out)
 	if words == nil {

@@ -145,6 +145,9 @@ func requireExact(t *testing.T, inexact error) {
 
 // Faults must have an effect, and clusters must settle afterwards. Otherwise no machine would ever fail in a cluster.
 func TestEveryFaultStrikes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs clusters")
+	}
 	const seeds = 15 // each kind has two turns
 	v, _ := clustersOnly(t, newWords, seeds)
 	if v.Clusters != seeds*scenariosPerSeed || v.Text != "" {

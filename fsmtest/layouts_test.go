@@ -77,6 +77,9 @@ func TestLayout(t *testing.T) {
 }
 
 func TestSecondProcessFindsTheSameMachine(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts the test binary again")
+	}
 	out := failing(t, "-test.run", "^TestLayout$", "-test.v", "-word", "it's", "--word=b")
 	if !strings.Contains(out, "--- PASS: TestLayout ") || !strings.Contains(out, `-fsmtest.seed=1 -args -word 'it'\''s' --word=b`) {
 		t.Errorf("want a pass, and the test's own flags in the printed command:\n%s", out)

@@ -26,6 +26,9 @@ func (m *seldomMachine) Apply(*raft.Log) any {
 // Rare nondeterminism can show up in any comparison. The report must not blame Restore, Log.Data or a goroutine, and
 // its seed must fail again.
 func TestRareChanceIsToldAsChance(t *testing.T) {
+	if testing.Short() {
+		t.Skip("repeats its runs many times")
+	}
 	seed := flag.Lookup("fsmtest.seed").Value
 	defer seed.Set(seed.String())
 	if err := seed.Set("1"); err != nil {

@@ -112,6 +112,9 @@ func TestAPrintedDirectiveAcceptsOnlyItsFinding(t *testing.T) {
 
 // Snapshot may rely on a rule that only the server keeps.
 func TestAPanicOfSnapshotAfterAGeneratedEntryWarns(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
 	for isGenerated, want := range map[bool]string{true: "held", false: "1 of snapshots"} {
 		p, o := shelfRun(t, "needs-a-name")
 		o.Supplements = false

@@ -162,6 +162,9 @@ func TestAPanicFailsOnRequest(t *testing.T) {
 }
 
 func TestAStepSaysWhichInstanceFails(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
 	p, o := toyRun(t, "exits-after-restore")
 	result, err := fsmcheck.Search(t.Context(), p, recorded, o)
 	const want = `Apply("freeze") → 0 in the original, but a failure after Restore`
