@@ -215,11 +215,11 @@ race-concurrent: ## raftguard and pagetrie, under the race detector
 # The quick tests of these packages depend on the syntax, runtime or stack traces of the Go in PATH, and so do these long tests.
 VERSION_PACKAGES := ./internal/gobuild/... ./internal/gosource/... ./internal/guest/... ./internal/goprogram/gostate/... \
 	./internal/goprogram/clientjson ./internal/fuzzer/native/... ./internal/fuzzer/twin ./internal/harness/story/... \
-	./internal/run/diagnose ./cmd/exactly ./clustertest/... ./chaos/workload
+	./internal/run/diagnose ./cmd/exactly ./clustertest/...
 RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 
-# Of the command's scripts, CI repeats the last two releases, and one that reads a Go program's state.
-OTHER_SCRIPTS := fd97099b|e311427d|state$(if $(LOCKSTEP_SWEEPS),|6d44cc2d|failure)
+# Of the command's scripts, CI repeats those of two releases, and one that reads a Go program's state.
+OTHER_SCRIPTS := fd97099b|e311427d|state$(if $(LOCKSTEP_SWEEPS),|6d44cc2d|fd933b51|failure)
 
 # with_go is the flag that runs test binaries with the toolchain $(1) in PATH.
 with_go = "-exec=sh '$(CURDIR)/.ci/with-go' '$$(GOTOOLCHAIN=$(1) $(GO) env GOROOT)'"

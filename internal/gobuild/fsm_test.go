@@ -70,6 +70,9 @@ func describeProgram(t *testing.T, dir string, flags Flags) (text string) {
 }
 
 func TestFSMSelection(t *testing.T) {
+	if testing.Short() {
+		t.Skip("loads many packages")
+	}
 	raft, err := os.ReadFile(machineDir + "/raft/raft.go")
 	if err != nil {
 		t.Fatal(err)

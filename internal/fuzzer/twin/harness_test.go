@@ -40,6 +40,14 @@ func moduleOf(dir string) func() (workload.Module, error) {
 	})
 }
 
+// skipRuleIfShort skips a slow test of a rule or a wording. The short tests run with each version of Go, so they keep
+// those that depend on its runtime: the sources, the layout of values, and stored sequences.
+func skipRuleIfShort(t *testing.T) {
+	if t.Helper(); testing.Short() {
+		t.Skip("runs many twins")
+	}
+}
+
 func must(t testing.TB, err error) {
 	if t.Helper(); err != nil {
 		t.Fatal(err)

@@ -22,6 +22,7 @@ func confirmedText(t *testing.T, c *Checker, f *runner.Counterexample) string {
 }
 
 func TestLoneValuesAreOneFinding(t *testing.T) {
+	skipRuleIfShort(t)
 	c := machineChecker(t, "counts")
 	findings, err := c.Nondeterminism(traceOf(t, c, entries("+a +b")))
 	must(t, err)
@@ -40,6 +41,7 @@ func TestLoneValuesAreOneFinding(t *testing.T) {
 }
 
 func TestLoneValueThatASnapshotShowsIsAViolationOfItsOwn(t *testing.T) {
+	skipRuleIfShort(t)
 	c := machineChecker(t, "counts")
 	findings, err := c.Nondeterminism(traceOf(t, c, entries("+a +b N")))
 	must(t, err)

@@ -36,6 +36,7 @@ func TestSnapshotsThatLoseSomething(t *testing.T) {
 
 // Restore fills the map in another order, and draws random numbers. That must not be taken for a loss.
 func TestNondeterminismIsNotTheSnapshotsFault(t *testing.T) {
+	skipRuleIfShort(t)
 	const reversed = `put ("c"); put ("b"); put ("a"); `
 	for calls, unstable := range map[string][]string{
 		reversed + "list; keys; sum":                   nil,
@@ -52,6 +53,7 @@ func TestNondeterminismIsNotTheSnapshotsFault(t *testing.T) {
 }
 
 func TestSearchedSnapshot(t *testing.T) {
+	skipRuleIfShort(t)
 	t.Run("fields alone are a warning", func(t *testing.T) {
 		c := mixedChecker(t, "")
 		findings := searchSnapshots(t, c, "sum; remember (5); sum", "sum")

@@ -42,6 +42,7 @@ func TestOtherVariablesStayWarnings(t *testing.T) {
 }
 
 func TestRestoreMustDiscardAVariable(t *testing.T) {
+	skipRuleIfShort(t)
 	wantReplay(t, machineChecker(t, "merges"), sequence.ProblemSnapshots, entries("ua da"),
 		"into an instance that lags leaves Main.users different")
 

@@ -14,6 +14,7 @@ var (
 )
 
 func TestVerdictSaysWhatWasCompared(t *testing.T) {
+	skipRuleIfShort(t)
 	for _, c := range []struct {
 		name, calls string
 		failOn      sequence.Set[sequence.Problem]

@@ -59,6 +59,7 @@ func TestWhatAZoneChangesLaterShows(t *testing.T) {
 }
 
 func TestRestoreInAnotherZone(t *testing.T) {
+	skipRuleIfShort(t)
 	const reads = "; due_hour; due; due_time; due_text"
 	for _, c := range []struct{ name, format, calls, want string }{
 		{name: "an hour", format: "Unix", calls: plan("Z") + "; due_hour", want: "in the time zone UTC+13:30"},
