@@ -63,6 +63,9 @@ type liveCluster struct {
 const electionTimeout = 2 * time.Second
 
 func startLive(t *testing.T) *liveCluster {
+	if testing.Short() {
+		t.Skip("starts a cluster over TCP")
+	}
 	c := &liveCluster{t: t}
 	var peers []node.Peer
 	for i := range 3 {
