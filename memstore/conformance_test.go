@@ -287,6 +287,9 @@ func (s *saboteur) Rollback() error {
 
 // TestConformanceCatches shows that the suite fails for trackers that are wrong.
 func TestConformanceCatches(t *testing.T) {
+	// Few programs show these bugs, so their search begins at a seed that does.
+	likelySeeds := map[string]uint64{"brings pages in while they are dirty": 35, "does not arm what it brings in": 19}
+
 	dir := t.TempDir()
 	for _, bug := range []struct {
 		name     string
@@ -309,7 +312,8 @@ func TestConformanceCatches(t *testing.T) {
 				if strings.HasPrefix(bug.name, "forgets what was") && threadTrap() == nil {
 					facility.Skip(t, "perf events cannot raise SIGTRAP", facility.PerfEvents)
 				}
-				for seed := range uint64(200) {
+				for i := range uint64(200) {
+					seed := (likelySeeds[bug.name] + i) % 200
 					_, err := conform(dir, name, newSeeded(seed, 30), func(m *Memory) Mechanism {
 						return &saboteur{Mechanism: eager(m), m: m, bug: bug.name}
 					})

@@ -61,11 +61,12 @@ func TestWhoHearsOfALaterTermFollows(t *testing.T) {
 // If there are too many faults and events, the page draws the newest and says what it omits. Its size is bounded.
 func TestTheNewestOfVeryManyAreShown(t *testing.T) {
 	l := &history.Log{Header: history.Header{Replicas: 3}}
+	long := strings.Repeat("long ", 200) // uncut, the marks alone would exceed the page's bound
 	for i := range 4 * maxMarks {
 		at := time.Duration(i) * time.Second
 		l.Events = append(l.Events, history.Event{At: at, Kind: history.FaultBegin, Fault: uint32(i + 1), Text: "at 1s transfer to=1"},
 			history.Event{At: at, Kind: history.FaultEnd, Fault: uint32(i + 1), Count: 1},
-			history.Event{At: at, Kind: history.Damaged, Node: uint8(i%3 + 1), Text: strings.Repeat("long ", 1000)})
+			history.Event{At: at, Kind: history.Damaged, Node: uint8(i%3 + 1), Text: long})
 	}
 	p := picture(l, check.Verdict{})
 	if n := len(p.Faults); n != maxFaults || p.Faults[n-1].Fault != 4*maxMarks || p.Left != 4*maxMarks-maxFaults {

@@ -211,7 +211,9 @@ func TestHistoryIsJudgedAgain(t *testing.T) {
 		t.Skip("simulates a whole generated plan")
 	}
 	path := filepath.Join(t.TempDir(), "history.jsonl")
-	o := testPool(t).Run(t.Context(), Job{Plan: plan.Generate(3, shape()), History: path})
+	brief := shape()
+	brief.Time.Run = 5 * time.Second
+	o := testPool(t).Run(t.Context(), Job{Plan: plan.Generate(3, brief), History: path})
 	agree(t, o)
 	file, err := os.Open(path)
 	if err != nil {

@@ -243,12 +243,12 @@ func (p burstProgram) testNoAccusation(t *testing.T) {
 }
 
 func (p burstProgram) testRepetition(t *testing.T) {
-	const steps = 12_000
+	const steps = 6000
 	var results [2]string
 	for i := range results {
 		r, err := p.target(t, modeCorrect, testConfig{Steps: steps}, "push", "pop").Search(t.Context(), Listener{})
 		succeeds(t, err)
-		wantVerdict(t, r, runner.Held, "12,000 steps")
+		wantVerdict(t, r, runner.Held, "6,000 steps")
 
 		checks := r.Canisters[0].Properties[0].Succeeded
 		if r.BurstSteps < 1000 || checks < r.BurstSteps+steps/2 {

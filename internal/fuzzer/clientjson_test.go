@@ -136,7 +136,8 @@ func (c clients) testRefusedValue(t *testing.T) {
 func (c clients) testSlowUnmarshaler(t *testing.T) {
 	wantVerdict(t, resultOf(t, c.target(t, 60, "costly")), runner.Held, "a value that an unmarshaler refuses")
 
-	// Without an answer, the failure counts.
+	// Without an answer, the failure counts. Each question uses up the program's fuel.
+	c.Limits = "Fuel=50000000"
 	wantVerdict(t, resultOf(t, c.target(t, 1000, "unjudged")), runner.Violation, "invariant_whole is false")
 }
 

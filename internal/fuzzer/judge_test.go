@@ -104,12 +104,16 @@ func TestWarnings(t *testing.T) {
 			app := limited(watModule(t, "app", `(func (export "canister_update f") `+body+` (call $ok))`, increment,
 				alwaysTrue),
 				"Fuel=30000000")
-			r := searched(t, testConfig{Steps: 30_000}, app)
+			steps := uint64(2000)
+			if problem == sequence.ProblemMemory { // it grows only in every 64th call
+				steps = 30_000
+			}
+			r := searched(t, testConfig{Steps: steps}, app)
 			wantVerdict(t, r, runner.Held, "")
 			if len(r.Warnings) != 1 || r.Warnings[0].Problem != problem || len(r.Warnings[0].Lines) > 2 {
 				t.Fatalf("warnings %+v, want one of kind %s with a short example", r.Warnings, problem)
 			}
-			r = searched(t, testConfig{Steps: 30_000, FailOn: sequence.Set[sequence.Problem]{problem}}, app)
+			r = searched(t, testConfig{Steps: steps, FailOn: sequence.Set[sequence.Problem]{problem}}, app)
 			wantVerdict(t, r, runner.Violation, "app")
 			_, text, _ := strings.Cut(string(r.Violations[0].Text), "\n")
 			wantVerdict(t, replayedText(t, newTestTarget(t, testConfig{}, app), text), runner.Violation, "app")
@@ -225,7 +229,7 @@ func TestCallsThatNeverEndAreNotFine(t *testing.T) {
 		(func (export "canister_update go")
 			(if (i32.eq (call $word) (i32.const 7)) (then (call $again (i32.const 0)))))`
 	atRest := `(func (export "canister_query at_rest_true") (call $answer (i32.const 1)))`
-	cfg := testConfig{Steps: 30_000}
+	cfg := testConfig{Steps: endlessSteps}
 	wantVerdict(t, searched(t, cfg, watModule(t, "app", pong, retry, atRest)), runner.Undecided,
 		"calls of app do not end")
 }

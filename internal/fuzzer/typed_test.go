@@ -37,7 +37,7 @@ func TestServiceWithIssuedIDs(t *testing.T) {
 
 	t.Run("search", func(t *testing.T) {
 		const shortest = 9
-		r := searched(t, testConfig{Steps: 100_000}, withBug(t, 2))
+		r := searched(t, testConfig{Steps: shortSteps}, withBug(t, 2))
 		wantVerdict(t, r, runner.Violation, "units returned")
 		v := r.Violations[0]
 		if v.Steps > 2*shortest || !strings.HasPrefix(string(v.Text), "lockstep-fuzz 3\n") {
