@@ -20,6 +20,8 @@ const (
 	setChildSubreaper = 36
 )
 
+var procFS = os.DirFS("/proc")
+
 func main() {
 	if len(os.Args) < 3 {
 		fmt.Fprintln(os.Stderr, "usage: cpuprofile FILE COMMAND...")
@@ -27,7 +29,7 @@ func main() {
 	}
 	file := os.Args[1]
 
-	p := newProfile(os.Getpid())
+	p := newProfile(procFS, os.Getpid())
 	status, err := run(p, os.Args[2:])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "cpuprofile:", err)
@@ -69,9 +71,9 @@ func run(p *profile, command []string) (syscall.WaitStatus, error) {
 	for ticks := time.Tick(sampleInterval); ; {
 		select {
 		case <-ticks:
-			p.sample(os.DirFS("/proc"))
+			p.sample(procFS)
 		case err := <-ended:
-			p.sample(os.DirFS("/proc"))
+			p.sample(procFS)
 			return status, err
 		}
 	}

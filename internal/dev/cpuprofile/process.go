@@ -21,18 +21,25 @@ type stat struct {
 	cpu time.Duration
 }
 
-// readStats returns the stat of each process, by its ID.
-func readStats(proc fs.FS) map[int]stat {
+// listProcesses returns the set of all process IDs.
+func listProcesses(proc fs.FS) map[int]bool {
+	pids := map[int]bool{}
+	entries, _ := fs.ReadDir(proc, ".")
+	for _, e := range entries {
+		if pid, err := strconv.Atoi(e.Name()); err == nil {
+			pids[pid] = true
+		}
+	}
+	return pids
+}
+
+// readStats returns the stat of each of the processes that still exists, by its ID.
+func readStats(proc fs.FS, pids map[int]bool) map[int]stat {
 	// These are positions in proc_pid_stat(5), from the first field after the command's name.
 	const ppid, utime, cstime, starttime = 1, 11, 14, 19
 
 	stats := map[int]stat{}
-	entries, _ := fs.ReadDir(proc, ".")
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil {
-			continue
-		}
+	for pid := range pids {
 		text := readFile(proc, pid, "stat")
 		fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
 		if len(fields) <= starttime {

@@ -16,6 +16,8 @@ const noTest = "(builds, linters and the go command)"
 type profile struct {
 	// root is the ID of that process.
 	root int
+	// foreign has the other processes that were there at the start. Reading them would be most of a sample's cost.
+	foreign map[int]bool
 	// live has the processes of the last sample, by their IDs.
 	live map[int]*process
 	// ended has the time of all earlier ones.
@@ -30,13 +32,20 @@ type process struct {
 	parentEntry string
 }
 
-func newProfile(root int) *profile {
-	return &profile{root: root, live: map[int]*process{}, ended: map[string]time.Duration{}}
+// newProfile returns the profile of a process that has no children yet.
+func newProfile(proc fs.FS, root int) *profile {
+	foreign := listProcesses(proc)
+	delete(foreign, root)
+	return &profile{root: root, foreign: foreign, live: map[int]*process{}, ended: map[string]time.Duration{}}
 }
 
 // sample reads the processes in proc.
 func (p *profile) sample(proc fs.FS) {
-	stats := readStats(proc)
+	pids := listProcesses(proc)
+	maps.DeleteFunc(p.foreign, func(pid int, _ bool) bool { return !pids[pid] }) // its ID may be used again
+	maps.DeleteFunc(pids, func(pid int, _ bool) bool { return p.foreign[pid] })
+
+	stats := readStats(proc, pids)
 	for pid, old := range p.live {
 		if stats[pid].started != old.started {
 			p.ended[old.entry] += old.cpu

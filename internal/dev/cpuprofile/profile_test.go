@@ -33,7 +33,10 @@ func TestEachSecondIsCountedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := newProfile(10)
+
+	// A foreign process ends, and leaves its ID to ours.
+	p := newProfile(fakeProc(fakeProcess{pid: 10, parent: 1}, fakeProcess{pid: 13, parent: 1}), 10)
+	p.sample(fakeProc(fakeProcess{pid: 10, parent: 1}))
 
 	// A test runs a script, which starts a cluster, and a test binary of its own. Process 5 is not ours.
 	p.sample(fakeProc(
