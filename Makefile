@@ -38,8 +38,9 @@ ifndef IN_JOBS
 .NOTPARALLEL:
 endif
 
-# PROFILED runs a command, and then prints the ten packages and scripts that took the most CPU time.
-PROFILED = $(GO) build -trimpath -o dist/ ./internal/dev/cpuprofile && dist/cpuprofile dist/$@.profile
+# PROFILED runs a command, and then prints the ten packages and scripts that took the most CPU time. In a checkout
+# that is read-only, it only runs the command.
+PROFILED = $$($(GO) build -trimpath -o dist/ ./internal/dev/cpuprofile && echo dist/cpuprofile dist/$@.profile)
 
 # Long jobs come first, so that none runs alone at the end.
 SHORT_JOBS := short-main short-fsmtest
