@@ -219,8 +219,8 @@ VERSION_PACKAGES := ./internal/gobuild/... ./internal/gosource/... ./internal/gu
 	./internal/run/diagnose ./cmd/exactly ./clustertest/...
 RUNTIME_TESTS := ^Test(Calls|Upgrade|RuntimeInternals|RuntimeLimits|PacerMatchesTheRuntime|Redirections)$$
 
-# Of the command's scripts, CI repeats those of two releases, and one that reads a Go program's state.
-OTHER_SCRIPTS := fd97099b|e311427d|state$(if $(LOCKSTEP_SWEEPS),|6d44cc2d|fd933b51|failure)
+# Of the command's scripts, CI repeats the last three releases, and one that reads a Go program's state.
+OTHER_SCRIPTS := fd97099b|e311427d|fd933b51|state$(if $(LOCKSTEP_SWEEPS),|6d44cc2d|failure)
 
 # with_go is the flag that runs test binaries with the toolchain $(1) in PATH.
 with_go = "-exec=sh '$(CURDIR)/.ci/with-go' '$$(GOTOOLCHAIN=$(1) $(GO) env GOROOT)'"

@@ -53,7 +53,6 @@ func TestFailureThatNeedsOneOrder(t *testing.T) {
 
 // The state differs between the orders, which is no failure.
 func TestOrdersOfACorrectProgram(t *testing.T) {
-	skipRuleIfShort(t)
 	target := mixedTarget(t, "")
 	for _, c := range []struct {
 		name, prefix, lines string

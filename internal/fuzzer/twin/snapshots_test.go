@@ -36,7 +36,6 @@ func TestSnapshotsThatLoseSomething(t *testing.T) {
 
 // Restore fills the map in another order, and draws random numbers. That must not be taken for a loss.
 func TestNondeterminismIsNotTheSnapshotsFault(t *testing.T) {
-	skipRuleIfShort(t)
 	const reversed = `put ("c"); put ("b"); put ("a"); `
 	for calls, unstable := range map[string][]string{
 		reversed + "list; keys; sum":                   nil,

@@ -59,7 +59,6 @@ func TestWhatAZoneChangesLaterShows(t *testing.T) {
 }
 
 func TestRestoreInAnotherZone(t *testing.T) {
-	skipRuleIfShort(t)
 	const reads = "; due_hour; due; due_time; due_text"
 	for _, c := range []struct{ name, format, calls, want string }{
 		{name: "an hour", format: "Unix", calls: plan("Z") + "; due_hour", want: "in the time zone UTC+13:30"},
@@ -72,6 +71,9 @@ func TestRestoreInAnotherZone(t *testing.T) {
 		{name: "gob", format: "gob", calls: plan("+00:00") + reads + "; " + plan("-11:30") + reads},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if c.want == "" && c.format != "" {
+				skipRuleIfShort(t)
+			}
 			checker := mixedChecker(t, c.format)
 			wantReplay(t, checker, sequence.ProblemSnapshots, c.calls, c.want)
 			if !checker.restoredReadsZone || len(checker.Counts.unstable) > 0 {
