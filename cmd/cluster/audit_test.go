@@ -31,7 +31,8 @@ func goReplicaSettings() []string {
 // applyReplicaSettings turns those variables into the flags of cluster node.
 func applyReplicaSettings() {
 	// These commands compile for their replicas beforehand, through the user's cache.
-	if slices.Contains(os.Args, "--module") || slices.Contains(os.Args, "drill") {
+	isFaultDrill := slices.Contains(os.Args, "drill") && !slices.Contains(os.Args, "restore")
+	if isFaultDrill || slices.Contains(os.Args, "--module") {
 		os.Unsetenv(cacheVariable)
 	}
 	if len(os.Args) < 2 || os.Args[1] != "node" {
