@@ -32,19 +32,21 @@ func (rn *runner) writesBefore(runs rerun, failed propertyCall) writeKind {
 	if rn.forgetLoss() || !isRepeatable {
 		return damage
 	}
-	if properties.places == nil && (rn.survey.Store || rn.survey.Files) { // they have written what no image has
+	if properties.places == nil { // they have written what no image has
 		return damageOrMemory
 	}
 
 	entries := &writeWatch{last: failed}
 	runs.withWatch(entries)
+	writesState := anyOverlaps(entries.places, properties.places)
+	mayWriteUnseen := rn.survey.Store || rn.survey.Files
 	switch {
-	case !anyOverlaps(entries.places, properties.places):
-		return memory
-	case properties.leavesValues:
+	case writesState && !properties.leavesValues:
+		return damage
+	case writesState || mayWriteUnseen:
 		return damageOrMemory
 	}
-	return damage
+	return memory
 }
 
 // noteUnclear makes the search undecided for a failure after damageOrMemory, unless that is accepted.

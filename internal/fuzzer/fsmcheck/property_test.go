@@ -99,6 +99,46 @@ func (m *queueToy) InvariantSorted() bool {
 	return slices.IsSorted(m.queue)
 }
 
+// journalToy is correct. Its property drains a journal that no image has, in memory or else in the file at path.
+type journalToy struct {
+	*toy
+	path    string   `lockstep:"-"`
+	journal *journal `lockstep:"-"`
+	checks  int      `lockstep:"-"`
+}
+
+type journal struct {
+	Log           io.Writer // it makes the walk skip the journal
+	added, length int
+}
+
+func (m *journalToy) Apply(l *raft.Log) any {
+	m.journal.added++
+	m.setLength(m.length() + 1)
+	return m.toy.Apply(l)
+}
+
+func (m *journalToy) length() int {
+	data, _ := os.ReadFile(m.path) // a missing file is empty
+	return m.journal.length + len(data)
+}
+
+func (m *journalToy) setLength(n int) {
+	if m.path == "" {
+		m.journal.length = n
+	} else if err := os.WriteFile(m.path, make([]byte, n), 0o600); err != nil {
+		panic(err)
+	}
+}
+
+func (m *journalToy) InvariantComplete() bool {
+	if m.trait == "drains-file-and-counts" {
+		m.checks++
+	}
+	defer m.setLength(0)
+	return m.length() == 0 || m.length() == m.journal.added
+}
+
 // scratchToy has a property that never clears its scratch map.
 type scratchToy struct {
 	*toy
@@ -156,6 +196,8 @@ func TestPropertiesThatWrite(t *testing.T) {
 		{"remembers", "held", ""},
 		{"remembers-and-fails", "1 of invariant", "InvariantSteps failed"},
 		{"remembers-in-state", "undecided", "InvariantSteps fails only after earlier calls"},
+		{"drains-unseen", "undecided", "InvariantComplete fails only after earlier calls"},
+		{"drains-file-and-counts", "undecided", "InvariantComplete fails only after earlier calls"},
 		{"drains-file", "held", "a property seems to write"},
 		{"drains-file-and-fails", "1 of invariant", "InvariantShort failed"},
 	} {

@@ -100,6 +100,10 @@ func newToy(t *testing.T, trait string) raft.FSM {
 		return &rememberingToy{toy: m}
 	case "drains-queue", "drains-queue-and-fails":
 		return &queueToy{toy: m}
+	case "drains-unseen":
+		return &journalToy{toy: m, journal: &journal{}}
+	case "drains-file-and-counts":
+		return &journalToy{toy: m, journal: &journal{}, path: filepath.Join(t.TempDir(), "journal")}
 	case "scratch":
 		return scratchToy{m, map[string]bool{}}
 	case "stale":
