@@ -239,6 +239,7 @@ func TestVerdicts(t *testing.T) {
 		"that hides nothing": {judged: "drains-and-fails", nodes: one, verdict: "1 failure", text: "InvariantSmall"},
 		"nor in a huge one":  {judged: "drains-and-fails", nodes: one, isHuge: true, verdict: "1 failure"},
 		"nor in local state": {judged: "drains-local", nodes: one, verdict: "1 failure", text: "InvariantSmall"},
+		"nor in a file":      {judged: "drains-file", nodes: one, verdict: "1 failure", text: "InvariantSmall"},
 		"an invariant fails": {judged: "invariant", nodes: one, verdict: "1 failure", text: "InvariantSmall"},
 
 		"another program":        {judged: "other-program", nodes: one, verdict: "undecided", text: "wrong module"},

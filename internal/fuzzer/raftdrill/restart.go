@@ -123,6 +123,15 @@ func (m *machine) stateSum() (sum uint64, ok bool) {
 		}
 		sum = image.Mix(sum, survey.MarkedSum)
 	}
+
+	// The image lacks plain files too. Beside a database they are likely its own, so only their sizes count.
+	hasDatabase := slices.ContainsFunc(surveys, func(s image.Survey) bool { return s.Database })
+	for _, size := range image.PlainFiles([]string{m.machineFolder()}) {
+		if !hasDatabase {
+			return 0, false
+		}
+		sum += image.Mix(1, uint64(size))
+	}
 	return sum, true
 }
 

@@ -69,6 +69,10 @@ func newToy(t *testing.T, trait, name string) raft.FSM {
 		return drainingToy{m}
 	case "drains-local":
 		return &queueToy{toy: m, queue: []int{1}}
+	case "drains-file":
+		path := filepath.Join(t.TempDir(), "queue")
+		must(t, os.WriteFile(path, []byte("1"), 0o600))
+		return fileQueueToy{m, path}
 	case "only-reads":
 		return readingToy{m}
 	case "members":
@@ -233,6 +237,19 @@ func (m *queueToy) InvariantDrains() bool {
 }
 
 func (m *queueToy) InvariantSmall() bool { return len(m.queue) == 0 }
+
+// fileQueueToy is like queueToy, with a file that keeps its size.
+type fileQueueToy struct {
+	*toy
+	path string
+}
+
+func (m fileQueueToy) InvariantDrains() error { return os.WriteFile(m.path, []byte("0"), 0o600) }
+
+func (m fileQueueToy) InvariantSmall() bool {
+	length, err := os.ReadFile(m.path)
+	return err == nil && string(length) == "0"
+}
 
 // readingToy has invariants that leave the state alone, and hold only if they share a process.
 type readingToy struct{ *toy }
