@@ -38,7 +38,11 @@ func TestNoCorrectMachineIsAccused(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			heard := &recorder{TB: t}
-			fsmtest.Run(heard, fsmtest.Options{New: c.machine, Command: c.command, Seeds: 6})
+			o := fsmtest.Options{New: c.machine, Command: c.command, Seeds: 6}
+			if testing.Short() {
+				o.Seeds = 1
+			}
+			fsmtest.Run(heard, o)
 			for _, text := range append(heard.failures, heard.notes...) {
 				t.Error(text)
 			}

@@ -120,6 +120,9 @@ func TestEachCheckTellsThreeProgramsApart(t *testing.T) {
 			if problem.NeedsTwins() && testing.Short() {
 				t.Skip("compiles a Go module")
 			}
+			if (rows.broken.isEndless || rows.empty.isEndless) && testing.Short() {
+				t.Skip("runs calls up to the limit of a sequence")
+			}
 			search := func(row checkRow, want runner.Verdict) *runner.Result {
 				r := row.search(t, problem, rows.steps)
 				wantVerdict(t, r, want, row.want)
