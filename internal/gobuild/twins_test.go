@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
@@ -81,6 +82,7 @@ func TestLocalFields(t *testing.T) {
 func TestRedirections(t *testing.T) {
 	const dir = "../fuzzer/twin/testdata/mixed" // it reads every source
 	build := func(o Options) []byte {
+		o.Cache = testcache.Builds()
 		m, err := Build(t.Context(), dir, o)
 		if err != nil {
 			t.Fatal(err)
