@@ -28,8 +28,6 @@ type profile struct {
 type process struct {
 	stat
 	entry string
-	// parentEntry is the entry of the current parent, whose time will include that of this process once it has ended.
-	parentEntry string
 }
 
 // newProfile returns the profile of a process that has no children yet.
@@ -46,13 +44,7 @@ func (p *profile) sample(proc fs.FS) {
 	maps.DeleteFunc(pids, func(pid int, _ bool) bool { return p.foreign[pid] })
 
 	stats := readStats(proc, pids)
-	for pid, old := range p.live {
-		if stats[pid].started != old.started {
-			p.ended[old.entry] += old.cpu
-			p.ended[old.parentEntry] -= old.cpu
-			delete(p.live, pid)
-		}
-	}
+	p.retire(stats)
 
 	children := map[int][]int{}
 	for pid, s := range stats {
@@ -61,7 +53,7 @@ func (p *profile) sample(proc fs.FS) {
 
 	var visit func(pid int, parentEntry string)
 	visit = func(pid int, parentEntry string) {
-		now := &process{stat: stats[pid], parentEntry: parentEntry}
+		now := &process{stat: stats[pid]}
 
 		// An orphan keeps its entry. A process outside the tests is read again, since it may exec a test binary.
 		if old := p.live[pid]; old != nil && old.entry != noTest {
@@ -76,6 +68,25 @@ func (p *profile) sample(proc fs.FS) {
 		}
 	}
 	visit(p.root, noTest)
+}
+
+// retire moves the processes that stats lacks from live to ended.
+func (p *profile) retire(stats map[int]stat) {
+	hasEnded := func(pid int, old *process) bool { return pid != p.root && stats[pid].started != old.started }
+	for pid, old := range p.live {
+		if !hasEnded(pid, old) {
+			continue
+		}
+
+		// Its time is now a part of that of its nearest living ancestor, and must not count twice.
+		ancestor := old.parent
+		for p.live[ancestor] != nil && hasEnded(ancestor, p.live[ancestor]) {
+			ancestor = p.live[ancestor].parent
+		}
+		p.ended[cmp.Or(p.live[ancestor], p.live[p.root]).entry] -= old.cpu
+		p.ended[old.entry] += old.cpu
+	}
+	maps.DeleteFunc(p.live, hasEnded)
 }
 
 // report returns the total, and a line for each entry, the costliest first.

@@ -61,3 +61,19 @@ func TestEachSecondIsCountedOnce(t *testing.T) {
 		t.Errorf("got %v:\n%swant 34s:\n%s", total, strings.Join(lines, ""), want)
 	}
 }
+
+// The last sample of a shell does not yet include the time of its command.
+func TestAShellEndsWithItsCommand(t *testing.T) {
+	p := newProfile(fakeProc(), 10)
+	p.sample(fakeProc(
+		fakeProcess{pid: 10, parent: 1},
+		fakeProcess{pid: 11, parent: 10, program: "sh", variable: "LOCKSTEP_SCRIPT=TestTutorial"},
+		fakeProcess{pid: 12, parent: 11, own: 5, program: "cluster"},
+	))
+	p.sample(fakeProc(fakeProcess{pid: 10, parent: 1, waited: 6}))
+
+	const want = "     5.0 s  TestTutorial\n     1.0 s  " + noTest + "\n"
+	if _, lines := p.report(); strings.Join(lines, "") != want {
+		t.Errorf("got:\n%swant:\n%s", strings.Join(lines, ""), want)
+	}
+}
