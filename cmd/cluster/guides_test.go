@@ -15,6 +15,8 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/ctl"
+	"github.com/lockstep-raft/lockstep/internal/dev/testcache"
+	"github.com/lockstep-raft/lockstep/internal/host/usercache"
 )
 
 // guideContext is what a page takes for granted. Its reader also has the bank of cluster init, and the files in
@@ -196,6 +198,9 @@ func (r *reader) run(commands string) (output string, code int) {
 	shell := exec.Command("sh", "-ec", commands)
 	shell.Dir = r.dir
 	shell.Env = append(r.env, "CLONE="+r.clone)
+	if !strings.Contains(commands, "cluster ") {
+		shell.Env = append(shell.Env, usercache.Variable+"="+testcache.Foreign())
+	}
 	shell.Stdout = terminal
 	shell.Stderr = &stderr
 

@@ -34,11 +34,17 @@ func Builds() *usercache.Cache {
 }
 
 // User returns a value for LOCKSTEP_CACHE with which the commands of all tests share their builds and compiled code.
-func User() string {
+func User() string { return variableFor(userDir) }
+
+// Foreign is like User for a program that does not import this package, such as a user's test with clustertest. It has
+// the usual limit, and would evict most of the shared cache.
+func Foreign() string { return variableFor("foreign") }
+
+func variableFor(dir string) string {
 	if current().builder == "" {
 		return usercache.Off
 	}
-	return filepath.Join(current().builder, userDir)
+	return filepath.Join(current().builder, dir)
 }
 
 const userDir = "user"
