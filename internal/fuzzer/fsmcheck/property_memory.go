@@ -1,6 +1,7 @@
 package fsmcheck
 
 import (
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck/image"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
@@ -39,15 +40,18 @@ func (rn *runner) writesBefore(runs rerun, failed propertyCall) writeKind {
 	entries := &writeWatch{last: failed}
 	runs.withWatch(entries)
 	writesState := anyOverlaps(entries.places, properties.places)
-	mayWriteUnseen := rn.survey.Store || rn.survey.Files
 	switch {
 	case writesState && !properties.leavesValues:
 		return damage
-	case writesState || mayWriteUnseen:
+	case writesState || hasUnreadStorage(&rn.survey):
 		return damageOrMemory
 	}
 	return memory
 }
+
+// hasUnreadStorage reports whether a machine has data on disk that no image shows. Files beside a database are taken
+// for its own, as those of pebble are.
+func hasUnreadStorage(s *image.Survey) bool { return s.Store || s.Files && !s.Database }
 
 // noteUnclear makes the search undecided for a failure after damageOrMemory, unless that is accepted.
 func (rn *runner) noteUnclear(f *failure) {
