@@ -56,8 +56,8 @@ func hasUnreadStorage(s *image.Survey) bool { return s.Store || s.Files && !s.Da
 // noteUnclear makes the search undecided for a failure after damageOrMemory, unless that is accepted.
 func (rn *runner) noteUnclear(f *failure) {
 	if !rn.ledger.options.Accepted.Accepts(accept.In(accept.Property, f.method)) {
-		rn.ledger.undecided(f.method + " fails only after earlier calls of properties, which may have damaged the " +
-			"state: let them write only fields that Apply and Restore leave alone")
+		rn.ledger.undecided(f.method + " fails only after earlier calls of properties. Either it has found a " +
+			"defect, such as a stale cache, or those calls have damaged the state: let them drain only copies")
 	}
 }
 
