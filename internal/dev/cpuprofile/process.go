@@ -15,6 +15,8 @@ const clockTick = 10 * time.Millisecond
 // stat is a part of /proc/PID/stat.
 type stat struct {
 	parent int
+	// head is the ID and the name of the program, which an exec changes.
+	head string
 	// started tells apart processes that have had the same ID.
 	started string
 	// cpu is the user and system time of the process, and of the children that it has waited for.
@@ -41,12 +43,13 @@ func readStats(proc fs.FS, pids map[int]bool) map[int]stat {
 	stats := map[int]stat{}
 	for pid := range pids {
 		text := readFile(proc, pid, "stat")
-		fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
+		head := text[:strings.LastIndexByte(text, ')')+1]
+		fields := strings.Fields(text[len(head):])
 		if len(fields) <= starttime {
 			continue
 		}
 
-		s := stat{started: fields[starttime]}
+		s := stat{head: head, started: fields[starttime]}
 		s.parent, _ = strconv.Atoi(fields[ppid])
 		for _, field := range fields[utime : cstime+1] {
 			ticks, _ := strconv.Atoi(field)

@@ -55,8 +55,8 @@ func (p *profile) sample(proc fs.FS) {
 	visit = func(pid int, parentEntry string) {
 		now := &process{stat: stats[pid]}
 
-		// An orphan keeps its entry. A process outside the tests is read again, since it may exec a test binary.
-		if old := p.live[pid]; old != nil && old.entry != noTest {
+		// An orphan keeps its entry. A process outside the tests is read again after an exec, as of a test binary.
+		if old := p.live[pid]; old != nil && (old.entry != noTest || old.head == now.head) {
 			now.entry = old.entry
 		} else {
 			now.entry = entryOf(proc, pid, parentEntry)
