@@ -1,6 +1,7 @@
 package raftguard
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"sync"
@@ -20,7 +21,7 @@ import (
 //
 // The only member of a cluster need not join. A larger cluster must not hang if its first leader dies before announcing
 // a commit. If a candidate without history wins, its whole majority has none, so nothing was committed. The winner and
-// its voters have then joined.
+// its voters have then joined. A vote for a loser proves nothing, since the winner may have a history.
 //
 // A replica that has quarantined its log joins strictly: its cluster is known to have a history, so it grants no votes,
 // even to itself.
@@ -34,10 +35,10 @@ type joiner struct {
 	// strict is set if the cluster is known to exist already, and abstaining by Guards.Abstain. With either, a joining
 	// replica grants no votes at all.
 	strict, abstaining atomic.Bool
-	// votedTerm and campaignTerm record the elections that this replica took part in while joining. votedTerm is the
-	// newest term in which it voted for a candidate whose log held only the initial configuration (see hasHistory).
-	// campaignTerm is the newest term in which it campaigned with such a log itself.
-	votedTerm, campaignTerm atomic.Uint64
+	// voted and campaigned record the elections that this replica took part in while joining. voted is its newest vote
+	// for a candidate whose log held only the initial configuration (see hasHistory). campaigned is its own newest
+	// candidacy with such a log.
+	voted, campaigned atomic.Pointer[candidacy]
 	// bootstrapTerm is the term in which this replica was elected first leader of a new cluster.
 	bootstrapTerm atomic.Uint64
 	initialIndex  uint64
@@ -203,22 +204,36 @@ func (j *joiner) rejectVote(rpc raft.RPC, term uint64) bool {
 
 func rpcHeader() raft.RPCHeader { return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax} }
 
-// recordElection stores term in the given field if this replica is joining and the candidate that it backs has no
-// history (see hasHistory). last is the candidate's last log index. The field is j.votedTerm for a vote, and
-// j.campaignTerm for the replica's own candidacy.
-func (j *joiner) recordElection(in *atomic.Uint64, last, term uint64) {
+// candidacy is one server's bid to lead in one term.
+type candidacy struct {
+	term   uint64
+	server string // empty for this replica
+}
+
+// candidacyOf returns the candidacy of a request's sender. Older versions of raft send no ID in the header, and are
+// identified by the address in the request's body.
+func candidacyOf(term uint64, header raft.RPCHeader, address []byte) candidacy {
+	return candidacy{term: term, server: cmp.Or(string(header.ID), string(address))}
+}
+
+// recordElection stores c in the given field if this replica is joining and the candidate has no history (see
+// hasHistory). last is the candidate's last log index. The field is j.voted for a vote, and j.campaigned for the
+// replica's own candidacy.
+func (j *joiner) recordElection(in *atomic.Pointer[candidacy], last uint64, c candidacy) {
 	if j.joining.Load() && !j.hasHistory(last) {
-		in.Store(term)
+		in.Store(&c)
 	}
 }
 
-// observeElection is called when an election for term has been won. It ends the joining state if this replica backed a
-// candidate without history in that term: such a winner shows that nothing was committed before. Pass j.votedTerm if
-// another replica won, and j.campaignTerm if this one did. For another leader, call it before that leader's first entry
+// observeElection is called when an election has been won. It ends the joining state if the winner is the candidate
+// without history that this replica backed: such a winner shows that nothing was committed before. Pass j.voted if
+// another replica won, and j.campaigned if this one did. For another leader, call it before that leader's first entry
 // is stored.
-func (j *joiner) observeElection(in *atomic.Uint64, term uint64) {
-	if j.joining.Load() && in.Load() == term {
-		j.finishJoining("term", term)
+func (j *joiner) observeElection(in *atomic.Pointer[candidacy], winner candidacy) {
+	backed := in.Load()
+	hasWon := backed != nil && *backed == winner
+	if hasWon && j.joining.Load() {
+		j.finishJoining("term", winner.term)
 	}
 }
 

@@ -64,7 +64,7 @@ func (w *roleWatcher) run() {
 			case raft.RaftState:
 				w.logger.Info("role changed", "role", strings.ToLower(data.String()), "term", w.raft.CurrentTerm())
 				if data == raft.Leader {
-					w.joiner.observeElection(&w.joiner.campaignTerm, w.raft.CurrentTerm())
+					w.joiner.observeElection(&w.joiner.campaigned, candidacy{term: w.raft.CurrentTerm()})
 				}
 			case raft.LeaderObservation:
 				if data.LeaderID != "" {

@@ -112,7 +112,8 @@ func (t *transport) handleAppendEntries(rpc raft.RPC, req *raft.AppendEntriesReq
 	}
 	req = t.guard.trimCompacted(req)
 	rpc.Command = capCommit(req)
-	t.joiner.observeElection(&t.joiner.votedTerm, req.Term)
+	//lint:ignore SA1019 older versions of raft send only this field
+	t.joiner.observeElection(&t.joiner.voted, candidacyOf(req.Term, req.RPCHeader, req.Leader))
 	if !t.joiner.joining.Load() {
 		t.deliver(rpc)
 		return
@@ -144,7 +145,9 @@ func (t *transport) handleRequestVote(rpc raft.RPC, req *raft.RequestVoteRequest
 	}
 	if answer, ok := t.call(rpc); ok {
 		if vote, ok := answer.Response.(*raft.RequestVoteResponse); ok && vote.Granted {
-			t.joiner.recordElection(&t.joiner.votedTerm, req.LastLogIndex, req.Term)
+			//lint:ignore SA1019 older versions of raft send only this field
+			backed := candidacyOf(req.Term, req.RPCHeader, req.Candidate)
+			t.joiner.recordElection(&t.joiner.voted, req.LastLogIndex, backed)
 		}
 		rpc.RespChan <- answer
 	}
@@ -232,7 +235,7 @@ func (t *transport) RequestVote(id raft.ServerID, target raft.ServerAddress, req
 		*resp = raft.RequestVoteResponse{RPCHeader: rpcHeader(), Term: req.Term}
 		return nil
 	}
-	t.joiner.recordElection(&t.joiner.campaignTerm, req.LastLogIndex, req.Term)
+	t.joiner.recordElection(&t.joiner.campaigned, req.LastLogIndex, candidacy{term: req.Term})
 	asked := time.Now()
 	err := t.Transport.RequestVote(id, target, req, resp)
 	if err == nil {
