@@ -106,6 +106,7 @@ const (
 )
 
 // Validate reports all problems of the message that do not depend on the state. Call it before proposing the message.
+// It also runs when a round is applied, so refusing a message that DecodeRound accepts needs a new rule set.
 func (m *Message) Validate() error {
 	var errs []error
 	fail := func(format string, args ...any) { errs = append(errs, frozen.Errorf(format, args...)) }
@@ -174,7 +175,12 @@ func (m *Message) Validate() error {
 	default:
 		fail("unknown message kind %d", m.Kind)
 	}
-	return errors.Join(errs...)
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+
+	// The log stores both names even if the kind does not use them, and DecodeRound refuses text that is not UTF-8.
+	return errors.Join(validateUTF8("canister", m.Canister), validateUTF8("method", m.Method))
 }
 
 func validateName(what, name string, limit int) error {
@@ -183,7 +189,12 @@ func validateName(what, name string, limit int) error {
 		return fmt.Errorf("%s name is empty", what)
 	case len(name) > limit:
 		return fmt.Errorf("%s name is %d bytes long, at most %d are allowed", what, len(name), limit)
-	case !utf8.ValidString(name):
+	}
+	return validateUTF8(what, name)
+}
+
+func validateUTF8(what, name string) error {
+	if !utf8.ValidString(name) {
 		return frozen.Errorf("%s name %q is not UTF-8", what, name)
 	}
 	return nil
