@@ -34,7 +34,7 @@ type pendingTable struct {
 	waiting map[Ref]chan struct{} // for each pending message, a channel closed when it is answered
 	recent  map[Ref]Answer
 	order   []Ref // the keys of recent, oldest first
-	bytes   int   // total size of the replies in recent
+	bytes   int   // total size of the replies and texts in recent
 }
 
 // reset rebuilds the table from a restored state. It wakes all callers of Await, so that they look up their message
@@ -84,9 +84,10 @@ func (m *Machine) note(r *RoundResult) {
 func (p *pendingTable) keep(ref Ref, a Answer) {
 	p.recent[ref] = a
 	p.order = append(p.order, ref)
-	p.bytes += len(a.Reply)
+	p.bytes += len(a.Reply) + len(a.Text)
 	for len(p.order) > maxRecent || p.bytes > maxRecentBytes && len(p.order) > 1 {
-		p.bytes -= len(p.recent[p.order[0]].Reply)
+		oldest := p.recent[p.order[0]]
+		p.bytes -= len(oldest.Reply) + len(oldest.Text)
 		delete(p.recent, p.order[0])
 		p.order = p.order[1:]
 	}
