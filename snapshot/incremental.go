@@ -1,11 +1,6 @@
 package snapshot
 
-import (
-	"errors"
-	"fmt"
-	"io/fs"
-	"iter"
-)
+import "iter"
 
 // sparePages is the number of unchanged pages, over all memories, that a checkpoint may write again. That lets a small
 // memory be rewritten as one file instead of gaining an overlay. These pages take most of the 64 KiB of overhead that a
@@ -70,7 +65,7 @@ func (k *Sink) writeMemory(mem Memory, before *Checkpoint) ([]FileEntry, error) 
 		return k.writeBase(mem)
 	}
 
-	layers, err := k.linkLayers(before.Dir, old.Layers)
+	layers, err := k.reuseLayers(before.Dir, old.Layers, k.store.fs.Link)
 	if err != nil {
 		return k.writeBase(mem) // linking failed: the file system has no hard links, or too many to this file
 	}
@@ -160,31 +155,6 @@ func countStored(changes []change) (n uint64) {
 		}
 	}
 	return n
-}
-
-// linkLayers hard-links files of another checkpoint into this one.
-func (k *Sink) linkLayers(dir string, layers []*PageFile) ([]FileEntry, error) {
-	var entries []FileEntry
-	for _, l := range layers {
-		names := []string{l.Entry.Name()}
-		if l.Entry.Tree.Count > 0 {
-			names = append(names, l.Entry.Tree.File.Name())
-		}
-		for _, name := range names {
-			if k.linked[name] {
-				continue
-			}
-			err := k.store.fs.Link(join(dir, name), join(k.temp, name))
-			if err != nil && !errors.Is(err, fs.ErrExist) { // it exists if several memories share the file
-				return nil, fmt.Errorf("share checkpoint file: %w", err)
-			}
-			k.linked[name] = true
-		}
-
-		k.surveyed[fileOf(l.Entry)] = l
-		entries = append(entries, l.Entry)
-	}
-	return entries, nil
 }
 
 func (k *Sink) writeOverlay(changes []change) (FileEntry, error) {

@@ -234,12 +234,7 @@ func TestFilesAreShared(t *testing.T) {
 // TestWithoutLinks: a file system that refuses hard links costs more, nothing else.
 func TestWithoutLinks(t *testing.T) {
 	mem := newMemFS()
-	mem.refuse = func(op, _ string) error {
-		if op == "link" {
-			return syscall.EPERM
-		}
-		return nil
-	}
+	mem.refuse = refuseLinks
 	s := openTestStore(t, Config{FS: mem, Dir: "/store"})
 	m := randomModel(rand.New(rand.NewPCG(1, 1)), 200)
 	for index := uint64(1); index < 4; index++ {

@@ -151,7 +151,7 @@ func (c *Checkpoint) needsMerge(config *Config) bool {
 }
 
 // merge fills the sink's folder with the same state as checkpoint c, merging the layers of each memory that needs it
-// and hard-linking the other page files.
+// and linking or copying the other page files.
 func (k *Sink) merge(c *Checkpoint) (MergeReport, error) {
 	r := MergeReport{ID: k.ID()}
 	m := c.Manifest
@@ -165,7 +165,7 @@ func (k *Sink) merge(c *Checkpoint) (MergeReport, error) {
 		run := mem.planMerge(&k.store.config)
 		kept := mem.Layers[:len(mem.Layers)-run]
 		var err error
-		if e.Layers, err = k.linkLayers(c.Dir, kept); err != nil {
+		if e.Layers, err = k.reuseLayers(c.Dir, kept, k.linkOrCopy); err != nil {
 			return r, err
 		}
 

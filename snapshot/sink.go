@@ -26,7 +26,7 @@ type Sink struct {
 	unsynced unsynced
 	surveyed surveyed                    // cached indexes of the page files linked from the previous checkpoint
 	bases    map[pagetrie.Hash]FileEntry // base files written so far, by memory root, for equal memories to share
-	linked   map[string]bool             // names of the files already linked from the previous checkpoint
+	linked   map[string]bool             // names of the files already linked or copied from the previous checkpoint
 
 	mu       sync.Mutex
 	receiver *receiver // parses the stream; set by the first Write

@@ -237,6 +237,20 @@ func (t *Transfer) assemble(d *deltaReader, m *Manifest) error {
 		e.Layers = layers
 		local.Memories = append(local.Memories, e)
 	}
+
+	// The base's files come last. Copying them can take long, and the peer times out if its delta is not read.
+	for i := range local.Memories {
+		e := &local.Memories[i]
+		base := t.baseLayers(e.Name)
+		if len(base) == 0 {
+			continue
+		}
+		reused, err := t.sink.reuseLayers(t.base.Dir, base, t.sink.linkOrCopy)
+		if err != nil {
+			return fmt.Errorf("memory %q: %w", e.Name, err)
+		}
+		e.Layers = append(reused, e.Layers...)
+	}
 	return t.sink.writeManifest(&local)
 }
 
@@ -269,7 +283,7 @@ func (t *Transfer) table(d *deltaReader, m *Manifest) error {
 }
 
 // memory receives the delta for one memory, verifies its pages and adds them to the page log. It then writes the
-// memory's files and returns its layers.
+// memory's new layer, if it needs one, and returns it.
 func (t *Transfer) memory(d *deltaReader, e MemoryEntry) ([]FileEntry, error) {
 	delta, err := d.index(e, t.combine(e.Name, nil).Len())
 	if err != nil {
@@ -296,31 +310,22 @@ func (t *Transfer) memory(d *deltaReader, e MemoryEntry) ([]FileEntry, error) {
 		}
 		d.pages++
 	}
-	return t.layers(e, delta)
+	return t.writeTop(e, delta)
 }
 
-// layers writes the files of one received memory and returns its layers. It links the base checkpoint's files, and adds
-// one page file with the pages from the page log and the zero ranges of delta.
-func (t *Transfer) layers(e MemoryEntry, delta *pageIndex) ([]FileEntry, error) {
-	var entries []FileEntry
-	var err error
-	base := t.baseLayers(e.Name)
-	if len(base) > 0 {
-		if entries, err = t.sink.linkLayers(t.base.Dir, base); err != nil {
-			return nil, err
-		}
-	}
-
+// writeTop writes the layer that goes above the base checkpoint's: one page file with the pages from the page log and
+// the zero ranges of delta. It returns no layer if there are neither.
+func (t *Transfer) writeTop(e MemoryEntry, delta *pageIndex) ([]FileEntry, error) {
 	// All pages that are not in the base are in the log by now.
 	if err := t.pages.flush(); err != nil {
 		return nil, err
 	}
 	top := overlay([]*pageIndex{t.pages.indexOf(e.Name), delta.zeroOnly()}, 0)
-	if len(base) == 0 { // the new file is a base, which has no ranges of zeros
+	if len(t.baseLayers(e.Name)) == 0 { // the new file is a base, which has no ranges of zeros
 		top = stored(top)
 	}
 	if len(top) == 0 {
-		return entries, nil
+		return nil, nil
 	}
 
 	w, err := newPageFileWriter(t.sink)
@@ -336,7 +341,7 @@ func (t *Transfer) layers(e MemoryEntry, delta *pageIndex) ([]FileEntry, error) 
 	if err != nil {
 		return nil, err
 	}
-	return append(entries, f), nil
+	return []FileEntry{f}, nil
 }
 
 func (t *Transfer) copyTop(w *pageFileWriter, name string, x extent) error {
