@@ -137,6 +137,9 @@ func (w *roundWork) bootstrap(i int) error {
 	if enters(agentClockRules) {
 		s.startClock()
 	}
+	if enters(sessionTextRules) {
+		w.shortenKeptTexts()
+	}
 	s.Rules = max(s.Rules, c.Rules)
 	if c.Rules >= signingRules {
 		s.takeSecret(&w.round.Messages[i])

@@ -24,7 +24,8 @@ type Limits struct {
 	// Sessions bounds the number of open sessions. Opening one more evicts the least recently used.
 	Sessions uint64
 	// SessionReplyBytes bounds the size of the reply that a session stores for retries. A longer reply is returned to
-	// the client but not stored: a retry then learns only that the message ran.
+	// the client but not stored: a retry then learns only that the message ran. From Rules7 on, the stored text of a
+	// reject, trap or refusal is shortened to this size, or to 512 bytes if that is more.
 	SessionReplyBytes uint64
 	// QueueMessages bounds the number of calls from other canisters in one canister's input queue. A further call is
 	// rejected with code 2 (SYS_TRANSIENT).

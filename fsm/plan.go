@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/internal/text/frozen"
+	"github.com/lockstep-raft/lockstep/internal/text/retrytext"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 	"github.com/lockstep-raft/lockstep/pagetrie/sha256x2"
 )
@@ -250,11 +251,30 @@ func (w *roundWork) keepResults() {
 	}
 }
 
-// keep stores a result in the session s, dropping a reply longer than Limits.SessionReplyBytes. s must be a new record
-// that is not in the session table yet.
+// keep stores a result in the session s, dropping a reply longer than Limits.SessionReplyBytes. From Rules7 on, it
+// also shortens a longer text. s must be a new record that is not in the session table yet.
 func (w *roundWork) keep(s *session, result Result) {
 	s.Result, s.ReplyDropped = result, false
 	if uint64(len(result.Reply)) > w.next.Limits.SessionReplyBytes {
 		s.Result.Reply, s.ReplyDropped = nil, true
+	}
+	if w.next.Rules >= sessionTextRules {
+		s.Result.Text = retrytext.Shorten(result.Text, w.next.Limits.SessionReplyBytes)
+	}
+}
+
+// shortenKeptTexts shortens the texts that sessions have kept under older rules. It is called when the cluster moves to
+// Rules7: idle sessions could otherwise keep the state table too large for a checkpoint indefinitely.
+func (w *roundWork) shortenKeptTexts() {
+	for _, s := range w.next.sessions.all() {
+		text := retrytext.Shorten(s.Result.Text, w.next.Limits.SessionReplyBytes)
+		if text == s.Result.Text {
+			continue
+		}
+
+		// Published states share the session's record, so change a copy.
+		shortened := *s
+		shortened.Result.Text = text
+		w.next.sessions.put(w.next.Round, &shortened)
 	}
 }

@@ -80,9 +80,14 @@ const (
 	//	ModuleBytes of a new cluster       defaultLimits, below
 	//	the compile work of a module       canister/program/work.go
 	Rules6 Rules = 6
+	// Rules7 bounds the texts of rejects, traps and refusals that sessions keep for retries:
+	//
+	//	new results                        roundWork.keep
+	//	results that are kept already      roundWork.shortenKeptTexts
+	Rules7 Rules = 7
 
 	// NewestRules is the newest rule set that this program implements.
-	NewestRules = Rules6
+	NewestRules = Rules7
 )
 
 // The first rule set with each change. Code compares with these names, so that a condition says which change it is
@@ -121,6 +126,8 @@ const (
 	versionRules            = Rules5 // a canister's version changes as on the Internet Computer
 
 	largerModulesRules = Rules6 // a new cluster allows modules of MaxModuleBytes
+
+	sessionTextRules = Rules7 // SessionReplyBytes also bounds the text that a session keeps
 )
 
 // boundedLimitsRules is the only rule set under which boundLimits lowers the limits of a new cluster.

@@ -8,6 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/fsm"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/callresult"
 	"github.com/lockstep-raft/lockstep/internal/ic/envelope"
+	"github.com/lockstep-raft/lockstep/internal/text/retrytext"
 	"github.com/lockstep-raft/lockstep/node"
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -38,9 +39,10 @@ func ReplyValue(reply []byte) history.Value {
 
 // Digest returns the digest of a result, or 0 if the reply's bytes are unknown. That happens when a message with a long
 // reply is retried: its session did not keep the reply, and returns an explanatory text instead. No other result with
-// StatusReplied has a text.
+// StatusReplied has a text. It is also 0 for the retry of a failure whose text the session has shortened.
 func Digest(status fsm.Status, reply []byte, text string) history.Digest {
-	if status == fsm.StatusReplied && len(reply) == 0 && text != "" {
+	replyDropped := status == fsm.StatusReplied && len(reply) == 0 && text != ""
+	if replyDropped || retrytext.IsShortened(text) {
 		return 0
 	}
 	return history.DigestOfParts(byte(status), reply, []byte(text))
