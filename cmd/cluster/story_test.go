@@ -48,6 +48,7 @@ func TestUpgrades(t *testing.T) {
 	}
 	params := scriptParams(t, "upgrade")
 	params.Cmds["oneroot"] = scriptOneRoot
+	params.Cmds["post"] = scriptPost
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
 		commit, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(env.WorkDir), "script-"), "-")
