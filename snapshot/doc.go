@@ -73,8 +73,8 @@
 // A page file's ranges say which of its pages are mapped where in a memory. At first they are checked only by CRC-32C.
 // When a page is touched, it is looked up in the stored map, which verifies that part of the ranges by SHA-256.
 //
-// On restore, the state machine checks the state root against the table and the memories. It calls Store.SetAside on a
-// mismatch.
+// On restore, the state machine checks the state root against the table and the memories. On a mismatch the restore
+// fails, and the checkpoint stays in the store.
 //
 // A corrupt hard-linked file affects every checkpoint that shares it. If the manifest, the table or the newest overlay
 // is corrupt, the previous checkpoint can be used. A corrupt base must be fetched from a peer.

@@ -3,13 +3,14 @@ package snapshot
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
 // SetAside quarantines a checkpoint: List no longer returns it, and its directory is kept as evidence, with the reason.
-// The store calls it on corruption. A state machine calls it when the restored state has the wrong root.
+// The store calls it on corruption.
 func (s *Store) SetAside(id string, reason error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -19,12 +20,17 @@ func (s *Store) SetAside(id string, reason error) error {
 func (s *Store) quarantineLocked(id string, reason error) error {
 	from, to := join(s.config.Dir, id), join(s.config.Dir, layout.QuarantinePrefix+id)
 	delete(s.published, id)
-	if err := removeAll(s.fs, to); err != nil {
-		return fmt.Errorf("quarantine checkpoint %s: %w", id, err)
+
+	// Several readers can find the same corruption. For the later ones, the target is the evidence itself.
+	if _, err := s.fs.List(from); !errors.Is(err, fs.ErrNotExist) {
+		if err := removeAll(s.fs, to); err != nil {
+			return fmt.Errorf("quarantine checkpoint %s: %w", id, err)
+		}
 	}
 	if err := ignoreMissing(s.fs.Rename(from, to)); err != nil {
 		return fmt.Errorf("quarantine checkpoint %s: %w", id, err)
 	}
+
 	s.writeReason(to, reason)
 	if s.config.OnDamage != nil {
 		s.config.OnDamage(id, reason)
