@@ -258,7 +258,7 @@ func (t *adaptive) advance(pages []PageIndex) error {
 	var again []PageRun
 	for _, i := range pages {
 		t.owns(PageRun{uint32(i), uint32(i) + 1})
-		if t.m.put(uint32(i)); !t.isOpen(uint32(i)) {
+		if t.m.load(uint32(i)); !t.isOpen(uint32(i)) {
 			again = appendRun(again, uint32(i), uint32(i)+1)
 		}
 	}

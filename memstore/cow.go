@@ -170,7 +170,7 @@ func (t *cowTracker) Rollback() error {
 
 func (t *cowTracker) advance(pages []PageIndex) error {
 	for _, i := range pages {
-		t.m.put(uint32(i))
+		t.m.load(uint32(i))
 	}
 	return nil
 }

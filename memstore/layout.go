@@ -179,7 +179,7 @@ func (m *Memory) lay() error {
 	}
 	m.layCopies()
 	for c := range pagetrie.Diff(m.layout.pages, m.version.Pages) {
-		m.put(uint32(c.Key))
+		m.load(uint32(c.Key))
 	}
 	return nil
 }
@@ -234,7 +234,7 @@ func (m *Memory) copyAll() error {
 		return err
 	}
 	for i := range uint32(m.size) {
-		m.put(i)
+		m.load(i)
 	}
 	return nil
 }
@@ -265,6 +265,18 @@ func (m *Memory) put(i uint32) bool {
 	copy(live, old)
 	m.stats.Copied++
 	return true
+}
+
+// load is like put, for a page whose handle may have changed. If a file's page is mapped there that the version no
+// longer has, load copies even equal bytes: that page is not verified any more, so the memory must not depend on it.
+func (m *Memory) load(i uint32) {
+	if m.put(i) || PageCount(i) >= m.size {
+		return
+	}
+	if e, mapped := m.layout.find(i); mapped && e.handle(i) != m.handle(i) {
+		copy(m.page(i), m.old(i))
+		m.stats.Copied++
+	}
 }
 
 // handle returns the handle of the checkpoint page that the extent maps at page i of the memory.

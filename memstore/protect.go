@@ -163,7 +163,7 @@ func (t *protectTracker) Rollback() error {
 // advance implements Mechanism. Its writes fault like those of a guest.
 func (t *protectTracker) advance(pages []PageIndex) error {
 	for _, i := range pages {
-		t.m.put(uint32(i))
+		t.m.load(uint32(i))
 	}
 	if err := t.takeWrites(); err != nil || t.region == nil {
 		return err

@@ -69,7 +69,7 @@ func (t *uffdTracker) detach() error {
 func (m *Memory) restore(runs []PageRun) error {
 	for _, r := range runs {
 		for i := r.Start; i < r.End; i++ {
-			m.put(i)
+			m.load(i)
 		}
 		if err := m.rearm(r); err != nil {
 			return err
