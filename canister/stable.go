@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister/systemapi"
 	"github.com/lockstep-raft/lockstep/memstore"
+	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 // maxStableWrites is the number of stable memory pages that one execution may write: 512 MiB. The pages stay in the
@@ -114,13 +115,14 @@ func (s *stableMemory) commit(shared memstore.Shared) (memstore.Version, error) 
 		return next, nil
 	}
 	edit := next.Pages.Edit()
-	changed := false
+	var replaced []pagetrie.Value // for each dirty page; 0 if it was absent
 	for _, i := range slices.Sorted(maps.Keys(s.written)) {
 		page := s.written[i][:]
 		if bytes.Equal(page, s.before(i)) {
 			continue
 		}
-		changed = true
+		old, _ := s.base.Pages.Get(uint64(i))
+		replaced = append(replaced, old)
 		if bytes.Equal(page, zeroPage[:]) {
 			edit.Remove(uint64(i))
 			continue
@@ -131,7 +133,12 @@ func (s *stableMemory) commit(shared memstore.Shared) (memstore.Version, error) 
 		}
 		edit.Insert(uint64(i), h)
 	}
-	if changed {
+
+	// A written page began as a copy of the page that it replaces. If that was corrupt, its new hash would hide it.
+	if err := s.store.Verify(replaced...); err != nil {
+		return memstore.Version{}, err
+	}
+	if len(replaced) > 0 {
 		next.Pages = edit.Map()
 		s.store.SupersedeShared(s.base, next, shared)
 	}

@@ -17,6 +17,9 @@ import (
 // ignored. Pages that were mapped only for the audit are unmapped again, provided that from and n are multiples of
 // AuditSlice.
 //
+// A page that is mapped from a checkpoint file must also match its hash, since the comparison has that file on both
+// sides.
+//
 // Audit returns a *MismatchError for a difference, and a *pagetrie.Unreadable for a corrupt checkpoint file. After
 // either, the Memory is unusable. No message may be running.
 func (m *Memory) Audit(from PageIndex, n PageCount) error {
@@ -28,7 +31,11 @@ func (m *Memory) Audit(from PageIndex, n PageCount) error {
 	start := min(PageCount(from), m.tracked)
 	for end := start + min(n, m.tracked-start); start < end; start += AuditSlice {
 		a := auditor{m: m}
-		err := m.between.inspect(PageRun{uint32(start), uint32(min(start+AuditSlice, end))}, a.read)
+		slice := PageRun{uint32(start), uint32(min(start+AuditSlice, end))}
+		err := m.between.inspect(slice, a.read)
+		if err == nil && a.err == nil {
+			err = a.verifyMapped(slice)
+		}
 		a.unmapFiles()
 		if err = cmp.Or(a.err, err); err != nil {
 			return m.fail("audit", err)
@@ -97,9 +104,7 @@ func (a *auditor) comparePage(i uint32, h pagetrie.Value) (err error) {
 	live, stored := a.m.page(i), zeroPage[:]
 	if h != 0 {
 		stored = s.arena.slotBytes(s.check(h))
-		if slab := slotOf(h) >> chunkShift; len(a.slabs) == 0 || a.slabs[len(a.slabs)-1] != slab {
-			a.slabs = append(a.slabs, slab)
-		}
+		a.noteSlab(slotOf(h))
 	}
 	if pageEqual(live, stored) {
 		return nil
@@ -112,6 +117,37 @@ func (a *auditor) comparePage(i uint32, h pagetrie.Value) (err error) {
 		at++
 	}
 	return &MismatchError{Page: PageIndex(i), Offset: at, Live: live[at], Stored: stored[at]}
+}
+
+// verifyMapped checks the version's mapped pages in r against their hashes. r has at most AuditSlice pages.
+func (a *auditor) verifyMapped(r PageRun) (err error) {
+	s := a.m.store
+	if s.mapped.Load() == 0 {
+		return nil
+	}
+
+	defer pagetrie.CatchUnreadable(&err)
+	handles := make([]pagetrie.Value, 0, AuditSlice)
+	for _, h := range a.m.version.Pages.Range(uint64(r.Start), uint64(r.End)) {
+		handles = append(handles, h)
+	}
+	pages := s.mappedPages(handles)
+	for _, p := range pages {
+		a.noteSlab(p.slot())
+	}
+	s.mustMatchHashes(pages)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.audited += uint64(len(pages))
+	return nil
+}
+
+// noteSlab records that the audit reads the page in a slot, for unmapFiles.
+func (a *auditor) noteSlab(slot uint32) {
+	if slab := slot >> chunkShift; len(a.slabs) == 0 || a.slabs[len(a.slabs)-1] != slab {
+		a.slabs = append(a.slabs, slab)
+	}
 }
 
 // catchFault must be deferred while page i, with handle h, is read. If the page is mapped from a truncated or

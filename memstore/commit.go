@@ -76,12 +76,18 @@ func (m *Memory) commit(size PageCount) (Commit, error) {
 	}
 	changed := m.compare(runs)
 
+	// A dirty page began as a copy of the page that it replaces. If that was corrupt, its new hash would hide it.
 	t2 := m.clock()
+	previous := m.handlesOf(changed)
+	if err := m.store.Verify(previous...); err != nil {
+		return Commit{}, err
+	}
+
 	handles, err := m.save(changed)
 	if err != nil {
 		return Commit{}, err
 	}
-	replaced := m.merge(changed, handles)
+	replaced := m.merge(changed, handles, previous)
 	m.version.Size = size
 	m.store.retire(replaced) // not freed yet: queries and checkpoints may still read the old version
 
@@ -217,22 +223,30 @@ func (m *Memory) save(changed []PageIndex) ([]pagetrie.Value, error) {
 	return handles, nil
 }
 
-// merge updates m.version with the changed pages and their new handles. It returns the pages' old handles, except those
-// that a version in m.shared still uses.
-func (m *Memory) merge(changed []PageIndex, handles []pagetrie.Value) []pagetrie.Value {
+// handlesOf returns the handles of the pages in m.version, with 0 for an absent page.
+func (m *Memory) handlesOf(pages []PageIndex) []pagetrie.Value {
+	handles := make([]pagetrie.Value, len(pages))
+	for k, i := range pages {
+		handles[k] = m.handle(uint32(i))
+	}
+	return handles
+}
+
+// merge updates m.version with the changed pages and their new handles. previous has their old handles. merge reuses
+// that slice to return those that can be freed, since no version in m.shared uses them.
+func (m *Memory) merge(changed []PageIndex, handles, previous []pagetrie.Value) []pagetrie.Value {
 	if len(changed) == 0 {
 		return nil
 	}
 
-	var replaced []pagetrie.Value
-	// Look up all old handles before the first setHandle: a lookup may load a chunk of m.handles from the old version,
-	// which would overwrite new handles.
-	for _, i := range changed {
-		if old := m.handle(uint32(i)); old != 0 && !m.shared.has(uint64(i), old) {
+	replaced := previous[:0]
+	for k, old := range previous {
+		if old != 0 && !m.shared.has(uint64(changed[k]), old) {
 			replaced = append(replaced, old)
 		}
 	}
 
+	// No lookup may come between these: it could load a chunk of m.handles from the old version, over the new handles.
 	for k, i := range changed {
 		m.setHandle(i, handles[k], handles[k] != 0)
 	}
@@ -263,7 +277,7 @@ func (t *compareTracker) Rollback() error {
 }
 func (t *compareTracker) advance(pages []PageIndex) error {
 	for _, i := range pages {
-		t.m.put(uint32(i))
+		t.m.load(uint32(i))
 	}
 	return nil
 }

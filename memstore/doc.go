@@ -33,6 +33,8 @@
 //  6. A page of a checkpoint file is checked against its hash before anything derived from its bytes leaves this
 //     package (verify.go). At the end of a message, the page tables show which pages the guest may have read. Under
 //     memory pressure the kernel may evict a page before then. That page is missed until the whole file is verified.
+//     A mapped file can change later, so Commit verifies a page again when it replaces it, and so do Memory.Audit and
+//     Store.Scrub (reverify.go). A page that is only read is not verified again.
 //  7. A tracker that hits a host limit is replaced (fallback.go), and no dirty page is lost. A Memory becomes unusable
 //     only if its contents are lost. It then returns no more versions.
 //

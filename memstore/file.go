@@ -68,6 +68,9 @@ func (s *Store) AddFile(a PageArea) (first pagetrie.Value, err error) {
 	if b.hash != nil {
 		s.unverified.Add(1)
 	}
+	if b.reverifiable() {
+		s.mapped.Add(1)
+	}
 	return first, nil
 }
 
@@ -102,16 +105,16 @@ func (s *Store) mapFileLocked(b *backing, from io.ReaderAt) (pagetrie.Value, err
 		s.ranges = append(s.ranges, slabRange{slab0, b.slabCount})
 		return 0, err
 	}
-	gen := uint32(1) // the generation of slots that were never used
+	b.generation = 1 // the generation of slots that were never used
 	if slab0 < used {
-		gen = s.alignGenerations(b)
+		b.generation = s.alignGenerations(b)
 	}
 	for i := range b.slabCount {
 		s.slabs[slab0+i] = slab{file: b}
 	}
 	s.live += uint64(b.pages)
 	s.filed += uint64(b.pages)
-	return makeValue(gen, b.firstSlot()), nil
+	return makeValue(b.generation, b.firstSlot()), nil
 }
 
 // alignGenerations raises all slots of the file b to one common generation, and returns it. The handle of the file's
@@ -145,6 +148,9 @@ func (s *Store) unmapIfUnusedLocked(b *backing) {
 		s.ranges = append(s.ranges, slabRange{b.firstSlab, b.slabCount})
 	} // otherwise the address range stays reserved, which costs no memory
 	s.settleLocked(b)
+	if b.reverifiable() {
+		s.mapped.Add(-1)
+	}
 	_ = b.file.Close()
 }
 

@@ -51,6 +51,9 @@ func (s *Store) SupersedeShared(old, next Version, kept Shared) {
 func (s *Store) Copy(v Version) (Version, error) {
 	var entries []pagetrie.Entry
 	for page, h := range v.Pages.All() {
+		if err := s.Verify(h); err != nil {
+			return Version{}, err
+		}
 		own, err := s.Add(s.Page(h))
 		if err != nil {
 			return Version{}, err

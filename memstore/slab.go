@@ -232,6 +232,7 @@ type backing struct {
 	off          int64
 	firstSlab    uint32
 	slabCount    uint32
+	generation   uint32 // of all its handles
 	pages        PageCount
 	hash         func(PageCount) pagetrie.Hash
 	onCorruption func(PageCount) error

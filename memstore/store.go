@@ -93,6 +93,7 @@ func (c CopyInConfig) withDefaults() CopyInConfig {
 type Store struct {
 	arena      arena
 	unverified atomic.Int32 // number of checkpoint files with unverified pages
+	mapped     atomic.Int32 // number of checkpoint files that are reverifiable
 	copyIn     CopyInConfig
 	batchPages int // StoreConfig.BatchPages
 	extents    int // StoreConfig.Extents
@@ -117,6 +118,7 @@ type Store struct {
 	keep     int       // the most empty slabs that stay resident; see keepEmpty
 	live     uint64
 	filed    uint64 // live pages that are in checkpoint files
+	audited  uint64 // StoreStats.Audited
 	epoch    uint64
 	pins     pinList
 	retired  []retirement
@@ -182,7 +184,8 @@ func (s *Store) check(h pagetrie.Value) uint32 {
 // Page returns the 4096 bytes behind a handle. The slice is read-only. It is valid until a commit replaces the page,
 // and after that for as long as a Pin taken before that commit is held. Page panics if the page has been freed.
 //
-// If a page of a checkpoint file does not match its hash, Page panics with a *pagetrie.Unreadable.
+// If a page of a checkpoint file does not match its hash at its first use, Page panics with a *pagetrie.Unreadable. For
+// later changes of the file, see Verify.
 func (s *Store) Page(h pagetrie.Value) []byte {
 	slot := s.check(h)
 	if s.unverified.Load() != 0 {
@@ -312,11 +315,13 @@ type StoreStats struct {
 	Waiting uint64 // replaced pages that are kept until a Pin is released
 	Slots   uint64 // capacity, in pages, of the part of the arena used so far
 	Pins    int
+	Audited uint64 // mapped pages that Memory.Audit has hashed so far
 }
 
 // Stats returns the Store's current page counts.
 func (s *Store) Stats() StoreStats {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return StoreStats{Live: s.live, Files: s.filed, Waiting: s.waiting, Slots: uint64(len(s.slabs)) * chunkPages, Pins: s.pins.len}
+	return StoreStats{Live: s.live, Files: s.filed, Waiting: s.waiting, Slots: uint64(len(s.slabs)) * chunkPages,
+		Pins: s.pins.len, Audited: s.audited}
 }
