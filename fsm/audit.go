@@ -20,6 +20,9 @@ const (
 	// auditLeastPages is the minimum charge against the budget for auditing one range of pages, however short. It
 	// accounts for the fixed cost of system calls.
 	auditLeastPages = 32
+	// auditHashPages is the extra charge for hashing a page that is mapped from a checkpoint file. With it, the audit
+	// of a restored memory takes more rounds, and no more time in each.
+	auditHashPages = 3
 	// auditStepPages is the number of pages that Machine.Audit compares before it lets a round run.
 	auditStepPages = 32 * memstore.AuditSlice
 )
@@ -65,6 +68,7 @@ type rotation struct {
 func (m *Machine) auditSlices(round *Round) error {
 	r := &m.rotation
 	for r.credit += auditRoundPages + len(round.Messages)/auditMessagesPerPage; r.credit > 0; {
+		hashedBefore := m.pages.Stats().Audited
 		pages, found, err := r.step(&m.state, memstore.AuditSlice)
 		if err != nil {
 			return err
@@ -72,7 +76,9 @@ func (m *Machine) auditSlices(round *Round) error {
 		if !found {
 			r.auditCursor = auditCursor{}
 		}
-		r.credit -= max(int(pages), auditLeastPages)
+
+		hashed := int(m.pages.Stats().Audited - hashedBefore)
+		r.credit -= max(int(pages), auditLeastPages) + hashed*auditHashPages
 	}
 	return nil
 }
@@ -116,8 +122,15 @@ func (w *roundWork) auditOutgoing(c *canisterRecord) error {
 // Audit compares the live memory of every canister with the committed state, byte for byte. If they differ, it stops
 // the machine and returns an *AuditError. Any goroutine may call it. It works in short steps, and rounds are applied
 // between them.
+//
+// It also verifies every page that is mapped from a checkpoint file, in any kind of memory. Corruption stops the
+// machine with an error that matches snapshot.IsDamage.
 func (m *Machine) Audit(ctx context.Context) (AuditResult, error) {
 	result := AuditResult{Round: m.Latest().Round}
+	if err := m.scrubNow(ctx); err != nil {
+		return AuditResult{}, err
+	}
+
 	for at := (auditCursor{}); ; {
 		pages, found, err := m.auditStep(ctx, &at)
 		if err != nil {

@@ -119,7 +119,7 @@ func (c *canisterRecord) table(pages pagetrie.Hasher) CanisterTable {
 // earlier checkpoint, or zero if there is none. If there is one, the result also lists the pages that differ from it.
 func describeMemory(m, since namedMemory, pages *memstore.Store) snapshot.Memory {
 	page := func(handle pagetrie.Value) snapshot.Page {
-		return snapshot.Page{Hash: pages.HashValue(handle), Bytes: pages.Page(handle)}
+		return snapshot.Page{Hash: pages.HashValue(handle), Bytes: verifiedPage(pages, handle)}
 	}
 
 	out := snapshot.Memory{Name: m.name, Size: uint64(m.version.Size), Root: m.root}

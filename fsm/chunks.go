@@ -78,7 +78,7 @@ func (s *chunkStore) read(pages *memstore.Store, i int) (data []byte, err error)
 	first := uint64(i * pagesPerChunk)
 	for page := range uint64(pagesPerChunk) {
 		if handle, ok := s.pages.Pages.Get(first + page); ok {
-			copy(data[page*memstore.PageSize:], pages.Page(handle))
+			copy(data[page*memstore.PageSize:], verifiedPage(pages, handle))
 		}
 	}
 	data = data[:s.list[i].Bytes]

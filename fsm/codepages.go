@@ -32,6 +32,14 @@ const pagesPerWasmPage = memstore.WasmPageSize / memstore.PageSize
 
 // loadPages returns the first size bytes of v. It is the inverse of storePages.
 func loadPages(pages *memstore.Store, v memstore.Version, size uint64) []byte {
+	var handles []pagetrie.Value
+	for _, handle := range v.Pages.All() {
+		handles = append(handles, handle)
+	}
+	if err := pages.Verify(handles...); err != nil {
+		panic(err) // as Store.Page does
+	}
+
 	data := make([]byte, uint64(v.Size)*memstore.PageSize)
 	for key, handle := range v.Pages.All() {
 		copy(data[key*memstore.PageSize:], pages.Page(handle))

@@ -43,6 +43,8 @@ type Config struct {
 	// ProveRestored makes the machine verify all files of a restored checkpoint in the background. Until a file is
 	// verified, each of its pages is verified on first use, which adds the cost of finding the pages that each message
 	// touched. Without ProveRestored, that cost remains for as long as the files are in use.
+	//
+	// The machine then keeps verifying the mapped pages at a low rate, since a disk can change them later.
 	ProveRestored bool
 	// Observer receives the coverage of each execution if the Engine compiles with probes; nil ignores it.
 	Observer canister.Observer
@@ -153,7 +155,7 @@ func (w *world) close() error {
 	}
 	errs = append(errs, w.pages.Close())
 	if w.checkpoint != nil {
-		w.verification.stop.Store(true)
+		w.verification.cancel()
 		errs = append(errs, w.checkpoint.Close())
 	}
 	return errors.Join(errs...)

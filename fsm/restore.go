@@ -43,7 +43,7 @@ func (m *Machine) load(c *snapshot.Checkpoint) (world, uint64, error) {
 
 	c.Hold() // until the world is closed: its pages and tries are read from the files on demand
 	w.checkpoint = c
-	w.verification = &verification{}
+	w.verification = newVerification()
 
 	if err := m.fill(&w, table, c); err != nil {
 		return world{}, 0, errors.Join(err, w.close())

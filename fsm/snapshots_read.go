@@ -177,7 +177,7 @@ func (s byteSpan) read(pages *memstore.Store) []byte {
 	for done := uint64(0); done < s.size; {
 		at := s.offset + done
 		if handle, ok := s.memory.Pages.Get(at / memstore.PageSize); ok {
-			copy(data[done:], pages.Page(handle)[at%memstore.PageSize:])
+			copy(data[done:], verifiedPage(pages, handle)[at%memstore.PageSize:])
 		}
 		done += memstore.PageSize - at%memstore.PageSize
 	}

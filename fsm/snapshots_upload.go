@@ -251,7 +251,7 @@ func (p snapshotPart) write(pages *memstore.Store, v memstore.Version) (next, re
 		index := at / memstore.PageSize
 		var page [memstore.PageSize]byte
 		if handle, ok := v.Pages.Get(index); ok {
-			copy(page[:], pages.Page(handle))
+			copy(page[:], verifiedPage(pages, handle))
 			old.Insert(index, handle)
 			edit.Remove(index)
 		}

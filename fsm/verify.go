@@ -1,10 +1,10 @@
 package fsm
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 
 	"github.com/lockstep-raft/lockstep/memstore"
 	"github.com/lockstep-raft/lockstep/pagetrie"
@@ -19,30 +19,53 @@ type restoredFile struct {
 }
 
 // verification controls the goroutine that verifies the files of a restored checkpoint concurrently with rounds.
-// Setting stop ends it. Until it has verified a page file, memstore verifies that file's pages when they are first
-// used.
-type verification struct{ stop atomic.Bool }
+// Until it has verified a page file, memstore verifies that file's pages when they are first used.
+type verification struct {
+	ctx    context.Context // ends when the world is closed
+	cancel context.CancelFunc
+}
+
+func newVerification() *verification {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &verification{ctx, cancel}
+}
+
+func (v *verification) ended() bool { return v.ctx.Err() != nil }
 
 // verifyRestored starts background verification of w if it was restored from a checkpoint and Config.ProveRestored is
-// set.
+// set. The goroutine ends soon after the world is closed.
 func (m *Machine) verifyRestored(w *world) {
 	if !m.cfg.ProveRestored || w.checkpoint == nil {
 		return
 	}
+
 	w.checkpoint.Hold()
-	go func(w world) { // ends after verifying all files, or soon after the world is closed
-		defer w.checkpoint.Close()
-		err := w.checkpoint.ProveTrees()
-		for i := 0; err == nil && i < len(w.files) && !w.verification.stop.Load(); i++ {
-			f := w.files[i]
-			if err = f.memory.Prove(f.layer, Hashing(), w.verification.stop.Load); err == nil && f.first != 0 && !w.verification.stop.Load() {
-				w.pages.Proven(f.first)
-			}
+	go func() {
+		err := w.verifyFiles()
+		_ = w.checkpoint.Close() // its files were only read, so the error does not matter
+		if err == nil {
+			err = m.scrubPeriodically(w.verification.ctx, w.pages)
 		}
-		if err != nil && !w.verification.stop.Load() {
+		if err != nil && !w.verification.ended() {
 			_ = m.stop(fmt.Errorf("verify restored state: %w", err))
 		}
-	}(*w)
+	}()
+}
+
+// verifyFiles verifies every byte of the restored checkpoint's tree and page files, unless the world is closed first.
+func (w *world) verifyFiles() error {
+	if err := w.checkpoint.ProveTrees(); err != nil {
+		return err
+	}
+	for _, f := range w.files {
+		if err := f.memory.Prove(f.layer, Hashing(), w.verification.ended); err != nil || w.verification.ended() {
+			return err
+		}
+		if f.first != 0 {
+			w.pages.Proven(f.first)
+		}
+	}
+	return nil
 }
 
 // CheckCheckpoint verifies the parts of a checkpoint that Restore reads: the table, the modules and the memory roots.

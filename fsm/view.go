@@ -207,7 +207,7 @@ func (v *StateView) Nodes(m memstore.Version, refs []pagetrie.Ref) (views []page
 func (v *StateView) Page(m memstore.Version, page uint64) (bytes []byte, err error) {
 	err = v.read(func() error {
 		if handle, ok := m.Pages.Get(page); ok {
-			bytes = append(bytes, v.p.world.pages.Page(handle)...)
+			bytes = append(bytes, verifiedPage(v.p.world.pages, handle)...)
 		}
 		return nil
 	})
