@@ -50,6 +50,9 @@ func FromReader(r io.ReadCloser) (*Checkpoint, error) {
 // Manifest returns the checkpoint's manifest. It reads nothing. The caller must not modify its slices.
 func (r *Reader) Manifest() Manifest { return r.checkpoint.Manifest }
 
+// Checkpoint returns the checkpoint without taking it, unlike FromReader. The caller must not close it.
+func (r *Reader) Checkpoint() *Checkpoint { return r.checkpoint }
+
 // Read implements io.Reader. If it finds corruption, it quarantines the checkpoint.
 func (r *Reader) Read(p []byte) (int, error) {
 	if r.closed || r.taken {

@@ -36,7 +36,7 @@ var homes = map[string][]string{
 		"internal/replica/logstore"},
 	"go.yaml.in/yaml/v3":         {"cmd/cluster"},
 	"golang.org/x/net":           {"chaos/bench/rounds", "internal/replica/outcall"},
-	"golang.org/x/sync":          {"chaos/bench/rounds", "fsm", "internal/fuzzer"},
+	"golang.org/x/sync":          {"chaos/bench/rounds", "chaos/internal/bitrot", "fsm", "internal/fuzzer"},
 	"golang.org/x/sys":           {"chaos", "cmd/cluster", "fsm/bench", "internal/host", "memstore", "snapshot"},
 	"golang.org/x/tools":         {"internal/dev", "internal/gosource"},
 	"google.golang.org/protobuf": {"chaos/bench/rounds", "internal/goprogram/command", "internal/guest/protocall"},
