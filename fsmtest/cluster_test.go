@@ -76,6 +76,7 @@ var leftOut = map[plan.Kind]string{
 	plan.CorruptLink: "raft trusts its transport, and would hand a correct machine a damaged snapshot",
 	plan.CorruptLog:  "the log store must find it; the replica then begins anew, as after wipe",
 	plan.CorruptCkpt: "the snapshot store must find it before Restore; the machine then gets an older snapshot or a leader's, as after crash or wipe",
+	plan.CorruptPage: "the machine reads a snapshot as a stream, and maps none of its files",
 	plan.LyingDisk:   "raft itself may lose what it has acknowledged, whatever the machine does",
 	plan.DeleteLog:   "the machine sees what it sees after wipe",
 	plan.Backup:      "only real processes have backups; the machine sees a snapshot",

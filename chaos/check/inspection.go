@@ -11,7 +11,8 @@ held states and the rounds in a log show the roots that the replicas computed. P
 hashes, metrics and traces match the status and the response, a canister's web site is not stale, and invalid requests
 are refused. The run is undecided if one kind of inspection is never answered. Judged by inspected and applied events,
 in real runs with inspections=. In simulated runs with answers=all, an operator calls and manages a canister of its own
-instead, and each result must be the one that a model of the canister predicts.`
+instead, and each result must be the one that a model of the canister predicts. In both, the audit after the
+fault corrupt-page must find the page.`
 
 // inspection is the checker of operators' requests to inspect a replica's state. It compares the roots in the answers
 // with those that the replicas report for the same rounds.

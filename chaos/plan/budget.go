@@ -141,6 +141,11 @@ func (b *budget) episode(e episode) {
 		case CorruptLog:
 			harmed.add(f.Nodes, replicas)
 			b.breaks(f)
+		case CorruptPage: // all its checkpoints may share the file
+			harmed.add(f.Nodes, replicas)
+			if f.Nodes.Size(replicas) > b.spare {
+				b.stall("at %v too few replicas keep their data to repair those that %s hits", f.At, f.Kind)
+			}
 		case Members:
 			if f.Variant() == Replace { // it returns as a voter without data
 				harmed.add(f.Nodes, replicas)

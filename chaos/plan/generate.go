@@ -73,8 +73,10 @@ func Generate(seed uint64, s Shape) *Plan {
 	}
 	g.equip(p)
 	g.addBackground(p)
+	g.corruptsPage = g.allows(CorruptPage) && !g.shape.Same && wantsCorruptPage(seed)
 	g.episodes(p)
 	g.vary(p)
+	g.listPageEpisode(p)
 	p.Time.Quiet = max(p.Time.Quiet, p.LeastQuiet())
 	b := p.Budget()
 	p.Allow = Allow{Stall: b.MayStall, Loss: b.MayLose}
@@ -222,6 +224,7 @@ func (g *generator) realEpisodes(p *Plan, at time.Duration) {
 	window := p.Time.Window
 	most := min(time.Duration(float64(window)*(1+3*g.intensity)), p.Time.Run/3)
 	for {
+		at = g.respite(p, at, g.addCorruptPage(p, at))
 		at = g.respite(p, at, g.operate(p, at))
 		length := g.between(200*time.Millisecond, max(most, 400*time.Millisecond))
 		if rest := p.Time.Run - at; g.dense() && rest >= leastEnd {

@@ -17,6 +17,9 @@ type generator struct {
 	installs bool
 	// rare is the fixed combination of faults that the plan begins with, to reach a rare code path, or nil.
 	rare *recipe
+	// corruptsPage is set while the plan waits for a place for addCorruptPage, and pageEpisode has its faults then.
+	corruptsPage bool
+	pageEpisode  []Fault
 	// weights holds the relative frequency of each kind.
 	weights map[Kind]float64
 	settled settled
@@ -98,6 +101,9 @@ func (g *generator) kinds() []Kind {
 		candidates = Kinds(g.shape.Layer)
 	}
 	candidates = slices.DeleteFunc(slices.Clone(candidates), func(k Kind) bool { return !g.possible(k) })
+	if len(candidates) > 1 && g.allows(Restart) { // addCorruptPage generates it
+		candidates = slices.DeleteFunc(candidates, func(k Kind) bool { return k == CorruptPage })
+	}
 	on := 0.15 + 0.7*g.Float64()
 	var kinds []Kind
 	for _, k := range candidates {
@@ -242,7 +248,7 @@ func (g *generator) constrain(f *Fault) {
 		f.Gap = min(f.Gap, (f.For/8).Truncate(time.Millisecond)+time.Millisecond)
 	case SlowLink, SlowInstall:
 		f.Bytes = max(f.Bytes, 1<<10)
-	case CorruptLog, Wipe, CorruptCkpt, DeleteLog:
+	case CorruptLog, Wipe, CorruptCkpt, CorruptPage, DeleteLog:
 		f.Nodes = g.listed(1)
 	case Members, Bridge:
 		f.Nodes = g.oneReplica()

@@ -29,6 +29,7 @@ func (g *generator) simEpisodes(p *Plan, at time.Duration) {
 		before := len(p.Faults)
 		switch {
 		case len(g.judged(p).broken) > 0 && g.chance(0.8) && g.addRepair(p, at):
+		case g.addCorruptPage(p, at) > at:
 		case g.chance(stormShare * g.intensity):
 			g.addStorm(p, at)
 		case g.chance(aimedShare) && g.addAimed(p, at):

@@ -173,6 +173,9 @@ func TestBudget(t *testing.T) {
 		{"a broken replica and a crash of another", 3, "at 1s corrupt-log nodes=2\nat 8s for 1s kill nodes=1", Allow{Loss: true}, []int{2}},
 		{"a truncated log may lose", 3, "at 1s corrupt-log nodes=2 mode=truncate", Allow{Loss: true}, []int{2}},
 		{"one damaged checkpoint each is survived", 3, "at 1s corrupt-checkpoint nodes=1,2,3", Allow{}, nil},
+		{"a corrupt page is repaired", 3, "at 1s for 1s corrupt-page nodes=1", Allow{}, nil},
+		{"it counts as a loss of data", 3, "at 1s for 1s corrupt-page nodes=1\nat 1s for 1s kill nodes=2", Allow{Loss: true}, nil},
+		{"a single replica cannot repair it", 1, "at 1s for 1s corrupt-page nodes=1", Allow{Loss: true, Stall: true}, nil},
 		{"two of one replica cost it", 3, "at 1s corrupt-checkpoint nodes=1\nat 2s corrupt-checkpoint nodes=1", Allow{}, []int{1}},
 		{"a single replica has no spare", 1, "at 1s for 1s wipe nodes=1 mode=careful", Allow{Loss: true}, nil},
 	} {

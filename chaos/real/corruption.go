@@ -231,6 +231,7 @@ func (m *member) wipedPaths(mode plan.Mode) []string {
 func (m *member) remove(paths ...string) (err error) {
 	m.corruptLog.Store(false)
 	m.corruptCheckpoint.Store(false)
+	m.corruptPage.Store(false)
 	for _, path := range paths {
 		err = errors.Join(err, os.RemoveAll(path))
 	}

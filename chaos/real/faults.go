@@ -64,6 +64,7 @@ var injectors = map[plan.Kind]func(*injection){
 	plan.CorruptCkpt: (*injection).corrupt, plan.CorruptLog: (*injection).corrupt, plan.Wipe: (*injection).wipe,
 	plan.DeleteLog: (*injection).deleteLog, plan.Backup: (*injection).backUp, plan.Restore: (*injection).restore,
 	plan.Members: (*injection).changeMembers, plan.Transfer: (*injection).transfer,
+	plan.CorruptPage: (*injection).corruptPages,
 }
 
 // inject starts a fault now and undoes it when ctx ends. A momentary fault returns as soon as it is done.
@@ -227,10 +228,12 @@ func (s *injection) countEffect() {
 
 // hadEffect reports whether the fault has had an effect so far, as counted by injection.countEffect or reported by a
 // replica's process.
-func (s *injection) hadEffect() bool {
+func (s *injection) hadEffect() bool { return s.reportedEffects() > 0 }
+
+func (s *injection) reportedEffects() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.effectCounts[uint32(s.id)] > 0
+	return s.effectCounts[uint32(s.id)]
 }
 
 func (s *injection) injectDiskFault() {

@@ -59,6 +59,9 @@ type member struct {
 	// checkpoints. Both are cleared when its folder is wiped.
 	corruptLog, corruptCheckpoint atomic.Bool
 	corruption                    corruption
+	// corruptPage is set with corruptCheckpoint if the replica has changed a file in place. Any of its checkpoints may
+	// share that file, whose digest is not in corruption.files.
+	corruptPage atomic.Bool
 	// absent is set from just before a membership fault removes the replica's vote until the replica is a voter again.
 	// wasRemoved is set once absent has been set, and stays set.
 	absent, wasRemoved atomic.Bool

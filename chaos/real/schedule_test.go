@@ -103,6 +103,11 @@ func (s Stepper) canInject(f *plan.Fault, m *member) bool {
 	case plan.CorruptCkpt:
 		path, _ := newestPages(m.dir)
 		return path != ""
+	case plan.Restart: // a later CorruptPage needs a start from a checkpoint
+		if slices.ContainsFunc(s.plan.Faults, func(f plan.Fault) bool { return f.Kind == plan.CorruptPage }) {
+			path, _ := newestPages(m.dir)
+			return path != ""
+		}
 	case plan.CorruptLog: // a replica that is starting may be replacing its log
 		return s.isUp(m) || m.running() == nil
 	case plan.FsyncError, plan.SlowDisk, plan.FullDisk:

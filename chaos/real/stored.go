@@ -50,7 +50,7 @@ func (m *member) recordCorruption(kind plan.Kind, path string) error {
 		c.replacedLogs = countReplacedLogs(m.dir)
 		return nil
 	}
-	if !m.corruptCheckpoint.Swap(true) {
+	if !m.corruptCheckpoint.Swap(true) || c.files == nil {
 		c.files, c.quarantined = map[fileDigest]bool{}, 0
 	}
 	digest, err := digestFile(path)
@@ -179,7 +179,7 @@ func (m *member) readCheckpoint(folder string) (c storedCheckpoint) {
 	}
 	// A power loss may undo a quarantine, even after the replica has begun to delete the quarantined files.
 	name, _ := layout.ParseCheckpoint(filepath.Base(folder))
-	c.corrupted = name.Index <= m.corruption.quarantined
+	c.corrupted = name.Index <= m.corruption.quarantined || m.corruptPage.Load()
 	for _, digest := range c.files {
 		c.corrupted = c.corrupted || m.corruption.files[digest]
 	}

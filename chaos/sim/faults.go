@@ -54,6 +54,8 @@ var injectors = map[plan.Kind]func(*injector, injection) endFunc{
 	plan.Crash: (*injector).crash, plan.Kill: (*injector).crash, plan.CrashIn: (*injector).crashIn,
 	plan.Restart: (*injector).restart, plan.Rolling: (*injector).rollingRestart, plan.Wipe: (*injector).wipe,
 	plan.CorruptCkpt: (*injector).corruptCheckpoints, plan.CorruptLog: (*injector).corruptLogs,
+	plan.CorruptPage: (*injector).corruptPages,
+
 	plan.Transfer: (*injector).transferLeadership, plan.Members: (*injector).changeMembership,
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/ground"
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/bitrot"
 	"github.com/lockstep-raft/lockstep/chaos/internal/crashfs"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/chaos/sim/internal/stepcheck"
@@ -57,6 +58,8 @@ type incarnation struct {
 	// candidate or leader.
 	observed      atomic.Pointer[raft.Raft]
 	aboveFollower atomic.Bool
+	// pageGate wraps the state machine of the latest Open, or is nil; see gated.
+	pageGate atomic.Pointer[bitrot.Gate]
 
 	// recordMu is held for reading while an event is recorded, for writing while the incarnation ends.
 	recordMu   sync.RWMutex
@@ -173,7 +176,7 @@ func (inc *incarnation) Open(stop func(error)) (*node.Parts, error) {
 	if s.Machine != nil {
 		p.Machine = s.Machine(inc.m.number, p.Machine)
 	}
-	p.Machine = &watchedMachine{Machine: p.Machine, inc: inc, upgrades: inc.newUpgradeWatch()}
+	p.Machine = &watchedMachine{Machine: inc.gated(p.Machine), inc: inc, upgrades: inc.newUpgradeWatch()}
 	p.Network = inc.openNetwork()
 	p.Greeter = inc.transport.forPlan(inc.m.c.plan)
 	return p, nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -72,6 +73,24 @@ func (s *samples) take(inc *incarnation, index, round uint64) error {
 	}
 	if err != nil && inc.ctx.Err() == nil { // a crash may take the files away
 		return fmt.Errorf("keep a sample checkpoint: %w", err)
+	}
+	return nil
+}
+
+// unshare gives each sample that has a hard link to the file a copy instead, before a fault changes the file in place.
+func (s *samples) unshare(file fs.FileInfo) error {
+	for _, taken := range s.all() {
+		path := filepath.Join(taken.dir, file.Name())
+		if info, err := os.Stat(path); err != nil || !os.SameFile(info, file) {
+			continue
+		}
+		data, err := os.ReadFile(path)
+		if err == nil {
+			err = errors.Join(os.Remove(path), os.WriteFile(path, data, 0o444))
+		}
+		if err != nil {
+			return fmt.Errorf("copy a sample checkpoint: %w", err)
+		}
 	}
 	return nil
 }

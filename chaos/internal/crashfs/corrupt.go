@@ -51,6 +51,22 @@ func (f *FS) CorruptNewest(mode plan.Mode, r *rand.Rand) (index uint64, name, wh
 	return index, name, fmt.Sprintf("%s of %s: %s", name, newest, what)
 }
 
+// MarkCorrupted records that a fault changes the file in place.
+func (f *FS) MarkCorrupted(file os.FileInfo) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.damaged = true
+	for _, d := range f.dirs {
+		node := d.now[file.Name()]
+		if node == nil {
+			continue
+		}
+		if info, err := os.Stat(node.path); err == nil && os.SameFile(info, file) {
+			node.corrupted = true
+		}
+	}
+}
+
 // NewestCheckpoints returns the indexes of the newest valid and the newest corrupted checkpoint, or 0 for none.
 func (f *FS) NewestCheckpoints() (valid, corrupted uint64) {
 	f.mu.Lock()

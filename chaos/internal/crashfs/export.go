@@ -9,9 +9,9 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/layout"
 )
 
-// Export links the files of a checkpoint with the given log index into the new directory to, where later changes and
-// faults do not reach them, and returns their total size. It does nothing, and returns 0, if there is no such
-// checkpoint or a fault has ever damaged a file: checkpoints share files.
+// Export links the files of a checkpoint with the given log index into the new directory to, where only a change in
+// place reaches them, and returns their total size. It does nothing, and returns 0, if there is no such checkpoint
+// or a fault has ever damaged a file: checkpoints share files.
 func (f *FS) Export(index uint64, to string) (size int64, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

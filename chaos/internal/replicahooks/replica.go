@@ -105,7 +105,9 @@ func serve(config string, in io.Reader, events, log io.Writer) error {
 	if err != nil {
 		return err
 	}
-	cfg := c.node(descriptorWatch{log, t.faults}, t.Wrap())
+	wrap := t.Wrap()
+	wrap.Machine = func(under node.Machine) node.Machine { return t.journal.wrapMachine(t.faults.gated(under)) }
+	cfg := c.node(descriptorWatch{log, t.faults}, wrap)
 	if cfg.AllowOutcalls = c.AllowOutcalls; c.OutcallFile != "" {
 		if cfg.OutcallAnswers, err = os.ReadFile(c.OutcallFile); err != nil {
 			return err

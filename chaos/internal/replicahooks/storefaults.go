@@ -11,10 +11,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
+	"github.com/lockstep-raft/lockstep/chaos/internal/bitrot"
 	"github.com/lockstep-raft/lockstep/chaos/plan"
 	"github.com/lockstep-raft/lockstep/internal/layout"
 )
@@ -23,6 +25,7 @@ import (
 //
 //	N JSON                  a plan.Fault of the disk, or a crash-in
 //	N transfer REPLICA      a leader hands its leadership to a replica, or to any one if none is named
+//	N corrupt-page SEED     one attempt to change a mapped page
 //	N lie                   an injected bug: the argument of the next put is changed
 //	N end
 const (
@@ -47,6 +50,9 @@ type storeFaults struct {
 	emit func(history.Event)
 	// transfer transfers leadership to the named replica, or to any replica if the name is empty.
 	transfer func(to string) error
+	// pageGate wraps the newest state machine, and corrupting is set while corruptPage uses it.
+	pageGate   atomic.Pointer[bitrot.Gate]
+	corrupting atomic.Bool
 
 	mu     sync.Mutex
 	change *sync.Cond
@@ -91,6 +97,8 @@ func (f *storeFaults) execute(words []string) error {
 	case "end":
 		f.end(id)
 		return nil
+	case "corrupt-page":
+		return f.corruptPage(id, strings.Join(words[2:], ""))
 	case "transfer":
 		go f.handOver(id, strings.Join(words[2:], ""))
 		return nil

@@ -44,6 +44,7 @@ const (
 	FullDisk         Kind = "full-disk"
 	LyingDisk        Kind = "lying-disk"
 	CorruptCkpt      Kind = "corrupt-checkpoint"
+	CorruptPage      Kind = "corrupt-page"
 	CorruptLog       Kind = "corrupt-log"
 	Wipe             Kind = "wipe"
 	Members          Kind = "members"

@@ -85,6 +85,8 @@ var specs = []Spec{
 	{Kind: CorruptCkpt, Lasting: Momentary, Layers: Sim | Real, Needs: []Key{"nodes"}, May: []Key{"mode", "part"},
 		Modes: []Mode{Flip, Truncate, Zero, Swap, Extend, Stale}, traits: blocksRestore,
 		Doc: "the newest checkpoint on disk is corrupted"},
+	{Kind: CorruptPage, Lasting: Lasts, Layers: Sim | Real, Needs: []Key{"nodes"}, traits: exclusive | blocksRestore,
+		Doc: "a bit flips in a checkpoint page that the running nodes have mapped, and they audit their memory"},
 	{Kind: CorruptLog, Lasting: Momentary, Layers: Sim | Real, Needs: []Key{"nodes"}, May: []Key{"mode", "part"},
 		Modes: []Mode{Flip, Truncate, Zero, Stale}, traits: blocksRestore,
 		Doc: "the log on disk is corrupted"},
