@@ -33,6 +33,8 @@ type LiveFault struct {
 	Nodes []string `json:"nodes"`
 	// Deletes lists the paths that the fault deletes.
 	Deletes []string `json:"deletes,omitempty"`
+	// Corrupts lists the folders in which the fault changes a file. Such a fault is over when Live.Inject returns.
+	Corrupts []string `json:"corrupts,omitempty"`
 	// Ends is the time at which it ends by itself, or zero if it lasts until Live.Heal.
 	Ends time.Time `json:"ends,omitzero"`
 	// Warnings name the replicas that were already down or paused when the fault began.
@@ -50,8 +52,8 @@ type activeFault struct {
 }
 
 // Inject starts a fault such as "kill nodes=leader", and returns when it has taken hold. The fault ends after the given
-// duration, or at Heal if that is 0. If it would delete files, Inject first calls confirm, and returns that error if it
-// is not nil. If ctx ends before the fault has taken hold, the fault ends too.
+// duration, or at Heal if that is 0. If it would delete or corrupt files, Inject first calls confirm, and returns that
+// error if it is not nil. If ctx ends before the fault has taken hold, the fault ends too.
 func (l *Live) Inject(ctx context.Context, text string, lasts time.Duration, confirm func(LiveFault) error) (
 	LiveFault, error) {
 	if l.run.net == nil {
@@ -65,7 +67,7 @@ func (l *Live) Inject(ctx context.Context, text string, lasts time.Duration, con
 		return LiveFault{}, err
 	}
 	a := &activeFault{LiveFault: l.describe(f), fault: f, undone: make(chan struct{})}
-	if len(a.Deletes) > 0 {
+	if len(a.Deletes)+len(a.Corrupts) > 0 {
 		if err := confirm(a.LiveFault); err != nil {
 			return LiveFault{}, err
 		}
@@ -85,6 +87,10 @@ func (l *Live) Inject(ctx context.Context, text string, lasts time.Duration, con
 		<-a.undone
 		return LiveFault{}, err
 	}
+	if f.Kind == plan.CorruptPage { // nothing is left to undo later
+		return l.undo([]*activeFault{a})[0], nil
+	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if lasts > 0 {
@@ -102,6 +108,9 @@ func (l *Live) describe(f *plan.Fault) LiveFault {
 	for _, n := range f.Nodes.Nodes {
 		d.Nodes = append(d.Nodes, l.name(n))
 		d.Deletes = append(d.Deletes, l.deletedPaths(f, n)...)
+		if f.Kind == plan.CorruptPage {
+			d.Corrupts = append(d.Corrupts, l.run.members[n-1].checkpointsDir())
+		}
 		if w := l.overlapWarning(f.Kind, n); w != "" {
 			d.Warnings = append(d.Warnings, w)
 		}
@@ -146,8 +155,13 @@ func (l *Live) begin(a *activeFault) (<-chan error, error) {
 		}
 		inPlace <- l.checkDeleted(a)
 	})
+	injector := injectors[s.fault.Kind]
+	if s.fault.Kind == plan.CorruptPage {
+		injector = func(s *injection) { inPlace <- l.corruptPage(s) }
+	}
+
 	l.active = append(l.active, a)
-	l.running.Go(func() { l.inject(s, a) })
+	l.running.Go(func() { l.inject(s, a, injector) })
 	return inPlace, nil
 }
 
@@ -186,12 +200,12 @@ func mayExist(path string) bool {
 }
 
 // inject is the counterpart of run.inject.
-func (l *Live) inject(s *injection, a *activeFault) {
+func (l *Live) inject(s *injection, a *activeFault, injector func(*injection)) {
 	defer close(a.undone)
 	id := uint32(s.id)
 	l.log.Info("fault begins", "number", id, "fault", a.Text)
 	s.record(history.Event{Kind: history.FaultBegin, Fault: id, Text: a.Text})
-	injectors[s.fault.Kind](s)
+	injector(s)
 	s.net.Forget(s.id)
 	s.mu.Lock()
 	s.effects += s.effectCounts[id]

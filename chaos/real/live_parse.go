@@ -12,10 +12,10 @@ import (
 )
 
 // liveKinds are the kinds of faults that a Live cluster takes. Their injectors use only the proxies, a processControl
-// and the replicas' folders, and call injection.announce.
+// and the replicas' folders, and call injection.announce. Live.corruptPage replaces the injector of plan.CorruptPage.
 var liveKinds = []plan.Kind{plan.Kill, plan.Restart, plan.Pause, plan.Starve, plan.Partition, plan.Cut, plan.Ring,
 	plan.Bridge, plan.Delay, plan.SlowLink, plan.CorruptLink, plan.SlowInstall, plan.TruncatedInstall, plan.Wipe,
-	plan.DeleteLog}
+	plan.DeleteLog, plan.CorruptPage}
 
 // whyNotLive returns the reason why a kind is not in liveKinds.
 func whyNotLive(s plan.Spec) string {

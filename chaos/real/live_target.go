@@ -49,6 +49,9 @@ func (l *Live) resolve(ctx context.Context, f *plan.Fault) error {
 		*t = plan.Listed(resolved...)
 	}
 
+	if f.Kind == plan.CorruptPage {
+		return l.checkCorruptPage(f)
+	}
 	if !hitsProcess(f.Kind) {
 		return l.checkLinks(statuses)
 	}

@@ -36,14 +36,14 @@ replicas' processes. Only the user who ran "cluster up --faults" can use this co
   processes  kill, restart, pause, starve
   links      partition, cut, ring, bridge, delay, slow-link, corrupt-link, slow-install,
              truncated-install
-  data       wipe, delete-log
+  data       wipe, delete-log, corrupt-page
 
 "cluster chaos explain KIND" describes a kind and its keys. nodes= takes names or numbers (n2 or 2),
 all, or a role among the running replicas: leader, follower, followers or minority. Link faults
 affect only Raft traffic: clients still reach every replica. Unlike in "cluster chaos", no checker
 judges the replies that clients get.
 
-A fault that deletes files under --data asks first. Without a terminal it needs --yes.
+A fault that deletes or corrupts files under --data asks first. Without a terminal it needs --yes.
 
 Exit codes: 0 done, 3 refused, not confirmed or failed.`,
 		Example: `  cluster fault kill nodes=leader --for 5s
@@ -65,7 +65,7 @@ Exit codes: 0 done, 3 refused, not confirmed or failed.`,
 	f := c.Flags()
 	f.SortFlags = false
 	f.DurationVar(&o.lasts, "for", 0, "end the fault after this time (default: at cluster fault heal)")
-	f.BoolVar(&o.yes, "yes", false, "delete files under --data without asking")
+	f.BoolVar(&o.yes, "yes", false, "delete or corrupt files under --data without asking")
 	f.BoolVar(&o.asJSON, "json", false, "print JSON")
 	c.AddCommand(newHealCommand(&o))
 	return c
@@ -182,26 +182,37 @@ func (o *faultOptions) exchange(c *cobra.Command, request faultRequest) (faultRe
 	}
 }
 
-// confirm returns nil if the user agrees that the fault deletes its files.
+// confirm returns nil if the user agrees that the fault deletes or corrupts its files.
 func (o *faultOptions) confirm(c *cobra.Command, f *real.LiveFault) error {
 	if o.yes {
 		return nil
 	}
-	paths := "  " + strings.Join(f.Deletes, "\n  ")
+
+	harm, question, done := "deletes:\n  "+strings.Join(f.Deletes, "\n  "), "Delete?", "deleted"
+	if len(f.Corrupts) > 0 {
+		harm = "corrupts a file in:\n  " + strings.Join(f.Corrupts, "\n  ") +
+			"\nA call that reads the page before the replica notices can get a wrong answer, and stop the cluster."
+		question, done = "Corrupt?", "changed"
+	}
+
 	if !cli.InputIsTerminal(c) {
-		return fmt.Errorf("%s needs --yes without a terminal, because it deletes:\n%s", f.Text, paths)
+		return fmt.Errorf("%s needs --yes without a terminal, because it %s", f.Text, harm)
 	}
 	cli.SetStep(c, "")
-	fmt.Fprintf(c.ErrOrStderr(), "%s deletes:\n%s\nDelete? [y/N] ", f.Text, paths)
+	fmt.Fprintf(c.ErrOrStderr(), "%s %s\n%s [y/N] ", f.Text, harm, question)
 	answer, _ := bufio.NewReader(c.InOrStdin()).ReadString('\n') // no answer is a no
 	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
-		return errors.New("not confirmed: nothing was deleted")
+		return errors.New("not confirmed: nothing was " + done)
 	}
 	return nil
 }
 
 func printFaults(w io.Writer, request faultRequest, reply faultReply) error {
 	switch {
+	case reply.Injected != nil && len(reply.Injected.Corrupts) > 0:
+		f := reply.Injected
+		cli.Printf(w, "fault %d has struck: %s\n", f.Number, f.Text)
+		cli.Printf(w, "the audit of %s has found the page, and the replica repairs itself\n", f.Nodes[0])
 	case reply.Injected != nil:
 		f, until := reply.Injected, "until cluster fault heal"
 		if request.For > 0 {
