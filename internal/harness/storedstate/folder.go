@@ -32,6 +32,7 @@ func (f *finder) readFolder(source string) error {
 		return err
 	}
 	f.noteRivals(taken, own, foreign)
+	f.noteDiverged(taken, own)
 	f.noteMissing(source, manifest, own)
 	return nil
 }

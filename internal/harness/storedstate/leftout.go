@@ -41,6 +41,26 @@ func (f *finder) noteRivals(taken candidate, own, foreign []candidate) {
 	}
 }
 
+// noteDiverged notes if at least half of the replicas have diverged, and the taken one has not. A leader with a wrong
+// state stops its followers, and so tends to have the longest log.
+func (f *finder) noteDiverged(taken candidate, own []candidate) {
+	var folders, diverged []string
+	for _, c := range own {
+		if slices.Contains(folders, c.folder) {
+			continue
+		}
+		folders = append(folders, c.folder)
+		if len(fsutil.Glob(c.folder, layout.EvidenceDir, "*")) > 0 {
+			diverged = append(diverged, c.folder)
+		}
+	}
+
+	if 2*len(diverged) >= len(folders) && !slices.Contains(diverged, taken.folder) {
+		f.note("%s may have a wrong state: %s diverged from the leader; to take the newest of their states, name %s "+
+			"instead", taken.folder, strings.Join(diverged, ", "), diverged[0])
+	}
+}
+
 // noteQuarantined notes a folder's quarantined data if it is newer than the taken state, or holds committed entries
 // that the cluster has lost. Quarantined data is never taken unless the user names it.
 func (f *finder) noteQuarantined(folder string, taken candidate) {
