@@ -53,7 +53,13 @@ another cluster, or is still behind when --wait expires, 3 usage error.`,
 			defer client.Close()
 
 			w := statusWatch{
-				look:   func() clusterStatus { return askAll(c, &o, client, addresses) },
+				look: func() clusterStatus {
+					s := askAll(c, &o, client, addresses)
+					ctx, cancel := o.Within(c)
+					defer cancel()
+					s.fetchRoots(ctx, client)
+					return s
+				},
 				faults: func() []real.LiveFault { return activeFaults(c.Context(), addresses) },
 				read: func() bool {
 					ctx, cancel := o.Within(c)
@@ -103,6 +109,8 @@ type replicaStatus struct {
 	denied  bool
 	// earlier holds the transfers that it was receiving a while ago; see clusterStatus.compareWith.
 	earlier []node.TransferReport
+	// roots holds its roots by round; see clusterStatus.fetchRoots.
+	roots map[uint64]string
 }
 
 // askAll requests the status of the replicas at the addresses, and then of their remaining peers.

@@ -48,10 +48,9 @@ func (s clusterStatus) misfits() []string {
 	return lines
 }
 
-// wayOut returns advice on how to recover a cluster that cannot work: replicas without data prevent an election, too
-// many replicas have diverged, or they form several clusters. It returns nil otherwise.
+// wayOut returns advice on how to recover a cluster that cannot work: replicas without data prevent an election,
+// replicas have diverged, or they form several clusters. It returns nil otherwise.
 func (s clusterStatus) wayOut() []string {
-	var joining []string
 	s = s.members()
 	if lines := s.halt(); lines != nil {
 		return lines
@@ -59,6 +58,16 @@ func (s clusterStatus) wayOut() []string {
 	if lines := s.replacements(); lines != nil {
 		return lines
 	}
+	lines, complete := s.divergenceAdvice()
+	if complete {
+		return lines
+	}
+	return append(lines, s.quorumAdvice()...)
+}
+
+// quorumAdvice returns advice for members that cannot elect a leader or that form several clusters, or else nil.
+func (s clusterStatus) quorumAdvice() []string {
+	var joining []string
 	diverged, silent, identities := 0, 0, map[string]bool{}
 	for _, r := range s {
 		if r.Status != nil && r.Status.Identity != "" {

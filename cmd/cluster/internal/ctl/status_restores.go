@@ -142,12 +142,8 @@ func (s clusterStatus) replacements() (lines []string) {
 
 // Further yields the address and the name of each peer of x whose log is more up to date than that of x.
 func Further(c *cobra.Command, client *node.Client, x *node.StatusReport) iter.Seq2[string, string] {
-	end := func(x *node.StatusReport) node.FolderReport {
-		return node.FolderReport{Term: x.Raft.LastTerm, Index: x.Raft.Last}
-	}
 	return peers(c, client, x, func(y *node.StatusReport) bool {
-		return sameCluster(x, y) &&
-			end(y).Compare(end(x)) > 0
+		return sameCluster(x, y) && logEnd(y).Compare(logEnd(x)) > 0
 	})
 }
 

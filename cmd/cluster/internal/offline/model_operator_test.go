@@ -109,10 +109,11 @@ func (s *site) restore(from source, on ...string) {
 var (
 	adviceReplace = regexp.MustCompile(`(?m)^Replace (n\d): stop it`)
 	adviceStop    = regexp.MustCompile(`(?m)^Stop (n\d): `)
-	adviceImport  = regexp.MustCompile(`(?m)^The most data is in \S+ of (n\d),.*\n((?:  cluster import .*\n)+)`)
+	adviceImport  = regexp.MustCompile(
+		`(?m)^The (?:most data is in \S+|majority's newest log is that) of (n\d),.*\n((?:  cluster import .*\n)+)`)
 	adviceLost    = regexp.MustCompile(`COMMITTED ENTRIES WERE LOST.* kept in (\S+)`)
 	adviceDiverge = regexp.MustCompile(`(?m)^(n\d) HAS DIVERGED`)
-	importFlags   = regexp.MustCompile(`cluster (import .* --data (\S+) .* --id (n\d).*)`)
+	importFlags   = regexp.MustCompile(`cluster (import .* --data ('[^']*'|\S+) .* --id (n\d).*)`)
 )
 
 // heal starts all members, follows the advice of cluster status until it exits with 0, and compares the state with the
@@ -192,7 +193,7 @@ func (s *site) rebuild(commands string) {
 	s.founders = nil // the source may change from now on
 	for _, command := range importFlags.FindAllStringSubmatch(commands, -1) {
 		s.succeeds(s.run(command[1]))
-		s.replaceFolder(command[3], folder{command[2], s.members, s.cluster})
+		s.replaceFolder(command[3], folder{shellWords(command[2])[0], s.members, s.cluster})
 	}
 	s.holders = s.members
 	s.start(s.members...)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -209,7 +210,7 @@ func (s *site) runWith(stdin, line string) output {
 	root.SetIn(strings.NewReader(stdin))
 	root.SetOut(&stdout)
 	root.SetErr(&stderr)
-	root.SetArgs(strings.Fields(line))
+	root.SetArgs(shellWords(line))
 	code := cli.ExitOK
 	if err := root.ExecuteContext(ctl.WithSockets(context.Background(), s.net)); err != nil {
 		code = cli.ExitFault
@@ -220,6 +221,16 @@ func (s *site) runWith(stdin, line string) output {
 	}
 	s.logf("$ cluster %s: exit %d\n%s", line, code, stderr.String())
 	return output{stdout.String(), stderr.String(), code}
+}
+
+var shellWord = regexp.MustCompile(`'([^']*)'|(\S+)`)
+
+// shellWords splits a command line whose words may be in single quotes.
+func shellWords(line string) (words []string) {
+	for _, match := range shellWord.FindAllStringSubmatch(line, -1) {
+		words = append(words, match[1]+match[2])
+	}
+	return words
 }
 
 // ask runs a command against all members.
