@@ -66,8 +66,8 @@ type KnownDivergenceError struct {
 }
 
 func (e *KnownDivergenceError) Error() string {
-	return fmt.Sprintf("%s; the evidence is in %s: to rejoin the cluster, "+
-		"move the data folder away and start with an empty one",
+	return fmt.Sprintf("%s; the evidence is in %s: run cluster status, since the leader may be the wrong one; "+
+		"if it says to replace this replica, move the data folder away and start with an empty one",
 		e.DivergedError.Error(), e.Report)
 }
 
