@@ -160,7 +160,7 @@ func (t *adaptive) setDense(want bitset) error {
 		}
 	}
 	for _, r := range shut {
-		if err := t.m.rearm(r); err != nil {
+		if err := t.m.arm(r); err != nil { // pages that are not mapped would otherwise look written
 			return err
 		}
 	}

@@ -80,10 +80,14 @@ type scanQuery struct {
 	inverted uint64 // categories whose meaning is inverted
 	mask     uint64 // a page must have all of these categories
 	anyOf    uint64 // if not 0, a page must also have at least one of these categories
+	returned uint64 // further categories to report
 	// If cleared is set, a page that maps the kernel's zero page is reported only if it is non-zero in the version,
 	// because a write must then have cleared it. Other such pages are unchanged.
 	cleared bool
+	discard bool // the scan runs only for the effect of its flags, and appends nothing
 }
+
+func (q scanQuery) protects() bool { return q.flags&scanWriteProtect != 0 }
 
 var (
 	// queryPopulated finds pages that were touched.
@@ -111,11 +115,12 @@ func (m *Memory) scan(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, error)
 	arg := scanArg{
 		size: uint64(unsafe.Sizeof(scanArg{})), flags: q.flags, start: uint64(m.addr(r.Start)), end: end,
 		vec: uint64(uintptr(unsafe.Pointer(vec))), vecLen: uint64(m.store.batchSize(scanVector)),
-		inverted: q.inverted, mask: q.mask, anyOf: q.anyOf, returned: q.mask | q.anyOf,
+		inverted: q.inverted, mask: q.mask, anyOf: q.anyOf, returned: q.mask | q.anyOf | q.returned,
 	}
 	if q.cleared {
 		arg.returned |= pageIsZero
 	}
+
 	for arg.start < end {
 		m.stats.Syscalls++
 		n, _, e := unix.Syscall(unix.SYS_IOCTL, f, pagemapScan, uintptr(unsafe.Pointer(&arg)))
@@ -125,17 +130,35 @@ func (m *Memory) scan(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, error)
 		if e != 0 {
 			return nil, mapError("ioctl(PAGEMAP_SCAN)", uintptr(arg.start), uintptr(end-arg.start), e)
 		}
-		for _, g := range vec[:n] {
-			if from, to := m.pageAt(g.start), m.pageAt(g.end); q.cleared && g.categories&pageIsZero != 0 {
-				runs = m.nonZero(runs, PageRun{from, to})
-			} else {
-				runs = appendRun(runs, from, to)
-			}
+		if runs, err = m.appendRegions(runs, vec[:n], q); err != nil {
+			return nil, err
 		}
 		if uint64(n) < arg.vecLen {
 			break
 		}
 		arg.start = arg.walkEnd
+	}
+	return runs, nil
+}
+
+// appendRegions appends the result of one PAGEMAP_SCAN call, and completes its write protection; see queryRearm.
+func (m *Memory) appendRegions(runs []PageRun, regions []scanRegion, q scanQuery) ([]PageRun, error) {
+	for _, g := range regions {
+		r := PageRun{m.pageAt(g.start), m.pageAt(g.end)}
+		mayBeMigrating := g.categories&pageIsSwapped != 0
+		if q.protects() && mayBeMigrating {
+			if err := m.arm(r); err != nil {
+				return nil, err
+			}
+		}
+
+		switch {
+		case q.discard:
+		case q.cleared && g.categories&pageIsZero != 0:
+			runs = m.nonZero(runs, r)
+		default:
+			runs = appendRun(runs, r.Start, r.End)
+		}
 	}
 	return runs, nil
 }

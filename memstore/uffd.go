@@ -31,7 +31,7 @@ func (t *uffdTracker) begin() error { return nil }
 
 func (t *uffdTracker) Collect(runs []PageRun) ([]PageRun, error) {
 	t.m.stats.FullScans++
-	return t.m.scan(runs, PageRun{0, uint32(t.m.tracked)}, queryRearm)
+	return t.m.scan(runs, PageRun{0, uint32(t.m.tracked)}, queryRearmFast)
 }
 
 func (t *uffdTracker) committed(_ []PageIndex, grown PageCount) error { return t.resized(grown) }

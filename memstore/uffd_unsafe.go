@@ -53,7 +53,13 @@ func (m *Memory) uffdCall(request uintptr, name string, r PageRun, mode uint64) 
 	start, length := m.addr(r.Start), uintptr(r.pages())<<pageShift
 	arg := uffdioArg{a: uint64(start), b: uint64(length), c: mode}
 	for {
-		_, _, e := unix.Syscall(unix.SYS_IOCTL, fd, request, uintptr(unsafe.Pointer(&arg)))
+		// Call the syscall functions directly: only then does the stack, and so arg, stay in place during the call.
+		var e unix.Errno
+		if request == uffdioWriteProtect && r.pages() <= armDirectly { // too short to notify Go's scheduler
+			_, _, e = unix.RawSyscall(unix.SYS_IOCTL, fd, request, uintptr(unsafe.Pointer(&arg)))
+		} else {
+			_, _, e = unix.Syscall(unix.SYS_IOCTL, fd, request, uintptr(unsafe.Pointer(&arg)))
+		}
 		switch e {
 		case 0:
 			return nil
@@ -111,39 +117,28 @@ var (
 	// that it looks written although it was not. A real write to such a page still faults.
 	queryFaulted = scanQuery{mask: pageIsWritten | pageIsZero, inverted: pageIsZero}
 	// queryRearm finds written pages and arms them again in the same walk.
-	queryRearm = scanQuery{mask: pageIsWritten, flags: scanWriteProtect}
+	//
+	// That walk fails to protect a page that the kernel is migrating, as it does to compact memory: the migration entry
+	// stays writable (make_uffd_wp_pte, seen on Linux 7.3), so the page returns unprotected, and its next write takes no
+	// fault. Such a page is reported as swapped, and Memory.scan then calls arm, which has no such defect.
+	queryRearm = scanQuery{mask: pageIsWritten, flags: scanWriteProtect, returned: pageIsSwapped}
+	// queryRearmFast takes the kernel's fast path, and so may leave a migrating page unprotected. That page then looks
+	// written, which is harmless only for a tracker that scans all pages after every message.
+	queryRearmFast = scanQuery{mask: pageIsWritten, flags: scanWriteProtect}
 )
 
-// rearm write-protects the written pages of r again. It takes 0.6 us for one page.
+// armDirectly is the most pages for which arm is no slower than a scan for the written ones.
+const armDirectly = 8
+
+// rearm write-protects the written pages of r again. It may skip pages that are not mapped, which fault anyway.
 func (m *Memory) rearm(r PageRun) error {
-	if r.Start >= r.End {
-		return nil
+	if r.pages() <= armDirectly {
+		return m.arm(r)
 	}
-	f, err := pagemapFD()
-	if err != nil {
-		return err
-	}
-	// Pass no result vector: the kernel then only walks the page table entries.
-	arg := scanArg{
-		size: uint64(unsafe.Sizeof(scanArg{})), flags: scanWriteProtect, start: uint64(m.addr(r.Start)), end: uint64(m.addr(r.End)),
-		mask: pageIsWritten,
-	}
-	for {
-		m.stats.Syscalls++
-		// Call the syscall functions directly: only then does the stack, and so arg, stay in place during the call.
-		var e unix.Errno
-		if r.pages() <= rearmGap { // the call is short, so skip notifying Go's scheduler
-			_, _, e = unix.RawSyscall(unix.SYS_IOCTL, f, pagemapScan, uintptr(unsafe.Pointer(&arg)))
-		} else {
-			_, _, e = unix.Syscall(unix.SYS_IOCTL, f, pagemapScan, uintptr(unsafe.Pointer(&arg)))
-		}
-		if e == 0 {
-			return nil
-		}
-		if e != unix.EINTR {
-			return mapError("ioctl(PAGEMAP_SCAN)", uintptr(arg.start), uintptr(arg.end-arg.start), e)
-		}
-	}
+	q := queryRearm
+	q.discard = true
+	_, err := m.scan(nil, r, q)
+	return err
 }
 
 // unknownFaults is more than any number of page faults, so it makes the tracker scan everything.
