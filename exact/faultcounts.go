@@ -9,11 +9,14 @@ import (
 
 // The number of page faults depends on the host: on its free huge pages, and on how many neighbours of a page its cache
 // holds. Light runs are for programs that watch their page faults, so they must not learn that number.
+//
+// A light run sees the real page tables, so its program must not act on which pages are resident. Package memstore takes
+// ENOSYS from getrusage as the sign for that.
 
 // hideFaultCounts makes the calls fail that count or sample a thread's page faults, and turns huge pages off. The CPU
 // time of the whole process stays readable, for a program's report.
 func (m *image) hideFaultCounts() error {
-	if err := m.disableHugePages(); err != nil {
+	if err := m.keepPagesApart(); err != nil {
 		return err
 	}
 

@@ -71,3 +71,29 @@ func TestLightRunsCannotCountPageFaults(t *testing.T) {
 		t.Errorf("%v: %s", err, &out)
 	}
 }
+
+// mergesPages returns 1 if KSM may merge all pages of the process.
+func mergesPages() uintptr {
+	const getMemoryMerge = 68
+	on, _, _ := syscall.RawSyscall6(syscall.SYS_PRCTL, getMemoryMerge, 0, 0, 0, 0, 0)
+	return on
+}
+
+func init() { subjects["merges"] = func() { fmt.Print(mergesPages()) } }
+
+// TestLightRunsDoNotInheritKSM: it replaces cleared pages by the zero page whenever it gets to them.
+func TestLightRunsDoNotInheritKSM(t *testing.T) {
+	needTracing(t)
+	before := mergesPages()
+	if _, _, e := syscall.RawSyscall6(syscall.SYS_PRCTL, setMemoryMerge, 1, 0, 0, 0, 0); e != 0 {
+		t.Skipf("the kernel has no KSM for whole processes: %v", e)
+	}
+	defer syscall.RawSyscall6(syscall.SYS_PRCTL, setMemoryMerge, before, 0, 0, 0, 0)
+
+	var out bytes.Buffer
+	command := exec.Command(os.Args[0], "subject", "merges")
+	command.Stdout = &out
+	if err := must(Start(command, Options{Light: true})).Wait(); err != nil || out.String() != "0" {
+		t.Errorf("%v: %s", err, &out)
+	}
+}

@@ -79,7 +79,7 @@ func (sc *scheduler) seal(m *image) (err error) {
 	if sc.tcp, err = watchTCP(m.in.id); err != nil {
 		return err
 	}
-	if err := m.disableHugePages(); err != nil {
+	if err := m.keepPagesApart(); err != nil {
 		return err
 	}
 	return m.listen(sealFilter())

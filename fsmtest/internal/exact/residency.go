@@ -35,8 +35,14 @@ type scanRequest struct {
 // scanRegion is struct page_region.
 type scanRegion struct{ Start, End, Categories uint64 }
 
-// disableHugePages turns transparent huge pages off for the program and its descendants.
-func (m *image) disableHugePages() error {
+// setMemoryMerge is the option PR_SET_MEMORY_MERGE of prctl.
+const setMemoryMerge = 67
+
+// keepPagesApart turns transparent huge pages and samepage merging (KSM) off for the program and its descendants. With
+// either, the host decides which pages are private and which map the zero page.
+func (m *image) keepPagesApart() error {
+	_, _ = m.in.call(syscall.SYS_PRCTL, setMemoryMerge, 0, 0, 0, 0) // a kernel without the option has nothing to undo
+
 	const setTHPDisable = 41
 	if _, err := m.in.call(syscall.SYS_PRCTL, setTHPDisable, 1, 0, 0, 0); err != nil {
 		return fmt.Errorf("disable huge pages (prctl): %w", err)
