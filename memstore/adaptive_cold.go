@@ -123,6 +123,13 @@ func (t *adaptive) populate() error {
 	if m.extents == 0 { // the pages were copied, and advice for each extent would split their one mapping
 		return nil
 	}
+	if m.ignoresResidency { // every chunk counts as touched
+		for _, e := range m.layout.extents {
+			m.advise([]PageRun{e.pages()}, unix.MADV_POPULATE_READ)
+		}
+		return nil
+	}
+
 	touched := newBitset(t.chunks())
 	for _, e := range m.layout.extents {
 		runs, err := populated(m, nil, e.pages())

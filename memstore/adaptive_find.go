@@ -117,14 +117,15 @@ func (t *adaptive) findPredicted(found []uint32, faults uint64) (_ []uint32, don
 		return found, false, nil
 	}
 
-	// Scan pages that are near each other with one system call.
+	// Scan pages that are near each other with one system call. The query leaves out the file pages of dense chunks,
+	// which on some kernels look written only while they are resident.
 	n := len(found)
 	var runs []PageRun
 	for k := 0; k < len(last); {
 		first := last[k]
 		for k++; k < len(last) && last[k] < last[k-1]+rearmGap; k++ {
 		}
-		if runs, err = t.m.scan(runs, PageRun{first, last[k-1] + 1}, queryFaulted); err != nil {
+		if runs, err = t.m.scan(runs, PageRun{first, last[k-1] + 1}, queryOwnedOpen); err != nil {
 			return found, false, err
 		}
 	}

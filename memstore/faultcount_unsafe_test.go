@@ -11,12 +11,12 @@ import (
 )
 
 // refuseFaultCounts makes getrusage fail on the calling thread. The thread stays locked, so it ends with the test.
-func refuseFaultCounts(t *testing.T) {
+func refuseFaultCounts(t *testing.T, errno unix.Errno) {
 	runtime.LockOSThread()
 	filter := []unix.SockFilter{
 		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS},
 		{Code: unix.BPF_JMP | unix.BPF_JEQ, Jf: 1, K: unix.SYS_GETRUSAGE},
-		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EPERM)},
+		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ERRNO | uint32(errno)},
 		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ALLOW},
 	}
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
@@ -31,7 +31,7 @@ func refuseFaultCounts(t *testing.T) {
 // TestWritesAreFoundWithoutFaultCounts: a refused getrusage must not look like a message without page faults.
 func TestWritesAreFoundWithoutFaultCounts(t *testing.T) {
 	_, e, m := copyInTest(t, CopyInConfig{PerWrite: -1}, 64)
-	refuseFaultCounts(t)
+	refuseFaultCounts(t, unix.EPERM)
 	for page := range 6 {
 		if err := m.Begin(); err != nil {
 			t.Fatal(err)

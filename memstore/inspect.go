@@ -66,17 +66,22 @@ func (m *Memory) inspectUnarmed(r PageRun, read func(PageRun)) error {
 // unmaps the file pages that were not mapped before and protects them again. New mappings of the shared zero page stay:
 // they take no memory, and a protected range has its page tables already.
 func (m *Memory) inspectArmed(r PageRun, read func(PageRun)) error {
-	// A page that the kernel is moving is not present, so a scan for present pages would make simulations differ.
-	mapped, err := m.scan(nil, r, scanQuery{mask: pageIsFile})
-	others := gaps(r, mapped)
-	m.advise(others, unix.MADV_POPULATE_READ)
+	if m.ignoresResidency { // all file pages count as mapped before
+		m.advise([]PageRun{r}, unix.MADV_POPULATE_READ)
+		read(r)
+		return nil
+	}
+
+	present, err := m.scan(nil, r, scanQuery{mask: pageIsPresent})
+	absent := gaps(r, present)
+	m.advise(absent, unix.MADV_POPULATE_READ)
 	read(r)
 	if err != nil || m.extents == 0 {
 		return err
 	}
 	var files []PageRun
-	for _, run := range others {
-		if files, err = m.scan(files, run, scanQuery{mask: pageIsFile}); err != nil {
+	for _, run := range absent {
+		if files, err = m.scan(files, run, scanQuery{mask: pageIsPresent | pageIsFile}); err != nil {
 			return err
 		}
 	}

@@ -117,6 +117,8 @@ type Memory struct {
 
 	verified bitset // checkpoint pages that Memory.verify has verified; nil if there are none
 
+	ignoresResidency bool // the memory is part of an exact run; see residency.go
+
 	expiring []PageRun // written pages that the next Begin will discard; see AuditExpiring
 
 	state memoryState
@@ -160,6 +162,7 @@ func Attach(c MemoryConfig) (*Memory, error) {
 		size:     PageCount(c.Size / PageSize),
 		tracked:  PageCount(c.Size / PageSize),
 	}
+	m.ignoresResidency = pagingHidden()
 	if c.Adopt {
 		m.tracked = 0
 	}

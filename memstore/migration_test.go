@@ -20,8 +20,8 @@ func migrate(m *Memory, pages PageCount) unix.Errno {
 	return e
 }
 
-// keepMigrating moves the memory's pages until stop is called.
-func keepMigrating(t *testing.T, m *Memory) (stop func()) {
+// startMigration moves the memory's pages until stop is called. It returns while the written page is being moved.
+func startMigration(t *testing.T, m *Memory, written uint32) (stop func()) {
 	pages := m.size
 	if e := migrate(m, pages); e != 0 {
 		t.Skipf("the kernel or a seccomp filter refuses to move pages (mbind): %v", e)
@@ -34,10 +34,14 @@ func keepMigrating(t *testing.T, m *Memory) (stop func()) {
 			_ = migrate(m, pages) // awaitMigration notices if nothing moves
 		}
 	})
-	return func() {
+	stop = func() {
 		stopped.Store(true)
 		mover.Wait()
 	}
+	t.Cleanup(stop)
+
+	awaitMigration(t, m, written)
+	return stop
 }
 
 // awaitMigration returns once the kernel is moving the written page p, and so calls it swapped.
@@ -90,8 +94,7 @@ func writeWhileMigrating(t *testing.T, h halfFiled, written []int, rollback bool
 	for _, p := range written {
 		h.engine.mem[p*PageSize]++
 	}
-	defer keepMigrating(t, h.Memory)()
-	awaitMigration(t, h.Memory, uint32(written[len(written)-1]))
+	defer startMigration(t, h.Memory, uint32(written[len(written)-1]))()
 
 	if rollback {
 		noError(t, h.Rollback(h.size))

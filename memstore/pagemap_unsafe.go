@@ -80,7 +80,7 @@ type scanQuery struct {
 	inverted uint64 // categories whose meaning is inverted
 	mask     uint64 // a page must have all of these categories
 	anyOf    uint64 // if not 0, a page must also have at least one of these categories
-	returned uint64 // further categories to report
+	returned uint64 // further categories to report, unless the memory ignores residency
 	// If cleared is set, a page that maps the kernel's zero page is reported only if it is non-zero in the version,
 	// because a write must then have cleared it. Other such pages are unchanged.
 	cleared bool
@@ -115,7 +115,11 @@ func (m *Memory) scan(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, error)
 	arg := scanArg{
 		size: uint64(unsafe.Sizeof(scanArg{})), flags: q.flags, start: uint64(m.addr(r.Start)), end: end,
 		vec: uint64(uintptr(unsafe.Pointer(vec))), vecLen: uint64(m.store.batchSize(scanVector)),
-		inverted: q.inverted, mask: q.mask, anyOf: q.anyOf, returned: q.mask | q.anyOf | q.returned,
+		inverted: q.inverted, mask: q.mask, anyOf: q.anyOf, returned: q.mask,
+	}
+	// The kernel ends a region wherever a returned category changes, so those decide the number of calls.
+	if !m.ignoresResidency {
+		arg.returned |= q.returned
 	}
 	if q.cleared {
 		arg.returned |= pageIsZero
@@ -145,7 +149,7 @@ func (m *Memory) scan(runs []PageRun, r PageRun, q scanQuery) ([]PageRun, error)
 func (m *Memory) appendRegions(runs []PageRun, regions []scanRegion, q scanQuery) ([]PageRun, error) {
 	for _, g := range regions {
 		r := PageRun{m.pageAt(g.start), m.pageAt(g.end)}
-		mayBeMigrating := g.categories&pageIsSwapped != 0
+		mayBeMigrating := g.categories&pageIsSwapped != 0 || m.ignoresResidency
 		if q.protects() && mayBeMigrating {
 			if err := m.arm(r); err != nil {
 				return nil, err
@@ -175,6 +179,9 @@ func (m *Memory) pageAt(addr uint64) uint32 { return uint32((uintptr(addr) - m.b
 
 // populated appends the pages of r that are backed by memory. In a zero mapping, only these can be non-zero.
 func populated(m *Memory, runs []PageRun, r PageRun) ([]PageRun, error) {
+	if m.ignoresResidency {
+		return m.assumedPopulated(runs, r)
+	}
 	found, err := m.scan(runs, r, queryPopulated)
 	if missing(err) {
 		return m.readPagemap(runs, r, func(entry uint64) bool { return entry>>62 != 0 })

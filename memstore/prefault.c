@@ -41,6 +41,7 @@ enum {
 	PAGE_WRITTEN = 1 << 1,
 	PAGE_NOT_FILE = 1 << 2, // PAGE_IS_FILE, inverted
 	PAGE_PRESENT = 1 << 3,
+	PAGE_SWAPPED = 1 << 4,
 	PAGE_NOT_ZERO = 1 << 5, // PAGE_IS_PFNZERO, inverted
 	PAGE_PRIVATE = PAGE_PRESENT | PAGE_NOT_FILE | PAGE_NOT_ZERO,
 };
@@ -60,26 +61,17 @@ static __thread ms_thread *thread; // set once the thread has a trap
 static int has(const uint64_t *units, uint32_t unit) { return units[unit >> 6] >> (unit & 63) & 1; }
 static void add(uint64_t *units, uint32_t unit) { units[unit >> 6] |= 1ull << (unit & 63); }
 
-// written says that a page is the memory's own: not a file's, not the kernel's page of zeroes.
-static int written(ms_prefault *a, uint32_t page) {
-	const uint64_t present = 1ull << 63, file = 1ull << 61, exclusive = 1ull << 56;
-	uint64_t entry;
-	a->syscalls++;
-	off_t at = (off_t)((a->base >> SHIFT) + page) * (off_t)sizeof entry;
-	if (pread(a->pagemap, &entry, sizeof entry, at) != sizeof entry)
-		return 0;
-	return (entry & present) && (entry & exclusive) && !(entry & file);
-}
-
 // count returns how many of the n pages from first are in all categories of mask. It counts at most MS_DENSE_MOST
-// separate ranges, and returns 0 on error.
+// separate ranges, and returns 0 on error. A swapped page counts as present, since the kernel may only be moving it.
 static uint32_t count(ms_prefault *a, uint32_t first, uint32_t n, uint64_t mask) {
+	uint64_t any_of = mask & PAGE_PRESENT ? PAGE_PRESENT | PAGE_SWAPPED : 0;
+	mask &= ~any_of;
 	struct { uint64_t start, end, categories; } runs[MS_DENSE_MOST];
 	struct {
 		uint64_t size, flags, start, end, walk_end, vec, vec_len, max_pages, inverted, mask, any_of, returned;
 	} arg = {
 		.size = sizeof arg, .vec = (uintptr_t)runs, .vec_len = MS_DENSE_MOST,
-		.inverted = mask & (PAGE_NOT_FILE | PAGE_NOT_ZERO), .mask = mask, .returned = mask,
+		.inverted = mask & (PAGE_NOT_FILE | PAGE_NOT_ZERO), .mask = mask, .any_of = any_of, .returned = mask,
 		.start = a->base + ((uint64_t)first << SHIFT), .end = a->base + ((uint64_t)(first + n) << SHIFT),
 	};
 	a->syscalls++;
@@ -114,7 +106,8 @@ static int replace(ms_prefault *a, uint32_t unit) {
 	void *fresh = scratch(a);
 	if (!fresh)
 		return 0; // nothing is lost
-	if (count(a, unit * a->unit, a->unit, PAGE_PRESENT) < a->unit) {
+	// Simulated faults belong to an exact run, which must not ask for resident pages (residency.go).
+	if (!thread || count(a, unit * a->unit, a->unit, PAGE_PRESENT) < a->unit) {
 		a->syscalls++;
 		madvise(at, length, POPULATE_READ); // fewer faults in the copy
 	}
@@ -175,13 +168,17 @@ static void open_unit(ms_prefault *a, uint32_t unit) {
 	add(a->opened, unit);
 	a->opens++;
 	uint64_t length = (uint64_t)a->unit << SHIFT, range[3] = {a->base + unit * length, length, 0};
-	// The copy costs as much as copy-on-write of a quarter of the pages.
-	int copy = a->left && !has(a->brought, unit) && count(a, unit * a->unit, a->unit, PAGE_PRIVATE) < a->unit * 3 / 4;
+	// The protection goes first: under it, a page that was never touched looks swapped, and so private.
 	a->syscalls++;
+	ioctl(a->uffd, WRITEPROTECT, range);
+
+	// The copy costs as much as copy-on-write of a quarter of the pages.
+	if (!a->left || has(a->brought, unit) || count(a, unit * a->unit, a->unit, PAGE_PRIVATE) >= a->unit * 3 / 4)
+		return;
 	// The kernel maps a registered range one page at a time, which would slow down the copy.
-	ioctl(a->uffd, copy ? UNREGISTER : WRITEPROTECT, range);
-	if (copy)
-		bring(a, unit);
+	a->syscalls++;
+	ioctl(a->uffd, UNREGISTER, range);
+	bring(a, unit);
 }
 
 // fault_cold handles a trap at a page of a cold memory. It reports whether it replaced the page's unit.
@@ -193,7 +190,7 @@ static int fault_cold(ms_prefault *a, uint32_t page) {
 	a->last = page;
 	a->direction = direction;
 	uint32_t unit = page / a->unit;
-	if (++a->run <= a->steps || !written(a, page) || !bring(a, unit))
+	if (++a->run <= a->steps || !count(a, page, 1, PAGE_PRIVATE) || !bring(a, unit))
 		return 0;
 	a->last = direction > 0 ? (unit + 1) * a->unit - 1 : unit * a->unit;
 	return 1;

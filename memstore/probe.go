@@ -117,7 +117,8 @@ func tryOn(f func(*Memory) error) error {
 		return mapError("mmap", 0, tryPages*PageSize, err)
 	}
 	defer func() { _ = unix.Munmap(b) }()
-	return f(&Memory{base: addrOf(b), mem: b, reserved: tryPages, size: tryPages, tracked: tryPages})
+	return f(&Memory{base: addrOf(b), mem: b, reserved: tryPages, size: tryPages, tracked: tryPages,
+		ignoresResidency: pagingHidden()})
 }
 
 func tryMarks(m *Memory) error {
