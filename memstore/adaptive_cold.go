@@ -123,7 +123,7 @@ func (t *adaptive) populate() error {
 	if m.extents == 0 { // the pages were copied, and advice for each extent would split their one mapping
 		return nil
 	}
-	if m.ignoresResidency { // every chunk counts as touched
+	if m.ignoresResidency { // every chunk counts as touched, and the page cache decides which pages are huge
 		for _, e := range m.layout.extents {
 			m.advise([]PageRun{e.pages()}, unix.MADV_POPULATE_READ)
 		}

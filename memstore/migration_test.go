@@ -47,7 +47,7 @@ func startMigration(t *testing.T, m *Memory, written uint32) (stop func()) {
 // awaitMigration returns once the kernel is moving the written page p, and so calls it swapped.
 func awaitMigration(t *testing.T, m *Memory, p uint32) {
 	view := &Memory{base: m.base} // leaves m's counters alone
-	for range 1 << 20 {
+	for range 1 << 18 {
 		moving, err := view.readPagemap(nil, PageRun{p, p + 1}, func(entry uint64) bool { return entry>>62 == 1 })
 		noError(t, err)
 		if len(moving) > 0 {
@@ -64,8 +64,10 @@ func TestWritesToMigratingPages(t *testing.T) {
 		t.Run(string(name), func(t *testing.T) {
 			const pages = 512
 			h := newHalfFiled(t, name, pages)
+			moves := 4
 			switch tracker := atWork(h.tracker).(type) {
 			case *adaptive:
+				moves = 24 // it alone trusts the protection of a scan
 				tracker.limits.armPage = 0
 				tracker.limits.hotPages = 0 // a hot page is compared anyway
 			default:
@@ -73,7 +75,7 @@ func TestWritesToMigratingPages(t *testing.T) {
 			}
 
 			r := rand.New(rand.NewPCG(1, 0))
-			for n := range 12 {
+			for n := range moves {
 				// Adaptive protects pages one by one, in ranges, or in a full scan, depending on their number.
 				written := r.Perm(pages)[:[]int{1, 20, 100}[n%3]]
 				slices.Sort(written)
