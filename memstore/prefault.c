@@ -107,7 +107,7 @@ static int replace(ms_prefault *a, uint32_t unit) {
 	if (!fresh)
 		return 0; // nothing is lost
 	// Simulated faults belong to an exact run, which must not ask for resident pages (residency.go).
-	if (!thread || count(a, unit * a->unit, a->unit, PAGE_PRESENT) < a->unit) {
+	if (!watched || count(a, unit * a->unit, a->unit, PAGE_PRESENT) < a->unit) {
 		a->syscalls++;
 		madvise(at, length, POPULATE_READ); // fewer faults in the copy
 	}

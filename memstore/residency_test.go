@@ -84,6 +84,7 @@ func TestResidencyDoesNotSteerExactRuns(t *testing.T) {
 		for _, name := range []Tracker{TrackerAdaptive, TrackerUffd, TrackerCow, TrackerProtect, TrackerPrefetch} {
 			t.Run(what+"/"+string(name), func(t *testing.T) {
 				refuseFaultCounts(t, unix.ENOSYS)
+				threadTrap() // an earlier test may or may not have opened it on this thread
 				want := workInExactRun(t, name, undisturbed)
 				if got := workInExactRun(t, name, disturb); !slices.Equal(got, want) {
 					t.Errorf("disturbed:\n%+v\nundisturbed:\n%+v", got, want)
