@@ -235,3 +235,35 @@ func TestRestoredFilesAreProven(t *testing.T) {
 		t.Fatal("not found")
 	}
 }
+
+// A node runs these hooks outside any round. They read a page of stable memory that is not verified yet.
+func TestDamageIsFoundByHooks(t *testing.T) {
+	code := must(canister.ParseWAT([]byte(`(module
+		(import "ic0" "stable64_grow" (func $grow (param i64) (result i64)))
+		(import "ic0" "stable64_write" (func $write (param i64 i64 i64)))
+		(import "ic0" "stable64_read" (func $read (param i64 i64 i64)))
+		(memory 1) (data (i32.const 0) "value")
+		(func (export "canister_init") (drop (call $grow (i64.const 1))) (call $write (i64.const 9) (i64.const 0) (i64.const 5)))
+		(func (export "canister_inspect_message") (export "canister_query transform")
+			(call $read (i64.const 0) (i64.const 0) (i64.const 5))))`)))
+
+	for name, hook := range map[string]func(*replica) error{
+		"inspect": func(r *replica) error {
+			_, err := r.Inspect(new(update("a", "put", "")))
+			return err
+		},
+		"transform": func(r *replica) error {
+			o := Outcall{Request: &HTTPRequest{MaxResponseBytes: 1000, transforms: true, transform: "transform"}}
+			o.Key.From = 1
+			_, err := r.Transform(o, &HTTPResponse{})
+			return err
+		},
+	} {
+		first := puppetsUnder(t, Rules5)
+		wantStatus(t, first.one(Message{Kind: KindInstall, Canister: "a", Module: code}), StatusReplied)
+		r := first.restored(Config{Engine: first.cfg.Engine})
+		r.checkpoints = first.checkpoints
+		r.flipInPlace(stableName(1), 0)
+		mustStop(t, r, name, hook(r))
+	}
+}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/internal/text/frozen"
+	"github.com/lockstep-raft/lockstep/pagetrie"
 )
 
 // Inspect runs canister_inspect_message on the newest published state. refusal is empty if the canister accepts the
@@ -17,13 +18,15 @@ func (m *Machine) Inspect(msg *Message) (refusal string, err error) {
 		return "", err
 	}
 	refusal, err = m.inspect(p, msg)
+	m.stopIfUnreadable(err)
 	if releaseErr := m.release(p); err == nil {
 		err = releaseErr
 	}
 	return refusal, err
 }
 
-func (m *Machine) inspect(p *published, msg *Message) (string, error) {
+func (m *Machine) inspect(p *published, msg *Message) (_ string, err error) {
+	defer pagetrie.CatchUnreadable(&err)
 	if s := p.state.sessions.get(msg.Session); s != nil && s.Sequence >= msg.Sequence {
 		return "", nil
 	}

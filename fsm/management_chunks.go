@@ -202,5 +202,6 @@ func (m *Machine) Chunked(msg *Message) (code Code, needed bool) {
 		return Code{}, false
 	}
 	module, refusal, err := assemble(args[0], &record.chunks, p.world.pages, p.state.Limits.ModuleBytes)
+	m.stopIfUnreadable(err)
 	return Code{Canister: canister.PrincipalText(target), Module: module}, refusal == nil && err == nil
 }

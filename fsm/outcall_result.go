@@ -60,7 +60,10 @@ func (m *Machine) Transform(o Outcall, response *HTTPResponse) (_ OutcallResult,
 	if err != nil {
 		return OutcallResult{}, err
 	}
-	defer func() { err = errors.Join(err, m.release(p)) }()
+	defer func() {
+		m.stopIfUnreadable(err)
+		err = errors.Join(err, m.release(p))
+	}()
 	defer pagetrie.CatchUnreadable(&err)
 	return m.transform(p, o, response)
 }

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/lockstep-raft/lockstep/canister"
@@ -43,9 +42,7 @@ func (m *Machine) Query(q Query) (QueryResult, error) {
 		return QueryResult{}, err
 	}
 	result, err := m.query(p, q)
-	if corruption := new(pagetrie.Unreadable); errors.As(err, &corruption) {
-		_ = m.stop(err) // the state is corrupt, so stop the machine instead of failing only this query
-	}
+	m.stopIfUnreadable(err)
 	if releaseErr := m.release(p); err == nil {
 		err = releaseErr
 	}

@@ -70,9 +70,7 @@ type capture struct {
 // Persist writes the checkpoint. The sink must come from snapshot.Store.Create.
 func (c *capture) Persist(sink raft.SnapshotSink) error {
 	err := c.persist(sink)
-	if corruption := new(pagetrie.Unreadable); errors.As(err, &corruption) {
-		_ = c.machine.stop(err) // the unreadable pages back the live state too
-	}
+	c.machine.stopIfUnreadable(err)
 	if err != nil {
 		return errors.Join(err, sink.Cancel())
 	}

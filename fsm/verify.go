@@ -68,6 +68,14 @@ func (w *world) verifyFiles() error {
 	return nil
 }
 
+// stopIfUnreadable stops the machine if a reader of a published state has met a corrupt checkpoint file. The same file
+// backs the live state, so failing only that reader is not enough.
+func (m *Machine) stopIfUnreadable(err error) {
+	if errors.As(err, new(*pagetrie.Unreadable)) {
+		_ = m.stop(err) // it returns its argument
+	}
+}
+
 // CheckCheckpoint verifies the parts of a checkpoint that Restore reads: the table, the modules and the memory roots.
 // It does not verify the other pages; a restored machine does that when it uses them.
 func CheckCheckpoint(c *snapshot.Checkpoint) (err error) {

@@ -225,8 +225,6 @@ func (v *StateView) read(f func() error) error {
 		return f()
 	}
 	err := caught()
-	if corruption := new(pagetrie.Unreadable); errors.As(err, &corruption) {
-		_ = v.machine.stop(err) // the error is returned to the caller
-	}
+	v.machine.stopIfUnreadable(err)
 	return err
 }
