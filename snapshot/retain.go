@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 
 	"github.com/lockstep-raft/lockstep/internal/layout"
@@ -36,6 +37,54 @@ func (s *Store) quarantineLocked(id string, reason error) error {
 		s.config.OnDamage(id, reason)
 	}
 	return s.dropQuarantinedLocked()
+}
+
+// blameSharers quarantines the checkpoints that have a hard link to the page file of c that err reports as corrupt. A
+// replica would otherwise start from each in turn, and look healthy until it has verified that file again. It returns
+// err, joined with any errors of its own.
+func (s *Store) blameSharers(c *Checkpoint, err error) error {
+	corrupt := c.corruptPageFile(err)
+	if corrupt == nil {
+		return err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	errs := []error{err}
+	for _, p := range s.newestFirstLocked() {
+		if id := p.name.String(); s.hasFile(id, corrupt) {
+			errs = append(errs, s.quarantineLocked(id, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// corruptPageFile describes the page file of c that err reports as corrupt, or returns nil.
+func (c *Checkpoint) corruptPageFile(err error) fs.FileInfo {
+	damage, found := errors.AsType[*Damage](err)
+	if !found {
+		return nil
+	}
+	for _, m := range c.Memories {
+		for _, l := range m.Layers {
+			if l.path == damage.File {
+				info, _ := l.file.Stat() // nil after an error
+				return info
+			}
+		}
+	}
+	return nil
+}
+
+// hasFile reports whether a checkpoint has that very file, and not a copy under its name.
+func (s *Store) hasFile(id string, file fs.FileInfo) bool {
+	f, err := s.fs.Open(join(s.config.Dir, id, file.Name()))
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	return err == nil && os.SameFile(info, file)
 }
 
 // writeReason records the reason for operators. Write errors are ignored: the quarantined files are useful without it.

@@ -369,7 +369,7 @@ func (s *Store) openPublished(id string) (*Checkpoint, error) {
 	}
 
 	// With VerifyOnUse, corruption may be found long after this call.
-	c.blame = func(err error) error { return s.blame(c.ID, err) }
+	c.blame = func(err error) error { return s.blameSharers(c, s.blame(c.ID, err)) }
 	return c, nil
 }
 
