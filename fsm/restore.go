@@ -110,6 +110,10 @@ func (w *world) mapMemory(memory *snapshot.MemoryFile) (memstore.Version, error)
 			Contents: layer.Contents(),
 			Hash:     func(i memstore.PageCount) pagetrie.Hash { return layer.Hash(uint64(i)) },
 			Damaged:  func(i memstore.PageCount) error { return memory.DamagedPage(layer, uint64(i)) }}
+		area.Superseded = func(position memstore.PageCount) bool {
+			newest, stored := memory.Find(layer.PageIndex(uint64(position)))
+			return !stored || newest.Layer != i
+		}
 		var err error
 		if first[i], err = pages.AddFile(area); err != nil {
 			return memstore.Version{}, fmt.Errorf("map memory %s: %w", memory.Name, err)

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -28,21 +29,26 @@ func restoredAndVerified(t *testing.T, first *replica, cfg Config) *replica {
 
 // flipInPlace flips a bit in each page of a memory of the restored checkpoint, from the given position on.
 func (r *replica) flipInPlace(memory string, from uint64) {
-	r.t.Helper()
 	layer := r.current.world.checkpoint.Memory(memory).Layers[0]
-	if err := os.Chmod(layer.File.Name(), 0o644); err != nil {
-		r.t.Fatal(err)
+	for position := from; position < layer.Len(); position++ {
+		flipPage(r.t, layer, position)
 	}
-	file := must(os.OpenFile(layer.File.Name(), os.O_RDWR, 0))
+}
+
+// flipPage flips a bit of a stored page, also if the file's checkpoint has been removed.
+func flipPage(t testing.TB, layer *snapshot.PageFile, position uint64) {
+	t.Helper()
+	if err := layer.File.Chmod(0o644); err != nil {
+		t.Fatal(err)
+	}
+	file := must(os.OpenFile(fmt.Sprintf("/proc/self/fd/%d", layer.File.Fd()), os.O_RDWR, 0))
 	defer file.Close()
 
-	for position := from; position < layer.Len(); position++ {
-		var b [1]byte
-		at := int64(position+1)*memstore.PageSize - 1
-		must(file.ReadAt(b[:], at))
-		b[0] ^= 8
-		must(file.WriteAt(b[:], at))
-	}
+	var b [1]byte
+	at := int64(position+1)*memstore.PageSize - 1
+	must(file.ReadAt(b[:], at))
+	b[0] ^= 8
+	must(file.WriteAt(b[:], at))
 }
 
 // In each case, a file changes after its verification, and the machine must stop before its bytes reach a result.
@@ -164,5 +170,42 @@ func TestCorruptionThatIsFoundTwice(t *testing.T) {
 	quarantined := strings.TrimSuffix(w.checkpoint.Dir, w.checkpoint.ID) + layout.QuarantinePrefix + w.checkpoint.ID
 	if _, err := os.Stat(quarantined); err != nil {
 		t.Error(err)
+	}
+}
+
+// The state does not have a page that an overlay replaces, so its corruption must not stop what may be the only replica.
+func TestAuditIgnoresSupersededPages(t *testing.T) {
+	first := filledReplica(t)
+	first.checkpoint()
+	wantStatus(t, first.one(update("memory", "random", "area=2048 pages=8")), StatusReplied)
+	r := restoredAndVerified(t, first, Config{})
+
+	memory, flipped := r.current.world.checkpoint.Memory(memoryName(1)), 0
+	base := memory.Layers[0]
+	for position := range base.Len() {
+		if newest, _ := memory.Find(base.PageIndex(position)); newest.Layer > 0 {
+			flipPage(t, base, position)
+			flipped++
+		}
+	}
+	if _, err := r.Audit(t.Context()); err != nil || flipped == 0 {
+		t.Errorf("%d superseded pages have changed; the audit returns %v", flipped, err)
+	}
+}
+
+// Later checkpoints link a large memory's file, but write a small module again.
+func TestCheckpointsThatShareACorruptFileAreQuarantined(t *testing.T) {
+	for memory, wantKept := range map[string]int{memoryName(1): 0, codeName(1): 2} {
+		r := restoredAndVerified(t, filledReplica(t), Config{})
+		for range 2 {
+			r.apply(&Round{})
+			r.checkpoint()
+		}
+
+		flipPage(t, r.current.world.checkpoint.Memory(memory).Layers[0], 0)
+		_, err := r.Audit(t.Context())
+		if kept := len(must(r.checkpoints.List())); !snapshot.IsDamage(err) || kept != wantKept {
+			t.Errorf("%s: %d checkpoints are left, want %d; the audit returns %v", memory, kept, wantKept, err)
+		}
 	}
 }

@@ -20,6 +20,9 @@ type PageArea struct {
 	// Damaged returns the error to report when page i does not match its hash. If nil, the error names the file and
 	// offset.
 	Damaged func(i PageCount) error
+	// Superseded, if not nil, reports whether no version has page i, because a later file replaces it. Scrub ignores the
+	// corruption of such a page.
+	Superseded func(i PageCount) bool
 	// Contents supplies the pages if File is nil. The pages are then copied, and need no descriptor or mapping.
 	Contents io.ReaderAt
 }
@@ -53,7 +56,8 @@ func (s *Store) AddFile(a PageArea) (first pagetrie.Value, err error) {
 			return 0, err
 		}
 	}
-	b := &backing{file: own, name: a.name(), off: a.Offset, pages: a.Pages, hash: a.Hash, onCorruption: a.Damaged, live: a.Pages}
+	b := &backing{file: own, name: a.name(), off: a.Offset, pages: a.Pages, hash: a.Hash, onCorruption: a.Damaged,
+		superseded: a.Superseded, live: a.Pages}
 	b.slabCount = uint32((a.Pages + chunkPages - 1) / chunkPages)
 	if b.hash != nil {
 		b.verified = make([]atomic.Uint32, (a.Pages+31)/32)

@@ -168,3 +168,17 @@ func TestScrubEndsWithItsFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestScrubOfAnUnreadableSector(t *testing.T) {
+	h := newHalfFiled(t, TrackerCompare, 32)
+	bad, err := os.Open("/proc/self/mem") // reading address 0 fails with EIO
+	if err != nil {
+		t.Skip(err)
+	}
+	b := h.store.fileOf(h.first)
+	noError(t, b.file.Close())
+	b.file = bad
+
+	_, err = scrubAll(h.store)
+	wantCorruptPage(t, err, 0)
+}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"iter"
 	"os"
+	"syscall"
 
 	"github.com/lockstep-raft/lockstep/pagetrie"
 )
@@ -15,10 +16,10 @@ const scrubPages = 64
 
 // Scrub verifies all live pages that are mapped from checkpoint files, whichever versions have them. After each short
 // step it yields the number of pages that it has read, so that the caller can pause or stop. It ends after an error,
-// which is a *pagetrie.Unreadable if a file is corrupt.
+// which is a *pagetrie.Unreadable if a page is corrupt, or the disk cannot read it.
 //
 // It needs no Pin, and ends early if the Store is closed. It reads the files, not their mappings: both show the
-// kernel's page cache, and reading adds nothing to the process's resident memory.
+// kernel's page cache, and the pages do not become part of the process's resident memory.
 func (s *Store) Scrub() iter.Seq2[PageCount, error] {
 	return func(yield func(PageCount, error) bool) {
 		files := s.reverifiableFiles()
@@ -33,7 +34,7 @@ func (s *Store) Scrub() iter.Seq2[PageCount, error] {
 				if len(live) == 0 {
 					continue
 				}
-				if read, err := b.scrub(live, buffer); !yield(read, err) || err != nil {
+				if err := b.scrub(live, buffer); !yield(spanOf(live), err) || err != nil {
 					return
 				}
 			}
@@ -70,28 +71,50 @@ func (s *Store) livePages(b *backing, start, end PageCount) []PageCount {
 	return live
 }
 
-// scrub verifies the pages at the ascending positions, whose range must fit into buffer. It returns the range's length.
-func (b *backing) scrub(positions []PageCount, buffer []byte) (read PageCount, err error) {
-	defer pagetrie.CatchUnreadable(&err)
-	first := positions[0]
-	read = positions[len(positions)-1] + 1 - first
-	buffer = buffer[:read.Bytes()]
+// spanOf returns the number of pages from the first of the ascending positions to the last.
+func spanOf(positions []PageCount) PageCount { return positions[len(positions)-1] + 1 - positions[0] }
 
-	switch n, err := b.file.ReadAt(buffer, b.off+int64(first.Bytes())); {
+// scrub verifies the pages at the ascending positions, whose span must fit into buffer.
+func (b *backing) scrub(positions []PageCount, buffer []byte) (err error) {
+	defer pagetrie.CatchUnreadable(&err)
+	first, span := positions[0], spanOf(positions)
+	buffer = buffer[:span.Bytes()]
+
+	_, err = b.file.ReadAt(buffer, b.off+int64(first.Bytes()))
+	unreadable := errors.Is(err, io.EOF) || errors.Is(err, syscall.EIO) // a mapping would raise SIGBUS
+	switch {
 	case errors.Is(err, os.ErrClosed): // all its pages were freed meanwhile
-		return 0, nil
-	case errors.Is(err, io.EOF):
-		return 0, mappedPage{b, first + PageCount(n/PageSize)}.corruption()
+		return nil
+	case unreadable && span == 1:
+		return b.blame(first)
+	case unreadable: // the bad sector may lie between the positions
+		for i := range positions {
+			if err := b.scrub(positions[i:i+1], buffer); err != nil {
+				return err
+			}
+		}
+		return nil
 	case err != nil:
-		return 0, fmt.Errorf("verify mapped pages: %w", err)
+		return fmt.Errorf("verify mapped pages: %w", err)
 	}
 
 	var sums [scrubPages]pagetrie.Hash
-	HashPages(buffer, sums[:read])
+	HashPages(buffer, sums[:span])
 	for _, at := range positions {
-		if sums[at-first] != b.hash(at) {
-			return 0, mappedPage{b, at}.corruption()
+		if sums[at-first] == b.hash(at) {
+			continue
+		}
+		if err := b.blame(at); err != nil {
+			return err
 		}
 	}
-	return read, nil
+	return nil
+}
+
+// blame returns the error for a corrupt page, or nil if no version has that page.
+func (b *backing) blame(at PageCount) error {
+	if b.superseded != nil && b.superseded(at) {
+		return nil
+	}
+	return mappedPage{b, at}.corruption()
 }

@@ -236,6 +236,7 @@ type backing struct {
 	pages        PageCount
 	hash         func(PageCount) pagetrie.Hash
 	onCorruption func(PageCount) error
+	superseded   func(PageCount) bool
 	verified     []atomic.Uint32 // bitmap of the verified pages; nil if there are no hashes to verify
 	settled      bool            // verification on use has ended for this file
 	live         PageCount       // number of its pages that are not freed
