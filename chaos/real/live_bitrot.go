@@ -2,7 +2,6 @@ package real
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
@@ -106,8 +105,8 @@ func (l *Live) corruptPage(s *injection) error {
 	return l.noMappedPage(m)
 }
 
-// flipAndAudit flips the bit, and counts an effect if the replica stops for it. Otherwise it flips the bit back: the
-// corruption would stay hidden until a restart, when other faults may have left no valid copy.
+// flipAndAudit flips the bit, and counts an effect if the replica stops for it. If the state does not use the page, it
+// flips the bit back: the corruption would stay hidden until a restart, when no valid copy may be left.
 func (l *Live) flipAndAudit(s *injection, bit bitrot.Bit) error {
 	m := s.targets[0]
 	address := l.cluster.Members()[m.number-1].HTTP
@@ -122,12 +121,25 @@ func (l *Live) flipAndAudit(s *injection, bit bitrot.Bit) error {
 	}
 	defer file.Close()
 
+	before, err := client.Status(l.lifetime, address)
+	if err != nil {
+		return err
+	}
 	if err := bit.Flip(file); err != nil {
 		return err
 	}
-	_, err = client.Audit(l.lifetime, address)
-	if err == nil || !strings.Contains(err.Error(), bit.File.Name()) { // HTTP carries only the error's text
-		return errors.Join(err, bit.Flip(file))
+	_, auditErr := client.Audit(l.lifetime, address)
+	after, statusErr := client.Status(l.lifetime, address)
+
+	// HTTP carries only the error's text. A round may also have found the page first, and the repair be over.
+	named := auditErr != nil && strings.Contains(auditErr.Error(), bit.File.Name())
+	repaired := after.Restarts > before.Restarts || after.State == node.StateRepairing
+	if !named && !repaired {
+		if err := cmp.Or(auditErr, statusErr); err != nil {
+			// The replica may have copied the page. With the file as it was, it could not explain that copy.
+			return fmt.Errorf("%s has %v, and it is unknown whether it has noticed: %w", l.name(m.number), bit, err)
+		}
+		return bit.Flip(file)
 	}
 
 	s.effects++

@@ -62,6 +62,8 @@ type member struct {
 	// corruptPage is set with corruptCheckpoint if the replica has changed a file in place. Any of its checkpoints may
 	// share that file, whose digest is not in corruption.files.
 	corruptPage atomic.Bool
+	// attempt is closed when the process answers the pending command corrupt-page, or is nil.
+	attempt atomic.Pointer[chan struct{}]
 	// absent is set from just before a membership fault removes the replica's vote until the replica is a voter again.
 	// wasRemoved is set once absent has been set, and stays set.
 	absent, wasRemoved atomic.Bool

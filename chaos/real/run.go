@@ -435,9 +435,8 @@ func (r *run) record(e history.Event) {
 
 // handleEvent records an event from a replica's process. A note that a fault has had an effect is counted instead.
 func (r *run) handleEvent(m *member, e history.Event) {
-	if e.Kind == history.Damaged { // the only corruption that a process reports itself
-		m.corruptPage.Store(true)
-		m.corruptCheckpoint.Store(true)
+	if m.observeCorruptPage(&e) {
+		return
 	}
 	if e.Kind != history.Note || e.Text != replicahooks.StruckNote {
 		r.record(e)

@@ -2,11 +2,8 @@ package replicahooks
 
 import (
 	"context"
-	"fmt"
 	"io/fs"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/chaos/history"
@@ -14,9 +11,11 @@ import (
 	"github.com/lockstep-raft/lockstep/node"
 )
 
-// CorruptPageAttempt is how long a replica waits for its running messages before it gives up a command corrupt-page.
-// The parent repeats the command for as long as the cluster can do without the replica's data.
-const CorruptPageAttempt = 100 * time.Millisecond
+// AttemptedNote is the text of the Note event that answers a command corrupt-page, whether or not it has struck.
+const AttemptedNote = "attempted"
+
+// gateTimeout is how long a replica waits for its running messages before it gives up that command.
+const gateTimeout = 100 * time.Millisecond
 
 // gated wraps the state machine for the command corrupt-page.
 func (f *storeFaults) gated(machine node.Machine) node.Machine {
@@ -29,35 +28,28 @@ func (f *storeFaults) gated(machine node.Machine) node.Machine {
 	return gate
 }
 
-// corruptPage starts an attempt to corrupt a mapped page, unless one is running.
-func (f *storeFaults) corruptPage(id int, seedText string) error {
-	seed, err := strconv.ParseUint(seedText, 10, 64)
-	if err != nil {
-		return errCommand
-	}
+// corruptPage makes one attempt to corrupt a mapped page, and then answers the parent.
+func (f *storeFaults) corruptPage(id int, seed uint64) {
+	note := func(text string) { f.emit(history.Event{Kind: history.Note, Fault: uint32(id), Text: text}) }
+	defer note(AttemptedNote)
 	gate := f.pageGate.Load()
-	if gate == nil || !f.corrupting.CompareAndSwap(false, true) {
-		return nil
+	if gate == nil {
+		return
 	}
 
-	go func() { // an audit may take long, and other commands must not wait
-		defer f.corrupting.Store(false)
-		ctx, cancel := context.WithTimeout(context.Background(), CorruptPageAttempt)
-		defer cancel()
-
-		_, err := gate.Strike(ctx, bitrot.Fault{
-			Number:   uint32(id),
-			Random:   rand.New(rand.NewPCG(seed, 0)),
-			Record:   f.emit,
-			Eligible: func(file fs.FileInfo) bool { return bitrot.OnlyIn(f.dir, file) },
-			Changing: func(fs.FileInfo) error {
-				f.emit(history.Event{Kind: history.Note, Fault: uint32(id), Text: StruckNote})
-				return nil
-			},
-		})
-		if err != nil {
-			fmt.Fprintf(os.Stderr, "corrupt-page: %v\n", err)
-		}
-	}()
-	return nil
+	ctx, cancel := context.WithTimeout(context.Background(), gateTimeout)
+	defer cancel()
+	_, err := gate.Strike(ctx, bitrot.Fault{
+		Number:   uint32(id),
+		Random:   rand.New(rand.NewPCG(seed, 0)),
+		Record:   f.emit,
+		Eligible: func(file fs.FileInfo) bool { return bitrot.OnlyIn(f.dir, file) },
+		Changing: func(fs.FileInfo) error {
+			note(StruckNote)
+			return nil
+		},
+	})
+	if err != nil {
+		note(err.Error())
+	}
 }

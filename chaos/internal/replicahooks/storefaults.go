@@ -50,9 +50,8 @@ type storeFaults struct {
 	emit func(history.Event)
 	// transfer transfers leadership to the named replica, or to any replica if the name is empty.
 	transfer func(to string) error
-	// pageGate wraps the newest state machine, and corrupting is set while corruptPage uses it.
-	pageGate   atomic.Pointer[bitrot.Gate]
-	corrupting atomic.Bool
+	// pageGate wraps the newest state machine.
+	pageGate atomic.Pointer[bitrot.Gate]
 
 	mu     sync.Mutex
 	change *sync.Cond
@@ -98,7 +97,12 @@ func (f *storeFaults) execute(words []string) error {
 		f.end(id)
 		return nil
 	case "corrupt-page":
-		return f.corruptPage(id, strings.Join(words[2:], ""))
+		seed, err := strconv.ParseUint(strings.Join(words[2:], ""), 10, 64)
+		if err != nil {
+			return errCommand
+		}
+		go f.corruptPage(id, seed) // an audit may take long, and other commands must not wait
+		return nil
 	case "transfer":
 		go f.handOver(id, strings.Join(words[2:], ""))
 		return nil
