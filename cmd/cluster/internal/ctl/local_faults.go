@@ -22,10 +22,7 @@ const faultsTimeout = 2 * time.Second
 // Errors are ignored: the faults only explain another result.
 func activeFaults(ctx context.Context, addresses []string) []real.LiveFault {
 	local, err := FindLocal()
-	isLocal := func(address string) bool {
-		return slices.Contains(local.Nodes, strings.Replace(address, "localhost:", "127.0.0.1:", 1))
-	}
-	if err != nil || !local.Faults || !slices.ContainsFunc(addresses, isLocal) {
+	if err != nil || !local.Faults || !slices.ContainsFunc(addresses, local.hasAddress) {
 		return nil
 	}
 
@@ -58,4 +55,9 @@ func faultLines(faults []real.LiveFault) (lines []string) {
 		lines = append(lines, fmt.Sprintf("The fault %q is active %s.", f.Text, until))
 	}
 	return lines
+}
+
+// hasAddress reports whether one of the cluster's replicas serves clients at the address.
+func (l LocalCluster) hasAddress(address string) bool {
+	return slices.Contains(l.Nodes, strings.Replace(address, "localhost:", "127.0.0.1:", 1))
 }

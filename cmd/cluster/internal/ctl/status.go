@@ -58,6 +58,7 @@ another cluster, or is still behind when --wait expires, 3 usage error.`,
 					ctx, cancel := o.Within(c)
 					defer cancel()
 					s.fetchRoots(ctx, client)
+					s.markLocal()
 					return s
 				},
 				faults: func() []real.LiveFault { return activeFaults(c.Context(), addresses) },
@@ -111,6 +112,8 @@ type replicaStatus struct {
 	earlier []node.TransferReport
 	// roots holds its roots by round; see clusterStatus.fetchRoots.
 	roots map[uint64]string
+	// local is set for a replica of the user's cluster from cluster up, if roots are disputed.
+	local bool
 }
 
 // askAll requests the status of the replicas at the addresses, and then of their remaining peers.

@@ -3,7 +3,6 @@ package ctl
 import (
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -138,7 +137,10 @@ func (t rootTally) rebuild() []string {
 	})
 
 	lines := []string{"An import runs the log's calls again. Their results may differ from the leader's replies."}
-	lines = slices.Concat(lines, t.lossWarnings(from), t.rebuildLocal(from))
+	lines = append(lines, t.lossWarnings(from)...)
+	if local := t.rebuildLocal(from); local != nil {
+		return append(lines, local...)
+	}
 
 	// All imports run on one machine: on another, the same path may be the folder of an outvoted replica.
 	lines = append(lines, fmt.Sprintf("The majority's newest log is that of %s, up to entry %d. "+
@@ -158,22 +160,32 @@ func (t rootTally) rebuild() []string {
 	return lines
 }
 
-// rebuildLocal returns the commands for a cluster that cluster up may have started, or else nil.
+// markLocal sets replicaStatus.local for rebuildLocal.
+func (s clusterStatus) markLocal() {
+	if len(s.disputedRounds()) == 0 {
+		return
+	}
+	if local, err := FindLocal(); err == nil {
+		for i := range s {
+			s[i].local = local.hasAddress(s[i].Address)
+		}
+	}
+}
+
+// rebuildLocal returns the commands for the user's cluster from cluster up, or else nil: cluster down would stop
+// another cluster.
 func (t rootTally) rebuildLocal(from *node.StatusReport) []string {
-	if !localClusterID.MatchString(from.Cluster) || filepath.Base(from.DataDir) != from.Node {
+	if !slices.ContainsFunc(t.all, func(r replicaStatus) bool { return r.local && r.Status == from }) {
 		return nil
 	}
 
 	// The copy comes first, since cluster down removes a temporary folder. It also lacks a running replica's lock.
 	kept, rescued := "./diverged-"+from.Cluster, "./rescued-"+from.Cluster
-	return []string{"If cluster up runs the replicas, leave it running, and use only this command:",
-		fmt.Sprintf("  cp -RP %s %s && cluster import %[2]s/%s --data %s --nodes %d && cluster down && "+
+	return []string{"cluster up runs these replicas. Leave it running, and use this command outside their folder:",
+		fmt.Sprintf("  cp -a %s %s && cluster import %[2]s/%s --data %s --nodes %d && cluster down && "+
 			"cluster up --data %[4]s --detach",
 			cli.QuoteArg(filepath.Dir(from.DataDir)+"/."), kept, cli.QuoteArg(from.Node), rescued, len(t.all))}
 }
-
-// localClusterID matches the names that cluster up generates.
-var localClusterID = regexp.MustCompile(`^[0-9a-f]{16}$`)
 
 func logEnd(x *node.StatusReport) node.FolderReport {
 	return node.FolderReport{Term: x.Raft.LastTerm, Index: x.Raft.Last}
@@ -204,8 +216,8 @@ func (t rootTally) lossWarnings(from *node.StatusReport) (lines []string) {
 
 	mayRun := t.voters.filter(func(r replicaStatus) bool { return r.Status == nil || r.isRunning() })
 	if t.isQuorum(mayRun) {
-		return append(lines, mayRun.names()+" MAY STILL COMMIT CALLS. Make sure that the replicas that do not answer "+
-			"are stopped, and run cluster status again first.")
+		return append(lines, mayRun.names()+" MAY STILL COMMIT CALLS. The commands below keep all calls only if the "+
+			"replicas that do not answer were stopped before this status. If not, stop them and ask again.")
 	}
 	if lines == nil && later != nil {
 		return []string{fmt.Sprintf("%s may have later log entries. Those were not committed, unless one of %s has "+

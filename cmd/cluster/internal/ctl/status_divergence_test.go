@@ -90,11 +90,13 @@ func TestDivergenceAdvice(t *testing.T) {
 			change: func(s clusterStatus) { s[2] = s[1] }, not: []string{"DIFFERS"}},
 		{name: "another cluster", members: "b a/b a/b",
 			change: func(s clusterStatus) { s[2].Status.Cluster = "other" }, not: []string{"DIFFERS"}},
+		{name: "another user's cluster up", members: "a/b",
+			change: func(s clusterStatus) { s[0].Status.Cluster = "0123456789abcdef" }, not: []string{"cluster down"}},
 		{name: "cluster up", members: "a/b",
-			change: func(s clusterStatus) { s[0].Status.Cluster = "0123456789abcdef" },
-			want: []string{"  cp -RP '/my data/.' ./diverged-0123456789abcdef && cluster import " +
+			change: func(s clusterStatus) { s[0].Status.Cluster, s[0].local = "0123456789abcdef", true },
+			want: []string{"  cp -a '/my data/.' ./diverged-0123456789abcdef && cluster import " +
 				"./diverged-0123456789abcdef/n1 --data ./rescued-0123456789abcdef --nodes 1 && cluster down && " +
-				"cluster up --data ./rescued-0123456789abcdef --detach\n"}},
+				"cluster up --data ./rescued-0123456789abcdef --detach"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := disputed(c.members)
