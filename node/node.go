@@ -73,6 +73,7 @@ type Node struct {
 	ended       *replica
 	restarts    int
 	quarantined string       // where this process has quarantined a log, and why; "" if it has not
+	corruption  string       // see StatusReport.Corruption
 	extent      FolderReport // how far the log on disk is readable; set once the replica has diverged or failed
 }
 

@@ -17,6 +17,7 @@ import (
 func (n *Node) Status() StatusReport {
 	n.mu.Lock()
 	r, state, reason, restarts, quarantined, held := n.replica, n.state, n.reason, n.restarts, n.quarantined, n.extent
+	corruption := n.corruption
 	n.mu.Unlock()
 	s := StatusReport{
 		Node:             n.cfg.ID,
@@ -31,6 +32,7 @@ func (n *Node) Status() StatusReport {
 		Messages:         n.metrics.MessagesRun.Load(),
 		CheckpointsTaken: n.metrics.CheckpointsTaken.Load(),
 		Installed:        n.metrics.CheckpointsInstalled.Load(),
+		Corruption:       corruption,
 		SetAside:         quarantined,
 		Transfers:        n.transfers.Reports(),
 		Tracker:          string(n.cfg.Tracker),

@@ -104,6 +104,7 @@ func (n *Node) repair(r *replica, reason error, again *raftguard.ReopenError) er
 		open = func() (*replica, error) { return quarantineAndOpen(n.resources, n.env, reason) }
 	default:
 		n.logger.Warn("the state was restored from a corrupt checkpoint; starting from another", "err", reason)
+		n.recordCorruption(reason)
 	}
 	n.setState(StateRepairing, reason)
 	n.metrics.Restarts.Inc()
@@ -119,6 +120,16 @@ func (n *Node) repair(r *replica, reason error, again *raftguard.ReopenError) er
 	n.mu.Unlock()
 	n.run(opened)
 	return nil
+}
+
+// recordCorruption records a corrupt checkpoint for the status. The repair forgets the replica's roots, so this may be
+// the only sign that it has caused a divergence.
+func (n *Node) recordCorruption(reason error) {
+	if damage, found := errors.AsType[*snapshot.Damage](reason); found {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.corruption = damage.File + ": " + damage.Fault
+	}
 }
 
 // recordExtent records, for the status, how far the log of a diverged or failed replica is readable. That log may hold

@@ -76,6 +76,8 @@ type StatusReport struct {
 	// LostCommits lists the quarantined logs with committed entries that the cluster no longer has. Each is reported
 	// until its folder is removed.
 	LostCommits []LostCommitReport `json:"lost_commits,omitempty"`
+	// Corruption is the newest corruption of a restored checkpoint for which this process has restarted the replica.
+	Corruption string `json:"corruption,omitempty"`
 	// SetAside is the new path of the log and the reason, if this process has quarantined a log. Otherwise it is empty.
 	SetAside string       `json:"set_aside,omitempty"`
 	Peers    []PeerReport `json:"peers"`

@@ -278,6 +278,10 @@ func (s clusterStatus) diskTroubles() []string {
 				"%s CANNOT TAKE CHECKPOINTS (%d failed), and its log grows until it can: %s",
 				r.ID, c.Failed, c.Failure))
 		}
+		if r.Status.Corruption != "" {
+			lines = append(lines, r.ID+" has restarted itself because of a corrupt checkpoint. Check its disk. "+
+				r.Status.Corruption)
+		}
 		if r.Status.SetAside != "" {
 			lines = append(lines, fmt.Sprintf("%s could not use its log and its checkpoints, and is receiving the "+
 				"state from the leader. They are kept in %s", r.ID, r.Status.SetAside))

@@ -70,6 +70,14 @@ func (t rootTally) summary() []string {
 		lines = append(lines,
 			fmt.Sprintf("%s DIFFERS FROM THE MAJORITY: its root is %.16s%s.", r.ID, r.rootAt(t.round), role))
 	}
+
+	// A replica that has read a corrupt page usually finds it within seconds, and has no such root any more.
+	for _, x := range t.all.answers() {
+		if x.Corruption != "" && t.wrongAttestation() != "" && !slices.Contains(t.outvoted.ids(), x.Node) {
+			lines = append(lines, x.Node+" MAY BE THE CAUSE: it has run on a corrupt checkpoint, "+
+				"and its repair has discarded the roots that it had computed.")
+		}
+	}
 	return lines
 }
 
@@ -119,6 +127,9 @@ func (t rootTally) replace(trusted clusterStatus) (lines []string) {
 		lines = append(lines, fmt.Sprintf("Replace %s: stop it, move %s away, and start it with an empty folder. "+
 			"%s keep the cluster running. After an upgrade, first check that all run the same program.",
 			r.ID, cli.QuoteArg(r.Status.DataDir), healthy.names()))
+		if r.Status.Role == "leader" {
+			lines = append(lines, "Stop "+r.ID+" NOW: its next round attests its root, which stops the others.")
+		}
 	}
 	return lines
 }

@@ -44,6 +44,17 @@ func TestDivergenceAdvice(t *testing.T) {
 		{name: "wrong leader", members: "b a/b a/b",
 			want: []string{"2 of 3 voters (n2, n3)", "n1 DIFFERS", "which the leader attested", "upgrade"},
 			not:  []string{"n2 DIFFERS", "Replace", "cluster up", "later log", "COMMIT", "most data"}},
+		{name: "wrong leader has repaired itself", members: "forgot a/b a/b",
+			change: func(s clusterStatus) { s[0].Status.Corruption = "x.pages: page 7" },
+			want:   []string{"n1 MAY BE THE CAUSE", "Check its disk. x.pages: page 7", "import '/my data/n2'"}},
+		{name: "wrong leader has not attested yet", members: "b a a",
+			change: func(s clusterStatus) {
+				for _, r := range s {
+					r.Status.Round, r.Status.Root = 7, r.roots[7]
+				}
+				s[0].Status.Role = "leader"
+			},
+			want: []string{"n1 DIFFERS", "Stop n1 NOW"}},
 		{name: "term before length", members: "b a/b a/b",
 			change: func(s clusterStatus) { s[2].Status.Raft = node.RaftIndexes{Last: 19, LastTerm: 3} },
 			want:   []string{"import '/my data/n3' --data '/my data/n3-rescued-n1'"}},
