@@ -322,15 +322,24 @@ func (c *cluster) call(to int, f func(context.Context, *incarnation) (node.Answe
 	if inc == nil || !inc.ready() {
 		return node.Answer{}, refusal{errDown}
 	}
+
 	ctx, cancel := context.WithTimeout(inc.ctx, callTimeout)
 	defer cancel()
 	if !m.gate.Pass(ctx.Done()) {
 		return node.Answer{}, refusal{fmt.Errorf("it did not take the call: %w", ctx.Err())}
 	}
+
 	a, err := f(ctx, inc)
 	if !m.gate.Pass(ctx.Done()) {
-		return node.Answer{}, fmt.Errorf("it did not answer: %w", ctx.Err())
+		// A running replica answers a timeout itself, and says whether the call may have run. The checkers must judge
+		// that claim. Only a replica that is paused or has lost power cannot answer.
+		cause := ctx.Err()
+		if errors.Is(cause, context.DeadlineExceeded) && m.gate.Open() {
+			return a, err
+		}
+		return node.Answer{}, fmt.Errorf("it did not answer: %w", cause)
 	}
+
 	time.Sleep(callLatency)
 	select {
 	case <-inc.dead:

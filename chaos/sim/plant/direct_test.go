@@ -20,6 +20,8 @@ var controls = map[string]func() *sim.Seams{
 	"volatile-votes":      volatileVotes,
 	"unsynced-folder":     noFolderSync,
 	"unsynced-files":      noFileSync,
+	"slow-apply":          slowApply,
+	"timeouts-refused":    timeoutsRefused,
 	"compacts-ahead":      logs(0, func(_ int, under raft.LogStore) raft.LogStore { return compactsAhead{under} }),
 	"late-capture": func() *sim.Seams {
 		return &sim.Seams{Machine: func(_ int, under node.Machine) node.Machine { return lateCapture{under} }}
