@@ -39,3 +39,22 @@ func TestCommitHint(t *testing.T) {
 		}
 	}
 }
+
+func TestCommitHintSurvivesARestart(t *testing.T) {
+	d := &Dir{Path: t.TempDir()}
+	stored := raftguard.Position{Index: 9, Term: 2}
+	for start, want := range []raftguard.Position{{}, stored} {
+		h, err := d.OpenCommitHint()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := h.Load(); got != want {
+			t.Errorf("start %d loaded %v, want %v", start+1, got, want)
+		}
+
+		h.Store(stored)
+		if err := h.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
