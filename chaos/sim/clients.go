@@ -74,6 +74,9 @@ type client struct {
 	replica int
 	// result is that of the last call.
 	result fsm.Result
+	// shortTimeouts is set if some updates get shortTimeout. lastSequence is the sequence number of the last message.
+	shortTimeouts bool
+	lastSequence  uint64
 }
 
 // ops is the counter that numbers client calls.
@@ -83,6 +86,7 @@ func (c *cluster) startClients() *clients {
 	cs := &clients{c: c, stop: make(chan struct{})}
 	for i := range c.plan.Workload.Clients {
 		cl := &client{clients: cs, number: i, rng: c.rng.fork()}
+		cl.shortTimeouts = !c.seams.Bare // bare raft has no answer of its own to a timeout
 		s := c.work.NewClient(cl, cl.rng, c.work.Stream(i).Next)
 		cs.wg.Go(func() {
 			if err := s.Run(); err != nil {
@@ -205,8 +209,29 @@ func (cl *client) OpenSession() fsm.SessionID {
 	return fsm.SessionID(binary.BigEndian.Uint64(a.Reply))
 }
 
-// callTimeout is a client's timeout for one call.
-const callTimeout = 5 * time.Second
+const (
+	// callTimeout is a client's usual timeout for one call. It rarely expires: a leader without a majority steps down
+	// earlier.
+	callTimeout = 5 * time.Second
+	// shortTimeout expires under mild faults, so that runs test a node's answer to a timeout. One in shortTimeoutEvery
+	// updates of a session gets it.
+	shortTimeout      = 50 * time.Millisecond
+	shortTimeoutEvery = 4
+)
+
+// nextTimeout returns the timeout for sending m. A retry gets the usual one, so that a slow cluster still answers.
+func (cl *client) nextTimeout(m *fsm.Message) time.Duration {
+	if !cl.shortTimeouts || m.Session == 0 {
+		return callTimeout
+	}
+
+	retry := m.Sequence == cl.lastSequence
+	cl.lastSequence = m.Sequence
+	if retry || m.Sequence%shortTimeoutEvery != 0 {
+		return callTimeout
+	}
+	return shortTimeout
+}
 
 // send makes one call and records it.
 func (cl *client) send(m fsm.Message) (node.Answer, error) { return cl.sendAs(ops.Add(1), m) }
@@ -219,7 +244,7 @@ func (cl *client) sendAs(op uint64, m fsm.Message) (node.Answer, error) {
 		Session: session, Sequence: sequence, Text: messageName(&m),
 		Caller: sender.CallerText(m.Caller), Data: history.ValueOf(m.Arg)})
 	after := cl.healed.Load()
-	a, err := cl.c.submit(to, m)
+	a, err := cl.c.submitWithin(cl.nextTimeout(&m), to, m)
 	cl.recordReturn(op, to, a, err)
 	if cl.lastLeader = 0; cl.c.seams.Bare && err == nil {
 		cl.lastLeader = to
@@ -243,7 +268,7 @@ func (cl *client) query(q fsm.Query, class history.Class) (node.Answer, error) {
 	cl.c.record(history.Event{Kind: history.Invoked, Op: op, Class: class, Node: uint8(to), Client: uint32(cl.number),
 		Text: q.Canister + "." + q.Method, Caller: sender.CallerText(q.Caller), Data: history.ValueOf(q.Arg)})
 	before := cl.c.log.newestRound()
-	a, err := cl.c.call(to, func(ctx context.Context, inc *incarnation) (node.Answer, error) {
+	a, err := cl.c.call(to, callTimeout, func(ctx context.Context, inc *incarnation) (node.Answer, error) {
 		if class == history.StaleQuery || cl.c.seams.StaleReads {
 			return inc.process.QueryStale(q)
 		}
@@ -303,19 +328,26 @@ var errDown = errors.New("connection refused")
 const callLatency = 300 * time.Microsecond
 
 func (c *cluster) submit(to int, m fsm.Message) (node.Answer, error) {
-	return c.call(to, func(ctx context.Context, inc *incarnation) (node.Answer, error) {
+	return c.submitWithin(callTimeout, to, m)
+}
+
+func (c *cluster) submitWithin(timeout time.Duration, to int, m fsm.Message) (node.Answer, error) {
+	return c.call(to, timeout, func(ctx context.Context, inc *incarnation) (node.Answer, error) {
 		return inc.process.Submit(ctx, m)
 	})
 }
 
 func (c *cluster) query(to int, q fsm.Query) (node.Answer, error) {
-	return c.call(to, func(ctx context.Context, inc *incarnation) (node.Answer, error) {
+	return c.call(to, callTimeout, func(ctx context.Context, inc *incarnation) (node.Answer, error) {
 		return inc.query(ctx, q)
 	})
 }
 
+// callFunc is the part of a call that runs on the replica.
+type callFunc func(context.Context, *incarnation) (node.Answer, error)
+
 // call calls a replica, with the latency of a client's network.
-func (c *cluster) call(to int, f func(context.Context, *incarnation) (node.Answer, error)) (node.Answer, error) {
+func (c *cluster) call(to int, timeout time.Duration, f callFunc) (node.Answer, error) {
 	time.Sleep(callLatency)
 	m := c.members[to-1]
 	inc := m.current()
@@ -323,7 +355,7 @@ func (c *cluster) call(to int, f func(context.Context, *incarnation) (node.Answe
 		return node.Answer{}, refusal{errDown}
 	}
 
-	ctx, cancel := context.WithTimeout(inc.ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(inc.ctx, timeout)
 	defer cancel()
 	if !m.gate.Pass(ctx.Done()) {
 		return node.Answer{}, refusal{fmt.Errorf("it did not take the call: %w", ctx.Err())}

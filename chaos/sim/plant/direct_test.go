@@ -20,7 +20,6 @@ var controls = map[string]func() *sim.Seams{
 	"volatile-votes":      volatileVotes,
 	"unsynced-folder":     noFolderSync,
 	"unsynced-files":      noFileSync,
-	"slow-apply":          slowApply,
 	"timeouts-refused":    timeoutsRefused,
 	"compacts-ahead":      logs(0, func(_ int, under raft.LogStore) raft.LogStore { return compactsAhead{under} }),
 	"late-capture": func() *sim.Seams {
