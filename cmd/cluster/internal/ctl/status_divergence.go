@@ -72,8 +72,13 @@ func (t rootTally) summary() []string {
 	}
 
 	// A replica that has read a corrupt page usually finds it within seconds, and has no such root any more.
-	for _, x := range t.all.answers() {
-		if x.Corruption != "" && t.wrongAttestation() != "" && !slices.Contains(t.outvoted.ids(), x.Node) {
+	attested := t.wrongAttestation()
+	explained := slices.ContainsFunc(t.outvoted, func(r replicaStatus) bool { return r.rootAt(t.round) == attested })
+	if attested == "" || explained {
+		return lines
+	}
+	for _, x := range t.unknown.answers() {
+		if x.Corruption != "" {
 			lines = append(lines, x.Node+" MAY BE THE CAUSE: it has run on a corrupt checkpoint, "+
 				"and its repair has discarded the roots that it had computed.")
 		}

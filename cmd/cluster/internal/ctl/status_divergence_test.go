@@ -47,6 +47,10 @@ func TestDivergenceAdvice(t *testing.T) {
 		{name: "wrong leader has repaired itself", members: "forgot a/b a/b",
 			change: func(s clusterStatus) { s[0].Status.Corruption = "x.pages: page 7" },
 			want:   []string{"n1 MAY BE THE CAUSE", "Check its disk. x.pages: page 7", "import '/my data/n2'"}},
+		{name: "old repair in the majority", members: "down a/b a/b",
+			change: func(s clusterStatus) { s[1].Status.Corruption = "old" }, not: []string{"THE CAUSE"}},
+		{name: "old repair beside a wrong leader", members: "b a/b a/b a/b forgot",
+			change: func(s clusterStatus) { s[4].Status.Corruption = "old" }, not: []string{"THE CAUSE"}},
 		{name: "wrong leader has not attested yet", members: "b a a",
 			change: func(s clusterStatus) {
 				for _, r := range s {
