@@ -38,6 +38,9 @@ func (g *generator) addCorruptPage(p *Plan, at time.Duration) time.Duration {
 		next += election / 2
 	}
 	corrupt := Fault{Kind: CorruptPage, At: next, For: election, Nodes: one}
+	if g.dense() { // real processes take longer to start and to catch up
+		corrupt.For *= 3
+	}
 	faults = append(faults, corrupt)
 
 	end := corrupt.End() + p.Time.Window
