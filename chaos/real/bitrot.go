@@ -27,15 +27,19 @@ func (s *injection) corruptPages() {
 			if !ok {
 				continue
 			}
-			s.attemptCorruptPage(m, random.Uint64()) // no other fault may count on the replica meanwhile
+			over := s.attemptCorruptPage(m, random.Uint64()) // no other fault may count on the replica meanwhile
 			done()
+			if !over { // its late answer would pass for that of the next attempt
+				return
+			}
 			ctxwait.Sleep(s.ctx, corruptPageRetry)
 		}
 	}
 }
 
-// attemptCorruptPage sends the command, and waits until the process has answered or ended.
-func (s *injection) attemptCorruptPage(m *member, seed uint64) {
+// attemptCorruptPage sends the command, and waits until the process has answered or ended. It returns false
+// if it has stopped waiting earlier.
+func (s *injection) attemptCorruptPage(m *member, seed uint64) bool {
 	answered := make(chan struct{})
 	m.attempt.Store(&answered)
 
@@ -48,10 +52,13 @@ func (s *injection) attemptCorruptPage(m *member, seed uint64) {
 
 	select {
 	case <-answered:
+		return true
 	case <-ended:
+		return true
 	case <-s.violated:
 	case <-time.After(s.plan.Time.Quiet): // a replica that hangs must not keep the run from its verdict
 	}
+	return false
 }
 
 // observeCorruptPage follows the events of the replica's process. It reports whether e is only an answer for

@@ -29,8 +29,8 @@ func (b Bit) String() string {
 	return fmt.Sprintf("a flipped bit in page %d of %s, at byte %d of %s", b.page, b.memory, b.offset(), b.File.Name())
 }
 
-// Choose returns a random bit of a page that the checkpoint takes from an eligible file, or false if there is none. Each
-// memory with such pages is equally likely. A file without a descriptor is never mapped, and is left out.
+// Choose returns a random bit of a page that the checkpoint takes from an eligible file, or false if there is none.
+// Each memory with such pages is equally likely. A file without a descriptor is never mapped, and is left out.
 func Choose(c *snapshot.Checkpoint, eligible func(fs.FileInfo) bool, r *rand.Rand) (Bit, bool) {
 	for _, i := range r.Perm(len(c.Memories)) {
 		memory := c.Memories[i]
