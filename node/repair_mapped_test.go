@@ -99,7 +99,7 @@ func TestLeaderRepairsAMappedPageThatChanges(t *testing.T) {
 		t.Fatal("the audit passes")
 	}
 
-	// Each checkpoint that it restores proves corrupt in turn, until the log has none to continue from.
+	// All its checkpoints share the file, so the log has none to continue from.
 	c.eventually("the end of the repair", func() bool {
 		s := n.Status()
 		return s.State == StateFailed || s.State == StateRunning && s.SetAside != ""
