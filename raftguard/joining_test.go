@@ -199,12 +199,14 @@ func TestJoiningEndsOnlyIfItsCandidateWon(t *testing.T) {
 
 				var vote raft.RequestVoteResponse
 				must(t, peer.RequestVote(empty.ID, empty.Address, &raft.RequestVoteRequest{RPCHeader: tc.header("n1"),
+					//lint:ignore SA1019 older versions of raft send only this field
 					Candidate: []byte("n1"), Term: 2, LastLogIndex: 1, LastLogTerm: 1}, &vote))
 				if !vote.Granted {
 					t.Fatal("the vote was not granted")
 				}
 
 				// A replica that stays joining may answer with an error, since it has yet to learn the term.
+				//lint:ignore SA1019 older versions of raft send only this field
 				request := &raft.AppendEntriesRequest{RPCHeader: tc.header(tc.leader), Leader: []byte(tc.leader),
 					Term: 2, PrevLogEntry: 500, PrevLogTerm: 2, LeaderCommitIndex: 500}
 				_ = peer.AppendEntries(empty.ID, empty.Address, request, new(raft.AppendEntriesResponse))
