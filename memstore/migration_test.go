@@ -20,7 +20,7 @@ func migrate(m *Memory, pages PageCount) unix.Errno {
 	return e
 }
 
-// startMigration moves the memory's pages until stop is called. It returns while the written page is being moved.
+// startMigration moves the memory's pages until stop is called. It usually returns during the written page's move.
 func startMigration(t *testing.T, m *Memory, written uint32) (stop func()) {
 	pages := m.size
 	if e := migrate(m, pages); e != 0 {
@@ -31,7 +31,7 @@ func startMigration(t *testing.T, m *Memory, written uint32) (stop func()) {
 	var mover sync.WaitGroup
 	mover.Go(func() {
 		for !stopped.Load() {
-			_ = migrate(m, pages) // awaitMigration notices if nothing moves
+			_ = migrate(m, pages) // the first call has shown that moves are allowed
 		}
 	})
 	stop = func() {

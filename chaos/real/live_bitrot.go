@@ -138,7 +138,7 @@ func (l *Live) flipAndAudit(s *injection, bit bitrot.Bit) error {
 		if err := cmp.Or(auditErr, statusErr); err != nil {
 			// The replica may have copied the page. With the file as it was, it could not explain that copy.
 			return fmt.Errorf("%s keeps %v, and may not have noticed: %w\n"+
-				"replace its data before any other fault: cluster fault wipe nodes=%[1]s mode=careful --for 1s",
+				"replace its data once another replica leads: cluster fault wipe nodes=%[1]s mode=careful --for 1s",
 				l.name(m.number), bit, err)
 		}
 		return bit.Flip(file)
