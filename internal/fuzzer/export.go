@@ -5,10 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
 const (
@@ -21,11 +19,18 @@ const (
 	longLogs        = 4
 )
 
+// Log has entries that a search has given to one raft.FSM.
+type Log struct {
+	Name    string
+	Start   time.Time
+	Entries []runner.Entry
+}
+
 // exporter collects the logs of one raft.FSM for Listener.Logs.
 type exporter struct {
 	*search
 	app  *runner.App
-	logs []fsmcheck.Log
+	logs []Log
 	// prefixes has a hash of each beginning of each log.
 	prefixes map[uint64]bool
 	hash     maphash.Hash
@@ -111,8 +116,8 @@ func (x *exporter) addCorpus() {
 
 // add adds a log with the valid entries, unless it is empty or the beginning of another.
 func (x *exporter) add(name string, entries []runner.Entry) {
-	log := fsmcheck.Log{Name: name, Clock: x.target.StartTime()}
-	last, isNew := log.Clock, false
+	log := Log{Name: name, Start: x.target.StartTime()}
+	last, isNew := log.Start, false
 	x.hash.Reset()
 
 	for i, e := range entries {
@@ -122,8 +127,8 @@ func (x *exporter) add(name string, entries []runner.Entry) {
 		}
 
 		last = last.Add(max(e.At.Sub(last), time.Millisecond))
-		log.Entries = append(log.Entries, fsmcheck.Entry{Index: e.Index, Term: metadata.Term, Data: e.Data,
-			AppendedAt: last, IsGenerated: e.IsGenerated})
+		e.At = last
+		log.Entries = append(log.Entries, e)
 
 		maphash.WriteComparable(&x.hash, [2]uint64{e.Index, uint64(len(e.Data))})
 		x.hash.Write(e.Data)

@@ -26,7 +26,7 @@ func TestExportedLogsHaveOnlyValidEntries(t *testing.T) {
 	var got []string
 	for _, log := range x.logs {
 		for _, e := range log.Entries {
-			got = append(got, fmt.Sprintf("%s %d %s %v %t", log.Name, e.Index, e.Data, e.AppendedAt.Sub(log.Clock),
+			got = append(got, fmt.Sprintf("%s %d %s %v %t", log.Name, e.Index, e.Data, e.At.Sub(log.Start),
 				e.IsGenerated))
 		}
 	}

@@ -13,7 +13,6 @@ import (
 
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/fsm"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/shrink"
@@ -39,7 +38,7 @@ type Listener struct {
 	Found func(*runner.Failure)
 	// Logs is called for each raft.FSM once the workers have ended, with the logs that they have applied. If the search
 	// begins again, so that it is called twice, the later logs count.
-	Logs func(name string, logs []fsmcheck.Log)
+	Logs func(name string, logs []Log)
 }
 
 // search holds the state of one call to Search.

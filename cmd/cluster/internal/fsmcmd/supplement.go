@@ -17,6 +17,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -52,11 +53,20 @@ func (s *Supplement) machines() []*runner.App {
 }
 
 // SetLogs is fuzzer.Listener.Logs.
-func (s *Supplement) SetLogs(name string, logs []fsmcheck.Log) {
+func (s *Supplement) SetLogs(name string, logs []fuzzer.Log) {
 	if s.logs == nil {
 		s.logs = map[string][]fsmcheck.Log{}
 	}
-	s.logs[name] = logs
+
+	s.logs[name] = nil
+	for _, from := range logs {
+		log := fsmcheck.Log{Name: from.Name, Clock: from.Start}
+		for _, e := range from.Entries {
+			log.Entries = append(log.Entries, fsmcheck.Entry{Index: e.Index, Term: metadata.Term, Data: e.Data,
+				AppendedAt: e.At, IsGenerated: e.IsGenerated})
+		}
+		s.logs[name] = append(s.logs[name], log)
+	}
 }
 
 // TakeReplay reports whether a file of --replay is the log of a machine, and then reads it.
