@@ -152,7 +152,7 @@ func (rn *runner) checkCalls(c *cluster, s script) *finding {
 	if wrong == nil {
 		return nil
 	}
-	return &finding{check: linearizabilityCheck, where: inAnswers, script: s, details: details{call: wrong.request},
+	return &finding{check: linearizabilityCheck, where: inAnswers, script: s, call: wrong.request,
 		differences: rn.visibleInAnswers(image.Differences(wrong.want, wrong.answer))}
 }
 

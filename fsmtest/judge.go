@@ -8,19 +8,6 @@ import (
 	"github.com/lockstep-raft/lockstep/fsmtest/internal/image"
 )
 
-// details are the parts of a finding that those of cluster fuzz lack.
-type details struct {
-	note     bool     // it fails no test
-	scenario []string // the steps of the cluster scenario, as text; nil without a cluster
-	call     *request // the client operation that got a wrong response
-}
-
-// cause is the part of a failure that only cluster fuzz has.
-type cause struct{}
-
-// expect does nothing: only a machine in another process gains from knowing its next entries.
-func (*runner) expect(*replica, []entry) {}
-
 // try runs a script under both variants of the check w, and returns the difference that judge finds, or nil.
 func (rn *runner) try(w *check, s script, known noise) *finding {
 	if w.try != nil {
@@ -34,7 +21,7 @@ func (rn *runner) try(w *check, s script, known noise) *finding {
 func (rn *runner) judge(w *check, s script, base, other *outcome, known noise) *finding {
 	found := func(at where, d []image.Difference) *finding {
 		return &finding{check: w, where: at, differences: d, script: s,
-			details: details{note: w.note || at == inBytes && !rn.SameBytes}}
+			note: w.note || at == inBytes && !rn.SameBytes}
 	}
 	if other.failure != nil || base.failure != nil {
 		f := found(inAnswers, nil)

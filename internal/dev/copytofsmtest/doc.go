@@ -4,7 +4,6 @@
 //	chaos/ground ──────► fsmtest/internal/ground
 //	chaos/plan ────────► fsmtest/internal/plan
 //	exact ─────────────► fsmtest/internal/exact
-//	fsmcheck's checks ─► fsmtest
 //	fsmcheck/image ────► fsmtest/internal/image
 //	internal/library ──► fsmtest/internal/library
 //	raftguard ─────────► fsmtest/internal/raftguard

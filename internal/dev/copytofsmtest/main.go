@@ -22,13 +22,6 @@ const home = "fsmtest/internal"
 // copied lists the directories of the packages to copy.
 var copied = []string{"chaos/ground", "chaos/plan", "exact", "internal/fuzzer/fsmcheck/image", "internal/library", "raftguard"}
 
-// checksFolder has the checks that fsmtest shares with cluster fuzz. checkFiles names their files, whose copies are
-// part of package fsmtest itself.
-const checksFolder = "internal/fuzzer/fsmcheck"
-
-var checkFiles = []string{"applier.go", "check.go", "entry.go", "finding.go", "histogram.go", "norace.go", "race.go",
-	"replica.go", "restart.go", "shrink.go", "sink.go", "variant.go"}
-
 // skipped matches the files that are not copied: tests, and the parts of package plan that fsmtest does not use.
 var skipped = regexp.MustCompile(`_test\.go$|^chaos/plan/(generate.*|shrink|settled|describe)\.go$`)
 
@@ -75,15 +68,6 @@ func copies(root string) (map[string][]byte, error) {
 			}
 			files[path.Join(home, path.Base(folder), name)] = copyOf(folder, name, text)
 		}
-	}
-
-	for _, name := range checkFiles {
-		text, err := os.ReadFile(filepath.Join(root, checksFolder, name))
-		if err != nil {
-			return nil, err
-		}
-		text = bytes.Replace(text, []byte("package fsmcheck\n"), []byte("package fsmtest\n"), 1)
-		files[path.Join("fsmtest", name)] = copyOf(checksFolder, name, text)
 	}
 	return files, nil
 }
