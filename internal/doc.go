@@ -11,7 +11,7 @@ import "embed"
 //go:embed guest/*.go guest/*/*.go
 var Guest embed.FS
 
-// Images has the packages with which a native raft.FSM's test binary reads its state, with their tests.
+// Machine has the packages with which a test binary serves a native raft.FSM and reads its state, with their tests.
 //
-//go:embed fuzzer/fsmcheck/image/*.go library/*.go
-var Images embed.FS
+//go:embed fsmjudge/machine fsmjudge/image/*.go library/*.go
+var Machine embed.FS

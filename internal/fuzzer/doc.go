@@ -36,10 +36,7 @@
 // A raft.FSM has recorded logs instead (recorded.go), which the strategy mixer combines (mix.go). The logs of its
 // search are exported for package fsmcheck (export.go).
 //
-// A raft.FSM that runs natively has no module, and so no part in this search. It has its own packages:
-//
-//	native/fsmbuild ─▶ a test binary and its logs ─▶ fsmcheck ─▶ violations, which logfile stores
-//
+// A raft.FSM that runs natively has no module, and so no part in this search. See internal/fsmjudge.
 // Both searches count a reply as a failure by the guesses of package errorreply.
 //
 // A strategy is added or removed by one line in newStrategies, and a heuristic by one in newHeuristics.

@@ -4,7 +4,7 @@
 //	chaos/ground ──────► fsmtest/internal/ground
 //	chaos/plan ────────► fsmtest/internal/plan
 //	exact ─────────────► fsmtest/internal/exact
-//	fsmcheck/image ────► fsmtest/internal/image
+//	fsmjudge/image ────► fsmtest/internal/image
 //	internal/library ──► fsmtest/internal/library
 //	raftguard ─────────► fsmtest/internal/raftguard
 //

@@ -20,7 +20,7 @@ const modulePath = "github.com/lockstep-raft/lockstep/"
 const home = "fsmtest/internal"
 
 // copied lists the directories of the packages to copy.
-var copied = []string{"chaos/ground", "chaos/plan", "exact", "internal/fuzzer/fsmcheck/image", "internal/library", "raftguard"}
+var copied = []string{"chaos/ground", "chaos/plan", "exact", "internal/fsmjudge/image", "internal/library", "raftguard"}
 
 // skipped matches the files that are not copied: tests, and the parts of package plan that fsmtest does not use.
 var skipped = regexp.MustCompile(`_test\.go$|^chaos/plan/(generate.*|shrink|settled|describe)\.go$`)

@@ -1,5 +1,5 @@
 // Package native has what the packages below it need to run a user's Go package on the host, where it is some fifty
-// times as fast as in a module, and where a raft.FSM may use disks and cgo.
+// times as fast as in a module.
 //
 //	in Lockstep         compiled into the user's test binary
 //
@@ -9,18 +9,9 @@
 //	gotest                                            turns a failure into a plain Go test
 //	       ╰── wire ──╯                               what the two sides exchange
 //
-// A raft.FSM whose tests declare lockstepFSM runs only here. Package fsmcheck, in Lockstep's process, judges it:
-//
-//	fsmbuild ─────────▶ machine, with fsmcheck/image  serves the machine, and copies its state
-//	       ╰──────────▶ machine/probe                 its kinds of command and package variables
-//	stdlib ───────────▶ machine/sources               controls its clock, random numbers and map order
-//	fsmcheck ◀────────▶ machine/protocol              the requests and responses
-//
 // # Invariants
 //
 //   - The user's code runs only in the sandbox, apart from a record.Command, which the user has named.
 //   - Nothing is written to the user's module: edited and added files exist only in an overlay.
-//   - Nothing is written to the user's toolchain: package stdlib edits a mirror.
-//   - The packages on the right, and wire, use the language of Go 1.24 and the standard library of Go 1.25. Only
-//     machine and those below it may use those of Go 1.26. Package image keeps to Go 1.22, for fsmtest.
+//   - The packages on the right, and wire, use the language of Go 1.24 and the standard library of Go 1.25.
 package native

@@ -28,6 +28,9 @@ const (
 	// The user's module cannot import the packages below ownParent, so it gets copies of them in supportDir.
 	ownParent  = "github.com/lockstep-raft/lockstep/internal/"
 	supportDir = "lockstep_support"
+	// MachineFolder is the folder in the user's module for the packages that a raft.FSM's test binary gains. The
+	// underscore hides it from the pattern ./... .
+	MachineFolder = "_lockstep"
 	// LanguageVersion begins an added file, so that it can use Go 1.24 even if go.mod names an older version.
 	LanguageVersion = "//go:build go1.24\n\n"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/campaign"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 )
 
 func wantParts(t *testing.T, name, text string, parts ...string) {

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/raftdrill"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftdrill"
 )
 
 func TestRaftSentenceClaimsOnlyWhatWasCompared(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 )

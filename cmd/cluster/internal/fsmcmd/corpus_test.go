@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 )
 
 func TestCorpusKeepsEachLogOnce(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/raftdrill"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/raftfolder"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftdrill"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"

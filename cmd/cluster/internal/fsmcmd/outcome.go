@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/fsmcheck"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/native/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/text/display"

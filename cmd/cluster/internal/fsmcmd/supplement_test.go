@@ -6,7 +6,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/chaos/workload"
 	"github.com/lockstep-raft/lockstep/internal/dev/testfiles"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/logfile"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"

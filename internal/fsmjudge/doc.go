@@ -1,0 +1,15 @@
+// Package fsmjudge groups the packages that judge a raft.FSM natively, where it may use disks and cgo.
+//
+//	in Lockstep                     compiled into the user's test binary
+//
+//	fsmbuild ─────────────────────▶ machine, with image   serves the machine, and copies its state
+//	       ╰──────────────────────▶ machine/probe         its kinds of command and package variables
+//	stdlib ───────────────────────▶ machine/sources       controls its clock, random numbers and map order
+//	fsmcheck, raftdrill ◀─────────▶ machine/protocol      the requests and responses
+//
+// # Invariants
+//
+//   - The user's code runs only in the sandbox.
+//   - Nothing is written to the user's module or toolchain: fsmbuild uses an overlay, and stdlib edits a mirror.
+//   - The packages on the right may use Go 1.26. Package image keeps to Go 1.22, for fsmtest.
+package fsmjudge

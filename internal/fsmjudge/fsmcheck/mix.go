@@ -1,0 +1,281 @@
+package fsmcheck
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+)
+
+// job is a log to judge.
+type job struct {
+	// number counts the jobs of a search from 0.
+	number  int
+	name    string
+	isGiven bool
+	// wasJudged is set for a log of a module's search, whose twins have varied its sources and restored its snapshots.
+	wasJudged bool
+	// generates is set if the script is only the beginning of a log, which the runner continues.
+	generates bool
+	// seeds is set, in place of scripts, for the job that grows large states.
+	seeds []seed
+	clock time.Time
+	// scripts have the same entries, and other places for the snapshot.
+	scripts []script
+}
+
+// maxOverlap limits the entries that are applied between Snapshot and Persist.
+const maxOverlap = 8
+
+// entriesOf returns the entries of a log as raft could deliver them. Tests often give all entries one index, or none.
+func entriesOf(log Log) (entries []entry) {
+	last := entry{term: 1}
+	for i, e := range log.Entries {
+		last = entry{index: max(last.index+1, e.Index), term: max(last.term, e.Term), data: e.Data,
+			extensions: e.Extensions, membership: e.IsConfiguration, appended: e.AppendedAt.UTC()}
+		if e.AppendedAt.IsZero() {
+			last.appended = log.Clock.UTC().Add(time.Duration(i+1) * time.Millisecond)
+		}
+		entries = append(entries, last)
+	}
+	return entries
+}
+
+// logOf is the reverse of givenJob.
+func logOf(s script, clock time.Time) Log {
+	log := Log{Clock: clock, Places: &Places{Snapshot: s.cut, Persist: s.late, Lagging: len(s.lagging())}}
+	for _, e := range s.entries {
+		log.Entries = append(log.Entries, Entry{Index: e.index, Term: e.term, Data: e.data, Extensions: e.extensions,
+			IsConfiguration: e.membership, AppendedAt: e.appended})
+	}
+	return log
+}
+
+// givenJob returns the job for a recorded or saved log.
+func givenJob(log Log, random *rand.Rand) job {
+	entries := entriesOf(log)
+	j := job{name: log.Name, isGiven: true, clock: log.Clock}
+	if p := log.Places; p != nil {
+		j.scripts = append(j.scripts, placed(entries, *p))
+	}
+
+	// A test usually ends in the state that it is about. A snapshot in the middle leaves entries for Persist to overlap.
+	j.scripts = append(j.scripts, snapshotAt(entries, len(entries), random))
+	if len(entries) > 1 {
+		j.scripts = append(j.scripts, snapshotAt(entries, 1+random.IntN(len(entries)-1), random))
+	}
+	return j
+}
+
+func placed(entries []entry, p Places) script {
+	cut := min(max(0, p.Snapshot), len(entries))
+	return script{entries: entries, cut: cut, late: min(max(cut, p.Persist), len(entries)),
+		other: entries[:min(max(0, p.Lagging), cut)]}
+}
+
+// snapshotAt returns a script whose snapshot follows cut entries. The lagging instance has some of them, but not all.
+func snapshotAt(entries []entry, cut int, random *rand.Rand) script {
+	return placed(entries, Places{Snapshot: cut, Persist: cut + 1 + random.IntN(maxOverlap),
+		Lagging: 1 + random.IntN(max(1, cut-1))})
+}
+
+// mixer combines pieces of the given logs, so that the commands of different tests meet.
+type mixer struct {
+	logs []Log
+	// avoided has the data of the commands that have hung or ended the process.
+	avoided map[string]bool
+	// avoidsMembers is set if a change of members has.
+	avoidsMembers bool
+	// maxLength limits the commands of a mix.
+	maxLength int
+}
+
+const (
+	longestMix   = 96
+	longestPiece = 12
+)
+
+// next returns a mix, unless no command is left for one.
+func (m *mixer) next(random *rand.Rand) (job, bool) {
+	if len(m.logs) == 0 {
+		return job{}, false
+	}
+
+	// Entries may name the index of an earlier one. So half of the mixes begin as a given log does, with its indexes.
+	first := m.logs[random.IntN(len(m.logs))]
+	length := min(m.maxLength, []int{6, 12, 24, longestMix}[random.IntN(4)])
+	var entries []entry
+	if random.IntN(2) == 0 {
+		entries = m.beginning(first, length/2, random)
+	}
+
+	pieces := m.pieces(random, length-len(entries))
+	if len(pieces) == 0 {
+		return job{}, false
+	}
+	if random.IntN(3) == 0 {
+		pieces = withRepeats(pieces, entries, random)
+	}
+	entries = append(entries, continued(entries, pieces, first.Clock.UTC(), random)...)
+	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.membership && m.avoidsMembers })
+
+	cut := len(entries) - random.IntN(1+len(entries)/2)
+	return job{name: "a mix", clock: first.Clock, scripts: []script{snapshotAt(entries, cut, random)}}, true
+}
+
+// beginning returns up to n of the first entries of a log.
+func (m *mixer) beginning(log Log, n int, random *rand.Rand) []entry {
+	all := entriesOf(log)
+	entries := all[:min(1+random.IntN(len(all)), n)]
+	return slices.DeleteFunc(entries, func(e entry) bool { return m.avoided[string(e.data)] })
+}
+
+// pieces returns up to n commands, as runs of the given logs. Most runs begin where their log does, since later
+// commands may need earlier ones.
+func (m *mixer) pieces(random *rand.Rand, n int) (commands []Entry) {
+	for tries := 0; len(commands) < n && tries < 100*n; tries++ {
+		log := m.logs[random.IntN(len(m.logs))].Entries
+		if random.IntN(2) == 0 {
+			log = log[random.IntN(len(log)):]
+		}
+		for _, e := range log[:min(len(log), 1+random.IntN(longestPiece))] {
+			if !e.IsConfiguration && !m.avoided[string(e.Data)] && len(commands) < n {
+				commands = append(commands, e)
+			}
+		}
+	}
+	return commands
+}
+
+// withRepeats replaces some commands by earlier ones of the mix, as when a client retries or two race.
+func withRepeats(commands []Entry, before []entry, random *rand.Rand) []Entry {
+	for i := 1; i < len(commands); i++ {
+		switch n := random.IntN(3 * (len(before) + i)); {
+		case n < i:
+			commands[i] = commands[n]
+		case n < i+len(before) && !before[n-i].membership:
+			commands[i] = Entry{Data: before[n-i].data, Extensions: before[n-i].extensions}
+		}
+	}
+	return commands
+}
+
+// withEvents adds leaders, gaps and pauses to half of the mixes, since some code runs only after one.
+func withEvents(entries []entry, random *rand.Rand) []entry {
+	every := []int{0, 0, 3, 10}[random.IntN(4)]
+	var terms, gaps uint64
+	var pauses time.Duration
+	for i := range entries {
+		if every > 0 && random.IntN(every) == 0 {
+			switch random.IntN(4) {
+			case 0: // barriers, or the entries of another Type
+				gaps += 1 + random.Uint64N(3)
+			case 1:
+				pauses += []time.Duration{time.Minute, time.Hour, 25 * time.Hour}[random.IntN(3)]
+			default: // an election may fail, and each leader's first entry reaches no machine
+				terms += 1 + random.Uint64N(2)
+				gaps++
+			}
+		}
+
+		e := &entries[i]
+		e.term += terms
+		e.index += gaps
+		e.appended = e.appended.Add(pauses)
+	}
+	return entries
+}
+
+// continued returns commands as the entries that follow before, with new leaders, barriers and changes of members.
+func continued(before []entry, commands []Entry, clock time.Time, random *rand.Rand) []entry {
+	last := entry{appended: clock}
+	if len(before) > 0 {
+		last = before[len(before)-1]
+	}
+
+	data := make([][]byte, len(commands))
+	for i, c := range commands {
+		data[i] = c.Data
+	}
+	entries := withEvents(newEntries(random, data, last.index), random)
+	for i := range entries {
+		e := &entries[i]
+		e.term += last.term
+		e.appended = last.appended.Add(e.appended.Sub(epoch))
+		if !e.membership {
+			e.extensions = commands[0].Extensions
+			commands = commands[1:]
+		}
+	}
+	return entries
+}
+
+// avoid keeps further mixes from the loss of a script, since each hang costs many seconds. An early entry is itself
+// the likely cause. A late one may have filled a channel that only the server reads, so mixes become shorter.
+func (m *mixer) avoid(s script, lost *protocol.Entry) {
+	position := slices.IndexFunc(s.entries, func(e entry) bool { return e.index == lost.Index })
+	switch {
+	case lost.Members != nil: // their names are made up
+		m.avoidsMembers = true
+	case position >= longestPiece:
+		m.maxLength = min(m.maxLength, position*2/3)
+	default:
+		m.avoided[string(lost.Data)] = true
+	}
+}
+
+// byNovelty orders logs so that a search that ends early has met as many kinds of command as it can. The kinds are
+// not known yet, so the shapes of entries stand for them. Logs without a command are left out.
+func byNovelty(logs []Log) (ordered []Log) {
+	// A load test may take all the time.
+	logs = slices.Clone(logs)
+	slices.SortStableFunc(logs, func(a, b Log) int { return len(a.Entries) - len(b.Entries) })
+
+	var later []Log
+	seen := map[string]bool{}
+	for _, log := range logs {
+		if log.lacksCommands() {
+			continue
+		}
+
+		known := len(seen)
+		for _, e := range log.Entries {
+			seen[shapeOf(e.Data)] = true
+		}
+		if len(seen) > known {
+			ordered = append(ordered, log)
+		} else {
+			later = append(later, log)
+		}
+	}
+	return append(ordered, later...)
+}
+
+// shapeOf returns the beginning of a command, which stands for its kind where that is unknown.
+func shapeOf(data []byte) string {
+	const prefix = 12
+	return string(data[:min(prefix, len(data))])
+}
+
+func (log Log) lacksCommands() bool {
+	return !slices.ContainsFunc(log.Entries, func(e Entry) bool { return !e.IsConfiguration })
+}
+
+// checkConfigurations returns an error if a change of members in a log, as in an edited file, cannot be decoded.
+func checkConfigurations(log Log) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%s has an invalid change of members: %v", log.Name, p)
+		}
+	}()
+	for _, e := range log.Entries {
+		if e.IsConfiguration {
+			raft.DecodeConfiguration(e.Data) // it panics
+		}
+	}
+	return nil
+}

@@ -1,0 +1,34 @@
+package fsmcheck
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/errorreply"
+)
+
+// shortText limits the texts that may be the message of an error. A longer one is likely data.
+const shortText = 120
+
+// IsRejection guesses whether a reply says that its entry has failed: it is an error, false or the text of an error, or
+// a struct that reports one. The guess counts successes. It errs towards an undecided search for a machine
+// whose false is a valid answer.
+func IsRejection(reply *image.Image) bool {
+	switch reply.Form {
+	case image.Leaf:
+		return isError(reply) || reply.Text == "false"
+	case image.Quoted:
+		return len(reply.Text) <= shortText && errorreply.Text.MatchString(reply.Text)
+	case image.Record:
+		return slices.ContainsFunc(reply.Parts, func(p image.Part) bool {
+			isScalar := p.Form == image.Leaf || p.Form == image.Quoted
+			return isError(p.Image) || isScalar && errorreply.IsField(strings.TrimPrefix(p.Name, "."), p.String())
+		})
+	}
+	return false
+}
+
+func isError(m *image.Image) bool {
+	return m.Form == image.Leaf && strings.HasPrefix(m.Text, `error "`)
+}

@@ -1,0 +1,227 @@
+package fsmcheck
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+)
+
+// pair is one job of an Upgrade.
+type pair struct {
+	ledger   *upgradeLedger
+	old, new *version
+	// noise has the places of the current log in which a version differs from itself.
+	noise map[noisyPlace]bool
+	// constants has the strings that an old machine holds without any entry.
+	constants map[string]bool
+	// skipsNewEntries is set once the old version has hung at an entry of the new one.
+	skipsNewEntries bool
+}
+
+// version runs the machines of one of the two programs.
+type version struct {
+	*runner
+	// name is "old" or "new".
+	name string
+	// stamps has the differences that it sees between the two versions' snapshots without any entry.
+	stamps []image.Difference
+}
+
+func (p *pair) both() []*version { return []*version{p.old, p.new} }
+
+// work judges logs until the ledger has no more.
+func (p *pair) work() error {
+	for _, v := range p.both() {
+		defer v.close()
+		if err := v.learnBaseline(); err != nil {
+			err = fmt.Errorf("the %s version: %w", v.name, err)
+			if !v.lost.Load().isDenied {
+				return err
+			}
+			p.ledger.undecided(err.Error())
+			return nil
+		}
+	}
+	p.learnStamps()
+	p.ledger.learnsValid.Do(p.learnValid)
+
+	for {
+		j, ok := p.ledger.nextJob()
+		if !ok {
+			return nil
+		}
+		if err := p.judgeLog(j); err != nil {
+			return err
+		}
+	}
+}
+
+// loss returns the reason for which the current log cannot be judged, or nil.
+func (p *pair) loss() *loss { return cmp.Or(p.old.lost.Load(), p.new.lost.Load()) }
+
+func (p *pair) forgetLoss() {
+	p.old.forgetLoss()
+	p.new.forgetLoss()
+}
+
+// judgeLog judges upgrades in a log of the old version, and enters the outcome into the ledger.
+func (p *pair) judgeLog(j job) error {
+	for _, v := range p.both() {
+		v.job = j
+		v.logs++
+		v.isolated = v.isolated || v.ledger.needsIsolation.Load()
+		v.lost.Store(nil)
+	}
+
+	// The schedule has used the stream j.number.
+	random := rand.New(rand.NewPCG(p.ledger.options.Seed, ^uint64(j.number)))
+	if j.generates {
+		j.scripts = []script{p.old.generate(j, random)}
+		p.forgetLoss()
+	}
+	if !p.ledger.searches {
+		j.scripts = j.scripts[:1]
+	}
+
+	// The log counts by its first script, which has the most entries before the upgrade.
+	x := p.judgeScript(p.withNewEntries(j.scripts[0], random))
+	for _, s := range j.scripts[1:] {
+		if p.loss() == nil && !p.ledger.isDecided() && !p.ledger.isOver(j) {
+			p.judgeScript(p.withNewEntries(s, random))
+			p.forgetLoss()
+		}
+	}
+
+	switch lost := p.loss(); {
+	case lost == nil:
+		p.ledger.finish(j, x.oldLog(), x.original)
+	case lost.err != nil:
+		return lost.err
+	default:
+		p.ledger.addLoss(j, lost)
+	}
+	return nil
+}
+
+// judgeScript runs the exchange of a script, and reports its mismatches.
+func (p *pair) judgeScript(s script) *exchange {
+	p.noise = map[noisyPlace]bool{}
+	x := p.exchange(s)
+	if p.loss() == nil && p.isolateIfShared() {
+		x = p.exchange(s)
+	}
+
+	for {
+		// What was found before a loss still counts.
+		lost, noise := p.loss(), len(p.noise)
+		p.forgetLoss()
+		p.pursueAll(x.found)
+		if lost != nil {
+			p.old.lose(lost)
+		}
+
+		// A mismatch that was only noise may have ended the exchange early.
+		if len(p.noise) == noise || p.loss() != nil || p.ledger.isDecided() {
+			return x
+		}
+		x = p.exchange(s)
+	}
+}
+
+// learnValid applies the given logs on the old version. One test may show the refusal of a command, and another its
+// success. A slow machine has no time for all, and learns of the others as they are judged.
+func (p *pair) learnValid() {
+	const share = 0.2
+	for _, log := range p.ledger.given {
+		if !p.ledger.searches || p.ledger.spent() > share {
+			return
+		}
+		s := script{entries: entriesOf(log)}
+		p.old.job.clock = log.Clock
+		p.ledger.learnValid(s.entries, p.old.play(s, side{}))
+		p.forgetLoss()
+	}
+}
+
+// isolateIfShared reports whether it has found that the machines of a version cannot share a process.
+func (p *pair) isolateIfShared() (found bool) {
+	for _, v := range p.both() {
+		if !v.isolated && (v.logs <= firstLogs || v.logs%10 == 0) {
+			v.checkSharing()
+			v.forgetLoss()
+			found = found || v.isolated
+		}
+	}
+	return found
+}
+
+// withNewEntries returns s with further entries of both versions. Old commands read what the snapshot has brought, and
+// new ones write what it lacks.
+func (p *pair) withNewEntries(s script, random *rand.Rand) script {
+	l := p.ledger
+	if !l.searches {
+		return s
+	}
+
+	// Each log of the new version's tests follows one upgrade as a whole.
+	var commands []Entry
+	l.update(func() {
+		if l.usedNewLogs < len(l.newer.given) {
+			commands = slices.Clone(l.newer.given[l.usedNewLogs].Entries)
+			l.usedNewLogs++
+		}
+	})
+	generates := commands == nil && l.newer.canGenerate() && (len(l.newer.given) == 0 || random.IntN(2) == 0)
+	if commands == nil && !generates {
+		commands = l.newer.somePieces(random)
+	}
+	commands = slices.DeleteFunc(append(commands, l.somePieces(random)...), func(e Entry) bool { return e.IsConfiguration })
+	s.entries = slices.Concat(s.entries, continued(s.entries, commands, p.old.job.clock.UTC(), random))
+
+	if generates {
+		// A draft ends at a failure, which may come before the new entries.
+		if entries, _ := p.new.draft(job{clock: p.old.job.clock, scripts: []script{s}}, random); len(entries) > len(s.entries) {
+			s.entries = entries
+		}
+		p.forgetLoss()
+	}
+	return s
+}
+
+// somePieces returns a few commands of the given logs, if there are any.
+func (l *ledger) somePieces(random *rand.Rand) (commands []Entry) {
+	if len(l.given) > 0 {
+		l.update(func() { commands = l.mixer.pieces(random, longestPiece) })
+	}
+	return commands
+}
+
+// attempt returns the result of a run, in which a crash or a hang is a failure like any other. The caller has the other
+// version to decide whose fault that is.
+func (v *version) attempt(run func() *result) *result {
+	hasEnded := func(r *result) bool { return r.failure != nil && r.failure.hasEnded && r.failure.method != "Capture" }
+
+	v.acceptsEntries = true
+	r := run()
+
+	// Earlier machines may be to blame, and a request with several entries does not show the fatal one.
+	if lost := v.lost.Load(); !v.isolated && (hasEnded(r) || lost != nil && lost.needsNewProcesses) {
+		v.forgetLoss()
+		v.inNewProcesses(func() { r = run() })
+	}
+	if hasEnded(r) {
+		v.forgetLoss()
+	}
+	return r
+}
+
+// kindOf names the kind of a command in a run.
+func (v *version) kindOf(e entry, run *result) string {
+	if kinds := v.ledger.kindsOf(e, run); len(kinds) > 0 {
+		return v.program.Kinds[kinds[0]]
+	}
+	return "Apply"
+}

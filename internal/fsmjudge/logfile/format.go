@@ -1,0 +1,95 @@
+package logfile
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+const (
+	formatVersion = "1"
+	firstLine     = sequence.LogFormatName + " " + formatVersion
+)
+
+// File is a stored log.
+type File struct {
+	fsmcheck.Log
+	// Problem is that of a saved violation, and otherwise "".
+	Problem fsmcheck.Problem
+	// FromSequence is set if the file is a module's sequence, of which the log has only the entries.
+	FromSequence bool
+}
+
+// Format returns the text of f, with a comment at its head. describe is as in fsmcheck.Program, and may be nil.
+func (f *File) Format(comment string, describe func(data []byte) string) []byte {
+	var b bytes.Buffer
+	fmt.Fprintln(&b, firstLine)
+	writeComment(&b, comment)
+
+	if f.Problem != "" {
+		fmt.Fprintln(&b, "problem", f.Problem)
+	}
+	fmt.Fprintln(&b, "clock", timeText(f.Clock))
+	if p := f.Places; p != nil {
+		fmt.Fprintln(&b, "places snapshot", p.Snapshot, "persist", p.Persist, "lagging", p.Lagging)
+	}
+
+	for _, e := range f.Entries {
+		if describe != nil && !e.IsConfiguration {
+			writeComment(&b, display.Shortened(describe(e.Data)))
+		}
+		fmt.Fprintln(&b, EntryLine(e))
+	}
+	return b.Bytes()
+}
+
+func writeComment(b *bytes.Buffer, text string) {
+	if text != "" {
+		fmt.Fprintln(b, "#", display.OneLine(text))
+	}
+}
+
+// EntryLine returns the line of an entry. It leaves out the fields that are zero.
+func EntryLine(e fsmcheck.Entry) string {
+	line := "command"
+	if e.IsConfiguration {
+		line = "configuration"
+	}
+
+	if e.Index != 0 {
+		line += " index " + strconv.FormatUint(e.Index, 10)
+	}
+	if e.Term != 0 {
+		line += " term " + strconv.FormatUint(e.Term, 10)
+	}
+	if !e.AppendedAt.IsZero() {
+		line += " at " + timeText(e.AppendedAt)
+	}
+	if len(e.Extensions) > 0 {
+		line += " extensions " + bytesText(e.Extensions)
+	}
+	if len(e.Data) > 0 {
+		line += " data " + bytesText(e.Data)
+	}
+	return line
+}
+
+func timeText(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
+
+// bytesText returns the most readable form of data. Escapes keep the names in a format such as MessagePack legible.
+func bytesText(data []byte) string {
+	text := string(data)
+	if strconv.CanBackquote(text) && display.OneLine(text) == text {
+		return "`" + text + "`"
+	}
+	if quoted := strconv.Quote(text); len(quoted) <= 2*len(data)+len(`""`) {
+		return quoted
+	}
+	return "0x" + hex.EncodeToString(data)
+}

@@ -1,0 +1,108 @@
+package machine
+
+import (
+	"encoding/json"
+	"io"
+	"os"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/probe"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+)
+
+// batchingFSM and configurationStore are interfaces that older versions of raft lack.
+type batchingFSM interface {
+	ApplyBatch([]*raft.Log) []any
+}
+
+type configurationStore interface {
+	StoreConfiguration(index uint64, configuration raft.Configuration)
+}
+
+// apply calls Apply or ApplyBatch.
+func (s *server) apply(r *protocol.Request, out *protocol.Response) {
+	logs := s.current.deliver(r)
+	var answers []any
+	probe.TakeKinds()
+	controlled(r, out, func() {
+		if r.Op == protocol.ApplyBatch {
+			answers = s.current.fsm.(batchingFSM).ApplyBatch(logs)
+		} else {
+			answers = []any{s.current.fsm.Apply(logs[0])}
+		}
+	})
+	out.Kinds = probe.TakeKinds()
+
+	// From here on, a panic is not the machine's.
+	defer reportUnreadable(out)
+	if r.CaptureAtOnce {
+		s.early = s.readState(r)
+	}
+	for _, answer := range answers {
+		out.Answers = append(out.Answers, image.Encode(s.Rule.Reply(answer)))
+		if r.Lends {
+			s.lend(r.Op.String(), answer)
+		}
+	}
+	delivered := s.current.delivered
+	out.ChangesEntry = !r.IsReal && slices.ContainsFunc(delivered[len(delivered)-len(logs):], delivery.isChanged)
+}
+
+func (s *server) storeConfiguration(r *protocol.Request, out *protocol.Response) error {
+	var members raft.Configuration
+	if err := json.Unmarshal(r.Entries[0].Members, &members); err != nil {
+		return err
+	}
+	controlled(r, out, func() { s.current.fsm.(configurationStore).StoreConfiguration(r.Entries[0].Index, members) })
+	return nil
+}
+
+func (s *server) takeSnapshot(r *protocol.Request, out *protocol.Response) (err error) {
+	controlled(r, out, func() { s.snapshot, err = s.current.fsm.Snapshot() })
+	out.IsNil = s.snapshot == nil
+	s.hasSnapshot.Store(err == nil && !out.IsNil)
+	return err
+}
+
+func (s *server) restore(r *protocol.Request, out *protocol.Response) (err error) {
+	from := &source{left: r.Data, maxRead: r.MaxRead}
+	controlled(r, out, func() { err = s.current.fsm.Restore(from) })
+
+	_ = from.Close() // raft does so too, and it cannot fail
+	out.Unread = len(from.left)
+	return err
+}
+
+// source is the reader of a snapshot.
+type source struct {
+	mu      sync.Mutex
+	left    []byte
+	maxRead int
+	closed  bool
+}
+
+func (s *source) Read(p []byte) (int, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.closed:
+		return 0, os.ErrClosed
+	case len(s.left) == 0:
+		return 0, io.EOF
+	}
+
+	n := copy(p[:min(len(p), s.maxRead)], s.left)
+	s.left = s.left[n:]
+	return n, nil
+}
+
+func (s *source) Close() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+	return nil
+}

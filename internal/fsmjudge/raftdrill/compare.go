@@ -1,0 +1,208 @@
+package raftdrill
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+)
+
+// comparison sets a replay from one snapshot against a later snapshot.
+type comparison struct {
+	*drill
+	from, target *raftfolder.Snapshot
+	// zonedPaths and zonedKinds have the places in which the replay depends on the local time zone.
+	zonedPaths, zonedKinds map[string]bool
+}
+
+// compare judges whether a snapshot plus the log has the state of the target.
+func (d *drill) compare(from, target *raftfolder.Snapshot) error {
+	c := comparison{drill: d, from: from, target: target, zonedPaths: map[string]bool{}, zonedKinds: map[string]bool{}}
+	replayed := route{from: from, to: target.Index}
+	a, b, err := c.sidesAt(target.Index)
+	if err != nil {
+		return err
+	}
+	d.compared[from], d.compared[target] = true, true
+
+	// A field that differs between any two runs is reported once, with its cause.
+	if len(c.unexplained(a, b)) > 0 {
+		if err := cmp.Or(d.varyRestore(route{from: target, to: target.Index}), d.varyReplay(replayed)); err != nil {
+			return err
+		}
+		if err := c.varyZone(a, b); err != nil {
+			return err
+		}
+		if fields := c.unexplained(a, b); len(fields) > 0 {
+			return c.pursue(fields)
+		}
+	}
+
+	agrees, err := c.compareBytes(a, b)
+	if err != nil {
+		return err
+	}
+	if agrees && len(c.zonedPaths) == 0 {
+		d.Agreed = append(d.Agreed, fmt.Sprintf("%s, and %s", replayed, nameOf(target)))
+	}
+	return c.confirmMachine()
+}
+
+// sidesAt brings both sides to an index.
+func (c comparison) sidesAt(index uint64) (a, b *state, err error) {
+	if a, err = c.stateAt(route{from: c.from, to: index}); err != nil {
+		return nil, nil, err
+	}
+	if b, err = c.stateAt(route{from: c.target, to: index}); err != nil {
+		return nil, nil, err
+	}
+
+	if (a.isPartial || b.isPartial) && a.saved != b.saved {
+		c.undecided("the machine has files or a store that cannot be read, and saves other bytes at index %d from %s "+
+			"than from %s", index, nameOf(c.from), nameOf(c.target))
+	}
+	return a, b, nil
+}
+
+// unexplained returns the differences whose cause is not yet known.
+func (c comparison) unexplained(a, b *state) []*field {
+	return slices.DeleteFunc(c.differencesExcept(a, b, c.zonedPaths), c.isExplained)
+}
+
+// differencesAt returns the unexplained differences at an index after the target's.
+func (c comparison) differencesAt(index uint64) ([]*field, error) {
+	a, b, err := c.sidesAt(index)
+	if err != nil || len(c.unexplained(a, b)) == 0 {
+		return nil, err
+	}
+
+	// Later entries may add rows that differ between any two restores.
+	r := route{from: c.target, to: index}
+	if err := cmp.Or(c.varyReplay(r), c.varyRestore(r)); err != nil {
+		return nil, err
+	}
+	return c.unexplained(a, b), nil
+}
+
+// acceptedCauses are the checks whose defects make the values of real nodes differ.
+var acceptedCauses = []accept.Check{accept.Clock, accept.Random, accept.MapOrder, accept.TimeZone, accept.AppendedAt,
+	accept.Repetition, accept.LateWrite, accept.Batches, accept.Snapshot, accept.Persist, accept.Restore,
+	accept.Restart}
+
+// isExplained reports whether a difference has a cause that was reported or accepted.
+func (d *drill) isExplained(f *field) bool {
+	if d.unsteady[f.fieldKey] {
+		d.caveat("snapshots differ in %s, as any two runs may", f.name)
+		return true
+	}
+
+	// A stored time that is accepted does not excuse a missing row.
+	isAccepted := func(check accept.Check) bool { return d.accepts(check, f) }
+	return isAccepted(accept.Divergence) || !f.isMissing && slices.ContainsFunc(acceptedCauses, isAccepted)
+}
+
+// confirmMachine notes if the replay had to change a collection in order to agree. Then the real server has refused the
+// same entries, however many they are.
+func (c comparison) confirmMachine() (err error) {
+	if c.evidence.isConfirmed {
+		return nil
+	}
+
+	before := c.empty
+	if c.from != nil {
+		if before, err = c.stateAt(route{from: c.from, to: c.from.Index}); err != nil {
+			return err
+		}
+	}
+	after, err := c.stateAt(route{from: c.target, to: c.target.Index})
+	if err != nil {
+		return err
+	}
+
+	isState := func(f *field) bool { return !f.examples[0].Lone && !c.unsteady[f.fieldKey] }
+	c.evidence.isConfirmed = slices.ContainsFunc(c.differences(before, after), isState)
+	return nil
+}
+
+// pursue classifies the fields that differ at the target's index. A Persist that reads live state puts later entries
+// into a snapshot, so a difference counts only if it outlasts the rest of the log.
+func (c comparison) pursue(fields []*field) (err error) {
+	lasting := fields
+	end := c.reach(c.target)
+	if end > c.target.Index {
+		if lasting, err = c.differencesAt(end); err != nil {
+			c.undecided("%s differs in %s, and the rest of the log could not be compared", fields[0].name,
+				nameOf(c.target))
+			return err
+		}
+	}
+
+	var found []*sighting
+	for _, f := range fields {
+		if !slices.ContainsFunc(lasting, f.isLike) {
+			c.addSighting(c.sighting(f, c.target.Index), disappears)
+		}
+	}
+	for _, f := range lasting {
+		found = append(found, c.earliestSighting(f, fields, end))
+	}
+	if found == nil {
+		return nil
+	}
+
+	// A search that fails must not lose the differences.
+	ahead, errAhead := c.findLaterEntries(fields, end)
+	errWriters := c.findWriters(found)
+	for _, s := range found {
+		s.ahead = ahead
+		c.addSighting(s, c.excuseFor(s))
+	}
+	return cmp.Or(errAhead, errWriters)
+}
+
+func (f *field) isLike(other *field) bool { return f.fieldKey == other.fieldKey }
+
+// earliestSighting describes a field that differs at the end of the log. It prefers the target's index, where one side
+// is a real node's state, if a place is known to differ at both.
+func (c comparison) earliestSighting(last *field, atTarget []*field, end uint64) *sighting {
+	if i := slices.IndexFunc(atTarget, last.isLike); i >= 0 {
+		early := *atTarget[i]
+		early.examples = slices.DeleteFunc(slices.Clone(early.examples), func(x example) bool {
+			return !slices.ContainsFunc(last.examples, func(y example) bool { return x.Path == y.Path })
+		})
+		if len(early.examples) > 0 {
+			return c.sighting(&early, c.target.Index)
+		}
+	}
+	return c.sighting(last, end)
+}
+
+func (c comparison) sighting(f *field, index uint64) *sighting {
+	return &sighting{field: f, from: c.from, target: c.target, index: index, isZoned: c.zonedKinds[f.kind]}
+}
+
+// excuseFor returns the reason why a lasting difference is only a warning, or "".
+func (c comparison) excuseFor(s *sighting) excuse {
+	if s.writer != nil || strings.Contains(s.kind, "[") || s.isMissing {
+		return ""
+	}
+
+	isMember := func(value *image.Image) bool {
+		return slices.ContainsFunc(c.target.Node.Members(), func(m raft.Server) bool {
+			return value.Form == image.Quoted && (value.Text == string(m.ID) || value.Text == string(m.Address))
+		})
+	}
+	switch x := s.examples[0]; {
+	case isMember(x.After) && (c.from == nil || isMember(x.Before)):
+		return namesWriter
+	case c.from == nil && s.searched != nil:
+		return isSetting
+	}
+	return ""
+}

@@ -1,0 +1,154 @@
+package raftdrill
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+)
+
+// maxExamples limits the places of a field that are shown, and whose writers are looked for.
+const maxExamples = 3
+
+// maxPaths limits the places of a field that are left out one by one. If more are unsteady, any may be.
+const maxPaths = 8
+
+// listStep matches the step of a path into a list, or into a map with integer keys.
+var listStep = regexp.MustCompile(`\[\d+\]`)
+
+// fieldKey identifies a kind of difference. Rows whose values depend on the clock must not hide rows that are missing.
+type fieldKey struct {
+	kind      string
+	isMissing bool
+}
+
+// field has the differences of one kind between two states.
+type field struct {
+	fieldKey
+	// name is the kind as it may be shown.
+	name string
+	// places counts the differences, and onlyAfter those that the first state lacks.
+	places, onlyAfter uint64
+	examples          []example
+	// kinds has the kinds with their private names.
+	kinds map[string]bool
+	// paths has the first maxPaths places, and inList is set if one may lie in a list, where positions move.
+	paths  []string
+	inList bool
+}
+
+type example struct {
+	image.Difference
+	place image.Place
+}
+
+// differences compares two states, apart from the places in which new machines differ.
+func (d *drill) differences(a, b *state) []*field { return d.differencesExcept(a, b, nil) }
+
+// differencesExcept is like differences, but also leaves out some paths.
+func (d *drill) differencesExcept(a, b *state, paths map[string]bool) (fields []*field) {
+	byKey := map[fieldKey]*field{}
+	image.Each(a.image, b.image, func(x image.Difference, place image.Place) {
+		// The zone of a time follows the node, and the format of its log.
+		if d.own[x.Path] || paths[x.Path] || fsmcheck.IsOneInstant(x) {
+			return
+		}
+
+		key := fieldKey{kind: d.publicKind(x, place), isMissing: x.Before == nil || x.After == nil}
+		f := byKey[key]
+		if f == nil {
+			f = &field{fieldKey: key, name: fsmcheck.PathText(key.kind), kinds: map[string]bool{}}
+			byKey[key] = f
+			fields = append(fields, f)
+		}
+
+		f.kinds[x.Kind] = true
+		f.places++
+		if x.Before == nil {
+			f.onlyAfter++
+		}
+		if len(f.paths) < maxPaths {
+			f.paths = append(f.paths, x.Path)
+			f.inList = f.inList || place.Element != 0 || listStep.MatchString(x.Path)
+		}
+		if len(f.examples) < maxExamples {
+			f.examples = append(f.examples, example{Difference: x, place: place})
+		}
+	})
+	return slices.DeleteFunc(fields, func(f *field) bool { return f.isMissing && f.places <= d.ownKeys[f.kind] })
+}
+
+// publicKind returns the kind of a difference without private names. A kind has the names of buckets and tables, but a
+// machine may have one for each customer. Those that a new machine has come from the code.
+func (d *drill) publicKind(x image.Difference, place image.Place) string {
+	if place.Table == "" {
+		return x.Kind
+	}
+	if i := slices.Index(place.Steps, place.Table); i >= 0 {
+		if table := (image.Place{Steps: place.Steps[:i+1]}); table.Sum(d.empty.image) != 0 {
+			return x.Kind
+		}
+	}
+
+	if rest, ok := strings.CutPrefix(x.Kind, place.Store+place.Table); ok {
+		return place.Store + "[*]" + rest
+	}
+	return x.Kind
+}
+
+// learnBaseline finds the places in which machines differ before they get any data, such as the time of their start.
+func (d *drill) learnBaseline() error {
+	d.Progress("creating the machine")
+	var states [2]*state
+	for seed := range states {
+		if err := d.withMachine(nil, uint64(seed), func(m *machine) (err error) {
+			d.Machine = m.facts.Type
+			states[seed], err = m.capture()
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+
+	d.empty = states[0]
+	image.Each(states[0].image, states[1].image, func(x image.Difference, _ image.Place) {
+		if !x.Stored && (x.Before == nil || x.After == nil) {
+			d.ownKeys[x.Kind]++
+		} else {
+			d.own[x.Path] = true
+		}
+		d.caveat("%s differs between two new machines, and was not compared", fsmcheck.PathText(x.Kind))
+	})
+	return nil
+}
+
+// nameIn returns the name under which a directive accepts the field in a check.
+func (f *field) nameIn(check accept.Check) accept.Finding {
+	return fsmcheck.NameOf(check, image.Difference{Kind: f.kind})
+}
+
+// accepts reports whether a directive covers a field in a check. It may name a table that the field's name hides.
+func (d *drill) accepts(check accept.Check, f *field) bool {
+	for kind := range f.kinds {
+		if !d.Accepted.Accepts(fsmcheck.NameOf(check, image.Difference{Kind: kind})) {
+			return d.Accepted.Accepts(f.nameIn(check))
+		}
+	}
+	return true
+}
+
+// values returns lines with the keys and values of the examples, if they may be shown.
+func (d *drill) values(f *field) (lines []string) {
+	if !d.ShowState {
+		return nil
+	}
+	for _, x := range f.examples {
+		before, after := x.Sides()
+		lines = append(lines, fmt.Sprintf("  %s: %s against %s", fsmcheck.PathText(x.Path), before, after))
+	}
+	return lines
+}
