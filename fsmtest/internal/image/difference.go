@@ -20,8 +20,8 @@ type Difference struct {
 	// is named as in //lockstep:local: "fsm.cache", "cache.Entry.stamp", or "counter" for a package variable. It is ""
 	// if there is none, or if it holds a database.
 	Field string
-	// Lone is set for a number, a flag or a time in a struct of the user's that lies in no collection.
-	Lone bool
+	// Scalar is set for a number, a flag or a time in a struct of the user's that lies in no collection.
+	Scalar bool
 	// Stored is set inside a database.
 	Stored bool
 
@@ -71,7 +71,7 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
 	d.inCollection = d.inCollection || !outer.is(single)
 	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)
-	d.Lone = areScalars && !d.inCollection
+	d.Scalar = areScalars && !d.inCollection
 
 	if outer == nil || !outer.is(own) && (outer.owner == "" || d.isOwnField) {
 		return

@@ -116,7 +116,7 @@ func (rn *runner) noteChanges(run *result) {
 	for _, state := range []*image.Image{cmp.Or(run.cut, run.end), run.end} {
 		for _, d := range image.Distinct(rn.empty, state) {
 			// A machine in files may still count its entries in memory.
-			rn.changesMemory = rn.changesMemory || !rn.own.has(d) && !d.Lone
+			rn.changesMemory = rn.changesMemory || !rn.own.has(d) && !d.Scalar
 			if !rn.own.has(d) {
 				rn.ledger.noteChange()
 			}

@@ -218,7 +218,7 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 			kind = warning
 		case c.ledger.options.Supplements && !(t.restores && c.isSaved(d)):
 			kind = warning
-		case d.Lone && !c.ledger.options.Supplements:
+		case d.Scalar && !c.ledger.options.Supplements:
 			kind = lone
 		}
 		c.add(at, kind, areaOf(d), d)

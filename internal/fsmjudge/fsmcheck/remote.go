@@ -169,7 +169,7 @@ func membersOf(c raft.Configuration) []byte {
 // same when a shrinker removes others.
 func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 	r := protocol.Request{Op: op, Now: logs[0].AppendedAt, Key: logs[0].Index,
-		View: m.run.settings.view, Lends: m.run.settings.lends,
+		View: m.run.settings.view, KeepsResults: m.run.settings.lends,
 		CaptureAtOnce: slices.Contains(m.run.eagerAt, logs[len(logs)-1].Index)}
 	for _, l := range logs {
 		r.Entries = append(r.Entries, ProtocolEntry(l))

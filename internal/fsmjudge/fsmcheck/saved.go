@@ -38,7 +38,7 @@ func (c *comparison) isSaved(d image.Difference) bool {
 	}
 
 	// A number that both Apply and Restore count up matches in one value.
-	isCounter := d.Lone && d.Before.String() != "true" && d.Before.String() != "false"
+	isCounter := d.Scalar && d.Before.String() != "true" && d.Before.String() != "false"
 	return len(matches) > 1 || len(matches) == 1 && !isCounter
 }
 

@@ -51,7 +51,7 @@ func (rn *runner) restartsWithData(s script) bool {
 	r = r.reopen(h)
 
 	state := r.captureState()
-	isData := func(d image.Difference) bool { return !rn.own.has(d) && !d.Lone }
+	isData := func(d image.Difference) bool { return !rn.own.has(d) && !d.Scalar }
 	return state != nil && slices.ContainsFunc(image.Distinct(rn.empty, state), isData) ||
 		empty != nil && len(r.save()) > len(empty)+lengthSlack
 }

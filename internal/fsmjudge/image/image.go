@@ -44,7 +44,7 @@ type traits uint16
 const (
 	scalar     traits = 1 << iota // a number, a flag or a time
 	own                           // a struct of the user's, or the package variables
-	single                        // a struct whose numbers may be lone: it is no node of a list or a tree
+	single                        // a struct that is no node of a list or a tree
 	stored                        // a database
 	holdsStore                    // a database, or a value that leads to one
 	named                         // its keys are the names of tables or buckets

@@ -109,22 +109,22 @@ func TestFieldsAndLoneValues(t *testing.T) {
 	for _, c := range []struct {
 		changed     *machine
 		path, field string
-		lone        bool
+		scalar      bool
 	}{
-		{changed: &machine{applied: 1}, path: ".applied", field: "machine.applied", lone: true},
-		{changed: &machine{stats: struct{ hits int }{1}}, path: ".stats.hits", field: "machine.stats", lone: true},
+		{changed: &machine{applied: 1}, path: ".applied", field: "machine.applied", scalar: true},
+		{changed: &machine{stats: struct{ hits int }{1}}, path: ".stats.hits", field: "machine.stats", scalar: true},
 		{changed: &machine{queue: []int{1}}, path: ".queue[0]", field: "machine.queue"},
 		{changed: &machine{buffer: *bytes.NewBufferString("a")}, path: ".buffer", field: "machine.buffer"},
 	} {
 		found := distinct(t, ownRule(), &machine{}, c.changed)
-		if len(found) != 1 || found[0].Path != c.path || found[0].Field != c.field || found[0].Lone != c.lone {
+		if len(found) != 1 || found[0].Path != c.path || found[0].Field != c.field || found[0].Scalar != c.scalar {
 			t.Errorf("%s: found %+v", c.path, found)
 		}
 	}
 
 	other := &Rule{Modules: []string{thisPackage}, Package: thisPackage + "/cmd"}
 	found := distinct(t, other, []*server{{requests: 1}}, []*server{{requests: 2}})
-	if len(found) != 1 || found[0].Field != "image.server.requests" || found[0].Lone {
+	if len(found) != 1 || found[0].Field != "image.server.requests" || found[0].Scalar {
 		t.Errorf("in a list, from another package: found %+v", found)
 	}
 
@@ -132,7 +132,7 @@ func TestFieldsAndLoneValues(t *testing.T) {
 		m, _ := ownRule().Read(&n)
 		return Join([]Part{{".counter", m}})
 	}
-	if found = Distinct(variables(1), variables(2)); len(found) != 1 || found[0].Field != "counter" || !found[0].Lone {
+	if found = Distinct(variables(1), variables(2)); len(found) != 1 || found[0].Field != "counter" || !found[0].Scalar {
 		t.Errorf("in a variable: found %+v", found)
 	}
 }

@@ -44,8 +44,8 @@ func (s *server) apply(r *protocol.Request, out *protocol.Response) {
 	}
 	for _, answer := range answers {
 		out.Answers = append(out.Answers, image.Encode(s.Rule.Reply(answer)))
-		if r.Lends {
-			s.lend(r.Op.String(), answer)
+		if r.KeepsResults {
+			s.keepResult(r.Op.String(), answer)
 		}
 	}
 	delivered := s.current.delivered

@@ -10,7 +10,7 @@
 //   - One machine lives at a time.
 //   - The package and those below it compile with hashicorp/raft from v1.0.0 on. It reaches newer parts by reflection.
 //   - A panic of the machine ends only its call.
-//   - It keeps each entry (entries.go) and, on request, each result (loans.go), to see later changes.
+//   - It keeps each entry (entries.go) and, on request, each result (results.go), to see later changes.
 //     The entries and snapshots of a real node are streamed instead (files.go).
 //
 // # Goroutines

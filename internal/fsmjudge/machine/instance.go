@@ -22,7 +22,7 @@ type instance struct {
 	// receivers has fsm, and the result of Setup.Also.
 	receivers []any
 	delivered []delivery
-	loans     []loan
+	results   []keptResult
 	// closing ends the test, and closed is closed once its cleanups have run.
 	closing, closed chan struct{}
 

@@ -205,7 +205,7 @@ func (s *server) do(r *protocol.Request, out *protocol.Response) error {
 		out.ChangesEntry = slices.ContainsFunc(s.current.delivered, delivery.isChanged)
 	case protocol.Getters:
 		defer reportUnreadable(out)
-		s.reviewLoans(r, out)
+		s.checkResults(r, out)
 	case protocol.Diagnose:
 		out.Blocked = diagnose(allGoroutines(), s.hasSnapshot.Load())
 	case protocol.Invariants:

@@ -125,7 +125,7 @@ func (c comparison) confirmMachine() (err error) {
 		return err
 	}
 
-	isState := func(f *field) bool { return !f.examples[0].Lone && !c.unsteady[f.fieldKey] }
+	isState := func(f *field) bool { return !f.examples[0].Scalar && !c.unsteady[f.fieldKey] }
 	c.evidence.isConfirmed = slices.ContainsFunc(c.differences(before, after), isState)
 	return nil
 }

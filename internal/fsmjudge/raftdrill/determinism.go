@@ -148,7 +148,7 @@ func (d *drill) reportUnsteady(f *field, c cause, detail string) {
 	}
 
 	// Without snapshots, nothing tells state from statistics.
-	if d.comparesMemory && f != repliesField && f.examples[0].Lone {
+	if d.comparesMemory && f != repliesField && f.examples[0].Scalar {
 		d.Warnings = append(d.Warnings, found)
 	} else {
 		d.Violations = append(d.Violations, found)

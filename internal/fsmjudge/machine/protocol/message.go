@@ -90,8 +90,9 @@ type Request struct {
 	// Following has further entries, each for a call of its own. The process may leave out the last ones.
 	Following []Entry
 	View      View
-	// Lends makes Apply and ApplyBatch keep their results for Getters. Skipped has the methods that Getters leaves out.
-	Lends   bool
+	// KeepsResults makes Apply and ApplyBatch keep their results for Getters.
+	KeepsResults bool
+	// Skipped has the methods that Getters leaves out.
 	Skipped []string
 	// CaptureAtOnce makes Apply and ApplyBatch take the image that the next Capture returns, before the goroutines
 	// that they have started can run.

@@ -13,8 +13,8 @@ import (
 
 // A caller reads a result without the machine's lock. If a later entry changes it, that is a data race.
 
-// loan is a result that has left the machine, with its image at that time.
-type loan struct {
+// keptResult is a result that has left the machine, with its image at that time.
+type keptResult struct {
 	method string
 	value  any
 	image  *image.Image
@@ -23,10 +23,11 @@ type loan struct {
 // maxKeys limits the arguments with which a getter is called after an entry.
 const maxKeys = 6
 
-// lend remembers the result of a method.
-func (s *server) lend(method string, value any) {
+// keepResult remembers the result of a method.
+func (s *server) keepResult(method string, value any) {
 	if value != nil && !guardsItself(reflect.TypeOf(value)) {
-		s.current.loans = append(s.current.loans, loan{method: method, value: value, image: s.Rule.Reply(value)})
+		kept := keptResult{method: method, value: value, image: s.Rule.Reply(value)}
+		s.current.results = append(s.current.results, kept)
 	}
 }
 
@@ -47,16 +48,16 @@ func guardsItself(t reflect.Type) bool {
 	return !hasExported && t.NumMethod() > 0
 }
 
-// reviewLoans reports the first earlier result that has changed, apart from those of the skipped methods. Without one,
+// checkResults reports the first earlier result that has changed, apart from those of the skipped methods. Without one,
 // it calls the getters again.
-func (s *server) reviewLoans(r *protocol.Request, out *protocol.Response) {
-	for _, l := range s.current.loans {
-		if slices.Contains(r.Skipped, l.method) {
+func (s *server) checkResults(r *protocol.Request, out *protocol.Response) {
+	for _, kept := range s.current.results {
+		if slices.Contains(r.Skipped, kept.method) {
 			continue
 		}
-		if found := image.Distinct(l.image, s.Rule.Reply(l.value)); len(found) > 0 {
+		if found := image.Distinct(kept.image, s.Rule.Reply(kept.value)); len(found) > 0 {
 			before, after := found[0].Sides()
-			out.Changed = &protocol.ChangedResult{Method: l.method, Path: found[0].Path, Before: before, After: after}
+			out.Changed = &protocol.ChangedResult{Method: kept.method, Path: found[0].Path, Before: before, After: after}
 			return
 		}
 	}
@@ -72,7 +73,7 @@ func (s *server) reviewLoans(r *protocol.Request, out *protocol.Response) {
 	}
 }
 
-// callGetter calls a method with each key that fits its parameters, and lends the results.
+// callGetter calls a method with each key that fits its parameters, and keeps the results.
 func (s *server) callGetter(name string, method reflect.Value, keys []string) {
 	defer func() { _ = recover() }() // the server may never call it with such arguments
 
@@ -85,7 +86,7 @@ func (s *server) callGetter(name string, method reflect.Value, keys []string) {
 			continue
 		}
 		for _, result := range method.Call(args) {
-			s.lend(name, result.Interface())
+			s.keepResult(name, result.Interface())
 		}
 	}
 }
