@@ -24,6 +24,8 @@ type Difference struct {
 	Scalar bool
 	// Stored is set inside a database.
 	Stored bool
+	// Keyed is set if the path has a key or an index.
+	Keyed bool
 
 	isOwnField, inCollection bool
 }
@@ -68,6 +70,7 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 		d.Kind += "[*]"
 	}
 
+	d.Keyed = d.Keyed || outer != nil && outer.Form != Record
 	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
 	d.inCollection = d.inCollection || !outer.is(single)
 	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)

@@ -40,8 +40,11 @@ func errorImage(v reflect.Value) *Image {
 		return nil
 	}
 	defer func() { _ = recover() }()
-	return NewLeaf(Leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false)
+	return NewLeaf(Leaf, "error "+strconv.Quote(v.Interface().(error).Error()), false).with(errorValue)
 }
+
+// IsError reports whether m is the image of an error.
+func (m *Image) IsError() bool { return m.Form == Leaf && m.is(errorValue) }
 
 func numberImage(text string) *Image {
 	if text == "0" {

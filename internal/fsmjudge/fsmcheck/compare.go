@@ -237,7 +237,7 @@ func (c *comparison) classOfVariable(at where, d image.Difference) class {
 
 	// A metric grows if Restore stores entries by the code that counts them. That errs towards an undecided search for
 	// a sum that Restore does not reset.
-	if d.Before != nil && d.After != nil && !strings.Contains(d.Path, "[") {
+	if d.Before != nil && d.After != nil && !d.Keyed {
 		before, errBefore := strconv.ParseFloat(d.Before.Text, 64)
 		after, errAfter := strconv.ParseFloat(d.After.Text, 64)
 		if errBefore == nil && errAfter == nil && after > before {

@@ -17,18 +17,14 @@ const shortText = 120
 func IsRejection(reply *image.Image) bool {
 	switch reply.Form {
 	case image.Leaf:
-		return isError(reply) || reply.Text == "false"
+		return reply.IsError() || reply.Text == "false"
 	case image.Quoted:
 		return len(reply.Text) <= shortText && errorreply.Text.MatchString(reply.Text)
 	case image.Record:
 		return slices.ContainsFunc(reply.Parts, func(p image.Part) bool {
 			isScalar := p.Form == image.Leaf || p.Form == image.Quoted
-			return isError(p.Image) || isScalar && errorreply.IsField(strings.TrimPrefix(p.Name, "."), p.String())
+			return p.IsError() || isScalar && errorreply.IsField(strings.TrimPrefix(p.Name, "."), p.String())
 		})
 	}
 	return false
-}
-
-func isError(m *image.Image) bool {
-	return m.Form == image.Leaf && strings.HasPrefix(m.Text, `error "`)
 }

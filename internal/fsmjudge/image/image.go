@@ -52,6 +52,7 @@ const (
 	unordered                     // a list whose order means nothing
 	heaped                        // such a list that is a heap
 	candidate                     // a number that may follow from its container
+	errorValue                    // an error, of which only the text is kept
 
 	// The others mark what normalize must rewrite.
 

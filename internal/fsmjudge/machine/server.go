@@ -160,6 +160,7 @@ func (s *server) attempt(r *protocol.Request, out *protocol.Response) {
 			_, out.IsRuntimeError = p.(runtime.Error)
 		} else if !hasReturned {
 			out.Panic = "it has ended its goroutine, as t.Fatal does"
+			out.IsGoexit = true
 		}
 	}()
 

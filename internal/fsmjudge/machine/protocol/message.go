@@ -71,6 +71,9 @@ type Entry struct {
 	Members []byte
 }
 
+// IsConfiguration reports whether e is a change of members, and not a command.
+func (e Entry) IsConfiguration() bool { return e.Members != nil }
+
 // Request asks for one operation.
 type Request struct {
 	ID uint64
@@ -128,6 +131,8 @@ type Response struct {
 	// Panic is the value of a panic. Stack has the user's innermost frames, and Function names the first.
 	Panic, Stack, Function string
 	IsRuntimeError         bool
+	// IsGoexit is set, with a text in Panic, if the call has ended its goroutine instead.
+	IsGoexit bool
 	// Unset has, at a panic, the paths of the server's fields that have been nil since the machine was created.
 	Unset []string
 	// Unreadable says why a reply or the state could not be read. IsTooLarge is set if its size is the reason.
