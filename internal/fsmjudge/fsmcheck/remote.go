@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/probe"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 // remote is a raft.FSM whose methods run in a machine's process. Where the machine panics, it panics with a *failure.
@@ -182,7 +183,7 @@ func (m *remote) apply(op protocol.Op, logs []*raft.Log) (answers []any) {
 	}
 
 	if len(logs) == 1 && len(answers) == 1 {
-		failed := slices.Contains(out.Kinds, probe.Rejected) || IsRejection(answers[0].(*image.Image))
+		failed := slices.Contains(out.Kinds, probe.Rejected) || session.IsRejection(answers[0].(*image.Image))
 		applied := application{kinds: out.Kinds, failed: failed}
 		if n, last := m.process.Denials(); n > denials {
 			applied.denied = last

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
@@ -57,7 +58,7 @@ func (x *exchange) onlyRefusal(at int, a, b *result) *image.Image {
 
 // statesError reports whether a reply is an error, or has a field that reports one. False or a text may be an answer.
 func statesError(reply *image.Image) bool {
-	return reply.IsError() || reply.Form == image.Record && IsRejection(reply)
+	return reply.IsError() || reply.Form == image.Record && session.IsRejection(reply)
 }
 
 // outcomeAt returns the mismatch of an entry that one version has refused.

@@ -14,6 +14,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/probe"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
@@ -137,7 +138,7 @@ func (m *machine) noteResponse(e protocol.Entry, out *protocol.Response) error {
 	}
 
 	m.commands++
-	if slices.Contains(out.Kinds, probe.Rejected) || fsmcheck.IsRejection(answer) {
+	if slices.Contains(out.Kinds, probe.Rejected) || session.IsRejection(answer) {
 		m.refused++
 	}
 	if m.keepsReplies {

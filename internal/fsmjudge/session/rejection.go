@@ -1,4 +1,4 @@
-package fsmcheck
+package session
 
 import (
 	"slices"

@@ -1,0 +1,84 @@
+package session
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+)
+
+const (
+	// maxSnapshots is above the number of snapshots that any run takes between two entries.
+	maxSnapshots = 32
+	// ticksPerSnapshot is above the number of protocol.Ops, so that each call has a microsecond of its own.
+	ticksPerSnapshot = 16
+)
+
+// clock is the position of a run in the time of its log.
+type clock struct {
+	// newest is the time of the newest entry so far, and savedAt that of the last Snapshot.
+	newest, savedAt time.Time
+	// snapshots counts the current machine's calls of Snapshot since the newest entry.
+	snapshots int
+}
+
+func (c *clock) advance(to time.Time) {
+	if to.After(c.newest) {
+		c.newest = to
+		c.snapshots = 0
+	}
+}
+
+// setClock gives a request without a command the time of the newest one. Each call reads another time and other random
+// numbers, since it may name a file after them. Restore does not depend on the entries that a machine has had before.
+func (s *Session) setClock(r *protocol.Request) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := &s.clock
+
+	switch {
+	case s.IsReal && r.Entries != nil:
+		r.Now = r.Entries[0].AppendedAt
+		if r.Now.IsZero() { // an old raft has written it
+			r.Now = s.Clock
+		}
+		return
+	case s.IsReal: // a real snapshot does not tell the time of its last entry
+		r.Now = s.Clock.Add(time.Duration(r.Op) * time.Microsecond)
+		r.Key = math.MaxUint64 - uint64(r.Op)
+		return
+	case r.Op == protocol.Apply, r.Op == protocol.ApplyBatch:
+		r.Now = r.Entries[0].AppendedAt
+		c.advance(r.Entries[len(r.Entries)-1].AppendedAt)
+		return
+	}
+
+	r.Now = cmp.Or(c.newest, s.Clock)
+	switch r.Op {
+	case protocol.Capture: // the last snapshot follows, and may have a time or a nonce that must not differ
+		c.snapshots = maxSnapshots
+	case protocol.Snapshot:
+		c.snapshots++
+		c.savedAt = r.Now
+	case protocol.Persist, protocol.Release, protocol.Restore:
+		r.Now = cmp.Or(c.savedAt, r.Now)
+	}
+
+	ticks := int(r.Op)
+	if r.Op != protocol.Restore {
+		ticks += ticksPerSnapshot * c.snapshots
+	}
+	r.Now = r.Now.Add(time.Duration(ticks) * time.Microsecond)
+	r.Key = cmp.Or(r.Key, uint64(r.Now.UnixNano()))
+}
+
+// AdvanceClock moves the clock as an entry with that time would. It is for a run that begins in the middle of a log.
+type AdvanceClock time.Time
+
+func (op AdvanceClock) run(s *Session) *Failure {
+	s.clock.advance(time.Time(op))
+	return nil
+}
+
+func (AdvanceClock) tell(*Story) {}

@@ -1,0 +1,67 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
+)
+
+// machinesPerProcess bounds the goroutines and files that machines without cleanups leave behind.
+const machinesPerProcess = 200
+
+// Host keeps a process between sessions, since starting one costs more than most runs.
+type Host struct {
+	process.Config
+
+	process *process.Process
+	// machines counts those that the process has created.
+	machines int
+	// variables is the hash of the process's package variables before its first machine.
+	variables uint64
+}
+
+// prepare makes sure that a process is ready for a machine.
+func (h *Host) prepare(ctx context.Context, wipe bool) (err error) {
+	// If the folder cannot be removed, an earlier machine may still write to it.
+	if h.machines >= machinesPerProcess || wipe && h.process != nil && RemoveAll(h.Folder) != nil {
+		h.Stop()
+	}
+
+	// A new process also gets rid of the files that TestMain has left.
+	if wipe && h.process == nil {
+		err = RemoveAll(h.Dir)
+	}
+	if err = cmp.Or(err, os.MkdirAll(h.Folder, 0o700)); err != nil || h.process != nil {
+		return err
+	}
+
+	h.machines = 0
+	h.process, err = process.Start(ctx, h.Config)
+	return err
+}
+
+// Stop kills the process, if there is one. The next machine gets a new one.
+func (h *Host) Stop() {
+	if h.process != nil {
+		h.process.Stop()
+		h.process = nil
+	}
+}
+
+// RemoveAll removes a tree, even if the machine has made directories in it read-only.
+func RemoveAll(dir string) error {
+	if os.RemoveAll(dir) == nil {
+		return nil
+	}
+	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+		if err == nil && e.IsDir() {
+			_ = os.Chmod(path, 0o700) // the removal reports what remains
+		}
+		return nil
+	})
+	return os.RemoveAll(dir)
+}

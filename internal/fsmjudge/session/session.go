@@ -1,0 +1,195 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+)
+
+// Op is an operation of a run.
+type Op interface {
+	run(*Session) *Failure
+	tell(*Story)
+}
+
+// Phase is a group of calls in which a source can vary. The zero value has all other calls.
+type Phase int
+
+const (
+	InApply Phase = iota + 1
+	InSnapshots
+	InConstructor
+)
+
+var phases = map[protocol.Op]Phase{
+	protocol.New:   InConstructor,
+	protocol.Apply: InApply, protocol.ApplyBatch: InApply, protocol.StoreConfiguration: InApply,
+	protocol.Snapshot: InSnapshots, protocol.Persist: InSnapshots, protocol.Restore: InSnapshots,
+}
+
+// Environment is what a run varies inside the machine's process.
+type Environment struct {
+	// Variation applies to the calls of Phase.
+	Variation protocol.Variation
+	Phase     Phase
+	// EndsAtRestore ends the variation after Restore, so that the last snapshot shows what that has done.
+	EndsAtRestore bool
+	// View is that of AppendedAt.
+	View protocol.View
+}
+
+// Options configure a Session. They may change between calls of Do.
+type Options struct {
+	Environment
+	// Clock is the time before the first entry.
+	Clock time.Time
+	// Seed selects the random numbers of the constructor.
+	Seed uint64
+
+	// Limit applies to each call. The first of a process gets StartTime instead, since it waits for TestMain too.
+	Limit     process.Limit
+	StartTime time.Duration
+	// OverlapTime is how long a call waits for a concurrent one, which an open snapshot may block.
+	OverlapTime time.Duration
+
+	// Isolated gives each machine a process of its own.
+	Isolated bool
+	// MinPipeline, unless it is 0, is the number of consecutive entries from which on several share a request. That is
+	// much faster, but the end of the process does not show which of them has caused it.
+	MinPipeline int
+	// IsReal is set for the data of a real node. Snapshots are then in the Host's Files, and replies may be unreadable.
+	IsReal bool
+
+	// WatchesFiles asks for State.ChangedFiles.
+	WatchesFiles bool
+	// MayChangeEntries lets a run go on although the machine has changed Log.Data.
+	MayChangeEntries bool
+	// SkippedResults has the methods whose results Getters does not check.
+	SkippedResults []string
+}
+
+// Outcome is what a Session has observed so far.
+type Outcome struct {
+	// Machine describes the newest machine.
+	Machine protocol.Machine
+	// Done counts the operations that have succeeded.
+	Done int
+	// Replies has the replies by Apply.At.
+	Replies map[int]Reply
+	// States has the result of each Capture. Cut and End are the images at those two points, or nil.
+	States   []State
+	Cut, End *image.Image
+	// Final is the result of FinalSnapshot. Even an empty one is not nil, which stands for none.
+	Final []byte
+	// Sites has the places that have read a source.
+	Sites map[Phase][]protocol.Site
+
+	// Unanswered has the calls that have got no response. If calls overlap, Do returns only one of them.
+	Unanswered []*Failure
+	// Denied is an action that the sandbox has denied during a method of the machine, and DeniedEver one at any time.
+	Denied, DeniedEver string
+	// Isolation says why a machine could not share its process, or is "".
+	Isolation string
+	// WasBlocked is set if a call has waited for an open snapshot.
+	WasBlocked bool
+	// CleanupFailed is set if a cleanup of a machine has panicked, crashed or hung.
+	CleanupFailed bool
+}
+
+// Session is one run. It has one machine at a time, and all of them have the same folder.
+type Session struct {
+	Options
+	Outcome
+	ctx  context.Context
+	host *Host
+	// saved is the last snapshot that was written for a Restore.
+	saved []byte
+	// window limits the entries that follow the first in a request.
+	window int
+
+	mu      sync.Mutex // guards the rest, and Outcome, while calls overlap
+	clock   clock
+	current *instance
+}
+
+// New returns a Session without a machine. Open must precede any call of one.
+func New(ctx context.Context, h *Host, o Options) *Session {
+	s := &Session{Options: o, ctx: ctx, host: h,
+		Outcome: Outcome{Replies: map[int]Reply{}, Sites: map[Phase][]protocol.Site{}}}
+	if !o.IsReal { // real entries may be large
+		s.window = firstWindow
+	}
+	return s
+}
+
+// Do runs operations until one fails.
+func (s *Session) Do(ops ...Op) *Failure {
+	for len(ops) > 0 {
+		series := commandsAtStart(ops)
+		if s.MinPipeline > 0 && len(series) >= s.MinPipeline {
+			if f := s.pipeline(series); f != nil {
+				return f
+			}
+			ops = ops[len(series):]
+			continue
+		}
+
+		n := max(1, len(series))
+		for _, op := range ops[:n] {
+			if f := op.run(s); f != nil {
+				return f
+			}
+			s.Done++
+		}
+		ops = ops[n:]
+	}
+	return nil
+}
+
+// call makes one request. The response is nil if there is none.
+func (s *Session) call(r protocol.Request) (*protocol.Response, *Failure) {
+	s.setClock(&r)
+	out, f := s.send(r, s.Limit)
+	if f != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.Unanswered = append(s.Unanswered, f)
+		return nil, f
+	}
+	return out, s.failureIn(r.Op, out)
+}
+
+// send adds the variation to a request, and records the sources and denials that it meets. It fails only if there is no
+// response.
+func (s *Session) send(r protocol.Request, limit process.Limit) (*protocol.Response, *Failure) {
+	phase := phases[methodOf(r.Op)]
+	if phase == s.Phase && !(s.EndsAtRestore && s.current.isRestored.Load()) {
+		r.Variation = s.Variation
+	}
+	r.IsReal = s.IsReal
+
+	before, _ := s.host.process.Denials()
+	out, err := s.host.process.Call(r, limit)
+	after, denied := s.host.process.Denials()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.DeniedEver = cmp.Or(denied, s.DeniedEver)
+	if after > before && (phase == InApply || phase == InSnapshots) {
+		s.Denied = denied
+	}
+	if err != nil {
+		return nil, s.failureOfEnd(r, err)
+	}
+
+	for _, one := range append([]*protocol.Response{out}, out.Following...) {
+		s.Sites[phase] = ordered.Add(s.Sites[phase], one.Sites...)
+	}
+	return out, nil
+}
