@@ -1,0 +1,93 @@
+package policy
+
+// Subject is the kind of an observation. It selects a section of the table.
+type Subject string
+
+const (
+	Memory       Subject = "a difference in memory or in a database"
+	Variable     Subject = "a difference in a package variable"
+	Output       Subject = "a difference in a reply or in the last snapshot"
+	LiveSnapshot Subject = "a snapshot with later entries, which did no harm when they were applied again"
+	Failure      Subject = "a call that has failed"
+	// For NoResponse, Undecided abandons the log, and Violation makes it a Failure.
+	NoResponse  Subject = "a call that has crashed or hung"
+	Ceiling     Subject = "the worst that a check can find"
+	Unconfirmed Subject = "a finding that has not recurred"
+	Denied      Subject = "a finding that a denial of the sandbox may have caused"
+	Upgrade     Subject = "a mismatch between two versions"
+)
+
+// Fact is a statement about an observation.
+type Fact string
+
+// Facts about the search and the user's source.
+const (
+	AfterModule    Fact = "the machine has been searched as a module"
+	FailOnPanics   Fact = "--fail-on traps is set"
+	FailOnRollback Fact = "--fail-on rollback is set"
+	PersistMayLock Fact = "Persist may take a lock"
+)
+
+// Facts that a check declares about itself.
+const (
+	Advisory        Fact = "a correct machine may fail the check"
+	IgnoresMemory   Fact = "memory is expected to differ"
+	MemoryWarns     Fact = "the machine may note in memory what has happened"
+	OnlySavedCounts Fact = "fields that no snapshot holds may differ"
+	TestsRestore    Fact = "the check tests what Restore or a restart brings back"
+	IntoNew         Fact = "it compares a new instance after Restore with the original"
+	IntoUsed        Fact = "it compares a used instance after Restore with a new one"
+	VariesZone      Fact = "it varies the zone of AppendedAt"
+)
+
+// Facts about a difference.
+const (
+	AtCut       Fact = "it shows at the place of the snapshot"
+	Stored      Fact = "it lies in a database"
+	Scalar      Fact = "it is a number, a flag or a time outside of any collection"
+	Grew        Fact = "it is such a number, and greater in the second run"
+	SameInstant Fact = "both values are the same instant"
+	Saved       Fact = "snapshots hold the field or the variable"
+)
+
+// Facts about a failure.
+const (
+	Returned          Fact = "the method has returned"
+	Crashed           Fact = "the process has ended by itself"
+	Hung              Fact = "the call has hung"
+	Blocked           Fact = "it has waited, and not spun"
+	OnChannel         Fact = "it has waited on a channel"
+	Deadlock          Fact = "no goroutine is left to end the wait"
+	InMethod          Fact = "the call is one of raft's"
+	InSaving          Fact = "the call is Snapshot or Persist"
+	InRestore         Fact = "the call is Restore"
+	InRelease         Fact = "the call is Release"
+	DuringPersist     Fact = "Persist was running"
+	AfterDrops        Fact = "the run has had snapshots that failed or were not written"
+	AfterGetters      Fact = "the run has called getters"
+	MayBeInvalid      Fact = "generated entries may have made a state that no server reaches"
+	AtKnownEntry      Fact = "another machine has applied the entry"
+	PanicAtNewEntry   Fact = "it is a panic at an entry that no machine has applied there"
+	AtConfiguration   Fact = "the entry is a change of members"
+	AnyMembers        Fact = "the panic does not depend on the members' names"
+	RuntimeError      Fact = "the panic is a runtime error"
+	Overtaken         Fact = "the entry would have succeeded earlier"
+	UnsetField        Fact = "a field is nil only because the machine's creation was guessed"
+	DroppedCloseError Fact = "Persist has dropped the error of Close"
+)
+
+// Facts about a finding.
+const (
+	IsFailure   Fact = "it is a failure"
+	IsWarning   Fact = "it would be a warning"
+	IsViolation Fact = "it would be a violation"
+	Visible     Fact = "a failure, a reply, a row or a restored snapshot has shown it"
+	Frequent    Fact = "it was seen so often that its field is no longer compared"
+)
+
+// Facts about a mismatch between two versions.
+const (
+	InRollback    Fact = "the old version has got a snapshot of the new one"
+	UnusualEntry  Fact = "it needs an entry that no old server may have proposed"
+	ChangedEffect Fact = "an old entry leaves another value, and the old version writes no snapshots"
+)

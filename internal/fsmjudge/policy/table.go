@@ -1,0 +1,116 @@
+package policy
+
+// table has the rows for each subject. The first that matches decides. A costly fact stands last in its row.
+var table = map[Subject][]rule{
+	Memory: {
+		{when: facts{IgnoresMemory}, then: None},
+		{when: facts{VariesZone, SameInstant}, then: None}, // storing the time is the right thing to do
+		{when: facts{OnlySavedCounts, Saved}, then: Violation},
+		{when: facts{OnlySavedCounts}, then: Warning},
+		{when: facts{MemoryWarns}, unless: facts{Stored}, then: Warning},
+
+		// After a module's search, the judge only adds. The last snapshots show the fields that they hold, except where
+		// Restore itself loses a part of one.
+		{when: facts{AfterModule, TestsRestore, Saved}, then: Violation},
+		{when: facts{AfterModule}, then: Warning},
+
+		// If each counter ended a search, the user would excuse one a run, and see a real loss only after the last. It
+		// still fails, since a lost flag looks just like a counter.
+		{when: facts{Scalar}, then: Deferred},
+		{then: Violation},
+	},
+
+	// A variable is state only if Restore brings it back. Any other may be a metric.
+	Variable: {
+		{when: facts{IgnoresMemory}, then: None},
+		{when: facts{VariesZone, SameInstant}, then: None},
+		{when: facts{IntoNew}, then: Undecided},
+
+		// A metric grows if Restore stores entries by the code that counts them. That errs towards an undecided search
+		// for a sum that Restore does not reset.
+		{when: facts{IntoUsed, AtCut, Grew}, then: Undecided},
+		{when: facts{IntoUsed, AtCut, Saved}, then: Violation},
+		{when: facts{IntoUsed, AtCut}, then: Undecided},
+		{then: Warning},
+	},
+
+	Output: {
+		{when: facts{VariesZone, SameInstant}, then: None},
+		{then: Violation},
+	},
+
+	LiveSnapshot: {
+		{when: facts{PersistMayLock}, then: Warning},
+		{then: Violation}, // reading the entries' effects was a data race
+	},
+
+	Failure: {
+		{when: facts{UnsetField}, unless: facts{PanicAtNewEntry}, then: Warning},
+		{when: facts{UnsetField}, unless: facts{FailOnPanics}, then: Warning},
+
+		// A panic in Apply stops every replica, and again at each start. But many machines panic on purpose at an entry
+		// that their server never proposes. So it is a violation only if no check before proposing can prevent it.
+		{when: facts{PanicAtNewEntry, AtConfiguration, AnyMembers}, then: Violation},
+		{when: facts{PanicAtNewEntry, AtConfiguration}, then: Warning},
+		{when: facts{PanicAtNewEntry, FailOnPanics}, then: Violation},
+		{when: facts{PanicAtNewEntry, RuntimeError, Overtaken}, then: Violation},
+		{when: facts{PanicAtNewEntry}, then: Warning},
+
+		// Generated entries may have broken a rule that the server keeps, and on which a loop or Snapshot relies.
+		{when: facts{MayBeInvalid, Hung}, unless: facts{AfterDrops}, then: Warning},
+		{when: facts{MayBeInvalid, InSaving}, unless: facts{Returned, Hung}, then: Warning},
+
+		// Raft's documentation does not ask for that error, and raft's own mock drops it.
+		{when: facts{DroppedCloseError}, then: Warning},
+		{then: Violation},
+	},
+
+	NoResponse: {
+		// An entry out of its place may be invalid, but no snapshot is.
+		{when: facts{Crashed, AtKnownEntry}, then: Violation},
+		{when: facts{Crashed, InSaving}, then: Violation},
+		{when: facts{Crashed, InRestore}, then: Violation},
+		{when: facts{Crashed, InRelease}, then: Violation},
+		{when: facts{Crashed, DuringPersist}, then: Violation},
+		{unless: facts{Hung}, then: Undecided},
+
+		// A call may wait for the server, which does not run. So a hang counts only if its cause is in the machine.
+		{unless: facts{InMethod}, then: Undecided},
+		{when: facts{AfterGetters}, then: Undecided}, // one may have panicked under a lock
+		{when: facts{Deadlock}, then: Violation},
+		{when: facts{InRelease}, then: Undecided},
+		{when: facts{AfterDrops, OnChannel, DuringPersist}, then: Undecided}, // a Persist that fails may tell the server
+		{when: facts{AfterDrops, Blocked}, then: Violation},
+		{when: facts{MayBeInvalid}, unless: facts{OnChannel}, then: Violation},
+		{then: Undecided},
+	},
+
+	Ceiling: {
+		{when: facts{Advisory}, then: Warning},
+		{then: Violation},
+	},
+
+	// A goroutine of a correct server can cause a difference in memory, and the time of a file one in the bytes of a
+	// snapshot. Anything else may be a rare defect.
+	Unconfirmed: {
+		{when: facts{IsViolation, Visible}, then: Undecided},
+		{when: facts{IsViolation, Frequent}, then: Undecided},
+		{then: None},
+	},
+
+	Denied: {
+		{unless: facts{IsWarning}, then: Undecided},
+		{when: facts{IsFailure}, unless: facts{Advisory, DroppedCloseError}, then: Undecided}, // code was not reached
+		{then: None},
+	},
+
+	Upgrade: {
+		{when: facts{InRollback, FailOnRollback, UnsetField}, then: Undecided},
+		{when: facts{InRollback, FailOnRollback}, then: Violation},
+		{when: facts{UnsetField}, then: Warning},
+		{when: facts{UnusualEntry}, then: Warning},
+		{when: facts{ChangedEffect}, then: Undecided}, // only a snapshot could show whether both values mean the same
+		{when: facts{Advisory}, then: Warning},
+		{then: Violation},
+	},
+}
