@@ -10,11 +10,12 @@ const (
 	LiveSnapshot Subject = "a snapshot with later entries, which did no harm when they were applied again"
 	Failure      Subject = "a call that has failed"
 	// For NoResponse, Undecided abandons the log, and Violation makes it a Failure.
-	NoResponse  Subject = "a call that has crashed or hung"
-	Ceiling     Subject = "the worst that a check can find"
-	Unconfirmed Subject = "a finding that has not recurred"
-	Denied      Subject = "a finding that a denial of the sandbox may have caused"
-	Upgrade     Subject = "a mismatch between two versions"
+	NoResponse     Subject = "a call that has crashed or hung"
+	PropertyWrites Subject = "a property that fails only after earlier calls of properties"
+	Ceiling        Subject = "the worst that a check can find"
+	Unconfirmed    Subject = "a finding that has not recurred"
+	Denied         Subject = "a finding that a denial of the sandbox may have caused"
+	Upgrade        Subject = "a mismatch between two versions"
 )
 
 // Fact is a statement about an observation.
@@ -74,6 +75,15 @@ const (
 	Overtaken         Fact = "the entry would have succeeded earlier"
 	UnsetField        Fact = "a field is nil only because the machine's creation was guessed"
 	DroppedCloseError Fact = "Persist has dropped the error of Close"
+)
+
+// Facts about the writes of properties.
+const (
+	WritesAreDiscarded Fact = "the machine is created as a module, whose properties may rely on their writes being undone"
+	Repeatable         Fact = "only an entry, and not a second call, makes the property fail"
+	WritesState        Fact = "they write a place that entries write too"
+	LeavesValues       Fact = "they leave a written place unlike that of a new machine"
+	WritesUnseen       Fact = "they may write what no image has"
 )
 
 // Facts about a finding.

@@ -45,7 +45,9 @@ type rule struct {
 type facts []Fact
 
 // Classify returns the severity of the first row that matches.
-func Classify(o Observation) Severity {
+func Classify(o Observation) Severity { return firstMatch(table[o.Subject], o) }
+
+func firstMatch(rows []rule, o Observation) Severity {
 	established := Facts{}
 	holds := func(f Fact) bool {
 		if _, isKnown := established[f]; !isKnown && o.Evidence[f] != nil {
@@ -55,7 +57,7 @@ func Classify(o Observation) Severity {
 	}
 	fails := func(f Fact) bool { return !holds(f) }
 
-	for _, r := range table[o.Subject] {
+	for _, r := range rows {
 		if !slices.ContainsFunc(r.when, fails) && !slices.ContainsFunc(r.unless, holds) {
 			return r.then
 		}

@@ -85,6 +85,17 @@ var table = map[Subject][]rule{
 		{then: Undecided},
 	},
 
+	// Those calls have either corrupted the state, as by draining a heap, or remembered a value, as to check that a
+	// revision never falls. Only the latter has found a defect.
+	PropertyWrites: {
+		{when: facts{WritesAreDiscarded}, then: None},
+		{unless: facts{Repeatable}, then: None},
+		{when: facts{WritesState}, unless: facts{LeavesValues}, then: None},
+		{when: facts{WritesState}, then: Undecided},
+		{when: facts{WritesUnseen}, then: Undecided},
+		{then: Violation},
+	},
+
 	Ceiling: {
 		{when: facts{Advisory}, then: Warning},
 		{then: Violation},

@@ -1,0 +1,162 @@
+package policy
+
+import (
+	"slices"
+	"testing"
+)
+
+func observation(subject Subject, all facts) Observation {
+	o := Observation{Subject: subject, Facts: Facts{}}
+	for _, f := range all {
+		o.Facts[f] = true
+	}
+	return o
+}
+
+type example struct {
+	name  string
+	facts facts
+	want  Severity
+}
+
+var examples = map[Subject][]example{
+	Memory: {
+		{"a lost map", facts{TestsRestore, IntoNew}, Violation},
+		{"a lost counter", facts{TestsRestore, Scalar}, Deferred},
+		{"the constructor's start time", facts{IgnoresMemory, Stored}, None},
+		{"a stored time in another zone", facts{VariesZone, SameInstant}, None},
+		{"a zone that Restore changes", facts{TestsRestore, SameInstant}, Violation},
+		{"a saved counter after an installation", facts{OnlySavedCounts, Scalar, Saved}, Violation},
+		{"a cache after an installation", facts{OnlySavedCounts}, Warning},
+		{"the last error of a snapshot", facts{MemoryWarns}, Warning},
+		{"a row that a failed snapshot deletes", facts{MemoryWarns, Stored}, Violation},
+		{"a module's cache", facts{AfterModule, TestsRestore, Scalar}, Warning},
+		{"a part of a module's saved map", facts{AfterModule, TestsRestore, Saved}, Violation},
+	},
+	Variable: {
+		{"a metric", nil, Warning},
+		{"the constructor's start time", facts{IgnoresMemory}, None},
+		{"a time in another zone", facts{VariesZone, SameInstant}, None},
+		{"lost in Restore", facts{IntoNew}, Undecided},
+		{"state that Restore does not clear", facts{IntoUsed, AtCut, Saved}, Violation},
+		{"a counter that Restore adds to", facts{IntoUsed, AtCut, Saved, Grew}, Undecided},
+		{"kept, but never saved", facts{IntoUsed, AtCut}, Undecided},
+	},
+	Output: {
+		{"a module's reply", facts{AfterModule, IgnoresMemory, Scalar}, Violation},
+		{"a time in another zone", facts{VariesZone, SameInstant}, None},
+	},
+	LiveSnapshot: {
+		{"under a lock", facts{PersistMayLock}, Warning},
+		{"without one", nil, Violation},
+	},
+	Failure: {
+		{"an error of Snapshot after generated entries", facts{MayBeInvalid, InSaving, Returned}, Violation},
+		{"a panic there", facts{MayBeInvalid, InSaving}, Warning},
+		{"a loop after generated entries", facts{MayBeInvalid, Hung}, Warning},
+		{"a lock that only Persist releases", facts{MayBeInvalid, InSaving, Hung, AfterDrops}, Violation},
+		{"a panic on purpose", facts{PanicAtNewEntry, Overtaken}, Warning},
+		{"a panic on request", facts{PanicAtNewEntry, FailOnPanics, UnsetField}, Violation},
+		{"an entry that never succeeds", facts{PanicAtNewEntry, RuntimeError}, Warning},
+		{"an overtaken entry", facts{PanicAtNewEntry, RuntimeError, Overtaken}, Violation},
+		{"a nil field of the server in Apply", facts{PanicAtNewEntry, RuntimeError, Overtaken, UnsetField}, Warning},
+		{"that field in Restore", facts{InRestore, UnsetField, FailOnPanics}, Warning},
+		{"made-up members", facts{PanicAtNewEntry, AtConfiguration, FailOnPanics}, Warning},
+		{"any members", facts{PanicAtNewEntry, AtConfiguration, AnyMembers}, Violation},
+		{"a deferred Close", facts{DroppedCloseError, Returned}, Warning},
+	},
+	NoResponse: {
+		{"an exit at a new entry", facts{Crashed, InMethod, MayBeInvalid}, Undecided},
+		{"an exit at a known entry", facts{Crashed, AtKnownEntry}, Violation},
+		{"an exit in Snapshot", facts{Crashed, InSaving}, Violation},
+		{"an exit in Restore", facts{Crashed, InRestore}, Violation},
+		{"an exit in Release", facts{Crashed, InRelease}, Violation},
+		{"a map that Apply writes during Persist", facts{Crashed, DuringPersist}, Violation},
+		{"a deadlock", facts{Hung, InMethod, Deadlock}, Violation},
+		{"a deadlock in a property", facts{Hung, Deadlock}, Undecided},
+		{"a deadlock after a getter", facts{Hung, InMethod, Deadlock, AfterGetters}, Undecided},
+		{"a wait for the server", facts{Hung, InMethod, OnChannel, MayBeInvalid}, Undecided},
+		{"an empty pool", facts{Hung, InMethod, AfterDrops, Blocked, OnChannel}, Violation},
+		{"a Release that tells the server", facts{Hung, InMethod, AfterDrops, Blocked, InRelease}, Undecided},
+		{"a Persist that does", facts{Hung, InMethod, AfterDrops, Blocked, OnChannel, DuringPersist}, Undecided},
+		{"a loop after generated entries", facts{Hung, InMethod, MayBeInvalid}, Violation},
+	},
+	PropertyWrites: {
+		{"a remembered revision", facts{Repeatable, LeavesValues}, Violation},
+		{"the same in a module", facts{Repeatable, WritesAreDiscarded}, None},
+		{"a second call that fails", nil, None},
+		{"a drained heap", facts{Repeatable, WritesState}, None},
+		{"a filled cache", facts{Repeatable, WritesState, LeavesValues}, Undecided},
+		{"a file", facts{Repeatable, WritesUnseen}, Undecided},
+	},
+	Ceiling: {
+		{"an ordinary check", nil, Violation},
+		{"RecoverCluster", facts{Advisory}, Warning},
+	},
+	Unconfirmed: {
+		{"a goroutine's field", facts{IsViolation}, None},
+		{"the same, often", facts{IsViolation, Frequent}, Undecided},
+		{"a reply", facts{IsViolation, Visible}, Undecided},
+		{"a warning", facts{IsWarning, Visible, Frequent}, None},
+	},
+	Denied: {
+		{"a violation", facts{IsViolation}, Undecided},
+		{"a panic", facts{IsWarning, IsFailure}, Undecided},
+		{"a panic for RecoverCluster", facts{IsWarning, IsFailure, Advisory}, None},
+	},
+	Upgrade: {
+		{"lost data", facts{FailOnRollback}, Violation},
+		{"a generated entry", facts{UnusualEntry, ChangedEffect}, Warning},
+		{"another effect", facts{Advisory, ChangedEffect}, Undecided},
+		{"a nil field of the server", facts{UnsetField}, Warning},
+		{"a rollback", facts{InRollback, Advisory}, Warning},
+		{"a rollback on request", facts{InRollback, Advisory, FailOnRollback}, Violation},
+		{"that rollback with a nil field", facts{InRollback, FailOnRollback, UnsetField}, Undecided},
+	},
+}
+
+func TestExamples(t *testing.T) {
+	for subject, all := range examples {
+		for _, e := range all {
+			if got := Classify(observation(subject, e.facts)); got != e.want {
+				t.Errorf("%s: %s: got %v, want %v", subject, e.name, got, e.want)
+			}
+		}
+	}
+}
+
+// A row without an example is untested, or hidden by earlier ones.
+func TestEachRowDecidesAnExample(t *testing.T) {
+	for subject, all := range examples {
+		rows := table[subject]
+		for i := range len(rows) - 1 {
+			others := slices.Delete(slices.Clone(rows), i, i+1)
+			needsRow := func(e example) bool { return firstMatch(others, observation(subject, e.facts)) != e.want }
+			if !slices.ContainsFunc(all, needsRow) {
+				t.Errorf("%s: no example needs %+v", subject, rows[i])
+			}
+		}
+	}
+}
+
+func TestEachSubjectEndsWithADefault(t *testing.T) {
+	for subject, rows := range table {
+		if last := rows[len(rows)-1]; last.when != nil || last.unless != nil {
+			t.Errorf("%s ends with %+v", subject, last)
+		}
+	}
+}
+
+func TestEvidenceIsGatheredOnlyIfItDecides(t *testing.T) {
+	for want, known := range []facts{{TestsRestore}, {TestsRestore, AfterModule}} {
+		calls := 0
+		o := observation(Memory, known)
+		o.Evidence = map[Fact]func() bool{Saved: func() bool {
+			calls++
+			return true
+		}}
+		if got := Classify(o); got != Violation || calls != want {
+			t.Errorf("%v: got %v after %d calls, want a violation after %d", known, got, calls, want)
+		}
+	}
+}
