@@ -5,16 +5,16 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
-var sourceChecks = map[protocol.Source]accept.Check{protocol.Clock: accept.Clock, protocol.Random: accept.Random,
-	protocol.MapOrder: accept.MapOrder, protocol.TimeZone: accept.TimeZone}
-
 // CheckOf returns the check that varies a source.
-func CheckOf(source protocol.Source) accept.Check { return sourceChecks[source] }
+func CheckOf(source protocol.Source) accept.Check { return check.Sources[source].Accept }
 
 // tableName matches the name of a table or a bucket in an area. Unlike a key, it belongs to the name of a finding.
 var tableName = regexp.MustCompile(`\["([^"]*)"\]`)
@@ -23,43 +23,29 @@ var tableName = regexp.MustCompile(`\["([^"]*)"\]`)
 func subjectOf(area string) string { return tableName.ReplaceAllString(area, ".$1") }
 
 // NameOf returns the name by which a directive accepts a difference.
-func NameOf(check accept.Check, d image.Difference) accept.Finding {
-	return accept.In(check, subjectOf(areaOf(d)))
+func NameOf(c accept.Check, d image.Difference) accept.Finding {
+	return accept.In(c, subjectOf(areaOf(d)))
 }
 
 // name returns the name by which a directive accepts f.
 func (f *finding) name() accept.Finding {
 	switch failed := f.failure; {
-	case failed == nil && f.area == answersArea:
-		return accept.In(f.trial.acceptedAs, accept.Replies)
+	case failed == nil && f.area == repliesArea:
+		return accept.In(f.check.Accept, accept.Replies)
 	case failed == nil:
-		return accept.In(f.trial.acceptedAs, subjectOf(f.area))
-	case failed.changed != nil:
-		return accept.In(accept.LiveState, failed.method)
-	case failed.changesEntry:
+		return accept.In(f.check.Accept, subjectOf(f.area))
+	case failed.Is(session.ChangedResult):
+		return accept.In(accept.LiveState, failed.Method)
+	case failed.Is(session.ChangedEntry):
 		return changedEntry
-	case failed.isProperty():
-		return accept.In(accept.Property, failed.method)
+	case failed.IsProperty():
+		return accept.In(accept.Property, failed.Method)
 	case f.isOvertaken:
-		return accept.In(accept.Overtaken, cmp.Or(failed.function, failed.method))
+		return accept.In(accept.Overtaken, cmp.Or(failed.Response.Function, failed.Method))
 	case f.isPanicOfEntry():
-		return accept.In(accept.Panic, cmp.Or(failed.function, failed.method))
+		return accept.In(accept.Panic, cmp.Or(failed.Response.Function, failed.Method))
 	}
-	return accept.In(accept.Failure, f.failure.method)
-}
-
-// causes returns the other checks whose defect in a field also makes that differ in t.
-func (t *trial) causes() []accept.Check {
-	causes := []accept.Check{accept.Repetition, accept.LateWrite}
-	switch t.acceptedAs {
-	case accept.TimeZone: // a time from the clock has the local zone
-		return append(causes, accept.Clock)
-	case accept.Batches: // a batch has one clock, and one stream of random numbers
-		return append(causes, accept.Clock, accept.Random, accept.MapOrder)
-	case accept.Restart:
-		return append(causes, accept.Restore)
-	}
-	return causes
+	return accept.In(accept.Failure, f.failure.Method)
 }
 
 // accepts reports whether the owner has accepted f or its cause. A comparison goes on after such a difference.
@@ -68,16 +54,16 @@ func (l *ledger) accepts(f *finding) bool {
 	isCause := func(c accept.Check) bool {
 		return l.options.Accepted.Accepts(accept.Finding{Check: c, Subject: name.Subject})
 	}
-	if !isCause(name.Check) && (f.failure != nil || !slices.ContainsFunc(f.trial.causes(), isCause)) {
+	if !isCause(name.Check) && (f.failure != nil || !slices.ContainsFunc(policy.Causes(f.check.Accept), isCause)) {
 		return false
 	}
 
 	// A Restore that reads an accepted source differs from the original too.
 	l.update(func() {
 		if f.failure == nil {
-			l.known[f.keyIn(f.trial.name)] = true
+			l.known[f.keyIn(f.check.Name)] = true
 		}
-		l.noteLender(f)
+		l.noteLiveResult(f)
 	})
 	return true
 }

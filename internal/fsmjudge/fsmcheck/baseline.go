@@ -6,19 +6,81 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
-// ownValues are the places in which machines differ before they get an entry, such as a port or the time of the start.
-type ownValues struct {
+// baseline is what a runner has learned of the machine, apart from any finding.
+type baseline struct {
+	// facts describes the first machine, and empty is its state.
+	facts protocol.Machine
+	empty session.State
+	noise noise
+	// appliedLocal names the local fields that entries have changed in any run.
+	appliedLocal []string
+	// survey sums up the machines so far. Its field Files is set once entries have changed a plain file.
+	survey image.Survey
+	// changesMemory is set once entries have changed memory or a database.
+	changesMemory bool
+	// refusal is the error of Snapshot in a new machine. It is nil until that is known, and zero for none.
+	refusal *session.Failure
+	// failsWhenEmpty is set if Snapshot has panicked, crashed or hung there.
+	failsWhenEmpty bool
+	// hasKeptState is set once a machine has had data after a restart, before any entry.
+	hasKeptState bool
+}
+
+func (b *baseline) hasProperties() bool { return len(b.facts.Invariants)+len(b.facts.AtRest) > 0 }
+
+// hasUnreadState reports whether the entries may have changed something that no image holds.
+func (b *baseline) hasUnreadState() bool {
+	return b.survey.Files || b.survey.Store || !b.changesMemory
+}
+
+// savesMemory reports whether snapshots may hold memory, whose encoding can differ although its image does not.
+func (b *baseline) savesMemory() bool {
+	return b.changesMemory || !b.survey.Files && !b.survey.Store
+}
+
+// noteState adds a state that was read.
+func (b *baseline) noteState(state session.State) {
+	b.survey.Files = b.survey.Files || state.ChangedFiles
+	for _, survey := range state.Surveys {
+		mergeSurvey(&b.survey, survey)
+	}
+
+	// Restore does not count, since it has to reset what a property remembers.
+	if state.OnlyApplied && b.empty.Image != nil {
+		b.appliedLocal = ordered.Add(b.appliedLocal, changedLocal(b.empty, state)...)
+	}
+}
+
+func mergeSurvey(into *image.Survey, s image.Survey) {
+	into.Skipped = ordered.Add(into.Skipped, s.Skipped...)
+	into.Read = ordered.Add(into.Read, s.Read...)
+	into.Layouts = ordered.Add(into.Layouts, s.Layouts...)
+	into.Marked = ordered.Add(into.Marked, s.Marked...)
+	into.Database = into.Database || s.Database
+	into.Store = into.Store || s.Store
+	into.Files = into.Files || s.Files
+	into.SQL = into.SQL || s.SQL
+}
+
+// hasOwnClock is check.Context.HasOwnClock.
+func hasOwnClock(s *image.Survey) bool { return s.SQL || s.Store }
+
+// noise has the places in which machines differ before they get an entry, such as a port or the time of the start.
+type noise struct {
 	paths []string
 	// kinds has the collections whose keys differ, and the fields that differ in many elements.
 	kinds []string
 }
 
 // learn adds the places in which two images differ. A collection whose keys differ is added whole.
-func (o *ownValues) learn(a, b *image.Image) {
+func (o *noise) learn(a, b *image.Image) {
 	if a == nil || b == nil {
 		return
 	}
@@ -28,17 +90,17 @@ func (o *ownValues) learn(a, b *image.Image) {
 		counts[d.Kind]++
 		hasOtherKeys := d.Before == nil || d.After == nil
 		if !hasOtherKeys {
-			o.paths = appendNew(o.paths, d.Path)
+			o.paths = ordered.Add(o.paths, d.Path)
 		}
 
 		// A full list may lack further places, such as the sixth shard.
 		if !d.Stored && (hasOtherKeys || counts[d.Kind] == image.MaxOfKind) {
-			o.kinds = appendNew(o.kinds, d.Kind)
+			o.kinds = ordered.Add(o.kinds, d.Kind)
 		}
 	}
 }
 
-func (o *ownValues) has(d image.Difference) bool {
+func (o *noise) has(d image.Difference) bool {
 	return slices.Contains(o.paths, d.Path) || slices.Contains(o.kinds, d.Kind)
 }
 
@@ -48,26 +110,22 @@ const idleTime = 60 * time.Millisecond
 // learnBaseline creates the first machines. It finds out what differs between two new ones, and whether they can share
 // a process.
 func (rn *runner) learnBaseline() error {
-	h := rn.newHost()
-	rn.begin(settings{})
-	rn.machine(h)
-	rn.facts = rn.current.facts
-	h.close()
-	rn.stopProcess()
+	rn.facts = rn.execute(settings{}, session.Open{}).Machine
+	rn.host.Stop()
 
-	first := rn.play(script{}, side{})
-	second := rn.play(script{}, side{})
-	rn.empty, rn.emptyLocal = first.end, first.lastLocal()
+	first := rn.play(script{}, check.Uninterrupted)
+	second := rn.play(script{}, check.Uninterrupted)
+	rn.empty = first.lastState()
 	rn.inNewProcesses(func() {
-		rn.own.learn(first.end, rn.play(script{}, side{}).end)
-		rn.own.learn(first.end, rn.play(script{}, side{variant: variant{settle: idleTime}}).end)
+		rn.noise.learn(first.End, rn.play(script{}, check.Uninterrupted).End)
+		rn.noise.learn(first.End, rn.play(script{}, check.Settled(idleTime)).End)
 		if hasOwnClock(&rn.survey) { // a table of migrations may have their times
-			rn.own.learn(first.end, rn.play(script{}, laterTrial.otherSide()).end)
+			rn.noise.learn(first.End, rn.play(script{}, check.Later.Other).End)
 		}
 	})
-	if l := rn.lost.Load(); l != nil && l.needsNewProcesses {
+	if l := rn.abandoned; l.is(sharedProcessCrashed) {
 		rn.isolate("a process with several has crashed")
-		rn.lost.Store(nil)
+		rn.abandoned = nil
 		return rn.learnBaseline()
 	} else if l != nil {
 		return cmp.Or(l.err, errors.New(l.reason))
@@ -75,11 +133,12 @@ func (rn *runner) learnBaseline() error {
 	rn.isolateUnlessNew(second)
 
 	// Real replicas start at other times, and with other random numbers.
-	for _, source := range sourcesOf(first.sites[inConstructor]) {
+	for _, source := range sourcesOf(first.Sites[session.InConstructor]) {
 		for variant := 1; variant <= source.Variants(); variant++ {
-			how := settings{phase: inConstructor, variation: protocol.Variation{Source: source, Variant: variant}}
-			rn.own.learn(first.end, rn.play(script{}, side{settings: how}).end)
-			rn.forgetLoss() // a certificate may have expired at that time, or the like
+			how := session.Environment{Phase: session.InConstructor,
+				Variation: protocol.Variation{Source: source, Variant: variant}}
+			rn.noise.learn(first.End, rn.play(script{}, check.Uninterrupted.In(how)).End)
+			rn.resume() // a certificate may have expired at that time, or the like
 		}
 	}
 	return nil
@@ -87,24 +146,29 @@ func (rn *runner) learnBaseline() error {
 
 // isolateUnlessNew gives each machine its own process unless the new machine of a run is like the first.
 func (rn *runner) isolateUnlessNew(run *result) {
-	isForeign := func(d image.Difference) bool { return !rn.own.has(d) }
-	if run.end != nil && slices.ContainsFunc(image.Distinct(rn.empty, run.end), isForeign) {
+	isForeign := func(d image.Difference) bool { return !rn.noise.has(d) }
+	if run.End != nil && slices.ContainsFunc(image.Distinct(rn.empty.Image, run.End), isForeign) {
 		rn.isolate("a second one does not start like the first")
 	}
 }
 
-// checkSharing looks for state that earlier machines have left in the process. It would hide what a snapshot loses.
-func (rn *runner) checkSharing() {
-	rn.isolateUnlessNew(rn.play(script{}, side{}))
+// findsSharing looks, now and then, for state that earlier machines have left in the process. It would hide what a
+// snapshot loses. It reports whether it has therefore isolated the machines.
+func (rn *runner) findsSharing() bool {
+	if rn.isolated || rn.logs > check.FirstLogs && rn.logs%10 != 0 {
+		return false
+	}
+	rn.isolateUnlessNew(rn.play(script{}, check.Uninterrupted))
 	if rn.isolated || !rn.hasUnreadState() {
-		return
+		return rn.isolated
 	}
 
 	used := rn.emptySnapshot()
-	rn.stopProcess()
-	if fresh := rn.emptySnapshot(); len(used.finalSnapshot) != len(fresh.finalSnapshot) && !rn.isOverdue() {
+	rn.host.Stop()
+	if fresh := rn.emptySnapshot(); len(used.Final) != len(fresh.Final) && !rn.isAbandoned() {
 		rn.isolate("a second one does not start like the first")
 	}
+	return rn.isolated
 }
 
 // noteChanges records whether the entries of a run have changed anything that the judge reads.
@@ -113,57 +177,84 @@ func (rn *runner) noteChanges(run *result) {
 		return
 	}
 
-	for _, state := range []*image.Image{cmp.Or(run.cut, run.end), run.end} {
-		for _, d := range image.Distinct(rn.empty, state) {
+	for _, state := range []*image.Image{cmp.Or(run.Cut, run.End), run.End} {
+		for _, d := range image.Distinct(rn.empty.Image, state) {
 			// A machine in files may still count its entries in memory.
-			rn.changesMemory = rn.changesMemory || !rn.own.has(d) && !d.Scalar
-			if !rn.own.has(d) {
+			rn.changesMemory = rn.changesMemory || !rn.noise.has(d) && !d.Scalar
+			if !rn.noise.has(d) {
 				rn.ledger.noteChange()
 			}
 		}
 	}
-	if rn.ledger.hasChange() || run.saved() == nil {
+	if rn.ledger.hasChange() || run.Final == nil {
 		return
 	}
 
 	// A header may differ in each snapshot, but hardly in its length.
 	a, b := rn.emptySnapshot(), rn.emptySnapshot()
-	isLonger := len(run.finalSnapshot) > len(a.finalSnapshot)+lengthSlack
-	differs := isLonger || sameContents(a, b) && !sameContents(a, run.outcome)
+	isLonger := len(run.Final) > len(a.Final)+lengthSlack
+	differs := isLonger || sameContents(a, b) && !sameContents(a, run)
 	isNoLongerRefused := a.failure != nil
-	if isNoLongerRefused || a.finalSnapshot != nil && differs {
+	if isNoLongerRefused || a.Final != nil && differs {
 		rn.ledger.noteChange()
 	}
 }
 
-// emptySnapshot takes a snapshot of a new machine. Raft never does, so a failure is no finding. After a hang or a
-// crash, it does not try again.
-func (rn *runner) emptySnapshot() *outcome {
-	if rn.unusableEmpty != nil || rn.isOverdue() {
-		return cmp.Or(rn.unusableEmpty, &outcome{})
+// emptySnapshot takes a snapshot of a new machine, for comparison. A failure is no finding. After a hang or a crash, it
+// does not try again.
+func (rn *runner) emptySnapshot() *result {
+	if rn.failsWhenEmpty || rn.isAbandoned() {
+		return &result{}
 	}
-	rn.begin(settings{})
-	h := rn.newHost()
-	r := rn.replica(h, variant{}, 0)
-	saved := r.save()
-	h.close()
+	run := rn.execute(settings{}, session.Open{}, session.FinalSnapshot{})
+	if rn.resume() || run.failure != nil && !run.failure.HasReturned() {
+		rn.failsWhenEmpty = true
+		return &result{}
+	}
+	return run
+}
 
-	if f := r.outcome.failure; rn.forgetLoss() || f != nil && !f.isError() {
-		rn.unusableEmpty = &outcome{}
-		return rn.unusableEmpty
-	} else if f == nil {
-		r.outcome.finalSnapshot = saved
+// excuseEmptyState removes an error of Snapshot from a run if a new machine returns the same one. That says that there
+// is nothing to save, and raft tries again later.
+func (rn *runner) excuseEmptyState(run *result) *result {
+	if f := run.failure; f != nil && f.Op == protocol.Snapshot && f.HasReturned() && rn.isRefusalOfEmpty(f) {
+		run.failure = nil
+		rn.ledger.caveat("Snapshot returned an error in some states, as it does in a new machine")
 	}
-	return r.outcome
+	return run
 }
 
 // isRefusalOfEmpty reports whether a failure of Snapshot is the error that it returns in a new machine.
-func (rn *runner) isRefusalOfEmpty(f *failure) bool {
-	if rn.isOverdue() {
+func (rn *runner) isRefusalOfEmpty(f *session.Failure) bool {
+	if rn.isAbandoned() {
 		return false
 	}
 	if rn.refusal == nil {
-		rn.refusal = cmp.Or(rn.emptySnapshot().failure, &failure{})
+		rn.refusal = cmp.Or(rn.emptySnapshot().failure, &session.Failure{})
 	}
-	return f.text == rn.refusal.text && f.text != errNilSnapshot.Error()
+	return f.Text == rn.refusal.Text && !f.Is(session.NilSnapshot)
+}
+
+// skipsRestore returns check.Context.SkipsRestore. A server may set NoSnapshotRestoreOnStart only when it trusts its
+// disk, and start empty otherwise. That errs towards a pass if it always does both, so the verdict says so.
+func (rn *runner) skipsRestore(s script) bool {
+	if rn.facts.HasFolder && rn.program.SkipsRestoreOnStart && !rn.hasKeptState {
+		rn.hasKeptState = rn.restartsWithData(s)
+	}
+	return rn.hasKeptState
+}
+
+// restartsWithData reports whether a machine that has applied a script has data after a restart, before any entry.
+func (rn *runner) restartsWithData(s script) bool {
+	ops := slices.Concat(check.Ops{session.Open{}}, s.Apply(0, len(s.Entries)), check.Ops{session.Restart{}})
+	state := rn.execute(settings{}, append(ops, session.CaptureEnd)...).End
+	isData := func(d image.Difference) bool { return !rn.noise.has(d) && !d.Scalar }
+	hasData := state != nil && slices.ContainsFunc(image.Distinct(rn.empty.Image, state), isData)
+	if hasData || !rn.hasUnreadState() {
+		return hasData
+	}
+
+	empty := rn.emptySnapshot().Final
+	return empty != nil &&
+		len(rn.execute(settings{}, append(ops, session.FinalSnapshot{})...).Final) > len(empty)+lengthSlack
 }

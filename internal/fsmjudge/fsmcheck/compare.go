@@ -7,108 +7,146 @@ import (
 	"strings"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
-// details are the parts of a finding that fsmtest's lacks.
-type details struct {
-	trial *trial
-	class class
-	// area names the place without keys: a field, a table, the replies, or the method that has failed.
-	area string
-	// base and other are the two runs.
-	base, other *result
-	// denied is an action that the sandbox has denied in a further run that the finding rests on.
-	denied string
-	// isOvertaken is set for a panic at an entry that would have succeeded after the first succeedsAfter entries.
-	isOvertaken   bool
-	succeedsAfter int
-	// beside has the other findings of the class in those runs, and areas the places of the findings of any class.
-	beside []*finding
-	areas  []string
-}
-
-// class says what becomes of a finding.
-type class int
-
-const (
-	violation class = iota
-	// lone is a number, a flag or a time that only memory shows. All of them become one violation at the end.
-	lone
-	warning
-	// lostVariable is a package variable that Restore does not bring back. It may be state or a metric.
-	lostVariable
-)
-
-// answersArea and bytesArea cannot be the names of fields.
-const answersArea, bytesArea = "its replies", "its next snapshot"
-
-// compare returns the findings of a trial, with one for each area. It leaves out the consequences of a violation: the
+// compare returns the findings of a check, with one for each area. It leaves out the consequences of a violation: the
 // first of these that differs decides: the state at the snapshot, a reply, the final state, and what snapshots restore.
-func (rn *runner) compare(t *trial, s script, base, other *result) (found []*finding) {
-	c := &comparison{runner: rn, template: finding{check: t.check, script: s,
-		details: details{trial: t, base: base, other: other}}}
-
+func (j *judge) compare(ck *check.Check, s script, base, other *result) []*finding {
+	c := &comparison{judge: j, check: ck, script: s, base: base, other: other}
 	switch {
-	case rn.isOverdue():
-		return nil
-	case t.isSingle && t.snapshots && (base.failure == nil || !base.failure.isProperty()):
-		return nil // the trial that compares this side reports other failures
-	case t == lendingTrial && (base.failure == nil || base.failure.changed == nil):
-		return nil // a getter's panic may have broken the machine
-	case t.isSingle && base.failure != nil:
-		c.addFailure(base.failure)
-	case t.isSingle, !base.isComplete():
-		return nil
-	case other.failure != nil && t.otherSettings.dropsSnapshots && rn.waitsForServer(s, other.failure):
-		rn.lose(&loss{reason: other.failure.hangText()})
+	case j.isAbandoned():
+	case other == nil && base.failure != nil:
+		c.addFailure(base.failure, "")
+	case other == nil, !base.isComplete():
+	case other.failure.WaitsOnChannel() && other.dropsSnapshots() && c.waitsForServer():
+		j.abandon(&abandonment{reason: endText(other.failure)})
 	case other.failure != nil && (base.failure == nil || !other.isComplete()): // else no last snapshot works
-		c.addFailure(other.failure)
+		c.addFailure(other.failure, "")
 	case other.isComplete():
 		c.compareRuns()
 	}
-
-	if rn.isOverdue() {
+	if j.isAbandoned() {
 		return nil
 	}
+
+	var violated []string
 	for _, f := range c.found {
-		if t.note {
-			f.class = warning
+		f.severity = min(f.severity, c.classify(policy.Ceiling, policy.Facts{}, nil))
+		if isViolation(f) {
+			violated = append(violated, f.area)
 		}
 	}
 
 	// A field that only warns in memory is part of the violation that a snapshot has shown in it.
-	violations := slices.DeleteFunc(slices.Clone(c.found), func(f *finding) bool { return !isViolation(f) })
 	return slices.DeleteFunc(c.found, func(f *finding) bool {
-		return f.class == warning && slices.ContainsFunc(violations, func(v *finding) bool { return v.area == f.area })
+		return f.severity == policy.Warning && slices.Contains(violated, f.area)
 	})
 }
 
-// comparison collects the findings of two runs.
+// comparison collects the findings of the two runs of a check.
 type comparison struct {
-	*runner
-	template finding
-	found    []*finding
+	*judge
+	check       *check.Check
+	script      script
+	base, other *result
+
+	found []*finding
 	// memoryDiffers is set for any difference in memory, also one that does not count.
 	memoryDiffers bool
-	// restorals has the runs of isSaved.
-	restorals []restoral
+	// roundTrips has the runs of isSaved.
+	roundTrips []roundTrip
+}
+
+type evidence = map[policy.Fact]func() bool
+
+// classify adds the facts about the search and the check to those of an observation, and asks the policy.
+func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly evidence) policy.Severity {
+	facts[policy.AfterModule] = c.ledger.options.Supplements
+	facts[policy.FailOnPanics] = c.ledger.options.FailOnPanics
+	facts[policy.PersistMayLock] = c.program.PersistMayLock
+	for _, trait := range c.check.Traits {
+		facts[trait] = true
+	}
+	return policy.Classify(policy.Observation{Subject: subject, Facts: facts, Evidence: costly})
+}
+
+func (c *comparison) newFinding(area string) *finding {
+	return &finding{check: c.check, script: c.script, base: c.base, other: c.other, area: area}
+}
+
+// addFailure adds the finding for a failure. denied is finding.denied.
+func (c *comparison) addFailure(failed *session.Failure, denied string) {
+	if c.check.Reports != nil && !c.check.Reports(failed) {
+		return
+	}
+	f := c.newFinding(failed.Method)
+	f.failure = failed
+	f.denied = denied
+	if failed.Is(session.Panic) {
+		f.area += " at " + failed.Response.Stack
+	}
+
+	facts := c.failureFacts(cmp.Or(c.other, c.base), failed)
+	facts[policy.PanicAtNewEntry] = f.isPanicOfEntry()
+	facts[policy.AtConfiguration] = failed.IsAtEntry() && c.script.Entries[failed.At].IsConfiguration()
+	f.severity = c.classify(policy.Failure, facts, evidence{
+		policy.AnyMembers: func() bool { return c.panicsWithoutMembers(f) },
+		policy.Overtaken: func() bool {
+			f.succeedsAfter, f.isOvertaken = c.earlierSuccess(f)
+			return f.isOvertaken
+		},
+	})
+
+	if facts[policy.UnsetField] && !isViolation(f) {
+		c.ledger.caveat(metadata.UnsetCaveat(c.program.UnsetField(&failed.Response)))
+	}
+	if f.severity != policy.None && !c.ledger.accepts(f) {
+		c.found = append(c.found, f)
+	}
+}
+
+// add adds a difference to the finding for its area, and returns that.
+func (c *comparison) add(subject policy.Subject, at where, area string, d image.Difference) *finding {
+	f := c.newFinding(area)
+	f.where = at
+	f.severity = c.classify(subject, policy.Facts{
+		policy.AtCut:  at == inMemory,
+		policy.Stored: d.Stored,
+		policy.Scalar: d.Scalar,
+	}, evidence{
+		policy.Grew:        func() bool { return hasGrown(d) },
+		policy.SameInstant: func() bool { return IsOneInstant(d) },
+		policy.Saved:       func() bool { return c.isSaved(d) },
+	})
+
+	if i := slices.IndexFunc(c.found, f.sameKind); i >= 0 {
+		f = c.found[i]
+	} else if f.severity != policy.None && !c.ledger.accepts(f) {
+		c.found = append(c.found, f)
+	}
+	if f.where == at {
+		f.differences = append(f.differences, d)
+	}
+	return f
 }
 
 func (c *comparison) compareRuns() {
-	t, base, other := c.template.trial, c.template.base, c.template.other
 	stages := []func(){
-		func() { c.compareMemory(inMemory, base.cut, other.cut) },
-		c.compareAnswers,
-		func() { c.compareMemory(inFinalMemory, base.end, other.end) },
+		func() { c.compareMemory(inMemory, c.base.Cut, c.other.Cut) },
+		c.compareReplies,
+		func() { c.compareMemory(inFinalMemory, c.base.End, c.other.End) },
 		c.compareSnapshots,
 	}
-	if t.reapplies {
+	if c.check.Reapplies {
 		stages = stages[2:]
 	}
-	if t == meanwhileTrial {
+	if c.check == check.ConcurrentPersist {
 		stages = append(stages, c.compareLiveSnapshot)
 	}
 
@@ -119,59 +157,52 @@ func (c *comparison) compareRuns() {
 	}
 }
 
-func isViolation(f *finding) bool { return f.class == violation }
-
-// addFailure adds the finding for a failure, and returns it.
-func (c *comparison) addFailure(failed *failure) *finding {
-	f := c.template
-	f.failure, f.area = failed, failed.method
-	if failed.isPanic() {
-		f.area += " at " + failed.stack
+func (c *comparison) compareMemory(at where, a, b *image.Image) {
+	for _, d := range image.Distinct(a, b) {
+		c.memoryDiffers = true
+		switch {
+		case c.noise.has(d):
+		case variableOf(d) != "":
+			c.add(policy.Variable, at, areaOf(d), d)
+		default:
+			c.add(policy.Memory, at, areaOf(d), d)
+		}
 	}
-
-	// Generated entries may have broken a rule that the server keeps, and on which a loop or Snapshot relies.
-	isSaving := failed.method == "Snapshot" || failed.method == "Persist"
-	mayFollow := isSaving && !failed.isError()
-	if failed.hasHung {
-		mayFollow = !f.trial.otherSettings.dropsSnapshots
-	}
-	switch {
-	case failed.unsetField != "" && !(f.isPanicOfEntry() && c.ledger.options.FailOnPanics):
-		f.class = warning
-		c.ledger.caveat(metadata.UnsetCaveat(failed.unsetField))
-	case f.isPanicOfEntry():
-		c.classifyPanic(&f)
-	case f.base.mayBeInvalid && mayFollow, failed.method == closeMethod:
-		f.class = warning
-	}
-
-	if !c.ledger.accepts(&f) {
-		c.found = append(c.found, &f)
-	}
-	return &f
 }
 
-// add adds a difference to the finding for its area, and returns that.
-func (c *comparison) add(at where, kind class, area string, d image.Difference) *finding {
-	if c.template.trial == leaderZoneTrial && IsOneInstant(d) { // storing the time is the right thing to do
-		return &finding{}
-	}
-
-	i := slices.IndexFunc(c.found, func(f *finding) bool { return f.area == area && f.class == kind })
-	if i < 0 {
-		f := c.template
-		f.where, f.class, f.area = at, kind, area
-		if c.ledger.accepts(&f) {
-			return &f
+// compareReplies finds the first command whose replies differ. No client waits for a change of members.
+func (c *comparison) compareReplies() {
+	for i, e := range c.script.Entries {
+		a, b := c.base.Replies[i].Value, c.other.Replies[i].Value
+		if e.IsConfiguration() || a == nil || b == nil {
+			continue
 		}
-		i, c.found = len(c.found), append(c.found, &f)
-	}
 
-	f := c.found[i]
-	if f.where == at {
-		f.differences = append(f.differences, d)
+		differences := image.Distinct(a, b)
+		for _, d := range differences {
+			c.add(policy.Output, inReplies, repliesArea, d).reply = i
+		}
+		if len(differences) > 0 {
+			return
+		}
 	}
-	return f
+}
+
+// compareLiveSnapshot finds a snapshot that holds later entries, although applying them again has done no harm.
+func (c *comparison) compareLiveSnapshot() {
+	for _, d := range slices.DeleteFunc(image.Distinct(c.base.Cut, c.other.Cut), c.noise.has) {
+		c.add(policy.LiveSnapshot, inMemory, areaOf(d), d)
+	}
+}
+
+// hasGrown is policy.Grew.
+func hasGrown(d image.Difference) bool {
+	if d.Before == nil || d.After == nil || d.Keyed {
+		return false
+	}
+	before, errBefore := strconv.ParseFloat(d.Before.Text, 64)
+	after, errAfter := strconv.ParseFloat(d.After.Text, 64)
+	return errBefore == nil && errAfter == nil && after > before
 }
 
 // IsOneInstant reports whether a difference is only in the zone of a time.
@@ -198,96 +229,7 @@ func PathText(path string) string {
 	return cmp.Or(strings.TrimPrefix(path, "."), "the state")
 }
 
-func (c *comparison) compareMemory(at where, a, b *image.Image) {
-	t := c.template.trial
-	for _, d := range image.Distinct(a, b) {
-		c.memoryDiffers = true
-		if t.memory == memoryIsIgnored || c.own.has(d) {
-			continue
-		}
-
-		kind := violation
-		switch _, _, isVariable := protocol.CutVariable(d.Path); {
-		case isVariable:
-			kind = c.classOfVariable(at, d)
-		case t.memory == memoryWarnsUnlessSaved:
-			if !c.isSaved(d) {
-				kind = warning
-			}
-		case t.memory == memoryWarns && !d.Stored:
-			kind = warning
-		case c.ledger.options.Supplements && !(t.restores && c.isSaved(d)):
-			kind = warning
-		case d.Scalar && !c.ledger.options.Supplements:
-			kind = lone
-		}
-		c.add(at, kind, areaOf(d), d)
-	}
-}
-
-// classOfVariable judges a difference in a package variable. A variable is state only if Restore brings it back, which
-// compareSnapshots finds out. Any other may be a metric.
-func (c *comparison) classOfVariable(at where, d image.Difference) class {
-	switch t := c.template.trial; {
-	case t == restoreTrial:
-		return lostVariable
-	case t != overwriteTrial || at != inMemory:
-		return warning
-	}
-
-	// A metric grows if Restore stores entries by the code that counts them. That errs towards an undecided search for
-	// a sum that Restore does not reset.
-	if d.Before != nil && d.After != nil && !d.Keyed {
-		before, errBefore := strconv.ParseFloat(d.Before.Text, 64)
-		after, errAfter := strconv.ParseFloat(d.After.Text, 64)
-		if errBefore == nil && errAfter == nil && after > before {
-			return lostVariable
-		}
-	}
-
-	// The lagging instance has kept something. That is a violation if a new instance gets the variable back.
-	original := c.play(c.template.script, side{})
-	isLost := func(lost image.Difference) bool { return variableOf(lost) == variableOf(d) }
-	if !original.isComplete() || slices.ContainsFunc(image.Distinct(original.cut, c.template.base.cut), isLost) {
-		return lostVariable
-	}
-	return violation
-}
-
 func variableOf(d image.Difference) string {
 	name, _, _ := protocol.CutVariable(d.Path)
 	return name
-}
-
-// compareAnswers finds the first command whose replies differ. No client waits for a change of members.
-func (c *comparison) compareAnswers() {
-	base, other := c.template.base, c.template.other
-	for i, e := range c.template.script.entries {
-		if e.membership || base.answers[i] == nil || other.answers[i] == nil {
-			continue
-		}
-
-		differences := image.Distinct(base.answers[i], other.answers[i])
-		for _, d := range differences {
-			c.add(inAnswers, violation, answersArea, d).entry = i
-		}
-		if len(differences) > 0 {
-			return
-		}
-	}
-}
-
-// compareLiveSnapshot finds a snapshot that holds later entries, although applying them again has done no harm. Without
-// a lock, reading them was a data race.
-func (c *comparison) compareLiveSnapshot() {
-	kind := violation
-	if c.program.PersistMayLock {
-		kind = warning
-	}
-
-	for _, d := range image.Distinct(c.template.base.cut, c.template.other.cut) {
-		if !c.own.has(d) {
-			c.add(inMemory, kind, areaOf(d), d)
-		}
-	}
 }

@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 const (
@@ -13,73 +17,82 @@ const (
 	shrinkTime, briefShrinkTime = 30 * time.Second, 2 * time.Second
 )
 
-// examine runs a trial, and reports its new findings. base is a run of the trial's base side, or nil.
-func (rn *runner) examine(t *trial, s script, base *result) {
-	if base == nil {
-		base = rn.play(s, t.baseSide())
-	}
-	var other *result
-	if !t.isSingle {
-		other = rn.play(s, t.otherSide())
-	}
-	rn.pursueAll(rn.compare(t, s, base, other))
-}
-
-func (rn *runner) pursueAll(findings []*finding) {
+func (j *judge) reportAll(findings []*finding) {
 	// The last finding may have included this one.
-	isOpen := func(f *finding) bool { return !rn.isDone() && len(rn.ledger.unknown([]*finding{f})) > 0 }
+	isOpen := func(f *finding) bool { return !j.isDone() && len(j.ledger.unknown([]*finding{f})) > 0 }
 	for _, f := range findings {
-		if isOpen(f) && rn.ledger.hasGenerated(f.script) {
-			rn.examineRecorded(f)
+		if isOpen(f) && j.ledger.hasGenerated(f.script) {
+			j.examineRecorded(f)
 		}
 		if isOpen(f) {
-			rn.pursue(f)
+			j.report(f)
 		}
 	}
 }
 
-// examineRecorded runs the trial of f without the generated entries, which a finding must not seem to need.
-func (rn *runner) examineRecorded(f *finding) {
-	if s := rn.ledger.withoutGenerated(f.script); s.commands() > 0 && f.trial.fits(s) {
-		rn.examine(f.trial, s, nil)
-		rn.forgetLoss() // an entry may have needed the others
+// examineRecorded runs the check of f without the generated entries, which a finding must not seem to need.
+func (j *judge) examineRecorded(f *finding) {
+	if s := j.ledger.withoutGenerated(f.script); s.Commands() > 0 && f.check.Fits(s) {
+		j.examine(f.check, s, nil)
+		j.resume() // an entry may have needed the others
 	}
 }
 
-// pursue confirms a finding, shrinks it, and enters it into the ledger.
-func (rn *runner) pursue(f *finding) {
-	if f.failure != nil && f.failure.hasHung {
-		rn.pursueHang(f)
-	} else if shrunk := rn.confirmAndShrink(f); shrunk != nil {
-		rn.ledger.add(shrunk, rn.describe(shrunk))
+// report confirms a finding, shrinks it, and enters it into the ledger.
+func (j *judge) report(f *finding) {
+	if f.failure.Is(session.Hang) {
+		j.reportHang(f)
+	} else if shrunk := j.confirmAndShrink(f); shrunk != nil {
+		j.ledger.add(shrunk, narrator{j.runner}.describe(shrunk))
+	}
+}
+
+// reportHang is like report. Each full wait takes many seconds, so only the shortest log gets one.
+func (j *judge) reportHang(f *finding) {
+	var shrunk *finding
+	j.whileWaiting(untilBlocked, func() { shrunk = j.confirmAndShrink(f) })
+	if shrunk == nil {
+		return
+	}
+
+	again := shrunk
+	if f.severity == policy.Violation {
+		j.whileWaiting(untilLimit, func() { again = j.repeat(shrunk, shrunk.script) })
+	}
+	switch {
+	case j.isAbandoned():
+	case again == nil: // a timer has ended the wait, so no other hang is certain either
+		j.waiting = untilLimit
+	default:
+		j.ledger.add(shrunk, narrator{j.runner}.describe(shrunk))
 	}
 }
 
 // confirmAndShrink returns the shortest form of a finding, or nil if it does not count. The ledger then has the reason.
-func (rn *runner) confirmAndShrink(f *finding) *finding {
-	defer func(before *finding) { rn.repeated = before }(rn.repeated)
-	rn.repeated = f
+func (j *judge) confirmAndShrink(f *finding) *finding {
+	defer func(before *finding) { j.repeated = before }(j.repeated)
+	j.repeated = f
 
-	confirmed := rn.confirm(f)
+	confirmed := j.confirm(f)
 	switch {
-	case rn.isOverdue():
+	case j.isAbandoned():
 		return nil
 	case confirmed == nil:
-		rn.explainUnconfirmed(f)
+		j.explainUnconfirmed(f)
 		return nil
 	case confirmed.denial() != "":
-		rn.ledger.addDenied(confirmed, rn.headline(confirmed))
+		j.ledger.addDenied(confirmed, narrator{j.runner}.headline(confirmed))
 		return nil
 	}
 
 	limit := briefShrinkTime
-	if f.class == violation {
+	if f.severity == policy.Violation {
 		limit = shrinkTime
-	} else if f.class == lone && rn.ledger.hasLone() { // only the first has its story told
+	} else if f.severity == policy.Deferred && j.ledger.hasDeferred() { // only the first has its story told
 		limit = 0
 	}
-	shrunk := rn.shrinkWithin(confirmed, limit)
-	shrunk.beside = rn.ledger.unknown(shrunk.beside)
+	shrunk := j.shrinkWithin(confirmed, limit)
+	shrunk.related = j.ledger.unknown(shrunk.related)
 	return shrunk
 }
 
@@ -89,29 +102,29 @@ func (f *finding) denial() (action string) {
 	action = f.denied
 	for _, run := range []*result{f.base, f.other} {
 		if run != nil && f.failure != nil {
-			action = cmp.Or(action, run.deniedEver)
+			action = cmp.Or(action, run.DeniedEver)
 		} else if run != nil {
-			action = cmp.Or(action, run.denied)
+			action = cmp.Or(action, run.Denied)
 		}
 	}
 	return action
 }
 
 // confirm returns f as it appears again with each machine in a new process, or nil.
-func (rn *runner) confirm(f *finding) (confirmed *finding) {
-	rn.inNewProcesses(func() { confirmed = rn.recur(f) })
+func (j *judge) confirm(f *finding) (confirmed *finding) {
+	j.inNewProcesses(func() { confirmed = j.recur(f) })
 	return confirmed
 }
 
 // recur returns f as it last appeared, if it does so often enough.
-func (rn *runner) recur(f *finding) *finding {
+func (j *judge) recur(f *finding) *finding {
 	seen := 0
-	for range (recurrences + 1) * rn.tries(f.check) {
-		if next := rn.repeat(f, f.script); next != nil {
+	for range (recurrences + 1) * (1 + f.check.Retries) {
+		if next := j.repeat(f, f.script); next != nil {
 			f = next
 			seen++
 		}
-		if seen == recurrences || rn.isOverdue() {
+		if seen == recurrences || j.isAbandoned() {
 			break
 		}
 	}
@@ -119,9 +132,9 @@ func (rn *runner) recur(f *finding) *finding {
 		return nil
 	}
 
-	// What differs between any two machines is not the fault of this trial's variation.
-	if t := f.trial; f.failure == nil && t.name != repeatCheck.name {
-		alike := rn.compare(againTrial, f.script, f.base, rn.play(f.script, t.baseSide()))
+	// What differs between any two machines is not the fault of this check's variation.
+	if c := f.check; f.failure == nil && c.Name != check.Again.Name {
+		alike := j.compare(check.Again, f.script, f.base, j.play(f.script, c.Base))
 		if slices.ContainsFunc(alike, func(other *finding) bool { return other.area == f.area }) {
 			return nil
 		}
@@ -129,80 +142,83 @@ func (rn *runner) recur(f *finding) *finding {
 	return f
 }
 
-// repeat runs the trial of f on a script, and returns the finding that is like f, or nil.
-func (rn *runner) repeat(f *finding, s script) *finding {
-	s.other = s.lagging()
-	t := f.trial
-	if !t.fits(s) || s.commands() == 0 { // a replay needs a command
+// repeat runs the check of f on a script, and returns the finding that is like f, or nil.
+func (j *judge) repeat(f *finding, s script) *finding {
+	c := f.check
+	if !c.Fits(s) || s.Commands() == 0 { // a replay needs a command
 		return nil
 	}
-	if t.name == skippedRestoreName && !rn.restartsWithData(s) { // or a replay would not get to this trial
+	if c.Name == check.RestartWithoutRestore.Name && !j.restartsWithData(s) { // or a replay would skip the check
 		return nil
 	}
 
-	base := rn.play(s, t.baseSide())
-	var other *result
-	if !t.isSingle {
-		other = rn.play(s, t.otherSide())
-	}
-
-	all := rn.compare(t, s, base, other)
+	all := j.findings(c, s, nil)
 	i := slices.IndexFunc(all, f.sameKind)
 	if i < 0 {
 		return nil
 	}
 	next := all[i]
-	next.check = f.check
 	for _, g := range all {
 		next.areas = append(next.areas, g.area)
 	}
-	next.beside = slices.DeleteFunc(all, func(g *finding) bool { return g == next || g.class != next.class })
+	next.related = slices.DeleteFunc(all, func(g *finding) bool { return g == next || g.severity != next.severity })
 	return next
 }
 
-// lagging returns the entries that remain of those that the lagging instance has applied, up to the snapshot.
-func (s script) lagging() []entry {
-	n := 0
-	for len(s.other) > 0 && n < s.cut && s.entries[n].index <= s.other[len(s.other)-1].index {
-		n++
+// shrinkWithin returns f with fewer entries, if that is confirmed too.
+func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
+	// A shorter script may make an entry hang, which must cost neither the log nor the finding.
+	shortest := f
+	k := shrinker{best: f.script, until: time.Now().Add(limit), fails: func(s script) (script, bool) {
+		next := j.repeat(f, s)
+		if j.resume() || next == nil {
+			return s, false
+		}
+		shortest = next
+		return s, true
+	}}
+
+	isGrown := j.job.seeds != nil || !j.ledger.searches && k.length() > longestMix // or it may be
+	if isGrown {
+		k.removeBlocks()
 	}
-	return s.entries[:n]
-}
-
-func (f *finding) sameKind(other *finding) bool {
-	return f.area == other.area && f.class == other.class
-}
-
-// tries returns how many times a script must pass a check to count as passing. Only what no variation controls needs
-// more than one.
-func (rn *runner) tries(w *check) int {
-	if w.memoryOnlyIsNote {
-		return 4
+	if !isGrown || k.length() <= longestMix/3 {
+		k.removeRanges(f.check.Retries)
 	}
-	return 1
-}
+	if isViolation(f) {
+		k.removePairs()
+	}
+	k.removeEvents()
 
-func (rn *runner) try(w *check, s script, _ noise) *finding { return w.try(s) }
+	if shortest != f {
+		shortest = j.confirm(shortest)
+	}
+	if j.resume() || shortest == nil {
+		shortest = f
+	}
+	shortest.shrunkFrom = f.script.Commands()
+	return shortest
+}
 
 // explainUnconfirmed looks for the reason why a finding has not recurred in new processes.
-func (rn *runner) explainUnconfirmed(f *finding) {
-	if !rn.isolated && rn.recur(f) != nil {
-		rn.isolate("earlier ones in the same process changed the results")
-		rn.lose(&loss{isRetried: true})
+func (j *judge) explainUnconfirmed(f *finding) {
+	if !j.isolated && j.recur(f) != nil {
+		j.isolate("earlier ones in the same process changed the results")
+		j.abandon(&abandonment{kind: mustRepeat})
 		return
 	}
 
-	// Nondeterminism makes any trial fail by chance.
-	if f.trial.name != repeatCheck.name {
-		for range rn.tries(againTrial.check) {
-			rn.examine(againTrial, f.script, nil)
+	// Nondeterminism makes any check fail by chance.
+	if f.check.Name != check.Again.Name {
+		for range 1 + check.Again.Retries {
+			j.examine(check.Again, f.script, nil)
 		}
 	}
-	if hasOwnClock(&rn.survey) && f.trial != laterTrial {
-		rn.examine(laterTrial, f.script, nil)
+	if hasOwnClock(&j.survey) && f.check != check.Later {
+		j.examine(check.Later, f.script, nil)
 	}
 
-	if len(rn.ledger.unknown([]*finding{f})) > 0 && !rn.isOverdue() {
-		rn.ledger.addUnconfirmed(f, rn.headline(f))
+	if len(j.ledger.unknown([]*finding{f})) > 0 && !j.isAbandoned() {
+		j.ledger.addUnconfirmed(f, narrator{j.runner}.headline(f))
 	}
 }

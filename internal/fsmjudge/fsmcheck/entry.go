@@ -1,40 +1,21 @@
 package fsmcheck
 
 import (
-	"bytes"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
-// entry is one log entry that reaches a machine.
-type entry struct {
-	index      uint64
-	term       uint64
-	data       []byte
-	extensions []byte
-	membership bool // the entry is a Raft configuration change, not a command
-	appended   time.Time
-}
-
-// log returns the entry as a new raft.Log with its own copy of the data.
-func (e entry) log() *raft.Log {
-	l := &raft.Log{Index: e.index, Term: e.term, Type: raft.LogCommand, Data: append([]byte(nil), e.data...), AppendedAt: e.appended}
-	l.Extensions = bytes.Clone(e.extensions)
-	if e.membership {
-		l.Type = raft.LogConfiguration
-	}
-	return l
-}
-
-// script is the input to a state machine: log entries, and the position at which a snapshot is taken.
-type script struct {
-	entries []entry
-	cut     int // number of entries applied before Snapshot is called
-	late    int // number applied before Persist starts, in variants that delay it
-	other   []entry
-}
+type (
+	entry  = protocol.Entry
+	script = check.Script
+)
 
 // epoch is the append time of every script's first entry.
 var epoch = time.Date(2024, 2, 29, 23, 59, 0, 0, time.UTC)
@@ -48,10 +29,10 @@ func newEntries(r *rand.Rand, commands [][]byte, index uint64) []entry {
 	add := func(e entry) {
 		index++
 		at = at.Add(time.Duration(1+r.IntN(3000)) * time.Millisecond)
-		e.index, e.term, e.appended = index, term, at
+		e.Index, e.Term, e.AppendedAt = index, term, at
 		out = append(out, e)
 	}
-	add(entry{data: membership(r), membership: true})
+	add(configuration(1 + r.IntN(4)))
 	for _, data := range commands {
 		switch r.IntN(40) {
 		case 0: // a new leader: its no-op entry takes an index, but is not applied
@@ -60,30 +41,33 @@ func newEntries(r *rand.Rand, commands [][]byte, index uint64) []entry {
 		case 1: // a barrier: it takes an index, but is not applied
 			index++
 		case 2:
-			add(entry{data: membership(r), membership: true})
+			add(configuration(1 + r.IntN(4)))
 		}
-		add(entry{data: data})
+		add(entry{Data: data})
 	}
 	return out
 }
 
-func membership(r *rand.Rand) []byte {
+// configuration returns an entry for a cluster of n made-up members.
+func configuration(n int) entry {
 	var c raft.Configuration
-	for _, id := range []string{"n1", "n2", "n3", "n4"}[:1+r.IntN(4)] {
-		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id), Address: raft.ServerAddress(id + ":7000")})
+	for i := range n {
+		id := fmt.Sprint("n", i+1)
+		c.Servers = append(c.Servers, raft.Server{ID: raft.ServerID(id), Address: raft.ServerAddress(id + ":7000")})
 	}
-	return raft.EncodeConfiguration(c)
+	return session.EntryOf(&raft.Log{Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(c)})
 }
 
-// without removes the entries in [from, to) and adjusts the snapshot's position.
-func (s script) without(from, to int) script {
-	moved := func(at int) int {
-		if at <= from {
-			return at
-		}
-		return max(from, at-(to-from))
-	}
-	s.entries = append(append([]entry(nil), s.entries[:from]...), s.entries[to:]...)
-	s.cut, s.late = moved(s.cut), moved(s.late)
-	return s
+// inPlaceOf returns e with the index, the term and the time of another entry.
+func inPlaceOf(other, e entry) entry {
+	e.Index, e.Term, e.AppendedAt = other.Index, other.Term, other.AppendedAt
+	return e
+}
+
+// appendAgain appends e as the entry that follows the last one after a pause.
+func appendAgain(entries []entry, e entry, pause time.Duration) []entry {
+	e = inPlaceOf(entries[len(entries)-1], e)
+	e.Index++
+	e.AppendedAt = e.AppendedAt.Add(pause)
+	return append(entries, e)
 }

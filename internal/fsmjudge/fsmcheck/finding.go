@@ -1,38 +1,117 @@
 package fsmcheck
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
-// finding is a detected violation, with the data needed to report it.
+// finding is a failure, or the differences in one area, that a check has shown.
 type finding struct {
-	check       *check
+	check  *check.Check
+	script script
+	// base and other are the two runs. other is nil if the check has none.
+	base, other *result
+	severity    policy.Severity
+	// area names the place without keys: a field, a table, the replies, or the method that has failed.
+	area string
+
 	where       where
-	entry       int // index in script of the entry whose responses differ
 	differences []image.Difference
-	failure     *failure
-	script      script
-	generated   int                // number of commands or steps before shrinking
-	dropped     []image.Difference // differences that disappeared during shrinking
-	details
+	// reply is the position of the entry whose replies differ.
+	reply int
+
+	failure *session.Failure
+	// denied is an action that the sandbox has denied in a further run that the failure rests on.
+	denied string
+	// isOvertaken is set for a panic at an entry that would have succeeded after the first succeedsAfter entries.
+	isOvertaken   bool
+	succeedsAfter int
+
+	// related has the other findings of this severity in the same runs, once it has recurred.
+	related []*finding
+	// areas has the areas of the findings of any severity there.
+	areas []string
+	// shrunkFrom is the number of commands with which it was found.
+	shrunkFrom int
 }
 
-type where uint8
+// where is the part of two runs that differs, in the order of their comparison.
+type where int
 
 const (
-	inMemory      where = iota // in memory, at the script's snapshot position
-	inAnswers                  // in the results of Apply
-	inFinalMemory              // in memory, at the end of the script
-	inSnapshot                 // in the states restored from the final snapshots
-	inBytes                    // only in the bytes of the final snapshots
-	unseen                     // in snapshots, from state that the memory walk cannot see
+	inMemory where = iota // at the script's cut
+	inReplies
+	inFinalMemory
+	inSnapshot // in the states that the last snapshots restore
+	inBytes    // only in the bytes of those
 )
 
-// noise is the set of path patterns at which even identically treated machines differ, such as directory names, start
-// times and process-wide counters. Differences at these paths are not reported.
-type noise map[string]bool
+// repliesArea and bytesArea cannot be the names of fields.
+const repliesArea, bytesArea = "its replies", "its next snapshot"
+
+func isViolation(f *finding) bool { return f.severity == policy.Violation }
+
+func (f *finding) sameKind(other *finding) bool {
+	return f.area == other.area && f.severity == other.severity
+}
+
+// isPanicOfEntry reports whether f is a panic at an entry that no machine has accepted there.
+func (f *finding) isPanicOfEntry() bool {
+	return f.check.Other == nil && f.failure.Is(session.Panic) && f.failure.IsAtEntry() && !f.failure.IsProperty()
+}
+
+// facts describes f for the policy, once it has a severity.
+func (f *finding) facts() policy.Facts {
+	isStored := slices.ContainsFunc(f.differences, func(d image.Difference) bool { return d.Stored })
+	return policy.Facts{
+		policy.IsFailure:         f.failure != nil,
+		policy.IsWarning:         f.severity == policy.Warning,
+		policy.IsViolation:       f.severity == policy.Violation,
+		policy.Visible:           f.failure != nil || f.where == inReplies || f.where == inSnapshot || isStored,
+		policy.Advisory:          f.check.Has(policy.Advisory),
+		policy.DroppedCloseError: f.failure.Is(session.DroppedCloseError),
+	}
+}
+
+// defectKey identifies a defect. A lesser finding must not hide a violation in the same field, so it has the severity.
+type defectKey struct {
+	severity    policy.Severity
+	check, area string
+}
+
+func (k defectKey) String() string {
+	if k.severity == policy.Violation || k.severity == policy.None {
+		return k.check + ": " + k.area
+	}
+	return fmt.Sprintf("%v %s: %s", k.severity, k.check, k.area)
+}
+
+// key returns the line that reads a source, or else the check and the area. A failure is the same defect in any check.
+func (f *finding) key() defectKey {
+	switch {
+	case isViolation(f) && f.check.Site.Line != "":
+		return siteKey(f.check.Site)
+	case f.failure != nil && f.check.Site.Source == 0:
+		return f.keyIn("failure")
+	}
+	return f.keyIn(f.check.Name)
+}
+
+// keyIn returns the key that the area of f has in the check with a name.
+func (f *finding) keyIn(name string) defectKey {
+	return defectKey{severity: f.severity, check: name, area: f.area}
+}
+
+func siteKey(site protocol.Site) defectKey {
+	return defectKey{check: site.Source.String(), area: site.Line}
+}
 
 // hasPathPrefix reports whether path equals place or names something inside it.
 func hasPathPrefix(path, place string) bool {

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 // Generator generates the commands of one log after another, and learns from their effects. One goroutine uses it.
@@ -46,21 +48,21 @@ func (l *ledger) canGenerate() bool { return l.program.NewGenerator != nil }
 // isGeneratorsLoss reports whether a generated command has lost a log. The generator avoids its kind, so mixes need not
 // become shorter.
 func (l *ledger) isGeneratorsLoss(j job, lost *protocol.Entry) bool {
-	return j.generates && l.isGenerated(entry{data: lost.Data, membership: lost.Members != nil})
+	return j.generates && l.isGenerated(*lost)
 }
 
 // generate returns a script that continues the beginning of a job.
 //
-// A draft takes one run, and its trials take dozens. So while some kind of command has not succeeded, drafts without a
+// A draft takes one run, and its checks take dozens. So while some kind of command has not succeeded, drafts without a
 // new kind only teach the generator.
 func (rn *runner) generate(j job, random *rand.Rand) script {
 	var lacksKinds bool
 	rn.ledger.update(func() { lacksKinds = len(rn.ledger.kindsWithoutSuccess()) > 0 })
 
 	for drafts := 1; ; drafts++ {
-		entries, hasFailed := rn.draft(j, random)
-		isLast := drafts == maxDrafts || !lacksKinds || hasFailed
-		if isLast || rn.ledger.hasNewKind(script{entries: entries}, rn.run) || rn.ledger.isOver(j) {
+		entries, run := rn.draft(j, random)
+		isLast := drafts == maxDrafts || !lacksKinds || run.failure != nil
+		if isLast || rn.ledger.hasNewKind(script{Entries: entries}, run) || rn.ledger.isOver(j) {
 			return snapshotAt(entries, len(entries)-random.IntN(1+len(entries)/2), random)
 		}
 	}
@@ -68,43 +70,44 @@ func (rn *runner) generate(j job, random *rand.Rand) script {
 
 // draft applies the beginning of a job and further commands to a new machine. If the machine has failed, the last of
 // the entries is the cause.
-func (rn *runner) draft(j job, random *rand.Rand) (entries []entry, hasFailed bool) {
+func (rn *runner) draft(j job, random *rand.Rand) (entries []entry, run *result) {
 	if rn.generator == nil {
 		rn.generator = rn.program.NewGenerator(rn.ledger.given)
 	}
 	planned, isOpen := rn.ledger.plan(j, random)
 	rn.generator.Begin(random.Uint64())
-	rn.lost.Store(nil)
+	rn.abandoned = nil
 	rn.acceptsEntries = false
-	rn.begin(settings{})
 
-	h := rn.newHost()
-	defer h.close()
-	r := rn.replica(h, variant{}, len(planned))
+	run = &result{ops: check.Ops{session.Open{}}}
+	s := rn.begin(run)
+	run.failure = s.Do(run.ops...)
+	isDenied := false
 	for _, e := range planned {
-		if rn.isOverdue() {
+		if run.failure != nil || isDenied {
 			break
 		}
-		if isOpen[e.index] {
+		if isOpen[e.Index] {
 			// Without a new command, the entry keeps its recorded one.
-			if data, ok := rn.generator.Next(e.appended); ok {
-				e.data, e.extensions = data, nil
+			if data, ok := rn.generator.Next(e.AppendedAt); ok {
+				e.Data, e.Extensions = data, nil
 			} else if len(rn.ledger.given) == 0 {
 				continue
 			}
 		}
 
-		// A made-up path or address must not make the search undecided, as the denial of a recorded one does.
 		entries = append(entries, e)
-		if rn.applyNext(r, entries) == Denied && rn.ledger.hasGenerated(script{entries: entries}) {
-			rn.ledger.caveat("some generated entries were left out, since the sandbox denied their actions")
-			return entries[:len(entries)-1], false
-		}
-		if r.outcome.failure != nil {
-			break
-		}
+		isDenied = rn.applyNext(run, s, entries) == Denied && rn.ledger.hasGenerated(script{Entries: entries})
 	}
-	return entries, r.outcome.failure != nil || rn.isOverdue()
+	rn.finish(run, s)
+
+	// A made-up path or address must not make the search undecided, as the denial of a recorded one does.
+	if isDenied {
+		rn.ledger.caveat("some generated entries were left out, since the sandbox denied their actions")
+		run.failure = nil
+		return entries[:len(entries)-1], run
+	}
+	return entries, run
 }
 
 // plan returns the entries of a draft, and the indexes of those whose commands are to be generated. Until then, these
@@ -116,7 +119,7 @@ func (l *ledger) plan(j job, random *rand.Rand) (entries []entry, isOpen map[uin
 		m.avoided = maps.Clone(m.avoided)
 	})
 
-	beginning := j.scripts[0].entries
+	beginning := j.scripts[0].Entries
 	n := max(1, min(generatedSteps/2+random.IntN(generatedSteps), m.maxLength-len(beginning)))
 	commands := make([]Entry, n)
 	if len(m.logs) > 0 {
@@ -126,37 +129,39 @@ func (l *ledger) plan(j job, random *rand.Rand) (entries []entry, isOpen map[uin
 	isOpen = map[uint64]bool{}
 	entries = slices.Clone(beginning)
 	for _, e := range continued(beginning, commands, j.clock.UTC(), random) {
-		if !e.membership || !m.avoidsMembers {
+		if !e.IsConfiguration() || !m.avoidsMembers {
 			entries = append(entries, e)
 		}
-		isOpen[e.index] = !e.membership && (len(m.logs) == 0 || random.IntN(100) >= recordedPercent)
+		isOpen[e.Index] = !e.IsConfiguration() && (len(m.logs) == 0 || random.IntN(100) >= recordedPercent)
 	}
 	return entries, isOpen
 }
 
 // applyNext applies the last of the entries, and tells the generator its effect.
-func (rn *runner) applyNext(r *replica, entries []entry) (effect Effect) {
+func (rn *runner) applyNext(run *result, s *session.Session, entries []entry) (effect Effect) {
 	at := len(entries) - 1
 	e := entries[at]
-	crashes, denials := rn.crashes.Load(), rn.current.denials()
-	r.feed(entries, at, at+1)
+	op := session.Apply{Entries: entries[at:], At: at}
+	run.ops = append(run.ops, op)
+	s.Denied = ""
+	run.failure = s.Do(op)
 
 	switch {
-	case rn.current.denials() > denials:
+	case s.Denied != "":
 		effect = Denied
-	case rn.crashes.Load() > crashes:
+	case run.failure.Is(session.Crash, session.OutOfMemory):
 		effect = Crashed
-	case rn.isOverdue():
+	case rn.abandonmentFor(run, run.failure) != nil:
 		effect = Hung
-	case r.outcome.failure != nil:
+	case run.failure != nil:
 		effect = Panicked
-	case rn.run.applied[e.index].failed:
+	case s.Replies[at].IsRejected:
 		effect = Rejected
 	}
 
-	if !e.membership {
-		applied := Entry{Index: e.index, Data: e.data, IsGenerated: rn.ledger.isGenerated(e)}
-		rn.generator.Observe(applied, effect, r.outcome.answers[at])
+	if !e.IsConfiguration() {
+		applied := Entry{Index: e.Index, Data: e.Data, IsGenerated: rn.ledger.isGenerated(e)}
+		rn.generator.Observe(applied, effect, s.Replies[at].Value)
 	}
 	return effect
 }

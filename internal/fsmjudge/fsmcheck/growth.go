@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -48,19 +50,19 @@ type grower struct {
 func (l *ledger) addSeeds(j job, s script, run *result) {
 	const perKind = 2
 	seen := map[string]bool{}
-	for i, e := range s.entries[:min(len(s.entries), longestMix)] {
-		kind := fmt.Sprint(l.kindsOf(e, run))
+	for i, e := range s.Entries[:min(len(s.Entries), longestMix)] {
+		kind := fmt.Sprint(l.kindsOf(e, run.Replies[i]))
 		if len(l.kinds) == 0 {
-			kind = shapeOf(e.data)
+			kind = shapeOf(e.Data)
 		}
-		if e.membership || run.applied[e.index].failed || seen[kind] {
+		if e.IsConfiguration() || run.Replies[i].IsRejected || seen[kind] {
 			continue
 		}
 
 		seen[kind] = true
 		if l.seedsOfKind[kind] < perKind && len(l.seeds) < maxSeeds {
 			l.seedsOfKind[kind]++
-			l.seeds = append(l.seeds, seed{entries: s.entries, at: i, clock: j.clock})
+			l.seeds = append(l.seeds, seed{entries: s.Entries, at: i, clock: j.clock})
 		}
 	}
 }
@@ -70,17 +72,15 @@ func (l *ledger) addSeeds(j job, s script, run *result) {
 func (g *grower) script(n, tail int) script {
 	entries := slices.Clone(g.entries[:g.at+1])
 	for i := range n {
-		e := entries[len(entries)-1]
-		e.index++
-		e.appended = e.appended.Add(time.Millisecond)
-		e.data = g.copyOf(i)
-		entries = append(entries, e)
+		e := g.entries[g.at]
+		e.Data = g.copyOf(i)
+		entries = appendAgain(entries, e, time.Millisecond)
 	}
 
 	cut := len(entries)
 	for _, e := range g.entries[g.at+1:][:min(tail, len(g.entries)-g.at-1)] {
-		e.index += uint64(n)
-		e.appended = e.appended.Add(time.Duration(n) * time.Millisecond)
+		e.Index += uint64(n)
+		e.AppendedAt = e.AppendedAt.Add(time.Duration(n) * time.Millisecond)
 		entries = append(entries, e)
 	}
 	if cut == len(entries) && tail > 0 { // Persist needs an entry to overlap
@@ -89,75 +89,78 @@ func (g *grower) script(n, tail int) script {
 	return placed(entries, Places{Snapshot: cut, Persist: cut + maxOverlap, Lagging: cut / 2})
 }
 
-// judgeGrowth judges a large state of each collection that a command can grow.
-func (rn *runner) judgeGrowth(j job) error {
+// growth is the job that grows large states.
+type growth struct{ *judge }
+
+// judgeAll judges a large state of each collection that a command can grow.
+func (gr growth) judgeAll(j job) error {
 	size := largestGrowth
-	if steps := rn.ledger.options.Steps; steps > 0 {
+	if steps := gr.ledger.options.Steps; steps > 0 {
 		size = int(min(largestGrowth, growthPerStep*min(steps, largestGrowth)))
 	}
 
-	rn.job = j
-	rn.lost.Store(nil)
-	for i, g := range rn.findGrowers(j.seeds) {
-		if i == 1 && rn.ledger.options.Steps > 0 {
+	gr.job = j
+	gr.abandoned = nil
+	for i, g := range gr.findGrowers(j.seeds) {
+		if i == 1 && gr.ledger.options.Steps > 0 {
 			size /= growthStep
 		}
-		rn.job.clock = g.clock
+		gr.job.clock = g.clock
 
 		// In a process of its own, a crash is the machine's.
-		rn.inNewProcesses(func() { rn.grow(g, size) })
-		if l := rn.lost.Load(); rn.forgetLoss() {
-			rn.ledger.caveat("a large state could not be judged: " + l.reason)
+		gr.inNewProcesses(func() { gr.grow(g, size) })
+		if l := gr.abandoned; gr.resume() {
+			gr.ledger.caveat("a large state could not be judged: " + l.reason)
 		}
-		if rn.isDone() {
+		if gr.isDone() {
 			break
 		}
 	}
 
-	l := cmp.Or(rn.lost.Load(), &loss{})
-	if l.isCut {
-		rn.ledger.caveat("the time ended before all large states were judged")
+	l := cmp.Or(gr.abandoned, &abandonment{})
+	if l.is(outOfTime) {
+		gr.ledger.caveat("the time ended before all large states were judged")
 	}
 	return l.err
 }
 
 // findGrowers returns commands that grow different collections. Those that grow the most come first.
-func (rn *runner) findGrowers(seeds []seed) (growers []*grower) {
+func (gr growth) findGrowers(seeds []seed) (growers []*grower) {
 	var all []*grower
 	for _, s := range seeds {
-		if rn.mayBeginTrial() {
-			all = append(all, rn.bestGrower(s))
+		if gr.mayBeginCheck() {
+			all = append(all, gr.bestGrower(s))
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *grower) int { return len(b.collections) - len(a.collections) })
 
 	var covered []string
 	for _, g := range all {
-		if more := appendNew(covered, g.collections...); len(more) > len(covered) && len(growers) < maxGrowers {
+		if more := ordered.Add(covered, g.collections...); len(more) > len(covered) && len(growers) < maxGrowers {
 			covered = more
 			growers = append(growers, g)
 		}
 	}
-	if growers == nil && !rn.isDone() && rn.changesMemory {
-		rn.ledger.caveat("no large state was tried, since no command was found that adds to a collection each time")
+	if growers == nil && !gr.isDone() && gr.changesMemory {
+		gr.ledger.caveat("no large state was tried, since no command was found that adds to a collection each time")
 	}
 	return growers
 }
 
 // bestGrower tries the seed itself, as for a queue, and then its renamings.
-func (rn *runner) bestGrower(s seed) *grower {
-	data := s.entries[s.at].data
+func (gr growth) bestGrower(s seed) *grower {
+	data := s.entries[s.at].Data
 	copies := []func(int) []byte{func(int) []byte { return data }}
-	if rn.program.Renamings != nil {
-		copies = append(copies, rn.program.Renamings(data)...)
+	if gr.program.Renamings != nil {
+		copies = append(copies, gr.program.Renamings(data)...)
 	}
 
-	rn.job.clock = s.clock
+	gr.job.clock = s.clock
 	best := &grower{seed: s}
-	before := rn.sizesAfter(best.script(0, 0))
+	before := gr.sizesAfter(best.script(0, 0))
 	for _, copyOf := range copies {
 		g := &grower{seed: s, copyOf: copyOf}
-		for path, n := range rn.sizesAfter(g.script(probes, 0)) {
+		for path, n := range gr.sizesAfter(g.script(probes, 0)) {
 			if before != nil && n >= before[path]+probes-1 {
 				g.collections = append(g.collections, path)
 			}
@@ -171,42 +174,42 @@ func (rn *runner) bestGrower(s seed) *grower {
 
 // sizesAfter returns the numbers of elements in the collections after a script, by their paths without keys. For state
 // that cannot be read, the bytes of the snapshot stand in. It returns nil after a failure.
-func (rn *runner) sizesAfter(s script) map[string]int {
-	run := rn.play(s, side{})
-	if rn.forgetLoss() || !run.isComplete() {
+func (gr growth) sizesAfter(s script) map[string]int {
+	run := gr.play(s, check.Uninterrupted)
+	if gr.resume() || !run.isComplete() {
 		return nil
 	}
 
 	sizes := map[string]int{}
-	eachPart(run.end, "", func(path string, m *image.Image) {
+	eachPart(run.End, "", func(path string, m *image.Image) {
 		if m.Form == image.List || m.Form == image.Table {
 			sizes[path] += len(m.Parts)
 		}
 	})
-	if rn.survey.Files || rn.survey.Store {
-		sizes[bytesArea] = len(run.saved()) / 2 // a number in it may have gained a digit
+	if gr.survey.Files || gr.survey.Store {
+		sizes[bytesArea] = len(run.Final) / 2 // a number in it may have gained a digit
 	}
 	return sizes
 }
 
 // grow judges the largest state up to a size that the machine reaches quickly. Its time may grow with the square.
-func (rn *runner) grow(g *grower, size int) {
+func (gr growth) grow(g *grower, size int) {
 	var s script
 	var base *result
 	reached, obstacle := 0, "the machine is too slow for more"
 	for _, n := range []int{size / (growthStep * growthStep), size / growthStep, size} {
-		if !rn.mayBeginTrial() {
+		if !gr.mayBeginCheck() {
 			return
 		}
 
 		began, next := time.Now(), g.script(n, longestTail)
-		rn.acceptsEntries = false
-		run := rn.play(next, side{})
-		if run.failure != nil && !rn.isOverdue() {
-			rn.examine(plainTrial, next, run)
+		gr.acceptsEntries = false
+		run := gr.play(next, check.Uninterrupted)
+		if run.failure != nil && !gr.isAbandoned() {
+			gr.examine(check.Plain, next, run)
 		}
-		if l := rn.lost.Load(); rn.forgetLoss() || !run.isComplete() {
-			obstacle = cmp.Or(l, &loss{reason: "a call failed in a larger one"}).reason
+		if l := gr.abandoned; gr.resume() || !run.isComplete() {
+			obstacle = cmp.Or(l, &abandonment{reason: "a call failed in a larger one"}).reason
 			break
 		}
 
@@ -216,37 +219,11 @@ func (rn *runner) grow(g *grower, size int) {
 		}
 	}
 
-	if reached < size && !rn.isDone() {
-		rn.ledger.caveat(fmt.Sprintf("a large state had only %s (%s)", display.Count(uint64(reached), "entry"), obstacle))
+	if reached < size && !gr.isDone() {
+		gr.ledger.caveat(fmt.Sprintf("a large state had only %s (%s)", display.Count(uint64(reached), "entry"), obstacle))
 	}
 	if base != nil {
-		rn.acceptsEntries = true
-		rn.judgeLarge(s, base)
+		gr.acceptsEntries = true
+		gr.runStages(s, base)
 	}
-}
-
-// largePropertyTrial is like plainTrial, but judges the invariants only at the snapshot and at the end. After each entry,
-// their time would grow with the square.
-var largePropertyTrial = &trial{check: plainTrial.check, problem: plainTrial.problem, isSingle: true,
-	baseSettings: settings{judgesCaptures: true}}
-
-// judgeLarge runs the trials that the size of a state can matter to.
-func (rn *runner) judgeLarge(s script, base *result) {
-	if !rn.mayBeginTrial() {
-		return
-	}
-	if rn.hasProperties() { // in a run of their own, since they may write
-		rn.examineAll(s, nil, largePropertyTrial)
-	}
-	rn.varyFirst(s, base)
-	if rn.facts.IsBatching {
-		rn.examineAll(s, base, largestBatchTrial)
-	}
-
-	fromSnapshot := rn.play(s, restoreTrial.otherSide())
-	if fromSnapshot.isComplete() {
-		rn.ledger.noteRestore()
-	}
-	rn.pursueAll(rn.compare(restoreTrial, s, base, fromSnapshot))
-	rn.examineAll(s, fromSnapshot, overwriteTrial, meanwhileTrial)
 }

@@ -12,8 +12,8 @@ func histogramOf(data []byte) (h histogram) {
 }
 
 // sameContents reports whether the final snapshots of two outcomes differ at most in their order.
-func sameContents(a, b *outcome) bool {
-	return histogramOf(a.finalSnapshot) == histogramOf(b.finalSnapshot)
+func sameContents(a, b *result) bool {
+	return histogramOf(a.Final) == histogramOf(b.Final)
 }
 
 // distance returns two measures of how much two snapshots differ. d[0] is the sum of the differences between their

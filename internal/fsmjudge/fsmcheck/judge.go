@@ -3,108 +3,100 @@ package fsmcheck
 import (
 	"math/rand/v2"
 	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
-const (
-	// maxDropped limits the entries that are taken out of a log because they panic.
-	maxDropped = 12
-	// firstLogs is the number of logs that get the costly checks, which later ones get only now and then.
-	firstLogs = 3
-)
+// maxDropped limits the entries that are taken out of a log because they panic.
+const maxDropped = 12
 
-// judgeLog runs all trials on a log, and enters the outcome into the ledger.
-func (rn *runner) judgeLog(j job) error {
-	rn.job = j
-	rn.logs++
-	rn.isolated = rn.isolated || rn.ledger.needsIsolation.Load()
-	if j.generates {
-		// The schedule has used the stream j.number.
-		j.scripts = []script{rn.generate(j, rand.New(rand.NewPCG(rn.ledger.options.Seed, ^uint64(j.number))))}
-		rn.job = j
+// judge gives the logs of one job to the checks, and enters their findings into the ledger.
+type judge struct {
+	*runner
+	// stuck has the optional checks whose run has hung or crashed, since each further one would cost as much.
+	stuck map[*check.Check]bool
+	// skipsRetries is the same for tryRetries.
+	skipsRetries bool
+	// repeated is the finding that is being confirmed and shrunk, or nil.
+	repeated *finding
+}
+
+// judgeLog runs all checks on a log, and enters the outcome into the ledger.
+func (j *judge) judgeLog(next job) error {
+	j.job = next
+	j.logs++
+	j.isolated = j.isolated || j.ledger.needsIsolation.Load()
+	if next.generates {
+		// The schedule has used the stream next.number.
+		j.job.scripts = []script{j.generate(next, rand.New(rand.NewPCG(j.ledger.options.Seed, ^uint64(next.number))))}
 	}
 
 	var s script
 	var base *result
 	attempt := func() {
-		rn.lost.Store(nil)
-		rn.acceptsEntries = false
-		clear(rn.resaved)
-		s, base = rn.runTrials()
+		j.abandoned = nil
+		j.acceptsEntries = false
+		clear(j.resaved)
+		s, base = j.runChecks()
 	}
 
 	attempt()
-	for {
-		switch l := rn.lost.Load(); {
-		case l == nil:
-			rn.ledger.finish(j, s, base)
+	for j.isAbandoned() {
+		switch j.abandoned.kind {
+		case fatal:
+			return j.abandoned.err
+		case outOfTime:
+			j.ledger.giveBack(j.job)
 			return nil
-		case l.err != nil:
-			return l.err
-		case l.isCut:
-			rn.ledger.giveBack(j)
-			return nil
-		case l.isRetried:
+		case mustRepeat:
 			attempt()
-		case l.needsNewProcesses:
-			crashes := rn.crashes.Load()
-			rn.inNewProcesses(attempt)
-			if rn.crashes.Load() == crashes {
-				rn.isolate("a process with several has crashed")
+		case sharedProcessCrashed:
+			crashes := j.crashes
+			j.inNewProcesses(attempt)
+			if j.crashes == crashes {
+				j.isolate("a process with several has crashed")
 			}
 		default:
-			rn.ledger.addLoss(j, l)
+			j.ledger.addAbandoned(j.job, j.abandoned)
 			return nil
 		}
 	}
+	j.ledger.finish(j.job, s, base)
+	return nil
 }
 
-// isDone reports whether the current log needs no further trials.
-func (rn *runner) isDone() bool { return rn.isOverdue() || rn.ledger.isDecided() }
+// isDone reports whether the current log needs no further checks.
+func (j *judge) isDone() bool { return j.isAbandoned() || j.ledger.isDecided() }
 
-// mayBeginTrial is the opposite of isDone, but first ends the log if the time is over. One log of a large machine can
-// outlast a whole search. A trial that has begun is not cut, since it may have seen a difference.
-func (rn *runner) mayBeginTrial() bool {
-	if rn.ledger.isOver(rn.job) {
-		rn.lose(&loss{isCut: true})
+// mayBeginCheck is the opposite of isDone, but first ends the log if the time is over. One log of a large machine can
+// outlast a whole search. A check that has begun is not cut, since it may have seen a difference.
+func (j *judge) mayBeginCheck() bool {
+	if j.ledger.isOver(j.job) {
+		j.abandon(&abandonment{kind: outOfTime})
 	}
-	return !rn.isDone()
+	return !j.isDone()
 }
 
-// runTrials returns the script that it has judged, with its plain run. That is nil if no command was left.
-func (rn *runner) runTrials() (script, *result) {
-	s, base := rn.withoutPanics(rn.job.scripts[0])
-	if base == nil || rn.isOverdue() {
+// runChecks returns the script that it has judged, with its plain run. That is nil if no command was left.
+func (j *judge) runChecks() (script, *result) {
+	s, base := j.withoutPanics(j.job.scripts[0])
+	if base == nil || j.isAbandoned() {
 		return s, nil
 	}
-	rn.acceptsEntries = true
-	rn.noteChanges(base)
-	if !rn.isolated && (rn.logs <= firstLogs || rn.logs%10 == 0) {
-		rn.checkSharing()
-		if rn.isolated {
-			rn.lose(&loss{isRetried: true})
-		}
+	j.noteChanges(base)
+	j.acceptsEntries = true
+	if j.findsSharing() {
+		j.abandon(&abandonment{kind: mustRepeat})
 	}
 
-	if rn.job.wasJudged {
-		if rn.facts.IsBatching { // or a source would be blamed on batches
-			rn.varyFirst(s, base)
-		}
-		rn.judgeDelivery(s, base)
-		rn.examineAll(s, base, rn.failedSnapshotTrials()...)
-		rn.tryManyDrops(s, base)
-		return s, base
-	}
-
-	rn.judgeDeterminism(s, base)
-	rn.judgeDelivery(s, base)
-	rn.judgeSnapshots(s, base)
-	for _, places := range rn.job.scripts[1:] {
-		s.cut = min(places.cut, len(s.entries))
-		s.late = min(places.late, len(s.entries))
-		s.other = places.other
-		s.other = s.lagging()
-		if !rn.isDone() {
-			rn.judgeSnapshots(s, rn.play(s, side{}))
+	j.runStages(s, base)
+	for _, moved := range j.job.scripts[1:] {
+		moved.Entries = s.Entries
+		if moved = moved.Clamped(); !j.isDone() {
+			j.runStage(check.Snapshots, moved, j.play(moved, check.Uninterrupted))
 		}
 	}
 	return s, base
@@ -112,162 +104,155 @@ func (rn *runner) runTrials() (script, *result) {
 
 // withoutPanics runs a script, and takes out each entry at which the machine fails. It reports those failures. If
 // too many fail, it takes out the rest. The run is nil if no command is left.
-func (rn *runner) withoutPanics(s script) (script, *result) {
+func (j *judge) withoutPanics(s script) (script, *result) {
 	for dropped := range maxDropped + 1 {
-		if s.commands() == 0 || rn.isDone() {
+		if s.Commands() == 0 || j.isDone() {
 			break
 		}
 
-		base := rn.play(s, side{settings: settings{watchesFiles: true}})
+		base := j.playWith(s, check.Uninterrupted, settings{watchesFiles: true})
 		if base.failure == nil {
 			return s, base
 		}
-		rn.examine(plainTrial, s, base)
+		j.examine(check.Plain, s, base)
 
 		// Each further run would hang too.
-		if f := base.failure; f.hasHung {
-			rn.lose(&loss{reason: f.hangText()})
+		if base.failure.Is(session.Hang) {
+			j.abandon(&abandonment{reason: endText(base.failure)})
 		}
 
 		// No entry is to blame, so all but the last snapshot can still be compared.
-		if base.isComplete() || base.failure.entry < 0 {
+		if !base.failure.IsAtEntry() {
 			return s, base
 		}
-		end := base.failure.entry + 1
+		end := base.failure.At + 1
 		if dropped == maxDropped-1 {
-			end = len(s.entries)
+			end = len(s.Entries)
 		}
-		s = s.without(base.failure.entry, end)
-		s.other = s.lagging()
+		s = s.Without(base.failure.At, end)
 	}
 	return s, nil
 }
 
-func (rn *runner) judgeDeterminism(s script, base *result) {
-	if rn.hasProperties() {
-		rn.examineAll(s, nil, plainTrial)
-	}
-	// The twins of a module have judged late writes and the constructor, which depend on no term or batch.
-	isFirstJudge := !rn.ledger.options.Supplements
-	if isFirstJudge {
-		rn.examineAll(s, nil, lateTrial)
-	}
-	if hasOwnClock(&rn.survey) && (rn.job.number < firstLogs || rn.ledger.hasNewKind(s, base)) {
-		rn.examineAll(s, base, laterTrial)
-	}
-	rn.examineAll(s, base, againTrial)
+// runStages runs all checks that are due for a script. plain is its uninterrupted run.
+func (j *judge) runStages(s script, plain *result) {
+	j.runStage(check.Determinism, s, plain)
 
-	rn.varySources(inApply, s, base)
-	if isFirstJudge && (rn.job.isGiven || rn.job.number%4 == 0) { // its reads are the same in each log
-		rn.varySources(inConstructor, s, base)
+	x := j.context(s, plain)
+	if x.Kind == 0 {
+		j.varySources(session.InApply, s, plain)
+	} else if x.Kind == check.LargeStates || x.IsBatching { // or a source would be blamed on batches
+		j.varyFirst(s, plain)
 	}
+	if x.Kind == 0 && x.IsSampled && !x.AfterModule { // its reads are the same in each log, and in a module
+		j.varySources(session.InConstructor, s, plain)
+	}
+
+	j.runStage(check.Delivery, s, plain)
+	if x.Kind != check.LargeStates {
+		j.tryRetries(s, plain)
+	}
+	j.runStage(check.Snapshots, s, plain)
 }
 
-// judgeDelivery runs the trials in which raft hands over the same entries in other ways.
-func (rn *runner) judgeDelivery(s script, base *result) {
-	rn.examineAll(s, nil, leaderTrial)
-	if rn.job.isGiven || rn.job.number%4 == 0 {
-		rn.examineAll(s, base, leaderZoneTrial)
-	}
-
-	if rn.facts.IsBatching {
-		rn.examineAll(s, base, batchTrials...)
-		if len(s.entries) > batchCheck.other.batch {
-			rn.examineAll(s, base, largestBatchTrial)
-		}
-		rn.tryRecovery(s, base)
-	}
-	rn.tryLending(s, base)
-	rn.tryRetries(s, base)
+func (j *judge) context(s script, plain *result) check.Context {
+	return check.Context{Machine: j.facts, HasOwnClock: hasOwnClock(&j.survey), AfterModule: j.ledger.options.Supplements,
+		Kind: j.job.kind, Entries: len(s.Entries), InSearch: j.job.number + 1, InJob: j.logs,
+		IsEarly:    j.logs <= check.FirstLogs || !j.ledger.searches,
+		IsSampled:  j.job.isGiven || j.job.number%4 == 0,
+		HasNewKind: j.ledger.hasNewKind(s, plain)}
 }
 
-// tryRecovery calls Apply on a machine that has ApplyBatch. Most servers never call RecoverCluster, so their Apply may
-// do anything, and even a hang only warns.
-func (rn *runner) tryRecovery(s script, base *result) {
-	if rn.isDone() || rn.skipsRecovery {
+func (j *judge) runStage(stage check.Stage, s script, plain *result) {
+	if stage == check.Snapshots && s.UpTo(s.Cut).Commands() == 0 {
 		return
 	}
 
-	crashes := rn.crashes.Load()
-	rn.acceptsEntries = false // so a hang or a crash is a loss
-	rn.examine(recoveryTrial, s, base)
-	rn.acceptsEntries = true
-	if rn.forgetLoss() || rn.crashes.Load() > crashes {
-		rn.skipsRecovery = true
-		rn.ledger.caveat("Apply hangs or ends the process, so raft.RecoverCluster would too")
+	x := j.context(s, plain)
+	runs := map[*check.Run]*result{check.Uninterrupted: plain}
+	for _, c := range check.All {
+		switch {
+		case c.Stage != stage || !c.IsDue(x) || !c.Fits(s) || j.stuck[c] || !j.mayBeginCheck():
+		case c == check.Restore:
+			runs[c.Other] = j.examineRestore(x, s, plain)
+			x.SkipsRestore = x.Kind == 0 && j.skipsRestore(s)
+		case c.IfStuck != "":
+			j.examineOptional(c, s, runs[c.Base])
+		default:
+			j.examine(c, s, runs[c.Base])
+		}
 	}
 }
 
-func (rn *runner) hasProperties() bool { return len(rn.facts.Invariants)+len(rn.facts.AtRest) > 0 }
+// examine runs a check, and reports its new findings. base is a result of its base run, or nil.
+func (j *judge) examine(c *check.Check, s script, base *result) { j.reportAll(j.findings(c, s, base)) }
 
-// judgeSnapshots runs the trials that act at the place of the snapshot. plain is the run without one.
-func (rn *runner) judgeSnapshots(s script, plain *result) {
-	if rn.isDone() || !rn.canSnapshot(s.entries[:s.cut]) {
+// findings is like examine, but returns all findings.
+func (j *judge) findings(c *check.Check, s script, base *result) []*finding {
+	if base == nil {
+		base = j.play(s, c.Base)
+	}
+	var other *result
+	if c.Other != nil {
+		other = j.play(s, c.Other)
+	}
+	return j.compare(c, s, base, other)
+}
+
+// examineRestore is examine for check.Restore, and returns its other run. A Restore that reads the clock differs from
+// the original too, but only a twin names the line. So the twins report first.
+func (j *judge) examineRestore(x check.Context, s script, plain *result) *result {
+	restored := j.play(s, check.Restored)
+	if restored.isComplete() {
+		j.ledger.noteRestore()
+	}
+	found := j.compare(check.Restore, s, plain, restored)
+
+	mayRelyOnModule := x.AfterModule && !x.IsEarly && x.InJob%3 != 0
+	if x.Kind == 0 && (len(found) > 0 || !mayRelyOnModule) {
+		j.varySources(session.InSnapshots, s, restored)
+	}
+	j.reportAll(found)
+	return restored
+}
+
+// examineOptional is examine for a check with IfStuck. If that is advisory, even a crash only ends it.
+func (j *judge) examineOptional(c *check.Check, s script, base *result) {
+	crashes, isAdvisory := j.crashes, c.Has(policy.Advisory)
+	j.acceptsEntries = !isAdvisory
+	j.examine(c, s, base)
+	j.acceptsEntries = true
+
+	switch a := j.abandoned; {
+	case isAdvisory && (j.resume() || j.crashes > crashes):
+		j.stuck[c] = true
+		j.ledger.caveat(c.IfStuck)
+	case !a.is(sharedProcessCrashed) && j.resume():
+		j.stuck[c] = true
+		j.ledger.caveat(c.IfStuck + ": " + a.reason)
+	}
+}
+
+// tryRetries applies the commands that have succeeded in a log again at its end, the last one first. So each meets a
+// state that later ones have made, as when it has waited in a queue. Only a runtime error counts.
+func (j *judge) tryRetries(s script, base *result) {
+	const most = 32
+	if j.isDone() || j.skipsRetries {
 		return
 	}
 
-	// A Restore that reads the clock differs from the original too, but only a twin names the line.
-	fromSnapshot := rn.play(s, restoreTrial.otherSide())
-	if fromSnapshot.isComplete() {
-		rn.ledger.noteRestore()
-	}
-	found := rn.compare(restoreTrial, s, plain, fromSnapshot)
-	mayRelyOnTwins := rn.ledger.options.Supplements && !rn.isEarly() && rn.logs%3 != 0 // those of the module
-	if len(found) > 0 || !mayRelyOnTwins {
-		rn.varySources(inSnapshots, s, fromSnapshot)
-	}
-	rn.pursueAll(found)
-
-	var restarts []*trial
-	if rn.facts.HasFolder {
-		restarts = rn.restartTrials(s)
-	}
-	if rn.hasProperties() {
-		for _, t := range append([]*trial{restoreTrial, overwriteTrial}, restarts...) {
-			if t.fits(s) {
-				rn.examineAll(s, nil, propertyTrial(t))
-			}
+	entries := slices.Clone(s.Entries)
+	for at := len(s.Entries) - 1; at >= max(0, len(s.Entries)-most); at-- {
+		if e := s.Entries[at]; base.succeeded(at) && !e.IsConfiguration() {
+			entries = appendAgain(entries, e, time.Millisecond)
 		}
 	}
+	retried := script{Entries: entries, Cut: len(entries)}.Clamped()
 
-	// The last trials are the likeliest to make a call hang, which ends the log.
-	for _, t := range slices.Concat(snapshotTrials, restarts, rn.failedSnapshotTrials()) {
-		base := plain
-		if t.base.atCut != nil {
-			base = fromSnapshot
-		}
-		rn.examineAll(s, base, t)
+	j.acceptsEntries = false
+	if run := j.play(retried, check.Uninterrupted); run.failure.IsAtEntry() && run.failure.Response.IsRuntimeError {
+		j.examine(check.Plain, retried, run)
 	}
-	rn.tryManyDrops(s, plain)
-}
-
-// failedSnapshotTrials returns those for the current log. Most do not depend on the state.
-func (rn *runner) failedSnapshotTrials() []*trial {
-	if !rn.isEarly() {
-		return []*trial{failedSnapshotTrial}
-	}
-	return []*trial{failedCloseTrial, failedSnapshotTrial}
-}
-
-func (rn *runner) isEarly() bool { return rn.logs <= firstLogs || !rn.ledger.searches }
-
-// tryManyDrops keeps the log after a hang, since each snapshot may tell the server through a channel.
-func (rn *runner) tryManyDrops(s script, base *result) {
-	if !rn.isEarly() || rn.skipsManyDrops || rn.isDone() || !rn.canSnapshot(s.entries[:s.cut]) {
-		return
-	}
-
-	rn.examineAll(s, base, manyDropsTrial)
-	if l := rn.lost.Load(); l != nil && !l.needsNewProcesses && rn.forgetLoss() {
-		rn.skipsManyDrops = true
-		rn.ledger.caveat("many dropped snapshots in a row could not be tried: " + l.reason)
-	}
-}
-
-func (rn *runner) examineAll(s script, base *result, trials ...*trial) {
-	for _, t := range trials {
-		if t.fits(s) && rn.mayBeginTrial() {
-			rn.examine(t, s, base)
-		}
-	}
+	j.acceptsEntries = true
+	j.skipsRetries = j.resume() // a hang is costly
 }

@@ -12,13 +12,16 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 const (
 	// maxViolations ends a search that keeps going.
 	maxViolations = 32
-	// maxUnconfirmed is how often a difference in one area is pursued in vain. Each time costs several processes.
+	// maxUnconfirmed is how often a difference in one area is investigated in vain. Each time costs several processes.
 	maxUnconfirmed = 5
 )
 
@@ -53,17 +56,24 @@ type ledger struct {
 	hasGrown    bool
 	// earlierTries counts the runs of earlierSuccess for each place of a panic.
 	earlierTries map[string]int
-	knownLenders []string
+	// liveResults has the methods whose results are known to change.
+	liveResults []string
 
 	// known has the keys of the findings that need no further report.
-	known map[string]bool
+	known map[defectKey]bool
+	// reported has the key of each report.
+	reported []defectKey
 	// unconfirmed counts the findings of each check and area that have not recurred.
-	unconfirmed          map[string]int
+	unconfirmed          map[defectKey]int
 	violations, warnings []*Violation
-	lone                 []*loneValue
+	deferred             []*deferredField
 	reasons, caveats     []string
-	// losses has the reasons for which logs were lost, and unstable the places whose differences did not recur.
-	losses, unstable []string
+	// minorCaveats is Result.MinorCaveats.
+	minorCaveats []string
+	// losses has the reasons for which logs were abandoned, each with its first log.
+	losses []string
+	// unstable has the places whose differences did not recur.
+	unstable []string
 
 	stats Stats
 	kinds []Kind
@@ -74,11 +84,11 @@ type ledger struct {
 	hasKeptState bool
 	facts        protocol.Machine
 	survey       image.Survey
-	own          []string
+	noise        []string
 }
 
-// loneValue is a number, a flag or a time that has differed.
-type loneValue struct {
+// deferredField is a number, a flag or a time that has differed.
+type deferredField struct {
 	area string
 	// field is its name for a directive, or "".
 	field   string
@@ -88,9 +98,9 @@ type loneValue struct {
 }
 
 func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
-	l := &ledger{program: p, options: o, began: time.Now(), given: byNovelty(logs), known: map[string]bool{},
+	l := &ledger{program: p, options: o, began: time.Now(), given: byNovelty(logs), known: map[defectKey]bool{},
 		seedsOfKind: map[string]int{}, earlierTries: map[string]int{},
-		unconfirmed: map[string]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
+		unconfirmed: map[defectKey]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
 	l.searches = searches
 	l.recorded = recordedData(logs)
 	if o.Supplements { // the module's search knows best which logs matter
@@ -129,22 +139,35 @@ func (l *ledger) update(change func()) {
 	change()
 }
 
-func (l *ledger) caveat(text string)    { l.update(func() { l.caveats = appendNew(l.caveats, text) }) }
-func (l *ledger) undecided(text string) { l.update(func() { l.reasons = appendNew(l.reasons, text) }) }
-func (l *ledger) noteChange()           { l.update(func() { l.changed = true }) }
-func (l *ledger) noteRestore()          { l.update(func() { l.restored = true }) }
+func (l *ledger) caveat(text string) { l.update(func() { l.caveats = ordered.Add(l.caveats, text) }) }
+func (l *ledger) undecided(text string) {
+	l.update(func() { l.reasons = ordered.Add(l.reasons, text) })
+}
+func (l *ledger) noteChange()  { l.update(func() { l.changed = true }) }
+func (l *ledger) noteRestore() { l.update(func() { l.restored = true }) }
+
+func (l *ledger) minorCaveat(text string) {
+	l.caveat(text)
+	l.update(func() { l.minor(text) })
+}
+
+// minor marks a caveat as minor, and returns it. The caller holds the lock.
+func (l *ledger) minor(text string) string {
+	l.minorCaveats = ordered.Add(l.minorCaveats, text)
+	return text
+}
 
 func (l *ledger) hasChange() (has bool) {
 	l.update(func() { has = l.changed })
 	return has
 }
 
-func (l *ledger) hasLone() (has bool) {
-	l.update(func() { has = len(l.lone) > 0 })
+func (l *ledger) hasDeferred() (has bool) {
+	l.update(func() { has = len(l.deferred) > 0 })
 	return has
 }
 
-func (l *ledger) knows(key string) (is bool) {
+func (l *ledger) knows(key defectKey) (is bool) {
 	l.update(func() { is = l.known[key] })
 	return is
 }
@@ -159,77 +182,40 @@ func (l *ledger) isDecidedLocked() bool {
 	return len(l.violations) > 0 && !l.options.KeepGoing || len(l.violations) >= maxViolations
 }
 
-// key identifies the defect of a finding: the line that reads a source, or else the check and the area. A failure is
-// the same defect in any check.
-func (f *finding) key() string {
-	switch {
-	case f.class == violation && f.trial.site.Line != "":
-		return siteKey(f.trial.site)
-	case f.failure != nil && f.trial.site.Source == 0:
-		return f.keyIn("failure")
-	}
-	return f.keyIn(f.trial.name)
-}
-
-// keyIn returns the key that the area of f has in a check. A lone value or a warning must not hide a violation in the
-// same field, so the class is part of it.
-func (f *finding) keyIn(check string) string {
-	return [...]string{violation: "", lone: "lone ", warning: "warning ", lostVariable: "lost "}[f.class] +
-		check + ": " + f.area
-}
-
 // unknown returns the findings that no earlier one accounts for.
 func (l *ledger) unknown(findings []*finding) []*finding {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.DeleteFunc(findings, func(f *finding) bool {
-		isGivenUp := f.failure == nil && f.where != inAnswers && l.unconfirmed[f.keyIn(f.trial.name)] >= maxUnconfirmed
+		isGivenUp := f.failure == nil && f.where != inReplies && l.unconfirmed[f.keyIn(f.check.Name)] >= maxUnconfirmed
 		return isGivenUp || l.accountsFor(f)
 	})
 }
 
 func (l *ledger) accountsFor(f *finding) bool {
-	// What differs without any variation differs in each trial.
-	checks := []string{repeatCheck.name, lateWriteCheck.name}
-	for _, w := range f.trial.sameAs {
-		checks = append(checks, w.name)
-	}
-
-	// A time from the clock has the local zone too.
-	if f.trial.name == protocol.TimeZone.String() {
-		checks = append(checks, protocol.Clock.String())
-	}
-
-	if f.trial == failedCloseTrial || f.trial == failedSnapshotTrial {
-		checks = append(checks, failedCloseTrial.name, failedSnapshotTrial.name)
-	}
-	if f.trial == leaderZoneTrial && l.known[leaderTrial.name+": "+f.area] {
+	// A check that only warns adds nothing to a violation of its namesake.
+	own := f.keyIn(f.check.Name)
+	if f.check.Has(policy.Advisory) && l.known[defectKey{severity: policy.Violation, check: own.check, area: own.area}] {
 		return true
 	}
 
-	// A batch has one clock, so a field that depends on a source also depends on batches.
-	// Likewise, a Restore that reads a source differs from the original.
-	for _, source := range protocol.Sources {
-		if f.trial.name == batchCheck.name || f.trial == recoveryTrial {
-			checks = append(checks, source.String())
-		} else if f.trial.problem == Snapshots {
-			checks = append(checks, restoreTwinName(source))
-		}
+	// One wrong batch may lose an element of a collection in one log, and only change it in another.
+	isSameCollection := func(k defectKey) bool {
+		isNested := strings.HasPrefix(k.area, own.area+"[*]") || strings.HasPrefix(own.area, k.area+"[*]")
+		return k.severity == own.severity && k.check == own.check && isNested
 	}
-
-	if f.trial.name == batchCheck.name && l.knowsCollectionOf(f) {
+	if f.check.Accept == accept.Batches && slices.ContainsFunc(l.reported, isSameCollection) {
 		return true
 	}
-	return l.known[f.key()] || slices.ContainsFunc(checks, func(name string) bool { return l.known[f.keyIn(name)] })
+
+	isKnownIn := func(name string) bool { return l.known[f.keyIn(name)] }
+	return l.known[f.key()] || slices.ContainsFunc(f.check.Explanations(), isKnownIn)
 }
 
-// knowsCollectionOf reports whether the check of f has reported a collection in which its area lies, or a part of its
-// area. One wrong batch may lose an element in one log, and only change it in another.
-func (l *ledger) knowsCollectionOf(f *finding) bool {
-	own := f.keyIn(f.trial.name)
-	return slices.ContainsFunc(slices.Concat(l.violations, l.warnings), func(v *Violation) bool {
-		return strings.HasPrefix(v.Key, own+"[*]") || strings.HasPrefix(own, v.Key+"[*]")
-	})
+func (l *ledger) noteLiveResult(f *finding) {
+	if f.failure.Is(session.ChangedResult) {
+		l.liveResults = ordered.Add(l.liveResults, f.failure.Method)
+	}
 }
 
 // add enters a confirmed finding, with the others that its entries show.
@@ -240,22 +226,23 @@ func (l *ledger) add(f *finding, v *Violation) {
 		return
 	}
 
-	for _, one := range append([]*finding{f}, f.beside...) {
-		if one.class == lone {
-			l.addLone(one, v)
+	for _, one := range append([]*finding{f}, f.related...) {
+		if one.severity == policy.Deferred {
+			l.addDeferred(one, v)
 		}
-		l.known[one.key()], l.known[one.keyIn(f.trial.name)] = true, true
+		l.known[one.key()], l.known[one.keyIn(f.check.Name)] = true, true
 	}
-	l.noteLender(f)
+	l.noteLiveResult(f)
+	l.reported = append(l.reported, f.key())
 
-	switch f.class {
-	case violation:
+	switch f.severity {
+	case policy.Violation:
 		l.addViolation(v)
-	case lostVariable:
-		l.reasons = appendNew(l.reasons, fmt.Sprintf("the package variable %s differs after Restore: save it in "+
+	case policy.Undecided:
+		l.reasons = ordered.Add(l.reasons, fmt.Sprintf("the package variable %s differs after Restore: save it in "+
 			"snapshots, or name it in //lockstep:local", variableOf(f.differences[0])))
 		fallthrough
-	case warning:
+	case policy.Warning:
 		l.warnings = append(l.warnings, v)
 	}
 }
@@ -267,14 +254,14 @@ func (l *ledger) addViolation(v *Violation) {
 	}
 }
 
-func (l *ledger) addLone(f *finding, example *Violation) {
-	i := slices.IndexFunc(l.lone, func(v *loneValue) bool { return v.area == f.area })
+func (l *ledger) addDeferred(f *finding, example *Violation) {
+	i := slices.IndexFunc(l.deferred, func(v *deferredField) bool { return v.area == f.area })
 	if i < 0 {
-		i = len(l.lone)
-		l.lone = append(l.lone, &loneValue{area: f.area, field: f.differences[0].Field, example: example})
+		i = len(l.deferred)
+		l.deferred = append(l.deferred, &deferredField{area: f.area, field: f.differences[0].Field, example: example})
 	}
-	l.lone[i].causes = appendNew(l.lone[i].causes, f.trial.effect())
-	l.lone[i].names = appendNew(l.lone[i].names, f.name())
+	l.deferred[i].causes = ordered.Add(l.deferred[i].causes, effectOf(f.check))
+	l.deferred[i].names = ordered.Add(l.deferred[i].names, f.name())
 }
 
 // addDenied enters a finding that may be the sandbox's fault.
@@ -282,35 +269,33 @@ func (l *ledger) addDenied(f *finding, headline string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.known[f.key()] = true
-	if f.class != warning || f.failure != nil && !f.trial.note && f.failure.method != closeMethod {
-		l.reasons = appendNew(l.reasons, headline+deniedClause(f.denial()))
+	if policy.Classify(policy.Observation{Subject: policy.Denied, Facts: f.facts()}) == policy.Undecided {
+		l.reasons = ordered.Add(l.reasons, headline+deniedClause(f.denial()))
 	}
 }
 
-// addUnconfirmed enters a finding that has not recurred. A goroutine of a correct server can cause that in memory, and
-// the time of a file in the bytes of a snapshot. Anywhere else it may be a rare defect.
+// addUnconfirmed enters a finding that has not recurred.
 func (l *ledger) addUnconfirmed(f *finding, headline string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.unconfirmed[f.keyIn(f.trial.name)]++
-	isStored := slices.ContainsFunc(f.differences, func(d image.Difference) bool { return d.Stored })
-	isShown := f.failure != nil || f.where == inAnswers || f.where == inSnapshot || isStored
-	isFrequent := l.unconfirmed[f.keyIn(f.trial.name)] == maxUnconfirmed // it will not be compared any more
-	if f.class == violation && (isShown || isFrequent) {
-		l.reasons = appendNew(l.reasons, "this was seen, but did not recur: "+headline)
+	l.unconfirmed[f.keyIn(f.check.Name)]++
+	facts := f.facts()
+	facts[policy.Frequent] = l.unconfirmed[f.keyIn(f.check.Name)] == maxUnconfirmed
+	if policy.Classify(policy.Observation{Subject: policy.Unconfirmed, Facts: facts}) == policy.Undecided {
+		l.reasons = ordered.Add(l.reasons, "this was seen, but did not recur: "+headline)
 	} else {
-		l.unstable = appendNew(l.unstable, f.area)
+		l.unstable = ordered.Add(l.unstable, f.area)
 	}
 }
 
-func (l *ledger) addLoss(j job, lost *loss) {
+func (l *ledger) addAbandoned(j job, lost *abandonment) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	// The server may never send what has ended a generated log, so that does not make the search undecided.
 	if j.generates && l.stats.Judged > 0 {
 		l.lostGenerated++
-		l.caveats = appendNew(l.caveats, "some generated logs could not be judged: "+lost.reason)
+		l.caveats = ordered.Add(l.caveats, "some generated logs could not be judged: "+lost.reason)
 		return
 	}
 
@@ -318,7 +303,8 @@ func (l *ledger) addLoss(j job, lost *loss) {
 	if j.isGiven {
 		l.lostGiven++
 	}
-	if !slices.ContainsFunc(l.losses, func(known string) bool { return strings.HasPrefix(known, lost.reason) }) {
+	if key := (defectKey{check: "abandoned", area: lost.reason}); !l.known[key] {
+		l.known[key] = true
 		l.losses = append(l.losses, fmt.Sprintf("%s, in %s", lost.reason, j.name))
 	}
 	if lost.entry != nil && l.mixer.avoided != nil && !l.isGeneratorsLoss(j, lost.entry) {
@@ -327,31 +313,31 @@ func (l *ledger) addLoss(j job, lost *loss) {
 	l.reportProgress()
 }
 
-// kindsOf returns the kinds of a command in a run.
-func (l *ledger) kindsOf(e entry, run *result) []int {
-	kinds := run.applied[e.index].kinds
+// kindsOf returns the kinds of a command.
+func (l *ledger) kindsOf(e entry, reply session.Reply) []int {
+	kinds := reply.Kinds
 	if l.program.KindOf != nil {
-		kinds = []int{l.program.KindOf(e.data)}
+		kinds = []int{l.program.KindOf(e.Data)}
 	}
-	return slices.DeleteFunc(slices.Clone(kinds), func(k int) bool { return k < 0 || k >= len(l.kinds) || e.membership })
+	return slices.DeleteFunc(slices.Clone(kinds), func(k int) bool { return k < 0 || k >= len(l.kinds) || e.IsConfiguration() })
 }
 
 // hasNewKind reports whether a kind of command has first succeeded in a run.
 func (l *ledger) hasNewKind(s script, run *result) (has bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range s.entries {
-		isNew := func(k int) bool { return l.kinds[k].Succeeded == 0 && !run.applied[e.index].failed }
-		has = has || slices.ContainsFunc(l.kindsOf(e, run), isNew)
+	for i, e := range s.Entries {
+		isNew := func(k int) bool { return l.kinds[k].Succeeded == 0 && !run.Replies[i].IsRejected }
+		has = has || slices.ContainsFunc(l.kindsOf(e, run.Replies[i]), isNew)
 	}
 	return has
 }
 
-// finish counts a log that has met all trials. run is its plain run, or nil if it had no command that could be applied.
+// finish counts a log that has met all checks. run is its plain run, or nil if it had no command that could be applied.
 func (l *ledger) finish(j job, s script, run *result) {
 	if run == nil {
 		if !l.isDecided() {
-			l.addLoss(j, &loss{reason: "Apply failed at too many entries"})
+			l.addAbandoned(j, &abandonment{reason: "Apply failed at too many entries"})
 		}
 		return
 	}
@@ -362,25 +348,25 @@ func (l *ledger) finish(j job, s script, run *result) {
 	l.stats.Judged++
 	l.hasMixed = l.hasMixed || !j.isGiven
 	l.addSeeds(j, s, run)
-	if run.denied != "" {
-		l.caveats = appendNew(l.caveats, "the sandbox did not let the machine "+run.denied)
+	if run.Denied != "" {
+		l.caveats = ordered.Add(l.caveats, "the sandbox did not let the machine "+run.Denied)
 	}
 
-	for _, e := range s.entries {
-		if e.membership {
+	for i, e := range s.Entries {
+		if e.IsConfiguration() {
 			continue
 		}
 		succeeded := uint64(1)
-		if a := run.applied[e.index]; a.failed {
+		if a := run.Replies[i]; a.IsRejected {
 			succeeded = 0
-			if a.denied != "" {
-				l.reasons = appendNew(l.reasons, "an entry failed"+deniedClause(a.denied))
+			if a.Denied != "" {
+				l.reasons = ordered.Add(l.reasons, "an entry failed"+deniedClause(a.Denied))
 			}
 		}
 
 		l.stats.Entries++
 		l.stats.Succeeded += succeeded
-		for _, k := range l.kindsOf(e, run) {
+		for _, k := range l.kindsOf(e, run.Replies[i]) {
 			l.kinds[k].Applied++
 			l.kinds[k].Succeeded += succeeded
 		}
@@ -402,15 +388,15 @@ func (l *ledger) reportProgress() {
 }
 
 // addFacts enters what a job has learned of the machine.
-func (l *ledger) addFacts(rn *runner) {
+func (l *ledger) addFacts(b *baseline) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if rn.facts.Type != "" {
-		l.facts = rn.facts
+	if b.facts.Type != "" {
+		l.facts = b.facts
 	}
-	mergeSurvey(&l.survey, rn.survey)
-	l.hasKeptState = l.hasKeptState || rn.hasKeptState
-	for _, path := range slices.Concat(rn.own.paths, rn.own.kinds) {
-		l.own = appendNew(l.own, PathText(path))
+	mergeSurvey(&l.survey, b.survey)
+	l.hasKeptState = l.hasKeptState || b.hasKeptState
+	for _, path := range slices.Concat(b.noise.paths, b.noise.kinds) {
+		l.noise = ordered.Add(l.noise, PathText(path))
 	}
 }

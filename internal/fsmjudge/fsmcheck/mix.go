@@ -8,7 +8,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 // job is a log to judge.
@@ -17,8 +19,7 @@ type job struct {
 	number  int
 	name    string
 	isGiven bool
-	// wasJudged is set for a log of a module's search, whose twins have varied its sources and restored its snapshots.
-	wasJudged bool
+	kind    check.Logs
 	// generates is set if the script is only the beginning of a log, which the runner continues.
 	generates bool
 	// seeds is set, in place of scripts, for the job that grows large states.
@@ -33,24 +34,27 @@ const maxOverlap = 8
 
 // entriesOf returns the entries of a log as raft could deliver them. Tests often give all entries one index, or none.
 func entriesOf(log Log) (entries []entry) {
-	last := entry{term: 1}
+	last := raft.Log{Term: 1}
 	for i, e := range log.Entries {
-		last = entry{index: max(last.index+1, e.Index), term: max(last.term, e.Term), data: e.Data,
-			extensions: e.Extensions, membership: e.IsConfiguration, appended: e.AppendedAt.UTC()}
+		last = raft.Log{Index: max(last.Index+1, e.Index), Term: max(last.Term, e.Term), Data: e.Data,
+			Extensions: e.Extensions, AppendedAt: e.AppendedAt.UTC()}
 		if e.AppendedAt.IsZero() {
-			last.appended = log.Clock.UTC().Add(time.Duration(i+1) * time.Millisecond)
+			last.AppendedAt = log.Clock.UTC().Add(time.Duration(i+1) * time.Millisecond)
 		}
-		entries = append(entries, last)
+		if e.IsConfiguration {
+			last.Type = raft.LogConfiguration
+		}
+		entries = append(entries, session.EntryOf(&last))
 	}
 	return entries
 }
 
 // logOf is the reverse of givenJob.
 func logOf(s script, clock time.Time) Log {
-	log := Log{Clock: clock, Places: &Places{Snapshot: s.cut, Persist: s.late, Lagging: len(s.lagging())}}
-	for _, e := range s.entries {
-		log.Entries = append(log.Entries, Entry{Index: e.index, Term: e.term, Data: e.data, Extensions: e.extensions,
-			IsConfiguration: e.membership, AppendedAt: e.appended})
+	log := Log{Clock: clock, Places: &Places{Snapshot: s.Cut, Persist: s.Late, Lagging: s.Lag}}
+	for _, e := range s.Entries {
+		log.Entries = append(log.Entries, Entry{Index: e.Index, Term: e.Term, Data: e.Data, Extensions: e.Extensions,
+			IsConfiguration: e.IsConfiguration(), AppendedAt: e.AppendedAt})
 	}
 	return log
 }
@@ -72,9 +76,7 @@ func givenJob(log Log, random *rand.Rand) job {
 }
 
 func placed(entries []entry, p Places) script {
-	cut := min(max(0, p.Snapshot), len(entries))
-	return script{entries: entries, cut: cut, late: min(max(cut, p.Persist), len(entries)),
-		other: entries[:min(max(0, p.Lagging), cut)]}
+	return script{Entries: entries, Cut: p.Snapshot, Late: p.Persist, Lag: p.Lagging}.Clamped()
 }
 
 // snapshotAt returns a script whose snapshot follows cut entries. The lagging instance has some of them, but not all.
@@ -121,7 +123,7 @@ func (m *mixer) next(random *rand.Rand) (job, bool) {
 		pieces = withRepeats(pieces, entries, random)
 	}
 	entries = append(entries, continued(entries, pieces, first.Clock.UTC(), random)...)
-	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.membership && m.avoidsMembers })
+	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.IsConfiguration() && m.avoidsMembers })
 
 	cut := len(entries) - random.IntN(1+len(entries)/2)
 	return job{name: "a mix", clock: first.Clock, scripts: []script{snapshotAt(entries, cut, random)}}, true
@@ -131,7 +133,7 @@ func (m *mixer) next(random *rand.Rand) (job, bool) {
 func (m *mixer) beginning(log Log, n int, random *rand.Rand) []entry {
 	all := entriesOf(log)
 	entries := all[:min(1+random.IntN(len(all)), n)]
-	return slices.DeleteFunc(entries, func(e entry) bool { return m.avoided[string(e.data)] })
+	return slices.DeleteFunc(entries, func(e entry) bool { return m.avoided[string(e.Data)] })
 }
 
 // pieces returns up to n commands, as runs of the given logs. Most runs begin where their log does, since later
@@ -157,8 +159,8 @@ func withRepeats(commands []Entry, before []entry, random *rand.Rand) []Entry {
 		switch n := random.IntN(3 * (len(before) + i)); {
 		case n < i:
 			commands[i] = commands[n]
-		case n < i+len(before) && !before[n-i].membership:
-			commands[i] = Entry{Data: before[n-i].data, Extensions: before[n-i].extensions}
+		case n < i+len(before) && !before[n-i].IsConfiguration():
+			commands[i] = Entry{Data: before[n-i].Data, Extensions: before[n-i].Extensions}
 		}
 	}
 	return commands
@@ -183,16 +185,16 @@ func withEvents(entries []entry, random *rand.Rand) []entry {
 		}
 
 		e := &entries[i]
-		e.term += terms
-		e.index += gaps
-		e.appended = e.appended.Add(pauses)
+		e.Term += terms
+		e.Index += gaps
+		e.AppendedAt = e.AppendedAt.Add(pauses)
 	}
 	return entries
 }
 
 // continued returns commands as the entries that follow before, with new leaders, barriers and changes of members.
 func continued(before []entry, commands []Entry, clock time.Time, random *rand.Rand) []entry {
-	last := entry{appended: clock}
+	last := entry{AppendedAt: clock}
 	if len(before) > 0 {
 		last = before[len(before)-1]
 	}
@@ -201,13 +203,13 @@ func continued(before []entry, commands []Entry, clock time.Time, random *rand.R
 	for i, c := range commands {
 		data[i] = c.Data
 	}
-	entries := withEvents(newEntries(random, data, last.index), random)
+	entries := withEvents(newEntries(random, data, last.Index), random)
 	for i := range entries {
 		e := &entries[i]
-		e.term += last.term
-		e.appended = last.appended.Add(e.appended.Sub(epoch))
-		if !e.membership {
-			e.extensions = commands[0].Extensions
+		e.Term += last.Term
+		e.AppendedAt = last.AppendedAt.Add(e.AppendedAt.Sub(epoch))
+		if !e.IsConfiguration() {
+			e.Extensions = commands[0].Extensions
 			commands = commands[1:]
 		}
 	}
@@ -217,7 +219,7 @@ func continued(before []entry, commands []Entry, clock time.Time, random *rand.R
 // avoid keeps further mixes from the loss of a script, since each hang costs many seconds. An early entry is itself
 // the likely cause. A late one may have filled a channel that only the server reads, so mixes become shorter.
 func (m *mixer) avoid(s script, lost *protocol.Entry) {
-	position := slices.IndexFunc(s.entries, func(e entry) bool { return e.index == lost.Index })
+	position := slices.IndexFunc(s.Entries, func(e entry) bool { return e.Index == lost.Index })
 	switch {
 	case lost.Members != nil: // their names are made up
 		m.avoidsMembers = true

@@ -116,7 +116,7 @@ type Options struct {
 	// Output receives what the machines print, from one goroutine at a time.
 	Output io.Writer
 
-	// These functions may be nil. One is called at a time. Progress is called after each trial, Found for each
+	// These functions may be nil. One is called at a time. Progress is called after each check, Found for each
 	// violation, and Keep for each mixed log in which a kind of command has first succeeded.
 	Progress func(Stats)
 	Found    func(*Violation)

@@ -5,112 +5,146 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // A property may write, since a module discards its changes. A native machine cannot undo them, least of all on disk.
 // So a run that has called properties is never compared, and a property must fail as the only one of its run,
 // unless it only remembers values (property_memory.go).
 
-// propertyCall is the call of one property at a position in result.occasions. The zero value is no call.
-type propertyCall struct {
-	occasion int
-	name     string
-}
-
 // maxOccasions limits the states of a run in which each property gets a machine of its own. Each costs a replay.
 const maxOccasions = 24
 
-// rerun repeats one run with different calls of properties.
-type rerun struct {
-	how  settings
-	play func(settings) *result
+// occasion is a call of properties before the operation at a position.
+type occasion struct {
+	session.Properties
+	before int
 }
 
-func (r rerun) withAll() *result  { return r.play(r.how) }
-func (r rerun) withNone() *result { return r.withOnly(propertyCall{}) }
-
-func (r rerun) withOnly(call propertyCall) *result {
-	r.how.onlyProperty = &call
-	return r.play(r.how)
+// propertyRuns repeats one list of operations with different calls of properties.
+type propertyRuns struct {
+	*runner
+	ops       check.Ops
+	occasions []occasion
+	run       func(check.Ops) *result
 }
 
-func (r rerun) withWatch(w *writeWatch) *result {
-	r.how.watch = w
-	return r.play(r.how)
-}
-
-// withoutPropertyWrites returns the result that play would have if the writes of properties were discarded.
-func (rn *runner) withoutPropertyWrites(how settings, play func(settings) *result) *result {
-	callsProperties := (how.judgesProperties || how.judgesCaptures) && rn.hasProperties()
-	if !callsProperties || rn.isOverdue() {
-		return play(how)
+// withProperties returns the result that operations would have with calls of properties whose writes are discarded.
+func (rn *runner) withProperties(ops check.Ops, calls check.PropertyCalls, run func(check.Ops) *result) *result {
+	if calls == 0 || !rn.hasProperties() || rn.isAbandoned() {
+		return run(ops)
 	}
-	runs := rerun{how, play}
+	p := propertyRuns{runner: rn, ops: ops, occasions: occasionsIn(ops, calls, rn.facts), run: run}
 
 	// Most properties only read, so one machine can serve all their calls. This run is first, since it stops at a
 	// broken state on which a later call may hang.
-	shared := runs.withAll()
-	wasLost := rn.forgetLoss() // unless a write has caused it, it recurs below
-	if !wasLost && shared.failsProperty() {
-		if failed := rn.verifyPropertyFailure(runs, shared); failed != nil {
+	shared := p.withAll()
+	wasAbandoned := rn.resume() // unless a write has caused it, it recurs below
+	reached := count[session.Properties](shared.ops[:min(shared.Done+1, len(shared.ops))])
+	if !wasAbandoned && shared.failure.IsProperty() {
+		if failed := p.verifyFailure(shared, reached-1); failed != nil {
 			return failed
 		}
 	}
 
-	clean := runs.withNone()
-	if rn.isOverdue() {
+	clean := run(ops)
+	if rn.isAbandoned() {
 		return clean
 	}
-	if !wasLost && !shared.failsProperty() {
-		changes := rn.changesBetween(clean, shared)
-		if changes == nil || containsAll(rn.changesBetween(clean, runs.withNone()), changes) {
+	if !wasAbandoned && !shared.failure.IsProperty() {
+		changes := p.changesBetween(clean, shared)
+		if changes == nil || containsAll(p.changesBetween(clean, run(ops)), changes) {
 			return clean
 		}
 	}
-	return cmp.Or(rn.failureAlone(runs, rn.separateCalls(clean.occasions, len(shared.occasions)-1)), clean)
+
+	p.occasions = slices.DeleteFunc(p.occasions, func(o occasion) bool { return o.before > clean.Done })
+	return cmp.Or(p.failureAlone(reached-1), clean)
 }
 
-// verifyPropertyFailure returns the run to report for a failure in shared, or nil if properties may have caused that.
-func (rn *runner) verifyPropertyFailure(runs rerun, shared *result) *result {
-	failed := propertyCall{len(shared.occasions) - 1, shared.failure.method}
-	if alone := runs.withOnly(failed); alone.failsProperty() {
+func occasionsIn(ops check.Ops, calls check.PropertyCalls, m protocol.Machine) (all []occasion) {
+	for i, op := range ops {
+		changesState := false
+		switch op := op.(type) {
+		case session.Apply:
+			changesState = op.Method(m) == protocol.Apply || op.Method(m) == protocol.ApplyBatch
+		case session.Restore:
+			changesState = true
+		case session.Restart:
+			changesState = op.Restores
+		case session.Capture:
+			if calls == check.AtCaptures {
+				all = append(all, occasion{before: i})
+			}
+			all = append(all, occasion{before: i, Properties: session.Properties{AtRest: true}})
+		}
+		if changesState && calls == check.AfterEachCall {
+			all = append(all, occasion{before: i + 1})
+		}
+	}
+	return all
+}
+
+// inserted returns the first end operations, with further ones at some occasions.
+func (p propertyRuns) inserted(end int, at []occasion, further func(session.Properties) check.Ops) (ops check.Ops) {
+	next := 0
+	for _, o := range at {
+		ops = append(append(ops, p.ops[next:o.before]...), further(o.Properties)...)
+		next = o.before
+	}
+	return append(ops, p.ops[next:end]...)
+}
+
+func (p propertyRuns) withAll() *result {
+	return p.run(p.inserted(len(p.ops), p.occasions, func(all session.Properties) check.Ops { return check.Ops{all} }))
+}
+
+// withOnly makes the run that ends with its one call of a property.
+func (p propertyRuns) withOnly(o occasion) *result {
+	return p.run(append(slices.Clone(p.ops[:o.before]), o.Properties))
+}
+
+// verifyFailure returns the run to report for a failure at the nth occasion of shared, or nil if properties may have
+// caused that.
+func (p propertyRuns) verifyFailure(shared *result, n int) *result {
+	failed := p.occasions[n]
+	failed.Name = shared.failure.Method
+	if alone := p.withOnly(failed); alone.failure.IsProperty() {
 		return alone
 	}
-	if !runs.withAll().failsProperty() { // the cause is chance, not a write, and the confirmation deals with that
+	if !p.withAll().failure.IsProperty() { // the cause is no write, and the confirmation deals with nondeterminism
 		return shared
 	}
 
-	switch rn.writesBefore(runs, failed) {
-	case memory:
+	switch policy.Classify(policy.Observation{Subject: policy.PropertyWrites, Facts: p.writesBefore(failed, n)}) {
+	case policy.Violation:
 		return shared
-	case damageOrMemory:
-		rn.noteUnclear(shared.failure)
-	case damage:
-		rn.noteExcused(shared.failure)
+	case policy.Undecided:
+		p.noteUnclear(shared.failure)
+	default:
+		p.noteExcused(shared.failure)
 	}
 	return nil
 }
 
 // failureAlone gives each call a machine of its own, and returns the first run that fails, or nil.
-func (rn *runner) failureAlone(runs rerun, calls []propertyCall) *result {
-	for _, call := range calls {
-		if alone := runs.withOnly(call); alone.failsProperty() || alone.hasEnded() {
+func (p propertyRuns) failureAlone(suspect int) *result {
+	for _, call := range p.separateCalls(suspect) {
+		if alone := p.withOnly(call); alone.failure.IsProperty() || alone.failure.HasEnded() {
 			return alone
 		}
-		if rn.isOverdue() {
+		if p.isAbandoned() {
 			return nil
 		}
 	}
-	rn.ledger.caveat(fmt.Sprintf("a property seems to write, so each ran alone, in at most %d states of a log",
+	p.ledger.caveat(fmt.Sprintf("a property seems to write, so each ran alone, in at most %d states of a log",
 		maxOccasions))
 	return nil
 }
-
-func (r *result) failsProperty() bool { return r.failure != nil && r.failure.isProperty() }
-
-// hasEnded reports whether a call has crashed or hung.
-func (r *result) hasEnded() bool { return r.failure != nil && r.failure.hasEnded }
 
 func containsAll(list, items []string) bool {
 	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
@@ -118,28 +152,29 @@ func containsAll(list, items []string) bool {
 
 // changesBetween names the respects in which a run differs from the run a, which has called no property. Fields that
 // entries leave alone do not count: a property may keep counts or earlier values there.
-func (rn *runner) changesBetween(a, b *result) (changes []string) {
+func (p propertyRuns) changesBetween(a, b *result) (changes []string) {
 	add := func(differs bool, respect string) {
 		if differs {
-			changes = appendNew(changes, respect)
+			changes = ordered.Add(changes, respect)
 		}
 	}
-	add(len(a.occasions) != len(b.occasions) || (a.failure == nil) != (b.failure == nil), "its failure")
-	for i := range a.answers {
-		add(a.answers[i] != nil && b.answers[i] != nil && a.answers[i].Sum != b.answers[i].Sum, answersArea)
+	endsElsewhere := a.Done != b.Done-count[session.Properties](b.ops[:b.Done])
+	add(endsElsewhere || (a.failure == nil) != (b.failure == nil), "its failure")
+	for at, reply := range a.Replies {
+		add(b.Replies[at].Value != nil && reply.Value.Sum != b.Replies[at].Value.Sum, repliesArea)
 	}
-	for i := range min(len(a.locals), len(b.locals)) {
-		for _, place := range changedLocal(a.locals[i], b.locals[i]) {
-			add(slices.Contains(rn.appliedLocal, place), place)
+	for i := range min(len(a.States), len(b.States)) {
+		for _, place := range changedLocal(a.States[i], b.States[i]) {
+			add(slices.Contains(p.appliedLocal, place), place)
 		}
 	}
 
-	places := appendNew(rn.changedPlaces(a.cut, b.cut), rn.changedPlaces(a.end, b.end)...)
+	places := ordered.Add(p.changedPlaces(a.Cut, b.Cut), p.changedPlaces(a.End, b.End)...)
 	if places == nil {
-		add(!sameContents(a.outcome, b.outcome), bytesArea)
+		add(!sameContents(a, b), bytesArea)
 		return changes
 	}
-	ofEntries := appendNew(rn.changedPlaces(rn.empty, a.cut), rn.changedPlaces(rn.empty, a.end)...)
+	ofEntries := ordered.Add(p.changedPlaces(p.empty.Image, a.Cut), p.changedPlaces(p.empty.Image, a.End)...)
 	for _, place := range places {
 		add(overlaps(ofEntries, place), place)
 	}
@@ -148,59 +183,22 @@ func (rn *runner) changesBetween(a, b *result) (changes []string) {
 
 // separateCalls returns the calls that get a machine each. Of too many occasions, it takes evenly spaced ones, the last
 // of each kind, and the suspect.
-func (rn *runner) separateCalls(occasions []protocol.Op, suspect int) (calls []propertyCall) {
+func (p propertyRuns) separateCalls(suspect int) (calls []occasion) {
 	const reserved = 4 // the suspect, the last of the invariants, and the two at rest
-	stride := 1 + (len(occasions)-1)/(maxOccasions-reserved)
+	stride := 1 + (len(p.occasions)-1)/(maxOccasions-reserved)
 
-	for i, op := range occasions {
-		isReserved := i == suspect || op == protocol.AtRest || !slices.Contains(occasions[i+1:], op)
-		if !isReserved && i%stride != 0 {
+	for i, o := range p.occasions {
+		isLast := !slices.ContainsFunc(p.occasions[i+1:], func(later occasion) bool { return !later.AtRest })
+		names := p.facts.Invariants
+		if o.AtRest {
+			names = p.facts.AtRest
+		} else if i != suspect && !isLast && i%stride != 0 {
 			continue
 		}
-		for _, name := range rn.propertiesOf(op) {
-			calls = append(calls, propertyCall{i, name})
+		for _, name := range names {
+			o.Name = name
+			calls = append(calls, o)
 		}
 	}
 	return calls
 }
-
-func (rn *runner) propertiesOf(op protocol.Op) []string {
-	if op == protocol.AtRest {
-		return rn.facts.AtRest
-	}
-	return rn.facts.Invariants
-}
-
-// judgeProperties calls the invariants or the properties at rest, if the run is to.
-func (m *remote) judgeProperties(op protocol.Op) {
-	if m.run.settings.judgesProperties {
-		m.callProperties(op)
-	}
-}
-
-func (m *remote) callProperties(op protocol.Op) {
-	occasion := len(m.run.occasions)
-	m.run.occasions = append(m.run.occasions, op)
-
-	if w := m.run.settings.watch; w != nil {
-		w.visit(m, op, occasion)
-		return
-	}
-
-	if only := m.run.settings.onlyProperty; only == nil {
-		m.callProperty(op, "")
-	} else if only.name != "" && only.occasion == occasion {
-		m.callProperty(op, only.name)
-		endRun()
-	}
-}
-
-// callProperty calls the property with a name, or all of a kind for "".
-func (m *remote) callProperty(op protocol.Op, name string) {
-	m.hasCalledProperty = true
-	if out := m.call(protocol.Request{Op: op, Property: name}); out.Error != "" {
-		panic(&failure{method: out.Property, text: out.Error})
-	}
-}
-
-func endRun() { panic(&failure{text: "the run ends after its property"}) }

@@ -1,104 +1,76 @@
 package fsmcheck
 
 import (
+	"slices"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
-// A property that fails only after earlier calls has either damaged the state, as by draining a heap, or remembered a
-// value, as to check that a revision never falls. Only the latter has found a defect.
-
-// writeKind says what the earlier calls of properties have done to make one fail.
-type writeKind int
-
-const (
-	// damage cannot be repeated, only empties the machine's state, or would be discarded by its module.
-	damage writeKind = iota
-	// memory lies in places that the machine itself does not write.
-	memory
-	// damageOrMemory is any other write.
-	damageOrMemory
-)
-
-// writesBefore classifies the writes that a call needs in order to fail.
-func (rn *runner) writesBefore(runs rerun, failed propertyCall) writeKind {
-	if rn.program.IsAdapted {
-		return damage
+// writesBefore describes the writes of the properties before the nth occasion, without which its call does not fail.
+func (p propertyRuns) writesBefore(failed occasion, n int) policy.Facts {
+	if p.program.IsAdapted {
+		return policy.Facts{policy.WritesAreDiscarded: true}
 	}
 
-	properties := &writeWatch{last: failed, callsProperties: true}
-	run := runs.withWatch(properties)
-	isRepeatable := run.failsProperty() && len(run.occasions) == failed.occasion+1
-	if rn.forgetLoss() || !isRepeatable {
-		return damage
-	}
-	if properties.places == nil { // they have written what no image has
-		return damageOrMemory
+	// No entry is to blame if the second call of an occasion fails.
+	ops := p.inserted(failed.before, p.occasions[:n], func(all session.Properties) check.Ops {
+		return check.Ops{session.CaptureOnly, all, session.CaptureOnly, all}
+	})
+	run := p.run(append(ops, failed.Properties))
+	if p.resume() || !run.failure.IsProperty() || run.Done != len(ops) {
+		return nil
 	}
 
-	entries := &writeWatch{last: failed}
-	runs.withWatch(entries)
-	writesState := anyOverlaps(entries.places, properties.places)
-	switch {
-	case writesState && !properties.leavesValues:
-		return damage
-	case writesState || hasUnreadStorage(&rn.survey):
-		return damageOrMemory
+	var written []string
+	leavesValues := false
+	for around := range slices.Chunk(run.extraStates(), 2) {
+		places := p.changes(around[0], around[1])
+		written = ordered.Add(written, places...)
+		leavesValues = leavesValues || anyOverlaps(places, p.changes(p.empty, around[1]))
 	}
-	return memory
+
+	withoutCalls := p.run(p.inserted(failed.before, p.occasions[:n+1], func(session.Properties) check.Ops {
+		return check.Ops{session.CaptureOnly}
+	}))
+	isWritten := func(s session.State) bool { return anyOverlaps(p.changes(p.empty, s), written) }
+	return policy.Facts{
+		policy.Repeatable:   true,
+		policy.WritesState:  slices.ContainsFunc(withoutCalls.extraStates(), isWritten),
+		policy.LeavesValues: leavesValues,
+		policy.WritesUnseen: written == nil || hasUnreadStorage(&p.survey),
+	}
+}
+
+// extraStates returns the states that were read by CaptureOnly.
+func (r *result) extraStates() []session.State {
+	isCompared := func(s session.State) bool { return s.Image == r.Cut || s.Image == r.End }
+	return slices.DeleteFunc(slices.Clone(r.States), isCompared)
 }
 
 // hasUnreadStorage reports whether a machine has data on disk that no image shows. Files beside a database are taken
 // for its own, as those of pebble are.
 func hasUnreadStorage(s *image.Survey) bool { return s.Store || s.Files && !s.Database }
 
-// noteUnclear makes the search undecided for a failure after damageOrMemory, unless that is accepted.
-func (rn *runner) noteUnclear(f *failure) {
-	if !rn.ledger.options.Accepted.Accepts(accept.In(accept.Property, f.method)) {
-		rn.ledger.undecided(f.method + " fails only after earlier calls of properties. Either it has found a " +
+// noteUnclear makes the search undecided for a failure that writes may have caused, unless it is accepted.
+func (p propertyRuns) noteUnclear(f *session.Failure) {
+	if !p.ledger.options.Accepted.Accepts(accept.In(accept.Property, f.Method)) {
+		p.ledger.undecided(f.Method + " fails only after earlier calls of properties. Either it has found a " +
 			"defect, such as a stale cache, or those calls have damaged the state: let them drain only copies")
 	}
 }
 
 // noteExcused shows the first failure of each property that is put down to the writes of properties.
-func (rn *runner) noteExcused(f *failure) {
-	l, key := rn.ledger, "excused: "+f.method
+func (p propertyRuns) noteExcused(f *session.Failure) {
+	l, key := p.ledger, defectKey{check: "excused", area: f.Method}
 	l.update(func() {
 		if !l.known[key] {
 			l.known[key] = true
-			l.caveats = append(l.caveats, "only after earlier calls of properties, "+rn.failureText(f))
+			l.caveats = append(l.caveats, "only after earlier calls of properties, "+narrator{p.runner}.failureText(f))
 		}
 	})
-}
-
-// writeWatch collects the places that the properties of a run write, or else those that a run without them does.
-type writeWatch struct {
-	// last ends the run.
-	last            propertyCall
-	callsProperties bool
-	places          []string
-	// leavesValues is set if properties have left a written place unlike that of a new machine. A drain does not.
-	leavesValues bool
-}
-
-// visit replaces the calls of properties at an occasion.
-func (w *writeWatch) visit(m *remote, op protocol.Op, occasion int) {
-	isLast := occasion == w.last.occasion
-	switch {
-	case !w.callsProperties:
-		w.places = appendNew(w.places, m.changesSince(m.runner.empty, m.runner.emptyLocal)...)
-	case isLast:
-		m.callProperty(op, w.last.name)
-	default:
-		before := m.readState()
-		m.callProperty(op, "")
-		written := m.changesSince(before, m.run.lastLocal())
-		w.places = appendNew(w.places, written...)
-		w.leavesValues = w.leavesValues || anyOverlaps(written, m.changesSince(m.runner.empty, m.runner.emptyLocal))
-		m.callProperty(op, "") // no entry is to blame if this fails
-	}
-	if isLast {
-		endRun()
-	}
 }

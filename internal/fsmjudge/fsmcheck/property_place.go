@@ -6,53 +6,60 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
-// localSums has a hash for each local field that is not zero. No image has those fields.
-type localSums map[string]uint64
-
-func (r *result) lastLocal() localSums {
-	if len(r.locals) == 0 {
-		return nil
+// localSums returns a hash for each local field that is not zero. No image has those fields.
+func localSums(s session.State) map[string]uint64 {
+	sums := map[string]uint64{}
+	for _, survey := range s.Surveys {
+		for name, sum := range survey.MarkedSums {
+			sums[name] += sum
+		}
 	}
-	return r.locals[len(r.locals)-1]
+	return sums
 }
 
-// noteLocal records the local fields of a state that was just read.
-func (m *remote) noteLocal(local localSums) {
-	m.run.locals = append(m.run.locals, local)
-
-	// Restore does not count, since it has to reset what a property remembers.
-	onlyEntriesWrote := !m.isRestored && !m.hasCalledProperty
-	if rn := m.runner; onlyEntriesWrote && rn.empty != nil {
-		rn.appliedLocal = appendNew(rn.appliedLocal, changedLocal(rn.emptyLocal, local)...)
+// localSum returns one hash for the local fields at the end of a run.
+func (r *result) localSum() (sum uint64) {
+	for _, survey := range r.lastState().Surveys {
+		sum = image.Mix(sum, survey.MarkedSum)
 	}
+	return sum
 }
 
-// changesSince returns the places in which the machine differs from an earlier state.
-func (m *remote) changesSince(state *image.Image, local localSums) []string {
-	places := m.runner.changedPlaces(state, m.readState())
-	return append(places, changedLocal(local, m.run.lastLocal())...)
+func (r *result) lastState() session.State {
+	if len(r.States) == 0 {
+		return session.State{}
+	}
+	return r.States[len(r.States)-1]
+}
+
+// changes returns the places in which two states differ.
+func (p propertyRuns) changes(a, b session.State) []string {
+	return append(p.changedPlaces(a.Image, b.Image), changedLocal(a, b)...)
 }
 
 // changedLocal is like changedPlaces for local fields.
-func changedLocal(a, b localSums) (places []string) {
+func changedLocal(before, after session.State) (places []string) {
+	a, b := localSums(before), localSums(after)
 	for _, name := range slices.AppendSeq(slices.Collect(maps.Keys(a)), maps.Keys(b)) {
 		if a[name] != b[name] {
-			places = appendNew(places, "local "+name)
+			places = ordered.Add(places, "local "+name)
 		}
 	}
 	return places
 }
 
 // changedPlaces returns the paths without keys at which two states differ, unless one is nil.
-func (rn *runner) changedPlaces(a, b *image.Image) (places []string) {
+func (p propertyRuns) changedPlaces(a, b *image.Image) (places []string) {
 	if a == nil || b == nil {
 		return nil
 	}
 	for _, d := range image.Distinct(a, b) {
-		if !rn.own.has(d) {
-			places = appendNew(places, d.Kind)
+		if !p.noise.has(d) {
+			places = ordered.Add(places, d.Kind)
 		}
 	}
 	return places

@@ -18,15 +18,17 @@ func recordedData(logs []Log) map[string]bool {
 	return recorded
 }
 
-func (l *ledger) isGenerated(e entry) bool { return !e.membership && !l.recorded[string(e.data)] }
+func (l *ledger) isGenerated(e entry) bool {
+	return !e.IsConfiguration() && !l.recorded[string(e.Data)]
+}
 
-func (l *ledger) hasGenerated(s script) bool { return slices.ContainsFunc(s.entries, l.isGenerated) }
+func (l *ledger) hasGenerated(s script) bool { return slices.ContainsFunc(s.Entries, l.isGenerated) }
 
 // generatedSteps returns Violation.Generated.
 func (l *ledger) generatedSteps(s script) (numbers []int) {
 	number := 0
-	for _, e := range s.entries {
-		if !e.membership {
+	for _, e := range s.Entries {
+		if !e.IsConfiguration() {
 			number++
 		}
 		if l.isGenerated(e) {
@@ -38,16 +40,15 @@ func (l *ledger) generatedSteps(s script) (numbers []int) {
 
 // withoutGenerated returns a script with only the recorded commands of s.
 func (l *ledger) withoutGenerated(s script) script {
-	for end := len(s.entries); end > 0; end-- {
+	for end := len(s.Entries); end > 0; end-- {
 		start := end
-		for start > 0 && l.isGenerated(s.entries[start-1]) {
+		for start > 0 && l.isGenerated(s.Entries[start-1]) {
 			start--
 		}
 		if start < end {
-			s = s.without(start, end)
+			s = s.Without(start, end)
 			end = start + 1
 		}
 	}
-	s.other = s.lagging()
 	return s
 }

@@ -3,6 +3,7 @@ package fsmcheck
 import (
 	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
@@ -16,6 +17,8 @@ type Result struct {
 	Warnings []*Violation
 	// Undecided has the reasons, and Caveats what was skipped or guessed. Both are clauses without a full stop.
 	Undecided, Caveats []string
+	// MinorCaveats has those that a module's verdict has too, or that only concern speed.
+	MinorCaveats []string
 	// Notes are such clauses too, about facts that need no report.
 	Notes []string
 	Kinds []Kind
@@ -75,8 +78,10 @@ type Violation struct {
 	Headline string
 	// Line is the user's line that reads a source of nondeterminism, or "".
 	Line string
+	// Frames has the user's innermost lines at a panic.
+	Frames []string
 	// Steps tell the log in words, with the calls of Snapshot and Restore in their places.
-	Steps []Step
+	Steps []session.Step
 	// Differences show what differs, as in `values["a"]: absent in the original, "b" after Restore`.
 	Differences []string
 	// Advice has whole sentences, and lines of code that begin with two spaces.
@@ -87,12 +92,4 @@ type Violation struct {
 
 	// areas names all places that differ with that log.
 	areas []string
-}
-
-// Step is a line in the story of a violation.
-type Step struct {
-	// Number counts the commands from 1. It is 0 for other steps.
-	Number int
-	// Text is the call with its result, such as `Apply(command{Op: "set"}) → nil`.
-	Text string
 }

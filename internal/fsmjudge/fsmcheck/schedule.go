@@ -3,6 +3,8 @@ package fsmcheck
 import (
 	"math/rand/v2"
 	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 )
 
 // A search judges the given logs, then mixes of them, and then generated logs too. So a defect that recorded entries
@@ -32,7 +34,7 @@ func (l *ledger) nextJob() (j job, ok bool) {
 	}
 	if l.isTimeToGrow() {
 		l.hasGrown = true
-		return job{name: "a grown log", seeds: l.seeds}, true
+		return job{name: "a grown log", kind: check.LargeStates, seeds: l.seeds}, true
 	}
 	if l.isLate(job{isGiven: isGiven}) || o.Steps > 0 && l.steps >= o.Steps {
 		return j, false
@@ -43,8 +45,8 @@ func (l *ledger) nextJob() (j job, ok bool) {
 	case isGiven:
 		j = givenJob(l.given[l.stats.Reached], random)
 		l.stats.Reached++
-		j.wasJudged = o.Supplements && l.searches
-		if j.wasJudged {
+		if o.Supplements && l.searches {
+			j.kind = check.ModuleLogs
 			j.scripts = j.scripts[len(j.scripts)-1:] // its snapshot has entries after it
 		}
 	case l.isTimeToGenerate():
@@ -62,11 +64,11 @@ func (l *ledger) nextJob() (j job, ok bool) {
 	return j, true
 }
 
-// cost returns the number of steps that a job counts as. A module's log meets few trials, and must leave steps for mixes.
+// cost returns the number of steps that a job counts as. A module's log meets few checks, and must leave steps for mixes.
 func (j job) cost() uint64 {
 	const share, most = 4, 25
-	commands := uint64(j.scripts[0].commands())
-	if j.wasJudged {
+	commands := uint64(j.scripts[0].Commands())
+	if j.kind == check.ModuleLogs {
 		return min(1+commands/share, most)
 	}
 	return commands
@@ -111,7 +113,7 @@ func (l *ledger) generatingJob(random *rand.Rand) job {
 	log := l.given[random.IntN(len(l.given))]
 	j.clock = log.Clock
 	if random.IntN(3) > 0 {
-		j.scripts[0].entries = l.mixer.beginning(log, longestMix/2, random)
+		j.scripts[0].Entries = l.mixer.beginning(log, longestMix/2, random)
 	}
 	return j
 }
@@ -135,7 +137,7 @@ func (l *ledger) isLate(j job) bool {
 	return time.Since(l.began) > deadline
 }
 
-// isOver reports progress between two trials, and whether the job must end.
+// isOver reports progress between two checks, and whether the job must end.
 func (l *ledger) isOver(j job) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 )
 
 // overtime is how long Options.FinishRecorded may extend a search.
@@ -34,18 +36,14 @@ func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 
 	group, jobs := errgroup.WithContext(ctx)
 	for n := range max(1, l.options.Jobs) {
-		group.Go(l.newRunner(jobs, filepath.Join(l.options.Scratch, fmt.Sprint("job", n+1))).work)
+		rn := l.newRunner(jobs, filepath.Join(l.options.Scratch, fmt.Sprint("job", n+1)))
+		group.Go((&judge{runner: rn, stuck: map[*check.Check]bool{}}).work)
 	}
 
 	if err := l.end(ctx, group.Wait()); err != nil {
 		return nil, err
 	}
 	return l.result(), nil
-}
-
-func (l *ledger) newRunner(ctx context.Context, dir string) *runner {
-	return &runner{ctx: ctx, program: l.program, ledger: l, refusesEmptySnapshot: true,
-		job: job{clock: l.began.Round(0)}, dir: dir, resaved: map[string]*result{}}
 }
 
 // end enters the error of the jobs, which may be nil. It returns that error if there is no result.
@@ -56,7 +54,7 @@ func (l *ledger) end(ctx context.Context, err error) error {
 		if l.stats.Judged+l.stats.Lost < l.stats.Given { // the other logs may have any kind
 			l.kinds = nil
 		}
-	} else if err != nil && len(l.violations)+len(l.lone) == 0 {
+	} else if err != nil && len(l.violations)+len(l.deferred) == 0 {
 		return err
 	} else if err != nil {
 		l.caveat("the search has ended early: " + err.Error())
@@ -64,35 +62,29 @@ func (l *ledger) end(ctx context.Context, err error) error {
 	return nil
 }
 
-func (rn *runner) close() {
-	rn.stopProcess()
-	_ = RemoveAll(rn.dir) // the caller removes the scratch directory
-	rn.ledger.addFacts(rn)
-}
-
 // work judges logs until the ledger has no more.
-func (rn *runner) work() error {
-	defer rn.close()
+func (j *judge) work() error {
+	defer j.close()
 
-	if err := rn.learnBaseline(); err != nil {
+	if err := j.learnBaseline(); err != nil {
 		// What the sandbox has denied may work outside of it.
-		if rn.lost.Load().isDenied {
-			rn.ledger.undecided(err.Error())
+		if j.abandoned.is(startDenied) {
+			j.ledger.undecided(err.Error())
 			return nil
 		}
 		return err
 	}
 
 	for {
-		j, ok := rn.ledger.nextJob()
+		next, ok := j.ledger.nextJob()
 		if !ok {
 			return nil
 		}
-		judge := rn.judgeLog
-		if j.seeds != nil {
-			judge = rn.judgeGrowth
+		judgeJob := j.judgeLog
+		if next.seeds != nil {
+			judgeJob = growth{j}.judgeAll
 		}
-		if err := judge(j); err != nil {
+		if err := judgeJob(next); err != nil {
 			return err
 		}
 	}

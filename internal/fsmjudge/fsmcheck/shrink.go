@@ -1,61 +1,98 @@
 package fsmcheck
 
 import (
+	"math/bits"
 	"slices"
 	"time"
-
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 )
 
-// shrink removes the script entries that are not needed to reproduce f. It stops at the given deadline. A script that
-// fails only sometimes, for example because of map order, runs several times before an entry counts as needed.
-func (rn *runner) shrink(f *finding, known noise, until time.Time) *finding {
-	f.generated = f.script.commands()
-	first := f
-	again := func(s script) *finding {
-		for range rn.tries(f.check) {
-			if next := rn.try(f.check, s, known); next != nil && f.sameKind(next) {
-				next.generated = f.generated
-				return next
-			}
-			if rn.isOverdue() {
-				break
-			}
-		}
-		return nil
+// shrinker removes the entries that a finding does not need.
+type shrinker struct {
+	// best is the shortest script that has failed.
+	best script
+	// fails reports whether a script still shows the finding, and returns the part of it that does.
+	fails func(script) (script, bool)
+	until time.Time
+}
+
+func (k *shrinker) try(s script) bool {
+	if time.Now().After(k.until) {
+		return false
 	}
-	for size := (len(f.script.entries) + 1) / 2; size > 0 && rn.now().Before(until); {
-		smaller := false
-		for from := len(f.script.entries) - size; from > -size && rn.now().Before(until); from -= size {
-			start := max(from, 0)
-			if next := again(f.script.without(start, min(from+size, len(f.script.entries)))); next != nil {
-				f, smaller = next, true
-				from = min(from, len(f.script.entries))
+	shown, fails := k.fails(s)
+	if fails {
+		k.best = shown
+	}
+	return fails
+}
+
+func (k *shrinker) length() int { return len(k.best.Entries) }
+
+// removeRanges tries ranges of ever smaller sizes. A script that fails only sometimes gets retries.
+func (k *shrinker) removeRanges(retries int) {
+	for size := (k.length() + 1) / 2; size > 0; {
+		before := k.length()
+		for from := before - size; from > -size && time.Now().Before(k.until); from = min(from, k.length()) - size {
+			s := k.best.Without(max(from, 0), min(from+size, k.length()))
+			for range 1 + retries {
+				if k.try(s) {
+					break
+				}
 			}
 		}
-		if size = min(size, len(f.script.entries)); !smaller || size > 1 {
+
+		size = min(size, k.length())
+		if k.length() == before || size > 1 {
 			size /= 2
 		}
 	}
-	if first.where == inMemory && f.where == inMemory {
-		f.dropped = slices.DeleteFunc(slices.Clone(first.differences), f.shows)
-	}
-	return f
 }
 
-// shows reports whether f has a difference whose path pattern equals that of d, contains it, or lies inside it.
-func (f *finding) shows(d image.Difference) bool {
-	return slices.ContainsFunc(f.differences, func(own image.Difference) bool {
-		return own.Kind == "" || hasPathPrefix(d.Kind, own.Kind) || hasPathPrefix(own.Kind, d.Kind)
-	})
-}
-
-func (s script) commands() int {
-	n := 0
-	for _, e := range s.entries {
-		if !e.membership {
-			n++
+// removeBlocks shrinks a long script with few runs. It tries blocks of ever smaller sizes, but only before the
+// snapshot and at the end. Most entries of a large state are alike, so that finds the size that a defect needs.
+func (k *shrinker) removeBlocks() {
+	for size := 1 << bits.Len(uint(k.length()/2)) / 2; size > 0; size /= 2 {
+		for _, atSnapshot := range []bool{false, true, true} {
+			end := k.length()
+			if atSnapshot {
+				end = k.best.Cut
+			}
+			if end > size {
+				k.try(k.best.Without(end-size, end))
+			}
 		}
 	}
-	return n
+}
+
+// removePairs shrinks a short script further. Some entries can go only together, such as two that cancel out.
+func (k *shrinker) removePairs() {
+	const short = 12
+	for j := k.length() - 1; j > 0 && k.length() <= short; j-- {
+		for i := j - 1; i >= 0; i-- {
+			if k.try(k.best.Without(j, j+1).Without(i, i+1)) {
+				k.removePairs()
+				return
+			}
+		}
+	}
+}
+
+// removeEvents tries one term, and no gaps. The story shows those that the finding needs.
+func (k *shrinker) removeEvents() {
+	for _, even := range []func(e *entry, before entry){
+		func(e *entry, before entry) { e.Term = before.Term },
+		func(e *entry, before entry) { e.Index = before.Index + 1 + min(1, e.Term-before.Term) }, // the leader's no-op
+	} {
+		s := k.best
+		s.Entries = slices.Clone(s.Entries)
+		hasChanged := false
+		for i := 1; i < len(s.Entries); i++ {
+			e, old := &s.Entries[i], s.Entries[i]
+			even(e, s.Entries[i-1])
+			hasChanged = hasChanged || e.Index != old.Index || e.Term != old.Term
+		}
+		if hasChanged {
+			k.try(s)
+		}
+	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -81,7 +82,7 @@ func (l *upgradeLedger) judgeAll(ctx context.Context) (*Result, error) {
 		versionOf := func(name string, own *ledger) *version {
 			rn := own.newRunner(jobs, filepath.Join(l.options.Scratch, name, fmt.Sprint("job", n+1)))
 			rn.job.clock = l.began.Round(0)
-			return &version{runner: rn, name: name}
+			return &version{runner: rn, narrator: narrator{rn}, name: name}
 		}
 		p := &pair{ledger: l, old: versionOf("old", l.ledger), new: versionOf("new", l.newer)}
 		group.Go(p.work)
@@ -148,7 +149,7 @@ func (l *upgradeLedger) vacuity() []string {
 
 // allCaveats says what was skipped or guessed.
 func (l *upgradeLedger) allCaveats() []string {
-	caveats := appendNew(slices.Clone(l.caveats), slices.Concat(l.newer.caveats, l.newer.stateCaveats())...)
+	caveats := ordered.Add(slices.Clone(l.caveats), slices.Concat(l.newer.caveats, l.newer.stateCaveats())...)
 	add := func(applies bool, text string) {
 		if applies {
 			caveats = append(caveats, text)
@@ -190,7 +191,7 @@ func (l *upgradeLedger) allCaveats() []string {
 // isValid reports whether an old server is likely to propose a command. Tests also apply examples of invalid ones. A
 // saved log does not say which are valid, but shrinking has left only those that its violation needs.
 func (l *upgradeLedger) isValid(e entry) (is bool) {
-	l.update(func() { is = l.valid[string(e.data)] || !l.searches })
+	l.update(func() { is = l.valid[string(e.Data)] || !l.searches })
 	return is
 }
 
@@ -198,20 +199,20 @@ func (l *upgradeLedger) isValid(e entry) (is bool) {
 func (l *upgradeLedger) learnValid(entries []entry, run *result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range entries {
-		if a, isApplied := run.applied[e.index]; isApplied && !a.failed && !e.membership {
-			l.valid[string(e.data)] = true
+	for i, e := range entries {
+		if run.succeeded(i) && !e.IsConfiguration() {
+			l.valid[string(e.Data)] = true
 		}
 	}
 }
 
 // countLater enters the kinds of command that have succeeded in a run after the upgrade.
-func (l *upgradeLedger) countLater(entries []entry, run *result) {
+func (l *upgradeLedger) countLater(s script, run *result) {
 	l.newer.mu.Lock()
 	defer l.newer.mu.Unlock()
-	for _, e := range entries {
-		for _, k := range l.newer.kindsOf(e, run) {
-			if !run.applied[e.index].failed {
+	for i, e := range s.Entries {
+		for _, k := range l.newer.kindsOf(e, run.Replies[i]) {
+			if i >= s.Cut && !run.Replies[i].IsRejected {
 				l.newer.kinds[k].Succeeded++
 			}
 		}
@@ -251,10 +252,10 @@ func (l *upgradeLedger) add(all []*mismatch, v *Violation) {
 	for _, m := range all {
 		l.known[m.key()] = true
 		if m.changesEffect() {
-			l.changedEffects = appendNew(l.changedEffects, m.subject)
+			l.changedEffects = ordered.Add(l.changedEffects, m.subject)
 		}
 	}
-	if all[0].isViolation {
+	if all[0].isViolation() {
 		l.addViolation(v)
 	} else {
 		l.warnings = append(l.warnings, v)
@@ -266,8 +267,8 @@ func (l *upgradeLedger) giveUp(m *mismatch, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unconfirmed[m.key()]++
-	if l.unconfirmed[m.key()] == 1 && (m.isViolation || m.changesEffect()) {
-		l.reasons = appendNew(l.reasons, reason)
+	if l.unconfirmed[m.key()] == 1 && (m.isViolation() || m.changesEffect()) {
+		l.reasons = ordered.Add(l.reasons, reason)
 	}
 	if l.unconfirmed[m.key()] == maxUnconfirmed {
 		l.known[m.key()] = true

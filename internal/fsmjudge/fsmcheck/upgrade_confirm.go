@@ -1,15 +1,16 @@
 package fsmcheck
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
 
-// pursueAll reports the new mismatches of an exchange. Warnings beside a violation are likely its consequences.
-func (p *pair) pursueAll(found []*mismatch) {
+// reportAll reports the new mismatches of an exchange. Warnings beside a violation are likely its consequences.
+func (p *pair) reportAll(found []*mismatch) {
 	hasViolation := slices.ContainsFunc(found, (*mismatch).failsUpgrade)
 
-	tried := map[string]bool{}
+	tried := map[defectKey]bool{}
 	for _, m := range found {
 		if tried[m.key()] || hasViolation && !m.failsUpgrade() || !p.ledger.isOpen(m) {
 			continue
@@ -17,28 +18,28 @@ func (p *pair) pursueAll(found []*mismatch) {
 		tried[m.key()] = true
 
 		// A finding must not seem to need generated entries.
-		if s := p.withoutGenerated(m.script); len(s.entries) < len(m.script.entries) {
+		if s := p.withoutGenerated(m.script); len(s.Entries) < len(m.script.Entries) {
 			x := p.exchange(s)
-			p.forgetLoss()
-			p.pursueAll(x.found)
+			p.resume()
+			p.reportAll(x.found)
 		}
 		if p.ledger.isOpen(m) {
-			p.pursue(m)
+			p.report(m)
 		}
 	}
 }
 
 func (p *pair) withoutGenerated(s script) script {
-	for i := len(s.entries) - 1; i >= 0; i-- {
+	for i := len(s.Entries) - 1; i >= 0; i-- {
 		if p.isGenerated(s, i) {
-			s = s.without(i, i+1)
+			s = s.Without(i, i+1)
 		}
 	}
 	return s
 }
 
-// pursue shrinks a mismatch, confirms it, and enters it into the ledger.
-func (p *pair) pursue(m *mismatch) {
+// report shrinks a mismatch, confirms it, and enters it into the ledger.
+func (p *pair) report(m *mismatch) {
 	if p.isOnlyNoise(m) {
 		return
 	}
@@ -55,7 +56,7 @@ func (p *pair) pursue(m *mismatch) {
 	}
 
 	switch headline := headlineOf([]*mismatch{m}); {
-	case p.loss() != nil:
+	case p.abandoned() != nil:
 	case confirmed == nil:
 		p.ledger.giveUp(m, "this was seen, but did not recur: "+headline)
 	case confirmed.denial() != "":
@@ -63,7 +64,7 @@ func (p *pair) pursue(m *mismatch) {
 	default:
 		all := confirmed.withOthers()
 		v := p.describe(all)
-		v.ShrunkFrom = m.script.commands()
+		v.ShrunkFrom = m.script.Commands()
 		p.ledger.add(all, v)
 	}
 }
@@ -79,7 +80,7 @@ func (m *mismatch) denial() string {
 // repeat judges a script, and returns the mismatch that is like m, or nil.
 func (p *pair) repeat(m *mismatch, s script) *mismatch {
 	x := p.exchangeUntil(m.rule.stage, s, settings{})
-	p.forgetLoss()
+	p.resume()
 
 	i := slices.IndexFunc(x.found, func(other *mismatch) bool { return other.rule == m.rule && other.key() == m.key() })
 	if i < 0 {
@@ -96,7 +97,7 @@ func (p *pair) confirm(m *mismatch) (confirmed *mismatch) {
 			confirmed = p.repeat(m, m.script)
 		}
 	}
-	if m.isViolation {
+	if m.isViolation() {
 		p.old.inNewProcesses(func() { p.new.inNewProcesses(recur) })
 	} else {
 		recur()
@@ -107,20 +108,17 @@ func (p *pair) confirm(m *mismatch) (confirmed *mismatch) {
 // shrink returns m with fewer entries, or m.
 func (p *pair) shrink(m *mismatch) *mismatch {
 	until := time.Now().Add(briefShrinkTime)
-	if m.isViolation {
+	if m.isViolation() {
 		until = time.Now().Add(shrinkTime)
 	}
 
-	// The shrinkers keep each script that fails, so the last is the shortest.
-	w := &check{}
-	w.try = func(s script) *finding {
+	k := shrinker{best: m.script, until: until, fails: func(s script) (script, bool) {
 		next := p.repeat(m, s)
-		if next == nil {
-			return nil
-		}
-		m = next
-		return &finding{check: w, script: next.script}
-	}
-	withoutEvents(p.old.withoutPairs(p.old.shrink(&finding{check: w, script: m.script}, nil, until), until), until)
+		m = cmp.Or(next, m)
+		return m.script, next != nil
+	}}
+	k.removeRanges(0)
+	k.removePairs()
+	k.removeEvents()
 	return m
 }

@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
@@ -67,54 +68,32 @@ func (p *pair) newExchange(s script, how settings) *exchange {
 }
 
 // oldLog returns the script up to the upgrade.
-func (x *exchange) oldLog() script { return x.script.upTo(x.script.cut) }
-
-// upTo returns the script of the first n entries.
-func (s script) upTo(n int) script { return script{entries: s.entries[:n:n], cut: min(s.cut, n)} }
+func (x *exchange) oldLog() script { return x.script.UpTo(x.script.Cut) }
 
 // runFrom restores a snapshot into a new machine unless it is nil, and applies the entries of the script in the range
 // [from, to). It then reads the state, and takes a snapshot.
 func (x *exchange) runFrom(v *version, saved []byte, from, to int) *result {
 	how := x.settings
 	how.watchesFiles = saved == nil
-	how.judgesProperties = how.judgesProperties && v.hasProperties()
 
-	play := func(with settings) *result {
-		run := v.begin(with)
-		run.newest = x.timeAfter(from)
-		h := v.newHost()
-		defer h.close()
-
-		r := v.replica(h, variant{}, to)
-		if saved != nil {
-			r.restore(saved)
-		}
-		r.feed(x.script.entries, from, to)
-		r.outcome.end = r.captureState()
-		r.outcome.finalSnapshot = r.save()
-		run.outcome = r.outcome
-		return run
+	ops := check.Ops{session.Open{}}
+	if from > 0 {
+		ops = append(ops, session.AdvanceClock(x.script.Entries[from-1].AppendedAt))
 	}
-	run := v.withoutPropertyWrites(how, func(with settings) *result {
-		return v.attempt(func() *result { return play(with) })
-	})
-	v.excuseEmptyState(run)
-	if f := run.failure; f != nil && f.unsetField != "" {
-		x.ledger.caveat(metadata.UnsetCaveat(f.unsetField))
+	if saved != nil {
+		ops = append(ops, session.Restore{Data: saved})
+	}
+	ops = slices.Concat(ops, x.script.Apply(from, to), check.Ops{session.CaptureEnd, session.FinalSnapshot{}})
+
+	run := v.withProperties(ops, how.properties, func(ops check.Ops) *result { return v.attempt(how, ops) })
+	if f := v.excuseEmptyState(run).failure; f != nil && v.program.UnsetField(&f.Response) != "" {
+		x.ledger.caveat(metadata.UnsetCaveat(v.program.UnsetField(&f.Response)))
 	}
 
-	x.denied = cmp.Or(x.denied, run.denied)
-	x.deniedEver = cmp.Or(x.deniedEver, run.deniedEver)
+	x.denied = cmp.Or(x.denied, run.Denied)
+	x.deniedEver = cmp.Or(x.deniedEver, run.DeniedEver)
 	x.noteReads(run)
 	return run
-}
-
-// timeAfter returns the time after n entries, or zero if n is 0.
-func (x *exchange) timeAfter(n int) time.Time {
-	if n == 0 {
-		return time.Time{}
-	}
-	return x.script.entries[n-1].appended
 }
 
 // remove takes an entry out of the script, so that it does not hide what follows. times counts the removals.
@@ -123,23 +102,22 @@ func (x *exchange) remove(at, times int) {
 	end := at + 1
 	switch {
 	case times < maxDropped:
-	case at < x.script.cut:
-		end = x.script.cut
+	case at < x.script.Cut:
+		end = x.script.Cut
 	default:
-		end = len(x.script.entries)
+		end = len(x.script.Entries)
 	}
-	x.script = x.script.without(at, end)
+	x.script = x.script.Without(at, end)
 }
 
 // removeFailed is remove for a failure that says nothing about the upgrade. Each further hang would cost seconds.
-func (x *exchange) removeFailed(v *version, f *failure, times int) {
-	if f.hasHung {
+func (x *exchange) removeFailed(v *version, f *session.Failure, times int) {
+	if f.Is(session.Hang) {
 		times = maxDropped
-		x.ledger.caveat(fmt.Sprintf("some logs ended early, since %s of the %s version hung", f.method, v.name))
-		e := ProtocolEntry(x.script.entries[f.entry].log())
-		v.ledger.avoid(x.script, &e)
+		x.ledger.caveat(fmt.Sprintf("some logs ended early, since %s of the %s version hung", f.Method, v.name))
+		v.ledger.avoid(x.script, &x.script.Entries[f.At])
 	}
-	x.remove(f.entry, times)
+	x.remove(f.At, times)
 }
 
 func (l *ledger) avoid(s script, e *protocol.Entry) {
@@ -148,27 +126,27 @@ func (l *ledger) avoid(s script, e *protocol.Entry) {
 	}
 }
 
-// loseTo ends the log at a failure that the other version has no part in.
-func (x *exchange) loseTo(v *version, f *failure) {
-	v.lose(&loss{reason: fmt.Sprintf("in the %s version, %s", v.name, v.failureText(f))})
+// abandonAt ends the log at a failure that the other version has no part in.
+func (x *exchange) abandonAt(v *version, f *session.Failure) {
+	v.abandon(&abandonment{reason: fmt.Sprintf("in the %s version, %s", v.name, v.failureText(f))})
 }
 
 // replayOldLog applies the old log on both versions. It removes the entries whose outcomes differ, and reports whether
 // both versions have then saved a snapshot.
 func (x *exchange) replayOldLog() bool {
-	for times := 1; x.oldLog().commands() > 0; times++ {
-		x.original = x.runFrom(x.old, nil, 0, x.script.cut)
-		if x.loss() != nil {
+	for times := 1; x.oldLog().Commands() > 0; times++ {
+		x.original = x.runFrom(x.old, nil, 0, x.script.Cut)
+		if x.abandoned() != nil {
 			return false
 		}
-		x.ledger.learnValid(x.oldLog().entries, x.original)
-		if f := x.original.failure; f.isAtEntry() {
+		x.ledger.learnValid(x.oldLog().Entries, x.original)
+		if f := x.original.failure; f.IsAtEntry() {
 			x.removeFailed(x.old, f, times)
 			continue
 		}
 
-		x.replayed = x.runFrom(x.new, nil, 0, x.script.cut)
-		if x.loss() != nil {
+		x.replayed = x.runFrom(x.new, nil, 0, x.script.Cut)
+		if x.abandoned() != nil {
 			return false
 		}
 		if at := x.compareOutcomes(); at >= 0 {
@@ -177,7 +155,7 @@ func (x *exchange) replayOldLog() bool {
 		}
 
 		f := x.replayed.failure
-		if !f.isAtEntry() {
+		if !f.IsAtEntry() {
 			return x.haveBothSaved()
 		}
 		x.blameOldEntry(f)
@@ -189,50 +167,44 @@ func (x *exchange) replayOldLog() bool {
 	return false
 }
 
-// isAtEntry reports whether the application of an entry has failed. f may be nil.
-func (f *failure) isAtEntry() bool { return f != nil && f.entry >= 0 }
-
-// mayWaitForServer reports whether a call has hung on a channel. f may be nil.
-func (f *failure) mayWaitForServer() bool { return f != nil && f.blocked != nil && f.blocked.OnChannel }
-
 // mayDeclinePersist reports whether f is the error that Persist returns in a new machine too. f may be nil.
-func (v *version) mayDeclinePersist(f *failure) bool {
-	return f != nil && f.method == "Persist" && f.isError() && v.isRefusalOfEmpty(f)
+func (v *version) mayDeclinePersist(f *session.Failure) bool {
+	return f != nil && f.Op == protocol.Persist && f.HasReturned() && v.isRefusalOfEmpty(f)
 }
 
 // blameOldEntry adds the failure of the new version at an entry that the old one has applied.
-func (x *exchange) blameOldEntry(f *failure) {
-	if f.mayWaitForServer() {
+func (x *exchange) blameOldEntry(f *session.Failure) {
+	if f.WaitsOnChannel() {
 		return
 	}
 
 	m := x.failureOf(x.new, oldLogFails, f)
-	m.script = x.script.upTo(f.entry + 1)
-	e := x.script.entries[f.entry]
-	x.add(m.unusualIf(!e.membership && !x.ledger.isValid(e) || x.hasUntested(m.script)))
+	m.script = x.script.UpTo(f.At + 1)
+	e := x.script.Entries[f.At]
+	x.add(m.unusualIf(!e.IsConfiguration() && !x.ledger.isValid(e) || x.hasUntested(m.script)))
 }
 
 // hasUntested reports whether the old version has tests, and the old log of s has an entry that they lack.
 func (x *exchange) hasUntested(s script) bool {
-	return len(x.ledger.given) > 0 && slices.ContainsFunc(s.entries[:s.cut], x.ledger.isGenerated)
+	return len(x.ledger.given) > 0 && slices.ContainsFunc(s.Entries[:s.Cut], x.ledger.isGenerated)
 }
 
 func (x *exchange) haveBothSaved() bool {
 	x.old.noteChanges(x.original)
 	x.new.noteChanges(x.replayed)
 
-	x.hasOnlyLog = x.ledger.hasOnlyLogs() && x.original.isComplete() && x.original.saved() == nil
+	x.hasOnlyLog = x.ledger.hasOnlyLogs() && x.original.isComplete() && x.original.Final == nil
 
 	switch f := x.replayed.failure; {
 	case x.original.failure != nil && !x.hasOnlyLog:
-		x.loseTo(x.old, x.original.failure)
+		x.abandonAt(x.old, x.original.failure)
 	case x.hasOnlyLog && x.new.program.NeverSnapshots && x.replayed.isComplete():
-	case f.mayWaitForServer(), x.hasOnlyLog && x.new.mayDeclinePersist(f):
-		x.loseTo(x.new, f)
+	case f.WaitsOnChannel(), x.hasOnlyLog && x.new.mayDeclinePersist(f):
+		x.abandonAt(x.new, f)
 	case f != nil:
 		x.add(x.failureOf(x.new, oldLogFails, f).unusualIf(x.hasUntested(x.script)))
 	}
-	return x.original.saved() != nil && x.replayed.saved() != nil
+	return x.original.Final != nil && x.replayed.Final != nil
 }
 
 // states are the machines that have restored the snapshots of the old log.
@@ -249,21 +221,21 @@ type states struct {
 
 // restoreSnapshots returns nil unless the new version has restored both snapshots.
 func (x *exchange) restoreSnapshots() *states {
-	cut := x.script.cut
-	oldSnapshot, newSnapshot := x.original.saved(), x.replayed.saved()
+	cut := x.script.Cut
+	oldSnapshot, newSnapshot := x.original.Final, x.replayed.Final
 	s := &states{own: x.restore(x.old, oldSnapshot, cut), fromOld: x.restore(x.new, oldSnapshot, cut),
 		fromNew: x.restore(x.new, newSnapshot, cut)}
 
 	switch {
-	case x.loss() != nil:
+	case x.abandoned() != nil:
 	case s.fromOld.state == nil && s.own.state == nil:
-		x.loseTo(x.old, s.own.failure)
-	case s.fromOld.failure.mayWaitForServer():
-		x.loseTo(x.new, s.fromOld.failure)
+		x.abandonAt(x.old, s.own.failure)
+	case s.fromOld.failure.WaitsOnChannel():
+		x.abandonAt(x.new, s.fromOld.failure)
 	case s.fromOld.state == nil:
 		x.add(x.failureOf(x.new, oldSnapshotFails, s.fromOld.failure))
 	case s.fromNew.state == nil:
-		x.loseTo(x.new, s.fromNew.failure)
+		x.abandonAt(x.new, s.fromNew.failure)
 	default:
 		// Two machines that have restored nothing would always agree.
 		if x.new.mayHaveData(s.fromOld) || x.new.mayHaveData(s.fromNew) && x.old.mayHaveData(s.own) {

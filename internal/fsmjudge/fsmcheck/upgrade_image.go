@@ -10,6 +10,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // restoration is a machine that has restored a snapshot.
@@ -18,7 +20,7 @@ type restoration struct {
 	raw, state *image.Image
 	// saved is the snapshot that it has then written, or nil.
 	saved   []byte
-	failure *failure
+	failure *session.Failure
 }
 
 type restorationKey struct {
@@ -36,7 +38,7 @@ func (x *exchange) restore(v *version, saved []byte, entries int) *restoration {
 	key := restorationKey{v, string(saved), entries}
 	if x.restorations[key] == nil {
 		run := x.runFrom(v, saved, entries, entries)
-		x.restorations[key] = &restoration{raw: run.end, state: x.portable(run.end), saved: run.saved(),
+		x.restorations[key] = &restoration{raw: run.End, state: x.portable(run.End), saved: run.Final,
 			failure: run.failure}
 	}
 	return x.restorations[key]
@@ -44,7 +46,7 @@ func (x *exchange) restore(v *version, saved []byte, entries int) *restoration {
 
 // mayHaveData reports whether a machine of this version may differ from a new one.
 func (v *version) mayHaveData(r *restoration) bool {
-	return r.raw != nil && (v.hasUnreadState() || len(slices.DeleteFunc(image.Distinct(v.empty, r.raw), v.own.has)) > 0)
+	return r.raw != nil && (v.hasUnreadState() || len(slices.DeleteFunc(image.Distinct(v.empty.Image, r.raw), v.noise.has)) > 0)
 }
 
 // portable returns an image without the differences that any two versions may have: the machine's folder, the fields
@@ -54,7 +56,7 @@ func (p *pair) portable(m *image.Image) *image.Image {
 		return nil
 	}
 
-	oldFolder, newFolder := p.old.folder(), p.new.folder()
+	oldFolder, newFolder := p.old.host.Folder, p.new.host.Folder
 	return image.Rewrite(m, func(field string, value *image.Image) *image.Image {
 		if p.isDropped(field) {
 			return nil
@@ -81,7 +83,7 @@ func (p *pair) withoutFolders(text string) string {
 func (p *pair) isDropped(field string) bool {
 	for _, name := range p.new.program.Dropped {
 		if field != "" && namesField(path.Base(name), field) {
-			p.ledger.update(func() { p.ledger.dropped = appendNew(p.ledger.dropped, name) })
+			p.ledger.update(func() { p.ledger.dropped = ordered.Add(p.ledger.dropped, name) })
 			return true
 		}
 	}
@@ -105,14 +107,14 @@ func (x *exchange) compare(v *version, role string, a, b *restoration) []image.D
 	if a.state == nil || b.state == nil {
 		return nil
 	}
-	return slices.DeleteFunc(x.differences(v.name, role, a.state, b.state), v.own.has)
+	return slices.DeleteFunc(x.differences(v.name, role, a.state, b.state), v.noise.has)
 }
 
 // learnStamps finds out how the snapshots of the versions differ without any entry, as by the number of their format.
 // Raft takes no such snapshot, so a failure does not count.
 func (p *pair) learnStamps() {
 	x := p.newExchange(script{}, settings{})
-	oldSnapshot, newSnapshot := p.old.emptySnapshot().finalSnapshot, p.new.emptySnapshot().finalSnapshot
+	oldSnapshot, newSnapshot := p.old.emptySnapshot().Final, p.new.emptySnapshot().Final
 	for _, v := range p.both() {
 		v.stamps = x.compare(v, "", x.restore(v, oldSnapshot, 0), x.restore(v, newSnapshot, 0))
 	}
@@ -121,10 +123,10 @@ func (p *pair) learnStamps() {
 	p.old.stamps = append(p.old.stamps, x.compare(p.old, "", own, x.restore(p.old, migrated, 0))...)
 
 	p.constants = map[string]bool{}
-	for _, text := range slices.Concat(textsOf(p.portable(p.old.empty)), textsOf(own.state)) {
+	for _, text := range slices.Concat(textsOf(p.portable(p.old.empty.Image)), textsOf(own.state)) {
 		p.constants[text] = true
 	}
-	p.forgetLoss()
+	p.resume()
 }
 
 // isStamp reports whether the same two values differ without any entry.

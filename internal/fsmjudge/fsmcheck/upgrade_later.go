@@ -3,28 +3,30 @@ package fsmcheck
 import (
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 // goOn applies the later entries on both machines of the new version.
 func (x *exchange) goOn(s *states) {
-	isReported := func(m *mismatch) bool { return m.isViolation && m.rule.stage == atUpgrade }
-	if x.loss() != nil || slices.ContainsFunc(x.found, isReported) {
+	isReported := func(m *mismatch) bool { return m.isViolation() && m.rule.stage == atUpgrade }
+	if x.abandoned() != nil || slices.ContainsFunc(x.found, isReported) {
 		return
 	}
 
 	upgraded, control := x.applyLaterEntries()
-	if x.loss() != nil {
+	if x.abandoned() != nil {
 		return
 	}
 	if upgraded.failure != nil {
 		x.blameOldSnapshot(upgraded, control)
 		return
 	}
-	x.ledger.countLater(x.script.entries[x.script.cut:], upgraded)
+	x.ledger.countLater(x.script, upgraded)
 	if s.own.state != nil {
-		x.checkRollback(x.script, x.restore(x.old, upgraded.saved(), len(x.script.entries)))
+		x.checkRollback(x.script, x.restore(x.old, upgraded.Final, len(x.script.Entries)))
 	}
 
 	if s.hasDiverged {
@@ -38,13 +40,13 @@ func (x *exchange) goOn(s *states) {
 // applyLaterEntries returns the runs after the old snapshot and after the new one. It removes the entries at which the
 // new version fails without any old snapshot.
 func (x *exchange) applyLaterEntries() (upgraded, control *result) {
-	x.settings.judgesProperties = true
-	defer func() { x.settings.judgesProperties = false }()
+	x.settings.properties = check.AfterEachCall
+	defer func() { x.settings.properties = 0 }()
 
 	for times := 1; ; times++ {
-		control = x.runFrom(x.new, x.replayed.saved(), x.script.cut, len(x.script.entries))
-		if !control.failure.isAtEntry() || x.loss() != nil {
-			return x.runFrom(x.new, x.original.saved(), x.script.cut, len(x.script.entries)), control
+		control = x.runFrom(x.new, x.replayed.Final, x.script.Cut, len(x.script.Entries))
+		if !control.failure.IsAtEntry() || x.abandoned() != nil {
+			return x.runFrom(x.new, x.original.Final, x.script.Cut, len(x.script.Entries)), control
 		}
 		x.suspectOldLog(control.failure)
 		x.removeFailed(x.new, control.failure, times)
@@ -53,11 +55,11 @@ func (x *exchange) applyLaterEntries() (upgraded, control *result) {
 
 // suspectOldLog warns of a bug at a new entry if that needs the old log, or the Restore after it. It is no
 // violation, since new entries may lead to the same state.
-func (x *exchange) suspectOldLog(f *failure) {
-	if !f.isRuntimeError && !f.isProperty() || x.ledger.isValid(x.script.entries[f.entry]) {
+func (x *exchange) suspectOldLog(f *session.Failure) {
+	if !f.Response.IsRuntimeError && !f.IsProperty() || x.ledger.isValid(x.script.Entries[f.At]) {
 		return
 	}
-	if alone := x.runFrom(x.new, nil, x.script.cut, f.entry+1); alone.failure == nil {
+	if alone := x.runFrom(x.new, nil, x.script.Cut, f.At+1); alone.failure == nil {
 		x.add(x.laterFailureOf(newEntryFails, f))
 	}
 }
@@ -66,34 +68,34 @@ func (x *exchange) suspectOldLog(f *failure) {
 func (x *exchange) blameOldSnapshot(upgraded, control *result) {
 	f, own := upgraded.failure, control.failure
 	switch {
-	case own == nil || own.method != f.method || own.entry != f.entry:
+	case own == nil || own.Method != f.Method || own.At != f.At:
 		x.add(x.laterFailureOf(upgradedFails, f))
-	case f.isProperty() && x.acceptsProperty(f):
-	case f.isProperty() && len(control.applied) == 0:
+	case f.IsProperty() && x.acceptsProperty(f):
+	case f.IsProperty() && len(control.Replies) == 0:
 		x.add(x.failureOf(x.new, oldDataIsInvalid, f).unusualIf(x.hasUntested(x.script)))
 	default:
-		x.loseTo(x.new, own)
+		x.abandonAt(x.new, own)
 	}
 }
 
-func (x *exchange) acceptsProperty(f *failure) bool {
-	return x.ledger.options.Accepted.Accepts(accept.In(accept.Property, f.method))
+func (x *exchange) acceptsProperty(f *session.Failure) bool {
+	return x.ledger.options.Accepted.Accepts(accept.In(accept.Property, f.Method))
 }
 
 // laterFailureOf returns the mismatch for a failure of the new version after the upgrade.
-func (x *exchange) laterFailureOf(r *upgradeRule, f *failure) *mismatch {
+func (x *exchange) laterFailureOf(r *upgradeRule, f *session.Failure) *mismatch {
 	m := x.failureOf(x.new, r, f)
 	m.script = x.script
-	if f.isAtEntry() {
-		m.script = x.script.upTo(f.entry + 1)
+	if f.IsAtEntry() {
+		m.script = x.script.UpTo(f.At + 1)
 	}
 	return m
 }
 
 // compareDrift compares what the last snapshots of the two machines restore.
 func (x *exchange) compareDrift(s *states, upgraded, control *result) {
-	end := len(x.script.entries)
-	a, b := x.restore(x.new, upgraded.saved(), end), x.restore(x.new, control.saved(), end)
+	end := len(x.script.Entries)
+	a, b := x.restore(x.new, upgraded.Final, end), x.restore(x.new, control.Final, end)
 	if a.state == nil && a.failure != nil && b.state != nil {
 		x.add(x.laterFailureOf(upgradedFails, a.failure))
 	}
@@ -104,7 +106,7 @@ func (x *exchange) compareDrift(s *states, upgraded, control *result) {
 
 	// New state that differs already may move with its row. It does harm once it changes old data.
 	if s.newKinds != nil && len(drift) > 0 {
-		first, second := x.restore(x.old, upgraded.saved(), end), x.restore(x.old, control.saved(), end)
+		first, second := x.restore(x.old, upgraded.Final, end), x.restore(x.old, control.Final, end)
 		if first.state != nil && second.state != nil && len(x.seenByOld(laterRole, first, second)) == 0 {
 			return
 		}

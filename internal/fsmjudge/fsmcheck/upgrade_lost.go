@@ -36,9 +36,9 @@ func (v vocabulary) contains(word string) bool { return v.words[word] || strings
 // logVocabulary returns that of the old log's commands.
 func (x *exchange) logVocabulary() vocabulary {
 	var texts []string
-	for _, e := range x.oldLog().entries {
-		if !e.membership {
-			texts = append(texts, string(e.data))
+	for _, e := range x.oldLog().Entries {
+		if !e.IsConfiguration() {
+			texts = append(texts, string(e.Data))
 		}
 	}
 	return vocabularyOf(texts...)
@@ -66,7 +66,7 @@ func (x *exchange) findLostValues(s *states) {
 	}
 	counts := map[place]int{}
 	image.EachValue(s.own.state, s.fromOld.state, func(d image.Difference) {
-		isData := !d.Before.Zero && !x.constants[d.Before.Text] && !x.old.own.has(d) && isPlainText(d.Before.Text)
+		isData := !d.Before.Zero && !x.constants[d.Before.Text] && !x.old.noise.has(d) && isPlainText(d.Before.Text)
 		if !isData || isKept(d) || returns[d.Path] || counts[place{dataIsLost, d.Kind}] == image.MaxOfKind {
 			return
 		}
@@ -120,7 +120,7 @@ func (x *exchange) compareUnread(s *states) {
 	d := image.Difference{Path: bytesArea, Kind: bytesArea,
 		Before: image.NewLeaf(image.Quoted, string(a), false), After: image.NewLeaf(image.Quoted, string(b), false)}
 
-	if word := x.lostWord(d, string(x.original.saved())); word != "" {
+	if word := x.lostWord(d, string(x.original.Final)); word != "" {
 		m := x.differenceOf(stateDiffers, d)
 		m.lines = append(m.lines, fmt.Sprintf("%q is in the old snapshot, and is lost", word))
 		x.add(m)

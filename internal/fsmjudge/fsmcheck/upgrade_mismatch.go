@@ -7,14 +7,17 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // mismatch is a finding about two versions.
 type mismatch struct {
-	rule        *upgradeRule
-	isViolation bool
+	rule     *upgradeRule
+	severity policy.Severity
 	// isUnusual is set if it needs an entry that no old server may have proposed. It then only warns.
 	isUnusual bool
 
@@ -32,9 +35,9 @@ type mismatch struct {
 	// hint is further advice, or "".
 	hint string
 
-	// script shows it, and answers has the old version's replies before the upgrade.
+	// script shows it, and replies has the old version's replies before the upgrade.
 	script  script
-	answers []*image.Image
+	replies map[int]session.Reply
 	// exchange has found it.
 	exchange *exchange
 }
@@ -44,10 +47,14 @@ func (m *mismatch) unusualIf(is bool) *mismatch {
 	return m
 }
 
-func (m *mismatch) failsUpgrade() bool { return m.isViolation && m.rule.stage != inRollback }
+func (m *mismatch) isViolation() bool { return m.severity == policy.Violation }
+
+func (m *mismatch) failsUpgrade() bool { return m.isViolation() && m.rule.stage != inRollback }
 
 // changesEffect reports whether m is a warning that leaves the upgrade undecided.
-func (m *mismatch) changesEffect() bool { return m.rule == effectDiffers && !m.isUnusual }
+func (m *mismatch) changesEffect() bool {
+	return m.rule == effectDiffers && m.severity == policy.Undecided
+}
 
 // name returns the name by which a directive accepts m.
 func (m *mismatch) name() accept.Finding {
@@ -57,7 +64,7 @@ func (m *mismatch) name() accept.Finding {
 	return accept.In(m.rule.check, subjectOf(m.subject))
 }
 
-func (m *mismatch) key() string { return string(m.name().Check) + ": " + m.cause }
+func (m *mismatch) key() defectKey { return defectKey{check: string(m.name().Check), area: m.cause} }
 
 // differenceOf returns the mismatch for a difference in the state after the old log.
 func (x *exchange) differenceOf(r *upgradeRule, d image.Difference) *mismatch {
@@ -75,27 +82,32 @@ func (p *pair) differenceText(r *upgradeRule, place string, d image.Difference) 
 }
 
 // failureOf returns the mismatch for a failure of a version after the old log.
-func (x *exchange) failureOf(v *version, r *upgradeRule, f *failure) *mismatch {
-	return &mismatch{rule: r, subject: cmp.Or(f.function, f.method), cause: v.name + " " + f.method + atClause(f.stack),
-		failure: v.failureText(f), isCrash: !f.isError(), unsetField: f.unsetField, script: x.oldLog()}
+func (x *exchange) failureOf(v *version, r *upgradeRule, f *session.Failure) *mismatch {
+	return &mismatch{rule: r, subject: cmp.Or(f.Response.Function, f.Method), script: x.oldLog(),
+		cause: v.name + " " + f.Method + atClause(f), failure: v.failureText(f),
+		isCrash: !f.HasReturned(), unsetField: v.program.UnsetField(&f.Response)}
 }
 
 // add adds a mismatch, and reports whether it counts.
 func (x *exchange) add(m *mismatch) bool {
 	// The directive for a violation also covers that change at an unusual entry.
 	accepted := x.ledger.options.Accepted
-	if x.loss() != nil || accepted.Accepts(m.name()) || accepted.Accepts(accept.In(m.rule.check, m.name().Subject)) {
+	if x.abandoned() != nil || accepted.Accepts(m.name()) || accepted.Accepts(accept.In(m.rule.check, m.name().Subject)) {
 		return false
 	}
 
-	m.isViolation = !m.rule.onlyWarns && !m.isUnusual || m.rule.stage == inRollback && x.ledger.failOnRollback
-	if m.unsetField != "" && m.isViolation {
-		m.isViolation = false
-		if m.rule.stage == inRollback {
-			x.ledger.undecided("in a rollback, " + metadata.UnsetCaveat(m.unsetField))
-		}
+	m.severity = policy.Classify(policy.Observation{Subject: policy.Upgrade, Facts: policy.Facts{
+		policy.Advisory:       m.rule.onlyWarns,
+		policy.ChangedEffect:  m.rule == effectDiffers,
+		policy.InRollback:     m.rule.stage == inRollback,
+		policy.FailOnRollback: x.ledger.failOnRollback,
+		policy.UnusualEntry:   m.isUnusual,
+		policy.UnsetField:     m.unsetField != "",
+	}})
+	if m.severity == policy.Undecided && m.unsetField != "" {
+		x.ledger.undecided("in a rollback, " + metadata.UnsetCaveat(m.unsetField))
 	}
-	m.answers = x.original.answers
+	m.replies = x.original.Replies
 	m.exchange = x
 	x.found = append(x.found, m)
 	return true
@@ -109,8 +121,8 @@ func (x *exchange) has(r *upgradeRule) bool {
 func (m *mismatch) withOthers() []*mismatch {
 	all := []*mismatch{m}
 	for _, other := range m.exchange.found {
-		isAlike := other.isViolation == m.isViolation && (other.rule == m.rule || m.isViolation)
-		isThere := other.rule.stage == m.rule.stage && len(other.script.entries) == len(m.script.entries)
+		isAlike := other.isViolation() == m.isViolation() && (other.rule == m.rule || m.isViolation())
+		isThere := other.rule.stage == m.rule.stage && len(other.script.Entries) == len(m.script.Entries)
 		if other != m && isAlike && isThere {
 			all = append(all, other)
 		}
@@ -128,10 +140,10 @@ func (m *mismatch) withOthers() []*mismatch {
 // describe tells mismatches with one cause to the user.
 func (p *pair) describe(all []*mismatch) *Violation {
 	m := all[0]
-	v := &Violation{Problem: Upgrades, Key: m.key(), Headline: headlineOf(all), Steps: p.steps(m),
+	v := &Violation{Problem: Upgrades, Key: m.key().String(), Headline: headlineOf(all), Steps: p.steps(m),
 		Advice: []string{m.rule.advice}, Log: logOf(m.script, p.old.job.clock), IsCrash: m.isCrash}
 	v.Log.Name = p.old.job.name
-	v.Log.Places = &Places{Snapshot: m.script.cut, Persist: m.script.cut}
+	v.Log.Places = &Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
 	if m.rule.stage == inRollback {
 		v.Problem = Rollbacks
 	}
@@ -146,8 +158,8 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	// Each field gets a line before any gets its second.
 	var subjects, further []string
 	for _, one := range all {
-		v.Findings = appendNew(v.Findings, one.name())
-		v.areas = appendNew(v.areas, one.cause, cmp.Or(one.alias, one.cause))
+		v.Findings = ordered.Add(v.Findings, one.name())
+		v.areas = ordered.Add(v.areas, one.cause, cmp.Or(one.alias, one.cause))
 		if !slices.Contains(subjects, one.subject) {
 			subjects = append(subjects, one.subject)
 			v.Differences = append(v.Differences, one.lines...)
@@ -155,12 +167,12 @@ func (p *pair) describe(all []*mismatch) *Violation {
 			further = append(further, one.lines...)
 		}
 	}
-	v.Differences = appendNew(v.Differences, further...)
+	v.Differences = ordered.Add(v.Differences, further...)
 	v.Differences = v.Differences[:min(len(v.Differences), shownDifferences)]
 
-	for i := range m.script.entries {
+	for i := range m.script.Entries {
 		if p.isGenerated(m.script, i) {
-			v.Generated = append(v.Generated, script{entries: m.script.entries[:i+1]}.commands())
+			v.Generated = append(v.Generated, m.script.UpTo(i+1).Commands())
 		}
 	}
 	return v
@@ -168,8 +180,8 @@ func (p *pair) describe(all []*mismatch) *Violation {
 
 // isGenerated reports whether no test has the entry at a position. Only the old version's count before the upgrade.
 func (p *pair) isGenerated(s script, at int) bool {
-	e := s.entries[at]
-	return p.ledger.isGenerated(e) && (at < s.cut || p.ledger.newer.isGenerated(e))
+	e := s.Entries[at]
+	return p.ledger.isGenerated(e) && (at < s.Cut || p.ledger.newer.isGenerated(e))
 }
 
 func headlineOf(all []*mismatch) string {
@@ -180,32 +192,31 @@ func headlineOf(all []*mismatch) string {
 
 	var subjects []string
 	for _, one := range all {
-		subjects = appendNew(subjects, one.subject)
+		subjects = ordered.Add(subjects, one.subject)
 	}
 	const shown = 3
 	return m.rule.headline + ", in " + firstOf(subjects, shown, ", ")
 }
 
 // steps tells the script of a mismatch.
-func (p *pair) steps(m *mismatch) (steps []Step) {
+func (p *pair) steps(m *mismatch) []session.Step {
 	s := m.script
-	for i := range s.cut {
-		steps = append(steps, p.old.entrySteps(s, i, m.answers[i])...)
-	}
-	upgrade := Step{Text: "the new version replays these entries of the old one"}
-	if m.rule.stage == inOldLog {
-		return append(steps, upgrade)
-	}
+	story := session.Story{Log: s.Entries, Command: func(at int) string {
+		if at < s.Cut {
+			return p.old.commandText(s.Entries[at], m.replies[at].Value)
+		}
+		return p.new.commandText(s.Entries[at], nil)
+	}}
+	story.Tell(s.Apply(0, s.Cut)...)
 
-	if !m.exchange.hasOnlyLog {
-		upgrade.Text = "Snapshot() in the old version, and Restore(…) in the new one"
+	if m.rule.stage == inOldLog || m.exchange.hasOnlyLog {
+		story.Add("the new version replays these entries of the old one")
+	} else {
+		story.Add("Snapshot() in the old version, and Restore(…) in the new one")
 	}
-	steps = append(steps, upgrade)
-	for i := s.cut; i < len(s.entries); i++ {
-		steps = append(steps, p.new.entrySteps(s, i, nil)...)
-	}
+	story.Tell(s.Apply(s.Cut, len(s.Entries))...)
 	if m.rule.stage == inRollback {
-		steps = append(steps, Step{Text: "Snapshot() in the new version, and Restore(…) in the old one"})
+		story.Add("Snapshot() in the new version, and Restore(…) in the old one")
 	}
-	return steps
+	return story.Steps
 }

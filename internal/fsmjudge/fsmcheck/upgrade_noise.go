@@ -5,6 +5,8 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // observation names an image that an exchange has compared. The images of a group have the same types.
@@ -59,17 +61,18 @@ func (p *pair) isNoise(group string, d image.Difference) bool {
 	if group == p.old.name || group == p.new.name {
 		place = areaOf(d)
 	}
-	p.ledger.update(func() { p.ledger.noisy = appendNew(p.ledger.noisy, place) })
+	p.ledger.update(func() { p.ledger.noisy = ordered.Add(p.ledger.noisy, place) })
 	return true
 }
 
 // noteReads adds the variations of the sources that a run has read. Both versions read one clock, but the same random
 // numbers or map order only if they make the same calls.
 func (x *exchange) noteReads(run *result) {
-	for _, in := range []phase{inApply, inSnapshots} {
-		for _, source := range sourcesOf(run.sites[in]) {
+	for _, in := range []session.Phase{session.InApply, session.InSnapshots} {
+		for _, source := range sourcesOf(run.Sites[in]) {
 			for variant := 1; variant <= 2 && (source == protocol.MapOrder || source == protocol.Random); variant++ {
-				x.reads = appendNew(x.reads, settings{phase: in, variation: protocol.Variation{Source: source, Variant: variant}})
+				varied := session.Environment{Phase: in, Variation: protocol.Variation{Source: source, Variant: variant}}
+				x.reads = ordered.Add(x.reads, settings{Environment: varied})
 			}
 		}
 	}
@@ -87,15 +90,15 @@ func (p *pair) isOnlyNoise(m *mismatch) bool {
 // learnNoise adds the places that differ if the script of m runs in other processes, or with a varied source.
 func (p *pair) learnNoise(m *mismatch) {
 	base := p.exchangeUntil(m.rule.stage, m.script, settings{})
-	p.old.stopProcess()
-	p.new.stopProcess()
+	p.old.host.Stop()
+	p.new.host.Stop()
 
 	var found []noisyPlace
 	for _, how := range append([]settings{{}}, base.reads...) {
-		p.forgetLoss()
+		p.resume()
 		found = append(found, base.variesIn(p.exchangeUntil(m.rule.stage, m.script, how))...)
 	}
-	p.forgetLoss()
+	p.resume()
 
 	for _, place := range found {
 		p.noise[place] = true
@@ -112,7 +115,7 @@ func (x *exchange) variesIn(twin *exchange) (places []noisyPlace) {
 	}
 
 	// A migration that varies although the old state does not is a defect, which no other search would meet.
-	isOldStable := len(slices.DeleteFunc(varies(observation{group: x.old.name, role: ownRole}), x.old.own.has)) == 0
+	isOldStable := len(slices.DeleteFunc(varies(observation{group: x.old.name, role: ownRole}), x.old.noise.has)) == 0
 	for at := range x.observed {
 		if at.isMigrated() && isOldStable {
 			continue

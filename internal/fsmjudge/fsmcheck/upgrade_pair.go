@@ -6,7 +6,10 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 // pair is one job of an Upgrade.
@@ -24,6 +27,7 @@ type pair struct {
 // version runs the machines of one of the two programs.
 type version struct {
 	*runner
+	narrator
 	// name is "old" or "new".
 	name string
 	// stamps has the differences that it sees between the two versions' snapshots without any entry.
@@ -38,7 +42,7 @@ func (p *pair) work() error {
 		defer v.close()
 		if err := v.learnBaseline(); err != nil {
 			err = fmt.Errorf("the %s version: %w", v.name, err)
-			if !v.lost.Load().isDenied {
+			if !v.abandoned.is(startDenied) {
 				return err
 			}
 			p.ledger.undecided(err.Error())
@@ -59,12 +63,12 @@ func (p *pair) work() error {
 	}
 }
 
-// loss returns the reason for which the current log cannot be judged, or nil.
-func (p *pair) loss() *loss { return cmp.Or(p.old.lost.Load(), p.new.lost.Load()) }
+// abandoned returns the reason for which the current log cannot be judged, or nil.
+func (p *pair) abandoned() *abandonment { return cmp.Or(p.old.abandoned, p.new.abandoned) }
 
-func (p *pair) forgetLoss() {
-	p.old.forgetLoss()
-	p.new.forgetLoss()
+func (p *pair) resume() {
+	p.old.resume()
+	p.new.resume()
 }
 
 // judgeLog judges upgrades in a log of the old version, and enters the outcome into the ledger.
@@ -73,14 +77,14 @@ func (p *pair) judgeLog(j job) error {
 		v.job = j
 		v.logs++
 		v.isolated = v.isolated || v.ledger.needsIsolation.Load()
-		v.lost.Store(nil)
+		v.abandoned = nil
 	}
 
 	// The schedule has used the stream j.number.
 	random := rand.New(rand.NewPCG(p.ledger.options.Seed, ^uint64(j.number)))
 	if j.generates {
 		j.scripts = []script{p.old.generate(j, random)}
-		p.forgetLoss()
+		p.resume()
 	}
 	if !p.ledger.searches {
 		j.scripts = j.scripts[:1]
@@ -89,19 +93,19 @@ func (p *pair) judgeLog(j job) error {
 	// The log counts by its first script, which has the most entries before the upgrade.
 	x := p.judgeScript(p.withNewEntries(j.scripts[0], random))
 	for _, s := range j.scripts[1:] {
-		if p.loss() == nil && !p.ledger.isDecided() && !p.ledger.isOver(j) {
+		if p.abandoned() == nil && !p.ledger.isDecided() && !p.ledger.isOver(j) {
 			p.judgeScript(p.withNewEntries(s, random))
-			p.forgetLoss()
+			p.resume()
 		}
 	}
 
-	switch lost := p.loss(); {
+	switch lost := p.abandoned(); {
 	case lost == nil:
 		p.ledger.finish(j, x.oldLog(), x.original)
 	case lost.err != nil:
 		return lost.err
 	default:
-		p.ledger.addLoss(j, lost)
+		p.ledger.addAbandoned(j, lost)
 	}
 	return nil
 }
@@ -110,21 +114,21 @@ func (p *pair) judgeLog(j job) error {
 func (p *pair) judgeScript(s script) *exchange {
 	p.noise = map[noisyPlace]bool{}
 	x := p.exchange(s)
-	if p.loss() == nil && p.isolateIfShared() {
+	if p.abandoned() == nil && p.isolateIfShared() {
 		x = p.exchange(s)
 	}
 
 	for {
 		// What was found before a loss still counts.
-		lost, noise := p.loss(), len(p.noise)
-		p.forgetLoss()
-		p.pursueAll(x.found)
+		lost, noise := p.abandoned(), len(p.noise)
+		p.resume()
+		p.reportAll(x.found)
 		if lost != nil {
-			p.old.lose(lost)
+			p.old.abandon(lost)
 		}
 
 		// A mismatch that was only noise may have ended the exchange early.
-		if len(p.noise) == noise || p.loss() != nil || p.ledger.isDecided() {
+		if len(p.noise) == noise || p.abandoned() != nil || p.ledger.isDecided() {
 			return x
 		}
 		x = p.exchange(s)
@@ -139,21 +143,18 @@ func (p *pair) learnValid() {
 		if !p.ledger.searches || p.ledger.spent() > share {
 			return
 		}
-		s := script{entries: entriesOf(log)}
+		s := script{Entries: entriesOf(log)}
 		p.old.job.clock = log.Clock
-		p.ledger.learnValid(s.entries, p.old.play(s, side{}))
-		p.forgetLoss()
+		p.ledger.learnValid(s.Entries, p.old.play(s, check.Uninterrupted))
+		p.resume()
 	}
 }
 
 // isolateIfShared reports whether it has found that the machines of a version cannot share a process.
 func (p *pair) isolateIfShared() (found bool) {
 	for _, v := range p.both() {
-		if !v.isolated && (v.logs <= firstLogs || v.logs%10 == 0) {
-			v.checkSharing()
-			v.forgetLoss()
-			found = found || v.isolated
-		}
+		found = v.findsSharing() || found
+		v.resume()
 	}
 	return found
 }
@@ -179,14 +180,14 @@ func (p *pair) withNewEntries(s script, random *rand.Rand) script {
 		commands = l.newer.somePieces(random)
 	}
 	commands = slices.DeleteFunc(append(commands, l.somePieces(random)...), func(e Entry) bool { return e.IsConfiguration })
-	s.entries = slices.Concat(s.entries, continued(s.entries, commands, p.old.job.clock.UTC(), random))
+	s.Entries = slices.Concat(s.Entries, continued(s.Entries, commands, p.old.job.clock.UTC(), random))
 
 	if generates {
 		// A draft ends at a failure, which may come before the new entries.
-		if entries, _ := p.new.draft(job{clock: p.old.job.clock, scripts: []script{s}}, random); len(entries) > len(s.entries) {
-			s.entries = entries
+		if entries, _ := p.new.draft(job{clock: p.old.job.clock, scripts: []script{s}}, random); len(entries) > len(s.Entries) {
+			s.Entries = entries
 		}
-		p.forgetLoss()
+		p.resume()
 	}
 	return s
 }
@@ -201,26 +202,28 @@ func (l *ledger) somePieces(random *rand.Rand) (commands []Entry) {
 
 // attempt returns the result of a run, in which a crash or a hang is a failure like any other. The caller has the other
 // version to decide whose fault that is.
-func (v *version) attempt(run func() *result) *result {
-	hasEnded := func(r *result) bool { return r.failure != nil && r.failure.hasEnded && r.failure.method != "Capture" }
+func (v *version) attempt(how settings, ops check.Ops) *result {
+	hasEnded := func(r *result) bool {
+		return r.failure.HasEnded() && r.failure.Op != protocol.Capture && r.failure.Op != protocol.AtRest
+	}
 
 	v.acceptsEntries = true
-	r := run()
+	r := v.execute(how, ops...)
 
 	// Earlier machines may be to blame, and a request with several entries does not show the fatal one.
-	if lost := v.lost.Load(); !v.isolated && (hasEnded(r) || lost != nil && lost.needsNewProcesses) {
-		v.forgetLoss()
-		v.inNewProcesses(func() { r = run() })
+	if !v.isolated && (hasEnded(r) || v.abandoned.is(sharedProcessCrashed)) {
+		v.resume()
+		v.inNewProcesses(func() { r = v.execute(how, ops...) })
 	}
 	if hasEnded(r) {
-		v.forgetLoss()
+		v.resume()
 	}
 	return r
 }
 
-// kindOf names the kind of a command in a run.
-func (v *version) kindOf(e entry, run *result) string {
-	if kinds := v.ledger.kindsOf(e, run); len(kinds) > 0 {
+// kindOf names the kind of a command.
+func (v *version) kindOf(e entry, reply session.Reply) string {
+	if kinds := v.ledger.kindsOf(e, reply); len(kinds) > 0 {
 		return v.program.Kinds[kinds[0]]
 	}
 	return "Apply"

@@ -8,14 +8,15 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // compareOutcomes compares the replies of the two versions to the old log. It returns the position of the first entry
 // that only one of them refuses, or -1.
 func (x *exchange) compareOutcomes() int {
-	for i, e := range x.oldLog().entries {
-		before, after := x.original.answers[i], x.replayed.answers[i]
-		if e.membership || before == nil || after == nil {
+	for i, e := range x.oldLog().Entries {
+		before, after := x.original.Replies[i].Value, x.replayed.Replies[i].Value
+		if e.IsConfiguration() || before == nil || after == nil {
 			continue
 		}
 
@@ -37,13 +38,13 @@ func (x *exchange) compareOutcomes() int {
 	return -1
 }
 
-func outcomeGroup(e entry) string { return fmt.Sprint("outcome ", e.index) }
-func replyGroup(e entry) string   { return fmt.Sprint("reply ", e.index) }
+func outcomeGroup(e entry) string { return fmt.Sprint("outcome ", e.Index) }
+func replyGroup(e entry) string   { return fmt.Sprint("reply ", e.Index) }
 
 // onlyRefusal returns the reply of the run that has refused an entry, if the other has not.
 func (x *exchange) onlyRefusal(at int, a, b *result) *image.Image {
-	e := x.script.entries[at]
-	first, second := a.applied[e.index].failed, b.applied[e.index].failed
+	e := x.script.Entries[at]
+	first, second := a.Replies[at].IsRejected, b.Replies[at].IsRejected
 	x.observe(outcomeGroup(e), "", image.NewLeaf(image.Leaf, strconv.FormatBool(first), false),
 		image.NewLeaf(image.Leaf, strconv.FormatBool(second), false))
 
@@ -51,9 +52,9 @@ func (x *exchange) onlyRefusal(at int, a, b *result) *image.Image {
 	case first == second:
 		return nil
 	case first:
-		return a.answers[at]
+		return a.Replies[at].Value
 	}
-	return b.answers[at]
+	return b.Replies[at].Value
 }
 
 // statesError reports whether a reply is an error, or has a field that reports one. False or a text may be an answer.
@@ -63,11 +64,11 @@ func statesError(reply *image.Image) bool {
 
 // outcomeAt returns the mismatch of an entry that one version has refused.
 func (x *exchange) outcomeAt(at int, old, new *result) *mismatch {
-	kind := x.old.kindOf(x.script.entries[at], old)
-	m := &mismatch{rule: outcomeChanges, subject: kind, script: x.script.upTo(at + 1),
+	kind := x.old.kindOf(x.script.Entries[at], old.Replies[at])
+	m := &mismatch{rule: outcomeChanges, subject: kind, script: x.script.UpTo(at + 1),
 		cause: "outcome of " + kind, alias: "refusal " + withoutValues(x.onlyRefusal(at, old, new).String())}
-	m.lines = []string{x.differenceText(m.rule, x.script.replyPlace(at, ""),
-		image.Difference{Before: old.answers[at], After: new.answers[at]})}
+	m.lines = []string{x.differenceText(m.rule, replyPlace(x.script, at, ""),
+		image.Difference{Before: old.Replies[at].Value, After: new.Replies[at].Value})}
 	return m
 }
 
@@ -78,36 +79,36 @@ func withoutValues(text string) string { return valueInError.ReplaceAllString(te
 
 // compareWording warns of a value that both versions' replies have, with other contents. Their types may differ.
 func (x *exchange) compareWording(at int) {
-	group := replyGroup(x.script.entries[at])
-	before, after := x.portable(x.original.answers[at]), x.portable(x.replayed.answers[at])
+	group := replyGroup(x.script.Entries[at])
+	before, after := x.portable(x.original.Replies[at].Value), x.portable(x.replayed.Replies[at].Value)
 	x.observe(group, "", before, after)
 
 	image.EachValue(before, after, func(d image.Difference) {
 		differs := d.After != nil && d.After.Form == d.Before.Form && d.After.Text != d.Before.Text
 		if differs && !x.isNoise(group, d) && !x.has(replyChanges) {
-			x.add(&mismatch{rule: replyChanges, subject: accept.Replies, cause: "changed reply", script: x.script.upTo(at + 1),
-				lines: []string{x.differenceText(replyChanges, x.script.replyPlace(at, d.Path), d)}})
+			x.add(&mismatch{rule: replyChanges, subject: accept.Replies, cause: "changed reply", script: x.script.UpTo(at + 1),
+				lines: []string{x.differenceText(replyChanges, replyPlace(x.script, at, d.Path), d)}})
 		}
 	})
 }
 
 // compareLaterReplies reports whether the two machines of the new version have replied differently after the upgrade.
 func (x *exchange) compareLaterReplies(upgraded, control *result) bool {
-	for i := x.script.cut; i < len(x.script.entries); i++ {
-		e := x.script.entries[i]
-		if e.membership || upgraded.answers[i] == nil || control.answers[i] == nil {
+	for i := x.script.Cut; i < len(x.script.Entries); i++ {
+		e := x.script.Entries[i]
+		if e.IsConfiguration() || upgraded.Replies[i].Value == nil || control.Replies[i].Value == nil {
 			continue
 		}
 
 		m := &mismatch{rule: repliesDiffer, subject: accept.Replies, cause: accept.Replies}
-		a, b := x.portable(upgraded.answers[i]), x.portable(control.answers[i])
+		a, b := x.portable(upgraded.Replies[i].Value), x.portable(control.Replies[i].Value)
 		for _, d := range x.differences(replyGroup(e), laterRole, a, b) {
 			if !x.isReencoded(d) {
-				m.lines = append(m.lines, x.differenceText(m.rule, x.script.replyPlace(i, d.Path), d))
+				m.lines = append(m.lines, x.differenceText(m.rule, replyPlace(x.script, i, d.Path), d))
 			}
 		}
 		if m.lines != nil {
-			m.script = x.script.upTo(i + 1)
+			m.script = x.script.UpTo(i + 1)
 			return x.add(m)
 		}
 	}
@@ -120,29 +121,29 @@ func (x *exchange) tryOnOld(upgraded *result) {
 	if x.skipsNewEntries {
 		return
 	}
-	from := x.script.cut
+	from := x.script.Cut
 	if x.hasOnlyLog {
 		from = 0
 	}
-	old := x.runFrom(x.old, x.original.saved(), from, len(x.script.entries))
-	if f := old.failure; f != nil && f.hasHung {
+	old := x.runFrom(x.old, x.original.Final, from, len(x.script.Entries))
+	if f := old.failure; f.Is(session.Hang) {
 		x.skipsNewEntries = true
 		x.ledger.caveat("the old version got no further entries after the upgrade, since it hung")
 	}
 
-	for i := x.script.cut; i < len(x.script.entries) && x.loss() == nil; i++ {
-		e := x.script.entries[i]
-		hasFailed := old.failure.isAtEntry() && old.failure.entry == i
-		if e.membership || !hasFailed && (old.answers[i] == nil || x.onlyRefusal(i, old, upgraded) == nil) {
+	for i := x.script.Cut; i < len(x.script.Entries) && x.abandoned() == nil; i++ {
+		e := x.script.Entries[i]
+		hasFailed := old.failure.IsAtEntry() && old.failure.At == i
+		if e.IsConfiguration() || !hasFailed && (old.Replies[i].Value == nil || x.onlyRefusal(i, old, upgraded) == nil) {
 			continue
 		}
 
 		switch l := x.ledger; {
 		case l.isValid(e): // compareOutcomes judges old entries
-		case !upgraded.applied[e.index].failed:
-			kind := x.new.kindOf(e, upgraded)
-			l.update(func() { l.refusedByOld = appendNew(l.refusedByOld, kind) })
-		case !hasFailed && statesError(upgraded.answers[i]):
+		case !upgraded.Replies[i].IsRejected:
+			kind := x.new.kindOf(e, upgraded.Replies[i])
+			l.update(func() { l.refusedByOld = ordered.Add(l.refusedByOld, kind) })
+		case !hasFailed && statesError(upgraded.Replies[i].Value):
 			m := x.outcomeAt(i, old, upgraded)
 			m.rule = newIsStricter
 			x.add(m)

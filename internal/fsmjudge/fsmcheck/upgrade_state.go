@@ -7,6 +7,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // compareStates judges the machines at the upgrade.
@@ -71,7 +72,7 @@ func (x *exchange) classify(s *states, forward []image.Difference, seen oldView)
 			s.hasDiverged = true
 		default:
 			x.add(x.differenceOf(newStateDiffers, d))
-			s.newKinds = appendNew(s.newKinds, d.Kind)
+			s.newKinds = ordered.Add(s.newKinds, d.Kind)
 		}
 	}
 }

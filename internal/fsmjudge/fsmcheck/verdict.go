@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -27,26 +28,25 @@ func firstOf(items []string, n int, separator string) string {
 
 // result returns the verdict. All jobs have ended.
 func (l *ledger) result() *Result {
-	if v := l.loneViolation(); v != nil {
+	if v := l.deferredViolation(); v != nil {
 		l.addViolation(v)
 	}
 	l.stats.Elapsed = time.Since(l.began)
+	caveats := slices.Concat(l.stateCaveats(), l.searchCaveats())
 	return &Result{Machine: l.facts.Type, Violations: l.violations, Warnings: l.warnings, Kinds: l.kinds, Stats: l.stats,
 		Properties: slices.Concat(l.facts.Invariants, l.facts.AtRest),
-		Undecided:  slices.Concat(l.reasons, l.vacuity()), Caveats: slices.Concat(l.stateCaveats(), l.searchCaveats())}
+		Undecided:  slices.Concat(l.reasons, l.vacuity()), Caveats: caveats, MinorCaveats: l.minorCaveats}
 }
 
-// LoneKey is the Key of the violation for all lone values.
-const LoneKey = "lone values"
+// DeferredKey is the Key of the violation for all scalar fields.
+const DeferredKey = "scalar fields"
 
-// loneViolation returns the one violation for all lone values that no other has shown, or nil. If each counter ended a
-// search, the user would excuse one a run, and see a real loss only after the last. It stays a violation, since a lost
-// flag looks just like a counter.
-func (l *ledger) loneViolation() *Violation {
+// deferredViolation returns the one violation for all scalar fields that no other has shown, or nil.
+func (l *ledger) deferredViolation() *Violation {
 	var areas, fields, causes []string
 	var example *Violation
 	var names []accept.Finding
-	for _, value := range l.lone {
+	for _, value := range l.deferred {
 		isShown := func(v *Violation) bool { return slices.Contains(v.areas, value.area) }
 		if slices.ContainsFunc(l.violations, isShown) {
 			continue
@@ -54,10 +54,10 @@ func (l *ledger) loneViolation() *Violation {
 
 		example = cmp.Or(example, value.example)
 		areas = append(areas, value.area)
-		names = appendNew(names, value.names...)
+		names = ordered.Add(names, value.names...)
 		causes = append(causes, fmt.Sprintf("  %s %s", value.area, strings.Join(value.causes, ", and ")))
 		if value.field != "" {
-			fields = appendNew(fields, value.field)
+			fields = ordered.Add(fields, value.field)
 		}
 	}
 	if example == nil {
@@ -65,7 +65,7 @@ func (l *ledger) loneViolation() *Violation {
 	}
 
 	v := *example
-	v.Key = LoneKey
+	v.Key = DeferredKey
 	v.Findings = names
 	v.Headline = "numbers, flags or times differ between replicas, though no reply or snapshot showed them: " +
 		listOf(areas)
@@ -132,10 +132,12 @@ func (l *ledger) firstLosses() string {
 
 // stateCaveats says which parts of the state were not compared, or only by a guess.
 func (l *ledger) stateCaveats() (caveats []string) {
-	list := func(text string, names []string) {
+	list := func(text string, names []string) string {
+		text += listOf(slices.Sorted(slices.Values(names)))
 		if len(names) > 0 {
-			caveats = append(caveats, text+listOf(slices.Sorted(slices.Values(names))))
+			caveats = append(caveats, text)
 		}
+		return text
 	}
 
 	unread := l.survey.Skipped
@@ -154,9 +156,9 @@ func (l *ledger) stateCaveats() (caveats []string) {
 	for _, name := range l.survey.Marked {
 		marked = append(marked, path.Base(name))
 	}
-	list("local by a directive: ", marked)
-	list("compared without their layout: ", l.survey.Layouts)
-	list("ignored in memory, since new machines differ there: ", l.own)
+	l.minor(list("local by a directive: ", marked))
+	l.minor(list("compared without their layout: ", l.survey.Layouts))
+	list("ignored in memory, since new machines differ there: ", l.noise)
 	list("differences that did not recur: ", l.unstable)
 	return caveats
 }
@@ -178,7 +180,7 @@ func (l *ledger) searchCaveats() []string {
 		caveats = append(caveats, "no large state was tried")
 	}
 	if len(l.program.Kinds) == 0 {
-		caveats = append(caveats, "the kinds of command could not be counted")
+		caveats = append(caveats, l.minor("the kinds of command could not be counted"))
 	}
 	if l.facts.HasFolder && l.program.SkipsRestoreOnStart && !l.hasKeptState {
 		caveats = append(caveats, "the machine seems to start empty on its own disk, so NoSnapshotRestoreOnStart was not tried")

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
@@ -106,7 +106,7 @@ func (m *machine) close() {
 	}
 
 	// The files have no data that is still needed, and the caller of Run removes all of Scratch again.
-	_ = errors.Join(m.input.Close(), m.output.Close(), fsmcheck.RemoveAll(m.machineDir()))
+	_ = errors.Join(m.input.Close(), m.output.Close(), session.RemoveAll(m.machineDir()))
 }
 
 // withSnapshot calls use with a machine that has restored a node's snapshot, or with a new one for nil.

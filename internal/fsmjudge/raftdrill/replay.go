@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/probe"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
@@ -49,7 +48,7 @@ func (m *machine) advance(history raftfolder.History, to uint64) error {
 		takesMembers := m.facts.IsBatching || m.facts.StoresConfiguration
 		for i := range logs {
 			if l := &logs[i]; l.Type == raft.LogCommand || l.Type == raft.LogConfiguration && takesMembers {
-				entries = append(entries, fsmcheck.ProtocolEntry(l))
+				entries = append(entries, session.EntryOf(l))
 			}
 		}
 

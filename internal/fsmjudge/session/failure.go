@@ -113,7 +113,7 @@ func (s *Session) failureIn(op protocol.Op, out *protocol.Response) (f *Failure)
 		f = newFailure(Goexit, op, out.Panic)
 	case out.Panic != "":
 		f = newFailure(Panic, op, out.Panic)
-	case out.ChangesEntry && !s.MayChangeEntries:
+	case out.ChangesEntry && (s.MayChangeEntries == nil || !s.MayChangeEntries()):
 		f = newFailure(ChangedEntry, protocol.Apply, "the machine changed Log.Data")
 		if op == protocol.Capture {
 			f.Text += " of an earlier entry"

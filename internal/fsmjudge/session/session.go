@@ -68,8 +68,8 @@ type Options struct {
 
 	// WatchesFiles asks for State.ChangedFiles.
 	WatchesFiles bool
-	// MayChangeEntries lets a run go on although the machine has changed Log.Data.
-	MayChangeEntries bool
+	// MayChangeEntries, which may be nil, reports whether a run goes on although the machine has changed Log.Data.
+	MayChangeEntries func() bool
 	// SkippedResults has the methods whose results Getters does not check.
 	SkippedResults []string
 }

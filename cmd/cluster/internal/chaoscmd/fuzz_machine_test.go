@@ -15,6 +15,7 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 func wantParts(t *testing.T, name, text string, parts ...string) {
@@ -95,7 +96,7 @@ func TestViolationOfANativeMachine(t *testing.T) {
 	r := fsmcheck.Result{Caveats: []string{"files were not read"}, Violations: []*fsmcheck.Violation{{
 		Problem: fsmcheck.Nondeterminism, Key: "clock kv.go:12", ShrunkFrom: 3,
 		Headline:    "Apply depends on the clock, which kv.go:12 reads",
-		Steps:       []fsmcheck.Step{{Number: 1, Text: "Apply(<b>\x1b) → nil"}, {Text: "Snapshot()"}},
+		Steps:       []session.Step{{Number: 1, Text: "Apply(<b>\x1b) → nil"}, {Text: "Snapshot()"}},
 		Differences: []string{"at: 1\nHELD"},
 		Advice:      []string{"Use the entry's time:", "  at = log.AppendedAt"},
 		Log:         fsmcheck.Log{Entries: []fsmcheck.Entry{{Index: 3, Data: []byte("<b>\x1b")}}},

@@ -10,9 +10,9 @@ import (
 
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftdrill"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -31,7 +31,7 @@ func (d *Drill) Run(c *cobra.Command) (*raftdrill.Result, error) {
 	}
 	cleanUp := func() {
 		cli.RemoveBusy(scratch)
-		if fsmcheck.RemoveAll(scratch) != nil { // the error may name a file after a key
+		if session.RemoveAll(scratch) != nil { // the error may name a file after a key
 			cli.Println(c.ErrOrStderr(), "warning: remove", scratch, "yourself: it may hold data of the nodes")
 		}
 	}

@@ -3,7 +3,6 @@ package fsmcmd
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -122,11 +121,6 @@ func (m *merger) addLogNote() {
 	}
 }
 
-// minorCaveat matches the judge's caveats that the module's verdict has too, or that only concern its speed. If their
-// wording changes, the verdict only gets longer.
-var minorCaveat = regexp.MustCompile(`^(local by a directive|compared without their layout|the kinds of command|` +
-	`each machine had a process|an open snapshot blocks)`)
-
 // sentence returns the end of a verdict for which the judge has run.
 func (m *merger) sentence() string {
 	logs := display.Count(uint64(m.outcome.Stats.Judged), "log")
@@ -135,7 +129,8 @@ func (m *merger) sentence() string {
 
 // caveats returns the end of that sentence, from ", but" on, or "".
 func (m *merger) caveats() string {
-	caveats := slices.DeleteFunc(slices.Clone(m.outcome.Caveats), minorCaveat.MatchString)
+	isMinor := func(caveat string) bool { return slices.Contains(m.outcome.MinorCaveats, caveat) }
+	caveats := slices.DeleteFunc(slices.Clone(m.outcome.Caveats), isMinor)
 	if len(caveats) == 0 {
 		return ""
 	}

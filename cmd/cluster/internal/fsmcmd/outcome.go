@@ -72,6 +72,7 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.Warnings = addDistinct(o.Warnings, r.Warnings)
 	o.Undecided = union(o.Undecided, r.Undecided)
 	o.Caveats = union(o.Caveats, r.Caveats)
+	o.MinorCaveats = union(o.MinorCaveats, r.MinorCaveats)
 	o.Properties = union(o.Properties, r.Properties)
 	o.HasOnlyOldLogs = o.HasOnlyOldLogs || r.HasOnlyOldLogs
 	for _, note := range r.Notes {

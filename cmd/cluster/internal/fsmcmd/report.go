@@ -3,7 +3,6 @@ package fsmcmd
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -154,7 +153,7 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	f.Findings = v.Findings
 	f.Generated = v.Generated
 	f.Cause = causeOf(v)
-	f.Lone = v.Key == fsmcheck.LoneKey
+	f.Lone = v.Key == fsmcheck.DeferredKey
 	f.CrossesVersions = crossesVersions(v.Problem)
 
 	f.Name = string(v.Problem)
@@ -171,14 +170,12 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	return f
 }
 
-var sourceLine = regexp.MustCompile(`[^\s,]+\.go:\d+`)
-
-// causeOf returns the runner.Failure.Cause of v. The key of a panic has the user's frames, and not the panic's text.
+// causeOf returns the runner.Failure.Cause of v.
 func causeOf(v *fsmcheck.Violation) string {
 	if v.Problem != fsmcheck.Traps {
 		return v.Line
 	}
-	return strings.Join(sourceLine.FindAllString(v.Key, -1), " ")
+	return strings.Join(v.Frames, " ")
 }
 
 // shownCommands is the number of commands that a story shows at each of its ends.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
@@ -86,9 +87,9 @@ func TestEachReplayedFileGetsItsAnswer(t *testing.T) {
 func TestALongStoryKeepsItsSnapshot(t *testing.T) {
 	v := &fsmcheck.Violation{Differences: []string{"a differs"}}
 	for n := 1; n <= 100; n++ {
-		v.Steps = append(v.Steps, fsmcheck.Step{Number: n, Text: "Apply"})
+		v.Steps = append(v.Steps, session.Step{Number: n, Text: "Apply"})
 		if n == 50 {
-			v.Steps = append(v.Steps, fsmcheck.Step{Text: "Snapshot()"})
+			v.Steps = append(v.Steps, session.Step{Text: "Snapshot()"})
 		}
 	}
 

@@ -1,5 +1,0 @@
-//go:build race
-
-package fsmcheck
-
-const raceEnabled = true
