@@ -59,7 +59,7 @@ type Process struct {
 	lastID  uint64
 	waiting map[uint64]chan *protocol.Response
 	denials int
-	denied  string
+	denied  sandbox.Denial
 }
 
 // Start starts a process. If the sandbox fails, the first call returns that error.
@@ -176,15 +176,21 @@ func (p *Process) Stop() {
 	<-p.exited
 }
 
-func (p *Process) noteDenial(action string) {
+func (p *Process) noteDenial(d sandbox.Denial) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.denials++
-	p.denied = action
+	p.denied = d
 }
 
-// Denials returns how many actions the sandbox has denied so far, and the last of them.
+// Denials is like LastDenial, but returns only the phrase.
 func (p *Process) Denials() (n int, last string) {
+	n, denial := p.LastDenial()
+	return n, denial.Action
+}
+
+// LastDenial returns how many actions the sandbox has denied so far, and the last of them.
+func (p *Process) LastDenial() (n int, last sandbox.Denial) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.denials, p.denied

@@ -56,8 +56,8 @@ func TestOnDeniedPrecedesTheReturnOfEachCall(t *testing.T) {
 
 	var actions []string
 	h := newHost(t)
-	h.options = Command{Files: []*os.File{writer, writer}, OnDenied: func(action string) {
-		actions = append(actions, action[:len("remove")])
+	h.options = Command{Files: []*os.File{writer, writer}, OnDenied: func(d Denial) {
+		actions = append(actions, d.Action[:len("remove")])
 		fmt.Fprint(writer, "denied, ")
 	}}
 	result, output := h.run(t, "deny twice", h.file)

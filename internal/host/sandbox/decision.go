@@ -18,12 +18,19 @@ type decision struct {
 	value int64
 	// denied is the action to report, or "" if the program would get this answer outside the sandbox too.
 	denied string
+	// isWrite is Denial.IsWrite, if there is a denial.
+	isWrite bool
 }
 
 // proceed lets the kernel perform the call.
 var proceed decision
 
 func deny(action string) decision { return decision{skip: true, errno: unix.EPERM, denied: action} }
+
+func (d decision) withWrite(isWrite bool) decision {
+	d.isWrite = isWrite && d.denied != ""
+	return d
+}
 
 // fail lets a call fail with the errno in err, and reports no denial.
 func fail(err error) decision {
@@ -35,15 +42,15 @@ func fail(err error) decision {
 type denials struct {
 	mu     sync.Mutex
 	first  string
-	notify func(action string) // may be nil
+	notify func(Denial) // may be nil
 }
 
-func (d *denials) add(action string) {
+func (d *denials) add(denial Denial) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	d.first = cmp.Or(d.first, action)
+	d.first = cmp.Or(d.first, denial.Action)
 	if d.notify != nil {
-		d.notify(action)
+		d.notify(denial)
 	}
 }

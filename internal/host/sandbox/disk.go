@@ -48,7 +48,7 @@ func (s *supervisor) limitDisk(p *os.Process) (stop func()) {
 
 			start := time.Now()
 			if diskBytes(s.dir, p.Pid) > allowed {
-				s.denials.add(exceedDisk(s.maxDisk))
+				s.denials.add(Denial{Action: exceedDisk(s.maxDisk)})
 				_ = p.Kill() // it may have ended
 				return
 			}

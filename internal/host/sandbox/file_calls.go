@@ -80,7 +80,7 @@ func (s *supervisor) decideOnOpen(r *request) decision {
 	case flags&unix.O_CREAT != 0:
 		return s.write(path)
 	}
-	return s.use("write", path)
+	return s.use("write", path).withWrite(true)
 }
 
 // contains reports whether a resolved path is the folder or lies in it.
@@ -116,7 +116,7 @@ func (s *supervisor) write(path string) decision {
 	case path == "", isMissing(filepath.Dir(path)):
 		return fail(unix.ENOENT)
 	}
-	return deny("write " + path)
+	return deny("write " + path).withWrite(true)
 }
 
 // create decides on a call that needs a new name.
@@ -128,7 +128,7 @@ func (s *supervisor) create(path string) decision {
 	if _, err := os.Lstat(path); err == nil {
 		return fail(unix.EEXIST)
 	}
-	return deny("create " + path)
+	return deny("create " + path).withWrite(filepath.IsAbs(path))
 }
 
 // move reports a denial where Landlock would keep a file from another directory.

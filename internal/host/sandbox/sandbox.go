@@ -36,7 +36,15 @@ type Command struct {
 	SkipSync bool
 	// OnDenied, unless it is nil, is called with each denied action before its system call returns, or before the
 	// program is killed for it. Calls do not overlap, and the program's other supervised calls wait for them.
-	OnDenied func(action string)
+	OnDenied func(Denial)
+}
+
+// Denial is an action that the sandbox has denied.
+type Denial struct {
+	// Action is a phrase as in Result.Denied.
+	Action string
+	// IsWrite is set, under Command.Server, for writing a file or creating a known path outside the folder.
+	IsWrite bool
 }
 
 // Result is the outcome of a program that has been started.

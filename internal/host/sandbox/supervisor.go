@@ -60,7 +60,7 @@ func (s *supervisor) answer() error {
 		if err := checkWaiting(s.listener, r.id); err != nil {
 			return err
 		}
-		s.denials.add(d.denied)
+		s.denials.add(Denial{Action: d.denied, IsWrite: d.isWrite})
 	}
 
 	reply := response{id: r.id, value: d.value, errno: -int32(d.errno)}
