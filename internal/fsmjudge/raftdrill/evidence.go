@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -27,6 +30,14 @@ type evidence struct {
 func (e *evidence) addReplay(r replay) {
 	if r.commands > e.commands {
 		e.commands, e.refused = r.commands, r.refused
+	}
+}
+
+// noteDenial keeps the first denial that has lost data, or else the last.
+func (d *drill) noteDenial(op protocol.Op, denial sandbox.Denial) {
+	if !d.evidence.lacksWrite {
+		d.evidence.denied = fmt.Sprintf("the sandbox denied an action of %s%s", op, d.private(denial.Action))
+		d.evidence.lacksWrite = denial.IsWrite && (op == protocol.Restore || session.PhaseOf(op) == session.InApply)
 	}
 }
 

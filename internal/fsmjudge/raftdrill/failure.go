@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
@@ -17,55 +18,67 @@ import (
 
 // failure is the error for a call of the machine that has failed.
 type failure struct {
-	op protocol.Op
-	// what is a verb phrase such as "panics". text is the machine's own, and private.
-	what, text string
+	// The Text of Failure is the machine's own, or "". It is private, as are the Entries and most of the Response.
+	*session.Failure
+	// what is a verb phrase such as "panics".
+	what string
 	// function is the one that has panicked, or the property that is false.
-	function, stack string
-	origin, node    string
-	// at is set for a failure at an entry, and data has that entry if it is known.
-	at   *Range
-	data []byte
-	// isLimit is set if the call has hung or has reached a limit, which a real server may not.
-	isLimit bool
-	// unsetField is the result of fsmcheck.Program.UnsetField.
-	unsetField string
+	function     string
+	origin, node string
+	// at is set for a failure at an entry.
+	at *Range
 }
+
+// isLimit reports whether the call has hung or has reached a limit, which a real server may not.
+func (f *failure) isLimit() bool { return f.Is(session.Hang, session.OutOfMemory) }
 
 func (f *failure) Error() string {
 	switch {
-	case f.op == protocol.Invariants && !f.isLimit && f.function != "":
+	case f.Op == protocol.Invariants && f.function != "":
 		return fmt.Sprintf("the property %s fails after the replay from %s", f.function, f.origin)
 	case f.at != nil:
-		return fmt.Sprintf("%s %s at %s", f.op, f.what, f.at)
-	case f.op == protocol.Restore:
+		return fmt.Sprintf("%s %s at %s", f.Op, f.what, f.at)
+	case f.Op == protocol.Restore:
 		return fmt.Sprintf("Restore %s for %s", f.what, f.origin)
 	}
-	return fmt.Sprintf("%s %s on the state from %s", f.op, f.what, f.origin)
+	return fmt.Sprintf("%s %s on the state from %s", f.Op, f.what, f.origin)
 }
 
-// failureIn returns the *failure that a response reports, or nil.
-func (m *machine) failureIn(op protocol.Op, out *protocol.Response) error {
-	what := ""
+var verbPhrases = map[session.FailureKind]string{
+	session.Error:           "returns an error",
+	session.Panic:           "panics",
+	session.Goexit:          "panics",
+	session.Crash:           "ends the process",
+	session.NilSnapshot:     "returns nil",
+	session.WrongReplyCount: "returns the wrong number of replies",
+	session.Unreadable:      "fails",
+}
+
+// errorOf returns a *failure if the machine is the cause, another error if the host is, and nil for nil.
+func (m *machine) errorOf(cause *session.Failure) error {
 	switch {
-	case out.Panic != "":
-		what = "panics"
-	case out.Error != "":
-		what = "returns an error"
-	case out.IsNil:
-		what = "returns nil"
-	default:
+	case cause == nil:
 		return nil
+	case cause.Is(session.HostError):
+		return cause.Err
+	case cause.Is(session.Unreadable) && cause.Op == protocol.Persist:
+		return fmt.Errorf("write a snapshot to the folder for temporary files: %s", cause.Text)
+	case cause.Is(session.Unreadable) && cause.Response.Unreadable == "": // the response does not decode
+		return errors.New(cause.Text)
 	}
-	return &failure{op: op, what: what, text: cmp.Or(out.Panic, out.Error), stack: out.Stack,
-		function: cmp.Or(out.Property, out.Function), origin: m.origin, node: m.node,
-		unsetField: m.program.UnsetField(out)}
-}
 
-func (m *machine) failureOfEnd(op protocol.Op, ended *process.Ended) *failure {
-	f := &failure{op: op, what: ended.Reason, isLimit: !ended.Crashed, origin: m.origin, node: m.node}
-	if ended.Crashed { // the reason quotes its output
-		f.what, f.text = "ends the process", ended.Reason
+	out := cause.Response
+	f := &failure{Failure: cause, what: verbPhrases[cause.Kind], function: cmp.Or(out.Property, out.Function),
+		origin: m.origin, node: m.node}
+	f.Text = cmp.Or(out.Panic, out.Error, out.Unreadable)
+	if ended, ok := errors.AsType[*process.Ended](f.Err); ok && ended.Crashed { // the reason quotes its output
+		f.Text = ended.Reason
+	} else if ok {
+		f.what = ended.Reason
+	}
+
+	if n := len(f.Entries); n > 0 {
+		f.at = &Range{First: f.Entries[0].Index, Last: f.Entries[n-1].Index}
 	}
 	return f
 }
@@ -73,12 +86,12 @@ func (m *machine) failureOfEnd(op protocol.Op, ended *process.Ended) *failure {
 // name returns the name by which a directive accepts f.
 func (f *failure) name() accept.Finding {
 	switch {
-	case f.op == protocol.Invariants:
+	case f.Op == protocol.Invariants:
 		return accept.In(accept.Property, f.function)
 	case f.at != nil && f.function != "":
 		return accept.In(accept.Panic, f.function)
 	}
-	return accept.In(accept.Failure, f.op.String())
+	return accept.In(accept.Failure, f.Op.String())
 }
 
 // errTooLarge ends a comparison, once drill.tooLarge is set.
@@ -97,14 +110,14 @@ func (d *drill) absorb(err error) error {
 		d.evidence.fatal = append(d.evidence.fatal, f.at.First)
 	}
 
-	switch {
-	case f.isLimit || f.op == protocol.Capture:
-		d.undecided("%v%s", f, d.private(f.text))
-	case f.unsetField != "":
-		d.undecided("%v: %s", f, metadata.UnsetCaveat(f.unsetField))
+	switch unsetField := d.program.UnsetField(&f.Response); {
+	case f.isLimit() || f.Op == protocol.Capture:
+		d.undecided("%v%s", f, d.private(f.Text))
+	case unsetField != "":
+		d.undecided("%v: %s", f, metadata.UnsetCaveat(unsetField))
 	case !d.Accepted.Accepts(f.name()):
 		d.reportFailure(f)
-	case f.op != protocol.Invariants:
+	case f.Op != protocol.Invariants:
 		d.undecided("%v, which is accepted, but leaves the rest unjudged", f)
 	}
 	return nil
@@ -112,8 +125,8 @@ func (d *drill) absorb(err error) error {
 
 // reportFailure makes one violation of all failures of a method in one place.
 func (d *drill) reportFailure(f *failure) {
-	summary := f.Error() + d.private(f.text)
-	key := fmt.Sprint(f.name(), f.what, f.stack)
+	summary := f.Error() + d.private(f.Text)
+	key := fmt.Sprint(f.name(), f.what, f.Response.Stack)
 	found := d.failures[key]
 	if found == nil {
 		found = &Finding{Problem: Failure, Summary: summary, Details: d.detailsOf(f)}
@@ -130,16 +143,16 @@ func (d *drill) reportFailure(f *failure) {
 }
 
 func (d *drill) detailsOf(f *failure) (lines []string) {
-	if f.stack != "" {
-		lines = append(lines, "at "+f.stack)
+	if f.Response.Stack != "" {
+		lines = append(lines, "at "+f.Response.Stack)
 	}
 	if f.at == nil {
 		return lines
 	}
 
 	lines = append(lines, "the replay began with "+f.origin)
-	if d.ShowState && f.data != nil {
-		lines = append(lines, d.describeEntry(f.at.First, f.data))
+	if d.ShowState && len(f.Entries) == 1 && f.Entries[0].Data != nil {
+		lines = append(lines, d.describeEntry(f.at.First, f.Entries[0].Data))
 	}
 	if !slices.ContainsFunc(d.cluster.Snapshots(), func(s *raftfolder.Snapshot) bool { return s.Index >= f.at.Last }) {
 		lines = append(lines, "no snapshot covers the entry, so it may be uncommitted")

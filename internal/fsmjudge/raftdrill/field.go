@@ -106,8 +106,8 @@ func (d *drill) learnBaseline() error {
 	var states [2]*state
 	for seed := range states {
 		if err := d.withMachine(nil, uint64(seed), func(m *machine) (err error) {
-			d.Machine = m.facts.Type
-			states[seed], err = m.capture()
+			d.Machine = m.session.Machine.Type
+			states[seed], err = m.observe()
 			return err
 		}); err != nil {
 			return err

@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"path/filepath"
-	"strings"
+	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
@@ -22,17 +20,11 @@ import (
 // machine is a raft.FSM in a process of its own. It can restore one snapshot, and write one.
 type machine struct {
 	*drill
-	process *process.Process
-	facts   protocol.Machine
+	session *session.Session
 	// input has the snapshot to restore, and output gets the one that it writes.
 	input, output *os.File
-	// files has the plain files of the new machine.
-	files map[string]int64
 	// origin names the snapshot from which it has started, and node is the name of that one's node, or "".
 	origin, node string
-
-	// variation applies to the next calls.
-	variation protocol.Variation
 	replay
 }
 
@@ -57,54 +49,44 @@ func (d *drill) withMachine(input *os.File, seed uint64, use func(*machine) erro
 	if m.output, err = d.unnamedFile(); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(d.machineFolder(), 0o700); err != nil {
-		return err
-	}
 
 	// Without Output, what the machine prints is not stored.
-	m.process, err = process.Start(d.ctx, process.Config{Binary: d.program.Binary, WorkDir: d.program.Dir,
+	host := &session.Host{Config: process.Config{Binary: d.program.Binary, WorkDir: d.program.Dir,
 		Dir: d.machineDir(), Folder: d.machineFolder(), MaxBytes: uint64(d.maxBytes),
-		Files: []*os.File{cmp.Or(input, m.output), m.output}})
-	if err != nil {
-		return err
+		Files: []*os.File{cmp.Or(input, m.output), m.output}}}
+	defer host.Stop()
+
+	// A timer may yet release a lock, but only the server reads a full channel.
+	waitsForServer := func(b *protocol.Blocked) bool { return b.IsCertain && b.OnChannel }
+	const odd = 25*time.Hour + time.Minute + 1123456789*time.Nanosecond
+	m.session = session.New(d.ctx, host, session.Options{Clock: d.now.Add(time.Duration(seed) * odd), Seed: seed,
+		Limit: process.Limit{Time: d.callTime, Suffices: waitsForServer}, StartTime: d.callTime,
+		IsReal: true, MinPipeline: 1, WatchesFiles: true, OnReply: m.noteReply})
+	if f := m.session.Do(session.Open{}); f != nil {
+		return startError(f)
 	}
-	if err := m.create(seed); err != nil {
-		return fmt.Errorf("create the machine: %w", err)
+
+	if action := m.session.DeniedEver; action != "" && d.evidence.denied == "" {
+		d.evidence.denied = "the sandbox denied an action of the constructor: " + action
 	}
+	m.session.OnDenied = d.noteDenial
 	return use(m)
 }
 
-// create calls the constructor. That has seen no data, so its errors are not private.
-func (m *machine) create(seed uint64) error {
-	const odd = 25*time.Hour + time.Minute + 1123456789*time.Nanosecond
-	r := protocol.Request{Op: protocol.New, Now: m.now.Add(time.Duration(seed) * odd), Key: seed, MaxBytes: m.maxBytes}
-
-	out, err := m.process.Call(r, process.Limit{Time: m.callTime})
+// startError describes a failure of session.Open. The constructor has seen no data, so its text is not private.
+func startError(f *session.Failure) error {
 	switch {
-	case errors.As(err, new(*process.Ended)):
-		return fmt.Errorf("it %w", err)
-	case err != nil:
-		return err
-	case out.Panic != "":
-		return fmt.Errorf("%s, at %s", out.Panic, out.Stack)
-	case out.Error != "":
-		m.process.Stop()
-		return errors.New(strings.Join(append([]string{out.Error}, m.process.LastOutput()...), "\n"))
+	case f.Method == "": // no process has started
+		return f.Err
+	case f.Is(session.HostError):
+		return fmt.Errorf("create the machine: %w", f.Err)
+	case f.Response.Panic != "":
+		return fmt.Errorf("create the machine: %s, at %s", f.Text, f.Response.Stack)
 	}
-
-	if n, action := m.process.Denials(); n > 0 && m.evidence.denied == "" {
-		m.evidence.denied = "the sandbox denied an action of the constructor: " + action
-	}
-	m.facts = *out.Machine
-	m.files = image.PlainFiles([]string{m.machineFolder()})
-	return nil
+	return fmt.Errorf("create the machine: %s", f.Text)
 }
 
 func (m *machine) close() {
-	if m.process != nil {
-		m.process.Stop()
-	}
-
 	// The files have no data that is still needed, and the caller of Run removes all of Scratch again.
 	_ = errors.Join(m.input.Close(), m.output.Close(), session.RemoveAll(m.machineDir()))
 }
@@ -123,10 +105,10 @@ func (d *drill) withSnapshot(s *raftfolder.Snapshot, v protocol.Variation, use f
 		d.Progress("restoring " + nameOf(s))
 		m.origin, m.node = nameOf(s), s.Node.Name
 		m.index = s.Index
-		m.variation = v
+		m.session.Variation = v
 
 		began := time.Now()
-		if _, err := m.call(protocol.Request{Op: protocol.Restore, Now: s.Taken}); err != nil {
+		if err := m.doAt(s.Taken, session.Restore{}); err != nil {
 			return err
 		}
 		m.restoreTime = time.Since(began)
@@ -134,59 +116,27 @@ func (d *drill) withSnapshot(s *raftfolder.Snapshot, v protocol.Variation, use f
 	})
 }
 
-// call makes one request. If the machine fails, the error is a *failure.
-func (m *machine) call(r protocol.Request) (*protocol.Response, error) {
-	out, err := m.send(r)
-	if err != nil {
-		return nil, err
-	}
-	for _, site := range out.Sites {
+// do runs operations. If the machine fails, the error is a *failure.
+func (m *machine) do(ops ...session.Op) error { return m.doAt(m.now, ops...) }
+
+// doAt is like do with another clock, unless that is zero.
+func (m *machine) doAt(now time.Time, ops ...session.Op) error {
+	m.session.Clock = cmp.Or(now, m.now)
+	f := m.session.Do(ops...)
+
+	const otherCalls session.Phase = 0
+	m.sites = m.session.Sites[session.InApply]
+	for _, site := range slices.Concat(m.session.Sites[session.InSnapshots], m.session.Sites[otherCalls]) {
 		m.snapshotSources = ordered.Add(m.snapshotSources, site.Source)
 	}
-	return out, m.failureIn(r.Op, out)
-}
-
-// send is like call, but returns any response.
-func (m *machine) send(r protocol.Request) (*protocol.Response, error) {
-	r.IsReal = true
-	r.Variation = m.variation
-	if r.Now.IsZero() {
-		r.Now = m.now
-	}
-
-	// Each call reads another time and other random numbers, since it may name a file after them.
-	if r.Entries == nil {
-		r.Now = r.Now.Add(time.Duration(r.Op) * time.Microsecond)
-		r.Key = math.MaxUint64 - uint64(r.Op)
-	}
-
-	// A timer may yet release a lock, but only the server reads a full channel.
-	waitsForServer := func(b *protocol.Blocked) bool { return b.IsCertain && b.OnChannel }
-	before, _ := m.process.Denials()
-	out, err := m.process.Call(r, process.Limit{Time: m.callTime, Suffices: waitsForServer})
-	if after, action := m.process.Denials(); after > before && !m.evidence.lacksWrite {
-		m.evidence.denied = fmt.Sprintf("the sandbox denied an action of %s%s", r.Op, m.private(action))
-		isWrite := strings.HasPrefix(action, "write ") || strings.HasPrefix(action, "create /")
-		m.evidence.lacksWrite = isWrite && (r.Op == protocol.Restore || r.Entries != nil)
-	}
-
-	if ended, ok := errors.AsType[*process.Ended](err); ok {
-		return nil, m.failureOfEnd(r.Op, ended)
-	}
-	return out, err
+	return m.errorOf(f)
 }
 
 // save has the machine write a snapshot to its output, and returns the size.
 func (m *machine) save(now time.Time) (int64, error) {
 	m.Progress(fmt.Sprintf("saving the state at index %d", m.index))
-	for _, op := range []protocol.Op{protocol.Snapshot, protocol.Persist, protocol.Release} {
-		out, err := m.call(protocol.Request{Op: op, Now: now})
-		if out != nil && out.Unreadable != "" {
-			return 0, fmt.Errorf("write a snapshot to the folder for temporary files: %s", out.Unreadable)
-		}
-		if err != nil {
-			return 0, err
-		}
+	if err := m.doAt(now, session.Snapshot{}); err != nil {
+		return 0, err
 	}
 	return m.output.Seek(0, io.SeekEnd)
 }

@@ -2,7 +2,6 @@ package raftdrill
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 // restartNodes restores each snapshot, and replays each node's own log as raft would after a restart.
@@ -67,15 +67,17 @@ func (d *drill) restart(n *raftfolder.Node, s *raftfolder.Snapshot) error {
 		node.ReplayTime = time.Since(began)
 		node.Replayed, node.Refused = m.commands, m.refused
 		d.evidence.addReplay(m.replay)
-		if err != nil || len(m.facts.Invariants) == 0 {
+		invariants := m.session.Machine.Invariants
+		if err != nil || len(invariants) == 0 {
 			return err
 		}
 
-		if len(m.facts.Invariants) == 1 {
-			return m.judgeInvariant(m.facts.Invariants[0])
+		// An invariant may write, so its verdict counts only if it is the machine's sole one, or if none has written.
+		if len(invariants) == 1 {
+			return m.do(session.Properties{Name: invariants[0]})
 		}
 		if !m.invariantsHoldTogether() {
-			unjudged = m.facts.Invariants
+			unjudged = invariants
 		}
 		return nil
 	})
@@ -88,36 +90,26 @@ func (d *drill) restart(n *raftfolder.Node, s *raftfolder.Snapshot) error {
 // invariantsHoldTogether reports whether all invariants hold, and are seen to leave the state alone.
 func (m *machine) invariantsHoldTogether() bool {
 	before, ok := m.stateSum()
-	if !ok {
-		return false
-	}
-	if _, err := m.call(protocol.Request{Op: protocol.Invariants}); err != nil {
+	if !ok || m.do(session.Properties{}) != nil {
 		return false
 	}
 	after, ok := m.stateSum()
 	return ok && after == before
 }
 
-// stateSum returns a hash of the state with its local fields, if that can be read. Unlike capture, it adds nothing to
+// stateSum returns a hash of the state with its local fields, if that can be read. Unlike observe, it adds nothing to
 // the result.
 func (m *machine) stateSum() (sum uint64, ok bool) {
 	if m.tooLarge != "" {
 		return 0, false
 	}
-	out, err := m.call(protocol.Request{Op: protocol.Capture})
-	if err != nil || out.State == nil {
+	captured, err := m.read()
+	if err != nil {
 		return 0, false
 	}
 
-	memory, errMemory := image.Decode(out.State.Image)
-	variables, errVariables := image.Decode(out.State.Variables)
-	var surveys []image.Survey
-	if cmp.Or(errMemory, errVariables, json.Unmarshal(out.State.Surveys, &surveys)) != nil {
-		return 0, false
-	}
-
-	sum = image.Mix(memory.Sum, variables.Sum)
-	for _, survey := range surveys {
+	sum = captured.Image.Sum
+	for _, survey := range captured.Surveys {
 		if survey.Store { // the image lacks its contents
 			return 0, false
 		}
@@ -125,7 +117,7 @@ func (m *machine) stateSum() (sum uint64, ok bool) {
 	}
 
 	// The image lacks plain files too. Beside a database they are likely its own, so only their sizes count.
-	hasDatabase := slices.ContainsFunc(surveys, func(s image.Survey) bool { return s.Database })
+	hasDatabase := slices.ContainsFunc(captured.Surveys, func(s image.Survey) bool { return s.Database })
 	for _, size := range image.PlainFiles([]string{m.machineFolder()}) {
 		if !hasDatabase {
 			return 0, false
@@ -143,18 +135,12 @@ func (d *drill) judgeSeparately(n *raftfolder.Node, invariants []string) error {
 			if err := m.advance(n.Tail, n.Tail.Last()); err != nil {
 				return err
 			}
-			return m.judgeInvariant(name)
+			return m.do(session.Properties{Name: name})
 		}); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// judgeInvariant must be the machine's last call, since the invariant may write.
-func (m *machine) judgeInvariant(name string) error {
-	_, err := m.call(protocol.Request{Op: protocol.Invariants, Property: name})
-	return err
 }
 
 // checkInputRead notes a Restore that has ignored much of its snapshot. Of a large state, nothing else would show that.
@@ -176,7 +162,7 @@ func (d *drill) checkRoundTrip(s *raftfolder.Snapshot) error {
 	var first *state
 	var size int64
 	if err := d.withSnapshot(s, protocol.Variation{}, func(m *machine) (err error) {
-		if first, err = m.capture(); err == nil {
+		if first, err = m.observe(); err == nil {
 			size, err = m.save(s.Taken)
 		}
 		return err
@@ -217,7 +203,7 @@ func (d *drill) sampleEntries() error {
 		err := m.advance(history, min(m.index+sample, history.Reach(m.index)))
 		d.evidence.addReplay(m.replay)
 		if err == nil {
-			_, err = m.capture()
+			_, err = m.observe()
 		}
 		return err
 	})

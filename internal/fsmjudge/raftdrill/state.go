@@ -1,13 +1,10 @@
 package raftdrill
 
 import (
-	"cmp"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"os"
 	"slices"
@@ -16,6 +13,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 )
 
 // maxCachedBytes limits the encoded size of the states that are kept.
@@ -77,7 +75,7 @@ func (d *drill) travel(r route) (s *state, err error) {
 	var saved *os.File
 	var done replay
 	err = d.withSnapshot(r.from, r.inSnapshots, func(m *machine) (err error) {
-		m.variation = r.inApply
+		m.session.Variation = r.inApply
 		m.keepsReplies = true
 		err = m.advance(d.cluster.History, r.to)
 		d.evidence.addReplay(m.replay)
@@ -87,10 +85,10 @@ func (d *drill) travel(r route) (s *state, err error) {
 		}
 
 		if d.comparesMemory {
-			s, err = m.capture()
+			s, err = m.observe()
 			return err
 		}
-		m.variation = r.inSnapshots
+		m.session.Variation = r.inSnapshots
 		saved, err = m.takeSnapshot()
 		return err
 	})
@@ -133,11 +131,11 @@ func (d *drill) restoreSaved(saved *os.File, r route) (s *state, err error) {
 
 		d.Progress("reading the state of " + r.String())
 		m.origin = "the machine's own snapshot of " + r.String()
-		m.variation = r.inSnapshots
-		if _, err := m.call(protocol.Request{Op: protocol.Restore}); err != nil {
+		m.session.Variation = r.inSnapshots
+		if err := m.do(session.Restore{}); err != nil {
 			return err
 		}
-		if s, err = m.capture(); err == nil {
+		if s, err = m.observe(); err == nil {
 			sum.Sum(s.saved[:0])
 		}
 		return err
@@ -145,35 +143,34 @@ func (d *drill) restoreSaved(saved *os.File, r route) (s *state, err error) {
 	return s, err
 }
 
-// capture reads the machine and the package variables.
-func (m *machine) capture() (*state, error) {
-	out, err := m.call(protocol.Request{Op: protocol.Capture})
+// read returns the machine and the package variables. The session does not keep them.
+func (m *machine) read() (session.State, error) {
+	if err := m.do(session.CaptureOnly); err != nil {
+		return session.State{}, err
+	}
+	captured := m.session.States[0]
+	m.session.States = nil
+	return captured, nil
+}
+
+// observe is like read, but adds to the result what could not be read.
+func (m *machine) observe() (*state, error) {
+	captured, err := m.read()
 	f, failed := errors.AsType[*failure](err)
 	switch {
-	case failed && f.isLimit:
+	case failed && f.isLimit():
 		m.tooLarge = "reading the state " + f.what
 		m.undecided("%s", m.tooLarge)
 		return nil, errTooLarge
-	case err != nil:
-		return nil, err
-	case out.IsTooLarge:
+	case failed && f.Response.IsTooLarge:
 		m.tooLarge = fmt.Sprintf("the state has over %d million values", image.MaxParts/1_000_000)
 		return nil, errTooLarge
-	case out.Unreadable != "":
-		return nil, &failure{op: protocol.Capture, what: "fails", text: out.Unreadable, origin: m.origin}
-	}
-
-	memory, errMemory := image.Decode(out.State.Image)
-	variables, errVariables := image.Decode(out.State.Variables)
-	var surveys []image.Survey
-	if err := cmp.Or(errMemory, errVariables, json.Unmarshal(out.State.Surveys, &surveys)); err != nil {
+	case err != nil:
 		return nil, err
 	}
 
-	// Parts without a name add nothing to a path.
-	s := &state{image: image.Join(append([]image.Part{{Image: memory}}, variables.Parts...)),
-		size: len(out.State.Image) + len(out.State.Variables)}
-	m.noteSurveys(s, surveys)
+	s := &state{image: captured.Image, size: captured.Size}
+	m.noteSurveys(s, captured.Surveys, captured.ChangedFiles)
 	if m.empty != nil && !m.evidence.hasChanged {
 		m.evidence.hasChanged = s.isPartial || len(m.differences(m.empty, s)) > 0
 	}
@@ -181,7 +178,7 @@ func (m *machine) capture() (*state, error) {
 }
 
 // noteSurveys names what an image leaves out, and records its kinds in s.
-func (m *machine) noteSurveys(s *state, surveys []image.Survey) {
+func (m *machine) noteSurveys(s *state, surveys []image.Survey, hasFiles bool) {
 	for _, survey := range surveys {
 		s.isPartial = s.isPartial || survey.Store
 		s.hasDatabase = s.hasDatabase || survey.Database
@@ -192,7 +189,6 @@ func (m *machine) noteSurveys(s *state, surveys []image.Survey) {
 		}
 	}
 
-	hasFiles := !maps.Equal(m.files, image.PlainFiles([]string{m.machineFolder()}))
 	if hasFiles && s.hasDatabase { // they are likely the database's
 		m.caveat("of the machine's files, only its database was compared")
 	}

@@ -123,7 +123,7 @@ func (d *drill) watch(from *raftfolder.Snapshot, stops []uint64, see func(uint64
 			if err := m.advance(d.cluster.History, index); err != nil {
 				return err
 			}
-			s, err := m.capture()
+			s, err := m.observe()
 			if err != nil {
 				return err
 			}

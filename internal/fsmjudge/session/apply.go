@@ -81,12 +81,15 @@ func (op Apply) tell(st *Story) {
 	}
 }
 
-// commandsAtStart returns the first operations, as far as each delivers one command in the same way.
-func commandsAtStart(ops []Op) (series []Apply) {
+// seriesAtStart returns the first operations, as far as each delivers one entry in the same way. Only a real log has
+// configurations in a series.
+func (s *Session) seriesAtStart(ops []Op) (series []Apply) {
 	for _, op := range ops {
 		next, _ := op.(Apply)
-		isCommand := len(next.Entries) == 1 && !next.Entries[0].IsConfiguration()
-		if !isCommand || series != nil && next.Delivery != series[0].Delivery {
+		if len(next.Entries) != 1 || next.Entries[0].IsConfiguration() && !s.IsReal {
+			break
+		}
+		if series != nil && (next.Delivery != series[0].Delivery || next.Method(s.Machine) != series[0].Method(s.Machine)) {
 			break
 		}
 		series = append(series, next)
@@ -104,7 +107,7 @@ func (s *Session) pipeline(series []Apply) *Failure {
 		}
 
 		// The process takes only as many as fit in a short time, and the others must be sent again.
-		if n < len(series) {
+		if n < len(series) || s.IsReal {
 			s.window = 2 * n
 		}
 		series = series[n:]
@@ -121,27 +124,28 @@ func (s *Session) apply(series []Apply) (int, *Failure) {
 	if r.Op == 0 {
 		return 1, nil
 	}
+	r.Following = make([]protocol.Entry, 0, len(series)-1)
 	for _, op := range series[1:] {
 		r.Following = append(r.Following, op.Entries...)
 	}
 
-	before, _ := s.host.process.Denials()
+	before, _ := s.host.process.LastDenial()
 	out, f := s.call(r)
 	if out == nil {
 		f.At = first.At
 		return 0, f
 	}
-	after, denied := s.host.process.Denials()
+	after, denied := s.host.process.LastDenial()
 	if after == before {
-		denied = ""
+		denied.Action = ""
 	}
 
 	for i, response := range append([]*protocol.Response{out}, out.Following...) {
-		if f := s.addReplies(series[i], response, denied); f != nil {
+		if f := s.addReplies(series[i], response, denied.Action); f != nil {
 			f.At, f.Entries = series[i].At, series[i].Entries
 			return i, f
 		}
-		denied = ""
+		denied.Action = ""
 	}
 	return 1 + len(out.Following), nil
 }
@@ -174,7 +178,11 @@ func (s *Session) addReplies(op Apply, out *protocol.Response, denied string) *F
 			}
 			reply.IsRejected = reply.IsRejected || IsRejection(reply.Value)
 		}
-		s.Replies[op.At+i] = reply
+		if s.OnReply != nil {
+			s.OnReply(op.Entries[i], reply)
+		} else {
+			s.Replies[op.At+i] = reply
+		}
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/internal/host/sandbox"
 )
 
 // Op is an operation of a run.
@@ -33,9 +34,12 @@ var phases = map[protocol.Op]Phase{
 	protocol.Snapshot: InSnapshots, protocol.Persist: InSnapshots, protocol.Restore: InSnapshots,
 }
 
+// PhaseOf returns the phase of a call.
+func PhaseOf(op protocol.Op) Phase { return phases[methodOf(op)] }
+
 // Environment is what a run varies inside the machine's process.
 type Environment struct {
-	// Variation applies to the calls of Phase.
+	// Variation applies to the calls of Phase, or to all calls with Options.IsReal.
 	Variation protocol.Variation
 	Phase     Phase
 	// EndsAtRestore ends the variation after Restore, so that the last snapshot shows what that has done.
@@ -72,6 +76,11 @@ type Options struct {
 	MayChangeEntries func() bool
 	// SkippedResults has the methods whose results Getters does not check.
 	SkippedResults []string
+
+	// OnReply, unless it is nil, gets each reply in place of Outcome.Replies, so that they need not fit in memory.
+	OnReply func(protocol.Entry, Reply)
+	// OnDenied, unless it is nil, gets the last denial of each request that has had one.
+	OnDenied func(protocol.Op, sandbox.Denial)
 }
 
 // Outcome is what a Session has observed so far.
@@ -131,7 +140,7 @@ func New(ctx context.Context, h *Host, o Options) *Session {
 // Do runs operations until one fails.
 func (s *Session) Do(ops ...Op) *Failure {
 	for len(ops) > 0 {
-		series := commandsAtStart(ops)
+		series := s.seriesAtStart(ops)
 		if s.MinPipeline > 0 && len(series) >= s.MinPipeline {
 			if f := s.pipeline(series); f != nil {
 				return f
@@ -168,21 +177,24 @@ func (s *Session) call(r protocol.Request) (*protocol.Response, *Failure) {
 // send adds the variation to a request, and records the sources and denials that it meets. It fails only if there is no
 // response.
 func (s *Session) send(r protocol.Request, limit process.Limit) (*protocol.Response, *Failure) {
-	phase := phases[methodOf(r.Op)]
-	if phase == s.Phase && !(s.EndsAtRestore && s.current.isRestored.Load()) {
+	phase := PhaseOf(r.Op)
+	if s.IsReal || phase == s.Phase && !(s.EndsAtRestore && s.current.isRestored.Load()) {
 		r.Variation = s.Variation
 	}
 	r.IsReal = s.IsReal
 
-	before, _ := s.host.process.Denials()
+	before, _ := s.host.process.LastDenial()
 	out, err := s.host.process.Call(r, limit)
-	after, denied := s.host.process.Denials()
+	after, denied := s.host.process.LastDenial()
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.DeniedEver = cmp.Or(denied, s.DeniedEver)
+	s.DeniedEver = cmp.Or(denied.Action, s.DeniedEver)
 	if after > before && (phase == InApply || phase == InSnapshots) {
-		s.Denied = denied
+		s.Denied = denied.Action
+	}
+	if after > before && s.OnDenied != nil {
+		s.OnDenied(r.Op, denied)
 	}
 	if err != nil {
 		return nil, s.failureOfEnd(r, err)
