@@ -31,6 +31,8 @@ type Survey struct {
 	// Read names the kinds of store that were read, such as "bbolt". SQL reports whether one is an SQL database.
 	Read []string
 	SQL  bool
+	// RawMemory reports whether Skipped has unsafe.Pointer or a type of C, which likely hold data.
+	RawMemory bool
 	// Layouts has a phrase for each field whose layout was ignored, such as "the order of a heap in fsm.timers".
 	Layouts []string
 	// Marked has the entries of Rule.Local that were met. MarkedSum is a hash of the plain data in those fields, and in
@@ -70,6 +72,7 @@ func (s *Survey) add(other *Survey) {
 	s.Local = append(s.Local, other.Local...)
 	s.Layouts = append(s.Layouts, other.Layouts...)
 	s.stores = append(s.stores, other.stores...)
+	s.RawMemory = s.RawMemory || other.RawMemory
 }
 
 // finish sorts the lists at the end of a walk.
@@ -125,10 +128,12 @@ func (r *rules) skip(s *Survey, t reflect.Type, seen map[reflect.Type]bool) {
 		s.stores = append(s.stores, t)
 	case isLocal && (path == "os" || path == "io" || path == "bufio" || isOfC(t)):
 		s.Skipped = append(s.Skipped, t.String())
+		s.RawMemory = s.RawMemory || isOfC(t)
 	case t.Kind() == reflect.Chan:
 		s.Local = append(s.Local, "channels")
 	case r.fuzz && t.Kind() == reflect.UnsafePointer:
 		s.Skipped = append(s.Skipped, "unsafe.Pointer")
+		s.RawMemory = true
 	case isLocal && !isPlumbing(path):
 		s.Local = append(s.Local, t.String())
 	case t.Kind() == reflect.Struct && !isLocal && !seen[t]:

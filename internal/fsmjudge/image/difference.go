@@ -22,6 +22,8 @@ type Difference struct {
 	Stored bool
 	// Keyed is set if the path has a key or an index.
 	Keyed bool
+	// KindKeyed is like Keyed for Kind, which may omit the steps between nested values of one type.
+	KindKeyed bool
 
 	isOwnField, inCollection bool
 }
@@ -66,7 +68,9 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 		d.Kind += "[*]"
 	}
 
-	d.Keyed = d.Keyed || outer != nil && outer.Form != Record
+	if outer != nil && outer.Form != Record {
+		d.Keyed, d.KindKeyed = true, true
+	}
 	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
 	d.inCollection = d.inCollection || !outer.is(single)
 	areScalars := before.is(scalar) && (after.is(scalar) || isNil(after)) || after.is(scalar) && isNil(before)

@@ -20,7 +20,7 @@ const (
 // empty on one side. A difference inside a shared object is listed at its first path, and one with a side that is
 // Unread is not listed.
 func Distinct(a, b *Image) []Difference {
-	d := distinction{counts: map[string]int{}, kinds: map[string]string{}, entered: map[visit]bool{}}
+	d := distinction{counts: map[string]int{}, kinds: map[string]Difference{}, entered: map[visit]bool{}}
 	d.compare(Difference{Before: a, After: b, Stored: a.is(stored) || b.is(stored)})
 	return d.list
 }
@@ -33,8 +33,8 @@ type distinction struct {
 	counts map[string]int
 
 	steps []string
-	// kinds has the Kind of the outermost struct of each type on the path.
-	kinds   map[string]string
+	// kinds has the difference at the outermost struct of each type on the path.
+	kinds   map[string]Difference
 	entered map[visit]bool
 
 	// each, unless it is nil, gets the differences in place of list. element is set inside an element that was not paired
@@ -68,10 +68,10 @@ func (d *distinction) compare(at Difference) {
 		}
 		return
 	}
-	if kind, isNested := d.kinds[a.owner]; isNested {
-		at.Kind = kind
+	if outer, isNested := d.kinds[a.owner]; isNested {
+		at.Kind, at.KindKeyed = outer.Kind, outer.KindKeyed
 	} else if a.owner != "" {
-		d.kinds[a.owner] = at.Kind
+		d.kinds[a.owner] = at
 		defer delete(d.kinds, a.owner)
 	}
 

@@ -18,7 +18,7 @@ type Place struct {
 
 // Each calls found for all the differences of which Distinct lists a few.
 func Each(a, b *Image, found func(Difference, Place)) {
-	d := distinction{kinds: map[string]string{}, entered: map[visit]bool{}, each: found}
+	d := distinction{kinds: map[string]Difference{}, entered: map[visit]bool{}, each: found}
 	d.compare(Difference{Before: a, After: b, Stored: a.is(stored) || b.is(stored)})
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/raft"
 
@@ -189,7 +188,7 @@ func (c comparison) sighting(f *field, index uint64) *sighting {
 
 // excuseFor returns the reason why a lasting difference is only a warning, or "".
 func (c comparison) excuseFor(s *sighting) excuse {
-	if s.writer != nil || strings.Contains(s.kind, "[") || s.isMissing {
+	if s.writer != nil || s.examples[0].KindKeyed || s.isMissing {
 		return ""
 	}
 

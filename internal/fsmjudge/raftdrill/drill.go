@@ -74,8 +74,11 @@ type drill struct {
 	snapshotSources []protocol.Source
 
 	// These gather the findings that have one cause.
-	divergences []*divergence
-	failures    map[string]*Finding
+	divergences  []*divergence
+	failures     map[string]*Finding
+	bytesWarning *Finding
+	// zonedFields has the names of the fields with a warning about the time zone.
+	zonedFields []string
 }
 
 // Run judges the folders of a cluster. If ctx ends, the result is undecided, and has the violations so far.

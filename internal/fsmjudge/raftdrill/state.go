@@ -183,7 +183,7 @@ func (m *machine) noteSurveys(s *state, surveys []image.Survey, hasFiles bool) {
 		s.isPartial = s.isPartial || survey.Store
 		s.hasDatabase = s.hasDatabase || survey.Database
 		s.hasLocal = s.hasLocal || len(survey.Marked) > 0
-		s.hasRawMemory = s.hasRawMemory || slices.ContainsFunc(survey.Skipped, isRawMemory)
+		s.hasRawMemory = s.hasRawMemory || survey.RawMemory
 		if left := slices.Concat(survey.Skipped, survey.Marked); left != nil {
 			m.caveat("not compared in the machine: %s", strings.Join(left, ", "))
 		}

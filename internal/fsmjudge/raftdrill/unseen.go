@@ -76,16 +76,10 @@ func (c comparison) compareBytes(a, b *state) (agrees bool, _ error) {
 
 func (c comparison) warnOfBytes() {
 	const summary = otherBytes + ". Restore may forget a field, or a snapshot may have a header of its node"
-	i := slices.IndexFunc(c.Warnings, func(f *Finding) bool { return f.Summary == summary })
-	if i < 0 {
-		i = len(c.Warnings)
-		c.Warnings = append(c.Warnings, &Finding{Problem: Divergence, Summary: summary})
+	if c.bytesWarning == nil {
+		c.bytesWarning = &Finding{Problem: Divergence, Summary: summary}
+		c.Warnings = append(c.Warnings, c.bytesWarning)
 	}
 	pair := fmt.Sprintf("%s, against %s", route{from: c.from, to: c.target.Index}, nameOf(c.target))
-	c.Warnings[i].Details = append(c.Warnings[i].Details, pair)
-}
-
-// isRawMemory reports whether a type that an image has skipped likely holds data. Most others are callbacks and logs.
-func isRawMemory(name string) bool {
-	return name == "unsafe.Pointer" || strings.Contains(name, "_Ctype_")
+	c.bytesWarning.Details = append(c.bytesWarning.Details, pair)
 }

@@ -35,8 +35,8 @@ func (c comparison) varyZone(replayed, stored *state) error {
 	for _, f := range fields {
 		summary := f.name + " depends on the local time zone, so all nodes need the same one. Replays run in UTC, " +
 			"and those places were not compared"
-		isKnown := slices.ContainsFunc(c.Warnings, func(w *Finding) bool { return w.Summary == summary })
-		if c.zonedKinds[f.kind] && !isKnown {
+		if c.zonedKinds[f.kind] && !slices.Contains(c.zonedFields, f.name) {
+			c.zonedFields = append(c.zonedFields, f.name)
 			c.Warnings = append(c.Warnings, &Finding{Problem: Nondeterminism, Summary: summary, Field: f.name,
 				Details: c.values(f), Accept: f.nameIn(accept.TimeZone).Line()})
 		}
