@@ -76,6 +76,10 @@ func Causes(c accept.Check) []accept.Check {
 		return append(causes, accept.Clock, accept.Random, accept.MapOrder)
 	case accept.Restart:
 		return append(causes, accept.Restore)
+	case accept.Divergence: // the first directive that matches counts as used, so the specific sources come first
+		return []accept.Check{accept.Clock, accept.Random, accept.MapOrder, accept.TimeZone, accept.AppendedAt,
+			accept.Repetition, accept.LateWrite, accept.Batches, accept.Snapshot, accept.Persist, accept.Restore,
+			accept.Restart}
 	}
 	return causes
 }

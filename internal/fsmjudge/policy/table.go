@@ -124,4 +124,9 @@ var table = map[Subject][]rule{
 		{when: facts{Advisory}, then: Warning},
 		{then: Violation},
 	},
+
+	DrillFailure:    drillFailure,
+	DrillReplays:    drillReplays,
+	DrillDivergence: drillDivergence,
+	DrillBytes:      drillBytes,
 }

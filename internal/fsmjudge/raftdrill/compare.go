@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
@@ -89,11 +90,6 @@ func (c comparison) differencesAt(index uint64) ([]*field, error) {
 	return c.unexplained(a, b), nil
 }
 
-// acceptedCauses are the checks whose defects make the values of real nodes differ.
-var acceptedCauses = []accept.Check{accept.Clock, accept.Random, accept.MapOrder, accept.TimeZone, accept.AppendedAt,
-	accept.Repetition, accept.LateWrite, accept.Batches, accept.Snapshot, accept.Persist, accept.Restore,
-	accept.Restart}
-
 // isExplained reports whether a difference has a cause that was reported or accepted.
 func (d *drill) isExplained(f *field) bool {
 	if d.unsteady[f.fieldKey] {
@@ -102,8 +98,7 @@ func (d *drill) isExplained(f *field) bool {
 	}
 
 	// A stored time that is accepted does not excuse a missing row.
-	isAccepted := func(check accept.Check) bool { return d.accepts(check, f) }
-	return isAccepted(accept.Divergence) || !f.isMissing && slices.ContainsFunc(acceptedCauses, isAccepted)
+	return d.accepts(accept.Divergence, f) || !f.isMissing && d.acceptsCause(accept.Divergence, f)
 }
 
 // confirmMachine notes if the replay had to change a collection in order to agree. Then the real server has refused the
@@ -145,7 +140,7 @@ func (c comparison) pursue(fields []*field) (err error) {
 	var found []*sighting
 	for _, f := range fields {
 		if !slices.ContainsFunc(lasting, f.isLike) {
-			c.addSighting(c.sighting(f, c.target.Index), disappears)
+			c.addSighting(c.sighting(f, c.target.Index), policy.Facts{policy.Transient: true})
 		}
 	}
 	for _, f := range lasting {
@@ -160,7 +155,7 @@ func (c comparison) pursue(fields []*field) (err error) {
 	errWriters := c.findWriters(found)
 	for _, s := range found {
 		s.ahead = ahead
-		c.addSighting(s, c.excuseFor(s))
+		c.addSighting(s, c.factsOf(s))
 	}
 	return cmp.Or(errAhead, errWriters)
 }
@@ -186,22 +181,19 @@ func (c comparison) sighting(f *field, index uint64) *sighting {
 	return &sighting{field: f, from: c.from, target: c.target, index: index, isZoned: c.zonedKinds[f.kind]}
 }
 
-// excuseFor returns the reason why a lasting difference is only a warning, or "".
-func (c comparison) excuseFor(s *sighting) excuse {
-	if s.writer != nil || s.examples[0].KindKeyed || s.isMissing {
-		return ""
-	}
-
+// factsOf describes a lasting difference.
+func (c comparison) factsOf(s *sighting) policy.Facts {
 	isMember := func(value *image.Image) bool {
 		return slices.ContainsFunc(c.target.Node.Members(), func(m raft.Server) bool {
 			return value.Form == image.Quoted && (value.Text == string(m.ID) || value.Text == string(m.Address))
 		})
 	}
-	switch x := s.examples[0]; {
-	case isMember(x.After) && (c.from == nil || isMember(x.Before)):
-		return namesWriter
-	case c.from == nil && s.searched != nil:
-		return isSetting
+
+	x := s.examples[0]
+	return policy.Facts{
+		policy.Written:     s.writer != nil,
+		policy.InRow:       x.KindKeyed || s.isMissing,
+		policy.NamesMember: !s.isMissing && isMember(x.After) && (c.from == nil || isMember(x.Before)),
+		policy.OnlyFromNew: c.from == nil && s.searched != nil,
 	}
-	return ""
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -136,9 +137,6 @@ func (d *drill) reportUnsteady(f *field, c cause, detail string) {
 		return
 	}
 	d.unsteady[f.fieldKey] = true
-	if d.accepts(c.check, f) || d.accepts(accept.Repetition, f) || d.accepts(accept.LateWrite, f) {
-		return
-	}
 
 	const shownLines = 5
 	found := &Finding{Problem: Nondeterminism, Summary: f.name + " " + c.phrase, Field: f.name,
@@ -147,11 +145,13 @@ func (d *drill) reportUnsteady(f *field, c cause, detail string) {
 		found.Details = append(found.Details, "read at "+strings.Join(display.Abridged(c.lines, shownLines), ", "))
 	}
 
-	// Without snapshots, nothing tells state from statistics.
-	if d.comparesMemory && f != repliesField && f.examples[0].Scalar {
-		d.Warnings = append(d.Warnings, found)
-	} else {
+	facts := policy.Facts{policy.Accepted: d.accepts(c.check, f) || d.acceptsCause(c.check, f),
+		policy.NoSnapshots: d.comparesMemory, policy.Scalar: f != repliesField && f.examples[0].Scalar}
+	switch policy.Classify(policy.Observation{Subject: policy.DrillReplays, Facts: facts}) {
+	case policy.Violation:
 		d.Violations = append(d.Violations, found)
+	case policy.Warning:
+		d.Warnings = append(d.Warnings, found)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
@@ -25,20 +26,19 @@ type sighting struct {
 	isZoned bool
 }
 
-// excuse is the reason why a difference is only a warning.
-type excuse string
-
-const (
-	disappears  excuse = "later entries remove that. Persist may read live state, or the state differed for a time"
-	namesWriter excuse = "it names a member, and no entry was seen to write it. A snapshot may name its writer"
-	isSetting   excuse = "only from a new machine, and no entry was seen to write it. It may be a setting of the server"
-)
+// warningReasons words the facts for which a divergence is only a warning.
+var warningReasons = map[policy.Fact]string{
+	policy.Transient:   "later entries remove that. Persist may read live state, or the state differed for a time",
+	policy.NamesMember: "it names a member, and no entry was seen to write it. A snapshot may name its writer",
+	policy.OnlyFromNew: "only from a new machine, and no entry was seen to write it. It may be a setting of the server",
+}
 
 // divergence gathers the sightings of one field in all comparisons.
 type divergence struct {
 	name, accept string
-	excuse       excuse
-	details      []string
+	// excuse is the fact that makes it a warning, or "" for a violation.
+	excuse  policy.Fact
+	details []string
 	// pairs has the nodes of each comparison.
 	pairs            [][]string
 	writer, searched *Range
@@ -48,7 +48,13 @@ type divergence struct {
 }
 
 // addSighting keeps only the text of s, since its examples hold on to whole states.
-func (d *drill) addSighting(s *sighting, why excuse) {
+func (d *drill) addSighting(s *sighting, facts policy.Facts) {
+	var why policy.Fact
+	if policy.Classify(policy.Observation{Subject: policy.DrillDivergence, Facts: facts}) == policy.Warning {
+		reasons := []policy.Fact{policy.Transient, policy.NamesMember, policy.OnlyFromNew}
+		why = reasons[slices.IndexFunc(reasons, func(f policy.Fact) bool { return facts[f] })]
+	}
+
 	i := slices.IndexFunc(d.divergences, func(v *divergence) bool { return v.name == s.name && v.excuse == why })
 	if i < 0 {
 		i = len(d.divergences)
@@ -115,7 +121,7 @@ func (d *drill) reportDivergences() {
 			d.explain(f, v)
 			d.Violations = append(d.Violations, f)
 		} else {
-			f.Summary += ", but " + string(v.excuse)
+			f.Summary += ", but " + warningReasons[v.excuse]
 			d.Warnings = append(d.Warnings, f)
 		}
 	}

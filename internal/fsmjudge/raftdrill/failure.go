@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/raftfolder"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
@@ -110,14 +111,21 @@ func (d *drill) absorb(err error) error {
 		d.evidence.fatal = append(d.evidence.fatal, f.at.First)
 	}
 
-	switch unsetField := d.program.UnsetField(&f.Response); {
-	case f.isLimit() || f.Op == protocol.Capture:
-		d.undecided("%v%s", f, d.private(f.Text))
-	case unsetField != "":
-		d.undecided("%v: %s", f, metadata.UnsetCaveat(unsetField))
-	case !d.Accepted.Accepts(f.name()):
+	unsetField := d.program.UnsetField(&f.Response)
+	facts := policy.Facts{policy.AtLimit: f.isLimit(), policy.UnsetField: unsetField != "",
+		policy.InCapture: f.Op == protocol.Capture, policy.InProperty: f.Op == protocol.Invariants}
+	directive := map[policy.Fact]func() bool{policy.Accepted: func() bool { return d.Accepted.Accepts(f.name()) }}
+	severity := policy.Classify(policy.Observation{Subject: policy.DrillFailure, Facts: facts, Evidence: directive})
+
+	switch {
+	case severity == policy.None:
+	case severity == policy.Violation:
 		d.reportFailure(f)
-	case f.Op != protocol.Invariants:
+	case facts[policy.AtLimit], facts[policy.InCapture]:
+		d.undecided("%v%s", f, d.private(f.Text))
+	case facts[policy.UnsetField]:
+		d.undecided("%v: %s", f, metadata.UnsetCaveat(unsetField))
+	default:
 		d.undecided("%v, which is accepted, but leaves the rest unjudged", f)
 	}
 	return nil

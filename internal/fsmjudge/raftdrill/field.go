@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
@@ -139,6 +140,11 @@ func (d *drill) accepts(check accept.Check, f *field) bool {
 		}
 	}
 	return true
+}
+
+// acceptsCause reports whether a directive covers a defect that also makes the field differ in a check.
+func (d *drill) acceptsCause(check accept.Check, f *field) bool {
+	return slices.ContainsFunc(policy.Causes(check), func(cause accept.Check) bool { return d.accepts(cause, f) })
 }
 
 // values returns lines with the keys and values of the examples, if they may be shown.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
@@ -63,10 +64,11 @@ func (c comparison) compareBytes(a, b *state) (agrees bool, _ error) {
 		hasReason = again.saved != b.saved
 	}
 
-	switch {
-	case hasReason:
+	facts := policy.Facts{policy.EncodingVaries: hasReason, policy.RawMemory: a.hasRawMemory && a.saved != b.saved}
+	switch policy.Classify(policy.Observation{Subject: policy.DrillBytes, Facts: facts}) {
+	case policy.None:
 		c.caveat("%s, which may be only their encoding", otherBytes)
-	case a.hasRawMemory && a.saved != b.saved:
+	case policy.Undecided:
 		c.undecided("%s, and the machine has memory that cannot be read", otherBytes)
 	default:
 		c.warnOfBytes()
