@@ -40,7 +40,7 @@ func (d *drill) compare(from, target *raftfolder.Snapshot) error {
 			return err
 		}
 		if fields := c.unexplained(a, b); len(fields) > 0 {
-			return c.pursue(fields)
+			return c.classify(fields)
 		}
 	}
 
@@ -92,12 +92,12 @@ func (c comparison) differencesAt(index uint64) ([]*field, error) {
 
 // isExplained reports whether a difference has a cause that was reported or accepted.
 func (d *drill) isExplained(f *field) bool {
-	if d.unsteady[f.fieldKey] {
+	if d.nondeterministic[f.fieldKey] {
 		d.caveat("snapshots differ in %s, as any two runs may", f.name)
 		return true
 	}
 
-	// A stored time that is accepted does not excuse a missing row.
+	// A stored time that is accepted does not cover a missing row.
 	return d.accepts(accept.Divergence, f) || !f.isMissing && d.acceptsCause(accept.Divergence, f)
 }
 
@@ -119,14 +119,14 @@ func (c comparison) confirmMachine() (err error) {
 		return err
 	}
 
-	isState := func(f *field) bool { return !f.examples[0].Scalar && !c.unsteady[f.fieldKey] }
+	isState := func(f *field) bool { return !f.examples[0].Scalar && !c.nondeterministic[f.fieldKey] }
 	c.evidence.isConfirmed = slices.ContainsFunc(c.differences(before, after), isState)
 	return nil
 }
 
-// pursue classifies the fields that differ at the target's index. A Persist that reads live state puts later entries
+// classify classifies the fields that differ at the target's index. A Persist that reads live state puts later entries
 // into a snapshot, so a difference counts only if it outlasts the rest of the log.
-func (c comparison) pursue(fields []*field) (err error) {
+func (c comparison) classify(fields []*field) (err error) {
 	lasting := fields
 	end := c.reach(c.target)
 	if end > c.target.Index {
@@ -137,14 +137,14 @@ func (c comparison) pursue(fields []*field) (err error) {
 		}
 	}
 
-	var found []*sighting
+	var found []*mismatch
 	for _, f := range fields {
 		if !slices.ContainsFunc(lasting, f.isLike) {
-			c.addSighting(c.sighting(f, c.target.Index), policy.Facts{policy.Transient: true})
+			c.addMismatch(c.mismatch(f, c.target.Index), policy.Facts{policy.Transient: true})
 		}
 	}
 	for _, f := range lasting {
-		found = append(found, c.earliestSighting(f, fields, end))
+		found = append(found, c.earliestMismatch(f, fields, end))
 	}
 	if found == nil {
 		return nil
@@ -155,34 +155,34 @@ func (c comparison) pursue(fields []*field) (err error) {
 	errWriters := c.findWriters(found)
 	for _, s := range found {
 		s.ahead = ahead
-		c.addSighting(s, c.factsOf(s))
+		c.addMismatch(s, c.factsOf(s))
 	}
 	return cmp.Or(errAhead, errWriters)
 }
 
 func (f *field) isLike(other *field) bool { return f.fieldKey == other.fieldKey }
 
-// earliestSighting describes a field that differs at the end of the log. It prefers the target's index, where one side
+// earliestMismatch describes a field that differs at the end of the log. It prefers the target's index, where one side
 // is a real node's state, if a place is known to differ at both.
-func (c comparison) earliestSighting(last *field, atTarget []*field, end uint64) *sighting {
+func (c comparison) earliestMismatch(last *field, atTarget []*field, end uint64) *mismatch {
 	if i := slices.IndexFunc(atTarget, last.isLike); i >= 0 {
 		early := *atTarget[i]
 		early.examples = slices.DeleteFunc(slices.Clone(early.examples), func(x example) bool {
 			return !slices.ContainsFunc(last.examples, func(y example) bool { return x.Path == y.Path })
 		})
 		if len(early.examples) > 0 {
-			return c.sighting(&early, c.target.Index)
+			return c.mismatch(&early, c.target.Index)
 		}
 	}
-	return c.sighting(last, end)
+	return c.mismatch(last, end)
 }
 
-func (c comparison) sighting(f *field, index uint64) *sighting {
-	return &sighting{field: f, from: c.from, target: c.target, index: index, isZoned: c.zonedKinds[f.kind]}
+func (c comparison) mismatch(f *field, index uint64) *mismatch {
+	return &mismatch{field: f, from: c.from, target: c.target, index: index, isZoned: c.zonedKinds[f.kind]}
 }
 
 // factsOf describes a lasting difference.
-func (c comparison) factsOf(s *sighting) policy.Facts {
+func (c comparison) factsOf(s *mismatch) policy.Facts {
 	isMember := func(value *image.Image) bool {
 		return slices.ContainsFunc(c.target.Node.Members(), func(m raft.Server) bool {
 			return value.Form == image.Quoted && (value.Text == string(m.ID) || value.Text == string(m.Address))

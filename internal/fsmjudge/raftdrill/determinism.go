@@ -53,13 +53,13 @@ func (d *drill) judgeDeterminism() error {
 
 	doubts := len(d.Undecided)
 	err := d.varyReplay(longest)
-	if err == nil && len(d.unsteady) == 0 && len(d.Undecided) == doubts {
+	if err == nil && len(d.nondeterministic) == 0 && len(d.Undecided) == doubts {
 		d.Agreed = append(d.Agreed, "repeated replays of "+longest.String())
 	}
 	if err == nil && !d.comparesMemory {
 		err = d.noteLosses(longest)
 	}
-	return d.absorb(err)
+	return d.recordFailure(err)
 }
 
 // varyReplay follows a route again for each source that its entries read, and reports what differs.
@@ -78,7 +78,7 @@ func (d *drill) varyReplay(r route) error {
 		if r.inApply.Source != 0 && c.lines == nil {
 			continue
 		}
-		other, err := d.travel(r)
+		other, err := d.computeState(r)
 		if err != nil {
 			return err
 		}
@@ -91,14 +91,15 @@ func (d *drill) varyReplay(r route) error {
 		}
 
 		for _, f := range d.differences(base, other) {
-			d.reportUnsteady(f, c, fmt.Sprintf("replays of %s differ in %s", r, display.Count(f.places, "place")))
+			d.reportNondeterminism(f, c, fmt.Sprintf("replays of %s differ in %s", r, display.Count(f.places, "place")))
 		}
 		if base.isPartial && base.saved != other.saved {
 			d.undecided("the machine has files or a store that cannot be read, and its replays save other bytes")
 		}
 		for i, answer := range base.replies {
 			if answer != other.replies[i] {
-				d.reportUnsteady(repliesField, c, fmt.Sprintf("replays of %s first differ at entry %d", r, answer.index))
+				d.reportNondeterminism(repliesField, c,
+					fmt.Sprintf("replays of %s first differ at entry %d", r, answer.index))
 				break
 			}
 		}
@@ -131,12 +132,12 @@ func causeOf(source protocol.Source, sites []protocol.Site) cause {
 	return c
 }
 
-// reportUnsteady reports a field that differs between replays, once. Comparisons of snapshots then leave it out.
-func (d *drill) reportUnsteady(f *field, c cause, detail string) {
-	if d.unsteady[f.fieldKey] {
+// reportNondeterminism reports a field that differs between replays, once. Comparisons of snapshots then leave it out.
+func (d *drill) reportNondeterminism(f *field, c cause, detail string) {
+	if d.nondeterministic[f.fieldKey] {
 		return
 	}
-	d.unsteady[f.fieldKey] = true
+	d.nondeterministic[f.fieldKey] = true
 
 	const shownLines = 5
 	found := &Finding{Problem: Nondeterminism, Summary: f.name + " " + c.phrase, Field: f.name,
@@ -173,12 +174,12 @@ func (d *drill) varyRestore(r route) error {
 		if source == protocol.Clock || source != 0 && !slices.Contains(d.snapshotSources, source) {
 			continue
 		}
-		other, err := d.travel(r)
+		other, err := d.computeState(r)
 		if err != nil {
 			return err
 		}
 		for _, f := range d.differences(base, other) {
-			d.leaveOut(f)
+			d.exclude(f)
 		}
 	}
 	return nil
@@ -193,21 +194,21 @@ func (d *drill) varyNewestRestore() error {
 	return nil
 }
 
-// leaveOut exempts the places in which two restores differ. All rows of a bucket are one field, so one random row must
+// exclude exempts the places in which two restores differ. All rows of a bucket are one field, so one random row must
 // not exempt the others.
-func (d *drill) leaveOut(f *field) {
+func (d *drill) exclude(f *field) {
 	switch {
-	case d.unsteady[f.fieldKey]:
+	case d.nondeterministic[f.fieldKey]:
 		return
 	case f.inList || f.places > maxPaths:
-		d.unsteady[f.fieldKey] = true
+		d.nondeterministic[f.fieldKey] = true
 		d.caveat("%s differs when one snapshot is restored twice, and was not compared", f.name)
 		return
 	case f.isMissing:
-		d.ownKeys[f.kind] = f.places
+		d.noisyKeys[f.kind] = f.places
 	default:
 		for _, path := range f.paths {
-			d.own[path] = true
+			d.noisy[path] = true
 		}
 	}
 	d.caveat("%s differs when one snapshot is restored twice, and those places were not compared", f.name)

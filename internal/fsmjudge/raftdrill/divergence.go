@@ -13,8 +13,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
-// sighting is a field that differs at an index, between the replays from two snapshots.
-type sighting struct {
+// mismatch is a field that differs at an index, between the replays from two snapshots.
+type mismatch struct {
 	*field
 	from, target *raftfolder.Snapshot
 	index        uint64
@@ -33,12 +33,12 @@ var warningReasons = map[policy.Fact]string{
 	policy.OnlyFromNew: "only from a new machine, and no entry was seen to write it. It may be a setting of the server",
 }
 
-// divergence gathers the sightings of one field in all comparisons.
+// divergence gathers the mismatches of one field in all comparisons.
 type divergence struct {
 	name, accept string
-	// excuse is the fact that makes it a warning, or "" for a violation.
-	excuse  policy.Fact
-	details []string
+	// mitigation is the fact that makes it a warning, or "" for a violation.
+	mitigation policy.Fact
+	details    []string
 	// pairs has the nodes of each comparison.
 	pairs            [][]string
 	writer, searched *Range
@@ -47,19 +47,19 @@ type divergence struct {
 	isZoned bool
 }
 
-// addSighting keeps only the text of s, since its examples hold on to whole states.
-func (d *drill) addSighting(s *sighting, facts policy.Facts) {
+// addMismatch keeps only the text of s, since its examples hold on to whole states.
+func (d *drill) addMismatch(s *mismatch, facts policy.Facts) {
 	var why policy.Fact
 	if policy.Classify(policy.Observation{Subject: policy.DrillDivergence, Facts: facts}) == policy.Warning {
 		reasons := []policy.Fact{policy.Transient, policy.NamesMember, policy.OnlyFromNew}
 		why = reasons[slices.IndexFunc(reasons, func(f policy.Fact) bool { return facts[f] })]
 	}
 
-	i := slices.IndexFunc(d.divergences, func(v *divergence) bool { return v.name == s.name && v.excuse == why })
+	i := slices.IndexFunc(d.divergences, func(v *divergence) bool { return v.name == s.name && v.mitigation == why })
 	if i < 0 {
 		i = len(d.divergences)
 		d.divergences = append(d.divergences,
-			&divergence{name: s.name, excuse: why, accept: s.nameIn(accept.Divergence).Line()})
+			&divergence{name: s.name, mitigation: why, accept: s.nameIn(accept.Divergence).Line()})
 	}
 
 	v := d.divergences[i]
@@ -73,7 +73,7 @@ func (d *drill) addSighting(s *sighting, facts policy.Facts) {
 	}
 }
 
-func (s *sighting) String() string {
+func (s *mismatch) String() string {
 	places := display.Count(s.places, "place")
 	if s.isMissing {
 		places = fmt.Sprintf("%d only in the former, %d only in the latter", s.places-s.onlyAfter, s.onlyAfter)
@@ -117,11 +117,11 @@ func (d *drill) reportDivergences() {
 	for _, v := range d.divergences {
 		f := &Finding{Problem: Divergence, Field: v.name, Nodes: v.nodes(), Details: v.details, Accept: v.accept}
 		f.Summary = fmt.Sprintf("%s differs on %s", v.name, strings.Join(f.Nodes, ", "))
-		if v.excuse == "" {
+		if v.mitigation == "" {
 			d.explain(f, v)
 			d.Violations = append(d.Violations, f)
 		} else {
-			f.Summary += ", but " + warningReasons[v.excuse]
+			f.Summary += ", but " + warningReasons[v.mitigation]
 			d.Warnings = append(d.Warnings, f)
 		}
 	}

@@ -47,11 +47,11 @@ type drill struct {
 	maxBytes int64
 	callTime time.Duration
 
-	// empty is the state of a new machine, and own the places in which two new machines or two restores differ.
+	// empty is the state of a new machine, and noisy the places in which two new machines or two restores differ.
 	empty *state
-	own   map[string]bool
-	// ownKeys counts, by kind, the keys that only one of two new machines, or of two restores of a snapshot, has.
-	ownKeys map[string]uint64
+	noisy map[string]bool
+	// noisyKeys counts, by kind, the keys that only one of two new machines, or of two restores of a snapshot, has.
+	noisyKeys map[string]uint64
 	// compared has the snapshots that were in a comparison.
 	compared map[*raftfolder.Snapshot]bool
 	// restored has the snapshots that Restore has accepted.
@@ -65,9 +65,9 @@ type drill struct {
 	// states caches small states, of cachedBytes in all.
 	states      map[route]*state
 	cachedBytes int
-	// varied has the routes on which the sources were varied, and unsteady the fields that depend on one.
-	varied   map[route]bool
-	unsteady map[fieldKey]bool
+	// varied has the routes on which the sources were varied, and nondeterministic the fields that depend on one.
+	varied           map[route]bool
+	nondeterministic map[fieldKey]bool
 	// restoresVaried has the routes on which they were varied for Restore, Snapshot and Persist.
 	restoresVaried map[route]bool
 	// snapshotSources has the sources that calls without an entry have read.
@@ -84,9 +84,9 @@ type drill struct {
 // Run judges the folders of a cluster. If ctx ends, the result is undecided, and has the violations so far.
 func Run(ctx context.Context, program *fsmcheck.Program, cluster *raftfolder.Cluster, o Options) (*Result, error) {
 	d := &drill{Options: o, ctx: ctx, program: program, cluster: cluster, nodes: map[*raftfolder.Node]*Node{},
-		own: map[string]bool{}, restored: map[*raftfolder.Snapshot]bool{}, states: map[route]*state{},
-		varied: map[route]bool{}, unsteady: map[fieldKey]bool{}, failures: map[string]*Finding{},
-		ownKeys: map[string]uint64{}, compared: map[*raftfolder.Snapshot]bool{}, restoresVaried: map[route]bool{}}
+		noisy: map[string]bool{}, restored: map[*raftfolder.Snapshot]bool{}, states: map[route]*state{},
+		varied: map[route]bool{}, nondeterministic: map[fieldKey]bool{}, failures: map[string]*Finding{},
+		noisyKeys: map[string]uint64{}, compared: map[*raftfolder.Snapshot]bool{}, restoresVaried: map[route]bool{}}
 	d.describeFolders()
 
 	if err := d.judge(); ctx.Err() != nil {

@@ -98,8 +98,8 @@ func (f *failure) name() accept.Finding {
 // errTooLarge ends a comparison, once drill.tooLarge is set.
 var errTooLarge = errors.New("the state is too large to compare")
 
-// absorb adds a failure of the machine to the result. It returns any other error, which ends the drill.
-func (d *drill) absorb(err error) error {
+// recordFailure adds a failure of the machine to the result. It returns any other error, which ends the drill.
+func (d *drill) recordFailure(err error) error {
 	if errors.Is(err, errTooLarge) {
 		return nil
 	}

@@ -15,7 +15,7 @@ import (
 // maxExamples limits the places of a field that are shown, and whose writers are looked for.
 const maxExamples = 3
 
-// maxPaths limits the places of a field that are left out one by one. If more are unsteady, any may be.
+// maxPaths limits the places of a field that are left out one by one. If more are nondeterministic, any may be.
 const maxPaths = 8
 
 // listStep matches the step of a path into a list, or into a map with integer keys.
@@ -55,7 +55,7 @@ func (d *drill) differencesExcept(a, b *state, paths map[string]bool) (fields []
 	byKey := map[fieldKey]*field{}
 	image.Each(a.image, b.image, func(x image.Difference, place image.Place) {
 		// The zone of a time follows the node, and the format of its log.
-		if d.own[x.Path] || paths[x.Path] || fsmcheck.IsOneInstant(x) {
+		if d.noisy[x.Path] || paths[x.Path] || fsmcheck.IsOneInstant(x) {
 			return
 		}
 
@@ -80,7 +80,7 @@ func (d *drill) differencesExcept(a, b *state, paths map[string]bool) (fields []
 			f.examples = append(f.examples, example{Difference: x, place: place})
 		}
 	})
-	return slices.DeleteFunc(fields, func(f *field) bool { return f.isMissing && f.places <= d.ownKeys[f.kind] })
+	return slices.DeleteFunc(fields, func(f *field) bool { return f.isMissing && f.places <= d.noisyKeys[f.kind] })
 }
 
 // publicKind returns the kind of a difference without private names. A kind has the names of buckets and tables, but a
@@ -118,9 +118,9 @@ func (d *drill) learnBaseline() error {
 	d.empty = states[0]
 	image.Each(states[0].image, states[1].image, func(x image.Difference, _ image.Place) {
 		if !x.Stored && (x.Before == nil || x.After == nil) {
-			d.ownKeys[x.Kind]++
+			d.noisyKeys[x.Kind]++
 		} else {
-			d.own[x.Path] = true
+			d.noisy[x.Path] = true
 		}
 		d.caveat("%s differs between two new machines, and was not compared", fsmcheck.PathText(x.Kind))
 	})

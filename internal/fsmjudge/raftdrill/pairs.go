@@ -25,7 +25,7 @@ func (d *drill) compareWithinNodes() error {
 				if err == nil && len(d.Nodes) == 1 {
 					d.nodes[n].ComparedTo = s.Index
 				}
-				if err := d.absorb(err); err != nil {
+				if err := d.recordFailure(err); err != nil {
 					return err
 				}
 			} else if previous != nil || len(n.Snapshots) == 1 {
@@ -52,7 +52,7 @@ func (d *drill) compareNodes() error {
 				continue
 			}
 			if err := d.compare(s, t); err != nil {
-				if err := d.absorb(err); err != nil {
+				if err := d.recordFailure(err); err != nil {
 					return err
 				}
 				continue

@@ -73,9 +73,9 @@ func (m *machine) noteReply(e protocol.Entry, r session.Reply) {
 	}
 }
 
-// pinpoint finds the entry at which a process has ended, where err only has a range. It returns any other error
+// locateCrash finds the entry at which a process has ended, where err only has a range. It returns any other error
 // as it is.
-func (d *drill) pinpoint(err error, from *raftfolder.Snapshot, history raftfolder.History) error {
+func (d *drill) locateCrash(err error, from *raftfolder.Snapshot, history raftfolder.History) error {
 	f, ok := errors.AsType[*failure](err)
 	if !ok || f.at == nil || f.at.First == f.at.Last || f.isLimit() {
 		return err

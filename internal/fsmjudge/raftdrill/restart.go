@@ -32,10 +32,10 @@ func (d *drill) restartNodes() error {
 		}
 
 		for _, s := range starts {
-			if err := d.absorb(d.pinpoint(d.restart(n, s), s, n.Tail)); err != nil {
+			if err := d.recordFailure(d.locateCrash(d.restart(n, s), s, n.Tail)); err != nil {
 				return err
 			}
-			if err := d.absorb(d.checkRoundTrip(s)); err != nil {
+			if err := d.recordFailure(d.checkRoundTrip(s)); err != nil {
 				return err
 			}
 		}
@@ -215,5 +215,5 @@ func (d *drill) sampleEntries() error {
 		}
 		return nil
 	}
-	return d.absorb(err)
+	return d.recordFailure(err)
 }

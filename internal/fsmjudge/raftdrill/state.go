@@ -48,12 +48,12 @@ type state struct {
 	replay
 }
 
-// stateAt is like travel, but may return an earlier result.
+// stateAt is like computeState, but may return an earlier result.
 func (d *drill) stateAt(r route) (*state, error) {
 	if s := d.states[r]; s != nil {
 		return s, nil
 	}
-	s, err := d.travel(r)
+	s, err := d.computeState(r)
 	if err != nil {
 		return nil, err
 	}
@@ -66,8 +66,8 @@ func (d *drill) stateAt(r route) (*state, error) {
 	return s, nil
 }
 
-// travel follows a route, saves the state, and returns what a new machine restores from that.
-func (d *drill) travel(r route) (s *state, err error) {
+// computeState follows a route, saves the state, and returns what a new machine restores from that.
+func (d *drill) computeState(r route) (s *state, err error) {
 	if d.tooLarge != "" {
 		return nil, errTooLarge
 	}
@@ -97,7 +97,7 @@ func (d *drill) travel(r route) (s *state, err error) {
 		s, err = d.restoreSaved(saved, r)
 	}
 	if err != nil {
-		return nil, d.pinpoint(err, r.from, d.cluster.History)
+		return nil, d.locateCrash(err, r.from, d.cluster.History)
 	}
 	s.replay = done
 	return s, nil

@@ -23,7 +23,7 @@ func (d *drill) noteLosses(r route) error {
 	reasons := slices.Clone(d.Undecided)
 	err = d.watch(r.from, []uint64{r.to}, func(_ uint64, memory *image.Image) {
 		for _, f := range d.differences(&state{image: memory}, restored) {
-			if !d.unsteady[f.fieldKey] {
+			if !d.nondeterministic[f.fieldKey] {
 				names = ordered.Add(names, f.name)
 			}
 		}
@@ -55,9 +55,9 @@ func (c comparison) compareBytes(a, b *state) (agrees bool, _ error) {
 
 	// Correct nodes save other bytes for many reasons: pages of a database, local fields, map order, zones of times.
 	hasReason := a.hasDatabase || a.hasLocal || c.snapshotSources != nil
-	image.Each(a.image, b.image, func(x image.Difference, _ image.Place) { hasReason = hasReason || !c.own[x.Path] })
+	image.Each(a.image, b.image, func(x image.Difference, _ image.Place) { hasReason = hasReason || !c.noisy[x.Path] })
 	if !hasReason {
-		again, err := c.travel(route{from: c.target, to: c.target.Index})
+		again, err := c.computeState(route{from: c.target, to: c.target.Index})
 		if err != nil {
 			return false, err
 		}

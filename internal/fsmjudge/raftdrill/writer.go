@@ -30,7 +30,7 @@ func (c comparison) stopsFor() (uint64, error) {
 // findWriters looks for the last entry that changes an example of each field. Each pass replays the log, reads the
 // state at some indexes, and narrows the range to the last step with a change. It misses a change that is undone within
 // a step.
-func (c comparison) findWriters(found []*sighting) error {
+func (c comparison) findWriters(found []*mismatch) error {
 	stops, err := c.stopsFor()
 	if err != nil {
 		return err
@@ -46,7 +46,7 @@ func (c comparison) findWriters(found []*sighting) error {
 		}
 	}
 
-	open := map[*sighting]Range{}
+	open := map[*mismatch]Range{}
 	for _, s := range found {
 		if s.index > indexOf(start) {
 			open[s] = Range{First: indexOf(start) + 1, Last: s.index}
@@ -61,9 +61,9 @@ func (c comparison) findWriters(found []*sighting) error {
 }
 
 // narrow makes one pass, and removes the fields from open whose search has ended.
-func (c comparison) narrow(start *raftfolder.Snapshot, open map[*sighting]Range, stops uint64) error {
-	changes := map[*sighting]*Range{}
-	sums := map[*sighting]uint64{}
+func (c comparison) narrow(start *raftfolder.Snapshot, open map[*mismatch]Range, stops uint64) error {
+	changes := map[*mismatch]*Range{}
+	sums := map[*mismatch]uint64{}
 	var previous uint64
 	if err := c.watch(start, stopsIn(open, stops), func(index uint64, m *image.Image) {
 		for s, r := range open {
@@ -92,7 +92,7 @@ func (c comparison) narrow(start *raftfolder.Snapshot, open map[*sighting]Range,
 }
 
 // stopsIn spreads about n indexes over the ranges, with one before each and one at its end.
-func stopsIn(open map[*sighting]Range, n uint64) (stops []uint64) {
+func stopsIn(open map[*mismatch]Range, n uint64) (stops []uint64) {
 	distinct := map[Range]bool{}
 	for _, r := range open {
 		distinct[r] = true

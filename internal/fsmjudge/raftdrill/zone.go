@@ -19,13 +19,13 @@ func (c comparison) varyZone(replayed, stored *state) error {
 
 	for i := range protocol.TimeZone.Variants() {
 		zone := protocol.Variation{Source: protocol.TimeZone, Variant: i + 1}
-		other, err := c.travel(route{from: c.from, to: c.target.Index, inApply: zone})
+		other, err := c.computeState(route{from: c.from, to: c.target.Index, inApply: zone})
 		if err != nil {
 			return err
 		}
 		image.Each(replayed.image, other.image, func(x image.Difference, place image.Place) {
 			key := fieldKey{kind: c.publicKind(x, place), isMissing: x.Before == nil || x.After == nil}
-			if !c.own[x.Path] && !c.unsteady[key] && !fsmcheck.IsOneInstant(x) {
+			if !c.noisy[x.Path] && !c.nondeterministic[key] && !fsmcheck.IsOneInstant(x) {
 				c.zonedPaths[x.Path] = true
 				c.zonedKinds[key.kind] = true
 			}
