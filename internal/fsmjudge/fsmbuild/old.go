@@ -148,9 +148,12 @@ func (old oldBuild) construct(ctx context.Context, borrowErr error) (*Built, err
 
 func (b *Built) createdBy(how string) *Built {
 	b.Creation = how
-	b.Caveats = append([]string{"the old machine was created by " + how}, b.Caveats...)
+	b.Caveats = append([]string{b.CreationCaveat()}, b.Caveats...)
 	return b
 }
+
+// CreationCaveat returns the clause that says how the machine of BuildOld is created.
+func (b *Built) CreationCaveat() string { return "the old machine was created by " + b.Creation }
 
 // explain returns the error after all attempts. borrowErr may be nil.
 func (old oldBuild) explain(ownErr, borrowErr error) error {

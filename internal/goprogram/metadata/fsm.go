@@ -65,3 +65,9 @@ func ParseFSM(section []byte) *FSM {
 	}
 	return f
 }
+
+// These clauses of FSM.Untested do not hold for the native judge. Modules store them, so they must not change.
+const (
+	UntestedBatches        = "ApplyBatch got only batches of one entry"
+	UntestedConfigurations = "StoreConfiguration was not called"
+)

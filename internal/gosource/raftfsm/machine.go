@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/effects"
 	"github.com/lockstep-raft/lockstep/internal/gosource/gotypes"
 )
@@ -167,10 +168,10 @@ var usesHost = regexp.MustCompile(`^(os\.(Getenv|LookupEnv|Hostname|Getpid|Stat)
 // Untested returns metadata.FSM.Untested.
 func (m *Machine) Untested() (clauses []string) {
 	if m.ApplyBatch != nil {
-		clauses = append(clauses, "ApplyBatch got only batches of one entry")
+		clauses = append(clauses, metadata.UntestedBatches)
 	}
 	if hasArity(gotypes.Method(m.Type, "StoreConfiguration"), 2, 0) {
-		clauses = append(clauses, "StoreConfiguration was not called")
+		clauses = append(clauses, metadata.UntestedConfigurations)
 	}
 
 	s := m.source

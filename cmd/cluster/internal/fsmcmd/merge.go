@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -30,7 +31,7 @@ type merger struct {
 }
 
 // onlyInModules has the clauses of raftfsm.Machine.Untested that the native judge makes untrue.
-var onlyInModules = []string{"ApplyBatch got only batches of one entry", "StoreConfiguration was not called"}
+var onlyInModules = []string{metadata.UntestedBatches, metadata.UntestedConfigurations}
 
 // addSearch adds the outcome of a search.
 func (m *merger) addSearch(keepGoing bool) {
@@ -108,10 +109,8 @@ func (m *merger) addNote(text string) {
 
 // addBuildNotes adds the warnings of the native build, which the verdict only counts.
 func (m *merger) addBuildNotes() {
-	for _, note := range m.outcome.notes {
-		if warning, ok := strings.CutPrefix(note, "warning: "); ok {
-			m.addNote(warning)
-		}
+	for _, warning := range m.outcome.warningNotes {
+		m.addNote(warning)
 	}
 }
 

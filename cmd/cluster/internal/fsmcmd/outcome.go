@@ -29,7 +29,10 @@ type Outcome struct {
 	// LogNote is a sentence about the machine's own output, or "".
 	LogNote string
 
-	notes      []string
+	notes []string
+	// warningNotes has those of the notes that are warnings, without their label.
+	warningNotes []string
+
 	accepted   *accept.Set
 	foundAfter map[string]float64 // seconds, by key
 	isReplay   bool
@@ -47,7 +50,7 @@ func (o *Outcome) addCorpus(read int, skipped []error) {
 	if len(skipped) > 0 {
 		o.Caveats = append(o.Caveats,
 			fmt.Sprintf("%d of %d files of the corpus could not be run", len(skipped), o.CorpusFiles.Total))
-		o.notes = append(o.notes, fmt.Sprintf("warning: skipped %v", skipped[0]))
+		o.warn(fmt.Sprintf("skipped %v", skipped[0]))
 	}
 }
 
@@ -61,8 +64,13 @@ func (o *Outcome) addBuild(b *fsmbuild.Built) {
 		o.Caveats = append(o.Caveats, "the build gave "+display.Count(uint64(len(b.Warnings)), "warning"))
 	}
 	for _, warning := range b.Warnings {
-		o.notes = append(o.notes, "warning: "+warning)
+		o.warn(warning)
 	}
+}
+
+func (o *Outcome) warn(text string) {
+	o.notes = append(o.notes, "warning: "+text)
+	o.warningNotes = append(o.warningNotes, text)
 }
 
 // add adds one result of the judge.

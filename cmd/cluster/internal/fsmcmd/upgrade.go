@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmbuild"
@@ -126,13 +125,13 @@ func (r *run) prepareOld(ctx context.Context, withTests bool) error {
 	u.outcome.Describe = r.outcome.Describe
 	u.addOldWarnings(slices.Concat(u.From.Warnings(), old.Warnings))
 	if old.Creation != r.built.Creation { // other settings may explain a difference
-		u.outcome.Caveats = append(u.outcome.Caveats, "the old machine was created by "+old.Creation)
+		u.outcome.Caveats = append(u.outcome.Caveats, old.CreationCaveat())
 	}
 	if old.ID == r.built.ID {
 		u.outcome.Caveats = append(u.outcome.Caveats, "both versions have the same source")
 	}
 	for _, caveat := range old.Caveats {
-		if !slices.Contains(r.built.Caveats, caveat) && !strings.HasSuffix(caveat, " by "+old.Creation) {
+		if !slices.Contains(r.built.Caveats, caveat) && caveat != old.CreationCaveat() {
 			u.outcome.Caveats = append(u.outcome.Caveats, "in the old version, "+u.From.Reword(caveat))
 		}
 	}
@@ -159,7 +158,7 @@ func (u *upgradeRun) addOldWarnings(warnings []string) {
 		o.Caveats = append(o.Caveats, "the old version's build gave "+display.Count(uint64(len(warnings)), "warning"))
 	}
 	for _, warning := range warnings {
-		o.notes = append(o.notes, "warning: in the old version: "+u.From.Reword(warning))
+		o.warn("in the old version: " + u.From.Reword(warning))
 	}
 }
 
