@@ -41,8 +41,6 @@ func (r *replica) captureState() *image.Image {
 	return image.Of(r.fsm, r.runner.modulePath)
 }
 
-func (rn *runner) imageOfAnswer(answer any) *image.Image { return image.Of(answer, rn.modulePath) }
-
 // failureOfPanic describes the panic p of a method, at the entry at. The function that recovers p must call it.
 func failureOfPanic(method string, at int, p any) *failure {
 	if _, large := p.(image.TooLarge); large {

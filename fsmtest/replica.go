@@ -109,7 +109,7 @@ func (r *replica) apply(l *raft.Log, at int) {
 }
 
 func (r *replica) recordAnswer(at int, answer any) {
-	r.outcome.answers[at] = r.runner.imageOfAnswer(answer)
+	r.outcome.answers[at] = image.Of(answer, r.runner.modulePath)
 }
 
 // afterBatch runs after a batch was applied. It records a failure if the machine modified the entries' data. Depending
@@ -146,15 +146,13 @@ func (r *replica) save() []byte {
 	return s.data
 }
 
-var errNilSnapshot = errors.New("it returned neither a snapshot nor an error")
-
 // snapshot takes a snapshot, passes it to use, and releases it.
 func (r *replica) snapshot(use func(raft.FSMSnapshot) error) {
 	var taken raft.FSMSnapshot
 	r.callFSM("Snapshot", -1, func() (err error) {
 		taken, err = r.fsm.Snapshot()
 		if err == nil && taken == nil {
-			return errNilSnapshot
+			return errors.New("it returned neither a snapshot nor an error")
 		}
 		return err
 	})

@@ -68,13 +68,6 @@ func restored(r *replica, h *host, _ script) *replica {
 // overwritten is like restored, but the new machine applies other commands before it restores the snapshot.
 func overwritten(r *replica, h *host, s script) *replica {
 	saved := r.save()
-	next := r.laggingSuccessor(h, s)
-	next.restore(saved)
-	return next
-}
-
-// laggingSuccessor is like newSuccessor, but the machine has applied the script's other commands.
-func (r *replica) laggingSuccessor(h *host, s script) *replica {
 	next := r.newSuccessor(h)
 	if r.outcome.failure != nil { // there is no new machine
 		return next
@@ -83,6 +76,7 @@ func (r *replica) laggingSuccessor(h *host, s script) *replica {
 	next.outcome = &outcome{answers: make([]*image.Image, len(s.other))}
 	next.feed(s.other, 0, len(s.other))
 	next.outcome = r.outcome
+	next.restore(saved)
 	return next
 }
 
