@@ -60,7 +60,6 @@ func (b *baseline) noteState(state session.State) {
 
 func mergeSurvey(into *image.Survey, s image.Survey) {
 	into.Skipped = ordered.Add(into.Skipped, s.Skipped...)
-	into.Read = ordered.Add(into.Read, s.Read...)
 	into.Layouts = ordered.Add(into.Layouts, s.Layouts...)
 	into.Marked = ordered.Add(into.Marked, s.Marked...)
 	into.Database = into.Database || s.Database
@@ -182,11 +181,11 @@ func (rn *runner) noteChanges(run *result) {
 			// A machine in files may still count its entries in memory.
 			rn.changesMemory = rn.changesMemory || !rn.noise.has(d) && !d.Scalar
 			if !rn.noise.has(d) {
-				rn.ledger.noteChange()
+				rn.ledger.changed.Store(true)
 			}
 		}
 	}
-	if rn.ledger.hasChange() || run.Final == nil {
+	if rn.ledger.changed.Load() || run.Final == nil {
 		return
 	}
 
@@ -196,7 +195,7 @@ func (rn *runner) noteChanges(run *result) {
 	differs := isLonger || sameContents(a, b) && !sameContents(a, run)
 	isNoLongerRefused := a.failure != nil
 	if isNoLongerRefused || a.Final != nil && differs {
-		rn.ledger.noteChange()
+		rn.ledger.changed.Store(true)
 	}
 }
 

@@ -32,7 +32,7 @@ func (j *judge) reportAll(findings []*finding) {
 
 // examineRecorded runs the check of f without the generated entries, which a finding must not seem to need.
 func (j *judge) examineRecorded(f *finding) {
-	if s := j.ledger.withoutGenerated(f.script); s.Commands() > 0 && f.check.Fits(s) {
+	if s := withoutGenerated(f.script, j.ledger.isGeneratedAt); s.Commands() > 0 && f.check.Fits(s) {
 		j.examine(f.check, s, nil)
 		j.resume() // an entry may have needed the others
 	}

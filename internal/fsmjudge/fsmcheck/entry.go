@@ -17,35 +17,37 @@ type (
 	script = check.Script
 )
 
-// epoch is the append time of every script's first entry.
+// epoch is the clock of a generated log if none is given.
 var epoch = time.Date(2024, 2, 29, 23, 59, 0, 0, time.UTC)
 
-// newEntries turns generated commands into log entries with plausible indexes, terms and times, starting after the
-// given index. It inserts some configuration changes, and leaves gaps in the indexes for barriers and for the no-op
-// entries of new leaders, which never reach a state machine.
-func newEntries(r *rand.Rand, commands [][]byte, index uint64) []entry {
-	var out []entry
-	term, at := uint64(2), epoch
+// continued returns commands as the entries that follow before. It inserts changes of members, and leaves gaps for
+// barriers and for the no-op entries of new leaders, which never reach a machine.
+func continued(before []entry, commands []Entry, clock time.Time, random *rand.Rand) (entries []entry) {
+	last := entry{AppendedAt: clock}
+	if len(before) > 0 {
+		last = before[len(before)-1]
+	}
+	last.Term += 2
 	add := func(e entry) {
-		index++
-		at = at.Add(time.Duration(1+r.IntN(3000)) * time.Millisecond)
-		e.Index, e.Term, e.AppendedAt = index, term, at
-		out = append(out, e)
+		last.Index++
+		last.AppendedAt = last.AppendedAt.Add(time.Duration(1+random.IntN(3000)) * time.Millisecond)
+		entries = append(entries, inPlaceOf(last, e))
 	}
-	add(configuration(1 + r.IntN(4)))
-	for _, data := range commands {
-		switch r.IntN(40) {
-		case 0: // a new leader: its no-op entry takes an index, but is not applied
-			term++
-			index++
-		case 1: // a barrier: it takes an index, but is not applied
-			index++
+
+	add(configuration(1 + random.IntN(4)))
+	for _, c := range commands {
+		switch random.IntN(40) {
+		case 0: // a new leader
+			last.Term++
+			last.Index++
+		case 1: // a barrier
+			last.Index++
 		case 2:
-			add(configuration(1 + r.IntN(4)))
+			add(configuration(1 + random.IntN(4)))
 		}
-		add(entry{Data: data})
+		add(entry{Data: c.Data, Extensions: c.Extensions})
 	}
-	return out
+	return withEvents(entries, random)
 }
 
 // configuration returns an entry for a cluster of n made-up members.

@@ -113,8 +113,8 @@ func siteKey(site protocol.Site) defectKey {
 	return defectKey{check: site.Source.String(), area: site.Line}
 }
 
-// hasPathPrefix reports whether path equals place or names something inside it.
-func hasPathPrefix(path, place string) bool {
-	after, ok := strings.CutPrefix(strings.TrimPrefix(path, "."), strings.TrimPrefix(place, "."))
-	return ok && (after == "" || after[0] == '.' || after[0] == '[')
+// areNested reports whether two paths are equal, or one names something inside the other.
+func areNested(a, b string) bool {
+	rest, ok := strings.CutPrefix(max(a, b), min(a, b))
+	return ok && (rest == "" || rest[0] == '.' || rest[0] == '[')
 }

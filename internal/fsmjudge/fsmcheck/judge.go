@@ -26,9 +26,10 @@ type judge struct {
 
 // judgeLog runs all checks on a log, and enters the outcome into the ledger.
 func (j *judge) judgeLog(next job) error {
-	j.job = next
-	j.logs++
-	j.isolated = j.isolated || j.ledger.needsIsolation.Load()
+	if next.kind == check.LargeStates {
+		return growth{j}.judgeAll(next)
+	}
+	j.take(next)
 	if next.generates {
 		// The schedule has used the stream next.number.
 		j.job.scripts = []script{j.generate(next, rand.New(rand.NewPCG(j.ledger.options.Seed, ^uint64(next.number))))}
@@ -204,7 +205,7 @@ func (j *judge) findings(c *check.Check, s script, base *result) []*finding {
 func (j *judge) examineRestore(x check.Context, s script, plain *result) *result {
 	restored := j.play(s, check.Restored)
 	if restored.isComplete() {
-		j.ledger.noteRestore()
+		j.ledger.restored.Store(true)
 	}
 	found := j.compare(check.Restore, s, plain, restored)
 

@@ -78,7 +78,7 @@ type ledger struct {
 	stats Stats
 	kinds []Kind
 	// changed is set once entries have changed something, and restored once a snapshot has been restored.
-	changed, restored bool
+	changed, restored atomic.Bool
 	// hasMixed is set once a log with new terms, gaps and changes of members has been judged.
 	hasMixed     bool
 	hasKeptState bool
@@ -143,8 +143,6 @@ func (l *ledger) caveat(text string) { l.update(func() { l.caveats = ordered.Add
 func (l *ledger) undecided(text string) {
 	l.update(func() { l.reasons = ordered.Add(l.reasons, text) })
 }
-func (l *ledger) noteChange()  { l.update(func() { l.changed = true }) }
-func (l *ledger) noteRestore() { l.update(func() { l.restored = true }) }
 
 func (l *ledger) minorCaveat(text string) {
 	l.caveat(text)
@@ -155,11 +153,6 @@ func (l *ledger) minorCaveat(text string) {
 func (l *ledger) minor(text string) string {
 	l.minorCaveats = ordered.Add(l.minorCaveats, text)
 	return text
-}
-
-func (l *ledger) hasChange() (has bool) {
-	l.update(func() { has = l.changed })
-	return has
 }
 
 func (l *ledger) hasDeferred() (has bool) {

@@ -192,30 +192,6 @@ func withEvents(entries []entry, random *rand.Rand) []entry {
 	return entries
 }
 
-// continued returns commands as the entries that follow before, with new leaders, barriers and changes of members.
-func continued(before []entry, commands []Entry, clock time.Time, random *rand.Rand) []entry {
-	last := entry{AppendedAt: clock}
-	if len(before) > 0 {
-		last = before[len(before)-1]
-	}
-
-	data := make([][]byte, len(commands))
-	for i, c := range commands {
-		data[i] = c.Data
-	}
-	entries := withEvents(newEntries(random, data, last.Index), random)
-	for i := range entries {
-		e := &entries[i]
-		e.Term += last.Term
-		e.AppendedAt = last.AppendedAt.Add(e.AppendedAt.Sub(epoch))
-		if !e.IsConfiguration() {
-			e.Extensions = commands[0].Extensions
-			commands = commands[1:]
-		}
-	}
-	return entries
-}
-
 // avoid keeps further mixes from the loss of a script, since each hang costs many seconds. An early entry is itself
 // the likely cause. A late one may have filled a channel that only the server reads, so mixes become shorter.
 func (m *mixer) avoid(s script, lost *protocol.Entry) {

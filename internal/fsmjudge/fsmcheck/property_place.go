@@ -3,7 +3,6 @@ package fsmcheck
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
@@ -67,10 +66,7 @@ func (p propertyRuns) changedPlaces(a, b *image.Image) (places []string) {
 
 // overlaps reports whether a place is one of some others, lies in one, or holds one.
 func overlaps(others []string, place string) bool {
-	liesIn := func(inner, outer string) bool {
-		return strings.HasPrefix(inner+".", outer+".") || strings.HasPrefix(inner, outer+"[")
-	}
-	return slices.ContainsFunc(others, func(other string) bool { return liesIn(place, other) || liesIn(other, place) })
+	return slices.ContainsFunc(others, func(other string) bool { return areNested(place, other) })
 }
 
 func anyOverlaps(a, b []string) bool {

@@ -24,25 +24,26 @@ func (l *ledger) isGenerated(e entry) bool {
 
 func (l *ledger) hasGenerated(s script) bool { return slices.ContainsFunc(s.Entries, l.isGenerated) }
 
-// generatedSteps returns Violation.Generated.
-func (l *ledger) generatedSteps(s script) (numbers []int) {
-	number := 0
-	for _, e := range s.Entries {
-		if !e.IsConfiguration() {
-			number++
-		}
-		if l.isGenerated(e) {
-			numbers = append(numbers, number)
+// provenance reports whether the entry at a position is generated.
+type provenance func(s script, at int) bool
+
+func (l *ledger) isGeneratedAt(s script, at int) bool { return l.isGenerated(s.Entries[at]) }
+
+// generatedNumbers returns Violation.Generated.
+func generatedNumbers(s script, isGenerated provenance) (numbers []int) {
+	for at := range s.Entries {
+		if isGenerated(s, at) {
+			numbers = append(numbers, s.UpTo(at+1).Commands())
 		}
 	}
 	return numbers
 }
 
 // withoutGenerated returns a script with only the recorded commands of s.
-func (l *ledger) withoutGenerated(s script) script {
+func withoutGenerated(s script, isGenerated provenance) script {
 	for end := len(s.Entries); end > 0; end-- {
 		start := end
-		for start > 0 && l.isGenerated(s.Entries[start-1]) {
+		for start > 0 && isGenerated(s, start-1) {
 			start--
 		}
 		if start < end {

@@ -103,6 +103,14 @@ func (rn *runner) close() {
 	rn.ledger.addFacts(&rn.baseline)
 }
 
+// take makes a log the current one.
+func (rn *runner) take(next job) {
+	rn.job = next
+	rn.logs++
+	rn.isolated = rn.isolated || rn.ledger.needsIsolation.Load()
+	rn.abandoned = nil
+}
+
 // play runs a script on new machines.
 func (rn *runner) play(s script, r *check.Run) *result {
 	return rn.playWith(s, r, settings{Environment: r.Environment, properties: r.Properties})

@@ -28,26 +28,33 @@ func Replay(ctx context.Context, p *Program, logs []Log, o Options) (*Result, er
 }
 
 func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
-	for _, log := range l.given {
-		if err := checkConfigurations(log); err != nil {
-			return nil, err
+	if err := l.runJobs(ctx, l.given, func(ctx context.Context, name string) error {
+		j := &judge{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, name)), stuck: map[*check.Check]bool{}}
+		defer j.close()
+		if err := j.learnBaseline(); err != nil {
+			return l.unlessDenied(j.abandoned, err)
 		}
-	}
-
-	group, jobs := errgroup.WithContext(ctx)
-	for n := range max(1, l.options.Jobs) {
-		rn := l.newRunner(jobs, filepath.Join(l.options.Scratch, fmt.Sprint("job", n+1)))
-		group.Go((&judge{runner: rn, stuck: map[*check.Check]bool{}}).work)
-	}
-
-	if err := l.end(ctx, group.Wait()); err != nil {
+		return l.eachJob(j.judgeLog)
+	}); err != nil {
 		return nil, err
 	}
 	return l.result(), nil
 }
 
-// end enters the error of the jobs, which may be nil. It returns that error if there is no result.
-func (l *ledger) end(ctx context.Context, err error) error {
+// runJobs validates logs, and calls work on a goroutine for each job. It returns an error only if there is no result.
+func (l *ledger) runJobs(ctx context.Context, logs []Log, work func(ctx context.Context, name string) error) error {
+	for _, log := range logs {
+		if err := checkConfigurations(log); err != nil {
+			return err
+		}
+	}
+
+	group, jobs := errgroup.WithContext(ctx)
+	for n := range max(1, l.options.Jobs) {
+		group.Go(func() error { return work(jobs, fmt.Sprint("job", n+1)) })
+	}
+	err := group.Wait()
+
 	l.stats.Reached -= l.cutGiven
 	if ctx.Err() != nil {
 		l.undecided("the search was interrupted")
@@ -62,30 +69,22 @@ func (l *ledger) end(ctx context.Context, err error) error {
 	return nil
 }
 
-// work judges logs until the ledger has no more.
-func (j *judge) work() error {
-	defer j.close()
-
-	if err := j.learnBaseline(); err != nil {
-		// What the sandbox has denied may work outside of it.
-		if j.abandoned.is(startDenied) {
-			j.ledger.undecided(err.Error())
-			return nil
-		}
+// unlessDenied returns the error of a first machine. What the sandbox has denied may work outside of it, so that only
+// makes the search undecided.
+func (l *ledger) unlessDenied(a *abandonment, err error) error {
+	if !a.is(startDenied) {
 		return err
 	}
+	l.undecided(err.Error())
+	return nil
+}
 
-	for {
-		next, ok := j.ledger.nextJob()
-		if !ok {
-			return nil
-		}
-		judgeJob := j.judgeLog
-		if next.seeds != nil {
-			judgeJob = growth{j}.judgeAll
-		}
-		if err := judgeJob(next); err != nil {
+// eachJob judges logs until there are no more.
+func (l *ledger) eachJob(judge func(job) error) error {
+	for j, ok := l.nextJob(); ok; j, ok = l.nextJob() {
+		if err := judge(j); err != nil {
 			return err
 		}
 	}
+	return nil
 }

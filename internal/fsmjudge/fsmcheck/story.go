@@ -29,7 +29,7 @@ func (nr narrator) describe(f *finding) *Violation {
 		Steps: nr.steps(f), Advice: nr.advice(f), Log: logOf(f.script, nr.job.clock), ShrunkFrom: f.shrunkFrom}
 	v.Log.Name = nr.job.name
 	v.NeedsFailOn = f.isPanicOfEntry() && nr.ledger.options.FailOnPanics
-	v.Generated = nr.ledger.generatedSteps(f.script)
+	v.Generated = generatedNumbers(f.script, nr.ledger.isGeneratedAt)
 
 	// Each area gets a line before any gets its second.
 	all := append([]*finding{f}, f.related...)

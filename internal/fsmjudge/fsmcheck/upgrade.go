@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
@@ -70,25 +68,16 @@ func (u *Upgrade) newLedger(newer *Program, newLogs []Log, o Options, searches b
 }
 
 func (l *upgradeLedger) judgeAll(ctx context.Context) (*Result, error) {
-	for _, log := range slices.Concat(l.given, l.newer.given) {
-		if err := checkConfigurations(log); err != nil {
-			return nil, err
-		}
-	}
-
-	group, jobs := errgroup.WithContext(ctx)
-	for n := range max(1, l.options.Jobs) {
+	if err := l.runJobs(ctx, slices.Concat(l.given, l.newer.given), func(ctx context.Context, job string) error {
 		// The last element of the folder selects the constructor's random numbers, which both versions share.
 		versionOf := func(name string, own *ledger) *version {
-			rn := own.newRunner(jobs, filepath.Join(l.options.Scratch, name, fmt.Sprint("job", n+1)))
+			rn := own.newRunner(ctx, filepath.Join(l.options.Scratch, name, job))
 			rn.job.clock = l.began.Round(0)
 			return &version{runner: rn, narrator: narrator{rn}, name: name}
 		}
 		p := &pair{ledger: l, old: versionOf("old", l.ledger), new: versionOf("new", l.newer)}
-		group.Go(p.work)
-	}
-
-	if err := l.end(ctx, group.Wait()); err != nil {
+		return p.work()
+	}); err != nil {
 		return nil, err
 	}
 	return l.result(), nil
@@ -137,9 +126,9 @@ func (l *upgradeLedger) vacuity() []string {
 		reason = "no entry succeeded on the old version"
 	case s.Succeeded == 0:
 		reason = "no entry succeeded on both versions"
-	case !l.restored && !l.hasOnlyLogs():
+	case !l.restored.Load() && !l.hasOnlyLogs():
 		reason = "the new version restored no data from any old snapshot"
-	case !l.changed:
+	case !l.changed.Load():
 		reason = "the entries changed nothing that can be read in the old version"
 	default:
 		return nil

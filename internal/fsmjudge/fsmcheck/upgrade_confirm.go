@@ -18,7 +18,7 @@ func (p *pair) reportAll(found []*mismatch) {
 		tried[m.key()] = true
 
 		// A finding must not seem to need generated entries.
-		if s := p.withoutGenerated(m.script); len(s.Entries) < len(m.script.Entries) {
+		if s := withoutGenerated(m.script, p.isGenerated); len(s.Entries) < len(m.script.Entries) {
 			x := p.exchange(s)
 			p.resume()
 			p.reportAll(x.found)
@@ -27,15 +27,6 @@ func (p *pair) reportAll(found []*mismatch) {
 			p.report(m)
 		}
 	}
-}
-
-func (p *pair) withoutGenerated(s script) script {
-	for i := len(s.Entries) - 1; i >= 0; i-- {
-		if p.isGenerated(s, i) {
-			s = s.Without(i, i+1)
-		}
-	}
-	return s
 }
 
 // report shrinks a mismatch, confirms it, and enters it into the ledger.

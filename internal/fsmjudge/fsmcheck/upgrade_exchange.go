@@ -239,7 +239,7 @@ func (x *exchange) restoreSnapshots() *states {
 	default:
 		// Two machines that have restored nothing would always agree.
 		if x.new.mayHaveData(s.fromOld) || x.new.mayHaveData(s.fromNew) && x.old.mayHaveData(s.own) {
-			x.ledger.noteRestore()
+			x.ledger.restored.Store(true)
 		}
 		s.back = x.restore(x.old, newSnapshot, cut)
 		s.roundTrip = x.restore(x.old, s.fromOld.saved, cut)

@@ -169,12 +169,7 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	}
 	v.Differences = ordered.Add(v.Differences, further...)
 	v.Differences = v.Differences[:min(len(v.Differences), shownDifferences)]
-
-	for i := range m.script.Entries {
-		if p.isGenerated(m.script, i) {
-			v.Generated = append(v.Generated, m.script.UpTo(i+1).Commands())
-		}
-	}
+	v.Generated = generatedNumbers(m.script, p.isGenerated)
 	return v
 }
 

@@ -41,26 +41,12 @@ func (p *pair) work() error {
 	for _, v := range p.both() {
 		defer v.close()
 		if err := v.learnBaseline(); err != nil {
-			err = fmt.Errorf("the %s version: %w", v.name, err)
-			if !v.abandoned.is(startDenied) {
-				return err
-			}
-			p.ledger.undecided(err.Error())
-			return nil
+			return p.ledger.unlessDenied(v.abandoned, fmt.Errorf("the %s version: %w", v.name, err))
 		}
 	}
 	p.learnStamps()
 	p.ledger.learnsValid.Do(p.learnValid)
-
-	for {
-		j, ok := p.ledger.nextJob()
-		if !ok {
-			return nil
-		}
-		if err := p.judgeLog(j); err != nil {
-			return err
-		}
-	}
+	return p.ledger.eachJob(p.judgeLog)
 }
 
 // abandoned returns the reason for which the current log cannot be judged, or nil.
@@ -73,12 +59,8 @@ func (p *pair) resume() {
 
 // judgeLog judges upgrades in a log of the old version, and enters the outcome into the ledger.
 func (p *pair) judgeLog(j job) error {
-	for _, v := range p.both() {
-		v.job = j
-		v.logs++
-		v.isolated = v.isolated || v.ledger.needsIsolation.Load()
-		v.abandoned = nil
-	}
+	p.old.take(j)
+	p.new.take(j)
 
 	// The schedule has used the stream j.number.
 	random := rand.New(rand.NewPCG(p.ledger.options.Seed, ^uint64(j.number)))

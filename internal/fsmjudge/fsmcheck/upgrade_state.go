@@ -94,9 +94,7 @@ func (x *exchange) acceptsLoss(d image.Difference) bool {
 
 // overlapsAny reports whether the place of d contains that of one of the others, or lies in it.
 func overlapsAny(d image.Difference, others []image.Difference) bool {
-	return slices.ContainsFunc(others, func(other image.Difference) bool {
-		return hasPathPrefix(d.Kind, other.Kind) || hasPathPrefix(other.Kind, d.Kind)
-	})
+	return slices.ContainsFunc(others, func(other image.Difference) bool { return areNested(d.Kind, other.Kind) })
 }
 
 // checkRollback adds the first failure of the old version to restore a snapshot that the new one has taken after s.

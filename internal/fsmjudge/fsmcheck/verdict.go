@@ -104,14 +104,14 @@ func (l *ledger) vacuity() (reasons []string) {
 	succeeded := len(l.kinds) - len(l.kindsWithoutSuccess())
 	isReplay := !l.searches // one saved log has few kinds, and may change nothing once its defect is fixed
 	switch {
-	case !l.restored && s.Judged > 0:
+	case !l.restored.Load() && s.Judged > 0:
 		reasons = append(reasons, "no snapshot was restored")
 	case isReplay, l.options.Supplements: // the module's search has counted the kinds
 	case s.Succeeded == 0:
 		reasons = append(reasons, "no entry succeeded")
 	case 2*succeeded < len(l.kinds), l.options.NeedAllKinds && succeeded < len(l.kinds):
 		reasons = append(reasons, fmt.Sprintf("only %d of %d kinds of command succeeded", succeeded, len(l.kinds)))
-	case !l.changed:
+	case !l.changed.Load():
 		reasons = append(reasons, "the entries changed neither memory nor a database that can be read, nor a snapshot")
 	}
 

@@ -183,12 +183,6 @@ func (p *Process) noteDenial(d sandbox.Denial) {
 	p.denied = d
 }
 
-// Denials is like LastDenial, but returns only the phrase.
-func (p *Process) Denials() (n int, last string) {
-	n, denial := p.LastDenial()
-	return n, denial.Action
-}
-
 // LastDenial returns how many actions the sandbox has denied so far, and the last of them.
 func (p *Process) LastDenial() (n int, last sandbox.Denial) {
 	p.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -123,7 +123,7 @@ func causeOf(source protocol.Source, sites []protocol.Site) cause {
 		return cause{check: accept.Repetition, phrase: "differs between two replays of one log"}
 	}
 
-	c := cause{check: fsmcheck.CheckOf(source), phrase: "depends on " + source.String()}
+	c := cause{check: check.Sources[source].Accept, phrase: "depends on " + source.String()}
 	for _, site := range sites {
 		if site.Source == source {
 			c.lines = ordered.Add(c.lines, site.Line)

@@ -76,8 +76,6 @@ func (d *drill) withMachine(input *os.File, seed uint64, use func(*machine) erro
 // startError describes a failure of session.Open. The constructor has seen no data, so its text is not private.
 func startError(f *session.Failure) error {
 	switch {
-	case f.Method == "": // no process has started
-		return f.Err
 	case f.Is(session.HostError):
 		return fmt.Errorf("create the machine: %w", f.Err)
 	case f.Response.Panic != "":

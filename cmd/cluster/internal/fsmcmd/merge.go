@@ -8,6 +8,7 @@ import (
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 	"github.com/lockstep-raft/lockstep/internal/text/wording"
@@ -116,7 +117,7 @@ func (m *merger) addBuildNotes() {
 
 func (m *merger) addLogNote() {
 	if note := m.outcome.LogNote; note != "" {
-		m.result.Notes = union(m.result.Notes, []string{display.OneLine(note)})
+		m.result.Notes = ordered.Add(m.result.Notes, display.OneLine(note))
 	}
 }
 

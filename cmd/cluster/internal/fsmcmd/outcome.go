@@ -9,6 +9,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -78,13 +79,13 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.Machine = cmp.Or(o.Machine, r.Machine)
 	o.Violations = addDistinct(o.Violations, r.Violations)
 	o.Warnings = addDistinct(o.Warnings, r.Warnings)
-	o.Undecided = union(o.Undecided, r.Undecided)
-	o.Caveats = union(o.Caveats, r.Caveats)
-	o.MinorCaveats = union(o.MinorCaveats, r.MinorCaveats)
-	o.Properties = union(o.Properties, r.Properties)
+	o.Undecided = ordered.Add(o.Undecided, r.Undecided...)
+	o.Caveats = ordered.Add(o.Caveats, r.Caveats...)
+	o.MinorCaveats = ordered.Add(o.MinorCaveats, r.MinorCaveats...)
+	o.Properties = ordered.Add(o.Properties, r.Properties...)
 	o.HasOnlyOldLogs = o.HasOnlyOldLogs || r.HasOnlyOldLogs
 	for _, note := range r.Notes {
-		o.notes = union(o.notes, []string{"note: " + note})
+		o.notes = ordered.Add(o.notes, "note: "+note)
 	}
 
 	for _, kind := range r.Kinds {
@@ -102,15 +103,6 @@ func (o *Outcome) add(r *fsmcheck.Result) {
 	o.Stats.Entries += r.Stats.Entries
 	o.Stats.Succeeded += r.Stats.Succeeded
 	o.Stats.Elapsed += r.Stats.Elapsed
-}
-
-func union(list, more []string) []string {
-	for _, text := range more {
-		if !slices.Contains(list, text) {
-			list = append(list, text)
-		}
-	}
-	return list
 }
 
 // addReplay adds the result of a replay of logs, whose names are their files.

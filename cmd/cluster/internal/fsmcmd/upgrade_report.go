@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -17,7 +18,7 @@ func addUpgrades(r *runner.Result, isReplay bool, upgrades ...*upgradeRun) {
 		if !isReplay { // which reports the failures of each file
 			u.addFailures(r)
 		}
-		r.Notes = union(escaped(u.notes()), r.Notes)
+		r.Notes = ordered.Add(escaped(u.notes()), r.Notes...)
 	}
 	r.AddFSMUpgrades(verdicts)
 }
