@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
@@ -63,6 +64,7 @@ func (s *server) storeConfiguration(r *protocol.Request, out *protocol.Response)
 
 func (s *server) takeSnapshot(r *protocol.Request, out *protocol.Response) (err error) {
 	controlled(r, out, func() { s.snapshot, err = s.current.fsm.Snapshot() })
+	s.snapshotAt = r.Now
 	out.IsNil = s.snapshot == nil
 	s.hasSnapshot.Store(err == nil && !out.IsNil)
 	return err
@@ -70,12 +72,29 @@ func (s *server) takeSnapshot(r *protocol.Request, out *protocol.Response) (err 
 
 func (s *server) restore(r *protocol.Request, out *protocol.Response) (err error) {
 	from := &source{left: r.Data, maxRead: r.MaxRead}
-	controlled(r, out, func() { err = s.current.fsm.Restore(from) })
+	controlled(r, out, func() { err = s.current.fsm.Restore(&countingReader{wrapped: from}) })
 
 	_ = from.Close() // raft does so too, and it cannot fail
 	out.Unread = len(from.left)
 	return err
 }
+
+// countingReader has the methods of the wrapper that raft puts around the reader of its SnapshotStore: those of
+// raft.ReadCloserWrapper and raft.CountingReader, which older versions lack.
+type countingReader struct {
+	wrapped io.ReadCloser
+	count   atomic.Int64
+}
+
+func (c *countingReader) Read(p []byte) (int, error) {
+	n, err := c.wrapped.Read(p)
+	c.count.Add(int64(n))
+	return n, err
+}
+
+func (c *countingReader) Close() error                     { return c.wrapped.Close() }
+func (c *countingReader) Count() int64                     { return c.count.Load() }
+func (c *countingReader) WrappedReadCloser() io.ReadCloser { return c.wrapped }
 
 // source is the reader of a snapshot.
 type source struct {

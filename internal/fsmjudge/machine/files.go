@@ -20,7 +20,7 @@ func (s *server) restoreFile(r *protocol.Request, out *protocol.Response) (err e
 	defer file.Close()
 
 	from := io.NopCloser(bufio.NewReader(file)) // the buffer of FileSnapshotStore
-	controlled(r, out, func() { err = s.current.fsm.Restore(from) })
+	controlled(r, out, func() { err = s.current.fsm.Restore(&countingReader{wrapped: from}) })
 	return err
 }
 
@@ -44,6 +44,7 @@ type fileSink struct {
 	cancelled error
 }
 
+// ID is constant: a process writes one such snapshot, and the drill compares those that were taken at different times.
 func (*fileSink) ID() string { return "2-1-1" }
 
 func (k *fileSink) Write(p []byte) (int, error) {

@@ -5,8 +5,12 @@ import (
 	"context"
 	"encoding/gob"
 	"errors"
+	"io"
 	"os"
 	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 )
@@ -66,5 +70,53 @@ func TestASnapshotCannotBeReadAfterRestore(t *testing.T) {
 	}
 	if _, err := s.Read(make([]byte, 8)); !errors.Is(err, os.ErrClosed) {
 		t.Errorf("got %v, want %v", err, os.ErrClosed)
+	}
+}
+
+// stub is a machine and its snapshot.
+type stub struct {
+	raft.FSM
+	raft.FSMSnapshot
+	restore func(io.ReadCloser) error
+}
+
+func (m stub) Restore(r io.ReadCloser) error { return m.restore(r) }
+
+func (m stub) Snapshot() (raft.FSMSnapshot, error) { return m, nil }
+
+func (stub) Persist(to raft.SnapshotSink) error {
+	_, err := io.WriteString(to, to.ID())
+	return err
+}
+
+func (m stub) serve(requests ...protocol.Request) (out protocol.Response) {
+	s := &server{current: &instance{fsm: m}}
+	for _, r := range requests {
+		s.attempt(&r, &out)
+	}
+	return out
+}
+
+func TestRestoreGetsRaftsReader(t *testing.T) {
+	out := stub{restore: func(r io.ReadCloser) error {
+		_, _ = r.Read(make([]byte, 1))
+		rest, err := io.ReadAll(r.(raft.ReadCloserWrapper).WrappedReadCloser())
+		if n := r.(raft.CountingReader).Count(); n != 1 || string(rest) != "bc" {
+			t.Errorf("the wrapper has counted %d bytes, and left %q", n, rest)
+		}
+		return err
+	}}.serve(protocol.Request{Op: protocol.Restore, Data: []byte("abc"), MaxRead: 8})
+	if out.Error+out.Panic != "" {
+		t.Errorf("got %+v", out)
+	}
+}
+
+func TestSinkIDFollowsTheClock(t *testing.T) {
+	for micros, want := range map[int64]string{5001: "5001-1-5", 5002: "5002-1-5"} {
+		out := stub{}.serve(protocol.Request{Op: protocol.Snapshot, Now: time.UnixMicro(micros)},
+			protocol.Request{Op: protocol.Persist, Room: 99})
+		if string(out.Written) != want {
+			t.Errorf("got %q, want %q", out.Written, want)
+		}
 	}
 }

@@ -51,6 +51,8 @@ type server struct {
 	current  *instance
 	snapshot raft.FSMSnapshot
 	sink     atomic.Pointer[sink]
+	// snapshotAt is the clock of the last Snapshot.
+	snapshotAt time.Time
 	// hasSnapshot is set from Snapshot to Release.
 	hasSnapshot atomic.Bool
 	// early is the state that an entry has captured at once.

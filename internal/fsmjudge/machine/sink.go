@@ -2,8 +2,10 @@ package machine
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"sync"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 )
@@ -13,6 +15,8 @@ import (
 type sink struct {
 	server *server
 	resume chan *protocol.Request
+	// created is the clock of Snapshot. That of Persist also depends on the entries that were applied in between.
+	created time.Time
 
 	mu sync.Mutex
 	// id is that of the request to answer next. It is 0 once Persist has returned.
@@ -22,7 +26,7 @@ type sink struct {
 }
 
 func (s *server) persist(r *protocol.Request, out *protocol.Response) (err error) {
-	to := &sink{server: s, resume: make(chan *protocol.Request, 1), id: r.ID, room: r.Room}
+	to := &sink{server: s, resume: make(chan *protocol.Request, 1), created: s.snapshotAt, id: r.ID, room: r.Room}
 	s.sink.Store(to)
 	defer func() {
 		to.mu.Lock()
@@ -35,7 +39,11 @@ func (s *server) persist(r *protocol.Request, out *protocol.Response) (err error
 	return err
 }
 
-func (*sink) ID() string { return "2-1-1" }
+// ID has FileSnapshotStore's form, term-index-milliseconds. A machine may store it, so it depends only on the clock of
+// Snapshot. Snapshots may be microseconds apart, so the term counts those, and later IDs sort last.
+func (k *sink) ID() string {
+	return fmt.Sprintf("%d-1-%d", k.created.UnixMicro(), k.created.UnixMilli())
+}
 
 func (k *sink) Write(p []byte) (int, error) {
 	k.mu.Lock()

@@ -186,7 +186,7 @@ func (m *toy) Restore(r io.ReadCloser) error {
 	if m.trait == "reads-nothing" {
 		return nil
 	}
-	data, err := io.ReadAll(r)
+	data, err := io.ReadAll(r.(raft.ReadCloserWrapper).WrappedReadCloser())
 	switch m.trait {
 	case "cannot-restore", "other-program":
 		return fmt.Errorf("invalid %s", data)
