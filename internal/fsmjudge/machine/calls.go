@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/hashicorp/raft"
 
@@ -71,7 +72,7 @@ func (s *server) takeSnapshot(r *protocol.Request, out *protocol.Response) (err 
 }
 
 func (s *server) restore(r *protocol.Request, out *protocol.Response) (err error) {
-	from := &source{left: r.Data, maxRead: r.MaxRead}
+	from := &source{left: r.Data, maxRead: r.MaxRead, fails: r.FailsRead}
 	controlled(r, out, func() { err = s.current.fsm.Restore(&countingReader{wrapped: from}) })
 
 	_ = from.Close() // raft does so too, and it cannot fail
@@ -102,6 +103,8 @@ type source struct {
 	left    []byte
 	maxRead int
 	closed  bool
+	// fails replaces io.EOF with the error of a faulty disk.
+	fails bool
 }
 
 func (s *source) Read(p []byte) (int, error) {
@@ -110,6 +113,8 @@ func (s *source) Read(p []byte) (int, error) {
 	switch {
 	case s.closed:
 		return 0, os.ErrClosed
+	case len(s.left) == 0 && s.fails:
+		return 0, &os.PathError{Op: "read", Path: "state.bin", Err: syscall.EIO}
 	case len(s.left) == 0:
 		return 0, io.EOF
 	}

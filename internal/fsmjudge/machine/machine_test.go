@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"syscall"
 	"testing"
 	"time"
 
@@ -118,5 +119,18 @@ func TestSinkIDFollowsTheClock(t *testing.T) {
 		if string(out.Written) != want {
 			t.Errorf("got %q, want %q", out.Written, want)
 		}
+	}
+}
+
+func TestAFailedReadPersists(t *testing.T) {
+	var data []byte
+	var first, second error
+	stub{restore: func(r io.ReadCloser) error {
+		data, first = io.ReadAll(r)
+		_, second = io.ReadAll(r)
+		return nil
+	}}.serve(protocol.Request{Op: protocol.Restore, Data: []byte("abc"), MaxRead: 2, FailsRead: true})
+	if string(data) != "abc" || !errors.Is(first, syscall.EIO) || !errors.Is(second, syscall.EIO) {
+		t.Errorf("got %q with %v, and then %v", data, first, second)
 	}
 }

@@ -107,6 +107,8 @@ type Request struct {
 	// Data is the snapshot for Restore, and MaxRead the most bytes that one Read returns.
 	Data    []byte
 	MaxRead int
+	// FailsRead makes each Read after the end of Data return an I/O error in place of io.EOF.
+	FailsRead bool
 
 	// Room is the number of bytes that Persist may write without a SinkCall. With Resume, Error is the result of the
 	// last SinkCall.
