@@ -44,6 +44,7 @@ func (s *server) create(r *protocol.Request, out *protocol.Response) error {
 		defer func() {
 			if p := recover(); p != nil {
 				out.Panic, out.Stack = fmt.Sprint("panic: ", p), sources.UserFrames(0)
+				out.IsPermission = isPermission(p)
 			}
 		}()
 		controlled(r, out, func() { value = s.New(t) })

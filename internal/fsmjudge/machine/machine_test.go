@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/gob"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"syscall"
@@ -132,5 +133,18 @@ func TestAFailedReadPersists(t *testing.T) {
 	}}.serve(protocol.Request{Op: protocol.Restore, Data: []byte("abc"), MaxRead: 2, FailsRead: true})
 	if string(data) != "abc" || !errors.Is(first, syscall.EIO) || !errors.Is(second, syscall.EIO) {
 		t.Errorf("got %q with %v, and then %v", data, first, second)
+	}
+}
+
+func TestIsPermission(t *testing.T) {
+	denied := fmt.Errorf("open: %w", syscall.EACCES)
+	cases := map[error]bool{denied: true, errors.New(denied.Error()): false, (*os.PathError)(nil): false}
+	for err, want := range cases {
+		r := protocol.Request{Op: protocol.Restore}
+		returned := stub{restore: func(io.ReadCloser) error { return err }}.serve(r)
+		panicked := stub{restore: func(io.ReadCloser) error { panic(err) }}.serve(r)
+		if returned.IsPermission != want || panicked.IsPermission != want {
+			t.Errorf("%T: got %t, and %t for a panic, want %t", err, returned.IsPermission, panicked.IsPermission, want)
+		}
 	}
 }

@@ -3,7 +3,9 @@ package machine
 import (
 	"cmp"
 	"encoding/gob"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -160,6 +162,7 @@ func (s *server) attempt(r *protocol.Request, out *protocol.Response) {
 			out.Panic, out.Stack = fmt.Sprint("panic: ", p), sources.UserFrames(0)
 			out.Function = sources.UserFunction()
 			_, out.IsRuntimeError = p.(runtime.Error)
+			out.IsPermission = isPermission(p)
 		} else if !hasReturned {
 			out.Panic = "it has ended its goroutine, as t.Fatal does"
 			out.IsGoexit = true
@@ -168,8 +171,16 @@ func (s *server) attempt(r *protocol.Request, out *protocol.Response) {
 
 	if err := s.do(r, out); err != nil {
 		out.Error = cmp.Or(err.Error(), "an error without a text")
+		out.IsPermission = isPermission(err)
 	}
 	hasReturned = true
+}
+
+// isPermission reports whether an error or the value of a panic wraps fs.ErrPermission.
+func isPermission(failure any) bool {
+	defer func() { _ = recover() }() // Unwrap may panic, as that of a nil *fs.PathError does
+	err, _ := failure.(error)
+	return errors.Is(err, fs.ErrPermission)
 }
 
 func (s *server) do(r *protocol.Request, out *protocol.Response) error {

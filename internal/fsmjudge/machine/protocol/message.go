@@ -133,6 +133,8 @@ type Response struct {
 	// Panic is the value of a panic. Stack has the user's innermost frames, and Function names the first.
 	Panic, Stack, Function string
 	IsRuntimeError         bool
+	// IsPermission is set if the returned error, or the value of the panic, wraps fs.ErrPermission.
+	IsPermission bool
 	// IsGoexit is set, with a text in Panic, if the call has ended its goroutine instead.
 	IsGoexit bool
 	// Unset has, at a panic, the paths of the server's fields that have been nil since the machine was created.
