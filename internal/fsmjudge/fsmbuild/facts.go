@@ -164,7 +164,8 @@ func (b *Built) findSnapshotFacts(in *gobuild.Inspection) {
 	in.Try("the results of Snapshot", func() {
 		b.Program.NeverSnapshots = in.Result != nil && in.Result.NeverSnapshots()
 	})
-	b.Program.SkipsRestoreOnStart = skipsRestoreOnStart(in)
+	in.Try("the server's use of raft", func() { b.findServerFacts(in) })
+	in.Try("the uses of sinks and readers", func() { b.findOwnStore(in) })
 
 	if failure := in.Source.Failure; failure != nil {
 		in.Warn(in.Function.Pos(), "the effects of the machine's code are unknown (%v), so Persist may take a lock, "+

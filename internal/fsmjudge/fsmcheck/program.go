@@ -44,6 +44,11 @@ type Program struct {
 	PersistMayLock bool
 	// SkipsRestoreOnStart is set if the user's code sets raft's NoSnapshotRestoreOnStart.
 	SkipsRestoreOnStart bool
+	// CallsBarrier and CallsRestore are set if the user's modules call those methods of raft.Raft, outside of tests.
+	CallsBarrier, CallsRestore bool
+	// OwnSink and OwnReader are "", or the "file.go:LINE" of a type assertion that the judge's sink or reader does not
+	// satisfy. The machine may then need its own SnapshotStore.
+	OwnSink, OwnReader string
 	// Uncontrolled says why the binary cannot control the sources of nondeterminism, or is "" if it can.
 	Uncontrolled string
 }
