@@ -29,6 +29,10 @@ type Config struct {
 	MaxBytes uint64
 	// Files become the descriptors from protocol.RestoreFD on. They must stay open until Stop.
 	Files []*os.File
+	// OtherInit gives package initialization and TestMain an earlier clock and other seeds of package maphash. Their
+	// random numbers and map order differ in any two processes. It also keeps each sync.Pool empty. Calls read the
+	// usual sources.
+	OtherInit bool
 }
 
 // Ended is the error of a call that has got no response.
@@ -100,6 +104,9 @@ func Start(ctx context.Context, c Config) (*Process, error) {
 func (p *Process) command(c Config) sandbox.Command {
 	// With one processor, a goroutine that Apply starts cannot run before Apply blocks or returns.
 	env := []string{protocol.FolderVariable + "=" + c.Folder, "GOMAXPROCS=1", "HOME=" + c.Dir, "PATH=" + os.Getenv("PATH")}
+	if c.OtherInit {
+		env = append(env, protocol.OtherInitVariable+"=1")
+	}
 
 	// Without -test.v, a logger that writes to the test would print nothing.
 	args := []string{"-test.run=^" + protocol.Test + "$", "-test.timeout=0", "-test.v"}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -80,6 +81,15 @@ func TestAHangEndsTheProcess(t *testing.T) {
 		_, err := p.Call(protocol.Request{Op: op}, Limit{Time: time.Millisecond})
 		if end, ok := errors.AsType[*Ended](err); !ok || !end.Hung {
 			t.Errorf("%v: got %v, want a hang", op, err)
+		}
+	}
+}
+
+func TestOtherInitReachesTheProcess(t *testing.T) {
+	for _, want := range []bool{false, true} {
+		env := new(Process).command(Config{OtherInit: want}).Env
+		if slices.Contains(env, protocol.OtherInitVariable+"=1") != want {
+			t.Errorf("with OtherInit %t, the environment is %q", want, env)
 		}
 	}
 }

@@ -6,7 +6,8 @@
 //	range, packages maps and reflect ──▶ internal/runtime/maps ───┼──▶ runtime ──▶ package sources
 //	crypto/rand ───────────────────────▶ crypto/internal/sysrand ─╯
 //
-// Package sources can also replace TempDir in package testing, and the shared generator of math/rand.
+// Package sources can also replace TempDir in package testing, and the shared generator of math/rand. With
+// protocol.OtherInitVariable, the runtime varies package initialization, and keeps each sync.Pool empty.
 //
 // edits.go has the changed lines, and the folder added has a new file for each edited package.
 //

@@ -58,10 +58,14 @@ var edits = []edit{
 		replacement: "entryOffset, dirOffset := lockstepStart(typ, m); it.entryOffset = entryOffset"},
 	{file: "internal/runtime/maps/table.go", anchor: "it.dirOffset = rand()", replacement: "it.dirOffset = dirOffset"},
 
+	{file: "runtime/proc.go", anchor: "func sync_runtime_procPin() int {",
+		suffix: "if lockstepBeforePin != nil { lockstepBeforePin() };"},
+
 	{file: "testing/testing.go", anchor: "func (c *common) TempDir() string {",
 		suffix: "if lockstepTempDir != nil { return lockstepTempDir() };"},
 
 	{file: "runtime/runtime2.go", anchor: "\tnocgocallback "},
+	{file: "sync/pool.go", anchor: "\toldPools, allPools = allPools, nil\n"},
 	{file: "time/time.go", anchor: "var startNano int64 = runtimeNano() - 1\n"},
 	{file: "math/rand/rand.go", anchor: "var globalRandGenerator atomic.Pointer[Rand]\n"},
 }
@@ -85,6 +89,7 @@ func editedFiles(goroot, version string) (map[string][]byte, error) {
 			return nil, err
 		}
 		text = bytes.ReplaceAll(text, []byte("FOLDER_VARIABLE"), []byte(protocol.FolderVariable))
+		text = bytes.ReplaceAll(text, []byte("OTHER_INIT_VARIABLE"), []byte(protocol.OtherInitVariable))
 		files[path.Join("src", pkg, addedName)] = text
 	}
 	return files, nil

@@ -52,6 +52,19 @@ func TestHooks(t *testing.T) {
 			t.Errorf("one process prints\n%s\nand another\n%s", first, second)
 		}
 	})
+	t.Run("another initialization changes no call", func(t *testing.T) {
+		other := append(slices.Clone(machine), protocol.OtherInitVariable+"=1")
+		run(t, other, "./app.test", "-test.timeout=2m", "-test.run=TestInitialClock|TestPools|TestStress")
+
+		seed, calls, _ := strings.Cut(run(t, machine, "./app.test", "-test.run=TestPrintOriginals"), "\n")
+		first := run(t, other, "./app.test", "-test.run=TestPrintOriginals")
+		if otherSeed, otherCalls, _ := strings.Cut(first, "\n"); otherSeed == seed || otherCalls != calls {
+			t.Errorf("got\n%s\nwant a seed other than %s, and\n%s", first, seed, calls)
+		}
+		if second := run(t, other, "./app.test", "-test.run=TestPrintOriginals"); second != first {
+			t.Errorf("one process prints\n%s\nand another\n%s", first, second)
+		}
+	})
 
 	// The second half of a build ID is a hash of the compiled package. Go rebuilds its importers if that changes.
 	t.Run("other packages compile to the same bytes", func(t *testing.T) {

@@ -10,6 +10,8 @@ const (
 	Test = "TestLockstepMachine"
 	// FolderVariable is the environment variable with the machine's folder. Without it, Test skips.
 	FolderVariable = "LOCKSTEP_MACHINE_FOLDER"
+	// OtherInitVariable is the environment variable that is 1 in a process with process.Config.OtherInit.
+	OtherInitVariable = "LOCKSTEP_MACHINE_OTHER_INIT"
 	// RequestFD and ResponseFD are the descriptors of the two streams in the machine's process.
 	RequestFD, ResponseFD = 3, 4
 	// RestoreFD and PersistFD are the files of requests with IsReal. Each serves one request.

@@ -26,6 +26,8 @@ var hooks struct {
 	entered atomic.Uint32
 	// fixesSeeds gives all new hash tables the same seed.
 	fixesSeeds bool
+	// variesInit shifts the real clock, and changes the seeds of package maphash. Configure ends that.
+	variesInit bool
 	read       func(kind int, goroutine uint64, sleep int64) (value uint64, controlled bool)
 
 	// The runtime sets the rest. goroutine returns the ID of the caller's goroutine.

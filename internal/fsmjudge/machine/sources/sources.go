@@ -32,6 +32,7 @@ func Configure(modules []Module) {
 	}
 	hooks.read = read
 	hooks.fixesSeeds = true
+	hooks.variesInit = false
 	initZones()
 
 	// Make math/rand create its default generator. With a go line before 1.20, that would have a constant seed.

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -32,6 +33,8 @@ var (
 	epoch     = time.Date(2020, 1, 2, 3, 4, 5, 6, time.UTC)
 	started   = time.Now()
 	seed      = maphash.MakeSeed()
+	table     = filled(100, 0)
+	isOther   = os.Getenv(protocol.OtherInitVariable) != ""
 	configure = sync.OnceFunc(func() {
 		dir, _ := os.Getwd()
 		sources.Configure([]sources.Module{{Path: "example.com/app", Dir: dir}})
@@ -104,6 +107,7 @@ var reads = []struct {
 		}
 		return order(m)
 	}},
+	{"a map from initialization", protocol.MapOrder, func() any { return order(table) }},
 	{"maps", protocol.MapOrder, func() any { return slices.Collect(maps.Keys(filled(100, 0))) }},
 	{"reflect", protocol.MapOrder, func() any { return reflect.ValueOf(filled(8, 0)).MapKeys()[0].Int() }},
 	{"sync.Map", protocol.MapOrder, func() any {
@@ -385,5 +389,30 @@ func TestReplaceTempDir(t *testing.T) {
 	})
 	if _, err := os.Stat(dir); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestInitialClock(t *testing.T) {
+	configure()
+	at := now()
+	wall, monotonic := at.Round(0).Sub(started), at.Sub(started)
+	if lag := wall - monotonic; (lag > time.Minute/2) != isOther {
+		t.Errorf("the clock of initialization was %v behind", lag)
+	}
+}
+
+func TestPools(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	defer runtime.GOMAXPROCS(1)
+	for _, processors := range []int{1, 4} {
+		runtime.GOMAXPROCS(processors)
+		var pool sync.Pool
+		pool.Put(1)
+		for range processors { // each may keep one to itself
+			pool.Put(1)
+		}
+		if got := pool.Get(); (got == nil) != isOther {
+			t.Errorf("with %d processors, the pool has %v", processors, got)
+		}
 	}
 }
