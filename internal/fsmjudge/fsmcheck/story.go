@@ -216,6 +216,9 @@ func (nr narrator) advice(f *finding) (advice []string) {
 		return []string{"Every replica would stop at such an entry. An earlier call may have returned with a lock held."}
 	case f.problem() == Traps:
 		return []string{"Every replica would stop at such an entry, and again at each start. " + f.panicAdvice()}
+	case f.failure.Is(session.StartFailed):
+		return []string{"The machine starts on an empty folder, but not on its own files. " +
+			"If your server removes or recovers files at its start, lockstepFSM must too."}
 	case f.failure.Is(session.ChangedEntry):
 		return []string{"Raft still owns the entry: a LogCache or a store in memory sends it to followers that lag. " +
 			"Copy the bytes before you change them."}

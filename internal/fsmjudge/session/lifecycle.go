@@ -81,15 +81,21 @@ func (s *Session) open(wipe bool) *Failure {
 	// A server makes one machine in a process. So a later one that fails to start, or that finds other values in the
 	// package variables, is no defect.
 	isUnlikeFirst := f.Is(StartFailed) || f == nil && s.Machine.Variables != s.host.variables
-	if s.host.machines > 1 && isUnlikeFirst {
-		s.Isolation = "they share package variables"
-		if f != nil {
-			s.Isolation = "a second one does not start"
-		}
-		s.Isolated = true
-		f = s.create(wipe)
+	if s.host.machines == 1 || !isUnlikeFirst {
+		return f
 	}
-	return f
+
+	reason := "they share package variables"
+	if f != nil {
+		reason = "a second one does not start"
+	}
+	s.host.Stop()
+	if f := s.create(wipe); f != nil { // so the process was not the cause
+		return f
+	}
+	s.Isolated = true
+	s.Isolation = reason
+	return nil
 }
 
 // create calls the constructor. If that fails, the session has neither a machine nor a process.
