@@ -29,6 +29,9 @@ type baseline struct {
 	refusal *session.Failure
 	// failsWhenEmpty is set if Snapshot has panicked, crashed or hung there.
 	failsWhenEmpty bool
+	// bootstrap is session.Options.Bootstrap. acceptsIndexZero is set if it may have that index.
+	bootstrap        *entry
+	acceptsIndexZero bool
 	// hasKeptState is set once a machine has had data after a restart, before any entry.
 	hasKeptState bool
 }
@@ -140,6 +143,7 @@ func (rn *runner) learnBaseline() error {
 			rn.resume() // a certificate may have expired at that time, or the like
 		}
 	}
+	rn.learnBootstrap()
 	return nil
 }
 

@@ -73,6 +73,9 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	defer func(before *finding) { j.repeated = before }(j.repeated)
 	j.repeated = f
 
+	if f.severity > policy.Warning && j.needsIndexZero(f) {
+		j.abandon(&abandonment{kind: mustRepeat})
+	}
 	confirmed := j.confirm(f)
 	switch {
 	case j.isAbandoned():

@@ -118,6 +118,9 @@ func (gr growth) judgeAll(j job) error {
 	}
 
 	l := cmp.Or(gr.abandoned, &abandonment{})
+	if l.is(mustRepeat) {
+		return gr.judgeAll(gr.job)
+	}
 	if l.is(outOfTime) {
 		gr.ledger.caveat("the time ended before all large states were judged")
 	}

@@ -22,6 +22,8 @@ type job struct {
 	kind    check.Logs
 	// generates is set if the script is only the beginning of a log, which the runner continues.
 	generates bool
+	// avoidsIndexZero is set if a log without room for a first configuration gets none.
+	avoidsIndexZero bool
 	// seeds is set, in place of scripts, for the job that grows large states.
 	seeds []seed
 	clock time.Time

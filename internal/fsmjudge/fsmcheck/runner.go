@@ -141,6 +141,7 @@ func (rn *runner) execute(how settings, ops ...session.Op) *result {
 func (rn *runner) begin(run *result) *session.Session {
 	o := session.Options{Environment: run.Environment, WatchesFiles: run.watchesFiles, Isolated: rn.isolated,
 		Clock: rn.job.clock, Limit: rn.waiting.limit(), StartTime: startLimit, OverlapTime: 500 * time.Millisecond,
+		Bootstrap: rn.bootstrap, BootstrapsAtZero: rn.bootstrapsAtZero(),
 		MayChangeEntries: func() bool { return rn.ledger.options.Accepted.Accepts(changedEntry) }}
 
 	// The constructor may choose a port, so each job has other random numbers.

@@ -44,6 +44,7 @@ func (p *pair) work() error {
 			return p.ledger.unlessDenied(v.abandoned, fmt.Errorf("the %s version: %w", v.name, err))
 		}
 	}
+	p.shareBootstrap()
 	p.learnStamps()
 	p.ledger.learnsValid.Do(p.learnValid)
 	return p.ledger.eachJob(p.judgeLog)

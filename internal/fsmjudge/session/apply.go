@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -119,6 +120,10 @@ func (s *Session) pipeline(series []Apply) *Failure {
 // numbers of a call follow from its first entry, so they stay the same when a shrinker removes others.
 func (s *Session) apply(series []Apply) (int, *Failure) {
 	first := series[0]
+	if f := s.bootstrapBefore(first); f != nil {
+		return 0, f
+	}
+
 	r := protocol.Request{Op: first.Method(s.Machine), Key: first.Entries[0].Index, Entries: first.Entries,
 		View: s.View, KeepsResults: first.KeepsResults, CaptureAtOnce: first.CaptureAtOnce}
 	if r.Op == 0 {
@@ -148,6 +153,18 @@ func (s *Session) apply(series []Apply) (int, *Failure) {
 		denied.Action = ""
 	}
 	return 1 + len(out.Following), nil
+}
+
+// bootstrapBefore delivers Options.Bootstrap if op begins a log. No index moves, since entries may name earlier ones.
+func (s *Session) bootstrapBefore(op Apply) *Failure {
+	first := op.Entries[0]
+	if s.Bootstrap == nil || op.At != 0 || first.IsConfiguration() || first.Index == 1 && !s.BootstrapsAtZero {
+		return nil
+	}
+
+	e := *s.Bootstrap
+	e.Index, e.Term, e.AppendedAt = min(1, first.Index-1), 1, first.AppendedAt.Add(-time.Millisecond)
+	return Apply{Entries: []protocol.Entry{e}, Delivery: Delivery{IsSilent: true}}.run(s)
 }
 
 // addReplies records the response to op, or returns its failure.

@@ -70,6 +70,11 @@ type Options struct {
 	// IsReal is set for the data of a real node. Snapshots are then in the Host's Files, and replies may be unreadable.
 	IsReal bool
 
+	// Bootstrap, unless it is nil, is the configuration that precedes a log that begins with a command. It gets the index
+	// 1. If that command has it, it gets 0 with BootstrapsAtZero, and is otherwise left out.
+	Bootstrap        *protocol.Entry
+	BootstrapsAtZero bool
+
 	// WatchesFiles asks for State.ChangedFiles.
 	WatchesFiles bool
 	// MayChangeEntries, which may be nil, reports whether a run goes on although the machine has changed Log.Data.
