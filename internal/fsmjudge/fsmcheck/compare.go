@@ -96,7 +96,8 @@ func (c *comparison) addFailure(failed *session.Failure, denied string) {
 	facts[policy.PanicAtNewEntry] = f.isPanicOfEntry()
 	facts[policy.AtConfiguration] = failed.IsAtEntry() && c.script.Entries[failed.At].IsConfiguration()
 	f.severity = c.classify(policy.Failure, facts, evidence{
-		policy.AnyMembers: func() bool { return c.panicsWithoutMembers(f) },
+		policy.WorksOtherwise: func() bool { return c.worksOnSomeData(c.script) },
+		policy.AnyMembers:     func() bool { return c.panicsWithoutMembers(f) },
 		policy.Overtaken: func() bool {
 			f.succeedsAfter, f.isOvertaken = c.earlierSuccess(f)
 			return f.isOvertaken

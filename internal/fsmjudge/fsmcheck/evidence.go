@@ -52,6 +52,20 @@ func (c *comparison) isSaved(d image.Difference) bool {
 	return len(matches) > 1 || len(matches) == 1 && !isCounter
 }
 
+// worksOnSomeData is policy.WorksOtherwise for the beginnings of a script.
+func (rn *runner) worksOnSomeData(s script) bool {
+	roundTrip := &check.Run{Ops: check.Restored.Ops, Properties: check.AtCaptures}
+	for n := 1; n < 2*len(s.Entries) && n <= longestMix && !rn.isAbandoned(); n *= 2 {
+		beginning := placed(s.Entries[:min(n, len(s.Entries))], Places{Snapshot: n})
+		run := rn.play(beginning, roundTrip)
+		last := beginning.Cut - 1
+		if !rn.resume() && run.Final != nil && run.succeeded(last) && !s.Entries[last].IsConfiguration() {
+			return true
+		}
+	}
+	return false
+}
+
 // roundTrip is a state before and after a snapshot. Either is nil after a failure.
 type roundTrip struct{ original, restored *image.Image }
 

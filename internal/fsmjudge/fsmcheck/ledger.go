@@ -232,8 +232,7 @@ func (l *ledger) add(f *finding, v *Violation) {
 	case policy.Violation:
 		l.addViolation(v)
 	case policy.Undecided:
-		l.reasons = ordered.Add(l.reasons, fmt.Sprintf("the package variable %s differs after Restore: save it in "+
-			"snapshots, or name it in //lockstep:local", variableOf(f.differences[0])))
+		l.reasons = ordered.Add(l.reasons, l.whyUndecided(f))
 		fallthrough
 	case policy.Warning:
 		l.warnings = append(l.warnings, v)

@@ -1,6 +1,7 @@
 package fsmcheck
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -62,6 +63,17 @@ func (p *Program) UnsetField(out *protocol.Response) string {
 		}
 	}
 	return ""
+}
+
+// OwnStore returns OwnSink or OwnReader for the call that gets such a value, and "" for any other.
+func (p *Program) OwnStore(op protocol.Op) string {
+	return map[protocol.Op]string{protocol.Persist: p.OwnSink, protocol.Restore: p.OwnReader}[op]
+}
+
+// OwnStoreClause says why a failure of such a call is undecided.
+func (p *Program) OwnStoreClause(op protocol.Op) string {
+	return fmt.Sprintf("%v seems to need your own SnapshotStore, by the type assertion at %s: "+
+		"let lockstepFSM return an adapter that wraps the sink and the reader", op, p.OwnStore(op))
 }
 
 // Entry is a log entry that reaches a machine.

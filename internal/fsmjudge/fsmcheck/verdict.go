@@ -80,6 +80,15 @@ func (l *ledger) deferredViolation() *Violation {
 	return &v
 }
 
+// whyUndecided returns the reason for a finding with that severity.
+func (l *ledger) whyUndecided(f *finding) string {
+	if f.failure != nil {
+		return l.program.OwnStoreClause(f.failure.Op)
+	}
+	return fmt.Sprintf("the package variable %s differs after Restore: save it in snapshots, or name it in "+
+		"//lockstep:local", variableOf(f.differences[0]))
+}
+
 // vacuity returns the reasons for which a pass would say too little.
 func (l *ledger) vacuity() (reasons []string) {
 	s := l.stats

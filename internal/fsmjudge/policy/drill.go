@@ -28,6 +28,7 @@ var drillFailure = []rule{
 	{when: facts{AtLimit}, then: Undecided}, // a real server may have no such limit
 	{when: facts{InCapture}, then: Undecided},
 	{when: facts{UnsetField}, then: Undecided},
+	{when: facts{AssertsOwnStore}, unless: facts{WorksOtherwise}, then: Undecided},
 	{unless: facts{Accepted}, then: Violation},
 	{when: facts{InProperty}, then: None},
 	{then: Undecided}, // the rest of the log is unjudged

@@ -75,6 +75,8 @@ const (
 	Overtaken         Fact = "the entry would have succeeded earlier"
 	UnsetField        Fact = "a field is nil only because the machine's creation was guessed"
 	DroppedCloseError Fact = "Persist has dropped the error of Close"
+	AssertsOwnStore   Fact = "the method asks its sink or reader for a type that the judge's lacks"
+	WorksOtherwise    Fact = "with fewer entries or in a simpler run, Apply, a snapshot and Restore succeed"
 )
 
 // Facts about the writes of properties.

@@ -51,6 +51,8 @@ var examples = map[Subject][]example{
 		{"without one", nil, Violation},
 	},
 	Failure: {
+		{"a sink of its own", facts{AssertsOwnStore}, Undecided},
+		{"an optional interface of the sink", facts{AssertsOwnStore, WorksOtherwise}, Violation},
 		{"an error of Snapshot after generated entries", facts{MayBeInvalid, InSaving, Returned}, Violation},
 		{"a panic there", facts{MayBeInvalid, InSaving}, Warning},
 		{"a loop after generated entries", facts{MayBeInvalid, Hung}, Warning},

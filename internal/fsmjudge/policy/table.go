@@ -45,6 +45,9 @@ var table = map[Subject][]rule{
 	},
 
 	Failure: {
+		// A server may give raft a SnapshotStore of its own, and rely on that.
+		{when: facts{AssertsOwnStore}, unless: facts{WorksOtherwise}, then: Undecided},
+
 		{when: facts{UnsetField}, unless: facts{PanicAtNewEntry}, then: Warning},
 		{when: facts{UnsetField}, unless: facts{FailOnPanics}, then: Warning},
 

@@ -113,7 +113,9 @@ func (d *drill) recordFailure(err error) error {
 
 	unsetField := d.program.UnsetField(&f.Response)
 	facts := policy.Facts{policy.AtLimit: f.isLimit(), policy.UnsetField: unsetField != "",
-		policy.InCapture: f.Op == protocol.Capture, policy.InProperty: f.Op == protocol.Invariants}
+		policy.AssertsOwnStore: d.program.OwnStore(f.Op) != "" && f.Is(session.Error, session.Panic),
+		policy.WorksOtherwise:  f.Op == protocol.Restore && f.Is(session.Error), // the node's snapshot may be corrupt
+		policy.InCapture:       f.Op == protocol.Capture, policy.InProperty: f.Op == protocol.Invariants}
 	directive := map[policy.Fact]func() bool{policy.Accepted: func() bool { return d.Accepted.Accepts(f.name()) }}
 	severity := policy.Classify(policy.Observation{Subject: policy.DrillFailure, Facts: facts, Evidence: directive})
 
@@ -125,6 +127,8 @@ func (d *drill) recordFailure(err error) error {
 		d.undecided("%v%s", f, d.private(f.Text))
 	case facts[policy.UnsetField]:
 		d.undecided("%v: %s", f, metadata.UnsetCaveat(unsetField))
+	case facts[policy.AssertsOwnStore] && !facts[policy.WorksOtherwise]:
+		d.undecided("%v: %s", f, d.program.OwnStoreClause(f.Op))
 	default:
 		d.undecided("%v, which is accepted, but leaves the rest unjudged", f)
 	}
