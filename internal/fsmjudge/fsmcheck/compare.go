@@ -22,12 +22,12 @@ func (j *judge) compare(ck *check.Check, s script, base, other *result) []*findi
 	switch {
 	case j.isAbandoned():
 	case other == nil && base.failure != nil:
-		c.addFailure(base.failure, "")
+		c.addFailure(base.failure, nil)
 	case other == nil, !base.isComplete():
 	case other.failure.WaitsOnChannel() && other.dropsSnapshots() && c.waitsForServer():
 		j.abandon(&abandonment{reason: endText(other.failure)})
 	case other.failure != nil && (base.failure == nil || !other.isComplete()): // else no last snapshot works
-		c.addFailure(other.failure, "")
+		c.addFailure(other.failure, nil)
 	case other.isComplete():
 		c.compareRuns()
 	}
@@ -80,14 +80,14 @@ func (c *comparison) newFinding(area string) *finding {
 	return &finding{check: c.check, script: c.script, base: c.base, other: c.other, area: area}
 }
 
-// addFailure adds the finding for a failure. denied is finding.denied.
-func (c *comparison) addFailure(failed *session.Failure, denied string) {
+// addFailure adds the finding for a failure. resaved is finding.resaved.
+func (c *comparison) addFailure(failed *session.Failure, resaved *result) {
 	if c.check.Reports != nil && !c.check.Reports(failed) {
 		return
 	}
 	f := c.newFinding(failed.Method)
 	f.failure = failed
-	f.denied = denied
+	f.resaved = resaved
 	if failed.Is(session.Panic) {
 		f.area += " at " + failed.Response.Stack
 	}

@@ -25,7 +25,7 @@ func (c *comparison) compareSnapshots() {
 	x, y := c.resaveOnce(a), c.resaveOnce(b)
 	for _, run := range []*result{y, x} {
 		if !run.isComplete() {
-			c.addFailure(run.failure, run.DeniedEver)
+			c.addFailure(run.failure, run)
 			return
 		}
 	}

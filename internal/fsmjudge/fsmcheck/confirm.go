@@ -1,7 +1,6 @@
 package fsmcheck
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -83,8 +82,9 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	case confirmed == nil:
 		j.explainUnconfirmed(f)
 		return nil
-	case confirmed.denial() != "":
-		j.ledger.addDenied(confirmed, narrator{j.runner}.headline(confirmed))
+	}
+	if action := confirmed.denials().possibleCause(j.runner, confirmed.failure, f.script); action != "" {
+		j.ledger.addDenied(confirmed, narrator{j.runner}.headline(confirmed)+deniedClause(action))
 		return nil
 	}
 
@@ -97,20 +97,6 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	shrunk := j.shrinkWithin(confirmed, limit)
 	shrunk.related = j.ledger.unknown(shrunk.related)
 	return shrunk
-}
-
-// denial returns the action of the sandbox that may have caused the finding, or "". A failure may follow from any
-// denial. A difference needs one in a method of the machine, since both sides have met those of their start.
-func (f *finding) denial() (action string) {
-	action = f.denied
-	for _, run := range []*result{f.base, f.other} {
-		if run != nil && f.failure != nil {
-			action = cmp.Or(action, run.DeniedEver)
-		} else if run != nil {
-			action = cmp.Or(action, run.Denied)
-		}
-	}
-	return action
 }
 
 // confirm returns f as it appears again with each machine in a new process, or nil.

@@ -28,8 +28,8 @@ type finding struct {
 	reply int
 
 	failure *session.Failure
-	// denied is an action that the sandbox has denied in a further run that the failure rests on.
-	denied string
+	// resaved, unless it is nil, is the run that has failed to restore a last snapshot.
+	resaved *result
 	// isOvertaken is set for a panic at an entry that would have succeeded after the first succeedsAfter entries.
 	isOvertaken   bool
 	succeedsAfter int

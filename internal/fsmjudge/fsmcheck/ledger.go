@@ -257,12 +257,12 @@ func (l *ledger) addDeferred(f *finding, example *Violation) {
 }
 
 // addDenied enters a finding that may be the sandbox's fault.
-func (l *ledger) addDenied(f *finding, headline string) {
+func (l *ledger) addDenied(f *finding, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.known[f.key()] = true
 	if policy.Classify(policy.Observation{Subject: policy.Denied, Facts: f.facts()}) == policy.Undecided {
-		l.reasons = ordered.Add(l.reasons, headline+deniedClause(f.denial()))
+		l.reasons = ordered.Add(l.reasons, reason)
 	}
 }
 

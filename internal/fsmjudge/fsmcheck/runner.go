@@ -167,8 +167,8 @@ func (rn *runner) begin(run *result) *session.Session {
 
 // finish ends the session of a run, and draws the conclusions that do not depend on a check.
 func (rn *runner) finish(run *result, s *session.Session) {
+	run.Outcome = s.Outcome // a denial in the last cleanup has caused nothing
 	s.Close()
-	run.Outcome = s.Outcome
 	for _, state := range run.States {
 		rn.noteState(state)
 	}
@@ -176,7 +176,7 @@ func (rn *runner) finish(run *result, s *session.Session) {
 	if run.Isolation != "" {
 		rn.isolate(run.Isolation)
 	}
-	if run.CleanupFailed && rn.ctx.Err() == nil {
+	if s.CleanupFailed && rn.ctx.Err() == nil {
 		rn.ledger.caveat("a cleanup of lockstepFSM has crashed or hung")
 	}
 	if run.WasBlocked {

@@ -27,6 +27,7 @@ type narrator struct{ *runner }
 func (nr narrator) describe(f *finding) *Violation {
 	v := &Violation{Problem: f.problem(), Key: f.key().String(), Headline: nr.headline(f), Line: f.check.Site.Line,
 		Steps: nr.steps(f), Advice: nr.advice(f), Log: logOf(f.script, nr.job.clock), ShrunkFrom: f.shrunkFrom}
+	v.Advice = append(v.Advice, f.denials().advice(f.failure)...)
 	v.Log.Name = nr.job.name
 	v.NeedsFailOn = f.isPanicOfEntry() && nr.ledger.options.FailOnPanics
 	v.Generated = generatedNumbers(f.script, nr.ledger.isGeneratedAt)

@@ -46,26 +46,22 @@ func (p *pair) report(m *mismatch) {
 		confirmed = p.confirm(m)
 	}
 
+	denied := ""
+	if confirmed != nil {
+		denied = confirmed.exchange.denials.possibleCause(m.runner, confirmed.call, m.script)
+	}
 	switch headline := headlineOf([]*mismatch{m}); {
 	case p.abandoned() != nil:
 	case confirmed == nil:
 		p.ledger.giveUp(m, "this was seen, but did not recur: "+headline)
-	case confirmed.denial() != "":
-		p.ledger.giveUp(m, headline+deniedClause(confirmed.denial()))
+	case denied != "":
+		p.ledger.giveUp(m, headline+deniedClause(denied))
 	default:
 		all := confirmed.withOthers()
 		v := p.describe(all)
 		v.ShrunkFrom = m.script.Commands()
 		p.ledger.add(all, v)
 	}
-}
-
-// denial is like finding.denial.
-func (m *mismatch) denial() string {
-	if m.failure != "" {
-		return m.exchange.deniedEver
-	}
-	return m.exchange.denied
 }
 
 // repeat judges a script, and returns the mismatch that is like m, or nil.

@@ -1,7 +1,6 @@
 package fsmcheck
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -33,8 +32,7 @@ type exchange struct {
 	// observed has all that was compared, and reads has the sources that the machines have read. Both are for learnNoise.
 	observed map[observation]*image.Image
 	reads    []settings
-	// denied is an action that the sandbox has denied in a method, and deniedEver one at any time.
-	denied, deniedEver string
+	denials  denials
 }
 
 // exchange judges a script. Each stage runs only if no mismatch of an earlier one would make it fail too.
@@ -90,8 +88,7 @@ func (x *exchange) runFrom(v *version, saved []byte, from, to int) *result {
 		x.ledger.caveat(metadata.UnsetCaveat(v.program.UnsetField(&f.Response)))
 	}
 
-	x.denied = cmp.Or(x.denied, run.Denied)
-	x.deniedEver = cmp.Or(x.deniedEver, run.DeniedEver)
+	x.denials = x.denials.with(run)
 	x.noteReads(run)
 	return run
 }

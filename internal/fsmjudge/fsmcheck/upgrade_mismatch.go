@@ -28,8 +28,9 @@ type mismatch struct {
 	// failure describes a call that has failed, and lines the values that differ.
 	failure string
 	lines   []string
-	// isCrash is set if that call has not returned.
-	isCrash bool
+	// call is that call, and runner that of its version. Both are nil for a difference.
+	call   *session.Failure
+	runner *runner
 	// unsetField is that of the failure. Unless it is "", the mismatch only warns.
 	unsetField string
 	// hint is further advice, or "".
@@ -85,7 +86,7 @@ func (p *pair) differenceText(r *upgradeRule, place string, d image.Difference) 
 func (x *exchange) failureOf(v *version, r *upgradeRule, f *session.Failure) *mismatch {
 	return &mismatch{rule: r, subject: cmp.Or(f.Response.Function, f.Method), script: x.oldLog(),
 		cause: v.name + " " + f.Method + atClause(f), failure: v.failureText(f),
-		isCrash: !f.HasReturned(), unsetField: v.program.UnsetField(&f.Response)}
+		call: f, runner: v.runner, unsetField: v.program.UnsetField(&f.Response)}
 }
 
 // add adds a mismatch, and reports whether it counts.
@@ -141,7 +142,8 @@ func (m *mismatch) withOthers() []*mismatch {
 func (p *pair) describe(all []*mismatch) *Violation {
 	m := all[0]
 	v := &Violation{Problem: Upgrades, Key: m.key().String(), Headline: headlineOf(all), Steps: p.steps(m),
-		Advice: []string{m.rule.advice}, Log: logOf(m.script, p.old.job.clock), IsCrash: m.isCrash}
+		Advice: []string{m.rule.advice}, Log: logOf(m.script, p.old.job.clock)}
+	v.IsCrash = m.call != nil && !m.call.HasReturned()
 	v.Log.Name = p.old.job.name
 	v.Log.Places = &Places{Snapshot: m.script.Cut, Persist: m.script.Cut}
 	if m.rule.stage == inRollback {
@@ -154,6 +156,7 @@ func (p *pair) describe(all []*mismatch) *Violation {
 	} else if m.hint != "" && !m.exchange.has(dataIsLost) {
 		v.Advice = append(v.Advice, m.hint)
 	}
+	v.Advice = append(v.Advice, m.exchange.denials.advice(m.call)...)
 
 	// Each field gets a line before any gets its second.
 	var subjects, further []string

@@ -162,6 +162,7 @@ func (s *server) attempt(r *protocol.Request, out *protocol.Response) {
 			out.Panic, out.Stack = fmt.Sprint("panic: ", p), sources.UserFrames(0)
 			out.Function = sources.UserFunction()
 			_, out.IsRuntimeError = p.(runtime.Error)
+			out.IsNilDereference = p == nilDereference()
 			out.IsPermission = isPermission(p)
 		} else if !hasReturned {
 			out.Panic = "it has ended its goroutine, as t.Fatal does"
@@ -182,6 +183,12 @@ func isPermission(failure any) bool {
 	err, _ := failure.(error)
 	return errors.Is(err, fs.ErrPermission)
 }
+
+// nilDereference returns the value with which the runtime panics at a nil pointer. It has no exported name.
+var nilDereference = sync.OnceValue(func() (p any) {
+	defer func() { p = recover() }()
+	return **new(*int)
+})
 
 func (s *server) do(r *protocol.Request, out *protocol.Response) error {
 	switch r.Op {

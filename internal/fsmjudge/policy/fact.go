@@ -15,7 +15,9 @@ const (
 	Ceiling        Subject = "the worst that a check can find"
 	Unconfirmed    Subject = "a finding that has not recurred"
 	Denied         Subject = "a finding that a denial of the sandbox may have caused"
-	Upgrade        Subject = "a mismatch between two versions"
+	// For DeniedInInit, Undecided makes it Denied, and Violation leaves it as it is.
+	DeniedInInit Subject = "a failure after a denial in package initialization or TestMain alone"
+	Upgrade      Subject = "a mismatch between two versions"
 )
 
 // Fact is a statement about an observation.
@@ -77,6 +79,8 @@ const (
 	DroppedCloseError Fact = "Persist has dropped the error of Close"
 	AssertsOwnStore   Fact = "the method asks its sink or reader for a type that the judge's lacks"
 	WorksOtherwise    Fact = "with fewer entries or in a simpler run, Apply, a snapshot and Restore succeed"
+	PermissionError   Fact = "the error wraps that of a denial"
+	NilDereference    Fact = "the panic is at a nil pointer"
 )
 
 // Facts about the writes of properties.

@@ -106,6 +106,14 @@ var examples = map[Subject][]example{
 		{"a panic", facts{IsWarning, IsFailure}, Undecided},
 		{"a panic for RecoverCluster", facts{IsWarning, IsFailure, Advisory}, None},
 	},
+	DeniedInInit: {
+		{"a Restore that refuses some states", facts{WorksOtherwise}, Violation},
+		{"a Restore that lacks its key", nil, Undecided},
+		{"a stored error of the denial", facts{WorksOtherwise, PermissionError}, Undecided},
+		{"a missing client", facts{WorksOtherwise, NilDereference}, Undecided},
+		{"an exit", facts{WorksOtherwise, Crashed}, Undecided},
+		{"a missing reader", facts{WorksOtherwise, OnChannel}, Undecided},
+	},
 	Upgrade: {
 		{"lost data", facts{FailOnRollback}, Violation},
 		{"a generated entry", facts{UnusualEntry, ChangedEffect}, Warning},

@@ -118,6 +118,16 @@ var table = map[Subject][]rule{
 		{then: None},
 	},
 
+	// Some libraries probe their host as they start, and go on without it.
+	DeniedInInit: {
+		{when: facts{PermissionError}, then: Undecided},
+		{when: facts{NilDereference}, then: Undecided}, // a client may never have been created
+		{when: facts{Crashed}, then: Undecided},        // no value tells why
+		{when: facts{OnChannel}, then: Undecided},      // its reader may never have started
+		{when: facts{WorksOtherwise}, then: Violation},
+		{then: Undecided},
+	},
+
 	Upgrade: {
 		{when: facts{InRollback, FailOnRollback, UnsetField}, then: Undecided},
 		{when: facts{InRollback, FailOnRollback}, then: Violation},

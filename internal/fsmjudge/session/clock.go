@@ -11,7 +11,7 @@ import (
 const (
 	// maxSnapshots is above the number of snapshots that any run takes between two entries.
 	maxSnapshots = 32
-	// ticksPerSnapshot is above the number of protocol.Ops, so that each call has a microsecond of its own.
+	// ticksPerSnapshot is above the protocol.Op of any call, so that each call has a microsecond of its own.
 	ticksPerSnapshot = 16
 )
 

@@ -22,6 +22,8 @@ type Host struct {
 	machines int
 	// variables is the hash of the process's package variables before its first machine.
 	variables uint64
+	// initDenials counts the denials of the sandbox before that machine.
+	initDenials int
 }
 
 // prepare makes sure that a process is ready for a machine.

@@ -113,6 +113,9 @@ func (s *Session) create(wipe bool) *Failure {
 	limit := process.Limit{Time: s.StartTime}
 	if h.machines > 1 { // it may wait for a lock on a file that the last machine has not closed
 		limit.Time = s.Limit.Time
+	} else {
+		_, _ = h.process.Call(protocol.Request{Op: protocol.Ready}, limit) // the next call gets the same error
+		h.initDenials, _ = h.process.LastDenial()
 	}
 
 	// A machine may name a file after the time of each start, or after a random number.

@@ -108,6 +108,8 @@ type Outcome struct {
 	Unanswered []*Failure
 	// Denied is an action that the sandbox has denied during a method of the machine, and DeniedEver one at any time.
 	Denied, DeniedEver string
+	// DeniedAfterInit is like DeniedEver, without those in package initialization and TestMain.
+	DeniedAfterInit string
 	// Isolation says why a machine could not share its process, or is "".
 	Isolation string
 	// WasBlocked is set if a call has waited for an open snapshot.
@@ -195,6 +197,9 @@ func (s *Session) send(r protocol.Request, limit process.Limit) (*protocol.Respo
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.DeniedEver = cmp.Or(denied.Action, s.DeniedEver)
+	if after > s.host.initDenials {
+		s.DeniedAfterInit = denied.Action
+	}
 	if after > before && (phase == InApply || phase == InSnapshots) {
 		s.Denied = denied.Action
 	}

@@ -44,6 +44,8 @@ const (
 	Getters
 	// Diagnose asks why other requests have no response yet.
 	Diagnose
+	// Ready does nothing. Its response shows that package initialization and TestMain are over.
+	Ready
 )
 
 // View says how a machine sees the AppendedAt of its entries. The zero value leaves the times as they are.
@@ -61,7 +63,7 @@ const (
 func (o Op) String() string {
 	return [...]string{"", "lockstepFSM", "a cleanup of lockstepFSM", "Apply", "ApplyBatch", "StoreConfiguration",
 		"Snapshot", "Persist", "Persist", "Release", "Restore", "reading the state", "a property", "a property",
-		"a getter", "reading the goroutines"}[o]
+		"a getter", "reading the goroutines", "the start"}[o]
 }
 
 // Entry is a raft.Log.
@@ -136,7 +138,8 @@ type Response struct {
 	Panic, Stack, Function string
 	IsRuntimeError         bool
 	// IsPermission is set if the returned error, or the value of the panic, wraps fs.ErrPermission.
-	IsPermission bool
+	IsPermission     bool
+	IsNilDereference bool
 	// IsGoexit is set, with a text in Panic, if the call has ended its goroutine instead.
 	IsGoexit bool
 	// Unset has, at a panic, the paths of the server's fields that have been nil since the machine was created.
