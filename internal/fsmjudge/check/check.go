@@ -83,6 +83,8 @@ type Context struct {
 	HasOwnClock bool
 	// SkipsRestore is set if the server sets NoSnapshotRestoreOnStart, and the machine keeps data on its disk.
 	SkipsRestore bool
+	// CallsRestore is set if the server calls Raft.Restore.
+	CallsRestore bool
 	// AfterModule is set if the machine has been searched as a module.
 	AfterModule bool
 

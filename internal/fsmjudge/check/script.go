@@ -29,6 +29,14 @@ func (s Script) Clamped() Script {
 // Commands counts the entries that are no configurations.
 func (s Script) Commands() int { return session.Commands(s.Entries) }
 
+// nextCommand returns the position of the first command from a place on, or the number of entries.
+func (s Script) nextCommand(at int) int {
+	for at < len(s.Entries) && s.Entries[at].IsConfiguration() {
+		at++
+	}
+	return at
+}
+
 // UpTo returns the script of the first n entries.
 func (s Script) UpTo(n int) Script {
 	s.Entries = s.Entries[:n:n]

@@ -87,7 +87,9 @@ func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
 
 // failureFacts describes a failure in a run for the policy.
 func (rn *runner) failureFacts(run *result, f *session.Failure) policy.Facts {
+	isBeforeCommands := count[session.RefusableSnapshot](run.ops[run.Done:]) > 0
 	return policy.Facts{
+		policy.Allowed:           f.Is(session.NotApplicable),
 		policy.Returned:          f.HasReturned(),
 		policy.Crashed:           f.Is(session.Crash),
 		policy.Hung:              f.Is(session.Hang),
@@ -108,7 +110,7 @@ func (rn *runner) failureFacts(run *result, f *session.Failure) policy.Facts {
 
 		policy.AfterDrops:   run.dropsSnapshots(),
 		policy.AfterGetters: count[session.Getters](run.ops) > 0,
-		policy.MayBeInvalid: run.mayBeInvalid,
+		policy.MayBeInvalid: run.mayBeInvalid && !isBeforeCommands,
 	}
 }
 

@@ -35,6 +35,8 @@ func (f *finding) name() accept.Finding {
 		return changedEntry
 	case failed.IsProperty():
 		return accept.In(accept.Property, failed.Method)
+	case f.check.Accept.NamesFailures():
+		return accept.In(f.check.Accept, failed.Method)
 	case f.isOvertaken:
 		return accept.In(accept.Overtaken, cmp.Or(failed.Response.Function, failed.Method))
 	case f.isPanicOfEntry():
@@ -49,7 +51,14 @@ func (l *ledger) accepts(f *finding) bool {
 	isCause := func(c accept.Check) bool {
 		return l.options.Accepted.Accepts(accept.Finding{Check: c, Subject: name.Subject})
 	}
-	if !isCause(name.Check) && (f.failure != nil || !slices.ContainsFunc(policy.Causes(f.check.Accept), isCause)) {
+
+	var causes []accept.Check
+	if f.failure == nil {
+		causes = policy.Causes(name.Check)
+	} else if name.Check.NamesFailures() {
+		causes = []accept.Check{accept.Failure, accept.Restore}
+	}
+	if !isCause(name.Check) && !slices.ContainsFunc(causes, isCause) {
 		return false
 	}
 

@@ -4,14 +4,10 @@ import "github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 
 // Every real log begins with a configuration, and a machine may rely on that. Most unit tests leave it out.
 
-func (b *baseline) takesConfigurations() bool {
-	return b.facts.IsBatching || b.facts.StoresConfiguration
-}
-
 // learnBootstrap sets the configuration that such logs gain, unless the machine cannot use its made-up member. The
 // mixes then report that.
 func (rn *runner) learnBootstrap() {
-	if !rn.takesConfigurations() {
+	if !rn.facts.TakesConfigurations() {
 		return
 	}
 
@@ -50,7 +46,7 @@ func (j *judge) needsIndexZero(f *finding) bool {
 func (p *pair) shareBootstrap() {
 	for _, v := range p.both() {
 		v.acceptsIndexZero = false
-		if v.takesConfigurations() && v.bootstrap == nil {
+		if v.facts.TakesConfigurations() && v.bootstrap == nil {
 			p.old.bootstrap, p.new.bootstrap = nil, nil
 		}
 	}

@@ -70,6 +70,9 @@ func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly
 	facts[policy.AfterModule] = c.ledger.options.Supplements
 	facts[policy.FailOnPanics] = c.ledger.options.FailOnPanics
 	facts[policy.PersistMayLock] = c.program.PersistMayLock
+	facts[policy.CallsBarrier] = c.program.CallsBarrier
+	facts[policy.CallsRestore] = c.program.CallsRestore
+	facts[policy.TakesConfigurations] = c.facts.TakesConfigurations()
 	for _, trait := range c.check.Traits {
 		facts[trait] = true
 	}
@@ -159,6 +162,9 @@ func (c *comparison) compareRuns() {
 }
 
 func (c *comparison) compareMemory(at where, a, b *image.Image) {
+	if a == nil { // the runs do not read the state there
+		return
+	}
 	for _, d := range image.Distinct(a, b) {
 		c.memoryDiffers = true
 		switch {

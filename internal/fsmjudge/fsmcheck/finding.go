@@ -75,7 +75,7 @@ func (f *finding) facts() policy.Facts {
 		policy.IsWarning:         f.severity == policy.Warning,
 		policy.IsViolation:       f.severity == policy.Violation,
 		policy.Visible:           f.failure != nil || f.where == inReplies || f.where == inSnapshot || isStored,
-		policy.Advisory:          f.check.Has(policy.Advisory),
+		policy.Advisory:          f.check.Has(policy.Advisory) || f.check.IfStuck != "",
 		policy.DroppedCloseError: f.failure.Is(session.DroppedCloseError),
 	}
 }

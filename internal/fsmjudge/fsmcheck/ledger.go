@@ -192,6 +192,16 @@ func (l *ledger) accountsFor(f *finding) bool {
 		return true
 	}
 
+	// The warning of an optional check adds nothing to a worse finding that explains it.
+	if f.check.IfStuck != "" && f.severity == policy.Warning {
+		worse := *f
+		for worse.severity++; worse.severity <= policy.Violation; worse.severity++ {
+			if l.accountsFor(&worse) {
+				return true
+			}
+		}
+	}
+
 	// One wrong batch may lose an element of a collection in one log, and only change it in another.
 	isSameCollection := func(k defectKey) bool {
 		isNested := strings.HasPrefix(k.area, own.area+"[*]") || strings.HasPrefix(own.area, k.area+"[*]")

@@ -25,22 +25,27 @@ type Fact string
 
 // Facts about the search and the user's source.
 const (
-	AfterModule    Fact = "the machine has been searched as a module"
-	FailOnPanics   Fact = "--fail-on traps is set"
-	FailOnRollback Fact = "--fail-on rollback is set"
-	PersistMayLock Fact = "Persist may take a lock"
+	AfterModule         Fact = "the machine has been searched as a module"
+	FailOnPanics        Fact = "--fail-on traps is set"
+	FailOnRollback      Fact = "--fail-on rollback is set"
+	PersistMayLock      Fact = "Persist may take a lock"
+	CallsBarrier        Fact = "the module calls Raft.Barrier"
+	CallsRestore        Fact = "the module calls Raft.Restore"
+	TakesConfigurations Fact = "the machine has ApplyBatch or StoreConfiguration"
 )
 
 // Facts that a check declares about itself.
 const (
-	Advisory        Fact = "a correct machine may fail the check"
-	IgnoresMemory   Fact = "memory is expected to differ"
-	MemoryWarns     Fact = "the machine may note in memory what has happened"
-	OnlySavedCounts Fact = "fields that no snapshot holds may differ"
-	TestsRestore    Fact = "the check tests what Restore or a restart brings back"
-	IntoNew         Fact = "it compares a new instance after Restore with the original"
-	IntoUsed        Fact = "it compares a used instance after Restore with a new one"
-	VariesZone      Fact = "it varies the zone of AppendedAt"
+	Advisory         Fact = "a correct machine may fail the check"
+	IgnoresMemory    Fact = "memory is expected to differ"
+	MemoryWarns      Fact = "the machine may note in memory what has happened"
+	OnlySavedCounts  Fact = "fields that no snapshot holds may differ"
+	TestsRestore     Fact = "the check tests what Restore or a restart brings back"
+	IntoNew          Fact = "it compares a new instance after Restore with the original"
+	IntoUsed         Fact = "it compares a used instance after Restore with a new one"
+	VariesZone       Fact = "it varies the zone of AppendedAt"
+	NeedsBarrier     Fact = "it takes a snapshot before the first command"
+	NeedsRaftRestore Fact = "it restores a snapshot into a later state"
 )
 
 // Facts about a difference.
@@ -81,6 +86,7 @@ const (
 	WorksOtherwise    Fact = "with fewer entries or in a simpler run, Apply, a snapshot and Restore succeed"
 	PermissionError   Fact = "the error wraps that of a denial"
 	NilDereference    Fact = "the panic is at a nil pointer"
+	Allowed           Fact = "the run has ended at an outcome that raft allows"
 )
 
 // Facts about the writes of properties.

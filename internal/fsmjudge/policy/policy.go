@@ -74,7 +74,7 @@ func Causes(c accept.Check) []accept.Check {
 		return append(causes, accept.Clock)
 	case accept.Batches: // a batch has one clock, and one stream of random numbers
 		return append(causes, accept.Clock, accept.Random, accept.MapOrder)
-	case accept.Restart:
+	case accept.Restart, accept.EmptySnapshot, accept.Backup, accept.FailedRestore, accept.ReadError:
 		return append(causes, accept.Restore)
 	case accept.Divergence: // the first directive that matches counts as used, so the specific sources come first
 		return []accept.Check{accept.Clock, accept.Random, accept.MapOrder, accept.TimeZone, accept.AppendedAt,

@@ -51,6 +51,7 @@ var examples = map[Subject][]example{
 		{"without one", nil, Violation},
 	},
 	Failure: {
+		{"a refused snapshot of a new machine", facts{Allowed, AssertsOwnStore}, None},
 		{"a sink of its own", facts{AssertsOwnStore}, Undecided},
 		{"an optional interface of the sink", facts{AssertsOwnStore, WorksOtherwise}, Violation},
 		{"an error of Snapshot after generated entries", facts{MayBeInvalid, InSaving, Returned}, Violation},
@@ -92,6 +93,11 @@ var examples = map[Subject][]example{
 		{"a file", facts{Repeatable, WritesUnseen}, Undecided},
 	},
 	Ceiling: {
+		{"an empty snapshot that the server never causes", facts{NeedsBarrier, CallsRestore}, Warning},
+		{"one after a barrier", facts{NeedsBarrier, CallsBarrier}, Violation},
+		{"one after a configuration", facts{NeedsBarrier, TakesConfigurations}, Violation},
+		{"a backup that the server never loads", facts{NeedsRaftRestore, CallsBarrier, TakesConfigurations}, Warning},
+		{"a backup that it does", facts{NeedsRaftRestore, CallsRestore}, Violation},
 		{"an ordinary check", nil, Violation},
 		{"RecoverCluster", facts{Advisory}, Warning},
 	},

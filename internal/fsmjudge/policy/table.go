@@ -45,6 +45,8 @@ var table = map[Subject][]rule{
 	},
 
 	Failure: {
+		{when: facts{Allowed}, then: None},
+
 		// A server may give raft a SnapshotStore of its own, and rely on that.
 		{when: facts{AssertsOwnStore}, unless: facts{WorksOtherwise}, then: Undecided},
 
@@ -100,6 +102,8 @@ var table = map[Subject][]rule{
 	},
 
 	Ceiling: {
+		{when: facts{NeedsBarrier}, unless: facts{CallsBarrier, TakesConfigurations}, then: Warning},
+		{when: facts{NeedsRaftRestore}, unless: facts{CallsRestore}, then: Warning},
 		{when: facts{Advisory}, then: Warning},
 		{then: Violation},
 	},

@@ -38,6 +38,8 @@ const (
 
 	// These are no fault of the machine's.
 
+	// NotApplicable is an allowed outcome that leaves the rest of the run without a purpose.
+	NotApplicable
 	// Unreadable is a reply or a state of which no image could be made, or a real snapshot that could not be stored.
 	Unreadable
 	// HostError has its cause in Failure.Err.

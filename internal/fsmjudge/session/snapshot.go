@@ -1,8 +1,6 @@
 package session
 
 import (
-	"math"
-
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 )
 
@@ -19,6 +17,17 @@ func (Snapshot) run(s *Session) *Failure {
 func (Snapshot) tell(st *Story) {
 	st.hasSnapshot = true
 	st.Add("Snapshot()")
+}
+
+// RefusableSnapshot is a Snapshot that the machine may decline with an error. Raft then tries again later.
+type RefusableSnapshot struct{ Snapshot }
+
+func (op RefusableSnapshot) run(s *Session) *Failure {
+	f := op.Snapshot.run(s)
+	if f.Is(Error, DroppedWriteError) {
+		f.Kind = NotApplicable
+	}
+	return f
 }
 
 // FinalSnapshot is a Snapshot that only serves to observe the machine. It sets Outcome.Final.
@@ -109,38 +118,4 @@ func (s *Session) withSnapshot(use func() *Failure) *Failure {
 	_, f := s.call(protocol.Request{Op: protocol.Release})
 	s.current.hasSnapshot.Store(false)
 	return f
-}
-
-// Restore gives the machine a snapshot.
-type Restore struct {
-	// Data, unless it is nil, replaces the last snapshot of the session.
-	Data []byte
-	// SmallReads makes each Read return one byte.
-	SmallReads bool
-}
-
-func (op Restore) run(s *Session) *Failure {
-	r := protocol.Request{Op: protocol.Restore, Data: op.Data, MaxRead: math.MaxInt}
-	if op.Data == nil {
-		r.Data = s.saved
-	}
-	if op.SmallReads {
-		r.MaxRead = 1
-	}
-
-	out, f := s.call(r)
-	s.current.isRestored.Store(true)
-	s.current.lastOp, s.current.lastAt = r.Op, -1
-	if f == nil && len(r.Data) > 0 && out.Unread == len(r.Data) {
-		return newFailure(UnreadSnapshot, r.Op, "it returned before it had read anything; raft closes the snapshot then")
-	}
-	return f
-}
-
-func (op Restore) tell(st *Story) {
-	if op.SmallReads {
-		st.Add("Restore(…) from a reader that returns one byte at a time")
-	} else {
-		st.Add("Restore(…) into %s", st.instance())
-	}
 }

@@ -29,6 +29,22 @@ const (
 	Restart Check = "restart"
 )
 
+// These checks make rare calls, and many of their findings only warn. So their failures have their names too, and a
+// directive for one hides nothing in other checks.
+const (
+	// EmptySnapshot is one before the first command, and Backup a Restore into a later state.
+	EmptySnapshot Check = "empty snapshot"
+	Backup        Check = "backup"
+	// After a read has failed, Restore has returned an error in FailedRestore, and nil in ReadError.
+	FailedRestore Check = "failed Restore"
+	ReadError     Check = "read error"
+)
+
+var rareChecks = []Check{EmptySnapshot, Backup, FailedRestore, ReadError}
+
+// NamesFailures reports whether the subject of c may also be a method that fails in it.
+func (c Check) NamesFailures() bool { return slices.Contains(rareChecks, c) }
+
 // For these checks, the subject is a function of the user's.
 const (
 	// Panic is one in Apply or ApplyBatch.
@@ -70,8 +86,9 @@ const (
 
 var upgradeChecks = []Check{Upgrade, NewState, LostData, LostValue, OldData, Outcome, UnusualEntry, ChangedReply, Rollback}
 
-var checks = append([]Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetition, LateWrite, Batches, Snapshot,
-	Persist, Restore, Restart, Panic, Overtaken, Failure, Property, LiveState, ChangedEntry, Divergence}, upgradeChecks...)
+var checks = slices.Concat([]Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetition, LateWrite, Batches,
+	Snapshot, Persist, Restore, Restart, Panic, Overtaken, Failure, Property, LiveState, ChangedEntry, Divergence},
+	rareChecks, upgradeChecks)
 
 // NeedsUpgrade reports whether only a comparison of two versions has findings of the check.
 func (c Check) NeedsUpgrade() bool { return slices.Contains(upgradeChecks, c) }

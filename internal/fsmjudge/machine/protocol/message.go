@@ -205,6 +205,9 @@ type Machine struct {
 	Variables uint64
 }
 
+// TakesConfigurations reports whether raft gives it the changes of members.
+func (m Machine) TakesConfigurations() bool { return m.IsBatching || m.StoresConfiguration }
+
 // State is what the process has read of the machine.
 type State struct {
 	// Image and Variables are as package image encodes them. Variables is a record with a part for each variable.

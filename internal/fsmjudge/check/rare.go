@@ -1,0 +1,111 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+)
+
+// rare has the snapshots that raft takes and restores only in unusual circumstances. A machine may answer them by ending
+// its process, and two processes may differ. So they come last, and only the first shares its base with other checks.
+var rare = []*Check{
+	// Raft takes no snapshot until a barrier or an entry has reached the machine's goroutine.
+	emptySnapshot(Check{When: func(c Context) bool { return !c.TakesConfigurations() }}),
+	emptySnapshot(Check{When: Context.TakesConfigurations, Needs: func(s Script) bool { return s.nextCommand(0) > 0 }}),
+	{
+		Name: "backup", Accept: accept.Backup, Stage: Snapshots,
+		When:  func(c Context) bool { return c.CallsRestore || isOccasional(c) },
+		Needs: func(s Script) bool { return s.nextCommand(0) < s.Cut && s.nextCommand(s.Cut) < len(s.Entries) },
+		Base:  backTo(session.Open{}, session.Restore{}), Other: backTo(session.Restore{}),
+		Traits:      []policy.Fact{policy.NeedsRaftRestore, policy.TestsRestore, policy.MemoryWarns},
+		ExplainedBy: []string{Restore.Name, overwrite.Name},
+		Headline:    "Restore of a backup into an instance that is ahead of it keeps some of its state",
+		Sides:       [2]string{"in a new instance", "in the one that was ahead"},
+		Advice: "Raft.Restore gives an old snapshot to running nodes. " +
+			"If your server calls it, Restore must discard everything that the machine held.", AdvisesFailures: true,
+		IfStuck: "no backup could be restored into a later state",
+	},
+	readError(0),
+	readError(50),
+	{
+		Name: "failed Restore", Accept: accept.FailedRestore, Stage: Snapshots,
+		When: isOccasional, Needs: func(s Script) bool { return s.nextCommand(0) < s.Lag },
+		Base: endsLagging(), Other: endsLagging(session.FailedRead{Percent: 50}),
+		// The leader sends its snapshot again, and a machine may note the error until then.
+		Traits:   []policy.Fact{policy.Advisory, policy.IgnoresMemory},
+		Headline: "a Restore that fails changes the state",
+		Sides:    [2]string{"before", "after the failure"},
+		Advice: "Raft logs the error, and the node serves this state until another snapshot arrives. " +
+			"Read into new values, and replace the old ones at the end.", AdvisesFailures: true,
+		IfStuck: "the state after a failed Restore could not be read",
+	},
+}
+
+// isOccasional is for checks that may cost a process.
+func isOccasional(c Context) bool { return c.IsEarly || c.HasNewKind || c.InJob%8 == 0 }
+
+// emptySnapshot completes the check of a snapshot before the first command.
+func emptySnapshot(c Check) *Check {
+	return &Check{
+		Name: "empty snapshot", Accept: accept.EmptySnapshot, Stage: Snapshots,
+		When: c.When, Needs: c.Needs, Base: Uninterrupted,
+		Other: &Run{Ops: func(s Script) Ops {
+			n := min(s.nextCommand(0), s.Cut)
+			roundTrip := Ops{session.RefusableSnapshot{}, session.Open{}, session.Restore{}}
+			return s.frame(slices.Concat(s.Apply(0, n), roundTrip, s.Apply(n, s.Cut)), s.Apply(s.Cut, len(s.Entries)))
+		}},
+		Traits:      []policy.Fact{policy.NeedsBarrier, policy.TestsRestore, policy.MemoryWarns},
+		ExplainedBy: []string{Restore.Name},
+		Headline:    "Restore of a snapshot from before the first command differs from the original",
+		Sides:       Restore.Sides,
+		Advice: "Raft can take such a snapshot after Barrier, or after a configuration that reaches the machine. " +
+			"Restore must accept it, or Snapshot must return an error until the first command.", AdvisesFailures: true,
+		IfStuck: "no snapshot before the first command could be tried",
+	}
+}
+
+// backTo returns the run that applies a whole log, and then returns to its cut by some operations.
+//
+// One command follows, since a machine may keep its greater index until then. More would write the later state again,
+// and hide that it was kept. As after Raft.Restore, indexes go on rising: the snapshot and a no-op take one each.
+func backTo(restore ...session.Op) *Run {
+	return &Run{Ops: func(s Script) Ops {
+		at, last := s.nextCommand(s.Cut), s.Entries[len(s.Entries)-1]
+		next := s.Entries[at]
+		next.Index, next.Term, next.AppendedAt = last.Index+3, last.Term, last.AppendedAt.Add(time.Millisecond)
+		return s.endsWith(s.Apply(s.Cut, len(s.Entries)), restore, Ops{session.Apply{Entries: []protocol.Entry{next}, At: at}})
+	}}
+}
+
+// readError returns the check for a Restore that returns nil although a read has failed.
+func readError(percent int) *Check {
+	intoNew := func(restore session.Op) *Run {
+		return &Run{Ops: func(s Script) Ops { return s.endsWith(Ops{session.Open{}, restore}) }}
+	}
+	return &Check{
+		Name: "read error", Accept: accept.ReadError, Stage: Snapshots,
+		When: isOccasional, Needs: func(s Script) bool { return s.nextCommand(0) < s.Cut },
+		Base: intoNew(session.Restore{}), Other: intoNew(session.FailedRead{Percent: percent, ReturnsNil: true}),
+		Traits:   []policy.Fact{policy.TestsRestore, policy.OnlySavedCounts},
+		Headline: "Restore returns nil after a failed read, with another state",
+		Sides:    [2]string{"from the whole snapshot", "after the failed read"},
+		Advice: "Raft then goes on from the snapshot's index. Return each error but io.EOF, also that of " +
+			"Scanner.Err, and the one that Decoder.More hides.", AdvisesFailures: true,
+		IfStuck: "no Restore with a failing read could be tried",
+	}
+}
+
+// endsLagging returns the run that ends with some operations on an instance that lags.
+func endsLagging(ops ...session.Op) *Run {
+	return &Run{Ops: func(s Script) Ops { return s.endsWith(Ops{session.Open{}}, s.prepare(0, s.Lag), ops) }}
+}
+
+// endsWith returns a run that takes the snapshot at the cut, and is observed only after further operations.
+func (s Script) endsWith(parts ...Ops) Ops {
+	return slices.Concat(Ops{session.Open{}}, s.Apply(0, s.Cut), Ops{session.Snapshot{}}, slices.Concat(parts...),
+		Ops{session.CaptureEnd, session.FinalSnapshot{}})
+}
