@@ -44,6 +44,7 @@ var ofEntries = []*Check{
 	},
 	Later,
 	Again,
+	NewProcess,
 	{
 		// The leader's machine gets AppendedAt as time.Now has made it, and not decoded.
 		Name: "AppendedAt", Accept: accept.AppendedAt, Stage: Delivery, AlsoOn: ModuleLogs,
@@ -123,6 +124,20 @@ var Later = &Check{
 	Sides:    [2]string{"in one", "in one that started a second later"},
 	Advice: "The store reads its own clock or random numbers, as for CURRENT_TIMESTAMP or a time to live. " +
 		"Put such values into the entry.",
+}
+
+// NewProcess finds what all machines of one process share. Their memory may differ, as in a map that a seed shards.
+var NewProcess = &Check{
+	Name: "new process", Accept: accept.NewProcess, Stage: Processes,
+	When: func(c Context) bool { return !c.AfterModule && isOccasional(c) }, // each twin of a module is initialized anew
+	Base: Uninterrupted, Other: Uninterrupted.In(session.Environment{OtherInit: true}),
+	Traits:      []policy.Fact{policy.VariesInit},
+	ExplainedBy: append(twinNames(session.InApply), Restore.Name),
+	Headline:    "a machine in another process differs",
+	Sides:       [2]string{"in one process", "in another"},
+	Advice: "Each process has its own seeds and start time, and may find a sync.Pool empty. Keep values from " +
+		"package initialization out of the state, and reset all of a pooled value.", AdvisesFailures: true,
+	IfStuck: "no process with other seeds could be tried",
 }
 
 // batches returns the check for some sizes of batches, in logs with more than so many entries.

@@ -65,6 +65,8 @@ const (
 	Delivery
 	// Snapshots run once for each Script.Cut that the search tries.
 	Snapshots
+	// Processes replace the process in which the shared base runs were made.
+	Processes
 )
 
 // Logs is a set of the kinds of logs that get only some checks.

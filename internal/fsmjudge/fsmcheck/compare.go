@@ -61,6 +61,8 @@ type comparison struct {
 	memoryDiffers bool
 	// roundTrips has the runs of isSaved.
 	roundTrips []roundTrip
+	// whenNew has the result of the runs of differsWhenNew, or is nil.
+	whenNew *noise
 }
 
 type evidence = map[policy.Fact]func() bool
@@ -124,9 +126,10 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 		policy.Stored: d.Stored,
 		policy.Scalar: d.Scalar,
 	}, evidence{
-		policy.Grew:        func() bool { return hasGrown(d) },
-		policy.SameInstant: func() bool { return IsOneInstant(d) },
-		policy.Saved:       func() bool { return c.isSaved(d) },
+		policy.Grew:           func() bool { return hasGrown(d) },
+		policy.SameInstant:    func() bool { return IsOneInstant(d) },
+		policy.DiffersWhenNew: func() bool { return c.differsWhenNew(d) },
+		policy.Saved:          func() bool { return c.isSaved(d) },
 	})
 
 	if i := slices.IndexFunc(c.found, f.sameKind); i >= 0 {

@@ -22,6 +22,13 @@ func (c *comparison) compareSnapshots() {
 		return
 	}
 
+	// Both must be restored in one process, since each may lay the state out by its own seed.
+	if c.check.Other.OtherInit {
+		defer func(was bool) { c.isolated = was }(c.isolated)
+		c.isolated = c.ledger.needsIsolation.Load()
+		clear(c.resaved)
+	}
+
 	x, y := c.resaveOnce(a), c.resaveOnce(b)
 	for _, run := range []*result{y, x} {
 		if !run.isComplete() {
@@ -51,7 +58,7 @@ func (c *comparison) compareSnapshots() {
 func (c *comparison) bytesShowState() bool {
 	t := c.check
 	switch {
-	case !c.hasUnreadState(), t.Other.Phase == session.InConstructor: // a header may name its writer
+	case !c.hasUnreadState(), t.Other.Phase == session.InConstructor, t.Other.OtherInit: // a header may name its writer
 		return false
 	case t.Other.Phase == session.InSnapshots && t.Site.Source == protocol.MapOrder: // a table may keep that order
 		return false

@@ -121,8 +121,8 @@ func (j *judge) recur(f *finding) *finding {
 		return nil
 	}
 
-	// What differs between any two machines is not the fault of this check's variation.
-	if c := f.check; f.failure == nil && c.Name != check.Again.Name {
+	// What differs between any two machines is not the fault of this check's variation, unless that is the process.
+	if c := f.check; f.failure == nil && c.Name != check.Again.Name && c != check.NewProcess {
 		alike := j.compare(check.Again, f.script, f.base, j.play(f.script, c.Base))
 		if slices.ContainsFunc(alike, func(other *finding) bool { return other.area == f.area }) {
 			return nil
@@ -191,6 +191,10 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 
 // explainUnconfirmed looks for the reason why a finding has not recurred in new processes.
 func (j *judge) explainUnconfirmed(f *finding) {
+	j.examinePools(f)
+	if j.isDone() {
+		return
+	}
 	if !j.isolated && j.recur(f) != nil {
 		j.isolate("earlier ones in the same process changed the results")
 		j.abandon(&abandonment{kind: mustRepeat})
@@ -210,4 +214,26 @@ func (j *judge) explainUnconfirmed(f *finding) {
 	if len(j.ledger.unknown([]*finding{f})) > 0 && !j.isAbandoned() {
 		j.ledger.addUnconfirmed(f, narrator{j.runner}.headline(f))
 	}
+}
+
+// examinePools looks for a sync.Pool that has carried a value from the end of one run to the start of the next.
+// A machine that gets the log twice then shows that by itself.
+func (j *judge) examinePools(f *finding) {
+	c := check.NewProcess
+	if j.isolated || j.stuck[c] || j.ledger.options.Supplements || f.severity <= policy.Warning {
+		return
+	}
+
+	twice := f.script.UpTo(len(f.script.Entries))
+	for _, e := range f.script.Entries {
+		twice.Entries = appendAgain(twice.Entries, e, time.Millisecond)
+	}
+
+	// Other nondeterminism would fail that check too.
+	j.inNewProcesses(func() {
+		if len(j.findings(check.Again, twice, nil)) == 0 {
+			j.examine(c, twice, nil)
+		}
+	})
+	j.resume() // the repeated entries may be invalid
 }

@@ -52,6 +52,15 @@ func (c *comparison) isSaved(d image.Difference) bool {
 	return len(matches) > 1 || len(matches) == 1 && !isCounter
 }
 
+// differsWhenNew is policy.DiffersWhenNew.
+func (c *comparison) differsWhenNew(d image.Difference) bool {
+	if c.whenNew == nil {
+		c.whenNew = &noise{}
+		c.whenNew.learn(c.empty.Image, c.play(script{}, c.check.Other).End)
+	}
+	return c.whenNew.has(d)
+}
+
 // worksOnSomeData is policy.WorksOtherwise for the beginnings of a script.
 func (rn *runner) worksOnSomeData(s script) bool {
 	roundTrip := &check.Run{Ops: check.Restored.Ops, Properties: check.AtCaptures}

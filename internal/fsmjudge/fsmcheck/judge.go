@@ -154,6 +154,7 @@ func (j *judge) runStages(s script, plain *result) {
 		j.tryRetries(s, plain)
 	}
 	j.runStage(check.Snapshots, s, plain)
+	j.runStage(check.Processes, s, plain)
 }
 
 func (j *judge) context(s script, plain *result) check.Context {

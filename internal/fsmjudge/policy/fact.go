@@ -46,16 +46,18 @@ const (
 	VariesZone       Fact = "it varies the zone of AppendedAt"
 	NeedsBarrier     Fact = "it takes a snapshot before the first command"
 	NeedsRaftRestore Fact = "it restores a snapshot into a later state"
+	VariesInit       Fact = "it varies package initialization"
 )
 
 // Facts about a difference.
 const (
-	AtCut       Fact = "it shows at the place of the snapshot"
-	Stored      Fact = "it lies in a database"
-	Scalar      Fact = "it is a number, a flag or a time outside of any collection"
-	Grew        Fact = "it is such a number, and greater in the second run"
-	SameInstant Fact = "both values are the same instant"
-	Saved       Fact = "snapshots hold the field or the variable"
+	AtCut          Fact = "it shows at the place of the snapshot"
+	Stored         Fact = "it lies in a database"
+	Scalar         Fact = "it is a number, a flag or a time outside of any collection"
+	Grew           Fact = "it is such a number, and greater in the second run"
+	SameInstant    Fact = "both values are the same instant"
+	Saved          Fact = "snapshots hold the field or the variable"
+	DiffersWhenNew Fact = "the two runs differ there before any entry"
 )
 
 // Facts about a failure.

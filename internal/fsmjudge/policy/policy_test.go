@@ -21,6 +21,9 @@ type example struct {
 
 var examples = map[Subject][]example{
 	Memory: {
+		{"the shards of a seeded map", facts{VariesInit}, None},
+		{"a seeded hash in a row", facts{VariesInit, Stored}, Violation},
+		{"a row with the ID of the process", facts{VariesInit, Stored, DiffersWhenNew}, None},
 		{"a lost map", facts{TestsRestore, IntoNew}, Violation},
 		{"a lost counter", facts{TestsRestore, Scalar}, Deferred},
 		{"the constructor's start time", facts{IgnoresMemory, Stored}, None},
@@ -34,6 +37,7 @@ var examples = map[Subject][]example{
 		{"a part of a module's saved map", facts{AfterModule, TestsRestore, Saved}, Violation},
 	},
 	Variable: {
+		{"a seed", facts{VariesInit}, None},
 		{"a metric", nil, Warning},
 		{"the constructor's start time", facts{IgnoresMemory}, None},
 		{"a time in another zone", facts{VariesZone, SameInstant}, None},
@@ -51,6 +55,7 @@ var examples = map[Subject][]example{
 		{"without one", nil, Violation},
 	},
 	Failure: {
+		{"a snapshot under the key of another process", facts{VariesInit, InRestore}, Warning},
 		{"a refused snapshot of a new machine", facts{Allowed, AssertsOwnStore}, None},
 		{"a sink of its own", facts{AssertsOwnStore}, Undecided},
 		{"an optional interface of the sink", facts{AssertsOwnStore, WorksOtherwise}, Violation},

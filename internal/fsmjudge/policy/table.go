@@ -3,6 +3,8 @@ package policy
 // table has the rows for each subject. The first that matches decides. A costly fact stands last in its row.
 var table = map[Subject][]rule{
 	Memory: {
+		{when: facts{VariesInit}, unless: facts{Stored}, then: None},
+		{when: facts{VariesInit, DiffersWhenNew}, then: None}, // such as a row with the time of the start
 		{when: facts{IgnoresMemory}, then: None},
 		{when: facts{VariesZone, SameInstant}, then: None}, // storing the time is the right thing to do
 		{when: facts{OnlySavedCounts, Saved}, then: Violation},
@@ -22,6 +24,7 @@ var table = map[Subject][]rule{
 
 	// A variable is state only if Restore brings it back. Any other may be a metric.
 	Variable: {
+		{when: facts{VariesInit}, then: None},
 		{when: facts{IgnoresMemory}, then: None},
 		{when: facts{VariesZone, SameInstant}, then: None},
 		{when: facts{IntoNew}, then: Undecided},
@@ -46,6 +49,7 @@ var table = map[Subject][]rule{
 
 	Failure: {
 		{when: facts{Allowed}, then: None},
+		{when: facts{VariesInit}, then: Warning}, // the tests may generate a key or a certificate as they start
 
 		// A server may give raft a SnapshotStore of its own, and rely on that.
 		{when: facts{AssertsOwnStore}, unless: facts{WorksOtherwise}, then: Undecided},

@@ -102,9 +102,10 @@ func (s *Session) open(wipe bool) *Failure {
 func (s *Session) create(wipe bool) *Failure {
 	h := s.host
 	s.current = nil
-	if s.Isolated {
+	if s.Isolated || h.OtherInit != s.OtherInit {
 		h.Stop()
 	}
+	h.OtherInit = s.OtherInit
 	if err := h.prepare(s.ctx, wipe); err != nil {
 		return &Failure{Kind: HostError, Op: protocol.New, At: -1, Err: err}
 	}

@@ -46,6 +46,8 @@ type Environment struct {
 	EndsAtRestore bool
 	// View is that of AppendedAt.
 	View protocol.View
+	// OtherInit is as in process.Config.
+	OtherInit bool
 }
 
 // Options configure a Session. They may change between calls of Do.

@@ -38,9 +38,11 @@ const (
 	// After a read has failed, Restore has returned an error in FailedRestore, and nil in ReadError.
 	FailedRestore Check = "failed Restore"
 	ReadError     Check = "read error"
+	// NewProcess is a dependence on package initialization or on a sync.Pool.
+	NewProcess Check = "new process"
 )
 
-var rareChecks = []Check{EmptySnapshot, Backup, FailedRestore, ReadError}
+var rareChecks = []Check{EmptySnapshot, Backup, FailedRestore, ReadError, NewProcess}
 
 // NamesFailures reports whether the subject of c may also be a method that fails in it.
 func (c Check) NamesFailures() bool { return slices.Contains(rareChecks, c) }
