@@ -11,7 +11,7 @@ import (
 )
 
 // rare has the snapshots that raft takes and restores only in unusual circumstances. A machine may answer them by ending
-// its process, and two processes may differ. So they come last, and only the first shares its base with other checks.
+// its process, and two processes may differ. So they come last, and only the empty one uses a shared base.
 var rare = []*Check{
 	// Raft takes no snapshot until a barrier or an entry has reached the machine's goroutine.
 	emptySnapshot(Check{When: func(c Context) bool { return !c.TakesConfigurations() }}),
@@ -52,9 +52,10 @@ func isOccasional(c Context) bool { return c.IsEarly || c.HasNewKind || c.InJob%
 func emptySnapshot(c Check) *Check {
 	return &Check{
 		Name: "empty snapshot", Accept: accept.EmptySnapshot, Stage: Snapshots,
-		When: c.When, Needs: c.Needs, Base: Uninterrupted,
+		When: c.When, Needs: func(s Script) bool { return s.nextCommand(0) < s.Cut && c.Fits(s) },
+		Base: Uninterrupted,
 		Other: &Run{Ops: func(s Script) Ops {
-			n := min(s.nextCommand(0), s.Cut)
+			n := s.nextCommand(0)
 			roundTrip := Ops{session.RefusableSnapshot{}, session.Open{}, session.Restore{}}
 			return s.frame(slices.Concat(s.Apply(0, n), roundTrip, s.Apply(n, s.Cut)), s.Apply(s.Cut, len(s.Entries)))
 		}},

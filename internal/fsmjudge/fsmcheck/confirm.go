@@ -83,7 +83,7 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 		j.explainUnconfirmed(f)
 		return nil
 	}
-	if action := confirmed.denials().possibleCause(j.runner, confirmed.failure, f.script); action != "" {
+	if action := j.denialOf(confirmed); action != "" {
 		j.ledger.addDenied(confirmed, narrator{j.runner}.headline(confirmed)+deniedClause(action))
 		return nil
 	}
@@ -160,7 +160,7 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 	shortest := f
 	k := shrinker{best: f.script, until: time.Now().Add(limit), fails: func(s script) (script, bool) {
 		next := j.repeat(f, s)
-		if j.resume() || next == nil {
+		if j.resume() || next == nil || j.denialOf(next) != "" { // or a replay would be undecided
 			return s, false
 		}
 		shortest = next

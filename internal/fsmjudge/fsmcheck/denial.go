@@ -56,3 +56,11 @@ func (d denials) advice(f *session.Failure) []string {
 }
 
 func (f *finding) denials() denials { return denials{}.with(f.resaved, f.base, f.other) }
+
+func (j *judge) denialOf(f *finding) string {
+	return f.denials().possibleCause(j.runner, f.failure, f.script)
+}
+
+func (m *mismatch) denial() string {
+	return m.exchange.denials.possibleCause(m.runner, m.call, m.script)
+}

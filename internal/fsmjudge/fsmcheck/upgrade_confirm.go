@@ -1,7 +1,6 @@
 package fsmcheck
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -48,7 +47,7 @@ func (p *pair) report(m *mismatch) {
 
 	denied := ""
 	if confirmed != nil {
-		denied = confirmed.exchange.denials.possibleCause(m.runner, confirmed.call, m.script)
+		denied = confirmed.denial()
 	}
 	switch headline := headlineOf([]*mismatch{m}); {
 	case p.abandoned() != nil:
@@ -101,8 +100,11 @@ func (p *pair) shrink(m *mismatch) *mismatch {
 
 	k := shrinker{best: m.script, until: until, fails: func(s script) (script, bool) {
 		next := p.repeat(m, s)
-		m = cmp.Or(next, m)
-		return m.script, next != nil
+		if next == nil || next.denial() != "" && m.denial() == "" { // a replay would be undecided
+			return s, false
+		}
+		m = next
+		return m.script, true
 	}}
 	k.removeRanges(0)
 	k.removePairs()
