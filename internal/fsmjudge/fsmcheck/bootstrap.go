@@ -28,18 +28,33 @@ func (rn *runner) learnBootstrap() {
 
 func (rn *runner) bootstrapsAtZero() bool { return rn.acceptsIndexZero && !rn.job.avoidsIndexZero }
 
-// needsIndexZero reports whether f disappears without a configuration at index 0, which no real entry has. The rest of
-// the log then does without one. If the configuration as such is the cause, a mix finds that.
-func (j *judge) needsIndexZero(f *finding) bool {
-	if first := f.script.Entries[0]; !j.bootstrapsAtZero() || first.Index > 1 || first.IsConfiguration() {
+// isArtifactOfIndexes reports whether f is due to a log that has no room for a configuration. No real entry has the
+// index 0, and no real log begins with a command, so f must appear in both ways. If it needs a configuration as such,
+// a mix finds it.
+func (j *judge) isArtifactOfIndexes(f *finding) bool {
+	if first := f.script.Entries[0]; !j.acceptsIndexZero || first.Index > 1 || first.IsConfiguration() {
 		return false
 	}
+	defer func(was bool) {
+		j.job.avoidsIndexZero = was
+		j.resume()
+	}(j.job.avoidsIndexZero)
+	j.job.avoidsIndexZero = !j.job.avoidsIndexZero
 
-	j.job.avoidsIndexZero = true
-	disappears := j.repeat(f, f.script) == nil
-	j.resume()
-	j.job.avoidsIndexZero = disappears
-	return disappears
+	// A machine that does not work in the other way shows nothing by that.
+	control := j.play(f.script, check.Uninterrupted)
+	for at := range f.script.Entries {
+		if control.failure != nil || f.base.succeeded(at) && !control.succeeded(at) {
+			return false
+		}
+	}
+
+	for range 1 + f.check.Retries {
+		if j.repeat(f, f.script) != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // shareBootstrap makes sure that both versions get the same log. They may treat the index 0 differently.

@@ -72,9 +72,14 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	defer func(before *finding) { j.repeated = before }(j.repeated)
 	j.repeated = f
 
-	if f.severity > policy.Warning && j.needsIndexZero(f) {
-		j.abandon(&abandonment{kind: mustRepeat})
+	if f.severity > policy.Warning && j.isArtifactOfIndexes(f) && j.repeat(f, f.script) != nil {
+		if !j.job.avoidsIndexZero { // the artifact may have hidden a defect
+			j.job.avoidsIndexZero = true
+			j.abandon(&abandonment{kind: mustRepeat})
+		}
+		return nil
 	}
+
 	confirmed := j.confirm(f)
 	switch {
 	case j.isAbandoned():

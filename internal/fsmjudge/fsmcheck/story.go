@@ -168,6 +168,9 @@ func (nr narrator) steps(f *finding) []session.Step {
 	story := session.Story{Log: f.script.Entries, Command: func(at int) string {
 		return nr.commandText(f.script.Entries[at], f.base.Replies[at].Value) + f.contrastAt(at)
 	}}
+	if f.base.Bootstrapped {
+		story.Add("the cluster's first configuration")
+	}
 	story.Tell(cmp.Or(f.check.Other, f.check.Base).Ops(f.script)...)
 	return story.Steps
 }

@@ -162,6 +162,7 @@ func (s *Session) bootstrapBefore(op Apply) *Failure {
 		return nil
 	}
 
+	s.Bootstrapped = true
 	e := *s.Bootstrap
 	e.Index, e.Term, e.AppendedAt = min(1, first.Index-1), 1, first.AppendedAt.Add(-time.Millisecond)
 	return Apply{Entries: []protocol.Entry{e}, Delivery: Delivery{IsSilent: true}}.run(s)

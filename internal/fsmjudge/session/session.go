@@ -114,6 +114,8 @@ type Outcome struct {
 	DeniedAfterInit string
 	// Isolation says why a machine could not share its process, or is "".
 	Isolation string
+	// Bootstrapped is set if a machine has got Options.Bootstrap.
+	Bootstrapped bool
 	// WasBlocked is set if a call has waited for an open snapshot.
 	WasBlocked bool
 	// CleanupFailed is set if a cleanup of a machine has panicked, crashed or hung.
