@@ -98,7 +98,7 @@ func (rn *runner) failureFacts(run *result, f *session.Failure) policy.Facts {
 		policy.Deadlock:          f.Blocked != nil && f.Blocked.IsDeadlock,
 		policy.RuntimeError:      f.Response.IsRuntimeError,
 		policy.DroppedCloseError: f.Is(session.DroppedCloseError),
-		policy.AssertsOwnStore:   rn.program.OwnStore(f.Op) != "",
+		policy.AssertsOwnStore:   rn.program.OwnStore(f.Op) != "" && f.Is(session.Error, session.Panic, session.Crash),
 		policy.UnsetField:        rn.program.UnsetField(&f.Response) != "",
 
 		policy.InMethod:      f.Phase() != 0 || f.Op == protocol.Release,

@@ -101,7 +101,7 @@ func (c *comparison) addFailure(failed *session.Failure, resaved *result) {
 	facts[policy.PanicAtNewEntry] = f.isPanicOfEntry()
 	facts[policy.AtConfiguration] = failed.IsAtEntry() && c.script.Entries[failed.At].IsConfiguration()
 	f.severity = c.classify(policy.Failure, facts, evidence{
-		policy.WorksOtherwise: func() bool { return c.worksOnSomeData(c.script) },
+		policy.WorksOtherwise: func() bool { return c.worksOnSomeData(c.script, false) },
 		policy.AnyMembers:     func() bool { return c.panicsWithoutMembers(f) },
 		policy.Overtaken: func() bool {
 			f.succeedsAfter, f.isOvertaken = c.earlierSuccess(f)

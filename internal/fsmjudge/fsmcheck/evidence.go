@@ -61,14 +61,16 @@ func (c *comparison) differsWhenNew(d image.Difference) bool {
 	return c.whenNew.has(d)
 }
 
-// worksOnSomeData is policy.WorksOtherwise for the beginnings of a script.
-func (rn *runner) worksOnSomeData(s script) bool {
+// worksOnSomeData is policy.WorksOtherwise for the beginnings of a script. With needsSuccess, only one that ends with
+// an accepted command counts.
+func (rn *runner) worksOnSomeData(s script, needsSuccess bool) bool {
 	roundTrip := &check.Run{Ops: check.Restored.Ops, Properties: check.AtCaptures}
 	for n := 1; n < 2*len(s.Entries) && n <= longestMix && !rn.isAbandoned(); n *= 2 {
 		beginning := placed(s.Entries[:min(n, len(s.Entries))], Places{Snapshot: n})
 		run := rn.play(beginning, roundTrip)
 		last := beginning.Cut - 1
-		if !rn.resume() && run.Final != nil && run.succeeded(last) && !s.Entries[last].IsConfiguration() {
+		hasData := run.succeeded(last) && !s.Entries[last].IsConfiguration()
+		if !rn.resume() && run.Final != nil && (hasData || !needsSuccess) {
 			return true
 		}
 	}

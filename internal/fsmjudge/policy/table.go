@@ -51,11 +51,11 @@ var table = map[Subject][]rule{
 		{when: facts{Allowed}, then: None},
 		{when: facts{VariesInit}, then: Warning}, // the tests may generate a key or a certificate as they start
 
-		// A server may give raft a SnapshotStore of its own, and rely on that.
-		{when: facts{AssertsOwnStore}, unless: facts{WorksOtherwise}, then: Undecided},
-
 		{when: facts{UnsetField}, unless: facts{PanicAtNewEntry}, then: Warning},
 		{when: facts{UnsetField}, unless: facts{FailOnPanics}, then: Warning},
+
+		// A server may give raft a SnapshotStore of its own, and rely on that.
+		{when: facts{AssertsOwnStore}, unless: facts{WorksOtherwise}, then: Undecided},
 
 		// A panic in Apply stops every replica, and again at each start. But many machines panic on purpose at an entry
 		// that their server never proposes. So it is a violation only if no check before proposing can prevent it.
