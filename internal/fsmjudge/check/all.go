@@ -131,6 +131,7 @@ var NewProcess = &Check{
 	Name: "new process", Accept: accept.NewProcess, Stage: Processes,
 	When: func(c Context) bool { return !c.AfterModule && isOccasional(c) }, // each twin of a module is initialized anew
 	Base: Uninterrupted, Other: Uninterrupted.In(session.Environment{OtherInit: true}),
+	Retries:     3, // math/rand and map order are not controlled there
 	Traits:      []policy.Fact{policy.VariesInit},
 	ExplainedBy: append(twinNames(session.InApply), Restore.Name),
 	Headline:    "a machine in another process differs",

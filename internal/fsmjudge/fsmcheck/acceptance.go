@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
@@ -57,6 +58,9 @@ func (l *ledger) accepts(f *finding) bool {
 		causes = policy.Causes(name.Check)
 	} else if name.Check.NamesFailures() {
 		causes = []accept.Check{accept.Failure, accept.Restore}
+	}
+	if f.check == check.NewProcess && f.where == inSnapshot { // Restore may note which process has written it
+		causes = append(causes, accept.Restore)
 	}
 	if !isCause(name.Check) && !slices.ContainsFunc(causes, isCause) {
 		return false

@@ -101,8 +101,9 @@ func (c *comparison) addFailure(failed *session.Failure, resaved *result) {
 	facts[policy.PanicAtNewEntry] = f.isPanicOfEntry()
 	facts[policy.AtConfiguration] = failed.IsAtEntry() && c.script.Entries[failed.At].IsConfiguration()
 	f.severity = c.classify(policy.Failure, facts, evidence{
-		policy.WorksOtherwise: func() bool { return c.worksOnSomeData(c.script, false) },
-		policy.AnyMembers:     func() bool { return c.panicsWithoutMembers(f) },
+		policy.WorksOtherwise:     func() bool { return c.worksOnSomeData(c.script, false) },
+		policy.OnlyOtherSeedFails: func() bool { return resaved != nil && c.resaveOnce(c.base.Final).isComplete() },
+		policy.AnyMembers:         func() bool { return c.panicsWithoutMembers(f) },
 		policy.Overtaken: func() bool {
 			f.succeedsAfter, f.isOvertaken = c.earlierSuccess(f)
 			return f.isOvertaken
@@ -128,7 +129,7 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 	}, evidence{
 		policy.Grew:           func() bool { return hasGrown(d) },
 		policy.SameInstant:    func() bool { return IsOneInstant(d) },
-		policy.DiffersWhenNew: func() bool { return c.differsWhenNew(d) },
+		policy.DiffersWhenNew: func() bool { return at != inReplies && c.differsWhenNew(d) },
 		policy.Saved:          func() bool { return c.isSaved(d) },
 	})
 

@@ -76,8 +76,8 @@ func Causes(c accept.Check) []accept.Check {
 		return append(causes, accept.Clock, accept.Random, accept.MapOrder)
 	case accept.Restart, accept.EmptySnapshot, accept.Backup, accept.FailedRestore, accept.ReadError:
 		return append(causes, accept.Restore)
-	case accept.NewProcess: // Restore may note which process has written its snapshot
-		return append(causes, accept.Clock, accept.Random, accept.MapOrder, accept.Restore)
+	case accept.NewProcess:
+		return append(causes, accept.Clock, accept.Random, accept.MapOrder)
 	case accept.Divergence: // the first directive that matches counts as used, so the specific sources come first
 		return []accept.Check{accept.Clock, accept.Random, accept.MapOrder, accept.TimeZone, accept.AppendedAt,
 			accept.Repetition, accept.LateWrite, accept.Batches, accept.Snapshot, accept.Persist, accept.Restore,

@@ -47,6 +47,7 @@ var examples = map[Subject][]example{
 		{"kept, but never saved", facts{IntoUsed, AtCut}, Undecided},
 	},
 	Output: {
+		{"a saved ID of the process", facts{VariesInit, DiffersWhenNew}, Warning},
 		{"a module's reply", facts{AfterModule, IgnoresMemory, Scalar}, Violation},
 		{"a time in another zone", facts{VariesZone, SameInstant}, None},
 	},
@@ -55,6 +56,7 @@ var examples = map[Subject][]example{
 		{"without one", nil, Violation},
 	},
 	Failure: {
+		{"a checksum with a package's seed", facts{VariesInit, InRestore, OnlyOtherSeedFails}, Violation},
 		{"a snapshot under the key of another process", facts{VariesInit, InRestore}, Warning},
 		{"a refused snapshot of a new machine", facts{Allowed, AssertsOwnStore}, None},
 		{"a sink of its own", facts{AssertsOwnStore}, Undecided},

@@ -38,6 +38,7 @@ var table = map[Subject][]rule{
 	},
 
 	Output: {
+		{when: facts{VariesInit, DiffersWhenNew}, then: Warning}, // a copy of the database has that row too
 		{when: facts{VariesZone, SameInstant}, then: None},
 		{then: Violation},
 	},
@@ -49,7 +50,7 @@ var table = map[Subject][]rule{
 
 	Failure: {
 		{when: facts{Allowed}, then: None},
-		{when: facts{VariesInit}, then: Warning}, // the tests may generate a key or a certificate as they start
+		{when: facts{VariesInit}, unless: facts{OnlyOtherSeedFails}, then: Warning}, // TestMain may generate a key
 
 		{when: facts{UnsetField}, unless: facts{PanicAtNewEntry}, then: Warning},
 		{when: facts{UnsetField}, unless: facts{FailOnPanics}, then: Warning},
