@@ -42,7 +42,7 @@ type Check struct {
 	// Needs, unless it is nil, reports whether a script has something to compare. Shrinking keeps it true.
 	Needs func(Script) bool
 	// IfStuck, unless it is "", makes the check optional. A call that does not return then ends the check for the whole
-	// job, with this caveat. Otherwise it ends the log.
+	// job, as well as those that share this caveat. Otherwise it ends the log.
 	IfStuck string
 
 	// Reports, unless it is nil, selects the failures that are this check's findings.

@@ -8,7 +8,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
-// ofSnapshots ends with the checks that are likeliest to make a call hang, which ends the log.
+// ofSnapshots has the usual snapshots. Its last checks are the likeliest to make a call hang, which ends the log.
 var ofSnapshots = []*Check{
 	Restore,
 	propertiesAfter(Restore),

@@ -220,7 +220,7 @@ func (rn *runner) emptySnapshot() *result {
 // excuseEmptyState removes an error of Snapshot from a run if a new machine returns the same one. That says that there
 // is nothing to save, and raft tries again later.
 func (rn *runner) excuseEmptyState(run *result) *result {
-	if f := run.failure; f != nil && f.Op == protocol.Snapshot && f.HasReturned() && rn.isRefusalOfEmpty(f) {
+	if f := run.failure; f.Is(session.Error, session.Goexit) && f.Op == protocol.Snapshot && rn.isRefusalOfEmpty(f) {
 		run.failure = nil
 		rn.ledger.caveat("Snapshot returned an error in some states, as it does in a new machine")
 	}

@@ -1,6 +1,7 @@
 package fsmcheck
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -16,8 +17,8 @@ const maxDropped = 12
 // judge gives the logs of one job to the checks, and enters their findings into the ledger.
 type judge struct {
 	*runner
-	// stuck has the optional checks whose run has hung or crashed, since each further one would cost as much.
-	stuck map[*check.Check]bool
+	// stuck has the IfStuck of the optional checks that have hung or crashed, since each further run would cost as much.
+	stuck map[string]bool
 	// skipsRetries is the same for tryRetries.
 	skipsRetries bool
 	// repeated is the finding that is being confirmed and shrunk, or nil.
@@ -175,7 +176,7 @@ func (j *judge) runStage(stage check.Stage, s script, plain *result) {
 	runs := map[*check.Run]*result{check.Uninterrupted: plain}
 	for _, c := range check.All {
 		switch {
-		case c.Stage != stage || !c.IsDue(x) || !c.Fits(s) || j.stuck[c] || !j.mayBeginCheck():
+		case c.Stage != stage || !c.IsDue(x) || !c.Fits(s) || j.stuck[c.IfStuck] || !j.mayBeginCheck():
 		case c == check.Restore:
 			runs[c.Other] = j.examineRestore(x, s, plain)
 			x.SkipsRestore = x.Kind == 0 && j.skipsRestore(s)
@@ -224,15 +225,19 @@ func (j *judge) examineOptional(c *check.Check, s script, base *result) {
 	crashes, isAdvisory := j.crashes, c.Has(policy.Advisory)
 	j.acceptsEntries = !isAdvisory
 	j.examine(c, s, base)
+	if !isAdvisory && j.abandoned.is(sharedProcessCrashed) { // it may do so in each log, so the others are not repeated
+		j.resume()
+		j.inNewProcesses(func() { j.examine(c, s, nil) })
+	}
 	j.acceptsEntries = true
 
 	switch a := j.abandoned; {
 	case isAdvisory && (j.resume() || j.crashes > crashes):
-		j.stuck[c] = true
+		j.stuck[c.IfStuck] = true
 		j.ledger.caveat(c.IfStuck)
-	case !a.is(sharedProcessCrashed) && j.resume():
-		j.stuck[c] = true
-		j.ledger.caveat(c.IfStuck + ": " + a.reason)
+	case j.resume():
+		j.stuck[c.IfStuck] = true
+		j.ledger.caveat(c.IfStuck + ": " + cmp.Or(a.reason, "a process has crashed"))
 	}
 }
 

@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 )
 
 // overtime is how long Options.FinishRecorded may extend a search.
@@ -29,7 +27,7 @@ func Replay(ctx context.Context, p *Program, logs []Log, o Options) (*Result, er
 
 func judgeAll(ctx context.Context, l *ledger) (*Result, error) {
 	if err := l.runJobs(ctx, l.given, func(ctx context.Context, name string) error {
-		j := &judge{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, name)), stuck: map[*check.Check]bool{}}
+		j := &judge{runner: l.newRunner(ctx, filepath.Join(l.options.Scratch, name)), stuck: map[string]bool{}}
 		defer j.close()
 		if err := j.learnBaseline(); err != nil {
 			return l.unlessDenied(j.abandoned, err)
