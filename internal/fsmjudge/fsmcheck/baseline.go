@@ -82,7 +82,7 @@ type noise struct {
 }
 
 // learn adds the places in which two images differ. A collection whose keys differ is added whole.
-func (o *noise) learn(a, b *image.Image) {
+func (n *noise) learn(a, b *image.Image) {
 	if a == nil || b == nil {
 		return
 	}
@@ -92,18 +92,18 @@ func (o *noise) learn(a, b *image.Image) {
 		counts[d.Kind]++
 		hasOtherKeys := d.Before == nil || d.After == nil
 		if !hasOtherKeys {
-			o.paths = ordered.Add(o.paths, d.Path)
+			n.paths = ordered.Add(n.paths, d.Path)
 		}
 
 		// A full list may lack further places, such as the sixth shard.
 		if !d.Stored && (hasOtherKeys || counts[d.Kind] == image.MaxOfKind) {
-			o.kinds = ordered.Add(o.kinds, d.Kind)
+			n.kinds = ordered.Add(n.kinds, d.Kind)
 		}
 	}
 }
 
-func (o *noise) has(d image.Difference) bool {
-	return slices.Contains(o.paths, d.Path) || slices.Contains(o.kinds, d.Kind)
+func (n *noise) has(d image.Difference) bool {
+	return slices.Contains(n.paths, d.Path) || slices.Contains(n.kinds, d.Kind)
 }
 
 // idleTime is how long a new machine is left alone, to see what its goroutines change without an entry.
@@ -125,12 +125,12 @@ func (rn *runner) learnBaseline() error {
 			rn.noise.learn(first.End, rn.play(script{}, check.Later.Other).End)
 		}
 	})
-	if l := rn.abandoned; l.is(sharedProcessCrashed) {
+	if a := rn.abandoned; a.is(sharedProcessCrashed) {
 		rn.isolate("a process with several has crashed")
 		rn.abandoned = nil
 		return rn.learnBaseline()
-	} else if l != nil {
-		return cmp.Or(l.err, errors.New(l.reason))
+	} else if a != nil {
+		return cmp.Or(a.err, errors.New(a.reason))
 	}
 	rn.isolateUnlessNew(second)
 

@@ -56,15 +56,14 @@ func (c *comparison) compareSnapshots() {
 // bytesShowState reports whether a difference in the bytes of the snapshots can only come from state that no image
 // holds. It errs towards a pass: any other possible cause, such as a local field that snapshots save, rules that out.
 func (c *comparison) bytesShowState() bool {
-	t := c.check
 	switch {
-	case !c.hasUnreadState(), t.Other.Phase == session.InConstructor, t.Other.OtherInit: // a header may name its writer
+	case !c.hasUnreadState(), c.check.Other.Phase == session.InConstructor, c.check.Other.OtherInit:
+		return false // a header may name its writer
+	case c.check.Other.Phase == session.InSnapshots && c.check.Site.Source == protocol.MapOrder:
+		return false // a table may keep that order
+	case c.survey.Database && !c.check.SharesHistory: // a copy of its file has other pages and versions
 		return false
-	case t.Other.Phase == session.InSnapshots && t.Site.Source == protocol.MapOrder: // a table may keep that order
-		return false
-	case c.survey.Database && !t.SharesHistory: // a copy of its file has other pages and versions
-		return false
-	case c.savesMemory() && t.Other.Variation.Source == protocol.TimeZone: // an offset is no difference
+	case c.savesMemory() && c.check.Other.Variation.Source == protocol.TimeZone: // an offset is no difference
 		return false
 	case c.memoryDiffers, c.base.localSum() != c.other.localSum():
 		c.ledger.caveat("some snapshots were not compared by their bytes, since local values differed too")
@@ -76,9 +75,8 @@ func (c *comparison) bytesShowState() bool {
 // bytesDiffer reports whether the snapshots of the two runs are clearly further apart than those of equal machines.
 // An encoder may follow the order of a map, and a header may have a time, so the base runs again to measure that.
 func (c *comparison) bytesDiffer() bool {
-	t, s := c.check, c.script
 	base, other := c.base, c.other
-	if t.Name == check.Again.Name {
+	if c.check.Name == check.Again.Name {
 		return c.variesAfterRestore()
 	}
 
@@ -86,13 +84,13 @@ func (c *comparison) bytesDiffer() bool {
 	var spread [2]int
 	isCanonical := len(c.survey.Layouts) == 0
 	for variant := range 3 {
-		how := t.Base
+		how := c.check.Base
 		if variant > 0 {
 			how = how.In(session.Environment{View: how.View, Phase: session.InSnapshots,
 				Variation: protocol.Variation{Source: protocol.MapOrder, Variant: variant}})
 		}
 
-		again := c.play(s, how)
+		again := c.play(c.script, how)
 		if again.Final == nil {
 			return false
 		}
@@ -107,7 +105,7 @@ func (c *comparison) bytesDiffer() bool {
 	h := histogramOf(other.Final)
 	d := origin.distance(&h)
 	switch {
-	case c.savesMemory() && !t.SharesHistory && t.Site.Source != protocol.MapOrder:
+	case c.savesMemory() && !c.check.SharesHistory && c.check.Site.Source != protocol.MapOrder:
 		return d[1] > 2*spread[1]+lengthSlack+len(base.Final)/share
 	case isCanonical:
 		return true

@@ -45,9 +45,9 @@ const (
 
 func (l *ledger) canGenerate() bool { return l.program.NewGenerator != nil }
 
-// isGeneratorsLoss reports whether a generated command has lost a log. The generator avoids its kind, so mixes need not
+// isGeneratorsFault reports whether a generated command has lost a log. The generator avoids its kind, so mixes need not
 // become shorter.
-func (l *ledger) isGeneratorsLoss(j job, lost *protocol.Entry) bool {
+func (l *ledger) isGeneratorsFault(j job, lost *protocol.Entry) bool {
 	return j.generates && l.isGenerated(*lost)
 }
 

@@ -109,22 +109,22 @@ func (gr growth) judgeAll(j job) error {
 
 		// In a process of its own, a crash is the machine's.
 		gr.inNewProcesses(func() { gr.grow(g, size) })
-		if l := gr.abandoned; gr.resume() {
-			gr.ledger.caveat("a large state could not be judged: " + l.reason)
+		if a := gr.abandoned; gr.resume() {
+			gr.ledger.caveat("a large state could not be judged: " + a.reason)
 		}
 		if gr.isDone() {
 			break
 		}
 	}
 
-	l := cmp.Or(gr.abandoned, &abandonment{})
-	if l.is(mustRepeat) {
+	a := cmp.Or(gr.abandoned, &abandonment{})
+	if a.is(mustRepeat) {
 		return gr.judgeAll(gr.job)
 	}
-	if l.is(outOfTime) {
+	if a.is(outOfTime) {
 		gr.ledger.caveat("the time ended before all large states were judged")
 	}
-	return l.err
+	return a.err
 }
 
 // findGrowers returns commands that grow different collections. Those that grow the most come first.
@@ -211,8 +211,8 @@ func (gr growth) grow(g *grower, size int) {
 		if run.failure != nil && !gr.isAbandoned() {
 			gr.examine(check.Plain, next, run)
 		}
-		if l := gr.abandoned; gr.resume() || !run.isComplete() {
-			obstacle = cmp.Or(l, &abandonment{reason: "a call failed in a larger one"}).reason
+		if a := gr.abandoned; gr.resume() || !run.isComplete() {
+			obstacle = cmp.Or(a, &abandonment{reason: "a call failed in a larger one"}).reason
 			break
 		}
 

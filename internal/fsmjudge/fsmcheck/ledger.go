@@ -70,8 +70,8 @@ type ledger struct {
 	reasons, caveats     []string
 	// minorCaveats is Result.MinorCaveats.
 	minorCaveats []string
-	// losses has the reasons for which logs were abandoned, each with its first log.
-	losses []string
+	// abandonments has the reasons for which logs were abandoned, each with its first log.
+	abandonments []string
 	// unstable has the places whose differences did not recur.
 	unstable []string
 
@@ -290,14 +290,14 @@ func (l *ledger) addUnconfirmed(f *finding, headline string) {
 	}
 }
 
-func (l *ledger) addAbandoned(j job, lost *abandonment) {
+func (l *ledger) addAbandoned(j job, a *abandonment) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	// The server may never send what has ended a generated log, so that does not make the search undecided.
 	if j.generates && l.stats.Judged > 0 {
 		l.lostGenerated++
-		l.caveats = ordered.Add(l.caveats, "some generated logs could not be judged: "+lost.reason)
+		l.caveats = ordered.Add(l.caveats, "some generated logs could not be judged: "+a.reason)
 		return
 	}
 
@@ -305,12 +305,12 @@ func (l *ledger) addAbandoned(j job, lost *abandonment) {
 	if j.isGiven {
 		l.lostGiven++
 	}
-	if key := (defectKey{check: "abandoned", area: lost.reason}); !l.known[key] {
+	if key := (defectKey{check: "abandoned", area: a.reason}); !l.known[key] {
 		l.known[key] = true
-		l.losses = append(l.losses, fmt.Sprintf("%s, in %s", lost.reason, j.name))
+		l.abandonments = append(l.abandonments, fmt.Sprintf("%s, in %s", a.reason, j.name))
 	}
-	if lost.entry != nil && l.mixer.avoided != nil && !l.isGeneratorsLoss(j, lost.entry) {
-		l.mixer.avoid(j.scripts[0], lost.entry)
+	if a.entry != nil && l.mixer.avoided != nil && !l.isGeneratorsFault(j, a.entry) {
+		l.mixer.avoid(j.scripts[0], a.entry)
 	}
 	l.reportProgress()
 }

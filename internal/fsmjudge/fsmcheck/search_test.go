@@ -26,7 +26,7 @@ func logOf(commands ...string) fsmcheck.Log {
 
 var recorded = []fsmcheck.Log{logOf("add a", "add b", "delete a", "own b"), logOf("add a", "add a", "freeze")}
 
-// recordedSteps ends a search after those logs, which meet every trial.
+// recordedSteps ends a search after those logs, which meet every check.
 const recordedSteps = 7
 
 // mixedTraits are those whose search goes on with mixes: a pass, a violation, a warning, and what needs other logs.

@@ -171,7 +171,7 @@ func (nr narrator) steps(f *finding) []session.Step {
 	if f.base.Bootstrapped {
 		story.Add("the cluster's first configuration")
 	}
-	story.Tell(cmp.Or(f.check.Other, f.check.Base).Ops(f.script)...)
+	story.Print(cmp.Or(f.check.Other, f.check.Base).Ops(f.script)...)
 	return story.Steps
 }
 

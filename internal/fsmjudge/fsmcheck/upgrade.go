@@ -111,7 +111,7 @@ func (l *upgradeLedger) vacuity() []string {
 			"Add such a test to a checkout of it, and give that directory to --upgrade-from"
 	case s.Lost > 0 && (s.Lost >= s.Judged || 2*l.lostGiven > s.Reached):
 		reason = fmt.Sprintf("%d of %s could not be judged: %s", s.Lost,
-			display.Count(uint64(s.Lost+s.Judged), "old log"), l.firstLosses())
+			display.Count(uint64(s.Lost+s.Judged), "old log"), l.firstAbandonments())
 	case 2*s.Reached < s.Given:
 		reason = fmt.Sprintf("the search ended after %d of the old version's %s", s.Reached,
 			display.Count(uint64(s.Given), "recorded log"))
@@ -146,7 +146,7 @@ func (l *upgradeLedger) allCaveats() []string {
 	}
 
 	s := l.stats
-	add(s.Lost > 0 && s.Lost < s.Judged, display.Count(uint64(s.Lost), "old log")+" could not be judged: "+l.firstLosses())
+	add(s.Lost > 0 && s.Lost < s.Judged, display.Count(uint64(s.Lost), "old log")+" could not be judged: "+l.firstAbandonments())
 	add(l.hasOnlyLogs(), "the old version writes no snapshots, so no rollback was tried")
 	add(l.dropped != nil, "dropped by a directive: "+listOf(l.dropped))
 	add(l.noisy != nil, "not always compared between the versions, since one differs from itself there: "+listOf(l.noisy))

@@ -205,14 +205,14 @@ func (p *pair) steps(m *mismatch) []session.Step {
 		}
 		return p.new.commandText(s.Entries[at], nil)
 	}}
-	story.Tell(s.Apply(0, s.Cut)...)
+	story.Print(s.Apply(0, s.Cut)...)
 
 	if m.rule.stage == inOldLog || m.exchange.hasOnlyLog {
 		story.Add("the new version replays these entries of the old one")
 	} else {
 		story.Add("Snapshot() in the old version, and Restore(…) in the new one")
 	}
-	story.Tell(s.Apply(s.Cut, len(s.Entries))...)
+	story.Print(s.Apply(s.Cut, len(s.Entries))...)
 	if m.rule.stage == inRollback {
 		story.Add("Snapshot() in the new version, and Restore(…) in the old one")
 	}

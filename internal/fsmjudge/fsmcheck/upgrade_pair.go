@@ -82,13 +82,13 @@ func (p *pair) judgeLog(j job) error {
 		}
 	}
 
-	switch lost := p.abandoned(); {
-	case lost == nil:
+	switch a := p.abandoned(); {
+	case a == nil:
 		p.ledger.finish(j, x.oldLog(), x.original)
-	case lost.err != nil:
-		return lost.err
+	case a.err != nil:
+		return a.err
 	default:
-		p.ledger.addAbandoned(j, lost)
+		p.ledger.addAbandoned(j, a)
 	}
 	return nil
 }
@@ -103,11 +103,11 @@ func (p *pair) judgeScript(s script) *exchange {
 
 	for {
 		// What was found before a loss still counts.
-		lost, noise := p.abandoned(), len(p.noise)
+		a, noise := p.abandoned(), len(p.noise)
 		p.resume()
 		p.reportAll(x.found)
-		if lost != nil {
-			p.old.abandon(lost)
+		if a != nil {
+			p.old.abandon(a)
 		}
 
 		// A mismatch that was only noise may have ended the exchange early.

@@ -99,10 +99,10 @@ func (l *ledger) vacuity() (reasons []string) {
 		return []string{"there are no entries to apply"}
 	case s.Lost >= s.Judged && s.Lost > 0:
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", s.Lost,
-			display.Count(uint64(s.Lost+s.Judged), "log"), l.firstLosses())}
+			display.Count(uint64(s.Lost+s.Judged), "log"), l.firstAbandonments())}
 	case 2*l.lostGiven > s.Reached: // mixes avoid the entries that have ended those
 		return []string{fmt.Sprintf("%d of %s could not be judged: %s", l.lostGiven,
-			display.Count(uint64(s.Reached), "recorded log"), l.firstLosses())}
+			display.Count(uint64(s.Reached), "recorded log"), l.firstAbandonments())}
 	case l.options.Supplements && l.searches && !l.hasMixed:
 		return []string{"the time ended before the first mix"}
 	case 2*s.Reached < s.Given && !l.options.Supplements:
@@ -134,9 +134,9 @@ func (l *ledger) kindsWithoutSuccess() []Kind {
 	return slices.DeleteFunc(slices.Clone(l.kinds), func(k Kind) bool { return k.Succeeded > 0 })
 }
 
-func (l *ledger) firstLosses() string {
+func (l *ledger) firstAbandonments() string {
 	const shown = 3
-	return firstOf(l.losses, shown, "; ")
+	return firstOf(l.abandonments, shown, "; ")
 }
 
 // stateCaveats says which parts of the state were not compared, or only by a guess.
@@ -177,7 +177,7 @@ func (l *ledger) searchCaveats() []string {
 	caveats := l.caveats
 	s := l.stats
 	if s.Lost > 0 && s.Lost < s.Judged {
-		caveats = append(caveats, display.Count(uint64(s.Lost), "log")+" could not be judged: "+l.firstLosses())
+		caveats = append(caveats, display.Count(uint64(s.Lost), "log")+" could not be judged: "+l.firstAbandonments())
 	}
 	if s.Reached < s.Given && !l.isDecidedLocked() && !l.options.Supplements {
 		caveats = append(caveats, fmt.Sprintf("%d of the recorded logs were not judged in time", s.Given-s.Reached))

@@ -124,7 +124,7 @@ func (c comparison) confirmMachine() (err error) {
 	return nil
 }
 
-// classify classifies the fields that differ at the target's index. A Persist that reads live state puts later entries
+// classify judges the fields that differ at the target's index. A Persist that reads live state puts later entries
 // into a snapshot, so a difference counts only if it outlasts the rest of the log.
 func (c comparison) classify(fields []*field) (err error) {
 	lasting := fields

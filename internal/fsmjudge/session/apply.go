@@ -73,7 +73,7 @@ func (op Apply) run(s *Session) *Failure {
 	return f
 }
 
-func (op Apply) tell(st *Story) {
+func (op Apply) print(st *Story) {
 	for i := range op.Entries {
 		st.applied = op.At + i + 1
 		if !op.IsSilent {

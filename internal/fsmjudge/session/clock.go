@@ -81,4 +81,4 @@ func (op AdvanceClock) run(s *Session) *Failure {
 	return nil
 }
 
-func (AdvanceClock) tell(*Story) {}
+func (AdvanceClock) print(*Story) {}

@@ -2,7 +2,7 @@
 // runs and prints itself.
 //
 //	[]Op ─▶ Session.Do ─▶ requests to a process of the Host ─▶ an Outcome, and a *Failure or nil
-//	    ╰─▶ Story.Tell ─▶ the steps of a report
+//	    ╰─▶ Story.Print ─▶ the steps of a report
 //
 // # Invariants
 //

@@ -34,7 +34,7 @@ type Open struct{}
 
 func (Open) run(s *Session) *Failure { return s.open(true) }
 
-func (Open) tell(st *Story) { st.applied = 0 }
+func (Open) print(st *Story) { st.applied = 0 }
 
 // Restart closes the current machine, and creates one on its folder.
 type Restart struct {
@@ -49,7 +49,7 @@ func (op Restart) run(s *Session) *Failure {
 	return Restore{}.run(s)
 }
 
-func (op Restart) tell(st *Story) {
+func (op Restart) print(st *Story) {
 	switch {
 	case op.Restores:
 		st.Add("a restart after step %d, and Restore(…)", st.step())
@@ -72,7 +72,7 @@ func (op Sleep) run(*Session) *Failure {
 	return nil
 }
 
-func (Sleep) tell(*Story) {}
+func (Sleep) print(*Story) {}
 
 func (s *Session) open(wipe bool) *Failure {
 	s.Close()

@@ -62,7 +62,7 @@ func (op Capture) run(s *Session) *Failure {
 	return nil
 }
 
-func (Capture) tell(*Story) {}
+func (Capture) print(*Story) {}
 
 // Properties calls the invariants, or the properties at rest, until one fails.
 type Properties struct {
@@ -80,7 +80,7 @@ func (op Properties) run(s *Session) *Failure {
 	return s.checkLastCall(protocol.Request{Op: protocol.Invariants, Property: op.Name})
 }
 
-func (Properties) tell(*Story) {}
+func (Properties) print(*Story) {}
 
 // Getters fails if an earlier result has changed. Otherwise it calls the getters, and keeps their results.
 type Getters struct{}
@@ -89,7 +89,7 @@ func (Getters) run(s *Session) *Failure {
 	return s.checkLastCall(protocol.Request{Op: protocol.Getters, Skipped: s.SkippedResults})
 }
 
-func (Getters) tell(*Story) {}
+func (Getters) print(*Story) {}
 
 // checkLastCall makes a request whose failure belongs to the last Apply or Restore.
 func (s *Session) checkLastCall(r protocol.Request) *Failure {

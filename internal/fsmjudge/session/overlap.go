@@ -68,8 +68,8 @@ func (op SnapshotDuringApply) run(s *Session) *Failure {
 	return cmp.Or(f, applying.wait())
 }
 
-func (SnapshotDuringApply) tell(st *Story) {
-	Snapshot{}.tell(st)
+func (SnapshotDuringApply) print(st *Story) {
+	Snapshot{}.print(st)
 	st.Add("Persist(…) while the next steps are applied")
 }
 
@@ -95,6 +95,6 @@ func (RestoreDuringSnapshot) run(s *Session) *Failure {
 	return Restore{}.run(s) // the leader sends its snapshot again
 }
 
-func (RestoreDuringSnapshot) tell(st *Story) {
+func (RestoreDuringSnapshot) print(st *Story) {
 	st.Add("on %s: Snapshot(), Restore(…) of the first snapshot, Persist(…), Release()", st.instance())
 }

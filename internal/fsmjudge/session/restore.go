@@ -32,7 +32,7 @@ func (op Restore) run(s *Session) *Failure {
 	return f
 }
 
-func (op Restore) tell(st *Story) {
+func (op Restore) print(st *Story) {
 	if op.SmallReads {
 		st.Add("Restore(…) from a reader that returns one byte at a time")
 	} else {
@@ -66,7 +66,7 @@ func (op FailedRead) run(s *Session) *Failure {
 	return f
 }
 
-func (op FailedRead) tell(st *Story) {
+func (op FailedRead) print(st *Story) {
 	result := "an error"
 	if op.ReturnsNil {
 		result = "nil"

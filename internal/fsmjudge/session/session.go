@@ -16,7 +16,7 @@ import (
 // Op is an operation of a run.
 type Op interface {
 	run(*Session) *Failure
-	tell(*Story)
+	print(*Story)
 }
 
 // Phase is a group of calls in which a source can vary. The zero value has all other calls.

@@ -1,8 +1,6 @@
 package session
 
-import (
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
-)
+import "github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 
 // Snapshot takes a snapshot, writes it at once, and releases it. The next Restore gets it.
 type Snapshot struct{}
@@ -14,7 +12,7 @@ func (Snapshot) run(s *Session) *Failure {
 	return f
 }
 
-func (Snapshot) tell(st *Story) {
+func (Snapshot) print(st *Story) {
 	st.hasSnapshot = true
 	st.Add("Snapshot()")
 }
@@ -41,7 +39,7 @@ func (FinalSnapshot) run(s *Session) *Failure {
 	return f
 }
 
-func (FinalSnapshot) tell(*Story) {}
+func (FinalSnapshot) print(*Story) {}
 
 // DroppedSnapshot is released without Persist, as while a change of members is under way.
 type DroppedSnapshot struct{}
@@ -50,7 +48,7 @@ func (DroppedSnapshot) run(s *Session) *Failure {
 	return s.withSnapshot(func() *Failure { return nil })
 }
 
-func (DroppedSnapshot) tell(st *Story) { st.Add("Snapshot(), and Release() without Persist") }
+func (DroppedSnapshot) print(st *Story) { st.Add("Snapshot(), and Release() without Persist") }
 
 // FailedWrite takes a snapshot on a disk that fills up. Persist may return an error. It must follow a Snapshot.
 type FailedWrite struct {
@@ -67,7 +65,7 @@ func (op FailedWrite) run(s *Session) *Failure {
 	return s.withSnapshot(func() *Failure { return except(s.persist(to), Error) })
 }
 
-func (FailedWrite) tell(st *Story) {
+func (FailedWrite) print(st *Story) {
 	st.Add("Snapshot(), and Persist(…) to a sink whose writes fail")
 }
 
@@ -92,7 +90,7 @@ func (FailedClose) run(s *Session) *Failure {
 	return f
 }
 
-func (FailedClose) tell(st *Story) {
+func (FailedClose) print(st *Story) {
 	st.Add("Snapshot()")
 	st.Add("Persist(…) to a sink whose Close fails")
 }

@@ -30,10 +30,10 @@ type Story struct {
 	repeats  int
 }
 
-// Tell adds the steps of operations.
-func (st *Story) Tell(ops ...Op) {
+// Print adds the steps of operations.
+func (st *Story) Print(ops ...Op) {
 	for _, op := range ops {
-		op.tell(st)
+		op.print(st)
 	}
 }
 

@@ -103,7 +103,7 @@ func (s *Supplement) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 	canGenerate := r.built.Program.NewGenerator != nil
 	logs := withSearched(append(plainLogs(others), tests.Logs...), s.logs[a.Name], canGenerate)
 	caveats := slices.Clone(u.outcome.Caveats)
-	u.lendLogs(logs)
+	u.shareLogs(logs)
 	u.widenLimits()
 	if u.cause = r.searchUpgrade(ctx, saved, logs); u.cause == nil {
 		r.outcome.Corpus += len(saved)
@@ -117,7 +117,7 @@ func (s *Supplement) judgeUpgrade(ctx context.Context, r *run, a *runner.App) {
 		o.Undecided = slices.DeleteFunc(o.Undecided, isOfSearch)
 		o.Caveats = caveats
 		u.checks.Old.NewGenerator = nil
-		u.lendLogs(logs)
+		u.shareLogs(logs)
 		u.widenLimits()
 		u.cause = r.searchUpgrade(ctx, nil, logs)
 	}
@@ -132,9 +132,9 @@ func (u *upgradeRun) widenLimits() {
 	}
 }
 
-// lendLogs gives the new version's logs to an old one that has no entries, as the search of the modules does. They
+// shareLogs gives the new version's logs to an old one that has no entries, as the search of the modules does. They
 // count as generated, since no old server may have sent them.
-func (u *upgradeRun) lendLogs(logs []fsmcheck.Log) {
+func (u *upgradeRun) shareLogs(logs []fsmcheck.Log) {
 	if countEntries(u.checks.OldLogs) > 0 || u.checks.Old.NewGenerator != nil || len(logs) == 0 {
 		return
 	}
