@@ -30,6 +30,9 @@ func TestLockstepMachine(t *testing.T) {
 		t.Fatal(err)
 	}
 	trait := filepath.Base(dir)
+	if strings.Contains(trait, "denied-at-init") {
+		errAtInit = writeOutside()
+	}
 	probe.Watch("shared", &shared)
 	probe.Watch("applied", &applied)
 
@@ -70,6 +73,9 @@ type toyData struct {
 func newToy(t *testing.T, trait string) raft.FSM {
 	if strings.HasPrefix(trait, "shelf-") {
 		return newShelf(trait)
+	}
+	if traits, ok := strings.CutPrefix(trait, "roster "); ok {
+		return newRoster(strings.Fields(traits))
 	}
 	if version, ok := strings.CutPrefix(trait, "library-"); ok {
 		return newLibraryVersion(version)

@@ -14,6 +14,8 @@ func TestDrillRows(t *testing.T) {
 		"an accepted property hangs": {DrillFailure, facts{AtLimit, InProperty, Accepted}, Undecided},
 		"the state is unreadable":    {DrillFailure, facts{InCapture}, Undecided},
 		"the creation was guessed":   {DrillFailure, facts{UnsetField}, Undecided},
+		"it needs its own store":     {DrillFailure, facts{AssertsOwnStore}, Undecided},
+		"that store is optional":     {DrillFailure, facts{AssertsOwnStore, WorksOtherwise}, Violation},
 		"a failure is accepted":      {DrillFailure, facts{Accepted}, Undecided},
 		"a property is accepted":     {DrillFailure, facts{Accepted, InProperty}, None},
 

@@ -1,0 +1,167 @@
+package fsmcheck_test
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+)
+
+// These are the verdicts of a rosterCase. A pass has no warning.
+const passes, warns, undecided, violates = "held", "warning", "undecided", "1 of snapshots"
+
+// rosterCase is the replay of one log on a roster.
+type rosterCase struct {
+	// traits are those of the roster, and the facts about its source that arguments knows.
+	traits string
+	// log is nil for rosterLog(3).
+	log *fsmcheck.Log
+	// accepted is the subject of a directive "accept Restore:", or "".
+	accepted   string
+	want, text string
+}
+
+// rosterLog returns four commands from an index on. Two follow the snapshot, since a backup gets one of them again.
+func rosterLog(first uint64) *fsmcheck.Log {
+	log := logOf("a", "b", "c", "d")
+	for i := range log.Entries {
+		log.Entries[i].Index, log.Entries[i].Term = first+uint64(i), 1
+	}
+	log.Places = &fsmcheck.Places{Snapshot: 2, Persist: 3, Lagging: 1}
+	return &log
+}
+
+func (c rosterCase) arguments(t *testing.T) (*fsmcheck.Program, fsmcheck.Options) {
+	p, o := toyRun(t, "roster "+c.traits)
+	p.Kinds = nil
+	p.CallsBarrier = strings.Contains(c.traits, "CallsBarrier")
+	p.CallsRestore = strings.Contains(c.traits, "CallsRestore")
+	if strings.Contains(c.traits, "OwnSink") {
+		p.OwnSink = "sink.go:1"
+	}
+	if strings.Contains(c.traits, "OwnReader") {
+		p.OwnReader = "reader.go:1"
+	}
+	if c.accepted != "" {
+		o.Accepted = accept.NewSet([]accept.Directive{{Finding: accept.In(accept.Restore, c.accepted)}})
+	}
+	return p, o
+}
+
+func (c rosterCase) run(t *testing.T) {
+	p, o := c.arguments(t)
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{*cmp.Or(c.log, rosterLog(3))}, o)
+	word, text := textOf(check(t, result, err))
+	if word == passes && len(result.Warnings) > 0 {
+		word = warns
+	}
+	if word != c.want || !strings.Contains(text, c.text) {
+		t.Fatalf("got %s, want %s with %q:\n%s", word, c.want, c.text, text)
+	}
+
+	for _, v := range result.Violations {
+		replayed, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{v.Log}, o)
+		isSame := func(other *fsmcheck.Violation) bool { return other.Key == v.Key }
+		if _, text := textOf(check(t, replayed, err)); !slices.ContainsFunc(replayed.Violations, isSame) {
+			t.Errorf("the replay lacks %q:\n%s", v.Key, text)
+		}
+	}
+}
+
+func runRosters(t *testing.T, cases []rosterCase) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	for _, c := range cases {
+		t.Run(c.traits, c.run)
+	}
+}
+
+func TestASnapshotBeforeTheFirstCommand(t *testing.T) {
+	members := raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a:1"}}})
+	configured := rosterLog(3)
+	configured.Entries[0] = fsmcheck.Entry{Index: 1, Term: 1, IsConfiguration: true, Data: members}
+
+	const advice = "Raft can take such a snapshot after Barrier"
+	runRosters(t, []rosterCase{
+		{traits: "CallsBarrier CallsRestore", want: passes},
+		{traits: "rejects-empty", want: warns, text: advice},
+		{traits: "rejects-empty CallsBarrier", want: violates, text: advice},
+		{traits: "rejects-empty configured", log: configured, want: violates, text: advice},
+		{traits: "rejects-empty snapshot-refuses-empty CallsBarrier", want: passes},
+		{traits: "rejects-empty persist-refuses-empty CallsBarrier", want: passes},
+		{traits: "rejects-empty CallsBarrier", accepted: "Restore", want: passes},
+
+		{traits: "seeds-empty CallsBarrier", want: violates, text: "from before the first command differs"},
+		{traits: "seeds-empty CallsBarrier", accepted: "Data.Names", want: passes},
+		{traits: "notes-empty CallsBarrier", want: warns, text: "restoredEmpty"},
+	})
+}
+
+func TestABackupInALaterState(t *testing.T) {
+	const headline = "Restore of a backup into an instance that is ahead"
+	runRosters(t, []rosterCase{
+		{traits: "merges", want: warns, text: headline},
+		{traits: "merges CallsRestore", want: violates, text: headline},
+		{traits: "merges CallsRestore", accepted: "Data.Names", want: passes},
+		{traits: "keeps-index needs-rising-indexes CallsRestore", want: passes},
+		{traits: "counts-rollbacks CallsRestore", want: warns, text: "rollbacks"},
+	})
+}
+
+func TestAFailedReadInRestore(t *testing.T) {
+	runRosters(t, []rosterCase{
+		{traits: "swallows-read-error", want: violates, text: "Restore returns nil after a failed read"},
+		{traits: "panics-at-read-error", want: passes},
+		{traits: "exits-at-read-error", want: passes},
+
+		{traits: "wipes-first", want: warns, text: "a Restore that fails changes the state"},
+		{traits: "wipes-first panics-at-read-error", want: passes},
+		{traits: "swaps-at-the-end", want: passes}, // as a roster does without any trait
+	})
+}
+
+func TestALogBeginsWithAConfiguration(t *testing.T) {
+	// The first command panics at any index but its own.
+	fromOne, fromThree := rosterLog(1), rosterLog(3)
+	fromOne.Entries[0].Data = []byte("a@1")
+	fromThree.Entries[0].Data = []byte("a@3")
+
+	runRosters(t, []rosterCase{
+		{traits: "configured needs-members", log: fromOne, want: passes},
+		{traits: "configured needs-members needs-rising-indexes", log: fromThree, want: passes},
+		{traits: "configured needs-rising-indexes", log: fromOne, want: passes},
+		{traits: "configured zero-is-none", log: fromOne, want: passes},
+		{traits: "configured loses-members", want: violates, text: "Data.Members"},
+	})
+}
+
+func TestAMachineWithItsOwnSnapshotStore(t *testing.T) {
+	const reason = " seems to need your own SnapshotStore, by the type assertion at "
+	runRosters(t, []rosterCase{
+		{traits: "own-sink OwnSink", want: undecided, text: "Persist" + reason + "sink.go:1"},
+		{traits: "own-reader OwnReader", want: undecided, text: "Restore" + reason + "reader.go:1"},
+
+		// These assertions are optional.
+		{traits: "OwnSink OwnReader", want: passes},
+		{traits: "cannot-save-many OwnSink", want: violates, text: "Persist failed: too many names"},
+		{traits: "rejects-all OwnSink", want: violates, text: "Restore failed: invalid snapshot"},
+	})
+}
+
+func TestADenialExcusesOnlyWhatItCanHaveCaused(t *testing.T) {
+	const excuse = "after the sandbox did not let it"
+	runRosters(t, []rosterCase{
+		{traits: "denied-at-init", want: passes},
+		{traits: "denied-at-init rejects-many", want: violates, text: "That seems unrelated"},
+		{traits: "denied-at-init rejects-all", want: undecided, text: excuse},
+		{traits: "denied-at-init many-need-the-file", want: undecided, text: excuse},
+		{traits: "denied-at-init many-need-the-client", want: undecided, text: excuse},
+		{traits: "denied-in-constructor rejects-many", want: undecided, text: excuse},
+	})
+}
