@@ -62,9 +62,10 @@ var scenarios = []scenario{
 		shows: "reopened; repeated commands; commands;"},
 
 	{name: "commands after an empty snapshot", steps: "barrier snapshot apply",
-		shows: "Release; commands;", needsMix: true, isUnchecked: true},
+		shows: "Release; commands;", needsMix: true},
 	{name: "restart with an empty snapshot", steps: "barrier snapshot restart apply",
-		shows: "reopened; Restore of no command; commands;", needsMix: true, isUnchecked: true},
+		shows: "reopened; Restore of no command; commands;", needsMix: true},
+
 	{name: "second installation", steps: "apply snapshot apply replicate apply snapshot replicate", onFollower: true,
 		shows: "Restore forwards; commands; Restore forwards;", isUnchecked: true},
 	// The follower's older snapshot ends last, so raft takes it for the newest.

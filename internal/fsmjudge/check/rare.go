@@ -10,12 +10,17 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
-// rare has the snapshots that raft takes and restores only in unusual circumstances. A machine may answer them by ending
-// its process, and two processes may differ. So they come last, and only the empty one uses a shared base.
+// emptySnapshots go on from a snapshot before the first command: on another machine, on the same, and after a restart.
+var emptySnapshots = slices.Concat(
+	emptySnapshot(func(Context) bool { return true }, session.Open{}, session.Restore{}),
+	emptySnapshot(isOccasional),
+	emptySnapshot(func(c Context) bool { return isOccasional(c) && restartWithRestore.When(c) },
+		session.Restart{Restores: true}),
+)
+
+// rare has the snapshots that raft restores only in unusual circumstances. A machine may answer them by ending
+// its process, and two processes may differ. So they come last, and share no base.
 var rare = []*Check{
-	// Raft takes no snapshot until a barrier or an entry has reached the machine's goroutine.
-	emptySnapshot(Check{When: func(c Context) bool { return !c.TakesConfigurations() }}),
-	emptySnapshot(Check{When: Context.TakesConfigurations, Needs: func(s Script) bool { return s.nextCommand(0) > 0 }}),
 	{
 		Name: "backup", Accept: accept.Backup, Stage: Snapshots,
 		When:  func(c Context) bool { return c.CallsRestore || isOccasional(c) },
@@ -48,25 +53,32 @@ var rare = []*Check{
 // isOccasional is for checks that may cost a process.
 func isOccasional(c Context) bool { return c.IsEarly || c.HasNewKind || c.InJob%8 == 0 }
 
-// emptySnapshot completes the check of a snapshot before the first command.
-func emptySnapshot(c Check) *Check {
-	return &Check{
+// emptySnapshot returns the checks in which operations follow such a snapshot. Raft takes none until a barrier or an
+// entry has reached the machine's goroutine. So a machine that takes configurations has had one by then.
+func emptySnapshot(when func(Context) bool, then ...session.Op) []*Check {
+	plain := Check{
 		Name: "empty snapshot", Accept: accept.EmptySnapshot, Stage: Snapshots,
-		When: c.When, Needs: func(s Script) bool { return s.nextCommand(0) < s.Cut && c.Fits(s) },
-		Base: Uninterrupted,
+		When:  func(c Context) bool { return when(c) && !c.TakesConfigurations() },
+		Needs: func(s Script) bool { return s.nextCommand(0) < s.Cut },
+		Base:  Uninterrupted,
 		Other: &Run{Ops: func(s Script) Ops {
 			n := s.nextCommand(0)
-			roundTrip := Ops{session.RefusableSnapshot{}, session.Open{}, session.Restore{}}
-			return s.frame(slices.Concat(s.Apply(0, n), roundTrip, s.Apply(n, s.Cut)), s.Apply(s.Cut, len(s.Entries)))
+			first := slices.Concat(s.Apply(0, n), Ops{session.RefusableSnapshot{}}, then, s.Apply(n, s.Cut))
+			return s.frame(first, s.Apply(s.Cut, len(s.Entries)))
 		}},
 		Traits:      []policy.Fact{policy.NeedsBarrier, policy.TestsRestore, policy.MemoryWarns},
-		ExplainedBy: []string{Restore.Name},
-		Headline:    "Restore of a snapshot from before the first command differs from the original",
-		Sides:       Restore.Sides,
+		ExplainedBy: []string{Restore.Name, "snapshot", restart.Name, restartWithRestore.Name},
+		Headline:    "a snapshot before the first command leads to another state",
+		Sides:       [2]string{"without that snapshot", "after it"},
 		Advice: "Raft can take such a snapshot after Barrier, or after a configuration that reaches the machine. " +
 			"Restore must accept it, or Snapshot must return an error until the first command.", AdvisesFailures: true,
 		IfStuck: "no snapshot before the first command could be tried",
 	}
+
+	configured := plain
+	configured.When = func(c Context) bool { return when(c) && c.TakesConfigurations() }
+	configured.Needs = func(s Script) bool { return plain.Needs(s) && s.Entries[0].IsConfiguration() }
+	return []*Check{&plain, &configured}
 }
 
 // backTo returns the run that applies a whole log, and then returns to its cut by some operations.

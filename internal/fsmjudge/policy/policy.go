@@ -74,7 +74,9 @@ func Causes(c accept.Check) []accept.Check {
 		return append(causes, accept.Clock)
 	case accept.Batches: // a batch has one clock, and one stream of random numbers
 		return append(causes, accept.Clock, accept.Random, accept.MapOrder)
-	case accept.Restart, accept.EmptySnapshot, accept.Backup, accept.FailedRestore, accept.ReadError:
+	case accept.EmptySnapshot:
+		return append(causes, accept.Restore, accept.Snapshot, accept.Restart)
+	case accept.Restart, accept.Backup, accept.FailedRestore, accept.ReadError:
 		return append(causes, accept.Restore)
 	case accept.NewProcess:
 		return append(causes, accept.Clock, accept.Random, accept.MapOrder)
