@@ -138,6 +138,7 @@ func (j *judge) withoutPanics(s script) (script, *result) {
 
 // runStages runs all checks that are due for a script. plain is its uninterrupted run.
 func (j *judge) runStages(s script, plain *result) {
+	plain = j.inCurrentProcess(s, plain)
 	j.runStage(check.Determinism, s, plain)
 
 	x := j.context(s, plain)
@@ -154,8 +155,20 @@ func (j *judge) runStages(s script, plain *result) {
 	if x.Kind != check.LargeStates {
 		j.tryRetries(s, plain)
 	}
-	j.runStage(check.Snapshots, s, plain)
+	j.runStage(check.Snapshots, s, j.inCurrentProcess(s, plain))
 	j.runStage(check.Processes, s, plain)
+}
+
+// inCurrentProcess returns the plain run of a script, and repeats it if its process has ended. Only check.NewProcess
+// knows what may differ between processes.
+func (j *judge) inCurrentProcess(s script, plain *result) *result {
+	if j.isolated || j.host.StillRuns(&plain.Outcome) {
+		return plain
+	}
+	if again := j.play(s, check.Uninterrupted); again.failure == nil {
+		return again
+	}
+	return plain
 }
 
 func (j *judge) context(s script, plain *result) check.Context {

@@ -109,6 +109,7 @@ func (rn *runner) take(next job) {
 	rn.logs++
 	rn.isolated = rn.isolated || rn.ledger.needsIsolation.Load()
 	rn.abandoned = nil
+	rn.host.Recycle()
 }
 
 // play runs a script on new machines.

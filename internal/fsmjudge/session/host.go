@@ -10,8 +10,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/process"
 )
 
-// machinesPerProcess bounds the goroutines and files that machines without cleanups leave behind.
-const machinesPerProcess = 200
+// These bound the goroutines and files that machines without cleanups leave in a process. Recycle applies the first.
+const usualMachines, maxMachines = 150, 400
 
 // Host keeps a process between sessions, since starting one costs more than most runs.
 type Host struct {
@@ -29,7 +29,7 @@ type Host struct {
 // prepare makes sure that a process is ready for a machine.
 func (h *Host) prepare(ctx context.Context, wipe bool) (err error) {
 	// If the folder cannot be removed, an earlier machine may still write to it.
-	if h.machines >= machinesPerProcess || wipe && h.process != nil && RemoveAll(h.Folder) != nil {
+	if h.machines >= maxMachines || wipe && h.process != nil && RemoveAll(h.Folder) != nil {
 		h.Stop()
 	}
 
@@ -45,6 +45,17 @@ func (h *Host) prepare(ctx context.Context, wipe bool) (err error) {
 	h.process, err = process.Start(ctx, h.Config)
 	return err
 }
+
+// Recycle ends a process that has had many machines. It is for a moment at which no earlier run is needed any more:
+// two processes may lay out equal states differently, by their seeds.
+func (h *Host) Recycle() {
+	if h.machines >= usualMachines {
+		h.Stop()
+	}
+}
+
+// StillRuns reports whether the next machine will have the process of an outcome's last one.
+func (h *Host) StillRuns(o *Outcome) bool { return h.process != nil && h.process == o.process }
 
 // Stop kills the process, if there is one. The next machine gets a new one.
 func (h *Host) Stop() {

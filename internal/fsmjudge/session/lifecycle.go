@@ -138,6 +138,7 @@ func (s *Session) create(wipe bool) *Failure {
 	}
 
 	s.Machine = *out.Machine
+	s.process = h.process
 	if h.machines == 1 {
 		h.variables = s.Machine.Variables
 	}

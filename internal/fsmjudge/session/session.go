@@ -120,6 +120,8 @@ type Outcome struct {
 	WasBlocked bool
 	// CleanupFailed is set if a cleanup of a machine has panicked, crashed or hung.
 	CleanupFailed bool
+
+	process *process.Process
 }
 
 // Session is one run. It has one machine at a time, and all of them have the same folder.
