@@ -73,6 +73,8 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	j.repeated = f
 
 	if f.severity > policy.Warning && j.isArtifactOfIndexes(f) && j.repeat(f, f.script) != nil {
+		j.ledger.caveat("a finding in " + f.area + " was left to the mixes, since its log has no free index for a " +
+			"first configuration")
 		if !j.job.avoidsIndexZero { // the artifact may have hidden a defect
 			j.job.avoidsIndexZero = true
 			j.abandon(&abandonment{kind: mustRepeat})
