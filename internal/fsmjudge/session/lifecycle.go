@@ -155,7 +155,11 @@ func (s *Session) abortStart(f *Failure) *Failure {
 	s.current = nil
 
 	if f.Is(Error) { // the test has printed why
-		f.Text = strings.Join(append([]string{f.Text}, ended.LastOutput()...), "\n")
+		lines, separator := ended.LastOutput(), "\n"
+		if f.IsRestart && len(lines) > 0 { // it becomes a headline, which needs no summary of package testing
+			lines, separator = lines[:len(lines)-1], ": "
+		}
+		f.Text = strings.Join(append([]string{f.Text}, lines...), separator)
 	}
 	if !f.Is(HostError) {
 		f.Kind = StartFailed
