@@ -92,13 +92,15 @@ func TestASnapshotBeforeTheFirstCommand(t *testing.T) {
 		{traits: "CallsBarrier CallsRestore", want: passes},
 		{traits: "rejects-empty", want: warns, text: advice},
 		{traits: "rejects-empty CallsBarrier", want: violates, text: advice},
+		{traits: "exits-at-empty", want: warns, text: "it ended the process"},
 		{traits: "rejects-empty configured", log: configured, want: violates, text: advice},
 		{traits: "rejects-empty snapshot-refuses-empty CallsBarrier", want: passes},
 		{traits: "rejects-empty persist-refuses-empty CallsBarrier", want: passes},
 		{traits: "rejects-empty CallsBarrier", accepted: "Restore", want: passes},
 
-		{traits: "seeds-empty CallsBarrier", want: violates, text: "from before the first command differs"},
+		{traits: "seeds-empty CallsBarrier", want: violates, text: "before the first command leads to another"},
 		{traits: "seeds-empty CallsBarrier", accepted: "Data.Names", want: passes},
+		{traits: "forgets-after-empty CallsBarrier", want: violates, text: "nil map"},
 		{traits: "notes-empty CallsBarrier", want: warns, text: "restoredEmpty"},
 	})
 }
@@ -137,6 +139,8 @@ func TestALogBeginsWithAConfiguration(t *testing.T) {
 		{traits: "configured needs-members needs-rising-indexes", log: fromThree, want: passes},
 		{traits: "configured needs-rising-indexes", log: fromOne, want: passes},
 		{traits: "configured zero-is-none", log: fromOne, want: passes},
+		{traits: "configured needs-members rejects-many", log: fromOne, want: violates, text: "the cluster's first conf"},
+		{traits: "configured loses-members", log: fromOne, want: passes, text: "left to the mixes"},
 		{traits: "configured loses-members", want: violates, text: "Data.Members"},
 	})
 }
@@ -159,6 +163,7 @@ func TestADenialExcusesOnlyWhatItCanHaveCaused(t *testing.T) {
 	runRosters(t, []rosterCase{
 		{traits: "denied-at-init", want: passes},
 		{traits: "denied-at-init rejects-many", want: violates, text: "That seems unrelated"},
+		{traits: "denied-at-init rejects-d", want: violates, text: "That seems unrelated"},
 		{traits: "denied-at-init rejects-all", want: undecided, text: excuse},
 		{traits: "denied-at-init many-need-the-file", want: undecided, text: excuse},
 		{traits: "denied-at-init many-need-the-client", want: undecided, text: excuse},

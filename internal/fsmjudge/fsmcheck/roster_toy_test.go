@@ -90,6 +90,8 @@ func (m *roster) Snapshot() (raft.FSMSnapshot, error) {
 	switch isEmpty := len(saved.Names) == 0; {
 	case isEmpty && m.has("snapshot-refuses-empty"):
 		return nil, errors.New("nothing to save")
+	case isEmpty && m.has("forgets-after-empty"):
+		m.Data.Names = nil
 	case isEmpty && m.has("seeds-empty"):
 		saved.Names["admin"] = 0
 	case m.has("loses-members"), m.has("zero-is-none") && saved.MembersAt == 0:
@@ -161,6 +163,10 @@ func (m *roster) validate(saved rosterData) error {
 	switch n := len(saved.Names); {
 	case m.has("rejects-all"), m.has("rejects-empty") && n == 0, m.has("rejects-many") && n > 1:
 		return errors.New("invalid snapshot")
+	case m.has("exits-at-empty") && n == 0:
+		os.Exit(1)
+	case m.has("rejects-d") && saved.Names["d"] > 0:
+		return errors.New("invalid name")
 	case m.has("many-need-the-file") && n > 1:
 		return fmt.Errorf("no spill file: %w", errAtInit)
 	case m.has("many-need-the-client") && n > 1:
