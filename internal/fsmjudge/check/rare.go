@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -21,19 +20,11 @@ var emptySnapshots = slices.Concat(
 // rare has the snapshots that raft restores only in unusual circumstances. A machine may answer them by ending
 // its process, and two processes may differ. So they come last, and share no base.
 var rare = []*Check{
-	{
-		Name: "backup", Accept: accept.Backup, Stage: Snapshots,
-		When:  func(c Context) bool { return c.CallsRestore || isOccasional(c) },
-		Needs: func(s Script) bool { return s.nextCommand(0) < s.Cut && s.nextCommand(s.Cut) < len(s.Entries) },
-		Base:  backTo(session.Open{}, session.Restore{}), Other: backTo(session.Restore{}),
-		Traits:      []policy.Fact{policy.NeedsRaftRestore, policy.TestsRestore, policy.MemoryWarns},
-		ExplainedBy: []string{Restore.Name, overwrite.Name},
-		Headline:    "Restore of a backup into an instance that is ahead of it keeps some of its state",
-		Sides:       [2]string{"in a new instance", "in the one that was ahead"},
-		Advice: "Raft.Restore gives an old snapshot to running nodes. " +
-			"If your server calls it, Restore must discard everything that the machine held.", AdvisesFailures: true,
-		IfStuck: "no backup could be restored into a later state",
-	},
+	backup(func(s Script, restore Ops) Ops { return s.endsWith(s.Apply(s.Cut, len(s.Entries)), restore) }),
+	// The later entries write their state again, but meet what no snapshot shows, such as a stale cache.
+	backup(func(s Script, restore Ops) Ops {
+		return s.endsWith(s.prepare(s.Cut, len(s.Entries)), restore, s.proposedAgain().Apply(s.Cut, len(s.Entries)))
+	}),
 	readError(0),
 	readError(50),
 	{
@@ -81,17 +72,36 @@ func emptySnapshot(when func(Context) bool, then ...session.Op) []*Check {
 	return []*Check{&plain, &configured}
 }
 
-// backTo returns the run that applies a whole log, and then returns to its cut by some operations.
-//
-// One command follows, since a machine may keep its greater index until then. More would write the later state again,
-// and hide that it was kept. As after Raft.Restore, indexes go on rising: the snapshot and a no-op take one each.
-func backTo(restore ...session.Op) *Run {
-	return &Run{Ops: func(s Script) Ops {
-		at, last := s.nextCommand(s.Cut), s.Entries[len(s.Entries)-1]
-		next := s.Entries[at]
-		next.Index, next.Term, next.AppendedAt = last.Index+3, last.Term, last.AppendedAt.Add(time.Millisecond)
-		return s.endsWith(s.Apply(s.Cut, len(s.Entries)), restore, Ops{session.Apply{Entries: []protocol.Entry{next}, At: at}})
-	}}
+// backup returns the check for a run that applies a whole log, and then returns to its cut by the given operations.
+func backup(run func(s Script, restore Ops) Ops) *Check {
+	return &Check{
+		Name: "backup", Accept: accept.Backup, Stage: Snapshots,
+		When:        func(c Context) bool { return c.CallsRestore || isOccasional(c) },
+		Needs:       func(s Script) bool { return s.nextCommand(0) < s.Cut && s.nextCommand(s.Cut) < len(s.Entries) },
+		Base:        &Run{Ops: func(s Script) Ops { return run(s, Ops{session.Open{}, session.Restore{}}) }},
+		Other:       &Run{Ops: func(s Script) Ops { return run(s, Ops{session.Restore{}}) }},
+		Traits:      []policy.Fact{policy.NeedsRaftRestore, policy.TestsRestore, policy.MemoryWarns},
+		ExplainedBy: []string{Restore.Name, overwrite.Name},
+		Headline:    "Restore of a backup into an instance that is ahead of it keeps some of its state",
+		Sides:       [2]string{"in a new instance", "in the one that was ahead"},
+		Advice: "Raft.Restore gives an old snapshot to running nodes. " +
+			"If your server calls it, Restore must discard everything that the machine held.", AdvisesFailures: true,
+		IfStuck: "no backup could be restored into a later state",
+	}
+}
+
+// proposedAgain moves the entries after the cut behind the end of the log. After Raft.Restore, indexes go on rising:
+// the snapshot and a no-op take one each.
+func (s Script) proposedAgain() Script {
+	first, last := s.Entries[s.Cut], s.Entries[len(s.Entries)-1]
+	s.Entries = slices.Clone(s.Entries)
+	for i := s.Cut; i < len(s.Entries); i++ {
+		e := &s.Entries[i]
+		e.Index += last.Index + 3 - first.Index
+		e.Term += last.Term - first.Term
+		e.AppendedAt = e.AppendedAt.Add(last.AppendedAt.Sub(first.AppendedAt) + time.Millisecond)
+	}
+	return s
 }
 
 // readError returns the check for a Restore that returns nil although a read has failed.

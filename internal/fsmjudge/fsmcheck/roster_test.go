@@ -26,7 +26,7 @@ type rosterCase struct {
 	want, text string
 }
 
-// rosterLog returns four commands from an index on. Two follow the snapshot, since a backup gets one of them again.
+// rosterLog returns four commands from an index on, with a snapshot in the middle.
 func rosterLog(first uint64) *fsmcheck.Log {
 	log := logOf("a", "b", "c", "d")
 	for i := range log.Entries {
@@ -107,10 +107,12 @@ func TestASnapshotBeforeTheFirstCommand(t *testing.T) {
 
 func TestABackupInALaterState(t *testing.T) {
 	const headline = "Restore of a backup into an instance that is ahead"
+	oneLater := logOf("a", "b")
 	runRosters(t, []rosterCase{
 		{traits: "merges", want: warns, text: headline},
 		{traits: "merges CallsRestore", want: violates, text: headline},
 		{traits: "merges CallsRestore", accepted: "Data.Names", want: passes},
+		{traits: "merges CallsRestore", log: &oneLater, want: violates, text: headline},
 		{traits: "keeps-index needs-rising-indexes CallsRestore", want: passes},
 		{traits: "counts-rollbacks CallsRestore", want: warns, text: "rollbacks"},
 	})
