@@ -82,6 +82,10 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 		return nil
 	}
 
+	if j.job.kind == check.LargeStates && j.needsTwoProcesses(f) {
+		return nil
+	}
+
 	confirmed := j.confirm(f)
 	switch {
 	case j.isAbandoned():
@@ -104,6 +108,26 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	shrunk := j.shrinkWithin(confirmed, limit)
 	shrunk.related = j.ledger.unknown(shrunk.related)
 	return shrunk
+}
+
+// needsTwoProcesses reports whether a difference of a large state, whose machines have a process each, is only one
+// between processes. Those are for check.NewProcess to judge.
+func (j *judge) needsTwoProcesses(f *finding) bool {
+	if f.failure != nil || j.ledger.needsIsolation.Load() {
+		return false
+	}
+
+	var again *finding
+	j.withIsolation(false, func() {
+		for n := 0; n <= check.Again.Retries && again == nil; n++ {
+			again = j.repeat(f, f.script)
+		}
+	})
+	if j.resume() || again != nil || j.repeat(f, f.script) == nil { // the last is a rare one, which confirm handles
+		return false
+	}
+	j.ledger.caveat("large states were not compared beyond " + f.area + ", which differed only between processes")
+	return true
 }
 
 // confirm returns f as it appears again with each machine in a new process, or nil.

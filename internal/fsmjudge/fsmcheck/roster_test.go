@@ -2,6 +2,7 @@ package fsmcheck_test
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -171,4 +172,19 @@ func TestADenialExcusesOnlyWhatItCanHaveCaused(t *testing.T) {
 		{traits: "denied-at-init many-need-the-client", want: undecided, text: excuse},
 		{traits: "denied-in-constructor rejects-many", want: undecided, text: excuse},
 	})
+}
+
+func TestALayoutMayDifferBetweenProcesses(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts many processes")
+	}
+	p, o := rosterCase{traits: "seeded"}.arguments(t)
+	p.Renamings = func([]byte) []func(int) []byte {
+		return []func(int) []byte{func(n int) []byte { return fmt.Append(nil, n) }}
+	}
+
+	result, err := fsmcheck.Search(t.Context(), p, []fsmcheck.Log{*rosterLog(3)}, o)
+	if word, text := textOf(check(t, result, err)); word != passes || !strings.Contains(text, "only between processes") {
+		t.Errorf("got %s, want a pass that has tried a large state:\n%s", word, text)
+	}
 }

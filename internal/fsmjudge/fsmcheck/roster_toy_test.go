@@ -20,6 +20,8 @@ type roster struct {
 	// No snapshot holds these fields.
 	restoredEmpty bool
 	rollbacks     int
+	// layout differs between processes, as the shards of a seeded map do.
+	layout []int
 	// client is nil, as if its creation had been denied.
 	client *struct{ err error }
 }
@@ -61,8 +63,15 @@ func (m *roster) Apply(l *raft.Log) any {
 	}
 
 	m.advance(l.Index)
+	m.layOut()
 	m.Data.Names[name] = l.Index
 	return nil
+}
+
+func (m *roster) layOut() {
+	if m.has("seeded") {
+		m.layout = []int{os.Getpid()}
+	}
 }
 
 func (m *roster) advance(index uint64) {
@@ -144,6 +153,7 @@ func (m *roster) Restore(r io.ReadCloser) error {
 		m.restoredEmpty = len(saved.Names) == 0
 	}
 	m.Data = saved
+	m.layOut()
 	return nil
 }
 

@@ -219,9 +219,11 @@ func (rn *runner) isolate(reason string) {
 }
 
 // inNewProcesses calls f while each machine gets a process of its own.
-func (rn *runner) inNewProcesses(f func()) {
+func (rn *runner) inNewProcesses(f func()) { rn.withIsolation(true, f) }
+
+func (rn *runner) withIsolation(isolated bool, f func()) {
 	wasIsolated, resaved := rn.isolated, rn.resaved
-	rn.isolated, rn.resaved = true, map[string]*result{}
+	rn.isolated, rn.resaved = isolated, map[string]*result{}
 	f()
 	rn.isolated, rn.resaved = wasIsolated, resaved
 }
