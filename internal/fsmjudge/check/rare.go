@@ -61,8 +61,8 @@ func emptySnapshot(when func(Context) bool, then ...session.Op) []*Check {
 		ExplainedBy: []string{Restore.Name, "snapshot", restart.Name, restartWithRestore.Name},
 		Headline:    "a snapshot before the first command leads to another state",
 		Sides:       [2]string{"without that snapshot", "after it"},
-		Advice: "Raft can take such a snapshot after Barrier, or after a configuration that reaches the machine. " +
-			"Restore must accept it, or Snapshot must return an error until the first command.", AdvisesFailures: true,
+		Advice: "Raft can take a snapshot before the first command, if your server calls Barrier or the machine " +
+			"takes configurations. Restore must then accept it, or Snapshot must return an error.", AdvisesFailures: true,
 		IfStuck: "no snapshot before the first command could be tried",
 	}
 

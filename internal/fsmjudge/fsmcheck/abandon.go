@@ -75,7 +75,7 @@ func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
 		return nil
 	}
 
-	if policy.Classify(policy.Observation{Subject: policy.NoResponse, Facts: rn.failureFacts(run, f)}) == policy.Violation {
+	if policy.Classify(policy.Observation{Subject: policy.NoResponse, Facts: rn.failureFacts(run, f)}) == policy.Counts {
 		return nil
 	}
 	a := &abandonment{reason: endText(f) + deniedClause(run.DeniedEver)}

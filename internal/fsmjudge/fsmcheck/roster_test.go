@@ -88,7 +88,7 @@ func TestASnapshotBeforeTheFirstCommand(t *testing.T) {
 	configured := rosterLog(3)
 	configured.Entries[0] = fsmcheck.Entry{Index: 1, Term: 1, IsConfiguration: true, Data: members}
 
-	const advice = "Raft can take such a snapshot after Barrier"
+	const advice = "Raft can take a snapshot before the first command"
 	runRosters(t, []rosterCase{
 		{traits: "CallsBarrier CallsRestore", want: passes},
 		{traits: "rejects-empty", want: warns, text: advice},

@@ -9,13 +9,13 @@ const (
 	Output       Subject = "a difference in a reply or in the last snapshot"
 	LiveSnapshot Subject = "a snapshot with later entries, which did no harm when they were applied again"
 	Failure      Subject = "a call that has failed"
-	// For NoResponse, Undecided abandons the log, and Violation makes it a Failure.
+	// For NoResponse, Undecided abandons the log.
 	NoResponse     Subject = "a call that has crashed or hung"
 	PropertyWrites Subject = "a property that fails only after earlier calls of properties"
 	Ceiling        Subject = "the worst that a check can find"
 	Unconfirmed    Subject = "a finding that has not recurred"
 	Denied         Subject = "a finding that a denial of the sandbox may have caused"
-	// For DeniedInInit, Undecided makes it Denied, and Violation leaves it as it is.
+	// For DeniedInInit, Undecided makes it Denied.
 	DeniedInInit Subject = "a failure after a denial in package initialization or TestMain alone"
 	Upgrade      Subject = "a mismatch between two versions"
 )

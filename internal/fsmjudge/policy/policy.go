@@ -20,6 +20,9 @@ const (
 	Violation
 )
 
+// Counts is the result for an observation that goes on to be judged as a Failure.
+const Counts = Violation
+
 func (s Severity) String() string {
 	return [...]string{"nothing", "warning", "undecided", "deferred", "violation"}[s]
 }

@@ -79,21 +79,21 @@ var table = map[Subject][]rule{
 
 	NoResponse: {
 		// An entry out of its place may be invalid, but no snapshot is.
-		{when: facts{Crashed, AtKnownEntry}, then: Violation},
-		{when: facts{Crashed, InSaving}, then: Violation},
-		{when: facts{Crashed, InRestore}, then: Violation},
-		{when: facts{Crashed, InRelease}, then: Violation},
-		{when: facts{Crashed, DuringPersist}, then: Violation},
+		{when: facts{Crashed, AtKnownEntry}, then: Counts},
+		{when: facts{Crashed, InSaving}, then: Counts},
+		{when: facts{Crashed, InRestore}, then: Counts},
+		{when: facts{Crashed, InRelease}, then: Counts},
+		{when: facts{Crashed, DuringPersist}, then: Counts},
 		{unless: facts{Hung}, then: Undecided},
 
 		// A call may wait for the server, which does not run. So a hang counts only if its cause is in the machine.
 		{unless: facts{InMethod}, then: Undecided},
 		{when: facts{AfterGetters}, then: Undecided}, // one may have panicked under a lock
-		{when: facts{Deadlock}, then: Violation},
+		{when: facts{Deadlock}, then: Counts},
 		{when: facts{InRelease}, then: Undecided},
 		{when: facts{AfterDrops, OnChannel, DuringPersist}, then: Undecided}, // a Persist that fails may tell the server
-		{when: facts{AfterDrops, Blocked}, then: Violation},
-		{when: facts{MayBeInvalid}, unless: facts{OnChannel}, then: Violation},
+		{when: facts{AfterDrops, Blocked}, then: Counts},
+		{when: facts{MayBeInvalid}, unless: facts{OnChannel}, then: Counts},
 		{then: Undecided},
 	},
 
@@ -135,7 +135,7 @@ var table = map[Subject][]rule{
 		{when: facts{NilDereference}, then: Undecided}, // a client may never have been created
 		{when: facts{Crashed}, then: Undecided},        // no value tells why
 		{when: facts{OnChannel}, then: Undecided},      // its reader may never have started
-		{when: facts{WorksOtherwise}, then: Violation},
+		{when: facts{WorksOtherwise}, then: Counts},
 		{then: Undecided},
 	},
 

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
@@ -71,5 +72,9 @@ func (op FailedRead) print(st *Story) {
 	if op.ReturnsNil {
 		result = "nil"
 	}
-	st.Add("Restore(…) into %s, from a reader that fails after %d%% → %s", st.instance(), op.Percent, result)
+	when := "at once"
+	if op.Percent > 0 {
+		when = fmt.Sprintf("after %d%%", op.Percent)
+	}
+	st.Add("Restore(…) into %s, from a reader that fails %s → %s", st.instance(), when, result)
 }

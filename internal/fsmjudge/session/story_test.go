@@ -29,7 +29,7 @@ func TestOperationsPrintThemselves(t *testing.T) {
 0 Snapshot(), and Release() without Persist, 2 times
 0 a restart after step 2, without Restore
 0 a restart after step 2, and Restore(…)
-0 Restore(…) into a new instance, from a reader that fails after 0% → nil
+0 Restore(…) into a new instance, from a reader that fails at once → nil
 0 Restore(…) into a new instance
 0 Restore(…) into an instance that has applied up to step 1, from a reader that fails after 50% → an error
 0 Restore(…) from a reader that returns one byte at a time`
