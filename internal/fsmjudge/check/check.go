@@ -33,6 +33,8 @@ type Check struct {
 	Traits []policy.Fact
 	// ExplainedBy has the Names of the checks whose finding in a field is the same defect. See also Explanations.
 	ExplainedBy []string
+	// IsOneDefect limits the check to one report, since other fields would only repeat that.
+	IsOneDefect bool
 
 	Stage Stage
 	// AlsoOn adds kinds of logs to the ordinary ones.

@@ -32,7 +32,7 @@ var rare = []*Check{
 		When: isOccasional, Needs: func(s Script) bool { return s.nextCommand(0) < s.Lag },
 		Base: endsLagging(), Other: endsLagging(session.FailedRead{Percent: 50}),
 		// The leader sends its snapshot again, and a machine may note the error until then.
-		Traits:   []policy.Fact{policy.Advisory, policy.IgnoresMemory},
+		Traits: []policy.Fact{policy.Advisory, policy.IgnoresMemory}, IsOneDefect: true,
 		Headline: "a Restore that fails changes the state",
 		Sides:    [2]string{"before", "after the failure"},
 		Advice: "Raft logs the error, and the node serves this state until another snapshot arrives. " +

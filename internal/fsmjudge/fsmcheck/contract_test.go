@@ -156,3 +156,11 @@ func TestTheCommandsOfOneTestCanOvertakeEachOther(t *testing.T) {
 		t.Errorf("got %s, want a violation without a flag:\n%s", word, text)
 	}
 }
+
+func TestAFailedRestoreWarnsOnceForAllFields(t *testing.T) {
+	p, o := shelfRun(t, "wipes-first")
+	result, err := fsmcheck.Replay(t.Context(), p, []fsmcheck.Log{logOf("use a"), logOf("put a")}, o)
+	if word, text := textOf(check(t, result, err)); word != "held" || len(result.Warnings) != 1 {
+		t.Errorf("got %s, want a pass with one warning:\n%s", word, text)
+	}
+}

@@ -190,8 +190,15 @@ func (s *shelf) Restore(r io.ReadCloser) error {
 		return errors.New("a snapshot is being written")
 	}
 
-	s.Data, s.kept = shelfData{}, nil
-	err := json.NewDecoder(r).Decode(&s.Data)
+	if s.trait == "wipes-first" {
+		s.Data = shelfData{}
+	}
+	var saved shelfData
+	if err := json.NewDecoder(r).Decode(&saved); err != nil {
+		return err
+	}
+
+	s.Data, s.kept = saved, nil
 	if s.trait == "changes-and-loses" {
 		delete(s.Data.Items, "b")
 	}
@@ -204,7 +211,7 @@ func (s *shelf) Restore(r io.ReadCloser) error {
 	if s.trait == "small-only" && len(s.Data.Items) > smallShelf {
 		maps.DeleteFunc(s.Data.Items, func(string, *item) bool { return true })
 	}
-	return err
+	return nil
 }
 
 type batchingShelf struct{ *shelf }

@@ -186,6 +186,10 @@ func (l *ledger) unknown(findings []*finding) []*finding {
 }
 
 func (l *ledger) accountsFor(f *finding) bool {
+	if f.check.IsOneDefect && l.known[defectKey{check: f.check.Name}] {
+		return true
+	}
+
 	// A check that only warns adds nothing to a violation of its namesake.
 	own := f.keyIn(f.check.Name)
 	if f.check.Has(policy.Advisory) && l.known[defectKey{severity: policy.Violation, check: own.check, area: own.area}] {
@@ -234,6 +238,9 @@ func (l *ledger) add(f *finding, v *Violation) {
 			l.addDeferred(one, v)
 		}
 		l.known[one.key()], l.known[one.keyIn(f.check.Name)] = true, true
+	}
+	if f.check.IsOneDefect {
+		l.known[defectKey{check: f.check.Name}] = true
 	}
 	l.noteLiveResult(f)
 	l.reported = append(l.reported, f.key())
