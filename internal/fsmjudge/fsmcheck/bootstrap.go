@@ -1,6 +1,9 @@
 package fsmcheck
 
-import "github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+import (
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
+)
 
 // Every real log begins with a configuration, and a machine may rely on that. Most unit tests leave it out.
 
@@ -32,7 +35,8 @@ func (rn *runner) bootstrapsAtZero() bool { return rn.acceptsIndexZero && !rn.jo
 // index 0, and no real log begins with a command, so f must appear in both ways. If it needs a configuration as such,
 // a mix finds it.
 func (j *judge) isArtifactOfIndexes(f *finding) bool {
-	if first := f.script.Entries[0]; !j.acceptsIndexZero || first.Index > 1 || first.IsConfiguration() {
+	hasRoom := f.script.Entries[0].Index > 1 || f.script.Entries[0].IsConfiguration()
+	if hasRoom || !j.acceptsIndexZero || f.severity <= policy.Warning {
 		return false
 	}
 	defer func(was bool) {

@@ -72,8 +72,8 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	defer func(before *finding) { j.repeated = before }(j.repeated)
 	j.repeated = f
 
-	if f.severity > policy.Warning && j.isArtifactOfIndexes(f) && j.repeat(f, f.script) != nil {
-		j.ledger.caveat("a finding in " + f.area + " was left to the mixes, since its log has no free index for a " +
+	if j.isArtifactOfIndexes(f) && j.repeat(f, f.script) != nil {
+		j.ledger.caveat("a finding in " + f.area + " was not counted in a log that has no free index for a " +
 			"first configuration")
 		if !j.job.avoidsIndexZero { // the artifact may have hidden a defect
 			j.job.avoidsIndexZero = true
@@ -191,7 +191,10 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 	shortest := f
 	k := shrinker{best: f.script, until: time.Now().Add(limit), fails: func(s script) (script, bool) {
 		next := j.repeat(f, s)
-		if j.resume() || next == nil || j.denialOf(next) != "" { // or a replay would be undecided
+		if j.resume() || next == nil {
+			return s, false
+		}
+		if j.denialOf(next) != "" || j.isArtifactOfIndexes(next) { // a replay would not report it
 			return s, false
 		}
 		shortest = next

@@ -137,13 +137,19 @@ func TestALogBeginsWithAConfiguration(t *testing.T) {
 	fromOne.Entries[0].Data = []byte("a@1")
 	fromThree.Entries[0].Data = []byte("a@3")
 
+	// Shrinking must keep this configuration, although the added one would show the same.
+	changed := rosterLog(1)
+	changed.Entries[1] = fsmcheck.Entry{IsConfiguration: true,
+		Data: raft.EncodeConfiguration(raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "a:1"}}})}
+
 	runRosters(t, []rosterCase{
 		{traits: "configured needs-members", log: fromOne, want: passes},
 		{traits: "configured needs-members needs-rising-indexes", log: fromThree, want: passes},
 		{traits: "configured needs-rising-indexes", log: fromOne, want: passes},
 		{traits: "configured zero-is-none", log: fromOne, want: passes},
-		{traits: "configured needs-members rejects-many", log: fromOne, want: violates, text: "the cluster's first conf"},
-		{traits: "configured loses-members", log: fromOne, want: passes, text: "left to the mixes"},
+		{traits: "configured needs-members rejects-many", log: fromOne, want: violates, text: "first configuration"},
+		{traits: "configured loses-members", log: fromOne, want: passes, text: "was not counted"},
+		{traits: "configured loses-members", log: changed, want: violates, text: "Data.Members"},
 		{traits: "configured loses-members", want: violates, text: "Data.Members"},
 	})
 }
