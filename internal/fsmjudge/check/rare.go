@@ -94,14 +94,8 @@ func backup(run func(s Script, restore Ops) Ops) *Check {
 // the snapshot and a no-op take one each.
 func (s Script) proposedAgain() Script {
 	first, last := s.Entries[s.Cut], s.Entries[len(s.Entries)-1]
-	s.Entries = slices.Clone(s.Entries)
-	for i := s.Cut; i < len(s.Entries); i++ {
-		e := &s.Entries[i]
-		e.Index += last.Index + 3 - first.Index
-		e.Term += last.Term - first.Term
-		e.AppendedAt = e.AppendedAt.Add(last.AppendedAt.Sub(first.AppendedAt) + time.Millisecond)
-	}
-	return s
+	pause := last.AppendedAt.Sub(first.AppendedAt) + time.Millisecond
+	return s.WithGap(last.Index+3-first.Index, last.Term-first.Term, pause)
 }
 
 // readError returns the check for a Restore that returns nil although a read has failed.

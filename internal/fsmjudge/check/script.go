@@ -2,6 +2,7 @@ package check
 
 import (
 	"slices"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
@@ -48,6 +49,18 @@ func (s Script) Without(from, to int) Script {
 	moved := func(at int) int { return at - min(max(0, at-from), to-from) }
 	return Script{Entries: slices.Concat(s.Entries[:from], s.Entries[to:]),
 		Cut: moved(s.Cut), Late: moved(s.Late), Lag: moved(s.Lag)}
+}
+
+// WithGap returns s with later indexes, terms and times from its cut on.
+func (s Script) WithGap(indexes, terms uint64, pause time.Duration) Script {
+	s.Entries = slices.Clone(s.Entries)
+	for i := s.Cut; i < len(s.Entries); i++ {
+		e := &s.Entries[i]
+		e.Index += indexes
+		e.Term += terms
+		e.AppendedAt = e.AppendedAt.Add(pause)
+	}
+	return s
 }
 
 // Apply returns an operation for each entry in [from, to).

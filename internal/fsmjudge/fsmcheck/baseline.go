@@ -48,6 +48,12 @@ func (b *baseline) savesMemory() bool {
 	return b.changesMemory || !b.survey.Files && !b.survey.Store
 }
 
+// hasData reports whether a state differs from that of a new machine in more than counters.
+func (b *baseline) hasData(state *image.Image) bool {
+	isData := func(d image.Difference) bool { return !b.noise.has(d) && !d.Scalar }
+	return slices.ContainsFunc(image.Distinct(b.empty.Image, state), isData)
+}
+
 // noteState adds a state that was read.
 func (b *baseline) noteState(state session.State) {
 	b.survey.Files = b.survey.Files || state.ChangedFiles
@@ -251,8 +257,7 @@ func (rn *runner) skipsRestore(s script) bool {
 func (rn *runner) restartsWithData(s script) bool {
 	ops := slices.Concat(check.Ops{session.Open{}}, s.Apply(0, len(s.Entries)), check.Ops{session.Restart{}})
 	state := rn.execute(settings{}, append(ops, session.CaptureEnd)...).End
-	isData := func(d image.Difference) bool { return !rn.noise.has(d) && !d.Scalar }
-	hasData := state != nil && slices.ContainsFunc(image.Distinct(rn.empty.Image, state), isData)
+	hasData := state != nil && rn.hasData(state)
 	if hasData || !rn.hasUnreadState() {
 		return hasData
 	}

@@ -2,7 +2,6 @@ package fsmcheck
 
 import (
 	"cmp"
-	"encoding/binary"
 	"slices"
 	"strconv"
 	"strings"
@@ -64,6 +63,8 @@ type comparison struct {
 	roundTrips []roundTrip
 	// whenNew has the result of the runs of differsWhenNew, or is nil.
 	whenNew *noise
+	// moved is the run of isLaterPosition, or nil.
+	moved *result
 }
 
 type evidence = map[policy.Fact]func() bool
@@ -131,7 +132,7 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 		policy.Grew:           func() bool { return hasGrown(d) },
 		policy.SameInstant:    func() bool { return IsOneInstant(d) },
 		policy.DiffersWhenNew: func() bool { return at != inReplies && c.differsWhenNew(d) },
-		policy.LaterPosition:  func() bool { return at != inReplies && c.isLaterPosition(d) },
+		policy.LaterPosition:  func() bool { return c.isLaterPosition(at, d) },
 		policy.Saved:          func() bool { return c.isSaved(d) },
 	})
 
@@ -206,27 +207,6 @@ func (c *comparison) compareLiveSnapshot() {
 	for _, d := range slices.DeleteFunc(image.Distinct(c.base.Cut, c.other.Cut), c.noise.has) {
 		c.add(policy.LiveSnapshot, inMemory, areaOf(d), d)
 	}
-}
-
-// isLaterPosition is policy.LaterPosition, for the usual encodings. An element that only one side has is data, unless it
-// is a row: the first write may create that of the index.
-func (c *comparison) isLaterPosition(d image.Difference) bool {
-	if d.After == nil || d.Before == nil && !d.Stored {
-		return false
-	}
-	instant, _ := time.Parse(time.RFC3339Nano, d.After.Text) // no entry has the zero time
-	isValue := func(n uint64) bool {
-		return slices.Contains([]string{strconv.FormatUint(n, 10), string(binary.BigEndian.AppendUint64(nil, n)),
-			string(binary.LittleEndian.AppendUint64(nil, n))}, d.After.Text)
-	}
-
-	s := c.script
-	return slices.ContainsFunc(s.Entries[s.Cut:], func(e entry) bool {
-		t := e.AppendedAt
-		isNewTerm := e.Term > s.Entries[s.Cut-1].Term && isValue(e.Term)
-		numbers := []uint64{e.Index, uint64(t.Unix()), uint64(t.UnixMilli()), uint64(t.UnixNano())}
-		return isNewTerm || instant.Equal(t) || slices.ContainsFunc(numbers, isValue)
-	})
 }
 
 // hasGrown is policy.Grew.

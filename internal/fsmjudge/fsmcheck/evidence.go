@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/image"
@@ -59,6 +60,30 @@ func (c *comparison) differsWhenNew(d image.Difference) bool {
 		c.whenNew.learn(c.empty.Image, c.play(script{}, c.check.Other).End)
 	}
 	return c.whenNew.has(d)
+}
+
+// isLaterPosition is policy.LaterPosition. It moves those entries, so it needs to know no encoding. An element that
+// only one side has is data, unless the backup is empty: the first write may create the row of the index.
+func (c *comparison) isLaterPosition(at where, d image.Difference) bool {
+	if at == inReplies || d.After == nil || d.Before == nil && c.hasData(c.base.End) {
+		return false
+	}
+	if c.moved == nil {
+		const odd = time.Minute + 1001001001*time.Nanosecond
+		c.moved = c.play(c.script.WithGap(1, 1, odd), c.check.Other)
+	}
+
+	var varies noise
+	switch {
+	case c.moved.Final == nil:
+	case at == inBytes:
+		return !bytes.Equal(c.other.Final, c.moved.Final)
+	case at == inSnapshot:
+		varies.learn(c.resaveOnce(c.other.Final).End, c.resaveOnce(c.moved.Final).End)
+	default:
+		varies.learn(c.other.End, c.moved.End)
+	}
+	return slices.ContainsFunc(varies.paths, func(path string) bool { return areNested(path, d.Path) })
 }
 
 // worksOnSomeData is policy.WorksOtherwise for the beginnings of a script. With needsSuccess, only one that ends with

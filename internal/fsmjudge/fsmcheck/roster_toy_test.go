@@ -30,6 +30,8 @@ type rosterData struct {
 	// Names has the index at which each was added.
 	Names   map[string]uint64
 	Applied uint64
+	// Position has the last term and index in one text.
+	Position string
 	// Members and MembersAt describe the last configuration.
 	Members   int
 	MembersAt uint64
@@ -63,6 +65,7 @@ func (m *roster) Apply(l *raft.Log) any {
 	}
 
 	m.advance(l.Index)
+	m.Data.Position = fmt.Sprintf("%04x/%04x", l.Term, l.Index)
 	m.layOut()
 	m.Data.Names[name] = l.Index
 	return nil
@@ -147,6 +150,7 @@ func (m *roster) Restore(r io.ReadCloser) error {
 		maps.Copy(saved.Names, m.Data.Names)
 	case m.has("keeps-index"):
 		saved.Applied = max(saved.Applied, m.Data.Applied)
+		saved.Position = max(saved.Position, m.Data.Position)
 	case m.has("counts-rollbacks") && saved.Applied < m.Data.Applied:
 		m.rollbacks++
 	case m.has("notes-empty"):

@@ -58,7 +58,7 @@ const (
 	SameInstant    Fact = "both values are the same instant"
 	Saved          Fact = "snapshots hold the field or the variable"
 	DiffersWhenNew Fact = "the two runs differ there before any entry"
-	LaterPosition  Fact = "the second value is the index, the term or the time of an entry after the cut"
+	LaterPosition  Fact = "the second value follows the index, the term or the time of an entry after the cut"
 )
 
 // Facts about a failure.
