@@ -103,7 +103,7 @@ func (c *comparison) addFailure(failed *session.Failure, resaved *result) {
 	facts[policy.PanicAtNewEntry] = f.isPanicOfEntry()
 	facts[policy.AtConfiguration] = failed.IsAtEntry() && c.script.Entries[failed.At].IsConfiguration()
 	f.severity = c.classify(policy.Failure, facts, evidence{
-		policy.WorksOtherwise:     func() bool { return c.worksOnSomeData(c.script, false) },
+		policy.WorksOtherwise:     func() bool { return c.worksOnSomeData(c.script) },
 		policy.OnlyOtherSeedFails: func() bool { return resaved != nil && c.resaveOnce(c.base.Final).isComplete() },
 		policy.AnyMembers:         func() bool { return c.panicsWithoutMembers(f) },
 		policy.Overtaken: func() bool {

@@ -39,7 +39,7 @@ func (d denials) possibleCause(rn *runner, f *session.Failure, s script) string 
 			policy.Crashed:         f.Is(session.Crash),
 			policy.OnChannel:       f.WaitsOnChannel(),
 		},
-		Evidence: evidence{policy.WorksOtherwise: func() bool { return rn.worksOnSomeData(s, true) }},
+		Evidence: evidence{policy.WorksOtherwise: func() bool { return rn.worksOnSomeData(s) }},
 	}) == policy.Undecided {
 		return d.ever
 	}

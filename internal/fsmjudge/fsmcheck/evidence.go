@@ -86,16 +86,25 @@ func (c *comparison) isLaterPosition(at where, d image.Difference) bool {
 	return slices.ContainsFunc(varies.paths, func(path string) bool { return areNested(path, d.Path) })
 }
 
-// worksOnSomeData is policy.WorksOtherwise for the beginnings of a script. With needsSuccess, only one that ends with
-// an accepted command counts.
-func (rn *runner) worksOnSomeData(s script, needsSuccess bool) bool {
+// worksOnSomeData is policy.WorksOtherwise for the beginnings of a script. An empty state does not count, since
+// it may never reach the code that fails.
+func (rn *runner) worksOnSomeData(s script) bool {
+	if rn.isAbandoned() {
+		return false
+	}
+	whole := rn.play(s, check.Uninterrupted)
+	showsNoData := !rn.resume() && whole.isComplete() && !rn.hasData(whole.End) // as with counters or plain files
+
 	roundTrip := &check.Run{Ops: check.Restored.Ops, Properties: check.AtCaptures}
 	for n := 1; n < 2*len(s.Entries) && n <= longestMix && !rn.isAbandoned(); n *= 2 {
 		beginning := placed(s.Entries[:min(n, len(s.Entries))], Places{Snapshot: n})
 		run := rn.play(beginning, roundTrip)
 		last := beginning.Cut - 1
-		hasData := run.succeeded(last) && !s.Entries[last].IsConfiguration()
-		if !rn.resume() && run.Final != nil && (hasData || !needsSuccess) {
+		if rn.resume() || run.Final == nil {
+			continue
+		}
+		hasSucceeded := run.succeeded(last) && !s.Entries[last].IsConfiguration()
+		if hasSucceeded && (rn.hasData(run.End) || showsNoData) {
 			return true
 		}
 	}

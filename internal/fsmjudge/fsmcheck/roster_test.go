@@ -156,8 +156,11 @@ func TestALogBeginsWithAConfiguration(t *testing.T) {
 
 func TestAMachineWithItsOwnSnapshotStore(t *testing.T) {
 	const reason = " seems to need your own SnapshotStore, by the type assertion at "
+	emptyAtFirst := rosterLog(3)
+	emptyAtFirst.Entries[0].Data = nil
 	runRosters(t, []rosterCase{
 		{traits: "own-sink OwnSink", want: undecided, text: "Persist" + reason + "sink.go:1"},
+		{traits: "own-sink OwnSink", log: emptyAtFirst, want: undecided, text: reason},
 		{traits: "own-reader OwnReader", want: undecided, text: "Restore" + reason + "reader.go:1"},
 
 		// These assertions are optional.

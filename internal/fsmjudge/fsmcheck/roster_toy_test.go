@@ -56,6 +56,9 @@ func newRoster(traits []string) raft.FSM {
 func (m *roster) has(trait string) bool { return slices.Contains(m.traits, trait) }
 
 func (m *roster) Apply(l *raft.Log) any {
+	if len(l.Data) == 0 {
+		return nil
+	}
 	name, index, hasIndex := strings.Cut(string(l.Data), "@")
 	if _, isRetry := m.Data.Names[name]; hasIndex && !isRetry && index != fmt.Sprint(l.Index) {
 		panic("the index has moved")
@@ -117,7 +120,7 @@ type ownStream interface{ Path() string }
 
 func (s rosterSnapshot) Persist(sink raft.SnapshotSink) error {
 	switch {
-	case s.m.has("own-sink"):
+	case s.m.has("own-sink") && len(s.data.Names) > 0:
 		sink.(ownStream).Path()
 	case s.m.has("persist-refuses-empty") && len(s.data.Names) == 0:
 		return errors.New("nothing to save")
