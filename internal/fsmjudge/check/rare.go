@@ -17,8 +17,7 @@ var emptySnapshots = slices.Concat(
 		session.Restart{Restores: true}),
 )
 
-// rare has the snapshots that raft restores only in unusual circumstances. A machine may answer them by ending
-// its process, and two processes may differ. So they come last, and share no base.
+// rare has the snapshots that raft restores only in unusual circumstances.
 var rare = []*Check{
 	backup(func(s Script, restore Ops) Ops { return s.endsWith(s.Apply(s.Cut, len(s.Entries)), restore) }),
 	// The later entries write their state again, but meet what no snapshot shows, such as a stale cache.

@@ -70,7 +70,7 @@ func (rn *runner) abandonmentFor(run *result, f *session.Failure) *abandonment {
 	case f.Is(session.StartFailed) && !f.IsRestart:
 		return &abandonment{kind: startFailed, reason: "lockstepFSM failed: " + f.Text + atClause(f)}
 	case f.Is(session.Crash, session.OutOfMemory) && f.SharedProcess:
-		return &abandonment{kind: sharedProcessCrashed}
+		return &abandonment{kind: sharedProcessCrashed, reason: endText(f)}
 	case !f.HasEnded():
 		return nil
 	}

@@ -83,6 +83,8 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	}
 
 	if j.job.kind == check.LargeStates && j.needsTwoProcesses(f) {
+		j.job.sharesProcess = true
+		j.abandon(&abandonment{kind: mustRepeat})
 		return nil
 	}
 
@@ -111,9 +113,10 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 }
 
 // needsTwoProcesses reports whether a difference of a large state, whose machines have a process each, is only one
-// between processes. Those are for check.NewProcess to judge.
+// between processes. That is allowed for a layout, but not for replies and rows.
 func (j *judge) needsTwoProcesses(f *finding) bool {
-	if f.failure != nil || j.ledger.needsIsolation.Load() {
+	mayBeLayout := f.failure == nil && f.where != inReplies && !f.differences[0].Stored
+	if !mayBeLayout || j.job.sharesProcess || j.ledger.needsIsolation.Load() {
 		return false
 	}
 
@@ -123,11 +126,7 @@ func (j *judge) needsTwoProcesses(f *finding) bool {
 			again = j.repeat(f, f.script)
 		}
 	})
-	if j.resume() || again != nil || j.repeat(f, f.script) == nil { // the last is a rare one, which confirm handles
-		return false
-	}
-	j.ledger.caveat("large states were not compared beyond " + f.area + ", which differed only between processes")
-	return true
+	return !j.resume() && again == nil && j.repeat(f, f.script) != nil // or it is only rare
 }
 
 // confirm returns f as it appears again with each machine in a new process, or nil.

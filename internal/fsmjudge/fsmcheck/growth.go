@@ -108,7 +108,7 @@ func (gr growth) judgeAll(j job) error {
 		gr.job.clock = g.clock
 
 		// In a process of its own, a crash is the machine's.
-		gr.inNewProcesses(func() { gr.grow(g, size) })
+		gr.withIsolation(!gr.job.sharesProcess || gr.ledger.needsIsolation.Load(), func() { gr.grow(g, size) })
 		if a := gr.abandoned; gr.resume() {
 			gr.ledger.caveat("a large state could not be judged: " + a.reason)
 		}

@@ -1,7 +1,6 @@
 package fsmcheck
 
 import (
-	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -138,7 +137,7 @@ func (j *judge) withoutPanics(s script) (script, *result) {
 
 // runStages runs all checks that are due for a script. plain is its uninterrupted run.
 func (j *judge) runStages(s script, plain *result) {
-	plain = j.inCurrentProcess(s, plain)
+	plain = j.inCurrentProcess(s, check.Uninterrupted, plain)
 	j.runStage(check.Determinism, s, plain)
 
 	x := j.context(s, plain)
@@ -155,20 +154,20 @@ func (j *judge) runStages(s script, plain *result) {
 	if x.Kind != check.LargeStates {
 		j.tryRetries(s, plain)
 	}
-	j.runStage(check.Snapshots, s, j.inCurrentProcess(s, plain))
+	j.runStage(check.Snapshots, s, plain)
 	j.runStage(check.Processes, s, plain)
 }
 
-// inCurrentProcess returns the plain run of a script, and repeats it if its process has ended. Only check.NewProcess
-// knows what may differ between processes.
-func (j *judge) inCurrentProcess(s script, plain *result) *result {
-	if j.isolated || j.host.StillRuns(&plain.Outcome) {
-		return plain
+// inCurrentProcess returns an earlier result of a run, which may be nil, and repeats the run if its process has ended.
+// Only check.NewProcess knows what may differ between processes.
+func (j *judge) inCurrentProcess(s script, r *check.Run, earlier *result) *result {
+	if earlier == nil || earlier.failure != nil || j.isolated || j.host.StillRuns(&earlier.Outcome) {
+		return earlier
 	}
-	if again := j.play(s, check.Uninterrupted); again.failure == nil {
+	if again := j.play(s, r); again.failure == nil {
 		return again
 	}
-	return plain
+	return earlier
 }
 
 func (j *judge) context(s script, plain *result) check.Context {
@@ -188,10 +187,14 @@ func (j *judge) runStage(stage check.Stage, s script, plain *result) {
 	x := j.context(s, plain)
 	runs := map[*check.Run]*result{check.Uninterrupted: plain}
 	for _, c := range check.All {
+		if c.Stage != stage || !c.IsDue(x) || !c.Fits(s) || j.stuck[c.IfStuck] || !j.mayBeginCheck() {
+			continue
+		}
+
+		runs[c.Base] = j.inCurrentProcess(s, c.Base, runs[c.Base])
 		switch {
-		case c.Stage != stage || !c.IsDue(x) || !c.Fits(s) || j.stuck[c.IfStuck] || !j.mayBeginCheck():
 		case c == check.Restore:
-			runs[c.Other] = j.examineRestore(x, s, plain)
+			runs[c.Other] = j.examineRestore(x, s, runs[c.Base])
 			x.SkipsRestore = x.Kind == 0 && j.skipsRestore(s)
 		case c.IfStuck != "":
 			j.examineOptional(c, s, runs[c.Base])
@@ -250,7 +253,7 @@ func (j *judge) examineOptional(c *check.Check, s script, base *result) {
 		j.ledger.caveat(c.IfStuck)
 	case j.resume():
 		j.stuck[c.IfStuck] = true
-		j.ledger.caveat(c.IfStuck + ": " + cmp.Or(a.reason, "a process has crashed"))
+		j.ledger.caveat(c.IfStuck + ": " + a.reason)
 	}
 }
 

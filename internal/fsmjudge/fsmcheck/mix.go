@@ -24,6 +24,8 @@ type job struct {
 	generates bool
 	// avoidsIndexZero is set if a log without room for a first configuration gets none.
 	avoidsIndexZero bool
+	// sharesProcess is set if the machines of large states cannot be compared across processes.
+	sharesProcess bool
 	// seeds is set, in place of scripts, for the job that grows large states.
 	seeds []seed
 	clock time.Time

@@ -193,7 +193,7 @@ func TestALayoutMayDifferBetweenProcesses(t *testing.T) {
 	}
 
 	result, err := fsmcheck.Search(t.Context(), p, []fsmcheck.Log{*rosterLog(3)}, o)
-	if word, text := textOf(check(t, result, err)); word != passes || !strings.Contains(text, "only between processes") {
+	if word, text := textOf(check(t, result, err)); word != passes || strings.Contains(text, "no large state") {
 		t.Errorf("got %s, want a pass that has tried a large state:\n%s", word, text)
 	}
 }

@@ -54,7 +54,7 @@ func (h *Host) Recycle() {
 	}
 }
 
-// StillRuns reports whether the next machine will have the process of an outcome's last one.
+// StillRuns reports whether the process of an outcome's last machine is the current one.
 func (h *Host) StillRuns(o *Outcome) bool { return h.process != nil && h.process == o.process }
 
 // Stop kills the process, if there is one. The next machine gets a new one.
