@@ -13,7 +13,7 @@ import (
 const (
 	// FirstLogs is the number of logs that get the costly checks, which later ones get only now and then.
 	FirstLogs = 3
-	// ManyDrops is above the size of a usual pool of buffers, and below the snapshots that a session's clock tells apart.
+	// ManyDrops is above the size of a usual pool of buffers, and below a session's limit of snapshots in a row.
 	ManyDrops = 20
 	// defaultBatch is raft's default for MaxAppendEntries, and maxBatch the most that it allows.
 	defaultBatch, maxBatch = 64, 1024

@@ -29,7 +29,7 @@ type Check struct {
 	// OffersLocal is set if a field that differs is likely one that snapshots leave out on purpose.
 	OffersLocal bool
 
-	// Traits are the facts about the check that package policy needs. Without any, each difference fails.
+	// Traits are the facts about the check that package policy needs. Most checks have none.
 	Traits []policy.Fact
 	// ExplainedBy has the Names of the checks whose finding in a field is the same defect. See also Explanations.
 	ExplainedBy []string

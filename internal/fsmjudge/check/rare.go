@@ -61,8 +61,9 @@ func emptySnapshot(when func(Context) bool, then ...session.Op) []*Check {
 		Headline:    "a snapshot before the first command leads to another state",
 		Sides:       [2]string{"without that snapshot", "after it"},
 		Advice: "Raft can take a snapshot before the first command, if your server calls Barrier or the machine " +
-			"takes configurations. Restore must then accept it, or Snapshot must return an error.", AdvisesFailures: true,
-		IfStuck: "no snapshot before the first command could be tried",
+			"takes configurations. Restore must then accept it, or Snapshot must return an error.",
+		AdvisesFailures: true,
+		IfStuck:         "no snapshot before the first command could be tried",
 	}
 
 	configured := plain

@@ -87,7 +87,8 @@ var ConcurrentPersist = &Check{
 	Name: "concurrent Persist", Accept: accept.Persist, Stage: Snapshots, AlsoOn: LargeStates,
 	Base: Restored, Reapplies: true,
 	Other: atCutOf(func(s Script) Ops {
-		snapshot := session.SnapshotDuringApply{Before: s.prepare(s.Cut, s.Late), During: s.prepare(s.Late, len(s.Entries))}
+		snapshot := session.SnapshotDuringApply{Before: s.prepare(s.Cut, s.Late),
+			During: s.prepare(s.Late, len(s.Entries))}
 		return Ops{snapshot, session.Open{}, session.Restore{}}
 	}),
 	Traits:   []policy.Fact{policy.TestsRestore},

@@ -18,8 +18,10 @@ var Sources = map[protocol.Source]struct {
 		Advice: "Each replica has its own clock, and replays the log later. Put the time into the entry."},
 	protocol.Random: {Accept: accept.Random,
 		Advice: "Each replica gets other numbers. Generate the value before proposing, and put it into the entry."},
-	protocol.MapOrder: {Accept: accept.MapOrder, Advice: "The order of a map differs in each range. Sort its keys first."},
-	protocol.TimeZone: {Accept: accept.TimeZone, Advice: "Replicas may run in different time zones. Call UTC on the time."},
+	protocol.MapOrder: {Accept: accept.MapOrder,
+		Advice: "The order of a map differs in each range. Sort its keys first."},
+	protocol.TimeZone: {Accept: accept.TimeZone,
+		Advice: "Replicas may run in different time zones. Call UTC on the time."},
 }
 
 // Twin returns the check that varies the source of a site in a phase.

@@ -45,8 +45,8 @@ const (
 
 func (l *ledger) canGenerate() bool { return l.program.NewGenerator != nil }
 
-// isGeneratorsFault reports whether a generated command has lost a log. The generator avoids its kind, so mixes need not
-// become shorter.
+// isGeneratorsFault reports whether a generated command has lost a log. The generator avoids its kind, so mixes
+// need not become shorter.
 func (l *ledger) isGeneratorsFault(j job, lost *protocol.Entry) bool {
 	return j.generates && l.isGenerated(*lost)
 }

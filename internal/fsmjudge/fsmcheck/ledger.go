@@ -328,7 +328,9 @@ func (l *ledger) kindsOf(e entry, reply session.Reply) []int {
 	if l.program.KindOf != nil {
 		kinds = []int{l.program.KindOf(e.Data)}
 	}
-	return slices.DeleteFunc(slices.Clone(kinds), func(k int) bool { return k < 0 || k >= len(l.kinds) || e.IsConfiguration() })
+	return slices.DeleteFunc(slices.Clone(kinds), func(k int) bool {
+		return k < 0 || k >= len(l.kinds) || e.IsConfiguration()
+	})
 }
 
 // hasNewKind reports whether a kind of command has first succeeded in a run.

@@ -197,7 +197,8 @@ func (rn *runner) finish(run *result, s *session.Session) {
 
 // resave restores a snapshot into a new machine, and returns its state and its own snapshot.
 func (rn *runner) resave(saved []byte) *result {
-	return rn.execute(settings{}, session.Open{}, session.Restore{Data: saved}, session.CaptureEnd, session.FinalSnapshot{})
+	return rn.execute(settings{}, session.Open{}, session.Restore{Data: saved},
+		session.CaptureEnd, session.FinalSnapshot{})
 }
 
 // resaveOnce is like resave, but remembers its results.

@@ -44,7 +44,8 @@ func (j *judge) varySources(in session.Phase, s script, base *result) {
 func (j *judge) varyFirst(s script, base *result) {
 	for _, source := range sourcesOf(base.Sites[session.InApply]) {
 		isSettled := func(site protocol.Site) bool { return site.Source != source || j.ledger.knows(siteKey(site)) }
-		if sites := slices.DeleteFunc(slices.Clone(base.Sites[session.InApply]), isSettled); len(sites) > 0 && j.mayBeginCheck() {
+		sites := slices.DeleteFunc(slices.Clone(base.Sites[session.InApply]), isSettled)
+		if len(sites) > 0 && j.mayBeginCheck() {
 			j.varyAll(session.InApply, sites, 1, s, base)
 		}
 	}
@@ -94,7 +95,8 @@ func (j *judge) varyAll(in session.Phase, sites []protocol.Site, variant int, s 
 
 // varyEach varies the source at one site after another. together has the findings for all sites at once. It reports
 // whether it has found a violation.
-func (j *judge) varyEach(in session.Phase, sites []protocol.Site, variant int, s script, together []*finding) (blamed bool) {
+func (j *judge) varyEach(in session.Phase, sites []protocol.Site, variant int, s script,
+	together []*finding) (blamed bool) {
 	// Two reads may cancel out, as when a deadline becomes a time to live and then a deadline again. No replica has
 	// only one of them wrong. An earlier violation has ended the comparison, so it rules nothing out.
 	isArtifact := func(f *finding) bool {

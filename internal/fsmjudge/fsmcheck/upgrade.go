@@ -146,7 +146,8 @@ func (l *upgradeLedger) allCaveats() []string {
 	}
 
 	s := l.stats
-	add(s.Lost > 0 && s.Lost < s.Judged, display.Count(uint64(s.Lost), "old log")+" could not be judged: "+l.firstAbandonments())
+	add(s.Lost > 0 && s.Lost < s.Judged,
+		display.Count(uint64(s.Lost), "old log")+" could not be judged: "+l.firstAbandonments())
 	add(l.hasOnlyLogs(), "the old version writes no snapshots, so no rollback was tried")
 	add(l.dropped != nil, "dropped by a directive: "+listOf(l.dropped))
 	add(l.noisy != nil, "not always compared between the versions, since one differs from itself there: "+listOf(l.noisy))

@@ -46,7 +46,8 @@ func (x *exchange) restore(v *version, saved []byte, entries int) *restoration {
 
 // mayHaveData reports whether a machine of this version may differ from a new one.
 func (v *version) mayHaveData(r *restoration) bool {
-	return r.raw != nil && (v.hasUnreadState() || len(slices.DeleteFunc(image.Distinct(v.empty.Image, r.raw), v.noise.has)) > 0)
+	return r.raw != nil &&
+		(v.hasUnreadState() || len(slices.DeleteFunc(image.Distinct(v.empty.Image, r.raw), v.noise.has)) > 0)
 }
 
 // portable returns an image without the differences that any two versions may have: the machine's folder, the fields

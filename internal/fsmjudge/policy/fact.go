@@ -95,7 +95,7 @@ const (
 
 // Facts about the writes of properties.
 const (
-	WritesAreDiscarded Fact = "the machine is created as a module, whose properties may rely on their writes being undone"
+	WritesAreDiscarded Fact = "the machine is created as a module, which undoes the writes of properties"
 	Repeatable         Fact = "only an entry, and not a second call, makes the property fail"
 	WritesState        Fact = "they write a place that entries write too"
 	LeavesValues       Fact = "they leave a written place unlike that of a new machine"

@@ -72,8 +72,8 @@ type Options struct {
 	// IsReal is set for the data of a real node. Snapshots are then in the Host's Files, and replies may be unreadable.
 	IsReal bool
 
-	// Bootstrap, unless it is nil, is the configuration that precedes a log that begins with a command. It gets the index
-	// 1. If that command has it, it gets 0 with BootstrapsAtZero, and is otherwise left out.
+	// Bootstrap, unless it is nil, is the configuration that precedes a log that begins with a command. It gets
+	// the index 1. If the command has that, it gets 0 with BootstrapsAtZero, and is otherwise left out.
 	Bootstrap        *protocol.Entry
 	BootstrapsAtZero bool
 
