@@ -75,13 +75,13 @@ func (c *comparison) isLaterPosition(at where, d image.Difference) bool {
 
 	var varies noise
 	switch {
+	case at == inFinalMemory:
+		varies.learn(c.other.End, c.moved.End)
 	case c.moved.Final == nil:
 	case at == inBytes:
-		return !bytes.Equal(c.other.Final, c.moved.Final)
-	case at == inSnapshot:
-		varies.learn(c.resaveOnce(c.other.Final).End, c.resaveOnce(c.moved.Final).End)
+		return len(c.other.Final) <= len(c.base.Final)+lengthSlack && !bytes.Equal(c.other.Final, c.moved.Final)
 	default:
-		varies.learn(c.other.End, c.moved.End)
+		varies.learn(c.resaveOnce(c.other.Final).End, c.resaveOnce(c.moved.Final).End)
 	}
 	return slices.ContainsFunc(varies.paths, func(path string) bool { return areNested(path, d.Path) })
 }

@@ -115,6 +115,7 @@ func TestABackupInALaterState(t *testing.T) {
 		{traits: "merges CallsRestore", accepted: "Data.Names", want: passes},
 		{traits: "merges CallsRestore", log: &oneLater, want: violates, text: headline},
 		{traits: "keeps-index needs-rising-indexes CallsRestore", want: passes},
+		{traits: "keeps-position CallsRestore", want: warns, text: "Data.Position"},
 		{traits: "counts-rollbacks CallsRestore", want: warns, text: "rollbacks"},
 	})
 }

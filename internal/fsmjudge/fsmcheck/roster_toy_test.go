@@ -153,6 +153,7 @@ func (m *roster) Restore(r io.ReadCloser) error {
 		maps.Copy(saved.Names, m.Data.Names)
 	case m.has("keeps-index"):
 		saved.Applied = max(saved.Applied, m.Data.Applied)
+	case m.has("keeps-position"):
 		saved.Position = max(saved.Position, m.Data.Position)
 	case m.has("counts-rollbacks") && saved.Applied < m.Data.Applied:
 		m.rollbacks++

@@ -21,7 +21,8 @@ type example struct {
 
 var examples = map[Subject][]example{
 	Memory: {
-		{"an applied index that a backup does not lower", facts{NeedsRaftRestore, LaterPosition, Stored}, None},
+		{"an applied index that a backup does not lower", facts{NeedsRaftRestore, LaterPosition, Scalar}, None},
+		{"a row with that index", facts{NeedsRaftRestore, LaterPosition, Stored}, Warning},
 		{"the shards of a seeded map", facts{VariesInit}, None},
 		{"a seeded hash in a row", facts{VariesInit, Stored}, Violation},
 		{"a row with the ID of the process", facts{VariesInit, Stored, DiffersWhenNew}, None},
@@ -48,7 +49,8 @@ var examples = map[Subject][]example{
 		{"kept, but never saved", facts{IntoUsed, AtCut}, Undecided},
 	},
 	Output: {
-		{"a saved index that a backup does not lower", facts{NeedsRaftRestore, LaterPosition}, None},
+		{"a saved index that a backup does not lower", facts{NeedsRaftRestore, LaterPosition, Scalar}, None},
+		{"a saved row with that index", facts{NeedsRaftRestore, LaterPosition}, Warning},
 		{"a saved ID of the process", facts{VariesInit, DiffersWhenNew}, Warning},
 		{"a module's reply", facts{AfterModule, IgnoresMemory, Scalar}, Violation},
 		{"a time in another zone", facts{VariesZone, SameInstant}, None},

@@ -3,7 +3,9 @@ package policy
 // table has the rows for each subject. The first that matches decides. A costly fact stands last in its row.
 var table = map[Subject][]rule{
 	Memory: {
-		{when: facts{NeedsRaftRestore, LaterPosition}, then: None}, // those go on rising, so a machine may keep the last
+		// Indexes go on rising after a backup, so a machine may keep its last. A row or a text may hold stale data too.
+		{when: facts{NeedsRaftRestore, Scalar, LaterPosition}, then: None},
+		{when: facts{NeedsRaftRestore, LaterPosition}, then: Warning},
 		{when: facts{VariesInit}, unless: facts{Stored}, then: None},
 		{when: facts{VariesInit, DiffersWhenNew}, then: None}, // such as a row with the time of the start
 		{when: facts{IgnoresMemory}, then: None},
@@ -39,7 +41,8 @@ var table = map[Subject][]rule{
 	},
 
 	Output: {
-		{when: facts{NeedsRaftRestore, LaterPosition}, then: None},
+		{when: facts{NeedsRaftRestore, Scalar, LaterPosition}, then: None},
+		{when: facts{NeedsRaftRestore, LaterPosition}, then: Warning},
 		{when: facts{VariesInit, DiffersWhenNew}, then: Warning}, // a copy of the database has that row too
 		{when: facts{VariesZone, SameInstant}, then: None},
 		{then: Violation},
