@@ -93,7 +93,8 @@ func (rn *runner) worksOnSomeData(s script) bool {
 		return false
 	}
 	whole := rn.play(s, check.Uninterrupted)
-	showsNoData := !rn.resume() && whole.isComplete() && !rn.hasData(whole.End) // as with counters or plain files
+	showsNoData := !rn.resume() && whole.isComplete() && !rn.changesMemory && // as with counters or plain files
+		!rn.hasData(whole.Cut) && !rn.hasData(whole.End)
 
 	roundTrip := &check.Run{Ops: check.Restored.Ops, Properties: check.AtCaptures}
 	for n := 1; n < 2*len(s.Entries) && n <= longestMix && !rn.isAbandoned(); n *= 2 {
