@@ -129,8 +129,13 @@ func (j *judge) needsTwoProcesses(f *finding) bool {
 	return !j.resume() && again == nil && j.repeat(f, f.script) != nil // or it is only rare
 }
 
-// confirm returns f as it appears again with each machine in a new process, or nil.
+// confirm returns f as it appears again with each machine in a new process, or nil. If only machines of one process
+// can be compared, they share a new one.
 func (j *judge) confirm(f *finding) (confirmed *finding) {
+	if j.job.sharesProcess && f.failure == nil {
+		j.host.Stop()
+		return j.recur(f)
+	}
 	j.inNewProcesses(func() { confirmed = j.recur(f) })
 	return confirmed
 }

@@ -14,7 +14,7 @@
 // # Invariants
 //
 //   - No machine is compared after a property has run on it, since that may write (property.go).
-//   - A violation has recurred twice with each machine in a new process, and without a denial of the sandbox.
+//   - A violation has recurred twice in new processes, and no denial of the sandbox seems to have caused it.
 //   - A log is abandoned if a call may wait for the server, or if an entry ends the process in the first run. It counts
 //     towards no pass (abandon.go).
 //   - A finding depends only on its own log, so a replay repeats it.

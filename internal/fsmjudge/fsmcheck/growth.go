@@ -109,6 +109,9 @@ func (gr growth) judgeAll(j job) error {
 
 		// In a process of its own, a crash is the machine's.
 		gr.withIsolation(!gr.job.sharesProcess || gr.ledger.needsIsolation.Load(), func() { gr.grow(g, size) })
+		if gr.abandoned.is(sharedProcessCrashed) {
+			gr.ledger.undecided("in a large state, and after other machines, " + gr.abandoned.reason)
+		}
 		if a := gr.abandoned; gr.resume() {
 			gr.ledger.caveat("a large state could not be judged: " + a.reason)
 		}

@@ -188,13 +188,19 @@ func TestALayoutMayDifferBetweenProcesses(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts many processes")
 	}
-	p, o := rosterCase{traits: "seeded"}.arguments(t)
-	p.Renamings = func([]byte) []func(int) []byte {
-		return []func(int) []byte{func(n int) []byte { return fmt.Append(nil, n) }}
-	}
+	for traits, want := range map[string]string{
+		"seeded":                passes,
+		"seeded loses-large":    violates,
+		"seeded exits-at-large": undecided,
+	} {
+		p, o := rosterCase{traits: traits}.arguments(t)
+		p.Renamings = func([]byte) []func(int) []byte {
+			return []func(int) []byte{func(n int) []byte { return fmt.Append(nil, n) }}
+		}
 
-	result, err := fsmcheck.Search(t.Context(), p, []fsmcheck.Log{*rosterLog(3)}, o)
-	if word, text := textOf(check(t, result, err)); word != passes || strings.Contains(text, "no large state") {
-		t.Errorf("got %s, want a pass that has tried a large state:\n%s", word, text)
+		result, err := fsmcheck.Search(t.Context(), p, []fsmcheck.Log{*rosterLog(3)}, o)
+		if word, text := textOf(check(t, result, err)); word != want {
+			t.Errorf("%s: got %s, want %s:\n%s", traits, word, want, text)
+		}
 	}
 }

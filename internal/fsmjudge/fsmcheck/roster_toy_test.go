@@ -148,7 +148,13 @@ func (m *roster) Restore(r io.ReadCloser) error {
 		return err
 	}
 
+	// Only a later check than the first restores into a used machine.
+	isLargeAndUsed := len(saved.Names) > 10 && len(m.Data.Names) > 0
 	switch {
+	case m.has("loses-large") && isLargeAndUsed:
+		clear(saved.Names)
+	case m.has("exits-at-large") && isLargeAndUsed:
+		os.Exit(1)
 	case m.has("merges"): // names are never removed, so only a backup shows this
 		maps.Copy(saved.Names, m.Data.Names)
 	case m.has("keeps-index"):
