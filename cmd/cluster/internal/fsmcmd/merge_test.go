@@ -29,7 +29,7 @@ func TestSupplementOnlyAdds(t *testing.T) {
 		Findings: names(accept.Clock, "a.b")}}
 	panicAt := func(check accept.Check, stack string) []*fsmcheck.Violation {
 		return []*fsmcheck.Violation{{Headline: "Apply panics", Problem: fsmcheck.Traps,
-			Key: stack, Frames: strings.Split(stack, ", "), Findings: names(check, "Apply")}}
+			Key: "failure: Apply at " + stack, Frames: strings.Split(stack, ", "), Findings: names(check, "Apply")}}
 	}
 	panics := panicAt(accept.Panic, "kv/a.go:7, kv/a.go:3")
 	clockOfModule := []*runner.Failure{{Canister: "kv", Confirmed: true, Findings: names(accept.Clock, "a")}}
@@ -49,7 +49,7 @@ func TestSupplementOnlyAdds(t *testing.T) {
 		{name: "both hold", module: runner.Result{Verdict: runner.Held},
 			native: Outcome{Result: fsmcheck.Result{Caveats: []string{"local by a directive: a", "no large state"},
 				MinorCaveats: []string{"local by a directive: a"}}},
-			want:   "0 0 held", text: ". kv also ran natively, on 2 logs, but no large state"},
+			want: "0 0 held", text: ". kv also ran natively, on 2 logs, but no large state"},
 		{name: "no build", module: runner.Result{Verdict: runner.Held}, obstacle: "the native build failed",
 			want: "0 0 held", text: "large states were not tried (the native build failed)"},
 		{name: "undecided judge", module: runner.Result{Verdict: runner.Held},
