@@ -12,6 +12,7 @@ import (
 // Check gives one log to a machine in two ways, whose results must be equal.
 type Check struct {
 	// Name identifies the defect, together with its field. Checks that look for the same defect share it.
+	// Summaries of shards store it.
 	Name string
 	// Accept is the name of its differences in //lockstep:accept.
 	Accept accept.Check

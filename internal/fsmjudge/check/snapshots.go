@@ -84,7 +84,7 @@ var overwrite = &Check{
 
 // ConcurrentPersist is the only check whose differences at the cut are a policy.LiveSnapshot.
 var ConcurrentPersist = &Check{
-	Name: "concurrent Persist", Accept: accept.Persist, Stage: Snapshots, AlsoOn: LargeStates,
+	Name: "meanwhile", Accept: accept.Persist, Stage: Snapshots, AlsoOn: LargeStates,
 	Base: Restored, Reapplies: true,
 	Other: atCutOf(func(s Script) Ops {
 		snapshot := session.SnapshotDuringApply{Before: s.prepare(s.Cut, s.Late),

@@ -86,7 +86,11 @@ type defectKey struct {
 	check, area string
 }
 
+// String returns Violation.Key. Summaries of shards store those of violations, so they keep their spelling.
 func (k defectKey) String() string {
+	if k.area == "" {
+		return k.check
+	}
 	if k.severity == policy.Violation || k.severity == policy.None {
 		return k.check + ": " + k.area
 	}
@@ -110,7 +114,7 @@ func (f *finding) keyIn(name string) defectKey {
 }
 
 func siteKey(site protocol.Site) defectKey {
-	return defectKey{check: site.Source.String(), area: site.Line}
+	return defectKey{check: site.Source.String() + " " + site.Line}
 }
 
 // areNested reports whether two paths are equal, or one names something inside the other.
