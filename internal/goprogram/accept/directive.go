@@ -25,14 +25,19 @@ func Parse(text string) (Directive, error) {
 	check, subject, _ := strings.Cut(strings.Join(strings.Fields(name), " "), ":")
 	d := Directive{Finding: Finding{Check: Check(strings.TrimSpace(check)), Subject: strings.TrimSpace(subject)},
 		Reason: strings.TrimSpace(reason)}
+	if d.Check.takesShapes() {
+		d.Shapes, d.Subject = cutShapes(d.Subject)
+	}
+	withoutKeys := In(d.Check, d.Subject)
+	withoutKeys.Shapes = d.Shapes
 
 	switch {
 	case d.Check == "" || d.Subject == "":
 		return d, errors.New("want //lockstep:accept CHECK: SUBJECT // REASON, as cluster fuzz prints it")
 	case !slices.Contains(checks, d.Check):
 		return d, fmt.Errorf("//lockstep:accept has the unknown check %q: want one of %q", d.Check, checks)
-	case In(d.Check, d.Subject) != d.Finding:
-		return d, fmt.Errorf("//lockstep:accept takes no keys: write %s", In(d.Check, d.Subject))
+	case withoutKeys != d.Finding:
+		return d, fmt.Errorf("//lockstep:accept takes no keys: write %s", withoutKeys)
 	case d.Reason == "":
 		return d, fmt.Errorf("//lockstep:accept needs a reason: write it after two slashes, as in %s", d.Line())
 	}

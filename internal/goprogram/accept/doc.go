@@ -4,6 +4,8 @@
 //	                  ╰─┬─╯  ╰─────┬────╯    ╰──────────┬────────────╯
 //	                  Check     Subject              the reason
 //
+// A line with Shapes, as in "Restore: lost,kept Gate.scans", covers only memory: no reply, row or snapshot.
+//
 // # Invariants
 //
 //   - A name has no keys, values or line numbers, so it outlasts edits and other logs.

@@ -88,9 +88,11 @@ const (
 
 var upgradeChecks = []Check{Upgrade, NewState, LostData, LostValue, OldData, Outcome, UnusualEntry, ChangedReply, Rollback}
 
-var checks = slices.Concat([]Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetition, LateWrite, Batches,
-	Snapshot, Persist, Restore, Restart, Panic, Overtaken, Failure, Property, LiveState, ChangedEntry, Divergence},
-	rareChecks, upgradeChecks)
+var comparisons = []Check{Clock, Random, MapOrder, TimeZone, AppendedAt, Repetition, LateWrite, Batches, Snapshot,
+	Persist, Restore, Restart}
+
+var checks = slices.Concat(comparisons,
+	[]Check{Panic, Overtaken, Failure, Property, LiveState, ChangedEntry, Divergence}, rareChecks, upgradeChecks)
 
 // NeedsUpgrade reports whether only a comparison of two versions has findings of the check.
 func (c Check) NeedsUpgrade() bool { return slices.Contains(upgradeChecks, c) }
@@ -102,6 +104,9 @@ const Replies = "replies"
 type Finding struct {
 	Check   Check
 	Subject string
+	// Shapes is set only for a difference in memory. Subject then is its declaration: "Gate.scans",
+	// "Gate.stats.hits" in a struct without a name, or "Gate.cache/lru.Cache.size" inside a library.
+	Shapes Shapes `json:",omitempty"`
 }
 
 // In returns the finding of a check at a path such as `.leases["a"].Until`. Its subject is "leases.Until".
@@ -137,22 +142,37 @@ func afterKey(text string) string {
 }
 
 // String returns the finding as a directive names it.
-func (f Finding) String() string { return string(f.Check) + ": " + f.Subject }
+func (f Finding) String() string {
+	if f.Shapes == 0 {
+		return string(f.Check) + ": " + f.Subject
+	}
+	return string(f.Check) + ": " + f.Shapes.String() + " " + f.Subject
+}
 
 // Line returns the directive that accepts f, with a placeholder for the reason.
 func (f Finding) Line() string { return "//lockstep:accept " + f.String() + " // " + Placeholder }
 
-// Covers reports whether other is f, or lies in a field of f's subject.
+// Covers reports whether other is f, or lies in a field of f's subject. If either has shapes, they must have the same
+// subject, and share a shape.
 func (f Finding) Covers(other Finding) bool {
+	if f.Shapes|other.Shapes != 0 {
+		return f.Check == other.Check && f.Subject == other.Subject && f.Shapes&other.Shapes != 0
+	}
 	rest, ok := strings.CutPrefix(other.Subject, f.Subject)
 	return ok && f.Check == other.Check && (rest == "" || rest[0] == '.')
 }
 
-// Union appends those of more that list lacks. It does not change the array of list.
+// Union appends those of more that list lacks, and joins the shapes of one subject. It does not change list.
 func Union(list []Finding, more ...Finding) []Finding {
+	list = slices.Clone(list)
 	for _, f := range more {
-		if !slices.Contains(list, f) {
-			list = append(slices.Clip(list), f)
+		i := slices.IndexFunc(list, func(g Finding) bool {
+			return g.Check == f.Check && g.Subject == f.Subject && (g.Shapes == 0) == (f.Shapes == 0)
+		})
+		if i < 0 {
+			list = append(list, f)
+		} else {
+			list[i].Shapes |= f.Shapes
 		}
 	}
 	return list
