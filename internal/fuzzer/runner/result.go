@@ -139,6 +139,8 @@ type Failure struct {
 	Cause    string           `json:"-"`
 	Suspects []accept.Finding `json:"-"`
 	Lone     bool             `json:"-"`
+	// Field is set if only memory has shown the failure. Findings then have shapes.
+	Field *Field `json:"field,omitempty"`
 	// CrossesVersions is set for a failure of an FSMUpgrade.
 	CrossesVersions bool `json:"-"`
 	// Confirmed reports that the violation occurred again on a new state machine without coverage instrumentation.
