@@ -16,6 +16,9 @@ type Difference struct {
 	// is named as in //lockstep:local: "fsm.cache", "cache.Entry.stamp", or "counter" for a package variable. It is ""
 	// if there is none, or if it holds a database.
 	Field string
+	// Declared is the field as a directive with shapes names it: "fsm.cache", "fsm.stats.hits" in a struct without a
+	// name, or "fsm.cache/lru.Cache.size" inside a library. It is "" outside of any struct.
+	Declared string
 	// Scalar is set for a number, a flag or a time in a struct of the user's that lies in no collection.
 	Scalar bool
 	// Stored is set inside a database.
@@ -26,6 +29,10 @@ type Difference struct {
 	KindKeyed bool
 
 	isOwnField, inCollection bool
+	// root is the machine, whose fields begin a path. around has the fields on the path, each once.
+	root      *Image
+	around    []declaration
+	innermost declaration
 }
 
 // Sides returns the two values for a report. Long ones are cut around their first difference.
@@ -61,6 +68,9 @@ func (d Difference) Below(name string, f Form, before, after *Image) Difference 
 // descend moves all of d but its Path to a part of its values.
 func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 	outer := cmp.Or(d.Before, d.After)
+	if d.Kind == "" {
+		d.root = outer
+	}
 	d.Before, d.After = before, after
 	if keepName {
 		d.Kind += name
@@ -70,6 +80,8 @@ func (d *Difference) descend(name string, keepName bool, before, after *Image) {
 
 	if outer != nil && outer.Form != Record {
 		d.Keyed, d.KindKeyed = true, true
+	} else if outer != nil {
+		d.enterField(outer, name)
 	}
 	d.Stored = d.Stored || outer.is(stored) || before.is(stored) || after.is(stored)
 	d.inCollection = d.inCollection || !outer.is(single)
