@@ -27,8 +27,6 @@ type Check struct {
 	// Advice follows a difference. With AdvisesFailures, it follows a failure too.
 	Advice          string
 	AdvisesFailures bool
-	// OffersLocal is set if a field that differs is likely one that snapshots leave out on purpose.
-	OffersLocal bool
 
 	// Traits are the facts about the check that package policy needs. Most checks have none.
 	Traits []policy.Fact
@@ -52,6 +50,8 @@ type Check struct {
 	Reports func(*session.Failure) bool
 	// Reapplies is set if Other gets entries that its state may hold already. Only its final state must be equal.
 	Reapplies bool
+	// Overwrites is set if Base restores a snapshot into a new machine, and Other into one that has data.
+	Overwrites bool
 	// SharesHistory is set if both runs make the same calls of a database, so that even its files are equal.
 	SharesHistory bool
 	// Retries counts the further runs that a script must pass. Only a cause that no variation controls needs any.

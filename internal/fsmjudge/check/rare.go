@@ -80,6 +80,7 @@ func backup(run func(s Script, restore Ops) Ops) *Check {
 		Needs:       func(s Script) bool { return s.nextCommand(0) < s.Cut && s.nextCommand(s.Cut) < len(s.Entries) },
 		Base:        &Run{Ops: func(s Script) Ops { return run(s, Ops{session.Open{}, session.Restore{}}) }},
 		Other:       &Run{Ops: func(s Script) Ops { return run(s, Ops{session.Restore{}}) }},
+		Overwrites:  true,
 		Traits:      []policy.Fact{policy.NeedsRaftRestore, policy.TestsRestore, policy.MemoryWarns},
 		ExplainedBy: []string{Restore.Name, overwrite.Name},
 		Headline:    "Restore of a backup into an instance that is ahead of it keeps some of its state",

@@ -29,7 +29,7 @@ var ofSnapshots = []*Check{
 	{
 		Name: "install", Accept: accept.Restore, Stage: Snapshots,
 		Needs: func(s Script) bool { return s.UpTo(s.Lag).Commands() > 0 },
-		Base:  Restored, Other: intoLagging(session.RestoreDuringSnapshot{}),
+		Base:  Restored, Other: intoLagging(session.RestoreDuringSnapshot{}), Overwrites: true,
 		Traits:      []policy.Fact{policy.OnlySavedCounts}, // a machine may note that its own snapshot has failed
 		ExplainedBy: []string{Restore.Name, overwrite.Name},
 		Headline:    "Restore between Snapshot and Release does not bring the machine to the restored state",
@@ -42,7 +42,7 @@ var ofSnapshots = []*Check{
 		Base: Uninterrupted, Other: AtCut(session.Snapshot{}),
 		Headline: "taking a snapshot changes the machine",
 		Sides:    [2]string{"without a snapshot", "after one"},
-		Advice:   snapshotAdvice, OffersLocal: true,
+		Advice:   snapshotAdvice,
 	},
 	restart,
 	restartWithRestore,
@@ -68,13 +68,13 @@ var Restore = &Check{
 	Traits:   []policy.Fact{policy.TestsRestore, policy.IntoNew},
 	Headline: "Restore of a snapshot into a new instance differs from the original",
 	Sides:    [2]string{"in the original", "after Restore"},
-	Advice:   "Snapshot does not write this field, or Restore does not rebuild it as it was.", OffersLocal: true,
+	Advice:   "Snapshot does not write this field, or Restore does not rebuild it as it was.",
 }
 
 var overwrite = &Check{
 	Name: "overwrite", Accept: accept.Restore, Stage: Snapshots, AlsoOn: LargeStates,
 	Needs: func(s Script) bool { return s.Lag > 0 },
-	Base:  Restored, Other: intoLagging(session.Restore{}),
+	Base:  Restored, Other: intoLagging(session.Restore{}), Overwrites: true,
 	Traits:      []policy.Fact{policy.TestsRestore, policy.IntoUsed},
 	ExplainedBy: []string{Restore.Name},
 	Headline:    "Restore of a snapshot into an instance that lags keeps some of its state",
@@ -112,7 +112,7 @@ var restart = &Check{
 var restartWithRestore = &Check{
 	Name: "restart with a snapshot", Accept: accept.Restart, Stage: Snapshots,
 	When: func(c Context) bool { return c.HasFolder && !c.SkipsRestore },
-	Base: Restored, Other: afterSnapshot(session.Restart{Restores: true}),
+	Base: Restored, Other: afterSnapshot(session.Restart{Restores: true}), Overwrites: true,
 	Traits:      []policy.Fact{policy.TestsRestore},
 	ExplainedBy: []string{Restore.Name, overwrite.Name},
 	Headline:    "Restore at a restart on its own disk does not bring the machine back to its snapshot",

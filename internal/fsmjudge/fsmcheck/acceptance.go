@@ -23,8 +23,23 @@ func NameOf(c accept.Check, d image.Difference) accept.Finding {
 	return accept.In(c, subjectOf(areaOf(d)))
 }
 
-// name returns the name by which a directive accepts f.
+// AcceptsDeclared reports whether a directive without shapes names a field around a difference as "Type.field".
+func AcceptsDeclared(directives *accept.Set, c accept.Check, d image.Difference) bool {
+	return slices.ContainsFunc(d.Declarations(), func(name string) bool {
+		return directives.AcceptsDeclared(accept.In(c, name))
+	})
+}
+
+// name returns the narrowest name by which a directive accepts f.
 func (f *finding) name() accept.Finding {
+	if isRow(f) {
+		return accept.Finding{Check: f.check.Accept, Subject: f.field.name, Shapes: f.field.shape}
+	}
+	return f.plainName()
+}
+
+// plainName returns the name of f without shapes. That of a difference is its path.
+func (f *finding) plainName() accept.Finding {
 	switch failed := f.failure; {
 	case failed == nil && f.area == repliesArea:
 		return accept.In(f.check.Accept, accept.Replies)
@@ -46,11 +61,13 @@ func (f *finding) name() accept.Finding {
 	return accept.In(accept.Failure, f.failure.Method)
 }
 
-// accepts reports whether the owner has accepted f or its cause. A comparison goes on after such a difference.
+// accepts reports whether a directive without shapes covers f or its cause. A comparison goes on after that.
 func (l *ledger) accepts(f *finding) bool {
-	name := f.name()
+	name := f.plainName()
+	isOfState := f.failure == nil && f.where != inReplies
 	isCause := func(c accept.Check) bool {
-		return l.options.Accepted.Accepts(accept.Finding{Check: c, Subject: name.Subject})
+		return l.options.Accepted.Accepts(accept.Finding{Check: c, Subject: name.Subject}) ||
+			isOfState && AcceptsDeclared(l.options.Accepted, c, f.differences[0])
 	}
 
 	var causes []accept.Check
@@ -70,10 +87,21 @@ func (l *ledger) accepts(f *finding) bool {
 	l.update(func() {
 		if f.failure == nil {
 			l.known[f.keyIn(f.check.Name)] = true
+			l.accepted[f.keyIn(f.check.Name)] = true
 		}
 		l.noteLiveResult(f)
 	})
 	return true
+}
+
+// followsAccepted reports whether f comes after a difference in data whose cause a directive without shapes accepts, as
+// when Restore sets deadlines by an accepted clock. Such a line covers the rest of the run. The caller holds the lock.
+func (l *ledger) followsAccepted(f *finding) bool {
+	return slices.ContainsFunc(f.suspects, func(g *finding) bool {
+		isAcceptedIn := func(name string) bool { return l.accepted[g.keyIn(name)] }
+		isEarlier := g.where < f.where || f.failure != nil || f.check.Reapplies && f.where == inMemory
+		return isOfData(g) && isEarlier && slices.ContainsFunc(g.check.Explanations(), isAcceptedIn)
+	})
 }
 
 var changedEntry = accept.In(accept.ChangedEntry, "Data")

@@ -17,6 +17,7 @@ import (
 
 // compare returns the findings of a check, with one for each area. It leaves out the consequences of a violation: the
 // first of these that differs decides: the state at the snapshot, a reply, the final state, and what snapshots restore.
+// A difference in memory is no violation, so the comparison goes on to its consequences.
 func (j *judge) compare(ck *check.Check, s script, base, other *result) []*finding {
 	c := &comparison{judge: j, check: ck, script: s, base: base, other: other}
 	switch {
@@ -27,6 +28,7 @@ func (j *judge) compare(ck *check.Check, s script, base, other *result) []*findi
 	case other.failure.WaitsOnChannel() && other.dropsSnapshots() && c.waitsForServer():
 		j.abandon(&abandonment{reason: endText(other.failure)})
 	case other.failure != nil && (base.failure == nil || !other.isComplete()): // else no last snapshot works
+		c.suspectMemory()
 		c.addFailure(other.failure, nil)
 	case other.isComplete():
 		c.compareRuns()
@@ -37,7 +39,7 @@ func (j *judge) compare(ck *check.Check, s script, base, other *result) []*findi
 
 	var violated []string
 	for _, f := range c.found {
-		f.severity = min(f.severity, c.classify(policy.Ceiling, policy.Facts{}, nil))
+		f.severity = min(f.severity, c.ceiling())
 		if isViolation(f) {
 			violated = append(violated, f.area)
 		}
@@ -57,6 +59,8 @@ type comparison struct {
 	base, other *result
 
 	found []*finding
+	// suspects has the rows among those, and the differences whose shapes are accepted.
+	suspects []*finding
 	// memoryDiffers is set for any difference in memory, also one that does not count.
 	memoryDiffers bool
 	// roundTrips has the runs of isSaved.
@@ -83,8 +87,13 @@ func (c *comparison) classify(subject policy.Subject, facts policy.Facts, costly
 	return policy.Classify(policy.Observation{Subject: subject, Facts: facts, Evidence: costly})
 }
 
+func (c *comparison) ceiling() policy.Severity {
+	return c.classify(policy.Ceiling, policy.Facts{}, nil)
+}
+
 func (c *comparison) newFinding(area string) *finding {
-	return &finding{check: c.check, script: c.script, base: c.base, other: c.other, area: area}
+	return &finding{check: c.check, script: c.script, base: c.base, other: c.other, area: area,
+		suspects: c.suspects}
 }
 
 // addFailure adds the finding for a failure. resaved is finding.resaved.
@@ -124,6 +133,10 @@ func (c *comparison) addFailure(failed *session.Failure, resaved *result) {
 func (c *comparison) add(subject policy.Subject, at where, area string, d image.Difference) *finding {
 	f := c.newFinding(area)
 	f.where = at
+	f.differences = []image.Difference{d}
+	if subject == policy.Memory && !d.Stored {
+		f.field = c.fieldAt(at, d)
+	}
 	f.severity = c.classify(subject, policy.Facts{
 		policy.AtCut:  at == inMemory,
 		policy.Stored: d.Stored,
@@ -136,13 +149,24 @@ func (c *comparison) add(subject policy.Subject, at where, area string, d image.
 		policy.Saved:          func() bool { return c.isSaved(d) },
 	})
 
+	if f.severity == policy.None || c.ledger.accepts(f) || isRow(f) && c.followsFromCut(f) {
+		return f
+	}
+
 	if i := slices.IndexFunc(c.found, f.sameKind); i >= 0 {
 		f = c.found[i]
-	} else if f.severity != policy.None && !c.ledger.accepts(f) {
+		if f.where == at {
+			f.differences = append(f.differences, d)
+		}
+		return f
+	}
+
+	f.isAccepted = f.isCoveredBy(c.ledger.options.Accepted.Accepts)
+	if !f.isAccepted {
 		c.found = append(c.found, f)
 	}
-	if f.where == at {
-		f.differences = append(f.differences, d)
+	if isRow(f) && !slices.ContainsFunc(c.suspects, f.sameKind) {
+		c.suspects = append(c.suspects, f)
 	}
 	return f
 }
@@ -161,8 +185,10 @@ func (c *comparison) compareRuns() {
 		stages = append(stages, c.compareLiveSnapshot)
 	}
 
+	// A check that only warns needs no consequence.
+	isFinal := func(f *finding) bool { return isViolation(f) || isOfData(f) && c.ceiling() == policy.Warning }
 	for _, stage := range stages {
-		if stage(); slices.ContainsFunc(c.found, isViolation) {
+		if stage(); slices.ContainsFunc(c.found, isFinal) {
 			return
 		}
 	}
@@ -180,6 +206,20 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 			c.add(policy.Variable, at, areaOf(d), d)
 		default:
 			c.add(policy.Memory, at, areaOf(d), d)
+		}
+	}
+}
+
+// suspectMemory notes the fields that differed at the cut of a run that has failed later. They are not judged.
+func (c *comparison) suspectMemory() {
+	if c.base.Cut == nil || c.other.Cut == nil || c.check.Reapplies {
+		return
+	}
+	for _, d := range slices.DeleteFunc(image.Distinct(c.base.Cut, c.other.Cut), c.noise.has) {
+		f := c.newFinding(areaOf(d))
+		f.differences = []image.Difference{d}
+		if !slices.ContainsFunc(c.suspects, f.sameKind) {
+			c.suspects = append(c.suspects, f)
 		}
 	}
 }

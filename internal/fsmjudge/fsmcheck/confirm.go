@@ -7,6 +7,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/check"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 )
 
 const (
@@ -19,13 +20,19 @@ const (
 func (j *judge) reportAll(findings []*finding) {
 	// The last finding may have included this one.
 	isOpen := func(f *finding) bool { return !j.isDone() && len(j.ledger.unknown([]*finding{f})) > 0 }
-	for _, f := range findings {
+
+	newRow := slices.IndexFunc(findings, func(f *finding) bool { return isRow(f) && isOpen(f) })
+	for _, f := range inOrderOfReports(findings) {
 		if isOpen(f) && j.ledger.hasGenerated(f.script) {
 			j.examineRecorded(f)
 		}
 		if isOpen(f) {
 			j.report(f)
 		}
+	}
+
+	if newRow >= 0 && !slices.ContainsFunc(findings, isViolation) {
+		j.seekConsequence(findings[newRow])
 	}
 }
 
@@ -41,6 +48,8 @@ func (j *judge) examineRecorded(f *finding) {
 func (j *judge) report(f *finding) {
 	if f.failure.Is(session.Hang) {
 		j.reportHang(f)
+	} else if isRow(f) {
+		j.reportRow(f)
 	} else if shrunk := j.confirmAndShrink(f); shrunk != nil {
 		j.ledger.add(shrunk, narrator{j.runner}.describe(shrunk))
 	}
@@ -102,10 +111,10 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	}
 
 	limit := briefShrinkTime
-	if f.severity == policy.Violation {
-		limit = shrinkTime
-	} else if f.severity == policy.Deferred && j.ledger.hasDeferred() { // only the first has its story told
+	if !j.ledger.needsStory(confirmed) {
 		limit = 0
+	} else if isViolation(f) || isOfData(f) && j.ledger.timeOfTable() < shrinkTime { // a server may have dozens
+		limit = shrinkTime
 	}
 	shrunk := j.shrinkWithin(confirmed, limit)
 	shrunk.related = j.ledger.unknown(shrunk.related)
@@ -159,7 +168,10 @@ func (j *judge) recur(f *finding) *finding {
 	// What differs between any two machines is not the fault of this check's variation, unless that is the process.
 	if c := f.check; f.failure == nil && c.Name != check.Again.Name && c != check.NewProcess {
 		alike := j.compare(check.Again, f.script, f.base, j.play(f.script, c.Base))
-		if slices.ContainsFunc(alike, func(other *finding) bool { return other.area == f.area }) {
+		explains := func(g *finding) bool { // a random order loses nothing
+			return g.area == f.area && (g.field.shape != accept.Order || !isRow(f) || f.field.shape == accept.Order)
+		}
+		if slices.ContainsFunc(alike, explains) {
 			return nil
 		}
 	}
@@ -182,9 +194,6 @@ func (j *judge) repeat(f *finding, s script) *finding {
 		return nil
 	}
 	next := all[i]
-	for _, g := range all {
-		next.areas = append(next.areas, g.area)
-	}
 	next.related = slices.DeleteFunc(all, func(g *finding) bool { return g == next || g.severity != next.severity })
 	return next
 }
@@ -212,7 +221,7 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 	if !isGrown || k.length() <= longestMix/3 {
 		k.removeRanges(f.check.Retries)
 	}
-	if isViolation(f) {
+	if isViolation(f) || isOfData(f) {
 		k.removePairs()
 	}
 	k.removeEvents()

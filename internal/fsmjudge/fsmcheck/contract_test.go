@@ -95,7 +95,8 @@ func TestAPrintedDirectiveAcceptsOnlyItsFinding(t *testing.T) {
 	p, o := toyRun(t, "loses-field")
 	result, err := fsmcheck.Search(t.Context(), p, recorded, o)
 	own := check(t, result, err).Violations[0].Findings
-	if want := (accept.Finding{Check: accept.Restore, Subject: "Data.Owners"}); !slices.Contains(own, want) {
+	want := accept.Finding{Check: accept.Restore, Shapes: accept.Lost, Subject: "toyData.Owners"}
+	if !slices.Contains(own, want) {
 		t.Fatalf("got the names %v, want %v", own, want)
 	}
 

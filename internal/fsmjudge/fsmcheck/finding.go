@@ -10,6 +10,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
 // finding is a failure, or the differences in one area, that a check has shown.
@@ -26,6 +27,12 @@ type finding struct {
 	differences []image.Difference
 	// reply is the position of the entry whose replies differ.
 	reply int
+	// field is zero unless the differences are in memory.
+	field memoryField
+	// suspects has the differences in memory that came first in these runs, also those whose shapes are accepted.
+	suspects []*finding
+	// isAccepted is set for the latter.
+	isAccepted bool
 
 	failure *session.Failure
 	// resaved, unless it is nil, is the run that has failed to restore a last snapshot.
@@ -36,8 +43,6 @@ type finding struct {
 
 	// related has the other findings of this severity in the same runs, once it has recurred.
 	related []*finding
-	// areas has the areas of the findings of any severity there.
-	areas []string
 	// shrunkFrom is the number of commands with which it was found.
 	shrunkFrom int
 }
@@ -58,8 +63,33 @@ const repliesArea, bytesArea = "its replies", "its next snapshot"
 
 func isViolation(f *finding) bool { return f.severity == policy.Violation }
 
+func isRow(f *finding) bool { return f.severity == policy.Deferred && f.field.name != "" }
+
+// isOfData reports whether f is a row for more than a number, a flag or a time, and no shape accepts it. It weighs as
+// much as a violation where that decides between a pass and no verdict.
+func isOfData(f *finding) bool { return isRow(f) && !f.differences[0].Scalar && !f.isAccepted }
+
 func (f *finding) sameKind(other *finding) bool {
-	return f.area == other.area && f.severity == other.severity
+	return f.area == other.area && f.severity == other.severity && (!isRow(f) || f.field == other.field)
+}
+
+// areas returns the places of f and of its related findings.
+func (f *finding) areas() []string {
+	areas := []string{f.area}
+	for _, other := range f.related {
+		areas = ordered.Add(areas, other.area)
+	}
+	return areas
+}
+
+// likelyCauses returns the suspects of a violation. If its own place has differed before, the others are bystanders.
+func (f *finding) likelyCauses() []*finding {
+	causes := slices.Clone(f.suspects)
+	isOwn := func(g *finding) bool { return overlaps(f.areas(), g.area) }
+	if slices.ContainsFunc(causes, func(g *finding) bool { return isOwn(g) && g.where == causes[0].where }) {
+		return slices.DeleteFunc(causes, func(g *finding) bool { return !isOwn(g) })
+	}
+	return slices.DeleteFunc(causes, func(g *finding) bool { return g.where != f.suspects[0].where })
 }
 
 // isPanicOfEntry reports whether f is a panic at an entry that no machine has accepted there.
@@ -70,11 +100,17 @@ func (f *finding) isPanicOfEntry() bool {
 // facts describes f for the policy, once it has a severity.
 func (f *finding) facts() policy.Facts {
 	isStored := slices.ContainsFunc(f.differences, func(d image.Difference) bool { return d.Stored })
+	isVisible := f.failure != nil || f.where == inReplies || f.where == inSnapshot || isStored
+
+	// A goroutine of the server that has changed memory once has changed all that follows too.
+	isVisible = isVisible && !slices.ContainsFunc(f.suspects, func(g *finding) bool {
+		return isOfData(g) && g.where < f.where
+	})
 	return policy.Facts{
 		policy.IsFailure:         f.failure != nil,
 		policy.IsWarning:         f.severity == policy.Warning,
-		policy.IsViolation:       f.severity == policy.Violation,
-		policy.Visible:           f.failure != nil || f.where == inReplies || f.where == inSnapshot || isStored,
+		policy.IsViolation:       isViolation(f) || isOfData(f),
+		policy.Visible:           isVisible,
 		policy.Advisory:          f.check.Has(policy.Advisory) || f.check.IfStuck != "",
 		policy.DroppedCloseError: f.failure.Is(session.DroppedCloseError),
 	}
@@ -108,8 +144,12 @@ func (f *finding) key() defectKey {
 	return f.keyIn(f.check.Name)
 }
 
-// keyIn returns the key that the area of f has in the check with a name.
+// keyIn returns the key that the area of f has in the check with a name. A field's data have one key, whether
+// memory or a snapshot shows them.
 func (f *finding) keyIn(name string) defectKey {
+	if isOfData(f) {
+		return defectKey{severity: policy.Violation, check: name, area: f.area}
+	}
 	return defectKey{severity: f.severity, check: name, area: f.area}
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,7 +13,6 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/machine/protocol"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/policy"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/session"
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 )
 
@@ -59,14 +57,15 @@ type ledger struct {
 	// liveResults has the methods whose results are known to change.
 	liveResults []string
 
-	// known has the keys of the findings that need no further report.
-	known map[defectKey]bool
-	// reported has the key of each report.
-	reported []defectKey
+	// known has the keys of the findings that need no further report, and accepted those that a directive covers.
+	known, accepted map[defectKey]bool
+	reports         []*report
+	table           table
+	// tableTime is the time that all jobs have taken to confirm and shrink its rows.
+	tableTime time.Duration
 	// unconfirmed counts the findings of each check and area that have not recurred.
 	unconfirmed          map[defectKey]int
 	violations, warnings []*Violation
-	deferred             []*deferredField
 	reasons, caveats     []string
 	// minorCaveats is Result.MinorCaveats.
 	minorCaveats []string
@@ -87,19 +86,9 @@ type ledger struct {
 	noise        []string
 }
 
-// deferredField is a number, a flag or a time that has differed.
-type deferredField struct {
-	area string
-	// field is its name for a directive, or "".
-	field   string
-	causes  []string
-	names   []accept.Finding
-	example *Violation
-}
-
 func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
 	l := &ledger{program: p, options: o, began: time.Now(), given: byNovelty(logs), known: map[defectKey]bool{},
-		seedsOfKind: map[string]int{}, earlierTries: map[string]int{},
+		seedsOfKind: map[string]int{}, earlierTries: map[string]int{}, accepted: map[defectKey]bool{},
 		unconfirmed: map[defectKey]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
 	l.searches = searches
 	l.recorded = recordedData(logs)
@@ -155,9 +144,27 @@ func (l *ledger) minor(text string) string {
 	return text
 }
 
-func (l *ledger) hasDeferred() (has bool) {
-	l.update(func() { has = len(l.deferred) > 0 })
-	return has
+func (l *ledger) timeOfTable() (d time.Duration) {
+	l.update(func() { d = l.tableTime })
+	return d
+}
+
+// needsStory reports whether f would begin a report or a row, and not only add to one.
+func (l *ledger) needsStory(f *finding) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if isRow(f) {
+		return !l.table.has(f.field.name)
+	}
+	return l.reportOfCause(f) == nil
+}
+
+// reportOfCause returns the report to which f belongs, or nil. The caller holds the lock.
+func (l *ledger) reportOfCause(f *finding) *report {
+	if i := slices.IndexFunc(l.reports, func(r *report) bool { return r.sharesCause(f) }); i >= 0 {
+		return l.reports[i]
+	}
+	return nil
 }
 
 func (l *ledger) knows(key defectKey) (is bool) {
@@ -179,13 +186,16 @@ func (l *ledger) isDecidedLocked() bool {
 func (l *ledger) unknown(findings []*finding) []*finding {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.DeleteFunc(findings, func(f *finding) bool {
-		isGivenUp := f.failure == nil && f.where != inReplies && l.unconfirmed[f.keyIn(f.check.Name)] >= maxUnconfirmed
-		return isGivenUp || l.accountsFor(f)
-	})
+	isGivenUp := func(f *finding) bool {
+		return f.failure == nil && f.where != inReplies && l.unconfirmed[f.keyIn(f.check.Name)] >= maxUnconfirmed
+	}
+	return slices.DeleteFunc(findings, func(f *finding) bool { return isGivenUp(f) || l.accountsFor(f) })
 }
 
 func (l *ledger) accountsFor(f *finding) bool {
+	if l.table.accountsFor(f) || l.followsAccepted(f) {
+		return true
+	}
 	if f.check.IsOneDefect && l.known[defectKey{check: f.check.Name}] {
 		return true
 	}
@@ -206,17 +216,10 @@ func (l *ledger) accountsFor(f *finding) bool {
 		}
 	}
 
-	// One wrong batch may lose an element of a collection in one log, and only change it in another.
-	isSameCollection := func(k defectKey) bool {
-		isNested := strings.HasPrefix(k.area, own.area+"[*]") || strings.HasPrefix(own.area, k.area+"[*]")
-		return k.severity == own.severity && k.check == own.check && isNested
-	}
-	if f.check.Accept == accept.Batches && slices.ContainsFunc(l.reported, isSameCollection) {
-		return true
-	}
-
+	// A line that has been blamed may reach further fields, which its report must name.
 	isKnownIn := func(name string) bool { return l.known[f.keyIn(name)] }
-	return l.known[f.key()] || slices.ContainsFunc(f.check.Explanations(), isKnownIn)
+	isKnown := l.known[f.key()] && (f.key() != siteKey(f.check.Site) || f.failure != nil || l.known[own])
+	return isKnown || slices.ContainsFunc(f.check.Explanations(), isKnownIn)
 }
 
 func (l *ledger) noteLiveResult(f *finding) {
@@ -234,16 +237,20 @@ func (l *ledger) add(f *finding, v *Violation) {
 	}
 
 	for _, one := range append([]*finding{f}, f.related...) {
-		if one.severity == policy.Deferred {
-			l.addDeferred(one, v)
-		}
 		l.known[one.key()], l.known[one.keyIn(f.check.Name)] = true, true
 	}
 	if f.check.IsOneDefect {
 		l.known[defectKey{check: f.check.Name}] = true
 	}
 	l.noteLiveResult(f)
-	l.reported = append(l.reported, f.key())
+
+	if r := l.reportOfCause(f); r != nil {
+		r.extend(f, v)
+		return
+	}
+	if f.failure == nil && f.severity != policy.Undecided {
+		l.reports = append(l.reports, newReport(f, v))
+	}
 
 	switch f.severity {
 	case policy.Violation:
@@ -263,21 +270,25 @@ func (l *ledger) addViolation(v *Violation) {
 	}
 }
 
-func (l *ledger) addDeferred(f *finding, example *Violation) {
-	i := slices.IndexFunc(l.deferred, func(v *deferredField) bool { return v.area == f.area })
-	if i < 0 {
-		i = len(l.deferred)
-		l.deferred = append(l.deferred, &deferredField{area: f.area, field: f.differences[0].Field, example: example})
+// addRow enters a confirmed difference in memory. It announces each new field, since the search goes on.
+func (l *ledger) addRow(f *finding, example *Violation) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.accountsFor(f) {
+		return
 	}
-	l.deferred[i].causes = ordered.Add(l.deferred[i].causes, effectOf(f.check))
-	l.deferred[i].names = ordered.Add(l.deferred[i].names, f.name())
+
+	if !l.table.has(f.field.name) && l.options.Found != nil {
+		l.options.Found(example)
+	}
+	l.table = append(l.table, newTableEntry(f, example))
 }
 
 // addDenied enters a finding that may be the sandbox's fault.
 func (l *ledger) addDenied(f *finding, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.known[f.key()] = true
+	l.known[f.key()], l.known[f.keyIn(f.check.Name)] = true, true
 	if policy.Classify(policy.Observation{Subject: policy.Denied, Facts: f.facts()}) == policy.Undecided {
 		l.reasons = ordered.Add(l.reasons, reason)
 	}

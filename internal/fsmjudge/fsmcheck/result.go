@@ -90,6 +90,17 @@ type Violation struct {
 	Log        Log
 	ShrunkFrom int
 
-	// areas names all places that differ with that log.
+	// Field is set if only memory has shown the defect. Such violations follow the others.
+	Field *Field
+
+	// areas names the places in which two versions differ with that log.
 	areas []string
+}
+
+// Field is a row in the table of the fields that differ with no consequence found.
+type Field struct {
+	// Name is its declaration. Before and After are two values that it has had at Path.
+	Name, Path, Before, After string
+	// Suspected is set if it has differed before a violation.
+	Suspected bool
 }

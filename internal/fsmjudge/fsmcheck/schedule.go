@@ -134,6 +134,9 @@ func (l *ledger) isLate(j job) bool {
 	case o.FinishRecorded: // mixes get a third of the time even if the given logs have used it up
 		deadline = max(deadline, l.givenTime+o.Duration/3)
 	}
+
+	// Once the table is pasted, the same search must not get much further than this one.
+	deadline += min(l.tableTime/time.Duration(max(1, o.Jobs)), o.Duration)
 	return time.Since(l.began) > deadline
 }
 

@@ -59,7 +59,7 @@ func (l *ledger) runJobs(ctx context.Context, logs []Log, work func(ctx context.
 		if l.stats.Judged+l.stats.Lost < l.stats.Given { // the other logs may have any kind
 			l.kinds = nil
 		}
-	} else if err != nil && len(l.violations)+len(l.deferred) == 0 {
+	} else if err != nil && len(l.violations)+len(l.table) == 0 {
 		return err
 	} else if err != nil {
 		l.caveat("the search has ended early: " + err.Error())

@@ -66,7 +66,8 @@ func textOf(r *fsmcheck.Result) (word, text string) {
 
 	lines := slices.Concat(r.Undecided, r.Caveats, r.Notes)
 	for _, v := range slices.Concat(r.Violations, r.Warnings) {
-		lines = slices.Concat(lines, []string{v.Headline, fmt.Sprint(v.Steps)}, v.Differences, v.Advice)
+		lines = slices.Concat(lines, []string{v.Headline, fmt.Sprint(v.Steps), fmt.Sprint(v.Findings)},
+			v.Differences, v.Advice)
 	}
 	return word, strings.Join(lines, "\n")
 }
@@ -76,8 +77,8 @@ func TestVerdicts(t *testing.T) {
 	for _, c := range []struct{ trait, word, text string }{
 		{"correct", "held", ""},
 		{"loses-field", "1 of snapshots", `[{1 Apply("own b") → 0} {0 Snapshot()} {0 Restore(…) into a new instance}]`},
-		{"loses-flag", "1 of snapshots", "//lockstep:local toyData.Frozen"},
-		{"counts", "1 of snapshots", "//lockstep:local toy.reads"},
+		{"loses-flag", "1 of snapshots", "Restore: lost toyData.Frozen"},
+		{"counts", "1 of snapshots", "Restore: lost,kept toy.reads"},
 		{"keeps-keys", "1 of snapshots", `absent in a new instance`},
 		{"hides-error", "1 of snapshots", "raft takes the snapshot for complete"},
 		{"restore-exits", "1 of snapshots", "Restore failed: it ended the process"},

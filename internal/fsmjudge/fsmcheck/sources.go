@@ -21,23 +21,28 @@ func (j *judge) varySources(in session.Phase, s script, base *result) {
 		var sites []protocol.Site
 		hasKnown := false
 		for _, site := range base.Sites[in] {
-			if site.Source == source && j.ledger.knows(siteKey(site)) {
-				hasKnown = true
-			} else if site.Source == source {
+			if site.Source == source {
 				sites = append(sites, site)
+				hasKnown = hasKnown || j.ledger.knows(siteKey(site))
 			}
 		}
 
-		for variant := 1; variant <= source.Variants() && len(sites) > 0 && j.mayBeginCheck(); variant++ {
+		for variant := 1; variant <= source.Variants() && j.mayBeginCheck(); variant++ {
 			// A line that is already blamed would hide the others. Varying each alone is costly, so mixes do less.
 			if !hasKnown {
 				hasKnown = j.varyAll(in, sites, variant, s, base)
-			} else if j.job.isGiven || variant == 1+len(s.Entries)%source.Variants() {
-				_, _, together := j.varyTogether(in, source, variant, s, base)
+				continue
+			}
+			_, _, together := j.varyTogether(in, source, variant, s, base)
+			if j.job.isGiven || variant == 1+len(s.Entries)%source.Variants() || j.hasUnknown(together) {
 				j.varyEach(in, sites, variant, s, together)
 			}
 		}
 	}
+}
+
+func (j *judge) hasUnknown(found []*finding) bool {
+	return len(j.ledger.unknown(slices.Clone(found))) > 0
 }
 
 // varyFirst is like varySources for Apply, but tries only the first variant of each source.
@@ -66,7 +71,7 @@ func (j *judge) varyAll(in session.Phase, sites []protocol.Site, variant int, s 
 	all, twin, found := j.varyTogether(in, sites[0].Source, variant, s, base)
 
 	// A violation is investigated even in a known field, since another line may have been blamed for that.
-	if !slices.ContainsFunc(found, isViolation) && len(j.ledger.unknown(slices.Clone(found))) == 0 {
+	if !slices.ContainsFunc(found, isViolation) && !j.hasUnknown(found) {
 		return false
 	}
 
@@ -106,7 +111,8 @@ func (j *judge) varyEach(in session.Phase, sites []protocol.Site, variant int, s
 	}
 
 	for _, site := range sites {
-		if len(together) == 0 || site.Line == "" || j.isDone() || j.ledger.knows(siteKey(site)) {
+		isSettled := j.ledger.knows(siteKey(site)) && !j.hasUnknown(together)
+		if len(together) == 0 || site.Line == "" || j.isDone() || isSettled {
 			continue
 		}
 

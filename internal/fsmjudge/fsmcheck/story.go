@@ -1,10 +1,10 @@
 package fsmcheck
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -32,14 +32,10 @@ func (nr narrator) describe(f *finding) *Violation {
 	v.NeedsFailOn = f.isPanicOfEntry() && nr.ledger.options.FailOnPanics
 	v.Generated = generatedNumbers(f.script, nr.ledger.isGeneratedAt)
 
-	// Each area gets a line before any gets its second.
 	all := append([]*finding{f}, f.related...)
-	for n := range shownDifferences {
-		for _, one := range all {
-			if n < len(one.differences) && len(v.Differences) < shownDifferences {
-				v.Differences = append(v.Differences, nr.differenceText(one, one.differences[n]))
-			}
-		}
+	v.Differences = nr.differenceLines(all)
+	if isViolation(f) {
+		v.Differences = nr.causesAndEffects(f.likelyCauses(), all)
 	}
 
 	for _, one := range all {
@@ -51,10 +47,45 @@ func (nr narrator) describe(f *finding) *Violation {
 	if f.failure.Is(session.Panic) {
 		v.Frames = strings.Split(f.failure.Response.Stack, ", ")
 	}
-
-	// A scalar field that differs beside a violation is likely part of it.
-	v.areas = f.areas
 	return v
+}
+
+// describeRow tells a difference in memory, without the others of its runs.
+func (nr narrator) describeRow(f finding) *Violation {
+	f.related = nil
+	v := nr.describe(&f)
+	v.Key = "field " + f.field.name
+
+	d := f.differences[0]
+	before, after := d.Sides()
+	v.Field = &Field{Name: f.field.name, Path: nr.withoutFolder(PathText(d.Path)), Before: nr.withoutFolder(before),
+		After: nr.withoutFolder(after)}
+	return v
+}
+
+// differenceLines gives each finding a line before any gets its second.
+func (nr narrator) differenceLines(all []*finding) (lines []string) {
+	for n := range shownDifferences {
+		for _, f := range all {
+			if n < len(f.differences) && len(lines) < shownDifferences {
+				lines = append(lines, nr.differenceText(f, f.differences[n]))
+			}
+		}
+	}
+	return lines
+}
+
+// causesAndEffects returns the differences in memory that came before a violation, and then its own.
+func (nr narrator) causesAndEffects(causes, effects []*finding) []string {
+	others := slices.DeleteFunc(slices.Clone(effects), func(f *finding) bool {
+		return f.where == inSnapshot && slices.ContainsFunc(causes, func(g *finding) bool { return g.area == f.area })
+	})
+
+	lines := nr.differenceLines(causes)
+	if len(others) < len(effects) {
+		lines = append(lines, "the next snapshots differ there too")
+	}
+	return append(lines, nr.differenceLines(others)...)
 }
 
 func (f *finding) problem() Problem {
@@ -90,12 +121,19 @@ func (nr narrator) headline(f *finding) string {
 		return text
 	}
 
-	areas := []string{f.area}
-	for _, other := range f.related {
-		areas = ordered.Add(areas, other.area)
-	}
 	const shown = 3
-	return f.check.Headline + ", in " + firstOf(areas, shown, ", ")
+	text := f.check.Headline + ", in " + firstOf(f.areas(), shown, ", ")
+
+	var earlier []string
+	for _, g := range f.likelyCauses() {
+		if isViolation(f) && !slices.Contains(f.areas(), g.area) {
+			earlier = ordered.Add(earlier, g.area)
+		}
+	}
+	if earlier != nil {
+		text += ", and before that in " + listOf(earlier)
+	}
+	return text
 }
 
 func (nr narrator) failureText(f *session.Failure) string {
@@ -243,9 +281,8 @@ func (nr narrator) advice(f *finding) (advice []string) {
 		return append(advice, "Memory shows no difference, so the state is in a file or a store that cannot be read.")
 	}
 
-	// Snapshots hold a field that only a large state loses, and any that the second judge fails.
-	isSaved := f.severity == policy.Violation && (nr.job.seeds != nil || nr.ledger.options.Supplements)
-	if isSaved || !f.mayBeLocal() {
+	// The directive would hide a violation's cause, and any other shape of a row.
+	if f.severity >= policy.Deferred || f.other == nil || f.where == inSnapshot {
 		return advice
 	}
 
@@ -286,25 +323,4 @@ func (l *ledger) placeOfDirectives() string {
 		return "in a file with //go:build lockstep"
 	}
 	return "beside lockstepFSM"
-}
-
-// effectOf says what the check has found of a field, as the end of a sentence about that.
-func effectOf(c *check.Check) string {
-	switch {
-	case c.Site.Source != 0:
-		return strings.TrimSuffix(fmt.Sprintf("depends on %v at %s", c.Site.Source, c.Site.Line), " at ")
-	case c == check.Restore:
-		return "differs after Restore"
-	}
-	return "differs (" + c.Headline + ")"
-}
-
-// mayBeLocal reports whether a directive can be the answer to a finding. It is none for data that snapshots carry, and
-// would only hide the defect.
-func (f *finding) mayBeLocal() bool {
-	if f.other == nil || f.where == inSnapshot {
-		return false
-	}
-	isUnsaved := f.check.OffersLocal || f.severity != policy.Violation
-	return isUnsaved || f.problem() == Nondeterminism && bytes.Equal(f.base.Final, f.other.Final)
 }

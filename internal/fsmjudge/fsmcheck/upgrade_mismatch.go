@@ -23,6 +23,8 @@ type mismatch struct {
 
 	// subject is the field, the function or the kind of command.
 	subject string
+	// difference is zero unless it is a field of the state.
+	difference image.Difference
 	// cause is the same for all signs of one defect, such as the fields of a table. So is alias, unless it is "".
 	cause, alias string
 	// failure describes a call that has failed, and lines the values that differ.
@@ -70,7 +72,7 @@ func (m *mismatch) key() defectKey { return defectKey{check: string(m.name().Che
 // differenceOf returns the mismatch for a difference in the state after the old log.
 func (x *exchange) differenceOf(r *upgradeRule, d image.Difference) *mismatch {
 	table, _, _ := strings.Cut(areaOf(d), "[*]")
-	return &mismatch{rule: r, subject: areaOf(d), cause: table, script: x.oldLog(),
+	return &mismatch{rule: r, subject: areaOf(d), difference: d, cause: table, script: x.oldLog(),
 		lines: []string{x.differenceText(r, PathText(d.Path), d)}}
 }
 
@@ -93,7 +95,10 @@ func (x *exchange) failureOf(v *version, r *upgradeRule, f *session.Failure) *mi
 func (x *exchange) add(m *mismatch) bool {
 	// The directive for a violation also covers that change at an unusual entry.
 	accepted := x.ledger.options.Accepted
-	if x.abandoned() != nil || accepted.Accepts(m.name()) || accepted.Accepts(accept.In(m.rule.check, m.name().Subject)) {
+	isAcceptedIn := func(c accept.Check) bool {
+		return accepted.Accepts(accept.In(c, m.name().Subject)) || AcceptsDeclared(accepted, c, m.difference)
+	}
+	if x.abandoned() != nil || isAcceptedIn(m.name().Check) || isAcceptedIn(m.rule.check) {
 		return false
 	}
 

@@ -1,15 +1,12 @@
 package fsmcheck
 
 import (
-	"cmp"
 	"fmt"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
-	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -28,56 +25,15 @@ func firstOf(items []string, n int, separator string) string {
 
 // result returns the verdict. All jobs have ended.
 func (l *ledger) result() *Result {
-	if v := l.deferredViolation(); v != nil {
-		l.addViolation(v)
+	for _, r := range l.reports {
+		r.finish()
 	}
 	l.stats.Elapsed = time.Since(l.began)
 	caveats := slices.Concat(l.stateCaveats(), l.searchCaveats())
+	l.violations = append(l.violations, l.table.rows(l.reports)...)
 	return &Result{Machine: l.facts.Type, Violations: l.violations, Warnings: l.warnings, Kinds: l.kinds, Stats: l.stats,
 		Properties: slices.Concat(l.facts.Invariants, l.facts.AtRest),
 		Undecided:  slices.Concat(l.reasons, l.vacuity()), Caveats: caveats, MinorCaveats: l.minorCaveats}
-}
-
-// DeferredKey is the Key of the violation for all scalar fields.
-const DeferredKey = "scalar fields"
-
-// deferredViolation returns the one violation for all scalar fields that no other has shown, or nil.
-func (l *ledger) deferredViolation() *Violation {
-	var areas, fields, causes []string
-	var example *Violation
-	var names []accept.Finding
-	for _, value := range l.deferred {
-		isShown := func(v *Violation) bool { return slices.Contains(v.areas, value.area) }
-		if slices.ContainsFunc(l.violations, isShown) {
-			continue
-		}
-
-		example = cmp.Or(example, value.example)
-		areas = append(areas, value.area)
-		names = ordered.Add(names, value.names...)
-		causes = append(causes, fmt.Sprintf("  %s %s", value.area, strings.Join(value.causes, ", and ")))
-		if value.field != "" {
-			fields = ordered.Add(fields, value.field)
-		}
-	}
-	if example == nil {
-		return nil
-	}
-
-	v := *example
-	v.Key = DeferredKey
-	v.Findings = names
-	v.Headline = "numbers, flags or times differ between replicas, though no reply or snapshot showed them: " +
-		listOf(areas)
-	if v.Line != "" {
-		v.Headline += "; the first depends on " + v.Line
-	}
-	v.Advice = append(causes, "If they are state, compute them from the log, save them in Snapshot, and restore them.")
-	if len(fields) > 0 {
-		v.Advice = append(v.Advice, "If they are only statistics, paste this beside lockstepFSM:",
-			"  //lockstep:local "+strings.Join(fields, " "))
-	}
-	return &v
 }
 
 // whyUndecided returns the reason for a finding with that severity.

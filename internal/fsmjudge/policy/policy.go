@@ -15,7 +15,7 @@ const (
 	Warning
 	// Undecided forbids a pass, without accusing the machine.
 	Undecided
-	// Deferred does not end the search. All such findings become one violation at its end.
+	// Deferred ends neither the check nor the search. It becomes a row in the table of fields, which fails too.
 	Deferred
 	Violation
 )

@@ -26,17 +26,20 @@ var examples = map[Subject][]example{
 		{"the shards of a seeded map", facts{VariesInit}, None},
 		{"a seeded hash in a row", facts{VariesInit, Stored}, Violation},
 		{"a row with the ID of the process", facts{VariesInit, Stored, DiffersWhenNew}, None},
-		{"a lost map", facts{TestsRestore, IntoNew}, Violation},
+		{"a lost map", facts{TestsRestore, IntoNew}, Deferred},
+		{"a lost row", facts{TestsRestore, IntoNew, Stored}, Violation},
 		{"a lost counter", facts{TestsRestore, Scalar}, Deferred},
 		{"the constructor's start time", facts{IgnoresMemory, Stored}, None},
 		{"a stored time in another zone", facts{VariesZone, SameInstant}, None},
-		{"a zone that Restore changes", facts{TestsRestore, SameInstant}, Violation},
-		{"a saved counter after an installation", facts{OnlySavedCounts, Scalar, Saved}, Violation},
+		{"a zone that Restore changes", facts{TestsRestore, SameInstant}, Deferred},
+		{"a saved counter after an installation", facts{OnlySavedCounts, Scalar, Saved}, Deferred},
+		{"a row after an installation", facts{OnlySavedCounts, Stored}, Violation},
 		{"a cache after an installation", facts{OnlySavedCounts}, Warning},
 		{"the last error of a snapshot", facts{MemoryWarns}, Warning},
 		{"a row that a failed snapshot deletes", facts{MemoryWarns, Stored}, Violation},
 		{"a module's cache", facts{AfterModule, TestsRestore, Scalar}, Warning},
-		{"a part of a module's saved map", facts{AfterModule, TestsRestore, Saved}, Violation},
+		{"a part of a module's saved map", facts{AfterModule, TestsRestore, Saved}, Deferred},
+		{"a module's row", facts{AfterModule, TestsRestore, Stored}, Violation},
 	},
 	Variable: {
 		{"a seed", facts{VariesInit}, None},
@@ -182,8 +185,8 @@ func TestEvidenceIsGatheredOnlyIfItDecides(t *testing.T) {
 			calls++
 			return true
 		}}
-		if got := Classify(o); got != Violation || calls != want {
-			t.Errorf("%v: got %v after %d calls, want a violation after %d", known, got, calls, want)
+		if got := Classify(o); got != Deferred || calls != want {
+			t.Errorf("%v: got %v after %d calls, want a row after %d", known, got, calls, want)
 		}
 	}
 }

@@ -10,19 +10,21 @@ var table = map[Subject][]rule{
 		{when: facts{VariesInit, DiffersWhenNew}, then: None}, // such as a row with the time of the start
 		{when: facts{IgnoresMemory}, then: None},
 		{when: facts{VariesZone, SameInstant}, then: None}, // storing the time is the right thing to do
-		{when: facts{OnlySavedCounts, Saved}, then: Violation},
+		{when: facts{OnlySavedCounts, Stored}, then: Violation},
+		{when: facts{OnlySavedCounts, Saved}, then: Deferred},
 		{when: facts{OnlySavedCounts}, then: Warning},
 		{when: facts{MemoryWarns}, unless: facts{Stored}, then: Warning},
 
 		// After a module's search, the judge only adds. The last snapshots show the fields that they hold, except where
 		// Restore itself loses a part of one.
-		{when: facts{AfterModule, TestsRestore, Saved}, then: Violation},
+		{when: facts{AfterModule, TestsRestore, Stored}, then: Violation},
+		{when: facts{AfterModule, TestsRestore, Saved}, then: Deferred},
 		{when: facts{AfterModule}, then: Warning},
 
-		// If each counter ended a search, the user would excuse one a run, and see a real loss only after the last. It
-		// still fails, since a lost flag looks just like a counter.
-		{when: facts{Scalar}, then: Deferred},
-		{then: Violation},
+		// Most differences in memory are caches and statistics, but most real losses show only there too. So the
+		// search goes on to look for a consequence, and without one the owner decides.
+		{when: facts{Stored}, then: Violation},
+		{then: Deferred},
 	},
 
 	// A variable is state only if Restore brings it back. Any other may be a metric.

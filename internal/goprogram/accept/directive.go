@@ -58,7 +58,17 @@ func NewSet(directives []Directive) *Set {
 }
 
 // Accepts reports whether a directive covers f. All that do count as used.
-func (s *Set) Accepts(f Finding) (accepted bool) {
+func (s *Set) Accepts(f Finding) bool {
+	return s.match(func(d Directive) bool { return d.Covers(f) })
+}
+
+// AcceptsDeclared is like Accepts for a subject such as "cache.Entry.stamp", which only an equal one covers. The line
+// for a field named cache must not accept all types of that package.
+func (s *Set) AcceptsDeclared(f Finding) bool {
+	return s.match(func(d Directive) bool { return d.Finding == f })
+}
+
+func (s *Set) match(covers func(Directive) bool) (accepted bool) {
 	if s == nil {
 		return false
 	}
@@ -66,7 +76,7 @@ func (s *Set) Accepts(f Finding) (accepted bool) {
 	defer s.mu.Unlock()
 
 	for i, d := range s.directives {
-		if d.Covers(f) {
+		if covers(d) {
 			s.used[i] = true
 			accepted = true
 		}

@@ -153,10 +153,14 @@ func (o *Outcome) failure(v *fsmcheck.Violation) *runner.Failure {
 	f.Findings = v.Findings
 	f.Generated = v.Generated
 	f.Cause = causeOf(v)
-	f.Lone = v.Key == fsmcheck.DeferredKey
 	f.CrossesVersions = crossesVersions(v.Problem)
 
 	f.Name = string(v.Problem)
+	if row := v.Field; row != nil {
+		f.Name = "field"
+		f.Field = &runner.Field{Name: row.Name, Path: display.OneLine(row.Path), Before: display.OneLine(row.Before),
+			After: display.OneLine(row.After), Suspected: row.Suspected}
+	}
 	if sequence.IsPlainName(o.Name) {
 		f.Name = strings.TrimLeft(o.Name+"-"+f.Name, "-")
 	}
