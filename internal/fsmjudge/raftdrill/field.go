@@ -37,6 +37,8 @@ type field struct {
 	examples          []example
 	// kinds has the kinds with their private names.
 	kinds map[string]bool
+	// declared has a difference for each declaration and shape.
+	declared map[accept.Finding]image.Difference
 	// paths has the first maxPaths places, and inList is set if one may lie in a list, where positions move.
 	paths  []string
 	inList bool
@@ -62,12 +64,14 @@ func (d *drill) differencesExcept(a, b *state, paths map[string]bool) (fields []
 		key := fieldKey{kind: d.publicKind(x, place), isMissing: x.Before == nil || x.After == nil}
 		f := byKey[key]
 		if f == nil {
-			f = &field{fieldKey: key, name: fsmcheck.PathText(key.kind), kinds: map[string]bool{}}
+			f = &field{fieldKey: key, name: fsmcheck.PathText(key.kind), kinds: map[string]bool{},
+				declared: map[accept.Finding]image.Difference{}}
 			byKey[key] = f
 			fields = append(fields, f)
 		}
 
 		f.kinds[x.Kind] = true
+		f.declared[fsmcheck.MemoryNameOf("", x)] = x
 		f.places++
 		if x.Before == nil {
 			f.onlyAfter++
@@ -136,10 +140,22 @@ func (f *field) nameIn(check accept.Check) accept.Finding {
 func (d *drill) accepts(check accept.Check, f *field) bool {
 	for kind := range f.kinds {
 		if !d.Accepted.Accepts(fsmcheck.NameOf(check, image.Difference{Kind: kind})) {
-			return d.Accepted.Accepts(f.nameIn(check))
+			return d.Accepted.Accepts(f.nameIn(check)) || d.acceptsDeclared(check, f)
 		}
 	}
 	return true
+}
+
+// acceptsDeclared is like accepts for lines that name "Type.field". Shapes cover nothing that a snapshot has carried.
+func (d *drill) acceptsDeclared(check accept.Check, f *field) bool {
+	for name, x := range f.declared {
+		name.Check = check
+		hasShape := d.comparesMemory && !x.Stored && d.Accepted.Accepts(name)
+		if !hasShape && !fsmcheck.AcceptsDeclared(d.Accepted, check, x) {
+			return false
+		}
+	}
+	return len(f.declared) > 0
 }
 
 // acceptsCause reports whether a directive covers a defect that also makes the field differ in a check.
