@@ -64,10 +64,8 @@ func (f *finding) plainName() accept.Finding {
 // accepts reports whether a directive without shapes covers f or its cause. A comparison goes on after that.
 func (l *ledger) accepts(f *finding) bool {
 	name := f.plainName()
-	isOfState := f.failure == nil && f.where != inReplies
 	isCause := func(c accept.Check) bool {
-		return l.options.Accepted.Accepts(accept.Finding{Check: c, Subject: name.Subject}) ||
-			isOfState && AcceptsDeclared(l.options.Accepted, c, f.differences[0])
+		return l.options.Accepted.Accepts(accept.Finding{Check: c, Subject: name.Subject})
 	}
 
 	var causes []accept.Check
@@ -80,7 +78,10 @@ func (l *ledger) accepts(f *finding) bool {
 		causes = append(causes, accept.Restore)
 	}
 	if !isCause(name.Check) && !slices.ContainsFunc(causes, isCause) {
-		return false
+		// Such a line says nothing about its area, where an interface may hold other types.
+		namesType := func(c accept.Check) bool { return AcceptsDeclared(l.options.Accepted, c, f.differences[0]) }
+		isOfState := f.failure == nil && f.where != inReplies
+		return isOfState && (namesType(name.Check) || slices.ContainsFunc(causes, namesType))
 	}
 
 	// A Restore that reads an accepted source differs from the original too.
@@ -100,7 +101,8 @@ func (l *ledger) followsAccepted(f *finding) bool {
 	return slices.ContainsFunc(f.suspects, func(g *finding) bool {
 		isAcceptedIn := func(name string) bool { return l.accepted[g.keyIn(name)] }
 		isEarlier := g.where < f.where || f.failure != nil || f.check.Reapplies && f.where == inMemory
-		return isOfData(g) && isEarlier && slices.ContainsFunc(g.check.Explanations(), isAcceptedIn)
+		return isRowOfData(g) && !g.isAccepted && isEarlier &&
+			slices.ContainsFunc(g.check.Explanations(), isAcceptedIn)
 	})
 }
 

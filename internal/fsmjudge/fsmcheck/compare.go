@@ -15,9 +15,8 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 )
 
-// compare returns the findings of a check, with one for each area. It leaves out the consequences of a violation: the
-// first of these that differs decides: the state at the snapshot, a reply, the final state, and what snapshots restore.
-// A difference in memory is no violation, so the comparison goes on to its consequences.
+// compare returns the findings of a check: one for each area, and in memory for each shape. It compares the state at
+// the snapshot, the replies, the final state, and what snapshots restore, and ends after the first with a violation.
 func (j *judge) compare(ck *check.Check, s script, base, other *result) []*finding {
 	c := &comparison{judge: j, check: ck, script: s, base: base, other: other}
 	switch {
@@ -35,6 +34,10 @@ func (j *judge) compare(ck *check.Check, s script, base, other *result) []*findi
 	}
 	if j.isAbandoned() {
 		return nil
+	}
+
+	if other != nil {
+		other.suspects = c.suspects
 	}
 
 	var violated []string
@@ -63,6 +66,8 @@ type comparison struct {
 	suspects []*finding
 	// memoryDiffers is set for any difference in memory, also one that does not count.
 	memoryDiffers bool
+	// cutDiffers is set for one at the cut that is no noise.
+	cutDiffers bool
 	// roundTrips has the runs of isSaved.
 	roundTrips []roundTrip
 	// whenNew has the result of the runs of differsWhenNew, or is nil.
@@ -186,7 +191,7 @@ func (c *comparison) compareRuns() {
 	}
 
 	// A check that only warns needs no consequence.
-	isFinal := func(f *finding) bool { return isViolation(f) || isOfData(f) && c.ceiling() == policy.Warning }
+	isFinal := func(f *finding) bool { return isViolation(f) || isRowOfData(f) && c.ceiling() == policy.Warning }
 	for _, stage := range stages {
 		if stage(); slices.ContainsFunc(c.found, isFinal) {
 			return
@@ -205,6 +210,7 @@ func (c *comparison) compareMemory(at where, a, b *image.Image) {
 		case variableOf(d) != "":
 			c.add(policy.Variable, at, areaOf(d), d)
 		default:
+			c.cutDiffers = c.cutDiffers || at == inMemory
 			c.add(policy.Memory, at, areaOf(d), d)
 		}
 	}

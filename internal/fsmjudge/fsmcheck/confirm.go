@@ -21,7 +21,6 @@ func (j *judge) reportAll(findings []*finding) {
 	// The last finding may have included this one.
 	isOpen := func(f *finding) bool { return !j.isDone() && len(j.ledger.unknown([]*finding{f})) > 0 }
 
-	newRow := slices.IndexFunc(findings, func(f *finding) bool { return isRow(f) && isOpen(f) })
 	for _, f := range inOrderOfReports(findings) {
 		if isOpen(f) && j.ledger.hasGenerated(f.script) {
 			j.examineRecorded(f)
@@ -29,10 +28,6 @@ func (j *judge) reportAll(findings []*finding) {
 		if isOpen(f) {
 			j.report(f)
 		}
-	}
-
-	if newRow >= 0 && !slices.ContainsFunc(findings, isViolation) {
-		j.seekConsequence(findings[newRow])
 	}
 }
 
@@ -113,11 +108,16 @@ func (j *judge) confirmAndShrink(f *finding) *finding {
 	limit := briefShrinkTime
 	if !j.ledger.needsStory(confirmed) {
 		limit = 0
-	} else if isViolation(f) || isOfData(f) && j.ledger.timeOfTable() < shrinkTime { // a server may have dozens
+	} else if isViolation(f) || isRowOfData(f) && j.ledger.timeOfTable() < shrinkTime { // a server may have dozens
 		limit = shrinkTime
 	}
 	shrunk := j.shrinkWithin(confirmed, limit)
 	shrunk.related = j.ledger.unknown(shrunk.related)
+
+	// Once a row is accepted, nothing shrinks its log. The line for a field that only then differs would match nothing.
+	shrunk.related = slices.DeleteFunc(slices.Clone(shrunk.related), func(g *finding) bool {
+		return isRow(g) && !slices.ContainsFunc(confirmed.related, g.sameKind)
+	})
 	return shrunk
 }
 
@@ -169,7 +169,7 @@ func (j *judge) recur(f *finding) *finding {
 	if c := f.check; f.failure == nil && c.Name != check.Again.Name && c != check.NewProcess {
 		alike := j.compare(check.Again, f.script, f.base, j.play(f.script, c.Base))
 		explains := func(g *finding) bool { // a random order loses nothing
-			return g.area == f.area && (g.field.shape != accept.Order || !isRow(f) || f.field.shape == accept.Order)
+			return g.area == f.area && (g.field.shape != accept.Order || f.field.shape == accept.Order)
 		}
 		if slices.ContainsFunc(alike, explains) {
 			return nil
@@ -221,7 +221,7 @@ func (j *judge) shrinkWithin(f *finding, limit time.Duration) *finding {
 	if !isGrown || k.length() <= longestMix/3 {
 		k.removeRanges(f.check.Retries)
 	}
-	if isViolation(f) || isOfData(f) {
+	if isViolation(f) || isRowOfData(f) {
 		k.removePairs()
 	}
 	k.removeEvents()

@@ -40,24 +40,45 @@ func (j *judge) reportRow(f *finding) {
 	j.ledger.update(func() { j.ledger.tableTime += time.Since(began) })
 }
 
-// seekConsequence gives the entries before the snapshot of a row to both machines again. Those have written the field,
-// so they are the likeliest to read it.
-func (j *judge) seekConsequence(f *finding) {
-	if f.check.Stage != check.Snapshots || f.script.Cut > longestMix || j.isDone() {
+// consequenceTries is the number of logs in which each field and check gets seekConsequence.
+const consequenceTries = 2
+
+// seekConsequence gives the entries before the snapshot to both machines again, if memory has differed in a run. Those
+// have written the field, so they are the likeliest to read it. The run may be nil.
+func (j *judge) seekConsequence(c *check.Check, s script, run *result) {
+	if run == nil || c.Stage != check.Snapshots || s.Cut > longestMix || j.isDone() || !j.ledger.maySeek(run.suspects) {
 		return
 	}
 
-	twice := f.script.UpTo(f.script.Cut)
+	twice := s.UpTo(s.Cut)
 	for _, e := range twice.Entries {
 		twice.Entries = appendAgain(twice.Entries, e, time.Millisecond)
 	}
 
-	// The repeated entries may be invalid. Further rows would not be seen once the first is accepted.
+	// The repeated entries may be invalid, and another seed would not see the rows that only they cause.
 	accepted := j.acceptsEntries
 	j.acceptsEntries = false
-	if f.check.Fits(twice) {
-		j.reportAll(slices.DeleteFunc(j.findings(f.check, twice, nil), func(g *finding) bool { return !isViolation(g) }))
+	if c.Fits(twice) {
+		j.reportAll(slices.DeleteFunc(j.findings(c, twice, nil), func(f *finding) bool { return !isViolation(f) }))
 	}
 	j.acceptsEntries = accepted
 	j.resume()
+}
+
+// maySeek counts a try for each field that has a row or a line with shapes, and reports whether any had one left.
+func (l *ledger) maySeek(suspects []*finding) (may bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	keys := map[defectKey]bool{}
+	for _, f := range suspects {
+		if isRow(f) && (f.isAccepted || l.table.has(f.field.name)) {
+			keys[defectKey{check: f.check.Name, area: f.field.name}] = true
+		}
+	}
+
+	for key := range keys {
+		l.sought[key]++
+		may = may || l.sought[key] <= consequenceTries
+	}
+	return may
 }

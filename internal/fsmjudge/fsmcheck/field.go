@@ -16,7 +16,13 @@ type memoryField struct {
 	name string
 	// shape is the narrowest that describes it. A directive with any of fits accepts it.
 	shape, fits accept.Shapes
+	// isData is set unless it is a number, a flag or a time that snapshots are not known to hold.
+	isData bool
 }
+
+// isAftereffect reports whether a difference with these memoryField.fits has followed another, and so has its shape by
+// chance. After a lost cache, a count of hits may be lower, higher or zero, and each seed would need other lines.
+func isAftereffect(fits accept.Shapes) bool { return fits&accept.Wide == accept.Wide }
 
 // fieldOf describes a difference between two machines, of which the first is the original.
 func fieldOf(d image.Difference) memoryField {
@@ -57,25 +63,29 @@ func MemoryNameOf(c accept.Check, d image.Difference) accept.Finding {
 }
 
 // fieldAt describes a difference of the comparison.
-func (c *comparison) fieldAt(at where, d image.Difference) memoryField {
+func (c *comparison) fieldAt(at where, d image.Difference) (f memoryField) {
 	switch {
 	case c.check.Stage != check.Snapshots:
-		return fieldOfTwins(d)
-	case at == inFinalMemory && len(c.suspects) > 0 && c.suspects[0].where == inMemory:
-		// After a lost cache, a count of hits may be lower, higher or zero. Each seed would need other shapes.
-		f := fieldOfTwins(d)
-		f.fits = accept.AnyShape
-		return f
+		f = fieldOfTwins(d)
+	case at == inFinalMemory && c.cutDiffers:
+		f = fieldWith(accept.Changed, d)
+		f.fits |= accept.Wide
 	case c.check.Overwrites:
-		return fieldWith(accept.Kept, d)
+		f = fieldWith(accept.Kept, d)
+	default:
+		f = fieldOf(d)
 	}
-	return fieldOf(d)
+
+	onlySavedFail := c.check.Has(policy.OnlySavedCounts) || c.ledger.options.Supplements
+	f.isData = !d.Scalar || onlySavedFail
+	return f
 }
 
-// followsFromCut reports whether a difference in the final memory lies where one at the cut has been judged already.
+// followsFromCut reports whether a difference in the final memory lies where values have differed at the cut.
 func (c *comparison) followsFromCut(f *finding) bool {
 	isCause := func(g *finding) bool {
-		return g.where == inMemory && len(g.area) <= len(f.area) && areNested(g.area, f.area)
+		isAround := len(g.area) <= len(f.area) && areNested(g.area, f.area)
+		return isAround && g.where == inMemory && g.field.shape&accept.Wide != 0
 	}
 	return c.check.Stage == check.Snapshots && f.where == inFinalMemory && slices.ContainsFunc(c.suspects, isCause)
 }

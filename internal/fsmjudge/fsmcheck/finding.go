@@ -65,9 +65,8 @@ func isViolation(f *finding) bool { return f.severity == policy.Violation }
 
 func isRow(f *finding) bool { return f.severity == policy.Deferred && f.field.name != "" }
 
-// isOfData reports whether f is a row for more than a number, a flag or a time, and no shape accepts it. It weighs as
-// much as a violation where that decides between a pass and no verdict.
-func isOfData(f *finding) bool { return isRow(f) && !f.differences[0].Scalar && !f.isAccepted }
+// isRowOfData reports whether f is a row that weighs as much as a violation in the choice between a pass and no verdict.
+func isRowOfData(f *finding) bool { return isRow(f) && f.field.isData }
 
 func (f *finding) sameKind(other *finding) bool {
 	return f.area == other.area && f.severity == other.severity && (!isRow(f) || f.field == other.field)
@@ -104,12 +103,12 @@ func (f *finding) facts() policy.Facts {
 
 	// A goroutine of the server that has changed memory once has changed all that follows too.
 	isVisible = isVisible && !slices.ContainsFunc(f.suspects, func(g *finding) bool {
-		return isOfData(g) && g.where < f.where
+		return isRowOfData(g) && !g.isAccepted && g.where < f.where
 	})
 	return policy.Facts{
 		policy.IsFailure:         f.failure != nil,
 		policy.IsWarning:         f.severity == policy.Warning,
-		policy.IsViolation:       isViolation(f) || isOfData(f),
+		policy.IsViolation:       isViolation(f) || isRowOfData(f),
 		policy.Visible:           isVisible,
 		policy.Advisory:          f.check.Has(policy.Advisory) || f.check.IfStuck != "",
 		policy.DroppedCloseError: f.failure.Is(session.DroppedCloseError),
@@ -147,7 +146,7 @@ func (f *finding) key() defectKey {
 // keyIn returns the key that the area of f has in the check with a name. A field's data have one key, whether
 // memory or a snapshot shows them.
 func (f *finding) keyIn(name string) defectKey {
-	if isOfData(f) {
+	if isRowOfData(f) {
 		return defectKey{severity: policy.Violation, check: name, area: f.area}
 	}
 	return defectKey{severity: f.severity, check: name, area: f.area}

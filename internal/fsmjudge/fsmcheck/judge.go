@@ -205,18 +205,26 @@ func (j *judge) runStage(stage check.Stage, s script, plain *result) {
 }
 
 // examine runs a check, and reports its new findings. base is a result of its base run, or nil.
-func (j *judge) examine(c *check.Check, s script, base *result) { j.reportAll(j.findings(c, s, base)) }
+func (j *judge) examine(c *check.Check, s script, base *result) {
+	base, other := j.runsOf(c, s, base)
+	j.reportAll(j.compare(c, s, base, other))
+	j.seekConsequence(c, s, other)
+}
 
 // findings is like examine, but returns all findings.
 func (j *judge) findings(c *check.Check, s script, base *result) []*finding {
+	base, other := j.runsOf(c, s, base)
+	return j.compare(c, s, base, other)
+}
+
+func (j *judge) runsOf(c *check.Check, s script, base *result) (_, other *result) {
 	if base == nil {
 		base = j.play(s, c.Base)
 	}
-	var other *result
 	if c.Other != nil {
 		other = j.play(s, c.Other)
 	}
-	return j.compare(c, s, base, other)
+	return base, other
 }
 
 // examineRestore is examine for check.Restore, and returns its other run. A Restore that reads the clock differs from
@@ -233,6 +241,7 @@ func (j *judge) examineRestore(x check.Context, s script, plain *result) *result
 		j.varySources(session.InSnapshots, s, restored)
 	}
 	j.reportAll(found)
+	j.seekConsequence(check.Restore, s, restored)
 	return restored
 }
 

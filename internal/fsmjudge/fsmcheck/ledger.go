@@ -63,6 +63,8 @@ type ledger struct {
 	table           table
 	// tableTime is the time that all jobs have taken to confirm and shrink its rows.
 	tableTime time.Duration
+	// sought is for maySeek.
+	sought map[defectKey]int
 	// unconfirmed counts the findings of each check and area that have not recurred.
 	unconfirmed          map[defectKey]int
 	violations, warnings []*Violation
@@ -90,6 +92,7 @@ func newLedger(p *Program, logs []Log, o Options, searches bool) *ledger {
 	l := &ledger{program: p, options: o, began: time.Now(), given: byNovelty(logs), known: map[defectKey]bool{},
 		seedsOfKind: map[string]int{}, earlierTries: map[string]int{}, accepted: map[defectKey]bool{},
 		unconfirmed: map[defectKey]int{}, output: &lockedWriter{next: cmp.Or(o.Output, io.Discard)}}
+	l.sought = map[defectKey]int{}
 	l.searches = searches
 	l.recorded = recordedData(logs)
 	if o.Supplements { // the module's search knows best which logs matter
@@ -298,7 +301,15 @@ func (l *ledger) addDenied(f *finding, reason string) {
 func (l *ledger) addUnconfirmed(f *finding, headline string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.unconfirmed[f.keyIn(f.check.Name)]++
+
+	// One disturbance may show in several shapes, and in the last snapshot.
+	isCounted := func(g *finding) bool {
+		return g.keyIn("") == f.keyIn("") && !g.isAccepted && !l.table.has(g.field.name)
+	}
+	if !slices.ContainsFunc(f.suspects, isCounted) {
+		l.unconfirmed[f.keyIn(f.check.Name)]++
+	}
+
 	facts := f.facts()
 	facts[policy.Frequent] = l.unconfirmed[f.keyIn(f.check.Name)] == maxUnconfirmed
 	if policy.Classify(policy.Observation{Subject: policy.Unconfirmed, Facts: facts}) == policy.Undecided {

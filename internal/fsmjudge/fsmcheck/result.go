@@ -101,6 +101,8 @@ type Violation struct {
 type Field struct {
 	// Name is its declaration. Before and After are two values that it has had at Path.
 	Name, Path, Before, After string
+	// OtherPaths has its further places, without keys. One type may hold both a cache and data.
+	OtherPaths []string
 	// Suspected is set if it has differed before a violation.
 	Suspected bool
 }

@@ -65,6 +65,8 @@ type result struct {
 	ops check.Ops
 	// failure has ended the run early, or is nil.
 	failure *session.Failure
+	// suspects is that of its last comparison with a base run.
+	suspects []*finding
 }
 
 // isComplete reports whether the run has reached the end of its script. Its last snapshot may still have failed.

@@ -34,7 +34,9 @@ func (j *judge) varySources(in session.Phase, s script, base *result) {
 				continue
 			}
 			_, _, together := j.varyTogether(in, source, variant, s, base)
-			if j.job.isGiven || variant == 1+len(s.Entries)%source.Variants() || j.hasUnknown(together) {
+			if j.hasUnknown(together) {
+				j.varyAll(in, sites, variant, s, base)
+			} else if j.job.isGiven || variant == 1+len(s.Entries)%source.Variants() {
 				j.varyEach(in, sites, variant, s, together)
 			}
 		}
@@ -81,7 +83,8 @@ func (j *judge) varyAll(in session.Phase, sites []protocol.Site, variant int, s 
 			sites = ordered.Add(sites, site)
 		}
 	}
-	if j.varyEach(in, sites, variant, s, found) {
+	blamed := j.varyEach(in, sites, variant, s, found)
+	if blamed && (j.isDone() || !j.hasUnknown(found)) {
 		return true
 	}
 
@@ -95,7 +98,7 @@ func (j *judge) varyAll(in session.Phase, sites []protocol.Site, variant int, s 
 		all.Headline += " at several of " + listOf(lines)
 	}
 	j.examine(all, s, base)
-	return false
+	return blamed
 }
 
 // varyEach varies the source at one site after another. together has the findings for all sites at once. It reports

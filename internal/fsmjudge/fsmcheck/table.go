@@ -26,7 +26,7 @@ type tableEntry struct {
 }
 
 func newTableEntry(f *finding, example *Violation) *tableEntry {
-	return &tableEntry{name: f.name(), check: f.check, fits: f.field.fits, isScalar: f.differences[0].Scalar,
+	return &tableEntry{name: f.name(), check: f.check, fits: f.field.fits, isScalar: !f.field.isData,
 		areas: []string{f.area}, example: example}
 }
 
@@ -37,9 +37,9 @@ func (t table) has(field string) bool {
 // accountsFor reports whether the table's lines would accept f, and then notes its path.
 func (t table) accountsFor(f *finding) bool {
 	return f.isCoveredBy(func(name accept.Finding) bool {
-		// The shape of an entry that any would accept is not printed beside others.
+		// The line for an aftereffect may yet give way to one with another shape.
 		i := slices.IndexFunc(t, func(e *tableEntry) bool {
-			return e.name.Covers(name) && (e.fits != accept.AnyShape || name.Shapes == accept.AnyShape)
+			return e.name.Covers(name) && (!isAftereffect(e.fits) || isAftereffect(name.Shapes))
 		})
 		if i >= 0 && isRow(f) {
 			t[i].areas = ordered.Add(t[i].areas, f.area)
@@ -66,6 +66,7 @@ func (t table) rows(reports []*report) (rows []*Violation) {
 		field.Suspected = slices.ContainsFunc(reports, func(r *report) bool {
 			return r.severity == policy.Violation && slices.Contains(r.suspects, field.Name)
 		})
+		field.OtherPaths = t.areasOf(field.Name)[1:]
 		v.Field = &field
 		v.Headline = first.headlineOf(e)
 		v.Findings, v.Line = t.linesOf(field.Name)
@@ -74,13 +75,23 @@ func (t table) rows(reports []*report) (rows []*Violation) {
 	return rows
 }
 
+func (t table) areasOf(field string) (areas []string) {
+	for _, e := range t {
+		if e.name.Subject == field {
+			areas = ordered.Add(areas, e.areas...)
+		}
+	}
+	return areas
+}
+
 // linesOf returns the names of a field in all checks, and the first of the user's lines whose source it depends on.
 func (t table) linesOf(field string) (names []accept.Finding, source string) {
 	for _, e := range t {
-		hasOwnShape := func(other *tableEntry) bool {
-			return other.name.Check == e.name.Check && other.name.Subject == field && other.fits != accept.AnyShape
+		replaces := func(other *tableEntry) bool {
+			isAlike := other.name.Check == e.name.Check && other.name.Subject == field
+			return isAlike && isAftereffect(e.fits) && !isAftereffect(other.fits) && e.fits&other.name.Shapes != 0
 		}
-		if e.name.Subject == field && (hasOwnShape(e) || !slices.ContainsFunc(t, hasOwnShape)) {
+		if e.name.Subject == field && !slices.ContainsFunc(t, replaces) {
 			names = accept.Union(names, e.name)
 			source = cmp.Or(source, e.check.Site.Line)
 		}

@@ -80,6 +80,13 @@ func TestOnePasteAcceptsAllClutter(t *testing.T) {
 		t.Fatalf("got %d rows with %q", len(result.Violations), lines)
 	}
 
+	hasBothPaths := func(v *fsmcheck.Violation) bool {
+		return v.Field.Name == "turnstile.turns" && len(v.Field.OtherPaths) == 1
+	}
+	if !slices.ContainsFunc(result.Violations, hasBothPaths) {
+		t.Error("a line covers a path that its row does not show")
+	}
+
 	for seed := range uint64(2) {
 		if _, more := (gateSearch{traits: "clutter", seed: 1 + seed, lines: lines}).run(t); more != nil {
 			t.Errorf("seed %d needs a second paste: %q", 1+seed, more)
@@ -113,7 +120,7 @@ func TestLinesWithoutShapesTakePathsAndDeclarations(t *testing.T) {
 func TestAConsequenceComesFirstAndNamesItsField(t *testing.T) {
 	for name, s := range map[string]gateSearch{
 		"in no given log": {traits: "forgets-tickets", logs: []fsmcheck.Log{logOf("enter a")}},
-		"behind its line": {traits: "forgets-tickets", logs: []fsmcheck.Log{logOf("enter a", "enter a")},
+		"behind its line": {traits: "forgets-tickets", logs: []fsmcheck.Log{logOf("enter a")},
 			lines: []string{"Restore: lost gate.used"}},
 		"beside clutter": {traits: "forgets-tickets clutter"},
 	} {

@@ -22,7 +22,9 @@ const (
 	// Empty is an empty collection against an absent one.
 	Empty
 
-	AnyShape = Lost | Gained | Kept | Changed | Order | Empty
+	// Wide has the shapes in which values differ.
+	Wide     = Lost | Gained | Kept | Changed
+	AnyShape = Wide | Order | Empty
 )
 
 var shapeNames = []string{"lost", "gained", "kept", "changed", "order", "empty"}
