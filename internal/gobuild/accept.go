@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
@@ -20,7 +21,11 @@ func (s *source) readAccept(d *directives, pos token.Pos, text string) {
 	case s.fsm == nil && !s.ForHost:
 		s.warn(pos, "//lockstep:accept has no effect here: it is for the findings about a raft.FSM")
 	case directive.Reason == accept.Placeholder:
-		s.warn(pos, "//lockstep:accept has no reason yet: replace the word %s", accept.Placeholder)
+		// A pasted block gets one warning.
+		const warning = "//lockstep:accept has no reason yet: replace the word " + accept.Placeholder + " in each line"
+		if !slices.ContainsFunc(s.warnings, func(w string) bool { return strings.HasSuffix(w, warning) }) {
+			s.warn(pos, warning)
+		}
 	}
 
 	// The place is part of a module, which must not depend on its directory.

@@ -92,15 +92,19 @@ func (r *Result) ClosingLines(f *Failure) (lines []string) {
 		return lines
 	}
 
-	where := "in a file with //go:build lockstep"
-	if r.IsOfTest {
-		where = "beside lockstepFSM"
-	}
-	lines = append(lines, "If it is no defect, accept it "+where+":")
+	lines = append(lines, "If it is no defect, accept it "+r.DirectivePlace()+":")
 	for _, line := range f.Accept {
 		lines = append(lines, "  "+line)
 	}
 	return lines
+}
+
+// DirectivePlace says where the user may write //lockstep:accept.
+func (r *Result) DirectivePlace() string {
+	if r.IsOfTest {
+		return "beside lockstepFSM"
+	}
+	return "in a file with //go:build lockstep"
 }
 
 // CountAccepted adds to the verdict how many directives //lockstep:accept have matched a finding, and returns that

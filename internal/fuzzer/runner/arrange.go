@@ -2,6 +2,7 @@ package runner
 
 import (
 	"cmp"
+	"math"
 	"path"
 	"slices"
 	"strconv"
@@ -12,19 +13,26 @@ import (
 )
 
 // Arrange makes one report of the failures of a raft.FSM, whichever engines have found them. Each defect appears once,
-// with its directives. Those of an upgrade come first, those that need a generated entry follow the others, and lone
-// values come last. Failures of other programs stay as they are. It may be called again after more were added.
+// with its directives. Those of an upgrade come first, those that need a generated entry follow the others, and rows
+// come last. Failures of other programs stay as they are. It may be called again after more were added.
 func (r *Result) Arrange() {
 	byRank := func(a, b *Failure) int { return cmp.Compare(a.rank(), b.rank()) }
 	before := slices.Clone(r.Violations)
-	if r.Replays == nil { // those keep the order of their files
-		slices.SortStableFunc(r.Violations, byRank)
+	sortViolations := func() {
+		slices.SortStableFunc(r.Violations, func(a, b *Failure) int {
+			if r.Replays != nil && a.Field == nil && b.Field == nil { // those keep the order of their files
+				return 0
+			}
+			return byRank(a, b)
+		})
 	}
+	sortViolations()
 	slices.SortStableFunc(r.Warnings, byRank)
 
 	// A violation that did not repeat hides none that did. A module does not repeat the panics of which it warns.
 	hides := func(k, f *Failure) bool { return (k.Confirmed || !f.Confirmed) && k.Explains(f) }
 	r.Violations = merged(r.Violations, hides)
+	sortViolations() // rows may have gained shapes
 	r.Warnings = slices.DeleteFunc(merged(r.Warnings, (*Failure).Explains), func(w *Failure) bool {
 		return slices.ContainsFunc(r.Violations, func(v *Failure) bool { return v.Confirmed && v.Explains(w) })
 	})
@@ -47,8 +55,10 @@ func (f *Failure) rank() int {
 	switch {
 	case f.CrossesVersions:
 		return -1
-	case f.Lone:
-		return 2
+	case f.Field != nil && !f.Confirmed:
+		return math.MaxInt
+	case f.Field != nil:
+		return 2 + f.rowRank()
 	case len(f.Generated) > 0:
 		return 1
 	}
@@ -64,8 +74,14 @@ func merged(failures []*Failure, explains func(earlier, f *Failure) bool) []*Fai
 			kept = append(kept, f)
 			continue
 		}
+
+		if f.Field != nil {
+			kept[i].joinRow(f)
+		}
 		for _, finding := range f.Findings {
-			if !slices.ContainsFunc(kept[i].Findings, func(k accept.Finding) bool { return k.Covers(finding) }) {
+			// One common shape covers a finding, but the directive needs all.
+			covers := func(k accept.Finding) bool { return k.Covers(finding) }
+			if finding.Shapes != 0 || !slices.ContainsFunc(kept[i].Findings, covers) {
 				kept[i].Findings = accept.Union(kept[i].Findings, finding)
 			}
 		}
@@ -75,10 +91,16 @@ func merged(failures []*Failure, explains func(earlier, f *Failure) bool) []*Fai
 
 // Explains reports whether other is a further sign of the defect of f.
 func (f *Failure) Explains(other *Failure) bool {
+	// A row's directives accept nothing else, and no others are sure to accept it.
+	if f.Field != nil || other.Field != nil {
+		isSameField := f.Field != nil && other.Field != nil && f.Field.Name == other.Field.Name
+		return isSameField && f.Canister == other.Canister && (other.File == "" || f.File == other.File)
+	}
+
 	// Only the native judge sets Key. Each replayed file keeps its own violation.
 	crossesEngines := (f.Key == "") != (other.Key == "")
 	isRelated := f.Problem == other.Problem && f.Canister == other.Canister && f.File == other.File
-	hasCauses := f.Cause != "" && other.Cause != "" && !f.Lone && !other.Lone
+	hasCauses := f.Cause != "" && other.Cause != ""
 	switch {
 	case !isRelated || len(f.Findings) == 0 || len(other.Findings) == 0:
 		return false

@@ -23,7 +23,7 @@ func TestArrange(t *testing.T) {
 		failures   []*Failure
 	}{
 		{name: "order", want: "given* generated* lone*", failures: []*Failure{
-			{Subject: "lone", Findings: in("a"), Lone: true},
+			{Subject: "lone", Findings: in("a"), Field: &Field{}},
 			{Subject: "generated", Findings: in("b"), Generated: []int{1}},
 			{Subject: "given", Findings: in("c")}}},
 		{name: "one line reaches two fields", want: "a**", failures: []*Failure{

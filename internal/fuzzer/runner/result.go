@@ -162,6 +162,7 @@ type Failure struct {
 
 	subject, reason wording.Text // the parts of Subject and Reason
 	goLines         []string     // see Target.goLines
+	joined          []*Failure   // the rows of other checks that Arrange has merged into this one
 }
 
 // Replay describes one replayed file.

@@ -61,20 +61,28 @@ func (f *fuzzOutput) recordSearch(r *runner.Result, report, accepted string) {
 		if v.File != "" {
 			e.Again, e.Sequence = f.o.replayCommand(""), filepath.Base(v.File)
 		}
+
+		sentence := v.Wording()
+		if v.Field != nil { // rows of one cause have the same
+			sentence = wording.Format("%s (%s)", sentence, wording.Verbatim(v.Field.Name+": "+v.Differences()))
+		}
 		if v.Confirmed {
-			s.AddFinding(violationName(v), v.Wording(), check.Violated, e)
+			s.AddFinding(violationName(v), sentence, check.Violated, e)
 		}
 	}
 }
 
 // isWholeSearch reports whether r has all findings: it is no replay, no shard among others, and has not ended early.
 func (f *fuzzOutput) isWholeSearch(r *runner.Result) bool {
-	endedEarly := r.Interrupted || len(r.Violations) > 0 && !f.cfg.KeepGoing
+	endedEarly := r.Interrupted || len(r.Consequences()) > 0 && !f.cfg.KeepGoing
 	return len(f.o.replays) == 0 && f.o.shard.Count <= 1 && !endedEarly
 }
 
 // violationName is the same for all sequences that break the same rule.
 func violationName(v *runner.Failure) wording.Text {
+	if v.Field != nil {
+		return wording.Format("%s of %s (field)", wording.Verbatim(v.Field.Name), wording.Verbatim(v.Canister))
+	}
 	if v.Key != "" {
 		return wording.Format("%s (%s)", wording.Verbatim(v.Key), v.Problem)
 	}

@@ -22,7 +22,6 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
-	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
 	"github.com/lockstep-raft/lockstep/internal/harness/goterms"
 	"github.com/lockstep-raft/lockstep/internal/host/fsutil"
 	"github.com/lockstep-raft/lockstep/internal/run/application"
@@ -138,7 +137,11 @@ func (f *fuzzOutput) showProgress(seconds float64, line string) {
 
 func (f *fuzzOutput) found(v *runner.Failure) {
 	f.screen.Settle()
-	cli.Printf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, cli.Terms(f.c).Render(v.Wording()))
+	text := cli.Terms(f.c).Render(v.Wording())
+	if v.Field != nil {
+		text = display.OneLine(v.Field.Name) + " differs in memory"
+	}
+	cli.Printf(f.c.ErrOrStderr(), "found after %.1f s: %s\n", v.FoundAfter, text)
 }
 
 // addNativeTests writes a native test for each violation of a Go package, if the command writes files. A raft.FSM
@@ -203,6 +206,10 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 	}
 	for _, v := range r.Violations {
 		details := slices.Concat(stepLines(r, v), r.ClosingLines(v))
+		if v.Field != nil {
+			details = append(rowLines(v, v.Field.Name, ""), details...)
+		}
+
 		c := junit.Case{Name: violationName(v).String(), Status: junit.Violation,
 			Message: r.Terms.Render(v.Wording()), Details: strings.Join(details, "\n"), Again: v.Again}
 		if !v.Confirmed {
@@ -212,6 +219,9 @@ func (f *fuzzOutput) junitCases(r *runner.Result) (cases []junit.Case) {
 			c.Again = whole.Again
 		} else if len(f.o.replays) > 0 {
 			c.Name = v.File
+			if v.Field != nil { // one file may show several
+				c.Name += ": " + v.Field.Name
+			}
 		}
 		cases = append(cases, c)
 	}
@@ -337,9 +347,7 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 		}
 		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), cli.Verdict(out, r.Terms, summary))
 	}
-	for _, v := range r.Violations {
-		b.WriteString(violationText(out, r, v))
-	}
+	b.WriteString(findingsText(out, r))
 	if upgrades != "" {
 		line("%s", upgrades)
 	}
@@ -430,34 +438,4 @@ func ordersText(o runner.Orders) string {
 		text += fmt.Sprintf(" (not checked in them: %s)", o.Unjudged)
 	}
 	return text
-}
-
-func violationText(out io.Writer, r *runner.Result, v *runner.Failure) string {
-	var b strings.Builder
-	if v.Confirmed {
-		fmt.Fprintf(&b, "\nVIOLATION: %s\n", cli.Verdict(out, r.Terms, v.Wording()))
-	}
-	if note := v.WaitsNote(); note != "" {
-		b.WriteString(note + "\n")
-	}
-	if v.Story != nil {
-		b.WriteString(v.Story.Text())
-	} else {
-		for _, line := range stepLines(r, v) {
-			fmt.Fprintf(&b, "  %s\n", line)
-		}
-	}
-	for _, line := range r.ClosingLines(v) {
-		b.WriteString(line + "\n")
-	}
-	if v.ShrinkingCut {
-		b.WriteString("note   shrinking ended early, so a shorter sequence may exist\n")
-	}
-	if v.Problem == sequence.ProblemUpgrade && v.Steps == 1 && !v.CrossesVersions {
-		b.WriteString("note   if upgrades take another argument than the installation, give it with --upgrade-arg\n")
-	}
-	if v.File != "" {
-		fmt.Fprintf(&b, "again  %s\n", v.Again)
-	}
-	return b.String()
 }

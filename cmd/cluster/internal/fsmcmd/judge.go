@@ -11,6 +11,7 @@ import (
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fsmjudge/logfile"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -39,7 +40,7 @@ func (r *run) search(ctx context.Context, files []*logfile.File, recorded []fsmc
 		}
 		r.outcome.Violations = addDistinct(r.outcome.Violations, result.Violations)
 	}
-	if len(r.outcome.Violations) > 0 && !r.Options.KeepGoing {
+	if slices.ContainsFunc(r.outcome.Violations, hasConsequence) && !r.Options.KeepGoing {
 		return nil
 	}
 
@@ -153,10 +154,17 @@ func plainLogs(files []*logfile.File) []fsmcheck.Log {
 	return logsOf(slices.DeleteFunc(slices.Clone(files), isViolation))
 }
 
-// addDistinct appends the findings of more whose keys are not in list.
+// hasConsequence reports whether v is more than a difference in memory, which ends no search.
+func hasConsequence(v *fsmcheck.Violation) bool {
+	return len(v.Findings) == 0 || slices.ContainsFunc(v.Findings, func(f accept.Finding) bool { return f.Shapes == 0 })
+}
+
+// addDistinct appends the findings of more whose keys are not in list. It appends every difference in memory: one may
+// have further shapes, checks and causes, which Result.Arrange joins.
 func addDistinct(list, more []*fsmcheck.Violation) []*fsmcheck.Violation {
 	for _, v := range more {
-		if !slices.ContainsFunc(list, func(known *fsmcheck.Violation) bool { return known.Key == v.Key }) {
+		isSame := func(known *fsmcheck.Violation) bool { return known.Key == v.Key && hasConsequence(known) }
+		if !hasConsequence(v) || !slices.ContainsFunc(list, isSame) {
 			list = append(list, v)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/fsmcheck"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/metadata"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
@@ -43,15 +44,17 @@ func (m *merger) addSearch(keepGoing bool) {
 		return
 	}
 
-	violations := o.failures(o.Violations)
+	violations := slices.Clone(o.Violations)
 	if !keepGoing {
-		violations = violations[:min(len(violations), 1)]
+		first := ordered.Find(violations, hasConsequence)
+		isLater := func(v *fsmcheck.Violation) bool { return v != first && hasConsequence(v) }
+		violations = slices.DeleteFunc(violations, isLater)
 	}
-	m.addFailures(violations, o.failures(o.Warnings))
+	m.addFailures(o.failures(violations), o.failures(o.Warnings))
 	m.addBuildNotes()
 
 	r.CorpusFiles.Total += m.files
-	if r.Verdict != runner.Violation { // which may have ended the replays
+	if !r.HasConsequence() { // which may have ended the replays
 		r.CorpusFiles.NotRunnable += m.files - o.Corpus
 	}
 

@@ -122,3 +122,23 @@ func TestVerdictHasWhatTheNativeBuildLeftOut(t *testing.T) {
 		t.Errorf("got %q, %q", r.Summary, r.Notes)
 	}
 }
+
+func TestSupplementAddsEveryDifferenceInMemory(t *testing.T) {
+	in := func(subject string, shapes accept.Shapes) *fsmcheck.Violation {
+		return &fsmcheck.Violation{Key: subject,
+			Findings: []accept.Finding{{Check: accept.Restore, Subject: subject, Shapes: shapes}}}
+	}
+	var o Outcome
+	o.add(&fsmcheck.Result{Violations: []*fsmcheck.Violation{in("T.a", accept.Lost), in("replies", 0), in("rows", 0)}})
+	o.add(&fsmcheck.Result{Violations: []*fsmcheck.Violation{in("T.a", accept.Kept), in("T.b", accept.Lost)}})
+	r := &runner.Result{Verdict: runner.Held}
+	newMerger(r, o).addSearch(false)
+
+	var got []accept.Finding
+	for _, v := range r.Violations {
+		got = accept.Union(got, v.Findings...)
+	}
+	if want := "[Restore: lost,kept T.a Restore: replies Restore: lost T.b]"; fmt.Sprint(got) != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}

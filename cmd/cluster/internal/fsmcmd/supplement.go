@@ -142,7 +142,7 @@ func (s *Supplement) Add(c *cobra.Command, result *runner.Result) *runner.Result
 		if s.isReplay && s.files[a.Name] == nil {
 			continue
 		}
-		hasEnded := !s.isReplay && (result.Interrupted || result.Verdict == runner.Violation && !s.Options.KeepGoing)
+		hasEnded := !s.isReplay && (result.Interrupted || result.HasConsequence() && !s.Options.KeepGoing)
 		if hasEnded && s.upgrades[a.Name] == nil {
 			continue
 		}
@@ -299,7 +299,7 @@ func (r *run) supplementSearch(ctx context.Context, files []*logfile.File, logs 
 
 		o.Violations = addDistinct(o.Violations, result.Violations)
 		o.Warnings = addDistinct(o.Warnings, result.Warnings)
-		if len(o.Violations) > 0 && !r.Options.KeepGoing {
+		if slices.ContainsFunc(o.Violations, hasConsequence) && !r.Options.KeepGoing {
 			return nil
 		}
 		if len(result.Violations) > 0 || len(result.Undecided) == 0 {

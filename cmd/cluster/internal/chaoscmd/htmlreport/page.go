@@ -28,6 +28,7 @@ var page = template.Must(template.New("page").Funcs(template.FuncMap{
 	"upper":     func(v runner.Verdict) string { return strings.ToUpper(string(v)) },
 	"percent":   func(part, whole int) int { return 100 * part / max(whole, 1) },
 	"lines":     func(lines []string) string { return strings.Join(display.Abridged(lines, maxLines), "\n") },
+	"allLines":  func(lines []string) string { return strings.Join(lines, "\n") },
 	"answer":    wording.Answer,
 	"diagram":   newDiagram,
 	"chart":     newChart,
