@@ -275,10 +275,12 @@ func (in *Inspection) Warn(pos token.Pos, format string, args ...any) {
 func (in *Inspection) Warnings() []string { return slices.Clone(in.source.warnings) }
 
 // Position returns the place of pos in a file of the user's. It follows the line directives of cgo's translation only.
-func (in *Inspection) Position(pos token.Pos) token.Position {
-	at := in.Source.Fset.PositionFor(pos, false)
-	if filepath.Dir(at.Filename) != in.Source.PackageAt(pos).Dir {
-		return in.Source.Fset.Position(pos)
+func (in *Inspection) Position(pos token.Pos) token.Position { return in.source.position(pos) }
+
+func (s *source) position(pos token.Pos) token.Position {
+	at := s.Fset.PositionFor(pos, false)
+	if filepath.Dir(at.Filename) != s.PackageAt(pos).Dir {
+		return s.Fset.Position(pos)
 	}
 	return at
 }

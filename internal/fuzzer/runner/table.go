@@ -2,10 +2,12 @@ package runner
 
 import (
 	"cmp"
+	"fmt"
 	"math/bits"
 	"slices"
 	"strings"
 
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
 	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
 	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
@@ -22,6 +24,8 @@ type Field struct {
 	After  string `json:"after"`
 	// Suspected is set if it is one of several fields that differed before a violation.
 	Suspected bool `json:"suspected,omitempty"`
+	// Readers is nil if they are unknown. The engines leave it to the command.
+	Readers []gobuild.Reader `json:"readers,omitzero"`
 }
 
 // Example returns both values, from where they differ. It begins with the path, unless that only repeats the name.
@@ -134,6 +138,26 @@ func (f *Failure) Remarks() (lines []string) {
 	}
 	if !f.Confirmed {
 		lines = append(lines, "the difference did not repeat")
+	}
+	return append(lines, f.Field.readerLines()...)
+}
+
+func (f *Field) readerLines() (lines []string) {
+	if f.Readers != nil && len(f.Readers) == 0 {
+		return []string{"no line reads it by name, but a copy or an encoder of its struct may"}
+	}
+
+	const shownBytes = 90
+	width := 0
+	for _, r := range f.Readers {
+		width = max(width, len(r.Place))
+	}
+	for _, r := range f.Readers {
+		text := r.Text
+		if r.Function != "" && !strings.HasPrefix(text, "func ") {
+			text = r.Function + ": " + text
+		}
+		lines = append(lines, fmt.Sprintf("%-*s  %s", width, r.Place, display.Truncated(text, shownBytes)))
 	}
 	return lines
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/lockstep-raft/lockstep/canister"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/chaoscmd/htmlreport"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/fsmcmd"
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/junit"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
@@ -171,8 +172,9 @@ func stepLines(r *runner.Result, v *runner.Failure) []string {
 
 // end saves and prints the result, and returns the exit code as an error. It prints even if saving fails.
 func (f *fuzzOutput) end(r *runner.Result) error {
-	cli.SetStep(f.c, "")
 	r.Arrange()
+	fsmcmd.AddReaders(f.c, r, application.PackageDirs(f.o.own.Modules))
+	cli.SetStep(f.c, "")
 	accepted := r.CountAccepted(f.isWholeSearch(r))
 
 	report, saveErr := f.save(r)

@@ -1,0 +1,75 @@
+package fsmcmd
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fsmjudge/stdlib"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/gobuild"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// These limit the go commands of AddReaders. The sender of a signal may not wait long for the verdict.
+const (
+	readersTimeout     = time.Minute
+	interruptedTimeout = 3 * time.Second
+)
+
+// AddReaders gives each row of r the lines that read its field. dirs is as in Supplement. It loads the source again, so
+// that a search without rows pays nothing. A failure only adds a note.
+func AddReaders(c *cobra.Command, r *runner.Result, dirs map[string]string) {
+	for _, t := range r.Tables() {
+		if dirs[t.Machine] == "" {
+			continue
+		}
+		var fields []string
+		for _, row := range t.Rows {
+			fields = append(fields, row.Field.Name)
+		}
+
+		found, err := findReaders(c, r, dirs[t.Machine], fields)
+		if err != nil {
+			note := fmt.Sprintf("note: the lines that read the fields of %s are unknown: %v", t.Machine, err)
+			r.Notes = append(r.Notes, display.OneLine(display.Shortened(note)))
+		}
+		for _, row := range t.Rows {
+			row.Field.Readers = found[row.Field.Name]
+		}
+	}
+}
+
+// findReaders uses the platform and the toolchain of the search, whose libraries are in Go's build cache.
+func findReaders(c *cobra.Command, r *runner.Result, dir string, fields []string) (gobuild.Readers, error) {
+	cli.SetStep(c, "finding the lines that read the fields")
+	timeout := readersTimeout
+	if r.Interrupted {
+		timeout = interruptedTimeout
+	}
+	ctx, forget := cli.CancelledBySignal(c, "ending the search")
+	defer forget()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	if !r.IsOfTest {
+		return gobuild.ModuleReaders(ctx, dir, fields)
+	}
+
+	scratch, err := newScratch()
+	if err != nil {
+		return nil, err
+	}
+	defer cli.RemoveBusy(scratch)
+	mirror := func(goroot, version string) (gobuild.Toolchain, error) {
+		t, err := stdlib.Prepare(goroot, version)
+		if err != nil {
+			return gobuild.Toolchain{}, err
+		}
+		return gobuild.Toolchain{Go: t.Go, Env: t.Env}, nil
+	}
+	return gobuild.HostReaders(ctx, dir, fields, gobuild.InspectOptions{Scratch: scratch, Toolchain: mirror})
+}
