@@ -266,3 +266,14 @@ func TestInspectIgnoresComparisonsInTests(t *testing.T) {
 		t.Error("a test has changed the shapes")
 	}
 }
+
+func TestInspectWarnsOnceOfAPastedBlock(t *testing.T) {
+	found, err := inspectModule(t, map[string]string{
+		"b_test.go": "package a\n//lockstep:accept clock: keys // REASON\n//lockstep:accept Restore: keys // REASON"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Join(found.Warnings(), "\n"); strings.Count(got, "REASON") != 1 {
+		t.Errorf("got the warnings %q, want one about the placeholder", got)
+	}
+}

@@ -104,3 +104,32 @@ func (t *Target) unjudgedFSM(r *Result) wording.Text {
 	}
 	return nil
 }
+
+// IsMachine reports whether the named canister is a raft.FSM.
+func (r *Result) IsMachine(name string) bool {
+	isNamed := func(c CanisterResult) bool { return c.Name == name && c.FSM != nil }
+	return r.WithoutModule || slices.ContainsFunc(r.Canisters, isNamed)
+}
+
+// HasMachine reports whether any canister is a raft.FSM.
+func (r *Result) HasMachine() bool {
+	return r.WithoutModule || slices.ContainsFunc(r.Canisters, func(c CanisterResult) bool { return c.FSM != nil })
+}
+
+// Kinds counts the kinds of command of all updates, and those that have succeeded.
+func (r *Result) Kinds() (succeeded, all int) {
+	for _, c := range r.Canisters {
+		for _, m := range c.Methods {
+			if m.Query || !r.WithoutModule && !m.countsKinds() {
+				continue
+			}
+			for _, kind := range m.Commands {
+				all++
+				if kind.Succeeded > 0 {
+					succeeded++
+				}
+			}
+		}
+	}
+	return succeeded, all
+}

@@ -74,3 +74,39 @@ func TestAProgramsTextStaysText(t *testing.T) {
 		}
 	}
 }
+
+func TestAbridged(t *testing.T) {
+	s := &Story{}
+	for i := range 40 {
+		s.Steps = append(s.Steps, Step{Number: i + 1, Text: "Apply()", Untimed: true, Changes: []string{"n"}})
+	}
+	s.Steps[4] = Step{Number: 5, Text: "Snapshot()", Untimed: true}
+	s.Steps[5] = Step{Text: "Restore()", Untimed: true, Changes: []string{"lost"}}
+	s.Steps[9] = Step{Omitted: 100}
+	s.Steps[39].Changes = strings.Fields("a b c d e f g")
+	whole := s.Text()
+	within := func(n int) *Story { return s.Abridged(func(s *Story) bool { return len(s.Lines()) <= n }) }
+
+	const want = `      … 4 more steps
+   5  Snapshot()
+      Restore()
+        lost
+      … 131 more steps
+  39  Apply()
+        n
+  40  Apply()
+        a
+        b
+        c
+        … 4 more lines
+`
+	if got := within(12).Text(); got != want {
+		t.Errorf("got:\n%s", got)
+	}
+	if got := within(0).Lines(); len(got) != 4 {
+		t.Errorf("want a gap and the last step with one difference: %q", got)
+	}
+	if within(100).Text() != whole {
+		t.Error("a story that fits has changed")
+	}
+}

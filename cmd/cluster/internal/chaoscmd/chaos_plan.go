@@ -99,8 +99,8 @@ func (o *chaosCommand) again(dir string) string {
 
 // rerunPlan returns the command that runs the plan in a file.
 func (o *chaosCommand) rerunPlan(path string) string {
-	return fmt.Sprintf("cluster chaos %s --plan %s", o.layer.Flags, cli.QuoteArg(path)) + o.bugs() + ordered(o.order) +
-		o.turn.flags() + o.command.flags()
+	return fmt.Sprintf("cluster chaos %s --plan %s", o.layer.Flags, cli.QuoteArg(path)) + o.bugs() +
+		orderFlag(o.order) + o.turn.flags() + o.command.flags()
 }
 
 // bugs returns part of the command line that repeats this run: the flags for the injected bug, the user's modules and
@@ -136,11 +136,11 @@ func (o *chaosCommand) rerun(seed uint64) string {
 	if o.nodes != 0 {
 		text += fmt.Sprintf(" --nodes %d", o.nodes)
 	}
-	return text + o.bugs() + ordered(o.order) + o.turn.flags() + o.command.flags()
+	return text + o.bugs() + orderFlag(o.order) + o.turn.flags() + o.command.flags()
 }
 
-// ordered returns the --order flag for a command line, or "" for the default order.
-func ordered(order uint64) string {
+// orderFlag returns the --order flag for a command line, or "" for the default order.
+func orderFlag(order uint64) string {
 	if order == 0 {
 		return ""
 	}

@@ -12,6 +12,8 @@ import (
 	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
 	"github.com/lockstep-raft/lockstep/internal/fuzzer/sequence"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/internal/harness/story"
 	"github.com/lockstep-raft/lockstep/internal/text/display"
 )
 
@@ -20,22 +22,114 @@ const (
 	lineWidth = 100
 	// alignedName is the length up to which the name of a field widens its column.
 	alignedName = 32
+	// findingLines limits a finding about a raft.FSM, and inlineDirectives the directives among those lines.
+	findingLines     = 25
+	inlineDirectives = 6
 )
 
-// findingsText returns the violations with a consequence, and then each machine's table and directives.
-func findingsText(out io.Writer, r *runner.Result) string {
-	var b strings.Builder
-	for _, v := range r.Consequences() {
-		b.WriteString(violationText(out, r, v))
+// findingPrinter formats the violations and warnings of r for out.
+type findingPrinter struct {
+	out io.Writer
+	r   *runner.Result
+	// hasReport is set if a report has what the text leaves out.
+	hasReport bool
+}
+
+// warnings returns the first warnings, and counts the others. Beside a violation, it only counts.
+func (p findingPrinter) warnings() (text string) {
+	for i, w := range p.r.Warnings {
+		if i < shownWarnings && len(p.r.Violations) == 0 {
+			text += p.abridged(*w, p.warning)
+			continue
+		}
+
+		noun := "warning"
+		if i > 0 {
+			noun = "more warning"
+		}
+		text += "warning: the report has " + display.Count(uint64(len(p.r.Warnings)-i), noun)
+		if !p.hasReport && p.r.HasMachine() {
+			text += " (a replay writes it with --out)"
+		}
+		return text + "\n"
+	}
+	return text
+}
+
+func (p findingPrinter) warning(w *runner.Failure) string {
+	text := "warning: " + p.r.Terms.Render(w.Brief()) + "\n"
+	if w.Story == nil {
+		for _, step := range display.Abridged(w.Example(), shownWarningLines) {
+			text += "    " + cli.Escape(display.Shortened(step), "") + "\n"
+		}
+		return text
 	}
 
-	for _, t := range r.Tables() {
-		b.WriteString(causesText(out, r, t))
+	s := w.Story
+	if !p.r.IsMachine(w.Canister) {
+		s = s.Tail(shownPanicLines)
+	}
+	text += indented("  ", s.Lines())
+	if note := w.GeneratedNote(); note != "" {
+		text += "  " + note + "\n"
+	}
+	return text
+}
+
+// abridged returns the text of f. For a raft.FSM, that has at most findingLines, unless the rest would be lost.
+func (p findingPrinter) abridged(f runner.Failure, format func(*runner.Failure) string) string {
+	fits := func(text string) bool {
+		return strings.Count(cli.Fit(p.out, strings.TrimPrefix(text, "\n")), "\n") <= findingLines
+	}
+	canAbridge := p.hasReport && f.Story != nil && p.r.IsMachine(f.Canister)
+	if whole := format(&f); !canAbridge || fits(whole) {
+		return whole
+	}
+
+	with := func(s *story.Story) string {
+		f.Story = new(*s)
+		f.Story.Notes = append(slices.Clip(s.Notes), "The report has the omitted lines.")
+		return format(&f)
+	}
+	return with(f.Story.Abridged(func(s *story.Story) bool { return fits(with(s)) }))
+}
+
+// violations returns those with a consequence, and then each machine's table and block of directives.
+func (p findingPrinter) violations() string {
+	var b strings.Builder
+	var machines []string
+	blocks := map[string][]string{} // the directives that are too many for their violations
+	for _, v := range p.r.Consequences() {
+		b.WriteString(p.abridged(*v, p.violation))
+		if len(v.Accept) > inlineDirectives {
+			title := clipped("// Only if this is no defect: "+p.r.Terms.Render(v.Brief()), lineWidth-2)
+			blocks[v.Canister] = ordered.Add(append(blocks[v.Canister], title), v.Accept...)
+			machines = ordered.Add(machines, v.Canister)
+		}
+	}
+
+	for _, t := range p.r.Tables() {
+		b.WriteString(p.causes(t))
 		b.WriteString(tableText(t))
-		fmt.Fprintf(&b, "\nFix those that matter. Paste the others %s:\n", r.DirectivePlace())
-		b.WriteString(indented("  ", t.Directives()))
+		fmt.Fprintf(&b, "\nFix those that matter. Paste the others %s:\n", p.r.DirectivePlace())
+		b.WriteString(indented("  ", ordered.Add(t.Directives(), blocks[t.Machine]...)))
+		delete(blocks, t.Machine)
+	}
+	for _, name := range machines {
+		if lines := blocks[name]; lines != nil {
+			fmt.Fprintf(&b, "\nDirectives for %s, to paste %s:\n%s", name, p.r.DirectivePlace(), indented("  ", lines))
+		}
 	}
 	return b.String()
+}
+
+// violation is violationText without a long list of directives.
+func (p findingPrinter) violation(v *runner.Failure) string {
+	short := *v
+	if len(v.Accept) > inlineDirectives {
+		short.Accept = []string{fmt.Sprintf("(its %d directives are in the block below)", len(v.Accept))}
+	}
+	return violationText(p.out, p.r, &short)
 }
 
 func indented(indent string, lines []string) string {
@@ -76,18 +170,18 @@ func violationText(out io.Writer, r *runner.Result, v *runner.Failure) string {
 	return b.String()
 }
 
-// causesText returns the verdict lines of a table, which scripts match. Unless another violation has a story, the first
+// causes returns the verdict lines of a table, which scripts match. Unless another violation has a story, the first
 // row gets its own. A terminal shows only that.
-func causesText(out io.Writer, r *runner.Result, t *runner.Table) string {
+func (p findingPrinter) causes(t *runner.Table) string {
 	var b strings.Builder
 	for i, v := range t.Causes() {
-		if i == 0 && !r.HasConsequence() {
+		if i == 0 && !p.r.HasConsequence() {
 			short := *v
 			short.Accept = nil
 			short.File = ""
-			b.WriteString(violationText(out, r, &short))
-		} else if !cli.NewScreen(out).Terminal {
-			fmt.Fprintf(&b, "\nVIOLATION: %s\n", cli.Verdict(out, r.Terms, v.Wording()))
+			b.WriteString(p.abridged(short, p.violation))
+		} else if !cli.NewScreen(p.out).Terminal {
+			fmt.Fprintf(&b, "\nVIOLATION: %s\n", cli.Verdict(p.out, p.r.Terms, v.Wording()))
 		}
 	}
 	return b.String()

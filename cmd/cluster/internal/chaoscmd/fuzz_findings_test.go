@@ -110,3 +110,30 @@ func TestEachRowOfAReplayedFileIsACase(t *testing.T) {
 		t.Errorf("want three cases and two directives: %v\n%s", names, text)
 	}
 }
+
+func TestALongFindingIsAbridgedOnlyWithAReport(t *testing.T) {
+	const n = 40
+	f := gateFailure("replies", accept.Restore, 0)
+	for i := range n {
+		f.Story.Steps = append(f.Story.Steps, story.Step{Number: i + 2, Text: "Apply()"})
+		f.Findings = append(f.Findings, accept.In(accept.Restore, fmt.Sprint("table", i)))
+	}
+
+	for name, r := range map[string]*runner.Result{
+		"violation":    gateResult(f),
+		"with a table": gateResult(f, gateFailure("Gate.a", accept.Restore, accept.Lost)),
+		"warning":      {Verdict: runner.Held, WithoutModule: true, Warnings: []*runner.Failure{f}},
+	} {
+		text := fuzzText(io.Discard, r, "r.html")
+		finding, rest, _ := strings.Cut(strings.TrimSpace(text), "\n\n")
+		if strings.Count(finding, "\n")+1 != findingLines {
+			t.Errorf("%s: want %d lines:\n%s", name, findingLines, finding)
+		}
+		if r.Verdict == runner.Violation && strings.Count(rest, "//lockstep:accept Restore: table") != n {
+			t.Errorf("%s: want each directive once:\n%s", name, rest)
+		}
+		if text := fuzzText(io.Discard, r, ""); strings.Count(text, "Apply()") != n {
+			t.Errorf("%s: want all steps without a report:\n%s", name, text)
+		}
+	}
+}

@@ -260,7 +260,10 @@ func (f *fuzzOutput) save(r *runner.Result) (report string, err error) {
 		return "", err
 	}
 	report = filepath.Join(f.o.out, "report.html")
-	return report, fsutil.WriteFile(report, html.Bytes(), 0o666)
+	if err := fsutil.WriteFile(report, html.Bytes(), 0o666); err != nil {
+		return "", err
+	}
+	return report, nil
 }
 
 // saveSequence writes a failure's sequence to a new file in dir, and returns its path. If the failure's name is taken
@@ -294,29 +297,10 @@ const (
 func fuzzText(out io.Writer, r *runner.Result, report string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	for i, w := range r.Warnings {
-		if i == shownWarnings || len(r.Violations) > 0 {
-			noun := "warning"
-			if i > 0 {
-				noun = "more warning"
-			}
-			line("warning: the report has %s", display.Count(uint64(len(r.Warnings)-i), noun))
-			break
-		}
-		line("warning: %s", r.Terms.Render(w.Brief()))
-		if w.Story != nil {
-			for _, step := range w.Story.Tail(shownPanicLines).Lines() {
-				line("  %s", step)
-			}
-			if note := w.GeneratedNote(); note != "" {
-				line("  %s", note)
-			}
-			continue
-		}
-		for _, step := range display.Abridged(w.Example(), shownWarningLines) {
-			line("    %s", cli.Escape(display.Shortened(step), ""))
-		}
-	}
+	findings := findingPrinter{out: out, r: r, hasReport: report != ""}
+	isShort := r.HasMachine() && cli.NewScreen(out).Terminal
+
+	b.WriteString(findings.warnings())
 	if len(r.Violations) == 0 && r.Replays == nil && !r.WithoutModule {
 		b.WriteString(neverSucceededText(r.NeverSucceeded(), r.Terms))
 	}
@@ -343,13 +327,19 @@ func fuzzText(out io.Writer, r *runner.Result, report string) string {
 				line("%s", display.OneLine(text))
 			}
 		}
+	}
+	if r.Verdict != runner.Violation && !isShort {
 		summary := r.Wording()
 		if cli.NewScreen(out).Terminal {
 			summary = r.Headline()
 		}
 		line("\n%s: %s", strings.ToUpper(string(r.Verdict)), cli.Verdict(out, r.Terms, summary))
 	}
-	b.WriteString(findingsText(out, r))
+	b.WriteString(findings.violations())
+	if isShort {
+		return b.String() + upgrades + shortVerdict(out, r, report)
+	}
+
 	if upgrades != "" {
 		line("%s", upgrades)
 	}

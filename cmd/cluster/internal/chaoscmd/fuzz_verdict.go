@@ -1,0 +1,146 @@
+package chaoscmd
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/lockstep-raft/lockstep/cmd/cluster/internal/cli"
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/gosource/ordered"
+	"github.com/lockstep-raft/lockstep/internal/text/display"
+)
+
+// shortVerdict returns the end of the output about a raft.FSM on a terminal: a line for each clause of the summary, and
+// then a verdict that fits in one line. It splits the text that a pipe gets, so it cannot miss a source of caveats.
+func shortVerdict(out io.Writer, r *runner.Result, report string) string {
+	const labelWidth = 10
+	var b strings.Builder
+	row := func(label, text string) {
+		b.WriteString(cli.Hang(out, fmt.Sprintf("%-*s", labelWidth, label), display.OneLine(text)) + "\n")
+	}
+
+	accepted := acceptedNames(r)
+	clauses := splitSummary(r.Terms.Render(r.Wording()), r.Verdict == runner.Held)
+	verdict := strings.ToUpper(string(r.Verdict)) + ": "
+	switch r.Verdict {
+	case runner.Violation:
+		verdict += findingCounts(r)
+		clauses = nil
+	case runner.Held:
+		verdict += clauses[0].text + heldCounts(r, clauses, len(accepted))
+		clauses = clauses[1:]
+	default:
+		verdict += clauses[0].text
+		if utf8.RuneCountInString(verdict) <= lineWidth {
+			clauses = clauses[1:]
+		}
+	}
+
+	for _, c := range clauses {
+		// A note stays whole: it may have advice, or a reason why the search is undecided.
+		if report != "" && c.label == caveatLabel {
+			c.text = clipped(c.text, lineWidth-labelWidth)
+		}
+		row(c.label, c.text)
+	}
+	if accepted != nil {
+		row("accepted", strings.Join(accepted, ", "))
+	}
+	if report != "" {
+		row("report", report)
+	}
+	return "\n" + b.String() + clipped(verdict, lineWidth) + "\n"
+}
+
+// clipped returns text in at most n characters.
+func clipped(text string, n int) string {
+	if runes := []rune(text); len(runes) > n {
+		return string(runes[:n-1]) + "…"
+	}
+	return text
+}
+
+// acceptedNames returns the fields and other findings that directives have accepted.
+func acceptedNames(r *runner.Result) (names []string) {
+	for _, set := range r.Accepted {
+		used, _ := set.Split()
+		for _, d := range used {
+			name := d.Subject
+			if d.Shapes == 0 {
+				name += " (" + string(d.Check) + ")"
+			}
+			names = ordered.Add(names, name)
+		}
+	}
+	return names
+}
+
+// heldCounts returns the end of a passing verdict, which counts what weakens it.
+func heldCounts(r *runner.Result, clauses []summaryClause, accepted int) (text string) {
+	if succeeded, all := r.Kinds(); all > 0 && r.Replays == nil {
+		text += fmt.Sprintf(", %d of %s", succeeded, display.Count(uint64(all), "kind"))
+	}
+
+	var caveats uint64
+	for _, c := range clauses {
+		if c.label == caveatLabel {
+			caveats++
+		}
+	}
+	if caveats > 0 {
+		text += ", " + display.Count(caveats, "caveat")
+	}
+	if accepted > 0 {
+		text += ", " + display.Count(uint64(accepted), "finding") + " accepted"
+	}
+	return text
+}
+
+// findingCounts counts the violations of both tiers.
+func findingCounts(r *runner.Result) string {
+	var counts []string
+	consequences := len(r.Consequences())
+	if consequences > 0 {
+		counts = append(counts, display.Count(uint64(consequences), "finding"))
+	}
+	if rows := len(r.Violations) - consequences; rows > 0 {
+		counts = append(counts, display.Count(uint64(rows), "field")+" to fix or accept")
+	}
+	return strings.Join(counts, ", and ")
+}
+
+// summaryClause is a part of a summary. Those from a "but" to the end of its sentence are caveats.
+type summaryClause struct{ label, text string }
+
+const (
+	noteLabel   = "note"
+	caveatLabel = "caveat"
+)
+
+// clauseBreak matches the words between two clauses, in its group. It also matches text that must stay together: a
+// remark in parentheses, and the end of an abridged list.
+var clauseBreak = regexp.MustCompile(`\((?:[^()]|\([^()]*\))*\)|[,;] and \d+ more\b|([,;] but |, and |[.;] )`)
+
+// splitSummary returns at least one clause. Unless the search has held, a comma belongs to the reason.
+func splitSummary(summary string, hasHeld bool) (clauses []summaryClause) {
+	start, label := 0, noteLabel
+	for _, match := range clauseBreak.FindAllStringSubmatchIndex(summary, -1) {
+		separator := summary[match[0]:match[1]]
+		isInside := separator[0] == ',' && !hasHeld || separator == ", and " && label != caveatLabel
+		if match[2] < 0 || isInside {
+			continue
+		}
+
+		clauses = append(clauses, summaryClause{label: label, text: summary[start:match[0]]})
+		start = match[1]
+		if separator == ". " {
+			label = noteLabel
+		} else if strings.HasSuffix(separator, "but ") {
+			label = caveatLabel
+		}
+	}
+	return append(clauses, summaryClause{label: label, text: summary[start:]})
+}

@@ -1,0 +1,53 @@
+package chaoscmd
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/lockstep-raft/lockstep/internal/fuzzer/runner"
+	"github.com/lockstep-raft/lockstep/internal/goprogram/accept"
+)
+
+func TestShortVerdict(t *testing.T) {
+	long := strings.Repeat("é", 120)
+	scans := accept.Finding{Check: accept.Restore, Shapes: accept.Lost, Subject: "Gate.scans"}
+	set := accept.NewSet([]accept.Directive{{Finding: scans}})
+	set.Accepts(scans)
+	kinds := []runner.NamedCounts{{Name: "put", Counts: runner.Counts{Calls: 1, Succeeded: 1}}, {Name: "drop"}}
+	gate := runner.CanisterResult{Methods: []runner.NamedCounts{{Commands: kinds}}}
+
+	for _, c := range []struct {
+		name, report, want string
+		result             *runner.Result
+	}{
+		{name: "held", report: "r.html", result: &runner.Result{Verdict: runner.Held, Accepted: []*accept.Set{set},
+			WithoutModule: true, Canisters: []runner.CanisterResult{gate},
+			Summary: "no check failed in 9 steps, but (" + long + ", and local: a, and 2 more. It ran, and agreed; " +
+				"but no files (a; b); no clock. The upgrade held, but it has 1 warning"}, want: `
+caveat    (` + strings.Repeat("é", 88) + `…
+caveat    local: a, and 2 more
+note      It ran, and agreed
+caveat    no files (a; b)
+caveat    no clock
+note      The upgrade held
+caveat    it has 1 warning
+accepted  Gate.scans
+report    r.html
+HELD: no check failed in 9 steps, 1 of 2 kinds, 5 caveats, 1 finding accepted
+`},
+		{name: "no report has the rest", result: &runner.Result{Verdict: runner.Held, Summary: "ok, but " + long},
+			want: "\ncaveat    " + long + "\nHELD: ok, 1 caveat\n"},
+		{name: "two reasons", result: &runner.Result{Verdict: runner.Undecided, Summary: "a, but b; c"},
+			want: "\nnote      c\nUNDECIDED: a, but b\n"},
+		{name: "a long reason", result: &runner.Result{Verdict: runner.Undecided, Summary: long},
+			want: "\nnote      " + long + "\nUNDECIDED: " + strings.Repeat("é", 88) + "…\n"},
+		{name: "both tiers", want: "\nVIOLATION: 1 finding, and 1 field to fix or accept\n",
+			result: gateResult(gateFailure("replies", accept.Clock, 0),
+				gateFailure("T.a", accept.Restore, accept.Lost))},
+	} {
+		if got := shortVerdict(io.Discard, c.result, c.report); got != c.want {
+			t.Errorf("%s: got:%s\nwant:%s", c.name, got, c.want)
+		}
+	}
+}
